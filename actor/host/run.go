@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -31,12 +32,13 @@ type run struct {
 	b      *instance // nil until the activation has one
 	res    Result
 
-	slot        *slot       // of the limiter; nil unless the event is on probation
-	onProbation bool        // the shard's log says that the event runs on probation
-	proved      bool        // at the start, the lease was valid by the clock
-	touched     atomic.Bool // the event has used storage
-	denied      atomic.Bool // storage has refused the event, because the lease was over
-	out         atomic.Bool // the event is outside and has released the turn
+	slot        *slot         // of the limiter; nil unless the event is on probation
+	onProbation bool          // the shard's log says that the event runs on probation
+	proved      bool          // at the start, the lease was valid by the clock
+	interest    tail.Interest // of the tails, when the event arrived
+	touched     atomic.Bool   // the event has used storage
+	denied      atomic.Bool   // storage has refused the event, because the lease was over
+	out         atomic.Bool   // the event is outside and has released the turn
 
 	mu          sync.Mutex
 	over        bool  // the code has returned, and can no longer use storage

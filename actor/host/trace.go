@@ -2,10 +2,7 @@ package host
 
 import (
 	"cmp"
-	"context"
-	"log/slog"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,13 +13,13 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Records of events, for people who look: see package tail. An event that comes while somebody
-// looks has a trace. Others have none, and leave a record only if they fail or take long. A few are
-// measured for the node's metrics; their trace has times and no head.
+// This file makes the records of package tail. An event has a trace if a tail needs its record when
+// it arrives. Other events leave a record only if they fail or are slow. A sample of all events is
+// measured for the node's metrics; their trace may have times only.
 
-// trace is what the host notes of one event.
+// trace collects the times, counts and logs of one event.
 type trace struct {
-	head          *tail.Record // what is known when the event comes; nil if nobody looked
+	head          *tail.Record // the fields that are known on arrival; nil if only measured
 	measured      bool         // for Options.Measured
 	came          time.Time
 	reads, writes atomic.Int64
@@ -49,14 +46,21 @@ func (h *Host) Tail() *tail.Hub { return &h.tail }
 // clock is the time since the host began. Reading the monotonic clock alone costs half of time.Now.
 func (h *Host) clock() time.Duration { return time.Since(h.began) }
 
+// watch gives an arriving event a trace if a tail needs its record.
 func (r *run) watch() {
-	if r.s.h.tail.On() {
+	hub := &r.s.h.tail
+	if !hub.On() {
+		return
+	}
+	_, method := r.names()
+	r.interest = hub.Interest(r.Object.Class, r.Object.Key, method)
+	if r.interest == tail.Recorded {
 		r.trace = &trace{head: r.described(), came: time.Now()}
 	}
 }
 
-// measuredShare: one of so many events is measured. Reading the clock for all would cost more than
-// some of them take.
+// One event in measuredShare is measured. Reading the clock for all would cost more than some of
+// them take.
 const measuredShare = 32
 
 // measure decides whether the event is measured.
@@ -118,11 +122,12 @@ func (r *run) noteReads(n int) {
 	}
 }
 
-// report makes the record of an event that has ended. err is what its caller hears. Call it before
-// the caller hears it: after that the call may be used again.
+// report tells metrics and tails that an event has ended, with err as its reply. Call it before the
+// reply is sent: after that the call may be reused.
 func (r *run) report(err *actor.Error) {
-	slow, t := r.slow.Load(), r.trace
-	if t == nil && err == nil && slow == 0 || isDetour(err) {
+	slow, t := time.Duration(r.slow.Load()), r.trace
+	keep := err != nil || slow > 0
+	if t == nil && !keep && r.interest == tail.Unwatched || isDetour(err) {
 		return
 	}
 	if _, byOperator := r.kind.(*edit); byOperator {
@@ -131,61 +136,65 @@ func (r *run) report(err *actor.Error) {
 	if t != nil && t.measured {
 		t.report(r.s.h)
 	}
-	if t != nil && t.head == nil {
-		if t = nil; err == nil && slow == 0 {
-			return
-		}
-	}
 	var rec *tail.Record
-	if t != nil {
-		head := *t.head
-		rec = &head
-	} else {
+	switch {
+	case r.interest == tail.Recorded:
+		rec = t.record(time.Now())
+	case keep:
 		rec = r.described()
+		rec.At, rec.Run = time.Now().Add(-slow).UTC(), slow.Microseconds()
+	case r.interest == tail.Counted:
+		_, method := r.names()
+		r.s.h.tail.Skip(r.Object.Class, r.Object.Key, method)
+		return
+	default:
+		return
 	}
 	rec.Outcome, rec.Error = outcomeOf(err)
-	now := time.Now()
-	if t != nil {
-		rec.At = t.came.UTC()
-		rec.Reads, rec.Writes = int(t.reads.Load()), int(t.writes.Load())
-		t.mu.Lock()
-		switch {
-		case t.began.IsZero():
-			rec.Wait = now.Sub(t.came).Microseconds()
-		case t.ended.IsZero():
-			rec.Wait, rec.Run = t.began.Sub(t.came).Microseconds(), now.Sub(t.began).Microseconds()
-		default:
-			rec.Wait, rec.Run = t.began.Sub(t.came).Microseconds(),
-				t.ended.Sub(t.began).Microseconds()
-			rec.Gate = now.Sub(t.ended).Microseconds()
-		}
-		rec.Logs = append(rec.Logs, t.logs...)
-		t.mu.Unlock()
-	} else {
-		took := time.Duration(slow)
-		rec.At, rec.Run = now.Add(-took).UTC(), took.Microseconds()
-	}
-	r.s.h.tail.Add(rec, err != nil || slow > 0)
+	r.s.h.tail.Add(rec, keep)
 }
 
-// described returns what is known of an event before it runs. It copies from the call, which may be
-// reused once it is answered.
+// record returns the record of an event that is answered now, without its outcome.
+func (t *trace) record(now time.Time) *tail.Record {
+	rec := *t.head
+	rec.At = t.came.UTC()
+	rec.Reads, rec.Writes = int(t.reads.Load()), int(t.writes.Load())
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	began, ended := now, now
+	if !t.began.IsZero() {
+		began, ended = t.began, cmp.Or(t.ended, now)
+	}
+	rec.Wait = began.Sub(t.came).Microseconds()
+	rec.Run = ended.Sub(began).Microseconds()
+	rec.Gate = now.Sub(ended).Microseconds()
+	rec.Logs = append(rec.Logs, t.logs...)
+	return &rec
+}
+
+// described returns the fields of a record that are known before the event runs. It copies from the
+// call, which may be reused once it is answered.
 func (r *run) described() *tail.Record {
-	rec := &tail.Record{Class: r.Object.Class, Key: r.Object.Key, Kind: "call",
-		Method: r.call.Method, Token: uint64(r.s.lease.Token()), Chain: chainOf(r.call),
-		Caller: nameOf(r.call.Caller), Logs: []tail.Log{}}
+	kind, method := r.names()
+	return &tail.Record{Class: r.Object.Class, Key: r.Object.Key, Kind: kind, Method: method,
+		Token: uint64(r.s.lease.Token()), Chain: chainOf(r.call), Caller: nameOf(r.call.Caller),
+		Logs: []tail.Log{}}
+}
+
+// names returns the event's kind and method as records show them.
+func (r *run) names() (kind, method string) {
 	switch k := r.kind.(type) {
 	case *alarmEvent:
-		rec.Kind = "alarm"
+		return "alarm", r.call.Method
 	case task:
-		rec.Kind = "task"
+		return "task", r.call.Method
 	case *socketEvent:
-		rec.Kind, rec.Method = r.call.Method, k.handler
+		return r.call.Method, k.handler
 	}
-	return rec
+	return "call", r.call.Method
 }
 
-// reportLong shows events that have run for more than a second, once each, while somebody looks.
+// reportLong shows events that have run for more than a second, once each, while a tail reads.
 func (h *Host) reportLong() {
 	if !h.tail.On() {
 		return
@@ -284,114 +293,5 @@ func (r *run) reportRefused(why tenure.Why, o actor.Outcome) {
 		r.report(&actor.Error{Code: actor.CodeOverloaded, Outcome: o})
 	case why == tenure.WhyCrossed:
 		r.report(&actor.Error{Code: actor.CodeCallCycle, Outcome: o})
-	}
-}
-
-// traceHandler is the handler of an object's logger. While somebody looks, it also adds what the
-// class logs to the record of the running event, even if the node's own log leaves it out.
-type traceHandler struct {
-	slog.Handler
-	b      *instance
-	prefix string // of the groups
-	attrs  []slog.Attr
-}
-
-func (t *traceHandler) Enabled(ctx context.Context, l slog.Level) bool {
-	return t.b.s.h.tail.On() || t.Handler.Enabled(ctx, l)
-}
-
-func (t *traceHandler) WithAttrs(as []slog.Attr) slog.Handler {
-	next := *t
-	next.Handler, next.attrs = t.Handler.WithAttrs(as), slices.Clip(t.attrs)
-	for _, a := range as {
-		next.attrs = append(next.attrs, slog.Attr{Key: t.prefix + a.Key, Value: a.Value})
-	}
-	return &next
-}
-
-func (t *traceHandler) WithGroup(name string) slog.Handler {
-	next := *t
-	next.Handler = t.Handler.WithGroup(name)
-	if name != "" {
-		next.prefix += name + "."
-	}
-	return &next
-}
-
-func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
-	if r := t.event(ctx); r != nil {
-		r.trace.log(t, &rec)
-	}
-	if !t.Handler.Enabled(ctx, rec.Level) {
-		return nil
-	}
-	return t.Handler.Handle(ctx, rec)
-}
-
-// event returns the running event: that of ctx, or otherwise the one that has the turn.
-func (t *traceHandler) event(ctx context.Context) (r *run) {
-	if !t.b.s.h.tail.On() {
-		return nil
-	}
-	if ctx != nil {
-		r, _ = ctx.Value(runKey{}).(*run)
-	}
-	if r == nil {
-		t.b.s.mu.Lock()
-		t.b.act.EachInProgress(func(ev *tenure.Event) {
-			if one := ev.Data.(*run); !one.out.Load() {
-				r = one
-			}
-		})
-		t.b.s.mu.Unlock()
-	}
-	if r == nil || r.trace == nil || r.trace.head == nil {
-		return nil
-	}
-	return r
-}
-
-func (t *trace) log(h *traceHandler, rec *slog.Record) {
-	l := tail.Log{At: rec.Time.UTC(), Level: levelOf(rec.Level), Msg: rec.Message,
-		Attrs: map[string]any{}}
-	for _, a := range h.attrs {
-		addAttr(l.Attrs, "", a)
-	}
-	rec.Attrs(func(a slog.Attr) bool { addAttr(l.Attrs, h.prefix, a); return true })
-	size := tail.LogSize(&l)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.logs) < traceLogs && t.size+size <= traceBytes {
-		t.logs, t.size = append(t.logs, l), t.size+size
-	}
-}
-
-func levelOf(l slog.Level) string {
-	switch {
-	case l < slog.LevelInfo:
-		return "debug"
-	case l < slog.LevelWarn:
-		return "info"
-	case l < slog.LevelError:
-		return "warn"
-	}
-	return "error"
-}
-
-// addAttr adds an attribute to a map that can be encoded as JSON.
-func addAttr(to map[string]any, prefix string, a slog.Attr) {
-	v := a.Value.Resolve()
-	switch v.Kind() {
-	case slog.KindGroup:
-		if a.Key != "" {
-			prefix += a.Key + "."
-		}
-		for _, inner := range v.Group() {
-			addAttr(to, prefix, inner)
-		}
-	case slog.KindBool, slog.KindInt64, slog.KindUint64:
-		to[prefix+a.Key] = v.Any()
-	default: // a float may be NaN, and other values may have no JSON
-		to[prefix+a.Key] = v.String()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strconv"
 	"testing"
 	"time"
 
@@ -105,5 +106,44 @@ func TestMeasured(t *testing.T) {
 		if err != nil || len(a.Records) != 0 {
 			t.Errorf("%+v, %v", a, err)
 		}
+	})
+}
+
+// TestOnlyWantedEventsAreTraced checks that an event pays for no record if the tail watches another
+// object or is stalled. A stalled tail still learns exactly how many records it has lost.
+func TestOnlyWantedEventsAreTraced(t *testing.T) {
+	inAlarms(t, Options{}, func(w *alarmTest) {
+		q := tail.Question{Reader: "r", Filter: tail.Filter{Prefix: "watched"}}
+		read := func() *tail.Answer {
+			a, err := w.h.Tail().Read(t.Context(), &q)
+			if err != nil {
+				t.Fatal(err)
+			}
+			q.After = a.Last
+			return a
+		}
+		w.hooks.do["traced"] = func(ctx context.Context, _ *probe) (string, error) {
+			return strconv.FormatBool(ctx.Value(runKey{}).(*run).trace != nil), nil
+		}
+		read()
+		w.send("other", "Do", "traced").want("false")
+		w.send("watched", "Do", "traced").want("true")
+
+		const flood, stalled = 10_000, 7
+		for range flood {
+			w.h.Tail().Add(&tail.Record{Key: "watched"}, false)
+		}
+		for range stalled {
+			w.send("watched", "Do", "traced").want("false")
+			w.send("other", "Do", "traced").want("false")
+		}
+		a := read()
+		for len(a.Records) > 0 {
+			a = read()
+		}
+		if a.Last+a.Lost != 1+flood+stalled {
+			t.Errorf("%d records and %d lost, of %d", a.Last, a.Lost, 1+flood+stalled)
+		}
+		w.send("watched", "Do", "traced").want("true")
 	})
 }

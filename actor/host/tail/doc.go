@@ -1,5 +1,5 @@
 // Package tail keeps records of events for people who watch a node. No event ever waits for them.
 //
-// While nobody watches, a [Hub] costs one atomic load per event, and keeps only errors and slow
-// events.
+// Without readers, a [Hub] costs one atomic load per event, and keeps only errors and slow events.
+// With readers, the host makes a record only if one of them may take it: see [Hub.Interest].
 package tail

@@ -3,6 +3,7 @@ package tail
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,17 +36,19 @@ type Hub struct {
 	mu      sync.Mutex
 	kept    [keptRecords]*Record
 	next    int // next place to use in kept
-	readers map[string]*reader
+	readers []*reader
 }
 
 // reader holds the records that wait for one reader.
 type reader struct {
+	name    string
 	filter  Filter
 	records []*Record
 	first   uint64 // number of records[0]
-	has     uint64 // number of the last record that it has
+	has     uint64 // number of the last record that the reader has confirmed
 	size    int
 	lost    uint64
+	full    bool          // a record did not fit, and the reader has confirmed none since
 	news    chan struct{} // has room for one
 	gone    *time.Timer
 }
@@ -65,7 +68,47 @@ func (h *Hub) Kept(since time.Time) (out []*Record) {
 // On reports whether there are readers.
 func (h *Hub) On() bool { return h.on.Load() > 0 }
 
-// Add adds a record, which nobody may change any more. It never waits: a slow reader loses records
+// Interest says what the readers need to know about an event.
+type Interest uint8
+
+const (
+	Unwatched Interest = iota // no filter selects the event
+	Counted                   // its readers have no room: call Hub.Skip when the event ends
+	Recorded                  // a reader may take its record: call Hub.Add when the event ends
+)
+
+// Interest tells whether an event that arrives now needs a record. A record costs about a tenth of
+// a durable call. Without this check, one stalled reader, or one that watches a single object,
+// would make every event of the node pay that.
+func (h *Hub) Interest(class, key, method string) Interest {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	interest := Unwatched
+	for _, r := range h.readers {
+		switch {
+		case !r.filter.selects(class, key, method):
+		case r.full && r.filter.Search == "": // a search needs the logs even to count its losses
+			interest = Counted
+		default:
+			return Recorded
+		}
+	}
+	return interest
+}
+
+// Skip counts an event that succeeded without a record as lost, for each reader that selects it.
+func (h *Hub) Skip(class, key, method string) {
+	event := Record{Class: class, Key: key, Method: method, Outcome: OK}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, r := range h.readers {
+		if r.filter.Match(&event) {
+			r.lost++
+		}
+	}
+}
+
+// Add adds a record, which must not change afterwards. It never waits: a slow reader loses records
 // for which it has no room. keep says that the record is of an error or a slow event.
 func (h *Hub) Add(r *Record, keep bool) {
 	r.Node, r.Build = h.Node, h.Build
@@ -88,6 +131,7 @@ func (h *Hub) Add(r *Record, keep bool) {
 		}
 		if !to.fits(size) {
 			to.lost++
+			to.full = true
 			continue
 		}
 		to.records = append(to.records, r)
@@ -183,8 +227,12 @@ func (h *Hub) reader(q *Question) (r *reader, isNew bool, err error) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if r = h.readers[q.Reader]; r != nil {
+	for _, r := range h.readers {
+		if r.name != q.Reader {
+			continue
+		}
 		r.gone.Reset(readerTime)
+		r.full = r.full && q.After <= r.has
 		for r.has = q.After; len(r.records) > 0 && r.first+replay <= r.has; {
 			r.drop()
 		}
@@ -194,30 +242,25 @@ func (h *Hub) reader(q *Question) (r *reader, isNew bool, err error) {
 		return nil, false, fmt.Errorf("%d tails read from this node, and it allows no more",
 			readers)
 	}
-	r = &reader{filter: q.Filter, first: q.After + 1, news: make(chan struct{}, 1)}
+	r = &reader{name: q.Reader, filter: q.Filter, first: q.After + 1, news: make(chan struct{}, 1)}
 	for i := range h.kept {
 		old := h.kept[(h.next+i)%keptRecords]
 		if old != nil && q.Since > 0 && time.Since(old.At) <= q.Since && r.filter.Match(old) {
 			r.records, r.size = append(r.records, old), r.size+old.size()
 		}
 	}
-	r.gone = time.AfterFunc(readerTime, func() { h.remove(q.Reader) })
-	if h.readers == nil {
-		h.readers = map[string]*reader{}
-	}
-	h.readers[q.Reader] = r
+	r.gone = time.AfterFunc(readerTime, func() { h.remove(r) })
+	h.readers = append(h.readers, r)
 	h.on.Store(int32(len(h.readers)))
 	return r, true, nil
 }
 
-func (h *Hub) remove(name string) {
+func (h *Hub) remove(idle *reader) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if r := h.readers[name]; r != nil {
-		r.gone.Stop()
-		delete(h.readers, name)
-		h.on.Store(int32(len(h.readers)))
-	}
+	idle.gone.Stop()
+	h.readers = slices.DeleteFunc(h.readers, func(r *reader) bool { return r == idle })
+	h.on.Store(int32(len(h.readers)))
 }
 
 // Close removes all readers.

@@ -7,7 +7,7 @@ import (
 
 // Record describes one event after it has ended.
 type Record struct {
-	At      time.Time `json:"at"` // when the event came
+	At      time.Time `json:"at"` // when the event arrived
 	Class   string    `json:"class"`
 	Key     string    `json:"key"`
 	Kind    string    `json:"kind"`
@@ -64,24 +64,21 @@ type Filter struct {
 
 // Match reports whether the filter selects r.
 func (f *Filter) Match(r *Record) bool {
-	switch {
-	case f.Method != "" && f.Method != r.Method,
-		f.Outcome != "" && f.Outcome != r.Outcome,
-		!strings.HasPrefix(r.Key, f.Prefix),
-		len(f.Objects) > 0 && !f.names(r):
-		return false
-	}
-	return f.Search == "" || r.contains(strings.ToLower(f.Search))
+	return f.selects(r.Class, r.Key, r.Method) && (f.Outcome == "" || f.Outcome == r.Outcome) &&
+		(f.Search == "" || r.contains(strings.ToLower(f.Search)))
 }
 
-func (f *Filter) names(r *Record) bool {
+// selects is the part of Match that is known before the event runs.
+func (f *Filter) selects(class, key, method string) bool {
+	if f.Method != "" && f.Method != method || !strings.HasPrefix(key, f.Prefix) {
+		return false
+	}
 	for _, o := range f.Objects {
-		class, key, one := strings.Cut(o, "/")
-		if class == r.Class && (!one || key == r.Key) {
+		if c, k, one := strings.Cut(o, "/"); c == class && (!one || k == key) {
 			return true
 		}
 	}
-	return false
+	return len(f.Objects) == 0
 }
 
 func (r *Record) contains(text string) bool {

@@ -1,0 +1,119 @@
+package host
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+
+	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/host/tenure"
+)
+
+// traceHandler is the handler of an object's logger. It also adds each line to the record of the
+// running event, if that has one, even if the node's log level leaves the line out.
+type traceHandler struct {
+	slog.Handler
+	b      *instance
+	prefix string // of the groups
+	attrs  []slog.Attr
+}
+
+func (t *traceHandler) Enabled(ctx context.Context, l slog.Level) bool {
+	return t.b.s.h.tail.On() || t.Handler.Enabled(ctx, l)
+}
+
+func (t *traceHandler) WithAttrs(as []slog.Attr) slog.Handler {
+	next := *t
+	next.Handler, next.attrs = t.Handler.WithAttrs(as), slices.Clip(t.attrs)
+	for _, a := range as {
+		next.attrs = append(next.attrs, slog.Attr{Key: t.prefix + a.Key, Value: a.Value})
+	}
+	return &next
+}
+
+func (t *traceHandler) WithGroup(name string) slog.Handler {
+	next := *t
+	next.Handler = t.Handler.WithGroup(name)
+	if name != "" {
+		next.prefix += name + "."
+	}
+	return &next
+}
+
+func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
+	if r := t.event(ctx); r != nil {
+		r.trace.log(t, &rec)
+	}
+	if !t.Handler.Enabled(ctx, rec.Level) {
+		return nil
+	}
+	return t.Handler.Handle(ctx, rec)
+}
+
+// event returns the running event: that of ctx, or otherwise the one that has the turn.
+func (t *traceHandler) event(ctx context.Context) (r *run) {
+	if !t.b.s.h.tail.On() {
+		return nil
+	}
+	if ctx != nil {
+		r, _ = ctx.Value(runKey{}).(*run)
+	}
+	if r == nil {
+		t.b.s.mu.Lock()
+		t.b.act.EachInProgress(func(ev *tenure.Event) {
+			if one := ev.Data.(*run); !one.out.Load() {
+				r = one
+			}
+		})
+		t.b.s.mu.Unlock()
+	}
+	if r == nil || r.trace == nil || r.trace.head == nil {
+		return nil
+	}
+	return r
+}
+
+func (t *trace) log(h *traceHandler, rec *slog.Record) {
+	l := tail.Log{At: rec.Time.UTC(), Level: levelOf(rec.Level), Msg: rec.Message,
+		Attrs: map[string]any{}}
+	for _, a := range h.attrs {
+		addAttr(l.Attrs, "", a)
+	}
+	rec.Attrs(func(a slog.Attr) bool { addAttr(l.Attrs, h.prefix, a); return true })
+	size := tail.LogSize(&l)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.logs) < traceLogs && t.size+size <= traceBytes {
+		t.logs, t.size = append(t.logs, l), t.size+size
+	}
+}
+
+func levelOf(l slog.Level) string {
+	switch {
+	case l < slog.LevelInfo:
+		return "debug"
+	case l < slog.LevelWarn:
+		return "info"
+	case l < slog.LevelError:
+		return "warn"
+	}
+	return "error"
+}
+
+// addAttr adds an attribute to a map that can be encoded as JSON.
+func addAttr(to map[string]any, prefix string, a slog.Attr) {
+	v := a.Value.Resolve()
+	switch v.Kind() {
+	case slog.KindGroup:
+		if a.Key != "" {
+			prefix += a.Key + "."
+		}
+		for _, inner := range v.Group() {
+			addAttr(to, prefix, inner)
+		}
+	case slog.KindBool, slog.KindInt64, slog.KindUint64:
+		to[prefix+a.Key] = v.Any()
+	default: // a float may be NaN, and other values may have no JSON
+		to[prefix+a.Key] = v.String()
+	}
+}
