@@ -13,39 +13,39 @@ import (
 //
 //	Alarm(ctx context.Context, info AlarmInfo) error
 //
-// The handler runs as an event of its own when the time that [Storage.SetAlarm] was given has come.
-// It runs at least once, and never twice at the same time. While it runs, no alarm is set unless it
-// calls SetAlarm. The end of the alarm is part of the handler's last batch. So a handler whose
-// writes are durable does not run again.
+// The handler runs as a separate event at the time passed to [Storage.SetAlarm]. It runs at least
+// once, and never twice at the same time. While it runs, no alarm is set unless it calls SetAlarm.
+// The alarm is removed in the handler's last batch. So a handler whose writes are durable does not
+// run again.
 //
 // The handler fails if it returns an error, panics, is reset, or takes longer than 15 minutes. It
 // then keeps the writes that a method would keep, and runs again after 2, 4, 8, 16, 32 and 64 s,
-// each up to a quarter longer. After that the alarm is given up. If the alarm is set or deleted
-// meanwhile, that counts, and the failed run is not repeated. Failures of the system are repeated
+// each up to a quarter longer. After that the alarm is dropped. If the alarm is set or deleted
+// meanwhile, that change wins, and the failed run is not retried. System failures are retried
 // without limit. So are alarms whose handler could not begin because the constructor failed.
 type AlarmInfo struct {
 	IsRetry    bool      // an earlier run for the same time has failed
 	RetryCount int       // failed runs so far, without those that the system caused: at most 6
-	Scheduled  time.Time // what SetAlarm was given, rounded up to a millisecond
+	Scheduled  time.Time // the time passed to SetAlarm, rounded up to a millisecond
 }
 
 // AlarmBackend is the part of [Backend] that keeps the object's alarm. Times are positive, in
 // milliseconds since the epoch.
 type AlarmBackend interface {
-	// SetAlarm adds to the event's batch that the alarm fires at a time. It returns ErrBadArgument
-	// if the class has no handler.
+	// SetAlarm sets the alarm in the event's batch. It returns ErrBadArgument if the class has no
+	// handler.
 	SetAlarm(ctx context.Context, at int64) error
 	// Alarm returns the time to which the alarm is set. ok is false if there is none, or if its
 	// handler has just begun.
 	Alarm(ctx context.Context) (at int64, ok bool, err error)
-	// DeleteAlarm adds to the event's batch that the alarm is deleted.
+	// DeleteAlarm deletes the alarm in the event's batch.
 	DeleteAlarm(ctx context.Context) error
 }
 
 // maxAlarm is the first time that is too late for an alarm.
 var maxAlarm = time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// SetAlarm sets the object's only alarm and replaces the one before. Like Put, it is part of the
+// SetAlarm sets the object's only alarm and replaces any previous one. Like Put, it is part of the
 // event's batch. A time in the past means now. It fails with [ErrBadArgument] if the class does not
 // handle alarms (see [AlarmInfo]), or if the time is not between the years 1970 and 10000.
 func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
@@ -72,8 +72,9 @@ func alarmTime(at time.Time) (int64, error) {
 	return ms, nil
 }
 
-// Alarm returns the time to which the object's alarm is set, also if its handler has failed and
-// runs again. ok is false if no alarm is set. In the handler that is so until it sets one.
+// Alarm returns the time to which the object's alarm is set, even while a failed run awaits its
+// retry. ok is false if no alarm is set. Inside the handler, ok is false until the handler sets a
+// new alarm.
 func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) {
 	ms, ok, err := s.b.Alarm(ctx)
 	if err != nil || !ok {
@@ -82,11 +83,11 @@ func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) 
 	return time.UnixMilli(ms).UTC(), true, nil // in UTC, so that it is the same on every node
 }
 
-// DeleteAlarm removes the object's alarm, including the remaining runs of an alarm that has failed.
-// Without an alarm it does nothing. It does not stop a handler that runs.
+// DeleteAlarm removes the object's alarm, including the pending retries of a failed alarm. Without
+// an alarm it does nothing. It does not stop a running handler.
 func (s *Storage) DeleteAlarm(ctx context.Context) error { return s.b.DeleteAlarm(ctx) }
 
-// NoAlarmRetry wraps an error so that the alarm that runs is given up and not repeated. Return the
+// NoAlarmRetry wraps an error so that the running alarm is dropped instead of retried. Return the
 // result from the handler, or pass it to [State.Abort]. It returns nil for nil.
 func NoAlarmRetry(reason error) error {
 	if reason == nil {
@@ -125,7 +126,7 @@ func newAlarm(class string, typ reflect.Type, rm reflect.Method) (*Method, error
 // HasAlarm reports whether the class handles alarms.
 func (c Class) HasAlarm() bool { return c.d.alarm != nil }
 
-// Fire runs the handler of alarms, which the class must have. For hosts.
+// Fire runs the alarm handler, which the class must have. For hosts.
 func (c Class) Fire(ctx context.Context, in Instance, info AlarmInfo) error {
 	info.Scheduled = info.Scheduled.UTC() // in UTC, so that it is the same on every node
 	_, _, err := c.d.alarm.Call(ctx, in, Arg{v: reflect.ValueOf(info)}, EncodingNone)

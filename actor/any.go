@@ -89,7 +89,7 @@ func encodeInterface(e *encoder, v reflect.Value) error {
 }
 
 func decodeInterface(d *decoder, v reflect.Value) error {
-	if v.NumMethod() == 0 && !v.IsNil() { // as in encoding/json, a pointer says what type is wanted
+	if v.NumMethod() == 0 && !v.IsNil() { // as in encoding/json, decode into a pointer's target
 		if p := v.Elem(); p.Kind() == reflect.Pointer && !p.IsNil() {
 			if c, err := d.peek(); err != nil || c != 0xc0 {
 				return codecOf(p.Type().Elem()).decode(d, p.Elem())
@@ -200,7 +200,7 @@ func (d *decoder) anyMap() (any, error) {
 	return m, nil
 }
 
-// ext decodes a time, a reference to an earlier text, or an extension that the program has
+// ext decodes a time, a reference to an interned string, or an extension that the program has
 // registered.
 func (d *decoder) ext() (any, error) {
 	raw, err := d.raw()

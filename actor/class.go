@@ -26,7 +26,7 @@ type definition struct {
 	resumes bool    // and is a SocketResumer
 }
 
-// ClassOptions has the result of a class's options.
+// ClassOptions holds the settings of a class.
 type ClassOptions struct {
 	AllowStaleReplies bool
 	Interleaved       bool
@@ -41,11 +41,11 @@ type ClassOptions struct {
 	upgrade *func(context.Context, *State, int) error
 }
 
-// ClassOption changes a class.
+// ClassOption configures a class.
 type ClassOption func(*ClassOptions)
 
 // AllowStaleReplies lets replies leave without proof that the object had not moved meanwhile. Reads
-// are faster, and may return old values while the network is broken. Replies still wait for the
+// are faster, and may return stale values during a network partition. Replies still wait for the
 // writes before them.
 func AllowStaleReplies() ClassOption { return func(o *ClassOptions) { o.AllowStaleReplies = true } }
 
@@ -69,9 +69,9 @@ func IdleTimeout(d time.Duration) ClassOption { return func(o *ClassOptions) { o
 // limit must be positive.
 func MailboxLimit(n int) ClassOption { return func(o *ClassOptions) { o.MailboxLimit = n } }
 
-// StorageLimit is how many bytes an object may store, keys and encoded values together. It must be
-// positive. Without it there is no limit. A write that would exceed the limit, and grow the object,
-// fails with [ErrStorageFull]. Reads, deletions and smaller values work.
+// StorageLimit sets how many bytes an object may store, keys and encoded values together. It must
+// be positive. Without it there is no limit. A write that would exceed the limit, and grow the
+// object, fails with [ErrStorageFull]. Reads, deletions and smaller values work.
 //
 // With a limit, each write also reads what it replaces. You may add, change and remove the limit at
 // any time: what was stored without one is measured at the next write.
@@ -79,7 +79,7 @@ func StorageLimit(bytes int64) ClassOption {
 	return func(o *ClassOptions) { o.StorageLimit = bytes }
 }
 
-// Version is a number of your choice that operators see. It shows which nodes run which code. It
+// Version sets a number of your choice that operators see. It shows which nodes run which code. It
 // must be positive. See [StateVersion] for the version of what objects store.
 func Version(n int) ClassOption { return func(o *ClassOptions) { o.Version = n } }
 
@@ -89,10 +89,9 @@ func Version(n int) ClassOption { return func(o *ClassOptions) { o.Version = n }
 //
 //	func(ctx context.Context [, arg A]) ([R,] error)
 //
-// A method with a context and any other shape is a mistake. [Class.Err] reports it by name, and so
-// does every host that is given the class. Exported methods without a context cannot be called.
-// Neither can the method Alarm, which handles alarms: see [AlarmInfo], and the methods of a
-// [SocketHandler].
+// A method with a context and any other signature is an error. [Class.Err] reports it by name, and
+// so does every host that is given the class. Exported methods without a context cannot be called.
+// Neither can the alarm handler Alarm (see [AlarmInfo]) or the methods of a [SocketHandler].
 func Define[T any](name string, newT func(context.Context, *State) (T, error),
 	opts ...ClassOption) Class {
 	d := &definition{name: name, methods: map[string]*Method{}}
@@ -180,7 +179,7 @@ func (c Class) Name() string {
 	return c.d.name
 }
 
-// Err says what is wrong with the definition. It returns nil if nothing is.
+// Err returns the errors in the class's definition, or nil.
 func (c Class) Err() error {
 	if c.d == nil {
 		return errors.New("class: the zero Class is not defined: use actor.Define")
@@ -188,7 +187,7 @@ func (c Class) Err() error {
 	return c.d.err
 }
 
-// Options returns the result of the class's options.
+// Options returns the settings of the class.
 func (c Class) Options() ClassOptions { return c.d.opts }
 
 // Methods lists the methods that can be called, sorted. The caller must not change the list.
@@ -217,7 +216,7 @@ func (c Class) NoMethod(name string) *Error {
 		Message: fmt.Sprintf("no method %.100q: class %s %s", name, c.d.name, has)}
 }
 
-// Instance is what a constructor returned: the memory of one activation.
+// Instance holds the value that a constructor returned: the memory of one activation.
 type Instance struct{ v reflect.Value }
 
 // Value returns what the constructor returned. For test kits.

@@ -17,11 +17,11 @@ const (
 )
 
 // maxNesting is how deep lists, maps and structs may be nested. Encoders and decoders are
-// recursive: without a limit, a value that contains itself would end the process.
+// recursive: without a limit, a value that contains itself would overflow the stack.
 const maxNesting = 100
 
-// Marshal encodes a value as stored values, arguments and results are encoded: as msgpack. It
-// returns an error if Unmarshal could not give the value back; the error names the field.
+// Marshal encodes v as msgpack, the format of stored values, arguments and results. It returns an
+// error if Unmarshal could not restore the value; the error names the field.
 //
 // Struct fields are named by their msgpack tag, else by their json tag. Fields that are not
 // exported are left out, as in encoding/json. A type may have its own encoding: by the methods of
@@ -57,12 +57,13 @@ var (
 	decoders = sync.Pool{New: func() any { return new(decoder) }}
 )
 
-// Unmarshal decodes what Marshal wrote into the variable that into points to. It does not keep b.
-// Bytes after the value are an error. No bytes are read as nil, because a Raw has none for nil.
+// Unmarshal decodes the output of Marshal into the variable that into points to. It does not retain
+// b. Bytes after the value are an error. Empty input decodes as nil, because an empty Raw stands
+// for nil.
 //
-// The result does not depend on what the variable held, and shares no memory with it, with one
-// exception: a field of a struct that the stored value does not have, because the field is newer,
-// keeps its content, so that a program can set defaults first.
+// The result does not depend on the variable's old value, and shares no memory with it. There is
+// one exception: a struct field that was added after the value was stored keeps its content, so
+// that a program can set defaults first.
 //
 // The variable may be of another type than the encoded value if that type can hold the value:
 // 3.0 fits an int, and 300 does not fit an int8. Names of fields match as in encoding/json, which
@@ -121,7 +122,7 @@ func decode(e Encoding, b []byte, into any) error {
 		e)
 }
 
-// placed is an error with its place in the value.
+// placed is an error with the path of the field or element that caused it.
 type placed struct {
 	path string
 	err  error
@@ -157,7 +158,7 @@ func codecOf(t reflect.Type) *codec {
 	}
 	b := builder{codecs: map[reflect.Type]*codec{}, shapes: map[reflect.Type]*shape{}}
 	b.codec(t)
-	for t, c := range b.codecs { // only now, because codecs of recursive types refer to each other
+	for t, c := range b.codecs { // publish last: codecs of recursive types refer to each other
 		codecs.LoadOrStore(t, c)
 	}
 	c, _ := codecs.Load(t)

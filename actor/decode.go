@@ -12,8 +12,8 @@ import (
 type decoder struct {
 	b      []byte
 	depth  int
-	offset int      // for the next time, see offsetEntry
-	texts  []string // texts to which later values can refer, see shape.intern
+	offset int      // UTC offset of the next time value, see offsetEntry
+	texts  []string // interned strings, see decoder.intern
 }
 
 func isText(c byte) bool {
@@ -24,8 +24,8 @@ func isMap(c byte) bool    { return c >= 0x80 && c < 0x90 || c == 0xde || c == 0
 func isExt(c byte) bool    { return c >= 0xd4 && c <= 0xd8 || c >= 0xc7 && c <= 0xc9 }
 func isNumber(c byte) bool { return c < 0x80 || c >= 0xe0 || c >= 0xca && c <= 0xd3 }
 
-// wrongKind returns err, if it is not nil. Otherwise it says what the value is and where it does
-// not fit.
+// wrongKind returns err, if it is not nil. Otherwise it returns an error saying that a value with
+// the first byte c does not fit type t.
 func wrongKind(c byte, t reflect.Type, err error) error {
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (d *decoder) peek() (byte, error) {
 	return d.b[0], nil
 }
 
-// skip skips the byte that peek returned without an error.
+// skip consumes the byte that peek returned, unless err is set. It returns err.
 func (d *decoder) skip(err error) error {
 	if err == nil {
 		d.b = d.b[1:]
@@ -147,8 +147,7 @@ func noFit(n num, t reflect.Type) error {
 	return fmt.Errorf("%v does not fit a variable of type %v", n, t)
 }
 
-// scalar prepares v for a value other than nil. null says that the value was nil, and that v is
-// set.
+// scalar peeks at the next value. If that is nil, scalar consumes it, zeroes v and sets null.
 func (d *decoder) scalar(v reflect.Value) (c byte, null bool, err error) {
 	c, err = d.peek()
 	if err == nil && c == 0xc0 {
@@ -258,7 +257,7 @@ func decodeString(d *decoder, v reflect.Value) error {
 		n, err := d.number(v.Type())
 		v.SetString(n.String())
 		return err
-	case isExt(c): // a time, or a reference to an earlier text
+	case isExt(c): // a time, or a reference to an interned string
 		x, err := d.any()
 		switch x := x.(type) {
 		case string:
@@ -282,7 +281,7 @@ func decodeBytes(d *decoder, v reflect.Value) error {
 		return wrongKind(c, v.Type(), nil)
 	}
 	b, err := d.blob()
-	// Never reuse the old array: others may have it.
+	// Never reuse the old array: it may be shared.
 	v.SetBytes(append(make([]byte, 0, len(b)), b...))
 	return err
 }
@@ -309,7 +308,7 @@ func (c *codec) decodePointer(d *decoder, v reflect.Value) error {
 	if null || err != nil {
 		return err
 	}
-	p := reflect.New(v.Type().Elem()) // never reuse the old one: others may have it
+	p := reflect.New(v.Type().Elem()) // never reuse the old one: it may be shared
 	if err := c.decode(d, p.Elem()); err != nil {
 		return err
 	}

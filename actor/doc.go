@@ -24,8 +24,8 @@
 //
 // # Storage
 //
-// [Storage] holds values under keys. All that an event writes takes effect as one batch when the
-// event ends, also if it ends with an error. [Storage.Transaction] undoes writes if its function
+// [Storage] holds values under keys. Everything an event writes takes effect as one batch when the
+// event ends, even if it ends with an error. [Storage.Transaction] undoes writes if its function
 // fails. [Storage.SetAlarm] wakes the object at a given time; see [AlarmInfo].
 //
 // New code meets objects that older code has stored. If it cannot read them as they are,
@@ -43,12 +43,12 @@
 // # Errors
 //
 // Every error that crosses the API is an [*Error]. Its Outcome says whether you may send the call
-// again. After [DidNotRun] the call had no effect. After [MayHaveRun] nobody knows. After [Ran] the
-// error is the answer of the call. Use errors.Is with the sentinels below.
+// again. After [DidNotRun] the call had no effect. After [MayHaveRun] it may or may not have run.
+// After [Ran] the error is the result of the call. Use errors.Is with the sentinels below.
 //
 // The table shows code, sentinel, usual outcome and flags: r Retryable, o Overloaded, m Remote, x
-// Reset, - none. Flags in brackets are set only where they apply. An error that a method passes on
-// from its own storage or calls is the method's answer: Ran, and Remote.
+// Reset, - none. Flags in brackets are set only where they apply. An error that a method returns
+// from its own storage operations or calls counts as the method's result: Ran, and Remote.
 //
 //	 1 CodeMoved         ErrMoved          any        r x (m)
 //	     The owner's lease is over: another node has the object, or will have it. If the call did

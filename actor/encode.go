@@ -16,13 +16,13 @@ type encoder struct {
 
 	// loose: the value is in an any, so it will be decoded without its type.
 	loose bool
-	// offset: the next time's offset is written before it, see offsetEntry.
+	// offset: the UTC offset of the next time value is already written, see offsetEntry.
 	offset bool
 }
 
 var errNesting = fmt.Errorf("it is nested deeper than %d, or leads back to itself", maxNesting)
 
-// maxHops bounds the pointers and interfaces between one list, map or struct and the next.
+// maxHops bounds the pointers and interfaces on the path from the root to a value.
 const maxHops = 10 * maxNesting
 
 // enter must be called before the items of a list, map or struct. The caller lowers depth after

@@ -91,7 +91,7 @@ type Outcome uint8
 const (
 	DidNotRun  Outcome = 1 // the call had no effect
 	MayHaveRun Outcome = 2 // unknown; its effects may also come later
-	Ran        Outcome = 3 // the call ran; the error is its answer
+	Ran        Outcome = 3 // the call ran; the error is its result
 )
 
 func (o Outcome) String() string {
@@ -104,19 +104,19 @@ func (o Outcome) String() string {
 	return "may have run"
 }
 
-// Error is every error that crosses the API. errors.Is compares codes, and for application errors
-// also App. So use it with the sentinels.
+// Error is the type of every error that crosses the API. errors.Is compares codes, and for
+// application errors also App. So use it with the sentinels.
 type Error struct {
 	Code    Code
 	Outcome Outcome
-	// Retryable: the cause passes, and a later call may succeed. Outcome, not Retryable, says
+	// Retryable: the cause is transient, and a later call may succeed. Outcome, not Retryable, says
 	// whether the call is safe to send again.
 	Retryable bool
 	// Overloaded: the cause is load, and calling again at once makes it worse. Remote: the error
 	// arose in the object's code. Reset: the activation was reset. Its memory is gone, its storage
 	// is not.
 	Overloaded, Remote, Reset bool
-	// Relayed: another object's call failed so, and the method returned that error. Conflict: the
+	// Relayed: a call to another object failed, and the method returned that error. Conflict: the
 	// idempotency key belongs to an earlier call of another method, or with another argument.
 	Relayed, Conflict bool
 	// App is the application's own name for the error, see [Fail]. Message is the text; if it is
@@ -158,7 +158,7 @@ var (
 )
 
 // failure returns err, or nil if err is a nil *Error. CheckIdempotencyKey and others return an
-// *Error. A method that returns their nil as an error returns an interface that is not nil.
+// *Error. If a method returns such a nil pointer as its error, the interface is not nil.
 func failure(err error) error {
 	if e, ok := err.(*Error); ok && e == nil {
 		return nil
@@ -215,8 +215,7 @@ func (e *Error) WithCause(cause error) *Error {
 	return e
 }
 
-// Fail returns an error of the application. Callers get app in Error.App, and errors.Is compares
-// it. So
+// Fail returns an application error. Callers get app in Error.App, and errors.Is compares it. So
 //
 //	errors.Is(err, actor.Fail("sold-out", ""))
 //

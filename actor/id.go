@@ -64,9 +64,8 @@ func ValidateClass(class string) error {
 		ok = letter || i > 0 && (c >= '0' && c <= '9' || c == '_')
 	}
 	if !ok {
-		return badArgument(
-			"class %.100q: want a letter and then up to %d letters, digits or underscores", class,
-			MaxClassBytes-1)
+		return badArgument("class %.100q: want a letter and then up to %d letters, digits "+
+			"or underscores", class, MaxClassBytes-1)
 	}
 	return nil
 }

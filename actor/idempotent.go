@@ -19,33 +19,32 @@ const (
 
 // IdempotentHours is how long earlier versions kept a key at most.
 //
-// Deprecated: The age of a key does not count any more, because a node cannot trust its clock that
-// far.
+// Deprecated: The age of a key no longer matters, because a node cannot trust its clock that far.
 const IdempotentHours = 24
 
 // Idempotent makes a call take effect at most once, however often it is sent. key names the call
 // among all calls of the object. The caller chooses it.
 //
-// The method's writes and its answer, including an application's error, are stored in one batch. A
-// later call with the same key does not run the method. It returns the stored answer, whatever
-// time, crash or hand-over lies between. So a caller may answer every outcome but [Ran] by calling
-// again with the same key. The client does that itself until the deadline, after a lost connection
-// and after [MayHaveRun] with Retryable.
+// The method's writes and its reply, which may be an application error, are stored in one batch. A
+// later call with the same key does not run the method. It returns the stored reply, even much
+// later or after a crash or hand-over. So a caller may retry with the same key after any outcome
+// but [Ran]. The client retries automatically until the deadline, after a lost connection and after
+// [MayHaveRun] with Retryable.
 //
-// key is 1 to 256 bytes of UTF-8 without NUL. Otherwise the call fails with [ErrBadArgument]. It
-// also fails so if an earlier call with the key had another method or argument. Arguments are
+// key is 1 to 256 bytes of UTF-8 without NUL. Otherwise the call fails with [ErrBadArgument]. The
+// same happens if an earlier call with the key had another method or argument. Arguments are
 // compared as they were sent: JSON differs from msgpack.
 //
-// An object remembers its last 1,024 keys, as long as their answers together take no more than 1
-// MiB. When a key is added that exceeds this, the oldest keys are forgotten. A call with a
-// forgotten key runs anew. The age of a key does not matter, and DeleteAll forgets none.
+// An object remembers its last 1,024 keys, as long as their replies together take no more than
+// 1 MiB. When a key is added that exceeds this, the oldest keys are forgotten. A call with a
+// forgotten key runs again. The age of a key does not matter, and DeleteAll forgets none.
 //
-//   - The answer is in one batch with the writes only if the method submits nothing before its end.
-//     Before the method goes outside (Await, a call to another object), or writes before a Sync, the
-//     object notes that the call has begun. If the call is then cut off by a crash, a reset or the
-//     loss of the lease, it is not run again. Calls with its key fail with [ErrInterrupted] and
-//     MayHaveRun.
-//   - An answer of more than 256 KiB is not stored. A later call with its key fails with
+//   - The reply is in the same batch as the writes only if the method submits nothing before its
+//     end. Before the method goes outside (Await, a call to another object), or writes before a
+//     Sync, the object records that the call has begun. If the call is then interrupted by a crash,
+//     a reset or the loss of the lease, it is not run again. Calls with its key fail with
+//     [ErrInterrupted] and MayHaveRun.
+//   - A reply of more than 256 KiB is not stored. A later call with its key fails with
 //     [ErrNotStored] and Ran.
 //   - A batch has at most 8,000 keys and 6 MiB.
 func Idempotent(key string) CallOption {
@@ -57,7 +56,7 @@ func Idempotent(key string) CallOption {
 	}
 }
 
-// CheckIdempotencyKey returns what is wrong with a key, or nil.
+// CheckIdempotencyKey returns an error if key is not a valid idempotency key.
 func CheckIdempotencyKey(key string) *Error {
 	why := ""
 	switch {
@@ -73,7 +72,6 @@ func CheckIdempotencyKey(key string) *Error {
 		return nil
 	}
 	return &Error{Code: CodeBadArgument, Outcome: DidNotRun,
-		Message: fmt.Sprintf(
-			"the idempotency key %.40q %s: want 1 to %d bytes of UTF-8 without NUL", key, why,
-			MaxIdempotencyKey)}
+		Message: fmt.Sprintf("the idempotency key %.40q %s: want 1 to %d bytes of UTF-8 "+
+			"without NUL", key, why, MaxIdempotencyKey)}
 }

@@ -18,9 +18,9 @@ import (
 // large integers in an any, and text that is not UTF-8.
 
 // marshalJSON encodes a result. It passes a pointer to encoding/json, because some types have
-// MarshalJSON only for pointers. It does not escape "<", because people read results, and no page
-// contains them. It makes the output of a type's own MarshalJSON valid, as encoding/json does with
-// strings.
+// MarshalJSON only for pointers. It does not escape "<", because people read results, and no HTML
+// page embeds them. It replaces invalid UTF-8 in the output of a custom MarshalJSON, as
+// encoding/json does with strings.
 func marshalJSON(v any) ([]byte, error) {
 	if r := reflect.ValueOf(v); r.IsValid() {
 		v = pointer(withPointers(r))
@@ -56,7 +56,7 @@ func unmarshalJSON(b []byte, into any) error {
 	return err
 }
 
-// wantedJSON says which JSON a value of type t is read from.
+// wantedJSON describes the JSON that type t expects, for error messages.
 func wantedJSON(t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.Bool:
@@ -251,8 +251,8 @@ func setNumbers(v reflect.Value) error {
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if f := v.Type().Field(i); f.IsExported() || f.Anonymous &&
-				f.Type.Kind() == reflect.Struct {
+			if f := v.Type().Field(i); f.IsExported() ||
+				f.Anonymous && f.Type.Kind() == reflect.Struct {
 				if err := setNumbers(v.Field(i)); err != nil {
 					return at(f.Name, err)
 				}

@@ -8,8 +8,8 @@ import (
 	"slices"
 )
 
-// natural decodes JSON for an any. ok is false if json.Marshal would not write a number in the same
-// way again.
+// natural decodes JSON for an any. ok is false if a number would not survive a round trip through
+// json.Marshal.
 func natural(text []byte) (v any, ok bool) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
@@ -78,7 +78,7 @@ func hides(v reflect.Value) bool {
 
 // encode encodes a struct. It encodes the result of MarshalJSON like a value in an any, or as bytes
 // if a number would change. A map or list gets a length of four bytes, even if fewer would do. That
-// tells it from a map of the struct's fields.
+// distinguishes it from a map of the struct's fields.
 func (m *jsonMethods) encode(e *encoder, v reflect.Value) error {
 	if !hides(v) {
 		return m.plain.encode(e, v)

@@ -18,9 +18,9 @@ type ListOptions struct {
 // maxListBytes bounds what one List holds in memory.
 const maxListBytes = 64 << 20
 
-// List returns the selected entries in the order of their keys' bytes. An empty range is no error.
-// List holds all entries in memory and fails if they exceed 64 MiB. For more, set a Limit and go on
-// with StartAfter (in reverse: End), or use All.
+// List returns the selected entries in the order of their keys' bytes. An empty range is not an
+// error. List holds all entries in memory and fails if they exceed 64 MiB. For more, set a Limit
+// and continue with StartAfter (in reverse: End), or use All.
 func (s *Storage) List(ctx context.Context, o ListOptions) ([]Entry, error) {
 	r, err := o.bounds()
 	if err != nil {
@@ -45,14 +45,14 @@ const (
 //	for e, err := range s.All(ctx, actor.ListOptions{Prefix: "job/"}) {
 //
 // It holds at most 1 MiB and one value in memory. An error ends the loop. The body of the loop may
-// write. Each entry is as it is when the loop reaches it: the loop sees what was written ahead of
-// it, and does not see what was deleted there. A new loop starts from the beginning.
+// write. The loop sees writes and deletions of keys that it has not reached yet. A new loop starts
+// from the beginning.
 func (s *Storage) All(ctx context.Context, o ListOptions) iter.Seq2[Entry, error] {
 	return s.all(ctx, o, func() error { return nil })
 }
 
-func (s *Storage) all(ctx context.Context, o ListOptions, check func() error) iter.Seq2[Entry,
-	error] {
+func (s *Storage) all(ctx context.Context, o ListOptions,
+	check func() error) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		r, err := o.bounds()
 		p := pager{s: s, r: r, size: 16}
@@ -92,7 +92,7 @@ func (p *pager) read(ctx context.Context) error {
 	return err
 }
 
-// give yields the entries of the page until a write makes them old. It returns false if the loop
+// give yields the entries of the page until a write makes them stale. It returns false if the loop
 // has ended.
 func (p *pager) give(yield func(Entry, error) bool) bool {
 	for _, e := range p.page {
@@ -119,7 +119,7 @@ func (p *pager) give(yield func(Entry, error) bool) bool {
 	return true
 }
 
-// bounds checks o and makes StartAfter and Prefix part of Start and End.
+// bounds validates o and folds StartAfter and Prefix into Start and End.
 func (o ListOptions) bounds() (ListOptions, error) {
 	if o.Start != "" && o.StartAfter != "" {
 		return o, inEvent(CodeBadArgument,

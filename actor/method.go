@@ -83,8 +83,8 @@ type Arg struct {
 	scalar
 }
 
-// Decode decodes the method's argument. skim, if not nil, first checks the bytes for what a decoder
-// must not see. The argument shares nothing with b. After an error the method has not run.
+// Decode decodes the method's argument. skim, if not nil, first rejects input that is unsafe to
+// decode. The argument shares nothing with b. After an error the method has not run.
 func (m *Method) Decode(e Encoding, b []byte,
 	skim func(Encoding, reflect.Type, []byte) error) (arg Arg, err *Error) {
 	given := e != EncodingNone && len(b) > 0
@@ -102,7 +102,7 @@ func (m *Method) Decode(e Encoding, b []byte,
 	if e == EncodingMsgpack && m.plain.arg != 0 && arg.read(m.plain.arg, b) {
 		return arg, nil
 	}
-	// A type may decode itself, with code of the user's.
+	// A type's custom decoder is user code, and may panic.
 	defer func() {
 		if r := recover(); r != nil {
 			err = m.bad(fmt.Sprintf("cannot read its argument of type %v: panic: %v", m.Arg, r))
@@ -121,8 +121,8 @@ func (m *Method) Decode(e Encoding, b []byte,
 }
 
 func isNil(e Encoding, b []byte) bool {
-	return e == EncodingMsgpack && len(b) == 1 && b[0] == 0xc0 || e == EncodingJSON &&
-		string(b) == "null"
+	return e == EncodingMsgpack && len(b) == 1 && b[0] == 0xc0 ||
+		e == EncodingJSON && string(b) == "null"
 }
 
 func (m *Method) bad(why string) *Error {

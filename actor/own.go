@@ -16,7 +16,7 @@ import (
 // This file encodes types that have an encoding of their own, and some types of the standard
 // library.
 
-// A type's own encoding counts only if the type can also decode it. Otherwise its values are
+// A type's custom encoding is used only if the type can also decode it. Otherwise its values are
 // encoded by kind, which can be decoded.
 var (
 	packers = []reflect.Type{reflect.TypeFor[msgpack.CustomEncoder](),
@@ -208,7 +208,7 @@ func (o *own) decode(d *decoder, v reflect.Value) error {
 	if err != nil || c == 0xc0 {
 		return d.skip(err)
 	}
-	// The value is older than the type's methods, or is a number for a big.Int.
+	// The value was stored before the type had these methods, or is a number for a big.Int.
 	if !isText(c) {
 		if v.Kind() != reflect.Struct || o.promoter >= 0 {
 			return o.plain.decode(d, v)
@@ -242,7 +242,7 @@ func encodePacked(e *encoder, v reflect.Value) error {
 	}
 	start := len(e.b)
 	enc := msgpack.GetEncoder()
-	enc.Reset((*sink)(e)) // also undoes what an earlier value's method has set
+	enc.Reset((*sink)(e)) // also resets options that an earlier custom encoder set
 	enc.SetCustomStructTag("json")
 	enc.UseCompactInts(true)
 	enc.SetSortMapKeys(true)

@@ -2,20 +2,20 @@ package actor
 
 import "context"
 
-// PageBackend is a second key space of an object's storage, for what keeps files there in pages, as
-// package actor/sqlite does. Storage does not list it, and [Storage.DeleteAll] removes it.
+// PageBackend is a second key space of an object's storage, for packages that store files as pages,
+// such as actor/sqlite. Storage does not list it, and [Storage.DeleteAll] removes it.
 //
-// The rules of [Backend] hold. Writes join the event's batch, and transactions take them back.
+// The rules of [Backend] apply. Writes join the event's batch, and transactions roll them back.
 type PageBackend interface {
 	// Page returns the value under a key. The caller must not change it. The host caches only
 	// values with a key of one byte, because readers of pages have a cache of their own.
 	Page(ctx context.Context, key string) (raw []byte, ok bool, err error)
 	// WritePages adds writes to the event's batch: all of them, or none if it fails. A zero Value
-	// removes the key. No key is empty or comes twice. The values' bytes belong to the host from
+	// removes the key. No key is empty or appears twice. The values' bytes belong to the host from
 	// then on.
 	WritePages(ctx context.Context, entries []Entry) error
-	// OnDrop has fn called when the activation has been dropped, for whatever reason. An event that
-	// was cut off may still run then. fn has a goroutine of its own.
+	// OnDrop registers fn to run on its own goroutine after the activation is dropped for any
+	// reason. A cancelled event may still be running at that time.
 	OnDrop(fn func())
 }
 

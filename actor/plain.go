@@ -267,7 +267,7 @@ func readInto(b []byte, into any) (ok bool) {
 		}
 	case *[]byte:
 		if raw, ok := readBlob(b, 0xc4); ok && p != nil {
-			// Never reuse the old array: others may have it.
+			// Never reuse the old array: it may be shared.
 			*p = append(make([]byte, 0, len(raw)), raw...)
 			return true
 		}

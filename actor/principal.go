@@ -2,14 +2,14 @@ package actor
 
 import "context"
 
-// Principal says who calls. Role is the kind of caller, and Name is the caller's name. The
-// application defines both, except for callers that a certificate names: their Role is client,
+// Principal identifies a caller. Role is the kind of caller, and Name is the caller's name. The
+// application defines both, except for callers identified by a certificate: their Role is client,
 // reader or admin.
 type Principal struct{ Role, Name string }
 
-// Caller returns who began the chain of calls that the running event belongs to: the user that the
-// gateway named, whatever objects lie between. It is zero if nobody was named, in the handler of an
-// alarm and in a function of [State.WaitUntil].
+// Caller returns the principal that began the running event's call chain: the user that the gateway
+// identified, however many objects lie between. It is zero for anonymous calls, in an alarm handler
+// and in a function passed to [State.WaitUntil].
 func Caller(ctx context.Context) Principal {
 	if p := CallerOf(ctx); p != nil {
 		return *p
@@ -17,29 +17,29 @@ func Caller(ctx context.Context) Principal {
 	return Principal{}
 }
 
-// WithCaller returns a context whose calls are made for p. A gateway that is no web server calls it
-// once it knows its user; package web has WithCaller for requests. A cluster with certificates
-// believes it only from gateways and nodes.
+// WithCaller returns a context whose calls are made on behalf of p. A custom gateway calls it after
+// it has identified its user; for HTTP requests, use WithCaller of package web. A cluster with
+// certificates trusts p only if it comes from a gateway or a node.
 func WithCaller(ctx context.Context, p Principal) context.Context {
 	return context.WithValue(ctx, CallerKey{}, &p)
 }
 
-// Access is a request about which an application's Authorize decides.
+// Access describes a request that the application's Authorize allows or refuses.
 type Access struct {
-	Caller Principal // who began the chain of calls; zero if nobody was named
+	Caller Principal // the principal that began the call chain; zero if anonymous
 	Via    ID        // the object that makes the call; zero if none does
-	Object ID        // Key is empty if the request is about a class, Class too if it is about all
+	Object ID        // Key is empty for a whole class; both parts are empty for all classes
 	Action string    // one of the actions below
-	Method string    // of a call, or the handler of a socket event
+	Method string    // the called method, or the handler of a socket event
 }
 
-// What an Access may be about. More may be added, so refuse the actions that you do not know.
+// Values of Access.Action. More may be added, so refuse the actions that you do not know.
 const (
 	ActionCall          = "call"        // a call of a method
 	ActionSocketOpen    = "socket.open" // a new WebSocket
 	ActionSocketMessage = "socket.message"
 	ActionObjects       = "objects" // listing a class's objects
-	ActionInspect       = "inspect" // looking at an object from outside
+	ActionInspect       = "inspect" // inspecting an object without waking it
 	ActionStorage       = "storage" // reading what an object has stored
 	ActionExport        = "export"
 	ActionImport        = "import"

@@ -14,10 +14,10 @@ type Ref interface {
 	Start(ctx context.Context, method string, arg any, opts ...CallOption) *Pending
 }
 
-// CallOption changes one call.
+// CallOption configures one call.
 type CallOption func(*CallOptions)
 
-// CallOptions has the result of a call's options. For implementations of Ref.
+// CallOptions holds the settings of a call. For implementations of Ref.
 type CallOptions struct {
 	Idempotent string // empty: none
 	Err        *Error // the call must fail with a copy of it; nil: the options are valid
@@ -37,7 +37,7 @@ func ApplyCallOptions(opts []CallOption) CallOptions {
 	return o
 }
 
-// Waiter waits for the answer of one call. Implementations of Ref give one to NewPending.
+// Waiter waits for the reply to one call. Implementations of Ref give one to NewPending.
 type Waiter interface {
 	Wait(ctx context.Context, reply any) error
 }

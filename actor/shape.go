@@ -197,7 +197,7 @@ func (b *builder) add(s *shape, f reflect.StructField, g tag, taken map[string]b
 	}
 }
 
-// outer returns a field of a struct that is embedded as f, as a field of the outer struct.
+// outer converts w, a field of the embedded struct f, to a field of the outer struct.
 func (f *field) outer(w *field, isPointer bool) *field {
 	x := *w
 	x.index = append(append([]int{}, f.index...), w.index...)
@@ -228,7 +228,7 @@ func (s *shape) addListed(own *field, within *shape, isPointer, inline bool) {
 	}
 }
 
-// encodeLost encodes an embedded pointer to a struct type that is not exported.
+// encodeLost refuses an embedded pointer to an unexported struct type, which could not be decoded.
 func encodeLost(e *encoder, v reflect.Value) error {
 	return fmt.Errorf("it is embedded as a pointer, and %v is not exported: it could not be decoded; embed the struct itself",
 		v.Type().Elem())

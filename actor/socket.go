@@ -10,22 +10,23 @@ import (
 )
 
 // SocketHandler is implemented by the objects of a class that accepts WebSockets. Callers cannot
-// call its methods. Each of them runs as an event of its own.
+// call its methods. Each of them runs as a separate event.
 //
 // A gateway holds the sockets. They stay open when the object leaves memory, moves to another
 // machine, loses its machine, or gets new code.
 type SocketHandler interface {
-	// Accept decides about a new socket. If it returns an error, the socket is refused: see
-	// [Refuse]. What it sends to the socket arrives before everything later.
+	// Accept accepts or refuses a new socket. If it returns an error, the socket is refused: see
+	// [Refuse]. Messages that it sends to the socket arrive before any later ones.
 	Accept(ctx context.Context, s *Socket, r *SocketRequest) error
 	// Message handles a message. The messages of one socket come in order, one at a time. An error
-	// changes nothing for the socket; the command tail shows it. If Message takes longer than a
-	// minute, the socket is closed with code 1012.
+	// does not affect the socket; the tail command shows it. If Message takes longer than a minute,
+	// the socket is closed with code 1012.
 	Message(ctx context.Context, s *Socket, m Message) error
 	// Closed runs when an accepted socket has ended, whichever side has closed it. It runs at least
-	// once, and what it writes takes effect once. If a gateway and the object's machine die within
-	// 3 s of each other, it does not run. So ask [State.Sockets] for the open sockets, and store no
-	// such list. If a machine dies during Accept, Closed may run though Accept has had no effect.
+	// once, and its writes take effect once. If a gateway and the object's machine die within 3 s
+	// of each other, it does not run. So ask [State.Sockets] for the open sockets, and do not store
+	// your own list. If a machine dies during Accept, Closed may run even though Accept has had no
+	// effect.
 	Closed(ctx context.Context, s *Socket, c CloseReason) error
 }
 
@@ -84,7 +85,7 @@ func Refuse(status int, text string) error {
 	return &refusal{status, text}
 }
 
-// Refusal returns what Refuse was given. For hosts.
+// Refusal returns the status and text of an error made by Refuse. For hosts.
 func Refusal(err error) (status int, text string, ok bool) {
 	if r := (*refusal)(nil); errors.As(err, &r) {
 		return r.status, r.text, true
@@ -93,12 +94,12 @@ func Refusal(err error) (status int, text string, ok bool) {
 }
 
 // Socket is a WebSocket of the object. Use it only in events of the object, with their context.
-// Like what an event writes, what it does with sockets takes effect when the event has ended and
-// its writes are durable, or before it waits outside. If the event panics, nothing happens.
+// Socket operations take effect when the event has ended and its writes are durable, or before it
+// waits outside. If the event panics, they are discarded.
 type Socket struct{ b SocketBackend }
 
-// SocketBackend is one socket below a [Socket]. Hosts implement it. The Socket has checked the
-// limits.
+// SocketBackend is the implementation behind a [Socket]. Hosts implement it. The Socket has checked
+// the limits.
 type SocketBackend interface {
 	ID() string
 	// State returns the tags and the encoded attachment, which is nil if there is none.
@@ -174,7 +175,7 @@ func (s *Socket) SetAttachment(ctx context.Context, v any) error {
 	return s.b.Keep(ctx, tags, raw)
 }
 
-// Send sends a message. To a socket that is closed, it sends nothing.
+// Send sends a message. It does nothing if the socket is closed.
 func (s *Socket) Send(ctx context.Context, m Message) error {
 	if err := m.check(); err != nil {
 		return err
@@ -196,10 +197,11 @@ func (m *Message) check() error {
 	return nil
 }
 
-// Close closes the socket after what was sent to it. The code is 1000, or one from 3000 to 4999
-// whose meaning is yours. The text has at most 123 bytes. Closed then runs as for any socket.
+// Close closes the socket after the messages already sent to it. The code is 1000, or an
+// application-defined code from 3000 to 4999. The text has at most 123 bytes. Closed then runs as
+// for any socket.
 func (s *Socket) Close(ctx context.Context, code int, text string) error {
-	// The codes from 1001 to 1014 are the protocol's own. Some of them suit a server.
+	// The protocol defines the codes 1001 to 1014. A server may send all but three of them.
 	reserved := code == 1004 || code == 1005 || code == 1006
 	if !(code >= 1000 && code <= 1014 && !reserved || code >= 3000 && code <= 4999) {
 		return inEvent(CodeBadArgument, "Close: code %d: want 1000, or 3000 to 4999", code)
@@ -211,7 +213,7 @@ func (s *Socket) Close(ctx context.Context, code int, text string) error {
 	return s.b.Close(ctx, code, text)
 }
 
-// SocketRuntime is what a [Runtime] has if it can hold sockets.
+// SocketRuntime is implemented by a [Runtime] that supports WebSockets.
 type SocketRuntime interface {
 	Sockets(ctx context.Context, tag string) ([]*Socket, error)
 	Broadcast(ctx context.Context, tag string, m Message) error

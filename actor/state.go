@@ -10,12 +10,12 @@ import (
 type State struct {
 	storage Storage
 	runtime Runtime
-	// given has what the State was made of. It is nil if the Runtime has ID and Logger, to save
+	// given is the State's configuration. It is nil if the Runtime has ID and Logger, to save
 	// memory in idle activations.
 	given *StateConfig
 }
 
-// Backend is the storage below a [Storage]. A host implements it, once for each activation.
+// Backend is the storage behind a [Storage]. A host implements it, once for each activation.
 //
 // Each method returns an *Error: ErrNotInEvent if ctx is not, or does not descend from, the context
 // of the activation's running event, and ErrMoved if the lease is over. Storage has checked the
@@ -24,15 +24,15 @@ type State struct {
 type Backend interface {
 	// Get returns the encoded value under key. Neither side changes the bytes.
 	Get(ctx context.Context, key string) (raw []byte, ok bool, err error)
-	// GetMany returns the entries that exist, in ascending order. No key comes twice.
+	// GetMany returns the entries that exist, in ascending order. No key appears twice.
 	GetMany(ctx context.Context, keys []string) ([]Entry, error)
-	// Put adds writes to the event's batch: all of them, or none if it fails. No key comes twice.
+	// Put adds writes to the event's batch: all of them, or none if it fails. No key appears twice.
 	// The values' bytes belong to the Backend from then on.
 	Put(ctx context.Context, entries []Entry, o PutOptions) error
 	// Delete adds deletions to the event's batch, and returns how many of the keys existed. No key
-	// comes twice.
+	// appears twice.
 	Delete(ctx context.Context, keys []string) (int, error)
-	// DeleteAll adds to the event's batch that all keys and the alarm are removed.
+	// DeleteAll removes all keys and the alarm, in the event's batch.
 	DeleteAll(ctx context.Context) error
 	// List returns the entries with o.Start <= key and, unless o.End is empty, key < o.End. If
 	// o.Limit is not 0, it returns at most that many. StartAfter and Prefix are empty, because
@@ -50,7 +50,7 @@ type Backend interface {
 	AlarmBackend
 }
 
-// Runtime is what a State needs from its host beside storage. There is one for each activation. It
+// Runtime is what a State needs from its host besides storage. There is one for each activation. It
 // is safe for concurrent use.
 type Runtime interface {
 	// Object implements State.Object.
@@ -114,10 +114,10 @@ func (s *State) Logger() *slog.Logger {
 //
 // Calls need the context of a running event of this activation, or they fail with [ErrNotInEvent].
 // Before a call, the host submits what the event has written. The call leaves when that and
-// everything before it is durable. So no other object hears of a write that is lost later.
+// everything before it is durable. So no other object can observe a write that is lost later.
 //
-// While the event waits for the answer, in Call or Pending.Wait, it is outside: in an [Interleaved]
-// class other events run. A call goes on after the event that started it has ended. If the
+// While the event waits for the reply, in Call or Pending.Wait, it is outside: in an [Interleaved]
+// class other events run. A call continues after the event that started it has ended. If the
 // activation is reset before the call could leave, the call fails without being sent. At most 1,024
 // calls of one Ref may wait to leave; the next one fails with [ErrOverloaded].
 func (s *State) Object(class, key string) Ref { return s.runtime.Object(class, key) }
@@ -137,14 +137,13 @@ func (s *State) Await(ctx context.Context, fn func(context.Context) error) error
 	return failure(s.runtime.Await(ctx, fn))
 }
 
-// WaitUntil runs fn later as an event of its own, to which nobody waits for an answer. fn has
-// storage and a batch of its own, under the rules of a method. In a class that is not
-// [Interleaved], other events wait for it. The activation stays in memory until fn has ended, and a
-// hand-over waits for it as for any event.
+// WaitUntil runs fn later as a separate event that has no caller. fn has storage and a batch of its
+// own, under the rules of a method. In a class that is not [Interleaved], other events wait for it.
+// The activation stays in memory until fn has ended, and a hand-over waits for it as for any event.
 //
-// An error of fn is logged. fn is lost when the activation is reset or its node dies; set an alarm
-// for what must happen. At most 1,024 functions may wait. WaitUntil panics if there is one more, or
-// if fn is nil.
+// An error from fn is logged. fn is lost when the activation is reset or its node dies; set an
+// alarm for work that must happen. At most 1,024 functions may wait. WaitUntil panics if there is
+// one more, or if fn is nil.
 func (s *State) WaitUntil(fn func(context.Context) error) {
 	if fn == nil {
 		panic("WaitUntil: the function is nil")
@@ -152,14 +151,14 @@ func (s *State) WaitUntil(fn func(context.Context) error) {
 	s.runtime.WaitUntil(func(ctx context.Context) error { return failure(fn(ctx)) })
 }
 
-// BlockConcurrency runs fn in a critical section. Until fn returns, no other event begins or goes
-// on, even while fn is outside. The exception are calls that come back to this object because of a
-// call by fn. Sections may be nested 64 deep.
+// BlockConcurrency runs fn in a critical section. Until fn returns, no other event begins or
+// resumes, even while fn is outside. The exceptions are calls that come back to this object because
+// of a call by fn. Sections may be nested 64 deep.
 //
 // If fn fails, or takes longer than 30 s, the activation is reset. Events that wait for it fail
 // with that error, and BlockConcurrency does not return. Use it in constructors, and for steps that
-// must not be interleaved with anything. [Storage.Transaction] does the same and can also take
-// writes back.
+// must not be interleaved with anything. [Storage.Transaction] does the same and can also roll back
+// writes.
 func (s *State) BlockConcurrency(ctx context.Context, fn func(context.Context) error) error {
 	if fn == nil {
 		return inEvent(CodeBadArgument, "BlockConcurrency: the function is nil")

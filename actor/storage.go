@@ -19,19 +19,19 @@ const (
 
 // Storage is an object's durable storage. It holds values, encoded by [Marshal], under keys in the
 // order of their bytes. A key is any 1 to 2,048 bytes, UTF-8 or not. A value is anything that
-// Marshal accepts, up to 2 MiB encoded. nil is a value like any other: Get finds it. What does not
-// fit fails with [ErrBadArgument], and nothing of the operation is written.
+// Marshal accepts, up to 2 MiB encoded. nil is a value like any other: Get finds it. An operation
+// with an invalid key or value fails with [ErrBadArgument] and writes nothing.
 //
 // Storage works only with the context of a running event of its own activation, or one derived from
 // it. Otherwise every method fails with [ErrNotInEvent]. Each access first makes sure that the
 // object has not moved. If it has, this access and all later ones fail with [ErrMoved].
 //
-// All that an event writes takes effect as one batch when the event ends, also if it ends with an
+// Everything an event writes takes effect as one batch when the event ends, even if it ends with an
 // error. [Storage.Sync] begins a new batch. The reply leaves when the batch is durable. Reads see
 // writes at once.
 type Storage struct {
 	b Backend
-	// writes counts changes, so that All knows when entries that it has read ahead may be old.
+	// writes counts changes, so that All knows when entries that it has read ahead may be stale.
 	writes atomic.Uint64
 }
 
@@ -53,7 +53,7 @@ type Value struct{ raw []byte }
 // NewValue returns a Value that shares raw. For hosts.
 func NewValue(raw []byte) Value { return Value{raw} }
 
-// SharedBytes returns the encoded value, which nobody may change. For hosts.
+// SharedBytes returns the encoded value, which must not be modified. For hosts.
 func SharedBytes(v Value) []byte { return v.raw }
 
 // Decode stores the value in into, a pointer. The result shares nothing with storage. The zero
@@ -91,8 +91,8 @@ func (s *Storage) Get(ctx context.Context, key string, into any) (bool, error) {
 	return true, nil
 }
 
-// GetMany returns the values of the keys that exist, of at most 128. For entries in order, sort the
-// map's keys or use List.
+// GetMany returns the values of the keys that exist. It accepts at most 128 keys. For entries in
+// order, sort the map's keys or use List.
 func (s *Storage) GetMany(ctx context.Context, keys ...string) (map[string]Value, error) {
 	if err := checkKeys(keys); err != nil {
 		return nil, err
@@ -108,17 +108,17 @@ func (s *Storage) GetMany(ctx context.Context, keys ...string) (map[string]Value
 	return values, nil
 }
 
-// PutOptions has the result of the options of a Put.
+// PutOptions holds the settings of a Put.
 type PutOptions struct {
 	Unconfirmed bool
 }
 
-// PutOption changes a Put.
+// PutOption configures a Put.
 type PutOption func(*PutOptions)
 
 // Unconfirmed lets replies, and calls to other objects, leave without waiting for this write. If
-// the owner dies just then, a caller may have heard of a write that is gone, together with
-// everything after it. If the batch contains any other write, what leaves waits for the whole
+// the owner dies just then, a caller may have observed a write that is lost, together with
+// everything after it. If the batch contains any other write, replies and calls wait for the whole
 // batch. Sync waits for every write.
 func Unconfirmed() PutOption { return func(o *PutOptions) { o.Unconfirmed = true } }
 
@@ -183,7 +183,8 @@ func distinct(keys []string) []string {
 }
 
 // DeleteAll removes everything that the object has stored, and its alarm. It is part of the event's
-// batch, whatever the amount. Only DeleteAll leaves nothing behind. It fails within a transaction.
+// batch, however much data there is. Only DeleteAll leaves nothing behind. It fails within a
+// transaction.
 func (s *Storage) DeleteAll(ctx context.Context) error {
 	defer s.writes.Add(1)
 	return s.b.DeleteAll(ctx)

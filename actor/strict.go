@@ -10,10 +10,11 @@ import (
 	"strings"
 )
 
-// CheckJSON finds typing errors in an argument. Decode accepts some of them, as encoding/json does:
-// null for a number, a text or a truth value, and fields that the method does not know. Programs
-// may send these, because a caller may be newer than the class. CheckJSON also reports other
-// errors, because it names the place, the value, and what would be right. For hosts.
+// CheckJSON finds mistakes in a hand-written argument. Decode accepts some of them, as
+// encoding/json does: null for a number, string or boolean, and fields that the method does not
+// know. Programs may send these, because a caller may be newer than the class. CheckJSON also
+// reports other errors, because its messages name the field, the value and the expected form.
+// For hosts.
 func (m *Method) CheckJSON(arg []byte) error {
 	if m.Arg == nil || !json.Valid(arg) {
 		return nil // Decode reports this error

@@ -209,11 +209,11 @@ func (s *shape) decodeList(d *decoder, v reflect.Value) error {
 	return nil
 }
 
-// If a field had the option intern in its msgpack tag, earlier versions wrote a repeated text only
-// once in a value. Later fields refer to it by number. This version reads such references, but does
-// not write them.
+// If a field had the option intern in its msgpack tag, earlier versions wrote a repeated string
+// only once in a value. Later fields refer to it by number. This version reads such references, but
+// does not write them.
 
-// intern remembers the next value for later references, if it is a text.
+// intern remembers the next value for later references, if it is a string.
 func (d *decoder) intern() {
 	peek := decoder{b: d.b}
 	if c, err := peek.peek(); err == nil && isText(c) {
@@ -223,7 +223,7 @@ func (d *decoder) intern() {
 	}
 }
 
-// referredText reads the number of an earlier text from an extension.
+// referredText reads the index of an interned string from an extension.
 func referredText(raw []byte) (n int, ok bool) {
 	if raw[0] < 0xd4 || raw[0] > 0xd6 || raw[1] != 0x80 {
 		return 0, false

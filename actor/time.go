@@ -99,8 +99,8 @@ func parseTime(s string) (time.Time, error) {
 	return t, err
 }
 
-// offsetEntry reads the next value if it is that of an entry with an offset. The offset applies to
-// the next time.
+// offsetEntry consumes the next value if it is a UTC offset. The offset applies to the next time
+// value.
 func (d *decoder) offsetEntry() bool {
 	if len(d.b) < 15 || string(d.b[:7]) != offsetMark {
 		return false

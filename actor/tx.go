@@ -24,22 +24,22 @@ const (
 	txRolledBack
 )
 
-// Savepoint marks a place in what an event has written. Each [Tx] has one. A host implements it,
-// safe for concurrent use.
+// Savepoint marks a position in an event's writes. Each [Tx] has one. A host implements it, safe
+// for concurrent use.
 type Savepoint interface {
 	// Open reports whether the savepoint was neither committed nor rolled back.
 	Open() bool
 	// Commit closes the savepoint and keeps what was written since. It does nothing and returns
 	// false if the savepoint is not open, or if one inside it is.
 	Commit() bool
-	// Rollback closes the savepoint and takes back what was written since. If savepoints inside it
-	// are open, it closes them too if inner is set, and otherwise does nothing and returns false.
+	// Rollback closes the savepoint and undoes the writes made since. If savepoints inside it are
+	// open, it closes them too if inner is set, and otherwise does nothing and returns false.
 	Rollback(inner bool) bool
 }
 
 // Transaction runs fn. Everything that is written meanwhile takes effect together with the rest of
 // the event's batch, or not at all. If fn returns an error or panics, its writes are undone. The
-// object goes on, and Transaction returns the error as it is.
+// object is not reset, and Transaction returns the error unchanged.
 //
 // The transaction contains everything that the event writes until fn returns, by tx or by the
 // Storage. Reads see it at once. A transaction inside another one is a savepoint: it can be rolled
@@ -107,9 +107,9 @@ func (tx *Tx) commit() error {
 		"Cannot commit an outer transaction while a nested transaction is still running.")
 }
 
-// Rollback takes back what the transaction has written and ends it. Every later operation on tx
-// fails. Rollback is not an error: Transaction returns what fn returns. A second Rollback does
-// nothing. Rollback fails while a transaction inside this one runs, and after fn has returned.
+// Rollback undoes the transaction's writes and ends it. Every later operation on tx fails. Rollback
+// is not an error: Transaction returns what fn returns. A second Rollback does nothing. Rollback
+// fails while a transaction inside this one runs, and after fn has returned.
 func (tx *Tx) Rollback() error {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
@@ -194,7 +194,7 @@ func (tx *Tx) List(ctx context.Context, o ListOptions) ([]Entry, error) {
 	return tx.s.List(ctx, o)
 }
 
-// All is Storage.All. A loop that goes on when the transaction is over gets an error.
+// All is Storage.All. A loop that continues after the transaction has ended gets an error.
 func (tx *Tx) All(ctx context.Context, o ListOptions) iter.Seq2[Entry, error] {
 	return tx.s.all(ctx, o, func() error { return tx.check("list()") })
 }

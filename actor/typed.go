@@ -3,7 +3,7 @@ package actor
 import "context"
 
 // Objects makes references. A *client.Client implements it, and so does the *State of an object
-// that calls others. The stubs of `ringfence gen` are made from it.
+// that calls others. The stubs that `ringfence gen` writes take one.
 type Objects interface {
 	Object(class, key string) Ref
 }

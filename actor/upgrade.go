@@ -38,7 +38,7 @@ func StateVersion(n int, upgrade func(ctx context.Context, s *State, from int) e
 	}
 }
 
-// checkStateVersion returns what is wrong with the option StateVersion, or nil.
+// checkStateVersion validates the StateVersion option.
 func (o *ClassOptions) checkStateVersion(class string) error {
 	if o.upgrade != nil && (o.StateVersion <= 0 || o.StateVersion > math.MaxInt32) {
 		return fmt.Errorf("class %s: StateVersion(%d): want a positive number below 2³¹", class,
