@@ -30,6 +30,7 @@
 //
 // # Other objects
 //
-// The object can call objects of its own class, and of those given by [With]. [Update] takes them
-// all to another version of their class. For clusters of several nodes, see package node/nodetest.
+// The object can call objects of its own class, and of those given by [With]. [Update] switches
+// them all to another version of their class. For clusters of several nodes, see package
+// node/nodetest.
 package actortest

@@ -17,7 +17,7 @@ import (
 // lease at a time. When the test moves the objects, a new lease replaces the old one.
 type theShard struct {
 	h    atomic.Pointer[host.Host] // runs the objects; Update replaces it
-	work chan func()               // what the driver of a node would do, in order
+	work chan func()               // runs in order; stands in for a node's driver
 	done chan struct{}
 
 	mu     sync.Mutex
@@ -29,7 +29,7 @@ type theShard struct {
 	faults faults
 }
 
-// faults are what the test wants to go wrong next.
+// faults are the failures that the test has scheduled.
 type faults struct {
 	// moveAt counts the accesses to storage until the object moves. 0: it does not move.
 	moveAt     int

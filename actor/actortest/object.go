@@ -30,13 +30,13 @@ type world struct {
 	s *theShard
 	c config // of the build that runs the objects
 
-	gateways map[actor.ID]*gateway // that hold WebSockets; guarded by the shard's lock
-	sockets  uint64                // the number of the newest of them
+	gateways map[actor.ID]*gateway // hold the WebSockets; guarded by the shard's lock
+	sockets  uint64                // the number of the newest gateway
 }
 
 func (w *world) host() *host.Host { return w.s.h.Load() }
 
-// Option changes what New and Update do.
+// Option configures New and Update.
 type Option func(*config)
 
 type config struct {
@@ -101,8 +101,8 @@ func (o *Object[T]) Object(class, key string) actor.Ref {
 }
 
 // Inside runs fn as an event of the object, with the value that its constructor returned. Use it to
-// look at the object's memory or to change it. Storage works with fn's context. Inside returns the
-// error of fn, or one that says why fn could not run.
+// inspect or change the object's memory. Storage works with fn's context. Inside returns the error
+// of fn, or one that says why fn could not run.
 func (o *Object[T]) Inside(ctx context.Context,
 	fn func(ctx context.Context, object T) error) error {
 	o.w.t.Helper()

@@ -70,7 +70,7 @@ func (r *ref) start(ctx context.Context, method string, opts []actor.CallOption)
 // call is a call in progress. It implements actor.Waiter.
 type call struct {
 	host.Call
-	bad  *actor.Error // what is wrong with the call's options
+	bad  *actor.Error // set if the call is invalid and must not be sent
 	done chan struct{}
 	res  *host.Result
 }
@@ -94,7 +94,7 @@ func (c *call) send(w *world) *call {
 	return c
 }
 
-// again delivers a call again that came while the shard was between two owners. It runs on the
+// again redelivers a call that arrived while the shard was between two owners. It runs on the
 // goroutine that does the shard's work, so calls keep their order.
 func (w *world) again(c *call, r *host.Result) {
 	w.s.mu.Lock()
@@ -136,7 +136,7 @@ func (c *call) Wait(ctx context.Context, into any) error {
 	return nil
 }
 
-// over returns the error for a context that has ended.
+// over returns the error for a context that is done.
 func over(ctx context.Context, o actor.Outcome, message string) *actor.Error {
 	e := &actor.Error{Code: actor.CodeCanceled, Outcome: o, Message: message}
 	if ctx.Err() == context.DeadlineExceeded {

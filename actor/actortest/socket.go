@@ -18,7 +18,7 @@ type Socket struct {
 	// Guarded by the gateway's lock.
 	received []actor.Message
 	closed   *actor.CloseReason
-	news     chan struct{} // has room for one; sent to when something has come
+	news     chan struct{} // capacity 1; signals a new message or the close
 }
 
 // ErrClosed is the error of a [Socket] that is closed.
@@ -115,7 +115,7 @@ func (s *Socket) Closed() (r actor.CloseReason, ok bool) {
 }
 
 // Close closes the socket, and waits until the object's method Closed has ended. Code 1006 stands
-// for a lost connection. If the object has closed the socket, Close waits for the same.
+// for a lost connection. If the object has already closed the socket, Close still waits for Closed.
 func (s *Socket) Close(ctx context.Context, code int, text string) error {
 	s.g.mu.Lock()
 	if s.closed == nil {
@@ -207,7 +207,7 @@ func (g *gateway) end(e *subscription.End) {
 	g.w.s.do(g.subscribe)
 }
 
-// resume has the object send again what may be lost.
+// resume calls Resumed for each socket that may have lost messages.
 func (g *gateway) resume() {
 	for n := range g.sockets {
 		if !g.sub.MustResume(n) {
@@ -267,7 +267,7 @@ func (g *gateway) close(ctx context.Context, n uint64, why actor.CloseReason) er
 	return err
 }
 
-// event sends an event of a socket, again if the owner does not know the subscription yet.
+// event sends a socket event. It retries if the owner does not know the subscription yet.
 func (g *gateway) event(ctx context.Context, method string, arg func(number uint64) any, answer any,
 	opts ...actor.CallOption) error {
 	for {

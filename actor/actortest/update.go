@@ -8,9 +8,9 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 )
 
-// Update takes all objects of the test to another build, as a rolling restart does. Events in
-// progress have 5 s to end. Later ones run on the new build, with what is stored. The new build has
-// the class c, whose constructor returns an N, and the classes given by [With]. It keeps all
+// Update switches all objects of the test to another build, as a rolling restart does. Events in
+// progress have 5 s to end. Later ones run on the new build, with the stored state. The new build
+// has the class c, whose constructor returns an N, and the classes given by [With]. It keeps all
 // classes of the old build that have other names. To test a rollback, call Update with the older
 // class:
 //
@@ -54,7 +54,7 @@ func (s *theShard) give(h *host.Host) {
 	l := s.lease
 	l.end("the test updated its build")
 	s.mu.Unlock()
-	s.work <- func() { // after everything that the old host must still be told
+	s.work <- func() { // runs after all pending notifications of the old host
 		defer close(done)
 		s.h.Load().Lost(l.Shard(), l.token, l.why)
 		s.h.Store(h)
