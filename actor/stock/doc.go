@@ -4,7 +4,8 @@
 //   - [Map] is a small document of keys and values.
 //   - [Lock] is a lock with a time limit and fencing tokens.
 //   - [RateLimiter] limits how many requests are allowed per second.
-//   - [Queue] gives each message to one worker, and again if that does not acknowledge it.
+//   - [Queue] gives each message to one worker, and redelivers it if the worker does not
+//     acknowledge it.
 //
 // Each class has a typed reference:
 //

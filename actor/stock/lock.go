@@ -15,7 +15,7 @@ import (
 //	Check(token uint64) bool         whether the token is that of the current holder
 //	Get() LockGrant                  the current grant, or a zero one if nobody holds the lock
 //
-// A lock alone cannot stop a holder that was paused until its time was over, and then goes on. So
+// A lock alone cannot stop a holder that was paused until its grant expired, and then continues. So
 // each grant that is not a renewal has a higher token than all grants before it. The holder sends
 // its token with each write, and the system that it writes to refuses a token that is lower than
 // one it has seen (https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html).
@@ -25,17 +25,17 @@ import (
 // clock.
 func Lock() actor.Class { return actor.Define("Lock", newLock) }
 
-// LockRequest asks for a lock, or gives it back.
+// LockRequest is the argument of Acquire and Release.
 type LockRequest struct {
-	Holder string `json:"holder"` // who asks: 1 to 256 bytes, chosen by the caller
+	Holder string `json:"holder"` // the caller's name: 1 to 256 bytes, chosen by the caller
 	// Millis is for Acquire: how long the grant lasts, from 1 to 86,400,000 (a day). 0 means
 	// 30,000.
 	Millis int64 `json:"millis,omitempty"`
-	// Token is for Release: if it is not 0, only the grant with this token is given back.
+	// Token is for Release: if it is not 0, only the grant with this token is released.
 	Token uint64 `json:"token,omitempty"`
 }
 
-// LockGrant says who holds a lock.
+// LockGrant describes the current grant of a lock.
 type LockGrant struct {
 	Granted bool   `json:"granted"` // set by Acquire if the caller now holds the lock
 	Holder  string `json:"holder"`  // the current holder

@@ -21,7 +21,7 @@ type ListRequest struct {
 	// After skips all entries up to this key, in the direction of the listing. See ListReply.Next.
 	After   string `json:"after,omitempty"`
 	Reverse bool   `json:"reverse,omitempty"`
-	Limit   int    `json:"limit,omitempty"` // most entries; 0 means 100, and 1,000 is the limit
+	Limit   int    `json:"limit,omitempty"` // page size; 0 means 100, and the maximum is 1,000
 }
 
 // ListReply is a page of a Map.

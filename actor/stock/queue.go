@@ -16,22 +16,22 @@ import (
 //	Nack(QueueReceipt) bool           returns a delivered message to the queue at once
 //	Len() QueueLen                    counts the messages
 //
-// A message must be acknowledged in the time that Pop sets. If it is not, it is delivered again,
-// before newer ones, with a new receipt. The old receipt is then void. So a consumer may see a
-// message twice, and messages stay in order only while all consumers acknowledge in time. If the
-// reply of Pop is lost, its messages come back when their time is over.
+// A message must be acknowledged within the timeout that Pop sets. If it is not, it is delivered
+// again, before newer ones, with a new receipt. The old receipt is then void. So a consumer may see
+// a message twice, and messages stay in order only while all consumers acknowledge in time. If the
+// reply of Pop is lost, its messages are redelivered after the timeout.
 //
 // To add a message only once, call Push with an idempotency key. A queue holds at most 100,000
 // messages of at most 256 KiB each. When it is full, Push fails with the application error "full".
 //
-// Times are by the owner's clock. If that jumps forward, messages come back early.
+// Timeouts use the owner's clock. If it jumps forward, messages are redelivered early.
 func Queue() actor.Class { return actor.Define("Queue", newQueue) }
 
 // PopRequest asks a Queue for messages.
 type PopRequest struct {
-	Max int `json:"max,omitempty"` // at most this many; 0 means 1, and 100 is the most
+	Max int `json:"max,omitempty"` // at most this many; 0 means 1, and the maximum is 100
 	// Millis is the time to acknowledge the messages. 0 means 30,000, and 43,200,000 (12 hours) is
-	// the most.
+	// the maximum.
 	Millis int64 `json:"millis,omitempty"`
 }
 
@@ -50,8 +50,8 @@ type QueueReceipt struct {
 
 // QueueLen counts the messages of a queue.
 type QueueLen struct {
-	Waiting int `json:"waiting"` // ready to be delivered, including those whose time is over
-	Out     int `json:"out"`     // delivered, not acknowledged, and their time is not over
+	Waiting int `json:"waiting"` // ready to be delivered, including those that timed out
+	Out     int `json:"out"`     // delivered, and neither acknowledged nor timed out
 }
 
 const (
@@ -66,8 +66,8 @@ const (
 )
 
 // queue stores each message under m/NUMBER, and its last delivery under d/NUMBER. So after a
-// restart, messages come back when their time is over, and their attempts are still counted. Memory
-// holds only the deliveries, which are few.
+// restart, messages are redelivered after their timeout, and their attempts are still counted.
+// Memory holds only the deliveries, which are few.
 type queue struct {
 	s     *actor.Storage
 	state queueState
@@ -193,8 +193,8 @@ func (q *queue) Pop(ctx context.Context, r PopRequest) ([]QueueMessage, error) {
 	return messages, nil
 }
 
-// due returns the number of the next message that is not in taken: first those that came back,
-// oldest first, and then new ones.
+// due returns the number of the next message that is not in taken: first those that timed out or
+// were returned, oldest first, and then new ones.
 func (q *queue) due(now int64, taken map[uint64]delivery,
 	state *queueState) (number uint64, ok bool) {
 	for n, d := range q.out {
@@ -238,7 +238,7 @@ func (q *queue) Nack(ctx context.Context, r QueueReceipt) (bool, error) {
 	return true, nil
 }
 
-// good reports whether the receipt is that of the message's last delivery and its time is not over.
+// good reports whether the receipt is for the message's last delivery and has not expired.
 func (q *queue) good(r QueueReceipt) bool {
 	d, ok := q.out[r.Number]
 	return ok && d.Delivery == r.Delivery && time.Now().UnixMilli() < d.Until
