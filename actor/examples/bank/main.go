@@ -1,6 +1,6 @@
 // Command bank moves money between accounts. Each account is a durable object. Money is never lost
-// or created, even if a call fails half-way or a node dies. A transfer takes the money and notes in
-// the same batch that the payment is on its way. If the call is cut off after that, an alarm
+// or created, even if a call fails half-way or a node dies. A transfer takes the money and records
+// in the same batch that the payment is on its way. If the call is interrupted after that, an alarm
 // delivers the payment.
 package main
 

@@ -17,7 +17,7 @@ import (
 	"github.com/ringfence/ringfence/transport/web"
 )
 
-// Serve runs an application on one node while f does. Like the command up, it accepts calls from
+// Serve runs an application on one node while f runs. Like the up command, it accepts calls from
 // this machine.
 func Serve(t *testing.T, classes []actor.Class, pages func(*client.Client) http.Handler,
 	f func(url string)) {
@@ -38,7 +38,7 @@ func Serve(t *testing.T, classes []actor.Class, pages func(*client.Client) http.
 	}
 }
 
-// Tab is one of a browser. An action that fails ends the test.
+// Tab is a browser tab. An action that fails ends the test.
 type Tab struct {
 	t   *testing.T
 	Ctx context.Context
@@ -72,7 +72,7 @@ func (b Tab) New() Tab {
 	return Tab{b.t, ctx}
 }
 
-// Do does what a person does.
+// Do performs user actions in the tab.
 func (b Tab) Do(actions ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
 	if err := chromedp.Do(b.Ctx, actions...); err != nil {
@@ -103,7 +103,7 @@ func (b Tab) Value(selector string) string {
 	return s
 }
 
-// Until waits until an expression of JavaScript is true.
+// Until waits until a JavaScript expression is true.
 func (b Tab) Until(expression string) {
 	b.t.Helper()
 	for late := time.Now().Add(untilTime); ; {
@@ -121,7 +121,7 @@ func (b Tab) Until(expression string) {
 	}
 }
 
-// Picture stores a picture of the page where the environment variable says.
+// Picture saves a screenshot to the file that the environment variable names, if it is set.
 func (b Tab) Picture(variable string) {
 	b.t.Helper()
 	file := os.Getenv(variable)

@@ -1,2 +1,2 @@
-// Package browser lets tests of the examples use them as people do, in Chromium.
+// Package browser lets tests drive the examples in Chromium.
 package browser

@@ -1,5 +1,4 @@
-// Command chat is a chat in the browser, with rooms, history, and the names of those who are
-// present or typing.
+// Command chat is a chat in the browser, with rooms, history, and presence and typing indicators.
 //
 //	go run ./actor/examples/chat up
 //
@@ -46,21 +45,21 @@ func pages(c *client.Client) http.Handler {
 	return mux
 }
 
-// Room is the class. It stores what was said.
+// Room is the class. It stores the chat history.
 type Room struct{ s *actor.State }
 
 func NewRoom(_ context.Context, s *actor.State) (*Room, error) { return &Room{s}, nil }
 
-// Line is what somebody said.
+// Line is one chat message.
 type Line struct {
 	From string    `json:"from"`
 	Text string    `json:"text"`
 	At   time.Time `json:"at"`
 }
 
-// News is what a room sends. Only the fields that have changed are set.
+// News is an update from a room. Only the fields that have changed are set.
 type News struct {
-	History []Line   `json:"history,omitempty"` // all that the room remembers
+	History []Line   `json:"history,omitempty"` // all stored lines
 	Said    *Line    `json:"said,omitempty"`
 	Present []string `json:"present,omitempty"`
 	Typing  string   `json:"typing,omitempty"` // the name of a user who is typing
@@ -73,11 +72,11 @@ const (
 )
 
 func message(n News) actor.Message {
-	b, _ := json.Marshal(n) // has only texts and times
+	b, _ := json.Marshal(n) // cannot fail: only strings and times
 	return actor.Message{Text: string(b)}
 }
 
-// Accept lets somebody in who says his name. The name stays with the socket.
+// Accept admits any user who gives a name. The name stays with the socket.
 func (r *Room) Accept(ctx context.Context, s *actor.Socket, q *actor.SocketRequest) error {
 	query, _ := url.ParseQuery(q.Query)
 	name := strings.TrimSpace(query.Get("name"))
@@ -98,8 +97,8 @@ func (r *Room) history(ctx context.Context) ([]Line, error) {
 	return lines, err
 }
 
-// Message handles what a page sends: a line, or nothing while somebody is typing. People see a line
-// once it is durable.
+// Message handles a chat line, or an empty message, which means that the user is typing. Users see
+// a line once it is durable.
 func (r *Room) Message(ctx context.Context, s *actor.Socket, m actor.Message) error {
 	var name string
 	if _, err := s.Attachment(&name); err != nil {
@@ -124,7 +123,7 @@ func (r *Room) Message(ctx context.Context, s *actor.Socket, m actor.Message) er
 	return r.s.Broadcast(ctx, "", message(News{Said: &said}))
 }
 
-// Closed runs when somebody has left.
+// Closed runs when a user has left.
 func (r *Room) Closed(ctx context.Context, _ *actor.Socket, _ actor.CloseReason) error {
 	return r.tellPresent(ctx)
 }

@@ -3,7 +3,7 @@
 //	go run ./actor/examples/editor up
 //
 // starts a cluster and prints the address of the page. Each text is an object, which puts all edits
-// into one order. A page shows its own edits at once, and fits them in when others were earlier.
+// into one order. A page shows its own edits at once, and rebases them if other edits came first.
 package main
 
 import (
@@ -39,7 +39,7 @@ func pages(c *client.Client) http.Handler {
 	return mux
 }
 
-// Edit replaces Cut letters at At by Put.
+// Edit replaces Cut characters at position At with Put.
 type Edit struct {
 	ID   string `json:"id"`
 	Base int    `json:"base"` // the revision that the page had seen
@@ -48,8 +48,8 @@ type Edit struct {
 	Put  string `json:"put"`
 }
 
-// after returns e as it is once o has been done. Neither undoes what the other has put. The page
-// has the same function.
+// after rebases e onto o. Neither edit removes text that the other inserted. The page has the same
+// function.
 func (e Edit) after(o Edit) Edit {
 	from, to, end := e.At, e.At+e.Cut, o.At+o.Cut
 	grown := len([]rune(o.Put)) - o.Cut
@@ -100,7 +100,7 @@ func (t *Text) content(ctx context.Context) (Content, error) {
 }
 
 func message(v any) actor.Message {
-	b, _ := json.Marshal(v) // has only texts and numbers
+	b, _ := json.Marshal(v) // cannot fail: only strings and numbers
 	return actor.Message{Text: string(b)}
 }
 
@@ -118,18 +118,18 @@ func (t *Text) Resumed(ctx context.Context, s *actor.Socket) error {
 	return s.Send(ctx, message(c))
 }
 
-// Message does an edit and sends it to all pages, also to the one that it comes from.
+// Message applies an edit and broadcasts it to all pages, including the sender.
 func (t *Text) Message(ctx context.Context, s *actor.Socket, m actor.Message) error {
 	var e Edit
 	if err := json.Unmarshal([]byte(m.Text), &e); err != nil {
-		return s.Close(ctx, 4000, "this is no edit")
+		return s.Close(ctx, 4000, "this is not an edit")
 	}
 	c, err := t.content(ctx)
 	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(c.Recent, func(o Edit) bool { return o.ID == e.ID }) {
-		return nil // the page did not know that it had arrived
+		return nil // a retry of an edit that is already applied
 	}
 	missed := c.Revision - e.Base
 	if missed < 0 || missed > len(c.Recent) {

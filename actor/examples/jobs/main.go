@@ -41,8 +41,8 @@ func (q *Queue) Add(ctx context.Context, j Job) error {
 }
 
 func (q *Queue) schedule(ctx context.Context, j Job, at time.Time) error {
-	if err := q.s.Storage().Put(ctx, fmt.Sprintf("job/%016x/%s", at.UnixMilli(), j.Name),
-		j); err != nil {
+	if err := q.s.Storage().Put(ctx,
+		fmt.Sprintf("job/%016x/%s", at.UnixMilli(), j.Name), j); err != nil {
 		return err
 	}
 	next, set, err := q.s.Storage().Alarm(ctx)
@@ -80,8 +80,8 @@ func (q *Queue) try(ctx context.Context, j Job) error {
 	case j.Tries > j.Fails:
 		return q.s.Storage().Put(ctx, "done/"+j.Name, fmt.Sprintf("done after %d tries", j.Tries))
 	case j.Tries == tries:
-		return q.s.Storage().Put(ctx, "done/"+j.Name, fmt.Sprintf("given up after %d tries",
-			j.Tries))
+		return q.s.Storage().Put(ctx, "done/"+j.Name,
+			fmt.Sprintf("given up after %d tries", j.Tries))
 	}
 	return q.schedule(ctx, j, time.Now().Add(pause))
 }

@@ -22,20 +22,20 @@ type Lock struct{ s *actor.State }
 
 func NewLock(_ context.Context, s *actor.State) (*Lock, error) { return &Lock{s}, nil }
 
-// Grant says who has a lock.
+// Grant describes the current holder of a lock.
 type Grant struct {
 	Holder string
 	Token  uint64
 	Until  time.Time
 }
 
-// Ask says who wants the lock, and for how many milliseconds.
+// Ask requests the lock for a holder, for a number of milliseconds.
 type Ask struct {
 	Holder string
 	Millis int64
 }
 
-// Acquire grants the lock with a token higher than all before, or returns the current grant.
+// Acquire grants the lock with a token higher than all before, or fails with "held".
 func (l *Lock) Acquire(ctx context.Context, a Ask) (Grant, error) {
 	g, _, err := actor.Get[Grant](ctx, l.s.Storage(), "grant")
 	if err != nil {
@@ -92,10 +92,11 @@ func main() {
 // run starts a node in this process and lets two workers write.
 func run(ctx context.Context, dir string, out io.Writer) error {
 	cfg := node.Config{Data: dir, Listen: "127.0.0.1:0"}
-	return node.With(ctx, cfg, []actor.Class{actor.Define("Lock", NewLock),
-		actor.Define("File", NewFile)}, func(ctx context.Context, c *client.Client) error {
-		return play(ctx, c, out)
-	})
+	return node.With(ctx, cfg,
+		[]actor.Class{actor.Define("Lock", NewLock), actor.Define("File", NewFile)},
+		func(ctx context.Context, c *client.Client) error {
+			return play(ctx, c, out)
+		})
 }
 
 func play(ctx context.Context, c *client.Client, out io.Writer) error {

@@ -1,6 +1,6 @@
 // Command login keeps a diary for each user of an OpenID Connect provider, such as Keycloak, Dex or
-// Google. Callers send the ID token that the provider has given them, and nobody reads the diary of
-// somebody else.
+// Google. Callers send the ID token that the provider has given them, and can read only their own
+// diary.
 //
 //	OIDC_ISSUER=https://accounts.example.com OIDC_CLIENT=diary go run ./actor/examples/login up
 //	curl -H "Authorization: Bearer $TOKEN" -d '"sunny"' localhost:7423/v1/objects/Diary/$SUBJECT/Write
@@ -38,7 +38,7 @@ type logins struct {
 	verifier *oidc.IDTokenVerifier // nil until the provider has answered once
 }
 
-// authenticate runs in each process that has the port for applications.
+// authenticate runs in each process that serves the web port.
 func (l *logins) authenticate(r *http.Request) (actor.Principal, error) {
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !ok {
@@ -55,8 +55,8 @@ func (l *logins) authenticate(r *http.Request) (actor.Principal, error) {
 	return actor.Principal{Role: "user", Name: id.Subject}, nil
 }
 
-// provider asks the provider for its keys when the first user comes. The library fetches new ones
-// when they change, so its context must not end with a request.
+// provider asks the provider for its keys at the first login. The library fetches new ones when
+// they change, so its context must not end with a request.
 func (l *logins) provider() (*oidc.IDTokenVerifier, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,13 +11,13 @@ import (
 
 // Note is one note.
 type Note struct {
-	ID      int64     `json:"id"` // 0: it is new
+	ID      int64     `json:"id"` // 0 for a new note
 	Title   string    `json:"title"`
 	Body    string    `json:"body"`
 	Changed time.Time `json:"changed"`
 }
 
-// schema has the steps that made the database what it is. New code adds steps at the end.
+// schema lists the database's migrations. Add new ones at the end.
 var schema = []string{
 	`CREATE TABLE note (
 		id      INTEGER PRIMARY KEY,
@@ -66,7 +66,7 @@ func (b *Notebook) Save(ctx context.Context, n Note) (int64, error) {
 	return n.ID, err
 }
 
-// Delete removes a note. It is no error if there is none.
+// Delete removes a note. A missing note is not an error.
 func (b *Notebook) Delete(ctx context.Context, id int64) error {
 	_, err := b.db.Exec(ctx, `DELETE FROM note WHERE id = ?`, id)
 	return err
@@ -83,7 +83,7 @@ func (b *Notebook) Find(ctx context.Context, words string) ([]Note, error) {
 	return sqlite.All[Note](ctx, b.db, `SELECT * FROM note ORDER BY changed DESC LIMIT 50`)
 }
 
-// match turns what somebody typed into a query of FTS5. In quotes, nothing has a special meaning.
+// match turns user input into an FTS5 query. In quotes, nothing has a special meaning.
 func match(words string) string {
 	fields := strings.Fields(strings.ReplaceAll(words, `"`, " "))
 	if len(fields) == 0 {

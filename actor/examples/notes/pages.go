@@ -18,7 +18,7 @@ var pageText string
 
 var page = template.Must(template.New("page").Parse(pageText))
 
-// pages answers browsers. Anybody may open any notebook; the example shop has a login.
+// pages serves the web pages. Anybody may open any notebook; the shop example has a login.
 func pages(c *client.Client) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
@@ -48,7 +48,7 @@ func pages(c *client.Client) http.Handler {
 				fail(w, err)
 				return
 			}
-			// so that a reload repeats nothing
+			// Redirect, so that a reload does not repeat the change.
 			http.Redirect(w, r, "/notes/"+url.PathEscape(name), http.StatusSeeOther)
 		}
 	}
@@ -58,11 +58,11 @@ func pages(c *client.Client) http.Handler {
 	mux.HandleFunc("POST /notes/{name}/delete", change("Delete", func(r *http.Request) any {
 		return id(r)
 	}))
-	// otherwise a foreign page could write in its visitors' notebooks
+	// Without this protection, another site could write to its visitors' notebooks.
 	return http.NewCrossOriginProtection().Handler(mux)
 }
 
-// id returns the note that a form is about, 0 if it is a new one.
+// id returns the note ID in a form, or 0 for a new note.
 func id(r *http.Request) int64 {
 	n, _ := strconv.ParseInt(r.FormValue("id"), 10, 64)
 	return n

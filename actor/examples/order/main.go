@@ -1,7 +1,7 @@
 // Command order reserves stock, charges a wallet and books a parcel. Each of them is an object. An
 // order is done completely or not at all, even if a step is refused or nodes die between steps. It
-// stores how far it has come, and its alarm takes the next step. A step may be sent again, so it
-// must take effect only once.
+// stores its progress, and its alarm takes the next step. A step may be sent again, so it must take
+// effect only once.
 package main
 
 import (
@@ -119,12 +119,12 @@ func (o *Order) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	switch err := o.step(ctx, &p); {
 	case errors.Is(err, actor.Fail("short", "")):
 		p.Refused = err.Error()
-	case err != nil: // nobody knows whether the step was taken, so it is sent again
+	case err != nil: // the step may or may not have run, so retry it
 		o.s.Logger().Warn("a step waits", "error", err)
 		next = next.Add(time.Second)
 	}
-	if p.Over = p.Refused == "" && p.Taken == len(p.Steps) || p.Refused != "" &&
-		p.Taken == 0; !p.Over {
+	if p.Over = p.Refused == "" && p.Taken == len(p.Steps) ||
+		p.Refused != "" && p.Taken == 0; !p.Over {
 		if err := o.s.Storage().SetAlarm(ctx, next); err != nil {
 			return err
 		}

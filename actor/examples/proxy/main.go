@@ -69,7 +69,7 @@ func take(ctx context.Context, c *client.Client, caller string) (time.Duration, 
 	return time.Duration(reply.RetryAfter) * time.Millisecond, nil
 }
 
-// caller returns who has a limit of its own: an API key, or otherwise an address.
+// caller returns the key that a request is limited by: an API key, or otherwise an address.
 func caller(r *http.Request) string {
 	if key := r.Header.Get("X-API-Key"); key != "" {
 		return "key " + key

@@ -23,7 +23,7 @@ import (
 const (
 	burst     = 5
 	perSecond = 0.1
-	patience  = 10 * time.Second // a request that waits longer for its limit goes on without one
+	patience  = 10 * time.Second // after this timeout, a request passes without a limit
 )
 
 // Limit is the class: a token bucket in memory. After the object has moved, or was not used for a
@@ -50,8 +50,8 @@ func (l *Limit) Take(context.Context) (int64, error) {
 	return 0, nil
 }
 
-// limited passes requests on to next if the user's limit allows them. The header User says who the
-// user is.
+// limited passes requests on to next if the user's limit allows them. The User header names the
+// user.
 func limited(c *client.Client, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), patience)

@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// Product is the shop's stock of one thing. Two customers never get the last one.
+// Product is the shop's stock of one item. Two customers never both get the last one.
 type Product struct{ s *actor.State }
 
 func newProduct(_ context.Context, s *actor.State) (*Product, error) { return &Product{s}, nil }
@@ -47,7 +47,7 @@ func newCart(_ context.Context, s *actor.State) (*Cart, error) { return &Cart{s}
 // Content is what a cart stores.
 type Content struct {
 	Products []string
-	Chosen   int // ever chosen, bought or not
+	Chosen   int // number of products ever added, bought or not
 }
 
 func (c *Cart) Content(ctx context.Context) (Content, error) {
@@ -87,7 +87,7 @@ func newAccount(_ context.Context, s *actor.State) (*Account, error) { return &A
 
 type password struct{ Salt, Hash []byte }
 
-// Login checks a password. The first one that is given opens the account.
+// Login checks a password. The first login creates the account.
 func (a *Account) Login(ctx context.Context, given string) error {
 	stored, known, err := actor.Get[password](ctx, a.s.Storage(), "password")
 	if err != nil {

@@ -22,7 +22,7 @@ var page = template.Must(template.New("page").Parse(pageText))
 // offer has the keys of the products that the shop sells.
 var offer = []string{"Teapot", "Umbrella", "Lantern"}
 
-// shop answers the customers' browsers.
+// shop serves the web pages.
 type shop struct {
 	client *client.Client
 	sessions
@@ -39,7 +39,7 @@ func newShop(c *client.Client, secret string) http.Handler {
 	})
 	mux.HandleFunc("POST /cart/{product}", s.known(s.add))
 	mux.HandleFunc("POST /buy", s.known(s.buy))
-	// otherwise a foreign page could buy in its visitors' names
+	// Without this protection, another site could place orders on behalf of its visitors.
 	return http.NewCrossOriginProtection().Handler(mux)
 }
 
@@ -82,8 +82,8 @@ func (s *shop) login(w http.ResponseWriter, r *http.Request) {
 		home(w, r, "Give a name and a password.")
 		return
 	}
-	if err := s.client.Object("Account", name).Call(r.Context(), "Login", password,
-		nil); err != nil {
+	if err := s.client.Object("Account", name).Call(r.Context(),
+		"Login", password, nil); err != nil {
 		say(w, r, err)
 		return
 	}

@@ -39,7 +39,7 @@ func (s sessions) end(w http.ResponseWriter) {
 	http.SetCookie(w, &http.Cookie{Name: cookieName, Path: "/", MaxAge: -1})
 }
 
-// name returns who sent the request, or "" for somebody who has not logged in.
+// name returns the customer's name, or "" if the request has no valid session.
 func (s sessions) name(r *http.Request) string {
 	c, err := r.Cookie(cookieName)
 	if err != nil {

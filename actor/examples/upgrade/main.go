@@ -1,6 +1,6 @@
-// Command upgrade changes the form of what objects have stored while they are in use. The first
-// release of a cart stores how many of each item it holds. The second release also stores their
-// price. Each cart is upgraded when it is next used. Carts that nobody uses wait.
+// Command upgrade changes the storage format of objects while they are in use. The first release of
+// a cart stores how many of each item it holds. The second release also stores their price. Each
+// cart is upgraded when it is next used. Unused carts keep the old format.
 package main
 
 import (
@@ -52,7 +52,7 @@ func (c *cart1) Count(ctx context.Context) (sum int, err error) {
 // item is what cart2 stores under item/NAME.
 type item struct {
 	N     int
-	Cents int // of one piece
+	Cents int // unit price
 }
 
 // prices stands for a list of prices.
