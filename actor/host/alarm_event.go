@@ -29,7 +29,7 @@ type alarmEvent struct {
 	orphan   bool // the class has no handler for alarms
 	noRetry  bool // the handler wants no retry
 	begun    bool // the handler has begun
-	replaced bool // a batch that is submitted has set or deleted the alarm since
+	replaced bool // a submitted batch has set or deleted the alarm since the handler began
 	again    bool // the alarm failed and will be retried
 	givenUp  bool // the alarm failed and will not be retried
 }
@@ -65,9 +65,8 @@ func (al *alarmEvent) execute(r *run) ending {
 		// The alarm waits for an owner that can run the object.
 		if r.res.Err.Code == actor.CodeNewerState {
 			r.class.tooOld.Do(func() {
-				r.s.h.log.Warn(
-					"an alarm cannot fire on this node; such alarms are kept, and tried again",
-					"error", r.res.Err)
+				r.s.h.log.Warn("an alarm cannot fire on this node; such alarms are kept, "+
+					"and tried again", "error", r.res.Err)
 			})
 			al.result = alarm.Unknown
 		}
@@ -82,7 +81,7 @@ func (al *alarmEvent) execute(r *run) ending {
 func (al *alarmEvent) begin(r *run) {
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()
-	if r.s.t.Broken(&r.Event) == 0 { // otherwise nobody would remove it again
+	if r.s.t.Broken(&r.Event) == 0 { // otherwise the entry would leak
 		al.a = r.a
 		r.s.firing[r.Object] = al
 	}
@@ -124,9 +123,8 @@ func (al *alarmEvent) fire(r *run) ending {
 	h.counts.alarmsFired.Add(1)
 	timer := time.AfterFunc(h.opts.AlarmTimeout, func() {
 		b.timeUp(&actor.Error{Code: actor.CodeDeadline, Outcome: actor.Ran, Remote: true,
-			Reset:  true,
-			Object: b.id(), Message: textAlarmTime + ": more than " + h.opts.AlarmTimeout.String()},
-			false)
+			Reset: true, Object: b.id(),
+			Message: textAlarmTime + ": more than " + h.opts.AlarmTimeout.String()}, false)
 	})
 	defer timer.Stop()
 	err = r.class.Fire(r, b.object, actor.AlarmInfo{IsRetry: al.rec.IsRetry(),
@@ -139,7 +137,7 @@ func (al *alarmEvent) fire(r *run) ending {
 	return returned
 }
 
-// lastBatch adds what becomes of the alarm to the event's last batch. In a batch of its own it
+// lastBatch adds the alarm's removal or retry to the event's last batch. In a batch of its own it
 // could be lost, and a handler whose writes are durable would run again.
 func (al *alarmEvent) lastBatch(r *run, writes []shard.Write) []shard.Write {
 	al.again, al.givenUp, r.unconfirmed = false, false, false
@@ -173,8 +171,8 @@ func (al *alarmEvent) submitted(r *run) {
 }
 
 // alarmReset is called before the activation is dropped because of err. If an alarm fires on it,
-// the alarm has failed. A batch of its own must say so, because the reset drops what the handler
-// had not submitted. Call alarmReset with the lock held.
+// the alarm has failed. A separate batch must record the failure, because the reset drops what the
+// handler had not submitted. Call alarmReset with the lock held.
 func (s *ownedShard) alarmReset(out []tenure.Action, a *tenure.Activation,
 	err *actor.Error) []tenure.Action {
 	al := s.firing[a.Object()]
@@ -200,7 +198,7 @@ func (s *ownedShard) alarmReset(out []tenure.Action, a *tenure.Activation,
 }
 
 // retry returns the writes after an alarm has failed with err. If the handler never began, the
-// failure does not count. Otherwise a release whose constructor fails would end every alarm that
+// failure does not count. Otherwise a release whose constructor fails would drop every alarm that
 // falls due.
 func (al *alarmEvent) retry(err *actor.Error) []shard.Write {
 	next, again := al.rec.AfterFailure(afterMilli(), al.begun && byClass(err, al.call.Object),
@@ -232,9 +230,8 @@ func (al *alarmEvent) failed(h *Host, err *actor.Error) {
 		h.counts.alarmsDropped.Add(1)
 		next = "it is given up"
 	}
-	h.log.Warn("an alarm failed; "+next, "object", al.call.Object.String(), "retries",
-		al.rec.Failures,
-		"error", err.Message)
+	h.log.Warn("an alarm failed; "+next, "object", al.call.Object.String(),
+		"retries", al.rec.Failures, "error", err.Message)
 }
 
 // respond notes that the writes of the delivery are durable.

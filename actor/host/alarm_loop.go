@@ -11,12 +11,12 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// alarmLook bounds how long the loop sleeps while alarms wait, because somebody may set the wall
-// clock meanwhile.
+// alarmLook bounds how long the loop sleeps while alarms wait, because the wall clock may jump
+// meanwhile.
 const alarmLook = time.Minute
 
-// alarmLoop does what the schedule of alarms says: it delivers alarms, scans indexes, and sleeps.
-// It ends with the host.
+// alarmLoop drives the alarm schedule: it delivers alarms, scans indexes, and sleeps. It ends with
+// the host.
 func (h *Host) alarmLoop() {
 	defer close(h.alarmsDone)
 	timer := time.NewTimer(alarmLook)
@@ -86,7 +86,7 @@ func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 	if cl == nil {
 		if !warned[step.ID.Class] && len(warned) < maxWarned {
 			warned[step.ID.Class] = true
-			h.log.Warn("an alarm is due of a class that this node does not know; such alarms are kept, and tried again",
+			h.log.Warn("an alarm is due for a class that this node does not know; such alarms are kept, and tried again",
 				"class", step.ID.Class, "object", step.ID.String())
 		}
 		h.alarmDone(step.Shard, step.Token, step.ID, alarm.Unknown, 0)
@@ -126,8 +126,8 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 		if at, class, k, ok := shard.ParseAlarmKey(key); ok {
 			found = append(found, alarm.Entry{At: at, ID: actor.ID{Class: class, Key: k}})
 		} else {
-			h.log.Error("the index of alarms has a key that is not one", "shard", step.Shard, "key",
-				key)
+			h.log.Error("the index of alarms has a malformed key", "shard", step.Shard,
+				"key", key)
 		}
 		return true
 	})

@@ -8,14 +8,15 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// Authorize asks the application whether a request may go on. It returns nil if it may. A request
-// that is about no call, such as one to read storage, must ask here first.
+// Authorize asks the application whether a request is allowed, and returns nil if it is. The host
+// checks method calls itself. Handlers of other requests, such as storage reads, must call
+// Authorize first.
 func (h *Host) Authorize(ctx context.Context, a actor.Access) (refusal *actor.Error) {
 	if h.opts.Authorize == nil {
 		return nil
 	}
 	defer func() {
-		if p := recover(); p != nil { // it runs where a panic would end the process
+		if p := recover(); p != nil { // a panic on this goroutine would crash the process
 			h.log.Error("Authorize panicked; the request is refused", "object", a.Object.String(),
 				"action", a.Action, "panic", p, "stack", string(debug.Stack()))
 			refusal = refused(actor.CodeInternal, a.Object,
@@ -46,7 +47,7 @@ func (h *Host) authorizeCall(c *Call, k kind) *actor.Error {
 	if e, ok := k.(*socketEvent); ok {
 		if a.Action, a.Method = c.Method, e.handler; a.Action != actor.ActionSocketOpen &&
 			a.Action != actor.ActionSocketMessage {
-			return nil // the object must hear that a socket has ended
+			return nil // Closed and Resumed must always reach the object
 		}
 	}
 	ctx := context.Background()

@@ -18,10 +18,10 @@ type Call struct {
 	// Encoding is that of Arg, an actor.Encoding. The result has the same, or msgpack if there is
 	// no argument.
 	Encoding uint8
-	// Repeated: an earlier attempt may have run. It stands here because a call with another 8 bytes
-	// would take 32 more in a node.
+	// Repeated: an earlier attempt may have run. The field is here to fill padding: 8 more bytes in
+	// a Call would cost a node 32.
 	Repeated bool
-	Arg      []byte    // nobody may change it
+	Arg      []byte    // must not be modified
 	Deadline time.Time // zero: none
 	Chain    []string  // objects that wait for this call, outermost first
 	// Waiting is how many objects at the end of Chain are certain to wait until this call is
@@ -29,12 +29,11 @@ type Call struct {
 	Waiting int
 	// Idempotent is the idempotency key, see actor.Idempotent. It is empty if there is none.
 	Idempotent string
-	Caller     *actor.Principal // who began the chain of calls; nil if nobody was named
+	Caller     *actor.Principal // began the call chain; nil if anonymous
 	// Visit is for test kits. If it is set, it runs instead of a method, with what the class's
 	// constructor returned. It has no result.
 	Visit func(ctx context.Context, object any) error
-	// Respond is called exactly once, on any goroutine. It must not block. The result belongs to
-	// it.
+	// Respond is called exactly once, on any goroutine. It must not block. It owns the result.
 	Respond func(*Result)
 }
 
@@ -52,8 +51,8 @@ type Result struct {
 const callOverhead = 512
 
 func (c *Call) weight() int {
-	return callOverhead + len(c.Object.Class) + len(c.Object.Key) + len(c.Method) + len(
-		c.Arg) + len(c.Idempotent)
+	return callOverhead + len(c.Object.Class) + len(c.Object.Key) + len(c.Method) +
+		len(c.Arg) + len(c.Idempotent)
 }
 
 // comesBack reports whether the called object itself waits for the call.
@@ -63,8 +62,8 @@ func (c *Call) comesBack() bool {
 
 func (c *Call) cycle() *actor.Error {
 	return &actor.Error{Code: actor.CodeCallCycle, Outcome: actor.DidNotRun, Object: c.Object,
-		Message: "the call came back to an object that waits for it: " + strings.Join(
-			append(slices.Clone(c.Chain), c.Object.String()), " → ")}
+		Message: "the call came back to an object that waits for it: " +
+			strings.Join(append(slices.Clone(c.Chain), c.Object.String()), " → ")}
 }
 
 // callers returns the part of the chain that is certain to wait.

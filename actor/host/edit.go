@@ -15,14 +15,14 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Content is what an operator stores of an object that has nothing yet.
+// Content is the data that an operator imports into an empty object.
 type Content struct {
-	Items []actor.Entry // of its storage
+	Items []actor.Entry // storage entries
 	Pages []actor.Entry // see actor.PageBackend
-	// NewPages: Pages replace those that are there.
+	// NewPages: Pages replace the existing pages.
 	NewPages bool
 	Alarm    *alarm.Record // nil: none
-	Version  int           // of its state
+	Version  int           // state version
 	Replies  []actor.Entry // stored replies, by idempotency key
 	// An object may come in parts, in the order of its keys. Follows: this is not the first part.
 	// Next is the key at which the next part begins, empty for the last.
@@ -30,9 +30,9 @@ type Content struct {
 	Next    string
 }
 
-// edit is an event with which an operator changes what is stored of an object. It runs in the
-// object's mailbox, so that the owner writes it in a batch like any other. It makes no activation,
-// and is refused while the object has one: an object in memory would go on with the old values.
+// edit is an event with which an operator changes an object's stored data. It runs in the object's
+// mailbox, so that the owner writes it in a batch like any other. It makes no activation, and is
+// refused while the object has one: an object in memory would keep using the old values.
 type edit struct {
 	Call
 	plan   plan
@@ -45,13 +45,13 @@ type plan func(*instance, *run) ([]shard.Write, error)
 // evictPause is the time between two attempts to evict an active object.
 const evictPause = 10 * time.Millisecond
 
-// Delete removes everything that is stored of an object, its alarm and its idempotency keys
-// included. The object must be idle, or become so before ctx ends.
+// Delete removes all data of an object, including its alarm and its idempotency keys. The object
+// must be idle, or become so before ctx ends.
 func (h *Host) Delete(ctx context.Context, s ring.ShardID, id actor.ID) *actor.Error {
 	return h.edit(ctx, s, id, (*instance).deletion)
 }
 
-// Store stores an object that has nothing yet. It may be repeated.
+// Store imports c into an empty object. It may be retried.
 func (h *Host) Store(ctx context.Context, s ring.ShardID, id actor.ID, c *Content) *actor.Error {
 	store := func(b *instance, _ *run) ([]shard.Write, error) { return b.content(c) }
 	return h.edit(ctx, s, id, store)
@@ -81,7 +81,7 @@ func (h *Host) editOnce(ctx context.Context, s ring.ShardID, id actor.ID, p plan
 		return h.elsewhere(id, "this node does not own the object")
 	}
 	cl := h.classes[id.Class]
-	if cl == nil { // without a class, its objects can still be deleted
+	if cl == nil { // objects of an unknown class can still be deleted
 		cl = &class{policy: h.policy(actor.ClassOptions{})}
 	}
 	done := make(chan *Result, 1)
@@ -106,9 +106,8 @@ func (h *Host) editOnce(ctx context.Context, s ring.ShardID, id actor.ID, p plan
 func (e *edit) execute(r *run) ending {
 	b := instanceOf(r.a)
 	if b.stage.Load() != isNew {
-		return r.fail(skipped,
-			overloaded(r.Object,
-				"the object is in use: it can be changed from outside only when it is idle"))
+		return r.fail(skipped, overloaded(r.Object,
+			"the object is in use: it can be changed from outside only when it is idle"))
 	}
 	if err := r.fetch(); err != nil {
 		return r.fail(skipped, err)
@@ -126,7 +125,7 @@ func (e *edit) lastBatch(r *run, writes []shard.Write) []shard.Write {
 	return slices.Concat(writes, e.writes)
 }
 
-// deletion returns the writes that remove everything of the object.
+// deletion returns the writes that remove all data of the object.
 func (b *instance) deletion(r *run) ([]shard.Write, error) {
 	ws := []shard.Write{b.removal(b.prefix(0)), b.removal(b.pageKey(""))}
 	indexed, err := b.clearAlarm(r)
@@ -151,7 +150,7 @@ func (b *instance) deletion(r *run) ([]shard.Write, error) {
 // records returns what the host stores about the object: all of it, or the first limit entries.
 func (b *instance) records(limit int) ([]actor.Entry, error) {
 	start := shard.MetaKey(b.id().Class, b.id().Key, 0)
-	// Pages are no records, and may be many.
+	// Stop before the pages: they are not records, and there may be many.
 	return b.stored(start[:len(start)-1], b.pageKey(""), limit)
 }
 
@@ -170,7 +169,7 @@ func (b *instance) stored(start, end []byte, limit int) ([]actor.Entry, error) {
 	return m.out, nil
 }
 
-// content returns the writes that store c. If the object has exactly c already, the answer to an
+// content returns the writes that store c. If the object has exactly c already, the response to an
 // earlier attempt was lost: it returns the same writes again, and they change nothing.
 func (b *instance) content(c *Content) ([]shard.Write, error) {
 	ws, err := b.contentWrites(c)
@@ -180,7 +179,7 @@ func (b *instance) content(c *Content) ([]shard.Write, error) {
 	return ws, err
 }
 
-// contentWrites returns the writes of c, whatever the object has.
+// contentWrites returns the writes of c, without checking that the object is empty.
 func (b *instance) contentWrites(c *Content) (ws []shard.Write, err error) {
 	for _, e := range c.Items {
 		ws = append(ws, b.write(e.Key, actor.SharedBytes(e.Value), false))
@@ -246,7 +245,7 @@ func (b *instance) checkRoom(c *Content, ws []shard.Write) error {
 		if len(pages) > 0 {
 			return full
 		}
-		if found, err = b.records(len(wanted) + 2); err != nil { // with the size
+		if found, err = b.records(len(wanted) + 2); err != nil { // +2: the size, and one too many
 			return err
 		}
 	}
@@ -269,7 +268,7 @@ func (b *instance) checkRoom(c *Content, ws []shard.Write) error {
 	found = slices.DeleteFunc(append(found, storage...),
 		func(e actor.Entry) bool { return e.Key == string(b.quotaKey()) })
 	if len(found) == 0 && !c.Follows && c.Next != "" {
-		// Nothing may be stored if a later part would have no room.
+		// Refuse the first part if existing data would conflict with a later part.
 		if found, err = b.stored(start, shard.PrefixEnd(start), 1); err != nil || len(found) == 0 {
 			return err
 		}

@@ -51,8 +51,8 @@ func moved(id actor.ID, l shard.Lease, why *shard.MovedError) *actor.Error {
 
 // waited returns the error for a wait that the caller's context ended.
 func waited(id actor.ID, cause error, outcome actor.Outcome, what string) *actor.Error {
-	e := &actor.Error{Code: actor.CodeCanceled, Outcome: outcome, Object: id, Message: what +
-		": the context was cancelled"}
+	e := &actor.Error{Code: actor.CodeCanceled, Outcome: outcome, Object: id,
+		Message: what + ": the context was cancelled"}
 	if errors.Is(cause, context.DeadlineExceeded) {
 		e.Code, e.Message = actor.CodeDeadline, what+": the deadline has passed"
 	}

@@ -8,12 +8,13 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Fetch gives store what another cluster has stored of an object, in parts. See Options.Fetch.
+// Fetch reads an object's data from another cluster and passes it to store in parts. See
+// Options.Fetch.
 type Fetch func(ctx context.Context, id actor.ID, store func(*Content) error) error
 
-// fetch stores what Options.Fetch has of the object, before the object's first event here. A record
-// says that this is done. It outlives everything that the object or an operator deletes: otherwise
-// the next activation would fetch again what was deleted here.
+// fetch copies the object's data with Options.Fetch before its first event here. A record marks the
+// copy as complete. No deletion by the object or an operator removes that record: otherwise the
+// next activation would fetch the deleted data again.
 func (r *run) fetch() *actor.Error {
 	if r.s.h.opts.Fetch == nil {
 		return nil
@@ -34,15 +35,15 @@ func (r *run) fetch() *actor.Error {
 
 func (r *run) copyObject() error {
 	b := instanceOf(r.a)
-	half, err := b.deletion(r) // of an attempt that was cut off
+	half, err := b.deletion(r) // removes the remains of an interrupted attempt
 	if err == nil {
 		err = r.store(half)
 	}
 	if err != nil {
 		return err
 	}
-	// The deadline of the first call does not apply, as with a constructor: others wait for it,
-	// too.
+	// The deadline of the first call does not apply, as with a constructor: other calls wait for
+	// it, too.
 	return r.s.h.opts.Fetch(construction{r}, r.Object, func(c *Content) error {
 		ws, err := b.contentWrites(c)
 		if err != nil {

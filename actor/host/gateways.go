@@ -22,29 +22,29 @@ func send(frames []subscription.Frame) {
 	}
 }
 
-// gateways are the processes that hold sockets of objects that run here, or did.
+// gateways tracks the processes that hold sockets of objects that run here or have moved away.
 //
-// When a shard moves, its old owner answers for the sockets until their gateway has subscribed at
-// the next one. Otherwise nobody would notice a gateway that dies in between.
+// When a shard moves, its old owner stays responsible for the sockets until their gateway has
+// subscribed at the next one. Otherwise no node would notice a gateway that dies in between.
 type gateways struct {
 	mu    sync.Mutex
-	heard map[uint64]time.Duration // when each of them was last heard, by Host.clock
+	heard map[uint64]time.Duration // each gateway's last heartbeat, by Host.clock
 	ended map[uint64]ended         // by subscription
-	tells int                      // objects that are being told that sockets are closed
-	done  chan struct{}            // closed when ended is empty and tells is 0; nil if nobody waits
-	looks bool                     // a timer looks for silent ones
-	last  time.Duration            // when it last did
+	tells int                      // close notifications in progress
+	done  chan struct{}            // closed when ended is empty and tells is 0; nil without waiters
+	looks bool                     // the timer for lookForSilence is set
+	last  time.Duration            // when lookForSilence last ran
 }
 
-// ended is a subscription whose owner was here.
+// ended is a subscription whose shard has moved away from this node.
 type ended struct {
 	id    actor.ID
 	owner *subscription.Owner
 }
 
 const (
-	// gatewaySilence is after how long a silent gateway counts as gone. Gateways send a sign of
-	// life every half second.
+	// gatewaySilence is the timeout after which a gateway counts as gone. Gateways send a heartbeat
+	// every half second.
 	gatewaySilence = 3 * time.Second
 	gatewayLook    = 250 * time.Millisecond
 )
@@ -60,7 +60,7 @@ func (g *gateways) keep(id actor.ID, o *subscription.Owner) {
 	})
 }
 
-// finish is called with the lock held after something has ended.
+// finish wakes AwaitGateways if nothing is left to wait for. Call it with the lock held.
 func (g *gateways) finish() {
 	if g.done != nil && len(g.ended) == 0 && g.tells == 0 {
 		close(g.done)
@@ -89,7 +89,7 @@ func (h *Host) AwaitGateways(ctx context.Context) {
 	}
 }
 
-// Heard notes a sign of life of a gateway.
+// Heard records a heartbeat from a gateway.
 func (h *Host) Heard(gateway uint64) {
 	if gateway == subscription.InProcess {
 		return
@@ -107,8 +107,8 @@ func (h *Host) Heard(gateway uint64) {
 	}
 }
 
-// Subscribe takes a gateway's subscription to an object. It reports whether the object's shard is
-// open here, or was and still has parts for the gateway.
+// Subscribe registers a gateway's subscription to an object. It reports whether the object's shard
+// is open here, or was and still has parts for the gateway.
 func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscribe, l Line) bool {
 	h.Heard(m.Gateway)
 	if h.gateways.again(number, m, l) {
@@ -156,7 +156,7 @@ func (g *gateways) forget(number uint64) {
 	g.finish()
 }
 
-// again repeats what a gateway has missed of a stream that has ended here.
+// again resends the parts that a gateway has missed from a subscription that has ended here.
 func (g *gateways) again(number uint64, m *subscription.Subscribe, l Line) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -168,7 +168,7 @@ func (g *gateways) again(number uint64, m *subscription.Subscribe, l Line) bool 
 	return true
 }
 
-// Seen takes what a gateway confirms. If id is zero, the gateway has subscribed on another
+// Seen handles a gateway's acknowledgement. If id is zero, the gateway has subscribed on another
 // connection: then it can only leave a subscription that has ended here.
 func (h *Host) Seen(s ring.ShardID, id actor.ID, number uint64, m *subscription.Seen) {
 	g := &h.gateways
@@ -207,7 +207,7 @@ func (h *Host) lookForSilence() {
 	var silent []uint64
 	g.mu.Lock()
 	now := h.clock()
-	if now-g.last > 2*gatewayLook { // this process stood still, so it could not hear anybody
+	if now-g.last > 2*gatewayLook { // this process was stalled, and could not receive heartbeats
 		for gateway := range g.heard {
 			g.heard[gateway] = now
 		}
@@ -265,14 +265,15 @@ func (g *gateways) telling(n int) {
 	g.finish()
 }
 
-// knowsClosed reports whether an error of MethodClosed says that the object knows already.
+// knowsClosed reports whether an error from MethodClosed means that the object has already seen the
+// close.
 func knowsClosed(e *actor.Error) bool {
 	return e.Outcome == actor.Ran || e.Conflict || e.Code == actor.CodeInterrupted
 }
 
 const (
-	tellTime  = time.Minute // for telling one object
-	tellAtime = 256         // calls under way
+	tellTime  = time.Minute // timeout for notifying one object
+	tellAtime = 256         // maximum calls in flight
 	tellPause = 50 * time.Millisecond
 )
 
@@ -312,8 +313,8 @@ func (h *Host) tellClosed(id actor.ID, list []subscription.Closed) {
 			}
 		}
 		if len(list) > 0 {
-			h.log.Error("an object could not be told that sockets are closed", "object",
-				id.String(), "sockets", len(list))
+			h.log.Error("an object could not be told that sockets are closed",
+				"object", id.String(), "sockets", len(list))
 		}
 	}()
 }

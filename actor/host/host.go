@@ -26,19 +26,19 @@ type Options struct {
 	// Objects makes references for objects that call others. [Chain] reads the context of such a
 	// call. If Objects is nil, the calls are refused.
 	Objects func(actor.ID) actor.Ref
-	// Fetch, if set, has what is stored of an object before its first event here. The event waits
-	// for it, and fails if Fetch does.
+	// Fetch, if set, supplies an object's data before its first event here. The event waits for it,
+	// and fails if Fetch does.
 	Fetch Fetch
 	// Skim checks the bytes of an argument before they are decoded into a value of the type, and
-	// refuses what a decoder must not see. If it is nil, nothing is refused.
+	// refuses input that is unsafe to decode. If it is nil, nothing is refused.
 	Skim func(actor.Encoding, reflect.Type, []byte) error
 	// Authorize may refuse a request with an error, whose text its caller sees. It runs before the
-	// event is queued, where others wait for it, so it must not block. If it is nil, nothing is
+	// event is queued and delays other calls, so it must not block. If it is nil, nothing is
 	// refused.
 	Authorize func(context.Context, actor.Access) error
 
-	// Measured hears how long some of the events waited for their turn, ran, and waited until their
-	// reply could leave. If it is nil, nothing is measured. It must not block.
+	// Measured is called for a sample of events, with how long each waited for its turn, ran, and
+	// waited until its reply could leave. If it is nil, nothing is measured. It must not block.
 	Measured func(queue, run, gate time.Duration)
 
 	IdleTimeout time.Duration // for classes that set none; default 1 min
@@ -57,8 +57,7 @@ type Options struct {
 	HeldBytes  int
 	CacheBytes int   // bytes of stored values kept in memory per activation; default 64 KiB
 	MaxBytes   int64 // bytes of all unanswered calls of the node; default 512 MiB
-	// With more activations than MaxActivations, idle ones are dropped before their time. Default
-	// 200,000.
+	// With more activations than MaxActivations, idle ones are dropped early. Default 200,000.
 	MaxActivations int
 	Tick           time.Duration // time between two searches for idle activations; default 1 s
 	CommitTimeout  time.Duration // how long a batch may wait for room in the lease; default 30 s
@@ -97,14 +96,14 @@ type Host struct {
 	opts    Options
 	log     *slog.Logger
 	classes map[string]*class
-	names   string // of the classes, for errors
+	names   string // lists the classes, for error messages
 	counts  counters
 	tail    tail.Hub
 	began   time.Time // see clock
 
 	shards [ring.MaxShards]atomic.Pointer[ownedShard]
 
-	watch watch        // of lanes
+	watch watch        // finds slow events on lanes
 	jobs  chan job     // for idle workers
 	free  atomic.Int64 // number of idle workers
 
@@ -112,9 +111,9 @@ type Host struct {
 	live  atomic.Int64 // number of activations
 	crowd chan struct{}
 
-	limiter limiter // of events on probation
+	limiter limiter // limits events on probation
 
-	gateways gateways // that have sockets of objects
+	gateways gateways // tracks the gateways that hold WebSockets
 
 	alarmMu    sync.Mutex // taken after a shard's lock, never before
 	alarms     *alarm.Schedule
@@ -153,8 +152,8 @@ func newClass(c actor.Class, p tenure.Policy) *class {
 	return cl
 }
 
-// New makes a host of the classes. The error names every class that is defined wrongly. Close ends
-// the host's goroutines.
+// New returns a host for the classes. The error names every invalid class. Close ends the host's
+// goroutines.
 func New(classes []actor.Class, opts Options) (*Host, error) {
 	opts.fill()
 	h := &Host{began: time.Now(), opts: opts, log: opts.Logger, classes: map[string]*class{},
@@ -237,7 +236,7 @@ func (h *Host) accept(s ring.ShardID, c *Call) (*tenure.Activation, *run) {
 	return sh.deliver(r)
 }
 
-// newRun checks what can be checked without the object.
+// newRun makes the event for a call, after the checks that do not need the object.
 func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	cl := h.classes[c.Object.Class]
 	if cl == nil {
@@ -329,8 +328,8 @@ func (h *Host) Confirmed(s ring.ShardID, t shard.Token, n uint64) {
 	}
 }
 
-// Lost implements shard.Owner. Nothing more begins under the token. What runs, and replies behind
-// the output gate, are refused.
+// Lost implements shard.Owner. No more events begin under the token. Running events and replies at
+// the output gate fail.
 func (h *Host) Lost(s ring.ShardID, t shard.Token, why *shard.MovedError) {
 	if sh := h.shard(s, t); sh != nil {
 		h.shards[s].CompareAndSwap(sh, nil)
@@ -357,8 +356,8 @@ func (h *Host) each(fn func(*ownedShard)) {
 }
 
 // Evict drops the activation of an object as if it had been idle for long. It does nothing and
-// returns false if there is none, if an event of it is in progress, or if something of it is not
-// yet applied or replied.
+// returns false if there is none, if an event of it is in progress, or if it has unapplied writes
+// or held replies.
 func (h *Host) Evict(s ring.ShardID, id actor.ID) bool {
 	if int(s) >= len(h.shards) {
 		return false
@@ -386,9 +385,9 @@ func (h *Host) Owns(s ring.ShardID) bool {
 	return int(s) < len(h.shards) && h.shards[s].Load() != nil
 }
 
-// Close begins no more events, also on shards that are opened later, and waits for those in
-// progress. When ctx ends, it cuts off what still runs: contexts end, writes are not submitted, and
-// callers hear that the call may have run. The error then says how much that was.
+// Close stops starting events, even on shards that are opened later, and waits for running events.
+// When ctx ends, it cancels them: their contexts end, their writes are dropped, and their callers
+// get MayHaveRun. The error then says how many events and replies were left.
 func (h *Host) Close(ctx context.Context) error {
 	h.mu.Lock()
 	first := !h.closed.Swap(true)
@@ -461,7 +460,7 @@ func (h *Host) janitor() {
 }
 
 // thin evicts idle activations, the oldest of each shard in turn, until the number is within the
-// limit or none can go.
+// limit or none can be evicted.
 func (h *Host) thin() {
 	for gone := true; gone && h.live.Load() > int64(h.opts.MaxActivations); {
 		gone = false

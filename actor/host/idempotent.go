@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// attempt is an event with an idempotency key whose method runs.
+// attempt is a running call with an idempotency key.
 type attempt struct {
 	key string
 	arg []byte // hash of the argument
@@ -175,8 +175,8 @@ func (r *run) begun() {
 	}
 }
 
-// remember adds the event's answer to ws, its last batch. It does not store an error of the system
-// if the event had no effect, because a later call may succeed. Call it with r's lock held.
+// remember adds the event's reply to ws, its last batch. It does not store a system error if the
+// event had no effect, because a later call may succeed. Call it with r's lock held.
 func (r *run) remember(ws []shard.Write) []shard.Write {
 	a, err := r.attempt, r.res.Err
 	if a == nil || err != nil && err.Code != actor.CodeApp && len(ws) == 0 && !a.noted {

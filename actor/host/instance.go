@@ -11,8 +11,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// instance is an activation with the host's part of it: what the constructor returned, and the
-// state and storage that it was given. An instance never changes its lease.
+// instance is an activation plus the host's data for it: the value that the constructor returned,
+// and the state and storage that it was given. An instance never changes its lease.
 type instance struct {
 	act    tenure.Activation
 	s      *ownedShard
@@ -21,7 +21,7 @@ type instance struct {
 	broken atomic.Pointer[fatal]  // why the activation was reset
 	book   atomic.Pointer[ledger] // idempotency keys of the object; nil until one is used
 	quota  quota
-	stage  atomic.Uint32 // of its construction
+	stage  atomic.Uint32 // isNew, isBegun or isConstructed
 }
 
 // Stages of an instance's construction. Host.live counts the instances that are constructed and not
@@ -94,7 +94,7 @@ func (f fatal) of(o actor.Outcome) *actor.Error {
 }
 
 // enter begins every access to storage. It checks that ctx belongs to a running event of this
-// activation, and that the lease is good.
+// activation, and that the lease is valid.
 func (b *instance) enter(ctx context.Context) (*run, error) {
 	r, err := b.inside(ctx)
 	if err != nil {

@@ -8,15 +8,15 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// kind is what calls, tasks and alarms do differently. Everything else is the same for all events.
+// kind holds the behaviour that differs between calls, tasks and alarms. Everything else is the
+// same for all events.
 type kind interface {
 	// execute runs the event's code, after its own checks and run.activate.
 	execute(r *run) ending
-	// lastBatch adds writes that must take effect together with those that an event has left. It is
+	// lastBatch adds writes that must take effect together with the event's remaining writes. It is
 	// called with the shard's lock held, and again if the lease was too busy.
 	lastBatch(r *run, writes []shard.Write) []shard.Write
-	// submitted is called after the last batch is submitted, if it is not empty, with the shard's
-	// lock held.
+	// submitted is called with the shard's lock held, after the last batch, if any, is submitted.
 	submitted(r *run)
 	// respond sends the result, which may now leave. Other events may share it, if they waited for
 	// the same constructor and it failed.
@@ -31,7 +31,7 @@ var (
 	_ kind = (*alarmEvent)(nil)
 )
 
-// task is the function given to State.WaitUntil. Nobody waits for its end.
+// task is the function given to State.WaitUntil. It has no caller.
 type task func(context.Context) error
 
 func (t task) execute(r *run) ending {
@@ -40,7 +40,7 @@ func (t task) execute(r *run) ending {
 	}
 	if err := t(r); err != nil {
 		r.s.h.log.Warn("a task of WaitUntil failed", "object", r.Object.String(), "error", err)
-		r.res.Err = actor.Returned(err) // for its record
+		r.res.Err = actor.Returned(err) // for the tail record
 	}
 	return returned
 }
@@ -50,7 +50,6 @@ func (task) submitted(*run)                                       {}
 func (task) respond(*run, *Result)                                {}
 
 func (task) refuse(r *run, why tenure.Why, _ actor.Outcome, _ *shard.MovedError) {
-	r.s.h.log.Warn("a task of WaitUntil was dropped with its activation", "object",
-		r.Object.String(),
-		"reason", why.String())
+	r.s.h.log.Warn("a task of WaitUntil was dropped with its activation",
+		"object", r.Object.String(), "reason", why.String())
 }

@@ -9,23 +9,24 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Lane runs events on the goroutine that delivers them. An event that can begin at once and is over
-// soon then costs no change of goroutines. Each connection has one lane, which the goroutine uses
-// whose turn it is to read there.
+// Lane runs events on the goroutine that delivers them. A short event that can begin at once then
+// needs no goroutine switch. Each connection has one lane, used by the goroutine that currently
+// reads the connection.
 //
 // An event may wait after all, or take long. Then the lane calls yield, so that another goroutine
-// reads on. To keep that rare, a method runs on lanes only while its events are quick (pace).
+// takes over reading. To keep that rare, a method runs on lanes only while its events are quick
+// (pace).
 type Lane struct {
 	h       *Host
 	yield   func()
-	running atomic.Pointer[run] // on the goroutine whose turn it is
-	used    atomic.Bool         // since the last look
-	seen    *run                // running at the last scan; the watcher's
+	running atomic.Pointer[run] // the event on the reading goroutine
+	used    atomic.Bool         // an event has run since the last scan
+	seen    *run                // running at the last scan; only watch uses it
 }
 
-// NewLane makes a lane, which End forgets. yield is called while Deliver runs an event that waits
-// or takes long. Another goroutine must then deliver what comes next, in order. yield may be called
-// on any goroutine, more than once, and late.
+// NewLane registers a new lane; End unregisters it. yield is called while Deliver runs an event
+// that waits or takes long. Another goroutine must then deliver the following calls, in order.
+// yield may be called on any goroutine, more than once, and late.
 func (h *Host) NewLane(yield func()) *Lane {
 	l := &Lane{h: h, yield: yield}
 	h.watch.mu.Lock()
@@ -34,7 +35,7 @@ func (h *Host) NewLane(yield func()) *Lane {
 	return l
 }
 
-// End forgets the lane. An event may still run on it.
+// End unregisters the lane. An event may still run on it.
 func (l *Lane) End() {
 	l.h.watch.mu.Lock()
 	defer l.h.watch.mu.Unlock()
@@ -54,7 +55,7 @@ func (l *Lane) Deliver(s ring.ShardID, c *Call) {
 	}
 }
 
-// run runs one event; another goroutine goes on with what follows it in the same mailbox.
+// run runs one event. A worker runs the following events of the same mailbox.
 func (l *Lane) run(a *tenure.Activation, r *run) {
 	r.lane.Store(l)
 	l.running.Store(r)
@@ -91,11 +92,12 @@ const (
 	// Methods below paceQuick run on lanes. To hand them to another goroutine would take about as
 	// long.
 	paceQuick = 20 * time.Microsecond
-	// No event counts for more than paceMost: perhaps the processor was busy with something else.
+	// paceMost caps each sample, because the processor may have been busy with other work.
 	paceMost = 200 * time.Microsecond
-	// An event that waited counts as paceWaited. So its method is tried again after some 200 calls.
+	// An event that waited counts as paceWaited. So its method is tried again after about 200
+	// calls.
 	paceWaited = 4 * time.Millisecond
-	// Each event counts for one part in paceShare of the average.
+	// Each sample has a weight of 1/paceShare in the average.
 	paceShare = 8
 )
 
@@ -131,22 +133,23 @@ func (w *watch) init() {
 	w.lanes, w.wake, w.done = make(map[*Lane]struct{}), make(chan struct{}, 1), make(chan struct{})
 }
 
-// watchTick is the time between two looks at the lanes, while lanes are used. An event that two
-// looks find running must yield its lane.
+// watchTick is the interval between scans while lanes are in use. An event that is running at two
+// scans in a row must yield its lane.
 const watchTick = 2 * time.Millisecond
 
-// watchRest is the number of looks without a used lane after which the looks stop.
+// watchRest is the number of idle scans after which scanning stops.
 const watchRest = 3
 
-// begin starts the looks, because a lane is used.
+// begin starts scanning, because a lane is in use.
 func (w *watch) begin() {
 	if !w.awake.Load() && w.awake.CompareAndSwap(false, true) {
-		// Never blocks: the channel has room for one, and nobody else sends while awake is set.
+		// This never blocks: the channel has capacity 1, and only the goroutine that set awake
+		// sends.
 		w.wake <- struct{}{}
 	}
 }
 
-// keep looks at the lanes until stop is closed.
+// keep scans the lanes until stop is closed.
 func (w *watch) keep(stop <-chan struct{}) {
 	defer close(w.done)
 	for {

@@ -12,12 +12,12 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// record is what is stored of a call with an idempotency key. It is a msgpack array, so new fields
-// must come last.
+// record is the stored result of a call with an idempotency key. It is a msgpack array, so new
+// fields must come last.
 type record struct {
 	State    uint8
 	Seq      uint64 // numbers the object's records in the order in which they were made
-	At       int64  // time of the call in ms since the epoch, for people; no decision uses it
+	At       int64  // time of the call in ms since the epoch; informational only
 	Method   string
 	Arg      []byte // hash of the argument and its encoding
 	Encoding uint8
@@ -106,7 +106,7 @@ func (r *record) encode() []byte {
 	enc.UseArrayEncodedStructs(true)
 	enc.UseCompactInts(true)
 	if err := enc.Encode(r); err != nil {
-		// No field of a record can fail.
+		// Every field of a record can be encoded.
 		panic("host: a record cannot be encoded: " + err.Error())
 	}
 	return buf.Bytes()
@@ -130,9 +130,9 @@ func (r *record) error() *actor.Error {
 		Relayed: r.Flags&flagRelayed != 0}
 }
 
-// ledger knows the idempotency keys of an activation's object: those remembered, and those whose
-// calls are in progress. It includes records whose batches are not yet applied. If such a batch is
-// lost, the activation ends, and the ledger with it. Its lock is taken last.
+// ledger tracks the idempotency keys of an activation's object: those that are stored, and those
+// whose calls are in progress. It includes records whose batches are not yet applied. If such a
+// batch is lost, the activation ends, and the ledger with it. Its lock is taken last.
 type ledger struct {
 	mu     sync.Mutex
 	begun  map[string]*attempt
@@ -214,8 +214,9 @@ func (l *ledger) forget(i int) {
 	l.kept = slices.Delete(l.kept, i, i+1)
 }
 
-// full reports whether the oldest key must go before another of this size is added. Age does not
-// count: an owner whose clock is a day ahead would forget every key, and calls would run twice.
+// full reports whether the oldest key must be evicted before another of this size is added. Age
+// does not count: an owner whose clock is a day ahead would forget every key, and calls would run
+// twice.
 func (l *ledger) full(size int) bool {
 	return len(l.kept) >= actor.IdempotentKeys || l.bytes+size > actor.IdempotentBytes
 }

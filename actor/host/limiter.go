@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/quarantine"
 )
 
-// limiter lets events on probation begin. Its lock is taken last.
+// limiter bounds how many events on probation run at once. Its lock is taken last.
 type limiter struct {
 	mu sync.Mutex
 	quarantine.Limiter
@@ -29,8 +29,9 @@ type slot struct {
 // hold up all others.
 const slotTime = time.Second
 
-// acquire waits until r may run. It returns nil if r's time is up before. An event that another one
-// waits for does not wait: the other one may have the last slot, and keeps it for up to slotTime.
+// acquire waits until r may run. It returns nil if r's context ends first. An event that another
+// one waits for skips the queue: the other one may have the last slot, and keeps it for up to
+// slotTime.
 func (l *limiter) acquire(r *run) *slot {
 	l.mu.Lock()
 	if len(r.call.Chain) > 0 || len(l.waiting) == 0 && l.Room() {
@@ -88,7 +89,7 @@ func (l *limiter) next() {
 // program identifies the build by a checksum of the running executable. It is 0 if that cannot be
 // read.
 var program = sync.OnceValue(func() uint64 {
-	// This file is the one that runs, even if its path now has another.
+	// This is the running executable, even if the file at its path has been replaced.
 	f, err := os.Open("/proc/self/exe")
 	if err != nil {
 		name, _ := os.Executable()

@@ -7,8 +7,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Stored returns a reader of what a shard stores, as its owner sees it, and the owner's token. ok
-// is false if this node does not own the shard, or cannot be sure that it does.
+// Stored returns a reader of a shard's data, as its owner sees it, and the owner's token. ok is
+// false if this node does not own the shard, or cannot be sure that it does.
 func (h *Host) Stored(s ring.ShardID) (r shard.Reader, t shard.Token, ok bool) {
 	if int(s) >= len(h.shards) {
 		return nil, 0, false

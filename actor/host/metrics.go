@@ -7,7 +7,7 @@ type counters struct {
 	alarmsFired, alarmsFailed, alarmsRetried, alarmsDropped                   atomic.Uint64
 }
 
-// Metrics has counts since the host was made, and the current state.
+// Metrics holds counters since the host was created, and gauges of its current state.
 type Metrics struct {
 	Started  uint64 // events whose code has begun
 	Ended    uint64 // started events that have ended

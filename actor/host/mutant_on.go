@@ -6,7 +6,7 @@ package host
 var Mutant struct {
 	IgnoresVersions bool // code runs objects whose stored state is newer than the code
 	NoFirstVersion  bool // an object's first write does not store the version
-	// NoClassVersion: the class's record is never written, so nobody reads the objects' records.
+	// NoClassVersion: the class's record is never written, so the objects' records are never read.
 	NoClassVersion bool
 	ForgetsUpgrade bool // an upgrade does not store the new version
 	KeepsVersion   bool // DeleteAll does not delete the object's record

@@ -17,8 +17,8 @@ const maxOutgoing = 1024
 
 // outRef is a reference that an object's code holds to another object.
 //
-// Its calls leave in the order in which they were made. A call leaves when all batches are applied
-// that the calling object had submitted by then. Otherwise the other object could act on a write
+// Its calls leave in the order in which they were made. A call leaves when all batches that the
+// calling object submitted before it are applied. Otherwise the other object could act on a write
 // that is lost later.
 type outRef struct {
 	b  *instance
@@ -117,7 +117,7 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 
 // detached returns the context of a call. It keeps the values and the deadline of ctx. It is
 // canceled with ctx while the event runs, but not by the end of the event, because a call that was
-// started goes on after that.
+// started continues after that.
 func detached(ctx context.Context, r *run) (context.Context, context.CancelFunc) {
 	out, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	if d, ok := ctx.Deadline(); ok {

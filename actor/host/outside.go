@@ -134,7 +134,7 @@ func (b *instance) settled(ctx context.Context, r *run, wait chan tenure.Why) er
 	}
 }
 
-// refused returns the error for an event that can do nothing more because of why. It returns nil if
+// refused returns the error for an event that cannot continue for the reason why. It returns nil if
 // why is 0.
 func (b *instance) refused(r *run, why tenure.Why) error {
 	switch why {
@@ -246,7 +246,7 @@ func (b *instance) Await(ctx context.Context, fn func(context.Context) error) er
 	return err
 }
 
-// away is the context of what runs outside. It does not lead to the event, so storage refuses it.
+// away is the context of a function passed to Await. It hides the event, so storage refuses it.
 type away struct{ context.Context }
 
 func (a away) Value(key any) any {
@@ -348,9 +348,9 @@ func (b *instance) Abort(reason error) {
 }
 
 // abandon ends the calling goroutine, and with it the event whose code it runs. The activation is
-// reset when the goroutine's deferred functions have run, so that they do not run beside the next
-// activation. If an event has started the goroutine, only the goroutine ends, and the reset comes
-// with the event's end.
+// reset when the goroutine's deferred functions have run, so that they do not run concurrently with
+// the next activation. If an event has started the goroutine, only the goroutine ends, and the
+// reset comes with the event's end.
 func (b *instance) abandon(f *fatal) {
 	b.broken.CompareAndSwap(nil, f)
 	var buf acts
@@ -378,7 +378,7 @@ func (b *instance) timeUp(err *actor.Error, all bool) {
 		s.h.counts.resets.Add(1)
 	}
 	running := f.of(actor.Ran)
-	if len(runs) > 1 { // nobody knows which event it was; the others are cut off half-way
+	if len(runs) > 1 { // the culprit is unknown, and the other events are interrupted
 		running = f.of(actor.MayHaveRun)
 	}
 	out := s.alarmReset(buf[:0], &b.act, running)

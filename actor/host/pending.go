@@ -7,26 +7,25 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// pending is what an event has written and not yet submitted: one write per key, in the order in
-// which the keys were first written. The first writes may remove ranges; all others come after
-// them.
+// pending holds an event's unsubmitted writes: one write per key, in the order in which the keys
+// were first written. The first writes may remove ranges; all others come after them.
 type pending struct {
 	writes  []shard.Write
 	index   map[string]int // index of each key in writes; nil while there are few
 	bytes   int
 	records int32   // writes of the host's own records
 	cleared uint8   // writes that remove ranges
-	gates   bool    // some of the writes are not unconfirmed, so replies wait for the batch
+	gates   bool    // some of the writes are confirmed, so replies wait for the batch
 	marks   []*mark // savepoints, outermost first
 }
 
 // mark is a savepoint, to which writes can be undone. While one is open, nothing is submitted or
 // cleared.
 type mark struct {
-	n, bytes int  // those of pending when the mark was made
-	gates    bool // that of pending when the mark was made
-	// saved has those of the first n writes that were overwritten since, as they were. A later mark
-	// may have them instead.
+	n, bytes int  // len(pending.writes) and pending.bytes when the mark was made
+	gates    bool // pending.gates when the mark was made
+	// saved holds the old values of the first n writes, if they were overwritten since. A later
+	// mark may have them instead.
 	saved map[int]shard.Write
 }
 

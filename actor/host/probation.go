@@ -11,8 +11,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// probation is what a shard knows of objects whose code may end the process: see package
-// quarantine.
+// probation tracks a shard's objects whose code may crash the process: see package quarantine.
 type probation struct {
 	orphan int64       // when the shard came from an owner that died; 0: it was handed over
 	none   atomic.Bool // the records are loaded, and there are none
@@ -29,9 +28,9 @@ type crashRecord struct {
 // admit refuses the event if its object is in quarantine, and returns the end of the quarantine.
 // repeated says that the event may have run on an owner that died.
 //
-// An event that may end the process is on probation. For it admit returns only when the shard's log
-// says that the event runs. If the event began earlier and killed the process, the next owner would
-// not know what to quarantine, and would die of the same event.
+// An event that may crash the process is on probation. For such an event, admit returns only after
+// the shard's log has recorded its start. Otherwise, if the event crashed the process, the next
+// owner would not know which object to quarantine, and would crash too.
 func (r *run) admit(repeated bool) (until int64, _ *actor.Error) {
 	s := r.s
 	if s.probation.none.Load() && !repeated {
@@ -101,9 +100,9 @@ func (s *ownedShard) beginProbation(r *run) *actor.Error {
 	}
 }
 
-// endProbation writes to the log that r has ended and the process lives. Call it with the lock
-// held, after the batch with r's own writes. If there is no room for another batch, the record
-// stays, and the object's next event removes it.
+// endProbation writes to the log that r has ended without a crash. Call it with the lock held,
+// after the batch with r's own writes. If there is no room for another batch, the record stays, and
+// the object's next event removes it.
 func (s *ownedShard) endProbation(out []tenure.Action, r *run) []tenure.Action {
 	if r.slot != nil {
 		r.slot.release()
@@ -160,7 +159,7 @@ func (s *ownedShard) note(out []tenure.Action, waiter any,
 }
 
 // loadCrashes reads the shard's records once under each token. It also notes which objects killed
-// the owner before.
+// the previous owner.
 func (s *ownedShard) loadCrashes() error {
 	s.probation.load.Lock()
 	defer s.probation.load.Unlock()
@@ -210,8 +209,8 @@ func (s *ownedShard) loadCrashes() error {
 
 func quarantineText(id actor.ID, rec *quarantine.Record) string {
 	return "the nodes that ran " + id.Class + "." + rec.Method +
-		" died, so the object is quarantined until " + time.UnixMilli(rec.Until).UTC().Format(
-		time.RFC3339) +
+		" died, so the object is quarantined until " +
+		time.UnixMilli(rec.Until).UTC().Format(time.RFC3339) +
 		": correct the class and restart the nodes with it, or wait"
 }
 

@@ -11,10 +11,10 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// quota is how much an object may store. The size of what it stores is in a record of its own. The
-// record changes in the same batch as the data, so transactions, resets and changes of owner cannot
-// make it wrong. Only objects whose class has a limit have the record. If it is missing, the data
-// is measured, because it may be older than the limit.
+// quota enforces an object's storage limit. A separate record holds the object's size. The record
+// changes in the same batch as the data, so transactions, resets and changes of owner cannot make
+// it wrong. Only objects whose class has a limit have the record. If it is missing, the data is
+// measured, because it may be older than the limit.
 type quota struct {
 	// mu is held from reading a size until the next one is written. Goroutines of one event may
 	// write at the same time, and would otherwise lose one of the changes.
@@ -31,7 +31,7 @@ func (b *instance) quotaKey() []byte {
 	return shard.MetaKey(id.Class, id.Key, shard.MetaSize)
 }
 
-// change adds writes to the event's batch, and what they change in the record. It adds all or none.
+// change adds writes to the event's batch, with the update of the size record. It adds all or none.
 func (b *instance) change(r *run, ws []shard.Write, gates bool) error {
 	q := &b.quota
 	if b.limit() == 0 && q.none.Load() {
@@ -66,7 +66,7 @@ func (b *instance) unmeasured() ([]shard.Write, error) {
 	return []shard.Write{{Key: b.quotaKey(), Delete: true}}, nil
 }
 
-// measured returns the write of the record after ws, if the size changes.
+// measured returns the write that updates the size record for ws, if one is needed.
 func (b *instance) measured(r *run, ws []shard.Write) ([]shard.Write, error) {
 	before, known, err := b.size(r)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 )
 
 // run is an event on its way through the host. It is also the context that the event's code is
-// given. As a context it costs nothing until somebody waits for its end.
+// given. As a context it allocates nothing until Done is called.
 type run struct {
 	tenure.Event
 	call   *Call
@@ -25,9 +25,9 @@ type run struct {
 	method *method // nil unless a method is called
 	s      *ownedShard
 	lane   atomic.Pointer[Lane] // the lane whose goroutine runs the event; nil if another one does
-	trace  *trace               // nil if nobody looked when the event came
+	trace  *trace               // nil unless the event is traced
 	start  time.Duration        // when its code began, by Host.clock
-	slow   atomic.Int64         // how long its code ran by that clock; 0 unless that was long
+	slow   atomic.Int64         // run time of its code; 0 unless the event was slow
 	a      *tenure.Activation
 	b      *instance // nil until the activation has one
 	res    Result
@@ -48,7 +48,7 @@ type run struct {
 	back    chan struct{}
 	attempt *attempt // nil until a method with an idempotency key begins
 	pending pending
-	box     atomic.Pointer[outbox] // what the event does with sockets; nil if nothing
+	box     atomic.Pointer[outbox] // the event's socket operations; nil if none
 	inner   context.Context        // made by the first Done
 	cancel2 context.CancelFunc
 }
@@ -124,8 +124,8 @@ func (r *run) body() ending {
 	return r.kind.execute(r)
 }
 
-// activate runs the constructor if the activation has no instance yet. The event goes on unless
-// activate returns how it ended.
+// activate runs the constructor if the activation has no instance yet. It returns goesOn if the
+// event may continue, and otherwise how the event ended.
 func (r *run) activate() ending {
 	isNew := instanceOf(r.a).stage.Load() == isNew
 	version := 0

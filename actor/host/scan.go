@@ -58,7 +58,7 @@ func (b *instance) listIn(r *run, prefix []byte, o actor.ListOptions,
 	return m.out, m.bytes > maxBytes, nil
 }
 
-// merger merges what is in memory into a scan of the shard's state. Both come in the order of the
+// merger merges unapplied writes into a scan of the shard's state. Both come in the order of the
 // scan.
 type merger struct {
 	mem      []shard.Write

@@ -16,7 +16,7 @@ import (
 // ownedShard drives one Tenure: the time that this node owns a shard, under one lease and one lock.
 //
 // Every method follows one pattern. It takes the lock and asks the Tenure what to do. It begins
-// confirming rounds under the lock, because their order counts. Then it unlocks and does the rest.
+// confirming rounds under the lock, because their order matters. Then it unlocks and does the rest.
 // Writes go to the lease just before the Tenure numbers them, under the same lock, because the
 // lease may refuse them.
 type ownedShard struct {
@@ -29,15 +29,15 @@ type ownedShard struct {
 	t         *tenure.Tenure
 	why       *shard.MovedError        // set when the Tenure is lost, if known
 	space     chan struct{}            // closed at the next Applied or Lost; nil if not needed
-	index     list.Queue[alarm.Change] // what unapplied batches do to the index of alarms
+	index     list.Queue[alarm.Change] // changes to the alarm index in unapplied batches
 	firing    map[actor.ID]*alarmEvent // alarms whose delivery has begun
 	probation probation
-	versions  atomic.Pointer[map[string]int] // of classes, see state.go; nil until they are read
-	sockets   map[actor.ID]*sockets          // of objects that have WebSockets; nil until one has
+	versions  atomic.Pointer[map[string]int] // by class, see state.go; nil until loaded
+	sockets   map[actor.ID]*sockets          // WebSockets by object; allocated on first use
 	opened    time.Duration                  // by Host.clock
 	drained   Drained
 	onDrop    map[*instance][]func() // see actor.PageBackend; nil until one is needed
-	// Has room for one; sent to when drained changes or the Tenure is lost.
+	// news has capacity 1. It signals that drained has changed or the Tenure is lost.
 	news chan struct{}
 }
 
@@ -82,7 +82,7 @@ func (s *ownedShard) lose(why *shard.MovedError) {
 	s.do(out)
 }
 
-// lost is called with the lock held.
+// lost ends the tenure. Call it with the lock held.
 func (s *ownedShard) lost(out []tenure.Action, why *shard.MovedError) []tenure.Action {
 	if s.why == nil {
 		s.why = why
@@ -181,7 +181,7 @@ func (s *ownedShard) perform(out []tenure.Action) (next *tenure.Activation, next
 			r.kind.refuse(r, a.Why, a.Outcome, why)
 		case tenure.ActWake:
 			switch w := a.Waiter.(type) {
-			case chan tenure.Why: // has room for one
+			case chan tenure.Why: // has capacity 1
 				w <- a.Why
 			case *outCall:
 				w.opened(a.Why)
@@ -200,8 +200,8 @@ func (s *ownedShard) work(a *tenure.Activation, r *run) {
 	}
 }
 
-// end tells the Tenure how the code of r has ended. It returns the event with which the calling
-// goroutine goes on.
+// end tells the Tenure how the code of r has ended. It returns the next event for the calling
+// goroutine to run.
 func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 	var buf acts
 	r.codeEnded()
@@ -291,7 +291,7 @@ func (s *ownedShard) cancelOthers(r *run) {
 		}
 	})
 	if len(others) > 0 {
-		// In a goroutine of its own, because their locks must be taken before the shard's.
+		// Use a new goroutine, because the events' locks must be taken before the shard's.
 		go func() {
 			for _, o := range others {
 				o.cancel()
@@ -313,13 +313,12 @@ func (s *ownedShard) commit(out []tenure.Action, writes []shard.Write) ([]tenure
 	case errors.Is(err, shard.ErrBusy):
 		return out, err
 	case err == nil:
-		s.h.log.Error(
-			"the lease numbered a batch out of order; its shard is given up under this token",
-			"shard", s.lease.Shard(), "token", s.lease.Token(),
+		s.h.log.Error("the lease numbered a batch out of order; its shard is given up under "+
+			"this token", "shard", s.lease.Shard(), "token", s.lease.Token(),
 			"number", pos, "want", s.t.Submitted()+1)
 	case !errors.Is(err, shard.ErrTokenEnded):
-		s.h.log.Error("the lease refused a batch; its shard is given up under this token", "shard",
-			s.lease.Shard(), "token", s.lease.Token(), "error", err)
+		s.h.log.Error("the lease refused a batch; its shard is given up under this token",
+			"shard", s.lease.Shard(), "token", s.lease.Token(), "error", err)
 	}
 	return s.lost(out, nil), nil
 }

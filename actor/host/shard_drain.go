@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Drained says how far the drain of a shard has come.
+// Drained is the progress of a shard's drain.
 type Drained struct {
 	Paused bool // new events wait in their mailboxes
 	// Nothing runs, and all writes and replies are safe: the shard may be handed over.
@@ -18,15 +18,15 @@ type Drained struct {
 }
 
 // DrainShard drains a shard before it goes to another node. It begins now if calls is 0, or as soon
-// as no long event runs there: see Tenure.DrainSoon. Resume takes it back.
+// as no long event runs there: see Tenure.DrainSoon. Resume cancels the drain.
 func (h *Host) DrainShard(s ring.ShardID, calls int) {
 	if sh := h.open(s); sh != nil {
 		sh.drain(calls)
 	}
 }
 
-// Drained returns how far the drain of a shard has come, and a channel that receives when that may
-// have changed. A shard that is not open here is quiet.
+// Drained returns the progress of a shard's drain, and a channel that receives when that may have
+// changed. A shard that is not open here is quiet.
 func (h *Host) Drained(s ring.ShardID) (Drained, <-chan struct{}) {
 	sh := h.open(s)
 	if sh == nil {
@@ -37,14 +37,14 @@ func (h *Host) Drained(s ring.ShardID) (Drained, <-chan struct{}) {
 	return sh.drained, sh.news
 }
 
-// Resume takes DrainShard back. Events that waited begin.
+// Resume cancels DrainShard. Queued events begin.
 func (h *Host) Resume(s ring.ShardID) {
 	if sh := h.open(s); sh != nil {
 		sh.resume()
 	}
 }
 
-// CutShard ends this node's time with a shard. Running events can no longer write or reply, and
+// CutShard ends this node's tenure of a shard. Running events can no longer write or reply, and
 // their callers learn that the calls may have run.
 func (h *Host) CutShard(s ring.ShardID) {
 	if sh := h.open(s); sh != nil {
@@ -124,9 +124,8 @@ func (s *ownedShard) waitQuiet(ctx context.Context) error {
 		select {
 		case <-s.news:
 		case <-ctx.Done():
-			return fmt.Errorf(
-				"shard %d: %d events still run and %d replies wait for their writes: %w",
-				s.lease.Shard(), running, held, context.Cause(ctx))
+			return fmt.Errorf("shard %d: %d events still run and %d replies wait for their "+
+				"writes: %w", s.lease.Shard(), running, held, context.Cause(ctx))
 		}
 	}
 }

@@ -15,15 +15,15 @@ import (
 // subscription.
 type socketEvent struct {
 	*Call
-	handler   string // the method of the class, for records
+	handler   string // the method of the class, for tail and Authorize
 	number, n uint64 // the subscription and the socket
-	accepted  bool   // the socket is open, and nobody has noted it yet
+	accepted  bool   // Accept has succeeded
 	closed    bool   // the socket is closed
 	last      bool   // the gateway has no other socket of the object
 	silent    bool   // the gateway is gone
 }
 
-// socketHandlers has the class's method for each reserved one.
+// socketHandlers maps each reserved method to the class's handler.
 var socketHandlers = map[string]string{
 	subscription.MethodOpen:    "Accept",
 	subscription.MethodMessage: "Message",
@@ -31,7 +31,7 @@ var socketHandlers = map[string]string{
 	subscription.MethodResumed: "Resumed",
 }
 
-// socketEvent returns the event for a call that is no call of the class's methods, or nil.
+// socketEvent returns the event for a call of a reserved socket method, or nil.
 func (cl *class) socketEvent(c *Call) *socketEvent {
 	if !strings.HasPrefix(c.Method, "socket.") || socketHandlers[c.Method] == "" {
 		return nil
@@ -89,7 +89,7 @@ func (e *socketEvent) handlerOf(r *run) actor.SocketHandler {
 	return r.b.object.Value().(actor.SocketHandler)
 }
 
-// open lets the object decide about a new socket.
+// open lets the object accept or refuse a new socket.
 func (e *socketEvent) open(r *run) ending {
 	arg, bad := read(e, r, func(a *subscription.Open) uint64 { return a.Subscription },
 		func(a *subscription.Open) uint64 { return a.Socket })
@@ -107,24 +107,22 @@ func (e *socketEvent) open(r *run) ending {
 		return r.fail(returned, r.missing())
 	case subscription.OpenFull:
 		return r.answer(&subscription.Opened{Status: 503,
-			Text: fmt.Sprintf(
-				"the object has as many sockets as it may have: %d, or %d MiB of their state",
-				subscription.MaxSockets, subscription.MaxState>>20)})
+			Text: fmt.Sprintf("the object has as many sockets as it may have: %d, or %d MiB "+
+				"of their state", subscription.MaxSockets, subscription.MaxState>>20)})
 	}
 	s := &socketRef{b: r.b, number: e.number, n: e.n}
 	done := false
 	defer func() {
-		if !done { // a panic; other events on the same memory must not see the socket
+		if !done { // refused or panicked: other events must not see the socket
 			r.s.closeSocket(r.Object, e.number, e.n)
 		}
 	}()
 	caller := actor.Principal{Role: arg.Role, Name: arg.Name}
-	if e.Caller != nil { // which counts more than what the gateway's argument says
+	if e.Caller != nil { // overrides the caller in the gateway's argument
 		caller = *e.Caller
 	}
 	err := e.handlerOf(r).Accept(r, actor.NewSocket(s), &actor.SocketRequest{Path: arg.Path,
-		Query:  arg.Query,
-		Header: arg.Header, Caller: caller})
+		Query: arg.Query, Header: arg.Header, Caller: caller})
 	if err != nil {
 		status, text, ok := actor.Refusal(err)
 		if !ok {
@@ -193,8 +191,8 @@ func (e *socketEvent) close(r *run) ending {
 	if err := r.s.needSockets(r.Object); err != nil {
 		return r.fail(skipped, notRun(err))
 	}
-	// An earlier owner does not hear the gateway any more, but this one does. That is no end of the
-	// socket, and must not be remembered as one.
+	// An earlier owner has lost contact with the gateway, but this owner has not. The socket is
+	// still open, so no close may be recorded.
 	if arg.Silent && r.s.subscribed(r.Object, e.number) {
 		return skipped
 	}
@@ -206,13 +204,13 @@ func (e *socketEvent) close(r *run) ending {
 			return end
 		}
 	}
-	// Its state is in the event, because Sockets must not return it any more.
+	// The socket's state comes with the event, because Sockets must no longer return the socket.
 	s := &socketRef{b: r.b, number: e.number, n: e.n, last: &subscription.State{Socket: e.n,
 		Tags: arg.Tags, Attachment: arg.Attachment}}
 	r.s.closeSocket(r.Object, e.number, e.n)
 	e.closed, e.last, e.silent = true, arg.Last, arg.Silent
-	if err := e.handlerOf(r).Closed(r, actor.NewSocket(s), actor.CloseReason{Code: arg.Code,
-		Text: arg.Text}); err != nil {
+	if err := e.handlerOf(r).Closed(r, actor.NewSocket(s),
+		actor.CloseReason{Code: arg.Code, Text: arg.Text}); err != nil {
 		return r.fail(returned, actor.Returned(err))
 	}
 	return returned
@@ -221,15 +219,16 @@ func (e *socketEvent) close(r *run) ending {
 // answer makes v the event's result.
 func (r *run) answer(v any) ending {
 	b, err := actor.Marshal(v)
-	if err != nil { // no field of these types can fail
+	if err != nil { // these types can always be encoded
 		panic("host: an answer to a gateway cannot be encoded: " + err.Error())
 	}
 	r.res = Result{Encoding: uint8(actor.EncodingMsgpack), Value: b}
 	return returned
 }
 
-// lastBatch keeps the object's record of the gateways that have sockets of it. The record is in the
-// batch of the event, so no socket is open that the next owner would not wait for.
+// lastBatch updates the record of the gateways that hold the object's sockets. The record must be
+// in the event's batch. Otherwise a socket could be open whose gateway the next owner does not wait
+// for.
 func (e *socketEvent) lastBatch(r *run, writes []shard.Write) []shard.Write {
 	o := r.s.sockets[r.Object]
 	if o == nil || !e.accepted && !e.unlists(o) && !o.Outdated(e.number) {
@@ -257,8 +256,9 @@ func (e *socketEvent) respond(r *run, res *Result) {
 	e.Call.respond(r, res)
 }
 
-// unlists reports whether the record no longer needs the event's subscription. The first socket of
-// a silent gateway takes it out: from then on, the gateway must close the others.
+// unlists reports whether the record no longer needs the event's subscription. Closing the first
+// socket of a silent gateway removes the subscription: from then on, the gateway must close the
+// others.
 func (e *socketEvent) unlists(o *sockets) bool {
 	return e.closed && (e.silent || o.Idle(e.number, e.last))
 }

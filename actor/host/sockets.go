@@ -11,19 +11,19 @@ import (
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
-// sockets is what the owner has of one object's WebSockets. The shard's lock guards it.
+// sockets is the owner's state for one object's WebSockets. The shard's lock guards it.
 type sockets struct {
 	subscription.Owner
-	// queue has what events have done with sockets, in the order in which the events ended. Each
-	// entry waits for the output gate, and none leaves before those in front of it.
+	// queue holds the outboxes of events, in the order in which the events ended. Each entry waits
+	// for the output gate, and none leaves before those in front of it.
 	queue []*outbox
-	news  chan struct{} // closed when a gateway has subscribed; nil if nobody waits for that
+	news  chan struct{} // closed when a gateway has subscribed; nil without waiters
 }
 
-// outbox is what an event does with sockets. Until it is sealed, the event's lock guards it, and
+// outbox buffers an event's socket operations. Until it is sealed, the event's lock guards it, and
 // the shard's lock after that.
 type outbox struct {
-	object *sockets // that it is queued for
+	object *sockets // owns the queue that the outbox is in
 	to     []outgoing
 	bytes  int
 	undo   []func(*sockets)
@@ -31,22 +31,21 @@ type outbox struct {
 	open   bool // the output gate has let it pass
 }
 
-// outgoing is for the sockets of one subscription.
+// outgoing holds the actions for the sockets of one subscription.
 type outgoing struct {
 	number  uint64
 	actions []subscription.Action
 }
 
-// maxOutbox is after how many bytes an event must let them leave before it sends more.
+// maxOutbox is how many bytes an event may buffer before it must flush them with Sync.
 const maxOutbox = 64 << 20
 
-// gatewayWait is how long an object waits for the gateways that had sockets of it, after it has
-// got a new owner.
+// gatewayWait is how long a new owner waits for the gateways that held an object's sockets.
 const gatewayWait = 3 * time.Second
 
-// socketRecord returns the write of an object's record. It has the subscriptions that have sockets:
-// 8 bytes for the number, and one that is 1 if the gateway has missed something. It has nothing to
-// do with the object's storage, so DeleteAll leaves it.
+// socketRecord returns the write of an object's record. The record lists the subscriptions that
+// have sockets. Each takes 8 bytes for its number, and one byte that is 1 if the gateway has missed
+// messages. The record is not part of the object's storage, so DeleteAll leaves it.
 func socketRecord(id actor.ID, list []subscription.Listed) shard.Write {
 	w := shard.Write{Key: shard.MetaKey(id.Class, id.Key, shard.MetaSockets),
 		Delete: len(list) == 0}
@@ -68,8 +67,8 @@ func parseSocketRecord(b []byte) (list []subscription.Listed) {
 	return list
 }
 
-// needSockets makes the entry of an object in s.sockets, from its record. An entry that is there is
-// newer than the record.
+// needSockets loads an object's entry in s.sockets from its record. An existing entry is newer than
+// the record.
 func (s *ownedShard) needSockets(id actor.ID) error {
 	s.mu.Lock()
 	have := s.sockets[id] != nil
@@ -125,7 +124,7 @@ func (s *ownedShard) closeSocket(id actor.ID, number, n uint64) {
 type socketRef struct {
 	b         *instance
 	number, n uint64
-	last      *subscription.State // of a socket that is closed
+	last      *subscription.State // final state of a closed socket
 }
 
 func (k *socketRef) ID() string { return subscription.SocketID(k.number, k.n) }
@@ -221,7 +220,7 @@ func (b *instance) overloaded(why string) error {
 		Remote: true, Object: b.id(), Message: why}
 }
 
-// toSockets lets the event of ctx do something with sockets.
+// toSockets calls do with the object's sockets and the outbox of the event of ctx.
 func (b *instance) toSockets(ctx context.Context, do func(*sockets, *outbox)) error {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -286,8 +285,8 @@ func (b *instance) Broadcast(ctx context.Context, tag string, m actor.Message) e
 	})
 }
 
-// awaitGateways waits until the gateways have subscribed that had sockets of the object at its last
-// owner. Those that need longer than gatewayWait count as gone.
+// awaitGateways waits for subscriptions from the gateways that held the object's sockets under its
+// previous owner. A gateway that takes longer than gatewayWait counts as gone.
 func (b *instance) awaitGateways(ctx context.Context) error {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -331,7 +330,7 @@ func (b *instance) awaitGateways(ctx context.Context) error {
 	}
 }
 
-// giveUp notes that the event acts without the gateways that are absent.
+// giveUp records that the event continues without the absent gateways.
 func (b *instance) giveUp(r *run) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -350,7 +349,7 @@ func (o *sockets) tell() {
 	}
 }
 
-// seal queues what r has done with sockets so far. Call it with the shard's lock held.
+// seal queues r's outbox. Call it with the shard's lock held.
 func (s *ownedShard) seal(r *run) *outbox {
 	box := r.box.Load()
 	if o := s.sockets[r.Object]; o != nil && !box.sealed {
@@ -361,8 +360,9 @@ func (s *ownedShard) seal(r *run) *outbox {
 }
 
 // endSockets is called with the lock held when the code of r has ended, before the Tenure decides
-// about its reply. What r did with sockets leaves with the reply. If r has none, endSockets returns
-// what must pass the output gate by itself. If r has failed, nothing leaves.
+// about its reply. The outbox of r leaves with the reply. If r has no reply, endSockets returns the
+// outbox, which must pass the output gate by itself. If r was reset or has lost its token, nothing
+// leaves.
 func (s *ownedShard) endSockets(r *run, e ending) *outbox {
 	box := r.box.Load()
 	if box == nil {
@@ -383,8 +383,8 @@ func (s *ownedShard) endSockets(r *run, e ending) *outbox {
 	return nil
 }
 
-// passed is called with the lock held for what passes the output gate. The order in which parts are
-// numbered is the order in which events have ended. Without it, a gateway could see a later message
+// passed is called with the lock held for each action that passes the output gate. Parts are
+// numbered in the order in which their events ended. Otherwise a gateway could see a later message
 // first.
 func (s *ownedShard) passed(a *tenure.Action) {
 	box, _ := a.Waiter.(*outbox)
@@ -392,7 +392,7 @@ func (s *ownedShard) passed(a *tenure.Action) {
 		box = a.Event.Data.(*run).box.Load()
 	}
 	if box == nil || !box.sealed || a.Why != 0 {
-		return // not sealed: a reset has answered the event, whose code goes on
+		return // not sealed: a reset has answered the event, whose code is still running
 	}
 	o := box.object
 	box.open = true
@@ -405,9 +405,9 @@ func (s *ownedShard) passed(a *tenure.Action) {
 	}
 }
 
-// closeSockets ends all subscriptions, because the token is over. Call it with the lock held. If
-// something of an object has not passed the output gate, it never will, and its gateways are told
-// that messages are lost.
+// closeSockets ends all subscriptions, because the token is over. Call it with the lock held. If an
+// outbox of an object has not passed the output gate, it never will, and its gateways are told that
+// messages are lost.
 func (s *ownedShard) closeSockets() {
 	for id, o := range s.sockets {
 		send(o.End(len(o.queue) == 0, 0))

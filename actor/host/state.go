@@ -28,7 +28,7 @@ func (b *instance) stateKey() []byte {
 }
 
 // storedVersions returns the classes' records of the shard. It reads them once under each token,
-// because nobody but the owner writes them. The caller must not change the map.
+// because only the owner writes them. The caller must not change the map.
 func (s *ownedShard) storedVersions() (map[string]int, error) {
 	if m := s.versions.Load(); m != nil {
 		return *m, nil
@@ -39,8 +39,8 @@ func (s *ownedShard) storedVersions() (map[string]int, error) {
 		class, ok := shard.ParseStateKey(key)
 		v, readable := shard.DecodeVersion(value)
 		if !ok || !readable {
-			s.h.log.Error("a class's state version cannot be read", "shard", s.lease.Shard(), "key",
-				key, "record", value)
+			s.h.log.Error("a class's state version cannot be read", "shard", s.lease.Shard(),
+				"key", key, "record", value)
 			v = unreadable
 		}
 		found[class] = v
@@ -155,8 +155,8 @@ func (r *run) upgrade(from int) (err error) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			r.s.h.log.Error("an upgrade panicked", "object", r.Object.String(), "panic", p, "stack",
-				string(debug.Stack()))
+			r.s.h.log.Error("an upgrade panicked", "object", r.Object.String(), "panic", p,
+				"stack", string(debug.Stack()))
 			err = fmt.Errorf("panic: %v", p)
 		}
 		if err != nil {
@@ -202,7 +202,7 @@ func (r *run) keepVersion() {
 	_, present, found := r.pending.lookup(key)
 	if !found {
 		r.s.mu.Lock()
-		// If memory no longer has it, it is stored again.
+		// If the record is no longer cached, it is written again.
 		_, present, _ = r.s.t.Lookup(&r.b.act, key)
 		r.s.mu.Unlock()
 	}

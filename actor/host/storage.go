@@ -26,7 +26,7 @@ func (b *instance) get(r *run, key string) ([]byte, bool, error) {
 	return b.read(r, append(shard.AppendObjectPrefix(room[:0], id.Class, id.Key), key...))
 }
 
-// read returns what r sees under a key of the shard. It does not keep k.
+// read returns what r sees under a key of the shard. It does not retain k.
 func (b *instance) read(r *run, k []byte) ([]byte, bool, error) {
 	r.mu.Lock()
 	if r.over {

@@ -12,7 +12,7 @@ const (
 	textDurableInTx   = "Sync, Await and calls to other objects must come before a transaction or after it: what they make durable, or tell others, could not be rolled back"
 )
 
-// savepoint is an actor.Savepoint: a mark in what its event has written.
+// savepoint is an actor.Savepoint: a mark in its event's writes.
 type savepoint struct {
 	r *run
 	m *mark
@@ -34,7 +34,7 @@ func (b *instance) Transaction(ctx context.Context, fn func(actor.Savepoint) err
 		r.mu.Unlock()
 		return fn(s)
 	})
-	if f := b.broken.Load(); f != nil { // fn took too long, or somebody called Abort
+	if f := b.broken.Load(); f != nil { // fn took too long, or the class called Abort
 		return f.of(actor.Ran)
 	}
 	if e, ok := err.(*deep); ok {
