@@ -11,8 +11,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Schedule decides which alarm fires next. The same calls give the same answers. It is not safe for
-// concurrent use.
+// Schedule decides which alarm fires next. It is deterministic. It is not safe for concurrent use.
 //
 // For each shard it keeps a window of the index of alarms: the nearest ones, up to a horizon.
 // Applied batches tell it what was set and deleted. When a window runs low, a scan of the index
@@ -46,7 +45,7 @@ type Limits struct {
 var DefaultLimits = Limits{Window: 1024, Low: 256, Recent: 64, Running: 4096, Slow: 1000,
 	Unknown: 60_000, Rescan: 1000}
 
-// window is what the Schedule knows of a shard's alarms under one token.
+// window holds a shard's nearest alarms under one token.
 type window struct {
 	shard ring.ShardID
 	token shard.Token
@@ -54,14 +53,14 @@ type window struct {
 	waiting []*item            // in the order of the index
 	late    []*item            // alarms to be delivered again, in the order of their due times
 	entries map[actor.ID]*item // all of the above, and those in delivery
-	// No alarm before this key of the index is missing here, except those left out until again.
-	// nil: no alarm is missing at all.
+	// The window has every alarm before the index key horizon, except those dropped by leaveOut. If
+	// horizon is nil, the window covers the whole index.
 	horizon []byte
 	paused  bool
 
 	scanning bool
 	missed   []byte // during a scan: the first key that trim removed
-	scanAt   int64  // no scan begins before
+	scanAt   int64  // earliest time of the next scan
 	again    int64  // when to scan from the start for alarms that were left out; 0: none were
 }
 
@@ -87,7 +86,7 @@ const (
 	Failed                        // try again, a little later each time
 	Refused                       // the mailbox did not accept the event: try again soon
 	Unknown                       // this node does not know the class
-	Quarantined                   // the object must not run before the time stored
+	Quarantined                   // the object must not run before the time passed to Done
 )
 
 // Act says what the caller must do now.
@@ -315,7 +314,7 @@ func (a *Schedule) Scanned(s ring.ShardID, t shard.Token, found []Entry, next []
 		return
 	}
 	for _, f := range found {
-		if w.entries[f.ID] == nil { // otherwise a batch has told something newer
+		if w.entries[f.ID] == nil { // otherwise an applied batch has set a newer time
 			w.insert(&item{Entry: f, due: f.At})
 		}
 	}
@@ -333,8 +332,8 @@ func (a *Schedule) ScanFailed(s ring.ShardID, t shard.Token, now int64) {
 }
 
 // Done reports that a delivery has ended. stored is 0, or the time of the alarm in the object's
-// record if the delivery found another one than it expected. With Quarantined it is the end of the
-// quarantine.
+// record if the delivery found a different time than it expected. With Quarantined it is the end of
+// the quarantine.
 func (a *Schedule) Done(s ring.ShardID, t shard.Token, id actor.ID, v Result, stored, now int64,
 	jitter float64) {
 	w := a.find(s, t)
