@@ -5,12 +5,12 @@ package quarantine
 // side: thousands of alarms may be due after an owner's death, and their handlers may take long.
 type Limiter struct {
 	running int
-	ended   int // since the last time that nothing ran or waited
+	ended   int // events ended since the limiter was last idle
 }
 
 const (
 	endedPerSlot = 8  // after this many events, one more may run at once
-	maxRunning   = 64 // at once
+	maxRunning   = 64 // upper limit of concurrent events
 )
 
 // Room reports whether another event may begin.

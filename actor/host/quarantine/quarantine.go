@@ -10,14 +10,14 @@ import (
 type Record struct {
 	Token   shard.Token // owner that runs an event of the object on probation; 0: no event does
 	Deaths  uint8       // owners that died during such an event; long quiet times reset it
-	Until   int64       // no event of the object runs before
+	Until   int64       // end of the quarantine
 	Program uint64      // the build for which Until holds; 0: unknown
 	Method  string      // the last method that ran on probation
 }
 
 const (
 	firstTime = 10_000 // ms
-	maxDouble = 10     // of the duration, to at most 2 h 50 min
+	maxDouble = 10     // the duration doubles at most this often, to 2 h 50 min
 )
 
 // duration returns how long a quarantine lasts after a number of deaths.
@@ -30,9 +30,9 @@ func (r Record) Begin(t shard.Token, method string) Record {
 }
 
 // Found returns the record that a new owner continues with. program is the build that it runs.
-// orphaned says that the owner before it died. If that one lives, it has only lost the shard during
-// the event, which proves nothing against the object. died reports whether this owner is the first
-// to find out about a death.
+// orphaned says that the previous owner died. If that owner is alive, it has only lost the shard
+// during the event, which proves nothing against the object. died reports whether this owner is the
+// first to find out about a death.
 func (r Record) Found(orphaned bool, program uint64, now int64) (_ Record, died bool) {
 	died = r.Token != 0 && orphaned
 	r.Token = 0
@@ -47,9 +47,9 @@ func (r Record) Found(orphaned bool, program uint64, now int64) (_ Record, died 
 	return r, died
 }
 
-// End returns the record after an event on probation has ended and the node still lives. keep is
-// false if the record can be deleted. After a quarantine the object stays on probation for as long
-// again. Otherwise, if only some of its events are deadly, each death would begin again with the
+// End returns the record after an event on probation has ended without a crash. keep is false if
+// the record can be deleted. After a quarantine the object stays on probation for as long again.
+// Otherwise, if only some of its events crash the node, each death would begin again with the
 // shortest quarantine.
 func (r Record) End(now int64) (_ Record, keep bool) {
 	r.Token = 0
