@@ -17,19 +17,19 @@ type Item struct {
 }
 
 // Items calls fn for the entries of an object's storage whose keys begin with prefix and are not
-// before from, in order, until it returns false. The value is valid only during the call.
-func Items(r shard.Reader, id actor.ID, prefix, from string, fn func(key string,
-	value []byte) bool) error {
+// before from, in order, until fn returns false. The value is valid only during the call.
+func Items(r shard.Reader, id actor.ID, prefix, from string,
+	fn func(key string, value []byte) bool) error {
 	head := shard.ObjectPrefix(id.Class, id.Key)
 	start := append(bytes.Clone(head), max(prefix, from)...)
 	end := shard.PrefixEnd(append(bytes.Clone(head), prefix...))
 	return r.Scan(start, end, false, func(k, v []byte) bool { return fn(string(k[len(head):]), v) })
 }
 
-// Records is what the host stores about an object.
+// Records holds the host's metadata about an object.
 type Records struct {
 	Alarm   *alarm.Record // nil without one
-	Version int           // of its state, 0 without one
+	Version int           // state version, or 0
 	Replies []Item        // of calls with an idempotency key, by that key
 	raw     []Item
 }

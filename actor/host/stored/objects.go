@@ -10,12 +10,12 @@ import (
 // Query selects objects.
 type Query struct {
 	Class  string   // empty: all
-	Prefix string   // of the keys; needs a class
+	Prefix string   // key prefix; requires Class
 	After  actor.ID // the objects that come after this one; zero: from the first
-	Limit  int      // at most so many
+	Limit  int      // maximum number of objects
 }
 
-// pageBytes bounds the names of one list.
+// pageBytes bounds the total size of the names in one result.
 const pageBytes = 1 << 20
 
 // sameObject is how many keys of an object a scan passes before it jumps to the next object.
@@ -74,8 +74,8 @@ type Part struct {
 	More bool
 }
 
-// Merge merges sorted parts and leaves out duplicates. The result ends where the first part ends
-// that has more: what comes after that is not known.
+// Merge merges sorted parts and leaves out duplicates. It stops when a part with More runs out,
+// because that part's next objects are unknown.
 func Merge(limit int, parts ...Part) (ids []actor.ID, more bool) {
 	for len(ids) < limit {
 		least := -1

@@ -7,10 +7,10 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Pages calls fn for the pages of an object's files, from a name on and in order, until it returns
-// false. The value is valid only during the call.
-func Pages(r shard.Reader, id actor.ID, from string, fn func(name string,
-	value []byte) bool) error {
+// Pages calls fn for the pages of an object's files, in order and starting at from, until fn
+// returns false. The value is valid only during the call.
+func Pages(r shard.Reader, id actor.ID, from string,
+	fn func(name string, value []byte) bool) error {
 	prefix := shard.PagePrefix(id.Class, id.Key)
 	return r.Scan(append(bytes.Clone(prefix), from...), shard.PrefixEnd(prefix), false,
 		func(k, v []byte) bool { return fn(string(k[len(prefix):]), v) })
