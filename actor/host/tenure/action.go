@@ -26,7 +26,8 @@ const (
 	// ActWake: wake Waiter, which waits in Await or Reacquire. If Why is not 0, what it waited for
 	// failed.
 	ActWake
-	// ActDrop: release the memory of Activation. None of its events runs.
+	// ActDrop: release the memory of Activation. Events that are still running on it have no
+	// effect.
 	ActDrop
 )
 

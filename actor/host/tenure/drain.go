@@ -18,9 +18,9 @@ func (t *Tenure) Drain() {
 }
 
 // DrainSoon drains the shard as soon as no long event is in progress, even between two events of
-// one mailbox. Until then the shard is served. An event is long if more than so many calls, this
-// one included, have found it in progress: at most 254. At the first call all events count as long.
-// So call DrainSoon repeatedly, at equal intervals.
+// one mailbox. Until then the shard is served. An event is long if more than calls invocations of
+// DrainSoon, including this one, have found it in progress. calls is at most 254. At the first call
+// all events count as long. So call DrainSoon repeatedly, at equal intervals.
 func (t *Tenure) DrainSoon(calls int) {
 	if t.draining || t.lost {
 		return
@@ -55,7 +55,7 @@ func (t *Tenure) drainIfShort() {
 // Draining reports whether the shard is being drained.
 func (t *Tenure) Draining() bool { return t.draining }
 
-// Resume ends a drain, or takes back DrainSoon. Queued events begin.
+// Resume ends a drain, or cancels DrainSoon. Queued events begin.
 func (t *Tenure) Resume(out []Action) []Action {
 	t.drainSoon, t.draining = false, false
 	for n := t.busy.First; n != nil; n = n.Next {

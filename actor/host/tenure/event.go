@@ -15,7 +15,7 @@ type Event struct {
 	// Awaited: an event of some object waits for this one, so it begins even during a drain.
 	Awaited bool
 
-	// The small fields stand together: without gaps an event of the host fits into 640 bytes.
+	// The small fields are grouped to avoid padding, so that the host's event fits in 640 bytes.
 	answered bool  // a reset has already given it a reply, while its code still runs
 	task     bool  // it has no caller
 	seen     uint8 // how many calls of DrainSoon have found it in progress, 255 at most

@@ -8,8 +8,8 @@ import (
 	"github.com/ringfence/ringfence/actor/host/list"
 )
 
-// held is a reply at the output gate. If waiter is set and ev is nil, it is something else that
-// waits for batches.
+// held is a reply at the output gate. If waiter is set and ev is nil, it is a waiter of Await,
+// AwaitGate or Note.
 //
 // Tenure.held lists all of them in the order in which their events ended. Each one also waits in
 // one of two places: at the batch that must be applied first, and after that in Tenure.unproved, if
@@ -83,7 +83,7 @@ func (t *Tenure) needsRound(h *held) bool {
 // confirm begins a round for h. If one is on its way, the next begins when that is answered.
 func (t *Tenure) confirm(out []Action, h *held) []Action {
 	if t.round > t.confirmed {
-		// Keep only the newest round and batch. What proves these also proves all earlier ones.
+		// Keep only the newest round and batch. Proof for these also covers all earlier ones.
 		t.wanted.round, t.wanted.after = max(t.wanted.round, h.round), max(t.wanted.after, h.after)
 		return out
 	}
@@ -173,8 +173,8 @@ func (t *Tenure) Confirmed(out []Action, n uint64) []Action {
 	return out
 }
 
-// Lost ends the tenure. It refuses replies at the gate, because nobody knows whether the writes
-// before them take effect. Queued events are refused as not run, and running events when they end.
+// Lost ends the tenure. It refuses replies at the gate, because the writes before them may or may
+// not take effect. Queued events are refused as not run, and running events when they end.
 func (t *Tenure) Lost(out []Action) []Action {
 	if t.lost {
 		return out

@@ -8,8 +8,8 @@ import "github.com/ringfence/ringfence/actor"
 //
 // Replies of earlier events stay at the gate, because those events saw nothing of ev. The reply of
 // ev is an error, and is held like any other, because it may depend on a write that is not yet
-// applied. Other events in progress get the reply others. Queued events get the reply queued. If
-// that is nil, they run on a new activation, which sees the object's overlay.
+// applied. Other events in progress get others as their reply. Queued events get queued. If queued
+// is nil, they run on a new activation, which sees the object's overlay.
 func (t *Tenure) Reset(out []Action, ev *Event, e End, others, queued any) []Action {
 	a, o := ev.a, ev.a.o
 	out = t.stop(out, ev)
@@ -56,8 +56,8 @@ func (t *Tenure) Failed(out []Action, ev *Event, e End) []Action {
 	return t.renew(out, a)
 }
 
-// Break drops a although none of its events ends. Events in progress get the reply running, and run
-// on without effect. Queued events get the reply queued. If that is nil, they run on a new
+// Break drops a although none of its events ends. Events in progress get running as their reply,
+// and run on without effect. Queued events get queued. If queued is nil, they run on a new
 // activation.
 func (t *Tenure) Break(out []Action, a *Activation, running, queued any) []Action {
 	if a.gone || t.lost {

@@ -2,8 +2,8 @@
 
 package tenure
 
-// Mutant switches weakenings of the output gate on. Only the simulation sets it, before a run and
-// from one goroutine.
+// Mutant enables mutants of the output gate. Only the simulation sets it, before a run and from one
+// goroutine.
 var Mutant struct {
 	ReplyAtPropose     bool // a reply leaves when its batch is submitted, before it is applied
 	MemoryReadsNotHeld bool // a reply waits for earlier writes only if its event used storage

@@ -12,7 +12,7 @@ import (
 //
 // Dirty entries are writes that are not yet applied. They must stay, and reads must find them
 // before they ask the shard's state, which does not have them yet. Clean entries are values that
-// the state has. They are a cache, and go when there is no room.
+// the state has. They are a cache, and are evicted when it is full.
 type overlay struct {
 	entries map[string]*entry // nil while there are few: then find searches the lists
 	count   int               // number of entries
@@ -96,7 +96,7 @@ func (v *overlay) clear(w *shard.Write) {
 }
 
 // clears reports whether an unapplied removal covers key. Then the shard's state must not be read:
-// it still has the value that is about to go.
+// it still has the value that is about to be deleted.
 func (v *overlay) clears(key []byte) bool {
 	for i := range v.cleared {
 		if v.cleared[i].covers(string(key)) {
@@ -157,7 +157,7 @@ func (v *overlay) drop(e *entry) {
 	delete(v.entries, e.key)
 }
 
-// applied makes the entries clean whose newest batch is pos or an earlier one.
+// applied marks an entry as clean if its newest batch is pos or earlier.
 func (v *overlay) applied(pos uint64, room int) {
 	for v.dirty.First != nil && v.dirty.First.Value.tag <= pos {
 		e := v.dirty.First.Value
@@ -205,8 +205,8 @@ func (t *Tenure) Lookup(a *Activation, key []byte) (value []byte, present, found
 }
 
 // Fill caches what the shard's state had for key. pos must be what Pos returned before the state
-// was read. If the object has submitted a batch since, the value may be old, and Fill ignores it: a
-// later read would miss that write. The Tenure keeps the value.
+// was read. If the object has submitted a batch since, the value may be stale, and Fill ignores it.
+// Otherwise a later read would miss that write. The Tenure keeps the value.
 func (t *Tenure) Fill(a *Activation, key, value []byte, present bool, pos uint64) {
 	if t.lost || a.o.act != a || a.o.pos != pos || a.o.find(key) != nil {
 		return

@@ -12,18 +12,18 @@ import (
 // shard's objects, the writes that are not yet applied, and the output gate, which holds replies
 // until they are safe.
 //
-// A Tenure decides and does nothing itself. Each method appends to out what its caller must do, in
-// order. ActSubmit and ActConfirm must be done before the next call of a method. The same calls
-// give the same actions. A Tenure is not safe for concurrent use.
+// A Tenure only makes decisions. Each method appends to out the actions that its caller must
+// perform, in order. ActSubmit and ActConfirm must be done before the next call of a method. The
+// same calls give the same actions. A Tenure is not safe for concurrent use.
 //
 // At most one event of an object has the turn, that is, runs (turn.go). The next event begins when
 // it has ended, even if its writes are not yet applied: the next event sees them in the overlay.
 //
 // A reply leaves when three things are true:
 //
-//  1. All batches are applied that the object had submitted when the event ended. Batches of
-//     unconfirmed writes alone do not count. Otherwise a caller could learn of a write that is
-//     lost later.
+//  1. All batches that the object had submitted when the event ended are applied. Batches of
+//     unconfirmed writes alone do not count. Otherwise a caller could learn of a write that is lost
+//     later.
 //  2. There is proof that the token was current at some time after the event had begun. Proof is
 //     a confirming round that began later and is answered, a batch that was submitted later and
 //     is applied, or the lease by its clock. Otherwise a reply could show a state that another
@@ -34,7 +34,7 @@ type Tenure struct {
 
 	token     shard.Token
 	lost      bool
-	draining  bool // only events begin that an event in progress waits for
+	draining  bool // an event begins only if a running event waits for it
 	drainSoon bool // start draining when long is 0
 
 	next    uint64 // newest batch submitted
@@ -44,7 +44,7 @@ type Tenure struct {
 
 	round     uint64 // newest confirming round begun
 	confirmed uint64
-	// wanted has the newest round and batch that a waiting reply needs a later one of.
+	// wanted holds the highest round and batch among waiting replies. Their proof must be newer.
 	wanted held
 
 	objects objects
@@ -93,9 +93,9 @@ type Policy struct {
 // submitted stay with the object.
 //
 // Idle activations must be small, because there may be millions. So an activation's turns, and an
-// object's mailbox and overlay, are allocated when they are first needed and go back to a free
-// list. Until then the pointers lead to the shared, empty noTurns, noMailbox and noOverlay. Never
-// write to these: every idle object would see it. Call needTurns, needMailbox or needOverlay first.
+// object's mailbox and overlay, are allocated on first use and released when they are empty. Until
+// then the pointers lead to the shared, empty noTurns, noMailbox and noOverlay. Never write to
+// these: every idle object would see it. Call needTurns, needMailbox or needOverlay first.
 type Activation struct {
 	Data any // belongs to the driver
 
@@ -131,7 +131,7 @@ type object struct {
 	window   uint32 // tick at which the current window of arrivals began, modulo 2³²
 	arrivals uint32 // in that window
 	pos      uint64 // newest batch submitted
-	gate     uint64 // newest one that replies wait for: not one of unconfirmed writes alone
+	gate     uint64 // newest batch with confirmed writes; replies wait for it
 	*mailbox
 	*overlay
 }
@@ -314,7 +314,7 @@ func (t *Tenure) endedLost(out []Action, ev *Event, e *End) []Action {
 	return t.proceed(out, a)
 }
 
-// Submit submits what the event that runs on a has written so far. The event goes on. It must
+// Submit submits what the event that runs on a has written so far. The event continues. It must
 // submit before it waits for its writes and before it calls another object. Do not call Submit when
 // the token is lost.
 func (t *Tenure) Submit(out []Action, a *Activation, writes []shard.Write) []Action {

@@ -5,10 +5,11 @@ import (
 	"github.com/ringfence/ringfence/actor/host/list"
 )
 
-// turns says who may run on an activation. One event at a time has the turn. It releases the turn
-// (Yield) while it waits for something outside, and acquires it again afterwards (Reacquire). So
-// only one event at a time touches the class's memory. If two did, class code would have data
-// races. The rule also holds on a dropped activation, where events in progress run to their end.
+// turns tracks which event may run on an activation. One event at a time has the turn. It releases
+// the turn (Yield) while it waits for something outside, and acquires it again afterwards
+// (Reacquire). So only one event at a time touches the class's memory. If two did, class code would
+// have data races. The rule also holds on a dropped activation, where events in progress run to
+// their end.
 //
 // While an event waits outside, another one may begin
 //
@@ -96,7 +97,7 @@ func (t *Tenure) start(out []Action, o *object) []Action {
 	return append(out, Action{Kind: ActStart, Activation: a, Event: ev})
 }
 
-// pick dequeues the next event that may begin. Nobody has the turn of o's activation.
+// pick dequeues the next event that may begin. The turn of o's activation must be free.
 func (t *Tenure) pick(o *object) *Event {
 	if t.lost {
 		return nil
@@ -218,9 +219,9 @@ func (t *Tenure) Unpin(out []Action, ev *Event) []Action {
 	return t.advance(out, ev.a)
 }
 
-// Task queues an event of the activation's own. It begins before the next call, even if the shard
-// is being drained. It has no caller, so there is no reply. It is refused when the activation is
-// dropped. ok is false if the activation is gone or too many tasks wait.
+// Task queues an event that the activation itself has created. Tasks alternate with queued calls,
+// and begin even during a drain. A task has no caller, so there is no reply. It is refused when the
+// activation is dropped. ok is false if the activation is gone or too many tasks wait.
 func (t *Tenure) Task(out []Action, a *Activation, ev *Event) (_ []Action, ok bool) {
 	if t.lost || a.gone || a.queued >= maxTasks {
 		return out, false
