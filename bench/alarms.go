@@ -54,8 +54,8 @@ func runAlarms(ctx context.Context, e *Env, o Options) (*Result, error) {
 	return r, err
 }
 
-// leadOf returns how long before their due time the alarms must start to be set: one and a half
-// times as long as that many writes take, plus two seconds.
+// leadOf returns how long before their due time to start setting the alarms: 1.5 times the duration
+// of as many writes, plus two seconds.
 func (e *Env) leadOf(ctx context.Context, l Load) (time.Duration, error) {
 	n := l.Objects
 	l.Objects, l.Window, l.Warmup = 1000, second, second/2
@@ -93,9 +93,9 @@ func (t *alarms) due(object int) int64 {
 	if object%2 == 0 {
 		return t.burst.UnixMilli()
 	}
-	return t.steady.Add(
-		time.Duration(
-			float64(t.load.Window) * float64(object) / float64(t.load.Objects))).UnixMilli()
+	return t.steady.Add(time.Duration(
+		float64(t.load.Window) * float64(object) / float64(t.load.Objects),
+	)).UnixMilli()
 }
 
 func (t *alarms) Do(ctx context.Context, op Op) error {
@@ -205,8 +205,8 @@ func lateness(what string, us []int64) (all []Figure) {
 		at   float64
 	}{{"p50", 0.5}, {"p99", 0.99}, {"most", 1}} {
 		v := us[min(len(us)-1, int(q.at*float64(len(us))))]
-		all = append(all, Figure{fmt.Sprintf("%s: lateness %s", what, q.name), float64(v) / 1000,
-			"ms"})
+		all = append(all,
+			Figure{fmt.Sprintf("%s: lateness %s", what, q.name), float64(v) / 1000, "ms"})
 	}
 	return all
 }

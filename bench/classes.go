@@ -20,25 +20,16 @@ const (
 // Classes returns the classes that the workloads call.
 func Classes() []actor.Class {
 	return []actor.Class{
-		actor.Define(
-			counterClass,
-			func(_ context.Context, s *actor.State) (*counter, error) {
-				return &counter{s.Storage()}, nil
-			},
-		),
-		actor.Define(
-			twinClass,
-			func(_ context.Context, s *actor.State) (*twin, error) {
-				return &twin{s.Storage()}, nil
-			},
-		),
+		actor.Define(counterClass, func(_ context.Context, s *actor.State) (*counter, error) {
+			return &counter{s.Storage()}, nil
+		}),
+		actor.Define(twinClass, func(_ context.Context, s *actor.State) (*twin, error) {
+			return &twin{s.Storage()}, nil
+		}),
 		actor.Define(witnessClass, newWitness),
-		actor.Define(
-			alarmClass,
-			func(_ context.Context, s *actor.State) (*alarm, error) {
-				return &alarm{s.Storage()}, nil
-			},
-		),
+		actor.Define(alarmClass, func(_ context.Context, s *actor.State) (*alarm, error) {
+			return &alarm{s.Storage()}, nil
+		}),
 		actor.Define(
 			quietClass,
 			func(context.Context, *actor.State) (*quiet, error) { return &quiet{}, nil },
@@ -68,7 +59,7 @@ func (c *counter) Get(ctx context.Context) (int64, error) {
 
 func (*counter) Echo(_ context.Context, data []byte) ([]byte, error) { return data, nil }
 
-// twin is a digital twin: a state of some hundred bytes, which a write replaces and a read returns.
+// twin is a digital twin. A write replaces its state of a few hundred bytes, and a read returns it.
 type twin struct{ s *actor.Storage }
 
 // twinState is stored under one key.
@@ -96,7 +87,7 @@ func (t *twin) Read(ctx context.Context) (twinState, error) {
 // return the same number twice, or numbers that interleave.
 type witness struct {
 	s          *actor.Storage
-	activation int64 // 0 before its first write
+	activation int64 // one more than that of the last activation that wrote
 	n          int64
 }
 
@@ -161,7 +152,7 @@ func (a *alarm) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	return a.s.Put(ctx, "log", l)
 }
 
-// quiet does nothing, so its memory is what the system needs for an object.
+// quiet does nothing, so its memory use is the system's overhead per object.
 type quiet struct{ _ int64 }
 
 func (*quiet) Touch(context.Context) error { return nil }

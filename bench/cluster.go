@@ -24,8 +24,8 @@ type Cluster interface {
 // --listen address.
 type Nodes interface {
 	Addrs() []string // the nodes that are running
-	// Fault applies a fault to a node. Stop and Kill return when it has ended, Start as soon as the
-	// process has started.
+	// Fault applies a fault to a node. Stop and Kill return when the process has exited, Start as
+	// soon as it has started.
 	Fault(ctx context.Context, f Fault, addr string) error
 	// Add starts one more node and returns its address.
 	Add(ctx context.Context) (addr string, err error)
@@ -50,7 +50,7 @@ type Env struct {
 	Nodes   Nodes    // nil if the processes cannot be controlled
 	// number of local processes that were started for this; 0 if the cluster was running already
 	Started int
-	Conns   int // to each node
+	Conns   int // connections per node
 	Machine Machine
 	// Metrics returns the metrics without labels that a node serves at --http. It is nil if they
 	// are not available.

@@ -121,12 +121,9 @@ func (t *counters) Verify(ctx context.Context, told *Tally) (*Check, error) {
 		t.checkReplies(c)
 		return c, nil
 	}
-	c, err := checkCounts(
-		ctx, t.load, told,
-		func(ctx context.Context, i int) (int64, error) {
-			return call[int64](ctx, t.ref(i), t.load, "Get", nil)
-		},
-	)
+	c, err := checkCounts(ctx, t.load, told, func(ctx context.Context, i int) (int64, error) {
+		return call[int64](ctx, t.ref(i), t.load, "Get", nil)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("reading the counters back: %w", err)
 	}

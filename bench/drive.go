@@ -19,12 +19,12 @@ type Hooks struct {
 	// CPU returns the processor time of the system's processes so far, without this process. Drive
 	// calls it at the beginning and at the end of the window.
 	CPU func() (time.Duration, error)
-	// During runs in parallel with the load, from the beginning of the window. It does what the
-	// workload is about: for example, it stops nodes. The window ends when During returns, not
-	// after Load.Window. An error ends the drive.
+	// During runs in parallel with the load, from the beginning of the window. It performs the
+	// workload's events, such as stopping nodes. The window ends when During returns, not after
+	// Load.Window. An error ends the drive.
 	During func(ctx context.Context, s *Stage) error
 
-	pause func(context.Context, time.Duration) // nil means the best that the system offers
+	pause func(context.Context, time.Duration) // nil means the system's most precise sleep
 }
 
 // Progress is the state of a running drive.
@@ -378,12 +378,13 @@ func (d *driver) wait(ctx context.Context, until time.Time, over <-chan error) e
 		case now := <-tick.C:
 			n := d.ok.Load()
 			if d.hooks.OnProgress != nil {
-				d.hooks.OnProgress(
-					Progress{Elapsed: now.Sub(d.began), Warmup: now.Before(d.from),
-						Doing:  d.stage.last(),
-						Rate:   float64(n-last) / now.Sub(lastAt).Seconds(),
-						Errors: int(d.failed.Load())},
-				)
+				d.hooks.OnProgress(Progress{
+					Elapsed: now.Sub(d.began),
+					Warmup:  now.Before(d.from),
+					Doing:   d.stage.last(),
+					Rate:    float64(n-last) / now.Sub(lastAt).Seconds(),
+					Errors:  int(d.failed.Load()),
+				})
 			}
 			last, lastAt = n, now
 		}

@@ -14,11 +14,11 @@ import (
 var witnessing = Load{Callers: 400, Objects: 200, Pinned: true, Reads: 0.2,
 	Timeout: 60 * time.Second}
 
-const witnessText = " Each object has two callers, which call no other object. A fifth of the calls only " +
-	"reads memory. Every reply has the number of the object's activation and a count. The " +
-	"run fails if a count comes twice, if the counts of two activations interleave, if a " +
-	"reply is older than one received before the call, or if an acknowledged event is " +
-	"missing afterwards."
+const witnessText = " Each object has two callers, which call no other object. A fifth of the " +
+	"calls only reads memory. Every reply has the number of the object's activation and a count. " +
+	"The run fails if a count comes twice, if the counts of two activations interleave, if a " +
+	"reply is older than one received before the call, " +
+	"or if an acknowledged event is missing afterwards."
 
 func killWorkload() Workload {
 	return faulty("kill",
@@ -30,7 +30,8 @@ func killWorkload() Workload {
 
 func pauseWorkload() Workload {
 	return faulty("pause", "an owner is stopped (SIGSTOP) and goes on (SIGCONT) under load",
-		"Like kill, but the process is stopped for --pause and then goes on with its old state."+witnessText, Pause)
+		"Like kill, but the process is stopped for --pause and then goes on with "+
+			"its old state."+witnessText, Pause)
 }
 
 func faulty(name, summary, text string, f Fault) Workload {
@@ -203,8 +204,8 @@ func rollingWorkload() Workload {
 			if err != nil {
 				return r, err
 			}
-			r.Figures = append(w.figures(r), Figure{"longest wait of a call", float64(r.Max) / 1000,
-				"ms"},
+			r.Figures = append(w.figures(r),
+				Figure{"longest wait of a call", float64(r.Max) / 1000, "ms"},
 				Figure{"longest restart of a node", ms(longest), "ms"})
 			return r, nil
 		},

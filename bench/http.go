@@ -36,9 +36,9 @@ type httpCounters struct {
 	free  chan *httpConn // one for each caller
 }
 
-// NewHTTPCounters is the target of increments over HTTP, of objects of a class with the methods of
-// the stock class Counter. addrs are the --web addresses of nodes or gateways that let everybody
-// in.
+// NewHTTPCounters returns a target that increments counters over HTTP. The class must have the
+// methods of the stock class Counter. addrs are the --web addresses of nodes or gateways that
+// require no authentication.
 func NewHTTPCounters(addrs []string, class string, load Load) (Target, error) {
 	if len(addrs) == 0 {
 		return nil, errors.New("no port for applications is known: run it on nodes that are " +
@@ -58,8 +58,8 @@ func NewHTTPCounters(addrs []string, class string, load Load) (Target, error) {
 func (t *httpCounters) call(ctx context.Context, object int, method, arg string) (int64, error) {
 	c := <-t.free
 	defer func() { t.free <- c }()
-	b, err := c.post(ctx, t.load.Timeout, "/v1/objects/"+t.class+"/"+t.keys.of(object)+"/"+method,
-		arg)
+	b, err := c.post(ctx, t.load.Timeout,
+		"/v1/objects/"+t.class+"/"+t.keys.of(object)+"/"+method, arg)
 	if err != nil {
 		return 0, err
 	}
@@ -72,10 +72,9 @@ func (t *httpCounters) Do(ctx context.Context, op Op) error {
 	return err
 }
 
-// Verify implements Target.
+// Verify implements Verifier.
 func (t *httpCounters) Verify(ctx context.Context, told *Tally) (*Check, error) {
-	return checkCounts(ctx, t.load, told, func(ctx context.Context, i int) (int64,
-		error) {
+	return checkCounts(ctx, t.load, told, func(ctx context.Context, i int) (int64, error) {
 		return t.call(ctx, i, "Get", "")
 	})
 }
@@ -88,8 +87,8 @@ func (t *httpCounters) Close() error {
 	return nil
 }
 
-// httpConn is a connection that stays open, with what a load generator needs of HTTP: that of
-// net/http takes more processor time than the server that is measured.
+// httpConn is a minimal HTTP client on one persistent connection. The client of net/http would use
+// more processor time than the server under test.
 type httpConn struct {
 	addr string
 	conn net.Conn // nil before the first request, and after an error

@@ -11,29 +11,33 @@ import (
 // idleGC is GOGC for the nodes. They collect so often that the heap holds little garbage.
 const idleGC = "25"
 
-// idleMax is the limit of activations for each node. It is high, because no activation must be
-// removed during the measurement.
+// idleMax is each node's limit on activations. It is high, so that none is evicted during the
+// measurement.
 const idleMax = "1000000"
 
 func idleWorkload() Workload {
 	l := Load{Callers: 256, Objects: 1_000_000, Window: normally, Timeout: 30 * second}
 	long, short := Options{Load: l}, Options{Load: l}
 	short.Objects, short.Window = 100_000, briefly
-	return Workload{Name: "idle",
-		Summary: "idle activations: memory of each, processor time of the nodes",
-		Nodes:   3, Alone: true, Metrics: true,
-		NodeEnv: []string{
-			"GOGC=" + idleGC,
-		}, NodeFlags: []string{"--max-activations", idleMax}, Default: long, Short: short,
+	return Workload{
+		Name:      "idle",
+		Summary:   "idle activations: memory of each, processor time of the nodes",
+		Nodes:     3,
+		Alone:     true,
+		Metrics:   true,
+		NodeEnv:   []string{"GOGC=" + idleGC},
+		NodeFlags: []string{"--max-activations", idleMax},
+		Default:   long,
+		Short:     short,
 		Text: "--objects objects are activated by a call that does not use storage: this " +
 			"gives the rate and the latency. The memory of an activation is the growth of " +
 			"the nodes' heaps, and of their resident memory, divided by the number of " +
 			"activations; 8 bytes are the object's own. Then there are no calls for " +
 			"--duration, which gives the processor time of idle nodes. Nodes that are " +
 			"started for it run with GOGC=" + idleGC + " and --max-activations " + idleMax +
-			". Afterwards the " +
-			"nodes must report that many activations.",
-		run: runIdle}
+			". Afterwards the nodes must report that many activations.",
+		run: runIdle,
+	}
 }
 
 // footprint is the total memory of all nodes.
@@ -91,8 +95,8 @@ func (e *Env) idleCPU(ctx context.Context, d time.Duration) (float64, error) {
 		return 0, err
 	}
 	after, err := e.CPU()
-	return 100 * (after - before).Seconds() / time.Since(began).Seconds() / float64(len(s.Nodes)),
-		err
+	return 100 * (after - before).Seconds() / time.Since(began).Seconds() /
+		float64(len(s.Nodes)), err
 }
 
 // footprint makes the nodes collect garbage twice and adds up their memory.
@@ -105,7 +109,8 @@ func (e *Env) footprint(ctx context.Context, t *quiets) (f footprint, err error)
 		// The goal of the next collection is the heap in use, plus GOGC percent of the heap and the
 		// stacks. So the heap in use can be computed from it.
 		more := m["go_gc_gogc_percent"] / 100
-		f.heap += (m["go_memstats_next_gc_bytes"] - more*m["go_memstats_stack_inuse_bytes"]) / (1 + more)
+		f.heap += (m["go_memstats_next_gc_bytes"] - more*m["go_memstats_stack_inuse_bytes"]) /
+			(1 + more)
 		f.resident += m["process_resident_memory_bytes"]
 		f.activations += m["ringfence_activations"]
 	}
@@ -146,7 +151,7 @@ func (e *Env) collect(ctx context.Context, t *quiets) error {
 	}
 }
 
-// collectTime is how long the nodes may take for that.
+// collectTime is the timeout of collect.
 const collectTime = 2 * time.Minute
 
 // quiets is the target whose operations activate objects.

@@ -60,7 +60,7 @@ type joining struct {
 	gained int           // replicas on nodes that had none of their shard before
 	owners int           // shards with a new owner
 	shards int
-	copies int // of each shard
+	copies int // replicas per shard
 	nodes  int // after the join
 }
 
@@ -192,8 +192,8 @@ func (j *joining) figures(r *Result) ([]Figure, error) {
 	if len(r.Phases) == 3 && r.Phases[0].P99 > 0 {
 		figures = append(figures, Figure{"p99 calm", float64(r.Phases[0].P99) / 1000, "ms"},
 			Figure{"p99 while it joins", float64(r.Phases[1].P99) / 1000, "ms"},
-			Figure{"p99 while it joins / calm", float64(r.Phases[1].P99) / float64(r.Phases[0].P99),
-				""})
+			Figure{"p99 while it joins / calm",
+				float64(r.Phases[1].P99) / float64(r.Phases[0].P99), ""})
 	}
 	return figures, nil
 }

@@ -15,8 +15,8 @@ import (
 
 const (
 	listPage     = 1000
-	listStorers  = 32 // that store the objects first; a node answers 256 questions at a time
-	listChangers = 16 // that store and delete others meanwhile
+	listStorers  = 32 // goroutines that store the objects; a node serves 256 requests at a time
+	listChangers = 16 // goroutines that store and delete other objects during the listing
 )
 
 func listWorkload() Workload {
@@ -26,11 +26,11 @@ func listWorkload() Workload {
 	return Workload{Name: "list", Summary: "listing a million objects while others come and go",
 		Nodes:   3,
 		Default: Options{Load: l}, Short: Options{Load: short},
-		Text: "--objects objects are stored. Then one caller lists them all, " + strconv.Itoa(
-			listPage) +
-			" at a time, each page from the cursor of the one before, while others are stored and deleted. " +
-			"The measurement ends soon after a whole list. The resident memory of the nodes before and after shows " +
-			"whether lists take room. Each object that stood still must be listed exactly once.",
+		Text: "--objects objects are stored. Then one caller lists them all, " +
+			strconv.Itoa(listPage) + " at a time, each page from the cursor of the one before, " +
+			"while others are stored and deleted. The measurement ends soon after a whole list. " +
+			"The resident memory of the nodes before and after shows whether lists take room. " +
+			"Each object that stood still must be listed exactly once.",
 		run: runList}
 }
 
@@ -51,11 +51,11 @@ func runList(ctx context.Context, e *Env, o Options) (*Result, error) {
 		pauseFor(ctx, time.Millisecond) // a short list would be over before the first change
 	}
 	l := o.Load
-	l.Warmup, l.Limit = 0, o.Objects*5/4/listPage+2 // others are in the list, too
+	l.Warmup, l.Limit = 0, o.Objects*5/4/listPage+2 // the changers' objects are listed too
 	r, err := e.drive(ctx, t, l, e.hooks())
 	if after, ok := e.resident(ctx); ok && measured && r != nil {
-		r.Figures = append(r.Figures, Figure{"resident memory of the nodes before", before / 1e6,
-			"MB"},
+		r.Figures = append(r.Figures,
+			Figure{"resident memory of the nodes before", before / 1e6, "MB"},
 			Figure{"resident memory of the nodes after", after / 1e6, "MB"})
 	}
 	cancel()
@@ -79,10 +79,10 @@ type lists struct {
 	load    Load
 	changed atomic.Int64 // objects that were stored and deleted
 
-	// of the only caller
+	// The state of the single caller.
 	cursor string
-	seen   []uint8 // how often this list has had each object
-	whole  int64   // lists that came to their end
+	seen   []uint8 // how often each object has appeared in this listing
+	whole  int64   // completed listings
 	wrong  []string
 }
 
@@ -111,8 +111,8 @@ func (t *lists) change(ctx context.Context, from int) {
 		if t.store(ctx, key) != nil {
 			continue // the next one may succeed
 		}
-		if _, err := t.ask(ctx, "delete", node.DeleteRequest{Object: counterClass +
-			"/" + key}); err == nil {
+		if _, err := t.ask(ctx, "delete",
+			node.DeleteRequest{Object: counterClass + "/" + key}); err == nil {
 			t.changed.Add(1)
 		}
 	}
@@ -120,8 +120,7 @@ func (t *lists) change(ctx context.Context, from int) {
 
 func (t *lists) Do(ctx context.Context, _ Op) error {
 	b, err := t.ask(ctx, "objects", node.ObjectsRequest{Class: counterClass, Prefix: string(t.keys),
-		Limit:  listPage,
-		Cursor: t.cursor})
+		Limit: listPage, Cursor: t.cursor})
 	if err != nil {
 		return err
 	}

@@ -53,15 +53,16 @@ func (l *Load) fill() error {
 			l.Warmup, l.Timeout)
 	case l.Limit < 0 || l.Limit > maxObjects || l.Limit > 0 && l.Warmup > 0:
 		return fmt.Errorf(
-			"at most %d operations, warm-up %v: want 0 (no limit) to %d, and no warm-up with a limit",
+			"at most %d operations, warm-up %v: want 0 (no limit) to %d, "+
+				"and no warm-up with a limit",
 			l.Limit, l.Warmup, maxObjects,
 		)
 	case l.Payload < 0 || l.Payload > maxPayload:
 		return fmt.Errorf("payload of %d bytes: want 0 to %d", l.Payload, maxPayload)
 	case l.Rate < 0 || l.Rate > maxRate || math.IsNaN(l.Rate):
 		return fmt.Errorf(
-			"a rate of %v operations a second: want 0 (as fast as replies come) to %d", l.Rate,
-			maxRate)
+			"a rate of %v operations a second: want 0 (as fast as replies come) to %d",
+			l.Rate, maxRate)
 	}
 	return nil
 }

@@ -29,7 +29,8 @@ type Machine struct {
 	CPU        string    `json:"cpu"` // model
 	CPUs       int       `json:"cpus"`
 	GOMAXPROCS int       `json:"gomaxprocs"` // of the callers' process
-	// over the last minute; above CPUs, the machine was busy with other work. 0: not known
+	// Load is the one-minute load average, or 0 if unknown. A value above CPUs means that the
+	// machine was busy with other work.
 	Load  float64 `json:"load_average"`
 	Fsync Fsync   `json:"fsync"`
 }
@@ -117,7 +118,7 @@ func git(args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// loadAverage returns the load average of the last minute, or 0 if Linux does not say.
+// loadAverage returns the one-minute load average, or 0 if it is not available.
 func loadAverage() (load float64) {
 	b, err := os.ReadFile("/proc/loadavg")
 	if err != nil {

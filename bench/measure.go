@@ -13,7 +13,7 @@ type Spec struct {
 	Mode     string // variant of the workload; may be empty
 	// number of local processes that were started for it; 0 if the system was running already
 	Nodes int
-	Conns int // to each node
+	Conns int // connections per node
 	Load  Load
 	Hooks Hooks
 	// Open makes a fresh target for each run.
@@ -29,8 +29,8 @@ func Measure(ctx context.Context, m Machine, s Spec, runs int) ([]*Result, error
 	for i := range runs {
 		r, err := s.run(ctx)
 		if r != nil {
-			r.Machine, r.System, r.Workload, r.Mode, r.Run, r.Nodes, r.Conns = m, s.System,
-				s.Workload, s.Mode, i+1, s.Nodes, s.Conns
+			r.Machine, r.System, r.Workload, r.Mode, r.Run, r.Nodes, r.Conns =
+				m, s.System, s.Workload, s.Mode, i+1, s.Nodes, s.Conns
 			results = append(results, r)
 		}
 		if err != nil {

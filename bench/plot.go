@@ -141,8 +141,8 @@ func (a axis) place(v float64) float64 {
 
 // decades returns a logarithmic axis that contains the values and ends at powers of ten.
 func decades(low, high, at, end float64) axis {
-	low, high = math.Pow(10,
-		math.Floor(math.Log10(max(low, 1)))), math.Pow(10, math.Ceil(math.Log10(max(high, 10))))
+	low, high = math.Pow(10, math.Floor(math.Log10(max(low, 1)))),
+		math.Pow(10, math.Ceil(math.Log10(max(high, 10))))
 	if high <= low {
 		high = low * 10
 	}
@@ -298,9 +298,8 @@ func drawTimeLine(c canvas, top float64, r *Result) {
 
 func drawPhases(c canvas, r *Result, x axis, top, bottom float64) {
 	for i, p := range r.Phases {
-		left, right := x.place(
-			time.Duration(p.From).Seconds(),
-		), x.place(time.Duration(p.To).Seconds())
+		left, right := x.place(time.Duration(p.From).Seconds()),
+			x.place(time.Duration(p.To).Seconds())
 		if i%2 == 1 {
 			c.fill([]point{{left, top}, {right, top}, {right, bottom}, {left, bottom}},
 				ink{0, 0, 0, 0.045})
@@ -333,9 +332,8 @@ func drawRates(c canvas, s *Series, step float64, x, y axis) {
 	failures := false
 	for i, n := range s.Failed {
 		if n > 0 { // at least two pixels high, so that a single failure is visible
-			left, right, at := x.place(
-				float64(i)*step,
-			), x.place(float64(i+1)*step), min(y.place(float64(n)/step), y.at-2)
+			left, right, at := x.place(float64(i)*step), x.place(float64(i+1)*step),
+				min(y.place(float64(n)/step), y.at-2)
 			c.fill([]point{{left, y.at}, {left, at}, {right, at}, {right, y.at}}, red)
 			failures = true
 		}

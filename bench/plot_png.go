@@ -44,7 +44,7 @@ func (c ink) colour() color.Color {
 }
 
 // shapes fills polygons in one operation, so that overlaps are not drawn twice. All polygons must
-// turn the same way.
+// have the same winding order.
 func (r *raster) shapes(all [][]point, c ink) {
 	left, top, right, bottom := math.Inf(1), math.Inf(1), math.Inf(-1), math.Inf(-1)
 	for _, shape := range all {
@@ -54,21 +54,17 @@ func (r *raster) shapes(all [][]point, c ink) {
 		}
 	}
 	box := image.Rect(
-		int(math.Floor(left))-1, int(math.Floor(top))-1, int(math.Ceil(right))+1,
-		int(math.Ceil(bottom))+1,
-	).
-		Intersect(
-			r.img.Bounds(),
-		)
+		int(math.Floor(left))-1, int(math.Floor(top))-1,
+		int(math.Ceil(right))+1, int(math.Ceil(bottom))+1,
+	).Intersect(r.img.Bounds())
 	if box.Empty() {
 		return
 	}
 	z := vector.NewRasterizer(box.Dx(), box.Dy())
 	for _, shape := range all {
 		for i, p := range shape {
-			x, y := float32(
-				p.x*pngScale-float64(box.Min.X),
-			), float32(p.y*pngScale-float64(box.Min.Y))
+			x, y := float32(p.x*pngScale-float64(box.Min.X)),
+				float32(p.y*pngScale-float64(box.Min.Y))
 			if i == 0 {
 				z.MoveTo(x, y)
 			} else {
@@ -98,10 +94,8 @@ func (r *raster) line(path []point, width float64, dashed bool, c ink) {
 		}
 		length := math.Hypot(b.x-a.x, b.y-a.y)
 		for at := 0.0; at < length; at += dash + gap {
-			all = append(
-				all,
-				stroke(between(a, b, at/length), between(a, b, min(1, (at+dash)/length)),
-					width)[:1]...)
+			all = append(all, stroke(between(a, b, at/length),
+				between(a, b, min(1, (at+dash)/length)), width)[:1]...)
 		}
 	}
 	if len(all) > 0 {
@@ -111,8 +105,7 @@ func (r *raster) line(path []point, width float64, dashed bool, c ink) {
 
 func between(a, b point, f float64) point { return point{a.x + f*(b.x-a.x), a.y + f*(b.y-a.y)} }
 
-// stroke returns a segment as a rectangle with a round end at its second point. Both turn the same
-// way.
+// stroke returns a segment as a rectangle and a round cap at b. Both have the same winding order.
 func stroke(a, b point, width float64) [][]point {
 	length := math.Hypot(b.x-a.x, b.y-a.y)
 	if length == 0 {

@@ -43,7 +43,8 @@ func (s *svg) line(path []point, width float64, dashed bool, c ink) {
 		dash = " stroke-dasharray=\"4 3\""
 	}
 	fmt.Fprintf(&s.b,
-		"<path d=\"%s\" fill=\"none\" stroke=\"%s\" stroke-width=\"%.1f\" stroke-linejoin=\"round\"%s/>\n",
+		"<path d=\"%s\" fill=\"none\" stroke=\"%s\" stroke-width=\"%.1f\" "+
+			"stroke-linejoin=\"round\"%s/>\n",
 		pathOf(path), c.hex(), width, dash)
 }
 
@@ -71,7 +72,8 @@ func (s *svg) text(at point, text string, t textStyle) {
 func (s *svg) writeTo(w io.Writer) error {
 	_, err := fmt.Fprintf(
 		w,
-		"<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%.0f\" height=\"%.0f\" viewBox=\"0 0 %[1]g %[2]g\" font-family=\"Helvetica, Arial, sans-serif\">\n"+
+		"<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"%.0f\" height=\"%.0f\" "+
+			"viewBox=\"0 0 %[1]g %[2]g\" font-family=\"Helvetica, Arial, sans-serif\">\n"+
 			"<rect width=\"100%%\" height=\"100%%\" fill=\"white\"/>\n%s</svg>\n",
 		s.width,
 		s.height,

@@ -31,8 +31,8 @@ type bucket struct {
 	max        Micros
 }
 
-// Latencies have three digits, from a microsecond to a minute. A longer one is recorded as a
-// minute, but max has its true length.
+// Latencies have three significant digits, from a microsecond to a minute. A longer one is recorded
+// as a minute, but max has its true length.
 const longest = int64(time.Minute / time.Microsecond)
 
 const (
@@ -160,7 +160,7 @@ func mergeRecorders(all []recorder) *recorder {
 	return &sum
 }
 
-// kind returns what a reader can act on: the error's code and whether the call may have run.
+// kind classifies an error for the report, by its code and outcome if it has them.
 func kind(err error) string {
 	if e := (*actor.Error)(nil); errors.As(err, &e) {
 		return fmt.Sprintf("%v, %v", e.Code, e.Outcome)

@@ -70,7 +70,7 @@ type Result struct {
 	P99  Micros `json:"p99_us"`
 	P999 Micros `json:"p999_us"`
 	Max  Micros `json:"max_us"`
-	// of all processes, nodes and callers; 0: not known
+	// processor time of all processes, both nodes and callers; 0: not known
 	CPUPerOp float64 `json:"cpu_us_per_op"`
 	// by kind, for the operations that were due in the window
 	Errors  map[string]int64 `json:"errors"`
@@ -137,7 +137,7 @@ type Series struct {
 	Step   Seconds  `json:"step_s"`
 	OK     []int64  `json:"ok"`     // successful operations, by the time they ended
 	Failed []int64  `json:"failed"` // the same for failed ones
-	P99    []Micros `json:"p99_us"` // latency with one digit; 0: none succeeded
+	P99    []Micros `json:"p99_us"` // latency to one significant digit; 0: none succeeded
 	Max    []Micros `json:"max_us"`
 	Events []Event  `json:"events,omitempty"`
 }
@@ -151,9 +151,10 @@ func (d *driver) result() *Result {
 		Warmup: Seconds(l.Warmup), Duration: Seconds(window), Timeout: Seconds(l.Timeout),
 		Ops: total.ended, OpsPerSecond: float64(total.ended) / window.Seconds(),
 		Errors: total.errors,
-		P50: total.quantile(
-			50,
-		), P90: total.quantile(90), P99: total.quantile(99), P999: total.quantile(99.9),
+		P50:    total.quantile(50),
+		P90:    total.quantile(90),
+		P99:    total.quantile(99),
+		P999:   total.quantile(99.9),
 		Max:    total.max,
 		Series: total.series(window),
 	}

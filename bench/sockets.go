@@ -35,9 +35,9 @@ func (r *room) Present(ctx context.Context) (int64, error) {
 
 func roomWorkload() Workload {
 	w := steady("room", "messages to a room of 1,000 readers over WebSockets",
-		"--objects readers open a WebSocket each to one object, at the nodes' ports for applications. "+
-			"Callers have the object send --rate messages a second to all of them. A message has arrived "+
-			"when the last reader has it: this gives the latency.",
+		"--objects readers open a WebSocket each to one object, at the nodes' ports for "+
+			"applications. Callers have the object send --rate messages a second to all of them. "+
+			"A message has arrived when the last reader has it: this gives the latency.",
 		Load{Callers: 32, Objects: 1000, Rate: 20}, nil)
 	w.Web = true
 	w.run = func(ctx context.Context, e *Env, o Options) (*Result, error) {
@@ -65,10 +65,10 @@ func socketsWorkload() Workload {
 		Nodes:   3, Alone: true, Metrics: true, Web: true, NodeEnv: []string{"GOGC=" + idleGC},
 		Default: long, Short: short,
 		Text: "--objects WebSockets are opened to " + strconv.Itoa(rooms) +
-			" objects, at the nodes' ports for " +
-			"applications: this gives the rate and the latency. The memory of a socket is the growth of the " +
-			"nodes' resident memory, divided by the number of sockets. Then nothing is sent for " +
-			"--duration, which gives the processor time. Afterwards the objects must have all sockets.",
+			" objects, at the nodes' ports for applications: this gives the rate and the " +
+			"latency. The memory of a socket is the growth of the nodes' resident memory, " +
+			"divided by the number of sockets. Then nothing is sent for --duration, which " +
+			"gives the processor time. Afterwards the objects must have all sockets.",
 		run: runSockets}
 }
 
@@ -120,13 +120,13 @@ func runSockets(ctx context.Context, e *Env, o Options) (*Result, error) {
 	return r, nil
 }
 
-// listeners are WebSockets that read what their rooms say. As a target, they say something in the
-// first room.
+// listeners are WebSockets that read their rooms' messages. As a Target, each operation broadcasts
+// a message in the first room.
 type listeners struct {
 	env   *Env
 	load  Load
 	keys  keys
-	count atomic.Int64 // of open sockets
+	count atomic.Int64 // number of opened sockets
 	ctx   context.Context
 	shut  context.CancelFunc // closes them
 	wg    sync.WaitGroup
@@ -136,7 +136,7 @@ type listeners struct {
 	missing map[string]*arrival
 }
 
-// arrival is a message that not all readers have.
+// arrival tracks a message until all readers have received it.
 type arrival struct {
 	left int64
 	done chan struct{}

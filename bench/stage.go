@@ -53,11 +53,8 @@ func (s *Stage) phasesUntil(end time.Duration, total *recorder) []Phase {
 		if i+1 < len(total.phases) && total.phases[i+1].hist != nil {
 			b := total.phases[i+1]
 			p.Ops, p.Failed, p.Max = b.ok, b.failed, b.max
-			p.P50, p.P99 = min(
-				b.max, Micros(b.hist.ValueAtQuantile(50)),
-			), min(
-				b.max, Micros(b.hist.ValueAtQuantile(99)),
-			)
+			p.P50, p.P99 = min(b.max, Micros(b.hist.ValueAtQuantile(50))),
+				min(b.max, Micros(b.hist.ValueAtQuantile(99)))
 		} else if i+1 < len(total.phases) {
 			p.Failed = total.phases[i+1].failed
 		}

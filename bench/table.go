@@ -68,8 +68,8 @@ func plural(n int, what string) string {
 func writeRuns(b *strings.Builder, s Summary) {
 	first := s.Runs[0]
 	fmt.Fprintf(b, "%s on %s: %s\n\n", first.name(), first.System, first.describe())
-	g := newGrid("run<", "seconds", "ops", "ops/s", "p50", "p90", "p99", "p99.9", "max", "CPU/op",
-		"errors")
+	g := newGrid("run<", "seconds", "ops", "ops/s",
+		"p50", "p90", "p99", "p99.9", "max", "CPU/op", "errors")
 	for _, r := range s.Runs {
 		g.row(
 			strconv.Itoa(r.Run), fmt.Sprintf("%.1f", time.Duration(r.Duration).Seconds()),
@@ -92,13 +92,9 @@ func writeRuns(b *strings.Builder, s Summary) {
 				fmt.Sprintf("%.1f", of(func(r *Result) float64 {
 					return time.Duration(r.Duration).Seconds()
 				})),
-				fmt.Sprintf(
-					"%.0f", of(func(r *Result) float64 { return float64(r.Ops) }),
-				),
+				fmt.Sprintf("%.0f", of(func(r *Result) float64 { return float64(r.Ops) })),
 				fmt.Sprintf("%.0f", of((*Result).opsPerSecond)),
-				latency(
-					(*Result).p50,
-				),
+				latency((*Result).p50),
 				latency((*Result).p90),
 				latency((*Result).p99),
 				latency((*Result).p999),
@@ -174,9 +170,7 @@ func writeSummaries(b *strings.Builder, all []Summary) {
 			strconv.Itoa(len(s.Runs)),
 			fmt.Sprintf("%.0f", ops.Median),
 			fmt.Sprintf("%.0f-%.0f", ops.Min, ops.Max),
-			micros(
-				(*Result).p50,
-			),
+			micros((*Result).p50),
 			micros((*Result).p99),
 			micros((*Result).max),
 			cpuText(s.Of((*Result).cpuPerOp).Median),

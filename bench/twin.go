@@ -35,7 +35,7 @@ func (t *twins) ref(i int) actor.Ref { return t.cluster.Object(twinClass, t.keys
 
 func (*twins) Close() error { return nil }
 
-// data returns a state that shows the object and, roughly, the write.
+// data returns a state that encodes the low bytes of object and write.
 func (t *twins) data(object, write int) []byte {
 	return bytes.Repeat([]byte{byte(object), byte(object >> 8), byte(write)},
 		t.load.Payload/3+1)[:t.load.Payload]

@@ -19,7 +19,7 @@ type witnesses struct {
 	all     []*sightings
 }
 
-// sightings has what the replies of one object have shown.
+// sightings summarizes the replies of one object.
 type sightings struct {
 	mu      sync.Mutex
 	highest sighting  // highest reply so far
@@ -148,7 +148,7 @@ func (w *witnesses) outages(objects []int) (took []time.Duration, missing int) {
 	return took, missing
 }
 
-// unique returns the totals of what was wrong.
+// unique returns the total numbers of double activations and stale replies.
 func (w *witnesses) unique() (doubles, stale int) {
 	for _, o := range w.all {
 		doubles += o.doubles()

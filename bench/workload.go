@@ -11,7 +11,7 @@ import (
 type Options struct {
 	Load
 	Pause time.Duration // for the workload pause: how long the node is stopped
-	Tails Tails         // who watches meanwhile
+	Tails Tails         // the tails that are open during the run
 }
 
 // Workload is one of the workloads that measure Ringfence.
@@ -30,7 +30,7 @@ type Workload struct {
 	Web bool
 	// NodeEnv and NodeFlags are the environment and the flags of nodes that are started for it.
 	NodeEnv, NodeFlags []string
-	// Default are the options without a choice of the user, Short the ones for a quick run.
+	// Default has the default options, and Short those for a quick run.
 	Default, Short Options
 
 	run func(ctx context.Context, e *Env, o Options) (*Result, error)
@@ -98,8 +98,8 @@ func (w Workload) Run(ctx context.Context, e *Env, o Options, number int) (*Resu
 	r, err := w.run(ctx, e, o)
 	if r != nil {
 		r.Mode = strings.TrimSpace(r.Mode + " " + o.Tails.String())
-		r.Machine, r.System, r.Workload, r.Run, r.Nodes, r.Conns = e.Machine, "ringfence", w.Name,
-			number, e.Started, e.Conns
+		r.Machine, r.System, r.Workload, r.Run, r.Nodes, r.Conns =
+			e.Machine, "ringfence", w.Name, number, e.Started, e.Conns
 		if s, statusErr := e.status(ctx); statusErr == nil {
 			r.Shards, r.Replicas = s.Shards, min(s.Replicas, len(s.Nodes))
 		}
@@ -191,7 +191,8 @@ func spreadWorkload() Workload {
 
 func loneWorkload() Workload {
 	return counting("lone", "durable increments of one object by one caller",
-		"One caller increments one counter, which shows the latency of a durable write without other load. "+addUp,
+		"One caller increments one counter, which shows the latency of a durable write without "+
+			"other load. "+addUp,
 		Increment, Load{Callers: 1, Objects: 1})
 }
 
@@ -207,8 +208,8 @@ func echoWorkload() Workload {
 	return counting(
 		"echo",
 		"calls that touch no storage",
-		"Callers send 64 bytes and get them back. The owner holds a lease when it answers, but nothing is read or written. "+
-			"Each reply must be what was sent.",
+		"Callers send 64 bytes and get them back. The owner holds a lease when it answers, but "+
+			"nothing is read or written. Each reply must be what was sent.",
 		Echo,
 		Load{Callers: 256, Objects: 1000, Payload: 64},
 	)
@@ -221,10 +222,10 @@ func stormWorkload() Workload {
 		Increment, Load{Callers: 256, Objects: 1, Fresh: true})
 }
 
-const twinText = "Objects have a state of --payload bytes. A write replaces it, and a read returns it. " +
-	"Each object is first written once. Each reply must be a state that was written to its " +
-	"object. Afterwards the versions of the states are compared with the acknowledged " +
-	"writes."
+const twinText = "Objects have a state of --payload bytes. A write replaces it, and a read " +
+	"returns it. Each object is first written once. Each reply must be a state that was written " +
+	"to its object. Afterwards the versions of the states are compared with the " +
+	"acknowledged writes."
 
 func openTwins(ctx context.Context, c Objects, l Load) (Target, error) {
 	return newTwins(ctx, c, l)
