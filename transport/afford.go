@@ -62,15 +62,16 @@ func skimFor(t reflect.Type, isJSON bool, b []byte, base uint64) error {
 	}
 	if r.cost > budget {
 		return fmt.Errorf(
-			"transport: %d bytes would take more than %d as a %v: send fewer items at once, or []byte",
+			"transport: %d bytes would take more than %d as a %v: "+
+				"send fewer items at once, or []byte",
 			len(b), budget, t,
 		)
 	}
 	return nil
 }
 
-// plan says how much memory values of a type take besides the place into which they are decoded. A
-// nil plan means no more than their bytes.
+// plan describes the memory that decoding a type allocates, besides the destination itself. A nil
+// plan means that a value takes no more memory than its encoding.
 type plan struct {
 	kind   reflect.Kind
 	size   uint64           // size of an element, an entry, or what a pointer points to

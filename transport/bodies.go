@@ -223,7 +223,7 @@ func DecodeError(b []byte, e *ErrorBody) error {
 	return r.end()
 }
 
-// Clip shortens a text to the length that a body may have.
+// Clip truncates s so that it fits into MaxText bytes.
 func Clip(s string) string {
 	const limit = MaxText - 16
 	if len(s) <= limit {

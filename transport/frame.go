@@ -27,8 +27,8 @@ const FrameVersion = 1
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Errors of a frame. After any of them the connection is useless, because nobody knows where the
-// next frame begins.
+// Errors of ReadFrame. After any of them the connection is unusable, because the start of the next
+// frame is unknown.
 var (
 	ErrFrameVersion = errors.New("transport: frame of an unknown version")
 	ErrFrameTooLong = errors.New("transport: frame is too long")
@@ -46,8 +46,8 @@ func AppendHeader(dst []byte, h Header) []byte {
 	return append(dst, b[:]...)
 }
 
-// FinishFrame sets length and checksum in a frame that AppendHeader began. frame must have nothing
-// else.
+// FinishFrame sets the length and checksum of a frame that AppendHeader began. The slice must hold
+// exactly one frame.
 func FinishFrame(frame []byte) {
 	binary.LittleEndian.PutUint32(frame, uint32(len(frame)-HeaderSize))
 	binary.LittleEndian.PutUint32(frame[4:], crc32.Checksum(frame[8:], castagnoli))
@@ -64,8 +64,8 @@ func AppendFrame(dst []byte, h Header, body []byte) []byte {
 // FrameSize returns the length of the whole frame that has this header.
 func FrameSize(header []byte) int { return HeaderSize + int(binary.LittleEndian.Uint32(header)) }
 
-// FlagIdle marks a KindGoAway that closes one idle connection while the node goes on. Clients of
-// version 0.1 do not know the flag, and avoid the node for a second.
+// FlagIdle marks a KindGoAway that closes one idle connection while the node keeps running. Clients
+// of version 0.1 do not know the flag, and avoid the node for a second.
 const FlagIdle uint16 = 1
 
 // growStep limits how much is allocated before the bytes have arrived.

@@ -13,14 +13,13 @@ type Code uint8
 
 const (
 	CodeOther        Code = iota // only the text says why
-	CodeBusy                     // the same question may succeed soon
+	CodeBusy                     // the same request may succeed soon
 	CodeNotSequencer             // another node runs the sequencer
-	CodeNoMember                 // the node that asks is no longer a member of the cluster
-	CodeMismatch                 // the node that asks cannot become a member as it is
+	CodeNoMember                 // the requesting node is no longer a member of the cluster
+	CodeMismatch                 // the requesting node cannot join as it is configured
 	CodeInUse                    // another process runs with the same identity
 	CodeUntrusted                // a certificate is missing or wrong
-	// The certificate of the one who asks has a role that may not do that.
-	CodeForbidden
+	CodeForbidden                // the role in the sender's certificate does not allow this
 )
 
 // Refused is the error with which a node refuses a request.

@@ -7,11 +7,11 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// The bodies of connections for WebSockets. Package subscription has the protocol.
+// This file has the frame bodies for WebSockets. Package subscription has the protocol.
 
-// Limits of what a gateway and an owner tell each other about sockets.
+// Limits of the socket data that gateways and owners exchange.
 const (
-	MaxSockets    = 32768 // of one object
+	MaxSockets    = 32768 // per object
 	MaxSocketTags = 10
 	MaxSocketTag  = 256 // bytes
 	MaxAttachment = 2 << 10
@@ -19,20 +19,20 @@ const (
 	maxActions    = math.MaxUint16
 )
 
-// Subscribe begins a subscription, or goes on with it.
+// Subscribe starts or continues a subscription.
 type Subscribe struct {
 	Class, Key string
 	Gateway    uint64 // the process that holds the sockets
 	Try        uint64 // rises with each Subscribe of the subscription
 	Seen       uint64 // the newest part that the gateway has
 	Stream     uint64 // the stream that the part belongs to
-	// Ended says that the owner has ended that stream. Clean says that nothing of it was lost, and
-	// nothing after it can be.
+	// Ended means that the owner has ended that stream. Clean means that no part of it was lost,
+	// and that no later part can have been lost.
 	Ended, Clean bool
-	Sockets      []SocketState // all that the object has accepted and that are not closing
+	Sockets      []SocketState // the accepted sockets that are not closing
 }
 
-// SocketState is what the object keeps with a socket. The highest version counts.
+// SocketState is the state that an object keeps with a socket. The highest version wins.
 type SocketState struct {
 	Socket, Version uint64
 	Tags            []string
@@ -48,13 +48,13 @@ type Seen struct {
 	Stream uint64
 }
 
-// Part is what an object does with the sockets of one subscription. The parts of a subscription
-// are numbered without gaps, also across owners. Part 0 answers Subscribe: it says to which stream
-// the next parts belong. Lost says that parts before this stream may be lost.
+// Part is a batch of an object's actions on the sockets of one subscription. The parts of a
+// subscription are numbered without gaps, even across owners. Part 0 answers Subscribe and names
+// the stream of the following parts. Lost means that parts before this stream may be lost.
 type Part struct {
 	Number  uint64
-	Stream  uint64 // of part 0
-	Lost    bool   // of part 0
+	Stream  uint64 // only in part 0
+	Lost    bool   // only in part 0
 	Actions []SocketAction
 }
 
@@ -68,7 +68,7 @@ const (
 	SocketKeep   SocketActionKind = 4 // keep State
 )
 
-// SocketAction is something that an object does with some of its sockets.
+// SocketAction is an object's action on some of its sockets.
 type SocketAction struct {
 	Kind    SocketActionKind
 	Sockets []uint64
@@ -157,7 +157,7 @@ func (r *reader) list(name string, limit int, item func()) {
 	r.left = left
 }
 
-// record reads the next item, which is an array of fields. It skips those that a newer version has
+// record reads the next item, which is an array of fields. It skips fields that a newer version has
 // added.
 func (r *reader) record(fields func()) {
 	if !r.next() {

@@ -12,7 +12,7 @@ const (
 	KindCall       Kind = 3 // body Call
 	KindReply      Kind = 4 // body Reply; the answer to KindCall
 	KindRaft       Kind = 5 // Raft messages of many groups, opaque here; no answer
-	KindRequest    Kind = 6 // body Request: a named question; the answer is KindResponse
+	KindRequest    Kind = 6 // body Request; the answer is KindResponse
 	KindResponse   Kind = 7 // body Response
 	KindChunk      Kind = 8 // bulk data, opaque here; the answer is KindResponse
 	KindError      Kind = 9 // body ErrorBody: the frame with this ID was not understood
@@ -22,7 +22,7 @@ const (
 
 	// On connections for WebSockets, the header's ID is the number of a subscription.
 	KindSubscribe Kind = 11 // gateway → owner, body Subscribe
-	KindSeen      Kind = 12 // gateway → owner, body Seen; with ID 0 it says that the gateway lives
+	KindSeen      Kind = 12 // gateway → owner, body Seen; with ID 0 it is a heartbeat
 	KindPart      Kind = 13 // owner → gateway, body Part
 	KindEnd       Kind = 14 // owner → gateway, body End
 )
@@ -56,7 +56,7 @@ const (
 type Header struct {
 	Kind  Kind
 	Flags uint16
-	ID    uint64     // an answer has the ID of its question
+	ID    uint64     // a response has the ID of its request
 	Epoch ring.Epoch // of the newest ring that the sender knows
 }
 
@@ -67,8 +67,8 @@ type Hello struct {
 	Purpose                Purpose
 	Cluster                ring.ClusterID
 	Node                   ring.NodeID
-	// Boot is that of a node. A client, whose Node is 0, gives each connection an ID here: the
-	// server ends an earlier connection with the same ID. 0 means none.
+	// Boot is a node's boot ID. A client, whose Node is 0, sends a connection ID instead: the
+	// server closes an earlier connection with the same ID. 0 means none.
 	Boot ring.BootID
 	// WantNode is the node that the dialer wants to reach, or 0 for any node. Another node refuses
 	// the connection.
@@ -83,7 +83,7 @@ type HelloReply struct {
 	Node    ring.NodeID
 	Boot    ring.BootID
 	Error   string
-	Code    Code // of Error
+	Code    Code // classifies Error
 }
 
 // Encoding is the encoding of an argument or a result.
@@ -101,7 +101,7 @@ type Call struct {
 	Class, Key, Method string
 	Encoding           Encoding
 	Arg                []byte // aliases the frame's body when decoded
-	TimeoutMillis      uint64 // rest of the deadline when the call was sent; 0 = none
+	TimeoutMillis      uint64 // time left until the deadline when the call was sent; 0 = none
 	// Stream and Generation keep the calls of one Ref in order. The calls of a stream are sent in
 	// order on one connection. If the server refuses one of them (it did not run), it also refuses
 	// all later ones with the same stream and generation on this connection. The client waits for
@@ -120,12 +120,12 @@ type Call struct {
 	// Repeated says that an earlier attempt may have run. Versions that do not know the field
 	// ignore it.
 	Repeated bool
-	// Caller is who began the chain of calls, nil if nobody was named. It takes two fields, its
-	// role and its name. Old versions ignore them.
+	// Caller is the principal that started the call chain, or nil. It is encoded as two fields,
+	// role and name. Old versions ignore them.
 	Caller *Principal
 }
 
-// Principal says for whom a call or a request is made.
+// Principal is the identity on whose behalf a call or a request is made.
 type Principal struct{ Role, Name string }
 
 // Reply is the answer to a Call. Its body is a msgpack array of the fields in this order.
@@ -154,8 +154,8 @@ const (
 	FlagConflict   uint8 = 1 << 5
 )
 
-// Request is a named question between processes. Calls of methods do not use it. The name
-// determines what the msgpack in Body has.
+// Request is a named request between processes. Method calls do not use it. The name determines the
+// type of the msgpack value in Body.
 type Request struct {
 	Name   string
 	Body   []byte
@@ -166,7 +166,7 @@ type Request struct {
 type Response struct {
 	Error string
 	Body  []byte
-	Code  Code // of Error
+	Code  Code // classifies Error
 }
 
 // ErrorBody is the body of KindError.
