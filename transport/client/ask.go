@@ -120,7 +120,7 @@ func (c *Client) borrowConn(addr string) (conn *tcp.Conn, done func()) {
 	return nil, nil
 }
 
-// requestHandler handles the frames of a connection that was dialed for one request.
+// requestHandler handles the frames of a connection that was dialed only for requests.
 type requestHandler struct{ client *Client }
 
 func (a requestHandler) Frame(_ *tcp.Conn, h transport.Header, _ []byte) {

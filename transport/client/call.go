@@ -32,13 +32,13 @@ type call struct {
 	giveUpCode actor.Code  // why the caller gave up: deadline, canceled, stopping
 
 	finished chan struct{} // signals completion: closed if shared, else sent one token
-	shared   bool          // others than await wait for finished
+	shared   bool          // Wait may be called, from any number of goroutines
 	reply    *reply
 	rep      reply // storage for the reply, so that the reader need not allocate it
 	err      error
 }
 
-// newCall makes a call. Set shared if others than await wait for it.
+// newCall makes a call. Set shared if callers wait for it with Wait instead of await.
 func newCall(r *ref, shared bool) *call {
 	c := &call{ref: r, shared: shared}
 	if shared {

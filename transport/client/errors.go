@@ -92,7 +92,7 @@ func (c *call) lastError(how completion, a *answer) *actor.Error {
 			c.ref.target(), a.text)
 	case completionFull:
 		e.Code, e.Overloaded, e.Retryable = actor.CodeOverloaded, true, false
-		e.Message = fmt.Sprintf("the connection to %s takes no more: %s", c.ref.target(), a.text)
+		e.Message = fmt.Sprintf("the connection to %s is full: %s", c.ref.target(), a.text)
 	case completionQueueFull:
 		e.Code, e.Overloaded, e.Retryable = actor.CodeOverloaded, true, false
 		e.Message = fmt.Sprintf(
@@ -107,7 +107,8 @@ func (c *call) lastError(how completion, a *answer) *actor.Error {
 			break
 		}
 		e.Code = actor.CodeInternal
-		e.Message = "the call was refused although a later call of the same Ref ran; it is not run after that"
+		e.Message = "the call was refused although a later call of the same Ref ran; " +
+			"it is not run after that"
 	case completionNotRun:
 		e.Code = c.giveUpCode
 		e.Message = c.giveUpText() + " before the call could run"

@@ -10,14 +10,14 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Owner returns the node that probably owns an object, and with higher turns the others that may.
-// It returns 0 if the client knows no node. For gateways.
+// Owner returns the probable owner of an object for turn 0, and the other candidates for higher
+// turns. It returns 0 if the client knows no node. For gateways.
 func (c *Client) Owner(id actor.ID, turn int) ring.NodeID {
 	r := ref{client: c, id: id}
 	v := r.row()
 	node, n := v.candidate(turn)
 	if n == 0 || turn > 0 && turn%n == 0 {
-		c.fetchRing() // it may be old
+		c.fetchRing() // the ring may be stale
 	}
 	return node
 }
@@ -25,8 +25,8 @@ func (c *Client) Owner(id actor.ID, turn int) ring.NodeID {
 var errStopping error = &actor.Error{Code: actor.CodeStopping, Outcome: actor.DidNotRun,
 	Message: "the client is closed"}
 
-// DialSockets connects to a node for subscriptions to WebSockets. The connection ends with the
-// client at the latest. For gateways.
+// DialSockets connects to a node for WebSocket subscriptions. Closing the client also closes the
+// connection. For gateways.
 func (c *Client) DialSockets(ctx context.Context, node ring.NodeID,
 	h tcp.Handler) (*tcp.Conn, error) {
 	if c.closed.Load() {
@@ -46,7 +46,7 @@ func (c *Client) DialSockets(ctx context.Context, node ring.NodeID,
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock() // Close waits for the goroutine only if it is there before
+	c.mu.Lock() // Close waits only for goroutines that started before it took the lock.
 	defer c.mu.Unlock()
 	if c.closed.Load() {
 		conn.Close()
@@ -62,7 +62,7 @@ func (c *Client) DialSockets(ctx context.Context, node ring.NodeID,
 	return conn, nil
 }
 
-// socketsHandler has the client learn of new rings.
+// socketsHandler passes the epoch of each frame to the client, which then fetches newer rings.
 type socketsHandler struct {
 	tcp.Handler
 	client *Client

@@ -11,8 +11,8 @@ import (
 const checksPerKeepAlive = 2
 
 // A large call takes time to arrive, and the node answers nothing meanwhile, not even a ping behind
-// it. So a node may be silent for as long as a slow network needs for the unanswered bytes. Only as
-// many count as the buffers can hold.
+// it. So a node may be silent for as long as a slow network needs for the unanswered bytes. That
+// count is capped at what the buffers can hold.
 const (
 	slowestBytesPerSecond = 1 << 20
 	maxBytesUnderway      = 16 << 20
@@ -78,7 +78,8 @@ func (c countedConn) WritesTo() net.Conn { return c.Conn }
 // countingDialer returns the client's dial function, with connections that add what they receive to
 // heard.
 func (c *Client) countingDialer(
-	heard *atomic.Uint64) func(ctx context.Context, addr string) (net.Conn, error) {
+	heard *atomic.Uint64,
+) func(ctx context.Context, addr string) (net.Conn, error) {
 	connect := c.opts.Net
 	if connect == nil {
 		connect = func(ctx context.Context, addr string) (net.Conn, error) {

@@ -83,7 +83,7 @@ func (l *link) succeed(old *link) {
 	}
 }
 
-// dial connects. Then it sends the calls that have gathered, or returns them as unsent.
+// dial connects. Then it sends the backlog, or returns its calls as unsent.
 func (l *link) dial(ctx context.Context) {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, l.client.opts.DialTimeout)

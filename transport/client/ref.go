@@ -141,8 +141,8 @@ func (r *ref) enter(
 		return nil, e
 	}
 	c := newCall(r, watch)
-	c.method, c.encoding, c.arg, c.size, c.chain, c.idempotent = method, enc, arg, len(arg), chain,
-		options.Idempotent
+	c.method, c.encoding, c.arg, c.size, c.chain, c.idempotent =
+		method, enc, arg, len(arg), chain, options.Idempotent
 	c.repeatable, c.caller = c.idempotent != "", (*transport.Principal)(caller)
 	if len(chain) > 0 && cl.opts.Waiting != nil {
 		c.waiting = cl.opts.Waiting(ctx)
@@ -167,8 +167,8 @@ func (r *ref) enter(
 	return c, nil
 }
 
-// checkCaller returns what is wrong with the caller of a call, or nil. A node that cannot read it
-// would refuse the whole call as not understood.
+// checkCaller returns an error if p is invalid. A node could not decode such a caller, and would
+// refuse the whole call as not understood.
 func checkCaller(p *actor.Principal) *actor.Error {
 	if p == nil || len(p.Role) <= transport.MaxCaller && len(p.Name) <= transport.MaxCaller &&
 		utf8.ValidString(p.Role) && utf8.ValidString(p.Name) {
@@ -200,14 +200,13 @@ func (r *ref) check(ctx context.Context, method string, arg []byte) error {
 	case r.client.closed.Load():
 		return failed(r.id, actor.CodeStopping, "the client is closed")
 	case ctx.Err() != nil:
-		e := failed(r.id, codeOf(ctx), "the call's context had ended before it was entered")
+		e := failed(r.id, codeOf(ctx), "the call's context had ended before the call started")
 		return e.WithCause(context.Cause(ctx))
 	}
 	return nil
 }
 
-// row returns what the stream may know now: its shard's row of the table. The caller holds the
-// lock.
+// row returns the current row of the routing table for the ref's shard. The caller holds the lock.
 func (r *ref) row() routeRow {
 	t := r.client.table.Load()
 	if t == nil {

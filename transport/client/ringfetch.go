@@ -29,7 +29,7 @@ const (
 // maxAsked limits the nodes that are asked for their rings at the same time.
 const maxAsked = 16
 
-// enoughAnswers is the number of nodes whose word is enough that there is no newer ring.
+// enoughAnswers is how many nodes must answer without a newer ring before a fetch stops.
 const enoughAnswers = 3
 
 // Dial connects to a cluster through any of seeds, which are --listen addresses, and fetches its
@@ -39,7 +39,8 @@ const enoughAnswers = 3
 func Dial(ctx context.Context, seeds []string, opts *Options) (*Client, error) {
 	if len(seeds) == 0 {
 		return nil, errors.New(
-			"client: no seeds: give at least one --listen address of the cluster, such as 127.0.0.1:7420",
+			"client: no seeds: give at least one --listen address of the cluster, " +
+				"such as 127.0.0.1:7420",
 		)
 	}
 	c, err := New(opts)
@@ -108,7 +109,8 @@ func (c *Client) checkSameCluster(ctx context.Context, first *ring.Ring) (err er
 				return
 			}
 			rings <- fmt.Errorf(
-				"client: the servers belong to two clusters: %s to %s, others to %s: give those of one",
+				"client: the servers belong to two clusters: %s to %s, others to %s: "+
+					"give those of one",
 				seed, r.Cluster(), first.Cluster())
 		}()
 	}
@@ -118,8 +120,8 @@ func (c *Client) checkSameCluster(ctx context.Context, first *ring.Ring) (err er
 	return err
 }
 
-// untrusted reports whether trying again is of no use: each seed that answered has refused this
-// client's certificate or its lack of one, or has a wrong one itself.
+// untrusted reports whether a retry is pointless: every seed that answered has refused this client
+// for a wrong or missing certificate, or has a wrong certificate itself.
 func untrusted(failures map[string]error) (yes bool) {
 	for _, err := range failures {
 		switch {
@@ -309,7 +311,7 @@ func (c *Client) fetchRing() {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed.Load() { // Close waits only for goroutines that started before it handle the lock.
+	if c.closed.Load() { // Close waits only for goroutines that started before it took the lock.
 		return
 	}
 	c.wg.Go(func() {

@@ -6,8 +6,8 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// hint is what the client knows about the owner of a shard: the node and its token. The zero value
-// knows nothing.
+// hint names the probable owner of a shard and its token. The zero value means that the owner is
+// unknown.
 type hint struct {
 	node  ring.NodeID
 	token uint64
@@ -85,9 +85,9 @@ func (v *routeRow) nodeCount() (n int) {
 	return n
 }
 
-// candidate returns the node to ask at the given turn, and the number of candidates. These are the
-// nodes without the avoided ones, or all of them if all are avoided. The turns go round. node is 0
-// if there are no candidates.
+// candidate returns the node to ask at the given turn, and the number of candidates. Avoided nodes
+// are candidates only if all nodes are avoided. Turns wrap around. node is 0 if there are no
+// candidates.
 func (v *routeRow) candidate(turn int) (node ring.NodeID, n int) {
 	for r := range v.nodes {
 		if !v.avoided(r) {
@@ -125,15 +125,14 @@ const (
 	answerUnsent                    // its frame never left
 	answerMaybe                     // the server says that it may have run; the cause is transient
 	answerLost                      // the connection was lost, perhaps after the frame had left
-	// not sent: too many calls in flight on the connection
-	answerFull
+	answerFull                      // not sent: too many calls in flight on the connection
 )
 
 // answer is an event of a stream: the result of one try of one of its calls.
 type answer struct {
 	kind       answerKind
-	overloaded bool // with answerFailed: the server asks for time
-	// the owner, says the server; answerOK without a node means the node that answered
+	overloaded bool // with answerFailed: the client should back off
+	// the owner according to the server; with answerOK, no node means the node that answered
 	hint  hint
 	text  string // the reason, for the error at the deadline
 	reply *reply // the server's reply; nil if there was none
@@ -143,16 +142,13 @@ type answer struct {
 type completion uint8
 
 const (
-	completionReply completion = iota // with the answer's reply
-	completionLost                    // may have run: the connection was lost
-	// did not run: too many calls in flight
-	completionFull
-	// did not run: too many calls of the Ref
-	completionQueueFull
-	// did not run, and a later call has
-	completionOvertaken
-	completionNotRun     // did not run: given up before it was sent
-	completionMayHaveRun // may have run: given up while it was in flight
+	completionReply      completion = iota // with the answer's reply
+	completionLost                         // may have run: the connection was lost
+	completionFull                         // did not run: too many calls in flight
+	completionQueueFull                    // did not run: too many calls of the Ref
+	completionOvertaken                    // not sent again: a later call has run
+	completionNotRun                       // did not run: given up before it was sent
+	completionMayHaveRun                   // may have run: given up while it was in flight
 )
 
 type actionKind uint8

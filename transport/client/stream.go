@@ -40,13 +40,13 @@ const (
 //
 // Repeatable calls. A call with an idempotency key is sent again even if it may have run. It takes
 // effect where it ran first, or else in its place among the calls that are sent again, so the order
-// holds. But if a later call has run, it is not sent again: nobody could tell on which side of that
-// call it took effect.
+// holds. But if a later call has run, it is not sent again: the caller could not tell whether it
+// took effect before or after that call.
 type stream struct {
 	gen          uint64
 	limit        int // maximum number of incomplete calls
 	lastSeq      uint64
-	maxRan       uint64 // highest seq that ran or may have run, says the server
+	maxRan       uint64 // highest seq that ran or may have run, according to the server
 	queue        []*call
 	inFlight     int
 	ended        bool // the generation has ended
@@ -167,7 +167,7 @@ func (s *stream) resume(v *routeRow) {
 	s.sendQueued(v)
 }
 
-// requeueMayHaveRun queues a call again that may have run.
+// requeueMayHaveRun requeues a call that may have run.
 func (s *stream) requeueMayHaveRun(c *call, a answer) {
 	c.mayHaveRun = true
 	s.requeue(c, a)
@@ -232,7 +232,7 @@ func (s *stream) endGeneration(a answer, news bool, v *routeRow) {
 // failed as there are nodes.
 func (s *stream) nodeUnreached(v *routeRow) {
 	s.unreached++
-	// An avoided node is no candidate, so its successor already has this turn.
+	// An avoided node is not a candidate, so this turn already selects the next node.
 	if !v.avoided(s.node) {
 		s.turn++
 	}
@@ -283,8 +283,8 @@ func (s *stream) sendQueued(v *routeRow) {
 		c.state = callFlying
 		c.tries++
 		c.gen = s.gen
-		s.actions = append(s.actions, action{kind: actSend, call: c, node: s.node, fresh: fresh &&
-			i == 0})
+		s.actions = append(s.actions,
+			action{kind: actSend, call: c, node: s.node, fresh: fresh && i == 0})
 		s.queue[i] = nil
 	}
 	s.inFlight += len(s.queue)
