@@ -11,25 +11,25 @@ import (
 
 const (
 	host  = "127.0.0.1"
-	first = 10240 // above what services use
-	// Above it are the fixed ports of .ci/compat, and from 32768 on those that Linux chooses.
+	first = 10240 // above the ports of common services
+	// Higher ports belong to .ci/compat and, from 32768, to Linux's ephemeral range.
 	end   = 24576
 	block = 512
 )
 
-// MaxRun is the longest run that Run gives.
+// MaxRun is the largest n that Run accepts.
 const MaxRun = block - 1
 
 var mine struct {
 	sync.Mutex
 	claim net.Listener // on the block's first port
 	base  int          // that port
-	next  int          // after base; round and round
+	next  int          // offset from base of the next port to try; wraps around
 }
 
-// Run returns the first of n ports in a row that are free on 127.0.0.1 for TCP and for UDP, 1 to
-// MaxRun. It gives no port twice before it has given all of the process's block. It may be called
-// from any goroutine.
+// Run returns the first of n consecutive ports that are free on 127.0.0.1 for TCP and UDP. n must
+// be 1 to MaxRun. Run reuses a port only after it has gone through the process's whole block. It is
+// safe for concurrent use.
 func Run(n int) (int, error) {
 	if n < 1 || n > MaxRun {
 		return 0, fmt.Errorf("%d ports in a row: want 1 to %d", n, MaxRun)
@@ -67,7 +67,7 @@ func Addr() (string, error) {
 
 func addr(port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
-// claim takes a block that no other process has, from a random one on.
+// claim reserves a block that no other process has. The search starts at a random block.
 func claim() error {
 	if mine.claim != nil {
 		return nil
@@ -88,7 +88,7 @@ func claim() error {
 		errors.Join(errs...))
 }
 
-// free tries n ports from port on; busy is how far after port the one lies that is not free.
+// free probes n ports, starting at port. After an error, busy is the offset of the port in use.
 func free(port, n int) (busy int, err error) {
 	for i := range n {
 		l, err := net.Listen("tcp", addr(port+i))
