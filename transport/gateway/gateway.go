@@ -13,8 +13,8 @@ import (
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
-// Gateway has the subscriptions of a process. It is safe for concurrent use, and ends with its
-// client.
+// Gateway holds the subscriptions of a process. It is safe for concurrent use. It stops when its
+// client is closed.
 type Gateway struct {
 	client  *client.Client
 	process uint64
@@ -22,7 +22,7 @@ type Gateway struct {
 	mu      sync.Mutex
 	lines   map[ring.NodeID]*line
 	objects map[actor.ID]*object
-	numbers map[uint64]*object // by the numbers of their subscriptions
+	numbers map[uint64]*object // by subscription number
 }
 
 // New returns a gateway without sockets.
@@ -50,7 +50,8 @@ func (g *Gateway) add(id actor.ID, deliver func(*subscription.Action)) *Socket {
 	return s
 }
 
-// forget drops a socket whose end the object knows, and the subscription with the last one.
+// forget drops a socket that was not accepted, or that the object knows is closed. After the last
+// socket, it also ends the subscription.
 func (g *Gateway) forget(s *Socket) {
 	o := s.object
 	g.mu.Lock()
@@ -73,11 +74,11 @@ func (g *Gateway) forget(s *Socket) {
 	}
 }
 
-// leaveTime is how long a node counts a gateway as silent at most.
+// leaveTime bounds leave. It is the time after which a node gives up a silent gateway.
 const leaveTime = 3 * time.Second
 
-// leave tells a node that it no longer answers for the sockets of a subscription. The connection
-// may be broken while the node lives, so this connects again.
+// leave tells a node that it is no longer responsible for the sockets of a subscription. It
+// reconnects if necessary, because the node may be alive although the connection broke.
 func (g *Gateway) leave(node ring.NodeID, number uint64, over *subscription.Seen) {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveTime)
 	defer cancel()

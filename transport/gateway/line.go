@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	// beatTime is how often a gateway shows each node that it lives. After 3 s without, a node
-	// tells its objects that the gateway's sockets are closed.
+	// beatTime is the interval of a gateway's heartbeats to each node. After 3 s without one, a
+	// node tells its objects that the gateway's sockets are closed.
 	beatTime = 500 * time.Millisecond
-	// silentTime is how long a node may leave a ping unanswered. The next owner waits 3 s for the
-	// gateways of an object, so it must be shorter.
+	// silentTime is the timeout of a ping. It must be shorter than the 3 s for which the next owner
+	// waits for an object's gateways.
 	silentTime = 1500 * time.Millisecond
 )
 
@@ -31,8 +31,8 @@ type line struct {
 	silent  atomic.Bool // the node did not answer a ping
 }
 
-// connect returns the line to a node, and connects if there is none. If ctx ends before, the
-// attempt goes on for the next caller.
+// connect returns the line to a node, and dials if there is none. If ctx ends first, the dial
+// continues for the next caller.
 func (g *Gateway) connect(ctx context.Context, node ring.NodeID) (*line, error) {
 	g.mu.Lock()
 	l := g.lines[node]
@@ -76,7 +76,7 @@ func (l *line) beat() {
 	tick := time.NewTicker(beatTime)
 	defer tick.Stop()
 	for {
-		// If the buffer is full, the node sees that the gateway lives by what is in it.
+		// If the send buffer is full, the frames in it serve as the heartbeat.
 		l.conn.TrySend(transport.Header{Kind: transport.KindSeen},
 			func(b []byte) []byte { return transport.AppendSeen(b, new(subscription.Seen)) })
 		select {
@@ -109,7 +109,7 @@ func (l *line) watch() {
 // Frame implements tcp.Handler.
 func (l *line) Frame(_ *tcp.Conn, h transport.Header, body []byte) {
 	if h.Kind == transport.KindGoAway {
-		return // each subscription ends by itself
+		return // each subscription gets its own End
 	}
 	l.gateway.mu.Lock()
 	o := l.gateway.numbers[h.ID]

@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// quickTime is how long a node may take to answer while others are not asked yet. A new owner
-	// waits 3 s for the gateways, so one that has died must not take much of that.
+	// quickTime is the timeout of the first quickTries attempts to subscribe. A new owner waits
+	// only 3 s for the gateways, so a dead node must not use up much of that time.
 	quickTime  = 250 * time.Millisecond
-	answerTime = 3 * time.Second // after that
+	answerTime = 3 * time.Second // timeout of later attempts
 	quickTries = 8
 	retryPause = 20 * time.Millisecond
 	maxPause   = 250 * time.Millisecond
 	maxHops    = 5 // hints that are followed without a pause
 
-	// The gateway confirms parts to their owner after so many bytes, or after so long.
+	// The gateway confirms parts after confirmBytes or confirmTime, whichever comes first.
 	confirmBytes = 256 << 10
 	confirmTime  = 100 * time.Millisecond
 
@@ -43,21 +43,21 @@ type object struct {
 	sockets map[uint64]*Socket
 	news    chan struct{} // closed at the next change of the fields below
 	seeking bool          // seek is running
-	line    *line         // on which Subscribe was sent last
-	waits   bool          // for the answer to Subscribe
-	node    ring.NodeID   // the node that has answered Subscribe last; 0 if none has
-	hint    ring.NodeID   // where to subscribe next, says the last node
+	line    *line         // the line of the last Subscribe
+	waits   bool          // Subscribe is not answered yet
+	node    ring.NodeID   // the last node that answered Subscribe, or 0
+	hint    ring.NodeID   // the next owner, according to the last End
 	back    bool          // the connection broke: its node may still have parts
 	silent  ring.NodeID   // the node that fell silent: it is asked last
 	refused string        // why the object accepts no sockets
-	over    bool          // there are no sockets any more
-	err     error         // why it could not subscribe
+	over    bool          // no sockets are left, or the client is closed
+	err     error         // why the last attempt to subscribe failed
 
 	unseen     int // bytes that are not confirmed
 	confirming bool
 }
 
-// tell wakes those who wait for news. The caller holds the lock.
+// tell wakes the goroutines that wait on o.news. The caller holds the lock.
 func (o *object) tell() {
 	close(o.news)
 	o.news = make(chan struct{})
@@ -98,7 +98,7 @@ func (o *object) await(ctx context.Context) error {
 	}
 }
 
-// seek starts to look for the owner, unless somebody does already. The caller holds the lock.
+// seek starts a search for the owner, unless one is running. The caller holds the lock.
 func (o *object) seek() {
 	if o.seeking || o.over {
 		return
@@ -146,7 +146,7 @@ func (o *object) next(try int) (node ring.NodeID, hinted, done bool) {
 	return node, false, false
 }
 
-// subscribe asks a node, and returns when it has answered or cannot.
+// subscribe sends Subscribe to a node, and waits for the answer, an error or the timeout.
 func (o *object) subscribe(node ring.NodeID, quick bool) {
 	limit := answerTime
 	if quick {
@@ -208,7 +208,7 @@ func (o *object) closeAll(code uint16, text string) {
 	}
 }
 
-// part takes what the owner sends.
+// part handles a part from the owner.
 func (o *object) part(l *line, p *subscription.Part) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -261,14 +261,14 @@ func (o *object) confirm() {
 		return
 	}
 	m := o.sub.Confirm()
-	// If the buffer is full, the next confirmation counts for this one too.
+	// If the send buffer is full, the next confirmation covers these parts too.
 	if o.line.conn.TrySend(transport.Header{Kind: transport.KindSeen, ID: o.sub.Number()},
 		func(b []byte) []byte { return transport.AppendSeen(b, m) }) {
 		o.unseen = 0
 	}
 }
 
-// end takes the end of the subscription at a node.
+// end handles a node's End of the subscription.
 func (o *object) end(l *line, e *subscription.End) {
 	fresh := rand.Uint64()
 	o.mu.Lock()
@@ -320,8 +320,9 @@ func (o *object) broken(l *line) {
 	o.seek()
 }
 
-// missed notes that an owner did not know the subscription: it is not the node that has answered.
-// That node's End is on its way, or the node is dead.
+// missed handles an event that the owner refused because it does not know the subscription. The
+// node that answered Subscribe is then no longer the owner: its End is in flight, or it is dead.
+// missed waits a second for that End, and then subscribes again.
 func (o *object) missed(l *line) {
 	late := time.NewTimer(time.Second)
 	defer late.Stop()
@@ -347,7 +348,7 @@ func (o *object) missed(l *line) {
 	}
 }
 
-// resume calls the sockets that may have missed messages. The caller holds the lock.
+// resume resumes the sockets that may have missed messages. The caller holds the lock.
 func (o *object) resume() {
 	for n, s := range o.sockets {
 		if o.sub.MustResume(n) {

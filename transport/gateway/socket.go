@@ -11,8 +11,7 @@ import (
 )
 
 const (
-	// openTime is how long a socket waits for others that are being opened, and then for its
-	// object.
+	// openTime bounds each of the two waits in Open: for a slot, and for the object's reply.
 	openTime = 10 * time.Second
 	// eventTime is how long a message may wait for an owner and run. After that the socket is
 	// closed.
@@ -21,7 +20,7 @@ const (
 	maxEventPause = time.Second
 )
 
-// Close codes of WebSockets, see RFC 6455 and the registry of IANA.
+// WebSocket close codes; see RFC 6455 and the IANA registry.
 const (
 	codeInternal = 1011
 	codeRestart  = 1012
@@ -33,8 +32,8 @@ type Socket struct {
 	object  *object
 	number  uint64
 	deliver func(*subscription.Action)
-	caller  *actor.Principal // who opened it; nil if nobody was named
-	turn    chan struct{}    // full during an event: a socket has one at a time
+	caller  *actor.Principal // the principal that opened the socket, or nil
+	turn    chan struct{}    // held during an event, so that events do not overlap
 	gone    bool             // the object knows that it is closed; guarded by object.mu
 }
 
@@ -46,9 +45,9 @@ type Refused struct {
 
 func (e *Refused) Error() string { return e.Text }
 
-// Open asks an object to accept a socket. What the object sends is given to deliver, also before
-// Open returns. deliver must not block, and not call the gateway. The error is a [*Refused] or an
-// *actor.Error. Without an error, the caller must call Closed in the end.
+// Open asks an object to accept a socket. deliver receives the object's actions, possibly before
+// Open returns. It must not block or call the gateway. The error is a [*Refused] or an
+// *actor.Error. If Open succeeds, the caller must eventually call Closed.
 func (g *Gateway) Open(ctx context.Context, id actor.ID, r subscription.Open,
 	deliver func(*subscription.Action)) (*Socket, error) {
 	s := g.add(id, deliver)
@@ -88,7 +87,7 @@ func (g *Gateway) Open(ctx context.Context, id actor.ID, r subscription.Open,
 	return s, nil
 }
 
-// context is that of an event after the socket has opened. The event has the same caller.
+// context returns the context for events after Open. It carries the caller that opened the socket.
 func (s *Socket) context() context.Context {
 	if s.caller == nil {
 		return context.Background()
@@ -119,7 +118,7 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 		defer o.mu.Unlock()
 		o.sub.Changed(s.number, &answer)
 		return 0, ""
-	case e.Outcome == actor.Ran: // the object goes on after an error of its own
+	case e.Outcome == actor.Ran: // an error of the object's code does not close the socket
 		return 0, ""
 	case e.Outcome == actor.MayHaveRun:
 		return codeRestart, "nobody knows whether the last message has arrived"
@@ -135,13 +134,13 @@ func (s *Socket) mustResume() bool {
 	return s.object.sub.MustResume(s.number)
 }
 
-// resume has the object send again what may have been lost.
+// resume asks the object to resend messages that may have been lost.
 func (s *Socket) resume() {
 	s.object.slots <- struct{}{}
 	defer func() { <-s.object.slots }()
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
-	if s.mustResume() { // else a message was quicker
+	if s.mustResume() { // Message may have resumed the socket already
 		s.resumeNow()
 	}
 }
@@ -183,8 +182,8 @@ func (s *Socket) Closed(code int, text string) {
 	o.gateway.forget(s)
 }
 
-// event sends an event until an owner has run it or nobody knows. arg makes its argument for the
-// subscription's number.
+// event sends an event. It retries until ctx ends if the event did not run for a transient reason.
+// arg builds the argument from the subscription's current number.
 func (s *Socket) event(ctx context.Context, method string, arg func(number uint64) any,
 	answer any, opts ...actor.CallOption) error {
 	o := s.object
@@ -195,7 +194,7 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		o.mu.Lock()
 		number, l := o.sub.Number(), o.line
 		o.mu.Unlock()
-		// Events need no order among each other: a socket's next one begins after this.
+		// A new Ref is safe here: the socket's next event starts only after this one has ended.
 		err := o.gateway.client.Object(o.id.Class, o.id.Key).Call(ctx, method, arg(number), answer,
 			opts...)
 		e, ok := errors.AsType[*actor.Error](err)
