@@ -17,7 +17,7 @@ type conn struct {
 	local, remote *net.TCPAddr
 	in, out       *pipe
 	closed        bool  // by this side's Close, or because its host is off
-	gone          bool  // closed or failed: nobody reads here any more
+	gone          bool  // closed or failed: this end accepts no more data
 	finished      bool  // by this side's CloseWrite or Close
 	failed        error // why the stream has failed
 
@@ -81,7 +81,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	}
 }
 
-// Write returns when everything is on its way, or at the deadline. It waits while there is no room.
+// Write blocks until all of b is in flight or the deadline passes.
 func (c *conn) Write(b []byte) (int, error) {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
@@ -111,7 +111,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	}
 }
 
-// CloseWrite ends the sending direction. The peer reads what is on its way and then io.EOF.
+// CloseWrite ends the sending direction. The peer reads the data in flight and then io.EOF.
 func (c *conn) CloseWrite() error {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
@@ -134,8 +134,8 @@ func (c *conn) finish(m mark) {
 	}
 }
 
-// Close ends this side. What was written still arrives. But if something here is unread, the
-// connection is reset, as with TCP.
+// Close closes this side. Written data still arrives. If this side has unread data, the connection
+// is reset, as with TCP.
 func (c *conn) Close() error {
 	c.n.mu.Lock()
 	defer c.n.mu.Unlock()
@@ -207,9 +207,9 @@ func (c *conn) set(t time.Time, which ...*deadline) error {
 	return nil
 }
 
-// deadline is a time after which waiting ends.
+// deadline is a read or write deadline.
 type deadline struct {
-	cond  *sync.Cond // of the goroutines that wait
+	cond  *sync.Cond // wakes the blocked goroutines
 	over  bool
 	timer *time.Timer
 	turn  int // counts calls of set, so that a timer stopped too late does nothing

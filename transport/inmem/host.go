@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// firstPort is the first port for callers that ask for any port.
+// firstPort is the first ephemeral port.
 const firstPort = 49152
 
 // Host is one machine of a network.
@@ -35,8 +35,8 @@ func (h *Host) Unplug() { h.n.change(func() { h.unplugged = true }) }
 // Plug connects the host again. Cuts between two hosts remain.
 func (h *Host) Plug() { h.n.change(func() { h.unplugged = false }) }
 
-// PowerOff turns the machine off. Everything that it had open is closed, and everything on its way
-// from it is lost. Other hosts are not told. Nothing can be opened while it is off.
+// PowerOff turns the machine off. Its listeners and connections are closed, and the data in flight
+// from it is lost. Other hosts are not notified. Nothing can be opened while it is off.
 func (h *Host) PowerOff() {
 	h.n.change(func() {
 		h.off = true
@@ -53,7 +53,7 @@ func (h *Host) PowerOff() {
 			if r.from != h {
 				continue
 			}
-			for s := range p.pipes { // also those of streams closed here earlier
+			for s := range p.pipes { // including streams that this host has closed
 				s.drop()
 				s.send(nil, reset)
 			}
@@ -78,7 +78,7 @@ func addrOf(s string) (netip.AddrPort, error) {
 	ip, err := netip.ParseAddr(host)
 	if err != nil {
 		return netip.AddrPort{}, &net.AddrError{
-			Err:  "no address, and there are no names here",
+			Err:  "not an IP address; host names are not supported",
 			Addr: s,
 		}
 	}
@@ -127,15 +127,15 @@ func (h *Host) Listen(addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// text is an address that could not be parsed, for errors.
+// text is an unparsed address, for errors.
 type text string
 
 func (text) Network() string  { return "tcp" }
 func (t text) String() string { return string(t) }
 
 // Dial connects to HOST:PORT. If the host is cut off or turned off, Dial waits until ctx ends, two
-// minutes at most. If nobody listens there, the host refuses. Errors are *net.OpError, as in
-// package net.
+// minutes at most. If the port has no listener, the connection is refused. Errors are *net.OpError,
+// as in package net.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c, err := h.dial(ctx, addr)
 	if err != nil {
@@ -168,7 +168,7 @@ func (h *Host) dial(ctx context.Context, addr string) (*conn, error) {
 			return nil, err
 		}
 		if changed == nil {
-			t := time.NewTimer(delay) // the time there and back
+			t := time.NewTimer(delay) // one round trip
 			err = wait(nil, t.C)
 			t.Stop()
 		} else {
@@ -186,8 +186,8 @@ func (h *Host) dial(ctx context.Context, addr string) (*conn, error) {
 	return nil, ctx.Err()
 }
 
-// reach returns how long it takes to a host and back. If the host cannot be reached now, changed is
-// not nil.
+// reach returns the round-trip time to a host. If the host is unreachable, changed is not nil, and
+// is closed when the dial should retry.
 func (h *Host) reach(a netip.AddrPort) (changed <-chan struct{}, delay time.Duration, err error) {
 	h.n.mu.Lock()
 	defer h.n.mu.Unlock()
@@ -263,7 +263,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// Close ends the listener. It resets streams that nobody has accepted.
+// Close closes the listener. It resets streams that were not accepted.
 func (l *listener) Close() error {
 	l.h.n.mu.Lock()
 	defer l.h.n.mu.Unlock()

@@ -10,10 +10,10 @@ import (
 
 // Limits of a network.
 const (
-	window       = 256 << 10        // bytes of a stream, in one direction, on their way or unread
+	window       = 256 << 10        // bytes of a stream, in one direction, in flight or unread
 	backlog      = 128              // streams that wait to be accepted by one listener
 	packetQueue  = 1024             // packets of one port that wait to be read
-	packetFlight = 1024             // packets on the way to one port
+	packetFlight = 1024             // packets in flight to one port
 	maxPacket    = 65507            // largest packet in bytes, as with UDP
 	unackedTime  = 10 * time.Second // a stream fails when its bytes have not arrived for this long
 	connectTime  = 2 * time.Minute  // how long an attempt to connect waits for an answer
@@ -26,7 +26,7 @@ type Network struct {
 	rng   *rand.Rand
 	hosts map[netip.Addr]*Host
 	paths map[route]*path
-	// changed is closed and replaced when those that wait to connect should try again.
+	// changed is closed and replaced when blocked dials should retry.
 	changed chan struct{}
 }
 
@@ -40,7 +40,7 @@ type path struct {
 	cut      bool
 	min, max time.Duration
 	loss     float64
-	pipes    map[*pipe]struct{} // those with something on its way
+	pipes    map[*pipe]struct{} // the pipes with data in flight
 }
 
 // New returns a network without hosts. The same seed gives the same delays and losses.
@@ -62,8 +62,8 @@ func (n *Network) Host(ip string) (*Host, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.hosts[a] != nil {
-		return nil, fmt.Errorf("inmem: there is a host %s already: give each an address of its own",
-			a)
+		return nil, fmt.Errorf(
+			"inmem: there is a host %s already: give each an address of its own", a)
 	}
 	h := &Host{
 		n:         n,
@@ -120,8 +120,8 @@ func (n *Network) Heal(a, b *Host) {
 	n.change(func() { n.path(a, b).cut, n.path(b, a).cut = false, false })
 }
 
-// Delay sets how long everything sent from now on between two hosts takes, in both directions: from
-// least to most. Streams stay in order; packets may overtake each other.
+// Delay sets the latency between two hosts to a random time from least to most. It applies in both
+// directions to data sent from now on. Streams stay in order; packets may overtake each other.
 func (n *Network) Delay(a, b *Host, least, most time.Duration) {
 	n.change(func() {
 		for _, p := range [...]*path{n.path(a, b), n.path(b, a)} {
@@ -151,7 +151,7 @@ func (n *Network) Reset(a, b *Host) (count int) {
 	return count
 }
 
-// change changes the network and then moves on everything that it has unblocked.
+// change runs f under the lock, and then delivers the data that f has unblocked.
 func (n *Network) change(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -169,7 +169,7 @@ func (n *Network) unblock() {
 	n.tryAgain()
 }
 
-// tryAgain wakes those that wait to connect. The caller must hold the lock.
+// tryAgain wakes blocked dials. The caller must hold the lock.
 func (n *Network) tryAgain() {
 	close(n.changed)
 	n.changed = make(chan struct{})

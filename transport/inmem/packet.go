@@ -19,7 +19,7 @@ type packetConn struct {
 	h        *Host
 	addr     *net.UDPAddr
 	queue    []packet
-	flight   int // packets on the way here
+	flight   int // packets in flight to this port
 	closed   bool
 	readable *sync.Cond
 	reading  deadline
@@ -66,7 +66,7 @@ func (p *packetConn) ReadFrom(b []byte) (int, net.Addr, error) {
 	}
 }
 
-// WriteTo sends a packet. It does not wait, and nobody learns whether the packet arrives.
+// WriteTo sends a packet. It does not block, and does not report whether the packet arrives.
 func (p *packetConn) WriteTo(b []byte, to net.Addr) (int, error) {
 	n := p.h.n
 	n.mu.Lock()

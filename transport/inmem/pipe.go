@@ -21,7 +21,7 @@ const (
 	reset      // the sender no longer has this stream
 )
 
-// segment is the data of one write on its way.
+// segment is the data of one write in flight.
 type segment struct {
 	data []byte
 	mark mark
@@ -90,7 +90,7 @@ func (p *pipe) deliver(now time.Time) (stuck bool) {
 		}
 		refused := p.to.gone && s.mark != reset
 		if p.path.blocked() || refused && p.path.back.blocked() {
-			return s.mark != reset // nobody waits for a reset
+			return s.mark != reset // a reset never times out
 		}
 		if refused {
 			p.drop()
@@ -131,7 +131,7 @@ func (p *pipe) after(d time.Duration, f func(*time.Timer)) *time.Timer {
 	return t
 }
 
-// drop discards everything on its way.
+// drop discards all data in flight.
 func (p *pipe) drop() {
 	p.flight, p.bytes, p.unacked = nil, 0, 0
 	stopTimer(&p.arrival)
