@@ -1,3 +1,3 @@
-// Package outage makes the network of one process fail, for demonstrations and tests. A node that
-// is given no Switch has nothing between it and its sockets.
+// Package outage makes the network of one process fail, for demonstrations and tests. A node
+// without a Switch uses its sockets directly.
 package outage

@@ -9,24 +9,24 @@ import (
 	"time"
 )
 
-// Switch cuts one node off from all others and from its callers, as a firewall does that drops
-// every packet. It is for demonstrations and tests. The zero value is connected. All methods are
-// safe for concurrent use.
+// Switch cuts one node off from all others and from its callers, like a firewall that drops every
+// packet. It is for demonstrations and tests. The zero value is connected. All methods are safe for
+// concurrent use.
 type Switch struct {
 	mu     sync.Mutex
 	cut    bool
-	change chan struct{} // closed at the next change; nil: nobody has asked yet
+	change chan struct{} // closed at the next change; nil until state is called
 	conns  map[*switchConn]struct{}
 }
 
-// switchConnectTime bounds one attempt to connect, as of a link.
+// switchConnectTime is the dial timeout, the same as that of a tcp.Link.
 const switchConnectTime = 2 * time.Second
 
-// Cut cuts the node off. Connections stay open, nothing comes in, and what is written is lost.
+// Cut cuts the node off. Connections stay open, reads block, and written data is lost.
 func (s *Switch) Cut() { s.set(true) }
 
-// Heal connects the node again. What arrived meanwhile is read now, as if it had been sent again. A
-// connection that has lost written bytes is closed, because its stream has a hole.
+// Heal reconnects the node. Data that arrived during the cut becomes readable, as if it had been
+// retransmitted. A connection that lost written bytes is closed, because its stream has a gap.
 func (s *Switch) Heal() {
 	for _, c := range s.set(false) {
 		_ = c.Close()
@@ -59,7 +59,7 @@ func (s *Switch) Open() bool {
 	return !cut
 }
 
-// state is the state and what is closed when it changes.
+// state returns whether the node is cut off, and a channel that is closed when that changes.
 func (s *Switch) state() (cut bool, change <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,7 +69,7 @@ func (s *Switch) state() (cut bool, change <-chan struct{}) {
 	return s.cut, s.change
 }
 
-// Dial connects over TCP. While the node is cut off it waits, as for packets that are dropped.
+// Dial connects over TCP. While the node is cut off, it blocks as if its packets were dropped.
 func (s *Switch) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, switchConnectTime)
 	defer cancel()
@@ -109,7 +109,7 @@ func (l switchListener) Accept() (net.Conn, error) {
 	return l.s.Conn(nc), nil
 }
 
-// Conn puts a connection behind the switch, which closes it when it has to.
+// Conn puts a connection behind the switch. Heal closes it if it has lost written bytes.
 func (s *Switch) Conn(nc net.Conn) net.Conn {
 	c := &switchConn{Conn: nc, s: s, closed: make(chan struct{}), moved: make(chan struct{})}
 	s.mu.Lock()
@@ -128,8 +128,8 @@ type switchConn struct {
 	s    *Switch
 	lost bool // written bytes were lost; under s.mu
 
-	held   []byte // read from below and not yet passed on; the reader's
-	heldAt error  // that came with held
+	held   []byte // read from Conn but not yet returned; only Read uses it
+	heldAt error  // the error of the read that filled held
 
 	mu       sync.Mutex
 	deadline time.Time     // for reads
@@ -165,7 +165,7 @@ func (c *switchConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// await waits until the cut is over, the connection is closed or the reader's time is up.
+// await waits until the cut is over, the connection is closed or the read deadline passes.
 func (c *switchConn) await() error {
 	for {
 		cut, change := c.s.state()
@@ -199,7 +199,7 @@ func (c *switchConn) await() error {
 	}
 }
 
-// Write loses what is written while the node is cut off, and says nothing: so does a network.
+// Write silently drops data while the node is cut off, as a broken network does.
 func (c *switchConn) Write(b []byte) (int, error) {
 	select {
 	case <-c.closed:
@@ -212,7 +212,7 @@ func (c *switchConn) Write(b []byte) (int, error) {
 	lost := c.lost
 	c.s.mu.Unlock()
 	if lost {
-		// After the cut, too, until Heal has closed the connection: nothing may follow a hole.
+		// Keep dropping until Heal has closed the connection: no data may follow a gap.
 		return len(b), nil
 	}
 	return c.Conn.Write(b)
