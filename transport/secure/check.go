@@ -9,7 +9,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// check returns who the other end is, or a *transport.Refused. Both ends may read its text.
+// check returns the peer's identity, or a *transport.Refused. Its text may be shown on both ends.
 func (c *credentials) check(chain []*x509.Certificate, use x509.ExtKeyUsage) (Identity, error) {
 	id, err := c.peer(chain, use)
 	if err != nil {
@@ -41,7 +41,7 @@ func (c *credentials) peer(chain []*x509.Certificate, use x509.ExtKeyUsage) (Ide
 	return id, nil
 }
 
-// verify checks dates and signatures. It returns when the first certificate of the chain expires.
+// verify checks dates and signatures. It returns the earliest expiry time in the chain.
 func (c *credentials) verify(chain []*x509.Certificate,
 	use x509.ExtKeyUsage) (expires time.Time, err error) {
 	leaf, now := chain[0], time.Now()

@@ -44,28 +44,28 @@ func (f *Files) Client(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	return conn{c, below}, id.Principal, nil
 }
 
-// explain returns why a node does not finish the handshake.
+// explain adds the probable cause to the error of a failed handshake with a node.
 func explain(err error) error {
-	const plain = "it takes no encrypted connections: leave out --tls and RINGFENCE_TLS, or start " +
-		"the node with --tls"
+	const plain = "it takes no encrypted connections: leave out --tls and RINGFENCE_TLS, " +
+		"or start the node with --tls"
 	_, garbage := errors.AsType[tls.RecordHeaderError](err)
 	op, remote := errors.AsType[*net.OpError](err)
 	switch {
 	case garbage, remote && op.Op == "remote error":
 		return refuse(plain+" (%v)", err)
 	case errors.Is(err, io.EOF):
-		return fmt.Errorf("it closed the connection in the TLS handshake (%w): it has too many, or "+
-			"%s", err, plain)
+		return fmt.Errorf("it closed the connection in the TLS handshake (%w): "+
+			"it has too many, or %s", err, plain)
 	}
 	return fmt.Errorf("TLS handshake: %w", err)
 }
 
-// isTLS reports whether a connection begins as TLS does. Frames begin with the length of a Hello,
-// which is less.
+// isTLS reports whether a connection starts with a TLS handshake record. A plain connection starts
+// with the length of a Hello, which is too small to be mistaken for one.
 func isTLS(first [2]byte) bool { return first == [2]byte{0x16, 0x03} }
 
-// Server implements tcp.Security. It asks for a certificate, but checks it only after the
-// handshake: so a caller that is refused can be told why. A TLS alert has no text.
+// Server implements tcp.Security. It requests a certificate, but checks it only after the
+// handshake, so that it can tell a refused caller why. A TLS alert has no text.
 func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	var first [2]byte
 	if _, err := io.ReadFull(nc, first[:]); err != nil {
@@ -82,7 +82,7 @@ func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) {
 		MinVersion:                  tls.VersionTLS13,
 		Certificates:                []tls.Certificate{with.certificate},
 		ClientAuth:                  tls.RequestClientCert,
-		SessionTicketsDisabled:      true, // a resumed session would bring no certificate
+		SessionTicketsDisabled:      true, // a resumed session would send no certificate
 		DynamicRecordSizingDisabled: true,
 	})
 	if err := c.Handshake(); err != nil {
@@ -96,7 +96,7 @@ func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	return conn{c, below}, id.Principal, err
 }
 
-// begunConn is a connection of which the first bytes were read.
+// begunConn is a connection that replays the first bytes, which Server has already read.
 type begunConn struct {
 	net.Conn
 	first []byte
@@ -130,12 +130,12 @@ func (c conn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// directMost is how many bytes are encrypted at once. The connection's writer sends larger data in
+// directMost is the most bytes that WriteNow encrypts. The connection's writer sends larger data in
 // pieces.
 const directMost = 64 << 10
 
-// WriteNow implements tcp.DirectWriter. What is encrypted must be sent, so the rest is all or
-// empty.
+// WriteNow implements tcp.DirectWriter. Data that has been encrypted must be sent, so rest is
+// either all of b or empty.
 func (c conn) WriteNow(b []byte) (rest []byte) {
 	if len(b) > directMost {
 		return b

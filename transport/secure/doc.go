@@ -1,4 +1,4 @@
-// Package secure encrypts connections with TLS 1.3, and lets each end know who the other one is.
+// Package secure encrypts connections with TLS 1.3 and authenticates both ends.
 //
 // A directory has three files, with the names that Kubernetes secrets use: ca.crt with one or more
 // authorities, tls.crt and tls.key. They are read again when they change. Each certificate names

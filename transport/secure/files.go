@@ -32,10 +32,10 @@ func Open(dir string, log *slog.Logger) (*Files, error) {
 	return &Files{w}, nil
 }
 
-// Identity returns who the certificate is for.
+// Identity returns the identity in the certificate.
 func (f *Files) Identity() Identity { return f.current().id }
 
-// Expires returns when the certificate or its authority expires.
+// Expires returns the time at which the certificate or its authority expires, whichever is first.
 func (f *Files) Expires() time.Time { return f.current().expires }
 
 // credentials are the parsed files.
@@ -61,7 +61,7 @@ func parse(dir string, files [][]byte) (*credentials, error) {
 		if c.id, err = identityOf(chain[0]); err == nil {
 			c.expires, err = c.verify(chain, x509.ExtKeyUsageClientAuth)
 		}
-		if err == nil && c.id.Role == tcp.RoleNode { // callers check it, too
+		if err == nil && c.id.Role == tcp.RoleNode { // a node is also a TLS server
 			_, err = c.verify(chain, x509.ExtKeyUsageServerAuth)
 		}
 	}

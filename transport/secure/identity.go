@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Identity is who a certificate is for.
+// Identity names the holder of a certificate.
 type Identity struct {
 	Cluster string // as `cert init` names it
 	tcp.Principal
@@ -18,7 +18,7 @@ type Identity struct {
 
 const scheme = "spiffe"
 
-// String returns the identity as it stands in the certificate.
+// String returns the identity as the URI in the certificate.
 func (i Identity) String() string {
 	return fmt.Sprintf("%s://%s/%s/%s", scheme, i.Cluster, i.Role, i.Name)
 }

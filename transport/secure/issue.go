@@ -20,7 +20,7 @@ import (
 
 const (
 	authorityKeyFile = "ca.key"
-	// earlier is how far a certificate reaches back, for clocks that are late.
+	// earlier is how far a certificate is backdated, to allow for clock skew.
 	earlier = time.Hour
 )
 
@@ -95,8 +95,9 @@ func Issue(dir, out string, id Identity, valid time.Duration) error {
 	}
 	der, err := sign(&x509.Certificate{
 		Subject: pkix.Name{CommonName: id.Role + "/" + id.Name},
-		URIs: []*url.URL{{Scheme: scheme, Host: id.Cluster, Path: "/" + id.Role +
-			"/" + id.Name}},
+		URIs: []*url.URL{
+			{Scheme: scheme, Host: id.Cluster, Path: "/" + id.Role + "/" + id.Name},
+		},
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, issuer, key, ca.PrivateKey, valid)
@@ -124,7 +125,7 @@ func openAuthority(dir string) (ca tls.Certificate, authorities []byte, err erro
 	return ca, authorities, nil
 }
 
-// sign returns a certificate for key. Without an issuer it signs itself.
+// sign returns a certificate for key. If issuer is nil, the certificate is self-signed.
 func sign(c, issuer *x509.Certificate, key *ecdsa.PrivateKey, with crypto.PrivateKey,
 	valid time.Duration) ([]byte, error) {
 	if issuer == nil {

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// lookPause is how long changed files may stay unnoticed.
+// lookPause is the minimum time between two checks for changed files.
 const lookPause = time.Second
 
-// watched is what some files of a directory contain now.
+// watched caches the parsed contents of some files, and reloads them when they change.
 type watched[T any] struct {
 	dir   string
 	names []string
@@ -24,7 +24,7 @@ type watched[T any] struct {
 	mu      sync.Mutex
 	looked  time.Time
 	seen    [][]byte // the newest contents, even if they cannot be used
-	settled bool     // seen is in use, or there was a warning
+	settled bool     // seen is in use, or a warning about it was logged
 	now     T
 }
 
@@ -49,8 +49,8 @@ func (w *watched[T]) read() (files [][]byte, err error) {
 	return files, err
 }
 
-// current returns the newest contents that can be used. It looks for changed files at most once in
-// lookPause, so no goroutine has to watch them.
+// current returns the newest valid contents. It checks for changes itself, at most once per
+// lookPause, so no goroutine has to watch the files.
 func (w *watched[T]) current() T {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -67,8 +67,8 @@ func (w *watched[T]) current() T {
 	if err == nil {
 		next, err = w.parse(w.dir, seen)
 	}
-	// Files that are wrong may just be being replaced, one after the other. So they are looked at
-	// once more before a warning.
+	// Files are replaced one at a time, so they may be inconsistent for a moment. Warn only if the
+	// next check finds the same invalid contents.
 	w.seen, w.settled = seen, same || err == nil
 	switch {
 	case err == nil:
