@@ -2,16 +2,16 @@
 // object's WebSockets. It has no clock, lock, goroutine or I/O. [Gateway] is the gateway's side,
 // [Owner] is the owner's.
 //
-// A gateway has one subscription to each object whose sockets it holds. What comes in over a
-// socket travels as ordinary calls of reserved methods (see [MethodOpen]). What the object sends
-// travels as parts of the subscription, on a connection of its own. Parts are numbered without
-// gaps, also from one owner to the next. The owner keeps each part until the gateway confirms it.
+// A gateway has one subscription to each object whose sockets it holds. Socket events travel as
+// ordinary calls of reserved methods (see [MethodOpen]). The object's messages travel as parts of
+// the subscription, on a separate connection. Parts are numbered without gaps, even from one owner
+// to the next. The owner keeps each part until the gateway confirms it.
 //
-// These rules hold whatever is lost, repeated or dies:
+// These rules hold even if messages are lost or repeated, or processes die:
 //
-//  1. A gateway has every part once, and in order.
-//  2. If an owner ends as planned, the next one goes on without a gap, and no socket is resumed.
-//  3. If parts may be lost, the gateway hears so before any later part. It then calls
+//  1. A gateway applies every part once, and in order.
+//  2. After a planned hand-over, the next owner continues without a gap, and no socket is resumed.
+//  3. If parts may be lost, the gateway is told so before any later part. It then calls
 //     [MethodResumed] for each socket before the socket's other events.
 //  4. Once an owner has told an object that the sockets of a silent gateway are closed, no message
 //     reaches them any more: the gateway closes them when it comes back.

@@ -2,8 +2,8 @@ package subscription
 
 import "strconv"
 
-// The reserved methods. A gateway calls them as a client calls any method, with the argument that
-// stands beside them. No Go method has such a name.
+// The reserved methods, with their argument and result types. A gateway calls them like any other
+// method. No Go method can have such a name.
 const (
 	MethodOpen    = "socket.open"    // Open → Opened
 	MethodMessage = "socket.message" // Message → Changed
@@ -15,7 +15,7 @@ const (
 // subscription or its socket. The gateway subscribes again, and then sends the event again.
 const Missing = "not subscribed"
 
-// Open is the argument of MethodOpen: somebody wants to open a socket.
+// Open is the argument of MethodOpen: a request to open a socket.
 type Open struct {
 	Subscription uint64              `msgpack:"n"`
 	Socket       uint64              `msgpack:"s"`
@@ -34,9 +34,9 @@ type Opened struct {
 	Changed
 }
 
-// Changed is what the object keeps with the socket of an event, if the event has changed it.
-// Version is 0 if it has not. The same comes with a part. It is in the reply too, so that the death
-// of the owner after the reply does not undo it.
+// Changed is a socket's new state after an event. Version is 0 if the event did not change it. A
+// part carries the same state. The reply has it too, so that the change survives if the owner dies
+// right after the reply.
 type Changed struct {
 	Version    uint64   `msgpack:"v,omitempty"`
 	Tags       []string `msgpack:"g,omitempty"`

@@ -9,10 +9,10 @@ import (
 
 // Gateway is a gateway's side of the subscription to one object.
 //
-// The driver keeps a connection to the object's owner. When it is up, the driver sends the result
-// of Subscribe on it. It passes on to Part and End what comes back on that connection, and nothing
-// from earlier ones. It calls Broken when the connection ends. While On reports true, it sends the
-// sockets' events, each socket's one after the other.
+// The driver keeps a connection to the object's owner, and sends the result of Subscribe once it is
+// up. It passes the frames of that connection to Part and End, and drops frames of earlier
+// connections. It calls Broken when the connection ends. While On reports true, it sends the
+// sockets' events, one at a time for each socket.
 type Gateway struct {
 	class, key string
 	process    uint64
@@ -20,8 +20,8 @@ type Gateway struct {
 	try, seen  uint64
 	asked, on  bool
 	stream     uint64
-	ended      bool // the owner has ended the stream,
-	clean      bool // nothing of it was lost, and nobody can have sent anything since
+	ended      bool // the owner has ended the stream
+	clean      bool // the ended stream lost no part, and no owner can have sent one since
 	sockets    []*held
 	last       uint64
 }
@@ -34,9 +34,9 @@ type held struct {
 	resume bool
 }
 
-// accepted reports whether the object has accepted the socket and does not know of its end. The
-// reply to MethodOpen may still be on its way. But its first state has come with a part, which is
-// before the end of the subscription.
+// accepted reports whether the object has accepted the socket and the socket is not closing. The
+// reply to MethodOpen may still be in flight. In that case a part with the socket's first state
+// shows the acceptance, and parts arrive before the subscription's End.
 func (k *held) accepted() bool {
 	return k.phase == open || k.phase == opening && k.Version > 0
 }
@@ -65,14 +65,15 @@ func (g *Gateway) On() bool { return g.on }
 // subscription.
 func (g *Gateway) Empty() bool { return len(g.sockets) == 0 }
 
-// Confirm returns what the gateway has. The driver sends it now and then, so that the owner can
-// forget the parts.
+// Confirm returns the confirmation of all parts so far. The driver sends it periodically, so that
+// the owner can drop these parts.
 func (g *Gateway) Confirm() *Seen { return &Seen{Part: g.seen, Stream: g.stream} }
 
-// Over returns what the driver sends to the last owner when the next one has answered Subscribe,
-// and to the present one when the subscription is empty. Until it comes, an owner keeps its parts,
-// and tells the object if the gateway dies. It ends all streams there that are older than what the
-// gateway needs, and no newer one: the shard may be back there when it arrives.
+// Over returns the message that releases an owner. The driver sends it to the previous owner once
+// the next one has answered Subscribe, and to the current owner when the subscription is empty.
+// Until it arrives, an owner keeps its parts, and tells the object if the gateway dies. It ends
+// only the streams that the gateway no longer needs, because the shard may have returned to that
+// node by then.
 func (g *Gateway) Over() *Seen {
 	last := g.try
 	if !g.Empty() {
@@ -97,10 +98,11 @@ func (g *Gateway) Add() uint64 {
 	return g.last
 }
 
-// Subscribe returns what to send on a new connection, and after an event was refused as [Missing].
+// Subscribe returns the message to send on a new connection, or after an event was refused as
+// [Missing].
 //
-// If the Subscribe before it was not answered, a new owner may have sent parts since, and died. So
-// the end of the stream before it is not clean any more; otherwise the gateway would never hear of
+// If the previous Subscribe was not answered, the last stream no longer counts as clean: a new
+// owner may have sent parts since, and died. Without this rule, the gateway would never learn of
 // that loss.
 func (g *Gateway) Subscribe() *Subscribe {
 	g.clean = g.clean && !g.asked
@@ -116,21 +118,21 @@ func (g *Gateway) Subscribe() *Subscribe {
 	return m
 }
 
-// Delivery is something to do with one socket: send a message, or close it.
+// Delivery is an action on one socket: send a message, or close it.
 type Delivery struct {
 	Socket uint64
 	*Action
 }
 
-// Part takes a part. It returns what to do, in order. If ok is false, a part is missing: the driver
-// sends Subscribe again.
+// Part applies a part and returns its deliveries in order. If ok is false, an earlier part is
+// missing, and the driver must send Subscribe again.
 func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 	switch {
 	case p.Number == 0:
 		if !g.asked {
 			return nil, true
 		}
-		// Also a socket that is being opened: the last owner may have accepted and greeted it.
+		// Resume opening sockets too: the last owner may have accepted them and sent messages.
 		for _, k := range g.sockets {
 			k.resume = k.resume || p.Lost && p.Stream != g.stream && k.phase != closing
 		}
@@ -147,7 +149,7 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 			g.keep(p.Actions[i].State)
 			continue
 		}
-		// A slow reader may keep this for long. So it must not hold the rest of the part in memory.
+		// Copy the action, so that a slow reader does not keep the whole part in memory.
 		a := &Action{Kind: p.Actions[i].Kind, Code: p.Actions[i].Code, Data: p.Actions[i].Data}
 		for _, n := range p.Actions[i].Sockets {
 			switch k := g.find(n); {
@@ -168,9 +170,9 @@ func (g *Gateway) keep(s *State) {
 	}
 }
 
-// End takes the end of the subscription at an owner. It returns the sockets to close with code
-// 1012, because the object has been told that they are closed. fresh is a random number for the
-// subscription that then begins.
+// End applies an owner's End. It returns the sockets to close with code 1012, because the object
+// has been told that they are closed. In that case a new subscription starts, with the random
+// number fresh.
 func (g *Gateway) End(e *End, fresh uint64) (lost []uint64) {
 	refused := g.asked // by a node that is not the owner, so nothing has changed
 	g.asked, g.on = false, false
@@ -199,8 +201,8 @@ func (g *Gateway) Broken() {
 	g.asked, g.on = false, false
 }
 
-// Opened notes that the object has accepted a socket. It returns what the object has sent to it
-// meanwhile.
+// Opened records that the object has accepted a socket. It returns the deliveries that arrived
+// while the socket was opening.
 func (g *Gateway) Opened(n uint64, c *Changed) (do []Delivery) {
 	k := g.find(n)
 	if k == nil || k.phase != opening {
@@ -215,18 +217,18 @@ func (g *Gateway) Opened(n uint64, c *Changed) (do []Delivery) {
 	return do
 }
 
-// Changed takes the reply to an event.
+// Changed applies the reply to an event.
 func (g *Gateway) Changed(n uint64, c *Changed) {
 	g.keep(&State{Socket: n, Version: c.Version, Tags: c.Tags, Attachment: c.Attachment})
 }
 
-// MustResume reports whether the driver calls MethodResumed before the socket's next event.
+// MustResume reports whether the driver must call MethodResumed before the socket's next event.
 func (g *Gateway) MustResume(n uint64) bool {
 	k := g.find(n)
 	return k != nil && k.resume
 }
 
-// Resumed takes the reply to MethodResumed.
+// Resumed applies the reply to MethodResumed.
 func (g *Gateway) Resumed(n uint64, c *Changed) {
 	if k := g.find(n); k != nil {
 		k.resume = false
@@ -234,8 +236,8 @@ func (g *Gateway) Resumed(n uint64, c *Changed) {
 	}
 }
 
-// Closing notes that a socket has ended. It returns the argument of MethodClosed, which the driver
-// sends until it has run. Code and Text are the driver's.
+// Closing records that a socket has ended. It returns the argument of MethodClosed. The driver sets
+// Code and Text, and retries the call until it has run.
 func (g *Gateway) Closing(n uint64) *Closed {
 	c := &Closed{Subscription: g.number, Socket: n, Last: true}
 	for _, k := range g.sockets {

@@ -18,11 +18,11 @@ type (
 	End       = transport.End
 )
 
-// InProcess is the process of a gateway that is part of its owner's process, as in tests of
-// classes. It is never silent.
+// InProcess is the process ID of a gateway that runs inside the owner's process, as in tests of
+// classes. Such a gateway never counts as silent.
 const InProcess = 1
 
-// What an owner does with sockets, and why it ends a subscription.
+// Kinds of actions, and a reason for an End.
 const (
 	SendText    = transport.SocketText
 	SendBinary  = transport.SocketBinary
@@ -39,58 +39,58 @@ const (
 	// Beyond it they are lost, and the gateway must subscribe again.
 	MaxUnseen = 64 << 20
 
-	// maxPart is how many bytes a part has at least if more follows. So no part comes near the
-	// limits of package transport, however much an event sends.
+	// maxPart is the size at which Emit starts a new part. It keeps parts well below the limits of
+	// package transport, however much an event sends.
 	maxPart = 4 << 20
 )
 
-// Frame is what the owner sends on one subscription: a part or the end.
+// Frame is a message from the owner on one subscription: a Part or an End.
 type Frame struct {
 	To   uint64 // number of the subscription
-	Line any    // what Subscribe was given
+	Line any    // the line that was passed to Subscribe
 	Part *Part
 	End  *End
 }
 
 // Owner is the owner's side of all subscriptions to one object, under one token.
 type Owner struct {
-	subs  []*sub // by number
-	count int    // of sockets
-	bytes int    // of their state
+	subs  []*sub // sorted by number
+	count int    // number of sockets
+	bytes int    // size of their state
 	ended *End   // nil until End
 }
 
-// sub is one subscription. Its gateway is 0 until it has subscribed under this token: until then,
-// the object's record alone knows it.
+// sub is one subscription. gateway is 0 until the gateway has subscribed under this token. Before
+// that, the subscription is known only from the object's record.
 type sub struct {
 	number, gateway, try uint64
 	line                 any
 	stored               bool // the object's record has its number
 	missed               bool // the object has acted without waiting for the gateway
-	noted                bool // the record says so
+	noted                bool // the record has Missed set
 	// The gateway was silent, and the object is told that its sockets are closed.
 	gone    bool
 	stream  uint64 // the Try with which it began
 	lost    bool   // parts before the stream may be lost
 	next    uint64
-	unseen  []*Part // the last of them is part next
+	unseen  []*Part // unconfirmed parts; the last one has the number next
 	bytes   int
-	sockets []*socket // by number
+	sockets []*socket // sorted by number
 }
 
 type socket struct {
 	State
 	opening bool   // its Accept has not ended
 	hidden  bool   // the object has closed it
-	part    uint64 // the first part with its state, which says that it is accepted; 0 before that
+	part    uint64 // number of the part that told the gateway it is accepted; 0 before that
 }
 
 // Listed is an entry of the object's record: a subscription that has sockets.
 type Listed struct {
 	Number uint64
-	// Missed says that the object has acted without waiting any longer for the gateway. If the
-	// gateway comes after all, its sockets may have missed messages. It is in the record because
-	// the owner may have changed again by then.
+	// Missed means that the object stopped waiting for the gateway. If the gateway subscribes
+	// later, its sockets may have missed messages. The flag is stored, because the owner may have
+	// changed again by then.
 	Missed bool
 }
 
@@ -175,11 +175,11 @@ func (o *Owner) drop(s *sub, i int) {
 	s.sockets = slices.Delete(s.sockets, i, i+1)
 }
 
-// Subscribe begins a subscription or goes on with it. line is given back with all its messages.
+// Subscribe starts or continues a subscription. Every Frame of the subscription carries line.
 func (o *Owner) Subscribe(number uint64, m *Subscribe, line any) []Frame {
 	s := o.find(number)
 	if s != nil && s.gateway != 0 && m.Try <= s.try {
-		return nil // an older one has arrived late
+		return nil // an older Subscribe has arrived late
 	}
 	if o.ended != nil {
 		if !o.Repeats(number, m) {
@@ -213,8 +213,8 @@ func (s *sub) has(seen uint64) bool {
 	return seen <= s.next && s.next-seen <= uint64(len(s.unseen))
 }
 
-// adopt replaces the sockets by those that the gateway has. Those stay of which it cannot know yet
-// that they are accepted. So does a newer state, which is in a part on its way.
+// adopt replaces the sockets with the gateway's list. It keeps a socket if the gateway cannot know
+// yet that it was accepted. It also keeps a newer state, whose part is still in flight.
 func (o *Owner) adopt(s *sub, m *Subscribe) {
 	old := slices.Clone(s.sockets)
 	o.clear(s)
@@ -248,10 +248,9 @@ func (s *sub) replay() []Frame {
 	return out
 }
 
-// Repeats reports whether a subscription that has ended here is the one that a gateway goes on with
-// after a broken connection. Then Subscribe repeats the last parts and the end. Otherwise the
-// gateway has been at other owners since. It must not be answered from here: it would come back for
-// ever.
+// Repeats reports whether m continues, after a broken connection, a stream that has ended here. If
+// so, Subscribe resends the last parts and the End. Otherwise the gateway has subscribed at other
+// owners since. This Owner must not answer then, or the gateway would keep coming back.
 func (o *Owner) Repeats(number uint64, m *Subscribe) bool {
 	s := o.find(number)
 	return o.ended != nil && s != nil && !s.gone && !m.Ended && m.Stream == s.stream &&
@@ -273,7 +272,7 @@ func size(p *Part) (n int) {
 	return n
 }
 
-// Size is what an action takes in memory, about.
+// Size returns the approximate memory size of an action.
 func Size(a *Action) int {
 	n := 128 + len(a.Data) + 8*len(a.Sockets)
 	if a.State != nil {
@@ -282,8 +281,9 @@ func Size(a *Action) int {
 	return n
 }
 
-// Seen notes what the gateway confirms. If it needs the subscription no more, the owner forgets it.
-// While the record has it, its number stays, so that nobody waits for the gateway.
+// Seen applies a gateway's confirmation. If the gateway no longer needs the subscription, the owner
+// drops it. An empty entry stays while the record lists it, so that the object does not wait for
+// the gateway.
 func (o *Owner) Seen(number uint64, m *Seen) {
 	s := o.find(number)
 	if s == nil || s.gone {
@@ -295,23 +295,23 @@ func (o *Owner) Seen(number uint64, m *Seen) {
 	case s.stored && o.ended == nil:
 		o.clear(s)
 		s.line, s.unseen, s.bytes = nil, nil, 0
-		s.missed = true // if it comes back after all
+		s.missed = true // in case the gateway subscribes again
 		s.next++
 	default:
 		o.remove(number)
 	}
 }
 
-// Opening is the answer of Open.
+// Opening is the result of Open.
 type Opening uint8
 
 const (
 	OpenOK      Opening = iota
 	OpenMissing         // the gateway must subscribe first
-	OpenFull            // the object has as many sockets as it may have
+	OpenFull            // the object has reached MaxSockets or MaxState
 )
 
-// Open adds a socket whose Accept begins.
+// Open adds a socket before the object's Accept runs.
 func (o *Owner) Open(number, n uint64) Opening {
 	s := o.find(number)
 	switch {
@@ -324,9 +324,9 @@ func (o *Owner) Open(number, n uint64) Opening {
 	return OpenOK
 }
 
-// Accepted notes that the object has accepted a socket. The action says so to the gateway, which
-// may hear it before the reply to MethodOpen: the next owner must learn of the socket. gone says
-// that the gateway has become silent meanwhile: then nobody else closes the socket.
+// Accepted records that the object has accepted a socket. The action tells the gateway, possibly
+// before the reply to MethodOpen, so that the next owner learns of the socket. gone means that the
+// gateway has fallen silent meanwhile: the caller must then close the socket.
 func (o *Owner) Accepted(number, n uint64) (a Action, gone bool) {
 	s := o.find(number)
 	if k := s.find(n); k != nil {
@@ -347,8 +347,8 @@ func (o *Owner) Close(number, n uint64) {
 	}
 }
 
-// tidy forgets a gateway that is gone when nothing is left of it. The record then tells a gateway
-// that comes back.
+// tidy removes a subscription that has no gateway, no sockets and no entry in the record. If the
+// gateway returns, the missing entry shows that its sockets are closed.
 func (o *Owner) tidy(s *sub) {
 	if !s.stored && (s.gateway == 0 || s.gone && len(s.sockets) == 0) {
 		o.remove(s.number)
@@ -374,7 +374,7 @@ func (o *Owner) Knows(number, n uint64) bool {
 	return s != nil && !s.gone && s.find(n) != nil
 }
 
-// Socket returns what the object keeps with a socket. ok is false if it is closed.
+// Socket returns the state of a socket. ok is false if the socket is closed.
 func (o *Owner) Socket(number, n uint64) (st State, ok bool) {
 	k := o.find(number).find(n)
 	if k == nil {
@@ -383,8 +383,8 @@ func (o *Owner) Socket(number, n uint64) (st State, ok bool) {
 	return k.State, !k.hidden
 }
 
-// HasRoom reports whether the object may keep so much with a socket, beside what it keeps with the
-// others. Without the limit, a gateway could have too much to fit into a Subscribe.
+// HasRoom reports whether the object stays within MaxState if a socket gets these tags and this
+// attachment. Without the limit, a gateway's sockets might not fit into one Subscribe.
 func (o *Owner) HasRoom(number, n uint64, tags []string, attachment []byte) bool {
 	k := o.find(number).find(n)
 	if k == nil {
@@ -394,9 +394,9 @@ func (o *Owner) HasRoom(number, n uint64, tags []string, attachment []byte) bool
 	return more <= 0 || o.bytes+more <= MaxState
 }
 
-// Keep replaces what the object keeps with a socket, so that the next event sees it. It returns
-// what was there before, and the actions that tell the gateway. There are none before Accepted,
-// which has the state, too.
+// Keep replaces the state of a socket, so that the next event sees it. It returns the old state,
+// and the actions that tell the gateway. It returns no actions before Accepted, whose action
+// carries the state.
 func (o *Owner) Keep(number, n uint64, tags []string,
 	attachment []byte) (was State, do []Action, ok bool) {
 	k := o.find(number).find(n)
@@ -417,15 +417,15 @@ func (o *Owner) replace(k *socket, st State) {
 	k.State = st
 }
 
-// TakeBack undoes the Keep that returned was, unless something newer is there.
+// TakeBack undoes the Keep that returned was, unless the state has changed again since.
 func (o *Owner) TakeBack(number uint64, was State) {
 	if k := o.find(number).find(was.Socket); k != nil && k.Version == was.Version+1 {
 		o.replace(k, was)
 	}
 }
 
-// Hide says whether the object has closed a socket, which is then no longer among its open ones. It
-// reports whether that is new.
+// Hide sets whether the object has closed a socket. A hidden socket does not count as open. Hide
+// reports whether the value changed.
 func (o *Owner) Hide(number, n uint64, hidden bool) bool {
 	k := o.find(number).find(n)
 	if k == nil || k.hidden == hidden {
@@ -435,15 +435,15 @@ func (o *Owner) Hide(number, n uint64, hidden bool) bool {
 	return true
 }
 
-// Emit makes parts of what an event does with the sockets of one subscription. It returns no
-// message if the gateway is gone.
+// Emit packs an event's actions for one subscription into parts. It returns no frames if the
+// gateway is gone.
 func (o *Owner) Emit(to uint64, actions []Action) (out []Frame) {
 	s := o.find(to)
 	if s == nil || s.gateway == 0 || s.gone {
 		return nil
 	}
 	if s.bytes > MaxUnseen {
-		s.next++ // so that the gateway hears of the loss
+		s.next++ // skip a number, so that the gateway learns of the loss
 		s.unseen, s.bytes = nil, 0
 		return []Frame{{To: to, Line: s.line, End: &End{Reason: transport.EndMoved}}}
 	}
@@ -479,15 +479,15 @@ func (o *Owner) Each(tag string, fn func(number uint64, st *State)) {
 }
 
 // Awaits reports whether a gateway that had sockets under an earlier token has not subscribed yet.
-// One for which the object has waited in vain does not count: it is probably dead.
+// It ignores gateways that the object has given up on, because they are probably dead.
 func (o *Owner) Awaits() bool {
 	return slices.ContainsFunc(o.subs,
 		func(s *sub) bool { return s.stored && s.gateway == 0 && !s.missed })
 }
 
-// GiveUp notes that the object waits no longer for gateways that have not subscribed. It returns
-// the new record, which must take effect with the event. changed is false if the record says so
-// already.
+// GiveUp records that the object no longer waits for gateways that have not subscribed. It returns
+// the new record, which must be committed with the event. changed is false if the record is already
+// up to date.
 func (o *Owner) GiveUp() (record []Listed, changed bool) {
 	for _, s := range o.subs {
 		if s.stored && s.gateway == 0 && !s.missed {
@@ -507,8 +507,8 @@ func (o *Owner) record(without uint64) (list []Listed) {
 	return list
 }
 
-// Stored returns what the record should be, if it should have number or not. changed is false if it
-// is so already.
+// Stored returns the record with or without the subscription number. changed is false if the
+// current record needs no update.
 func (o *Owner) Stored(number uint64, with bool) (record []Listed, changed bool) {
 	s := o.find(number)
 	if (s != nil && s.stored) == with && !(with && o.Outdated(number)) {
@@ -520,14 +520,14 @@ func (o *Owner) Stored(number uint64, with bool) (record []Listed, changed bool)
 	return record, true
 }
 
-// Outdated reports whether the record says that a gateway has missed something, though it has
-// subscribed since. The next owner would resume its sockets without need.
+// Outdated reports whether the record still marks a gateway as Missed although it has subscribed
+// since. The next owner would resume its sockets needlessly.
 func (o *Owner) Outdated(number uint64) bool {
 	s := o.find(number)
 	return s != nil && s.stored && s.noted && !s.missed
 }
 
-// Store notes that the record has number, or has it no more.
+// Store notes that the record was written with or without the subscription number.
 func (o *Owner) Store(number uint64, with bool) {
 	for _, s := range o.subs {
 		s.noted = s.missed
@@ -538,8 +538,8 @@ func (o *Owner) Store(number uint64, with bool) {
 	}
 }
 
-// Idle reports whether a subscription has no sockets, so that the record need not have it. last is
-// what the gateway says, for an owner that does not know the subscription.
+// Idle reports whether a subscription has no sockets, so that the record can drop it. If the
+// gateway has not subscribed here, Idle returns last, the gateway's Closed.Last.
 func (o *Owner) Idle(number uint64, last bool) bool {
 	s := o.find(number)
 	if s == nil || s.gateway == 0 {
@@ -548,7 +548,7 @@ func (o *Owner) Idle(number uint64, last bool) bool {
 	return len(s.sockets) == 0
 }
 
-// Empty reports whether there is nothing to remember.
+// Empty reports whether there are no subscriptions.
 func (o *Owner) Empty() bool { return len(o.subs) == 0 }
 
 // End ends all subscriptions, because the tenure is over. clean says that everything that the
@@ -562,8 +562,8 @@ func (o *Owner) End(clean bool, next ring.NodeID) (out []Frame) {
 	return out
 }
 
-// Silent notes that a gateway is silent. It returns what the object must be told of each of its
-// sockets. Later, the gateway is sent away.
+// Silent marks the subscriptions of a silent gateway as gone. It returns a Closed event for each
+// accepted socket. If the gateway subscribes again, it gets EndGone.
 func (o *Owner) Silent(gateway uint64) (out []Closed) {
 	for _, s := range o.subs {
 		if s.gateway != gateway || s.gone {
@@ -582,7 +582,7 @@ func (o *Owner) Silent(gateway uint64) (out []Closed) {
 	return out
 }
 
-// Silent returns what an object is told of a socket whose gateway is silent.
+// Silent returns the Closed event for a socket whose gateway is silent.
 func Silent(number uint64, s *State) Closed {
 	return Closed{Subscription: number, Socket: s.Socket, Code: 1006, Text: "the gateway is gone",
 		Tags: s.Tags, Attachment: s.Attachment, Silent: true}
