@@ -87,10 +87,10 @@ type Conn struct {
 	mu    sync.Mutex
 	buf   []byte // frames to be written
 	spare []byte // replaces buf while that is being written
-	// rest is what a system call did not write of the taken frames. writing then stays set, and the
-	// writer continues.
+	// rest has the bytes that flush could not write. writing then stays set, and the writer sends
+	// them.
 	rest    []byte
-	writing bool // somebody is writing frames taken from buf; nobody else may
+	writing bool // a goroutine is writing frames taken from buf; no other may write
 	batch   bool // the reader is handling frames that arrived together, and will flush afterwards
 	room    chan struct{}
 	err     error
@@ -110,8 +110,8 @@ type Conn struct {
 	pending map[uint64]chan roundtrip
 }
 
-// WriteThrough is a net.Conn around another one. It does not change what is written, so data may
-// also be written directly to the inner one.
+// WriteThrough is a net.Conn that wraps another and passes writes on unchanged. So data may also be
+// written directly to the inner connection.
 type WriteThrough interface{ WritesTo() net.Conn }
 
 type roundtrip struct {

@@ -59,7 +59,7 @@ func Dial(ctx context.Context, addr string, hello transport.Hello,
 		return nil, err
 	}
 	tune(nc, hello.Purpose)
-	// Set this before ctx can end. Later, it would undo the deadline that the end of ctx sets.
+	// Set this deadline first. Otherwise it could overwrite the one that AfterFunc sets.
 	_ = nc.SetDeadline(time.Now().Add(handshakeTime))
 	stop := context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
 	c, err := greet(nc, addr, hello, opts)
@@ -117,15 +117,15 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 }
 
 // notWanted returns why the answering node is not the wanted one, or "". Nodes check that
-// themselves, but one with a bug might accept every connection. A node without a cluster may only
-// be asked questions.
+// themselves, but one with a bug might accept every connection. A node without a cluster is
+// accepted only for PurposeCalls, so that it can answer requests.
 func notWanted(want *transport.Hello, got *transport.HelloReply) string {
 	switch {
 	case want.WantNode != 0 && got.Node != want.WantNode:
 		return fmt.Sprintf("node %s answers, not node %s: the address has changed hands", got.Node,
 			want.WantNode)
-	case want.Cluster.IsZero() || got.Cluster == want.Cluster || got.Cluster.IsZero() &&
-		want.Purpose == transport.PurposeCalls:
+	case want.Cluster.IsZero() || got.Cluster == want.Cluster ||
+		got.Cluster.IsZero() && want.Purpose == transport.PurposeCalls:
 		return ""
 	}
 	return fmt.Sprintf("node %s answers, which belongs to cluster %s, not to %s", got.Node,

@@ -25,13 +25,13 @@ type refusal struct {
 
 func (e *refusal) Error() string { return e.text }
 
-// strangerError is the error of a peer that needs a warning: msg is the log's, text the cause.
+// strangerError is a handshake error to log as a warning, with the message msg and the cause text.
 type strangerError struct{ msg, text string }
 
 func (e *strangerError) Error() string { return e.text }
 
-// handshake reads the Hello, decides and replies, within handshakeTime. If full is not empty, it
-// refuses callers with that text.
+// handshake reads the Hello and accepts or refuses it, within handshakeTime. If full is not empty,
+// it refuses clients with that text.
 func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 	_ = nc.SetDeadline(time.Now().Add(handshakeTime))
 	who, untrusted := Principal{}, (*transport.Refused)(nil)
@@ -123,7 +123,8 @@ func (s *Server) decide(h transport.Hello, who Principal) transport.HelloReply {
 	switch {
 	case h.MinVersion > MaxVersion || h.MaxVersion < MinVersion:
 		reply.Error = fmt.Sprintf(
-			"the peer speaks protocol versions %d to %d and this node %d to %d: run versions that overlap",
+			"the peer speaks protocol versions %d to %d and this node %d to %d: "+
+				"run versions that overlap",
 			h.MinVersion, h.MaxVersion, MinVersion, MaxVersion,
 		)
 	case h.Purpose < transport.PurposeCalls || h.Purpose > transport.PurposeSockets:

@@ -9,8 +9,8 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Pool keeps connections for requests open for a while, so that many requests to one peer do not
-// dial one by one. Requests to the same peer share a connection. The zero value is ready for use.
+// Pool keeps connections for requests open for a while, so that not every request has to dial.
+// Requests to the same peer share a connection. The zero value is ready for use.
 type Pool struct {
 	mu     sync.Mutex
 	conns  map[poolKey]*pooled
@@ -19,7 +19,7 @@ type Pool struct {
 
 type poolKey struct {
 	addr string
-	node ring.NodeID // 0: whichever listens there
+	node ring.NodeID // 0 means any node
 }
 
 // poolIdle is how long a connection stays open without a request.
@@ -36,8 +36,8 @@ type pooled struct {
 	idle  *time.Timer
 }
 
-// Get returns a connection to addr, which others may use too. The caller must call done after its
-// request, and say whether that failed: then the next one dials anew.
+// Get returns a shared connection to addr. The caller must call done after its request. If failed
+// is true, the next request dials a new connection.
 func (p *Pool) Get(ctx context.Context, addr string, hello transport.Hello,
 	opts DialOptions) (c *Conn, done func(failed bool), err error) {
 	k := poolKey{addr, hello.WantNode}
@@ -89,7 +89,7 @@ func (s *pooled) release(failed bool) {
 	}
 }
 
-// drop lets no more requests onto the connection. The caller holds the lock.
+// drop removes the connection from the pool, so no new request uses it. The caller holds the lock.
 func (s *pooled) drop() {
 	s.last = true
 	if s.pool.conns[s.key] == s {
@@ -125,7 +125,7 @@ func (s *pooled) Closed(c *Conn, err error) {
 	s.Handler.Closed(c, err)
 }
 
-// Close closes the connections, also those in use.
+// Close closes the pool's connections, including those in use.
 func (p *Pool) Close() {
 	p.mu.Lock()
 	p.closed = true

@@ -6,36 +6,36 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Security encrypts connections, and finds out who the other end is. Package secure implements it.
-// The connections have deadlines. An error that is a *transport.Refused has
+// Security encrypts connections and authenticates the peer. Package secure implements it. The
+// caller sets a deadline on the connection first. An error that is a *transport.Refused has
 // transport.CodeUntrusted.
 type Security interface {
 	// Client secures a connection that this side has opened.
 	Client(nc net.Conn) (net.Conn, Principal, error)
 	// Server secures a connection that this side has accepted. If the error is a
-	// *transport.Refused, the caller may use the connection to say so, and for nothing else: nobody
-	// knows who is there.
+	// *transport.Refused, the peer is not authenticated, and the caller may use the connection only
+	// to send the refusal.
 	Server(nc net.Conn) (net.Conn, Principal, error)
 }
 
-// Principal is who the other end is, by its certificate. Without TLS it is empty.
+// Principal is the peer's identity from its certificate. Without TLS it is empty.
 type Principal struct {
 	Role string // one of the roles below
-	Name string // for people and logs
+	Name string // for messages and logs
 }
 
 // The roles that a certificate can have.
 const (
 	RoleNode    = "node"    // a member of the cluster
-	RoleGateway = "gateway" // calls objects, says for whom, and holds WebSockets
+	RoleGateway = "gateway" // calls objects on behalf of users, and holds WebSockets
 	RoleClient  = "client"  // calls objects
-	RoleReader  = "reader"  // sees
-	RoleAdmin   = "admin"   // may do everything that is no member's work
+	RoleReader  = "reader"  // has read-only access
+	RoleAdmin   = "admin"   // may do everything except act as a member or hold WebSockets
 )
 
-// mayConnect returns why the owner of a certificate may not connect for a purpose, or "". Members
-// trust what comes on the connections of others, and objects what gateways say of WebSockets. So
-// nobody else may claim to be one.
+// mayConnect returns why p may not open this connection, or "". Only nodes may connect as members,
+// and only gateways and nodes for WebSockets. Members trust each other's frames, and objects trust
+// what gateways report about sockets, so any other role could forge them.
 func (p Principal) mayConnect(h transport.Hello) string {
 	member := h.Node != 0 || h.Purpose == transport.PurposeRaft ||
 		h.Purpose == transport.PurposeBulk

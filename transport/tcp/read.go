@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// reading belongs to the goroutine that may read at present.
+// reading is the state of the current reader goroutine.
 type reading struct {
 	br    *bufio.Reader
 	timed bool   // a deadline for reads is set
@@ -28,7 +28,7 @@ const (
 	slabShare = 256
 )
 
-// flushEvery is after how many frames answers are sent even if more frames have arrived.
+// flushEvery is how many frames the reader handles before it flushes, even if more are waiting.
 const flushEvery = 64
 
 // yieldBit is set in Conn.turn while the reader is in Handler.Frame. The other bits are the number
@@ -95,11 +95,11 @@ func (c *Conn) readFrame(limit func(transport.Kind) int) (transport.Header, []by
 	if c.large != nil && !c.whole() {
 		b, err := c.br.Peek(transport.HeaderSize)
 		if err != nil {
-			return transport.ReadFrame(c.br, limit, nil) // it returns the reason
+			return transport.ReadFrame(c.br, limit, nil) // returns the error
 		}
 		if size := transport.FrameSize(b); size > c.br.Size() &&
 			size <= transport.MaxSocketsBody+transport.HeaderSize { // else ReadFrame refuses it
-			// Connections that have a share are cut off after half of this patience.
+			// Wait for two frame timeouts: a connection that holds a share is cut off after one.
 			giveBack, err := c.large.take(size, 2*c.times.frame)
 			if err != nil {
 				return transport.Header{}, nil, err
@@ -194,8 +194,8 @@ func (c *Conn) whole() bool {
 	return n >= size
 }
 
-// awaitByte waits for the first byte of a frame. If a peer is silent for the idle time, awaitByte
-// asks it to close the connection. If the peer closes it, no call is lost that it is just sending.
+// awaitByte waits for the first byte of a frame. After the idle timeout, it asks the peer to close
+// the connection. Closing it from this side could lose a call that the peer is just sending.
 func (c *Conn) awaitByte() error {
 	if c.times.idle > 0 {
 		c.timed = true

@@ -8,14 +8,14 @@ import (
 // DirectWriter is a net.Conn that can write without blocking, for the last frame of a group: see
 // Conn.flush.
 type DirectWriter interface {
-	// WriteNow writes b as far as the socket accepts it, and returns the rest, or nil if there is
-	// none. The next Write must begin with the rest. That may be empty and not nil: then Write
-	// still has something to do.
+	// WriteNow writes as much of b as the socket accepts. It returns the rest, or nil if it is
+	// done. The next Write must begin with the rest. An empty, non-nil rest means that Write must
+	// still be called, to flush buffered data.
 	WriteNow(b []byte) (rest []byte)
 }
 
-// Records is the connection below TLS. TLS writes each record by itself. Records gathers those of
-// one message, so that they take one system call, which need not block.
+// Records is the connection underneath TLS. TLS writes each record separately. Records buffers the
+// records of one message, so that they take one system call, which need not block.
 type Records struct {
 	net.Conn
 	raw *socketWriter // nil unless writes go directly to a TCP connection
@@ -28,11 +28,10 @@ type Records struct {
 // NewRecords returns a connection for TLS over nc.
 func NewRecords(nc net.Conn) *Records { return &Records{Conn: nc, raw: writerOf(nc)} }
 
-// NetConn returns the connection below, as that of tls.Conn does.
+// NetConn returns the underlying connection, like tls.Conn.NetConn.
 func (r *Records) NetConn() net.Conn { return r.Conn }
 
-// Write is for TLS. A record outside of a message, such as one of the handshake, is written at
-// once.
+// Write buffers a TLS record. A record outside a message, as in the handshake, is written at once.
 func (r *Records) Write(b []byte) (int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -43,7 +42,7 @@ func (r *Records) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Begin begins a message: the next records wait until it is flushed.
+// Begin starts a message: records are buffered until the next flush.
 func (r *Records) Begin() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -63,8 +62,8 @@ func (r *Records) Flush() error {
 	return err
 }
 
-// FlushNow writes the collected records as far as the socket accepts it without blocking. It
-// reports whether that was all. If not, call Flush.
+// FlushNow writes as much of the buffer as the socket accepts without blocking. It reports whether
+// it wrote everything. If not, call Flush.
 func (r *Records) FlushNow() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

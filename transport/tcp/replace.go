@@ -6,13 +6,13 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// A client that has lost a connection opens another one under the same ID (Hello.Boot). What it had
-// sent on the lost one may still be on its way, and would then run after calls that the client has
-// made later. So the server ends the old connection before it accepts the new one. A client gives
-// connections that it uses side by side different IDs, and earlier versions give none. Nodes ask
-// each other over many connections at once, all with the ID of their process: those stay.
+// A client that loses a connection opens another with the same ID (Hello.Boot). The server closes
+// the old connection before it accepts the new one. Otherwise calls still in flight on the old one
+// could run after later calls. A client gives its concurrent connections different IDs, and earlier
+// versions send none. Connections from nodes are never replaced: a node opens many at once, all
+// with its boot ID.
 
-// replaceTime is how long a new connection waits until nothing more is read from the old one.
+// replaceTime is how long a new connection waits for the old one's reader to stop.
 const replaceTime = time.Second
 
 // replace ends the connection for calls with the given ID, if there is one. It reports whether no

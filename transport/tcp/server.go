@@ -31,13 +31,13 @@ const (
 )
 
 // memberConns is how many connections above MaxConns and MaxConnsPerIP are reserved for nodes.
-// Nodes connect for Raft, snapshots and questions, and callers must not be able to lock them out.
+// Nodes connect for Raft, snapshots and requests, and clients must not be able to lock them out.
 const memberConns = 1024
 
 // ServerConfig configures a Server.
 type ServerConfig struct {
-	// Handshake decides about a peer. A reply with an Error refuses it. Handshake sets the identity
-	// of this node, and the server sets the version.
+	// Handshake accepts a peer, or refuses it with a reply that has an Error. Handshake sets the
+	// identity of this node, and the server sets the version.
 	Handshake func(h transport.Hello) transport.HelloReply
 	// Handler returns the handler of an accepted connection.
 	Handler func(c *Conn) Handler
@@ -82,7 +82,7 @@ type Server struct {
 	arriving int                   // connections for calls whose handshake is being answered
 	leaving  bool                  // see Server.GoAway
 	shut     bool                  // no more connections for calls are accepted
-	quiet    chan struct{}         // for Quiesce; closed when the last connection for calls has gone
+	quiet    chan struct{}         // for Quiesce; closed when no connection for calls is left
 }
 
 // NewServer returns a server. Serve runs it.
@@ -127,7 +127,8 @@ func Listen(ctx context.Context, flag, addr string) (net.Listener, error) {
 	ln, err := lc.Listen(ctx, "tcp", addr)
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, fmt.Errorf(
-			"%s %s: the port is in use by another process: stop it, or give another address with %s",
+			"%s %s: the port is in use by another process: stop it, "+
+				"or give another address with %s",
 			flag, addr, flag,
 		)
 	}
@@ -204,7 +205,8 @@ func (s *Server) admit(nc net.Conn, ip netip.Addr) (full string, ok bool) {
 		)
 	case here >= 0:
 		full = fmt.Sprintf(
-			"this node has %d connections from %s, as many as it takes from one address: share them within a process",
+			"this node has %d connections from %s, as many as it takes from one address: "+
+				"share them within a process",
 			s.cfg.MaxConnsPerIP, ip,
 		)
 	}
@@ -245,8 +247,8 @@ func (s *Server) warnOf(msg string, nc net.Conn, cause string) {
 		level, s.warn = slog.LevelWarn, now
 	}
 	s.mu.Unlock()
-	s.cfg.Logger.Log(context.Background(), level, msg, "from", nc.RemoteAddr().String(), "error",
-		cause)
+	s.cfg.Logger.Log(context.Background(), level, msg,
+		"from", nc.RemoteAddr().String(), "error", cause)
 }
 
 func (s *Server) serve(nc net.Conn, full string) {
@@ -263,15 +265,15 @@ func (s *Server) serve(nc net.Conn, full string) {
 		s.warnOf("a connection was refused", nc, err.Error())
 		return
 	case errors.As(err, &refused):
-		s.cfg.Logger.Info("a connection was refused", "from", nc.RemoteAddr().String(), "error",
-			err)
+		s.cfg.Logger.Info("a connection was refused",
+			"from", nc.RemoteAddr().String(), "error", err)
 		return
 	case errors.As(err, &stranger):
 		s.warnOf(stranger.msg, nc, stranger.text)
 		return
 	default:
-		s.cfg.Logger.Debug("a connection brought no handshake; it is closed", "from",
-			nc.RemoteAddr().String(), "error", err)
+		s.cfg.Logger.Debug("a connection sent no handshake; it is closed",
+			"from", nc.RemoteAddr().String(), "error", err)
 		return
 	}
 	c.run()

@@ -26,7 +26,7 @@ func keepAlive(limit time.Duration) net.KeepAliveConfig {
 		Interval: max(limit/6, time.Second).Truncate(time.Second), Count: 3}
 }
 
-// socket returns the TCP connection behind nc, also below TLS, or nil.
+// socket returns the TCP connection underneath nc and any TLS, or nil.
 func socket(nc net.Conn) *net.TCPConn {
 	for {
 		switch c := nc.(type) {
@@ -50,8 +50,8 @@ func (c *Conn) Acknowledged() bool {
 	return t != nil && acknowledged(t)
 }
 
-// TuneMember sets the options of a connection between members that is not a Conn, as those for
-// Raft have them.
+// TuneMember sets the socket options of Raft connections on nc. It is for connections between
+// members that are not a Conn.
 func TuneMember(nc net.Conn) { tune(nc, transport.PurposeRaft) }
 
 // tune sets a socket's options. It ignores errors, because the connection also works without these

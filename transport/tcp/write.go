@@ -10,11 +10,11 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Two kinds of goroutines write to the socket. The connection's writer is woken when frames have
-// been collected. And a sender of the last frame of a group writes the whole group itself, with one
-// system call that does not block (flush). That is the reader, after it has handled all frames that
-// have arrived, or a caller of TrySendNow. Only one of them writes at a time (the field writing).
-// What the socket does not accept is left to the writer.
+// Two kinds of goroutines write to the socket. The connection's writer wakes when frames are
+// buffered. The sender of the last frame of a group writes the whole group itself, with one
+// non-blocking system call (flush). That sender is the reader, after it has handled all frames that
+// have arrived, or a caller of TrySendNow. Conn.writing ensures that only one goroutine writes at a
+// time. The writer sends whatever flush could not.
 
 // writeEnough is how many bytes justify a system call of their own.
 const writeEnough = 16 << 10
@@ -95,7 +95,7 @@ func (c *Conn) gather(h transport.Header, encode func([]byte) []byte, flushed bo
 	switch {
 	case c.writing, flushed: // wrote checks for more frames
 	case !c.batch && start == 0,
-		c.batch && start < writeEnough && len(b) >= writeEnough: // too much to wait
+		c.batch && start < writeEnough && len(b) >= writeEnough: // enough for a write of its own
 		c.wakeWriter()
 	}
 	return nil
@@ -146,9 +146,9 @@ func (c *Conn) littleWaits() bool {
 	return len(c.buf) < writeEnough && c.rest == nil
 }
 
-// take returns the collected frames for writing. The buffers buf and spare change places, so
-// neither is used twice at a time. take returns nil if there is nothing to write or somebody else
-// is writing.
+// take returns the buffered frames for writing. It swaps buf and spare, so senders never append to
+// the buffer that is being written. It returns nil if there is nothing to write or another
+// goroutine is writing.
 func (c *Conn) take() []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -186,7 +186,7 @@ func (c *Conn) wrote() {
 	}
 }
 
-// writeAll writes at least once: see DirectWriter.
+// writeAll writes b in pieces. It calls Write even if b is empty: see DirectWriter.
 func (c *Conn) writeAll(b []byte) error {
 	for {
 		piece := b[:min(len(b), writePiece)]
