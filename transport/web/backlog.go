@@ -8,12 +8,12 @@ import (
 
 // Limits of the messages that wait for slow readers.
 const (
-	maxBehind  = 4 << 20   // for one socket
-	maxWaiting = 256 << 20 // for all
+	maxBehind  = 4 << 20   // bytes per socket
+	maxWaiting = 256 << 20 // bytes for all sockets
 )
 
-// sizeOf is what a waiting message takes in memory, about. Without overhead, millions of small ones
-// would count as next to nothing.
+// sizeOf returns the approximate memory size of a queued message. Without the overhead, millions of
+// small messages would count as next to nothing.
 func sizeOf(m *subscription.Action) int { return len(m.Data) + overhead }
 
 const overhead = 128
@@ -21,19 +21,19 @@ const overhead = 128
 // outbox has the messages that wait for one socket. backlog.mu guards it.
 type outbox struct {
 	queue  []*subscription.Action
-	behind int  // bytes
-	active bool // somebody sends its messages
-	shut   bool // it takes no more
+	behind int  // queued bytes
+	active bool // a goroutine sends the queue, or will once the socket is served
+	shut   bool // no more messages are accepted
 }
 
 // backlog counts the messages that wait for all sockets of a port. A message to many sockets counts
 // once.
 type backlog struct {
 	mu        sync.Mutex
-	each, all int // limits
+	each, all int // limits in bytes: per socket and in total
 	bytes     int
-	waiting   map[*socket]struct{}         // those with messages
-	readers   map[*subscription.Action]int // sockets that have not been sent it
+	waiting   map[*socket]struct{}         // sockets with queued messages
+	readers   map[*subscription.Action]int // number of queues that hold each message
 }
 
 func newBacklog() *backlog {
@@ -41,8 +41,8 @@ func newBacklog() *backlog {
 		readers: map[*subscription.Action]int{}}
 }
 
-// push adds a message for a socket. If start is set, the caller must have it sent. The sockets in
-// late are too far behind: they get nothing more, and the caller must close them.
+// push queues a message for a socket. If start is set, the caller must start the socket's writer.
+// The sockets in late are too far behind: they get nothing more, and the caller must close them.
 func (b *backlog) push(s *socket, m *subscription.Action) (start bool, late []*socket) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -79,8 +79,9 @@ func (b *backlog) slowest() (found *socket) {
 	return found
 }
 
-// next returns the first message for a socket. It waits until sent is called, and counts for that
-// long. Without a message, next returns nil, and the socket is not active any more.
+// next returns the first message in a socket's queue. The message stays queued, and counts against
+// the limits, until sent is called. If the queue is empty, next marks the socket as inactive and
+// returns nil.
 func (b *backlog) next(s *socket) *subscription.Action {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -13,15 +13,16 @@ import (
 const (
 	// maxHeld is how many bytes of arguments and results the port keeps in memory for all callers.
 	maxHeld = 256 << 20
-	// firstRead is what is made ready for a body. More comes as its bytes do: a caller that only
-	// announces 8 MiB must not cost as much.
+	// firstRead is the initial buffer size for a body. The buffer grows as bytes arrive, so a
+	// caller cannot reserve 8 MiB just by declaring that length.
 	firstRead = 16 << 10
-	// maxDrained is how much of a refused body is read and dropped. Many clients read no answer
-	// before they have sent all, and would see a broken connection.
+	// maxDrained is how much of a refused body is read and discarded. Many clients read the
+	// response only after they have sent the whole body, and would otherwise see a broken
+	// connection.
 	maxDrained = 64 << 20
 )
 
-// budget counts the bytes that are kept for callers.
+// budget limits the bytes of arguments and results in memory.
 type budget struct {
 	most int64
 	held atomic.Int64
@@ -37,8 +38,8 @@ func (b *budget) take(n int) bool {
 
 func (b *budget) free(n int) { b.held.Add(-int64(n)) }
 
-// readBody reads a request's body. If that fails it answers, and ok is false. The caller gives the
-// body's capacity back to the budget.
+// readBody reads a request's body. On failure it writes the error response, and ok is false. On
+// success the caller must return cap(body) to the budget.
 func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
 	if r.ContentLength == 0 {
 		return nil, true
@@ -54,7 +55,7 @@ func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte,
 	}
 	size := firstRead
 	if r.ContentLength > 0 {
-		// a byte more: the read that finds the end needs room
+		// The read that returns io.EOF needs room for one more byte.
 		size = int(min(firstRead, r.ContentLength+1))
 	}
 	if !h.budget.take(size) {
@@ -94,7 +95,7 @@ func full() *actor.Error {
 	return e
 }
 
-// unread answers a request whose body did not come to its end.
+// unread responds to a request whose body could not be read completely.
 func unread(w http.ResponseWriter, err error) {
 	w.Header().Set("Connection", "close")
 	if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -105,15 +106,15 @@ func unread(w http.ResponseWriter, err error) {
 	writeError(w, refusal(actor.CodeBadArgument, "the body of the request cannot be read: %v", err))
 }
 
-// tooLarge answers at once and then drops what is still sent, for a while: see maxDrained.
+// tooLarge responds with 413 at once, and then discards up to maxDrained bytes of the body.
 func tooLarge(w http.ResponseWriter, r *http.Request) {
 	rc := http.NewResponseController(w)
-	_ = rc.EnableFullDuplex() // else the answer would wait for the body, or end it
+	_ = rc.EnableFullDuplex() // otherwise net/http drains or closes the body before it responds
 	w.Header().Set("Connection", "close")
 	writeProblem(w, http.StatusRequestEntityTooLarge,
 		refusal(actor.CodeBadArgument, "the body is too large: an argument has %d MiB at most",
 			maxBody>>20))
-	// that client waits for leave to send, and has none
+	// A client that sent Expect waits for 100 Continue, so there is no body to drain.
 	if rc.Flush() != nil || r.Header.Get("Expect") != "" {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-var jsonType = []string{"application/json"} // shared by all answers: net/http only reads it
+var jsonType = []string{"application/json"} // shared by all responses: net/http only reads it
 
 // call answers POST /v1/objects/{class}/{key}/{method}.
 func (h *handler) call(w http.ResponseWriter, r *http.Request) {
@@ -56,10 +56,10 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 	defer h.budget.free(len(result))
 	header := w.Header()
 	header["Content-Type"] = jsonType
-	if len(result) > 2000 { // net/http counts less by itself
+	if len(result) > 2000 { // net/http sets Content-Length itself for shorter bodies
 		header["Content-Length"] = []string{strconv.Itoa(len(result))}
 	}
-	_, _ = w.Write(result) // who has gone away gets nothing
+	_, _ = w.Write(result) // an error means that the client is gone
 }
 
 // refuse answers a call that was not sent.
@@ -68,8 +68,8 @@ func (h *handler) refuse(w http.ResponseWriter, id actor.ID, e *actor.Error) {
 	writeError(w, e)
 }
 
-// failed answers a call that the cluster has refused or that came to an error. The log has it
-// beside the ID of the caller's trace, by which one finds it there.
+// failed responds to a call that was refused by the cluster or returned an error. It logs the error
+// with the caller's trace ID, so that operators can search for it.
 func (h *handler) failed(w http.ResponseWriter, r *http.Request, t target, e *actor.Error) {
 	if h.Logger.Enabled(r.Context(), slog.LevelInfo) {
 		h.Logger.Info("a call over HTTP failed", "class", t.class, "key", t.key, "method", t.method,
@@ -80,7 +80,7 @@ func (h *handler) failed(w http.ResponseWriter, r *http.Request, t target, e *ac
 
 var traceparent = regexp.MustCompile(`^[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2}(-.*)?$`)
 
-// traceID is that of the W3C header traceparent, "" without a valid one.
+// traceID returns the trace ID in the W3C traceparent header, or "" if there is no valid one.
 func traceID(r *http.Request) string {
 	if m := traceparent.FindStringSubmatch(r.Header.Get("Traceparent")); m != nil {
 		return m[1]
@@ -106,7 +106,7 @@ func callOptions(r *http.Request) (ctx context.Context, cancel context.CancelFun
 		}
 		opts = append(opts, actor.Idempotent(keys[0]))
 	}
-	if text := r.Header.Get("Ringfence-Timeout"); text != "" { // without one, it is the client's
+	if text := r.Header.Get("Ringfence-Timeout"); text != "" { // default: the client's Timeout
 		d, err := time.ParseDuration(text)
 		if err != nil || d <= 0 {
 			return nil, nil, nil, refusal(actor.CodeBadArgument,

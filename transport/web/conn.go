@@ -12,12 +12,12 @@ import (
 	"time"
 )
 
-// listener keeps the number of its connections at most. A new one takes the place of the one that
-// has been idle for longest. If all are busy it is refused.
+// listener limits the number of open connections. At the limit, a new connection replaces the one
+// that has been idle longest. If none is idle, the new one is refused.
 type listener struct {
 	net.Listener
 	limits
-	secure bool // TLS is above the connections, so nothing can be said in the open
+	secure bool // the connections carry TLS, so plain-text responses are impossible
 
 	mu   sync.Mutex
 	open map[*conn]struct{}
@@ -34,7 +34,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		if n := l.admit(c); n != nil {
 			return n, nil
 		}
-		// its buffer is empty, so this never waits
+		// The socket's send buffer is empty, so this write does not block.
 		if !l.secure {
 			_ = c.SetWriteDeadline(time.Now().Add(time.Second))
 			_, _ = io.WriteString(c, answerBusy)
@@ -43,15 +43,15 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// The answers of connections that net/http does not answer itself.
+// Responses for cases in which net/http sends none.
 const (
 	answerBusy = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: " +
 		"close\r\nContent-Length: 0\r\n\r\n"
 	answerLate = "HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 )
 
-// admit returns nil if there is no room for another connection. The one that was idle for longest
-// makes room.
+// admit registers a connection. At the limit, it closes the connection that has been idle longest,
+// or returns nil if none is idle.
 func (l *listener) admit(nc net.Conn) *conn {
 	c := &conn{Conn: nc, l: l}
 	c.idle.Store(time.Now().UnixNano())
@@ -67,7 +67,7 @@ func (l *listener) admit(nc net.Conn) *conn {
 	l.open[c] = struct{}{}
 	l.mu.Unlock()
 	if idle != nil {
-		_ = idle.Conn.Close() // the server finds that out
+		_ = idle.Conn.Close() // the server notices when its read fails
 	}
 	return c
 }
@@ -90,19 +90,18 @@ func (l *listener) release(c *conn) {
 	delete(l.open, c)
 }
 
-// conn is a connection whose peer must read what it is sent.
+// conn is an accepted connection. Its writes time out if the peer stops reading.
 type conn struct {
 	net.Conn
 	l *listener
 
-	idle    atomic.Int64 // since when, in ns; 0 while a request is read or answered
-	late    atomic.Bool  // a deadline ended a read
-	handled atomic.Bool  // the request is complete, so its handler answers it
-	raw     atomic.Bool  // the connection is no HTTP any more
+	idle    atomic.Int64 // idle since this Unix time in ns; 0 during a request
+	late    atomic.Bool  // a read timed out
+	handled atomic.Bool  // the request has reached its handler, which responds
+	raw     atomic.Bool  // hijacked: the connection no longer speaks HTTP
 }
 
-// watch is the server's ConnState. It runs once when a request has come, and once when it is
-// answered.
+// watch is the server's ConnState hook. It tracks whether a connection is active, idle or hijacked.
 func watch(nc net.Conn, s http.ConnState) {
 	c := below(nc)
 	if c == nil {
@@ -121,7 +120,7 @@ func watch(nc net.Conn, s http.ConnState) {
 	}
 }
 
-// below returns the connection that the listener has accepted, nil if nc is none.
+// below returns the *conn underneath nc, or nil if there is none.
 func below(nc net.Conn) *conn {
 	if t, ok := nc.(*tls.Conn); ok {
 		nc = t.NetConn()
@@ -132,7 +131,7 @@ func below(nc net.Conn) *conn {
 
 type connKey struct{}
 
-// note has the connection of each request know that h answers it.
+// note wraps h to set conn.handled for each request.
 func note(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c, ok := r.Context().Value(connKey{}).(*conn); ok && c != nil {
@@ -150,7 +149,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// piece is what a peer must take within writeTime.
+// piece is how many bytes a peer must read within writeTime.
 const piece = 256 << 10
 
 func (c *conn) Write(b []byte) (n int, err error) {
@@ -160,7 +159,7 @@ func (c *conn) Write(b []byte) (n int, err error) {
 	return writeSteadily(c.Conn, b, c.l.write)
 }
 
-// writeSteadily fails if the peer does not take a piece within the time limit.
+// writeSteadily writes b in pieces. It fails if the peer does not read a piece within limit.
 func writeSteadily(c net.Conn, b []byte, limit time.Duration) (n int, err error) {
 	for {
 		next := b[n:min(len(b), n+piece)]
@@ -174,8 +173,8 @@ func writeSteadily(c net.Conn, b []byte, limit time.Duration) (n int, err error)
 	}
 }
 
-// CloseWrite is looked for by net/http, so that a client sees the answer before the connection's
-// end.
+// CloseWrite half-closes the connection. net/http calls it so that the client can read the response
+// before the connection closes.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -183,7 +182,8 @@ func (c *conn) CloseWrite() error {
 	return nil
 }
 
-// Close answers a request that began and did not come in time: net/http would say nothing.
+// Close closes the connection. If a request's header timed out, it first sends 408, which net/http
+// does not do.
 func (c *conn) Close() error {
 	c.l.release(c)
 	if !c.l.secure && c.idle.Load() == 0 && c.late.Load() && !c.handled.Load() {

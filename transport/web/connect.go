@@ -11,14 +11,15 @@ import (
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
-// portKey is where a page's request has the *handler of its port.
+// portKey is the context key of the port's *handler in upgrade requests to Config.Pages.
 type portKey struct{}
 
-// Connect makes the request a WebSocket of an object whose class implements actor.SocketHandler.
-// It returns once the object has accepted or refused the socket. An application's pages use it, for
-// example after a login. Pages of other origins are refused, unless Config.Origins names them.
+// Connect upgrades the request to a WebSocket to an object whose class implements
+// actor.SocketHandler. It returns once the object has accepted or refused the socket. An
+// application's pages use it, for example after a login. Pages of other origins are refused, unless
+// Config.Origins names them.
 //
-// The object learns from actor.SocketRequest what WithCaller has said about the request.
+// The object finds the principal that WithCaller set in actor.SocketRequest.
 func Connect(w http.ResponseWriter, r *http.Request, ref actor.Ref) {
 	if bad := checkUpgrade(r); bad != nil {
 		writeError(w, bad)
@@ -52,7 +53,7 @@ func (h *handler) connectTarget(w http.ResponseWriter, r *http.Request) {
 	h.connect(w, r, id)
 }
 
-// connect opens a WebSocket of an object.
+// connect opens a WebSocket to an object.
 func (h *handler) connect(w http.ResponseWriter, r *http.Request, id actor.ID) {
 	s, done, bad := h.sockets.enter(r)
 	if bad != nil {
@@ -70,7 +71,7 @@ func (h *handler) connect(w http.ResponseWriter, r *http.Request, id actor.ID) {
 	conn, err := upgrade(w, r)
 	go func() { // net/http keeps more memory for a handler that has not returned
 		defer done()
-		if err != nil { // the browser has gone, or its request was wrong
+		if err != nil { // the browser disconnected, or its request was invalid
 			s.port.backlog.shut(s)
 			to.Closed(int(websocket.StatusAbnormalClosure), "")
 			return

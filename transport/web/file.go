@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// file is a document that is the same for as long as the program runs.
+// file is a static document, served with an ETag.
 type file struct {
 	contentType, tag string
 	body             []byte
@@ -24,7 +24,7 @@ func (f *file) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	h := w.Header()
 	h.Set("Content-Type", f.contentType)
-	h.Set("Cache-Control", "no-cache") // ask whether the tag is still the same
+	h.Set("Cache-Control", "no-cache") // caches must revalidate the ETag
 	h.Set("ETag", f.tag)
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(f.body))
 }

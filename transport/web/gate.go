@@ -7,7 +7,7 @@ import (
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
-// gate decides who may use /v1/.
+// gate controls access to /v1/.
 type gate struct {
 	Config
 	pages *origin.Rules
@@ -18,7 +18,8 @@ func newGate(c Config) (*gate, error) {
 	return &gate{c, pages}, err
 }
 
-// admit returns the request with its caller. done tells that it has been answered.
+// admit checks access, and returns the request with its caller set. If done is true, admit has
+// already responded.
 func (g *gate) admit(w http.ResponseWriter, r *http.Request) (_ *http.Request, done bool) {
 	if g.pages.AnswerPreflight(w, r) {
 		return r, true
@@ -44,12 +45,12 @@ func (g *gate) admit(w http.ResponseWriter, r *http.Request) (_ *http.Request, d
 	return r, true
 }
 
-// checkOrigin refuses requests of foreign pages.
+// checkOrigin refuses cross-origin requests, except from Config.Origins.
 func (g *gate) checkOrigin(r *http.Request) *actor.Error {
 	as := r
 	if isUpgrade(r) {
-		// A browser opens WebSockets for every page, with GET and with the user's cookies. So they
-		// need the check of methods that change something.
+		// A browser lets any page open a WebSocket, with GET and with the user's cookies. So check
+		// an upgrade like a POST.
 		copied := *r
 		copied.Method, as = http.MethodPost, &copied
 	}
@@ -60,7 +61,7 @@ func (g *gate) checkOrigin(r *http.Request) *actor.Error {
 		"names pages of other origins that may", r.Header.Get("Origin"))
 }
 
-// noWay is the refusal where no login could help.
+// noWay returns the refusal of a port without Authenticate, where no login could help.
 func (g *gate) noWay() *actor.Error {
 	if g.Loopback {
 		return refusal(actor.CodeForbidden,

@@ -14,39 +14,41 @@ import (
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
-// Config says what an applications' port serves, and to whom.
+// Config configures the port for applications.
 type Config struct {
 	Client *client.Client
-	// Classes are those that /v1/openapi.json describes. Others can be called, too.
+	// Classes are described in /v1/openapi.json. Other classes can be called too.
 	Classes []actor.Class
-	// Pages owns every path except /v1/; nil answers 404 there.
+	// Pages serves every path outside /v1/. If it is nil, these paths return 404.
 	Pages http.Handler
-	// Authenticate says who sent a request to /v1/. The text of its error goes to the caller.
+	// Authenticate identifies the sender of a request to /v1/. Its error text is sent to the
+	// caller.
 	Authenticate func(*http.Request) (actor.Principal, error)
-	// Open lets everybody use /v1/. Loopback lets in who calls from this machine.
+	// Open allows all requests to /v1/. Loopback allows requests from this machine.
 	Open, Loopback bool
-	// Origins are those of other pages that may call, such as https://shop.example.com.
+	// Origins lists other origins whose pages may call, such as https://shop.example.com.
 	Origins []string
 	// Logger gets failed calls at info level. Default: nothing is logged.
 	Logger *slog.Logger
 }
 
-// maxBody is what the argument of a call may have in JSON.
+// maxBody is the maximum size of a call's JSON argument.
 const maxBody = 8 << 20
 
-// handler answers everything on the port. It is no http.ServeMux, which would clean the keys in
-// paths.
+// handler serves all requests on the port. It does not use http.ServeMux, whose path cleaning would
+// alter keys.
 type handler struct {
 	Config
 	gate    *gate
 	budget  budget
 	sockets *sockets
 	// open asks an object to accept a WebSocket, see gateway.Gateway.
-	open    func(context.Context, actor.ID, subscription.Open, func(*subscription.Action)) (events, error)
+	open func(context.Context, actor.ID, subscription.Open,
+		func(*subscription.Action)) (events, error)
 	openAPI func() (*file, error)
 }
 
-// NewHandler makes the handler of an applications' port. The error names what is wrong in c.
+// NewHandler returns the handler of a port for applications, or an error if c is invalid.
 func NewHandler(c Config) (http.Handler, error) {
 	if c.Client == nil {
 		return nil, errors.New("web: Config.Client is missing")
@@ -104,7 +106,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// allow answers a request of another method, and reports whether r has one of those given.
+// allow reports whether r uses one of the methods. If not, it responds with 405.
 func allow(w http.ResponseWriter, r *http.Request, methods ...string) bool {
 	for _, m := range methods {
 		if r.Method == m {

@@ -43,7 +43,9 @@ func describe(classes []actor.Class) ([]byte, error) {
 			Parameters: parameters,
 			Responses: map[string]*huma.Response{"Problem": {
 				Description: "The call failed.",
-				Content:     map[string]*huma.MediaType{"application/problem+json": {Schema: problemType}},
+				Content: map[string]*huma.MediaType{
+					"application/problem+json": {Schema: problemType},
+				},
 			}},
 		},
 	}, "", " ")
@@ -88,7 +90,7 @@ func jsonOf(s *huma.Schema) map[string]*huma.MediaType {
 	return map[string]*huma.MediaType{"application/json": {Schema: s}}
 }
 
-// buildVersion is the version of the program's module, as go install or git knows it.
+// buildVersion returns the version of the main module from the build info.
 func buildVersion() string {
 	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
 		return info.Main.Version

@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// problem is the body of every error that this package answers with, after RFC 9457.
+// problem is the body of an error response, as defined by RFC 9457.
 type problem struct {
 	Type    string `json:"type" doc:"What Code means, as a page."`
 	Title   string `json:"title" doc:"The kind of error in words."`
@@ -51,7 +51,7 @@ var codeNames = [...]string{
 	actor.CodeNewerState:      "NewerState",
 }
 
-// codeName is the name of a code; that of a newer node's code is its number.
+// codeName returns the name of a code, or its number if only newer nodes know the code.
 func codeName(c actor.Code) string {
 	if int(c) < len(codeNames) && codeNames[c] != "" {
 		return codeNames[c]
@@ -61,8 +61,8 @@ func codeName(c actor.Code) string {
 
 const codePage = "https://pkg.go.dev/github.com/ringfence/ringfence/actor#"
 
-// statusOf is the one table from errors to HTTP statuses. Proxies repeat requests that end in 502,
-// 503 or 504, so only a call that did not run may end so: another one could run twice.
+// statusOf maps an error to an HTTP status. Only a call that did not run may get 502, 503 or 504.
+// Proxies retry after these statuses, so any other call could run twice.
 func statusOf(e *actor.Error) int {
 	switch e.Outcome {
 	case actor.Ran:
@@ -107,23 +107,26 @@ func statusOfRefusal(e *actor.Error) int {
 	return http.StatusServiceUnavailable
 }
 
-// writeError answers with the status that the table gives.
+// writeError writes an error response with the status from statusOf.
 func writeError(w http.ResponseWriter, e *actor.Error) { writeProblem(w, statusOf(e), e) }
 
 func writeProblem(w http.ResponseWriter, status int, e *actor.Error) {
 	said := *e
 	said.Object, said.App = actor.ID{}, "" // they have fields of their own
 	p := problem{
-		Type: codePage + "Code" + codeName(e.Code), Title: e.Code.String(), Status: status,
-		Detail: said.Error(),
-		Code:   codeName(e.Code), Outcome: strings.ReplaceAll(e.Outcome.String(), " ", "-"),
-		App: e.App,
+		Type:    codePage + "Code" + codeName(e.Code),
+		Title:   e.Code.String(),
+		Status:  status,
+		Detail:  said.Error(),
+		Code:    codeName(e.Code),
+		Outcome: strings.ReplaceAll(e.Outcome.String(), " ", "-"),
+		App:     e.App,
 	}
 	if !e.Object.IsZero() {
 		p.Object = e.Object.String()
 	}
 	body, err := json.Marshal(p)
-	if err != nil { // not possible: it has only texts and a number
+	if err != nil { // cannot happen: p has only strings and a number
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
@@ -142,7 +145,7 @@ func writeProblem(w http.ResponseWriter, status int, e *actor.Error) {
 	_, _ = w.Write(body)
 }
 
-// refusal is the error of a call that this package did not let through.
+// refusal returns the error for a call that this package refuses to send.
 func refusal(code actor.Code, format string, args ...any) *actor.Error {
 	return &actor.Error{Code: code, Outcome: actor.DidNotRun, Message: fmt.Sprintf(format, args...)}
 }

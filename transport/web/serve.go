@@ -13,18 +13,18 @@ import (
 	"time"
 )
 
-// Limits of the port. They bound what strangers can take of the process, not what the application
-// does.
+// Limits of the port. They bound the resources that untrusted clients can hold, not the work of the
+// application.
 const (
 	maxConns    = 8192
 	headerBytes = 64 << 10
 	headerTime  = 10 * time.Second // until a request's header is complete
 	idleTime    = 2 * time.Minute
-	writeTime   = 30 * time.Second // for the next piece of an answer
+	writeTime   = 30 * time.Second // for each piece of a response
 )
 
-// Serve answers requests on ln with h until ctx ends. Those under way then have grace to end. It
-// closes ln. Without a configuration for TLS it speaks HTTP.
+// Serve serves h on ln until ctx ends. Requests in progress then have the grace period to finish.
+// Serve closes ln. If secure is nil, it serves plain HTTP.
 func Serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Handler,
 	grace time.Duration, log *slog.Logger) error {
 	return serve(ctx, ln, secure, h, grace, log, limits{maxConns, headerTime, writeTime})
@@ -38,13 +38,14 @@ type limits struct {
 func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Handler,
 	grace time.Duration, log *slog.Logger, lim limits) error {
 	srv := &http.Server{
-		// strangers must not fill the log
-		Handler: note(h), ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
-		ReadHeaderTimeout: lim.header, IdleTimeout: idleTime,
-		MaxHeaderBytes: headerBytes - 4<<10, // net/http adds as much
-		ConnState:      watch,
-		ConnContext: func(ctx context.Context,
-			c net.Conn) context.Context {
+		Handler: note(h),
+		// Debug level keeps untrusted clients from filling the log.
+		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+		ReadHeaderTimeout: lim.header,
+		IdleTimeout:       idleTime,
+		MaxHeaderBytes:    headerBytes - 4<<10, // net/http adds 4 KiB
+		ConnState:         watch,
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, below(c))
 		},
 	}
@@ -74,17 +75,17 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 	return fmt.Errorf("web port %s: %w", addr, err)
 }
 
-// sessions are WebSockets whose objects do not know yet that they have ended.
+// sessions counts WebSockets until their objects have been told that they are closed.
 type sessions struct {
 	sync.WaitGroup
 	ended atomic.Int64
 }
 
-// untoldTime is how long to wait for the next object to hear of an end. After that the cluster is
-// probably down. An owner that lives finds out by itself in 3 s.
+// untoldTime is how long wait tolerates no progress. After that the cluster is probably down. A
+// live owner notices the missing gateway by itself after 3 s.
 const untoldTime = 2 * time.Second
 
-// wait returns when all have ended, or when that makes no progress.
+// wait returns when all sessions have ended, when none has ended for untoldTime, or when ctx ends.
 func (s *sessions) wait(ctx context.Context) {
 	done := make(chan struct{})
 	go func() {

@@ -14,30 +14,30 @@ import (
 )
 
 const (
-	maxMessage = 1 << 20 // from a browser
-	// pingEvery keeps proxies from closing a quiet line, and finds dead ones.
+	maxMessage = 1 << 20 // bytes of a message from a browser
+	// pingEvery keeps proxies from closing idle connections, and detects dead ones.
 	pingEvery = 15 * time.Second
 	pongTime  = 15 * time.Second
 )
 
-// events are what a socket tells its object, see gateway.Socket.
+// events delivers a socket's events to its object; see gateway.Socket.
 type events interface {
 	Message(binary bool, data []byte) (code int, text string)
 	Closed(code int, text string)
 }
 
-// socket is a WebSocket to a browser. One goroutine reads it. Another one writes while messages
-// wait, so an idle socket has none for that.
+// socket is a WebSocket to a browser. One goroutine reads it. A writer goroutine runs only while
+// messages are queued, so an idle socket has none.
 type socket struct {
 	outbox
 	port *sockets
 	conn atomic.Pointer[websocket.Conn] // nil until the object has accepted the socket
 	to   events
 	beat *time.Timer
-	// beats says that ringfence.js is at the other end, which wants heartbeats.
+	// beats is set if the peer is ringfence.js, which expects heartbeats.
 	beats bool
-	// steps counts when a message has come and when its event has ended. So it is odd during the
-	// event. Then nobody reads, and pongs wait.
+	// steps is incremented before and after each message's event, so it is odd during the event.
+	// The socket is not read then, so pongs go unnoticed.
 	steps atomic.Uint64
 	why   atomic.Pointer[websocket.CloseError] // this side's reason to close
 }
@@ -49,7 +49,7 @@ func newSocket(p *sockets) *socket { return &socket{port: p, outbox: outbox{acti
 func (s *socket) serve(conn *websocket.Conn, to events) {
 	s.to, s.beats = to, conn.Subprotocol() == heartbeats
 	s.conn.Store(conn)
-	if early := s.why.Load(); early != nil { // else end sees the connection
+	if early := s.why.Load(); early != nil { // end may have run before conn was stored
 		s.end(*early)
 	}
 	go s.write()
@@ -65,7 +65,7 @@ func (s *socket) serve(conn *websocket.Conn, to events) {
 	_ = conn.CloseNow()
 }
 
-// read returns why the socket ended.
+// read delivers messages until the socket ends, and returns the reason.
 func (s *socket) read(conn *websocket.Conn) websocket.CloseError {
 	for {
 		kind, data, err := conn.Read(context.Background())
@@ -95,24 +95,24 @@ func reasonOf(err error) websocket.CloseError {
 	return websocket.CloseError{Code: websocket.StatusAbnormalClosure}
 }
 
-// end closes the socket with a reason, and waits some seconds for the browser to confirm it. What
-// waits to be sent is lost. Of several reasons, the first counts.
+// end closes the socket with a reason, and waits a few seconds for the browser to confirm. Queued
+// messages are dropped. If end is called several times, the first reason wins.
 func (s *socket) end(why websocket.CloseError) websocket.CloseError {
 	s.why.CompareAndSwap(nil, &why)
 	s.port.backlog.shut(s)
 	if conn := s.conn.Load(); conn != nil {
-		_ = conn.Close(why.Code, why.Reason) // a dead line has nobody to tell
+		_ = conn.Close(why.Code, why.Reason) // fails if the connection is already dead
 	}
 	return why
 }
 
-// cut ends a line on which nobody answers.
+// cut closes an unresponsive connection without the closing handshake.
 func (s *socket) cut() {
 	s.port.backlog.shut(s)
 	_ = s.conn.Load().CloseNow()
 }
 
-// send does what the object asks for, without waiting for it.
+// send queues an action of the object. It does not block.
 func (s *socket) send(m *subscription.Action) {
 	start, late := s.port.backlog.push(s, m)
 	if start {
@@ -124,8 +124,8 @@ func (s *socket) send(m *subscription.Action) {
 	}
 }
 
-// heartbeat tells ringfence.js that the line is alive: a page cannot see pings. Other messages that
-// begin with this byte get it once more in front, and ringfence.js removes it.
+// heartbeat tells ringfence.js that the connection is alive, because a page cannot see pings. A
+// text message that begins with this byte is escaped with a second one, which ringfence.js removes.
 const heartbeat = "\x00"
 
 // write sends the waiting messages. backlog.push says when to start it, so that only one goroutine
@@ -151,8 +151,8 @@ func (s *socket) write() {
 	}
 }
 
-// tend pings a quiet line, and ends it if no answer comes. A line on which a message is being sent
-// has the time limit of steadyConn instead.
+// tend pings an idle connection, and closes it if no pong arrives. While a message is being sent,
+// the write timeout of steadyConn applies instead.
 func (s *socket) tend() {
 	steps := s.steps.Load()
 	if steps%2 == 0 && !s.port.backlog.isActive(s) {

@@ -21,7 +21,7 @@ type sockets struct {
 
 	mu      sync.Mutex
 	open    map[*socket]struct{}
-	servers map[*http.Server]bool // those that tell when they stop
+	servers map[*http.Server]bool // servers that call stop on shutdown
 	stopped bool
 }
 

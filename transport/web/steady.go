@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// What a body must do to be read on. Without these limits, callers that send next to nothing could
-// take all connections of the port, and keep them.
+// A request body must arrive at a minimum rate. Without these limits, callers that send next to
+// nothing could occupy all connections of the port indefinitely.
 const (
-	stallTime = 10 * time.Second // for the next bytes
-	headStart = 30 * time.Second // until it must have come at slowest
-	slowest   = 4 << 10          // bytes a second, on average
+	stallTime = 10 * time.Second // timeout of each read
+	headStart = 30 * time.Second // extra time on top of the minimum rate
+	slowest   = 4 << 10          // minimum average rate, in bytes per second
 )
 
-// steadyBody is a request's body that ends with os.ErrDeadlineExceeded if it comes too slowly.
+// steadyBody is a request body that fails with os.ErrDeadlineExceeded if it arrives too slowly.
 type steadyBody struct {
 	io.ReadCloser
 	rc    *http.ResponseController
@@ -22,7 +22,7 @@ type steadyBody struct {
 	read  int64
 }
 
-// steady gives r such a body. The application's pages have it, too.
+// steady wraps r's body in a steadyBody. This also applies to the application's pages.
 func steady(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength != 0 {
 		r.Body = &steadyBody{ReadCloser: r.Body, rc: http.NewResponseController(w),
@@ -35,7 +35,7 @@ func (b *steadyBody) Read(p []byte) (int, error) {
 	if next := time.Now().Add(stallTime); next.Before(last) {
 		last = next
 	}
-	_ = b.rc.SetReadDeadline(last) // a test's recorder has none
+	_ = b.rc.SetReadDeadline(last) // httptest.ResponseRecorder has no deadlines
 	n, err := b.ReadCloser.Read(p)
 	b.read += int64(n)
 	if err == io.EOF { // the handler may take longer

@@ -10,16 +10,14 @@ import (
 
 const objectsPath = "/v1/objects/"
 
-// target is what a request calls.
+// target is the object and method that a request calls.
 type target struct{ class, key, method string }
 
-// readTarget reads the path /v1/objects/{class}/{key}/{method}, as it was sent. The class is the
-// first part and the method the last, so all between is the key, also where a proxy has decoded its
-// slashes.
+// readTarget parses the raw path /v1/objects/{class}/{key}/{method}. The class is the first segment
+// and the method the last. Everything between is the key, even if a proxy has decoded its slashes.
 //
-// Browsers remove a path's parts . and .. even where they are percent-encoded. So that these two
-// keys can be called, too, a path without a key takes it from the query:
-// /v1/objects/{class}/{method}?key=..
+// Browsers remove the segments . and .. even if they are percent-encoded. To reach these two keys,
+// a path without a key takes it from the query: /v1/objects/{class}/{method}?key=..
 func readTarget(r *http.Request) (target, *actor.Error) {
 	class, rest, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), objectsPath), "/")
 	last := strings.LastIndexByte(rest, '/')
@@ -40,7 +38,7 @@ func readTarget(r *http.Request) (target, *actor.Error) {
 		}
 		t.key = q.Get("key")
 	}
-	if strings.HasPrefix(t.method, "socket.") { // the gateway's own calls
+	if strings.HasPrefix(t.method, "socket.") { // reserved for the gateway
 		return t, noTarget(r)
 	}
 	return t, nil
@@ -50,9 +48,9 @@ func readTarget(r *http.Request) (target, *actor.Error) {
 func readObject(r *http.Request) (actor.ID, *actor.Error) {
 	if !strings.HasSuffix(r.URL.Path, "/") {
 		return actor.ID{}, refusal(actor.CodeBadArgument,
-			"%.200q is no object: a WebSocket wants %s{class}/{key}/", r.URL.Path, objectsPath)
+			"%.200q names no object: a WebSocket needs %s{class}/{key}/", r.URL.Path, objectsPath)
 	}
-	// With a method, the path is one that readTarget knows.
+	// Append a dummy method, so that readTarget can parse the path.
 	u := *r.URL
 	u.Path, u.RawPath = u.Path+"x", u.EscapedPath()+"x"
 	t, bad := readTarget(&http.Request{URL: &u})

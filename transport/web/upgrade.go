@@ -13,13 +13,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// isUpgrade reports whether a request wants to become a WebSocket.
+// isUpgrade reports whether r asks for a WebSocket upgrade.
 func isUpgrade(r *http.Request) bool {
 	return hasToken(r.Header["Upgrade"], "websocket")
 }
 
-// checkUpgrade says what keeps a request from becoming a WebSocket. Later the object has accepted
-// it already.
+// checkUpgrade returns an error if r is not a valid upgrade request. The checks in upgrade come too
+// late: by then the object has accepted the socket.
 func checkUpgrade(r *http.Request) *actor.Error {
 	switch {
 	case !isUpgrade(r) || !hasToken(r.Header["Connection"], "upgrade"):
@@ -59,13 +59,13 @@ func tokens(values []string) (all []string) {
 	return all
 }
 
-// heartbeats is the protocol of ringfence.js: see heartbeat.
+// heartbeats is the subprotocol of ringfence.js: see heartbeat.
 const heartbeats = "ringfence.v1"
 
-// upgrade makes the request a WebSocket. If it fails, it has answered.
+// upgrade upgrades the request to a WebSocket. On error it has already responded.
 func upgrade(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
-	// Browsers end a connection if none of the protocols that they name is chosen. Which one a
-	// class speaks, the page knows best: the first one.
+	// Browsers close the connection if the server selects none of their subprotocols. The page
+	// knows best which one the class speaks, so select its first.
 	offered := tokens(r.Header["Sec-Websocket-Protocol"])
 	if slices.Contains(offered, heartbeats) {
 		offered = []string{heartbeats}
@@ -81,10 +81,11 @@ func upgrade(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
 	return conn, nil
 }
 
-// takeover hands the connection of a request over.
+// takeover makes Hijack return a steadyConn with small buffers.
 type takeover struct{ http.ResponseWriter }
 
-// idleBuffer is the size of a quiet socket's two buffers. net/http makes them larger.
+// idleBuffer is the size of a socket's read and write buffers. Those of net/http are larger than an
+// idle socket needs.
 const idleBuffer = 512
 
 func (t takeover) Hijack() (net.Conn, *bufio.ReadWriter, error) {
@@ -100,7 +101,7 @@ func (t takeover) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return nc, rw, nil
 }
 
-// steadyConn is a connection whose peer must take what it is sent.
+// steadyConn is a connection whose writes time out if the peer stops reading.
 type steadyConn struct{ net.Conn }
 
 func (c steadyConn) Write(b []byte) (int, error) { return writeSteadily(c.Conn, b, writeTime) }
