@@ -16,25 +16,25 @@ type Rules struct {
 	cross  *http.CrossOriginProtection
 }
 
-// New returns rules that also let pages of other origins in, such as https://shop.example.com.
+// New returns rules that also allow the given origins, such as https://shop.example.com.
 func New(others []string) (*Rules, error) {
 	p := &Rules{others, http.NewCrossOriginProtection()}
 	for _, o := range others {
 		if err := p.cross.AddTrustedOrigin(o); err != nil {
-			return nil, fmt.Errorf("origin %q: want one such as https://shop.example.com: %w", o,
-				err)
+			return nil, fmt.Errorf("origin %q: want one such as https://shop.example.com: %w",
+				o, err)
 		}
 	}
 	return p, nil
 }
 
-// Check returns an error if a browser sent the request for a page that may not.
+// Check returns an error if a browser sent the request from an origin that is not allowed.
 func (p *Rules) Check(r *http.Request) error { return p.cross.Check(r) }
 
-// FromHere reports whether a request counts as one from this machine. A proxy here may bring
-// requests from anywhere. And a foreign page can have its host's name point to this machine: then
-// its browser takes the port for the page's own, so the name must be one that only this machine
-// has.
+// FromHere reports whether a request counts as local. A forwarded request does not, because a local
+// proxy may relay it from anywhere. The Origin, if any, must be allowed or have a local host name.
+// Otherwise a foreign page could point its own name at this machine (DNS rebinding), and the
+// browser would treat the port as same-origin.
 func (p *Rules) FromHere(r *http.Request) bool {
 	if r.Header["Forwarded"] != nil || r.Header["X-Forwarded-For"] != nil {
 		return false
@@ -59,8 +59,8 @@ func IsLocal(host string) bool {
 		ip != nil && ip.IsLoopback()
 }
 
-// AnswerPreflight sets what a browser wants to see before pages of other origins may call, and
-// answers the question that it sends first.
+// AnswerPreflight sets the CORS headers for allowed origins. If r is a preflight request from one,
+// it also responds and returns true.
 func (p *Rules) AnswerPreflight(w http.ResponseWriter, r *http.Request) bool {
 	if len(p.others) == 0 {
 		return false
