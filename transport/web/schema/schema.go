@@ -15,14 +15,14 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// Set makes the schemas of Go types as encoding/json writes them. The library knows most; what it
-// takes for something else is corrected here.
+// Set builds the schemas of Go types as encoding/json writes them. Package huma does most of the
+// work; Set corrects the cases in which huma differs from encoding/json.
 type Set struct {
 	Registry huma.Registry // the schemas that others refer to
 	path     string
 }
 
-// New returns the set for the methods of classes. References to a schema are path and its name.
+// New returns the set for the methods of classes. A reference is path followed by a schema's name.
 func New(classes []actor.Class, path string) *Set {
 	names := map[string]reflect.Type{}
 	s := &Set{path: path, Registry: huma.NewMapRegistry(path,
@@ -32,7 +32,7 @@ func New(classes []actor.Class, path string) *Set {
 			}
 			name := huma.DefaultSchemaNamer(t, hint)
 			unique := name
-			// Of another package.
+			// Add a number if a type from another package has the same name.
 			for n := 2; t.Name() != "" && names[unique] != nil && names[unique] != t; n++ {
 				unique = fmt.Sprint(name, n)
 			}
@@ -50,7 +50,7 @@ func New(classes []actor.Class, path string) *Set {
 	return s
 }
 
-// Of returns the schema of t, mostly a reference. A type that the library refuses may be anything.
+// Of returns the schema of t, usually a reference. If huma rejects t, the schema allows any value.
 func (s *Set) Of(t reflect.Type, hint string) (schema *huma.Schema) {
 	defer func() {
 		if recover() != nil || schema == nil {
@@ -67,16 +67,18 @@ func (integer) Schema(huma.Registry) *huma.Schema { return &huma.Schema{Type: hu
 
 var (
 	marshaler = reflect.TypeFor[json.Marshaler]()
-	known     = map[reflect.Type]bool{reflect.TypeFor[time.Time](): true,
-		reflect.TypeFor[json.RawMessage](): true}
+	known     = map[reflect.Type]bool{
+		reflect.TypeFor[time.Time]():       true,
+		reflect.TypeFor[json.RawMessage](): true,
+	}
 	instead = map[reflect.Type]reflect.Type{
 		reflect.TypeFor[big.Int](): reflect.TypeFor[integer](),
-		reflect.TypeFor[net.IP]():  reflect.TypeFor[string](), // not only of version 4
+		reflect.TypeFor[net.IP]():  reflect.TypeFor[string](), // huma would allow only IPv4
 		reflect.TypeFor[url.URL](): reflect.TypeFor[any](),
 	}
 )
 
-// replace has the library see other types for those in t that write their JSON themselves.
+// replace registers aliases for the types within t that have their own JSON encoding.
 func (s *Set) replace(t reflect.Type, seen map[reflect.Type]bool) {
 	if t == nil || seen[t] || known[t] {
 		return
@@ -101,11 +103,11 @@ func (s *Set) replace(t reflect.Type, seen map[reflect.Type]bool) {
 	}
 }
 
-// Finish corrects what the library takes for granted of all types. Call it after the last Of.
+// Finish corrects huma's defaults in all schemas. Call it after the last Of.
 func (s *Set) Finish() {
 	for name, schema := range s.Registry.Map() {
 		if schema.AdditionalProperties == false {
-			schema.AdditionalProperties = nil // a method ignores what it does not know
+			schema.AdditionalProperties = nil // methods ignore unknown fields
 		}
 		t := s.Registry.TypeFromRef(s.path + name)
 		for i := range t.NumField() {
