@@ -14,8 +14,8 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 	if _, ok := r.Member(m.ID); ok {
 		return r.Update(m)
 	}
-	// Members that are leaving do not count. They may only be waiting for this node, so that it can
-	// take over their replicas.
+	// Members that are leaving do not count. They may be waiting for this very node to take over
+	// their replicas.
 	stay := 1
 	for _, o := range r.members {
 		if o.State.Stays() {
@@ -24,7 +24,9 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 	}
 	if stay > max(1, len(r.shards)/2) {
 		return nil, fmt.Errorf(
-			"node %s cannot be admitted: %d members are too many for %d shards, which take at most half as many; the number of shards is fixed when a cluster is created",
+			"node %s cannot be admitted: %d members are too many for %d shards, "+
+				"which take at most half as many; the number of shards is fixed when "+
+				"a cluster is created",
 			m.ID, stay, len(r.shards),
 		)
 	}
@@ -41,7 +43,8 @@ func (r *Ring) Update(m Member) (*Ring, error) {
 	i := slices.IndexFunc(r.members, func(o Member) bool { return o.ID == m.ID })
 	if i < 0 {
 		return nil, fmt.Errorf(
-			"node %s is no member of this cluster any more: give it another, empty --data to join as a new node",
+			"node %s is no member of this cluster any more: "+
+				"give it another, empty --data to join as a new node",
 			m.ID,
 		)
 	}
@@ -65,7 +68,7 @@ func (r *Ring) Update(m Member) (*Ring, error) {
 func (r *Ring) Leave(id NodeID) (*Ring, error) { return r.part(id, Leaving) }
 
 // Lose returns the next ring, in which the member is given up as lost. It fails if the member is
-// alive, if it is the last one that stays, or if some group would lose its majority of answering
+// alive, if it is the last one that stays, or if some group would lose its majority of responsive
 // voters.
 func (r *Ring) Lose(id NodeID, f *Facts) (*Ring, error) {
 	if _, ok := r.Member(id); !ok {
@@ -88,7 +91,8 @@ func (r *Ring) Lose(id NodeID, f *Facts) (*Ring, error) {
 		}
 		if !known || left < len(voters)/2+1 {
 			return nil, fmt.Errorf(
-				"node %s cannot be removed now: %s would keep %d of %d voters that answer, which is no majority; bring another of its nodes back first",
+				"node %s cannot be removed now: %s would keep %d of %d voters that answer, "+
+					"which is no majority; bring another of its nodes back first",
 				id, g, left, len(voters),
 			)
 		}

@@ -9,8 +9,8 @@ import (
 	"sort"
 )
 
-// circle is the hash ring that the library builds: the points of all members, and the point at
-// which the search for each shard's owner begins. The library can leave out members only by
+// circle is the hash ring that package consistent builds: the points of all members, and the point
+// at which the search for each shard's owner begins. The library can leave out members only by
 // building a new ring, which takes a thousand times as long, and each set of missing members needs
 // a ring of its own.
 type circle struct {

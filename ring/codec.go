@@ -60,12 +60,12 @@ func appendAssignment(b []byte, a Assignment, index map[NodeID]uint64) []byte {
 	return b
 }
 
-// Hash is the same for equal rings. With it, nodes notice if they have different tables for one
-// epoch.
+// Hash returns a hash of the encoded ring. Nodes compare hashes to detect different tables for the
+// same epoch.
 func (r *Ring) Hash() uint64 { return xxhash.Sum64(r.Encode()) }
 
-// Decode decodes a ring and checks all rules for rings. The bytes need not be trusted: it allocates
-// little more than their length.
+// Decode decodes and validates a ring. It is safe on untrusted input: it allocates little more than
+// the length of b.
 func Decode(b []byte) (*Ring, error) {
 	if len(b) < 1+16+4 {
 		return nil, fmt.Errorf("ring: %d bytes are too few", len(b))

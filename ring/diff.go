@@ -10,7 +10,7 @@ type Change struct {
 	Member  NodeID    // the member; for a group's change, the node
 	Group   GroupID   // for changes of replicas and owners
 	Replica ReplicaID // for changes of replicas, else 0
-	What    string    // what changed, for people: "is new, joining"
+	What    string    // human-readable description: "is new, joining"
 }
 
 func (c Change) String() string {
@@ -37,7 +37,7 @@ func Diff(a, b *Ring) []Change {
 	return out
 }
 
-// diffMembers walks through both lists at once. They are sorted.
+// diffMembers walks the two sorted member lists in step.
 func diffMembers(a, b *Ring) (out []Change) {
 	did := func(id NodeID, format string, args ...any) {
 		out = append(out, Change{Member: id, What: fmt.Sprintf(format, args...)})

@@ -3,5 +3,5 @@
 //
 // Nothing here does I/O, starts a goroutine, reads a clock or depends on map order, so the same
 // members give the same ring on every node. A ring says which node is *preferred* as a shard's
-// owner. Who may write is decided by the fence in the shard's own log (package store/shard).
+// owner. The fence in the shard's own log decides which node may write (package store/shard).
 package ring

@@ -23,7 +23,7 @@ func (r *Ring) Doubt(next *Ring) string {
 	return ""
 }
 
-// After returns r with the epoch after e. The epoch e must not be older than that of r.
+// After returns a copy of r with epoch e+1. e must not be older than the epoch of r.
 func (r *Ring) After(e Epoch) *Ring {
 	n := r.clone()
 	n.epoch = e + 1

@@ -9,7 +9,7 @@ import (
 // Facts is what the sequencer knows besides the ring. Only differences between times matter.
 type Facts struct {
 	Now    time.Duration
-	Nodes  map[NodeID]NodeFacts   // by member; missing if nothing was heard of it
+	Nodes  map[NodeID]NodeFacts   // by member; a missing one counts as dead
 	Groups map[GroupID]GroupFacts // newest report of each group's leader; missing if there is none
 }
 
@@ -20,14 +20,14 @@ type NodeFacts struct {
 
 // GroupFacts is what a group's leader reports about it.
 type GroupFacts struct {
-	Epoch    Epoch       // of the newest ring that the leader knew then
+	Epoch    Epoch       // of the newest ring that the leader knew when it reported
 	Leader   NodeID      // the node that holds the token
 	Voters   []ReplicaID // of the applied configuration; of both halves while Joint
 	Learners []ReplicaID
 	Joint    bool
-	Filled   []ReplicaID // caught up and answering: may be promoted, may lead
+	Filled   []ReplicaID // caught up and responsive: may be promoted, may lead
 	Active   []ReplicaID // heard within an election timeout, the leader's own included
-	// Moves says that the leader is handing over to the preferred node. It may have to wait for
+	// Moves is true if the leader is handing over to the preferred node. It may have to wait for
 	// long events first.
 	Moves bool
 }
@@ -49,16 +49,7 @@ const (
 
 func (k StepKind) String() string {
 	names := [...]string{
-		"",
-		"join",
-		"promote",
-		"retire",
-		"drop",
-		"prefer",
-		"adopt",
-		"up",
-		"forget",
-		"order",
+		"", "join", "promote", "retire", "drop", "prefer", "adopt", "up", "forget", "order",
 	}
 	if int(k) < len(names) {
 		return names[k]
@@ -88,9 +79,9 @@ func (s Step) String() string {
 }
 
 // Next returns the next ring, with all steps that are safe and due now, or nil. Each group takes
-// one step at a time. The next one waits until the group's leader, knowing the ring of the last
-// step, has reported that it is done. So no step ever costs a group its majority. An error means a
-// defect of the planner or of r, and the ring found is not returned.
+// one step at a time. The next step waits until the group's leader has seen the ring of the last
+// step and reported that step done. So no step ever costs a group its majority. An error comes from
+// PlanConfig.Place, or means a bug in the planner or an invalid r. No ring is returned then.
 func (p *Planner) Next(r *Ring, f *Facts) (*Ring, []Step, error) {
 	want, err := p.Wanted(r, f)
 	if err != nil {
@@ -116,7 +107,7 @@ func (p *Planner) Next(r *Ring, f *Facts) (*Ring, []Step, error) {
 	return n, st.steps, nil
 }
 
-// clone returns a copy of r with the next epoch, to be changed.
+// clone returns a copy of r with the next epoch. The caller may modify it.
 func (r *Ring) clone() *Ring {
 	n := *r
 	n.epoch++

@@ -8,16 +8,16 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Parameters of the library. Together with the hash and the form of names, they determine every
-// placement. Changing one of them would move nearly all replicas.
+// Parameters of package consistent. Together with the hash and the form of names, they determine
+// every placement. Changing one of them would move nearly all replicas.
 const (
 	// load limits each member to ceil(load · floor(shards / members)) shards as preferred owner.
 	load   = 1.25
-	points = 128 // of each member on the hash ring
+	points = 128 // per member, on the hash ring
 )
 
-// earlierPoints is how many points a member had in versions up to 0.1. They had fewer in large
-// clusters, so the 17th and the 33rd member moved nearly everything.
+// earlierPoints is how many points a member had in versions up to 0.1. Those versions used fewer
+// points in large clusters, so adding the 17th or the 33rd member moved nearly all replicas.
 func earlierPoints(members int) int {
 	switch {
 	case members <= 16:
@@ -33,9 +33,8 @@ func earlierPoints(members int) int {
 func PlaceFor(r *Ring, members []NodeID) ([][]NodeID, error) {
 	placed, err := Place(members, len(r.shards), r.replicas)
 	if n := earlierPoints(len(members)); err == nil && n != points {
-		if earlier := place(sorted(members), len(r.shards), r.replicas, n); r.moves(
-			earlier,
-		) < r.moves(placed) {
+		if earlier := place(sorted(members), len(r.shards), r.replicas,
+			n); r.moves(earlier) < r.moves(placed) {
 			return earlier, nil
 		}
 	}
@@ -72,11 +71,13 @@ func Place(members []NodeID, shards, replicas int) ([][]NodeID, error) {
 		return nil, fmt.Errorf("ring: %d replicas; 1 to %d are allowed", replicas, MaxReplicas)
 	case len(ids) > max(1, shards/2):
 		return nil, fmt.Errorf(
-			"ring: %d members are too many for %d shards: a cluster takes at most half as many members as shards; create it with at least %d shards",
+			"ring: %d members are too many for %d shards: "+
+				"a cluster takes at most half as many members as shards; "+
+				"create it with at least %d shards",
 			len(ids), shards, 2*len(ids),
 		)
 	case ids[0] == 0 || len(slices.Compact(slices.Sorted(slices.Values(ids)))) != len(ids):
-		return nil, fmt.Errorf("ring: a member's ID is zero or there twice")
+		return nil, fmt.Errorf("ring: a member's ID is zero or appears twice")
 	}
 	return place(ids, shards, replicas, points), nil
 }
@@ -127,7 +128,7 @@ func place(ids []NodeID, shards, replicas, points int) [][]NodeID {
 }
 
 // point is a member under the name that the library hashes. The library appends a decimal number to
-// it. With a fixed width and a final "#", no name with a number equals another one.
+// it. The fixed width and the final "#" keep the resulting strings unique.
 type point NodeID
 
 func (p point) String() string {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// PlanConfig limits what a Planner does at a time. Zero fields have the defaults.
+// PlanConfig limits what a Planner does at a time. A zero field means the default.
 type PlanConfig struct {
 	Moves   int // groups with a replica being filled; default 8
 	PerNode int // replicas being filled on each node; default 4
@@ -18,14 +18,14 @@ type PlanConfig struct {
 	// If the preferred node is dead, that happens at once. Default 3 s.
 	Adopt time.Duration
 	// Place returns where replicas belong if the next rings have these members. Default [PlaceFor].
-	// Another function must return the same placements, for example from a cache, or an error until
-	// it has them.
+	// A replacement must return the same placements, for example from a cache. It may return an
+	// error until it has computed them.
 	Place func(r *Ring, members []NodeID) ([][]NodeID, error)
 }
 
 // Planner finds the next safe ring. It is a state machine without goroutines, locks or clocks: the
-// same calls give the same rings. What it remembers only limits how often shards move, so a new
-// Planner is also safe.
+// same calls give the same rings. Its state only limits how often shards move, so it is safe to
+// replace it with a new Planner.
 type Planner struct {
 	cfg   PlanConfig
 	memo  map[string][][]NodeID
@@ -110,8 +110,7 @@ func wantedSystem(a Assignment, stay []NodeID, f *Facts) []NodeID {
 	for _, alive := range [...]bool{true, false} {
 		for _, rep := range a.Replicas {
 			if rep.Role != Outgoing && slices.Contains(stay, rep.Node) &&
-				f.Nodes[rep.Node].Alive == alive &&
-				len(out) < n {
+				f.Nodes[rep.Node].Alive == alive && len(out) < n {
 				out = append(out, rep.Node)
 			}
 		}
@@ -124,7 +123,7 @@ func wantedSystem(a Assignment, stay []NodeID, f *Facts) []NodeID {
 	return out
 }
 
-// leads returns how long this node has led the group.
+// leads returns how long leader has led the group.
 func (p *Planner) leads(g GroupID, leader NodeID, now time.Duration) time.Duration {
 	l, ok := p.led[g]
 	if !ok || l.node != leader {
@@ -155,12 +154,12 @@ func (p *Planner) note(g GroupID, from NodeID, now time.Duration) {
 		hold = p.cfg.Damp
 	}
 	p.moved[g] = movedAt{now, hold, from}
-	delete(p.led, g) // the new leader gets its full time
+	delete(p.led, g) // restart the Adopt timer
 }
 
 // watch records the ring in which each group last changed. A leader's report from before that ring
 // is about an older table: a replica that it does not list may have been added since. A new planner
-// uses the present ring, which cannot be too early.
+// assumes that every group changed in the current ring, which errs on the safe side.
 func (p *Planner) watch(r *Ring) {
 	for g := range GroupID(len(r.shards) + 1) {
 		a := r.groupRef(g)
@@ -170,8 +169,8 @@ func (p *Planner) watch(r *Ring) {
 	}
 }
 
-// sameReplicas compares what a group's leader has to bring about. The preferred replica does not
-// matter for that.
+// sameReplicas reports whether x and y have the same replicas in the same roles. It ignores their
+// order, which does not affect the group's configuration.
 func sameReplicas(x, y []Replica) bool {
 	return len(x) == len(y) &&
 		!slices.ContainsFunc(x, func(rep Replica) bool { return !slices.Contains(y, rep) })

@@ -9,16 +9,16 @@ import (
 // maxAddr is the longest address in bytes.
 const maxAddr = 255
 
-// MemberState is what the cluster intends for a member. The numbers are on disks, so they never
-// change, and new ones are higher.
+// MemberState is what the cluster intends for a member. The values are stored on disk, so they
+// never change; new ones go at the end.
 type MemberState uint8
 
 const (
 	Up      MemberState = iota // it has its share of the replicas
 	Joining                    // admitted; its replicas are being filled
 	Leaving                    // asked to leave: it is removed when its replicas have moved
-	// Lost members are dead for too long, or were given up by command. They are treated as Leaving,
-	// without expecting anything from them.
+	// Lost members have been dead for too long, or were removed by an operator. They are treated
+	// like Leaving members, but are not expected to respond.
 	Lost
 )
 
@@ -50,8 +50,8 @@ type Member struct {
 	State      MemberState
 }
 
-// Role is what the ring wants a replica to be in its group. The numbers are on disks, so they never
-// change, and new ones are higher.
+// Role is what the ring wants a replica to be in its group. The values are stored on disk, so they
+// never change; new ones go at the end.
 type Role uint8
 
 const (
@@ -130,10 +130,10 @@ func (r *Ring) Shards() int { return len(r.shards) }
 // on each.
 func (r *Ring) Replicas() int { return r.replicas }
 
-// Members are in ascending order of their IDs.
+// Members returns the members, sorted by ID.
 func (r *Ring) Members() []Member { return r.members }
 
-// Member returns the member with an ID.
+// Member returns the member with the given ID.
 func (r *Ring) Member(id NodeID) (Member, bool) {
 	i, ok := slices.BinarySearchFunc(r.members, id,
 		func(m Member, id NodeID) int { return compare(m.ID, id) })
@@ -225,7 +225,7 @@ func (r *Ring) assign(nodes []NodeID) Assignment {
 	return a
 }
 
-// check checks the rules that every ring must obey. Decode relies on it too.
+// check verifies the invariants of a ring. Decode relies on it too.
 func (r *Ring) check() error {
 	switch {
 	case r.cluster.IsZero():
@@ -241,11 +241,11 @@ func (r *Ring) check() error {
 	}
 	for i, m := range r.members {
 		if m.ID == 0 || (i > 0 && r.members[i-1].ID >= m.ID) {
-			return fmt.Errorf("ring: member %s is out of order, twice there or zero", m.ID)
+			return fmt.Errorf("ring: member %s is out of order, duplicated or zero", m.ID)
 		}
 		if m.Addr == "" || len(m.Addr) > maxAddr || len(m.GossipAddr) > maxAddr {
-			return fmt.Errorf("ring: member %s has no address, or one longer than %d bytes", m.ID,
-				maxAddr)
+			return fmt.Errorf("ring: member %s has no address, or one longer than %d bytes",
+				m.ID, maxAddr)
 		}
 		if m.State > Lost {
 			return fmt.Errorf("ring: member %s is in state %d, which this version does not know",
@@ -265,12 +265,12 @@ func (r *Ring) check() error {
 
 func (r *Ring) checkAssignment(what string, a Assignment) error {
 	if len(a.Replicas) == 0 || a.Replicas[0].Role != Voter {
-		return fmt.Errorf("ring: %s has no replica, or its first is no voter", what)
+		return fmt.Errorf("ring: %s has no replica, or its first is not a voter", what)
 	}
 	for i, rep := range a.Replicas {
 		if _, ok := r.Member(rep.Node); !ok {
-			return fmt.Errorf("ring: %s: replica %d is on node %s, which is no member", what,
-				rep.ID, rep.Node)
+			return fmt.Errorf("ring: %s: replica %d is on node %s, which is no member",
+				what, rep.ID, rep.Node)
 		}
 		if rep.ID == 0 || rep.ID >= r.nextReplica {
 			return fmt.Errorf("ring: %s: replica ID %d was never handed out", what, rep.ID)

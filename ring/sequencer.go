@@ -18,19 +18,19 @@ type Report struct {
 	Member Member // its State is ignored
 	Epoch  Epoch  // of the newest ring that it knows
 	Groups []GroupReport
-	// Refused is set by Hear: the groups about which this member cannot know what it reports.
+	// Refused is set by Hear. It lists the groups whose reports were rejected as impossible.
 	Refused []GroupID
 }
 
-// mostTerms is more elections than any group has. A report with a higher term would make all later
+// mostTerms is a term that no group ever reaches. A report with a higher term would make all later
 // ones look old.
 const mostTerms = 1 << 48
 
 // Errors of Hear.
 var (
-	ErrNoMember = errors.New("ring: the report comes from nobody that the ring knows")
+	ErrNoMember = errors.New("ring: the report comes from a node that is not in the ring")
 	ErrBehind   = errors.New(
-		"ring: whoever reports knows a newer ring: another sequencer has made that",
+		"ring: the reporting node knows a newer ring, made by another sequencer",
 	)
 )
 
@@ -88,9 +88,9 @@ func (q *Sequencer) Current() *Ring { return q.current }
 
 // Hear handles a member's report. It returns ErrBehind if the member knows a newer ring. Then
 // another sequencer has taken over, and this one's decisions no longer count; above all, it must
-// not tell anybody that they are no member. It returns ErrNoMember if the ring does not have the
-// member. If the member has a new address or a new process, news is set, and the ring must be
-// changed with [Ring.Update]. Committed must have been called.
+// not tell a node that it is not a member. It returns ErrNoMember if the ring does not have the
+// member. If the member has a new address or a new process, Hear returns it as news, and the caller
+// must change the ring with [Ring.Update]. Committed must have been called.
 func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err error) {
 	if rep.Epoch > q.current.Epoch() {
 		return nil, ErrBehind

@@ -19,8 +19,8 @@ type stepper struct {
 // prefersMax limits how many shards change their preferred owner in one ring.
 const prefersMax = 16
 
-// count counts what is being filled. A learner on a dead node does not count for its group: nothing
-// is sent to it, so it must not delay others.
+// count counts the learners on each node, and the groups that have one. A learner on a dead node
+// does not count for its group: nothing is sent to it, so it must not delay others.
 func (s *stepper) count() {
 	for g := range GroupID(len(s.n.shards) + 1) {
 		a := s.n.groupRef(g)
@@ -83,8 +83,8 @@ func settled(a *Assignment, gf *GroupFacts) bool {
 	return voters == len(gf.Voters) && learners == len(gf.Learners)
 }
 
-// cancel gives up learners that are no longer wanted. They have no vote, so there is nothing to
-// wait for.
+// cancel retires learners that are no longer wanted. They have no vote, so there is nothing to wait
+// for.
 func (s *stepper) cancel(g GroupID, a *Assignment, want []NodeID) {
 	for i := range a.Replicas {
 		if rep := &a.Replicas[i]; rep.Role == Learner && !slices.Contains(want, rep.Node) {
@@ -127,8 +127,8 @@ func (s *stepper) drop(g GroupID, a *Assignment, gf *GroupFacts) (some bool) {
 	return some
 }
 
-// promote gives filled learners a vote. In the same change of the group, as many unwanted voters
-// leave.
+// promote gives filled learners a vote. In the same change of the group, up to the same number of
+// unwanted voters leave.
 func (s *stepper) promote(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts) bool {
 	trial, some := slices.Clone(a.Replicas), 0
 	for i := range trial {
@@ -203,8 +203,7 @@ func (s *stepper) join(g GroupID, a *Assignment, want []NodeID) (some bool) {
 	busy := s.fills(a)
 	for _, node := range want {
 		if _, there := a.On(node); there || !s.alive(node) || s.filling[node] >= s.p.cfg.PerNode ||
-			len(a.Replicas) >= maxCopies ||
-			(!busy && s.groups >= s.p.cfg.Moves) {
+			len(a.Replicas) >= maxCopies || (!busy && s.groups >= s.p.cfg.Moves) {
 			continue
 		}
 		if !busy {
@@ -220,7 +219,7 @@ func (s *stepper) join(g GroupID, a *Assignment, want []NodeID) (some bool) {
 	return some
 }
 
-// newID returns a new replica ID. It was never used before in any group. Otherwise two replicas
+// newID returns a new replica ID. No group has used it before. If IDs were reused, two replicas
 // could vote as one.
 func (s *stepper) newID() ReplicaID {
 	if mutReusedID() {
@@ -235,7 +234,8 @@ func (s *stepper) newID() ReplicaID {
 	return id
 }
 
-// prefer prefers the wanted owner, or the node that has taken over the group.
+// prefer changes the preferred owner to the wanted one, or to the node that has taken over the
+// group.
 func (s *stepper) prefer(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts,
 	led time.Duration) bool {
 	first := a.Replicas[0].Node
