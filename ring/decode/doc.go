@@ -1,3 +1,3 @@
 // Package decode reads the binary forms of rings, logs and messages between nodes. They consist of
-// numbers, and of bytes that follow their length.
+// integers and length-prefixed byte strings.
 package decode

@@ -6,8 +6,8 @@ import (
 )
 
 // Reader decodes bytes step by step. After the first error it returns only zero values, so the
-// caller can check for an error once, at the end. The bytes need not be trusted. A Reader allocates
-// nothing, and its results alias the bytes.
+// caller can check for an error once, at the end. It is safe on untrusted input. A Reader allocates
+// nothing, and its results alias the input.
 type Reader struct {
 	Rest []byte // not read yet
 	Err  error
@@ -62,9 +62,9 @@ func (r *Reader) Uvarint() uint64 {
 // Bytes reads a length and then that many bytes.
 func (r *Reader) Bytes() []byte { return r.Take(r.Uvarint()) }
 
-// Count reads the number of items that follow. There may be at most most items, and each needs at
-// least size bytes. So if the caller allocates memory for all of them, that is in proportion to the
-// bytes.
+// Count reads the number of items that follow. It fails if the number exceeds most, or if the
+// remaining input cannot hold that many items of size bytes. So the caller can allocate them all:
+// the memory is proportional to the input.
 func (r *Reader) Count(what string, most, size uint64) int {
 	n := r.Uvarint()
 	if most = min(most, uint64(len(r.Rest))/size); n > most {
