@@ -16,11 +16,11 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
-// Connections open the connections of a transport that has no packets of its own, as TLS has none.
+// Connections configures a transport that has streams but no datagrams, such as TLS.
 type Connections struct {
 	Listener net.Listener
-	// Accept secures an accepted connection, which has a deadline. If it returns an error together
-	// with a connection, the error is sent on that, and nothing else.
+	// Accept secures an accepted connection, whose deadline is already set. If it returns both a
+	// connection and an error, the transport sends the error on that connection and closes it.
 	Accept func(net.Conn) (net.Conn, error)
 	// Dial returns a secured connection.
 	Dial   func(ctx context.Context, addr string) (net.Conn, error)
@@ -34,8 +34,8 @@ const (
 )
 
 const (
-	packetTime = 2 * time.Second // to connect for packets, and to write some
-	packetIdle = time.Minute     // until a connection without packets is closed
+	packetTime = 2 * time.Second // timeout of a dial or write for packets
+	packetIdle = time.Minute     // idle timeout of a packet connection
 	retryTime  = 200 * time.Millisecond
 	// packetsMost is how many packets may wait for a connection. Gossip repeats lost packets.
 	packetsMost = 64
@@ -46,7 +46,7 @@ type connected struct {
 	Connections
 	packets chan *memberlist.Packet
 	streams chan net.Conn
-	serving chan struct{} // holds a value for each stream being served
+	serving chan struct{} // semaphore: one slot per stream being served
 	unknown *strangers
 	ctx     context.Context // ends with Shutdown
 	stop    context.CancelFunc
@@ -56,7 +56,7 @@ type connected struct {
 }
 
 // OverConnections returns a transport for Config.Transport. Packets to a node share one connection,
-// which is made for the first of them. They are lost while the node cannot be reached, as over UDP.
+// which the first packet opens. Packets are lost while the node cannot be reached, as over UDP.
 func OverConnections(c Connections) memberlist.NodeAwareTransport {
 	t := &connected{
 		Connections: c,
@@ -131,7 +131,7 @@ func (t *connected) serve(raw net.Conn) {
 
 // refuse sends an error as memberlist does, so that the other node can log it.
 func refuse(nc net.Conn, why error) {
-	const errMsg = 13 // memberlist's type of a message that is an error
+	const errMsg = 13 // memberlist's message type for errors
 	b, err := msgpack.Marshal(map[string]string{"Error": why.Error()})
 	if err != nil {
 		return
@@ -142,7 +142,7 @@ func refuse(nc net.Conn, why error) {
 	}
 }
 
-// pass gives a stream to memberlist when there is a place for it.
+// pass gives a stream to memberlist when a slot is free.
 func (t *connected) pass(nc net.Conn) bool {
 	select {
 	case t.serving <- struct{}{}:
@@ -190,7 +190,7 @@ func (t *connected) WriteTo(b []byte, addr string) (time.Time, error) {
 	return t.WriteToAddress(b, memberlist.Address{Addr: addr})
 }
 
-// WriteToAddress never waits.
+// WriteToAddress never blocks.
 func (t *connected) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	if len(b) > 1<<16-1 {
 		return time.Time{}, fmt.Errorf("gossip: a packet of %d bytes", len(b))
@@ -212,12 +212,12 @@ func (t *connected) WriteToAddress(b []byte, a memberlist.Address) (time.Time, e
 	return time.Now(), nil
 }
 
-// send sends packets to an address until none have come for a while, or the connection breaks.
+// send sends packets to an address until the connection has been idle for packetIdle, or breaks.
 func (t *connected) send(addr string, queue chan []byte) {
 	err := t.sendOver(addr, queue)
 	if err != nil && t.ctx.Err() == nil {
 		t.Logger.Debug("gossip packets are lost", "to", addr, "error", err)
-		pause(t.ctx, retryTime) // an address that refuses must not be dialed for each packet
+		pause(t.ctx, retryTime) // back off, or every packet would dial again
 	}
 	t.mu.Lock()
 	delete(t.senders, addr)
@@ -254,7 +254,7 @@ func (t *connected) sendOver(addr string, queue <-chan []byte) error {
 	}
 }
 
-// open connects, and says what for.
+// open dials addr and sends kind as the first byte.
 func (t *connected) open(addr string, limit time.Duration, kind byte) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, limit)
 	defer cancel()
@@ -285,7 +285,7 @@ func (t *connected) DialAddressTimeout(a memberlist.Address,
 func (t *connected) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	here, ok := t.Listener.Addr().(*net.TCPAddr)
 	if !ok {
-		return nil, 0, fmt.Errorf("gossip: %s is no TCP address", t.Listener.Addr())
+		return nil, 0, fmt.Errorf("gossip: %s is not a TCP address", t.Listener.Addr())
 	}
 	if ip == "" {
 		return here.IP, here.Port, nil

@@ -32,12 +32,12 @@ type gated struct {
 	gate    Gate
 	packets chan *memberlist.Packet
 	streams chan net.Conn
-	serving chan struct{} // holds a value for each stream being served
+	serving chan struct{} // semaphore: one slot per stream being served
 	unknown *strangers
 	done    chan struct{}
 }
 
-// served is a stream that frees its place when it is closed.
+// served is a stream that frees its slot when it is closed.
 type served struct {
 	net.Conn
 	end func()
@@ -87,7 +87,7 @@ func newGated(mc *memberlist.Config, gate Gate, log *slog.Logger) (*gated, error
 	return t, nil
 }
 
-// pass passes on what arrives from the network, until Shutdown.
+// pass forwards incoming packets and streams until Shutdown.
 func (t *gated) pass() {
 	for {
 		select {
@@ -108,8 +108,8 @@ func (t *gated) pass() {
 	}
 }
 
-// serve passes a stream to memberlist when it has begun and there is a place for it. memberlist
-// closes each stream within its own time limit.
+// serve passes a stream to memberlist when its first byte has arrived and a slot is free.
+// memberlist closes each stream within its own timeout.
 func (t *gated) serve(raw net.Conn) {
 	leave := t.unknown.enter(raw)
 	if leave == nil {
@@ -155,7 +155,7 @@ func (t *gated) DialTimeout(addr string, timeout time.Duration) (net.Conn, error
 }
 
 // DialAddressTimeout connects even while the gate is closed. The stream is then silent until
-// memberlist's own time limits end it.
+// memberlist's own timeouts end it.
 func (t *gated) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	nc, err := t.NetTransport.DialAddressTimeout(a, timeout)
 	if err != nil {

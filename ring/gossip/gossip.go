@@ -27,7 +27,7 @@ type Config struct {
 	Meta      Meta
 	Bind      string          // HOST:PORT for TCP and UDP; port 0 means any free port
 	Advertise string          // HOST:PORT as others reach it; empty means Bind
-	Seeds     []string        // addresses that are tried again and again
+	Seeds     []string        // addresses to join; retried indefinitely
 	Known     func() []string // returns more addresses to try; may be nil
 	Logger    *slog.Logger
 	Fast      bool // timing for a single machine: deaths are noticed in about a second
@@ -63,7 +63,7 @@ type Gossip struct {
 	list    *memberlist.Memberlist
 	addr    string
 	changed chan struct{}
-	told    chan struct{} // gets a value when meta has changed
+	told    chan struct{} // signalled when meta has changed
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 
@@ -76,7 +76,7 @@ type Gossip struct {
 	foreign error // the last refusal of a node from another cluster
 }
 
-// move is a node heard at another address than the one in the view.
+// move is a node heard at a different address from the one in the view.
 type move struct {
 	Member
 	since  time.Time // first heard there
@@ -140,11 +140,11 @@ func begin(cfg Config) (*Gossip, error) {
 	return g, nil
 }
 
-// Addr returns the address that others are told.
+// Addr returns the address that this node advertises.
 func (g *Gossip) Addr() string { return g.addr }
 
-// Changed gets a value after the view has changed. A slow reader may miss intermediate views, but
-// never the newest.
+// Changed returns a channel that receives a value after the view has changed. A slow reader may
+// miss intermediate views, but never the newest.
 func (g *Gossip) Changed() <-chan struct{} { return g.changed }
 
 // View returns the newest view.
@@ -216,8 +216,7 @@ func (g *Gossip) update(change func(*Meta)) {
 }
 
 // spread passes changed metadata to memberlist. Only one goroutine does that. With two updates at
-// once, memberlist might keep the older metadata. An update may also take all of the time allowed
-// for it.
+// once, memberlist might keep the older metadata. An update may also block until its timeout.
 func (g *Gossip) spread(ctx context.Context) {
 	for {
 		select {
@@ -230,9 +229,9 @@ func (g *Gossip) spread(ctx context.Context) {
 	}
 }
 
-// Close stops gossiping. Other nodes see that as a death, so call Leave first for a clean end.
-// Close does not wait for addresses that are being tried, because a silent one would take ten
-// seconds.
+// Close stops gossiping. Other nodes see that as a death, so call Leave first for a clean shutdown.
+// Close does not wait for join attempts, because an unresponsive address takes ten seconds to time
+// out.
 func (g *Gossip) Close() error {
 	g.cancel()
 	err := g.list.Shutdown()
@@ -281,10 +280,10 @@ func (g *Gossip) removeMember(n *memberlist.Node) {
 	g.signal()
 }
 
-// conflict handles a node heard at another address than the one that memberlist has. After an
+// conflict handles a node heard at a different address from the one that memberlist has. After an
 // ordinary move this ends within seconds. If both addresses remain, the data directory was copied,
-// or others cannot reach the node at the address that it announces. Like see, conflict runs under
-// memberlist's lock.
+// or others cannot reach the node at the address that it announces. Like updateMember, conflict
+// runs under memberlist's lock.
 func (g *Gossip) conflict(existing, other *memberlist.Node) {
 	m, err := member(other)
 	if err != nil {
@@ -354,20 +353,24 @@ func (g *Gossip) admits(n *memberlist.Node) error {
 	return nil
 }
 
-// foreignTo returns an error if theirs belongs to another cluster than this node. If this node has
-// no cluster, the members in view count in its place. The caller must hold the lock.
+// foreignTo returns an error if theirs belongs to a different cluster from this node. If this node
+// has no cluster, it compares with the members in view instead. The caller must hold the lock.
 func (g *Gossip) foreignTo(theirs Member) error {
 	if ours := g.meta.Cluster; ours == theirs.Meta.Cluster {
 		return nil
 	} else if !ours.IsZero() {
-		return fmt.Errorf("gossip: node %s at %s belongs to cluster %s, and this one to %s: take its address out of --join",
-			theirs.ID, theirs.Gossip, theirs.Meta.Cluster, ours)
+		return fmt.Errorf(
+			"gossip: node %s at %s belongs to cluster %s, and this one to %s: "+
+				"take its address out of --join",
+			theirs.ID, theirs.Gossip, theirs.Meta.Cluster, ours,
+		)
 	}
 	for _, m := range g.members {
 		if ours := m.Meta.Cluster; m.ID != theirs.ID && !ours.IsZero() &&
 			ours != theirs.Meta.Cluster {
 			return fmt.Errorf(
-				"--join leads to two clusters: node %s at %s belongs to %s, and node %s at %s to %s: name nodes of one of them",
+				"--join leads to two clusters: node %s at %s belongs to %s, "+
+					"and node %s at %s to %s: name nodes of one of them",
 				m.ID, m.Gossip, ours, theirs.ID, theirs.Gossip, theirs.Meta.Cluster,
 			)
 		}

@@ -12,19 +12,20 @@ import (
 	"time"
 )
 
-// How often addresses are tried.
+// Timing and limits of join attempts.
 const (
-	joinFirst = 100 * time.Millisecond // after the first attempts; doubles up to joinAlone
-	// joinAlone is for a node that sees no other member, or of which others have an old address.
+	joinFirst = 100 * time.Millisecond // first retry interval; doubles up to joinAlone
+	// joinAlone is the longest retry interval while this node sees no other member, or while other
+	// members still have its old address.
 	joinAlone   = time.Second
-	joinAtOnce  = 32              // attempts at the same time
-	resolveTime = 5 * time.Second // to resolve the name of a seed
-	silentFirst = time.Second     // when a lonely node first warns; then ever more rarely
+	joinAtOnce  = 32              // concurrent attempts
+	resolveTime = 5 * time.Second // timeout for resolving a seed's name
+	silentFirst = time.Second     // delay of an isolated node's first warning; then doubles
 	silentMost  = 15 * time.Minute
 	movedTime   = 30 * time.Second // until every member knows a new address
 )
 
-// joiner knows which addresses are being tried. The mutex of Gossip guards its fields.
+// joiner tracks which addresses are being tried. The mutex of Gossip guards its fields.
 type joiner struct {
 	ever      map[string]bool // all gossip addresses seen so far
 	trying    map[string]bool // addresses being tried now
@@ -34,12 +35,13 @@ type joiner struct {
 	contested time.Time       // when another node last had an old address of this one
 }
 
-// SeedsTried is closed when every seed has answered or failed to answer once.
+// SeedsTried returns a channel that is closed when every seed has answered or failed to answer
+// once.
 func (g *Gossip) SeedsTried() <-chan struct{} { return g.join.allTried }
 
 // rejoin keeps trying the seeds and all known addresses that are not in view, because memberlist
 // never reconnects two sides that have forgotten each other. It does not wait for an attempt to
-// end: a silent address takes ten seconds, and the next one may be alive.
+// end: an unresponsive address takes ten seconds to time out, and the next one may be alive.
 func (g *Gossip) rejoin(ctx context.Context) {
 	wait := joinFirst
 	warn := silence{since: time.Now()}
@@ -66,9 +68,10 @@ func (g *Gossip) rejoin(ctx context.Context) {
 	}
 }
 
-// silence says when to warn that nobody answers: after a second, and then less and less often.
+// silence schedules the warnings that no other node responds: after a second, and then less and
+// less often.
 type silence struct {
-	since time.Time // zero if it has not begun
+	since time.Time // start of the current interval; zero before the first
 	next  time.Duration
 }
 
@@ -83,8 +86,8 @@ func (s *silence) due(now time.Time) bool {
 	return true
 }
 
-// warnAlone warns that nobody answers. A member also tries the last addresses of the others. If all
-// of them have moved, only --join can give it a new one.
+// warnAlone warns that no other node responds. A member also tries the last addresses of the
+// others. If all of them have moved, only --join can give it a new one.
 func (g *Gossip) warnAlone(err error) {
 	g.mu.Lock()
 	member := !g.meta.Cluster.IsZero()
@@ -92,12 +95,14 @@ func (g *Gossip) warnAlone(err error) {
 	switch {
 	case member:
 		g.log.Warn(
-			"no other member answers where it was; if they have new addresses, start this node with --join and the new --gossip address of one",
+			"no other member answers where it was; "+
+				"if they have new addresses, start this node with --join and the new "+
+				"--gossip address of one",
 			"error", lastLine(err),
 		)
 	case len(g.cfg.Seeds) > 0:
-		g.log.Warn("no seed answers; waiting, and trying again", "seeds",
-			strings.Join(g.cfg.Seeds, ","), "error", lastLine(err))
+		g.log.Warn("no seed answers; waiting, and trying again",
+			"seeds", strings.Join(g.cfg.Seeds, ","), "error", lastLine(err))
 	}
 }
 
@@ -160,8 +165,8 @@ func (g *Gossip) try(ctx context.Context, target string) {
 	var wg sync.WaitGroup
 	for i, a := range addrs {
 		g.mu.Lock()
-		skip := a != target &&
-			(a == g.addr || g.inView(a)) // a seed's name leads to a member in view
+		// A seed's name may resolve to this node or to a member in view.
+		skip := a != target && (a == g.addr || g.inView(a))
 		g.mu.Unlock()
 		if !skip {
 			wg.Go(func() { _, errs[i] = g.list.Join([]string{a}) })
@@ -181,7 +186,7 @@ func (g *Gossip) try(ctx context.Context, target string) {
 }
 
 // checkTried closes allTried when every seed was tried. The caller must hold the lock, unless g is
-// still private.
+// not shared yet.
 func (g *Gossip) checkTried() {
 	for _, s := range g.cfg.Seeds {
 		if !g.join.tried[s] && s != g.addr {

@@ -14,14 +14,16 @@ import (
 )
 
 // bindError names the flag that changes a port in use. An error about a wrong address already names
-// its flag. It has to read the text: memberlist formats the cause with %v, so errors.Is finds none.
+// its flag. bindError has to match on the error's text: memberlist formats the cause with %v, so
+// errors.Is finds none.
 func bindError(bind string, err error) error {
 	switch {
 	case strings.HasPrefix(err.Error(), "--"):
 		return err
 	case strings.Contains(err.Error(), "address already in use"):
 		return fmt.Errorf(
-			"--gossip %s: the port is in use by another process: stop it, or give another address with --gossip",
+			"--gossip %s: the port is in use by another process: "+
+				"stop it, or give another address with --gossip",
 			bind,
 		)
 	}
@@ -32,8 +34,8 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc := memberlist.DefaultLANConfig()
 	if g.cfg.Fast {
 		mc = memberlist.DefaultLocalConfig()
-		mc.ProbeInterval, mc.ProbeTimeout, mc.SuspicionMult = 200*time.Millisecond,
-			100*time.Millisecond, 3
+		mc.ProbeInterval, mc.ProbeTimeout, mc.SuspicionMult =
+			200*time.Millisecond, 100*time.Millisecond, 3
 		mc.GossipToTheDeadTime = 2 * time.Second
 	}
 	host, port, err := hostPort(g.cfg.Bind)

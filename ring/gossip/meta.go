@@ -17,7 +17,8 @@ type Meta struct {
 	Epoch   ring.Epoch     // of the newest ring that it knows
 	Listen  string         // its --listen address, as others reach it
 	Version string         // of the build
-	// What cluster the node would form while it has none: see --bootstrap-expect.
+	// The settings of the cluster that the node would form while it has none: see
+	// --bootstrap-expect.
 	Expect, Shards, Replicas int
 	Timing                   string
 }
@@ -55,8 +56,8 @@ func decodeMeta(b []byte) (m Meta, err error) {
 		return m, errMeta
 	}
 	if b[0] != metaFormat {
-		return m, fmt.Errorf("gossip: metadata of format %d; this version reads format %d", b[0],
-			metaFormat)
+		return m, fmt.Errorf("gossip: metadata of format %d; this version reads format %d",
+			b[0], metaFormat)
 	}
 	copy(m.Cluster[:], b[1:])
 	b = b[1+len(m.Cluster):]

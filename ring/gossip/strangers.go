@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	acceptTime = 5 * time.Second  // for an accepted connection to show what it is
+	acceptTime = 5 * time.Second  // timeout for an accepted connection to identify itself
 	warnPause  = 10 * time.Second // between warnings
 
 	strangersMost    = 512
 	strangersMostPer = 64 // from one address
 )
 
-// strangers are the accepted connections that have not shown yet that they are another node's.
-// Their number is bounded, so that they cannot take the file descriptors of others.
+// strangers counts the accepted connections that are not yet known to come from a node. Their
+// number is bounded, so that they cannot exhaust the file descriptors.
 type strangers struct {
 	log *slog.Logger
 
@@ -37,7 +37,7 @@ func newStrangers(l *slog.Logger) *strangers {
 	return &strangers{log: l, from: make(map[netip.Addr]int)}
 }
 
-var errStrangers = errors.New("too many connections have not shown yet that they are a node's")
+var errStrangers = errors.New("too many connections have not yet identified themselves as nodes")
 
 // enter counts a connection until leave is called. If there are too many, it closes the connection
 // and returns nil.
@@ -73,7 +73,8 @@ func (s *strangers) refused(nc net.Conn, err error) {
 	s.warn("a gossip connection was refused", "from", nc.RemoteAddr().String(), err)
 }
 
-// warn logs at debug level if the last warning was recent, or if the network alone is the cause.
+// warn logs a warning. It uses debug level instead if the last warning was recent, or if err is an
+// ordinary network error.
 func (s *strangers) warn(msg, direction, addr string, err error) {
 	level := slog.LevelDebug
 	if !ofNetwork(err) {
@@ -115,7 +116,7 @@ func begun(nc net.Conn) (net.Conn, error) {
 	return begunConn{nc, r}, nc.SetDeadline(time.Time{})
 }
 
-// begunConn is a connection that was read through r.
+// begunConn is a connection whose reads go through the buffer r.
 type begunConn struct {
 	net.Conn
 	r *bufio.Reader
