@@ -43,8 +43,8 @@ func Compare(t *testing.T, file, got, want string) {
 	g, w := strings.Split(got, "\n"), strings.Split(want, "\n")
 	for i := range max(len(g), len(w)) {
 		if i >= len(g) || i >= len(w) || g[i] != w[i] {
-			t.Fatalf("%s:%d: got\n%s", file, i+1,
-				strings.Join(g[min(max(0, i-3), len(g)):min(len(g), i+4)], "\n"))
+			t.Fatalf("%s:%d: got\n%s",
+				file, i+1, strings.Join(g[min(max(0, i-3), len(g)):min(len(g), i+4)], "\n"))
 		}
 	}
 }
