@@ -43,7 +43,7 @@ const (
 	walBytesPerSync      = 512 << 10
 )
 
-// Options of an engine. The zero value has the defaults.
+// Options configures an engine. A zero field means the default.
 type Options struct {
 	FS            vfs.FS       // default: the operating system's
 	Logger        *slog.Logger // default: slog.Default()
@@ -52,9 +52,9 @@ type Options struct {
 	// JournalBytes limits the journal of the logs. Above the limit, entries that are still needed
 	// move to keys of their own, which costs more. Default 512 MiB.
 	JournalBytes int
-	// Fatal ends the process and must not return. After a failed fsync nobody knows what is on the
-	// disk, so the process must not continue. By default it logs the message and exits with status
-	// 1.
+	// Fatal ends the process and must not return. After a failed fsync the contents of the disk are
+	// unknown, so the process must not continue. By default it logs the message and exits with
+	// status 1.
 	Fatal func(msg string)
 }
 
@@ -240,8 +240,8 @@ func (e *Engine) Close() error {
 // Dir returns the data directory.
 func (e *Engine) Dir() string { return e.dir }
 
-// Fatal ends the process because of err and does not return. It is for errors after which nobody
-// knows what is on the disk.
+// Fatal ends the process because of err and does not return. It is for errors after which the
+// contents of the disk are unknown.
 func (e *Engine) Fatal(err error) {
 	if s := e.shortage(err); s != nil {
 		err = s
@@ -249,7 +249,7 @@ func (e *Engine) Fatal(err error) {
 	e.fatal(err.Error())
 }
 
-// Disk is the condition of the disk with the data directory.
+// Disk is the status of the disk that holds the data directory.
 type Disk struct {
 	Free, Total uint64        // bytes of the file system that this user may use; 0 if unknown
 	Stalled     time.Duration // how long the WAL's present write or sync has taken, or 0
@@ -261,7 +261,7 @@ func (d Disk) Low() bool { return d.Free < d.Total/20 && d.Free < lowBytes }
 // lowBytes is enough free space on any disk: a twentieth of a large disk lasts for weeks.
 const lowBytes = 10 << 30
 
-// Disk returns the condition of the disk without waiting for it.
+// Disk returns the status of the disk. It does not wait for writes in progress.
 func (e *Engine) Disk() Disk {
 	var d Disk
 	if at := e.disk.writing.Load(); at != 0 {
@@ -273,7 +273,7 @@ func (e *Engine) Disk() Disk {
 	return d
 }
 
-// Stats are figures about the database, for status and metrics.
+// Stats are statistics of the database, for status and metrics.
 type Stats struct {
 	DiskBytes      uint64 // all files
 	WALBytes       uint64 // live part of the WAL
@@ -283,7 +283,7 @@ type Stats struct {
 	CacheMisses    int64
 }
 
-// Stats returns the figures. After Close they are zero.
+// Stats returns the current statistics. After Close they are zero.
 func (e *Engine) Stats() Stats {
 	if !e.gate.enter() {
 		return Stats{}
@@ -300,8 +300,8 @@ func (e *Engine) Stats() Stats {
 	}
 }
 
-// pebbleLogger passes on what Pebble logs. Pebble calls Fatalf if a commit, the MANIFEST or a block
-// is bad, and relies on it not to return.
+// pebbleLogger forwards Pebble's log messages. Pebble calls Fatalf if a commit, the MANIFEST or a
+// block is bad, and relies on it not to return.
 type pebbleLogger struct{ e *Engine }
 
 func (l pebbleLogger) Infof(format string, args ...any) {
@@ -355,7 +355,8 @@ func (e *Engine) readFormat() (ring.NodeID, error) {
 		return 0, e.Damaged(fmt.Errorf("%s: %w", fileFormat, err))
 	case format != dataFormat:
 		return 0, fmt.Errorf(
-			"data directory %s has format %d, and this version reads format %d: run the version that wrote it",
+			"data directory %s has format %d, and this version reads format %d: "+
+				"run the version that wrote it",
 			e.dir, format, dataFormat,
 		)
 	}

@@ -17,8 +17,8 @@ const maxCommitBytes = 1 << 30
 // batchRetainBytes is the largest buffer that a batch keeps after Reset.
 const batchRetainBytes = 4 << 20
 
-// Committed is told when a batch has taken effect. durable says whether this batch, and everything
-// before it, is synced.
+// Committed is notified when a batch has taken effect. durable says whether this batch, and
+// everything before it, is synced.
 type Committed interface{ Committed(durable bool) }
 
 // Batch collects changes to many groups, which take effect together or not at all. Only one
@@ -168,7 +168,7 @@ func (b *Batch) DeleteEntries(g ring.GroupID, from, to uint64) {
 	}
 }
 
-// clearGroup removes everything of a group.
+// clearGroup removes the log and the state of a group.
 func (b *Batch) clearGroup(g ring.GroupID) {
 	for _, space := range [...]byte{spaceLog, spaceState} {
 		from := appendGroup(nil, space, g)

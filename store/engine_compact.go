@@ -7,16 +7,16 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// compactionPoll is how often a refused compaction is tried again, apart from whenever another one
-// ends.
+// compactionPoll is how often a refused compaction is retried. It is also retried whenever another
+// compaction ends.
 const compactionPoll = 100 * time.Millisecond
 
-// compactions schedules compactions. It allows as many at once as Pebble's own scheduler. That one
-// has a ticker that never stops. This one polls only while a refused compaction waits, so it does
-// not wake an idle node.
+// compactions schedules compactions. It allows as many at once as Pebble's own scheduler, whose
+// ticker never stops. This one polls only while a refused compaction waits, so it does not wake an
+// idle node.
 type compactions struct {
 	db   pebble.DBForCompaction // set before any other call
-	poke chan struct{}          // a compaction may be allowed now; has room for one value
+	poke chan struct{}          // a compaction may be allowed now; capacity 1
 	stop chan struct{}
 	done chan struct{}
 
@@ -61,7 +61,7 @@ func (c *compactions) Register(_ int, db pebble.DBForCompaction) {
 	go c.run()
 }
 
-// Unregister implements pebble.CompactionScheduler. It returns when no more compaction can start.
+// Unregister implements pebble.CompactionScheduler. It returns when no more compactions can start.
 func (c *compactions) Unregister() {
 	c.mu.Lock()
 	c.over = true
@@ -87,7 +87,7 @@ func (c *compactions) UpdateGetAllowedWithoutPermission() {
 	}
 }
 
-// reserve reserves a place for a compaction, and reports whether one was free.
+// reserve reserves a slot for a compaction, and reports whether one was free.
 func (c *compactions) reserve() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

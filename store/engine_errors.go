@@ -14,13 +14,16 @@ import (
 // ErrClosed is returned by every method of a closed engine.
 var ErrClosed = errors.New("store: the engine is closed")
 
-// keepRemedy says what to do with a data directory that cannot be used. It must never advise to
-// empty or remove it. If the other replicas are lost too, it has the only copy.
-const keepRemedy = "keep it, as it may hold the only copy of something; if `ringfence status` shows that the other nodes serve all shards, " +
-	"start this node with another, empty --data and with --join: it comes back as a new node, and the others fill it"
+// keepRemedy says what to do with a data directory that cannot be used. It must never advise
+// emptying or removing it: if the other replicas are lost too, the directory holds the only copy.
+const keepRemedy = "keep it, as it may hold the only copy of something; " +
+	"if `ringfence status` shows that the other nodes serve all shards, " +
+	"start this node with another, empty --data and with --join: " +
+	"it comes back as a new node, and the others fill it"
 
-// shortages are the errors that say nothing about the data: the machine lacks something or refuses
-// it. The directory is undamaged, and the node can use it again once the cause is removed.
+// shortages are the errors that say nothing about the data: the machine is out of a resource, or
+// denies access. The directory is undamaged, and the node can use it again once the cause is
+// removed.
 var shortages = []struct {
 	err          error
 	what, remedy string
@@ -101,7 +104,7 @@ func (e *Engine) shortage(err error) error {
 	return nil
 }
 
-// openError tells the operator why the data directory cannot be used, and what to do. It speaks of
+// openError tells the operator why the data directory cannot be used, and what to do. It reports
 // damage only if Pebble is certain.
 func (e *Engine) openError(err error) error {
 	switch {
@@ -109,7 +112,8 @@ func (e *Engine) openError(err error) error {
 		return e.shortage(err)
 	case strings.Contains(err.Error(), "unknown format major version"): // no error value
 		return fmt.Errorf(
-			"data directory %s was written by a newer version: run that version, which cannot be undone: %w",
+			"data directory %s was written by a newer version: "+
+				"run that version, because an upgrade cannot be undone: %w",
 			e.dir, err,
 		)
 	case pebble.IsCorruptionError(err),
@@ -124,7 +128,7 @@ func (e *Engine) openError(err error) error {
 }
 
 // Damaged explains err, which came up when stored data was read or decoded: what is stored differs
-// from what was written. If the read failed because the machine lacks something, it says that
+// from what was written. If the read failed because of one of the shortages, Damaged reports that
 // instead.
 func (e *Engine) Damaged(err error) error {
 	if errors.Is(err, ErrClosed) {

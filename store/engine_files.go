@@ -73,11 +73,12 @@ func (e *Engine) checkForeign() error {
 			return nil
 		}
 	}
-	// A new volume has this directory from its file system.
+	// The file system creates this directory on a new volume.
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" })
 	if len(names) > 0 {
 		return fmt.Errorf(
-			"data directory %s is not empty and holds no Ringfence data (%q is in it): give an empty or a new one with --data",
+			"data directory %s is not empty and holds no Ringfence data (%q is in it): "+
+				"give an empty or a new one with --data",
 			e.dir, names[0],
 		)
 	}

@@ -121,7 +121,8 @@ func (e *Engine) CreateReplica(g ring.GroupID, id ring.ReplicaID, fill func(b *B
 		)
 	case id < have.MinNext && !mutNoTombstone():
 		return fmt.Errorf(
-			"store: %v: replica %d has been here and is gone for ever; the next one must be %d or higher",
+			"store: %v: replica %d has been here and is gone for ever; "+
+				"the next one must be %d or higher",
 			g, id, have.MinNext,
 		)
 	}
@@ -132,8 +133,8 @@ func (e *Engine) CreateReplica(g ring.GroupID, id ring.ReplicaID, fill func(b *B
 }
 
 // RemoveReplica removes the group's replica with its log and state, durably. It leaves a tombstone,
-// so that no replica with an ID below minNext can be created here again. Nobody may use the
-// replica's log and state afterwards.
+// so that no replica with an ID below minNext can be created here again. The replica's log and
+// state must not be used afterwards.
 func (e *Engine) RemoveReplica(g ring.GroupID, minNext ring.ReplicaID) error {
 	e.admin.Lock()
 	defer e.admin.Unlock()
@@ -141,18 +142,15 @@ func (e *Engine) RemoveReplica(g ring.GroupID, minNext ring.ReplicaID) error {
 	if err != nil {
 		return err
 	}
-	return e.replaceReplica(
-		ReplicaRecord{
-			Group:      g,
-			MinNext:    max(minNext, have.MinNext),
-			generation: have.generation + 1,
-		},
-		nil,
-	)
+	return e.replaceReplica(ReplicaRecord{
+		Group:      g,
+		MinNext:    max(minNext, have.MinNext),
+		generation: have.generation + 1,
+	}, nil)
 }
 
-// replaceReplica removes everything of a group and writes its new record, in one batch. The caller
-// must hold e.admin.
+// replaceReplica removes the log and the state of a group and writes its new record, in one batch.
+// The caller must hold e.admin.
 func (e *Engine) replaceReplica(r ReplicaRecord, fill func(b *Batch)) error {
 	b := e.NewBatch()
 	defer b.Close()

@@ -20,9 +20,9 @@ import (
 // unlocked a mutex that its callers unlock again. The process would die with "unlock of unlocked
 // mutex", which cannot be recovered and does not mention a full disk.
 //
-// If a flush or compaction fails, Pebble repeats it at once, hundreds of times a second, without
-// end. Whatever waits for it waits for ever, including Open. The guard delays each new attempt, and
-// ends the process if flushes keep failing: see createTable.
+// If a flush or compaction fails, Pebble retries it at once, hundreds of times a second, and never
+// gives up. Every operation that depends on it hangs, including Open. The guard delays each new
+// attempt, and ends the process if flushes keep failing: see createTable.
 //
 // Before a marker file changes, the guard makes file names durable: see syncNames.
 type diskGuard struct {
@@ -45,9 +45,9 @@ type failure struct {
 const (
 	// retryPause is how long the next table waits after a failure.
 	retryPause = 200 * time.Millisecond
-	// flushPatience is how long flushes may fail before the process ends. A short shortage passes,
-	// for example when unused files are removed or connections end. In a long one the memtables
-	// fill up, and then commits no longer return.
+	// flushPatience is how long flushes may fail before the process ends. A brief shortage may
+	// pass, for example when unused files are removed or connections close. During a long one the
+	// memtables fill up, and commits block.
 	flushPatience = 5 * time.Second
 	// reportPause is the time between two log lines about failed flushes and compactions.
 	reportPause = time.Minute
@@ -72,8 +72,8 @@ func (g *diskGuard) backgroundError(err error) {
 		return
 	}
 	g.reported.Store(clock())
-	g.log.Error("the database cannot write or merge its tables; it tries again", "error",
-		err.Error()) // printing err itself would add a stack trace
+	g.log.Error("the database cannot write or merge its tables; it tries again",
+		"error", err.Error()) // printing err itself would add a stack trace
 }
 
 // flushEnd is called when a flush ends.

@@ -14,10 +14,10 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// A history is stored as a head and two rings of rows. Row n replaces row n − HistoryTenures (or
-// HistoryCheckpoints), so nothing has to be deleted. The head may be older than the rows. Then the
-// log is read again from the head on, and the same rows are written again; only their times may
-// differ.
+// A history is stored as a head and two circular buffers of rows. Row n replaces row n −
+// HistoryTenures (or HistoryCheckpoints), so nothing has to be deleted. The head may be older than
+// the rows. Then the log is read again from the head on, and the same rows are written again; only
+// their times may differ.
 const (
 	rowTenure     byte = 1
 	rowCheckpoint byte = 2
@@ -28,17 +28,16 @@ func appendHistoryRow(b []byte, g ring.GroupID, kind byte, slot uint64) []byte {
 	return binary.BigEndian.AppendUint16(b, uint16(slot))
 }
 
-// sealed puts a CRC-32C of key and value before the value. So a correct value under a wrong key is
-// found as well as a damaged value.
+// sealed puts a CRC-32C of key and value before the value. This detects both a damaged value and an
+// intact value under the wrong key.
 func sealed(key, value []byte) []byte {
 	sum := crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, value)
 	return append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(value)), sum), value...)
 }
 
 func unsealed(key, v []byte) ([]byte, error) {
-	if len(v) < 4 ||
-		crc32.Update(crc32.Checksum(key, castagnoli), castagnoli,
-			v[4:]) != binary.BigEndian.Uint32(v) {
+	if len(v) < 4 || crc32.Update(crc32.Checksum(key, castagnoli), castagnoli, v[4:]) !=
+		binary.BigEndian.Uint32(v) {
 		return nil, errors.New("its checksum is wrong")
 	}
 	return v[4:], nil

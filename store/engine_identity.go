@@ -69,10 +69,8 @@ func (e *Engine) loadIdentity(known ring.NodeID) error {
 	}
 	switch {
 	case known != 0 && e.identity.Node != known:
-		return e.Damaged(
-			fmt.Errorf("it belongs to node %v, but its database is that of node %v", known,
-				e.identity.Node),
-		)
+		return e.Damaged(fmt.Errorf("it belongs to node %v, but its database is that of node %v",
+			known, e.identity.Node))
 	case known != 0:
 		return nil
 	case !ok:
@@ -141,12 +139,14 @@ func (e *Engine) SetCluster(c ring.ClusterID, shards, replicas int, timing strin
 		return nil
 	case have.Cluster != c:
 		return fmt.Errorf(
-			"data directory %s belongs to cluster %v, not %v: use that cluster's addresses, or another, empty --data to join as a new node",
+			"data directory %s belongs to cluster %v, not %v: "+
+				"use that cluster's addresses, or another, empty --data to join as a new node",
 			e.dir, have.Cluster, c,
 		)
 	case have.Shards != shards:
 		return fmt.Errorf(
-			"cluster %v has %d shards, not %d: the number is fixed when a cluster forms; leave --shards out",
+			"cluster %v has %d shards, not %d: the number is fixed when a cluster forms; "+
+				"leave --shards out",
 			c, have.Shards, shards,
 		)
 	case have != want:
@@ -177,7 +177,8 @@ func (e *Engine) PutRecords(records map[string][]byte) error {
 	for name, value := range records {
 		if len(name) < 1 || len(name) > MaxRecordName || len(value) > MaxRecordBytes {
 			return fmt.Errorf(
-				"store: record %.40q of %d bytes: want a name of 1 to %d bytes and at most %d bytes",
+				"store: record %.40q of %d bytes: want a name of 1 to %d bytes "+
+					"and at most %d bytes",
 				name, len(value), MaxRecordName, MaxRecordBytes,
 			)
 		}

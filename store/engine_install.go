@@ -86,8 +86,8 @@ func (i *Install) flush() error {
 	return nil
 }
 
-// Stage adds to b what makes the loaded state the group's current one. This takes effect together
-// with the rest of b.
+// Stage adds to b the write that makes the loaded state the group's current one. This takes effect
+// together with the rest of b.
 func (i *Install) Stage(b *Batch) error {
 	if i.ended {
 		return ErrClosed
@@ -97,8 +97,8 @@ func (i *Install) Stage(b *Batch) error {
 		return err
 	}
 	if now.Replica != i.rec.Replica || now.generation+1 != i.rec.generation {
-		return fmt.Errorf("store: %v: replica %d is gone, so its snapshot is not needed", i.g,
-			i.rec.Replica)
+		return fmt.Errorf("store: %v: replica %d is gone, so its snapshot is not needed",
+			i.g, i.rec.Replica)
 	}
 	if err := i.flush(); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 // defaultJournalBytes is twice what the logs of a node may keep; see Engine.LogBytes.
 const defaultJournalBytes = 512 << 20
 
-// loadJournal finds out where all entries and hard states are.
+// loadJournal builds the in-memory index of all entries and hard states.
 func (e *Engine) loadJournal() error {
 	if err := e.findMoved(); err != nil {
 		return err
@@ -41,7 +41,7 @@ func (e *Engine) loadJournal() error {
 func (e *Engine) loadRecord(it *pebble.Iterator) error {
 	j := &e.journal
 	if len(it.Key()) != 1+8 {
-		return fmt.Errorf("key %x is no record of the journal", it.Key())
+		return fmt.Errorf("key %x is not a record of the journal", it.Key())
 	}
 	number := binary.BigEndian.Uint64(it.Key()[1:])
 	rec, err := it.ValueAndErr()
@@ -218,7 +218,7 @@ func (e *Engine) moveFront(chunk int) error {
 	for i, r := range j.recs[from:to] {
 		if r.live != 0 {
 			return recordError(first+uint64(from+i),
-				fmt.Errorf("it lacks %d things that are needed", r.live))
+				fmt.Errorf("it lacks %d live items", r.live))
 		}
 	}
 	return nil

@@ -61,8 +61,8 @@ func (e *Engine) Entry(g ring.GroupID, index uint64) (value []byte, ok bool, err
 // behind used ones.
 func (e *Engine) LogBytes() int { return e.journal.limit / 2 }
 
-// scanWindow is for how many entries the records are looked up at once. A window may be larger, so
-// that it ends with the last entry of a record.
+// scanWindow is the number of entries whose records are looked up at once. A window may be larger,
+// so that it ends with the last entry of a record.
 const scanWindow = 1024
 
 // ScanEntries calls fn for each existing log entry in [from, to), in ascending order. It stops when
@@ -99,8 +99,8 @@ type logScan struct {
 	key     [entryKeyLen]byte
 }
 
-// find finds the records of the entries beginning with from. The answer is complete for all entries
-// before end.
+// find looks up the records of the entries in [from, to). The result is complete only for the
+// entries before end.
 func (s *logScan) find(from, to uint64) (end uint64, moved bool) {
 	j := &s.e.journal
 	j.mu.RLock()
@@ -142,8 +142,10 @@ func (s *logScan) window(from, to uint64) (next uint64, err error) {
 	var own *pebble.Iterator
 	ok := false
 	if moved {
-		if own, err = s.e.db.NewIter(&pebble.IterOptions{LowerBound: appendEntryKey(nil, s.g, from),
-			UpperBound: appendEntryKey(nil, s.g, end)}); err != nil {
+		if own, err = s.e.db.NewIter(&pebble.IterOptions{
+			LowerBound: appendEntryKey(nil, s.g, from),
+			UpperBound: appendEntryKey(nil, s.g, end),
+		}); err != nil {
 			return 0, err
 		}
 		defer func() { err = errors.Join(err, own.Close()) }()
@@ -182,7 +184,7 @@ func (s *logScan) window(from, to uint64) (next uint64, err error) {
 		}
 		v, err := s.read(recs, s.at[k], index)
 		if errors.Is(err, pebble.ErrNotFound) && s.lost != s.at[k] {
-			s.lost = s.at[k] // trimmed during the scan: what was needed has moved
+			s.lost = s.at[k] // trimmed during the scan: its live items have moved
 			return index, nil
 		}
 		if err == nil {

@@ -59,8 +59,8 @@ func (l *LoadedLog) add(v []byte) {
 	l.values = l.values[drop:]
 }
 
-// LoadedLog returns what Open has read of a group's log, once. It returns nil if somebody already
-// has it, or if the log has changed since.
+// LoadedLog returns what Open has read of a group's log, once. It returns nil on later calls, or if
+// the log has changed since.
 func (e *Engine) LoadedLog(g ring.GroupID) *LoadedLog {
 	j := &e.journal
 	j.mu.Lock()
@@ -71,7 +71,8 @@ func (e *Engine) LoadedLog(g ring.GroupID) *LoadedLog {
 }
 
 // loadLogs reads all records a second time, now that the current record of each entry is known. It
-// skips logs with gaps or in another order, which do not occur; opening such a log scans it.
+// skips logs that have gaps or are out of order. These should not occur, and are scanned when they
+// are opened.
 func (e *Engine) loadLogs() error {
 	j := &e.journal
 	it, err := e.db.NewIter(

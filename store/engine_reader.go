@@ -67,9 +67,9 @@ func (r *StateReader) Scan(start, end []byte, reverse bool, fn func(key, value [
 	return r.ScanFrom(start, end, reverse, func() {}, fn)
 }
 
-// ScanFrom is Scan, and calls begun as soon as the state that it will read is fixed: everything
-// stored before, and nothing stored later. It does not call begun if there is an error first, or if
-// the range is empty.
+// ScanFrom is like Scan, but calls begun as soon as the state that it will read is fixed:
+// everything stored before, and nothing stored later. It does not call begun if there is an error
+// first, or if the range is empty.
 func (r *StateReader) ScanFrom(start, end []byte, reverse bool, begun func(),
 	fn func(key, value []byte) bool) error {
 	if end != nil && bytes.Compare(start, end) >= 0 {
@@ -204,7 +204,7 @@ func (f *Frozen) Export(after []byte, fn func(key, value []byte) error) error {
 	return errors.Join(ferr, err)
 }
 
-// Close frees the state. Nobody may be reading it. A second call does nothing.
+// Close frees the state. No read may be in progress. A second call does nothing.
 func (f *Frozen) Close() error {
 	f.e.mu.Lock()
 	defer f.e.mu.Unlock()

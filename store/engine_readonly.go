@@ -12,8 +12,8 @@ import (
 
 // OpenReadOnly opens the data directory of a stopped node and never changes it. It creates, repairs
 // and removes nothing, and all writes fail. Meanwhile no node can use the directory, but other
-// readers can. It reads a WAL that a crash has left as a node would. If a call finds damage it
-// returns an error; the process does not end.
+// readers can. After a crash, it replays the WAL as a node would, but in memory. If a call finds
+// damage it returns an error; the process does not end.
 func OpenReadOnly(dir string, opts Options) (*Engine, error) {
 	under, shared := opts.FS, false
 	if under == nil {
@@ -35,7 +35,8 @@ func OpenReadOnly(dir string, opts Options) (*Engine, error) {
 	}
 	if known == 0 {
 		return nil, fmt.Errorf(
-			"data directory %s holds no Ringfence data, or its first start was interrupted: there is no file %s in it",
+			"data directory %s holds no Ringfence data, or its first start was interrupted: "+
+				"there is no file %s in it",
 			dir, fileFormat,
 		)
 	}

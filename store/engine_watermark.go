@@ -28,11 +28,11 @@ type Mark struct {
 }
 
 // A watermark detects what Pebble cannot. If the end of the WAL is missing, Pebble opens the
-// database without an error, but its replicas have forgotten entries and votes that others count.
-// To write a watermark, the engine stores an ascending number, the high-water mark, in the database
-// and syncs it. Then it writes the same number and the marks to a separate file. If at open the
-// database has a lower number than the file, the WAL has lost its end, and no replica of this
-// directory may vote.
+// database without an error, but its replicas have forgotten entries and votes that other replicas
+// rely on. To write a watermark, the engine stores an ascending number, the high-water mark, in the
+// database and syncs it. Then it writes the same number and the marks to a separate file. If at
+// open the database has a lower number than the file, the WAL has lost its end, and no replica of
+// this directory may vote.
 type watermark struct {
 	none  bool // there was no file at open; not stored
 	seq   uint64
@@ -78,8 +78,8 @@ func decodeWatermark(b []byte) (watermark, error) {
 	}
 	d := decode.Reader{Rest: b[len(watermarkMagic):n]}
 	if f := d.Byte(); f != watermarkFormat {
-		return w, fmt.Errorf("it has format %d, and this version reads format %d", f,
-			watermarkFormat)
+		return w, fmt.Errorf("it has format %d, and this version reads format %d",
+			f, watermarkFormat)
 	}
 	w.seq = d.Uvarint()
 	w.lost = d.Uvarint() != 0
@@ -156,8 +156,8 @@ func (e *Engine) WriteWatermark(marks []Mark) error {
 	e.watermarkMu.Lock()
 	defer e.watermarkMu.Unlock()
 	seq := e.wmSeq + 1
-	if err := e.put([]byte{spaceNode, nodeHighWater}, binary.BigEndian.AppendUint64(nil,
-		seq)); err != nil {
+	if err := e.put([]byte{spaceNode, nodeHighWater},
+		binary.BigEndian.AppendUint64(nil, seq)); err != nil {
 		return err
 	}
 	e.wmSeq = seq
@@ -176,14 +176,15 @@ func (e *Engine) Watermark() []Mark { return slices.Clone(e.watermark.marks) }
 // lostTail is the error for a directory in which any replica may have forgotten something.
 func (e *Engine) lostTail() error {
 	return fmt.Errorf(
-		"data directory %s has lost the end of its write-ahead log (watermark %d): none of its replicas may vote: %s",
+		"data directory %s has lost the end of its write-ahead log (watermark %d): "+
+			"none of its replicas may vote: %s",
 		e.dir, e.watermark.seq, keepRemedy,
 	)
 }
 
 // Regressed compares a replica, as Open found it, with the watermark. If the replica went
 // backwards, it returns an error that says how. Such a replica may have forgotten entries and votes
-// that others count, so it must not vote again under this replica ID.
+// that other replicas rely on, so it must not vote again under this replica ID.
 func (e *Engine) Regressed(now Mark) error {
 	w := &e.watermark
 	if w.lost {
@@ -203,18 +204,18 @@ func (e *Engine) Regressed(now Mark) error {
 	was := w.marks[i]
 	switch {
 	case was.Regressed:
-		return bad("an earlier start found it so")
+		return bad("an earlier start detected this")
 	case now.Term < was.Term:
 		return bad("it is in term %d and was in term %d", now.Term, was.Term)
 	case now.Term == was.Term && was.Vote != 0 && now.Vote != was.Vote:
-		return bad("in term %d it had voted for replica %d and now for %d", was.Term, was.Vote,
-			now.Vote)
+		return bad("in term %d it had voted for replica %d and now for %d",
+			was.Term, was.Vote, now.Vote)
 	case now.Commit < was.Commit:
 		return bad("its commit index is %d and was %d", now.Commit, was.Commit)
 	case now.Term == was.Term && was.LastTerm == was.Term && now.Last < was.Last:
-		// Within a term, only entries of that term's own leader can never be replaced.
-		return bad("its log ends at %d and ended at %d, both in term %d", now.Last, was.Last,
-			now.Term)
+		// The log may shrink within a term, but never by entries of that term's own leader.
+		return bad("its log ends at %d and ended at %d, both in term %d",
+			now.Last, was.Last, now.Term)
 	}
 	return nil
 }

@@ -12,8 +12,8 @@ import (
 // The journal stores the Raft logs of all groups. Everything that one batch changes in logs is a
 // single value, a record, under an ascending number. With a key for each entry and each hard state,
 // every replica would search the memtable for each of them, although most entries are removed
-// before anybody reads them again. The records of all entries are known in memory (places), and
-// Open finds them again by reading the journal in order.
+// without ever being read. An index in memory (places) maps each entry to its record. Open rebuilds
+// it by reading the journal in order.
 //
 // Records are removed from the front when nothing in them is needed. But an idle group may need an
 // old entry for ever, and would keep all records after it. So if most of the journal is unused, or
@@ -23,7 +23,7 @@ import (
 //
 //	record     crc32c u32 ‖ 1 ‖ items         the checksum covers the number and all after it
 //	item       1 ‖ uvarint group, index ‖ uvarint length ‖ value      an entry
-//	           2 ‖ uvarint group, from, to                            entries from … to-1 are removed
+//	           2 ‖ uvarint group, from, to                            removes entries [from, to)
 //	           3 ‖ uvarint group ‖ uvarint length ‖ value             a hard state
 //	           4 ‖ uvarint group                                      nothing of the group is left
 const (
@@ -39,13 +39,13 @@ const (
 // maxGap limits the memory for an index that is far from the group's other indices.
 const maxGap = 1 << 22
 
-// journal knows the record of every log entry and hard state.
+// journal maps every log entry and hard state to its record.
 type journal struct {
 	// If the records need more bytes than limit, entries move even if most are needed.
 	limit   int
 	atLeast int // if the records have fewer bytes, nothing moves
 	chunk   int // bytes at the front that move at a time, while other batches wait
-	rest    int // unused bytes at the front that are worth a removal
+	rest    int // unused bytes at the front that trigger a trim
 
 	// order is held while a record is committed and while the front is trimmed. So records are
 	// numbered in the order in which they take effect.
@@ -119,7 +119,7 @@ func (j *journal) log(g ring.GroupID) *places {
 	return p
 }
 
-// release notes that an entry is no longer read from record rec. A rec of 0 is no record.
+// release notes that an entry is no longer read from record rec. It does nothing if rec is 0.
 func (j *journal) release(rec uint64) {
 	if rec != 0 {
 		j.recs[rec-j.first].live--

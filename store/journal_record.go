@@ -24,7 +24,7 @@ type journalItem struct {
 // items calls fn for each item of a record, in order. It stops when fn returns an error, and
 // returns that. fn must not keep the item.
 func items(b []byte, fn func(*journalItem) error) error {
-	var it journalItem // a single item, because it is allocated on the heap
+	var it journalItem // reused, because it escapes to the heap
 	for len(b) > 0 {
 		rest, err := it.cut(b)
 		if err != nil {
@@ -81,7 +81,7 @@ func journalSum(number uint64, b []byte) uint32 {
 // entryIndex returns the index in the key of an entry.
 func entryIndex(key []byte) (uint64, error) {
 	if len(key) != entryKeyLen || key[5] != partItems {
-		return 0, fmt.Errorf("key %x is no log entry's", key)
+		return 0, fmt.Errorf("key %x is not the key of a log entry", key)
 	}
 	return binary.BigEndian.Uint64(key[len(key)-8:]), nil
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// privateFiles makes files that only their owner may read. The mode of the data directory is not
-// enough, because the directory may have been made open to all.
+// privateFiles creates files that only their owner may read. The mode of the data directory is not
+// enough, because the directory may be world-readable.
 type privateFiles struct{ vfs.FS }
 
 // Create implements vfs.FS.
