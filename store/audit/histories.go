@@ -59,12 +59,12 @@ type Result struct {
 	Replicas   int      // number of histories compared
 	Tenures    int      // number of tokens, on any replica
 	Batches    uint64   // number of batches under these tokens
-	Refused    uint64   // commands that the fence refused, as far as there are rows
-	// From is the index after which all tenures are known, by the replica that remembers most.
+	Refused    uint64   // commands that the fence refused in the tenures still recorded
+	// From is the index after which all tenures are known, according to the longest history.
 	From  uint64
 	Since int64 // when the first tenure began, in milliseconds since 1970; 0 if unknown
-	// Equal is the index up to which the same took effect in all replicas, as far as it is known.
-	// It is 0 if they could not be compared.
+	// Equal is the index up to which the same entries are known to have taken effect on all
+	// replicas. It is 0 if they could not be compared.
 	Equal     uint64
 	EqualFrom uint64 // the index from which that holds
 	Last      uint64 // the highest index of any replica
@@ -117,8 +117,8 @@ func (a *auditor) alone(r *shard.ReplicaHistory) {
 		a.bad("%s saw this: %v", nameOf(r), f)
 	}
 	if kept := uint64(len(h.Faults)); h.Faulty > kept {
-		a.bad("%s saw %d more such entries and recorded only their number", nameOf(r),
-			h.Faulty-kept)
+		a.bad("%s saw %d more such entries and recorded only their number",
+			nameOf(r), h.Faulty-kept)
 	}
 	all := tenuresOf(r)
 	for i := range all {
@@ -133,11 +133,12 @@ func (a *auditor) alone(r *shard.ReplicaHistory) {
 			a.bad("%s: tenure %d follows tenure %d: rows are missing or of another history",
 				nameOf(r), t.Number, p.Number)
 		case t.Token <= p.Token:
-			a.bad("%s: token %d came after token %d: tokens never go back", nameOf(r), t.Token,
-				p.Token)
+			a.bad("%s: token %d came after token %d: tokens never go back",
+				nameOf(r), t.Token, p.Token)
 		case t.Prev != p.Token:
 			a.bad(
-				"%s: token %d was acquired by a replica that took token %d for the current one, but that was %d",
+				"%s: token %d was acquired by a replica that took token %d for the current one, "+
+					"but that was %d",
 				nameOf(r), t.Token, t.Prev, p.Token,
 			)
 		case t.Epoch < p.Epoch:
@@ -150,17 +151,16 @@ func (a *auditor) alone(r *shard.ReplicaHistory) {
 	}
 	for i := 1; i < len(r.Checkpoints); i++ {
 		if p, c := &r.Checkpoints[i-1], &r.Checkpoints[i]; c.Number != p.Number+1 ||
-			c.Window <= p.Window ||
-			c.Chain != p.Closed() {
-			a.bad("%s: the checkpoints at %d and at %d do not follow from each other", nameOf(r),
-				p.Index, c.Index)
+			c.Window <= p.Window || c.Chain != p.Closed() {
+			a.bad("%s: the checkpoints at %d and at %d do not follow from each other",
+				nameOf(r), p.Index, c.Index)
 		}
 	}
 	if n := len(r.Checkpoints); n > 0 && h.Now.Window > r.Checkpoints[n-1].Window &&
 		h.Checked == r.Checkpoints[n-1].Number {
 		if p := &r.Checkpoints[n-1]; h.Now.Chain != p.Closed() {
-			a.bad("%s: the history at %d does not follow from the checkpoint at %d", nameOf(r),
-				h.Index, p.Index)
+			a.bad("%s: the history at %d does not follow from the checkpoint at %d",
+				nameOf(r), h.Index, p.Index)
 		}
 	}
 }
@@ -169,18 +169,19 @@ func (a *auditor) tenure(r *shard.ReplicaHistory, t *shard.Tenure) {
 	switch {
 	case gap(t) != 0:
 		a.bad(
-			"%s: under token %d %d batches took effect, and they are numbered %d to %d: the sequence has a gap",
+			"%s: under token %d %d batches took effect, and they are numbered %d to %d: "+
+				"the sequence has a gap",
 			nameOf(r), t.Token, t.Batches, t.SeqFrom+1, t.Seq,
 		)
 	case whole(t) && t.First != 0 && t.First <= uint64(t.Token):
-		a.bad("%s: a batch of token %d took effect at %d, before its acquire", nameOf(r), t.Token,
-			t.First)
+		a.bad("%s: a batch of token %d took effect at %d, before its acquire",
+			nameOf(r), t.Token, t.First)
 	case t.Released != 0 && t.Last > t.Released && whole(t):
-		a.bad("%s: a batch of token %d took effect at %d, after its release at %d", nameOf(r),
-			t.Token, t.Last, t.Released)
+		a.bad("%s: a batch of token %d took effect at %d, after its release at %d",
+			nameOf(r), t.Token, t.Last, t.Released)
 	case t.Last > r.Head.Index || t.Released > r.Head.Index || uint64(t.Token) > r.Head.Index:
-		a.bad("%s: token %d has entry %d, but the history ends at %d", nameOf(r), t.Token,
-			max(t.Last, t.Released, uint64(t.Token)), r.Head.Index)
+		a.bad("%s: token %d has entry %d, but the history ends at %d",
+			nameOf(r), t.Token, max(t.Last, t.Released, uint64(t.Token)), r.Head.Index)
 	}
 }
 
@@ -215,7 +216,8 @@ func (a *auditor) merged(replicas []shard.ReplicaHistory) {
 		}
 		if before.Tenure != nil && before.Token < s.Token && before.Last > uint64(s.Token) {
 			a.bad(
-				"the batches of tokens %d and %d interleave: %s saw one of token %d take effect at %d, and %s saw token %d acquired at %d",
+				"the batches of tokens %d and %d interleave: "+
+					"%s saw one of token %d take effect at %d, and %s saw token %d acquired at %d",
 				before.Token, s.Token, nameOf(before.by), before.Token, before.Last, nameOf(s.by),
 				s.Token, uint64(s.Token),
 			)
@@ -265,14 +267,16 @@ func (a *auditor) missing(t *shard.Tenure, saw, other *shard.ReplicaHistory) {
 	case at > other.Head.Index: // it has not got that far
 	case at > reachOf(other):
 		a.bad(
-			"%s saw token %d acquired by node %v, and %s, whose history goes from %d to %d, did not",
+			"%s saw token %d acquired by node %v, and %s, whose history goes from %d to %d, "+
+				"did not",
 			nameOf(saw), t.Token, t.Holder.Node, nameOf(other), reachOf(other), other.Head.Index,
 		)
 	case t.Token > firstToken(other):
 		// A copy begins with the fence of a snapshot. If that fence is older than the snapshot's
 		// index, the copy would accept writes of a superseded owner.
 		a.bad(
-			"%s saw token %d acquired by node %v, and the copy of %s begins after entry %d with token %d: its fence went back",
+			"%s saw token %d acquired by node %v, "+
+				"and the copy of %s begins after entry %d with token %d: its fence went back",
 			nameOf(saw), t.Token, t.Holder.Node, nameOf(other), reachOf(other), firstToken(other),
 		)
 	}
@@ -283,7 +287,9 @@ func (a *auditor) same(s, t *shard.Tenure, x, y *shard.ReplicaHistory) {
 	if s.Holder != t.Holder || s.Term != t.Term ||
 		(whole(s) && whole(t) && (s.Epoch != t.Epoch || s.Prev != t.Prev)) {
 		a.bad(
-			"token %d has two holders: %s saw replica %d of node %v (boot %v) take it in term %d, epoch %d, after token %d; %s saw replica %d of node %v (boot %v), term %d, epoch %d, after token %d",
+			"token %d has two holders: %s saw replica %d of node %v (boot %v) take it in term "+
+				"%d, epoch %d, after token %d; %s saw replica %d of node %v (boot %v), term %d, "+
+				"epoch %d, after token %d",
 			s.Token, nameOf(x), s.Holder.Replica, s.Holder.Node, s.Holder.Boot, s.Term, s.Epoch,
 			s.Prev, nameOf(y), t.Holder.Replica, t.Holder.Node, t.Holder.Boot, t.Term, t.Epoch,
 			t.Prev,
@@ -300,14 +306,14 @@ func (a *auditor) same(s, t *shard.Tenure, x, y *shard.ReplicaHistory) {
 		comparable && s.Seq != t.Seq,
 		!comparable && sEnds && t.Seq > s.Seq,
 		!comparable && tEnds && s.Seq > t.Seq:
-		a.bad("under token %d %s saw %s, and %s saw %s", s.Token, nameOf(x), extent(s), nameOf(y),
-			extent(t))
+		a.bad("under token %d %s saw %s, and %s saw %s",
+			s.Token, nameOf(x), extent(s), nameOf(y), extent(t))
 	}
 }
 
 func extent(t *shard.Tenure) string {
-	s := fmt.Sprintf("%d batches up to number %d, entries %d to %d", t.Batches, t.Seq, t.First,
-		t.Last)
+	s := fmt.Sprintf("%d batches up to number %d, entries %d to %d",
+		t.Batches, t.Seq, t.First, t.Last)
 	if t.Released != 0 {
 		s += fmt.Sprintf(", released at %d", t.Released)
 	}
@@ -337,7 +343,8 @@ func (a *auditor) comparePrints(x, y *shard.ReplicaHistory) {
 		if at := min(p.Index, q.Index); wrong == 0 || at < wrong {
 			wrong = at
 			a.bad(
-				"%s and %s differ %s: at entry %d one has print %016x/%016x, at entry %d the other has %016x/%016x",
+				"%s and %s differ %s: at entry %d one has print %016x/%016x, "+
+					"at entry %d the other has %016x/%016x",
 				nameOf(x), nameOf(y), what, p.Index, p.Chain, p.Hash, q.Index, q.Chain, q.Hash,
 			)
 		}
@@ -352,8 +359,8 @@ func (a *auditor) comparePrints(x, y *shard.ReplicaHistory) {
 		}
 		p := &x.Checkpoints[i].Print
 		if q := windows[p.Window]; q != nil {
-			try(p, q, fmt.Sprintf("in what took effect from %d to %d", p.Window*shard.HistoryWindow,
-				(p.Window+1)*shard.HistoryWindow-1))
+			try(p, q, fmt.Sprintf("in what took effect from %d to %d",
+				p.Window*shard.HistoryWindow, (p.Window+1)*shard.HistoryWindow-1))
 		}
 	}
 	tokens := make(map[shard.Token]*shard.Print)
@@ -377,9 +384,7 @@ func (a *auditor) comparePrints(x, y *shard.ReplicaHistory) {
 	}
 	// If each replica has seen the last entry of the other, both have seen the same.
 	if p, q := &x.Head.Now, &y.Head.Now; wrong == 0 && p.Index <= y.Head.Index &&
-		q.Index <= x.Head.Index &&
-		p.Index > y.Head.Origin &&
-		q.Index > x.Head.Origin {
+		q.Index <= x.Head.Index && p.Index > y.Head.Origin && q.Index > x.Head.Origin {
 		try(p, q, "in what took effect last")
 		if wrong == 0 && equal == p.Index {
 			equal = min(x.Head.Index, y.Head.Index)

@@ -39,7 +39,7 @@ type Diff struct {
 const diffsMost = 5
 
 // States compares all copies of a group's state. If one copy is ahead of the others, its log is
-// used to bring them to the same index, in memory. States calls progress now and then, and stops if
+// used to bring them to the same index, in memory. States calls progress periodically, and stops if
 // that returns an error.
 func States(g ring.GroupID, copies []State,
 	progress func(keys, bytes uint64) error) (d Diff, err error) {
@@ -65,7 +65,8 @@ func States(g ring.GroupID, copies []State,
 		if c.Applied < ahead.Applied {
 			if c.Applied+1 < ahead.First {
 				d.Notes = append(d.Notes, fmt.Sprintf(
-					"%v: the state of node %v is at %d and could not be brought to %d: the log of node %v begins at %d",
+					"%v: the state of node %v is at %d and could not be brought to %d: "+
+						"the log of node %v begins at %d",
 					g, c.Node, c.Applied, ahead.Applied, ahead.Node, ahead.First,
 				))
 				continue
