@@ -16,8 +16,8 @@ import (
 )
 
 // appender is the worker that writes to disk: it makes Append tasks durable and stores what groups
-// have applied. While one fsync is under way, jobs of all groups collect. They go into the next
-// batch, with one fsync. Raft limits how much can collect.
+// have applied. While one fsync is under way, jobs of all groups accumulate. They go into the next
+// batch, with one fsync. Raft limits how much can accumulate.
 type appender struct {
 	engine *store.Engine
 	inbox  *inbox
@@ -150,7 +150,7 @@ func (j *appendJob) stage(batch *store.Batch) error {
 }
 
 // stageApply adds applied tasks to the batch. A configuration change must be synced before the
-// group hears that it is stored. Everything else can be rebuilt from the log.
+// group is told that it is stored. Everything else can be rebuilt from the log.
 func (j *appendJob) stageApply(batch *store.Batch) (err error) {
 	j.sync, err = j.m.state.StageApply(batch, j.apply...)
 	if j.history != nil {

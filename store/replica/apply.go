@@ -9,10 +9,10 @@ import (
 
 // The appender stores what a group has decided, in order, together with the logs. The driver's
 // goroutine never writes: Pebble sometimes makes every writer wait for the disk, and the driver
-// must renew leases in time. Tasks wait for a few ticks or some bytes, so that each key, index and
-// fence is written once for many entries.
+// must renew leases in time. Tasks are buffered for a few ticks or up to a size limit, so that each
+// key, index and fence is written once for many entries.
 
-// Tasks wait at most this many ticks or bytes before they are stored.
+// Buffered tasks are stored after this many ticks, or when they reach this many bytes.
 const (
 	flushTicks = 4
 	flushBytes = 64 << 10
@@ -22,7 +22,7 @@ const (
 // goroutine uses them.
 type unflushedTasks struct {
 	tasks []*group.ApplyTask // not yet handed to the appender, in order
-	acked int                // number of first tasks already reported as applied
+	acked int                // tasks[:acked] are already reported as applied
 	bytes int                // of tasks
 	isDue bool               // in Driver.due
 	free  []*group.ApplyTask // an empty slice to reuse
@@ -61,9 +61,9 @@ func (m *member) due() {
 }
 
 // applyLater queues a committed task. Under a lease, it reports the task as applied before it is in
-// Pebble: the owner reads its unflushed writes over the stored state, so nobody can tell the
-// difference, and a batch of many tasks costs one write. These tasks are reported only when they
-// are stored:
+// Pebble: the owner reads its unflushed writes over the stored state, so its reads return the same
+// results, and a batch of many tasks costs one write. These tasks are reported only when they are
+// stored:
 //
 //   - one that removes a range of keys, because unflushedWrites cannot show that;
 //   - one with a configuration change, because a group that forgot it would count the wrong voters;

@@ -52,7 +52,7 @@ func (c *Configuration) without(r ring.ReplicaID) bool {
 
 // Departed reports whether a group has removed a replica. Either the replica has applied its own
 // removal, or a majority of the group's voters has. A ring is not enough: a single wrong ring would
-// remove the replicas of all nodes that believe it.
+// remove the replicas of all nodes that accept it.
 func Departed(r ring.ReplicaID, said []Configuration) bool {
 	return slices.ContainsFunc(said, func(c Configuration) bool {
 		if !c.without(r) || c.Replica == r {

@@ -35,8 +35,8 @@ type DriverConfig struct {
 	Now     func() time.Duration // a clock that never goes back. Default: CLOCK_BOOTTIME.
 	Network Network
 	Logger  *slog.Logger
-	// Refused is called with the reason when a message is dropped because it cannot be true. It may
-	// be nil, and must not block.
+	// Refused is called with the reason when a message is dropped as impossible. It may be nil, and
+	// must not block.
 	Refused func(from ring.NodeID, why string)
 	// Synced is called with the duration of each write with an fsync. It may be nil, and must not
 	// block.
@@ -69,9 +69,9 @@ type Driver struct {
 	led      bool // whether all groups had leaders at the last tick
 	declines bool // see DeclineLeadership
 
-	stalled bool // what the groups were last told of the disk: see checkDisk
+	stalled bool // the disk status last passed to the groups: see checkDisk
 
-	starting  chan struct{} // holds a value while a group is being started
+	starting  chan struct{} // semaphore: groups start one at a time
 	hints     sync.Map      // GroupID → *atomic.Pointer[Hint]
 	marks     watermarkWriter
 	transfers transfers
@@ -116,8 +116,7 @@ func (d *Driver) SetEpoch(e ring.Epoch) {
 	})
 }
 
-// Unreachable reports that a node cannot be reached, so that Raft stops sending it more than one
-// message ahead.
+// Unreachable reports that a node cannot be reached, so that Raft stops pipelining messages to it.
 func (d *Driver) Unreachable(n ring.NodeID) {
 	d.inbox.call(func() {
 		for _, m := range d.order {
@@ -206,14 +205,15 @@ func (d *Driver) period() time.Duration {
 }
 
 // ticksSince returns how many ticks to do: 1, or 2 after a delay. After a long pause it does not
-// make up for all of them, because followers would campaign although their leader lives.
+// make up for all of them, because followers would campaign although their leader is alive.
 func (d *Driver) ticksSince(last *time.Time, now time.Time) int {
 	n := int(now.Sub(*last) / d.cfg.Timing.Tick)
 	*last = now
 	return min(max(n, 1), 2)
 }
 
-// round does all work that came since the last round. It returns the memory of that work for reuse.
+// round does all work that has arrived since the last round. It returns the memory of that work for
+// reuse.
 func (d *Driver) round(spare work, ticks int) work {
 	d.stats.rounds.Add(1)
 	w := d.inbox.drain(spare)
@@ -374,5 +374,5 @@ func (d *Driver) endAll(reason string) {
 	}
 }
 
-// ErrStopped is the error for whatever still waits when the driver stops.
+// ErrStopped is the error for operations that are still pending when the driver stops.
 var ErrStopped = errors.New("replica: the driver has stopped")

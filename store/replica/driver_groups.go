@@ -34,7 +34,7 @@ func (d *Driver) on(ctx context.Context, f func() error) error {
 	}
 }
 
-// Start runs a group from what the engine has of it. If the engine has no replica, Start creates
+// Start runs a group from its stored log and state. If the engine has no replica, Start creates
 // one. If the group runs already, Start only gives it the targets of the newer ring. It returns an
 // error if the engine has a different replica of the group: see Departed and Remove. It returns
 // when the group runs. Safe from any goroutine.
@@ -85,8 +85,8 @@ func (d *Driver) update(spec *GroupSpec) error {
 }
 
 func otherReplica(g ring.GroupID, have, want ring.ReplicaID) error {
-	return fmt.Errorf("replica: %s: this directory holds replica %d, and the ring says %d", g, have,
-		want)
+	return fmt.Errorf("replica: %s: this directory holds replica %d, and the ring says %d",
+		g, have, want)
 }
 
 // Stop ends a group's lease and its replica on this node. Log and state stay on disk, and Start
@@ -174,7 +174,7 @@ func (d *Driver) Facts(ctx context.Context) ([]group.Facts, error) {
 	}
 }
 
-// opened is what the engine has of a replica that is about to run.
+// opened is the stored log and state of a replica that is about to run.
 type opened struct {
 	self    ring.ReplicaID
 	log     *LogStore

@@ -14,7 +14,7 @@ import (
 // A Raft frame carries messages of many groups from one node to another. Its body is a version byte
 // and then items:
 //
-//	uvarint(group << 3 | kind) ‖ message                           kind 0: Raft, see frame_message.go
+//	uvarint(group << 3 | kind) ‖ message                           kind 0: Raft (frame_message.go)
 //	uvarint(group << 3 | kind) ‖ uvarint(from, to, term, number)   kinds 1 to 4: a Ping
 //
 // The heartbeats and requests of all groups that tick together share one frame.

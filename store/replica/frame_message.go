@@ -11,8 +11,8 @@ import (
 	"github.com/ringfence/ringfence/ring/decode"
 )
 
-// How a message of Raft travels. Hand-coded: its protobuf form costs one allocation for every
-// number in it, and reflection.
+// The wire format of a Raft message. It is coded by hand, because protobuf uses reflection and
+// allocates once for every number.
 //
 //	type u8 ‖ flags u8 ‖ uvarint from, to, term, logTerm, index, commit
 //	‖ uvarint rejectHint                                               if flagHint
@@ -31,7 +31,7 @@ const (
 	flagsKnown = 1<<iota - 1
 )
 
-// errEntryOrder stops entries out of order here, because Raft trusts the entries it gets.
+// errEntryOrder rejects out-of-order entries in the codec, because Raft trusts the entries it gets.
 var errEntryOrder = errors.New("entries are not in order")
 
 // appendRaft appends m. Its type must be one that nodes send to each other, and it must have
@@ -122,8 +122,8 @@ func decodeRaft(b []byte) (*raftpb.Message, []byte, error) {
 		x.n[i] = d.Uvarint()
 	}
 	m := &x.m
-	m.Type, m.From, m.To, m.Term, m.LogTerm, m.Index, m.Commit = &x.kind, &x.n[0], &x.n[1], &x.n[2],
-		&x.n[3], &x.n[4], &x.n[5]
+	m.Type, m.From, m.To, m.Term, m.LogTerm, m.Index, m.Commit =
+		&x.kind, &x.n[0], &x.n[1], &x.n[2], &x.n[3], &x.n[4], &x.n[5]
 	if flags&flagReject != 0 {
 		x.reject = true
 		m.Reject = &x.reject

@@ -46,8 +46,8 @@ func (d *Driver) Successors(ctx context.Context, g ring.GroupID) ([]ring.NodeID,
 }
 
 // MayFindSuccessor reports whether this node owns a group that another node may be able to take
-// over soon, even if none can now: it hears a voter there that does not decline leadership. Safe
-// from any goroutine.
+// over soon, even if none can now: a voter on that node responds and does not decline leadership.
+// Safe from any goroutine.
 func (d *Driver) MayFindSuccessor(ctx context.Context) bool {
 	hopes := make(chan bool, 1)
 	d.inbox.call(func() {

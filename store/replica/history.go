@@ -44,8 +44,8 @@ func replay(l *LogStore, head shard.HistoryHead, applied uint64,
 		return nil, err
 	}
 	if head.Index < applied && head.Index+1 < first {
-		return nil, fmt.Errorf("the history ends at %d, and the log begins at %d", head.Index,
-			first)
+		return nil, fmt.Errorf("the history ends at %d, and the log begins at %d",
+			head.Index, first)
 	}
 	if head.Index > applied {
 		return nil, fmt.Errorf("the history goes to %d, and the state to %d", head.Index, applied)
@@ -81,8 +81,8 @@ func fenceText(f shard.Fence) string {
 	return s
 }
 
-// retrace repeats for one entry what group.Group decides about fence and history. Times are no
-// longer known.
+// retrace applies one entry to the fence and the history, as group.Group does. The original
+// wall-clock times are lost, so it records 0.
 func retrace(h *shard.History, f shard.Fence, c *shard.Command,
 	e *raftpb.Entry) (shard.Fence, error) {
 	switch e.GetType() {

@@ -26,7 +26,7 @@ type received struct {
 	bytes int
 }
 
-// messages are slices of GroupMessage to reuse.
+// messages is a pool of GroupMessage slices.
 var messages sync.Pool
 
 // keepMessages is the largest slice that is kept.
@@ -115,8 +115,8 @@ func (b *inbox) call(f func()) {
 	b.signal()
 }
 
-// drain returns the collected work and leaves spare in its place. The caller passes what it got to
-// the next take, so that the memory is reused.
+// drain returns the collected work and leaves spare in its place. The caller passes the result to
+// the next drain, so that the memory is reused.
 func (b *inbox) drain(spare work) work {
 	clear(spare.submissions)
 	clear(spare.received)
@@ -140,9 +140,9 @@ type appendJob struct {
 	// Instead of msg: called on the driver's goroutine when all earlier jobs are written.
 	flushed func()
 
-	// Instead of all that, tasks of the group to be stored.
+	// Instead of the fields above: the group's apply tasks to store.
 	apply   []*group.ApplyTask
-	acked   int                  // number of first tasks already reported as applied
+	acked   int                  // apply[:acked] are already reported as applied
 	history *shard.HistoryChange // nil: only what the tasks have
 	sync    bool                 // set by the appender: a configuration changes
 }

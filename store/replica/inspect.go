@@ -12,14 +12,14 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Inspection is what a data directory has of one replica, read without a driver.
+// Inspection describes one replica in a data directory, read without a driver.
 type Inspection struct {
 	shard.ReplicaHistory
 	Applied    uint64
 	First      uint64   // first index of the log
 	Violations []string // what is wrong in this replica, without comparison with others
 	Notes      []string // what could not be checked
-	Retraced   uint64   // number of log entries decided again and compared
+	Retraced   uint64   // number of log entries replayed and compared
 
 	fence shard.Fence // after the entry Applied
 	e     *store.Engine
@@ -27,9 +27,9 @@ type Inspection struct {
 	l     *LogStore
 }
 
-// Inspect reads a replica's history. It also decides the remaining log again, to check that it
-// leads to the stored history and state. exists is false if there is no replica of the group here.
-// An error means that the replica cannot be read.
+// Inspect reads a replica's history. It also replays the remaining log, to check that it leads to
+// the stored history and state. exists is false if there is no replica of the group here. An error
+// means that the replica cannot be read.
 func Inspect(e *store.Engine, g ring.GroupID) (i *Inspection, exists bool, err error) {
 	l, exists, err := OpenLog(e, g)
 	if err != nil || !exists {
@@ -55,11 +55,9 @@ func Inspect(e *store.Engine, g ring.GroupID) (i *Inspection, exists bool, err e
 	h, err := loadHistory(e, l, applied, fence)
 	switch {
 	case err != nil:
-		i.Violations = append(
-			i.Violations,
-			fmt.Sprintf("%v: node %v: history, log and state do not fit together: %v", g, i.Node,
-				err),
-		)
+		i.Violations = append(i.Violations, fmt.Sprintf(
+			"%v: node %v: history, log and state do not fit together: %v", g, i.Node, err,
+		))
 	case !ok && first > bootIndex+1: // the history is always stored before the log is truncated
 		i.Violations = append(i.Violations,
 			fmt.Sprintf("%v: node %v: its history is missing", g, i.Node))
@@ -91,8 +89,8 @@ func (i *Inspection) catchUp(h *shard.History) {
 	}
 }
 
-// retrace decides the log again, beginning with the oldest acquire that log and history both have,
-// and compares the result with the history.
+// retrace replays the log, beginning with the oldest acquire that log and history both have, and
+// compares the result with the history.
 func (i *Inspection) retrace() error {
 	all := append(slices.Clip(i.Tenures), i.Head.Tenure)
 	k := slices.IndexFunc(all,
@@ -134,7 +132,8 @@ func (i *Inspection) retrace() error {
 	a.When, b.When = 0, 0
 	if again.Now != i.Head.Now || a != b {
 		i.Violations = append(i.Violations, fmt.Sprintf(
-			"%v: node %v: entries %d to %d of its log give print %016x/%016x at %d under token %d, number %d; its history says %016x/%016x at %d, token %d, number %d",
+			"%v: node %v: entries %d to %d of its log give print %016x/%016x at %d under token "+
+				"%d, number %d; its history says %016x/%016x at %d, token %d, number %d",
 			i.g, i.Node, t.Token, i.Applied, again.Now.Chain, again.Now.Hash, again.Now.Index,
 			a.Token, a.Seq, i.Head.Now.Chain, i.Head.Now.Hash, i.Head.Now.Index, b.Token, b.Seq,
 		))
@@ -170,8 +169,7 @@ func (i *Inspection) writes(after uint64, f shard.Fence, yield func([]shard.Writ
 				return err
 			}
 			if e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0 &&
-				c.Kind == shard.KindBatch &&
-				f != before {
+				c.Kind == shard.KindBatch && f != before {
 				yield(c.Writes)
 			}
 		}

@@ -17,7 +17,7 @@ import (
 // new lease.
 type lease struct {
 	stored    *store.StateReader
-	unflushed unflushedWrites // shown over stored
+	unflushed unflushedWrites // overlays stored
 	d         *Driver
 	group     *member
 	shard     ring.ShardID
@@ -59,8 +59,8 @@ func (l *lease) Check(ctx context.Context) error {
 		if why := l.why.Load(); why != nil {
 			return why
 		}
-		// No majority was heard for a while. Either one answers again, or Raft gives up leadership
-		// within about an election timeout.
+		// No majority has responded for a while. Either a majority responds again, or Raft gives up
+		// leadership within about an election timeout.
 		t := time.NewTimer(l.d.cfg.Timing.Tick)
 		select {
 		case <-ctx.Done():

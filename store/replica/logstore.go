@@ -15,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/store"
 )
 
-// tailBytes limits the recent entries that a group keeps in memory. Because of them, sending and
+// tailBytes limits the recent entries that a group keeps in memory. With this cache, sending and
 // applying new entries does not read the disk.
 const tailBytes = 256 << 10
 
@@ -27,8 +27,8 @@ const (
 )
 
 // LogStore is a group's Raft log in the node's engine. It implements [raft.Storage]. Raft reads it
-// on the driver's goroutine. Only the appending worker calls Stage and Compact; what they add to a
-// batch becomes visible when the batch is committed. No lock is held while the disk is read.
+// on the driver's goroutine. Only the appender calls Stage and Compact; what they add to a batch
+// becomes visible when the batch is committed. No lock is held while the disk is read.
 type LogStore struct {
 	e         *store.Engine
 	g         ring.GroupID
@@ -43,7 +43,7 @@ type LogStore struct {
 	mark     store.Mark        // what is synced
 	snapshot func() (*raftpb.Snapshot, error)
 
-	// For the appending worker only, except floor.
+	// For the appender only, except floor.
 	pending  []logChange
 	next     uint64 // index after the last entry, including staged ones
 	floor    uint64 // last compacted index, including a staged compaction; guarded by mu
@@ -78,14 +78,14 @@ func CreateLog(e *store.Engine, g ring.GroupID, replica ring.ReplicaID,
 		at = position{bootIndex, bootTerm}
 		for _, v := range voters {
 			if v == 0 || slices.Contains(conf.Voters, uint64(v)) {
-				return nil, fmt.Errorf("%v: voters %v: each must be a replica's ID, once", g,
-					voters)
+				return nil, fmt.Errorf("%v: voters %v: each must be a replica's ID, once",
+					g, voters)
 			}
 			conf.Voters = append(conf.Voters, uint64(v))
 		}
 		if !slices.Contains(voters, replica) {
-			return nil, fmt.Errorf("%v: replica %d is not among the first voters %v", g, replica,
-				voters)
+			return nil, fmt.Errorf("%v: replica %d is not among the first voters %v",
+				g, replica, voters)
 		}
 		slices.Sort(conf.Voters)
 	}
@@ -155,21 +155,21 @@ func (l *LogStore) load() error {
 	commit = max(commit, applied)
 	switch {
 	case applied < trunc.index:
-		return fmt.Errorf("%v: state is applied up to %d, but the log begins after %d", l.g,
-			applied, trunc.index)
+		return fmt.Errorf("%v: state is applied up to %d, but the log begins after %d",
+			l.g, applied, trunc.index)
 	case commit > l.idx.last():
 		return fmt.Errorf("%v: entries up to %d are committed or applied, but the log ends at %d",
 			l.g, commit, l.idx.last())
 	case l.idx.lastTerm() > term:
-		return fmt.Errorf("%v: the log ends in term %d, but the hard state is of term %d", l.g,
-			l.idx.lastTerm(), term)
+		return fmt.Errorf("%v: the log ends in term %d, but the hard state is of term %d",
+			l.g, l.idx.lastTerm(), term)
 	}
 	l.hs = newHardState(term, vote, commit)
 	return nil
 }
 
-// loadEntries loads all entries. For those that the engine has already read, it uses what the
-// engine has kept of them. It reads the others from disk.
+// loadEntries loads all entries. It uses those that the engine cached at Open, and reads the others
+// from disk.
 func (l *LogStore) loadEntries() error {
 	read := l.e.LoadedLog(l.g)
 	to := uint64(math.MaxUint64)
@@ -215,8 +215,8 @@ func (l *LogStore) loadEntry(index uint64, v []byte) error {
 // follows returns an error if e cannot come after the last entry.
 func (l *LogStore) follows(e *raftpb.Entry) error {
 	if e.GetIndex() != l.idx.last()+1 || e.GetTerm() < l.idx.lastTerm() {
-		return fmt.Errorf("%v: log entry %d of term %d follows entry %d of term %d", l.g,
-			e.GetIndex(), e.GetTerm(), l.idx.last(), l.idx.lastTerm())
+		return fmt.Errorf("%v: log entry %d of term %d follows entry %d of term %d",
+			l.g, e.GetIndex(), e.GetTerm(), l.idx.last(), l.idx.lastTerm())
 	}
 	return nil
 }
@@ -251,7 +251,7 @@ func (l *LogStore) loadTruncated() (p position, err error) {
 	return p, err
 }
 
-// push adds the next entry to idx and tail. The caller must hold l.mu, unless l is still private.
+// push adds the next entry to idx and tail. The caller must hold l.mu, unless l is not shared yet.
 func (l *LogStore) push(e *raftpb.Entry) {
 	size := entrySize(e)
 	l.idx.push(e.GetTerm(), size)
@@ -284,7 +284,7 @@ func (l *LogStore) Replica() ring.ReplicaID { return l.replica }
 // campaign. See [store.Engine.Regressed].
 func (l *LogStore) Regressed() bool { return l.regressed != nil }
 
-// Regression returns what is known about the loss and what to do, or nil if there is none.
+// Regression returns an error that describes the loss and its remedy, or nil if nothing was lost.
 func (l *LogStore) Regression() error { return l.regressed }
 
 // Mark returns how much of the log is certainly on disk, for Engine.WriteWatermark. Safe from any

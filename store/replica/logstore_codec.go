@@ -130,7 +130,7 @@ func entrySize(e *raftpb.Entry) uint32 {
 	return n
 }
 
-// entrySizeWith returns the size that e would have with data bytes of data.
+// entrySizeWith returns the size that e would have if the length of its Data were data.
 func entrySizeWith(e *raftpb.Entry, data int) uint32 {
 	n := 0
 	if e.Type != nil {

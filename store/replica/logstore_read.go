@@ -52,8 +52,8 @@ func (l *LogStore) Snapshot() (*raftpb.Snapshot, error) {
 	return l.snapshot()
 }
 
-// Entries implements raft.Storage. Nobody may change the entries. Those that are no longer in
-// memory are read from disk. If that fails the process ends, because Raft cannot use a log with
+// Entries implements raft.Storage. The caller must not modify the entries. Those that are no longer
+// in memory are read from disk. If that fails the process ends, because Raft cannot use a log with
 // holes.
 func (l *LogStore) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	l.mu.Lock()

@@ -11,12 +11,12 @@ import (
 
 // Stage adds a hard state and entries to b. The hard state may be nil or empty if it has not
 // changed. Entries replace those that the log has from the first one's index on. They become
-// visible, and the log's Mark moves, when b is committed. An error means that the request is
-// impossible, for example because of a gap. After an error, or if b fails or is abandoned, the
-// LogStore must be opened again.
+// visible when b is committed. The log's Mark moves only if b is also synced. An error means that
+// the request is impossible, for example because of a gap. After an error, or if b fails or is
+// abandoned, the LogStore must be opened again.
 //
-// The entries stay in memory for a while and must not be changed. Only the appending worker calls
-// Stage, in the order of Raft's messages.
+// The entries stay in memory for a while and must not be changed. Only the appender calls Stage, in
+// the order of Raft's messages.
 func (l *LogStore) Stage(b *store.Batch, hs *raftpb.HardState, entries []*raftpb.Entry) error {
 	if err := l.stageEntries(b, entries); err != nil {
 		return err
@@ -43,8 +43,8 @@ func (l *LogStore) stageEntries(b *store.Batch, entries []*raftpb.Entry) error {
 	}
 	for i, e := range entries {
 		if e.GetIndex() != first+uint64(i) {
-			return fmt.Errorf("%v: entry %d where entry %d is expected", l.g, e.GetIndex(),
-				first+uint64(i))
+			return fmt.Errorf("%v: entry %d where entry %d is expected",
+				l.g, e.GetIndex(), first+uint64(i))
 		}
 		l.scratch = appendEntryHead(l.scratch[:0], l.g, e)
 		b.SetEntry(l.g, e.GetIndex(), l.scratch, e.GetData())
@@ -59,7 +59,7 @@ func (l *LogStore) stageEntries(b *store.Batch, entries []*raftpb.Entry) error {
 }
 
 // Compact adds to b the removal of all entries up to upTo, which must be applied. The term of upTo
-// is kept. It does nothing if they are gone already. Only the appending worker calls it.
+// is kept. It does nothing if they are gone already. Only the appender calls it.
 func (l *LogStore) Compact(b *store.Batch, upTo uint64) error {
 	if upTo <= l.floor {
 		return nil

@@ -16,7 +16,7 @@ import (
 // Hint is what a node knows about the owner of a group's shard.
 type Hint struct {
 	Node  ring.NodeID // leader, 0 if unknown
-	Token shard.Token // the fence's, as is Epoch
+	Token shard.Token // Token and Epoch come from the fence
 	Epoch ring.Epoch
 	Self  bool // this node leads
 	Open  bool // this node holds an open token
@@ -99,7 +99,7 @@ func (m *member) act(o *group.Output) {
 	}
 	for _, msg := range o.Append {
 		if !raft.IsEmptySnap(msg.GetSnapshot()) {
-			m.store() // first what is older than the snapshot
+			m.store() // tasks older than the snapshot go first
 		}
 		j := appendJob{m: m, msg: msg, install: m.claim(msg)}
 		if j.install != nil {
@@ -201,8 +201,8 @@ func (m *member) hintNow() Hint {
 }
 
 // guard runs a step of a group and recovers from panics. Raft panics when its state is impossible.
-// Then this replica halts and the others continue. It is different if Raft finds that the log is
-// lost: the whole directory is damaged, and votes of other replicas may be lost too, so the process
+// Then this replica halts and the others continue. The exception is a log that has lost entries.
+// Then the whole directory is damaged, and votes of other replicas may be lost too, so the process
 // ends.
 func (m *member) guard(f func()) {
 	if m.halted {

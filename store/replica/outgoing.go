@@ -37,10 +37,10 @@ type notice struct {
 	msg *raftpb.Message
 }
 
-// holdNotice holds back an append without entries. As a rule it only tells a follower the new
-// commit index, right after the follower has acknowledged the entries. Sent at once, it would cost
-// both sides a message, a write and an answer. The next append with entries carries the same index
-// and replaces it; otherwise it leaves at the next tick. To Raft this looks like a slow network.
+// holdNotice holds back an append without entries. Usually it only tells a follower the new commit
+// index, right after the follower has acknowledged the entries. Sent at once, it would cost both
+// sides a message, a write and a response. The next append with entries carries the same index and
+// replaces it; otherwise it leaves at the next tick. To Raft this looks like a slow network.
 func (m *member) holdNotice(to ring.NodeID, msg *raftpb.Message) bool {
 	i := 0
 	for i < len(m.notices) && m.notices[i].to != to {

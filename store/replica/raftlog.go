@@ -49,8 +49,8 @@ func (r raftLogger) Panicf(format string, v ...any) {
 type lostLog string
 
 func (l lostLog) Error() string {
-	return "a leader relies on entries that this replica acknowledged, but its log has lost them: " +
-		string(l)
+	return "a leader relies on entries that this replica acknowledged, " +
+		"but its log has lost them: " + string(l)
 }
 
 // RaftLogger makes Raft log to l.

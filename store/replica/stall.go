@@ -5,14 +5,13 @@ import (
 	"time"
 )
 
-// Heartbeats need no disk. So a leader whose disk neither writes nor fails would stay leader, and
-// nobody would serve its shard. The node therefore watches how long writes take. While one does not
-// end, its replicas decline leadership, and those that lead hand over to a replica whose disk
-// works.
+// Heartbeats need no disk. So a leader whose disk hangs would stay leader, and no node would serve
+// its shard. The node therefore watches how long writes take. While a write hangs, its replicas
+// decline leadership, and those that lead hand over to a replica whose disk works.
 
 const (
 	// stallTime is how long a write may take before the disk counts as stalled. Slow disks pause
-	// for a second now and then, and another node must serve the shard within five.
+	// for a second now and then, and another node must serve the shard within five seconds.
 	stallTime = 2 * time.Second
 	// stopTime is how long a stopping driver waits for its last writes.
 	stopTime = 3 * time.Second
@@ -22,8 +21,8 @@ var errStalled = errors.New(
 	"the node stops before its disk has finished a write; all it has acknowledged is safe",
 )
 
-// DiskStall returns how long the disk has not finished a write, or 0 if it works. Safe from any
-// goroutine.
+// DiskStall returns how long the current write has been blocked, or 0 if that is less than
+// stallTime. Safe from any goroutine.
 func (d *Driver) DiskStall() time.Duration {
 	if t := d.disk.writing(); t >= stallTime {
 		return t
@@ -50,8 +49,8 @@ func (d *Driver) checkDisk() {
 	}
 }
 
-// finish waits for the last writes. If they do not end, it ends the process. That is safe:
-// everything acknowledged to others is synced, and the next start finds it.
+// finish waits for the last writes. If they take longer than stopTime, it ends the process. That is
+// safe: everything acknowledged to others is synced, and the next start finds it.
 func (d *Driver) finish(writes func()) {
 	done := make(chan struct{})
 	go func() {

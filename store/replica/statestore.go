@@ -144,8 +144,8 @@ func (s *StateStore) newest(ws []shard.Write) []shard.Write {
 	defer clear(s.later)
 	to := len(ws)
 	for i := len(ws) - 1; i >= 0; i-- {
-		key := unsafe.String(unsafe.SliceData(ws[i].Key),
-			len(ws[i].Key)) // good until the map is cleared
+		// key aliases the write, which stays valid until the map is cleared.
+		key := unsafe.String(unsafe.SliceData(ws[i].Key), len(ws[i].Key))
 		if _, ok := s.later[key]; ok {
 			continue
 		}
@@ -199,19 +199,18 @@ func (s *StateStore) Freeze() (*FrozenState, error) {
 // StageInstall or with its Abort.
 func (s *StateStore) Install() (*store.Install, error) { return s.e.NewInstall(s.g) }
 
-// StageInstall adds to b what makes the received data the group's state. It replaces data, applied
-// index, fence, configuration and the whole log. The new log begins after m.Index, whose entry has
-// the given term. After a crash, and for readers, there is either the whole old state or the whole
-// new one.
+// StageInstall adds to b the writes that make the received data the group's state. It replaces
+// data, applied index, fence, configuration and the whole log. The new log begins after m.Index,
+// whose entry has the given term. After a crash, and for readers, there is either the whole old
+// state or the whole new one.
 //
 // Stage the hard state that Raft returns with the snapshot, and any entries, after this. Commit b
-// with sync. Only the appending worker calls StageInstall, while no apply of this group is under
-// way.
+// with sync. Only the appender calls StageInstall, while no apply of this group is under way.
 func (s *StateStore) StageInstall(b *store.Batch, l *LogStore, in *store.Install, m StateMeta,
 	term uint64) error {
 	if m.Conf == nil || m.Index == 0 || term == 0 {
-		return fmt.Errorf("%v: a snapshot at index %d of term %d without a configuration", s.g,
-			m.Index, term)
+		return fmt.Errorf("%v: a snapshot at index %d of term %d without a configuration",
+			s.g, m.Index, term)
 	}
 	if err := in.Stage(b); err != nil {
 		return err

@@ -19,16 +19,16 @@ type Stats struct {
 	Applied  uint64        // apply tasks stored
 	Frames   uint64        // Raft frames sent
 	Dropped  uint64        // received frames dropped because the inbox was full
-	Refused  uint64        // received messages dropped because they cannot be true
-	Appends  uint64        // batches written by the append worker
+	Refused  uint64        // received messages dropped as impossible
+	Appends  uint64        // batches written by the appender
 	Syncs    uint64        // of these, with an fsync
-	Appended uint64        // Append tasks in them
+	Appended uint64        // jobs in those batches
 	SyncTime time.Duration // time spent on batches with an fsync
 
 	Led       uint64 // times a replica here became leader
 	Sending   int64  // snapshots being sent or waiting to be sent
 	Sent      uint64 // snapshots delivered completely
-	Unsent    uint64 // snapshots given up
+	Unsent    uint64 // snapshots that failed or were cancelled
 	Receiving int    // snapshots being received or installed
 	Installed uint64 // snapshots received and stored
 }

@@ -20,11 +20,11 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// A snapshot is sent in chunks, and each is answered before the next is sent. A chunk is version ‖
-// uvarint(group) ‖ uvarint(transfer) ‖ uvarint(number) ‖ kind ‖ body. Chunk 0 (begin) has Raft's
-// MsgSnap with the fence and no data. Data chunks have uvarint(len) ‖ key ‖ uvarint(len) ‖ value,
-// repeated. The last chunk (end) is empty. The receiver loads the data beside its current state, so
-// both sides need little memory.
+// A snapshot is sent in chunks, and each is acknowledged before the next is sent. A chunk is
+// version ‖ uvarint(group) ‖ uvarint(transfer) ‖ uvarint(number) ‖ kind ‖ body. Chunk 0 (begin) has
+// Raft's MsgSnap with the fence and no data. Data chunks have uvarint(len) ‖ key ‖ uvarint(len) ‖
+// value, repeated. The last chunk (end) is empty. The receiver loads the data beside its current
+// state, so both sides need little memory.
 const (
 	chunkVersion = 1
 
@@ -37,8 +37,8 @@ const (
 	// ChunkMost is the size of the largest chunk: one key, with the largest value that a batch may
 	// have.
 	ChunkMost = shard.MaxBatchBytes + 2 + 5*binary.MaxVarintLen64
-	// incomingMax is how many snapshots a node receives at once. It gives one up if no chunk has
-	// come for incomingIdle.
+	// incomingMax is how many snapshots a node receives at once. When a new one begins, the node
+	// aborts those that have had no chunk for incomingIdle.
 	incomingMax  = 4
 	incomingIdle = 30 * time.Second
 )
@@ -65,12 +65,14 @@ func (m *member) snapshot() (*raftpb.Snapshot, error) {
 	}
 	m.dropFrozen()
 	m.frozen = f
-	return &raftpb.Snapshot{Data: group.SnapshotData(f.Fence, m.historyPayload(f.Index)),
+	return &raftpb.Snapshot{
+		Data: group.SnapshotData(f.Fence, m.historyPayload(f.Index)),
 		Metadata: &raftpb.SnapshotMetadata{
 			Index:     proto.Uint64(f.Index),
 			Term:      proto.Uint64(term),
 			ConfState: f.Conf,
-		}}, nil
+		},
+	}, nil
 }
 
 func (m *member) dropFrozen() {
@@ -93,8 +95,8 @@ func (m *member) sendSnapshot(to ring.NodeID, msg *raftpb.Message) {
 	m.frozen = nil
 	m.sends = append(m.sends, src)
 	m.d.stats.sending.Add(1)
-	m.d.cfg.Logger.Info("sending a snapshot", "group", m.id.String(), "to", to.String(), "index",
-		src.state.Index)
+	m.d.cfg.Logger.Info("sending a snapshot", "group", m.id.String(), "to", to.String(),
+		"index", src.state.Index)
 	m.d.cfg.Network.SendSnapshot(to, src, func(err error) {
 		m.d.stats.sending.Add(-1)
 		m.d.inbox.call(func() {
@@ -120,7 +122,7 @@ func (m *member) endSends(why error) {
 	}
 }
 
-// sendsKeep is how many times its size limit a log may reach while a snapshot is being sent.
+// sendsKeep is the factor by which a log may exceed its size limit while a snapshot is being sent.
 const sendsKeep = 8
 
 // keepForSends lowers the truncation index to that of the oldest snapshot being sent. After the
@@ -210,12 +212,12 @@ type incoming struct {
 
 // transfers has the snapshots that are being received, by group.
 type transfers struct {
-	// seq is not guarded by mu. Somebody may hold mu while writing a chunk, and the driver's
+	// seq is not guarded by mu. ReceiveChunk holds mu while it writes a chunk, and the driver's
 	// goroutine must not wait for the disk.
 	seq    atomic.Uint64
 	mu     sync.Mutex
 	groups map[ring.GroupID]*incoming
-	// whole counts the snapshots that are received, and neither stored nor given up. Each of them
+	// whole counts the snapshots that are received, and neither stored nor aborted. Each of them
 	// still counts against incomingMax. It is atomic because the driver's goroutine changes it too.
 	whole atomic.Int32
 }
@@ -249,8 +251,8 @@ func (d *Driver) ReceiveChunk(from ring.NodeID, b []byte) error {
 	}
 	in := d.transfers.groups[c.group]
 	if in == nil || in.from != from || in.id != c.id || in.number != c.number {
-		return fmt.Errorf("replica: chunk %d of a snapshot of %s is not the one expected", c.number,
-			c.group)
+		return fmt.Errorf("replica: chunk %d of a snapshot of %s is not the one expected",
+			c.number, c.group)
 	}
 	in.number++
 	in.last = time.Now()
@@ -300,8 +302,7 @@ func (d *Driver) begin(from ring.NodeID, c chunk) error {
 		return fmt.Errorf("replica: a snapshot's message: %w", err)
 	}
 	if msg.GetType() != raftpb.MsgSnap || raft.IsEmptySnap(msg.GetSnapshot()) ||
-		len(msg.GetEntries()) > 0 ||
-		len(msg.GetResponses()) > 0 {
+		len(msg.GetEntries()) > 0 || len(msg.GetResponses()) > 0 {
 		return errors.New("replica: a snapshot begins with something else")
 	}
 	if _, err := group.SnapshotFence(msg.GetSnapshot()); err != nil {
@@ -356,8 +357,7 @@ func addChunk(in *store.Install, b []byte) error {
 func (d *Driver) received(from ring.NodeID, g ring.GroupID, in *incoming) {
 	m := d.groups[g]
 	if m == nil || m.halted || in.msg.GetTo() != uint64(m.self) ||
-		!m.speaks(ring.ReplicaID(in.msg.GetFrom()), from) ||
-		m.install != nil {
+		!m.speaks(ring.ReplicaID(in.msg.GetFrom()), from) || m.install != nil {
 		d.abort(in.in)
 		return
 	}
@@ -392,8 +392,7 @@ func (d *Driver) abort(in *store.Install) {
 		defer d.transfers.whole.Add(-1)
 		if err := in.Abort(); err != nil {
 			d.cfg.Logger.Warn("an unused snapshot was not removed; the next start removes it",
-				"error",
-				err)
+				"error", err)
 		}
 	}()
 }

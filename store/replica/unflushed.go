@@ -24,8 +24,8 @@ type storedState interface {
 	ScanFrom(start, end []byte, reverse bool, begun func(), fn func(key, value []byte) bool) error
 }
 
-// add adds writes. Call it before the owner hears that they are committed. Nobody may change them
-// afterwards.
+// add adds writes. Call it before the owner is told that they are committed. They must not be
+// modified afterwards.
 func (u *unflushedWrites) add(ws []shard.Write) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -76,8 +76,9 @@ func (u *unflushedWrites) get(stored storedState, key []byte) ([]byte, bool, err
 	return append(make([]byte, 0, len(w.Value)), w.Value...), true, nil
 }
 
-// scan shows both sources at the same moment: nothing is added or dropped until the iterator over
-// the stored state is open. The driver waits that long.
+// scan merges the unflushed writes with the stored state. Both must show the same moment, so
+// nothing is added or dropped until the iterator over the stored state is open. The driver waits
+// that long.
 func (u *unflushedWrites) scan(stored storedState, start, end []byte, reverse bool,
 	fn func(key, value []byte) bool) error {
 	u.mu.RLock()

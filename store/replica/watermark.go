@@ -43,7 +43,7 @@ func (w *watermarkWriter) write(marks []store.Mark) {
 		return // nothing has changed
 	}
 	err := w.engine.WriteWatermark(marks)
-	// In this case the disk works. A limit on open files is no reason to end the process.
+	// Running out of file descriptors is not a disk failure, so the process continues.
 	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
 		w.log.Warn(
 			"the watermark could not be written and is tried again; raise the limit on open files",
