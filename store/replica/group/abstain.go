@@ -8,7 +8,7 @@ import "go.etcd.io/raft/v3/raftpb"
 //
 //   - If the log now ends before that index, Raft panics. That is right: the replica halts.
 //   - If the log went back to an older state, it may have other entries there, which a later leader
-//     has replaced. Raft would take them for committed and apply them, and the copies would differ.
+//     has replaced. Raft would treat them as committed and apply them, and the copies would differ.
 //
 // So clampCommit lowers the commit index of a heartbeat to the last index at which an append or a
 // snapshot of this term's leader has matched the log.

@@ -43,8 +43,8 @@ func (g *Group) wall() int64 { return g.cfg.Born + g.now.Milliseconds() }
 func (g *Group) decideCommand(t *ApplyTask, e *raftpb.Entry) {
 	c := &g.cmd
 	if err := shard.DecodeCommand(e.GetData(), c); err != nil {
-		g.halt(fmt.Errorf("entry %d of %s: %w; a version that knows it must run here", e.GetIndex(),
-			g.cfg.Group, err))
+		g.halt(fmt.Errorf("entry %d of %s: %w; a version that knows it must run here",
+			e.GetIndex(), g.cfg.Group, err))
 		return
 	}
 	next, verdict := g.fence.Step(e.GetIndex(), e.GetTerm(), c)
@@ -99,8 +99,8 @@ func (g *Group) decideConf(t *ApplyTask, e *raftpb.Entry) {
 		epoch, err = ChangeEpoch(&cc)
 	}
 	if err != nil {
-		g.halt(fmt.Errorf("entry %d of %s is not a configuration change: %w", e.GetIndex(),
-			g.cfg.Group, err))
+		g.halt(fmt.Errorf("entry %d of %s is not a configuration change: %w",
+			e.GetIndex(), g.cfg.Group, err))
 		return
 	}
 	if g.lead != nil {

@@ -11,8 +11,8 @@ import (
 )
 
 // Raft uses a configuration when its entry is applied, not when it is appended. So replicas with
-// equal logs may count different voters, and a group with a majority alive may be unable to elect
-// anybody:
+// equal logs may count different voters, and a group with a majority alive may be unable to elect a
+// leader:
 //
 //   - A departed replica has applied the change that removed it, and does not campaign any more.
 //     The others have the entry, do not know that it is committed, and still need its vote. It
@@ -37,7 +37,7 @@ func (g *Group) departed() bool {
 }
 
 // shareCommitted names a committed entry to a candidate, if this replica has departed, and to a
-// replica that refuses this one its vote. Raft still gets the message.
+// replica that has rejected this one's vote request. Raft still gets the message.
 func (g *Group) shareCommitted(m *raftpb.Message) {
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
@@ -122,7 +122,7 @@ const answersMost = 8
 // replica knows of a committed configuration change that it has not applied.
 //
 // The leader counts the reply as proof that the change is applied (see settled), and then lets the
-// removed replicas go. To know that an entry is committed is not enough: a power failure erases
+// removed replicas go. Knowing that an entry is committed is not enough: a power failure erases
 // that knowledge, but not an applied change (see Output). After a power failure, a majority that
 // had only known of the change would count the old voters again, and one of those is gone.
 func (g *Group) answerOrHold(p Ping) {

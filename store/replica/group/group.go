@@ -17,7 +17,7 @@ import (
 type Limits struct {
 	Queue    int // batches that wait to be proposed; above it, Commit fails. Default 32 MiB.
 	InFlight int // proposed and not yet applied; above it, the queue waits. Default 16 MiB.
-	Entry    int // batches are put together into one entry up to this size. Default 512 KiB.
+	Entry    int // batches are combined into one entry up to this size. Default 512 KiB.
 }
 
 // SetDefaults replaces zeros with the defaults.
@@ -33,7 +33,7 @@ type Config struct {
 	// Holder acquires the token if this replica leads. Holder.Replica is the replica's ID in Raft.
 	Holder  shard.Holder
 	Storage raft.Storage
-	Applied uint64      // index up to which the stored state has the log
+	Applied uint64      // last index applied to the stored state
 	Fence   shard.Fence // as stored with that state
 	Epoch   ring.Epoch  // of the newest ring known; SetEpoch raises it
 	Timing  Timing
@@ -46,10 +46,11 @@ type Config struct {
 	// their heartbeats in the same tick.
 	Ticks int
 	// Fresh says that this process has created the replica. Any other replica may have made a
-	// promise in an earlier process, so it stays quiet for the length of one.
+	// promise in an earlier process, so it stays quiet for Timing.Promise.
 	Fresh bool
 	// Abstain makes a replica neither vote nor campaign. It is set when the log ends before the
-	// replica's own watermark: the replica may have forgotten entries or votes that others count.
+	// replica's own watermark: the replica may have forgotten entries or votes that other replicas
+	// rely on.
 	Abstain bool
 	// Preferred makes the replica that the ring prefers campaign at once, and again for a while.
 	// When a group is new, or all its nodes start together, leaders are then where the ring wants
@@ -57,7 +58,7 @@ type Config struct {
 	// a leader: a replica that has just handed over leadership also knows no leader, and must not
 	// compete with its successor.
 	Preferred bool
-	Logger    raft.Logger // see RaftLogger
+	Logger    raft.Logger // see replica.RaftLogger
 	// History records what takes effect; nil records nothing. It must have reached Applied, and
 	// belongs to the Group from then on.
 	History *shard.History
@@ -257,8 +258,8 @@ func (g *Group) Campaign() {
 // Decline makes the replica decline leadership: it says so with every promise, and ignores a call
 // to campaign. Call it when the node is about to stop. If this replica leads, it is about to hand
 // over. So it asks for new promises at once, and only a replica that answers these may take over.
-// An older answer may come from a process that has ended. The process after it is quiet at first,
-// and would not follow a call to campaign.
+// An older answer may come from a process that has ended. The restarted process begins with a quiet
+// time, and would not follow a call to campaign.
 func (g *Group) Decline() {
 	g.declines = true
 	if l := g.lead; l != nil {
@@ -356,7 +357,7 @@ func (g *Group) installed(s *raftpb.Snapshot) {
 }
 
 // ApplyDone reports that a task is stored, or that the owner's reads already see its writes. Output
-// says when the second is allowed.
+// says when the latter is allowed.
 func (g *Group) ApplyDone(now time.Duration, t *ApplyTask) {
 	g.now = now
 	g.applied = t.Index
@@ -424,7 +425,7 @@ func (g *Group) handleReady(rd raft.Ready) {
 			// A request for a vote must not leave before the new term is on disk. Raft would send
 			// it earlier. A candidate that won, restarted and had forgotten the term could win that
 			// term again. Then two different entries would have the same index and term, and Raft
-			// would take different logs for equal.
+			// would treat different logs as equal.
 			if !mutAsksBeforeSync() {
 				m.Responses, votes = append(m.Responses, votes...), nil
 			}
@@ -454,7 +455,8 @@ func (g *Group) handleReady(rd raft.Ready) {
 }
 
 // halt stops this replica and no other. An entry that cannot be decoded must not be skipped, or
-// copies would differ. It must not panic either, because every node with a replica would.
+// copies would differ. It must not cause a panic either, because that would crash every node with a
+// replica.
 func (g *Group) halt(err error) {
 	if g.failed == nil {
 		g.endToken("the replica halted")

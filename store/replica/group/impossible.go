@@ -13,7 +13,7 @@ const mostTerms = 1 << 32
 // writes in a year.
 const mostEntries = 1 << 40
 
-// impossiblePing returns why a ping from another replica cannot be true, or "". Its number is that
+// impossiblePing returns why a ping from another replica is impossible, or "". Its number is that
 // of a request or of an entry.
 func (g *Group) impossiblePing(p *Ping) string {
 	if p.Term > g.term+mostTerms || p.Number > g.last+mostEntries {
@@ -22,10 +22,10 @@ func (g *Group) impossiblePing(p *Ping) string {
 	return ""
 }
 
-// impossible returns why a message from another replica cannot be true, or "". Members are trusted,
+// impossible returns why a message from another replica is impossible, or "". Members are trusted,
 // but a bug in one of them must not damage the others. A term that is too high would use up Raft's
-// terms. A wrong index would make Raft take its own log for damaged. A fence that went back would
-// let a superseded owner write.
+// terms. A wrong index would make Raft conclude that its own log is damaged. A fence that went back
+// would let a superseded owner write.
 //
 // A heartbeat may say that entries are committed which this replica does not have. That is
 // possible, and must pass: it shows the replica that it has lost what an earlier process
@@ -34,11 +34,11 @@ func (g *Group) impossible(m *raftpb.Message) string {
 	switch {
 	case m.GetTerm() > g.term+mostTerms:
 		return "its term is too far ahead"
-	case max(m.GetIndex(), m.GetCommit(),
-		m.GetSnapshot().GetMetadata().GetIndex()) > g.last+mostEntries:
+	case max(m.GetIndex(), m.GetCommit(), m.GetSnapshot().GetMetadata().GetIndex()) >
+		g.last+mostEntries:
 		return "its index is too far ahead"
 	case m.GetTerm() == 0 && m.GetType() != raftpb.MsgProp && m.GetType() != raftpb.MsgReadIndex:
-		return "it has no term" // Raft would take it for a message of this replica's own
+		return "it has no term" // Raft would treat it as a local message
 	case m.GetLogTerm() > m.GetTerm():
 		return "its log is of a later term than its sender"
 	}
@@ -65,6 +65,5 @@ func (g *Group) impossible(m *raftpb.Message) string {
 	return ""
 }
 
-// Refused returns how many messages were dropped because they cannot be true, and the reason for
-// the last one.
+// Refused returns how many messages were dropped as impossible, and the reason for the last one.
 func (g *Group) Refused() (n uint64, why string) { return g.refused, g.refusal }

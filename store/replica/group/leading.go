@@ -13,8 +13,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// tokenState is how far a leader has come with its token: none → granted → open → none. In state
-// none, the leader proposes an acquire.
+// tokenState is the state of a leader's token: none → granted → open → none. In state none, the
+// leader proposes an acquire.
 type tokenState uint8
 
 const (
@@ -23,7 +23,7 @@ const (
 	open               // our acquire is stored: batches may be submitted
 )
 
-// leading is what a Group knows only while it leads, in one term.
+// leading is the state that a Group has only while it leads, in one term.
 type leading struct {
 	term   uint64
 	inStep bool // Raft gets ticks: see Group.inStep
@@ -169,8 +169,8 @@ func (g *Group) endToken(reason string) {
 	}
 }
 
-// dropEvents removes the events of a token that has ended and that Ready has not returned yet.
-// Applied and Confirmed no longer matter.
+// dropEvents removes an ended token's events that Ready has not returned yet. Applied and Confirmed
+// no longer matter.
 func (g *Group) dropEvents(t shard.Token) {
 	kept := g.events[:0]
 	for _, e := range g.events {
@@ -243,8 +243,8 @@ func (g *Group) acquireEpoch() ring.Epoch {
 	return max(g.epoch, g.fence.Epoch)
 }
 
-// proposeEntry puts queued batches together into one entry. If Raft drops the entry, the token
-// ends: later batches must not take effect without the earlier ones.
+// proposeEntry combines queued batches into one entry. If Raft drops the entry, the token ends:
+// later batches must not take effect without the earlier ones.
 func (g *Group) proposeEntry() {
 	l := g.lead
 	n, size := 0, 0
@@ -313,7 +313,7 @@ func (g *Group) sendRound() {
 
 // confirmed handles a majority's answer to a round. The index in the answer does not matter.
 // Everything that this token has acknowledged is applied here. And the answer proves that this
-// replica still led when the round began, so nobody else had acknowledged anything before.
+// replica still led when the round began, so no newer owner had acknowledged anything before.
 func (g *Group) confirmed(ctx []byte) {
 	l := g.lead
 	if l == nil || l.state != open || len(ctx) != 20 ||
@@ -349,7 +349,8 @@ func (g *Group) HandOver(to ring.ReplicaID) bool {
 	return true
 }
 
-// released is called when the fence has accepted our own release. Only now may leadership go.
+// released is called when the fence has accepted a release. Only then does a hand-over transfer
+// leadership.
 func (g *Group) released() {
 	if l := g.lead; l != nil && l.transferTo != 0 {
 		g.zeroLease()

@@ -66,7 +66,7 @@ func (t *ApplyTask) Size() int {
 //   - Store Apply tasks in order, across Outputs, and call Group.ApplyDone in the same order. Sync
 //     a task with a configuration before that call.
 //   - Store an Append task with a snapshot only after the Apply tasks of earlier Outputs. They are
-//     older than the snapshot: if they were stored over it, they would take the state back.
+//     older than the snapshot: if they were stored over it, they would roll the state back.
 //   - Early apply: between EventOpened and EventLost, ApplyDone may be called before a task is
 //     stored, if the task has no configuration and the owner's reads already see its writes. All
 //     such tasks must be stored before the log is truncated, before a snapshot is taken, and before
@@ -115,8 +115,8 @@ const (
 	keepTaskWrites = 64
 )
 
-// Recycle takes back a task for reuse. The task must be done and stored, and nobody may read it any
-// more. Calling it is optional.
+// Recycle takes back a task for reuse. The task must be done and stored, and must not be used
+// afterwards. Calling Recycle is optional.
 func (g *Group) Recycle(t *ApplyTask) {
 	if len(g.tasks) == keepTasks || cap(t.Writes) > keepTaskWrites {
 		return

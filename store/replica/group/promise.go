@@ -14,14 +14,13 @@ import (
 )
 
 // Promises are the clock lease. With every heartbeat, a leader asks its followers to promise that
-// for a while they will help no other replica into leadership. While it holds promises of a
-// majority, nobody else can lead, so nobody else can commit, and the leader may answer reads by
-// itself.
+// for a while they will not help to elect another replica. While it holds promises from a majority,
+// no other replica can lead or commit, so the leader may serve reads locally.
 //
 // Promises are not part of Raft or of its log. Each node measures them with its own clock, whose
 // rate is bounded (Timing.Drift). The idea is that of Gray and Cheriton, "Leases" (SOSP 1989). The
-// rules stand in node/README.md, "How an owner knows that it is one". Each of them closes a hole
-// that the simulation found.
+// rules are in node/README.md, "How an owner knows that it is one". Each of them closes a hole that
+// the simulation found.
 
 // PingKind is the kind of a Ping.
 type PingKind uint8
@@ -113,8 +112,8 @@ func (g *Group) forbids(term uint64) bool {
 }
 
 // givePromise answers a leader's request for a promise. The replica must follow that leader, in
-// exactly its term. A candidate, or a pre-candidate, is about to support somebody else. A replica
-// in another term may already have helped another leader.
+// exactly its term. A candidate, or a pre-candidate, is about to vote for itself. A replica in
+// another term may already have helped another leader.
 func (g *Group) givePromise(p Ping) {
 	if g.now < g.promise.quiet {
 		return
@@ -129,8 +128,7 @@ func (g *Group) givePromise(p Ping) {
 		return // it is already bound to a later leader
 	}
 	if w := (waiver{p.From, p.Term, p.Number}); w.leader != g.promise.leader ||
-		w.term != g.promise.term ||
-		w.number > g.promise.number {
+		w.term != g.promise.term || w.number > g.promise.number {
 		g.promise.waiver = w
 	}
 	g.promise.until = max(g.promise.until, g.now+g.cfg.Timing.Promise)
@@ -154,7 +152,7 @@ func (g *Group) waive(w waiver) {
 // willNotLead reports whether leadership should not be handed to this replica.
 func (g *Group) willNotLead() bool { return g.declines || g.stalled || g.cfg.Abstain }
 
-// refuseLead tells the leader that this replica ignores its call to campaign. Without that, nobody
+// refuseLead tells the leader that this replica ignores its call to campaign. Without that, no node
 // serves the shard until the leader gives up the transfer, two election timeouts later. The number
 // is that of a request from before the call, so it does not count as a promise.
 func (g *Group) refuseLead(m *raftpb.Message, w waiver) {
@@ -232,7 +230,7 @@ func (g *Group) hold(m *raftpb.Message) {
 	}
 }
 
-// unhold passes the requests that were held to Raft. To Raft, the network was slow.
+// unhold passes the requests that were held to Raft. To Raft this looks like a slow network.
 func (g *Group) unhold() {
 	held := g.promise.held
 	if len(held) == 0 || g.promised() {
@@ -269,11 +267,11 @@ type asker struct {
 	fresh uint64
 	// sent is when each of the newest requests was sent.
 	sent     [askMemory]time.Duration
-	acked    map[ring.ReplicaID]uint64 // number of the newest promise of each
+	acked    map[ring.ReplicaID]uint64 // number of the newest promise of each replica
 	declined map[ring.ReplicaID]bool   // whether each declined leadership with that promise
 
-	// known says that until is the result of promisedUntil for the configuration of, and that no
-	// promise has come or been dropped since.
+	// until caches the result of promisedUntil, and the field of is the configuration that it was
+	// computed for. known is cleared when a promise arrives or is dropped.
 	known bool
 	until time.Duration
 	of    *raftpb.ConfState
@@ -344,7 +342,7 @@ func (g *Group) zeroLease() {
 // promise of its own: when it loses leadership, the lease ends before it sends any vote.
 func (g *Group) promisedUntil() time.Duration {
 	l := g.lead
-	// The result is kept because every event asks for it, and it changes only with a heartbeat.
+	// The result is cached because every event asks for it, and it changes only with a heartbeat.
 	if !l.known || l.of != g.conf {
 		l.known, l.until, l.of = true, g.findPromisedUntil(), g.conf
 	}

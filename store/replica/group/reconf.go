@@ -30,7 +30,7 @@ func (g *Group) SetTarget(t Target) {
 //
 //   - A new replica begins as a learner. It gets a vote only when it has caught up and answers
 //     requests for promises without declining. One that abstains would not use its vote, but would
-//     raise the number that makes a majority.
+//     raise the quorum.
 //   - Old voters leave in the same joint change in which new ones come, and only when all new ones
 //     are ready.
 //   - A majority of the old voters, and of the new ones, must have been heard recently.
@@ -128,9 +128,8 @@ func (g *Group) hears(id uint64) bool {
 func (g *Group) caughtUp(id uint64) (ok bool) {
 	commit := g.rn.BasicStatus().HardState.GetCommit()
 	g.rn.WithProgress(func(r uint64, _ raft.ProgressType, pr tracker.Progress) {
-		ok = ok ||
-			r == id && pr.State == tracker.StateReplicate && pr.Match+inFlightSlack >= commit &&
-				g.hears(id)
+		ok = ok || r == id && pr.State == tracker.StateReplicate &&
+			pr.Match+inFlightSlack >= commit && g.hears(id)
 	})
 	return ok
 }
@@ -143,7 +142,7 @@ type Facts struct {
 	Voters   []ring.ReplicaID // of the applied configuration; of both halves while it is joint
 	Learners []ring.ReplicaID
 	// Joint is true while the configuration is joint, and until a majority of the voters is known
-	// to have applied the end of that.
+	// to have applied the change that ends it.
 	Joint bool
 	// Filled replicas have caught up, and answer requests for promises without declining. They may
 	// be promoted, and may lead.

@@ -43,6 +43,7 @@ func SnapshotFence(s *raftpb.Snapshot) (shard.Fence, error) {
 	return f, nil
 }
 
+// DecodeConfChange decodes a configuration change, in either of Raft's formats, into cc.
 func DecodeConfChange(e *raftpb.Entry, cc *raftpb.ConfChangeV2) error {
 	if e.GetType() == raftpb.EntryConfChangeV2 {
 		return proto.Unmarshal(e.GetData(), cc)

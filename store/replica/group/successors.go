@@ -36,8 +36,8 @@ func (g *Group) Filled() []ring.ReplicaID {
 	return out
 }
 
-// MayFindSuccessor reports whether this replica leads and hears a voter that does not decline
-// leadership. That voter may be able to take over soon, even if it is not now.
+// MayFindSuccessor reports whether this replica leads and has recently heard from a voter that does
+// not decline leadership. That voter may be able to take over soon, even if it cannot now.
 func (g *Group) MayFindSuccessor() bool {
 	l := g.lead
 	return l != nil && slices.ContainsFunc(g.conf.GetVoters(), func(v uint64) bool {
@@ -50,8 +50,8 @@ func (g *Group) MayFindSuccessor() bool {
 	})
 }
 
-// SetStalled reports whether the disk of this replica's node has stalled. While it has, the replica
-// does not campaign, declines leadership, and hands it over if it leads.
+// SetStalled tells the replica whether its node's disk is stalled. During a stall, the replica does
+// not campaign, declines leadership, and hands it over if it leads.
 func (g *Group) SetStalled(stalled bool) { g.stalled = stalled }
 
 // stepAside transfers leadership to a replica that could lead now. It does not release the token,

@@ -4,7 +4,8 @@ import (
 	"time"
 )
 
-// Timing of a group. All nodes of a cluster must use the same.
+// Timing holds the intervals and timeouts of a group. All nodes of a cluster must use the same
+// values.
 type Timing struct {
 	Tick           time.Duration // length of a tick
 	HeartbeatTicks int           // the leader sends heartbeats this often
@@ -27,7 +28,7 @@ var LANTiming = Timing{
 	Margin:         20 * time.Millisecond,
 }
 
-// SlowTiming is LANTiming five times slower.
+// SlowTiming is five times slower than LANTiming, except that the commit timeout stays 30 seconds.
 var SlowTiming = Timing{
 	Tick:           250 * time.Millisecond,
 	HeartbeatTicks: 2,
@@ -45,5 +46,5 @@ func (t Timing) Lease() time.Duration {
 	return time.Duration(float64(t.Promise)*(1-t.Drift)/(1+t.Drift)) - t.Margin
 }
 
-// Election is the shortest silence after which a follower gives up its leader.
+// Election is the shortest silence after which a follower considers its leader dead.
 func (t Timing) Election() time.Duration { return time.Duration(t.ElectionTicks) * t.Tick }
