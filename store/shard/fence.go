@@ -15,9 +15,9 @@ type Holder struct {
 	Boot    ring.BootID
 }
 
-// Fence says who may write to a shard. It is part of the shard's replicated state. Every replica
-// runs [Fence.Step] over the same log, so all replicas decide the same. The zero value is the fence
-// of a shard that nobody has acquired.
+// Fence records which owner may write to a shard. It is part of the shard's replicated state. Every
+// replica runs [Fence.Step] over the same log, so all replicas decide the same. The zero value is
+// the fence of a shard that has never been acquired.
 type Fence struct {
 	Token    Token      // index of the last accepted acquire
 	Seq      uint64     // number of the last batch that took effect under Token
@@ -41,7 +41,7 @@ const (
 	StaleToken            // the token is not the current one
 	SequenceGap           // an earlier batch was lost, or this one came twice
 	TokenReleased         // the holder has released the token
-	TermMismatch          // the acquire reached the log in a another term than its proposer's
+	TermMismatch          // the acquire reached the log in a term other than its proposer's
 	EpochBehind           // the acquire has a lower epoch than the fence
 )
 
@@ -141,13 +141,14 @@ func AppendFence(b []byte, f Fence) []byte {
 	return append(b, 0)
 }
 
-// DecodeFence decodes a fence. The bytes must have nothing else.
+// DecodeFence decodes a fence. Trailing bytes are an error.
 func DecodeFence(b []byte) (Fence, error) {
 	var f Fence
 	d := decode.Reader{Rest: b}
 	if k := d.Byte(); d.Err == nil && k != fenceFormat {
 		return f, fmt.Errorf(
-			"store: fence of format %d; this version reads format %d: use the version that wrote it",
+			"store: fence of format %d; this version reads format %d: "+
+				"use the version that wrote it",
 			k, fenceFormat,
 		)
 	}

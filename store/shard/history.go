@@ -70,13 +70,13 @@ func mix(h, a, b, c uint64) uint64 {
 // Tenure is what a replica saw take effect under one token.
 type Tenure struct {
 	Number uint64 // 1, 2, 3 … for each replica
-	Token  Token  // 0: nobody had acquired the shard yet
+	Token  Token  // 0: the shard had not been acquired yet
 	Prev   Token  // the token before it, according to the acquire
 	Term   uint64
 	Epoch  ring.Epoch
 	Holder Holder
 	// SeqFrom is the number of the last batch that took effect before this replica began to record
-	// the tenure. It is 0 if the replica has recorded all.
+	// the tenure. It is 0 if the replica has recorded the whole tenure.
 	SeqFrom  uint64
 	Seq      uint64 // number of the last batch or release
 	Batches  uint64 // batches that this replica saw
@@ -107,8 +107,7 @@ type Checkpoint struct {
 	When int64 // as Tenure.When, for the moment when the window ended
 }
 
-// FaultKind is the rule that was broken by something that took effect. New kinds get higher
-// numbers.
+// FaultKind is the rule that was broken by an entry that took effect. New kinds get higher numbers.
 type FaultKind uint8
 
 // The faults. Each of them means that the system broke its guarantee.
@@ -139,13 +138,13 @@ func (k FaultKind) String() string {
 	return fmt.Sprintf("broke rule %d", uint8(k))
 }
 
-// Fault is something that took effect although it must not.
+// Fault is an entry that took effect although the fence should have refused it.
 type Fault struct {
 	Kind    FaultKind
 	Index   uint64
 	Token   Token // the entry's
 	Seq     uint64
-	Current Token // the current ones
+	Current Token // the token at that time; Last is its last sequence number
 	Last    uint64
 }
 
@@ -171,16 +170,16 @@ type HistoryHead struct {
 	Faulty  uint64 // number of faults, kept or not
 }
 
-// HistoryChange is what must be stored of a history, in the batch that applies its entries.
+// HistoryChange is the part of a history that must be stored in the batch that applies its entries.
 type HistoryChange struct {
 	Head        HistoryHead
 	Tenures     []Tenure
 	Checkpoints []Checkpoint
 }
 
-// History records what takes effect in a group, on one replica: who held the shard, what took
-// effect under each token, and prints of all of it. It checks what took effect and does not rely on
-// the fence's reasons, because it is there to find mistakes of the fence. It is a pure state
+// History records what takes effect in a group, on one replica: which process held the shard, what
+// took effect under each token, and prints of all of it. It checks what took effect and does not
+// rely on the fence's reasons, because its purpose is to find bugs in the fence. It is a pure state
 // machine. A nil History records nothing.
 //
 // Except for the times, a history depends only on the log. Two replicas that began at the same
@@ -409,8 +408,8 @@ func readTenure(d *decode.Reader) (t Tenure) {
 		Node:    ring.NodeID(d.Uvarint()),
 		Boot:    ring.BootID(d.Uvarint()),
 	}
-	t.SeqFrom, t.Seq, t.Batches, t.First, t.Last = d.Uvarint(), d.Uvarint(), d.Uvarint(),
-		d.Uvarint(), d.Uvarint()
+	t.SeqFrom, t.Seq, t.Batches, t.First, t.Last =
+		d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()
 	t.Released, t.Refused = d.Uvarint(), d.Uvarint()
 	t.LastRefused = Refusal{
 		Index:   d.Uvarint(),
@@ -479,11 +478,10 @@ func DecodeHistoryHead(b []byte) (h HistoryHead, err error) {
 		d.Fail("%d faults; at most %d are kept", n, HistoryFaults)
 	}
 	for ; n > 0 && d.Err == nil; n-- {
-		h.Faults = append(
-			h.Faults,
-			Fault{Kind: FaultKind(d.Uvarint()), Index: d.Uvarint(), Token: Token(d.Uvarint()),
-				Seq: d.Uvarint(), Current: Token(d.Uvarint()), Last: d.Uvarint()},
-		)
+		h.Faults = append(h.Faults, Fault{
+			Kind: FaultKind(d.Uvarint()), Index: d.Uvarint(), Token: Token(d.Uvarint()),
+			Seq: d.Uvarint(), Current: Token(d.Uvarint()), Last: d.Uvarint(),
+		})
 	}
 	return h, d.End("history")
 }

@@ -40,8 +40,8 @@ func AppendReplicaHistory(b []byte, r *ReplicaHistory) []byte {
 	return b
 }
 
-// DecodeReplicaHistory decodes a replica's history. The bytes need not be trusted: it allocates
-// less than eight times their length.
+// DecodeReplicaHistory decodes a replica's history. It is safe on untrusted input: it allocates
+// less than eight times the length of b.
 func DecodeReplicaHistory(b []byte) (r ReplicaHistory, err error) {
 	d := decode.Reader{Rest: b}
 	d.Format(historyFormat)

@@ -42,7 +42,7 @@ func ParseAlarmKey(b []byte) (at int64, class, key string, ok bool) {
 // AlarmRange returns the range of the index of alarms.
 func AlarmRange() (start, end []byte) { return []byte{kindAlarm}, []byte{kindAlarm + 1} }
 
-// CrashKey returns the key of the record about an object that may have ended its owner's process:
+// CrashKey returns the key of the record about an object that may have crashed its owner's process:
 // kind ‖ class ‖ 0 ‖ key. All these records are in one range, so a new owner finds them with one
 // short scan.
 func CrashKey(class, key string) []byte {
@@ -64,7 +64,8 @@ func ParseCrashKey(b []byte) (class, key string, ok bool) {
 func CrashRange() (start, end []byte) { return []byte{kindCrash}, []byte{kindCrash + 1} }
 
 // FetchedKey returns the key of the record that an object came from another cluster: kind ‖ class ‖
-// 0 ‖ key. It is no record about the object, because it must stay when all of these are deleted.
+// 0 ‖ key. It is not a MetaKey, because it must survive when all records about the object are
+// deleted.
 func FetchedKey(class, key string) []byte {
 	b := make([]byte, 0, 2+len(class)+len(key))
 	b = append(append(append(b, kindFetched), class...), 0)
@@ -102,11 +103,11 @@ func DecodeVersion(b []byte) (v int, ok bool) {
 	return int(u), n > 0 && n == len(b) && u > 0 && u <= math.MaxInt32
 }
 
-// DescribeKey describes a key of a shard's state, for people.
+// DescribeKey returns a human-readable description of a key of a shard's state.
 func DescribeKey(key []byte) string {
 	if at, class, k, ok := ParseAlarmKey(key); ok {
-		return fmt.Sprintf("the index of alarms, of %s/%s at %s", class, k,
-			time.UnixMilli(at).UTC().Format(time.RFC3339))
+		return fmt.Sprintf("the index of alarms, of %s/%s at %s",
+			class, k, time.UnixMilli(at).UTC().Format(time.RFC3339))
 	}
 	if class, k, ok := ParseCrashKey(key); ok {
 		return fmt.Sprintf("the record of crashes of %s/%s", class, k)

@@ -1,8 +1,8 @@
 package shard
 
 // An object has a second key space beside its storage, for the pages of files. The key of a page is
-// kind ‖ class ‖ 0 ‖ key ‖ 0 ‖ MetaPages ‖ name. It stands among the host's records about the
-// object, after all others, so whatever removes or lists an object finds its pages too.
+// kind ‖ class ‖ 0 ‖ key ‖ 0 ‖ MetaPages ‖ name. It sorts last among the host's records about the
+// object, so code that removes or lists an object finds its pages too.
 
 // PagePrefix returns the prefix of the keys of an object's pages. No page has the prefix alone as
 // its key. Neither class nor key may contain NUL.

@@ -59,30 +59,30 @@ type Lease interface {
 	Orphaned() bool
 	// Valid reports, without blocking, whether an event may start or use storage now. That requires
 	// that this node leads the shard in the token's term and knows of no newer token. It must also
-	// have promises of a majority or, if leases prove nothing, have heard a majority within an
+	// have promises from a majority or, if Proves is false, have heard from a majority within an
 	// election timeout.
 	Valid() bool
 	// Proves reports whether Valid and Check prove that no other node owned the shard at that
 	// moment, even if this node was cut off. The answer is the same for all leases of a node. If it
 	// is false, only a confirming round proves that.
 	Proves() bool
-	// Check is Valid, but waits if the answer is not known: no majority was heard recently, and the
-	// token is not superseded. It waits about one election timeout at most. The error is a
-	// *MovedError or that of ctx.
+	// Check is like Valid, but waits if the answer is not known: no majority has responded
+	// recently, and the token is not superseded. It waits about one election timeout at most. The
+	// error is a *MovedError or that of ctx.
 	Check(ctx context.Context) error
 	// Commit submits one batch. It takes effect after all batches submitted earlier under this
 	// token. The batches of a lease are numbered 1, 2, 3 … in the order of the calls, and pos is
 	// the batch's number. Commit never blocks, and owns writes and their bytes afterwards. The
 	// result comes as Owner.Applied or Owner.Lost. Commit returns ErrTokenEnded if the token has
-	// ended, and ErrBusy if too many bytes wait.
+	// ended, and ErrBusy if too many bytes are queued.
 	Commit(writes []Write) (pos uint64, err error)
 	// Confirm requests confirming round n. The round begins after this call, and the answer comes
 	// as Owner.Confirmed. The caller numbers rounds 1, 2, 3 …
 	Confirm(n uint64)
 }
 
-// Owner is told what happens to the ownership of shards on this node. The driver's goroutine calls
-// the methods. They must not block, so they pass work on to others. For one shard, calls come in
+// Owner is notified of changes in the shards that this node owns. The driver's goroutine calls the
+// methods. They must not block, so they hand work to other goroutines. For one shard, calls come in
 // order: Opened(l1), Applied*…, Lost(t1), Opened(l2), …
 type Owner interface {
 	// Opened: this node's acquire is applied. The lease can read everything written under older
@@ -99,8 +99,8 @@ type Owner interface {
 	Lost(s ring.ShardID, t Token, why *MovedError)
 }
 
-// MovedText is the error text of a storage access after the lease has ended. It is the text that
-// Cloudflare's Durable Objects have.
+// MovedText is the error text of a storage access after the lease has ended. Cloudflare's Durable
+// Objects use the same text.
 const MovedText = "cannot access storage because object has moved to a different machine"
 
 // MovedError says that a lease has ended. The Held fields are those of the lease. The Current
@@ -134,7 +134,7 @@ const (
 	kindSystem byte = 2 // the system shard's records
 	kindMeta   byte = 3 // the host's records about objects
 	kindAlarm  byte = 4 // the index of alarms
-	kindCrash  byte = 5 // objects that may have ended their owner's process
+	kindCrash  byte = 5 // objects that may have crashed their owner's process
 	kindState  byte = 6 // for each class, the highest stored state version
 	// objects that came from another cluster; only in sessions of `dev --from`
 	kindFetched byte = 7
@@ -149,7 +149,7 @@ const (
 	MetaState byte = 5 // version of the object's state, if it is not 0
 	// MetaSockets has the subscriptions with WebSockets of the object.
 	MetaSockets byte = 6
-	// MetaPages begins the keys of the object's pages, which are no records of the host: see
+	// MetaPages begins the keys of the object's pages, which are not records of the host: see
 	// PagePrefix. Records have lower numbers, so that they can be read without the pages.
 	MetaPages byte = 128
 )
