@@ -16,8 +16,8 @@ type App struct {
 	// Web returns the handler for all paths except /v1/. It runs in each process that has the port,
 	// with a client of the cluster. If it is nil, there are no pages.
 	Web func(*client.Client) http.Handler
-	// Authenticate returns who sent a request to /v1/, or an error, whose text the caller sees. If
-	// it is nil, nobody may call objects there, unless the port was started with --web-open.
+	// Authenticate returns the sender of a request to /v1/, or an error, whose text the caller
+	// sees. If it is nil, all calls there are refused, unless the port was started with --web-open.
 	Authenticate func(*http.Request) (actor.Principal, error)
 	// Authorize may refuse any request that is about objects, with an error whose text the caller
 	// sees: calls, reading storage, export, deletion and so on. It runs on the node that owns the

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-// asker asks a cluster many questions, in JSON. --timeout applies to each question and not to the
+// asker sends many JSON requests to a cluster. --timeout applies to each request and not to the
 // whole command, which may go through millions of objects.
 type asker struct {
 	*client.Client
@@ -38,11 +38,10 @@ const (
 	copyAfter = 5 * time.Second
 )
 
-// ask repeats a question until it is answered, because shards may be moving and nodes may be
-// starting.
+// ask retries a request until the timeout, because shards may be moving and nodes may be starting.
 func (a *asker) ask(ctx context.Context, name string, question, into any) error {
 	began := time.Now()
-	var last *transport.Refused // it says more than that another node is silent
+	var last *transport.Refused // more informative than another node's timeout
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	for {

@@ -71,7 +71,7 @@ func (e *benchEnv) startNodes(ctx context.Context, a *app, f *benchFlags, w benc
 		o.web = &webFlags{}
 	}
 	if w.Faults && a.level == "warn" {
-		o.level = "error" // The faults make the nodes warn, which is no news here.
+		o.level = "error" // The faults make the nodes warn, as expected.
 	}
 	if f.shards > 0 {
 		o.flags = append(o.flags, "--shards", strconv.Itoa(f.shards))
@@ -248,7 +248,7 @@ func (p *processNodes) fault(ctx context.Context, f bench.Fault, c *child) error
 	case bench.Stop:
 		return c.stop(ctx)
 	default:
-		return fmt.Errorf("%q is no fault", f)
+		return fmt.Errorf("%q is not a known fault", f)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (f *benchFlags) add(c *cobra.Command, w bench.Workload) {
 	)
 }
 
-// tailsMax is how many tails a node allows, but for those of other people.
+// tailsMax bounds the tails of a run. It leaves part of a node's limit to other users.
 const tailsMax = 30
 
 // pair returns the options of one run, or of two if the user compares runs with and without tails.
@@ -83,7 +83,8 @@ func (f *benchFlags) addRun(c *cobra.Command, nodes int) {
 	fl.BoolVar(&f.asJSON, "json", false, "print the runs as a JSON array")
 	fl.StringVar(
 		&f.plot, "plot", "",
-		"draw the latencies, and the time line of workloads with events, into this `file`.svg or .png",
+		"draw the latencies, and the time line of workloads with events, "+
+			"into this `file`.svg or .png",
 	)
 }
 

@@ -27,7 +27,9 @@ or a text.
 Exit code 3 means that the call failed and may have run. With --idempotency-key, you can simply
 repeat it: it takes effect once, and returns its first result again.`,
 		Example: fmt.Sprintf(
-			"  %s call Counter/hello Increment 1\n  %s call Counter/hello Get --server 127.0.0.1:7430\n  %s call Map/settings Put @settings.json",
+			"  %s call Counter/hello Increment 1\n"+
+				"  %s call Counter/hello Get --server 127.0.0.1:7430\n"+
+				"  %s call Map/settings Put @settings.json",
 			a.name, a.name, a.name,
 		),
 		Args: between(2, 3),

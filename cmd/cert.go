@@ -82,8 +82,7 @@ ROLE is one of %s. NAME is for people and logs; several nodes may share a
 certificate. Issued again, a certificate replaces the old one, and processes that use the directory
 notice within a second.`, strings.Join(secure.Roles, ", ")),
 		Example: fmt.Sprintf("  %s cert issue node n1\n  %s cert issue client shop --days 30",
-			a.name,
-			a.name),
+			a.name, a.name),
 		Args: exactly(2),
 	}
 	addAuthority(c, &ca)
@@ -124,7 +123,7 @@ func addAuthority(c *cobra.Command, dir *string) {
 }
 
 // issueLocal makes certificates for a local cluster, and returns the directory that its nodes and
-// clients share. An authority that is there goes on.
+// clients share. It reuses an existing authority.
 func issueLocal(dir string) (string, error) {
 	if _, err := os.Stat(filepath.Join(dir, "ca.key")); errors.Is(err, fs.ErrNotExist) {
 		if err := secure.NewAuthority(dir, "local", authorityTime); err != nil {

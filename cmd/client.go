@@ -43,7 +43,7 @@ func (f *clientFlags) add(c *cobra.Command) {
 	c.Flags().DurationVar(&f.timeout, "timeout", 30*time.Second, "how long the command may take")
 }
 
-// addForEach is add for a command with many questions.
+// addForEach is add for a command that sends many requests.
 func (f *clientFlags) addForEach(c *cobra.Command) {
 	f.add(c)
 	c.Flag("timeout").Usage = "how long each answer may take; the command may take longer"
@@ -123,12 +123,11 @@ func dialServers(ctx context.Context, servers []string,
 	return cl, nil
 }
 
-// askTime bounds the answer of one of several servers. A server that is cut off must not use up the
-// time for the others.
+// askTime is the timeout for each server if there are several. A server that is cut off must not
+// use up the time for the others.
 const askTime = 3 * time.Second
 
-// ask asks the servers in the given order. So the user can ask one certain node for what only that
-// node knows.
+// ask tries the servers in the given order, so the user can choose which node answers.
 func ask(ctx context.Context, cl *client.Client, servers []string, name string,
 	body []byte) ([]byte, error) {
 	var all []error

@@ -20,8 +20,8 @@ const completeTime = time.Second
 func (a *app) addCompletion(root *cobra.Command) {
 	type completion = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective)
 	first := func(f func(*cobra.Command, string) ([]string, cobra.ShellCompDirective)) completion {
-		return func(c *cobra.Command, args []string, typed string) ([]string,
-			cobra.ShellCompDirective) {
+		return func(c *cobra.Command, args []string,
+			typed string) ([]string, cobra.ShellCompDirective) {
 			if len(args) > 0 {
 				return nil, cobra.ShellCompDirectiveNoFileComp
 			}
@@ -29,8 +29,8 @@ func (a *app) addCompletion(root *cobra.Command) {
 		}
 	}
 	by := map[string]completion{
-		"call": func(c *cobra.Command, args []string, typed string) ([]string,
-			cobra.ShellCompDirective) {
+		"call": func(c *cobra.Command, args []string,
+			typed string) ([]string, cobra.ShellCompDirective) {
 			switch len(args) {
 			case 0:
 				return a.completeObject(c, typed)
@@ -39,8 +39,8 @@ func (a *app) addCompletion(root *cobra.Command) {
 			}
 			return nil, cobra.ShellCompDirectiveDefault // @FILE
 		},
-		"tail": func(c *cobra.Command, _ []string, typed string) ([]string,
-			cobra.ShellCompDirective) {
+		"tail": func(c *cobra.Command, _ []string,
+			typed string) ([]string, cobra.ShellCompDirective) {
 			return a.completeObject(c, typed)
 		},
 		"objects": first(func(_ *cobra.Command, typed string) ([]string, cobra.ShellCompDirective) {
@@ -92,8 +92,8 @@ func (a *app) completeObject(c *cobra.Command,
 	typed string) (out []string, _ cobra.ShellCompDirective) {
 	class, prefix, hasKey := strings.Cut(typed, "/")
 	if !hasKey {
-		return a.completeClass(typed,
-			"/"), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+		return a.completeClass(typed, "/"),
+			cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 	}
 	askServers(c, func(ctx context.Context, cl *client.Client, servers []string) {
 		body, err := json.Marshal(node.ObjectsRequest{Class: class, Prefix: prefix, Limit: 100})
@@ -101,8 +101,8 @@ func (a *app) completeObject(c *cobra.Command,
 			return
 		}
 		var found node.Objects
-		if b, err := ask(ctx, cl, servers, "objects", body); err != nil || json.Unmarshal(b,
-			&found) != nil {
+		if b, err := ask(ctx, cl, servers, "objects", body); err != nil ||
+			json.Unmarshal(b, &found) != nil {
 			return
 		}
 		for _, o := range found.Objects {

@@ -21,7 +21,7 @@ type database struct {
 	cl     *asker
 	object string
 	head   []byte
-	parts  []databasePart // that were read, the newest last
+	parts  []databasePart // cache, oldest first
 	copied bool
 }
 
@@ -31,9 +31,9 @@ type databasePart struct {
 	pages      map[string][]byte
 }
 
-// Bounds of the pages that are read at a time, and of those that are kept.
+// Limits on the size of one read and of the cache.
 const (
-	databaseMore  = 256 << 10 // bytes, after the first part, which has as many as fit
+	databaseMore  = 256 << 10 // bytes; the first read has only the node's limit
 	databaseParts = 256
 )
 
@@ -70,7 +70,7 @@ func (d *database) Page(ctx context.Context, name string) ([]byte, bool, error) 
 
 // WritePages implements pagefile.Store.
 func (d *database) WritePages(context.Context, []actor.Entry) error {
-	return errors.New("the database is only read")
+	return errors.New("the database is read-only")
 }
 
 const (
@@ -78,7 +78,8 @@ const (
 	databasePause = 50 * time.Millisecond
 )
 
-// readDatabase runs fn with an object's database, and again if that has changed meanwhile.
+// readDatabase runs fn with an object's database, and retries if the database has changed
+// meanwhile.
 func (a *app) readDatabase(ctx context.Context, cl *asker, object string,
 	fn func(*database) error) error {
 	for try := 1; ; try++ {

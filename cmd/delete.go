@@ -27,8 +27,8 @@ With --all, all objects of a class are deleted. That is for classes that are gon
 serves the class it is refused.
 
 The command asks first. --yes skips the question; without a terminal it is needed.`,
-		Example: fmt.Sprintf("  %s delete Counter/hello\n  %s delete OldClass --all --yes", a.name,
-			a.name),
+		Example: fmt.Sprintf("  %s delete Counter/hello\n  %s delete OldClass --all --yes",
+			a.name, a.name),
 		Args: exactly(1),
 	}
 	f.addForEach(c)
@@ -86,8 +86,8 @@ func (a *app) deleteAll(c *cobra.Command, cl *asker, class string) (n int, err e
 				class, strings.Join(page.Serving, ", "))
 		}
 		for _, o := range page.Objects {
-			if err := cl.ask(c.Context(), "delete", node.DeleteRequest{Object: o.Object,
-				Unserved: true}, &struct{}{}); err != nil {
+			if err := cl.ask(c.Context(), "delete",
+				node.DeleteRequest{Object: o.Object, Unserved: true}, &struct{}{}); err != nil {
 				return n, fmt.Errorf("%w; %s deleted before", err, plural(n, "object"))
 			}
 			if n++; time.Since(last) >= progressPause {
@@ -101,8 +101,8 @@ func (a *app) deleteAll(c *cobra.Command, cl *asker, class string) (n int, err e
 	}
 }
 
-// confirm asks a person. Without a terminal there is nobody to ask. The error says declined if the
-// answer is no.
+// confirm asks the user a yes-or-no question. It fails without a terminal. If the answer is no, it
+// returns an error with the text declined.
 func confirm(c *cobra.Command, question, declined string) error {
 	in := c.InOrStdin()
 	if f, ok := in.(*os.File); !ok || !isTerminal(f) {
@@ -110,7 +110,7 @@ func confirm(c *cobra.Command, question, declined string) error {
 			"this cannot be taken back, and there is no terminal to ask at: give --yes")
 	}
 	fmt.Fprintf(c.ErrOrStderr(), "%s [y/N] ", question)
-	answer, _ := bufio.NewReader(in).ReadString('\n') // an end is a no
+	answer, _ := bufio.NewReader(in).ReadString('\n') // EOF means no
 	switch strings.ToLower(strings.TrimSpace(answer)) {
 	case "y", "yes":
 		return nil
@@ -118,7 +118,7 @@ func confirm(c *cobra.Command, question, declined string) error {
 	return errors.New(declined)
 }
 
-// isTerminal reports whether a person may sit at f. /dev/null is a character device, too.
+// isTerminal reports whether f may be a terminal. /dev/null is a character device, too.
 func isTerminal(f *os.File) bool {
 	st, err := f.Stat()
 	if err != nil || st.Mode()&os.ModeCharDevice == 0 {

@@ -16,10 +16,11 @@ func (a *app) demoCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "demo",
 		Short: "Show in half a minute what a cluster survives, on this machine",
-		Long: `Show in half a minute what a cluster survives, on this machine: nodes are killed, cut off, added and taken away under load.
+		Long: `Show in half a minute what a cluster survives, on this machine: nodes are killed, cut off,
+added and taken away under load.
 
-Every node is a process of this binary. Each claim is checked as it is printed; one that does not hold ends the demonstration with
-exit code 1.`,
+Every node is a process of this binary. Each claim is checked as it is printed; one that does not
+hold ends the demonstration with exit code 1.`,
 		Args: exactly(0),
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per claim")
@@ -30,7 +31,7 @@ exit code 1.`,
 		}
 		level := a.level
 		if !c.Flags().Changed("log-level") {
-			level = "error" // a node that is cut off rightly warns of what the story tells
+			level = "error" // the faults make the nodes warn, as expected
 		}
 		return demoFailed(demo.Run(c.Context(), demo.Options{
 			Out: a.out, Log: a.err, JSON: asJSON, Keep: keep, Level: level, Bound: boundToParent(),
@@ -38,7 +39,8 @@ exit code 1.`,
 			Dial: func(ctx context.Context, servers []string) (*client.Client, error) {
 				return dialServers(ctx, servers, client.Options{})
 			},
-			Serving: func(ctx context.Context, number int, listen string, nodes int) (*node.Status, error) {
+			Serving: func(ctx context.Context, number int, listen string,
+				nodes int) (*node.Status, error) {
 				n := &child{number: number, addrs: nodeAddrs{listen: listen}}
 				return n.waitServing(ctx, nodes)
 			},
@@ -47,8 +49,8 @@ exit code 1.`,
 	return c
 }
 
-// demoFailed keeps the words of an error only. A failed call inside may say that its outcome is not
-// known; that of the demonstration is: it failed, with exit code 1.
+// demoFailed keeps only the text of an error. A failed demonstration must exit with code 1, even if
+// the cause is a call that may have run.
 func demoFailed(err error) error {
 	if err == nil {
 		return nil

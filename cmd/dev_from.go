@@ -17,7 +17,8 @@ import (
 // addFrom adds the flags of a session on the objects of a cluster.
 func (o *devOptions) addFrom(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.from.Servers, "from", nil,
-		"--listen `addresses` of a cluster: work on copies of its objects, and change nothing there")
+		"--listen `addresses` of a cluster: work on copies of its objects, "+
+			"and change nothing there")
 	c.Flags().BoolVar(&o.from.Alarms, "alarms", false, "with --from: alarms of copied objects fire")
 	c.Flags().StringSliceVar(&o.from.Live, "live", nil,
 		"with --from: `classes` whose calls go to the cluster, where they take effect")
@@ -30,8 +31,8 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 // session reports whether the node works on the objects of a cluster.
 func (o *devOptions) session() bool { return len(o.from.Servers) > 0 }
 
-// nodeDir returns the node's data directory. That of a session is removed with it, so its name must
-// be one that nobody gives to a directory of their own.
+// nodeDir returns the node's data directory. A session's directory is removed when the session
+// ends, so its name must not collide with a directory of the user.
 func (o *devOptions) nodeDir() string {
 	if o.session() {
 		return filepath.Join(o.data, "ringfence-session")
@@ -102,8 +103,7 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 	}
 	fmt.Fprintf(c.ErrOrStderr(), "Warning: calls of %s go to cluster %s at %s. The code that is "+
 		"deployed there runs, and what it writes stays.\n", strings.Join(o.from.Live, ", "),
-		s.Cluster,
-		strings.Join(o.from.Servers, ","))
+		s.Cluster, strings.Join(o.from.Servers, ","))
 	if o.yes {
 		return nil
 	}

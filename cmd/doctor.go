@@ -16,7 +16,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// finding is something that is wrong, in plain words, and what to do.
+// finding describes a problem and its remedy.
 type finding struct {
 	Cause   string `json:"cause"` // a short name that does not change
 	Problem string `json:"problem"`
@@ -91,16 +91,16 @@ func (a *app) writeDiagnosis(d *diagnosis) error {
 	return err
 }
 
-// examined is what one node said of itself.
+// examined is the result of one node's checkup.
 type examined struct {
 	node.Checkup
 	id    string
 	err   error
-	ahead time.Duration // of this machine's clock
-	doubt time.Duration // of that
+	ahead time.Duration // how far the node's clock is ahead of this machine's
+	doubt time.Duration // uncertainty of ahead
 }
 
-// examine asks the nodes that are there, at the same time.
+// examine requests a checkup from all nodes concurrently.
 func examine(ctx context.Context, cl *asker, s *node.Status) []examined {
 	out := make([]examined, len(s.Nodes))
 	var wg sync.WaitGroup
@@ -114,7 +114,7 @@ func examine(ctx context.Context, cl *asker, s *node.Status) []examined {
 			if err == nil {
 				err = json.Unmarshal(b, &x.Checkup)
 			}
-			// The node takes its time last, so its clock is compared with the end of the question.
+			// The node reads its clock last, so compare it with the time of the response.
 			x.err, x.ahead, x.doubt = err, time.Until(x.Now), clockDoubt
 		})
 	}
@@ -128,9 +128,9 @@ const (
 	clockDoubt = time.Second
 )
 
-// diagnose finds what is wrong. The gravest comes first.
+// diagnose returns the problems of a cluster, the most serious first.
 func diagnose(s *node.Status, nodes []examined) []finding {
-	all := []finding{} // in JSON a list, also without any
+	all := []finding{} // not nil, so that JSON has [] and not null
 	add := func(cause, advice, problem string, args ...any) {
 		all = append(all, finding{Cause: cause, Problem: fmt.Sprintf(problem, args...),
 			Advice: advice})
@@ -138,7 +138,8 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 	names := func(ids []string) string { return strings.Join(ids, ", ") }
 	if s.Unowned > 0 {
 		add("no-majority",
-			"start the nodes that are down, or mend the network between them: a shard needs a majority",
+			"start the nodes that are down, or mend the network between them: "+
+				"a shard needs a majority",
 			"%d of %d shards have no owner, so calls of their objects wait%s",
 			s.Unowned, s.Shards, some(s.UnownedShards))
 	}
@@ -172,7 +173,8 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 	}
 	for _, h := range s.Halted {
 		add("halted",
-			"restart the node; if it halts again, let it join as a new one, with another, empty --data",
+			"restart the node; if it halts again, let it join as a new one, with another, "+
+				"empty --data",
 			"node %s: its copy of %s does not work any more: %s", h.Node, h.Group, h.Cause)
 	}
 	for _, r := range s.Refused {
@@ -214,7 +216,7 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 // silent reports whether a node in this state does not answer.
 func silent(state string) bool { return state == "dead" || state == "suspect" }
 
-// diagnoseNodes finds what only the nodes themselves can tell.
+// diagnoseNodes returns the problems that only the nodes' checkups show.
 func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 	state := map[string]string{}
 	for _, n := range s.Nodes {
@@ -225,32 +227,36 @@ func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 	for i := range nodes {
 		x := &nodes[i]
 		if x.err != nil {
-			// A node that is down has its finding, and an old one does not know the question.
+			// A node that is down was already reported. An old node refuses the request.
 			if _, answered := errors.AsType[*transport.Refused](x.err); !answered && there(x.id) {
-				all = append(all,
-					finding{Cause: "silent",
-						Problem: fmt.Sprintf("node %s serves others, but did not answer this command: %v",
-							x.id, oneLine(x.err.Error())),
-						Advice: "programs on this machine may not reach it either: " +
-							"look for a firewall, or a wrong --advertise-listen"})
+				all = append(all, finding{
+					Cause: "silent",
+					Problem: fmt.Sprintf(
+						"node %s serves others, but did not answer this command: %v",
+						x.id, oneLine(x.err.Error())),
+					Advice: "programs on this machine may not reach it either: " +
+						"look for a firewall, or a wrong --advertise-listen",
+				})
 			}
 			continue
 		}
 		for _, to := range x.Unreached {
 			if there(to) {
-				all = append(all,
-					finding{Cause: "one-way",
-						Problem: fmt.Sprintf("node %s does not reach node %s, which others reach",
-							x.id, to),
-						Advice: "look for a firewall or route that works in one direction"})
+				all = append(all, finding{
+					Cause: "one-way",
+					Problem: fmt.Sprintf("node %s does not reach node %s, which others reach",
+						x.id, to),
+					Advice: "look for a firewall or route that works in one direction",
+				})
 			}
 		}
 		for _, h := range x.Hot {
-			all = append(all,
-				finding{Cause: "hot-object",
-					Problem: fmt.Sprintf("object %s refused %d calls lately: it cannot run so many",
-						h.Object, h.Refused),
-					Advice: "divide its work among several objects, or call it less often"})
+			all = append(all, finding{
+				Cause: "hot-object",
+				Problem: fmt.Sprintf("object %s refused %d calls lately: it cannot run so many",
+					h.Object, h.Refused),
+				Advice: "divide its work among several objects, or call it less often",
+			})
 		}
 		if slow == nil || x.ahead < slow.ahead {
 			slow = x
@@ -260,19 +266,20 @@ func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 		}
 	}
 	if slow != nil && fast.ahead-slow.ahead > clockDrift+fast.doubt {
-		all = append(all,
-			finding{Cause: "clocks",
-				Problem: fmt.Sprintf("the clock of node %s is %v ahead of that of node %s", fast.id,
-					(fast.ahead - slow.ahead).Round(100*time.Millisecond), slow.id),
-				Advice: "let NTP set the clocks: alarms fire by the clock of their owner"})
+		all = append(all, finding{
+			Cause: "clocks",
+			Problem: fmt.Sprintf("the clock of node %s is %v ahead of that of node %s", fast.id,
+				(fast.ahead - slow.ahead).Round(100*time.Millisecond), slow.id),
+			Advice: "let NTP set the clocks: alarms fire by the clock of their owner",
+		})
 	}
 	return all
 }
 
-// beyondLoopback are the addresses of nodes that other machines reach and that encrypt nothing.
+// beyondLoopback returns the addresses of nodes that other machines can reach without TLS.
 func beyondLoopback(s *node.Status) (out []string) {
 	for _, n := range s.Nodes {
-		if n.Encrypted || silent(n.State) { // a silent one does not say
+		if n.Encrypted || silent(n.State) { // Encrypted is unknown for a silent node
 			continue
 		}
 		host, _, err := net.SplitHostPort(n.Addr)

@@ -21,7 +21,8 @@ func (a *app) exportCommand() *cobra.Command {
 		Long: `Print objects with all that they have stored, as JSON lines: one object, all of a
 class, or everything. No object wakes up. import stores them again.
 
-Each object is as it was at one moment; one with more than 12 MiB comes in parts of which each is.
+Each object is as it was at one moment; one with more than 12 MiB comes in parts, which may be of
+different moments.
 A database with more than 4 MiB needs a moment in which nobody writes to it.
 
 A line has the object, its alarm, the version of its state, the idempotency keys that it
@@ -37,7 +38,7 @@ no text, {"$wide":…} for a value with a mark of the codec, and {"$raw":…} fo
 	f.addForEach(c)
 	c.Flags().Bool("json", true, "the lines are always JSON")
 	c.Flags().StringVar(&db, "db", "",
-		"write the database of CLASS/KEY to a new `file`, as an ordinary one of SQLite")
+		"write the database of CLASS/KEY to a new `file`, in SQLite's own format")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		var q node.ExportRequest
 		if len(args) == 1 {
@@ -113,7 +114,7 @@ func (a *app) export(c *cobra.Command, cl *asker, q *node.ExportRequest) error {
 	case found > 0:
 	case q.Key != "":
 		return fmt.Errorf("object %s/%s has nothing stored", q.Class, q.Key)
-	case q.Class != "": // it may be misspelt, and this was to be a backup
+	case q.Class != "": // a misspelt class must not silently give an empty backup
 		fmt.Fprintf(a.err, "no object of class %s has anything stored\n", q.Class)
 	default:
 		fmt.Fprintln(a.err, "no object has anything stored")

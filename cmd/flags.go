@@ -15,7 +15,7 @@ import (
 
 // lenient is the value of a flag that accepts what people write: "5 s" and "5" for 5s, "64 MB" for
 // bytes, "a, b" for a list. It refuses an empty value, which usually comes from a variable that is
-// not set. The flag's default would then do something else than the user wants: --join "" would
+// not set. The flag's default would then do something that the user does not want: --join "" would
 // form a new cluster.
 type lenient struct {
 	pflag.Value
@@ -138,7 +138,7 @@ func cleanList(s string) (string, error) {
 func flagError(c *cobra.Command, err error) error {
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		why := e.Unwrap()
-		if kind := e.GetFlag().Value.Type(); kind == "bool" { // which no lenient value wraps
+		if kind := e.GetFlag().Value.Type(); kind == "bool" { // lenient does not wrap these
 			why = errors.New("want " + forms[kind])
 		}
 		return usagef(c, "--%s %s: %v", e.GetFlag().Name, shown(e.GetValue()), why)

@@ -36,15 +36,18 @@ Then ` + "`go generate`" + ` runs the command, once the module has the tool:
 	fl.StringVar(&o.Dir, "package", ".", "the package's directory")
 	fl.StringSliceVar(
 		&o.Types, "type", nil,
-		"Go types of the classes, as their constructors return them (default: all classes that the package defines)",
+		"Go types of the classes, as their constructors return them (default: "+
+			"all classes that the package defines)",
 	)
 	fl.StringVar(
 		&o.Class, "class", "",
-		"only the class with this name; needed with --type if the package does not define the class and its name differs from the type's",
+		"only the class with this name; needed with --type if the package does not "+
+			"define the class and its name differs from the type's",
 	)
 	fl.StringVar(
 		&o.Out, "out", "",
-		"one file for all stubs, in the package's directory (default: CLASS_ref.go for each, in lower case)",
+		"one file for all stubs, in the package's directory (default: CLASS_ref.go for each, "+
+			"in lower case)",
 	)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		changed, err := gen.Run(c.Context(), o)

@@ -24,7 +24,7 @@ func (a *app) importCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Store the objects of an export, which must be empty",
+		Short: "Store the objects of an export; they must have nothing stored yet",
 		Long: `Store the objects of an export again, with their alarms and the idempotency keys
 that they remember. - reads from standard input. The cluster may have another number of nodes and
 shards than the one that was exported.
@@ -64,14 +64,14 @@ stays. Call no object before it is stored: one with more than 2 MiB is stored in
 	return c
 }
 
-// Lines under way at the same time. A large line counts for several, so that neither this command
-// nor a node holds much at once.
+// Limits on the lines in flight. A large line takes several slots, which bounds the memory of this
+// command and of the nodes.
 const (
 	importLines = 64
-	importSize  = 256 << 10 // that counts for one
+	importSize  = 256 << 10 // bytes per slot
 )
 
-// importLine is a line of an export, as far as the command looks at it.
+// importLine is a line of an export, with the fields that the command needs.
 type importLine struct {
 	Object string `json:"object"`
 	Part   bool   `json:"part"`
@@ -80,7 +80,7 @@ type importLine struct {
 }
 
 func (a *app) importFrom(ctx context.Context, cl *asker, in io.Reader) (int64, error) {
-	// what is under way ends all the same, so that the count is true
+	// A failure stops only the reading. Requests in flight finish, so that the count is right.
 	reading, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var stored atomic.Int64
@@ -88,13 +88,13 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in io.Reader) (int64, e
 	var busy sync.Map // by object: closed when its line is stored
 	room := make(chan struct{}, importLines)
 	err := a.readExport(reading, in, func(l importLine) {
-		// The lines of one object are stored in their order: a part follows what is there, and a
-		// second copy of the object is the one that is refused.
+		// The lines of one object are stored in order: a part needs the part before it, and of two
+		// copies of an object, the second must be refused.
 		if before, ok := busy.Load(l.Object); ok {
 			<-before.(chan struct{})
 		}
 		size := min(1+len(l.body)/importSize, importLines)
-		for range size { // nobody else takes room, so this ends
+		for range size { // cannot deadlock: no other goroutine takes slots
 			room <- struct{}{}
 		}
 		done := make(chan struct{})
@@ -124,7 +124,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in io.Reader) (int64, e
 	return stored.Load(), err
 }
 
-// readExport gives each line away. Lines are as long as an answer of a node at most.
+// readExport calls give for each line. A line may be no longer than a node's largest response.
 func (a *app) readExport(ctx context.Context, in io.Reader, give func(importLine),
 	stored *atomic.Int64) error {
 	r := bufio.NewScanner(in)

@@ -153,7 +153,8 @@ func advice(text []byte, at int, typed bool) string {
 		return "; JSON has no such number: write null, or text in double quotes"
 	case text[0] == '{' || text[0] == '[':
 		if typed && bytes.IndexByte(text, '"') < 0 {
-			return "; names and strings need double quotes. Some shells take them away: write the JSON into a file, and give @FILE"
+			return "; names and strings need double quotes. Some shells take them away: " +
+				"write the JSON into a file, and give @FILE"
 		}
 	case typed && text[0] != '"' && !unicode.IsDigit(rune(text[0])) && text[0] != '-':
 		quoted, _ := json.Marshal(string(text)) // a string always has a JSON form

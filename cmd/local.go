@@ -29,8 +29,8 @@ type local struct {
 	exe  string
 	temp bool     // remove dir when the cluster ends
 	all  []*child // the first nodes, and nodes added later
-	// Children that have ended. If the channel is full, the child is dropped, as happens when
-	// children are started again.
+	// exits receives each child that ends. Sends are dropped if it is full, as happens when
+	// children are restarted.
 	exits chan *child
 
 	mu sync.Mutex // guards log
@@ -169,8 +169,8 @@ func (l *local) keep() {
 // start starts a child that is not running. A node that was added later joins the first ones.
 func (l *local) start(c *child) error {
 	args := []string{
-		"node", "--data", c.dir, "--listen", c.addrs.listen, "--gossip", c.addrs.gossip, "--http",
-		c.addrs.http, "--log-level", l.level,
+		"node", "--data", c.dir, "--listen", c.addrs.listen, "--gossip", c.addrs.gossip,
+		"--http", c.addrs.http, "--log-level", l.level,
 	}
 	if seeds := l.seeds(c); len(seeds) > 0 {
 		args = append(args, "--join", strings.Join(seeds, ","))
@@ -330,13 +330,9 @@ func (l *local) stop() error {
 		case <-p.done:
 		case <-ctx.Done():
 			if again.Err() == nil {
-				failures = append(
-					failures,
-					fmt.Errorf(
-						"node %d (pid %d) did not stop within %v and was killed", c.number, c.pid(),
-						stopGrace,
-					),
-				)
+				failures = append(failures, fmt.Errorf(
+					"node %d (pid %d) did not stop within %v and was killed", c.number, c.pid(),
+					stopGrace))
 			}
 			c.signal(syscall.SIGKILL)
 			<-p.done

@@ -23,8 +23,8 @@ const (
 	exitUnknown = 3 // a call failed and may have run
 )
 
-// Main runs the command line with the classes of an application that has no front of its own: see
-// App.
+// Main runs the command line with the given classes. For pages, authentication or authorization,
+// use [App].
 func Main(classes ...actor.Class) { App{Classes: classes}.Main() }
 
 // untilStopped returns a context that ends with the first signal to stop. A terminal that closes
@@ -78,14 +78,11 @@ func (a *app) root() *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(
 		a.upCommand(), a.devCommand(), a.nodeCommand(), a.gatewayCommand(), a.callCommand(),
-		a.statusCommand(),
-		a.whereCommand(), a.tailCommand(), a.doctorCommand(), a.objectsCommand(),
-		a.inspectCommand(),
-		a.storageCommand(), a.sqlCommand(),
+		a.statusCommand(), a.whereCommand(), a.tailCommand(), a.doctorCommand(),
+		a.objectsCommand(), a.inspectCommand(), a.storageCommand(), a.sqlCommand(),
 		a.exportCommand(), a.importCommand(), a.deleteCommand(), a.verifyCommand(),
 		a.leaveCommand(), a.removeCommand(), a.benchCommand(), a.demoCommand(), a.genCommand(),
-		a.certCommand(), a.probeCommand(), a.versionCommand(),
-	)
+		a.certCommand(), a.probeCommand(), a.versionCommand())
 	a.addCompletion(root)
 	a.addExamples(root)
 	lenientFlags(root)
@@ -110,8 +107,8 @@ type usageError struct{ text string }
 func (e *usageError) Error() string { return e.text }
 
 func usagef(c *cobra.Command, format string, args ...any) error {
-	return &usageError{fmt.Sprintf(format, args...) + fmt.Sprintf(" (see %s --help)",
-		c.CommandPath())}
+	return &usageError{fmt.Sprintf(format, args...) +
+		fmt.Sprintf(" (see %s --help)", c.CommandPath())}
 }
 
 // between and exactly check the number of arguments, as cobra's functions do, but return usage

@@ -54,7 +54,7 @@ join as a new node, with another, empty --data.`,
 	return c
 }
 
-// changeFlags are those of leave and remove.
+// changeFlags are the flags of leave and remove.
 type changeFlags struct {
 	clientFlags
 	asJSON bool
@@ -120,7 +120,8 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 	}
 	if id == "" {
 		return departure{}, fmt.Errorf(
-			"--server %s is no node's address as the cluster knows it: give the node's ID, as status prints it",
+			"--server %s is no node's address as the cluster knows it: give the node's ID, "+
+				"as status prints it",
 			servers[0],
 		)
 	}
@@ -163,8 +164,8 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 				return departure{}, fmt.Errorf(
 					"node %s was not let go: no node could do it in time; repeat the command", id)
 			}
-			return departure{}, fmt.Errorf("node %s is not gone yet: %s; it goes on: watch it with status", id,
-				said)
+			return departure{}, fmt.Errorf(
+				"node %s is not gone yet: %s; it goes on: watch it with status", id, said)
 		case <-t.C:
 		}
 	}

@@ -117,8 +117,8 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 		case <-stopped:
 		case <-time.After(cfg.DrainTimeout + stopLimit):
 			cfg.Logger.Error(
-				"the node has not stopped in time; the process ends", "limit",
-				cfg.DrainTimeout+stopLimit, "data", cfg.Data,
+				"the node has not stopped in time; the process ends",
+				"limit", cfg.DrainTimeout+stopLimit, "data", cfg.Data,
 			)
 			os.Exit(exitError)
 		}
@@ -144,7 +144,7 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 	return port.beside(c.Context(), []string{n.Addr()}, cfg.DrainTimeout, n.Run)
 }
 
-// tokenEnv has the operators' token if no file is given.
+// tokenEnv is the environment variable that holds the operators' token if no file is given.
 const tokenEnv = "RINGFENCE_TOKEN"
 
 // readToken reads the operators' token from a file, or else from the environment; "" without one.

@@ -44,7 +44,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.IntVar(&f.cfg.Shards, "shards", 0, "number of shards, when the cluster forms (default 64)")
 	fl.StringVar(
 		&f.cfg.Lease, "lease", "",
-		"how an owner checks that it still is one: clock, or quorum for hosts whose clocks can stop (VM snapshots, live migration) (default clock)",
+		"how an owner checks that it still is one: clock, or quorum for hosts whose "+
+			"clocks can stop (VM snapshots, live migration) (default clock)",
 	)
 	fl.StringVar(&f.cfg.Timing, "timing", "", "lan or slow, when the cluster forms (default lan)")
 	fl.StringVar(
@@ -66,7 +67,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	)
 	fl.DurationVar(
 		&f.cfg.DrainTimeout, "drain-timeout", node.DefaultDrainTimeout,
-		"how long a stopping or leaving node may take to hand its shards over; after that, it cancels running events",
+		"how long a stopping or leaving node may take to hand its shards over; after that, "+
+			"it cancels running events",
 	)
 	fl.DurationVar(
 		&f.cfg.Quarantine, "quarantine", node.DefaultQuarantine,
@@ -78,11 +80,13 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.StringSliceVar(&f.from.Servers, "from", nil,
 		"work on copies of a cluster's objects, for `dev`")
 	fl.StringVar(&f.from.TLS, "from-tls", "", "with --from: `directory` with certificates")
-	fl.StringSliceVar(&f.from.Live, "live", nil, "with --from: classes whose calls go to the cluster")
+	fl.StringSliceVar(&f.from.Live, "live", nil,
+		"with --from: classes whose calls go to the cluster")
 	fl.BoolVar(&f.from.Alarms, "alarms", false, "with --from: alarms of copied objects fire")
 	fl.BoolVar(&f.controlled, "control-stdin", false, "take orders of `demo` from stdin")
-	for _, name := range []string{"control-stdin", "web-loopback", "from", "from-tls", "live",
-		"alarms"} {
+	for _, name := range []string{
+		"control-stdin", "web-loopback", "from", "from-tls", "live", "alarms",
+	} {
 		_ = fl.MarkHidden(name) // fails only for an unknown flag
 	}
 }

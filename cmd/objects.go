@@ -26,7 +26,7 @@ func (a *app) objectsCommand() *cobra.Command {
 No object wakes up.
 
 If there are more, the last line on stderr says how to go on. A cursor stays good while objects
-come and go: what stood still is listed once.`,
+come and go: an object that exists throughout is listed once.`,
 		Example: fmt.Sprintf("  %s objects Counter --prefix user/ --limit 100", a.name),
 		Args:    exactly(1),
 	}
@@ -81,16 +81,16 @@ come and go: what stood still is listed once.`,
 	return c
 }
 
-// checkPrefix refuses what no key can begin with. JSON would change it, and other objects would be
-// found.
+// checkPrefix refuses a prefix that is not UTF-8. JSON encoding would alter it, and it would match
+// other objects.
 func checkPrefix(c *cobra.Command, prefix string) error {
 	if !utf8.ValidString(prefix) {
-		return usagef(c, "--prefix %q: it is not UTF-8, and keys of objects are", prefix)
+		return usagef(c, "--prefix %q: it is not UTF-8, as object keys must be", prefix)
 	}
 	return nil
 }
 
-// sayCopied warns of what is read of a copy.
+// sayCopied warns that the data came from a copy and not from the owner.
 func (a *app) sayCopied() {
 	fmt.Fprintln(a.err, "some shards have no owner: what was written to them last may be missing")
 }
@@ -126,8 +126,8 @@ func (a *app) inspectCommand() *cobra.Command {
 		}
 		defer cl.Close()
 		var i node.Inspection
-		if err := cl.ask(c.Context(), "inspect", &node.ObjectRequest{Object: object},
-			&i); err != nil {
+		if err := cl.ask(c.Context(), "inspect",
+			&node.ObjectRequest{Object: object}, &i); err != nil {
 			return err
 		}
 		if asJSON {
@@ -237,7 +237,7 @@ example {"$bytes":"aGk="}.`,
 	return c
 }
 
-// storageWriter writes pages as they come, and all of them as one JSON value.
+// storageWriter writes pages as they arrive. With asJSON, they form a single JSON value.
 type storageWriter struct {
 	w      io.Writer
 	asJSON bool
@@ -251,7 +251,7 @@ func (s *storageWriter) page(p *node.Storage) error {
 		fmt.Fprintf(&b, "{\n  \"object\": %s,\n  \"storage\": [", object)
 	}
 	for _, e := range p.Storage {
-		val, _ := e.Value.MarshalJSON() // which never fails, as for keys
+		val, _ := e.Value.MarshalJSON() // never fails, for values or keys
 		if !s.asJSON {
 			fmt.Fprintf(&b, "%s\t%s\n", onLine(string(e.Key)), val)
 			continue

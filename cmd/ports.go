@@ -71,7 +71,8 @@ func tryPorts(number int, a nodeAddrs) error {
 
 func portError(number int, flag, addr string, err error) error {
 	return fmt.Errorf(
-		"node %d cannot have %s as its %s: stop what uses that port, or give --base-port another number: %w",
+		"node %d cannot have %s as its %s: stop what uses that port, "+
+			"or give --base-port another number: %w",
 		number, addr, flag, err,
 	)
 }

@@ -25,7 +25,7 @@ func processCPU(pid int) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	// The name before it may hold anything else, at least for our own programs.
+	// Skip the program's name. It may contain spaces, but ours do not contain ") ".
 	_, rest, _ := strings.Cut(string(b), ") ")
 	fields := strings.Fields(rest)
 	if len(fields) < 13 {

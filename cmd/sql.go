@@ -103,7 +103,7 @@ func (w *rowWriter) row(columns []string, row []any) error {
 	return err
 }
 
-// object writes a row as JSON. What JSON lacks is written as in an export.
+// object writes a row as JSON. Types that JSON lacks are written as in an export.
 func (w *rowWriter) object(columns []string, row []any) error {
 	if row == nil {
 		return nil

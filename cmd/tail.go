@@ -77,11 +77,11 @@ more than a second.`,
 	return c
 }
 
-// How a tail follows the cluster.
+// Intervals and timeouts of a tail.
 const (
-	tailLook  = time.Second // how often it looks for new nodes
+	tailLook  = time.Second // between two checks for new nodes
 	tailAsk   = 3 * time.Second
-	tailPause = 300 * time.Millisecond // before a node that did not answer is asked again
+	tailPause = 300 * time.Millisecond // before a failed request is retried
 )
 
 // follower prints the records of all nodes.
@@ -126,7 +126,7 @@ func (t *follower) run(ctx context.Context) error {
 	}
 }
 
-// meet notes where a node is. It reports whether the node is new.
+// meet records a node's address. It reports whether the node is new.
 func (t *follower) meet(n node.NodeStatus) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -163,13 +163,14 @@ func (t *follower) say(format string, args ...any) {
 	fmt.Fprintf(t.a.err, format+"\n", args...)
 }
 
-// follow asks one node for its records until ctx ends. A node that stops or dies is asked on: it
-// may come back.
+// follow polls one node for records until ctx ends. It keeps polling a node that stops or dies,
+// because the node may come back.
 func (t *follower) follow(ctx context.Context, id string) {
 	q, lost, silent, known := t.q, uint64(0), false, false
 	for ctx.Err() == nil {
 		answer, err := t.ask(ctx, t.addr(id), &q)
-		if e, ok := errors.AsType[*transport.Refused](err); ok && e.Code == transport.CodeForbidden {
+		if e, ok := errors.AsType[*transport.Refused](err); ok &&
+			e.Code == transport.CodeForbidden {
 			t.fail(err) // asking again would not help
 			return
 		}

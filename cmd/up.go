@@ -82,7 +82,7 @@ func (a *app) runLocal(ctx context.Context, l *local) error {
 	status, err := l.waitServing(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
-			return nil // The user stopped the cluster while it started. That is no error.
+			return nil // The user stopped the cluster while it started. That is not an error.
 		}
 		return err
 	}
@@ -144,7 +144,8 @@ From another terminal:
   %[5]s call Counter/hello Increment 1%[6]s
 %[9]s  %[5]s call Counter/hello Get --server %[7]s
   %[5]s status%[6]s
-`, s.Cluster, plural(l.nodes, "node"), s.Shards, s.Epoch, self, server, last, l.all[0].addrs.http, curl, pages)
+`, s.Cluster, plural(l.nodes, "node"), s.Shards, s.Epoch, self, server, last,
+		l.all[0].addrs.http, curl, pages)
 	return err
 }
 
@@ -177,8 +178,8 @@ var cacheDir = regexp.MustCompile(`^[0-9a-f]{64}-d$`)
 // HASH-d/NAME in the build cache.
 func builtByGoRun(exe string) bool {
 	dir := filepath.Dir(exe)
-	fresh := filepath.Base(dir) == "exe" && strings.Contains(dir, string(filepath.Separator)+
-		"go-build")
+	fresh := filepath.Base(dir) == "exe" &&
+		strings.Contains(dir, string(filepath.Separator)+"go-build")
 	return fresh || cacheDir.MatchString(filepath.Base(dir))
 }
 

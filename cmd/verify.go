@@ -143,11 +143,9 @@ func writeVerification(w io.Writer, v *node.Verification) error {
 		if g.Keys > 0 {
 			keys = fmt.Sprint(g.Keys)
 		}
-		fmt.Fprintf(
-			t, "%s\t%d/%d\t%d\t%d\t%d\t%d\t%s\t%s\t%d\t%s\t%s\n",
+		fmt.Fprintf(t, "%s\t%d/%d\t%d\t%d\t%d\t%d\t%s\t%s\t%d\t%s\t%s\n",
 			strings.TrimPrefix(g.Group, "shard-"), g.Copies, g.Expected, g.Tokens, g.Batches,
-			g.Refused, g.From, since, equal, g.Last, keys, result,
-		)
+			g.Refused, g.From, since, equal, g.Last, keys, result)
 	}
 	if err := t.Flush(); err != nil {
 		return err
@@ -177,7 +175,8 @@ func writeVerification(w io.Writer, v *node.Verification) error {
 	if v.OK {
 		_, err := fmt.Fprintln(
 			w,
-			"\nkept: in all that was checked, each shard had one owner at a time, and its copies agree",
+			"\nkept: in all that was checked, each shard had one owner at a time, "+
+				"and its copies agree",
 		)
 		return err
 	}

@@ -36,8 +36,8 @@ func (a *app) versionCommand() *cobra.Command {
 }
 
 func thisVersion() versionInfo {
-	v := versionInfo{Version: node.Version, Go: runtime.Version(), Platform: runtime.GOOS +
-		"/" + runtime.GOARCH}
+	v := versionInfo{Version: node.Version, Go: runtime.Version(),
+		Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		v.read(info)
 	}

@@ -27,7 +27,7 @@ type webFlags struct {
 	loopback bool // also set by `up`, not only by a flag
 	origins  []string
 	secure   string // directory of --web-tls
-	tls      string // that of --tls, for connections to nodes
+	tls      string // directory of --tls, for connections to nodes
 }
 
 func (f *webFlags) add(c *cobra.Command, addr string) {
