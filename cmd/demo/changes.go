@@ -39,13 +39,12 @@ func (s *story) cutOff(ctx context.Context) error {
 		w = s.load.watch(counters) // only now: before the cut, the old owner itself may answer
 		err = s.load.await(step, w)
 	}
-	// Ask for one object only: the node that is asked asks every replica, and waits for the silent
-	// one.
+	// Ask for one object only: the server queries every replica, and waits for the silent one.
 	if err == nil {
 		_, _, err = s.owner(step, "Counter", counterKey(counters[0]), n)
 	}
-	if err := s.out.check(3, fmt.Sprintf("node %d is cut off: the majority serves its objects",
-		n.number), err,
+	if err := s.out.check(3,
+		fmt.Sprintf("node %d is cut off: the majority serves its objects", n.number), err,
 		"%d objects; next success of the first after %v, of the last after %v", len(counters),
 		ms(w.first), ms(w.all)); err != nil {
 		return err
@@ -87,7 +86,8 @@ func (s *story) twoObjects(ctx context.Context, n *member) (a, b string, err err
 	return "", "", fmt.Errorf("node %d owns none of 200 objects", n.number)
 }
 
-// stale shows that the new owner works, and how the two events end that still run on the old one.
+// stale shows that the new owner works, and what happens to the two events that still run on the
+// old one.
 func (s *story) stale(ctx context.Context, n *member, storing, computing string,
 	before uint64) error {
 	sum, err := actor.Call[int64](ctx, s.cl.Object(witnessClass, storing), "Touch", nil)

@@ -16,7 +16,7 @@ import (
 // witnessClass is the class that `demo` needs in addition to Counter.
 const witnessClass = "DemoWitness"
 
-// Control lets `demo` control one of its nodes. It writes the lines cut, heal and go to the
+// Control lets `demo` control one of its nodes. The demo writes the lines cut, heal and go to the
 // process, which answers each with "control: LINE".
 type Control struct {
 	Net  node.Switch

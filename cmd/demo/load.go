@@ -146,8 +146,8 @@ func (l *callers) window() (failed int, longest time.Duration, last error) {
 	return
 }
 
-// check reads every counter and compares it with what the callers were told. Nobody may call
-// meanwhile.
+// check reads every counter and compares it with what the callers were told. The callers must be
+// stopped.
 func (l *callers) check(ctx context.Context) (acked, unknown int64, err error) {
 	for i := range counterCount {
 		n, err := actor.Call[int64](ctx, l.cl.Object("Counter", counterKey(i)), "Get", nil)
@@ -156,7 +156,8 @@ func (l *callers) check(ctx context.Context) (acked, unknown int64, err error) {
 		}
 		if n < l.acked[i] || n > l.acked[i]+l.unknown[i] {
 			return 0, 0, fmt.Errorf(
-				"object Counter/%s is %d: want %d acknowledged, and at most %d more whose outcome is not known",
+				"object Counter/%s is %d: want %d acknowledged, "+
+					"and at most %d more whose outcome is not known",
 				counterKey(i), n, l.acked[i], l.unknown[i],
 			)
 		}

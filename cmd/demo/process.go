@@ -114,19 +114,8 @@ func (d *cluster) start(n *member) error {
 		}
 	}
 	args := []string{
-		"node",
-		"--data",
-		n.dir,
-		"--listen",
-		n.addrs.listen,
-		"--gossip",
-		n.addrs.gossip,
-		"--http",
-		"off",
-		"--join",
-		strings.Join(seeds, ","),
-		"--log-level",
-		d.level,
+		"node", "--data", n.dir, "--listen", n.addrs.listen, "--gossip", n.addrs.gossip,
+		"--http", "off", "--join", strings.Join(seeds, ","), "--log-level", d.level,
 		"--control-stdin",
 	}
 	if n.expect > 0 {

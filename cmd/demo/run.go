@@ -19,9 +19,10 @@ type Options struct {
 	Keep     bool      // keep the nodes' directory
 	Level    string    // level of the nodes' logs
 
-	Bound   *syscall.SysProcAttr // makes a node's process end when this one ends
-	Dial    func(ctx context.Context, servers []string) (*client.Client, error)
-	Ask     func(ctx context.Context, cl *client.Client, servers []string, name string, body []byte) ([]byte, error)
+	Bound *syscall.SysProcAttr // makes a node's process end when this one ends
+	Dial  func(ctx context.Context, servers []string) (*client.Client, error)
+	Ask   func(ctx context.Context, cl *client.Client, servers []string, name string,
+		body []byte) ([]byte, error)
 	Serving func(ctx context.Context, number int, listen string, nodes int) (*node.Status, error)
 }
 

@@ -102,7 +102,7 @@ func (s *story) whole(ctx context.Context, n int) error {
 	}
 }
 
-// readyPause is the time between two looks at the cluster.
+// readyPause is the time between two polls of the cluster.
 const readyPause = 50 * time.Millisecond
 
 func pauseFor(ctx context.Context, d time.Duration) error {
@@ -164,9 +164,8 @@ func (s *story) routed(ctx context.Context) error {
 		if n, _, err = s.owner(ctx, witnessClass, key, nil); err != nil {
 			break
 		}
-		if pid, err = actor.Call[int](ctx, s.cl.Object(witnessClass, key), "Process",
-			nil); err == nil &&
-			pid != n.pid() {
+		if pid, err = actor.Call[int](ctx, s.cl.Object(witnessClass, key),
+			"Process", nil); err == nil && pid != n.pid() {
 			err = fmt.Errorf("%s/%s is owned by node %d (pid %d), and pid %d answered",
 				witnessClass, key, n.number, n.pid(), pid)
 		}
@@ -198,7 +197,7 @@ func (s *story) owned(ctx context.Context) (map[*member][]int, error) {
 	return all, nil
 }
 
-// victim returns the node that owns the most counters, except for the node not.
+// victim returns the node that owns the most counters, ignoring the node passed as not.
 func (s *story) victim(ctx context.Context, not *member) (*member, []int, error) {
 	all, err := s.owned(ctx)
 	if err != nil {
@@ -240,8 +239,8 @@ func (s *story) killed(ctx context.Context) error {
 	if err = n.kill(); err == nil {
 		err = s.load.await(step, w)
 	}
-	if err := s.out.check(2, fmt.Sprintf("node %d is killed under load: others serve its objects",
-		n.number), err,
+	if err := s.out.check(2,
+		fmt.Sprintf("node %d is killed under load: others serve its objects", n.number), err,
 		"%d objects; next success of the first after %v, of the last after %v", len(counters),
 		ms(w.first), ms(w.all)); err != nil {
 		return err
