@@ -67,7 +67,8 @@ func (p *pkg) choose(o Options) ([]*class, error) {
 func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 	if len(defined) == 0 {
 		return nil, fmt.Errorf(
-			"package %s calls actor.Define nowhere%s: name the Go type of the class with --type, and the class with --class if it has another name",
+			"package %s calls actor.Define nowhere%s: name the Go type of the class with --type, "+
+				"and the class with --class if it has another name",
 			p.types.Name(), p.because(),
 		)
 	}
@@ -78,7 +79,8 @@ func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 			continue
 		case c.name == "":
 			return nil, fmt.Errorf(
-				"%v: the name that actor.Define is given is not a constant%s: make it one, or give --type and --class",
+				"%v: the name that actor.Define is given is not a constant%s: make it one, "+
+					"or give --type and --class",
 				p.position(c.pos), p.because(),
 			)
 		case c.typ == nil:
@@ -112,7 +114,8 @@ func (p *pkg) ofType(defined []*class, name, as string) ([]*class, error) {
 		}
 		if as == "" && c.name == "" {
 			return nil, fmt.Errorf(
-				"%v: the name that actor.Define is given is not a constant: name the class with --class",
+				"%v: the name that actor.Define is given is not a constant: "+
+					"name the class with --class",
 				p.position(c.pos),
 			)
 		}
@@ -133,7 +136,8 @@ func (p *pkg) ofType(defined []*class, name, as string) ([]*class, error) {
 	typ := t.Type()
 	if n, ok := types.Unalias(typ).(*types.Named); ok && n.TypeParams().Len() > 0 {
 		return nil, fmt.Errorf(
-			"type %s is generic: make a class of it with actor.Define in this package, with the type's arguments filled in",
+			"type %s is generic: make a class of it with actor.Define in this package, "+
+				"with the type's arguments filled in",
 			name,
 		)
 	}
@@ -171,7 +175,9 @@ func (p *pkg) distinct(classes []*class) ([]*class, error) {
 		if n := len(out); n == 0 || out[n-1].name != c.name {
 			out = append(out, c)
 		} else if last := out[n-1]; !types.Identical(last.typ, c.typ) {
-			return nil, fmt.Errorf("class %s is defined twice, at %v and %v, with different types: choose one with --type",
+			return nil, fmt.Errorf(
+				"class %s is defined twice, at %v and %v, with different types: "+
+					"choose one with --type",
 				c.name, p.position(last.pos), p.position(c.pos))
 		}
 	}

@@ -113,17 +113,17 @@ func (p *pkg) plan(dir, out string, classes []*class) ([]*file, error) {
 		stub := strings.ToLower(c.stub())
 		if other := seen[stub]; other != nil {
 			return nil, fmt.Errorf(
-				"the classes %s and %s would have stubs of the same name: make one at a time, with --class and --out, in different packages, or rename one",
+				"the classes %s and %s would have stubs of the same name: make one at a time, "+
+					"with --class and --out, in different packages, or rename one",
 				other.name, c.name,
 			)
 		}
 		seen[stub] = c
 		if out == "" {
-			files = append(
-				files,
-				&file{name: filepath.Join(dir, strings.ToLower(c.name)+"_ref.go"),
-					classes: []*class{c}},
-			)
+			files = append(files, &file{
+				name:    filepath.Join(dir, strings.ToLower(c.name)+"_ref.go"),
+				classes: []*class{c},
+			})
 		}
 	}
 	if out != "" {
@@ -147,7 +147,8 @@ func (f *file) mayReplace() error {
 		return fmt.Errorf("the stub cannot be written: %w", err)
 	case !bytes.HasPrefix(old, []byte(Header)):
 		return fmt.Errorf(
-			"%s is there and was not written by ringfence gen: remove it, or give another file with --out",
+			"%s is there and was not written by ringfence gen: remove it, "+
+				"or give another file with --out",
 			f.name,
 		)
 	}
@@ -170,7 +171,8 @@ func (p *pkg) checkNames(f *file, files []*file) error {
 				})
 				if !ours && slices.Contains(names, name) {
 					return fmt.Errorf(
-						"%s declares %s already, as an earlier stub: remove that file, or give its name with --out",
+						"%s declares %s already, as an earlier stub: remove that file, "+
+							"or give its name with --out",
 						filepath.Join(p.dir, stub), name,
 					)
 				}

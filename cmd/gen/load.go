@@ -63,8 +63,8 @@ func load(ctx context.Context, list lister, dir string) (*pkg, error) {
 		)
 	case len(found[0].GoFiles)+len(found[0].CgoFiles) > 0:
 	case found[0].Error != nil:
-		return nil, fmt.Errorf("--package %s: %s", dir, strings.TrimSpace(found[0].Error.Pos+
-			" "+found[0].Error.Err))
+		return nil, fmt.Errorf("--package %s: %s", dir,
+			strings.TrimSpace(found[0].Error.Pos+" "+found[0].Error.Err))
 	default:
 		return nil, fmt.Errorf("--package %s: it has no Go files but tests", dir)
 	}
@@ -128,8 +128,8 @@ func (p *pkg) check(ctx context.Context, list lister, path string) error {
 	return nil
 }
 
-// exports finds the export data of all that the package imports, which makes go compile what is not
-// compiled yet. It says all that is needed of what those packages import in turn.
+// exports returns the export data files of the package's imports; go list compiles them if needed.
+// These files also cover the indirect imports.
 func (p *pkg) exports(ctx context.Context, list lister) (map[string]string, error) {
 	imports := map[string]bool{}
 	for _, f := range p.files {
@@ -156,9 +156,7 @@ func (p *pkg) exports(ctx context.Context, list lister) (map[string]string, erro
 }
 
 func goList(ctx context.Context, dir string, args ...string) ([]listed, error) {
-	c := exec.CommandContext(
-		ctx,
-		"go",
+	c := exec.CommandContext(ctx, "go",
 		append([]string{"list", "-e", "-json=ImportPath,Name,Export,GoFiles,CgoFiles,Error"},
 			args...)...)
 	c.Dir = dir

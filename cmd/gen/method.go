@@ -85,7 +85,8 @@ func (p *pkg) method(c *class, fn *types.Func) (*method, error) {
 			return nil, nil
 		}
 		return nil, fmt.Errorf(
-			"class %s: the name Alarm is for the handler of alarms: want Alarm(ctx context.Context, info actor.AlarmInfo) error, or another name",
+			"class %s: the name Alarm is for the handler of alarms: "+
+				"want Alarm(ctx context.Context, info actor.AlarmInfo) error, or another name",
 			c.name,
 		)
 	}
@@ -94,7 +95,8 @@ func (p *pkg) method(c *class, fn *types.Func) (*method, error) {
 	}
 	bad := func(why string) (*method, error) {
 		return nil, fmt.Errorf(
-			"class %s: method %s %s: want func(ctx context.Context [, arg A]) ([R,] error); to keep it from callers, take no context",
+			"class %s: method %s %s: want func(ctx context.Context [, arg A]) ([R,] error); "+
+				"to keep it from callers, take no context",
 			c.name, fn.Name(), why,
 		)
 	}
@@ -132,8 +134,8 @@ func isNamed(t types.Type, path, name string) bool {
 func isAlarm(sig *types.Signature) bool {
 	in, out := sig.Params(), sig.Results()
 	return !sig.Variadic() && in.Len() == 2 && out.Len() == 1 &&
-		isNamed(in.At(0).Type(), "context", "Context") && isNamed(in.At(1).Type(), actorPath,
-		"AlarmInfo") &&
+		isNamed(in.At(0).Type(), "context", "Context") &&
+		isNamed(in.At(1).Type(), actorPath, "AlarmInfo") &&
 		types.Identical(out.At(0).Type(), types.Universe.Lookup("error").Type())
 }
 
@@ -157,23 +159,17 @@ func (p *pkg) clashes(c *class, methods []method) error {
 	var errs []error
 	for _, m := range methods {
 		if m.name == "Ref" {
-			errs = append(
-				errs,
-				fmt.Errorf(
-					"class %s: method Ref has the name of what its stub holds, the actor.Ref: rename it",
-					c.name,
-				),
-			)
+			errs = append(errs, fmt.Errorf(
+				"class %s: method Ref has the name of what its stub holds, the actor.Ref: "+
+					"rename it",
+				c.name))
 		}
 		started := "Start" + m.name
 		if slices.ContainsFunc(methods, func(o method) bool { return o.name == started }) {
-			errs = append(
-				errs,
-				fmt.Errorf(
-					"class %s: method %s has the name by which the stub starts %s without waiting: rename one of them",
-					c.name, started, m.name,
-				),
-			)
+			errs = append(errs, fmt.Errorf(
+				"class %s: method %s has the name by which the stub starts %s "+
+					"without waiting: rename one of them",
+				c.name, started, m.name))
 		}
 	}
 	return errors.Join(errs...)
