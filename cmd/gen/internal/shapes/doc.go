@@ -1,3 +1,3 @@
-// Package shapes holds classes of every shape, good and bad, for the tests of gen: what
-// actor.Define says of them, by reflection, and what gen says, from this source, must agree.
+// Package shapes holds classes of every shape, good and bad, for the tests of gen. The tests check
+// that actor.Define, which uses reflection, and gen, which reads this source, agree.
 package shapes
