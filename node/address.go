@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/go-sockaddr"
 )
 
-// advertised is the address of a port for others: given, which is the value of flag, or else the
-// bound address. An address that stands for all interfaces, such as 0.0.0.0, is never told to
-// others: each of them would call itself.
+// advertised returns the address to advertise for a port: given, which is the value of flag, or
+// else the bound address. It never returns a wildcard such as 0.0.0.0, because other nodes would
+// dial themselves.
 func advertised(flag, given string, bound net.Addr) (string, error) {
 	host, port, err := net.SplitHostPort(bound.String())
 	if err != nil {
@@ -28,14 +28,14 @@ func advertised(flag, given string, bound net.Addr) (string, error) {
 	}
 	host, err = hostAddress()
 	if err != nil {
-		return "", fmt.Errorf("%w: give %s HOST:PORT, one that the other nodes can reach", err,
-			flag)
+		return "", fmt.Errorf("%w: give %s HOST:PORT, one that the other nodes can reach",
+			err, flag)
 	}
 	return net.JoinHostPort(host, port), nil
 }
 
 // checkAdvertised completes an address with the bound port, and refuses one that others cannot
-// call.
+// dial.
 func checkAdvertised(flag, given, port string) (string, error) {
 	form := fmt.Errorf("%s %q: want HOST:PORT as the other nodes reach it, such as 10.0.0.5:7420",
 		flag, given)
@@ -57,8 +57,8 @@ func checkAdvertised(flag, given, port string) (string, error) {
 	return given, nil
 }
 
-// hostAddress is the address of this host for others: the private one of the interface with the
-// default route, or the only one that there is.
+// hostAddress returns the IP address to advertise: the private address of the interface with the
+// default route, or else the host's only address.
 func hostAddress() (string, error) {
 	if ip, err := sockaddr.GetPrivateIP(); err == nil && ip != "" {
 		return ip, nil
@@ -70,8 +70,9 @@ func hostAddress() (string, error) {
 	return onlyAddress(all)
 }
 
-// onlyAddress is the one address of a host that others may reach. IPv4 comes first, because most
-// hosts have several IPv6 addresses. For a host without a network the loopback address is enough.
+// onlyAddress returns the host's only routable address, or an error if it has several. IPv4 comes
+// first, because most hosts have several IPv6 addresses. For a host without a network the loopback
+// address is enough.
 func onlyAddress(all []net.Addr) (string, error) {
 	var v4, v6 []string
 	for _, a := range all {
@@ -97,8 +98,8 @@ func onlyAddress(all []net.Addr) (string, error) {
 	return "", errors.New("this host has several addresses (" + strings.Join(found, ", ") + ")")
 }
 
-// advertiseGossip is the address of the port for gossip for others, "" for the bound one. addr is
-// that of the port for calls.
+// advertiseGossip returns the gossip address to advertise, or "" for the bound one. addr is the
+// advertised address for calls.
 func advertiseGossip(cfg *Config, addr string) (string, error) {
 	host, port, err := splitAddr("--gossip", cfg.Gossip)
 	if err != nil {
@@ -116,8 +117,8 @@ func advertiseGossip(cfg *Config, addr string) (string, error) {
 	return net.JoinHostPort(host, strconv.Itoa(port)), nil
 }
 
-// advertiseHTTP is the address of --http for others. A listener on all addresses has the host of
-// addr.
+// advertiseHTTP returns the --http address to advertise. For a wildcard listener it uses the host
+// of addr.
 func advertiseHTTP(ln net.Listener, addr string) string {
 	if ln == nil {
 		return ""

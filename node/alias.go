@@ -17,7 +17,7 @@ type Switch = outage.Switch
 // From says which cluster's objects a development session works on: see Config.From.
 type From = overlay.Config
 
-// What operators ask for stands in package admin. These names are for programs.
+// Aliases of the request and response types of package admin.
 type (
 	// Status is the answer to the request "status".
 	Status = admin.Status
@@ -33,7 +33,7 @@ type (
 	RefusedMessages = admin.RefusedMessages
 	// ClassDifference is a class in which the programs of the nodes differ.
 	ClassDifference = admin.ClassDifference
-	// Move is one replica on its way in or out.
+	// Move is one replica that is being added or removed.
 	Move = admin.Move
 	// Where is the answer to the request "where".
 	Where = admin.Where
@@ -48,7 +48,7 @@ type (
 	VerifiedGroup = admin.VerifiedGroup
 	// VerifiedRings says which epochs' tables were compared between nodes.
 	VerifiedRings = admin.VerifiedRings
-	// Progress hears how far a verification is.
+	// Progress receives the progress of a verification.
 	Progress = admin.Progress
 )
 
@@ -58,15 +58,12 @@ func DecodeStatus(b []byte) (Status, error) { return admin.DecodeStatus(b) }
 // DecodeWhere decodes the answer to the request "where".
 func DecodeWhere(b []byte) (Where, error) { return admin.DecodeWhere(b) }
 
-// NodeRequest is the body of the requests "leave" and "remove": the node that is to go.
+// NodeRequest encodes the body of the requests "leave" and "remove" for the node with the given ID.
 func NodeRequest(id string) ([]byte, error) { return admin.NodeRequest(id) }
 
 // Placed counts the shards that a ring places first on the member that listens at addr. answer is
-// that to the request "ring".
-func Placed(
-	answer []byte,
-	addr string,
-) (placed int, err error) {
+// the response to the request "ring".
+func Placed(answer []byte, addr string) (placed int, err error) {
 	return admin.Placed(answer, addr)
 }
 
@@ -78,20 +75,14 @@ func CheckArgument(ctx context.Context, c *client.Client, class, method string, 
 
 // VerifyCluster compares what all nodes of a running cluster recorded. It changes nothing.
 func VerifyCluster(
-	ctx context.Context,
-	cl *client.Client,
-	server string,
-	progress Progress,
+	ctx context.Context, cl *client.Client, server string, progress Progress,
 ) (*Verification, error) {
 	return admin.VerifyCluster(ctx, cl, server, progress)
 }
 
 // VerifyData compares data directories of nodes that do not run. It changes nothing.
 func VerifyData(
-	ctx context.Context,
-	dirs []string,
-	log *slog.Logger,
-	progress Progress,
+	ctx context.Context, dirs []string, log *slog.Logger, progress Progress,
 ) (*Verification, error) {
 	return admin.VerifyData(ctx, dirs, log, progress)
 }

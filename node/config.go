@@ -32,10 +32,10 @@ type Config struct {
 	// of the same cluster. The files are read again when they change. Default: nothing is
 	// encrypted.
 	TLS string
-	// AdminToken is the bearer token that /v1/admin/ wants. Without one it answers this machine
-	// alone.
+	// AdminToken is the bearer token that /v1/admin/ requires. Without one, only requests from this
+	// machine are served.
 	AdminToken string
-	// Origins are those of other web sites whose pages may use /v1/admin/, such as
+	// Origins lists other web sites whose pages may use /v1/admin/, such as
 	// https://ops.example.com.
 	Origins []string
 	// Described are the classes that /v1/admin/classes and the console show. Default: all.
@@ -52,12 +52,12 @@ type Config struct {
 	// Join has the Gossip addresses of other nodes. A node that joins never forms a cluster by
 	// itself.
 	Join []string
-	// BootstrapExpect nodes that list each other form one cluster. Default: 1 without Join, and 0,
-	// which is never, with it.
+	// BootstrapExpect nodes that list each other form one cluster. Default: 1 without Join; with
+	// Join 0, which never forms a cluster.
 	BootstrapExpect int
-	// ReplaceAfter is how long a member may be dead before its replicas are made anew on others.
-	// The value of the node that runs the sequencer counts, so give all nodes the same. Default
-	// 5 minutes.
+	// ReplaceAfter is how long a member may be dead before its replicas are rebuilt on other nodes.
+	// The value of the node that runs the sequencer counts, so give all nodes the same. Default 5
+	// minutes.
 	ReplaceAfter time.Duration
 	// DrainTimeout is how long this node takes at most to hand its shards over when it stops or
 	// leaves. Then it cancels the events that still run. Default 25 seconds.
@@ -66,18 +66,18 @@ type Config struct {
 	// Default 1 hour.
 	Quarantine time.Duration
 	// SnapshotRate is how many bytes of snapshots this node sends in a second, to all others
-	// together: a node that joins must not take the network and the disks from callers. Default
-	// 64 MiB.
+	// together. It keeps a joining node from starving callers of network and disk bandwidth.
+	// Default 64 MiB.
 	SnapshotRate int
 	// MaxActivations is how many objects this node keeps in memory. Beyond it, idle ones are
-	// evicted before their time. Default 200,000.
+	// evicted early. Default 200,000.
 	MaxActivations int
 	// Authorize may refuse requests that are about objects: see cmd.App. Default: none is refused.
 	Authorize func(context.Context, actor.Access) error
 	Logger    *slog.Logger
 
-	// ReplicasSet and ShardsSet say that the values were given and are no defaults. Then the node
-	// refuses a cluster that differs.
+	// ReplicasSet and ShardsSet say that the values were set explicitly. Then the node refuses a
+	// cluster that differs.
 	ReplicasSet, ShardsSet bool
 
 	// From, if not nil, makes this a session on another cluster's objects: see package overlay.
@@ -100,10 +100,10 @@ const (
 	DefaultSnapshotRate = peers.DefaultSnapshotRate
 	// DefaultMaxActivations takes some 100 MB with objects that keep a few hundred bytes in memory.
 	DefaultMaxActivations = 200_000
-	// LeaseClock rests on clocks of bounded rate. A majority has promised to elect no other owner
-	// for a while.
+	// LeaseClock relies on clocks with bounded drift. A majority has promised to elect no other
+	// owner for a while.
 	LeaseClock = "clock"
-	// LeaseQuorum rests on no clock. An owner asks a majority before a reply leaves.
+	// LeaseQuorum needs no clock. An owner asks a majority before a reply leaves.
 	LeaseQuorum = "quorum"
 )
 
@@ -204,9 +204,7 @@ func (c *Config) fillFormation() error {
 	if c.ReplaceAfter < control.AliveTime {
 		return fmt.Errorf(
 			"--replace-after %v: want at least %v, or a node that restarts would be given up",
-			c.ReplaceAfter,
-			control.AliveTime,
-		)
+			c.ReplaceAfter, control.AliveTime)
 	}
 	if c.DrainTimeout == 0 {
 		c.DrainTimeout = DefaultDrainTimeout
@@ -231,8 +229,8 @@ func (c *Config) fillFormation() error {
 	return nil
 }
 
-// check compares the flags with the cluster that a data directory belongs to, and takes over what
-// is fixed for the cluster's life.
+// check compares the flags with the cluster that a data directory belongs to, and adopts the
+// settings that are fixed for the cluster's life.
 func (c *Config) check(id store.Identity) error {
 	switch {
 	case id.Cluster.IsZero():

@@ -9,8 +9,8 @@
 //	})
 //
 // For more control, [New] opens the data directory and the ports, [Node.Run] serves until its
-// context ends, and then hands the node's shards over. Calls by [Node.Client] of objects that live
-// on the node take no socket.
+// context ends, and then hands the node's shards over. [Node.Client] calls the node's own objects
+// without a socket.
 //
 // The fields of [Config] are the flags of the command; its zero value, with a directory, is a
 // cluster of one. README.md explains the architecture.

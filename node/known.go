@@ -50,7 +50,7 @@ func (k *known) epoch() ring.Epoch {
 	return 0
 }
 
-// gossipAddrs are where the members of the ring gossip.
+// gossipAddrs returns the gossip addresses of the ring's other members.
 func (k *known) gossipAddrs() (out []string) {
 	if r := k.Ring(); r != nil {
 		for _, m := range r.Members() {
@@ -70,8 +70,8 @@ type inbound struct {
 	control  atomic.Pointer[control.Control] // nil before the node belongs to a cluster
 }
 
-// Connected implements frontend.Members: the node is there again, so what it could not be sent may
-// go now.
+// Connected implements frontend.Members. The node is reachable again, so broken links to it
+// reconnect at once.
 func (i *inbound) Connected(from ring.NodeID) { i.peers.Load().Reconnect(from) }
 
 // Heard implements frontend.Members.
@@ -113,8 +113,8 @@ func (i *inbound) unreachable(to ring.NodeID) {
 	}
 }
 
-// requests returns the function that answers requests by their names. Those for package control
-// come from it once the node belongs to a cluster.
+// requests returns the function that dispatches requests by name. The handlers of package control
+// are available once the node belongs to a cluster.
 func (n *Node) requests() func(context.Context, transport.Request) ([]byte, error) {
 	answers := n.bootstrap.Requests()
 	for name, answer := range n.admin.Requests() {

@@ -22,15 +22,15 @@ type Machine struct {
 	Gossip func(addr string) (memberlist.NodeAwareTransport, error)
 	Store  store.Options        // with the file system; the Logger is the node's
 	Now    func() time.Duration // a clock that never goes back, for leases
-	// Off is closed when the machine loses its power. The node ends without a word to others, and
-	// Run returns ErrPowerLoss. Cut the network first.
+	// Off is closed when the machine loses its power. The node ends without notifying other nodes,
+	// and Run returns ErrPowerLoss. Cut the network first.
 	Off <-chan struct{}
 }
 
-// ErrPowerLoss is why a node ended whose Machine was switched off.
+// ErrPowerLoss is returned by Run when the node's Machine is switched off.
 var ErrPowerLoss = errors.New("the machine has lost its power")
 
-// listenAt opens a port for other nodes. flag is the one that has its address.
+// listenAt opens a port for other nodes. flag names the address's flag in errors.
 func (c *Config) listenAt(flag, addr string) (net.Listener, error) {
 	if c.Machine != nil {
 		return c.Machine.Listen(addr)
@@ -42,7 +42,7 @@ func (c *Config) listenAt(flag, addr string) (net.Listener, error) {
 	return ln, err
 }
 
-// dial connects to other nodes; nil is TCP.
+// dial returns the function that connects to other nodes, or nil for TCP.
 func (c *Config) dial() func(ctx context.Context, addr string) (net.Conn, error) {
 	switch {
 	case c.Machine != nil:
@@ -53,7 +53,7 @@ func (c *Config) dial() func(ctx context.Context, addr string) (net.Conn, error)
 	return nil
 }
 
-// gossip carries gossip; nil is TCP and UDP.
+// gossip returns the gossip transport, or nil for TCP and UDP.
 func (c *Config) gossip() (memberlist.NodeAwareTransport, error) {
 	if c.Machine == nil {
 		return nil, nil
@@ -70,7 +70,7 @@ func (c *Config) store(log *slog.Logger) store.Options {
 	return o
 }
 
-// clock is for leases; nil is the system's.
+// clock returns the clock for leases, or nil for the system's.
 func (c *Config) clock() func() time.Duration {
 	if c.Machine == nil {
 		return nil

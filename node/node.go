@@ -31,7 +31,7 @@ import (
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
-// Node is one process of a cluster. New makes it; Run makes it work, once.
+// Node is one process of a cluster. Create it with New, and call Run once.
 type Node struct {
 	cfg    Config
 	log    *slog.Logger
@@ -112,7 +112,7 @@ func skim(e actor.Encoding, t reflect.Type, b []byte) error {
 	return transport.SkimFor(t, e == actor.EncodingJSON, b)
 }
 
-// listen opens the ports, and finds what others are told of them.
+// listen opens the ports, and determines their advertised addresses.
 func (n *Node) listen() (err error) {
 	if n.ln, err = n.cfg.listenAt("--listen", n.cfg.Listen); err != nil {
 		return err
@@ -145,8 +145,8 @@ func (n *Node) closeListeners() error {
 	return n.ln.Close()
 }
 
-// open opens the data directory, checks that it is what the flags say, and puts the parts together
-// that are there before the node runs.
+// open opens the data directory, checks it against the flags, and creates the components that exist
+// before Run.
 func (n *Node) open(classes []actor.Class) (err error) {
 	if n.engine, err = store.Open(n.cfg.Data, n.cfg.store(n.log)); err != nil {
 		return err
@@ -176,8 +176,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		return err
 	} else if ok {
 		if err := n.refusals.Resume(b); err != nil {
-			n.log.Warn("who sent what cannot be true, before this start, cannot be read", "error",
-				err)
+			n.log.Warn("the record of refused messages cannot be read", "error", err)
 		}
 	}
 	n.known = &known{engine: n.engine, bootstrap: n.bootstrap}
@@ -269,7 +268,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 	}), nil
 }
 
-// program names the program for people: the version of its main module.
+// program returns the version of the main module, for display.
 func program() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		return info.Main.Version
@@ -297,7 +296,7 @@ func (n *Node) GossipAddr() string {
 	return ""
 }
 
-// Client calls objects of the cluster from this process. Calls of objects on this node take no
+// Client calls objects of the cluster from this process. Calls of objects on this node need no
 // connection. Calls made before the node knows a ring wait for one. The client belongs to the node
 // and ends with it: do not close it.
 func (n *Node) Client() *client.Client { return n.client }
@@ -309,13 +308,13 @@ func (n *Node) Serving() <-chan struct{} { return n.serving }
 // Ring is the newest ring known, nil before the first.
 func (n *Node) Ring() *ring.Ring { return n.known.Ring() }
 
-// Owned are the shards that this node serves now, ascending.
+// Owned returns the shards that this node serves now, in ascending order.
 func (n *Node) Owned() []ring.ShardID { return n.admin.Owned() }
 
 // Move hands one shard that this node owns to another node, as every planned move does: callers see
-// no error. It waits for events that take long, until ctx ends or for 10 minutes. to 0 is the next
-// node in the ring's order. Move returns the node that the shard was for. The ring still prefers
-// the node that it did, and gives the shard back within seconds. For tests.
+// no error. It waits for long events until ctx ends, for at most 10 minutes. If to is 0, the target
+// is the next node in the ring's order. Move returns the target. The ring's preferred owner does
+// not change, so the shard moves back within seconds. Move is meant for tests.
 func (n *Node) Move(ctx context.Context, s ring.ShardID, to ring.NodeID) (ring.NodeID, error) {
 	h := n.handover.Load()
 	if h == nil {
@@ -332,8 +331,8 @@ func (n *Node) Close() error {
 	return errors.Join(n.closeListeners(), n.engine.Close())
 }
 
-// end ends the node, because of err if there is one. On a machine without power every error comes
-// from that.
+// end stops the node and records err, if any, as the cause. After a power loss every error is a
+// consequence of it, and is recorded as ErrPowerLoss.
 func (n *Node) end(err error) {
 	if err != nil {
 		if n.cfg.Machine.lost() {
@@ -348,7 +347,7 @@ func (n *Node) end(err error) {
 	n.stop(err)
 }
 
-// failed is why the node ends, nil if it does not, or ends as it was asked to.
+// failed returns the error that stopped the node, or nil if it runs or stops normally.
 func (n *Node) failed() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

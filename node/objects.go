@@ -6,7 +6,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin/value"
 )
 
-// Questions and answers about objects, in JSON. Package admin describes them.
+// Requests and responses about objects, in JSON. Package admin describes them.
 type (
 	ObjectsRequest = admin.ObjectsRequest
 	MayCopy        = admin.MayCopy
@@ -26,7 +26,7 @@ type (
 	Checkup        = admin.Checkup
 	Hot            = admin.Hot
 
-	// TailQuestion and TailAnswer are what a reader of records asks each node again and again.
+	// TailQuestion and TailAnswer are the request and response with which a tail polls each node.
 	TailQuestion = tail.Question
 	TailAnswer   = tail.Answer
 	TailRecord   = tail.Record
@@ -44,8 +44,8 @@ const (
 	ObjectsMax     = admin.ObjectsMax
 )
 
-// Text may have any bytes; in JSON it is text if it can be.
+// Text is a string of arbitrary bytes. It is encoded as a JSON string if it is valid UTF-8.
 type Text = value.Text
 
-// Value is an encoded value. In JSON it is as an export has it.
+// Value is an encoded value. Its JSON form is that of an export.
 type Value = value.Value

@@ -20,7 +20,7 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// quiesceTime is how long callers may take to go when the node has nothing left for them.
+// quiesceTime is how long a stopping node waits for its callers to disconnect.
 const quiesceTime = time.Second
 
 // gatewaysTime is how long gateways may take to subscribe at the next owners of their objects. One
@@ -73,7 +73,7 @@ func (n *Node) Run(ctx context.Context) error {
 			}
 		})
 	}
-	// The ports outlive ctx: while shards are handed over, callers must hear where to go.
+	// The ports outlive ctx: while shards are handed over, callers must be redirected.
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
 	background(func() error { return n.server.Load().Serve(serving, n.ln) })
@@ -242,7 +242,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 			// ring's epoch.
 			func(_, r *ring.Ring) { d.SetEpoch(r.Epoch()) },
 			h.FollowRing,
-			// The links and the client turn to members that have moved before anything is sent
+			// The links and the client learn the members' new addresses before anything is sent
 			// because of the ring.
 			p.FollowRing,
 			func(_, r *ring.Ring) {
@@ -258,9 +258,9 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 	})
 }
 
-// leave ends a node's work without a caller noticing: its shards go to other nodes, then its
-// callers are sent away. Shards that could not go have a pause to end what runs, as at every
-// hand-over. A node that fails does without all that.
+// leave stops the node gracefully: it hands its shards over, then asks its callers to disconnect.
+// In shards that could not move, running events have move.Pause to end. A node that has failed
+// hands nothing over, and waits for neither gateways nor callers.
 func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	failed := n.failed() != nil
 	if !failed {

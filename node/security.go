@@ -42,7 +42,7 @@ func openSecurity(c *Config) (security, error) {
 	return s, nil
 }
 
-// connections is what transport/tcp needs; nil without --tls.
+// connections returns the TLS layer for transport/tcp, or nil without --tls.
 func (s *security) connections() tcp.Security {
 	if s.files == nil {
 		return nil
@@ -50,7 +50,8 @@ func (s *security) connections() tcp.Security {
 	return s.files
 }
 
-// expires returns when the node's certificate expires; nil without one.
+// expires returns a function that reports when the node's certificate expires, or nil without
+// --tls.
 func (s *security) expires() func() time.Time {
 	if s.files == nil {
 		return nil
@@ -58,7 +59,7 @@ func (s *security) expires() func() time.Time {
 	return s.files.Expires
 }
 
-// gossip carries gossip; nil is TCP and UDP.
+// gossip returns the gossip transport, or nil for TCP and UDP.
 func (s *security) gossip() (memberlist.NodeAwareTransport, error) {
 	if s.files == nil {
 		return s.cfg.gossip()
