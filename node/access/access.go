@@ -8,19 +8,18 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Right is what a door takes.
+// Right is the permission that an entry point requires.
 type Right uint8
 
-// The rights, and for which certificates. Without TLS nobody has a role, and every door is open to
-// whoever reaches the port.
+// The rights. Without TLS, peers have no role, and any peer that reaches the port has all rights.
 const (
-	Member  Right = iota // the work of members
+	Member  Right = iota // traffic between nodes
 	Change               // changing the cluster, and objects from outside
 	See                  // reading: the cluster's state, and what objects have stored
 	Call                 // calling objects
-	Connect              // what every program needs that is connected
-	Local                // nothing: a command that asks no cluster, or only one that it starts
-	Hold                 // holding WebSockets: objects believe what they hear of these
+	Connect              // needed by every connected program
+	Local                // none: the command uses no cluster, or starts its own
+	Hold                 // holding WebSockets: objects trust the holder's socket events
 )
 
 var roles = map[Right][]string{
@@ -36,19 +35,19 @@ var roles = map[Right][]string{
 // Allows reports whether a role has the right. A peer without a role came without TLS.
 func (r Right) Allows(role string) bool { return role == "" || slices.Contains(roles[r], role) }
 
-// Roles are those that have the right.
+// Roles returns the roles that have the right.
 func (r Right) Roles() []string { return roles[r] }
 
 func (r Right) String() string {
 	return [...]string{"member", "change", "see", "call", "connect", "local", "hold"}[r]
 }
 
-// Frames are the kinds of frames that a node takes.
+// Frames maps each kind of frame that a node accepts to the right that it requires.
 var Frames = map[transport.Kind]Right{
 	transport.KindHello:      Connect,
 	transport.KindHelloReply: Connect,
 	transport.KindCall:       Call,
-	transport.KindReply:      Connect, // an answer: one without a question is ignored
+	transport.KindReply:      Connect, // ignored unless it matches a call
 	transport.KindRaft:       Member,
 	transport.KindRequest:    Connect, // its name decides: see Requests
 	transport.KindResponse:   Connect,
@@ -62,9 +61,10 @@ var Frames = map[transport.Kind]Right{
 	transport.KindEnd:       Connect,
 }
 
-// Requests are the named requests. Those that are passed on to the sequencer's node are Member.
+// Requests maps each request name to the right that it requires. Requests that are forwarded to the
+// sequencer's node require Member.
 var Requests = map[string]Right{
-	"ping":     Connect, // which no node knows: any answer is a sign of life
+	"ping":     Connect, // has no handler: even a refusal is a sign of life
 	"ring":     Connect,
 	"argument": Call,
 	"call":     Call,
@@ -102,11 +102,11 @@ var Requests = map[string]Right{
 	"form.outcome":  Member,
 }
 
-// Request returns the right that a request takes: Member if there is no row for it.
+// Request returns the right that a request requires, or Member if it is not in Requests.
 func Request(name string) Right { return Requests[name] }
 
-// Method returns the right that a call of a method takes. What sockets do comes as calls of
-// reserved methods, and Authorize is not asked about all of them.
+// Method returns the right that a call of a method requires. Socket events arrive as calls of
+// reserved methods. They require Hold, because Authorize does not see all of them.
 func Method(name string) Right {
 	if strings.HasPrefix(name, "socket.") {
 		return Hold
@@ -114,7 +114,7 @@ func Method(name string) Right {
 	return Call
 }
 
-// Commands are the commands, with the right that they need of a cluster.
+// Commands maps each command to the right that it needs on a cluster.
 var Commands = map[string]Right{
 	"call":    Call,
 	"bench":   Call,
@@ -163,20 +163,20 @@ func (g Guest) String() string {
 	return [...]string{"everybody", "operator", "user", "application"}[g]
 }
 
-// Routes are the paths over HTTP, without their parameters.
+// Routes maps each HTTP path, without its parameters, to the callers that may use it.
 var Routes = map[string]Guest{
 	"/healthz":         Everybody,
 	"/readyz":          Everybody,
 	"/metrics":         Everybody,
 	"/v1/admin/":       Operator,
-	"/ui/":             Operator, // its pages ask for the token, so with one everybody gets them
+	"/ui/":             Operator, // public if there is a token, because the pages ask for it
 	"/v1/objects/":     User,
 	"/v1/openapi.json": User,
 	"/v1/ringfence.js": User,
 	"/":                Application,
 }
 
-// Route returns who may use the route of a pattern or path: that of its longest row.
+// Route returns the longest entry of Routes that matches a pattern or path.
 func Route(path string) (row string, g Guest, ok bool) {
 	if _, after, found := strings.Cut(path, " "); found { // GET /path
 		path = after
@@ -190,9 +190,9 @@ func Route(path string) (row string, g Guest, ok bool) {
 	return row, Routes[row], row != ""
 }
 
-// Caller returns for whom a peer's call or request is made. Nodes pass on what they were told, and
-// gateways name their users, or nobody. Everybody else is who the certificate says, whatever the
-// peer claims. Without TLS the claim is all there is.
+// Caller returns the principal on whose behalf a peer makes a call or request. It trusts the claim
+// of a node, which forwards it, and of a gateway, which names its user if there is one. Any other
+// peer is identified by its certificate, whatever it claims. Without TLS there is only the claim.
 func Caller(p tcp.Principal, claimed *transport.Principal) *transport.Principal {
 	switch p.Role {
 	case "", tcp.RoleNode, tcp.RoleGateway:

@@ -1,6 +1,5 @@
-// Package access says who may use which door of a cluster.
+// Package access defines the right that each entry point of a cluster requires.
 //
-// A door is whatever a stranger can knock at: a kind of frame, a named request, a route over HTTP,
-// a command. Each one stands in a table here with the right that it takes. A door without a row is
-// closed to all but nodes, and a test fails for it.
+// An entry point, or door, is a kind of frame, a named request, an HTTP route or a command. Each is
+// listed in a table here. One that is not listed is open only to nodes, and makes a test fail.
 package access
