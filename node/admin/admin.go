@@ -51,7 +51,7 @@ type Host interface {
 	Metrics() host.Metrics
 	HasClass(string) bool
 	Tail() *tail.Hub
-	// What a shard that this node owns keeps.
+	// Access to the objects of shards that this node owns.
 	Stored(ring.ShardID) (r shard.Reader, t shard.Token, ok bool)
 	Look(ring.ShardID, actor.ID) (active bool, running []string)
 	OpenSockets(ring.ShardID, actor.ID) int
@@ -74,23 +74,23 @@ type Peers interface {
 	Ask(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error)
 	AskOften(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error)
 	Address(ring.NodeID) string // "" if it is not known
-	SnapshotBytes() uint64      // that were sent
+	SnapshotBytes() uint64      // total sent
 }
 
-// Config says what an Admin tells of. The functions may be called at any time, also before the node
-// runs.
+// Config connects an Admin to its node. The functions may be called at any time, also before the
+// node runs.
 type Config struct {
 	Node     ring.NodeID
 	Addr     string // where the node listens, as others reach it
 	HTTPAddr string // "" if it serves no HTTP
-	// AdminToken is what operators need over HTTP; "" if only this machine may ask.
+	// AdminToken is the bearer token for /v1/admin/. If it is "", only this machine has access.
 	AdminToken string
-	Origins    *origin.Rules // which web pages may ask
+	Origins    *origin.Rules // web origins that may send requests
 	Version    string
 	Build      *build.Build // of the node's program
 	Expect     int          // --bootstrap-expect
 	Classes    []actor.Class
-	Described  []actor.Class // of those, the ones that operators are shown
+	Described  []actor.Class // the subset that operators see
 	Data       DataDir
 	Host       Host
 	Refusals   *peers.Refusals
@@ -99,7 +99,7 @@ type Config struct {
 
 	Client  func() *client.Client           // calls objects
 	Ring    func() *ring.Ring               // nil before the first one
-	Copy    func(ring.ShardID) shard.Reader // what this node's copy of a shard has stored
+	Copy    func(ring.ShardID) shard.Reader // reads this node's copy of a shard
 	Groups  func() Groups                   // nil before the node belongs to a cluster
 	Peers   func() Peers                    // nil before the node runs
 	View    func() gossip.View              // of the other nodes
@@ -109,12 +109,12 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// Admin answers for one node. Its methods are safe for concurrent use.
+// Admin serves operators' requests on one node. Its methods are safe for concurrent use.
 type Admin struct {
 	cfg      Config
 	log      *slog.Logger
-	describe func() ([]byte, error) // the classes; made when it is first asked for
-	reading  chan struct{}          // has room for one that reads tables
+	describe func() ([]byte, error) // describes the classes; computed on first use
+	reading  chan struct{}          // semaphore: one "tables" request at a time
 }
 
 // New returns the Admin of a node.
@@ -126,13 +126,13 @@ func New(cfg Config) *Admin {
 	return a
 }
 
-// Requests answers the requests of operators and of other nodes, by their names.
+// Requests returns the handlers for requests of operators and of other nodes, by name.
 func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
 	all := map[string]func(context.Context, []byte) ([]byte, error){}
 	for name, o := range a.operations() {
 		all[name] = o.answer
 	}
-	// The status is JSON only over HTTP: clients of 74cef54 want msgpack.
+	// The status is JSON only over HTTP: clients of 74cef54 expect msgpack.
 	maps.Copy(all, map[string]func(context.Context, []byte) ([]byte, error){
 		requestStatus:   a.answerStatus,
 		requestSelf:     a.answerSelf,
@@ -148,7 +148,7 @@ func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, err
 	return all
 }
 
-// Owned are the shards that this node serves now, ascending.
+// Owned returns the shards that this node serves now, in ascending order.
 func (a *Admin) Owned() (out []ring.ShardID) {
 	r, groups := a.cfg.Ring(), a.cfg.Groups()
 	if r == nil || groups == nil {

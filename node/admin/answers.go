@@ -16,7 +16,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// quarantinedMax is how many objects in quarantine a node names in a status.
+// quarantinedMax bounds the quarantined objects that a node lists in its status.
 const quarantinedMax = 100
 
 func (a *Admin) answerSelf(ctx context.Context, _ []byte) ([]byte, error) {
@@ -27,7 +27,7 @@ func (a *Admin) answerBuild(context.Context, []byte) ([]byte, error) {
 	return msgpack.Marshal(a.cfg.Build)
 }
 
-// self is what this node says of itself for the status.
+// self returns this node's own status.
 func (a *Admin) self(ctx context.Context) selfStatus {
 	s := selfStatus{
 		NodeStatus: NodeStatus{
@@ -57,7 +57,7 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 	return s
 }
 
-// quarantined are the objects in quarantine on this node, sorted by name.
+// quarantined returns the objects in quarantine on this node, sorted by name.
 func (a *Admin) quarantined() (out []Quarantined) {
 	for _, q := range a.cfg.Host.Quarantined() {
 		out = append(out,
@@ -87,7 +87,7 @@ func (a *Admin) answerStatus(ctx context.Context, _ []byte) ([]byte, error) {
 	return msgpack.Marshal(s)
 }
 
-// answerStatusJSON answers the same over HTTP.
+// answerStatusJSON is answerStatus in JSON, for HTTP.
 func (a *Admin) answerStatusJSON(ctx context.Context, _ []byte) ([]byte, error) {
 	s, err := a.status(ctx)
 	if err != nil {
@@ -96,7 +96,7 @@ func (a *Admin) answerStatusJSON(ctx context.Context, _ []byte) ([]byte, error) 
 	return encodeJSON(s)
 }
 
-// status asks all members for themselves at the same time.
+// status collects the status of all members concurrently.
 func (a *Admin) status(ctx context.Context) (*Status, error) {
 	r := a.cfg.Ring()
 	if r == nil {
@@ -120,8 +120,8 @@ func (a *Admin) status(ctx context.Context) (*Status, error) {
 	return statusOf(r, answers), nil
 }
 
-// askSelf asks a member for itself. One that does not answer is suspect while gossip still shows
-// it, and dead after that.
+// askSelf requests a member's own status. A member that does not answer is suspect while gossip
+// still shows it, and dead after that.
 func (a *Admin) askSelf(ctx context.Context, id ring.NodeID, inView bool) selfStatus {
 	s := selfStatus{
 		NodeStatus: NodeStatus{ID: id.String(), Addr: a.cfg.Peers().Address(id), State: "dead"},

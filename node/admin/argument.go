@@ -10,15 +10,15 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-// argument is a call that a person wants to make.
+// argument is a request to check the argument of a call that a user typed.
 type argument struct {
 	Class, Method string
 	JSON          json.RawMessage
 }
 
 // CheckArgument asks a node whether the JSON argument of a call has something that the method does
-// not read, which may be mistyped: see actor.Method.CheckJSON. Old nodes do not say; then it finds
-// nothing.
+// not read, which may be mistyped: see actor.Method.CheckJSON. It returns nil if the request fails,
+// as it does on old nodes.
 func CheckArgument(ctx context.Context, c *client.Client, class, method string, arg []byte) error {
 	q, err := json.Marshal(argument{class, method, arg})
 	if err != nil {
@@ -34,8 +34,8 @@ func CheckArgument(ctx context.Context, c *client.Client, class, method string, 
 	return nil
 }
 
-// answerArgument returns what is wrong. It returns nothing if the call may be made, or fails by
-// itself.
+// answerArgument responds with the reason why the argument is invalid. The response is empty if the
+// argument is valid, or if the method is unknown and the call will fail anyway.
 func (a *Admin) answerArgument(_ context.Context, body []byte) ([]byte, error) {
 	var q argument
 	if err := json.Unmarshal(body, &q); err != nil {

@@ -10,16 +10,15 @@ import (
 
 // authorize asks the application whether the caller of ctx may do something with an object.
 func (a *Admin) authorize(ctx context.Context, action string, id actor.ID) error {
-	err := a.cfg.Host.Authorize(ctx, actor.Access{Caller: actor.Caller(ctx), Object: id,
-		Action: action})
+	err := a.cfg.Host.Authorize(ctx,
+		actor.Access{Caller: actor.Caller(ctx), Object: id, Action: action})
 	if err == nil {
-		return nil // and no nil *actor.Error
+		return nil // not a typed nil *actor.Error
 	}
 	return transport.Refuse(transport.CodeForbidden, "%v", err)
 }
 
-// authorizeObject is authorize for a question about one object, whose name is also that of the
-// action.
+// authorizeObject is authorize for a request about one object. The request's name is the action.
 func (a *Admin) authorizeObject(ctx context.Context, action string, body []byte) error {
 	var q struct {
 		Object string `json:"object"`
@@ -28,13 +27,13 @@ func (a *Admin) authorizeObject(ctx context.Context, action string, body []byte)
 	if err := decodeJSON(body, &q); err != nil {
 		return err
 	}
-	if action == "pages" || action == "tables" { // those of the object's database
+	if action == "pages" || action == "tables" { // both read the object's database
 		action = actor.ActionStorage
 	}
 	if action == actor.ActionExport { // of an object, a class, or all
-		if q.After.From != "" { // it begins with the rest of another object
-			if err := a.authorize(ctx, action, actor.ID{Class: q.After.Class,
-				Key: q.After.Key}); err != nil {
+		if q.After.From != "" { // the cursor may name another object
+			if err := a.authorize(ctx, action,
+				actor.ID{Class: q.After.Class, Key: q.After.Key}); err != nil {
 				return err
 			}
 		}
@@ -47,7 +46,8 @@ func (a *Admin) authorizeObject(ctx context.Context, action string, body []byte)
 	return a.authorize(ctx, action, id)
 }
 
-// authorizeTail asks for each object or class whose records are wanted, or for all at once.
+// authorizeTail authorizes each object or class of a tail's filter. An empty filter is authorized
+// as the zero ID, which means all objects.
 func (a *Admin) authorizeTail(ctx context.Context, objects []string) error {
 	if len(objects) == 0 {
 		return a.authorize(ctx, actor.ActionTail, actor.ID{})

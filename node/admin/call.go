@@ -26,7 +26,8 @@ type CallAnswer struct {
 	App     string `json:"app,omitempty"` // the class's own code of the error
 }
 
-// answerCall makes the call as a program would. A call that fails is an answer, too.
+// answerCall makes the call as a program would. A failed call is reported in the response, not as
+// an error.
 func (a *Admin) answerCall(ctx context.Context, body []byte) ([]byte, error) {
 	var q CallRequest
 	if err := decodeJSON(body, &q); err != nil {
@@ -58,14 +59,14 @@ func (a *Admin) answerCall(ctx context.Context, body []byte) ([]byte, error) {
 
 func outcomeName(o actor.Outcome) string { return strings.ReplaceAll(o.String(), " ", "-") }
 
-// evictPause is the time between two attempts to evict an object, and evictTime is how long it is
-// tried.
+// evictPause is the time between two attempts to evict an object, and evictTime is the timeout for
+// all attempts.
 const (
 	evictPause = 10 * time.Millisecond
 	evictTime  = time.Second
 )
 
-// Eviction says whether an object was in memory, and is no more.
+// Eviction says whether an object was in memory, and has been evicted.
 type Eviction struct {
 	Evicted bool `json:"evicted"`
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Checkup is what a node alone can tell about the cluster's health.
+// Checkup is one node's own view of the cluster's health.
 type Checkup struct {
 	Now time.Time `json:"now"` // by the node's clock
 	// Unreached are the members that do not answer this node, though they may answer others.
@@ -27,9 +27,9 @@ type Hot struct {
 }
 
 const (
-	reachTime = time.Second // for the answer of another member
+	reachTime = time.Second // timeout of a ping
 	hotTime   = 5 * time.Minute
-	hotCalls  = 10 // that must be refused
+	hotCalls  = 10 // refused calls that make an object hot
 )
 
 func (a *Admin) answerCheckup(ctx context.Context, _ []byte) ([]byte, error) {
@@ -50,7 +50,7 @@ func (a *Admin) answerCheckup(ctx context.Context, _ []byte) ([]byte, error) {
 		wg.Go(func() {
 			_, err := peers.Ask(ctx, m.ID, "ping", nil)
 			if _, answered := errors.AsType[*transport.Refused](err); err == nil || answered {
-				return // whatever it says, it is there
+				return // any response shows that it is reachable
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -63,7 +63,7 @@ func (a *Admin) answerCheckup(ctx context.Context, _ []byte) ([]byte, error) {
 	return encodeJSON(&out)
 }
 
-// hot counts the calls that objects refused, the most first.
+// hot returns up to ten hot objects, ordered by refused calls, highest first.
 func hot(records []*tail.Record) []Hot {
 	refused := map[string]int{}
 	for _, r := range records {

@@ -8,13 +8,13 @@ import (
 	"github.com/ringfence/ringfence/transport/web/schema"
 )
 
-// schemasPath begins the references of the answer to "classes".
+// schemasPath is the prefix of schema references in the response to "classes".
 const schemasPath = "#/schemas/"
 
 // classes describes what can be called on this node, for people and for forms.
 type classes struct {
 	Classes []classInfo `json:"classes"`
-	// Schemas are those that others refer to, by name.
+	// Schemas holds the referenced schemas, by name.
 	Schemas map[string]*huma.Schema `json:"schemas"`
 }
 
@@ -25,7 +25,7 @@ type classInfo struct {
 	Methods      []methodInfo `json:"methods"`
 }
 
-// methodInfo has the JSON Schema of what a method takes and returns; nil if that is nothing.
+// methodInfo has the JSON Schemas of a method's argument and result, each nil if there is none.
 type methodInfo struct {
 	Method   string       `json:"method"`
 	Argument *huma.Schema `json:"argument,omitempty"`

@@ -1,6 +1,6 @@
-// Package admin answers operators: what a node and its cluster do, where an object is, whether what
-// all nodes recorded agrees, and whether the node is healthy.
+// Package admin serves operators: the status of a node and its cluster, the location and contents
+// of objects, verification of the nodes' histories, and health checks.
 //
-// [Admin] answers for one node, to requests and over HTTP. [VerifyCluster], [VerifyData] and
-// [CheckArgument] ask nodes from outside.
+// [Admin] serves one node's named requests and its HTTP port. [VerifyCluster], [VerifyData] and
+// [CheckArgument] run outside the nodes.
 package admin

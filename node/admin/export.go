@@ -17,7 +17,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// ExportRequest asks for the next objects of one shard, with everything that is stored of them.
+// ExportRequest asks for the next objects of one shard, with all their data.
 type ExportRequest struct {
 	Shard int          `json:"shard"`
 	Class string       `json:"class,omitempty"` // empty: all
@@ -25,33 +25,33 @@ type ExportRequest struct {
 	After ExportCursor `json:"after,omitzero"`
 }
 
-// ExportCursor is how far an export has come in a shard.
+// ExportCursor is the position of an export in a shard.
 type ExportCursor struct {
 	Class string     `json:"class"`
 	Key   string     `json:"key"`
-	From  value.Text `json:"from,omitempty"` // the object itself goes on at this key
+	From  value.Text `json:"from,omitempty"` // storage key at which the object resumes
 	// Database is set if the object's storage is complete and its database is not.
 	Database *DatabaseCursor `json:"database,omitempty"`
 }
 
-// Export answers it.
+// Export is the response to an ExportRequest.
 type Export struct {
 	Objects []json.RawMessage `json:"objects"` // each an Exported
-	Next    *ExportCursor     `json:"next"`    // null: this was all
+	Next    *ExportCursor     `json:"next"`    // null: last page
 }
 
-// Exported is an object, or a part of one, as a line of an export has it.
+// Exported is one line of an export: an object, or a part of one.
 type Exported struct {
 	Object string `json:"object"`
-	Part   bool   `json:"part,omitempty"` // it goes on with the object of the line before
+	Part   bool   `json:"part,omitempty"` // continues the object of the previous line
 	// Next is the key at which the next part of the storage begins; null: this is the last.
 	Next         *value.Text `json:"next,omitempty"`
 	StateVersion int         `json:"state_version,omitempty"`
 	Alarm        *Alarm      `json:"alarm,omitempty"`
 	Idempotent   []Entry     `json:"idempotent,omitempty"`
 	Storage      []Entry     `json:"storage"`
-	// Pages are of its database. A line that begins with the head begins the database anew: it had
-	// changed before the export came to its end.
+	// Pages holds pages of the object's database. A line that begins with the head page restarts
+	// the database, which happens if it changes during the export.
 	Pages []Page `json:"pages,omitempty"`
 }
 
@@ -74,12 +74,12 @@ type entryJSON struct {
 
 // Bounds of an export.
 const (
-	exportObjects = 512      // in an answer
-	exportBytes   = 12 << 20 // of an object that are read as of one moment, in JSON
-	exportPage    = 4 << 20  // of an answer, but for its last object
+	exportObjects = 512      // per response
+	exportBytes   = 12 << 20 // JSON bytes of an object that are read as one snapshot
+	exportPage    = 4 << 20  // bytes per response, not counting its last object
 	exportTime    = 500 * time.Millisecond
-	partKeys      = 4096    // of a line, so that an import can store it with one batch
-	partBytes     = 2 << 20 // the same, but for the last value
+	partKeys      = 4096    // keys per line, so that an import can store it in one batch
+	partBytes     = 2 << 20 // bytes per line, not counting its last value
 )
 
 func (a *Admin) answerExport(ctx context.Context, body []byte) ([]byte, error) {
@@ -129,8 +129,8 @@ func (a *Admin) export(_ context.Context, at place, body []byte) ([]byte, error)
 	if q.Key == "" {
 		var err error
 		after := actor.ID{Class: q.After.Class, Key: q.After.Key}
-		if ids, left, err = stored.Objects(at, stored.Query{Class: q.Class, After: after,
-			Limit: exportObjects}); err != nil {
+		if ids, left, err = stored.Objects(at,
+			stored.Query{Class: q.Class, After: after, Limit: exportObjects}); err != nil {
 			return nil, err
 		}
 	}
@@ -150,12 +150,11 @@ func (a *Admin) export(_ context.Context, at place, body []byte) ([]byte, error)
 	return encodeJSON(&out)
 }
 
-// exportTries is how often an object is read while its records change.
+// exportTries bounds the attempts to read an object that keeps changing.
 const exportTries = 100
 
-// exportObject returns the lines of an object, from one of its keys on. Storage and records are
-// read one after the other. They belong to one moment if the records were the same before and
-// after.
+// exportObject returns the lines of an object, starting at the key from. Storage and records are
+// read one after the other. They are consistent if the records were the same before and after.
 func exportObject(r shard.Reader, id actor.ID, from string,
 	database bool) (lines []json.RawMessage, next *value.Text, err error) {
 	var entries []entryJSON
@@ -175,7 +174,7 @@ func exportObject(r shard.Reader, id actor.ID, from string,
 		}
 	}
 	if err != nil || len(entries) == 0 && (records.None() && !database || from != "") {
-		return nil, nil, err // it has gone meanwhile
+		return nil, nil, err // if err is nil, the object was deleted meanwhile
 	}
 	line := exportedJSON{Object: id.String(), Part: from != ""}
 	if from == "" {
@@ -211,8 +210,8 @@ func exportObject(r shard.Reader, id actor.ID, from string,
 func (a *Admin) store(ctx context.Context, at place, body []byte) ([]byte, error) {
 	var q Exported
 	d := json.NewDecoder(bytes.NewReader(body))
-	// A newer version may have written a field that this one does not know. Without it the object
-	// would lose something.
+	// A newer version may have written a field that this one does not know. Ignoring it would lose
+	// data.
 	d.DisallowUnknownFields()
 	if err := d.Decode(&q); err != nil {
 		return nil, fmt.Errorf("the object cannot be stored as it is: %w", err)
@@ -251,7 +250,7 @@ func (e *Exported) Content() (_ *host.Content, err error) {
 		rec.Failures = uint8(e.Alarm.Failures)
 		if _, ok := alarm.DecodeRecord(rec.Encode()); !ok {
 			return nil, transport.Refuse(transport.CodeOther,
-				"object %s: its alarm cannot be: %+v", e.Object, *e.Alarm)
+				"object %s: its alarm is invalid: %+v", e.Object, *e.Alarm)
 		}
 		c.Alarm = &rec
 	}
@@ -274,7 +273,7 @@ func entriesOf(in []Entry, maxKey int) (out []actor.Entry, err error) {
 	return out, nil
 }
 
-// DeleteRequest removes everything that is stored of an object.
+// DeleteRequest asks to delete all data of an object.
 type DeleteRequest struct {
 	Object   string `json:"object"`
 	Unserved bool   `json:"unserved,omitempty"` // only if the owner does not know its class
@@ -296,7 +295,7 @@ func (a *Admin) delete(ctx context.Context, at place, body []byte) ([]byte, erro
 	return changed(a.cfg.Host.Delete(ctx, at.shard, id))
 }
 
-// changed is the answer to a change.
+// changed converts the result of an import or a deletion into a response.
 func changed(err *actor.Error) ([]byte, error) {
 	switch {
 	case err == nil:

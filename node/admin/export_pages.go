@@ -12,15 +12,15 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// DatabaseCursor is how far an export has come in the database of an object.
+// DatabaseCursor is the position of an export in the database of an object.
 type DatabaseCursor struct {
 	From  []byte `json:"from"`
-	Head  []byte `json:"head"`            // of what was exported
+	Head  []byte `json:"head"`            // head page of the state being exported
 	Tries int    `json:"tries,omitempty"` // how often the database has changed meanwhile
 }
 
-// exportAll returns the next lines of an object: first its storage, then its database. Both are as
-// of one moment if they fit into an answer.
+// exportAll returns the next lines of an object: first its storage, then its database. The two are
+// consistent with each other if they fit into one response.
 func exportAll(r shard.Reader, id actor.ID,
 	after *ExportCursor) (lines []json.RawMessage, next *ExportCursor, err error) {
 	next = &ExportCursor{Class: id.Class, Key: id.Key}
@@ -65,8 +65,9 @@ func exportAll(r shard.Reader, id actor.ID,
 		"object %v changes too fast to be read; ask again", id)
 }
 
-// exportDatabase returns the next lines of a database that does not fit into one answer. If it has
-// changed since the last one, it begins anew: half of one state and half of another is no database.
+// exportDatabase returns the next lines of a database that does not fit into one response. If the
+// database has changed since the previous response, the export restarts: pages of two states would
+// make a corrupt database.
 func exportDatabase(r shard.Reader, id actor.ID,
 	at DatabaseCursor) (lines []json.RawMessage, next *DatabaseCursor, err error) {
 	p, err := readPages(r, id, string(at.From), pagesBytes)
@@ -110,12 +111,13 @@ func pageLines(id actor.ID, pages []Page) (lines []json.RawMessage, err error) {
 	return lines, nil
 }
 
-// pagesOf adds the pages of a line to what an object stores.
+// pagesOf adds the pages of a line to c.
 func pagesOf(pages []Page, c *host.Content) error {
 	for i, p := range pages {
 		if len(p.Name) == 0 || len(p.Name) > 8 || len(p.Value) > pagefile.PageSize {
 			return transport.Refuse(transport.CodeOther,
-				"page %.20x of a database has %d bytes: this is no export", p.Name, len(p.Value))
+				"page %.20x of a database has %d bytes: this is not a valid export",
+				p.Name, len(p.Value))
 		}
 		if i == 0 && string(p.Name) == pagefile.HeadKey {
 			c.NewPages = true

@@ -59,8 +59,9 @@ func (g *gate) isToken(given string) bool {
 	return subtle.ConstantTimeCompare([]byte(given), []byte(g.token)) == 1
 }
 
-// admitLocal also looks at the host. A foreign page can have its host's name point to this machine.
-// Then a browser takes the port for the page's own, and names no origin when it reads.
+// admitLocal admits requests from this machine. It also checks the Host header, against DNS
+// rebinding: a foreign site can point its name at this machine. The browser then treats the port as
+// the site's own, and sends no Origin header with a GET.
 func (g *gate) admitLocal(r *http.Request) error {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {

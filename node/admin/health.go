@@ -21,25 +21,25 @@ type HaltedReplica struct {
 	Cause string `json:"cause" msgpack:"cause"`
 }
 
-// RefusedMessages counts the messages of one node that another one did not accept, since that one's
-// start.
+// RefusedMessages counts the messages of one node that another one did not accept, since the
+// receiver started.
 type RefusedMessages struct {
 	From string `json:"from" msgpack:"from"`
 	By   string `json:"by" msgpack:"by"`
-	// Cannot be true: the sender has a bug, or its machine has a fault.
+	// Refused counts impossible messages: the sender has a bug, or its machine has a fault.
 	Refused uint64 `json:"refused" msgpack:"refused"`
 	Dropped uint64 `json:"dropped" msgpack:"dropped"` // came faster than they could be handled
 }
 
-// groupsLed is what a node tells of the groups that it leads.
+// groupsLed summarizes the groups that a node leads.
 type groupsLed struct {
 	Shards []ring.ShardID `msgpack:"shards"` // that it serves
 	System bool           `msgpack:"system"` // it leads the system shard, too
-	// Voters that may fail, in each of them, before one stops.
+	// Spare is how many more voters may fail in the weakest of these groups.
 	Spare int `msgpack:"spare"`
 }
 
-// leads returns nil if the driver of the groups does not answer.
+// leads summarizes the groups that this node leads. It returns nil if the driver does not answer.
 func leads(ctx context.Context, groups Groups) *groupsLed {
 	led, err := groups.Facts(ctx)
 	if err != nil {
@@ -57,7 +57,7 @@ func leads(ctx context.Context, groups Groups) *groupsLed {
 	return l
 }
 
-// statusOf puts the answers of a ring's members together. They are in the order of the members.
+// statusOf merges the members' responses, which must be in the order of r.Members.
 func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 	s := &Status{
 		Cluster:  r.Cluster().String(),
@@ -91,7 +91,7 @@ func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 // silent reports whether a node did not answer.
 func (s NodeStatus) silent() bool { return s.State == "dead" || s.State == "suspect" }
 
-// movesOf lists the replicas that a ring brings in or takes out.
+// movesOf lists the replicas that a ring is adding or removing.
 func movesOf(r *ring.Ring) []Move {
 	out := []Move{}
 	for g := range ring.GroupID(r.Shards() + 1) {
@@ -112,8 +112,8 @@ func movesOf(r *ring.Ring) []Move {
 	return out
 }
 
-// tolerates is how many more nodes may fail, whichever they are, while every group keeps a majority
-// of the voters that the ring wants.
+// tolerates returns how many more nodes may fail, whichever they are, while every group keeps a
+// majority of the voters that the ring wants.
 func tolerates(r *ring.Ring, silent map[ring.NodeID]bool) int {
 	spare := func(a ring.Assignment) int {
 		here, voters := 0, a.Voters()
@@ -133,9 +133,9 @@ func tolerates(r *ring.Ring, silent map[ring.NodeID]bool) int {
 }
 
 // judge finds the shards without an owner, and corrects how many more nodes may fail: the ring says
-// where voters should be, the leaders of the groups know which of them live. It needs the answers
-// of all nodes that are not silent. Nodes of 74cef54 say nothing of their groups; with one of them
-// nothing is corrected.
+// where voters should be, the leaders of the groups know which of them are alive. It needs the
+// answers of all nodes that are not silent. Nodes of 74cef54 do not report their groups; if there
+// is one, judge stops early.
 func (s *Status) judge(led []*groupsLed) {
 	owned := make([]bool, s.Shards)
 	system := false
@@ -229,9 +229,7 @@ func (a *Admin) trouble() string {
 		if c := countShards(a.cfg.Node, r, groups); c.known < c.replicas {
 			all = append(all, fmt.Sprintf(
 				"this node knows no owner of %d of the %d shards that have a replica here",
-				c.replicas-c.known,
-				c.replicas,
-			))
+				c.replicas-c.known, c.replicas))
 		}
 	}
 	if slices.ContainsFunc(a.refused(), func(m RefusedMessages) bool { return m.Refused > 0 }) {
@@ -240,8 +238,8 @@ func (a *Admin) trouble() string {
 	return strings.Join(all, "; ")
 }
 
-// stalledTime is how long one write to the disk may take before the node is not ready. Nothing that
-// it is told becomes durable meanwhile.
+// stalledTime is how long one write to the disk may take before the node is not ready. No write
+// becomes durable meanwhile.
 const stalledTime = 5 * time.Second
 
 // diskTrouble says what is wrong with the disk of the data directory, "" if nothing is.
@@ -253,9 +251,7 @@ func diskTrouble(d store.Disk) string {
 	case d.Low():
 		return fmt.Sprintf(
 			"the disk is nearly full: %d MB of %d MB are free, and without any the node ends",
-			d.Free/1e6,
-			d.Total/1e6,
-		)
+			d.Free/1e6, d.Total/1e6)
 	}
 	return ""
 }

@@ -13,8 +13,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// historyGroups is how many groups one answer tells of. With all rows that are kept it has a few
-// MiB.
+// historyGroups bounds the groups in one response. With full histories, that is a few MiB.
 const historyGroups = 16
 
 type historyRequest struct {
@@ -24,7 +23,7 @@ type historyRequest struct {
 
 type historyAnswer struct {
 	Group   uint32 `msgpack:"group"`
-	History []byte `msgpack:"history"` // see shard.AppendReplicaHistory; empty if Error says why
+	History []byte `msgpack:"history"` // see shard.AppendReplicaHistory; empty if Error is set
 	Error   string `msgpack:"error"`
 }
 
@@ -63,7 +62,7 @@ func (a *Admin) answerHistory(ctx context.Context, body []byte) ([]byte, error) 
 	return msgpack.Marshal(out)
 }
 
-// ringViolations finds epochs of which there were two tables, and nodes on which epochs went back.
+// ringViolations finds epochs with two different rings, and nodes whose epoch decreased.
 func ringViolations(by map[string][]control.Adopted) (bad []string, from, to uint64) {
 	type table struct {
 		hash uint64

@@ -25,19 +25,19 @@ const (
 	httpAnswerTime  = 30 * time.Second
 	httpIdleTime    = 2 * time.Minute
 	httpStopTime    = time.Second // for the requests under way when the node ends
-	scrapes         = 4           // at a time; each looks at every shard
+	scrapes         = 4           // concurrent scrapes; each visits every shard
 )
 
 const (
-	// turnTime is how long the driver's loop may take for one turn. It turns at least once a tick,
-	// so its leases are long gone by then.
+	// turnTime is how long the driver's loop may take for one iteration. It normally iterates at
+	// least once a tick, so its leases have long expired by then.
 	turnTime = 5 * time.Second
 	turnLook = 5 * time.Millisecond
 )
 
-// ServeHTTP answers /healthz, /readyz and /metrics on ln until ctx ends; then it closes ln. With a
-// nil ln it does nothing. draining is closed when the node begins to stop, which is before ctx
-// ends: then the node is alive, and not ready.
+// ServeHTTP serves [Admin.Handler] on ln until ctx ends; then it closes ln. With a nil ln it does
+// nothing. draining is closed when the node begins to stop, which is before ctx ends: from then on
+// the node is healthy but not ready.
 func (a *Admin) ServeHTTP(ctx context.Context, ln net.Listener, draining <-chan struct{}) error {
 	if ln == nil {
 		return nil
@@ -53,7 +53,7 @@ func (a *Admin) ServeHTTP(ctx context.Context, ln net.Listener, draining <-chan 
 		ReadTimeout:                  httpHeaderTime,
 		WriteTimeout:                 httpAnswerTime,
 		IdleTimeout:                  httpIdleTime,
-		MaxHeaderBytes:               httpHeaderBytes - 4<<10, // net/http adds as much
+		MaxHeaderBytes:               httpHeaderBytes - 4<<10, // net/http adds 4 KiB
 		DisableGeneralOptionsHandler: true,
 	}
 	stopped := make(chan struct{})
@@ -63,7 +63,7 @@ func (a *Admin) ServeHTTP(ctx context.Context, ln net.Listener, draining <-chan 
 		grace, done := context.WithTimeout(context.WithoutCancel(ctx), httpStopTime)
 		defer done()
 		if srv.Shutdown(grace) != nil {
-			_ = srv.Close() // a request without an answer by now gets none
+			_ = srv.Close() // aborts the remaining requests
 		}
 	}()
 	a.log.Info("serving HTTP", "addr", ln.Addr().String())
@@ -76,13 +76,13 @@ func (a *Admin) ServeHTTP(ctx context.Context, ln net.Listener, draining <-chan 
 	return fmt.Errorf("--http %s: %w", ln.Addr(), err)
 }
 
-// quietLog is for what strangers cause: they must not fill the log.
+// quietLog logs at debug level, so that untrusted clients cannot flood the log.
 func (a *Admin) quietLog() *log.Logger {
 	return slog.NewLogLogger(a.log.Handler(), slog.LevelDebug)
 }
 
-// Handler answers /healthz, /readyz and /metrics, and operators' questions below /v1/admin/. The
-// console at /ui/ asks them for people.
+// Handler serves /healthz, /readyz, /metrics, the operators' API at /v1/admin/, and the console at
+// /ui/.
 func (a *Admin) Handler(draining <-chan struct{}) http.Handler {
 	healthy := func(w http.ResponseWriter, r *http.Request) {
 		answerProbe(w, "ok", a.sick(r.Context()))
@@ -101,9 +101,9 @@ func (a *Admin) Handler(draining <-chan struct{}) http.Handler {
 	return mux
 }
 
-// connLimit bounds the connections, so that strangers cannot take the file descriptors that calls
-// need. A new one takes the place of the oldest idle one, or else of the oldest one: a probe must
-// always get an answer.
+// connLimit bounds the connections, so that untrusted clients cannot use up the file descriptors
+// that calls need. A new one takes the place of the oldest idle one, or else of the oldest one: a
+// probe must always get an answer.
 type connLimit struct {
 	most int
 
@@ -147,7 +147,8 @@ func answerProbe(rw http.ResponseWriter, good string, err error) {
 	_, _ = io.WriteString(rw, good+"\n")
 }
 
-// sick is why this process does not work, nil if it does. A node that waits for others works.
+// sick returns the reason why this process is unhealthy, or nil. A node that only waits for other
+// nodes is healthy.
 func (a *Admin) sick(ctx context.Context) error {
 	if err := a.cfg.Failure(); err != nil {
 		return fmt.Errorf("the node ends: %w", err)
@@ -165,8 +166,8 @@ func (a *Admin) sick(ctx context.Context) error {
 	return turns(ctx, func() uint64 { return groups.Stats().Rounds })
 }
 
-// turns waits for the next turn of the driver's loop. It watches a counter and asks nothing: the
-// questions of all probes would queue up at a loop that hangs.
+// turns waits for the next iteration of the driver's loop. It polls a counter instead of sending a
+// request, because the probes' requests would pile up if the loop hangs.
 func turns(ctx context.Context, count func() uint64) error {
 	first, began := count(), time.Now()
 	ctx, cancel := context.WithTimeout(ctx, turnTime)
@@ -186,8 +187,8 @@ func turns(ctx context.Context, count func() uint64) error {
 	return nil
 }
 
-// ready is the answer of a node that calls can be sent to. One in trouble says so, and is ready all
-// the same: it serves as well as before, and to send its callers away would not help.
+// ready returns the text of a successful readiness probe. A node with problems lists them but stays
+// ready: it serves as well as before, so sending its callers away would not help.
 func (a *Admin) ready() string {
 	if s := a.trouble(); s != "" {
 		return "ready, but " + s
@@ -195,7 +196,7 @@ func (a *Admin) ready() string {
 	return "ready"
 }
 
-// unready is what a node waits for before calls should be sent to it, nil if for nothing.
+// unready returns the reason why calls should not be sent to this node, or nil.
 func (a *Admin) unready(draining <-chan struct{}) error {
 	if d := a.cfg.Data.Disk(); d.Stalled >= stalledTime {
 		return errors.New(diskTrouble(d))

@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	adminTime = 10 * time.Second // for an answer
+	adminTime = 10 * time.Second // timeout of one request
 	adminBody = transport.MaxCallBody
 )
 
-// administer answers the operators' questions over HTTP: POST /v1/admin/NAME with the question as
-// JSON, or, for what only reads, GET with its fields in the query.
+// administer serves the operators' API: POST /v1/admin/NAME with a JSON body. Read-only operations
+// also accept GET, with the fields in the query.
 func (a *Admin) administer(g *gate) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
@@ -89,11 +89,11 @@ func (a *Admin) answerHTTP(w http.ResponseWriter, r *http.Request, op operation)
 		answerProblem(w, http.StatusBadRequest, err)
 	default:
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(answer) // a reader that has gone needs none
+		_, _ = w.Write(answer) // fails only if the client is gone
 	}
 }
 
-// readQuestion reads a request's body. If that fails, it answers.
+// readQuestion reads a request's body. If that fails, it writes the error response.
 func readQuestion(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 	if r.ContentLength > adminBody {
 		err = new(http.MaxBytesError)
@@ -114,7 +114,7 @@ func readQuestion(w http.ResponseWriter, r *http.Request) (body []byte, err erro
 	return body, err
 }
 
-// questionOf returns the question whose fields stand in a query.
+// questionOf converts a URL query into a JSON request.
 func questionOf(query url.Values) ([]byte, error) {
 	if err := checkText(query); err != nil {
 		return nil, err
@@ -136,7 +136,8 @@ func questionOf(query url.Values) ([]byte, error) {
 	return encodeJSON(q)
 }
 
-// checkText refuses what JSON would change silently: other objects would answer.
+// checkText refuses values that are not UTF-8. JSON encoding would silently alter them, and they
+// would name other objects.
 func checkText(query url.Values) error {
 	for name, values := range query {
 		for _, v := range values {

@@ -15,14 +15,14 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// position is how far a tail over HTTP has come on each node. It is the ID of its events, so that a
-// browser that connects anew, to any node, goes on where it was.
+// position is the cursor of an HTTP tail on each node. It is sent as the event ID, so that a
+// browser that reconnects, to any node, resumes where it was.
 type position struct {
 	reader string
 	on     map[string]mark // by node
 }
 
-// mark is the number of the last record from a node, and how many that node had left out by then.
+// mark is the number of the last record from a node, and how many that node had dropped by then.
 type mark struct{ last, lost uint64 }
 
 func (p *position) String() string {
@@ -35,7 +35,7 @@ func (p *position) String() string {
 }
 
 func parsePosition(s string) (*position, error) {
-	bad := errors.New("Last-Event-ID is none that a tail has sent")
+	bad := errors.New("Last-Event-ID is not an ID that a tail has sent")
 	parts := strings.Split(s, "/")
 	p := &position{parts[0], map[string]mark{}}
 	if p.reader == "" || len(p.reader) > tail.MaxReader {
@@ -57,12 +57,12 @@ func parsePosition(s string) (*position, error) {
 }
 
 const (
-	tailWrite = 10 * time.Second // a reader that takes nothing for so long has gone
-	tailQuiet = 10 * time.Second // after which a comment shows that the connection lives
-	tailLook  = time.Second      // how often new members are looked for
+	tailWrite = 10 * time.Second // write timeout; after it the client counts as gone
+	tailQuiet = 10 * time.Second // between two keep-alive comments
+	tailLook  = time.Second      // between two checks for new members
 )
 
-// batch is what one node answered.
+// batch is one response of a node.
 type batch struct {
 	node         string
 	*tail.Answer // nil: it does not answer
@@ -70,9 +70,9 @@ type batch struct {
 	known bool
 }
 
-// serveTail sends the records of all nodes as server-sent events, until the reader goes. A slow
-// reader keeps only its own followers waiting: the nodes then leave records out, and it hears how
-// many.
+// serveTail sends the records of all nodes as server-sent events, until the client disconnects. A
+// slow client blocks only its own follow goroutines. The nodes then drop records, and the client is
+// told how many.
 func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 	at := &position{rand.Text(), map[string]mark{}}
 	query := r.URL.Query()
@@ -97,7 +97,7 @@ func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	w.Header().Set("Content-Type", "text/event-stream")
 	control := http.NewResponseController(w)
-	_ = control.SetReadDeadline(time.Time{}) // that of the request would end the tail
+	_ = control.SetReadDeadline(time.Time{}) // the server's read timeout would end the tail
 	send := func(text string) bool {
 		_ = control.SetWriteDeadline(time.Now().Add(tailWrite))
 		_, err := w.Write([]byte(text))
@@ -107,7 +107,7 @@ func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 	look, quiet := time.NewTicker(tailLook), time.NewTicker(tailQuiet)
 	defer look.Stop()
 	defer quiet.Stop()
-	known := id != "" // the first members have answered the connection before
+	known := id != "" // on a reconnect, the initial members already know this tail
 	for ok := send(": tail\n\n"); ok; {
 		if r := a.cfg.Ring(); r != nil && a.cfg.Peers() != nil {
 			for _, m := range r.Members() {
@@ -132,9 +132,9 @@ func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// eventsOf are the events for an answer. It moves the position on. An event "missed" says that
-// events of a node are not shown, and how many if that is known. With "silent", the node does not
-// answer, and only those are missing that it cannot give later.
+// eventsOf formats a batch as events and advances the position. A "missed" event says that records
+// of a node were dropped, and how many if that is known. With "silent", it says that the node does
+// not answer; its records may still arrive later.
 func eventsOf(at *position, b *batch) string {
 	var out strings.Builder
 	if b.Answer == nil {
@@ -165,16 +165,16 @@ func eventsOf(at *position, b *batch) string {
 	return out.String()
 }
 
-// A reader that takes part in every event of a busy node would cost the node and itself more than
-// the events do. So after an answer the node has a moment to collect the next ones, unless there
-// were so many that they could be too many for it to keep.
+// Polling a busy node for every single event would cost more than the events do. So follow waits
+// tailPause after a response, while records accumulate. It does not wait after tailMany records or
+// more, because the node's buffer could overflow.
 const (
 	tailPause = 200 * time.Millisecond
 	tailMany  = 500
 )
 
-// follow asks a node for its records until ctx ends. known says that the node has answered the tail
-// before.
+// follow polls a node for its records until ctx ends. known says that the node has answered the
+// tail before.
 func (a *Admin) follow(ctx context.Context, id ring.NodeID, q tail.Question, known bool,
 	to chan<- batch) {
 	tell := func(b batch) {

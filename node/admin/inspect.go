@@ -33,7 +33,7 @@ type Inspection struct {
 	Bytes int64 `json:"bytes"` // of keys and values
 	// Database is the size of its SQL database in bytes, 0 without one.
 	Database     int64  `json:"database,omitempty"`
-	Partial      bool   `json:"partial,omitempty"` // there is more than could be counted in time
+	Partial      bool   `json:"partial,omitempty"` // counting timed out; Keys and Bytes are too low
 	Alarm        *Alarm `json:"alarm"`
 	StateVersion int    `json:"state_version"`
 	Idempotent   int    `json:"idempotent"` // idempotency keys that it remembers
@@ -60,7 +60,7 @@ func alarmOf(r *alarm.Record) *Alarm {
 	return a
 }
 
-// countTime is how long the keys of an object are counted.
+// countTime is the timeout for counting an object's keys.
 const countTime = 800 * time.Millisecond
 
 func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error) {
@@ -123,11 +123,11 @@ type StorageRequest struct {
 	MayCopy
 }
 
-// Storage answers it.
+// Storage is the response to a StorageRequest.
 type Storage struct {
 	Object  string  `json:"object"`
 	Storage []Entry `json:"storage"`
-	// where the next answer begins; null: this was all
+	// Next is the first key of the next page, or nil after the last page.
 	Next   *value.Text `json:"next,omitempty"`
 	Copied bool        `json:"copied,omitempty"` // the shard has no owner: a copy was read
 }
@@ -138,7 +138,7 @@ type Entry struct {
 	Value value.Value `json:"value"`
 }
 
-// storageBytes is how long an answer may be, but for its last value.
+// storageBytes bounds a response, not counting its last value.
 const storageBytes = 4 << 20
 
 func (a *Admin) storage(at place, body []byte) ([]byte, error) {
@@ -164,10 +164,10 @@ func (a *Admin) storage(at place, body []byte) ([]byte, error) {
 	return encodeJSON(&out)
 }
 
-// readEntries reads entries as of one moment, until their JSON has so many bytes. next is the key
-// of the first that is left, nil if none is.
-func readEntries(r shard.Reader, id actor.ID, prefix, from string, limit,
-	size int) (out []entryJSON, next *value.Text, err error) {
+// readEntries reads entries from one snapshot, until their JSON reaches size bytes or there are
+// limit of them. next is the first unread key, or nil.
+func readEntries(r shard.Reader, id actor.ID, prefix, from string,
+	limit, size int) (out []entryJSON, next *value.Text, err error) {
 	out = []entryJSON{}
 	err = stored.Items(r, id, prefix, from, func(key string, v []byte) bool {
 		if size <= 0 || limit > 0 && len(out) == limit {
@@ -175,7 +175,7 @@ func readEntries(r shard.Reader, id actor.ID, prefix, from string, limit,
 			return false
 		}
 		e := entryJSON{Key: value.Text(key), size: len(key) + len(v)}
-		e.Value, _ = value.Value(v).MarshalJSON() // which never fails, as for the key
+		e.Value, _ = value.Value(v).MarshalJSON() // never fails, for values or keys
 		name, _ := e.Key.MarshalJSON()            // a control character takes six bytes
 		size -= len(name) + len(e.Value)
 		out = append(out, e)

@@ -14,8 +14,8 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// metrics serves what a node counts as Prometheus text, from a registry of its own: several nodes
-// may live in one process.
+// metrics serves a node's metrics as Prometheus text, from a registry of its own: several nodes may
+// live in one process.
 func (a *Admin) metrics() http.Handler {
 	reg := prometheus.NewRegistry()
 	t := a.cfg.Times
@@ -28,8 +28,8 @@ func (a *Admin) metrics() http.Handler {
 // collector reads the counters that the parts of a node keep anyway.
 type collector struct{ a *Admin }
 
-// figure is one metric without labels: its name, what it says, and how it is read. There is none
-// for each object or each shard: a node may have millions of objects, and thousands of shards.
+// figure is one metric without labels: its name, its help text, and how it is read. There are no
+// per-object or per-shard metrics: a node may have millions of objects, and thousands of shards.
 type figure[T any] struct {
 	desc *prometheus.Desc
 	kind prometheus.ValueType
@@ -52,23 +52,19 @@ func counter[T any](name, help string, read func(*T) float64) figure[T] {
 	}
 }
 
-var buildInfo = prometheus.NewDesc(
-	"ringfence_build_info",
-	"Always 1; the labels say what runs.",
-	[]string{"version", "goversion"},
-	nil,
-)
+var buildInfo = prometheus.NewDesc("ringfence_build_info", "Always 1; the labels say what runs.",
+	[]string{"version", "goversion"}, nil)
 
-// What other members sent is counted by sender, because a bug or a fault is in one of them.
+// Refused and dropped messages are counted by sender, to show which member is faulty.
 var (
 	messagesRefused = prometheus.NewDesc("ringfence_member_messages_refused_total",
 		"Messages of a member that cannot be true.", []string{"from"}, nil)
 	messagesDropped = prometheus.NewDesc("ringfence_member_messages_dropped_total",
-		"Raft frames of a member that came faster than they could be handled.", []string{"from"},
-		nil)
+		"Raft frames of a member that came faster than they could be handled.",
+		[]string{"from"}, nil)
 )
 
-// facts are what a node knows of itself from its start on.
+// facts are the figures that are available as soon as the node starts.
 type facts struct {
 	shardCounts
 	epoch, shards, members int
@@ -199,7 +195,7 @@ var diskFigures = []figure[store.Disk]{
 	gauge("store_disk_size_bytes", "Size of that file system.",
 		func(d *store.Disk) float64 { return float64(d.Total) }),
 	gauge("store_disk_stalled_seconds",
-		"For how long the write to the write-ahead log runs that is under way; 0 if none is.",
+		"Age of the pending write to the write-ahead log; 0 if there is none.",
 		func(d *store.Disk) float64 { return d.Stalled.Seconds() }),
 }
 
@@ -212,7 +208,7 @@ var serverFigures = []figure[tcp.Stats]{
 		"Peers refused by name: another cluster, version or purpose.",
 		func(s *tcp.Stats) float64 { return float64(s.Refused) }),
 	counter("connections_garbage_total",
-		"What was no handshake: other protocols, broken frames, silence.",
+		"Connections without a valid handshake: other protocols, broken frames, silence.",
 		func(s *tcp.Stats) float64 { return float64(s.Garbage) }),
 	counter("connections_full_total", "Connections closed because there were too many.",
 		func(s *tcp.Stats) float64 { return float64(s.Full) }),

@@ -28,17 +28,16 @@ type ObjectsRequest struct {
 	MayCopy
 }
 
-// MayCopy is part of a question that only reads.
+// MayCopy is part of a read-only request.
 type MayCopy struct {
-	// Copy: if a shard has no owner, one of its copies will do. That may lack what was written
-	// last.
+	// Copy allows reading a copy if the shard has no owner. The copy may lack the latest writes.
 	Copy bool `json:"copy,omitempty"`
 }
 
 // AllowCopy lets a copy answer where there is no owner.
 func (m *MayCopy) AllowCopy() { m.Copy = true }
 
-// Objects answers it.
+// Objects is the response to an ObjectsRequest.
 type Objects struct {
 	Objects []Object `json:"objects"`
 	Cursor  string   `json:"cursor,omitempty"` // of the next page; empty: there is none
@@ -87,7 +86,7 @@ const requestObjectsHere = "objects.here"
 
 type objectsHere struct {
 	Query  stored.Query   `json:"query"`
-	Copies []ring.ShardID `json:"copies,omitempty"` // also of these, if there is a copy here
+	Copies []ring.ShardID `json:"copies,omitempty"` // shards whose local copy may be read
 }
 
 type objectsPart struct {
@@ -151,8 +150,8 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 	return out, nil
 }
 
-// answerObjects puts the lists of all nodes together. The pages follow the order of the keys and
-// not the shards, so that a cursor holds when shards move and objects come and go.
+// answerObjects merges the lists of all nodes. The pages follow the order of the keys and not the
+// shards, so that a cursor stays valid when shards move and objects come and go.
 func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) {
 	var q ObjectsRequest
 	if err := decodeJSON(body, &q); err != nil {
@@ -177,8 +176,8 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 	return encodeJSON(out)
 }
 
-// gather asks all members until every shard is covered: by its owner, or, if it has none for a
-// while, by a copy if copied allows it.
+// gather asks all members until every shard is covered by its owner. If copied is set, a copy may
+// cover a shard that has had no owner for ownerTime.
 func (a *Admin) gather(ctx context.Context, query stored.Query, copied bool,
 	out *Objects) (parts []stored.Part, err error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -250,7 +249,7 @@ func (a *Admin) gather(ctx context.Context, query stored.Query, copied bool,
 	}
 }
 
-// missing is the first shard that is not covered.
+// missing returns the first shard that is not covered.
 func missing(covered map[ring.ShardID]bool) (s ring.ShardID) {
 	for covered[s] {
 		s++

@@ -11,14 +11,14 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// operation is what an operator can ask any node for, with JSON in and out.
+// operation is an operator's request that any node serves, with JSON in and out.
 type operation struct {
-	changes bool // or it only reads
+	changes bool // false: read-only
 	answer  func(context.Context, []byte) ([]byte, error)
 }
 
-// operations is the one table of what operators may do to objects, and what right it takes. Nodes
-// answer it by request, and over HTTP.
+// operations returns all operations, by name. They are served both as named requests and over HTTP.
+// Package access lists the rights that they require.
 func (a *Admin) operations() map[string]operation {
 	return map[string]operation{
 		"status":  {false, a.answerStatusJSON},
@@ -38,7 +38,7 @@ func (a *Admin) operations() map[string]operation {
 	}
 }
 
-// ofObject answers what the owner of one object knows.
+// ofObject returns a handler that forwards a request to the owner of its object.
 func (a *Admin) ofObject(name string) func(context.Context, []byte) ([]byte, error) {
 	return func(ctx context.Context, body []byte) ([]byte, error) {
 		var q struct {
@@ -64,7 +64,7 @@ func decodeJSON(body []byte, into any) error {
 	if len(body) == 0 {
 		return errors.New("the question is empty: want a JSON object")
 	}
-	err := actor.CheckText(body) // or the question would be about another object
+	err := actor.CheckText(body) // decoding invalid text would name another object
 	if err == nil {
 		err = json.Unmarshal(body, into)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// requestHere asks a node for what it knows of a shard itself.
+// requestHere asks a node to run an operation on its own shard, without forwarding it.
 const requestHere = "here"
 
 type hereRequest struct {
@@ -26,7 +26,7 @@ type hereRequest struct {
 }
 
 type hereAnswer struct {
-	Elsewhere bool   `msgpack:"elsewhere"` // this node cannot say
+	Elsewhere bool   `msgpack:"elsewhere"` // this node does not own the shard
 	Body      []byte `msgpack:"body"`
 }
 
@@ -87,16 +87,17 @@ func (a *Admin) here(ctx context.Context, q *hereRequest) (out hereAnswer, err e
 	return out, err
 }
 
-// errElsewhere: the shard went to another node meanwhile.
+// errElsewhere means that the shard has moved to another node meanwhile.
 var errElsewhere = errors.New("this node does not own the shard")
 
-// place returns the shard as its owner, or else, if a copy will do, as it is stored here.
+// place returns a reader of the shard if this node owns it. Otherwise, if copied is set, it returns
+// a reader of the local copy.
 func (a *Admin) place(s ring.ShardID, copied bool) (place, bool) {
 	if r, t, ok := a.cfg.Host.Stored(s); ok {
 		return place{r, s, t}, true
 	}
 	if r := a.cfg.Ring(); copied && r != nil {
-		// a learner may lack a part
+		// A learner's copy may be incomplete.
 		if rep, ok := r.Shard(s).On(a.cfg.Node); ok && rep.Role != ring.Learner {
 			return place{a.cfg.Copy(s), s, 0}, true
 		}
@@ -104,17 +105,17 @@ func (a *Admin) place(s ring.ShardID, copied bool) (place, bool) {
 	return place{}, false
 }
 
-// How the owner of a shard is looked for.
+// Timing of the search for a shard's owner.
 const (
-	ownerPause = 100 * time.Millisecond // until it is looked for again, while the shard moves
-	ownerTime  = time.Second            // after that a copy will do, if one may
+	ownerPause = 100 * time.Millisecond // between two attempts, while the shard moves
+	ownerTime  = time.Second            // before falling back to a copy, if allowed
 )
 
-// atOwner has the owner of a shard answer. It asks the owner that is known here, and if that does
-// not answer soon, all nodes that have a copy, because only the owner answers. It goes on asking
-// those that were not the owner, while a slow answer may still come. If nobody owns the shard for a
-// while, a copy is read if copied allows it: it may lack what was acknowledged last. A change is
-// asked for again only when all have said that they are not the owner.
+// atOwner runs an operation on the owner of a shard. It tries the hinted owner first. If there is
+// no result soon, it tries all replicas; only the owner runs the operation. A read is retried on
+// the other replicas while a slow response is pending. A change is retried only when no request is
+// pending. If copied is set, a read falls back to a copy after ownerTime; the copy may lack the
+// latest acknowledged writes.
 func (a *Admin) atOwner(ctx context.Context, s ring.ShardID, name string, body []byte,
 	copied bool) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)

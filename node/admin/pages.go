@@ -10,21 +10,21 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// PagesRequest asks for the pages of an object's database, from a name on. See package pagefile for
-// the names.
+// PagesRequest asks for the pages of an object's database, starting at From. See package pagefile
+// for the names.
 type PagesRequest struct {
 	Object string `json:"object"`
 	From   []byte `json:"from,omitempty"`
-	Bytes  int    `json:"bytes,omitempty"` // how many are enough; 0: as many as fit
+	Bytes  int    `json:"bytes,omitempty"` // soft size limit; 0: as many as fit
 	MayCopy
 }
 
-// Pages answers it.
+// Pages is the response to a PagesRequest.
 type Pages struct {
 	// Head changes whenever the database does. It is null if there is no database.
 	Head   []byte `json:"head"`
 	Pages  []Page `json:"pages"`
-	Next   []byte `json:"next,omitempty"`   // where the next answer begins; null: this was all
+	Next   []byte `json:"next,omitempty"`   // the first unread page; nil if there is none
 	Copied bool   `json:"copied,omitempty"` // the shard has no owner: a copy was read
 }
 
@@ -57,7 +57,8 @@ func (a *Admin) pages(at place, body []byte) ([]byte, error) {
 	return encodeJSON(out)
 }
 
-// readPages reads pages as of one moment: the head was the same before and after.
+// readPages reads a consistent set of pages. It retries until the head page is the same before and
+// after.
 func readPages(r shard.Reader, id actor.ID, from string, size int) (*Pages, error) {
 	head, err := stored.Page(r, id, pagefile.HeadKey)
 	for range exportTries {

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// sessionTime is how long the console may go on without the token being typed again.
+// sessionTime is how long a console login lasts.
 const sessionTime = 30 * 24 * time.Hour
 
-// sign makes text that only nodes with the same token can make. So a session holds on all of them,
-// ends when the token changes, and does not give the token away.
+// sign returns an HMAC of text, keyed with the token. So a session is valid on all nodes with that
+// token, ends when the token changes, and does not reveal the token.
 func (g *gate) sign(text string) string {
 	m := hmac.New(sha256.New, []byte(g.token))
 	m.Write([]byte("console " + text))

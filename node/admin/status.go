@@ -30,14 +30,14 @@ type NodeStatus struct {
 	HTTP string `json:"http,omitempty" msgpack:"http,omitempty"`
 	// Build is the version of the node's program; empty if the node does not say.
 	Build string `json:"build,omitempty" msgpack:"build,omitempty"`
-	// Encrypted says that the node takes only encrypted connections.
+	// Encrypted says that the node accepts only encrypted connections.
 	Encrypted bool `json:"encrypted,omitempty" msgpack:"encrypted,omitempty"`
 	// Certificate says when the node's certificate expires, if that is soon.
 	Certificate string `json:"certificate,omitempty" msgpack:"certificate,omitempty"`
 }
 
-// selfStatus is what a node says of itself. The lists are no fields of NodeStatus, because programs
-// may compare values of that type with ==.
+// selfStatus is a node's report of its own status. The lists are not fields of NodeStatus, because
+// programs may compare values of that type with ==.
 type selfStatus struct {
 	NodeStatus
 	Quarantined []Quarantined     `msgpack:"quarantined,omitempty"`
@@ -65,11 +65,12 @@ type Status struct {
 	// Shards without an owner as far as known.
 	Unowned int          `json:"unowned" msgpack:"unowned"`
 	Nodes   []NodeStatus `json:"nodes" msgpack:"nodes"`
-	// What is under way; empty when the cluster is as it should be.
+	// Moves lists the replicas that are being added or removed; it is empty in a stable cluster.
 	Moves []Move `json:"moves" msgpack:"moves"`
 	// Quarantined lists at most 100 objects of each node.
 	Quarantined []Quarantined `json:"quarantined,omitempty" msgpack:"quarantined,omitempty"`
-	// UnownedShards are those of Unowned, if all nodes that answer say which ones they serve.
+	// UnownedShards lists the shards that Unowned counts, if all responding nodes report their
+	// shards.
 	UnownedShards []int             `json:"unowned_shards,omitempty" msgpack:"unowned_shards,omitempty"`
 	Halted        []HaltedReplica   `json:"halted,omitempty" msgpack:"halted,omitempty"`
 	Refused       []RefusedMessages `json:"refused,omitempty" msgpack:"refused,omitempty"`
@@ -80,14 +81,14 @@ type Status struct {
 // ClassDifference is a class in which the programs of the nodes differ.
 type ClassDifference = build.Difference
 
-// Move is one replica on its way in or out.
+// Move is one replica that is being added or removed.
 type Move struct {
 	Group string `json:"group" msgpack:"group"` // shard-N or system
 	Step  string `json:"step" msgpack:"step"`   // filling, leaving
 	Node  string `json:"node" msgpack:"node"`
 }
 
-// NodeRequest is the body of the requests "leave" and "remove": the node that is to go.
+// NodeRequest encodes the body of the requests "leave" and "remove" for the node with the given ID.
 func NodeRequest(id string) ([]byte, error) {
 	n, err := ring.ParseNodeID(id)
 	if err != nil {
@@ -106,14 +107,14 @@ type Where struct {
 	Replicas []NodeInfo `json:"replicas" msgpack:"replicas"`
 }
 
-// DecodeStatus reads the answer to "status"; the bytes may come from anybody.
+// DecodeStatus decodes the response to "status". It is safe on untrusted input.
 func DecodeStatus(b []byte) (Status, error) {
 	var s Status
 	err := transport.DecodeBody(b, &s)
 	return s, err
 }
 
-// DecodeWhere reads the answer to "where"; the bytes may come from anybody.
+// DecodeWhere decodes the response to "where". It is safe on untrusted input.
 func DecodeWhere(b []byte) (Where, error) {
 	var w Where
 	err := transport.DecodeBody(b, &w)
@@ -127,11 +128,11 @@ type WhereRequest struct {
 }
 
 // Placed counts the shards that a ring places first on the member that listens at addr. answer is
-// that to the request "ring".
+// the response to the request "ring".
 func Placed(answer []byte, addr string) (placed int, err error) {
 	r, err := ring.Decode(answer)
 	if err != nil {
-		return 0, fmt.Errorf("the answer is no ring: %w", err)
+		return 0, fmt.Errorf("the answer is not a ring: %w", err)
 	}
 	var self ring.NodeID
 	var members []ring.NodeID

@@ -22,23 +22,23 @@ import (
 type TablesRequest struct {
 	Object string `json:"object"`
 	Table  string `json:"table,omitempty"`  // empty: the first one
-	Offset int    `json:"offset,omitempty"` // how many rows are left out
+	Offset int    `json:"offset,omitempty"` // rows to skip
 	Limit  int    `json:"limit,omitempty"`  // 0: as many as allowed
 	MayCopy
 }
 
-// Tables answers it.
+// Tables is the response to a TablesRequest.
 type Tables struct {
 	Tables  []string            `json:"tables"` // and views, by name
-	Table   string              `json:"table"`  // that the rows are of; empty: there is none
+	Table   string              `json:"table"`  // the source of Rows; empty: there is none
 	Columns []string            `json:"columns"`
 	Rows    [][]json.RawMessage `json:"rows"` // in the form of an export
 	More    bool                `json:"more,omitempty"`
-	Cut     bool                `json:"cut,omitempty"`    // long values are not shown whole
+	Cut     bool                `json:"cut,omitempty"`    // long values were truncated
 	Copied  bool                `json:"copied,omitempty"` // the shard has no owner: a copy was read
 }
 
-// Bounds of one answer. A view may compute for ever, and each question needs an SQL engine.
+// Bounds of one response. A view may compute for ever, and each request needs an SQL engine.
 const (
 	tableRows  = 100
 	tableBytes = 1 << 20
@@ -82,10 +82,10 @@ func (a *Admin) tables(ctx context.Context, at place, body []byte) ([]byte, erro
 		"the database of object %v changes too fast to be read; ask again", id)
 }
 
-// readTables leaves out the tables in which SQLite keeps others, such as those of an index of
-// words.
-func readTables(ctx context.Context, r shard.Reader, id actor.ID, q *TablesRequest) (*Tables,
-	error) {
+// readTables lists the tables and reads rows of one. It omits SQLite's internal and shadow tables,
+// such as those of a full-text index.
+func readTables(ctx context.Context, r shard.Reader, id actor.ID,
+	q *TablesRequest) (*Tables, error) {
 	out := &Tables{Tables: []string{}, Columns: []string{}, Rows: [][]json.RawMessage{}}
 	first, err := readPages(r, id, "", pagesBytes)
 	if err != nil || first.Head == nil {
@@ -132,7 +132,7 @@ func readTables(ctx context.Context, r shard.Reader, id actor.ID, q *TablesReque
 			if err != nil {
 				return err
 			}
-			cells[i], _ = value.Value(raw).MarshalJSON() // which never fails
+			cells[i], _ = value.Value(raw).MarshalJSON() // never fails
 			out.Cut, size = out.Cut || cut, size+len(cells[i])
 		}
 		out.Rows = append(out.Rows, cells)
@@ -191,5 +191,5 @@ func (d *databaseReader) Page(_ context.Context, name string) ([]byte, bool, err
 
 // WritePages implements pagefile.Store.
 func (d *databaseReader) WritePages(context.Context, []actor.Entry) error {
-	return errors.New("the database is only read")
+	return errors.New("the database is read-only")
 }

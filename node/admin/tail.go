@@ -7,8 +7,8 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 )
 
-// TailWait is how long a node waits for a record before it answers that there is none. A question
-// has two seconds.
+// TailWait is how long a node waits for a record before it answers that there is none. It must stay
+// below the request timeout of two seconds.
 const TailWait = time.Second
 
 // readTail reads the records of this node, if the application allows it.

@@ -10,8 +10,9 @@ import (
 type Times struct{ queue, run, gate, fsync prometheus.Histogram }
 
 // timeBuckets are for scrapers that do not read native histograms.
-var timeBuckets = []float64{10e-6, 30e-6, 100e-6, 300e-6, 1e-3, 3e-3, 10e-3, 30e-3, .1, .3, 1, 3,
-	10}
+var timeBuckets = []float64{
+	10e-6, 30e-6, 100e-6, 300e-6, 1e-3, 3e-3, 10e-3, 30e-3, .1, .3, 1, 3, 10,
+}
 
 // NewTimes returns empty histograms.
 func NewTimes() *Times {

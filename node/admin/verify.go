@@ -17,8 +17,8 @@ type Verification struct {
 	Groups     []VerifiedGroup `json:"groups"`
 	Rings      VerifiedRings   `json:"rings"`
 	Violations []string        `json:"violations"` // each names shard, tokens, indices and nodes
-	// Wrong are the nodes that sent what cannot be true. The others ignored it, so it is no
-	// violation.
+	// Wrong lists the nodes that sent impossible messages. The receivers ignored them, so they are
+	// not violations.
 	Wrong     []WrongSender  `json:"wrong_senders"`
 	Unchecked []string       `json:"unchecked"` // what could not be checked, and why
 	Nodes     []VerifiedNode `json:"nodes"`
@@ -30,7 +30,7 @@ type VerifiedNode struct {
 	From string `json:"from"` // its --listen address or its data directory
 }
 
-// WrongSender is a node of which others refused messages.
+// WrongSender is a node whose messages other nodes refused.
 type WrongSender struct {
 	Node    string   `json:"node"`
 	Refused uint64   `json:"refused"`
@@ -42,18 +42,18 @@ type VerifiedGroup struct {
 	Group    string `json:"group"`    // shard-N or system
 	Copies   int    `json:"copies"`   // replicas whose histories were compared
 	Expected int    `json:"expected"` // replicas as the newest ring has them
-	Tokens   int    `json:"tokens"`   // takings-over that are remembered
+	Tokens   int    `json:"tokens"`   // tenures in the history
 	Batches  uint64 `json:"batches"`  // that took effect under them
 	Refused  uint64 `json:"refused"`  // commands that the fence refused meanwhile
-	// Takings-over after this index of the log are all remembered.
+	// The history has all tenures after this log index.
 	From      uint64 `json:"from"`
-	Since     string `json:"since"` // when the first of them was, RFC 3339; empty if not known
+	Since     string `json:"since"` // start of the first of them, RFC 3339; empty if not known
 	EqualFrom uint64 `json:"equal_from"`
-	EqualTo   uint64 `json:"equal_to"` // the copies saw the same take effect between these indices
+	EqualTo   uint64 `json:"equal_to"` // the copies applied the same batches between these indices
 	Last      uint64 `json:"last"`     // the highest index that a copy has
-	// Entries of logs that were decided again; of data directories only.
+	// Retraced counts the log entries that were replayed. Only VerifyData sets it.
 	Retraced uint64 `json:"retraced"`
-	// Of the state, compared one by one, with Bytes; of data directories only.
+	// Keys and Bytes measure the state that was compared key by key. Only VerifyData sets them.
 	Keys       uint64 `json:"keys"`
 	Bytes      uint64 `json:"bytes"`
 	Violations int    `json:"violations"`
@@ -65,7 +65,7 @@ type VerifiedRings struct {
 	To   uint64 `json:"to"`
 }
 
-// Progress is called with how far a verification is: done of total steps, and what is checked now.
+// Progress receives the progress of a verification: done of total steps, and the current step.
 type Progress func(done, total int, what string)
 
 type verifier struct {
@@ -73,7 +73,7 @@ type verifier struct {
 	progress  Progress
 	rings     map[string][]control.Adopted
 	departed  int // copies whose group has removed them
-	truncated int // groups whose older takings-over are not remembered
+	truncated int // groups whose older tenures are no longer in the history
 	behind    []string
 }
 
@@ -149,7 +149,7 @@ func (v *verifier) finish() *Verification {
 	}
 	if v.truncated > 0 {
 		v.skip(
-			"takings-over up to the index under FROM, of %d shards: no replica remembers "+
+			"tenures up to the index under FROM, of %d shards: no replica remembers "+
 				"them (%d are kept, and one that was filled by a snapshot begins there)",
 			v.truncated, shard.HistoryTenures)
 	}

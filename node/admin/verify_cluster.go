@@ -19,18 +19,15 @@ import (
 )
 
 const (
-	historyTries = 5                // of a group whose copies were not asked at one index
-	historyTime  = 10 * time.Second // for one answer
+	historyTries = 5                // retries if a group's histories end at different indices
+	historyTime  = 10 * time.Second // timeout of one request
 )
 
 // VerifyCluster compares what all nodes of a running cluster recorded. It changes nothing. An error
 // means that nothing could be verified; the result names nodes that did not answer. progress may be
 // nil.
 func VerifyCluster(
-	ctx context.Context,
-	cl *client.Client,
-	server string,
-	progress Progress,
+	ctx context.Context, cl *client.Client, server string, progress Progress,
 ) (*Verification, error) {
 	b, err := cl.Request(ctx, server, requestStatus, nil)
 	if err != nil {
@@ -38,14 +35,14 @@ func VerifyCluster(
 	}
 	status, err := DecodeStatus(b)
 	if err != nil {
-		return nil, fmt.Errorf("%s: the answer is no status: %w", server, err)
+		return nil, fmt.Errorf("%s: the answer is not a status: %w", server, err)
 	}
 	if b, err = cl.Request(ctx, server, "ring", nil); err != nil {
 		return nil, err
 	}
 	r, err := ring.Decode(b)
 	if err != nil {
-		return nil, fmt.Errorf("%s: the answer is no ring: %w", server, err)
+		return nil, fmt.Errorf("%s: the answer is not a ring: %w", server, err)
 	}
 	v := &verifier{progress: progress, rings: map[string][]control.Adopted{}}
 	v.Cluster = r.Cluster().String()
@@ -96,8 +93,8 @@ type clusterAudit struct {
 	silent map[ring.NodeID]error // nodes that did not answer; they are not asked again
 }
 
-func (w *clusterAudit) ask(ctx context.Context, id ring.NodeID, name string, body []byte) (
-	[]byte, error) {
+func (w *clusterAudit) ask(ctx context.Context, id ring.NodeID, name string,
+	body []byte) ([]byte, error) {
 	w.mu.Lock()
 	err := w.silent[id]
 	w.mu.Unlock()
@@ -141,8 +138,8 @@ func (w *clusterAudit) askRings(ctx context.Context) {
 	})
 }
 
-// verify checks count groups, beginning with from. The copies of a group go on while they are
-// asked. So they are asked again, a few times, until their histories end at the same index.
+// verify checks count groups, beginning with from. The copies of a group advance while they are
+// read. So they are read again, a few times, until their histories end at the same index.
 func (w *clusterAudit) verify(ctx context.Context, from ring.GroupID, count int) {
 	got := w.histories(ctx, from, count)
 	for i := range count {
@@ -170,7 +167,7 @@ func (w *clusterAudit) histories(ctx context.Context, from ring.GroupID,
 	count int) map[ring.GroupID][]shard.ReplicaHistory {
 	body, err := msgpack.Marshal(historyRequest{From: uint32(from), Count: uint32(count)})
 	if err != nil {
-		panic(err) // two numbers
+		panic(err) // encoding two numbers cannot fail
 	}
 	out := make(map[ring.GroupID][]shard.ReplicaHistory)
 	w.each(func(id ring.NodeID) {
@@ -226,8 +223,8 @@ func decodeHistories(b []byte) (map[ring.GroupID]shard.ReplicaHistory, error) {
 		}
 		h, err := shard.DecodeReplicaHistory(a.History)
 		if err != nil {
-			return nil, fmt.Errorf("its history of %v cannot be read: %w", ring.GroupID(a.Group),
-				err)
+			return nil, fmt.Errorf("its history of %v cannot be read: %w",
+				ring.GroupID(a.Group), err)
 		}
 		out[ring.GroupID(a.Group)] = h
 	}

@@ -20,10 +20,7 @@ import (
 // logs, and the states of all copies, key by key. It changes nothing. An error means that nothing
 // could be verified. progress may be nil.
 func VerifyData(
-	ctx context.Context,
-	dirs []string,
-	log *slog.Logger,
-	progress Progress,
+	ctx context.Context, dirs []string, log *slog.Logger, progress Progress,
 ) (*Verification, error) {
 	v := &verifier{progress: progress, rings: map[string][]control.Adopted{}}
 	s := &dataAudit{v: v, engines: map[ring.NodeID]*store.Engine{}}
@@ -42,11 +39,9 @@ func VerifyData(
 	}
 	for i, g := range groups {
 		v.step(i, len(groups), g.String())
-		if err := s.verify(
-			ctx,
-			g,
-			func(keys uint64) { v.step(i, len(groups), fmt.Sprintf("%v, %d keys", g, keys)) },
-		); err != nil {
+		if err := s.verify(ctx, g, func(keys uint64) {
+			v.step(i, len(groups), fmt.Sprintf("%v, %d keys", g, keys))
+		}); err != nil {
 			return nil, err
 		}
 	}
@@ -78,10 +73,7 @@ func (s *dataAudit) open(dir string, log *slog.Logger) error {
 	if other := s.engines[id.Node]; other != nil {
 		return fmt.Errorf(
 			"data directories %s and %s are both of node %v: one is a copy; verify one of them",
-			other.Dir(),
-			dir,
-			id.Node,
-		)
+			other.Dir(), dir, id.Node)
 	}
 	if first := s.order[0].Identity(); id.Cluster != first.Cluster {
 		return fmt.Errorf(
@@ -146,7 +138,7 @@ func (s *dataAudit) newestRing() error {
 	return nil
 }
 
-// groups are those that have a replica in any of the directories, or in the newest ring.
+// groups returns the groups that have a replica in any of the directories, or in the newest ring.
 func (s *dataAudit) groups() (out []ring.GroupID, err error) {
 	for _, e := range s.order {
 		recs, err := e.Replicas()
