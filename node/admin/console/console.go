@@ -15,8 +15,8 @@ import (
 //go:embed index.html *.css *.js *.svg
 var files embed.FS
 
-// policy lets the pages load and ask only this port. They cannot turn text into HTML either, so
-// that no key, value or log line can become part of a page.
+// policy is the Content-Security-Policy. The pages may load from and connect to this port only.
+// They cannot turn text into HTML, so that no key, value or log line can become part of a page.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
 	"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; " +
 	"require-trusted-types-for 'script'; trusted-types 'none'"
@@ -53,7 +53,7 @@ func Handler() http.Handler {
 		}
 		h := w.Header()
 		h.Set("Content-Type", f.typeOfBody)
-		h.Set("Cache-Control", "no-cache") // ask whether the tag is still the same
+		h.Set("Cache-Control", "no-cache") // revalidate with the ETag
 		h.Set("ETag", f.tag)
 		h.Set("Content-Security-Policy", policy)
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
