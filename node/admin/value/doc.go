@@ -1,8 +1,7 @@
 // Package value writes stored values as JSON that people can read, and reads the same bytes back.
 //
-// Null, booleans, integers, text, lists, and maps with text as keys are what they are in JSON. A
-// number with a decimal point or an exponent is a float of 64 bits. All else is an object with one
-// name:
+// Null, booleans, integers, text, lists, and maps with text as keys map directly to JSON. A number
+// with a decimal point or an exponent is a float of 64 bits. All else is an object with one name:
 //
 //	{"$bytes":"aGk="}                 bytes, in base64
 //	{"$time":"2026-12-18T10:00:00Z"}  a time
@@ -12,5 +11,5 @@
 //	{"$wide":…}                       text, a list or a map whose length is written in four bytes
 //	{"$raw":"1AAB"}                   any other value, as msgpack in base64
 //
-// Package actor uses the length of four bytes as a mark, so it must come back.
+// Package actor uses a four-byte length as a marker, so it must survive the round trip.
 package value

@@ -13,20 +13,21 @@ import (
 	"unicode/utf8"
 )
 
-// Value is a stored value: msgpack, which is JSON for people.
+// Value is a stored value in msgpack. It marshals to readable JSON.
 type Value []byte
 
-// Text is text that may have any bytes.
+// Text is a string of arbitrary bytes.
 type Text string
 
-// The largest values are not worth reading if their JSON is much longer than they are.
+// A value is written as $raw if its JSON is longer than readable and more than twice as long as its
+// msgpack.
 const readable = 1 << 20
 
 // MarshalJSON implements json.Marshaler. It never fails.
 func (v Value) MarshalJSON() ([]byte, error) {
 	w := writer{in: v}
-	if err := w.value(0); err != nil || len(w.in) > 0 || len(w.out) > readable &&
-		len(w.out) > 2*len(v) {
+	if err := w.value(0); err != nil || len(w.in) > 0 ||
+		len(w.out) > readable && len(w.out) > 2*len(v) {
 		return special(nil, "$raw", v), nil
 	}
 	return w.out, nil
@@ -56,7 +57,7 @@ func appendString(out []byte, s string) []byte {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
 
-// isPlain reports whether JSON has s as it is.
+// isPlain reports whether s needs no escaping in JSON.
 func isPlain(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c >= 0x7f || c == '"' || c == '\\' {
@@ -66,12 +67,12 @@ func isPlain(s string) bool {
 	return true
 }
 
-// maxNesting is more than package actor writes.
+// maxNesting exceeds the deepest nesting that package actor writes.
 const maxNesting = 110
 
 var errMalformed = errors.New("it is not msgpack")
 
-// writer writes JSON for what it takes from in.
+// writer consumes msgpack from in and appends JSON to out.
 type writer struct{ in, out []byte }
 
 func (w *writer) value(depth int) error {
@@ -181,7 +182,7 @@ func (w *writer) dict(n, depth int) error {
 }
 
 // scalar writes nil, a boolean, a number or a time. It returns false, and writes nothing, if b is
-// something else, or in a form that Parse would not choose. room is for comparing.
+// something else, or in a form that Parse would not choose. room is a scratch buffer.
 func (w *writer) scalar(b, room []byte) bool {
 	c := b[0]
 	switch {

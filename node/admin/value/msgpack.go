@@ -16,16 +16,16 @@ const (
 	dict
 )
 
-// head is how a msgpack value begins.
+// head is the header of a msgpack value.
 type head struct {
 	kind  kind
 	code  byte
 	size  int // of the head
-	bytes int // that follow it and belong to it
+	bytes int // of the payload after the head
 	items int // of a list; entries of a map
 }
 
-// isWide reports a length of four bytes where fewer would do, or not: then it is the only form.
+// isWide reports whether the length is encoded in four bytes though fewer would do.
 func (h head) isWide() bool {
 	switch h.code {
 	case 0xdb:
@@ -157,7 +157,7 @@ func appendUint(b []byte, n uint64) []byte {
 	return binary.BigEndian.AppendUint64(append(b, 0xcf), n)
 }
 
-// Timestamps are extensions of type -1, of 4, 8 or 12 bytes.
+// readTime decodes a timestamp: an extension of type -1 with 4, 8 or 12 bytes.
 
 func readTime(b []byte) (t time.Time, ok bool) {
 	switch {

@@ -35,7 +35,7 @@ func (t *Text) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Parse returns the msgpack of a value that Value.MarshalJSON wrote, or that a person did.
+// Parse converts JSON to msgpack. The JSON may come from Value.MarshalJSON or from a user.
 func Parse(b []byte) ([]byte, error) {
 	if !utf8.Valid(b) {
 		return nil, errors.New("the JSON is not UTF-8")
@@ -55,7 +55,7 @@ func Parse(b []byte) ([]byte, error) {
 type parser struct{ *json.Decoder }
 
 func (p parser) value(out []byte, depth int) ([]byte, error) {
-	if depth > 3*maxNesting { // a marked map is three deep
+	if depth > 3*maxNesting { // a map with $wide and $map takes three levels
 		return nil, errors.New("the value is nested too deep")
 	}
 	t, err := p.Token()
@@ -126,7 +126,7 @@ func (p parser) dict(out []byte, depth int) ([]byte, error) {
 				return nil, fmt.Errorf("%s: %w", name, err)
 			}
 			if t, err = p.Token(); err == nil && t != json.Delim('}') {
-				err = fmt.Errorf("%s stands with other names", name)
+				err = fmt.Errorf("%s must be the only name in its object", name)
 			}
 			return out, err
 		}
@@ -177,7 +177,7 @@ func (p parser) special(out []byte, name string, depth int) ([]byte, error) {
 		f, err := strconv.ParseFloat(s, 64)
 		return binary.BigEndian.AppendUint64(append(out, 0xcb), math.Float64bits(f)), err
 	}
-	return nil, errors.New("this name means nothing")
+	return nil, errors.New("unknown name")
 }
 
 // pairs reads a map that is written as a list of keys and values.
