@@ -39,15 +39,15 @@ type Bootstrap struct {
 	records Records
 	log     *slog.Logger
 
-	// mu is held from a decision until it is on disk: no message may overtake the promise that it
-	// speaks of.
+	// mu is held from a decision until it is on disk: no message may announce a promise before it
+	// is durable.
 	mu      sync.Mutex
 	founder *founding.Founder  // nil before Run, and once this node has joined a cluster
-	cluster *founding.Proposal // what the cluster began as; nil if this node is no founder
+	cluster *founding.Proposal // the founding proposal; nil if this node is not a founder
 	formed  chan struct{}      // closed once there is a cluster
 }
 
-// Open reads what the data directory knows about the beginning of the node's cluster.
+// Open loads the founding proposal of the node's cluster, if the data directory has one.
 func Open(records Records, log *slog.Logger) (*Bootstrap, error) {
 	b := &Bootstrap{records: records, log: log, formed: make(chan struct{})}
 	p, err := b.load(recordFounding)
@@ -55,7 +55,7 @@ func Open(records Records, log *slog.Logger) (*Bootstrap, error) {
 		return b, err
 	}
 	// A crash between the two writes of decide leaves the record without the identity. The record
-	// decides.
+	// is authoritative.
 	if err := records.SetCluster(p.ID, p.Shards, p.Replicas, p.Timing); err != nil {
 		return nil, err
 	}
@@ -88,8 +88,7 @@ func decodeProposal(b []byte) (*founding.Proposal, error) {
 	return p, nil
 }
 
-// Founders are the members that the cluster began with. They are nil on a node that joined it
-// later.
+// Founders returns the cluster's initial members, or nil on a node that joined later.
 func (b *Bootstrap) Founders() []ring.Member {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -99,7 +98,7 @@ func (b *Bootstrap) Founders() []ring.Member {
 	return b.cluster.Members
 }
 
-// FirstRing is the ring that the founders begin with, nil on a node that is none of them.
+// FirstRing returns the cluster's initial ring, or nil if this node is not a founder.
 func (b *Bootstrap) FirstRing() (*ring.Ring, error) {
 	b.mu.Lock()
 	p := b.cluster
@@ -118,7 +117,7 @@ func newClusterID() ring.ClusterID {
 	return c
 }
 
-// store does the durable part of actions. The caller holds the lock.
+// store performs the Persist and Decide actions. The caller holds the lock.
 func (b *Bootstrap) store(actions []founding.Action) error {
 	for _, a := range actions {
 		switch a.Kind {
@@ -168,7 +167,7 @@ const (
 	requestOutcome = "form.outcome"
 )
 
-// Requests answers the requests of other founders, by their names.
+// Requests returns the handlers for requests of other founders, by name.
 func (b *Bootstrap) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
 	out := make(map[string]func(context.Context, []byte) ([]byte, error))
 	for _, name := range []string{requestPromise, requestAbort, requestOutcome} {
@@ -210,7 +209,7 @@ func (b *Bootstrap) answer(name string, body []byte) ([]byte, error) {
 	return []byte{byte(out)}, nil
 }
 
-// answerFormed answers for a node that has a cluster, or that does not look for one yet.
+// answerFormed answers for a node that has a cluster, or has not called Run yet.
 func (b *Bootstrap) answerFormed(name string, p *founding.Proposal) ([]byte, error) {
 	switch id := b.records.Identity().Cluster; {
 	case id == p.ID:

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	beat = 200 * time.Millisecond // between two looks at gossip without news
+	beat = 200 * time.Millisecond // between two polls of gossip if nothing changes
 	// seedsTime is how long a node waits for silent seeds before it joins the cluster of the
 	// others.
 	seedsTime = time.Second
@@ -35,16 +35,16 @@ type Gossip interface {
 }
 
 // Ask sends a request to the node id, which listens at addr.
-type Ask = func(ctx context.Context, addr string, id ring.NodeID, name string, body []byte) (
-	[]byte, error)
+type Ask = func(ctx context.Context, addr string, id ring.NodeID, name string,
+	body []byte) ([]byte, error)
 
-// Config says what a node without a cluster is, and how it reaches others.
+// Config describes a node without a cluster, and how it reaches others.
 type Config struct {
 	Self   founding.Candidate
 	Gossip Gossip
 	Ask    Ask
-	// Join asks the nodes at addrs, which have a cluster, to take this node in. joined is false if
-	// it should ask again later.
+	// Join asks the nodes at addrs, which have a cluster, to admit this node. joined is false if it
+	// should ask again later.
 	Join func(ctx context.Context, addrs []string) (joined bool, err error)
 }
 
@@ -55,14 +55,14 @@ type run struct {
 	began  time.Time
 	waits  waitLog
 	wg     sync.WaitGroup
-	failed chan error // has room for one
+	failed chan error // capacity 1
 }
 
 // Run returns when this node is part of a cluster, cannot become part of one, or ctx ends.
 func (b *Bootstrap) Run(ctx context.Context, cfg Config) error {
 	r := &run{Config: cfg, Bootstrap: b, began: time.Now(), failed: make(chan error, 1)}
 	r.waits = waitLog{log: b.log, at: r.began} // nothing is logged in the first second
-	// What is still asked when there is a cluster does not matter: a founder that has promised asks
+	// Pending requests can be cancelled once the cluster exists: a founder that has promised asks
 	// for the outcome itself.
 	ctx, cancel := context.WithCancel(ctx)
 	defer r.wg.Wait()
@@ -99,7 +99,7 @@ func (b *Bootstrap) Run(ctx context.Context, cfg Config) error {
 	}
 }
 
-// step goes on with what gossip shows now.
+// step advances the protocol with the current gossip view.
 func (r *run) step(ctx context.Context) error {
 	seen, members := r.candidates()
 	r.mu.Lock()
@@ -149,7 +149,8 @@ func (r *run) candidates() (seen []founding.Candidate, members []string) {
 }
 
 // join makes this node a member of the cluster that gossip shows. It waits until all seeds have had
-// the time to say which cluster they belong to: else nobody would notice that --join names two.
+// the time to say which cluster they belong to. Otherwise a --join that names two clusters would go
+// unnoticed.
 func (r *run) join(ctx context.Context, addrs []string) error {
 	select {
 	case <-r.Gossip.SeedsTried():
@@ -176,7 +177,7 @@ func (r *run) join(ctx context.Context, addrs []string) error {
 	return nil
 }
 
-// reason is what a node without a cluster waits for.
+// reason describes what a node without a cluster waits for.
 func (r *run) reason(seen []founding.Candidate, promised bool) string {
 	switch err := r.Gossip.JoinError(); {
 	case promised:
@@ -199,7 +200,7 @@ func (r *run) reason(seen []founding.Candidate, promised bool) string {
 	return reason
 }
 
-// send sends what actions ask for, and goes on with the answers.
+// send sends the requests among actions and handles their responses, in the background.
 func (r *run) send(ctx context.Context, actions []founding.Action) {
 	for _, a := range actions {
 		switch a.Kind {
@@ -221,7 +222,7 @@ func (r *run) exchange(ctx context.Context, a founding.Action, name string) {
 	}
 	answer, err := r.Ask(ctx, a.To.Addr, a.To.ID, name, body)
 	if err == nil && len(answer) != 1 {
-		err = errors.New("the answer is no outcome")
+		err = errors.New("the answer is not an outcome")
 	}
 	if err != nil {
 		r.log.Debug("a founder did not answer", "node", a.To.ID.String(), "request", name,
