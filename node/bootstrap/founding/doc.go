@@ -1,7 +1,7 @@
 // Package founding decides how nodes without a cluster form one.
 //
 // Exactly N nodes found a cluster together. They know each other only by gossip, which may show
-// each of them something else. So nothing is made from what gossip shows. The nodes agree by
+// each of them a different view. So gossip alone never forms a cluster. The nodes agree by
 // two-phase commit:
 //
 //  1. The candidate with the lowest ID proposes a cluster of N candidates that have the same flags.

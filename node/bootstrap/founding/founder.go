@@ -18,7 +18,7 @@ type Candidate struct {
 	Timing   string
 }
 
-// Proposal is what a cluster would begin as. ID becomes the cluster's.
+// Proposal describes a cluster to be formed. ID becomes the cluster's ID.
 type Proposal struct {
 	ID       ring.ClusterID `msgpack:"id"`
 	Proposer ring.NodeID    `msgpack:"proposer"`
@@ -41,13 +41,14 @@ const (
 type Founder struct {
 	self     Candidate
 	promise  *Proposal // that this node has promised itself to; durable
-	decided  bool      // the promise is the cluster: nothing is left to do
+	decided  bool      // the proposal was committed: nothing is left to do
 	promised map[ring.NodeID]bool
 	newID    func() ring.ClusterID
 }
 
-// Action is what the caller does for a Founder. Persist and Decide come before any message of the
-// same batch leaves: a promise that a crash can undo is none.
+// Action is a step that the caller performs for a Founder. Persist and Decide must finish before
+// any message of the same batch is sent. Otherwise a crash could undo a promise that other nodes
+// rely on.
 type Action struct {
 	Kind     Kind
 	To       ring.Member
@@ -82,7 +83,7 @@ func (f *Founder) Promised() bool { return f.promise != nil }
 // Decided reports whether the cluster exists.
 func (f *Founder) Decided() bool { return f.decided }
 
-// See takes what gossip shows now. Call it again and again: it also repeats what was not answered.
+// See handles the current gossip view. Call it periodically: it also retries unanswered requests.
 func (f *Founder) See(seen []Candidate) []Action {
 	switch {
 	case f.decided || f.self.Expect < 1:
@@ -143,7 +144,7 @@ func (f *Founder) collect() []Action {
 	return out
 }
 
-// Answered takes a member's answer to Ask. One refusal makes the proposal void: the next one is
+// Answered handles a member's answer to Ask. One refusal makes the proposal void: the next one is
 // made from what gossip shows then.
 func (f *Founder) Answered(id ring.ClusterID, from ring.NodeID, promised bool) []Action {
 	if f.decided || f.promise == nil || f.promise.ID != id ||
@@ -173,8 +174,8 @@ func (f *Founder) abort() []Action {
 	return out
 }
 
-// Promise answers another node's Ask. An empty refusal is a promise; the actions come before the
-// answer.
+// Promise answers another node's Ask. An empty refusal means a promise. The caller must perform the
+// actions before it responds.
 func (f *Founder) Promise(p *Proposal) (refusal string, actions []Action) {
 	me := f.self.Member
 	switch {
@@ -207,7 +208,8 @@ func (f *Founder) Promise(p *Proposal) (refusal string, actions []Action) {
 	return "", []Action{{Kind: Persist, Proposal: p}}
 }
 
-// Ended takes the proposer's word on a proposal that this node has promised itself to.
+// Ended handles the outcome, as reported by the proposer, of a proposal that this node has promised
+// itself to.
 func (f *Founder) Ended(id ring.ClusterID, o Outcome) []Action {
 	if f.decided || f.promise == nil || f.promise.ID != id ||
 		f.promise.Proposer == f.self.Member.ID {
