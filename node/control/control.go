@@ -47,7 +47,7 @@ type Gossip interface {
 	Foreign() error
 }
 
-// Config says what a Control stands on.
+// Config holds the dependencies and settings of a Control.
 type Config struct {
 	Self   ring.Member
 	Engine *store.Engine
@@ -83,7 +83,7 @@ type Control struct {
 	leader    *leader
 	reporter  *reporter
 	replicas  *replicas
-	news      chan ring.Epoch // of rings that others have
+	news      chan ring.Epoch // epochs of newer rings on other nodes
 	own       chan *ring.Ring // from this node's sequencer
 }
 
@@ -118,7 +118,7 @@ func (c *Control) Run(ctx context.Context) {
 	wg.Wait()
 }
 
-// Heard notes that somebody knows a ring of epoch e.
+// Heard notes that a peer knows a ring of epoch e.
 func (c *Control) Heard(e ring.Epoch) {
 	if r := c.cfg.Newest.Load(); r == nil && e > 0 || r != nil && e > r.Epoch() && r.Foresees(e) {
 		select {
@@ -128,7 +128,7 @@ func (c *Control) Heard(e ring.Epoch) {
 	}
 }
 
-// Publish takes the ring that the system shard holds, from this node's sequencer.
+// Publish passes a committed ring from this node's sequencer to Run, which adopts it.
 func (c *Control) Publish(ctx context.Context, r *ring.Ring) {
 	select {
 	case c.own <- r:
@@ -137,13 +137,13 @@ func (c *Control) Publish(ctx context.Context, r *ring.Ring) {
 }
 
 // EndDeparted ends the replicas here that their groups have removed, without waiting for the next
-// look.
+// periodic check.
 func (c *Control) EndDeparted(ctx context.Context) error {
 	_, err := c.replicas.endAll(ctx)
 	return err
 }
 
-// Request returns the function that answers the requests of a name, nil if there is none.
+// Request returns the handler for the named request, or nil.
 func (c *Control) Request(name string) func(context.Context, []byte) ([]byte, error) {
 	switch name {
 	case requestRing:
@@ -156,10 +156,8 @@ func (c *Control) Request(name string) func(context.Context, []byte) ([]byte, er
 		return func(ctx context.Context, body []byte) ([]byte, error) {
 			return c.leader.ask(ctx, name, body)
 		}
-	case passed + requestAdmit,
-		passed + requestReport,
-		passed + RequestLeave,
-		passed + RequestRemove:
+	case passed + requestAdmit, passed + requestReport,
+		passed + RequestLeave, passed + RequestRemove:
 		name = strings.TrimPrefix(name, passed)
 		return func(ctx context.Context, body []byte) ([]byte, error) {
 			return c.leader.here(ctx, name, body)

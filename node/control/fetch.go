@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	fetchTime = 3 * time.Second        // for a newer ring, from any node that has it
-	askPause  = 150 * time.Millisecond // for one answer, before the next node is asked as well
+	fetchTime = 3 * time.Second        // timeout for fetching a newer ring
+	askPause  = 150 * time.Millisecond // delay before the next node is asked as well
 )
 
 // answers asks nodes one after the other, and yields their answers as they come. It does not wait
-// for a silent node, as one that has lost its power is: after askPause it asks the next one as
-// well. It ends when all have answered, or with ctx.
+// for a silent node, such as one that has lost power: after askPause it asks the next one as well.
+// It ends when all have answered, or with ctx.
 func answers[N, A any](ctx context.Context, nodes []N, ask func(context.Context, N) A) iter.Seq[A] {
 	return func(yield func(A) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -72,10 +72,10 @@ func newerRing(
 
 // Fetch adopts a newer ring, if there is one.
 //
-// It asks the voters of the system shard, because no other node knows which ring is committed. If
-// most of those that this node knows are silent, it may have been away for long. Then it asks all
-// others who the voters are now. The node that runs the sequencer asks nobody: no other can have a
-// newer ring.
+// It asks the voters of the system shard, because no other node knows which ring is committed.
+// Unless a majority of the known voters answers, this node's ring may be long out of date. Then it
+// asks all others who the voters are now. The node that runs the sequencer does not fetch: no other
+// node can have a newer ring.
 func (c *Control) Fetch(ctx context.Context) (found bool, err error) {
 	if c.sequencer.runs() {
 		return false, nil
@@ -108,8 +108,8 @@ func (c *Control) Fetch(ctx context.Context) (found bool, err error) {
 	return true, c.adopt(ctx, r)
 }
 
-// known is the newest ring, or the first one before there is any. It is nil on a node that is no
-// founder and has no ring; such a node had one when it joined.
+// known returns the newest ring, or else the cluster's first ring. It returns nil on a node that
+// joined later, until that node has adopted the ring that it stored on joining.
 func (c *Control) known() *ring.Ring {
 	if r := c.cfg.Newest.Load(); r != nil {
 		return r
@@ -117,7 +117,7 @@ func (c *Control) known() *ring.Ring {
 	return c.cfg.First
 }
 
-// systemVoters are the other nodes that vote in the system shard, as a ring has them.
+// systemVoters returns the voters of the system shard in r, except this node.
 func (c *Control) systemVoters(r *ring.Ring) (out []ring.Member) {
 	if r == nil {
 		return nil
@@ -131,8 +131,8 @@ func (c *Control) systemVoters(r *ring.Ring) (out []ring.Member) {
 	return out
 }
 
-// ringOf is the ring that another node has; nil if it has none, cannot be asked, or sends one that
-// cannot be true.
+// ringOf fetches another node's ring. It returns nil if the node has none or is unreachable, or if
+// the ring is invalid or lacks this node.
 func (c *Control) ringOf(ctx context.Context, m ring.Member) *ring.Ring {
 	b, err := c.askMember(ctx, m, requestRing, nil)
 	if err != nil {

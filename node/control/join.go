@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Admission is a node that asks to be made a member.
+// Admission is a node's request to become a member.
 type Admission struct {
 	Member   ring.Member `msgpack:"member"`
 	Shards   int         `msgpack:"shards"`   // 0: not given
@@ -72,8 +72,8 @@ func enter(e *store.Engine, log *slog.Logger, id ring.NodeID, b []byte) error {
 }
 
 // MayServe checks that a data directory may serve its cluster from the address addr. It may not if
-// the node has left the cluster, or if the directory is a copy and the original runs where the ring
-// has it: two processes with one identity would vote twice. probe connects to the node at an
+// the node has left the cluster, or if the directory is a copy and the original runs at its address
+// in the ring: two processes with one identity would vote twice. probe connects to the node at an
 // address.
 func MayServe(
 	ctx context.Context,
@@ -96,7 +96,7 @@ func MayServe(
 		return e.Damaged(err)
 	}
 	m, ok := r.Member(id)
-	if !ok || m.Addr == addr { // nobody else listens there
+	if !ok || m.Addr == addr { // the original cannot listen at our own address
 		return nil
 	}
 	if err := probe(ctx, m.Addr, id); transport.CodeOf(err) == transport.CodeInUse {

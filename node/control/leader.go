@@ -14,19 +14,19 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Names of the requests that the sequencer answers. Any member passes them on to it.
+// Names of the requests that the sequencer answers. Any member forwards them to it.
 const (
 	requestAdmit  = "admit"
 	requestReport = "report"
 	RequestLeave  = "leave"  // the body is the ID of the node that is to leave
 	RequestRemove = "remove" // the body is the ID of the dead node to be given up
 
-	// passed marks a request that was passed on. The node that gets it answers it or refuses it,
-	// and never passes it on again.
+	// passed marks a request that was forwarded. The receiver answers or refuses it, and never
+	// forwards it again.
 	passed = "passed."
 )
 
-// leaderTime is for an answer of the sequencer, wherever it runs.
+// leaderTime is the timeout of a request to the sequencer, wherever it runs.
 const leaderTime = 1500 * time.Millisecond
 
 // leader asks the node that leads the system shard, which runs the sequencer.
@@ -36,7 +36,7 @@ type leader struct {
 	last      atomic.Uint64 // the node that answered last
 }
 
-// ask answers a request that only the sequencer can answer: here, or by passing it on once.
+// ask answers a request that only the sequencer can answer: locally, or by forwarding it once.
 func (l *leader) ask(ctx context.Context, name string, body []byte) ([]byte, error) {
 	b, err := l.here(ctx, name, body)
 	if !errors.Is(err, errNotSequencer) {
@@ -73,7 +73,7 @@ func (l *leader) passOn(ctx context.Context, name string, body []byte) ([]byte, 
 		errors.Join(err, context.Cause(ctx)))
 }
 
-// candidates are the other nodes that may run the sequencer, the likeliest first.
+// candidates returns the other nodes that may run the sequencer, the likeliest first.
 func (l *leader) candidates() (out []ring.NodeID) {
 	add := func(id ring.NodeID) {
 		if id != 0 && id != l.cfg.Self.ID && !slices.Contains(out, id) {

@@ -8,22 +8,23 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// placement finds in the background where replicas belong. With many members that takes seconds.
-// The sequencer asks under its lock, and the goroutine that renews leases may be waiting for that.
+// placement computes in the background where replicas belong. With many members that takes seconds.
+// The sequencer calls find under its lock, and the goroutine that renews leases may be waiting for
+// that lock.
 type placement struct {
 	place func(r *ring.Ring, members []ring.NodeID) ([][]ring.NodeID, error)
-	done  func() // called when an answer has been found
+	done  func() // called when a result is ready
 
 	mu      sync.Mutex
 	busy    bool
-	members []ring.NodeID // of the answer
+	members []ring.NodeID // input of the cached result
 	placed  [][]ring.NodeID
 	err     error
 }
 
 var errPlacing = errors.New("the placement of replicas is being computed")
 
-// find returns the answer for these members, or errPlacing until it is there.
+// find returns the placement for these members, or errPlacing until it is ready.
 func (p *placement) find(r *ring.Ring, members []ring.NodeID) ([][]ring.NodeID, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -23,7 +23,7 @@ const requestConfiguration = "configuration"
 // recordAside is the record of replicas that are kept aside.
 const recordAside = "aside"
 
-// Between two looks at replicas that the ring does not place here.
+// Intervals between checks of replicas that the ring does not place here.
 const (
 	departedLook = time.Second      // while one of them may still belong to its group
 	asideLook    = 10 * time.Second // while one is kept aside
@@ -34,7 +34,7 @@ const (
 // A replica runs from when a ring places it here until its group has removed it (replica.Departed).
 // A ring alone never ends one: a single wrong ring would remove the replicas of all nodes that
 // believe it. The data of a departed replica is kept aside for Config.Quarantine. If a ring places
-// the replica here again meanwhile, it goes on.
+// the replica here again meanwhile, it resumes with that data.
 type replicas struct {
 	cfg    *Config
 	log    *slog.Logger
@@ -70,8 +70,8 @@ func newReplicas(cfg *Config, s *sequencer) (*replicas, error) {
 	return p, nil
 }
 
-// start runs this node's replica of a group, if the ring places one here. While another replica of
-// the group is here, run makes room first.
+// start runs this node's replica of a group, if the ring places one here. If another replica of the
+// group is still here, start does nothing; run starts the new one after it has removed the old one.
 func (p *replicas) start(ctx context.Context, g ring.GroupID, r *ring.Ring) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -114,8 +114,8 @@ func (p *replicas) startLocked(ctx context.Context, g ring.GroupID, r *ring.Ring
 	return p.cfg.Groups.Start(ctx, spec)
 }
 
-// founders are the voters that a replica begins with. A replica that the cluster was founded with
-// begins with its founders' votes, however late this node starts it. Every other one begins empty.
+// founders returns a replica's initial voters. A replica of the first ring begins with that ring's
+// voters, however late this node starts it. Every other replica begins with none.
 func (p *replicas) founders(g ring.GroupID, id ring.ReplicaID) (out []ring.ReplicaID) {
 	if p.cfg.First == nil {
 		return nil
@@ -130,8 +130,7 @@ func (p *replicas) founders(g ring.GroupID, id ring.ReplicaID) (out []ring.Repli
 	return out
 }
 
-// follow starts the replicas that a newer ring places here, and has run look for those that it does
-// not.
+// follow starts the replicas that a newer ring places here, and wakes run to check the others.
 func (p *replicas) follow(ctx context.Context, r *ring.Ring) error {
 	for g := range ring.GroupID(r.Shards() + 1) {
 		if err := p.start(ctx, g, r); err != nil {
@@ -165,8 +164,8 @@ func (p *replicas) run(ctx context.Context) error {
 	}
 }
 
-// endAll ends the departed replicas among those that the ring does not place here. It returns when
-// to look again, 0 for not before there is a newer ring.
+// endAll ends the departed replicas among those that the ring does not place here. It returns the
+// delay until the next check, or 0 to wait for a newer ring.
 func (p *replicas) endAll(ctx context.Context) (pause time.Duration, err error) {
 	r := p.cfg.Newest.Load()
 	if r == nil {
@@ -258,8 +257,9 @@ func (p *replicas) answerConfiguration(_ context.Context, body []byte) ([]byte, 
 	return msgpack.Marshal(&c)
 }
 
-// end stops a departed replica. It deletes the data when the time aside is over, and at once if the
-// disk is nearly full or the ring places another replica of the group here: there is room for one.
+// end stops a departed replica. It deletes the data after Config.Quarantine, and at once if the
+// disk is nearly full or the ring places another replica of the group here: a node stores only one
+// replica of a group.
 func (p *replicas) end(ctx context.Context, rec store.ReplicaRecord) (kept bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -269,7 +269,7 @@ func (p *replicas) end(ctx context.Context, rec store.ReplicaRecord) (kept bool,
 	a, _ := r.Group(g)
 	rep, here := a.On(p.cfg.Self.ID)
 	if here && rep.ID == rec.Replica {
-		return false, nil // a newer ring says so
+		return false, nil // a newer ring places it here again
 	}
 	old, ok := p.aside[g]
 	if !ok {
@@ -297,7 +297,8 @@ func (p *replicas) end(ctx context.Context, rec store.ReplicaRecord) (kept bool,
 	return false, p.startLocked(ctx, g, r)
 }
 
-// put notes durably what is kept aside of a group; nil for nothing. The caller holds the lock.
+// put durably records that a group's replica is kept aside, or clears that entry if k is nil. The
+// caller holds the lock.
 func (p *replicas) put(g ring.GroupID, k *keptAside) error {
 	if k == nil {
 		delete(p.aside, g)

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	reportLook  = 100 * time.Millisecond // between two looks for news, while the cluster changes
+	reportLook  = 100 * time.Millisecond // between two checks for news, while the cluster changes
 	reportRest  = 500 * time.Millisecond // and when it has not changed for reportCalm
 	reportCalm  = 5 * time.Second
 	reportPause = time.Second // between two reports without news
@@ -75,12 +75,12 @@ func (p *reporter) run(ctx context.Context) error {
 			p.removed()
 			return nil
 		default:
-			p.cfg.Logger.Debug("no sequencer hears this node", "error", err)
+			p.cfg.Logger.Debug("the report to the sequencer failed", "error", err)
 		}
 	}
 }
 
-// calm reports whether no member and no replica of a ring is on its way.
+// calm reports whether all members of a ring are up and all its replicas are voters.
 func calm(r *ring.Ring) bool {
 	for _, m := range r.Members() {
 		if m.State != ring.Up {
@@ -114,8 +114,8 @@ func (p *reporter) report(ctx context.Context, r *ring.Ring) ([]byte, error) {
 	})
 }
 
-// removed ends a node that is no member any more: quietly if it was leaving. Then a record keeps it
-// from starting again.
+// removed stops a node that is no longer a member. If the node was leaving, it stops without an
+// error, and a record keeps it from starting again.
 func (p *reporter) removed() {
 	e, log := p.cfg.Engine, p.cfg.Logger
 	if r := p.cfg.Newest.Load(); r != nil {

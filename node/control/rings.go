@@ -13,8 +13,8 @@ import (
 
 // Names of records in the data directory.
 const (
-	// RecordRing is the newest ring that the node has seen. A cluster whose nodes all stopped comes
-	// back by it.
+	// RecordRing is the newest ring that the node has seen. A cluster whose nodes all stopped
+	// restarts from it.
 	RecordRing = "ring"
 	// RecordRings says which rings the node adopted: the answer to RequestRings.
 	RecordRings = "rings"
@@ -52,7 +52,7 @@ func (c *Control) answerRings(context.Context, []byte) ([]byte, error) {
 	return b, err
 }
 
-// adopted is the record of adopted rings with one more.
+// adopted returns the record of adopted rings with r appended.
 func (c *Control) adopted(r *ring.Ring) ([]byte, error) {
 	b, ok, err := c.cfg.Engine.Record(RecordRings)
 	if err != nil {
@@ -140,8 +140,8 @@ func (c *Control) firstRing(ctx context.Context) error {
 
 // adopt makes a newer ring this node's own.
 //
-// It is on disk before anybody hears of it: a node that acted on a ring and forgot it in a crash
-// could come back with an older one, and start a replica that it had given up.
+// The ring is stored before any component sees it: a node that acted on a ring and forgot it in a
+// crash could come back with an older one, and start a replica that it had given up.
 func (c *Control) adopt(ctx context.Context, r *ring.Ring) error {
 	old := c.cfg.Newest.Load()
 	if old != nil && r.Epoch() <= old.Epoch() {
@@ -173,7 +173,7 @@ func (c *Control) adopt(ctx context.Context, r *ring.Ring) error {
 }
 
 // serves reports whether this node has an owner for each shard that it votes in, and closes Serving
-// at the first time.
+// the first time that it does.
 func (c *Control) serves() bool {
 	select {
 	case <-c.cfg.Serving:
@@ -198,9 +198,9 @@ func (c *Control) serves() bool {
 	return true
 }
 
-// wrongCluster is the error of a node that was told to join a cluster while its directory makes it
-// a cluster of its own. A member of a larger cluster goes on: one of its seeds may have changed
-// hands, and the others need it.
+// wrongCluster returns an error if the node was told to join a cluster while its directory makes it
+// a cluster of its own. A member of a larger cluster keeps running: another cluster may have taken
+// a seed's address, and the other members need this node.
 func (c *Control) wrongCluster() error {
 	if r := c.cfg.Newest.Load(); !c.cfg.Seeds || r == nil || len(r.Members()) > 1 {
 		return nil

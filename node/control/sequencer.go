@@ -34,15 +34,15 @@ type sequencer struct {
 	machine *ring.Sequencer // of this tenure; its current ring is nil until it was read
 	next    *ring.Ring      // is being committed at position commit
 	commit  uint64
-	asked   []*change // that wait
-	serving *change   // that next is for
+	asked   []*change // queued changes
+	serving *change   // the change that produced next
 	failed  string    // the planner's last error
 }
 
 // change makes the next ring from the present one.
 type change struct {
 	make func(r *ring.Ring, f *ring.Facts) (*ring.Ring, error)
-	done chan error // has room for one; then ring is set
+	done chan error // capacity 1; ring is set before a nil is sent
 	ring *ring.Ring
 }
 
@@ -208,7 +208,7 @@ func (q *sequencer) read() error {
 	return err
 }
 
-// decide finds the next ring: a change that was asked for, or else what the machine wants.
+// decide finds the next ring: a change that was asked for, or else the state machine's next step.
 func (q *sequencer) decide(at time.Time) {
 	now, current := at.Sub(q.start), q.machine.Current()
 	if len(q.asked) > 0 {
@@ -258,8 +258,9 @@ func (q *sequencer) put(r *ring.Ring) {
 	q.next, q.commit = r, pos
 }
 
-// hear takes a member's report. It returns the groups that the member cannot know about; what it
-// says of them does not count. A member at a new address, or with a new process, makes a new ring.
+// hear handles a member's report. It returns the groups that the member cannot know about; its
+// claims about them are ignored. A member at a new address, or with a new process, makes a new
+// ring.
 func (q *sequencer) hear(rep *report) (refused []ring.GroupID, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
