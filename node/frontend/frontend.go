@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	requestTime = 2 * time.Second // for one answer
-	requestsMax = 256             // that are answered at a time
+	requestTime = 2 * time.Second // timeout of one request
+	requestsMax = 256             // concurrent requests
 )
 
 // Host runs the objects of this node.
@@ -35,17 +35,17 @@ type Owners interface {
 	Hint(ring.GroupID) (h replica.Hint, ok bool)
 }
 
-// Members takes what other nodes send beside calls and requests.
+// Members receives all traffic from other nodes except calls and requests.
 type Members interface {
 	// Connected is called when a node has opened a connection for Raft's frames.
 	Connected(from ring.NodeID)
-	// Heard is called with the epoch of the ring that somebody knows.
+	// Heard is called with the epoch of the ring that a peer knows.
 	Heard(ring.Epoch)
 	Receive(from ring.NodeID, frame []byte) error
 	ReceiveChunk(from ring.NodeID, chunk []byte) error
 }
 
-// Config says what a Frontend stands on.
+// Config holds the dependencies of a Frontend.
 type Config struct {
 	Node    ring.NodeID
 	Version string
@@ -56,13 +56,13 @@ type Config struct {
 	// FindRunner hands a shard to a node whose program can run a method that this node's cannot. It
 	// reports whether there was one.
 	FindRunner func(ctx context.Context, s ring.ShardID, class, method string) bool
-	// Relay, if set, may answer a call in place of this node's host, and reports whether it does. A
-	// stream is a reference that somebody calls with.
+	// Relay, if set, may answer a call in place of this node's host, and reports whether it does.
+	// stream identifies the caller's Ref.
 	Relay  func(stream uint64, c *host.Call) bool
 	Logger *slog.Logger
 }
 
-// Frontend takes the calls and requests of all connections of a node. Its methods are safe for
+// Frontend handles the calls and requests of all connections of a node. Its methods are safe for
 // concurrent use.
 type Frontend struct {
 	cfg      Config
@@ -70,7 +70,7 @@ type Frontend struct {
 	waiting  waitQueues
 	next     [ring.MaxShards]atomic.Uint64 // the node that a shard is handed to, 0 if it is not
 	stopping atomic.Bool
-	requests chan struct{} // a place for each one that is being answered
+	requests chan struct{} // semaphore for concurrent requests
 	late     atomic.Int64  // bytes of replies that wait for room on their connections
 
 	ctx  context.Context // until Close
@@ -90,7 +90,7 @@ func New(cfg Config) *Frontend {
 	return f
 }
 
-// Close ends what still goes on in the background.
+// Close cancels the background goroutines and waits for them.
 func (f *Frontend) Close() {
 	f.mu.Lock()
 	f.closed = true
@@ -109,14 +109,14 @@ func (f *Frontend) background(fn func()) {
 	}
 }
 
-// Stop lets no call wait for an owner any more, because this node takes over no shard from now on.
+// Stop keeps calls from waiting for an owner, because this node takes over no shard from now on.
 func (f *Frontend) Stop() { f.stopping.Store(true) }
 
-// Redirect sends the callers of a shard to the node that it is being handed to. With 0 they come
-// here again.
+// Redirect sends the callers of a shard to the node that it is being handed to. A to of 0 ends the
+// redirection.
 func (f *Frontend) Redirect(s ring.ShardID, to ring.NodeID) { f.next[s].Store(uint64(to)) }
 
-// Owner returns o, which also lets the calls go on that wait for a shard when it opens.
+// Owner wraps o so that opening a shard also releases the calls that wait for it.
 func (f *Frontend) Owner(o shard.Owner) shard.Owner { return owner{o, f} }
 
 type owner struct {
@@ -127,9 +127,8 @@ type owner struct {
 // Opened implements shard.Owner.
 func (o owner) Opened(l shard.Lease) {
 	o.Owner.Opened(l)
-	o.f.background(
-		func() { o.f.waiting.empty(l.Shard()) },
-	) // it may be many calls, and the driver must go on
+	// Many calls may be waiting, and the driver must not block.
+	o.f.background(func() { o.f.waiting.empty(l.Shard()) })
 }
 
 // Handshake decides whether a peer may connect to the node me, which belongs to cluster mine or to
@@ -172,7 +171,7 @@ func (f *Frontend) Handler(c *tcp.Conn) tcp.Handler {
 	return s
 }
 
-// Local returns the node as its own client sees it. Calls between objects of one node take no
+// Local returns the node as its own client sees it. Calls between objects of one node need no
 // connection. The result implements client.Local.
 func (f *Frontend) Local() *Local { return &Local{f: f, streams: newStreams(f, nil)} }
 

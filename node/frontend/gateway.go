@@ -21,8 +21,8 @@ type Sockets interface {
 	Heard(gateway uint64)
 }
 
-// gatewayMax bounds the parts that wait for one gateway. One that reads so little is cut off. It
-// subscribes again, and then gets what it has missed.
+// gatewayMax bounds the parts that wait for one gateway. A gateway that falls further behind is
+// disconnected. It subscribes again, and then gets what it has missed.
 const gatewayMax = 256 << 20
 
 // gateway is the connection of a process that holds WebSockets.

@@ -88,7 +88,8 @@ func (s *session) sendLate() {
 	}
 }
 
-// caughtUp implements peer. A client answers that it answers no requests, which says as much.
+// caughtUp implements peer. It pings the client. The client refuses all requests, but even a
+// refusal shows that it has read everything before the ping.
 func (s *session) caughtUp() bool {
 	s.late.mu.Lock()
 	late := len(s.late.list) > 0

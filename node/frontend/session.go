@@ -29,8 +29,8 @@ func (s *session) Closed(*tcp.Conn, error) {
 	}
 }
 
-// Frame implements tcp.Handler. It runs on the connection's reading goroutine. It does not block,
-// or lets another goroutine go on reading (host.Lane).
+// Frame implements tcp.Handler. It runs on the connection's reading goroutine. It blocks only if
+// another goroutine can take over the reading (host.Lane).
 func (s *session) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 	members := s.f.cfg.Members
 	members.Heard(h.Epoch)
@@ -53,11 +53,9 @@ func (s *session) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 		s.request(h.ID, body)
 	case transport.KindGoAway, transport.KindError:
 	default:
-		c.Refuse(
-			h.ID,
-			fmt.Sprintf("frames of kind %d are not known here: this node runs version %s", h.Kind,
-				s.f.cfg.Version),
-		)
+		c.Refuse(h.ID, fmt.Sprintf(
+			"frames of kind %d are not known here: this node runs version %s",
+			h.Kind, s.f.cfg.Version))
 	}
 }
 
@@ -101,12 +99,8 @@ func (s *session) request(id uint64, body []byte) {
 	select {
 	case s.f.requests <- struct{}{}:
 	default:
-		s.respond(
-			id,
-			nil,
-			transport.Refuse(transport.CodeBusy,
-				"this node is answering too many questions; ask again"),
-		)
+		s.respond(id, nil, transport.Refuse(transport.CodeBusy,
+			"this node is answering too many questions; ask again"))
 		return
 	}
 	s.f.background(func() {

@@ -20,8 +20,8 @@ const (
 	// refusedMax bounds what one connection makes a node remember. A connection beyond it is
 	// closed, and its client sends the calls again.
 	refusedMax = 1 << 16
-	// refusedTime is for the calls of this node's objects: the calls of one generation come in one
-	// go, so none comes so long after a refusal.
+	// refusedTime is how long refusals of local calls are kept at least. The calls of one
+	// generation arrive together, so none arrives this long after a refusal.
 	refusedTime = time.Minute
 )
 
@@ -37,15 +37,15 @@ type streams struct {
 
 	mu      sync.Mutex
 	refused map[uint64]refusal // by stream
-	count   atomic.Int64       // of refused, for a look without the lock
+	count   atomic.Int64       // len(refused), readable without the lock
 	sent    uint64             // refusals that have been sent
-	askAt   int                // size of refused at which the peer is asked for what it has read
+	askAt   int                // size of refused at which the peer is pinged
 }
 
 // peer is the sender of the calls.
 type peer interface {
-	// caughtUp waits until the peer has read all that was sent so far, and all that it had sent by
-	// then is here. It may fail.
+	// caughtUp waits until the peer has read all that was sent so far, and all its earlier calls
+	// have arrived. It reports whether that succeeded.
 	caughtUp() bool
 	// full is called when the peer has more than refusedMax streams with refused calls.
 	full()
@@ -91,14 +91,11 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 		Caller:     (*actor.Principal)(c.Caller),
 	}
 	if err := object.Validate(); err != nil {
-		d.fail(
-			&actor.Error{
-				Code:    actor.CodeBadArgument,
-				Outcome: actor.DidNotRun,
-				Message: err.Error(),
-			},
-			0,
-		)
+		d.fail(&actor.Error{
+			Code:    actor.CodeBadArgument,
+			Outcome: actor.DidNotRun,
+			Message: err.Error(),
+		}, 0)
 		return
 	}
 	if b.isRefused(d) {
@@ -175,7 +172,7 @@ func (b *streams) replied(d *delivery) {
 	}
 	ask := len(b.refused) >= b.askAt
 	if ask {
-		b.askAt = refusedMax + 1 // one question at a time
+		b.askAt = refusedMax + 1 // one ping at a time
 	}
 	b.mu.Unlock()
 	if ask {
@@ -183,9 +180,10 @@ func (b *streams) replied(d *delivery) {
 	}
 }
 
-// forget drops the refusals among the first so many sent ones, if the peer has read them: it sends
-// no more calls of their generations, and those that it had sent are here. Most refusals are of
-// references that were used once; kept for ever, they would end the connection one day.
+// forget drops the refusals numbered up to sent, if the peer has read them. The peer then sends no
+// more calls of their generations, and its earlier calls have arrived. Most refusals belong to
+// references that are used only once. Without forget they would reach refusedMax and close the
+// connection.
 func (b *streams) forget(sent uint64) {
 	caughtUp := b.peer.caughtUp()
 	b.mu.Lock()
@@ -199,7 +197,7 @@ func (b *streams) forget(sent uint64) {
 	b.askAt = len(b.refused) + refusedAsk
 }
 
-// respond takes the host's result.
+// respond replies with the host's result.
 func (d *delivery) respond(res *host.Result) {
 	if res.Err != nil {
 		if needsProgram(res.Err) {
@@ -227,8 +225,8 @@ func needsProgram(err *actor.Error) bool {
 	return false
 }
 
-// findRunner has another node take the shard whose program can run the call, and sends the caller
-// there. If there is none, it replies with err.
+// findRunner hands the shard to a node whose program can run the call, and sends the caller there.
+// If there is none, it replies with err.
 func (d *delivery) findRunner(err *actor.Error) {
 	if d.stream != 0 {
 		d.streams.refuse(d) // now: later calls of the stream must not run before this one
@@ -291,9 +289,9 @@ func (d *delivery) failWithHint(err *actor.Error) {
 
 // fail replies with an error.
 //
-// That the call did not run is noted before the reply leaves: the client may send the next call of
-// its generation at once, and that must not run. A call with an idempotency key counts as one that
-// did not run if its client will send it again.
+// The refusal is recorded before the reply leaves: the client may send the next call of its
+// generation at once, and that must not run. A call with an idempotency key counts as one that did
+// not run if its client will send it again.
 func (d *delivery) fail(err *actor.Error, owner ring.NodeID) {
 	again := d.event.Idempotent != "" && err.Code != actor.CodeApp
 	if (err.Outcome == actor.DidNotRun || again) && d.stream != 0 {

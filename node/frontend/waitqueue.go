@@ -17,8 +17,8 @@ const (
 	takeoverWait = 1200 * time.Millisecond // while this node takes the shard over
 	leaderWait   = 250 * time.Millisecond  // while it knows of no leader: another node may know one
 	waitPause    = 20 * time.Millisecond   // between two checks whether waiting still makes sense
-	// So long before its deadline a call waits no more. Its caller hears that it did not run, and
-	// why. At the deadline it would have to assume that the call may have run.
+	// A call stops waiting waitSpare before its deadline, so that its caller learns that it did not
+	// run, and why. After a timeout the caller would have to assume that the call may have run.
 	waitSpare = 100 * time.Millisecond
 	waitMax   = 16384    // calls that wait on a node
 	waitBytes = 64 << 20 // and the bytes of their arguments
@@ -28,7 +28,7 @@ const (
 type waitQueue struct {
 	mu      sync.Mutex
 	calls   []*delivery
-	passing bool        // a goroutine delivers what it took from here
+	passing bool        // a goroutine is delivering dequeued calls
 	checked bool        // a timer checks the queue
 	used    atomic.Bool // calls wait here or are passed on: later calls must not overtake them
 }
@@ -45,7 +45,8 @@ type waitQueues struct {
 	bytes    atomic.Int64
 }
 
-// ownerHint is what this node knows about a shard's owner: from its replica, or else from the ring.
+// ownerHint returns what this node knows about a shard's owner: from its replica, or else from the
+// ring.
 func (f *Frontend) ownerHint(s ring.ShardID) replica.Hint {
 	h, ok := f.cfg.Owners.Hint(s.Group())
 	if r := f.cfg.Owners.Ring(); !ok && r != nil {
@@ -54,8 +55,9 @@ func (f *Frontend) ownerHint(s ring.ShardID) replica.Hint {
 	return h
 }
 
-// patience is how long a call may wait for an owner of its shard. It is 0 if the shard is served
-// here, or another node is known to serve it: then the host has the answer.
+// patience returns how long a call may wait for an owner of its shard. It is 0 if the shard is
+// served here, or another node is known to serve it: then the host runs or refuses the call at
+// once.
 func (f *Frontend) patience(s ring.ShardID) time.Duration {
 	if f.stopping.Load() || f.cfg.Host.Owns(s) {
 		return 0
@@ -119,7 +121,7 @@ func (w *waitQueues) pass(d *delivery, lane *host.Lane) {
 	w.host.Deliver(d.shard, &d.event)
 }
 
-// check empties the queue again and again while calls wait.
+// check calls empty every waitPause while calls wait.
 func (w *waitQueues) check(s ring.ShardID) {
 	w.empty(s)
 	q := &w.shards[s]
@@ -135,15 +137,15 @@ func (w *waitQueues) check(s ring.ShardID) {
 // empty delivers the calls that need not wait any more, and refuses those that have waited for too
 // long.
 //
-// No lock is held meanwhile. The answer to a call may make its client send the next one, to this
-// very queue: that would wait for the lock for ever. What arrives meanwhile queues up behind, so it
-// overtakes nothing, and is taken in the next round.
+// The lock is released during delivery. A reply may make the client send its next call to this same
+// queue, which would deadlock. Calls that arrive meanwhile are queued for the next round, so they
+// overtake nothing.
 func (w *waitQueues) empty(s ring.ShardID) {
 	q := &w.shards[s]
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.passing {
-		return // the goroutine that does it looks again before it ends
+		return // the delivering goroutine checks the queue again before it returns
 	}
 	for {
 		now, over := time.Now(), w.patience(s) == 0
@@ -171,7 +173,7 @@ func (w *waitQueues) empty(s ring.ShardID) {
 	}
 }
 
-// release ends the wait of one call. over: its shard is served, here or elsewhere.
+// release ends the wait of one call. over means that its shard is served, here or elsewhere.
 func (w *waitQueues) release(d *delivery, over bool) {
 	w.count.Add(-1)
 	w.bytes.Add(-int64(len(d.event.Arg)))
