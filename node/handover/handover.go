@@ -38,11 +38,11 @@ type Host interface {
 	DrainShard(s ring.ShardID, calls int)
 	Resume(ring.ShardID)
 	CutShard(ring.ShardID)
-	// StateVersions are the highest ones that are stored in a shard of this node, by class.
+	// StateVersions returns the highest state versions stored in a shard of this node, by class.
 	StateVersions(ring.ShardID) map[string]int
 }
 
-// Config says what a Handover stands on.
+// Config holds the dependencies and settings of a Handover.
 type Config struct {
 	Node         ring.NodeID
 	Ring         func() *ring.Ring // the newest one, nil if there is none yet
@@ -66,7 +66,7 @@ type Handover struct {
 	mu      sync.Mutex
 	moving  map[ring.ShardID]bool
 	returns map[ring.ShardID]*move.Return
-	given   map[ring.ShardID]time.Duration // when a shard went last because of a call
+	given   map[ring.ShardID]time.Duration // when a shard last moved because of a call
 }
 
 // New returns the Handover of a node.
@@ -79,7 +79,7 @@ func New(cfg Config) *Handover {
 
 func (h *Handover) now() time.Duration { return time.Since(h.began) }
 
-// begin claims a shard for one move. It returns false if the shard moves already.
+// begin claims a shard for one move. It returns false if the shard is already moving.
 func (h *Handover) begin(s ring.ShardID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -103,7 +103,7 @@ func (h *Handover) Moving(s ring.ShardID) bool {
 	return h.moving[s]
 }
 
-// Groups are those of the shards that are being handed over, in ascending order.
+// Groups returns the groups of the shards that are being handed over, in ascending order.
 func (h *Handover) Groups() (out []ring.GroupID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -132,7 +132,7 @@ var (
 type successorFunc func() (to ring.NodeID, hope bool)
 
 // move hands one shard over as m decides. Callers notice a pause at most. After an error the shard
-// is still this node's, or nobody's until an election.
+// is still this node's, or has no owner until an election.
 func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 	successor successorFunc) error {
 	if !h.begin(s) {
@@ -178,7 +178,7 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 }
 
 // pass gives a quiet shard to another node, and sends its callers there from now on. If that node
-// does not take the shard, this one goes on with it.
+// does not take the shard, this one resumes it.
 func (h *Handover) pass(ctx context.Context, s ring.ShardID, to ring.NodeID) error {
 	h.cfg.Redirect(s, to)
 	defer h.cfg.Redirect(s, 0)
@@ -217,7 +217,7 @@ func (h *Handover) able(ctx context.Context, g ring.GroupID, to ring.NodeID) boo
 	return err == nil && slices.Contains(able, to)
 }
 
-// Successor is the first node in the group's order that could lead it now, 0 if there is none.
+// Successor returns the first node in the group's order that could lead it now, 0 if there is none.
 // Nodes whose program does not suit the shard come last.
 func (h *Handover) Successor(ctx context.Context, g ring.GroupID) ring.NodeID {
 	if s, ok := g.Shard(); ok {
@@ -228,12 +228,14 @@ func (h *Handover) Successor(ctx context.Context, g ring.GroupID) ring.NodeID {
 	return h.successor(ctx, g, func(ring.NodeID) bool { return true })
 }
 
-// suited is the first node in a shard's order that could lead it now and whose program suits it.
+// suited returns the first node in a shard's order that could lead it now and whose program suits
+// it.
 func (h *Handover) suited(ctx context.Context, s ring.ShardID) ring.NodeID {
 	return h.successor(ctx, s.Group(), func(to ring.NodeID) bool { return h.mayTake(ctx, s, to) })
 }
 
-// successor is the first node in the group's order that could lead it now and for which ok is true.
+// successor returns the first node in the group's order that could lead it now and for which ok is
+// true.
 func (h *Handover) successor(ctx context.Context, g ring.GroupID,
 	ok func(ring.NodeID) bool) ring.NodeID {
 	r := h.cfg.Ring()
@@ -254,8 +256,8 @@ func (h *Handover) successor(ctx context.Context, g ring.GroupID,
 }
 
 // Move hands one shard that this node owns to another node. It waits for events that take long,
-// until ctx ends or move.Patience is over. to 0 is Successor. It returns the node that the shard
-// was for.
+// until ctx ends or move.Patience is over. If to is 0, Successor chooses the target. Move returns
+// the target.
 func (h *Handover) Move(ctx context.Context, s ring.ShardID, to ring.NodeID) (ring.NodeID, error) {
 	if !h.owns(s.Group()) {
 		return 0, fmt.Errorf("node %s does not own shard %d: ask its owner", h.cfg.Node, s)
@@ -266,9 +268,7 @@ func (h *Handover) Move(ctx context.Context, s ring.ShardID, to ring.NodeID) (ri
 	if to == 0 || !h.able(ctx, s.Group(), to) {
 		return 0, fmt.Errorf(
 			"shard %d cannot be handed to node %s: want a replica that is filled and answers",
-			s,
-			to,
-		)
+			s, to)
 	}
 	err := h.move(ctx, s, move.Begin(h.now()), func() (ring.NodeID, bool) {
 		if h.able(ctx, s.Group(), to) {

@@ -14,20 +14,20 @@ import (
 )
 
 const (
-	askTime    = time.Second     // for the answer of a node
+	askTime    = time.Second     // timeout of a request for a node's build
 	callerTime = 5 * time.Second // how long callers wait for a node that can run their calls
 	callerRest = 2 * time.Second // before a shard goes to another program again because of a call
 
-	// programTime is how long the answer of a node counts. It is less than a node needs to stop and
-	// to start again: otherwise the first calls of a new method would fail, because others take the
-	// node's program for the old one.
+	// programTime is how long a node's build is cached. It must be shorter than a restart.
+	// Otherwise the cache would still hold the old build, and the first calls of a new method would
+	// fail.
 	programTime = 200 * time.Millisecond
 )
 
 // askFunc asks another node.
 type askFunc func(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error)
 
-// programs knows what the programs of other nodes can do.
+// programs caches the builds of other nodes.
 type programs struct {
 	ask askFunc
 
@@ -38,7 +38,7 @@ type programs struct {
 type program struct {
 	turn  chan struct{} // holds a value while a goroutine uses the fields below
 	build *build.Build  // nil if the node does not say
-	until time.Time     // for how long that counts
+	until time.Time     // when the cached build expires
 }
 
 func (p *programs) program(id ring.NodeID) *program {
@@ -52,8 +52,8 @@ func (p *programs) program(id ring.NodeID) *program {
 	return k
 }
 
-// of returns the build of a node, nil if the node does not say. However many callers want to know,
-// the node is asked once.
+// of returns the build of a node, nil if the node does not say. Concurrent callers share one
+// request.
 func (p *programs) of(ctx context.Context, id ring.NodeID) *build.Build {
 	k := p.program(id)
 	select {
@@ -66,7 +66,7 @@ func (p *programs) of(ctx context.Context, id ring.NodeID) *build.Build {
 	if began.Before(k.until) {
 		return k.build
 	}
-	// The answer is for later callers too, so the end of ctx must not make it a refusal.
+	// The result is cached for other callers, so cancelling ctx must not fail the request.
 	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTime)
 	defer cancel()
 	var b build.Build
@@ -94,8 +94,8 @@ func (h *Handover) tooOld(s ring.ShardID) bool {
 // It reports whether the shard has gone, so that the caller finds another owner.
 //
 // Two programs may each have a method that the other lacks. Callers of both make the shard go back
-// and forth. So that it is served in between, a node gives it away once in callerRest, and callers
-// wait for that.
+// and forth. So that it is served in between, a node gives it away at most once per callerRest, and
+// callers wait for that.
 func (h *Handover) GiveToRunner(ctx context.Context, s ring.ShardID, class, method string) bool {
 	ctx, cancel := context.WithTimeout(ctx, callerTime)
 	defer cancel()

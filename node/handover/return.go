@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	returnMoves = 4 // shards that move at a time, but for those that wait for long events
+	returnMoves = 4 // concurrent moves, not counting those that wait for long events
 
-	// Between two looks: while the ring prefers shards of this node elsewhere, and otherwise.
+	// Intervals between checks: while the ring prefers shards of this node elsewhere, and
+	// otherwise.
 	returnPause = 250 * time.Millisecond
 	returnRest  = time.Second
 )
@@ -35,7 +36,7 @@ func (h *Handover) FollowRing(old, r *ring.Ring) {
 	}
 }
 
-// returnOf is what decides about a shard. The caller holds the lock.
+// returnOf returns a shard's move.Return, creating it if needed. The caller holds the lock.
 func (h *Handover) returnOf(s ring.ShardID) *move.Return {
 	r := h.returns[s]
 	if r == nil {
@@ -98,9 +99,9 @@ func (h *Handover) leaves(r *ring.Ring) bool {
 	return me.State == ring.Leaving
 }
 
-// passSystem hands the system shard over if the ring wants it without this node. That is so when
-// the node leaves, or when fewer voters are enough and its replica was to go before it became the
-// leader.
+// passSystem hands the system shard over if the ring removes this node's replica of it. That is so
+// when the node leaves, or when fewer voters are enough and its replica was marked as outgoing
+// before it became the leader.
 func (h *Handover) passSystem(ctx context.Context, r *ring.Ring) {
 	me, _ := r.Member(h.cfg.Node)
 	a, _ := r.Group(ring.SystemGroup)
@@ -116,12 +117,12 @@ func (h *Handover) passSystem(ctx context.Context, r *ring.Ring) {
 	}
 }
 
-// due returns the shards that go now. some says that the ring prefers a shard of this node
+// due returns the shards to move now. some says that the ring prefers a shard of this node
 // elsewhere, whether it is due or not.
 //
 // A shard whose replica is to leave its group does not wait until it is due, and neither does any
-// shard of a node that leaves. A shard may come back while the network comes and goes; if it waited
-// each time, the node would need minutes to leave.
+// shard of a node that leaves. A shard may come back on a flapping network; if it waited each time,
+// the node would need minutes to leave.
 func (h *Handover) due(ctx context.Context, r *ring.Ring) (out []ring.ShardID, some bool) {
 	leaves := h.leaves(r)
 	for i := range r.Shards() {
@@ -150,8 +151,8 @@ func (h *Handover) isDue(s ring.ShardID, able bool) bool {
 }
 
 // preferred reports whether this node owns a shard that the ring prefers elsewhere, and the node
-// that can take it now, 0 if there is none. A replica that is to leave its group takes any voter
-// for the preferred node. A node whose program is too old for the shard takes one whose is not.
+// that can take it now, 0 if there is none. A replica that is to leave its group falls back to any
+// voter. If this node's program is too old for the shard, it chooses a node whose program suits it.
 func (h *Handover) preferred(ctx context.Context, r *ring.Ring,
 	s ring.ShardID) (to ring.NodeID, elsewhere bool) {
 	if !h.owns(s.Group()) {

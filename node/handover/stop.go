@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// Shards that move at a time, but for those that wait for long events.
+	// stopMoves bounds the concurrent moves, not counting those that wait for long events.
 	stopMoves = 16
-	stopPause = 20 * time.Millisecond // before what was not taken is handed over again
+	stopPause = 20 * time.Millisecond // before failed hand-overs are retried
 )
 
 // places bounds how many shards move at a time. A move that waits for long events gives its place
@@ -75,7 +75,7 @@ func (h *Handover) Stop(ctx context.Context) error {
 	}
 }
 
-// leave hands one group over, by a node that stops at limit.
+// leave hands one group over for a node that stops at limit.
 func (h *Handover) leave(ctx context.Context, g ring.GroupID, limit time.Duration) error {
 	successor := func() (ring.NodeID, bool) {
 		to := h.Successor(ctx, g)
