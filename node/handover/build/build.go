@@ -12,7 +12,7 @@ const Request = "build"
 
 // Build is what a node's program can do. It travels between nodes as msgpack.
 type Build struct {
-	Program string  `msgpack:"program"` // for people: which program it is
+	Program string  `msgpack:"program"` // the program's version, for display
 	Classes []Class `msgpack:"classes"` // sorted by name
 }
 
@@ -64,7 +64,7 @@ func (b *Build) lacks(other *Build) bool {
 	})
 }
 
-// missing returns those of want that are not in have.
+// missing returns the elements of want that are not in have.
 func missing(have, want []string) (out []string) {
 	for _, m := range want {
 		if !slices.Contains(have, m) {

@@ -8,16 +8,16 @@ import (
 // Difference is a class in which the programs of a cluster differ.
 type Difference struct {
 	Class string      `json:"class" msgpack:"class"`
-	Nodes []NodeClass `json:"nodes" msgpack:"nodes"` // all that say what they can do
+	Nodes []NodeClass `json:"nodes" msgpack:"nodes"` // all nodes that report their build
 }
 
 // NodeClass is what one node's program has of a class.
 type NodeClass struct {
 	Node string `json:"node" msgpack:"node"`
-	// It does not have the class.
+	// Missing means that the program lacks the class.
 	Missing bool `json:"missing,omitempty" msgpack:"missing,omitempty"`
 	State   int  `json:"state_version" msgpack:"state_version"` // 0: none
-	// Methods that another node's has.
+	// Lacks lists the methods that this program lacks and another node's has.
 	Lacks []string `json:"lacks,omitempty" msgpack:"lacks,omitempty"`
 }
 

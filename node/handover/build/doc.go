@@ -4,15 +4,16 @@
 //
 // The rules:
 //
-//  1. A shard goes to no program that has a lower state version, see actor.StateVersion, than the shard's
-//     objects have stored. That program would refuse them.
-//  2. A shard goes back to no older program: one that lacks a class, a method or a state version that the
-//     owner's has, while the owner's lacks nothing. So an update moves each object once, forward.
+//  1. A shard never goes to a program with a lower state version (see actor.StateVersion) than
+//     its objects have stored. That program would refuse them.
+//  2. A shard never goes back to an older program: one that lacks a class, a method or a state
+//     version that the owner's has, while the owner's lacks nothing. So an update moves each
+//     object once, forward.
 //  3. If the owner's program cannot run a call, but another replica's can, the shard goes there.
 //
-// A node that stops or leaves breaks rules 1 and 2 if nobody else can take its shards: then their
+// A node that stops or leaves breaks rules 1 and 2 if no other node can take its shards: then their
 // objects wait for a node with a newer program.
 //
-// Nodes of earlier versions do not say what they can do. Rule 1 takes them for programs without
-// state versions, rule 2 for equals, and rule 3 does not use them.
+// Nodes of earlier versions do not report their build. Rule 1 treats them as programs without state
+// versions, rule 2 treats them as equal to the owner's, and rule 3 ignores them.
 package build
