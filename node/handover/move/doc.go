@@ -1,11 +1,11 @@
 // Package move decides when a shard goes to another node: when its owner pauses it, hands it over,
-// goes on with it after all, or cancels what still runs.
+// resumes it, or cancels what still runs.
 //
 // A Move is the hand-over of one shard. It is pure: the caller says what time it is and what it
-// sees (Facts), and does what Step returns (Action). Every planned move is one: a node stops or
+// sees (Facts), and does what Step returns (Action). Every planned move uses it: a node stops or
 // leaves, a shard goes back to the node that the ring prefers, the ring changes. The protocol:
 //
-//  1. The owner serves the shard until no long event is left, that is none that has been running
+//  1. The owner serves the shard until no long event is left. An event is long if it has run
 //     for more than Long.
 //  2. It pauses the shard: new events wait in their mailboxes. Calls that a running event waits for
 //     are let in.
@@ -16,7 +16,7 @@
 //     events follow one another, rule 1 would never pause the shard. So in the second half of the
 //     time only an event that ran before counts as long, and the pause lasts until the limit. An
 //     event that is shorter than that half is then never cancelled, but callers wait longer.
-//  6. A move of a node that goes on cancels nothing: it is dropped after Patience.
+//  6. If the node is not stopping, a move cancels nothing: it is dropped after Patience.
 //
 // To drive a Move, call Step at once, again at the time that it returned, and whenever Facts change
 // in between:
@@ -37,9 +37,8 @@
 //
 // Facts.Paused and Facts.Quiet are tenure.Tenure's Draining and Quiet.
 //
-// Rule 2 is what earlier versions broke: they refused every call while a shard was paused. An event
-// that had called an object of the same shard, or of another one that was paused too, then waited
-// for the end of the pause, and the pause for the end of the event, until both were cut off. With
-// the build tag "mutant", host.Mutant.RefusesAwaited brings that back. A simulation in which
-// objects call each other must notice: hand-overs fail, or events are cancelled that were short.
+// Rule 2 must admit awaited calls. Otherwise an event that calls an object of a paused shard waits
+// for the pause to end, while the pause waits for the event, until both time out. With the build
+// tag "mutant", host.Mutant.RefusesAwaited refuses these calls. A simulation in which objects call
+// each other must notice: hand-overs fail, or short events are cancelled.
 package move

@@ -7,32 +7,32 @@ const (
 	// Long is how long an event may have been running when its shard is paused. A longer one is
 	// unlikely to end within Pause.
 	Long = 100 * time.Millisecond
-	// Pause is how long a shard accepts no new events at most. Callers notice no more than that of
-	// a hand-over.
+	// Pause is the longest time that a shard accepts no new events, except in the second half of a
+	// stop. It bounds the delay that callers see.
 	Pause = 250 * time.Millisecond
-	// Rest is how long a shard is served after a pause that came to nothing.
+	// Rest is how long a shard is served after a pause that did not lead to a hand-over.
 	Rest = time.Second
-	// Patience is how long a move is tried that no stop forces.
+	// Patience is how long a move is retried if the node is not stopping.
 	Patience = 10 * time.Minute
 
-	look = 20 * time.Millisecond // until the next look for a node that can take the shard
-	most = 250                   // is enough for Calls, and fits a byte
+	look = 20 * time.Millisecond // between two checks for a node that can take the shard
+	most = 250                   // upper bound of Calls; fits in a byte
 )
 
-// Facts are what a Move is told of its shard.
+// Facts describe the current state of a Move's shard.
 type Facts struct {
 	Able   bool // another node can take the shard now
-	Hope   bool // if not: the shard shall go all the same, and a node may be able to take it soon
+	Hope   bool // if not: the shard should still move, and a node may be able to take it soon
 	Paused bool // the shard accepts no new events
-	Quiet  bool // nothing of it runs, and all that it wrote and replied is safe
+	Quiet  bool // no event runs, and all its writes and replies are safe
 }
 
-// Action is what a Move wants done.
+// Action is a step that the caller performs for a Move.
 type Action uint8
 
 const (
 	Wait     Action = iota // nothing
-	Drain                  // pause the shard once no long event runs there, see Move.Calls; every Long
+	Drain                  // pause once no long event runs (see Move.Calls); repeats every Long
 	DrainNow               // pause the shard, whatever runs
 	Resume                 // accept events again
 	Pass                   // hand the shard over; ends the move
@@ -45,10 +45,10 @@ func (a Action) String() string {
 }
 
 // Move is the hand-over of one shard. All times count from a moment that the caller chooses, on a
-// clock that is never set.
+// monotonic clock.
 type Move struct {
 	limit  time.Duration
-	stop   bool          // at the limit what runs is cancelled
+	stop   bool          // cancel running events at the limit
 	half   time.Duration // of a stop: from then on a pause lasts until the limit
 	old    int           // Calls from then on
 	calls  int
@@ -57,7 +57,7 @@ type Move struct {
 	until  time.Duration // end of the pause
 }
 
-// Begin begins a move by a node that goes on. It cancels nothing.
+// Begin begins a move by a node that keeps running. It cancels nothing.
 func Begin(now time.Duration) Move { return Move{limit: now + Patience} }
 
 // Stop begins a move by a node that stops at limit, which is the same for all its shards.
@@ -67,8 +67,8 @@ func Stop(now, limit time.Duration) Move {
 		old: min(max(1, int(half/Long)*3/4), most)}
 }
 
-// Calls goes with Drain. An event is long if more than so many calls of Drain have found it in
-// progress.
+// Calls returns the parameter of the Drain action: an event is long once more than this many Drain
+// actions have found it running.
 func (m *Move) Calls() int { return m.calls }
 
 // Step returns what to do now, and when to call Step again if the facts do not change before.
@@ -78,8 +78,8 @@ func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration)
 	}
 	m.paused = f.Paused
 	late := m.stop && now >= m.half
-	last := m.stop &&
-		now >= m.limit-Pause // events that are short still end by themselves before the limit
+	// A last pause lets short events end by themselves before the limit.
+	last := m.stop && now >= m.limit-Pause
 	m.calls = 1
 	if late {
 		m.calls = m.old
@@ -111,7 +111,7 @@ func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration)
 	return Drain, m.sooner(now, m.next)
 }
 
-// sooner is t, or the next moment before it at which the decision changes.
+// sooner returns t, or the next moment before it at which the decision changes.
 func (m *Move) sooner(now, t time.Duration) time.Duration {
 	if last := m.limit - Pause; m.stop && now < m.half {
 		return min(t, m.half)

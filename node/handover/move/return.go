@@ -4,25 +4,24 @@ import "time"
 
 // The times of shards that go back to the nodes that the ring prefers.
 const (
-	readyTime  = 3 * time.Second  // for which the preferred node must have been able to take it
-	holdFirst  = 30 * time.Second // the shard does not go back again before; doubled each time
+	readyTime  = 3 * time.Second  // how long the preferred node must have been able to take it
+	holdFirst  = 30 * time.Second // minimum time between two returns; doubles each time
 	holdMost   = 8 * time.Minute
-	holdForget = 10 * time.Minute // without a return, and the next hold is holdFirst again
+	holdForget = 10 * time.Minute // this long without a return resets the hold to holdFirst
 )
 
-// Return decides when a shard goes back to the node that the ring prefers. A node whose network
-// comes and goes would else get its shards back, and lose them, again and again. The zero value is
-// ready to use.
+// Return decides when a shard goes back to the node that the ring prefers. Without its delays, a
+// node on a flapping network would keep gaining and losing shards. The zero value is ready to use.
 type Return struct {
 	preferred bool // see Prefer
 	able      bool
 	since     time.Duration // since when the preferred node has been able to take the shard
 	last      time.Duration // when the shard went back last
-	hold      time.Duration // for how long it does not go again after that; 0: it never went
+	hold      time.Duration // minimum time from last to the next return; 0: no return yet
 }
 
-// Prefer notes that a newer ring prefers another node than the one before it. The shard goes there
-// as soon as that node is able: the planner of rings has waited already.
+// Prefer notes that a newer ring prefers a different node. The shard goes there as soon as that
+// node is able: the planner of rings has waited already.
 func (r *Return) Prefer() { r.preferred = true }
 
 // Due reports whether the shard goes back now, which then counts as done. able says that the
