@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	maxObject = 64 << 20 // bytes of keys and values that are copied of an object
+	maxObject = 64 << 20 // size limit of a copied object: bytes of keys and values
 	fetchTime = 30 * time.Second
-	askTime   = 5 * time.Second // how long a question is repeated that nobody answers
+	askTime   = 5 * time.Second // how long a failing request is retried
 	askPause  = 100 * time.Millisecond
 )
 
-// never is when the alarm of a copied object is due that must not fire. The object still sees the
-// time for which it was set.
+// never is the due time of a copied alarm that must not fire. The object still sees the time for
+// which it was set.
 var never = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC).UnixMilli()
 
 // Fetch implements host.Fetch. It asks the cluster as `export` does, so nothing is activated or
@@ -49,8 +49,8 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 	return nil
 }
 
-// read returns all that is stored of an object, as it was at one moment. A large object comes in
-// several answers, between which it may change. It is read until two readings are equal.
+// read returns a consistent copy of an object. A large object takes several responses and may
+// change between them, so it is read until two reads are equal.
 func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error) {
 	q := admin.ExportRequest{Class: id.Class, Key: id.Key}
 	body, err := msgpack.Marshal(admin.WhereRequest{Class: id.Class, Key: id.Key})
@@ -118,8 +118,8 @@ func (o *Overlay) readOnce(ctx context.Context,
 	return parts, answers, [sha256.Size]byte(hash.Sum(nil)), nil
 }
 
-// ask asks any node of the cluster, and again for a while, because nodes may be starting and shards
-// may be moving.
+// ask sends a request to any node of the cluster. It retries for a while, because nodes may be
+// starting and shards may be moving.
 func (o *Overlay) ask(ctx context.Context, name string, body []byte) ([]byte, error) {
 	for began := time.Now(); ; {
 		answer, err := o.client.Request(ctx, "", name, body)

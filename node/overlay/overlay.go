@@ -24,12 +24,12 @@ type Config struct {
 // dialTime is how long the cluster may take to answer when the node starts.
 const dialTime = 5 * time.Second
 
-// Overlay knows a cluster. Its methods are safe for concurrent use.
+// Overlay is a session's client of the cluster. Its methods are safe for concurrent use.
 type Overlay struct {
 	cfg    Config
 	has    func(class string) bool // whether this node has a class
 	client *client.Client
-	limit  int // bytes that are copied of an object
+	limit  int // size limit of a copied object, in bytes
 
 	mu    sync.Mutex
 	lines map[lineKey]*line
@@ -49,8 +49,8 @@ func New(cfg Config, has func(class string) bool, opts *client.Options) (*Overla
 		lines: map[lineKey]*line{}}, nil
 }
 
-// Close ends the connections. Calls that are on their way to the cluster may have run. A nil
-// Overlay has none.
+// Close ends the connections. Calls that are on their way to the cluster may have run. Close does
+// nothing on a nil Overlay.
 func (o *Overlay) Close() {
 	if o != nil {
 		o.client.Close()

@@ -13,7 +13,7 @@ import (
 // line keeps the order of the calls that one reference makes to one object.
 type line struct {
 	ref  actor.Ref
-	open int // calls that are not answered; the line goes with the last one
+	open int // pending calls; the line is deleted at 0
 }
 
 type lineKey struct {
@@ -24,8 +24,8 @@ type lineKey struct {
 // Relay sends a call to the cluster if its class is live. If the class is unknown here, Relay
 // refuses the call. It reports whether it has done either. It does not block.
 //
-// The objects that wait for the call are not named to the cluster: there, their names belong to
-// other objects, which do not wait.
+// The chain of waiting objects is not sent. In the cluster, the same names belong to other objects,
+// which are not waiting.
 func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 	if !o.live(c.Object.Class) {
 		if o.has(c.Object.Class) {
@@ -84,7 +84,8 @@ func (o *Overlay) start(ctx context.Context, k lineKey, method string, arg any,
 	}
 }
 
-// respond answers with what the cluster has. Its tokens say nothing about this node's shards.
+// respond passes on the cluster's reply. It clears the epoch and token, which mean nothing for this
+// node's shards.
 func respond(c *host.Call, enc actor.Encoding, b []byte, err error) {
 	if err != nil {
 		e, ok := errors.AsType[*actor.Error](err)
