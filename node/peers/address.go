@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Address is where a node most likely listens, "" if nobody has said.
+// Address returns a node's most likely address, or "" if none is known.
 func (p *Peers) Address(id ring.NodeID) string {
 	if all := p.addresses(id); len(all) > 0 {
 		return all[0]
@@ -18,10 +18,10 @@ func (p *Peers) Address(id ring.NodeID) string {
 	return ""
 }
 
-// addresses are where a node may listen, the likeliest first: where Moved found it, where the ring
-// has it, where gossip has it, where it was when the cluster formed. The ring comes before gossip
-// because anybody can gossip. The sources differ while a node that has moved is known at its new
-// address to one of them alone.
+// addresses returns a node's possible addresses, the likeliest first: from Moved, from the ring,
+// from gossip, and failing those, from the founding proposal. The ring comes before gossip because
+// gossip is less trusted. The sources differ until all have learned the new address of a node that
+// moved.
 func (p *Peers) addresses(id ring.NodeID) (all []string) {
 	add := func(a string) {
 		if a != "" && !slices.Contains(all, a) {
@@ -52,8 +52,8 @@ func (p *Peers) addresses(id ring.NodeID) (all []string) {
 	return all
 }
 
-// FollowRing ends the connections to members that a newer ring has at another address. Nobody may
-// be left at the old one to end them.
+// FollowRing ends the connections to members that a newer ring has at another address. The machine
+// at the old address may be gone, and would never close them.
 func (p *Peers) FollowRing(old, r *ring.Ring) {
 	if old == nil {
 		return
@@ -72,14 +72,14 @@ func (p *Peers) FollowRing(old, r *ring.Ring) {
 // How long Moved waits for an answer.
 const (
 	newAddressTime = time.Second
-	// A copy of the data directory would have the node answer at its old address, too.
+	// If the new process runs on a copied data directory, the old address answers too.
 	oldAddressTime = 300 * time.Millisecond
 )
 
-// Moved looks for a node that gossip has heard at another address. If the node answers there, and
-// nobody does where the ring has it, the links go there at once. The ring cannot tell the new
-// address while the nodes that have moved are needed for a majority, and a connection to a machine
-// that is gone ends only after ten seconds.
+// Moved probes a node that gossip reports at a new address. If the node answers there and not at
+// its address in the ring, the links switch at once. The ring cannot record the new address while
+// the nodes that have moved are needed for a majority, and a connection to a machine that is gone
+// ends only after ten seconds.
 func (p *Peers) Moved(node ring.NodeID, addr string) {
 	r := p.cfg.Members.Ring()
 	p.mu.Lock()

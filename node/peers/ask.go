@@ -11,27 +11,27 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// AskTime limits one question to another node.
+// AskTime is the timeout of one request to another node.
 const AskTime = 2 * time.Second
 
-// AskAt asks the node that listens at addr. want 0 is whichever node that is.
+// AskAt sends a request to the node at addr. If want is 0, any node there is accepted.
 func (p *Peers) AskAt(ctx context.Context, addr string, want ring.NodeID, name string,
 	body []byte) ([]byte, error) {
 	return p.ask(ctx, []string{addr}, want, name, body, dialOnce)
 }
 
-// Ask asks a node, which is looked for at each of its addresses.
+// Ask sends a request to a node. It tries each of the node's addresses until one connects.
 func (p *Peers) Ask(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error) {
 	return p.ask(ctx, p.addresses(id), id, name, body, dialOnce)
 }
 
-// AskOften is Ask, but the connection stays open for the next question.
+// AskOften is Ask, but the connection stays open for the next request.
 func (p *Peers) AskOften(ctx context.Context, id ring.NodeID, name string,
 	body []byte) ([]byte, error) {
 	return p.ask(ctx, p.addresses(id), id, name, body, p.often.Get)
 }
 
-// dialOnce is tcp.Pool.Get for a connection that nobody else uses.
+// dialOnce is like tcp.Pool.Get, but the connection is closed after one request.
 func dialOnce(ctx context.Context, addr string, hello transport.Hello,
 	opts tcp.DialOptions) (*tcp.Conn, func(failed bool), error) {
 	c, err := tcp.Dial(ctx, addr, hello, opts)
@@ -56,7 +56,7 @@ func (p *Peers) ask(ctx context.Context, addrs []string, id ring.NodeID, name st
 		began := time.Now()
 		resp, err := c.Roundtrip(ctx, transport.Request{Name: name, Body: body,
 			Caller: (*transport.Principal)(actor.CallerOf(ctx))})
-		// If the asker gave up early, the connection may be good, and the next question needs it.
+		// If the caller gave up early, the connection may be healthy: keep it for the next request.
 		early := asker.Err() != nil && time.Since(began) < AskTime/2
 		done(err != nil && !early)
 		if err == nil {

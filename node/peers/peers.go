@@ -18,7 +18,7 @@ import (
 // DefaultSnapshotRate is the default of Config.SnapshotRate.
 const DefaultSnapshotRate = 64 << 20
 
-// Config says which node this is, and from whom it hears about the others.
+// Config identifies this node and its source of membership information.
 type Config struct {
 	Node    ring.NodeID
 	Boot    ring.BootID
@@ -53,13 +53,13 @@ type Peers struct {
 	wg   sync.WaitGroup
 
 	often     tcp.Pool      // for AskOften
-	snapshots chan struct{} // a place for each one that is being sent
+	snapshots chan struct{} // semaphore for outgoing snapshots
 	rate      *throttle     // of all snapshots together
 	sent      atomic.Uint64 // bytes of snapshots
 
 	mu      sync.Mutex
 	links   map[linkKey]*tcp.Link
-	probing map[ring.NodeID]bool   // Moved looks for them
+	probing map[ring.NodeID]bool   // nodes that Moved is probing
 	found   map[ring.NodeID]string // where Moved found them, which the ring does not know yet
 }
 
@@ -81,7 +81,7 @@ func New(cfg Config) *Peers {
 	}
 }
 
-// Close closes all links and waits for what uses them.
+// Close closes all links and waits for the goroutines that use them.
 func (p *Peers) Close() {
 	p.stop()
 	p.mu.Lock()
@@ -95,7 +95,8 @@ func (p *Peers) Close() {
 	p.wg.Wait()
 }
 
-// link is the link to a node for a purpose, made at its first use; nil after Close.
+// link returns the link to a node for a purpose, creating it on first use. It returns nil after
+// Close.
 func (p *Peers) link(to ring.NodeID, purpose transport.Purpose) *tcp.Link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -123,7 +124,7 @@ func (p *Peers) link(to ring.NodeID, purpose transport.Purpose) *tcp.Link {
 	return l
 }
 
-// inTurn returns a function that gives one address at each call, the first one first.
+// inTurn returns a function that cycles through the addresses, starting with the first.
 func inTurn(all func() []string) func() string {
 	turn := 0
 	return func() string {
@@ -136,7 +137,8 @@ func inTurn(all func() []string) func() string {
 	}
 }
 
-// Reconnect has the broken links to a node try again now, because the node has just been heard.
+// Reconnect retries the broken links to a node at once. Call it when the node has shown that it is
+// alive.
 func (p *Peers) Reconnect(node ring.NodeID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -148,8 +150,8 @@ func (p *Peers) Reconnect(node ring.NodeID) {
 }
 
 // renew drops the links to a node that are not connected to addr; the next use makes new ones.
-// Without this a link that is just trying another address would go on with that for two seconds.
-// The caller holds the lock.
+// Without this a link that is dialling another address would keep trying for two seconds. The
+// caller holds the lock.
 func (p *Peers) renew(node ring.NodeID, addr string) {
 	for k, l := range p.links {
 		if c := l.Conn(); k.node == node && (c == nil || c.RemoteAddr().String() != addr) {

@@ -14,8 +14,8 @@ type bucket struct {
 	at    time.Duration
 }
 
-// take lets n bytes pass and returns how long to wait before they go. They may bring the bucket
-// into debt: so the next caller waits for them.
+// take lets n bytes pass and returns how long to wait before they go. The bucket may go into debt,
+// which delays the next caller.
 func (b *bucket) take(now time.Duration, n int) (wait time.Duration) {
 	b.level = min(b.burst, b.level+b.rate*(now-b.at).Seconds())
 	b.at = now

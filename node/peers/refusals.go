@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	sendersMax  = 256         // that are counted
+	sendersMax  = 256         // senders that are tracked
 	refusedLogs = time.Minute // between two log lines about one sender
 )
 
@@ -23,8 +23,8 @@ const (
 // concurrent use.
 type Refusals struct {
 	Logger *slog.Logger
-	// Keep stores the record that names the senders of what cannot be true, for a verification when
-	// the node does not run. It may wait for the disk. nil: there is no record.
+	// Keep stores the record of nodes that sent impossible messages, for offline verification. It
+	// may block on the disk. If it is nil, no record is stored.
 	Keep func(record []byte) error
 
 	mu      sync.Mutex
@@ -37,7 +37,7 @@ type Refusals struct {
 // RecordRefused is the name of the record in the data directory.
 const RecordRefused = "refused"
 
-// Wrong says how many messages of a node another one refused, because they cannot be true.
+// Wrong counts the impossible messages that one node sent.
 type Wrong struct {
 	From    ring.NodeID `msgpack:"from"`
 	Refused uint64      `msgpack:"refused"`
@@ -49,7 +49,7 @@ func DecodeWrong(b []byte) (out []Wrong, err error) {
 	return out, err
 }
 
-// Resume takes over the record of the node's earlier processes. Call it first.
+// Resume loads the record of the node's earlier processes. Call it first.
 func (r *Refusals) Resume(record []byte) error {
 	all, err := DecodeWrong(record)
 	r.earlier = make(map[ring.NodeID]uint64, len(all))
@@ -81,7 +81,7 @@ func (r *Refusals) keep() {
 		err = r.Keep(b)
 	}
 	if err != nil {
-		r.Logger.Warn("who sent what cannot be true is not stored", "error", err)
+		r.Logger.Warn("the record of refused messages cannot be stored", "error", err)
 	}
 }
 
@@ -90,15 +90,15 @@ type sender struct {
 	logged time.Time
 }
 
-// Refused is what was not accepted of one sender.
+// Refused counts the rejected messages of one sender.
 type Refused struct {
 	From    ring.NodeID
-	Refused uint64 // messages that cannot be true: a bug, or a fault of the sender's machine
+	Refused uint64 // impossible messages: a bug, or a fault of the sender's machine
 	Dropped uint64 // messages that came faster than they could be handled
 }
 
-// Refuse counts a message that cannot be true, and logs it unless the sender was in the log just
-// before.
+// Refuse counts an impossible message. It logs it and stores the record at most once per
+// refusedLogs for each sender.
 func (r *Refusals) Refuse(from ring.NodeID, what string) {
 	r.mu.Lock()
 	s := r.sender(from)
@@ -140,7 +140,7 @@ func (r *Refusals) sender(id ring.NodeID) *sender {
 	return s
 }
 
-// List returns all senders of which something was not accepted, sorted by ID.
+// List returns all senders with refused or dropped messages, sorted by ID.
 func (r *Refusals) List() (out []Refused) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -18,8 +18,7 @@ const (
 	connectTime  = 5 * time.Second  // for the link to come up
 	chunkTime    = 30 * time.Second // for the receiver to store one chunk
 
-	// A receiver that is busy with as many snapshots as it may take is asked again, ever less
-	// often.
+	// Bounds of the backoff while the receiver is at its limit of concurrent snapshots.
 	busyFirst = 100 * time.Millisecond
 	busyMost  = 2 * time.Second
 )
@@ -38,7 +37,7 @@ func (p *Peers) SendSnapshot(to ring.NodeID, src *replica.SnapshotSource, done f
 	})
 }
 
-// stream sends a snapshot until it is of no use any more or this node ends.
+// stream sends a snapshot. It gives up if the snapshot becomes obsolete or this node stops.
 func (p *Peers) stream(to ring.NodeID, src *replica.SnapshotSource) error {
 	ctx, cancel := context.WithCancelCause(src.Context())
 	defer cancel(nil)
