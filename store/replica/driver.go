@@ -207,7 +207,8 @@ func (d *Driver) period() time.Duration {
 // ticksSince returns how many ticks to do: 1, or 2 after a delay. After a long pause it does not
 // make up for all of them, because followers would campaign although their leader is alive.
 func (d *Driver) ticksSince(last *time.Time, now time.Time) int {
-	n := int(now.Sub(*last) / d.cfg.Timing.Tick)
+	tick := d.cfg.Timing.Tick
+	n := int(now.Sub(*last).Round(tick) / tick) // two wake-ups may be slightly less apart
 	*last = now
 	return min(max(n, 1), 2)
 }
@@ -217,6 +218,10 @@ func (d *Driver) ticksSince(last *time.Time, now time.Time) int {
 func (d *Driver) round(spare work, ticks int) work {
 	d.stats.rounds.Add(1)
 	w := d.inbox.drain(spare)
+	// Batches go first. A call may be a hand-over, which would drop those submitted before it.
+	for _, s := range w.submissions {
+		d.submit(s)
+	}
 	for _, f := range w.calls {
 		f()
 	}
@@ -230,9 +235,6 @@ func (d *Driver) round(spare work, ticks int) work {
 			d.step(now, r.from, &r.msgs[i])
 		}
 		giveMessages(r.msgs)
-	}
-	for _, s := range w.submissions {
-		d.submit(s)
 	}
 	if len(w.submissions) > 0 || len(w.appended) > 0 {
 		d.busy = d.ticks
@@ -303,10 +305,12 @@ func (d *Driver) submit(s submission) {
 	if s.round != 0 {
 		m.guard(func() { m.g.Confirm(s.l.token, s.round) })
 	} else {
+		// Count the bytes in their new place first. Otherwise lease.Commit would miss them for a
+		// moment, and admit more than its limit.
+		m.queued.Add(s.bytes)
 		s.l.waiting.Add(-s.bytes)
 		d.stats.batches.Add(1)
-		// If Commit fails, the token has ended, and the owner is told so. Its limits were checked
-		// when the batch was submitted.
+		// Commit fails only if the token has ended, and the owner learns of that.
 		m.guard(func() { _ = m.g.Commit(s.l.token, s.writes) })
 	}
 	d.enqueue(m)

@@ -15,7 +15,7 @@ import (
 
 // Limits of one group, in bytes. Zero means the default.
 type Limits struct {
-	Queue    int // batches that wait to be proposed; above it, Commit fails. Default 32 MiB.
+	Queue    int // batches that are not applied yet; above it, the lease is busy. Default 32 MiB.
 	InFlight int // proposed and not yet applied; above it, the queue waits. Default 16 MiB.
 	Entry    int // batches are combined into one entry up to this size. Default 512 KiB.
 }

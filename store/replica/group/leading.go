@@ -272,6 +272,10 @@ func (g *Group) proposeEntry() {
 }
 
 // Commit submits one batch under a token; see shard.Lease.Commit. The Group then owns the writes.
+//
+// Commit never refuses a batch while the token is open. The lease has already checked Limits.Queue
+// and given the batch its number. If Commit refused it, the next batch would take that number, and
+// its acknowledgement would release the replies of a batch that was never stored.
 func (g *Group) Commit(t shard.Token, writes []shard.Write) error {
 	l := g.lead
 	if l == nil || l.state != open || l.token != t {
@@ -280,9 +284,6 @@ func (g *Group) Commit(t shard.Token, writes []shard.Write) error {
 	size := 0
 	for i := range writes {
 		size += shard.WriteSize(&writes[i])
-	}
-	if l.queued+size > g.cfg.Limits.Queue && l.queued > 0 {
-		return shard.ErrBusy
 	}
 	l.queue = append(l.queue, batch{writes: writes, bytes: size})
 	l.queued += size
