@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"strings"
 	"sync"
 )
 
@@ -137,7 +138,7 @@ func at(name string, err error) error {
 	if !ok {
 		return &placed{name, err}
 	}
-	if p.path[0] != '[' {
+	if !strings.HasPrefix(p.path, "[") {
 		name += "."
 	}
 	p.path = name + p.path

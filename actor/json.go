@@ -290,16 +290,19 @@ func holdsAny(t reflect.Type) bool {
 var anys sync.Map // results of holdsAny, from reflect.Type to bool
 
 func findAny(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] { // a map or a slice may contain itself, too
+		return false
+	}
+	seen[t] = true
 	switch t.Kind() {
 	case reflect.Interface:
 		return t.NumMethod() == 0
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 		return !implements(t, fromJSON) && findAny(t.Elem(), seen)
 	case reflect.Struct:
-		if seen[t] || implements(t, fromJSON) {
+		if implements(t, fromJSON) {
 			return false
 		}
-		seen[t] = true
 		for i := range t.NumField() {
 			if f := t.Field(i); (f.IsExported() || f.Anonymous) && findAny(f.Type, seen) {
 				return true

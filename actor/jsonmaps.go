@@ -26,7 +26,7 @@ func withPointers(v reflect.Value) reflect.Value {
 
 var pointerTypes sync.Map // results of pointerType, from reflect.Type to reflect.Type
 
-// pointerType returns the type of the copy, or t itself if no copy is needed. outer has the structs
+// pointerType returns the type of the copy, or t itself if no copy is needed. outer has the types
 // around t. If t is one of them, it contains itself, and stays as it is there.
 func pointerType(t reflect.Type, outer []reflect.Type) reflect.Type {
 	if implements(t, toJSON) || implements(t, toText) || slices.Contains(outer, t) {
@@ -34,7 +34,7 @@ func pointerType(t reflect.Type, outer []reflect.Type) reflect.Type {
 	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		elem := pointerType(t.Elem(), outer)
+		elem := pointerType(t.Elem(), append(outer, t))
 		switch {
 		case t.Kind() == reflect.Map && wantsAddress(t.Elem()):
 			return reflect.MapOf(t.Key(), reflect.PointerTo(elem))

@@ -93,6 +93,14 @@ func (s *Set) replace(t reflect.Type, seen map[reflect.Type]bool) {
 		s.Registry.RegisterTypeAlias(t, reflect.TypeFor[any]())
 		return
 	}
+	if t.Name() != "" && containsItself(t) { // huma would overflow the stack
+		flat := reflect.TypeFor[[]any]()
+		if t.Kind() == reflect.Map {
+			flat = reflect.TypeFor[map[string]any]()
+		}
+		s.Registry.RegisterTypeAlias(t, flat)
+		return
+	}
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 		s.replace(t.Elem(), seen)
@@ -101,6 +109,21 @@ func (s *Set) replace(t reflect.Type, seen map[reflect.Type]bool) {
 			s.replace(t.Field(i).Type, seen)
 		}
 	}
+}
+
+// containsItself reports whether the elements of t lead back to t without a struct in between.
+func containsItself(t reflect.Type) bool {
+	seen := map[reflect.Type]bool{}
+	e := t
+	for ; !seen[e]; e = e.Elem() {
+		switch e.Kind() {
+		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+			seen[e] = true
+		default:
+			return false
+		}
+	}
+	return e == t
 }
 
 // Finish corrects huma's defaults in all schemas. Call it after the last Of.
