@@ -2,6 +2,7 @@ package transport
 
 import (
 	"encoding"
+	"encoding/json"
 	"fmt"
 	"math"
 	"reflect"
@@ -166,7 +167,7 @@ func (f *planner) fields(p *plan, t reflect.Type) {
 			}
 		}
 		for _, n := range names {
-			p.fields[strings.ToLower(n)] = within
+			p.fields[fold(n)] = within
 		}
 		in := within
 		for in != nil && in.kind == reflect.Pointer {
@@ -287,7 +288,21 @@ func lowerName(b []byte) string {
 	case b[0] == 0xdb || b[0] == 0xc6:
 		head = 5
 	}
-	return strings.ToLower(string(b[min(head, len(b)):]))
+	return fold(string(b[min(head, len(b)):]))
+}
+
+// fold returns the same text for all names that a decoder treats as one field. A name that the
+// decoder matches and the plan does not would escape the budget. Lower case alone misses "ſ".
+func fold(name string) string { return strings.ToLower(strings.ToUpper(name)) }
+
+// unescape returns the text of a JSON string that is given without its quotes.
+func unescape(s string) string {
+	if !strings.Contains(s, `\`) {
+		return s
+	}
+	var text string
+	_ = json.Unmarshal([]byte(`"`+s+`"`), &text) // the decoder refuses an invalid string
+	return text
 }
 
 // json adds the memory for the value at the beginning of b and returns the rest of b. It accepts
@@ -331,7 +346,7 @@ func (r *reckoner) jsonItems(p *plan, b []byte, isMap bool, depth int) []byte {
 		if isMap {
 			var name string
 			if name, b = jsonString(b); p != nil && p.kind == reflect.Struct {
-				child = p.fields[strings.ToLower(name)]
+				child = p.fields[fold(unescape(name))]
 			}
 			if b = jsonSpace(b); len(b) > 0 && b[0] == ':' {
 				b = b[1:]

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"math"
+	"strings"
 
 	"github.com/ringfence/ringfence/ring"
 )
@@ -229,9 +230,5 @@ func Clip(s string) string {
 	if len(s) <= limit {
 		return s
 	}
-	for i := limit; ; i-- {
-		if s[i]&0xc0 != 0x80 { // not within a rune
-			return s[:i] + "…"
-		}
-	}
+	return strings.ToValidUTF8(s[:limit], "") + "…" // the cut may split a rune
 }

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -399,6 +400,15 @@ func BenchmarkDecodeCall(b *testing.B) {
 		var c Call
 		if err := DecodeCall(body, &c); err != nil {
 			b.Fatal(err)
+		}
+	}
+}
+
+func TestClipAnyBytes(t *testing.T) {
+	for _, unit := range []string{"a", "€", "\x80"} {
+		got := Clip(strings.Repeat(unit, 2*MaxText))
+		if len(got) > MaxText || utf8.ValidString(unit) && !utf8.ValidString(got) {
+			t.Errorf("a text of %q is clipped to %d bytes: %.20q", unit, len(got), got)
 		}
 	}
 }
