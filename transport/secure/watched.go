@@ -21,18 +21,17 @@ type watched[T any] struct {
 	parse func(dir string, files [][]byte) (T, error)
 	log   *slog.Logger
 
-	mu      sync.Mutex
-	looked  time.Time
-	seen    [][]byte // the newest contents, even if they cannot be used
-	settled bool     // seen is in use, or a warning about it was logged
-	now     T
+	mu     sync.Mutex
+	looked time.Time
+	seen   [][]byte // the newest contents, even if they cannot be used
+	failed int      // checks in a row at which seen could not be used
+	now    T
 }
 
 // watch reads the files for the first time.
 func watch[T any](dir string, names []string, parse func(string, [][]byte) (T, error),
 	log *slog.Logger) (*watched[T], error) {
-	w := &watched[T]{dir: dir, names: names, parse: parse, log: log, looked: time.Now(),
-		settled: true}
+	w := &watched[T]{dir: dir, names: names, parse: parse, log: log, looked: time.Now()}
 	var err error
 	if w.seen, err = w.read(); err != nil {
 		return nil, err
@@ -60,7 +59,7 @@ func (w *watched[T]) current() T {
 	w.looked = time.Now()
 	seen, err := w.read()
 	same := slices.EqualFunc(seen, w.seen, bytes.Equal)
-	if same && w.settled {
+	if same && w.failed == 0 { // invalid files are tried again: they may become valid with time
 		return w.now
 	}
 	next := w.now
@@ -69,12 +68,15 @@ func (w *watched[T]) current() T {
 	}
 	// Files are replaced one at a time, so they may be inconsistent for a moment. Warn only if the
 	// next check finds the same invalid contents.
-	w.seen, w.settled = seen, same || err == nil
+	if !same {
+		w.seen, w.failed = seen, 0
+	}
+	w.failed++
 	switch {
 	case err == nil:
-		w.now = next
+		w.now, w.failed = next, 0
 		w.log.Info("new certificates are in use", "directory", w.dir)
-	case same:
+	case w.failed == 2:
 		w.log.Warn("the new certificates cannot be used; the old ones stay in use", "error", err)
 	}
 	return w.now
