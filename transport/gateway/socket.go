@@ -145,19 +145,25 @@ func (s *Socket) resume() {
 	}
 }
 
+// resumeNow calls MethodResumed until no loss is left. The caller holds the socket's turn.
 func (s *Socket) resumeNow() {
 	ctx, cancel := context.WithTimeout(s.context(), eventTime)
 	defer cancel()
-	var answer subscription.Changed
-	err := s.event(ctx, subscription.MethodResumed, func(number uint64) any {
-		return &subscription.Resumed{Subscription: number, Socket: s.number}
-	}, &answer)
-	if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome != actor.Ran {
-		return // the next owner resumes it, or the next message does
+	for o := s.object; s.mustResume(); {
+		var answer subscription.Changed
+		err := s.event(ctx, subscription.MethodResumed, func(number uint64) any {
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			o.sub.Resuming(s.number)
+			return &subscription.Resumed{Subscription: number, Socket: s.number}
+		}, &answer)
+		if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome != actor.Ran {
+			return // the next owner resumes it, or the next message does
+		}
+		o.mu.Lock()
+		o.sub.Resumed(s.number, &answer)
+		o.mu.Unlock()
 	}
-	s.object.mu.Lock()
-	defer s.object.mu.Unlock()
-	s.object.sub.Resumed(s.number, &answer)
 }
 
 // Closed tells the object that the socket has ended. It returns when the object knows, or when the

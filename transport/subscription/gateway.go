@@ -31,7 +31,9 @@ type held struct {
 	State
 	phase  phase
 	early  []*Action // came before the answer to MethodOpen
-	resume bool
+	resume bool      // messages may have been lost
+	// resuming is set while MethodResumed is in flight, and again if there is another loss then.
+	resuming, again bool
 }
 
 // accepted reports whether the object has accepted the socket and the socket is not closing. The
@@ -134,7 +136,9 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 		}
 		// Resume opening sockets too: the last owner may have accepted them and sent messages.
 		for _, k := range g.sockets {
-			k.resume = k.resume || p.Lost && p.Stream != g.stream && k.phase != closing
+			if p.Lost && p.Stream != g.stream && k.phase != closing {
+				k.resume, k.again = true, k.resuming
+			}
 		}
 		g.asked, g.on, g.ended, g.clean, g.stream = false, true, false, false, p.Stream
 		return nil, true
@@ -228,10 +232,18 @@ func (g *Gateway) MustResume(n uint64) bool {
 	return k != nil && k.resume
 }
 
+// Resuming records that the driver sends MethodResumed. The reply does not cover a loss that is
+// reported meanwhile: the owner may have died after it replied, with the resent messages.
+func (g *Gateway) Resuming(n uint64) {
+	if k := g.find(n); k != nil {
+		k.resuming, k.again = true, false
+	}
+}
+
 // Resumed applies the reply to MethodResumed.
 func (g *Gateway) Resumed(n uint64, c *Changed) {
 	if k := g.find(n); k != nil {
-		k.resume = false
+		k.resume, k.resuming, k.again = k.again, false, false
 		g.Changed(n, c)
 	}
 }

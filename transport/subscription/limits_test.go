@@ -204,3 +204,24 @@ func TestStaleOwner(t *testing.T) {
 		t.Error("the first owner answers a gateway that was at the second one")
 	}
 }
+
+// TestLossWhileResuming lets a second owner die while its reply to MethodResumed is in flight.
+func TestLossWhileResuming(t *testing.T) {
+	_, g := subscribed(t)
+	n := g.Add()
+	g.Opened(n, new(Changed))
+	ownerDies := func() {
+		g.Broken()
+		g.Part(&Part{Lost: true, Stream: g.Subscribe().Try})
+	}
+	ownerDies()
+	g.Resuming(n)
+	ownerDies()
+	if g.Resumed(n, new(Changed)); !g.MustResume(n) {
+		t.Fatal("the reply of the dead owner hides the second loss")
+	}
+	g.Resuming(n)
+	if g.Resumed(n, new(Changed)); g.MustResume(n) {
+		t.Error("the socket is resumed without a loss")
+	}
+}
