@@ -112,7 +112,7 @@ func (r *Ring) part(id NodeID, state MemberState) (*Ring, error) {
 	switch {
 	case i < 0:
 		return nil, fmt.Errorf("node %s is no member of this cluster", id)
-	case r.members[i].State == state:
+	case r.members[i].State == state, r.members[i].State == Lost: // a lost member stays lost
 		return r, nil
 	case others == 0:
 		return nil, fmt.Errorf("node %s is the last member that stays; a cluster needs one", id)

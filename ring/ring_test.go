@@ -148,3 +148,19 @@ func FuzzParseIDs(f *testing.F) {
 		}
 	})
 }
+
+// TestLostMemberStaysLost checks that Leave does not bring back a member that was given up.
+func TestLostMemberStaysLost(t *testing.T) {
+	r := firstRing(t, 4, 8)
+	id := r.Members()[0].ID
+	r, err := r.part(id, Lost)
+	if err == nil {
+		r, err = r.Leave(id)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m, _ := r.Member(id); m.State != Lost {
+		t.Errorf("the member is %v", m.State)
+	}
+}

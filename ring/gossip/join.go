@@ -3,6 +3,7 @@ package gossip
 import (
 	"context"
 	"errors"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -127,14 +128,12 @@ func (g *Gossip) targets() []string {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	ever := make([]string, 0, len(g.join.ever))
-	for a := range g.join.ever {
-		ever = append(ever, a)
-	}
-	slices.Sort(ever)
+	known = slices.AppendSeq(known, maps.Keys(g.join.ever))
+	// In a fixed order, the addresses after the first joinAtOnce might never get their turn.
+	rand.Shuffle(len(known), func(i, j int) { known[i], known[j] = known[j], known[i] })
 	contested := time.Since(g.join.contested) <= 2*joinAlone
 	var out []string
-	for _, a := range append(known, ever...) {
+	for _, a := range known {
 		if g.join.trying[a] || g.inView(a) && !contested || a == g.addr {
 			continue
 		}

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"net"
 	"slices"
@@ -215,5 +216,22 @@ func TestAloneMemberNamesTheCure(t *testing.T) {
 	}
 	if warnings == 0 || warnings >= 40 {
 		t.Errorf("%d warnings in an hour", warnings)
+	}
+}
+
+// TestEverySeedGetsItsTurn has more seeds than are tried at once, and all refuse quickly.
+func TestEverySeedGetsItsTurn(t *testing.T) {
+	g, tried := new(Gossip), map[string]bool{}
+	for i := range joinAtOnce + 8 {
+		g.cfg.Seeds = append(g.cfg.Seeds, fmt.Sprint("seed ", i))
+	}
+	for range 100 {
+		g.join.trying = map[string]bool{}
+		for _, a := range g.targets() {
+			tried[a] = true
+		}
+	}
+	if len(tried) != len(g.cfg.Seeds) {
+		t.Errorf("%d of %d seeds were tried", len(tried), len(g.cfg.Seeds))
 	}
 }
