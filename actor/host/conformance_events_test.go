@@ -412,7 +412,13 @@ func TestConformanceEvents(t *testing.T) {
 			w.l.busy = true
 			w.l.mu.Unlock()
 			p := w.send("o", "Add", int64(1))
-			time.Sleep(30*time.Second - time.Millisecond)
+			time.Sleep(20 * time.Second)
+			w.h.each(func(s *ownedShard) { // room that another batch takes does not extend the wait
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				s.wakeSpace()
+			})
+			time.Sleep(10*time.Second - time.Millisecond)
 			p.held()
 			time.Sleep(time.Millisecond)
 			if e := p.fails(actor.ErrOverloaded, actor.Ran); e.Message != textTimeout || !e.Reset ||

@@ -56,6 +56,7 @@ func (r *run) copyObject() error {
 // store submits writes of an event that has not begun, and waits until they are applied.
 func (r *run) store(ws []shard.Write) error {
 	wait := make(chan tenure.Why, 1)
+	var full spaceWait
 	for s := r.s; ; {
 		var buf acts
 		s.mu.Lock()
@@ -74,7 +75,7 @@ func (r *run) store(ws []shard.Write) error {
 		}
 		space := s.awaitSpace()
 		s.mu.Unlock()
-		if err := s.waitSpace(nil, s.h.opts.CommitTimeout, space); err != nil {
+		if err := full.wait(nil, s.h.opts.CommitTimeout, space); err != nil {
 			return err
 		}
 	}

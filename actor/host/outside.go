@@ -36,13 +36,14 @@ func (b *instance) inside(ctx context.Context) (*run, error) {
 // everything that the object has submitted is applied. outward says that r goes outside, where it
 // may have effects. Then waiter does not wait for unconfirmed writes.
 func (b *instance) push(ctx context.Context, r *run, waiter any, outward bool) error {
+	var full spaceWait
 	for {
 		space, err := b.submit(r, waiter, outward)
 		if space == nil {
 			return err
 		}
 		r.waits()
-		if err := b.s.waitSpace(ctx.Done(), b.s.h.opts.CommitTimeout, space); err != nil {
+		if err := full.wait(ctx.Done(), b.s.h.opts.CommitTimeout, space); err != nil {
 			err.Reset, err.Object, err.Remote = false, b.id(), true
 			return err
 		}

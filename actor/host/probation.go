@@ -63,6 +63,7 @@ func (r *run) admit(repeated bool) (until int64, _ *actor.Error) {
 // beginProbation writes to the log that r runs, and waits until that is applied.
 func (s *ownedShard) beginProbation(r *run) *actor.Error {
 	wait := make(chan tenure.Why, 1)
+	var full spaceWait
 	for {
 		var buf acts
 		s.mu.Lock()
@@ -84,7 +85,7 @@ func (s *ownedShard) beginProbation(r *run) *actor.Error {
 		}
 		space := s.awaitSpace()
 		s.mu.Unlock()
-		if err := s.waitSpace(r.Done(), r.remaining(), space); err != nil {
+		if err := full.wait(r.Done(), r.remaining(), space); err != nil {
 			err.Outcome, err.Reset = actor.DidNotRun, false
 			return err
 		}

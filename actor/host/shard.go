@@ -209,6 +209,7 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 	if _, unheard := r.kind.(task); unheard {
 		r.report(r.res.Err)
 	}
+	var full spaceWait
 	for {
 		s.mu.Lock()
 		out, err := buf[:0], error(nil)
@@ -243,7 +244,7 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 		space := s.awaitSpace()
 		s.mu.Unlock()
 		r.waits()
-		if err := s.waitSpace(nil, r.remaining(), space); err != nil {
+		if err := full.wait(nil, r.remaining(), space); err != nil {
 			e = r.fail(resetting, err)
 		}
 	}
@@ -337,11 +338,17 @@ func (s *ownedShard) wakeSpace() {
 	}
 }
 
-// waitSpace waits until the lease may have room for a batch that it has refused. It waits until
-// done is closed, and at most for limit.
-func (s *ownedShard) waitSpace(done <-chan struct{}, limit time.Duration,
+// spaceWait is one batch's wait for room in the lease. The zero value is ready.
+type spaceWait struct{ until time.Time }
+
+// wait returns nil when space is closed. The limit counts from the first call: other batches may
+// take the room each time, and this one must not wait for ever.
+func (w *spaceWait) wait(done <-chan struct{}, limit time.Duration,
 	space chan struct{}) *actor.Error {
-	t := time.NewTimer(limit)
+	if w.until.IsZero() {
+		w.until = time.Now().Add(limit)
+	}
+	t := time.NewTimer(time.Until(w.until))
 	defer t.Stop()
 	select {
 	case <-space:
