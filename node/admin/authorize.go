@@ -31,7 +31,7 @@ func (a *Admin) authorizeObject(ctx context.Context, action string, body []byte)
 		action = actor.ActionStorage
 	}
 	if action == actor.ActionExport { // of an object, a class, or all
-		if q.After.From != "" { // the cursor may name another object
+		if q.After.withinObject() { // the cursor may name another object
 			if err := a.authorize(ctx, action,
 				actor.ID{Class: q.After.Class, Key: q.After.Key}); err != nil {
 				return err

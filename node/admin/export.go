@@ -34,6 +34,9 @@ type ExportCursor struct {
 	Database *DatabaseCursor `json:"database,omitempty"`
 }
 
+// withinObject reports whether the export resumes in the middle of the cursor's object.
+func (c *ExportCursor) withinObject() bool { return c.From != "" || c.Database != nil }
+
 // Export is the response to an ExportRequest.
 type Export struct {
 	Objects []json.RawMessage `json:"objects"` // each an Exported
@@ -113,7 +116,7 @@ func (a *Admin) export(_ context.Context, at place, body []byte) ([]byte, error)
 		out.Objects, out.Next = append(out.Objects, lines...), next
 		return next == nil && size < exportPage && time.Since(began) < exportTime, err
 	}
-	if q.After.From != "" || q.After.Database != nil {
+	if q.After.withinObject() {
 		more, err := add(actor.ID{Class: q.After.Class, Key: q.After.Key}, &q.After)
 		if err != nil {
 			return nil, err

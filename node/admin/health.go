@@ -184,6 +184,7 @@ type shardCounts struct {
 }
 
 func countShards(id ring.NodeID, r *ring.Ring, groups Groups) (c shardCounts) {
+	c.halted = len(halted(id, r, groups))
 	if _, ok := groups.Hint(ring.SystemGroup); ok {
 		c.groups++
 	}
@@ -192,9 +193,6 @@ func countShards(id ring.NodeID, r *ring.Ring, groups Groups) (c shardCounts) {
 		h, ok := groups.Hint(s.Group())
 		if ok {
 			c.groups++
-		}
-		if h.Halted != "" {
-			c.halted++
 		}
 		if h.Self && h.Open {
 			c.owned++

@@ -85,6 +85,8 @@ func (a *Admin) answerHTTP(w http.ResponseWriter, r *http.Request, op operation)
 	case errors.Is(err, errForming) || transport.CodeOf(err) == transport.CodeBusy:
 		w.Header().Set("Retry-After", "1")
 		answerProblem(w, http.StatusServiceUnavailable, err)
+	case transport.CodeOf(err) == transport.CodeForbidden:
+		answerProblem(w, http.StatusForbidden, err)
 	case err != nil:
 		answerProblem(w, http.StatusBadRequest, err)
 	default:

@@ -93,6 +93,10 @@ func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 		Filter: tail.Filter{Objects: query["object"],
 			Prefix: query.Get("prefix"), Method: query.Get("method"), Outcome: query.Get("outcome"),
 			Search: query.Get("search")}}
+	if err := a.authorizeTail(r.Context(), q.Filter.Objects); err != nil {
+		answerProblem(w, http.StatusForbidden, err)
+		return
+	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	w.Header().Set("Content-Type", "text/event-stream")

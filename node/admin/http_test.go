@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica"
@@ -104,6 +105,37 @@ func TestDiskTrouble(t *testing.T) {
 	} {
 		if got := diskTrouble(tc.disk); got != tc.want {
 			t.Errorf("%+v: %q, want %q", tc.disk, got, tc.want)
+		}
+	}
+}
+
+// haltedGroups has two halted replicas. No shard has an owner.
+type haltedGroups struct{ Groups }
+
+func (haltedGroups) Hint(g ring.GroupID) (replica.Hint, bool) {
+	if g == ring.SystemGroup || g == ring.ShardID(3).Group() {
+		return replica.Hint{Halted: "impossible state"}, true
+	}
+	return replica.Hint{}, true
+}
+
+// TestHaltedReplicasShow checks that status, /readyz and the metrics agree about halted replicas.
+func TestHaltedReplicasShow(t *testing.T) {
+	r, err := ring.First(ring.ClusterID{1}, []ring.Member{{ID: 1, Addr: "a:1"}}, 8, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := halted(1, r, haltedGroups{}); len(got) != 2 || got[1].Cause != "impossible state" {
+		t.Errorf("the status has %+v", got)
+	}
+	if got := countShards(1, r, haltedGroups{}); got.halted != 2 || got.replicas-got.known != 8 {
+		t.Errorf("the metrics have %+v", got)
+	}
+	a := &Admin{cfg: Config{Node: 1, Data: fakeDisk{}, Refusals: new(peers.Refusals),
+		Ring: func() *ring.Ring { return r }, Groups: func() Groups { return haltedGroups{} }}}
+	for _, want := range []string{"2 replicas here have halted (system, shard-3)", "no owner of 8"} {
+		if got := a.trouble(); !strings.Contains(got, want) {
+			t.Errorf("/readyz says %q, want %q", got, want)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // Bounds of one list of objects.
@@ -219,6 +220,9 @@ func (a *Admin) gather(ctx context.Context, query stored.Query, copied bool,
 		for range members {
 			select {
 			case got := <-answers:
+				if transport.CodeOf(got.err) == transport.CodeForbidden {
+					return nil, got.err
+				}
 				if got.err != nil {
 					failed = errors.Join(failed, got.err)
 					continue
