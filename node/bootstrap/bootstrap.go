@@ -44,6 +44,7 @@ type Bootstrap struct {
 	mu      sync.Mutex
 	founder *founding.Founder  // nil before Run, and once this node has joined a cluster
 	cluster *founding.Proposal // the founding proposal; nil if this node is not a founder
+	joining bool               // gossip shows a cluster, and this node asks to be admitted
 	formed  chan struct{}      // closed once there is a cluster
 }
 
@@ -192,6 +193,11 @@ func (b *Bootstrap) answer(name string, body []byte) ([]byte, error) {
 	var actions []founding.Action
 	switch name {
 	case requestPromise:
+		// A joining node promises nothing. Otherwise it could be a founder of one cluster and a
+		// member of another.
+		if b.joining {
+			return []byte{byte(founding.OutcomeAborted)}, nil
+		}
 		refusal := ""
 		out = founding.OutcomeCommitted
 		if refusal, actions = b.founder.Promise(p); refusal != "" {

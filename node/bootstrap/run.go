@@ -108,7 +108,7 @@ func (r *run) step(ctx context.Context) error {
 		return nil
 	}
 	promised := r.founder.Promised()
-	if len(members) > 0 && !promised {
+	if r.joining = len(members) > 0 && !promised; r.joining {
 		r.mu.Unlock()
 		return r.join(ctx, members)
 	}
