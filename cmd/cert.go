@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,13 +62,25 @@ Whoever has ca.key can join the cluster, so keep it away from the nodes: they do
 		if err := secure.NewAuthority(dir, args[0], authorityTime); err != nil {
 			return err
 		}
-		// Keys must not get into git by mistake.
-		if err := os.WriteFile(filepath.Join(dir, ".gitignore"), []byte("*\n"), 0o600); err != nil {
+		if err := ignoreKeys(dir); err != nil {
 			return err
 		}
 		return a.printDirectory(dir, *asJSON)
 	}
 	return c
+}
+
+// ignoreKeys keeps the keys in dir out of git. It keeps the rules of an existing .gitignore.
+func ignoreKeys(dir string) error {
+	file := filepath.Join(dir, ".gitignore")
+	old, err := os.ReadFile(file)
+	switch rules := strings.Fields(string(old)); {
+	case errors.Is(err, fs.ErrNotExist):
+		return os.WriteFile(file, []byte("*\n"), 0o600)
+	case err != nil || slices.Contains(rules, "*") || slices.Contains(rules, "*.key"):
+		return err
+	}
+	return os.WriteFile(file, []byte(strings.TrimSuffix(string(old), "\n")+"\n*.key\n"), 0o600)
 }
 
 func (a *app) certIssueCommand() *cobra.Command {

@@ -241,3 +241,17 @@ func TestStatusWarnsOfCertificates(t *testing.T) {
 		t.Errorf("the doctor finds %s", causes)
 	}
 }
+
+// TestCertInitKeepsGitignore makes an authority in a project's own directory.
+func TestCertInitKeepsGitignore(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, ".gitignore")
+	if err := os.WriteFile(file, []byte("/bin"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	runProgram(t, "cert", "init", "shop", "--ca", dir).want(t, 0)
+	runProgram(t, "cert", "init", "shop", "--ca", dir, "--renew").want(t, 0)
+	if b, err := os.ReadFile(file); string(b) != "/bin\n*.key\n" {
+		t.Errorf(".gitignore has %q, %v", b, err)
+	}
+}
