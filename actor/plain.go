@@ -41,101 +41,75 @@ func plainOf[T any](fn reflect.Value) plain {
 	if !fn.IsValid() || reflect.TypeFor[T]().Kind() != reflect.Pointer {
 		return plain{}
 	}
-	switch f := fn.Interface().(type) {
+	f := fn.Interface()
+	for _, p := range []plain{
+		plainWith[T](f, scalarInt, func(a scalar) int64 { return a.n }),
+		plainWith[T](f, scalarString, func(a scalar) string { return a.s }),
+		plainWith[T](f, scalarBytes, func(a scalar) []byte { return a.b }),
+	} {
+		if p.call != nil {
+			return p
+		}
+	}
+	return plainWithout[T](f)
+}
+
+// plainWith is plainOf for methods with an argument of type A.
+func plainWith[T, A any](fn any, kind scalarKind, arg func(scalar) A) plain {
+	switch f := fn.(type) {
+	case func(T, context.Context, A) error:
+		return plain{kind, func(ctx context.Context, in any, a scalar) (scalar, error) {
+			return scalar{}, f(in.(T), ctx, arg(a))
+		}}
+	case func(T, context.Context, A) (int64, error):
+		return plain{kind, func(ctx context.Context, in any, a scalar) (scalar, error) {
+			v, err := f(in.(T), ctx, arg(a))
+			return scalar{kind: scalarInt, n: v}, err
+		}}
+	case func(T, context.Context, A) (string, error):
+		return plain{kind, func(ctx context.Context, in any, a scalar) (scalar, error) {
+			v, err := f(in.(T), ctx, arg(a))
+			return scalar{kind: scalarString, s: v}, err
+		}}
+	case func(T, context.Context, A) ([]byte, error):
+		return plain{kind, func(ctx context.Context, in any, a scalar) (scalar, error) {
+			v, err := f(in.(T), ctx, arg(a))
+			return scalar{kind: scalarBytes, b: v}, err
+		}}
+	case func(T, context.Context, A) (bool, error):
+		return plain{kind, func(ctx context.Context, in any, a scalar) (scalar, error) {
+			v, err := f(in.(T), ctx, arg(a))
+			return scalar{kind: scalarBool, t: v}, err
+		}}
+	}
+	return plain{}
+}
+
+// plainWithout is plainOf for methods without an argument.
+func plainWithout[T any](fn any) plain {
+	switch f := fn.(type) {
 	case func(T, context.Context) error:
 		return plain{0, func(ctx context.Context, in any, _ scalar) (scalar, error) {
 			return scalar{}, f(in.(T), ctx)
 		}}
 	case func(T, context.Context) (int64, error):
-		return plain{0, func(ctx context.Context, in any, a scalar) (scalar, error) {
+		return plain{0, func(ctx context.Context, in any, _ scalar) (scalar, error) {
 			v, err := f(in.(T), ctx)
 			return scalar{kind: scalarInt, n: v}, err
 		}}
 	case func(T, context.Context) (string, error):
-		return plain{0, func(ctx context.Context, in any, a scalar) (scalar, error) {
+		return plain{0, func(ctx context.Context, in any, _ scalar) (scalar, error) {
 			v, err := f(in.(T), ctx)
 			return scalar{kind: scalarString, s: v}, err
 		}}
 	case func(T, context.Context) ([]byte, error):
-		return plain{0, func(ctx context.Context, in any, a scalar) (scalar, error) {
+		return plain{0, func(ctx context.Context, in any, _ scalar) (scalar, error) {
 			v, err := f(in.(T), ctx)
 			return scalar{kind: scalarBytes, b: v}, err
 		}}
 	case func(T, context.Context) (bool, error):
-		return plain{0, func(ctx context.Context, in any, a scalar) (scalar, error) {
+		return plain{0, func(ctx context.Context, in any, _ scalar) (scalar, error) {
 			v, err := f(in.(T), ctx)
-			return scalar{kind: scalarBool, t: v}, err
-		}}
-	case func(T, context.Context, int64) error:
-		return plain{scalarInt, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			return scalar{}, f(in.(T), ctx, a.n)
-		}}
-	case func(T, context.Context, int64) (int64, error):
-		return plain{scalarInt, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.n)
-			return scalar{kind: scalarInt, n: v}, err
-		}}
-	case func(T, context.Context, int64) (string, error):
-		return plain{scalarInt, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.n)
-			return scalar{kind: scalarString, s: v}, err
-		}}
-	case func(T, context.Context, int64) ([]byte, error):
-		return plain{scalarInt, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.n)
-			return scalar{kind: scalarBytes, b: v}, err
-		}}
-	case func(T, context.Context, int64) (bool, error):
-		return plain{scalarInt, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.n)
-			return scalar{kind: scalarBool, t: v}, err
-		}}
-	case func(T, context.Context, string) error:
-		return plain{scalarString, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			return scalar{}, f(in.(T), ctx, a.s)
-		}}
-	case func(T, context.Context, string) (int64, error):
-		return plain{scalarString, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.s)
-			return scalar{kind: scalarInt, n: v}, err
-		}}
-	case func(T, context.Context, string) (string, error):
-		return plain{scalarString, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.s)
-			return scalar{kind: scalarString, s: v}, err
-		}}
-	case func(T, context.Context, string) ([]byte, error):
-		return plain{scalarString, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.s)
-			return scalar{kind: scalarBytes, b: v}, err
-		}}
-	case func(T, context.Context, string) (bool, error):
-		return plain{scalarString, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.s)
-			return scalar{kind: scalarBool, t: v}, err
-		}}
-	case func(T, context.Context, []byte) error:
-		return plain{scalarBytes, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			return scalar{}, f(in.(T), ctx, a.b)
-		}}
-	case func(T, context.Context, []byte) (int64, error):
-		return plain{scalarBytes, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.b)
-			return scalar{kind: scalarInt, n: v}, err
-		}}
-	case func(T, context.Context, []byte) (string, error):
-		return plain{scalarBytes, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.b)
-			return scalar{kind: scalarString, s: v}, err
-		}}
-	case func(T, context.Context, []byte) ([]byte, error):
-		return plain{scalarBytes, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.b)
-			return scalar{kind: scalarBytes, b: v}, err
-		}}
-	case func(T, context.Context, []byte) (bool, error):
-		return plain{scalarBytes, func(ctx context.Context, in any, a scalar) (scalar, error) {
-			v, err := f(in.(T), ctx, a.b)
 			return scalar{kind: scalarBool, t: v}, err
 		}}
 	}
