@@ -25,8 +25,8 @@ var mayImport = []struct {
 	packages []string
 	imports  []string
 }{
-	{[]string{"ring/decode", "ring/script", "actor", "transport/freeport", "transport/outage"},
-		nil},
+	{[]string{"ring/decode", "ring/script", "actor", "transport/freeport", "transport/hedge",
+		"transport/outage"}, nil},
 	{[]string{"ring"}, []string{"ring/decode"}},
 	{[]string{"ring/gossip", "transport"}, []string{"ring"}},
 	{[]string{"store/shard"}, []string{"ring", "ring/decode"}},
@@ -36,8 +36,7 @@ var mayImport = []struct {
 		[]string{"transport", "ring"}},
 	{[]string{"transport/secure"}, []string{"transport", "transport/tcp"}},
 	{[]string{"transport/client"}, []string{"ring", "actor", "transport", "transport/secure",
-		"transport/subscription",
-		"transport/tcp"}},
+		"transport/hedge", "transport/subscription", "transport/tcp"}},
 	{[]string{"store/replica/group"}, []string{"ring", "store/shard"}},
 	{[]string{"store/replica"}, []string{"ring", "ring/decode", "store", "store/audit",
 		"store/replica/group", "store/shard"}},
@@ -77,7 +76,7 @@ var mayImport = []struct {
 	{[]string{"node/handover"}, []string{"actor/host", "node/handover/build",
 		"node/handover/move", "ring", "store/replica", "transport"}},
 	{[]string{"node/control"}, []string{"ring", "ring/gossip", "store", "store/replica",
-		"store/replica/group", "store/shard", "transport"}},
+		"store/replica/group", "store/shard", "transport", "transport/hedge"}},
 	{[]string{"node/admin/value", "node/admin/console"}, nil},
 	{[]string{"node/admin"}, []string{"actor", "actor/host", "actor/host/alarm",
 		"actor/host/stored", "actor/host/tail", "actor/sqlite/pagefile",

@@ -3,50 +3,16 @@ package control
 import (
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/hedge"
 )
 
-const (
-	fetchTime = 3 * time.Second        // timeout for fetching a newer ring
-	askPause  = 150 * time.Millisecond // delay before the next node is asked as well
-)
-
-// answers asks nodes one after the other, and yields their answers as they come. It does not wait
-// for a silent node, such as one that has lost power: after askPause it asks the next one as well.
-// It ends when all have answered, or with ctx.
-func answers[N, A any](ctx context.Context, nodes []N, ask func(context.Context, N) A) iter.Seq[A] {
-	return func(yield func(A) bool) {
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		got := make(chan A, len(nodes))
-		next := time.NewTimer(0)
-		defer next.Stop()
-		for asked, answered := 0, 0; answered < len(nodes); {
-			select {
-			case <-ctx.Done():
-				return
-			case <-next.C:
-				if asked < len(nodes) {
-					n := nodes[asked]
-					go func() { got <- ask(ctx, n) }()
-					asked++
-					next.Reset(askPause)
-				}
-			case a := <-got:
-				answered++
-				if !yield(a) {
-					return
-				}
-				next.Reset(0)
-			}
-		}
-	}
-}
+// fetchTime is the timeout for fetching a newer ring from any node that has it.
+const fetchTime = 3 * time.Second
 
 // newerRing asks members for a ring newer than epoch. It returns nil if none has one, and how many
 // have a ring at all.
@@ -58,7 +24,7 @@ func newerRing(
 ) (newer *ring.Ring, have int) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTime)
 	defer cancel()
-	for r := range answers(ctx, members, ask) {
+	for r := range hedge.Answers(ctx, members, ask) {
 		if r == nil {
 			continue
 		}

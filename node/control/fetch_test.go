@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // TestNewerRingWaitsForNoDeafNode: a member that does not answer costs a moment, and one with
@@ -34,7 +35,7 @@ func TestNewerRingWaitsForNoDeafNode(t *testing.T) {
 		{"two deaf ones first", map[ring.NodeID]func(context.Context) *ring.Ring{
 			1: deaf, 2: deaf, 3: func(context.Context) *ring.Ring {
 				return newer
-			}}, 2 * askPause, false},
+			}}, 2 * hedge.Pause, false},
 		{"an old one first", map[ring.NodeID]func(context.Context) *ring.Ring{
 			1: func(context.Context) *ring.Ring {
 				return old

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // Names of the requests that the sequencer answers. Any member forwards them to it.
@@ -55,10 +56,11 @@ func (l *leader) passOn(ctx context.Context, name string, body []byte) ([]byte, 
 		err  error
 	}
 	err := errNotSequencer
-	for a := range answers(ctx, l.candidates(), func(ctx context.Context, id ring.NodeID) answer {
+	ask := func(ctx context.Context, id ring.NodeID) answer {
 		b, err := l.cfg.Peers.Ask(ctx, id, passed+name, body)
 		return answer{id, b, err}
-	}) {
+	}
+	for a := range hedge.Answers(ctx, l.candidates(), ask) {
 		if a.err == nil {
 			l.last.Store(uint64(a.from))
 			return a.body, nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -14,20 +15,17 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // Pauses between the starts of two parallel requests, between rounds over the seeds, and between
 // fetches of the ring.
 const (
-	seedPause  = 150 * time.Millisecond
 	minRound   = 50 * time.Millisecond
 	maxRound   = time.Second
 	fetchPause = 50 * time.Millisecond
 	failPause  = 200 * time.Millisecond // after a fetch that reached no node
 )
-
-// maxAsked limits the nodes that are asked for their rings at the same time.
-const maxAsked = 16
 
 // enoughAnswers is how many nodes must answer without a newer ring before a fetch stops.
 const enoughAnswers = 3
@@ -145,65 +143,33 @@ func (c *Client) noRingError(failures map[string]error) error {
 
 // askSeeds asks the seeds in random order. It returns the first ring, or nil if all have failed,
 // with their errors in failures.
-func (c *Client) askSeeds(ctx context.Context, failures map[string]error) (first *ring.Ring) {
+func (c *Client) askSeeds(ctx context.Context, failures map[string]error) *ring.Ring {
 	seeds := slices.Clone(c.seeds)
 	shuffle(seeds)
-	c.askStaggered(ctx, seeds, func(seed string, r *ring.Ring, err error) (enough bool) {
-		if err == nil {
-			first = r
-			return true
+	for a := range c.ringsFrom(ctx, seeds) {
+		if a.err == nil {
+			return a.ring
 		}
-		if old := failures[seed]; old == nil || ctx.Err() == nil {
-			failures[seed] = err
+		if old := failures[a.addr]; old == nil || ctx.Err() == nil {
+			failures[a.addr] = a.err
 		}
-		return false
-	})
-	return first
+	}
+	return nil
 }
 
-// askStaggered asks addresses for their rings, in order, until handle returns true. It starts the
-// next request when one fails, or after a short pause if one is slow. It calls handle for one
-// result at a time. When it returns, no request is running.
-func (c *Client) askStaggered(
-	ctx context.Context, addrs []string,
-	handle func(addr string, r *ring.Ring, err error) (enough bool),
-) {
-	type result struct {
-		addr string
-		ring *ring.Ring
-		err  error
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	results := make(chan result, maxAsked)
-	pause := time.NewTimer(0)
-	start, running := 0, 0
-	for start < len(addrs) || running > 0 {
-		next := pause.C
-		if start == len(addrs) || running == maxAsked {
-			next = nil
-		}
-		select {
-		case <-next:
-			addr := addrs[start]
-			start, running = start+1, running+1
-			go func() {
-				r, err := c.ringFrom(ctx, addr)
-				results <- result{addr, r, err}
-			}()
-			pause.Reset(seedPause)
-		case r := <-results:
-			running--
-			if handle(r.addr, r.ring, r.err) {
-				start = len(addrs)
-				cancel()
-				handle = func(string, *ring.Ring, error) bool { return true }
-			} else {
-				pause.Reset(0)
-			}
-		}
-	}
-	cancel()
-	pause.Stop()
+// fetched is the answer of one address to a request for its ring.
+type fetched struct {
+	addr string
+	ring *ring.Ring
+	err  error
+}
+
+// ringsFrom asks addresses for their rings in turn, and yields the answers as they arrive.
+func (c *Client) ringsFrom(ctx context.Context, addrs []string) iter.Seq[fetched] {
+	return hedge.Answers(ctx, addrs, func(ctx context.Context, addr string) fetched {
+		r, err := c.ringFrom(ctx, addr)
+		return fetched{addr, r, err}
+	})
 }
 
 // ringFrom fetches the ring from one address.
@@ -348,13 +314,15 @@ func (c *Client) fetch(ctx context.Context) (heard bool) {
 	if enough() {
 		return heard
 	}
-	c.askStaggered(ctx, addrs, func(_ string, r *ring.Ring, err error) bool {
-		if c.adopt(r, err) {
+	for a := range c.ringsFrom(ctx, addrs) {
+		if c.adopt(a.ring, a.err) {
 			same++
 			heard = true
 		}
-		return enough()
-	})
+		if enough() {
+			break
+		}
+	}
 	return heard
 }
 

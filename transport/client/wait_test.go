@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // These tests measure in virtual time how long calls wait around failures and moves. The network
@@ -452,7 +453,7 @@ func TestSilentSeedsHoldUpBriefly(t *testing.T) {
 		for _, s := range seeds {
 			f.net.cut(s)
 		}
-		within(t, "finding the seed that answers", 4*seedPause+sameClusterTimeout, func() {
+		within(t, "finding the seed that answers", 4*hedge.Pause+sameClusterTimeout, func() {
 			c, err := Dial(t.Context(), append(seeds, f.addrs()...), &Options{Net: f.net.dial})
 			if err != nil {
 				t.Fatal(err)

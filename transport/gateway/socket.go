@@ -140,9 +140,7 @@ func (s *Socket) resume() {
 	defer func() { <-s.object.slots }()
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
-	if s.mustResume() { // Message may have resumed the socket already
-		s.resumeNow()
-	}
+	s.resumeNow()
 }
 
 // resumeNow calls MethodResumed until no loss is left. The caller holds the socket's turn.
