@@ -62,7 +62,7 @@ var mayImport = []struct {
 	{[]string{"actor/sqlite"}, []string{"actor", "actor/sqlite/pagefile"}},
 	{[]string{"actor/examples/..."}, []string{"actor", "actor/sqlite", "actor/stock", "cmd", "node",
 		"transport/client", "transport/web"}},
-	{[]string{"node/handover/move"}, nil},
+	{[]string{"node/handover/move"}, []string{"ring"}},
 	{[]string{"node/handover/build"}, []string{"actor"}},
 	{[]string{"node/bootstrap/founding"}, []string{"ring"}},
 	{[]string{"node/bootstrap"}, []string{"node/bootstrap/founding", "ring", "ring/gossip", "store",

@@ -42,8 +42,8 @@ type seenSince struct {
 }
 
 type movedAt struct {
-	at, hold time.Duration
-	from     NodeID // the node preferred before
+	Damper
+	from NodeID // the node preferred before
 }
 
 type ledSince struct {
@@ -143,17 +143,11 @@ func (p *Planner) forgetLeader(g GroupID, known bool) {
 // node that has joined may take its share even of shards that moved recently, because those do not
 // move back.
 func (p *Planner) mayMove(g GroupID, now time.Duration) bool {
-	m, ok := p.moved[g]
-	return !ok || now-m.at >= m.hold
+	return !p.moved[g].Holds(now)
 }
 
 func (p *Planner) note(g GroupID, from NodeID, now time.Duration) {
-	m, ok := p.moved[g]
-	hold := min(2*m.hold, 16*p.cfg.Damp)
-	if !ok || now-m.at >= m.hold+10*time.Minute {
-		hold = p.cfg.Damp
-	}
-	p.moved[g] = movedAt{now, hold, from}
+	p.moved[g] = movedAt{p.moved[g].Moved(now, p.cfg.Damp), from}
 	delete(p.led, g) // restart the Adopt timer
 }
 

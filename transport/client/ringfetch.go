@@ -18,8 +18,7 @@ import (
 	"github.com/ringfence/ringfence/transport/hedge"
 )
 
-// Pauses between the starts of two parallel requests, between rounds over the seeds, and between
-// fetches of the ring.
+// Pauses between rounds over the seeds, and between fetches of the ring.
 const (
 	minRound   = 50 * time.Millisecond
 	maxRound   = time.Second

@@ -1,13 +1,15 @@
 package move
 
-import "time"
+import (
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+)
 
 // The times of shards that go back to the nodes that the ring prefers.
 const (
-	readyTime  = 3 * time.Second  // how long the preferred node must have been able to take it
-	holdFirst  = 30 * time.Second // minimum time between two returns; doubles each time
-	holdMost   = 8 * time.Minute
-	holdForget = 10 * time.Minute // this long without a return resets the hold to holdFirst
+	readyTime = 3 * time.Second  // how long the preferred node must have been able to take it
+	holdFirst = 30 * time.Second // minimum time between two returns; doubles each time
 )
 
 // Return decides when a shard goes back to the node that the ring prefers. Without its delays, a
@@ -16,8 +18,7 @@ type Return struct {
 	preferred bool // see Prefer
 	able      bool
 	since     time.Duration // since when the preferred node has been able to take the shard
-	last      time.Duration // when the shard went back last
-	hold      time.Duration // minimum time from last to the next return; 0: no return yet
+	damper    ring.Damper
 }
 
 // Prefer notes that a newer ring prefers a different node. The shard goes there as soon as that
@@ -37,13 +38,9 @@ func (r *Return) Due(now time.Duration, able bool) bool {
 	case !r.able:
 		r.able, r.since = true, now
 		return false
-	case now-r.since < readyTime || r.hold != 0 && now-r.last < r.hold:
+	case now-r.since < readyTime || r.damper.Holds(now):
 		return false
-	case r.hold == 0 || now-r.last >= holdForget:
-		r.hold = holdFirst
-	default:
-		r.hold = min(2*r.hold, holdMost)
 	}
-	r.last = now
+	r.damper = r.damper.Moved(now, holdFirst)
 	return true
 }
