@@ -174,6 +174,9 @@ func TestSeeds(t *testing.T) {
 			failed++
 			report(t, cfg, res)
 		}
+		if res.On.Has(wrongMember) {
+			checkBlame(t, seed, res)
+		}
 		sum.Add(&res.Stats)
 		if sum.Seeds%100 == 0 {
 			fmt.Fprintf(
@@ -197,8 +200,9 @@ func TestSeeds(t *testing.T) {
 // TestOneNodeHasABug checks that a majority loses nothing although one node sometimes sends wrong
 // messages, and that the others know which one it is.
 func TestOneNodeHasABug(t *testing.T) {
-	for seed := uint64(1); seed <= 6; seed++ {
-		cfg := Config{Seed: seed, Virtual: 40 * time.Second, Profile: Profiles["wrong-one"]}
+	// In seeds 180 and 224, a restarted leader gets a late acknowledgement from a healthy follower.
+	for _, seed := range []uint64{1, 2, 3, 180, 224} {
+		cfg := Config{Seed: seed, Virtual: time.Minute, Profile: Profiles["wrong-one"]}
 		res := run(t, cfg)
 		if res.Violation != nil {
 			report(t, cfg, res)
@@ -206,10 +210,17 @@ func TestOneNodeHasABug(t *testing.T) {
 		if res.Stats.Faults[wrongMember] == 0 {
 			t.Errorf("seed %d: nothing was wrong", seed)
 		}
-		for machine, n := range res.Wrong {
-			if bad := machine == int(seed%3); bad != (n > 0) {
-				t.Errorf("seed %d: %d messages of machine %d were refused", seed, n, machine)
-			}
+		checkBlame(t, seed, res)
+	}
+}
+
+// checkBlame checks that messages of the node with the bug were refused, and of no other node.
+// `ringfence verify` names nodes by these counts.
+func checkBlame(t *testing.T, seed uint64, res Result) {
+	t.Helper()
+	for machine, n := range res.Wrong {
+		if bad := machine == int(seed%3); bad != (n > 0) {
+			t.Errorf("seed %d: %d messages of machine %d were refused", seed, n, machine)
 		}
 	}
 }

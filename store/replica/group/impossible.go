@@ -50,7 +50,10 @@ func (g *Group) impossible(m *raftpb.Message) string {
 			}
 		}
 	case raftpb.MsgAppResp:
-		if m.GetTerm() == g.term && !m.GetReject() && m.GetIndex() > g.last {
+		// Only a leader can tell. A former leader may have lost entries that it had sent and not yet
+		// synced, and would accuse a healthy follower.
+		if m.GetTerm() == g.term && !m.GetReject() && m.GetIndex() > g.last &&
+			g.rn.BasicStatus().RaftState == raft.StateLeader {
 			return "it acknowledges entries that do not exist"
 		}
 	case raftpb.MsgSnap:
