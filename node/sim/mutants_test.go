@@ -142,7 +142,12 @@ var mutantCases = []mutantCase{
 		survives: "the fence refuses it",
 	},
 	{name: "configuration of an older ring, accepted", set: confWithoutEpoch, profile: moving,
-		survives: "who leads has applied all that came before, and proposes none"},
+		survives: "a leader has applied all earlier entries, so it proposes none"},
+	{
+		name:    "a refused candidate does not say what is committed",
+		set:     func(on bool) { group.Mutant.RefusedIsSilent = on },
+		profile: fadingLeaders,
+	},
 	{name: "replica IDs handed out again", set: func(on bool) {
 		ring.Mutant.ReusedID = on
 	}, profile: moving},
@@ -155,7 +160,7 @@ var mutantCases = []mutantCase{
 	{name: "record of an idempotent call in another batch", set: weak(dedupApart)},
 	{name: "snapshot without records of idempotent calls", set: weak(snapshotNoDedup)},
 	{name: "alarm removed before its handler's writes", set: weak(alarmFirst)},
-	{name: "what is told is read when it is stored", set: weak(earlyUnread)},
+	{name: "an owner does not read its unflushed writes", set: weak(earlyUnread)},
 	{name: "handle uses the node's current lease", set: weak(currentLease)},
 	{
 		name:    "sockets: messages lost at the end of a tenure are not reported",

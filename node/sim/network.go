@@ -19,7 +19,8 @@ type network struct {
 	slow [machines]bool
 	// the next MsgTimeoutNow comes late, and its sender is then cut off
 	call        bool
-	heldRequest heldRequest              // for the class lateRequest; zero if inactive
+	heldRequest heldRequest // for the class lateRequest; zero if inactive
+	fading      fading
 	links       [machines][machines]link // from, to
 	died        [machines]time.Duration  // when a machine died together with its unsent messages
 	loss        float64
@@ -90,7 +91,8 @@ func (n *network) send(from *node, m packet) {
 	if wrong {
 		m = w.spoil(m)
 	}
-	if n.hold(from, to, m) {
+	if n.hold(from, to, m) ||
+		w.cfg.Profile.Fading && m.Message != nil && n.fades(from, to, m.Message) {
 		return
 	}
 	if n.blocked[from.id][to] || w.faulty(drop) && w.chance(n.loss) {
@@ -183,7 +185,8 @@ func (n *network) arrive(from, to int, m packet, survives bool) {
 		}
 		refused, _ := r.g.Refused()
 		defer func() {
-			if n, _ := r.g.Refused(); n > refused {
+			if n, why := r.g.Refused(); n > refused {
+				w.note("replica %d refuses a message of machine %d: %s", r.rid, from, why)
 				w.wrong[from]++
 			}
 		}()

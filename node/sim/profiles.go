@@ -31,6 +31,7 @@ type Profile struct {
 	// share of events with a pause of up to several election timeouts. Default 0.08
 	LongEvents float64
 	Sockets    bool // a gateway holds a WebSocket of each object
+	Fading     bool // the links of a leader fail while it changes its group
 }
 
 func (p *Profile) fill() {
@@ -59,6 +60,7 @@ func (p *Profile) fill() {
 var Profiles = byName(
 	lateAnswers, lateCalls, lateReads, quickRestarts, lateRequests, lateMessages, slowNetworks,
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
+	fadingLeaders,
 )
 
 func byName(ps ...Profile) map[string]Profile {
@@ -133,6 +135,16 @@ var (
 		Only:       set(absence, joinNode, leaveNode, slowLinks, twoConnections),
 		FaultEvery: 400 * time.Millisecond,
 		Think:      10 * time.Millisecond,
+	}
+
+	// fadingLeaders leaves the replicas of a group with different parts of a change.
+	fadingLeaders = Profile{
+		Name:       "fading",
+		Copies:     3,
+		Only:       set(joinNode, leaveNode, slowLinks),
+		FaultEvery: 400 * time.Millisecond,
+		Think:      10 * time.Millisecond,
+		Fading:     true,
 	}
 
 	// planned only moves shards and restarts nodes.
