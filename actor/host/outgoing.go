@@ -215,11 +215,14 @@ func (c *outCall) send() {
 func (c *outCall) Wait(ctx context.Context, into any) error {
 	r, _ := ctx.Value(runKey{}).(*run)
 	mine := r != nil && r.b == c.ref.b
+	// Each waiter links a copy of its own into the event's list. A node that is linked twice would
+	// make that list a loop.
+	to := c.to
 	if mine {
 		if err := r.b.publish(ctx, r); err != nil {
 			return err
 		}
-		r.b.calls(r, &c.to)
+		r.b.calls(r, &to)
 		r.b.leave(r)
 	}
 	// Decode the answer only when the event has the turn again: into may point to the class's
@@ -230,7 +233,7 @@ func (c *outCall) Wait(ctx context.Context, into any) error {
 		c.cancel() // release the context: the call is over
 	}
 	if mine {
-		r.b.called(r, &c.to)
+		r.b.called(r, &to)
 		if e := r.b.comeBack(r); e != nil {
 			return e
 		}
