@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -149,21 +150,22 @@ func (w *waitQueues) empty(s ring.ShardID) {
 	}
 	for {
 		now, over := time.Now(), w.patience(s) == 0
-		n := 0
-		for n < len(q.calls) && (over || now.After(q.calls[n].until)) {
-			n++
-		}
-		if n == 0 {
+		var ready []*delivery
+		q.calls = slices.DeleteFunc(q.calls, func(d *delivery) bool {
+			due := over || now.After(d.until) // a later call may have an earlier deadline
+			if due {
+				ready = append(ready, d)
+			}
+			return due
+		})
+		if len(ready) == 0 {
 			break
 		}
-		ready := q.calls[:n:n]
-		q.calls = q.calls[n:]
 		q.passing = true
 		q.mu.Unlock()
 		for _, d := range ready {
 			w.release(d, over)
 		}
-		clear(ready)
 		q.mu.Lock()
 		q.passing = false
 	}

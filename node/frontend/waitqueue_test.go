@@ -137,3 +137,19 @@ func TestWaitQueueRefusesInTime(t *testing.T) {
 		}
 	})
 }
+
+// TestShortDeadlineBehindLongOne checks that a waiting call is refused before its deadline, wherever
+// it stands in the queue. Otherwise its caller must assume that it may have run.
+func TestShortDeadlineBehindLongOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, end := newWaitRig(), time.Now().Add(300*time.Millisecond)
+		long, short := make(chan struct{}), make(chan struct{})
+		r.call("Long", func(transport.Reply) { close(long) })
+		r.queues.deliver(&delivery{streams: r.streams, event: host.Call{Deadline: end},
+			done: func(transport.Reply) { close(short) }}, nil)
+		if <-short; time.Now().After(end) {
+			t.Errorf("refused %v after its deadline", time.Since(end))
+		}
+		<-long
+	})
+}
