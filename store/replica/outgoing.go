@@ -70,6 +70,10 @@ func (m *member) sendNotices() {
 
 // addToFrame adds a message to the frame for a node.
 func (m *member) addToFrame(to ring.NodeID, msg *raftpb.Message) {
+	// A frame has room for the largest entry, and for little else. A larger frame is not sent.
+	if es := msg.GetEntries(); len(es) > 0 && len(es[0].GetData()) > FrameBytes {
+		m.d.flushOne(m.d.outgoing(to))
+	}
 	o := m.d.outgoing(to)
 	body, err := appendMessage(o.body, m.id, msg)
 	if err != nil {

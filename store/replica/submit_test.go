@@ -7,9 +7,12 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // TestAcceptedBatchIsNeverDropped fills the queue of a shard whose disk is slow, and submits more
@@ -78,5 +81,26 @@ func TestTicksSince(t *testing.T) {
 		if got := d.ticksSince(&last, last.Add(passed)); got != want {
 			t.Errorf("after %v: %d ticks, want %d", passed, got, want)
 		}
+	}
+}
+
+// largestFrame is a network that records the size of the largest frame.
+type largestFrame struct {
+	Network
+	size int
+}
+
+func (l *largestFrame) SendRaft(_ ring.NodeID, b []byte) { l.size = max(l.size, len(b)) }
+
+func TestLargeEntryFitsItsFrame(t *testing.T) {
+	r, net := newOwnerRig(t, vfs.NewCrashableMem(), nil), new(largestFrame)
+	r.d.cfg.Network = net
+	one := uint64(1)
+	for _, n := range []int{FrameBytes / 2, shard.MaxBatchBytes} {
+		r.m.addToFrame(3, &raftpb.Message{Type: raftpb.MsgApp.Enum(), Term: &one,
+			Entries: []*raftpb.Entry{{Index: &one, Term: &one, Data: make([]byte, n)}}})
+	}
+	if net.size < shard.MaxBatchBytes || net.size > transport.MaxRaftBody {
+		t.Errorf("the largest frame has %d bytes", net.size)
 	}
 }
