@@ -3,6 +3,7 @@ package cmd
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -71,14 +72,6 @@ const (
 	importSize  = 256 << 10 // bytes per slot
 )
 
-// importLine is a line of an export, with the fields that the command needs.
-type importLine struct {
-	Object string `json:"object"`
-	Part   bool   `json:"part"`
-	number int
-	body   json.RawMessage
-}
-
 func (a *app) importFrom(ctx context.Context, cl *asker, in io.Reader) (int64, error) {
 	// A failure stops only the reading. Requests in flight finish, so that the count is right.
 	reading, fail := context.WithCancelCause(ctx)
@@ -130,6 +123,7 @@ func (a *app) readExport(ctx context.Context, in io.Reader, give func(importLine
 	r := bufio.NewScanner(in)
 	r.Buffer(make([]byte, 0, 64<<10), transport.MaxCallBody)
 	last := time.Now()
+	parts := importParts{give: give}
 	for n := 1; r.Scan() && ctx.Err() == nil; n++ {
 		text := bytes.TrimSpace(r.Bytes())
 		if len(text) == 0 {
@@ -146,7 +140,9 @@ func (a *app) readExport(ctx context.Context, in io.Reader, give func(importLine
 		if err != nil {
 			return fmt.Errorf("line %d is not one of an export: %w", n, err)
 		}
-		give(l)
+		if err := parts.add(l); err != nil {
+			return err
+		}
 		if time.Since(last) >= progressPause {
 			last = time.Now()
 			fmt.Fprintf(a.err, "stored %d objects\n", stored.Load())
@@ -156,5 +152,5 @@ func (a *app) readExport(ctx context.Context, in io.Reader, give func(importLine
 		return fmt.Errorf("a line has more than %d MiB: it is not one of an export",
 			transport.MaxCallBody>>20)
 	}
-	return r.Err()
+	return cmp.Or(r.Err(), parts.end())
 }

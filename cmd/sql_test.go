@@ -94,6 +94,11 @@ func TestDatabaseFromOutside(t *testing.T) {
 	if n := strings.Count(o.stdout, "\n"); n < 4 {
 		t.Errorf("a large database is exported in %d lines", n)
 	}
+	for _, lines := range []int{1, 2} { // an export that was interrupted
+		half := strings.Join(strings.SplitAfter(o.stdout, "\n")[:lines], "")
+		importText(t, strings.ReplaceAll(half, `"Sheet/a"`, strconv.Quote(c.unused("Sheet")))).
+			want(t, 1, "is not complete")
+	}
 	run("import", backup).want(t, 1, "is not empty")
 	run("delete", "Sheet/a", "--yes").want(t, 0)
 	var i node.Inspection

@@ -218,13 +218,27 @@ func (b *instance) contentWrites(c *Content) (ws []shard.Write, err error) {
 			ws = append(ws, shard.Write{Key: shard.StateKey(b.id().Class), Value: value})
 		}
 	}
-	return ws, nil
+	return ws, b.checkSize(ws)
+}
+
+// checkSize refuses writes that do not fit into a batch. No replica could receive or apply their
+// entry, and it would block the shard's log.
+func (b *instance) checkSize(ws []shard.Write) error {
+	size := 0
+	for i := range ws {
+		size += shard.WriteSize(&ws[i])
+	}
+	if size > shard.MaxBatchBytes {
+		return refused(actor.CodeBatchTooLarge, b.id(), "this part of the object has %d bytes, and "+
+			"at most %d are allowed: split it, as an export does", size, shard.MaxBatchBytes)
+	}
+	return nil
 }
 
 // checkRoom returns an error unless the object is empty where c belongs, or has exactly c there.
 func (b *instance) checkRoom(c *Content, ws []shard.Write) error {
 	if c.Follows && len(c.Items) == 0 {
-		return nil // pages, which come after the first part
+		return nil // pages or the alarm, which come last
 	}
 	full := refused(actor.CodeBadArgument, b.id(), "the object is not empty: delete it first")
 	wanted := make(map[string][]byte, len(ws))
@@ -245,7 +259,7 @@ func (b *instance) checkRoom(c *Content, ws []shard.Write) error {
 		if len(pages) > 0 {
 			return full
 		}
-		if found, err = b.records(len(wanted) + 2); err != nil { // +2: the size, and one too many
+		if found, err = b.records(len(wanted) + 3); err != nil { // size, alarm, and one too many
 			return err
 		}
 	}
@@ -265,8 +279,12 @@ func (b *instance) checkRoom(c *Content, ws []shard.Write) error {
 	if err != nil {
 		return err
 	}
-	found = slices.DeleteFunc(append(found, storage...),
-		func(e actor.Entry) bool { return e.Key == string(b.quotaKey()) })
+	// If this part is stored already, the alarm may be that of the last part.
+	alarmFollows := c.Alarm == nil && c.Next != "" && len(storage) > 0
+	found = slices.DeleteFunc(append(found, storage...), func(e actor.Entry) bool {
+		return e.Key == string(b.quotaKey()) ||
+			alarmFollows && e.Key == string(alarm.RecordKey(b.id()))
+	})
 	if len(found) == 0 && !c.Follows && c.Next != "" {
 		// Refuse the first part if existing data would conflict with a later part.
 		if found, err = b.stored(start, shard.PrefixEnd(start), 1); err != nil || len(found) == 0 {

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -146,6 +147,20 @@ func TestDeleteOfUnknownClass(t *testing.T) {
 		}
 		if err := w.h.Delete(ctx, fakeShard+1, id); !errors.Is(err, actor.ErrNotOwner) {
 			t.Errorf("another shard: %v", err)
+		}
+	})
+}
+
+// TestStoreRefusesTooLargeBatch imports more than one entry of the log can hold.
+func TestStoreRefusesTooLargeBatch(t *testing.T) {
+	inAlarms(t, Options{}, func(w *alarmTest) {
+		c, value := new(Content), actor.NewValue(make([]byte, 1<<20))
+		for i := range 9 {
+			c.Items = append(c.Items, actor.Entry{Key: fmt.Sprint(i), Value: value})
+		}
+		err := w.h.Store(context.Background(), fakeShard, actor.ID{Class: "Probe", Key: "k"}, c)
+		if err == nil || err.Code != actor.CodeBatchTooLarge {
+			w.t.Errorf("got %v", err)
 		}
 	})
 }

@@ -55,7 +55,8 @@ type Exported struct {
 	Storage      []Entry     `json:"storage"`
 	// Pages holds pages of the object's database. A line that begins with the head page restarts
 	// the database, which happens if it changes during the export.
-	Pages []Page `json:"pages,omitempty"`
+	Pages     []Page `json:"pages,omitempty"`
+	MorePages bool   `json:"more_pages,omitempty"` // a later line has pages of this object
 }
 
 type exportedJSON struct {
@@ -67,6 +68,7 @@ type exportedJSON struct {
 	Idempotent   []Entry     `json:"idempotent,omitempty"`
 	Storage      []entryJSON `json:"storage"`
 	Pages        []Page      `json:"pages,omitempty"`
+	MorePages    bool        `json:"more_pages,omitempty"`
 }
 
 type entryJSON struct {
@@ -176,7 +178,7 @@ func exportObject(r shard.Reader, id actor.ID, from string,
 				"object %v changes too fast to be read; ask again", id)
 		}
 	}
-	if err != nil || len(entries) == 0 && (records.None() && !database || from != "") {
+	if err != nil || len(entries) == 0 && records.None() && !database && from == "" {
 		return nil, nil, err // if err is nil, the object was deleted meanwhile
 	}
 	line := exportedJSON{Object: id.String(), Part: from != ""}
@@ -189,7 +191,7 @@ func exportObject(r shard.Reader, id actor.ID, from string,
 	for first := true; first || len(entries) > 0; first = false {
 		n, size := 0, 0
 		for n < len(entries) && n < partKeys && size < partBytes {
-			size += entries[n].size
+			size += len(line.Object) + entries[n].size // a batch has the name with each key
 			n++
 		}
 		line.Storage, entries = entries[:n:n], entries[n:]
@@ -199,6 +201,7 @@ func exportObject(r shard.Reader, id actor.ID, from string,
 		if line.Next = next; len(entries) > 0 {
 			line.Next = &entries[0].Key
 		}
+		line.MorePages = database
 		b, err := encodeJSON(&line)
 		if err != nil {
 			return nil, nil, err

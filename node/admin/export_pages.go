@@ -51,7 +51,7 @@ func exportAll(r shard.Reader, id actor.ID,
 		if !bytes.Equal(p.Head, head) {
 			continue // an event has written both in between
 		}
-		more, err := pageLines(id, p.Pages)
+		more, err := pageLines(id, p.Pages, p.Next != nil)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -87,14 +87,14 @@ func exportDatabase(r shard.Reader, id actor.ID,
 			p.Pages = []Page{{Name: []byte(pagefile.HeadKey)}}
 		}
 	}
-	if lines, err = pageLines(id, p.Pages); err == nil && p.Next != nil {
+	if lines, err = pageLines(id, p.Pages, p.Next != nil); err == nil && p.Next != nil {
 		next = &DatabaseCursor{p.Next, p.Head, at.Tries}
 	}
 	return lines, next, err
 }
 
-// pageLines returns lines with pages. Each fits into a batch.
-func pageLines(id actor.ID, pages []Page) (lines []json.RawMessage, err error) {
+// pageLines returns lines with pages. Each fits into a batch. more says that other pages follow.
+func pageLines(id actor.ID, pages []Page, more bool) (lines []json.RawMessage, err error) {
 	for len(pages) > 0 {
 		n, size := 0, 0
 		for n < len(pages) && n < partKeys && size < partBytes {
@@ -102,7 +102,7 @@ func pageLines(id actor.ID, pages []Page) (lines []json.RawMessage, err error) {
 			n++
 		}
 		b, err := encodeJSON(&exportedJSON{Object: id.String(), Part: true, Storage: []entryJSON{},
-			Pages: pages[:n]})
+			Pages: pages[:n], MorePages: more || n < len(pages)})
 		if err != nil {
 			return nil, err
 		}
