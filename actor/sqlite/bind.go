@@ -36,7 +36,7 @@ func (st *statement) bind(args []any) error {
 			return err
 		}
 	}
-	if positional == len(args) && len(args) < want {
+	if len(args) < want {
 		return fmt.Errorf("sqlite: there are %d arguments, and the statement has %d parameters",
 			len(args), want)
 	}

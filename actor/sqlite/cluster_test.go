@@ -61,6 +61,9 @@ func TestOwnersDie(t *testing.T) {
 				t.Errorf("object %d has counted %d calls, and %d were answered: %v", i, n, sent[i],
 					err)
 			}
+			if got, err := actor.Call[string](t.Context(), ref, "Check", nil); got != "ok" {
+				t.Errorf("the database of object %d: %s, %v", i, got, err)
+			}
 		}
 	})
 }

@@ -83,7 +83,10 @@ func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 			return err // close the engine: the next statement must not find them off
 		}
 	}
-	e.schema = e.file.Schema()
+	if schema := e.file.Schema(); schema != e.schema {
+		e.schema = schema
+		e.forgetPrepared() // their columns may have changed
+	}
 	e.running = false
 	return err
 }
@@ -148,11 +151,15 @@ func (e *engine) refresh() error {
 	if e.file.Schema() == e.schema {
 		return nil
 	}
-	for text, st := range e.prepared {
-		_ = st.Close() // it does not run
-		delete(e.prepared, text)
-	}
+	e.forgetPrepared()
 	return e.internal("PRAGMA writable_schema = RESET")
+}
+
+func (e *engine) forgetPrepared() {
+	for _, st := range e.prepared {
+		_ = st.Close() // it does not run
+	}
+	clear(e.prepared)
 }
 
 // last runs all statements of a text but the last one, and returns that.
@@ -179,7 +186,9 @@ func (e *engine) last(text string) (*statement, error) {
 			}
 			return st, nil
 		}
-		err = e.run(st)
+		if err = errEarlyParameters; st.BindCount() == 0 {
+			err = e.run(st)
+		}
 		_ = st.Close() // it has the error of run
 		if err != nil {
 			return nil, err
@@ -188,7 +197,11 @@ func (e *engine) last(text string) (*statement, error) {
 	}
 }
 
-var errNoStatement = &Error{Code: 1, Message: "the text has no statement"}
+var (
+	errNoStatement     = &Error{Code: 1, Message: "the text has no statement"}
+	errEarlyParameters = &Error{Code: 1,
+		Message: "only the last statement of a text may have parameters: run them one at a time"}
+)
 
 // run runs a statement to its end.
 func (e *engine) run(st *statement) error {

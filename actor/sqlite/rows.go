@@ -16,8 +16,8 @@ import (
 // underscores matter. A column that has no field is an error. If T is another type, the query has
 // one column. A map[string]any takes any columns.
 //
-// NULL fits a pointer, an any, and the sql.Null types. Times may be stored as text, or as seconds
-// since 1970.
+// NULL fits a pointer, an any, a []byte and the sql.Null types. Times may be stored as text, or as
+// seconds since 1970.
 func All[T any](ctx context.Context, db *DB, query string, args ...any) ([]T, error) {
 	r, err := db.query(ctx, query, args, true)
 	if err != nil {

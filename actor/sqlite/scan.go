@@ -40,13 +40,15 @@ func scanner[T any](columns []string) (func(row []any, into *T) error, error) {
 	byName := map[string][]int{}
 	for _, f := range reflect.VisibleFields(t) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || name == "-" || f.Anonymous && name == "" {
+		if !f.IsExported() || f.Anonymous && name == "" {
 			continue
 		}
-		if name == "" {
-			name = f.Name
+		if byName[plain(f.Name)] == nil { // the tag of another field wins
+			byName[plain(f.Name)] = f.Index
 		}
-		byName[plain(name)] = f.Index
+		if name != "" && name != "-" {
+			byName[plain(name)] = f.Index
+		}
 	}
 	for i, c := range columns {
 		if fields[i] = byName[plain(c)]; fields[i] == nil {
@@ -86,6 +88,12 @@ var errNull = errors.New("it is NULL: use a pointer, a sql.Null, or coalesce")
 func set(into reflect.Value, v any) error {
 	if into.CanAddr() {
 		if s, ok := into.Addr().Interface().(sql.Scanner); ok {
+			switch s.(type) {
+			case *sql.NullTime, *sql.Null[time.Time]:
+				if t, err := toTime(v); err == nil {
+					v = t
+				}
+			}
 			return s.Scan(v)
 		}
 	}
@@ -109,6 +117,9 @@ func set(into reflect.Value, v any) error {
 		if v != nil {
 			into.Set(reflect.ValueOf(v))
 		}
+		return nil
+	case v == nil && isBytes(into.Type()): // a nil []byte is stored as NULL
+		into.SetZero()
 		return nil
 	case v == nil:
 		return errNull

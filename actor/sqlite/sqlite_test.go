@@ -635,3 +635,24 @@ func TestSearch(t *testing.T) {
 		want(t, o, `SELECT title FROM note WHERE note MATCH 'bread'`, "map[title:shopping]")
 	})
 }
+
+// TestRefillAfterDeleteAll checks that earlier writes do not make a schema step count as large. It
+// would then sync, and split the event's batch.
+func TestRefillAfterDeleteAll(t *testing.T) {
+	in(t, boxes(`CREATE TABLE t (x)`), func(t *testing.T, o *object) {
+		exec(t, o, `INSERT INTO t VALUES (randomblob(3000000))`)
+		do(t, o, func(ctx context.Context, b *box) error {
+			refill := func(ctx context.Context, _ *actor.Tx) error {
+				_, err := b.db.Exec(ctx, `INSERT INTO t VALUES (1)`)
+				return err
+			}
+			return errors.Join(b.s.Storage().DeleteAll(ctx), b.s.Storage().Transaction(ctx, refill))
+		})
+		want(t, o, `SELECT x FROM t`, "map[x:1]")
+	})
+}
+
+// Check returns the verdict of SQLite on its file.
+func (b *box) Check(ctx context.Context) (string, error) {
+	return sqlite.One[string](ctx, b.db, `PRAGMA integrity_check`)
+}

@@ -51,6 +51,13 @@ func TestValues(t *testing.T) {
 				{as[int](ctx, db, `SELECT ?`, &one), "1"},
 				{as[sql.NullInt64](ctx, db, `SELECT NULL`), "{0 false}"},
 				{as[sql.Null[string]](ctx, db, `SELECT 'x'`), "{x true}"},
+				{as[sql.NullTime](ctx, db, `SELECT ?`, at), "14:04:05.000006 +0000 UTC true}"},
+				{as[sql.Null[time.Time]](ctx, db, `SELECT ?`, at), "UTC true}"},
+				{as[sql.NullTime](ctx, db, `SELECT NULL`), "false}"},
+				{as[[]byte](ctx, db, `SELECT ?`, []byte(nil)), "[]"},
+				{as[item](ctx, db, `SELECT NULL AS note`), "{ 0 <nil>}"},
+				{as[any](ctx, db, `SELECT :a + :b`, sql.Named("a", 1)), "2 parameters"},
+				{as[int](ctx, db, `SELECT ?1; SELECT ?1`, 7), "only the last statement"},
 				{as[any](ctx, db, `SELECT 1 + 1`), "2"},
 				{as[time.Time](ctx, db, `SELECT ?`, at), "2026-12-01 14:04:05.000006 +0000 UTC"},
 				{as[string](ctx, db, `SELECT datetime(?)`, at), "2026-12-01 14:04:05"},
@@ -70,5 +77,15 @@ func TestValues(t *testing.T) {
 			}
 			return nil
 		})
+	})
+}
+
+// TestColumnsAfterSchemaChange repeats a prepared query after its table has changed.
+func TestColumnsAfterSchemaChange(t *testing.T) {
+	c := boxes(`CREATE TABLE t (a, b, c); INSERT INTO t VALUES (1, 2, 3)`)
+	in(t, c, func(t *testing.T, o *object) {
+		want(t, o, `SELECT * FROM t`, "map[a:1 b:2 c:3]")
+		exec(t, o, `ALTER TABLE t DROP COLUMN a`)
+		want(t, o, `SELECT * FROM t`, "map[b:2 c:3]")
 	})
 }
