@@ -2,6 +2,7 @@ package actor
 
 import (
 	"fmt"
+	"log/slog"
 	"strings"
 	"unicode/utf8"
 )
@@ -20,6 +21,9 @@ type ID struct {
 
 // String returns the text form, Class/Key.
 func (id ID) String() string { return id.Class + "/" + id.Key }
+
+// LogValue implements slog.LogValuer: logs show an ID as Class/Key.
+func (id ID) LogValue() slog.Value { return slog.StringValue(id.String()) }
 
 // IsZero reports whether id names no object.
 func (id ID) IsZero() bool { return id == ID{} }

@@ -118,7 +118,7 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 		case <-time.After(cfg.DrainTimeout + stopLimit):
 			cfg.Logger.Error(
 				"the node has not stopped in time; the process ends",
-				"limit", cfg.DrainTimeout+stopLimit, "data", cfg.Data,
+				"component", "node", "limit", cfg.DrainTimeout+stopLimit, "data", cfg.Data,
 			)
 			os.Exit(exitError)
 		}
@@ -136,7 +136,8 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 		case <-n.Serving():
 			fmt.Fprintf(a.out, "serving at %s\n", n.Addr())
 			if err := notifyReady(); err != nil {
-				cfg.Logger.Warn("systemd does not know that the node serves", "error", err)
+				cfg.Logger.Warn("systemd does not know that the node serves",
+					"component", "node", "error", err)
 			}
 		case <-stopped:
 		}

@@ -81,6 +81,7 @@ func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
 	if f.addr == "" {
 		return nil, nil
 	}
+	log = log.With("component", "web")
 	var config *tls.Config
 	if f.secure != "" {
 		var err error

@@ -161,8 +161,10 @@ func TestPurePackages(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, imp := range impure {
-				// Its Lease is an interface that others implement.
-				if s.imports[imp] != "" && !(imp == "context" && dir == "store/shard") {
+				// These only name a type: in the interface Lease, and in LogValue.
+				typeOnly := imp == "context" && dir == "store/shard" ||
+					imp == "log/slog" && filepath.Base(file) == "log.go"
+				if s.imports[imp] != "" && !typeOnly {
 					t.Errorf("%s is pure, but %s imports %s", dir, filepath.Base(file), imp)
 				}
 			}

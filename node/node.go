@@ -72,7 +72,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	var err error
 	objects := func(id actor.ID) actor.Ref { return n.client.Object(id.Class, id.Key) }
 	opts := host.Options{
-		Logger:         cfg.Logger,
+		Logger:         component(n.log, "host"),
 		Skim:           skim,
 		Authorize:      cfg.Authorize,
 		Objects:        objects,
@@ -81,8 +81,8 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	}
 	if cfg.From != nil {
 		has := func(class string) bool { return n.host.HasClass(class) }
-		if n.overlay, err = overlay.New(*cfg.From, has, &client.Options{Logger: cfg.Logger,
-			TLS: cfg.From.TLS, Net: cfg.dial()}); err != nil {
+		o := client.Options{Logger: component(n.log, "overlay"), TLS: cfg.From.TLS, Net: cfg.dial()}
+		if n.overlay, err = overlay.New(*cfg.From, has, &o); err != nil {
 			return nil, err
 		}
 		defer func() {
@@ -106,6 +106,9 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	}
 	return n, nil
 }
+
+// component returns the logger for one part of a node.
+func component(log *slog.Logger, name string) *slog.Logger { return log.With("component", name) }
 
 // skim checks an argument before it is decoded.
 func skim(e actor.Encoding, t reflect.Type, b []byte) error {
@@ -148,7 +151,7 @@ func (n *Node) closeListeners() error {
 // open opens the data directory, checks it against the flags, and creates the components that exist
 // before Run.
 func (n *Node) open(classes []actor.Class) (err error) {
-	if n.engine, err = store.Open(n.cfg.Data, n.cfg.store(n.log)); err != nil {
+	if n.engine, err = store.Open(n.cfg.Data, n.cfg.store(component(n.log, "store"))); err != nil {
 		return err
 	}
 	defer func() {
@@ -164,19 +167,20 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		return err
 	}
 	n.self.ID = id.Node
-	n.log = n.log.With("node", n.self.ID.String())
-	n.security.log = n.log
-	if n.bootstrap, err = bootstrap.Open(n.engine, n.log); err != nil {
+	n.log = n.log.With("node", n.self.ID)
+	n.security.log = component(n.log, "security")
+	if n.bootstrap, err = bootstrap.Open(n.engine, component(n.log, "bootstrap")); err != nil {
 		return err
 	}
-	n.refusals = &peers.Refusals{Logger: n.log, Keep: func(b []byte) error {
+	n.refusals = &peers.Refusals{Logger: component(n.log, "peers"), Keep: func(b []byte) error {
 		return n.engine.PutRecord(peers.RecordRefused, b)
 	}}
 	if b, ok, err := n.engine.Record(peers.RecordRefused); err != nil {
 		return err
 	} else if ok {
 		if err := n.refusals.Resume(b); err != nil {
-			n.log.Warn("the record of refused messages cannot be read", "error", err)
+			component(n.log, "node").Warn("the record of refused messages cannot be read",
+				"error", err)
 		}
 	}
 	n.known = &known{engine: n.engine, bootstrap: n.bootstrap}
@@ -196,7 +200,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		Owners:  n.known,
 		Members: n.inbound,
 		Request: n.requests(),
-		Logger:  n.log,
+		Logger:  component(n.log, "frontend"),
 
 		FindRunner: n.findRunner,
 		Relay:      relay,
@@ -205,7 +209,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		Local:   n.frontend.Local(),
 		Chain:   host.Chain,
 		Waiting: host.Waiting,
-		Logger:  n.log,
+		Logger:  component(n.log, "client"),
 		Net:     n.cfg.dial(),
 		TLS:     n.cfg.TLS,
 	})
@@ -249,7 +253,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Ring:       n.known.Ring,
 		View:       n.known.View,
 		Failure:    n.failed,
-		Logger:     n.log,
+		Logger:     component(n.log, "admin"),
 		Copy:       func(s ring.ShardID) shard.Reader { return n.engine.StateReader(s.Group()) },
 		Groups: func() admin.Groups {
 			if d := n.known.driver.Load(); d != nil {

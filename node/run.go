@@ -53,7 +53,7 @@ func (n *Node) Run(ctx context.Context) error {
 		SnapshotRate: n.cfg.SnapshotRate,
 		Heard:        n.inbound.Heard,
 		Unreachable:  n.inbound.unreachable,
-		Logger:       n.log,
+		Logger:       component(n.log, "peers"),
 	})
 	defer p.Close()
 	n.inbound.peers.Store(p)
@@ -62,7 +62,7 @@ func (n *Node) Run(ctx context.Context) error {
 		Handler:   n.frontend.Handler,
 		Security:  n.security.connections(),
 		Epoch:     n.known.epoch,
-		Logger:    n.log,
+		Logger:    component(n.log, "transport"),
 	}))
 
 	var wg sync.WaitGroup
@@ -96,7 +96,7 @@ func (n *Node) startGossip() (*gossip.Gossip, error) {
 		Advertise: n.cfg.AdvertiseGossip,
 		Seeds:     n.cfg.Join,
 		Known:     n.known.gossipAddrs,
-		Logger:    n.log,
+		Logger:    component(n.log, "gossip"),
 		Meta: gossip.Meta{
 			Boot:     n.self.Boot,
 			Cluster:  n.engine.Identity().Cluster,
@@ -144,7 +144,7 @@ func (n *Node) join(ctx context.Context) error {
 			Gossip: n.known.gossip.Load(),
 			Ask:    p.AskAt,
 			Join: func(ctx context.Context, addrs []string) (bool, error) {
-				return control.Join(ctx, n.engine, n.log, a, addrs, p)
+				return control.Join(ctx, n.engine, component(n.log, "control"), a, addrs, p)
 			},
 		})
 		if err != nil || ctx.Err() != nil {
@@ -174,7 +174,7 @@ func (n *Node) serve(ctx context.Context) error {
 		Clock:   n.cfg.Lease == LeaseClock,
 		Now:     n.cfg.clock(),
 		Network: n.inbound.peers.Load(),
-		Logger:  n.log,
+		Logger:  component(n.log, "replica"),
 		Refused: n.refusals.Refuse,
 		Synced:  n.times.Fsync,
 	})
@@ -187,7 +187,7 @@ func (n *Node) serve(ctx context.Context) error {
 		DrainTimeout: n.cfg.DrainTimeout,
 		Build:        n.build,
 		Ask:          n.inbound.peers.Load().Ask,
-		Logger:       n.log,
+		Logger:       component(n.log, "handover"),
 	})
 	c, err := n.newControl(d, h)
 	if err != nil {
@@ -236,7 +236,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 		ReplaceAfter: n.cfg.ReplaceAfter,
 		Quarantine:   n.cfg.Quarantine,
 		Plan:         n.cfg.plan,
-		Logger:       n.log,
+		Logger:       component(n.log, "control"),
 		Followers: []func(old, r *ring.Ring){
 			// The driver is first: a token that a replica acquires because of the ring carries the
 			// ring's epoch.
@@ -247,7 +247,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 			p.FollowRing,
 			func(_, r *ring.Ring) {
 				if err := n.client.SetRing(r); err != nil {
-					n.log.Error("the node's own client refuses the ring",
+					component(n.log, "node").Error("the node's own client refuses the ring",
 						"epoch", uint64(r.Epoch()), "error", err)
 				}
 			},
@@ -265,8 +265,8 @@ func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	failed := n.failed() != nil
 	if !failed {
 		if err := h.Stop(ctx); err != nil {
-			n.log.Warn("not everything was handed over; its callers wait for an election",
-				"error", err)
+			component(n.log, "node").Warn("not everything was handed over",
+				"effect", "its callers wait for an election", "error", err)
 		}
 	}
 	n.frontend.Stop()
@@ -278,7 +278,8 @@ func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	closing, cancel := context.WithTimeout(ctx, move.Pause)
 	defer cancel()
 	if err := n.host.Close(closing); err != nil {
-		n.log.Warn("some events were still running when the node stopped", "error", err)
+		component(n.log, "node").Warn("some events were still running when the node stopped",
+			"error", err)
 	}
 	if failed {
 		return
@@ -286,6 +287,6 @@ func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	quiet, cancel := context.WithTimeout(ctx, quiesceTime)
 	defer cancel()
 	if err := n.server.Load().Quiesce(quiet); err != nil {
-		n.log.Debug("some callers stayed", "error", err)
+		component(n.log, "node").Debug("some callers stayed", "error", err)
 	}
 }

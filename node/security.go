@@ -25,11 +25,11 @@ type security struct {
 
 // openSecurity opens the directory of --tls, if there is one.
 func openSecurity(c *Config) (security, error) {
-	s := security{cfg: c, log: c.Logger}
+	s := security{cfg: c, log: component(c.Logger, "security")}
 	if c.TLS == "" {
 		return s, nil
 	}
-	f, err := secure.Open(c.TLS, c.Logger)
+	f, err := secure.Open(c.TLS, s.log)
 	if err != nil {
 		return s, fmt.Errorf("--tls %s: %w", c.TLS, err)
 	}
@@ -113,8 +113,10 @@ func (s *security) dial(ctx context.Context, addr string) (net.Conn, error) {
 // warnUnencrypted warns if others can read what the node sends to other machines.
 func (s *security) warnUnencrypted(addr string) {
 	if s.files == nil && !onLoopback(addr) {
-		s.log.Warn("traffic with other machines is not encrypted, and whoever reaches this node's "+
-			"ports may use them: start all nodes with --tls", "addr", addr)
+		s.log.Warn("traffic with other machines is not encrypted",
+			"advice", "anyone who reaches this node's ports may use them: start all nodes "+
+				"with --tls",
+			"addr", addr)
 	}
 }
 

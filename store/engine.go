@@ -305,11 +305,11 @@ func (e *Engine) Stats() Stats {
 type pebbleLogger struct{ e *Engine }
 
 func (l pebbleLogger) Infof(format string, args ...any) {
-	l.e.log.Debug("pebble: " + fmt.Sprintf(format, args...))
+	l.e.log.Debug("pebble reports", "detail", fmt.Sprintf(format, args...))
 }
 
 func (l pebbleLogger) Errorf(format string, args ...any) {
-	l.e.log.Error("pebble: "+fmt.Sprintf(format, args...), "dir", l.e.dir)
+	l.e.log.Error("pebble reports an error", "error", fmt.Sprintf(format, args...), "dir", l.e.dir)
 }
 
 func (l pebbleLogger) Fatalf(format string, args ...any) {

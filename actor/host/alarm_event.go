@@ -50,7 +50,7 @@ func (al *alarmEvent) execute(r *run) ending {
 	al.rec, al.orphan = rec, !r.class.HasAlarm()
 	al.begin(r)
 	if al.orphan {
-		r.s.h.log.Warn(textNoHandler, "object", r.Object.String())
+		r.s.h.log.Warn(textNoHandler, "object", r.Object)
 		return returned // lastBatch removes it
 	}
 	if until, err := r.admit(rec.Due <= r.s.probation.orphan); err != nil {
@@ -65,8 +65,9 @@ func (al *alarmEvent) execute(r *run) ending {
 		// The alarm waits for an owner that can run the object.
 		if r.res.Err.Code == actor.CodeNewerState {
 			r.class.tooOld.Do(func() {
-				r.s.h.log.Warn("an alarm cannot fire on this node; such alarms are kept, "+
-					"and tried again", "error", r.res.Err)
+				r.s.h.log.Warn("an alarm cannot fire on this node",
+					"effect", "such alarms are kept, and tried again",
+					"error", r.res.Err)
 			})
 			al.result = alarm.Unknown
 		}
@@ -111,9 +112,10 @@ func (al *alarmEvent) fire(r *run) ending {
 	moved := rec != al.rec
 	if moved {
 		r.class.movesAlarm.Do(func() {
-			h.log.Warn("a constructor set an alarm that was due to a later time; its handler runs all the same. "+
-				"Each new activation moves the alarm: let the constructor set it only if State.Storage().Alarm reports none",
-				"class", b.id().Class, "object", b.id().String())
+			h.log.Warn("a constructor set an alarm that was due to a later time",
+				"advice", "its handler still runs, but each activation moves the alarm: let the"+
+					" constructor set it only if State.Storage().Alarm reports none",
+				"class", b.id().Class, "object", b.id())
 		})
 	}
 	submitted := moved && !r.writesAlarm()
@@ -230,7 +232,7 @@ func (al *alarmEvent) failed(h *Host, err *actor.Error) {
 		h.counts.alarmsDropped.Add(1)
 		next = "it is given up"
 	}
-	h.log.Warn("an alarm failed; "+next, "object", al.call.Object.String(),
+	h.log.Warn("an alarm failed", "effect", next, "object", al.call.Object,
 		"retries", al.rec.Failures, "error", err.Message)
 }
 

@@ -86,8 +86,9 @@ func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 	if cl == nil {
 		if !warned[step.ID.Class] && len(warned) < maxWarned {
 			warned[step.ID.Class] = true
-			h.log.Warn("an alarm is due for a class that this node does not know; such alarms are kept, and tried again",
-				"class", step.ID.Class, "object", step.ID.String())
+			h.log.Warn("an alarm is due for a class that this node does not know",
+				"effect", "such alarms are kept, and tried again",
+				"class", step.ID.Class, "object", step.ID)
 		}
 		h.alarmDone(step.Shard, step.Token, step.ID, alarm.Unknown, 0)
 		return

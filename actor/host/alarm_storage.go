@@ -17,7 +17,7 @@ func (b *instance) alarm(r *run) (rec alarm.Record, ok bool, _ error) {
 	}
 	if rec, ok = alarm.DecodeRecord(raw); !ok {
 		b.s.h.log.Error("an object's alarm cannot be read, and counts as not set",
-			"object", b.id().String(), "record", raw)
+			"object", b.id(), "record", raw)
 	}
 	return rec, ok, nil
 }

@@ -17,7 +17,7 @@ func (h *Host) Authorize(ctx context.Context, a actor.Access) (refusal *actor.Er
 	}
 	defer func() {
 		if p := recover(); p != nil { // a panic on this goroutine would crash the process
-			h.log.Error("Authorize panicked; the request is refused", "object", a.Object.String(),
+			h.log.Error("Authorize panicked; the request is refused", "object", a.Object,
 				"action", a.Action, "panic", p, "stack", string(debug.Stack()))
 			refusal = refused(actor.CodeInternal, a.Object,
 				"the application could not decide whether this is allowed: see the owner's log")

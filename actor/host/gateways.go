@@ -133,7 +133,7 @@ func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscrib
 			" accepts no WebSockets: it needs the methods of actor.SocketHandler")
 	}
 	if err := sh.needSockets(id); err != nil {
-		h.log.Error("the record of an object's sockets cannot be read", "object", id.String(),
+		h.log.Error("the record of an object's sockets cannot be read", "object", id,
 			"error", err)
 		return false
 	}
@@ -251,7 +251,7 @@ func (h *Host) silent(gateway uint64) {
 	g.mu.Unlock()
 	for id, list := range lost {
 		if len(list) > 0 {
-			h.log.Info("a gateway is gone; its sockets are closed", "object", id.String(),
+			h.log.Info("a gateway is gone; its sockets are closed", "object", id,
 				"sockets", len(list))
 			h.tellClosed(id, list)
 		}
@@ -314,7 +314,7 @@ func (h *Host) tellClosed(id actor.ID, list []subscription.Closed) {
 		}
 		if len(list) > 0 {
 			h.log.Error("an object could not be told that sockets are closed",
-				"object", id.String(), "sockets", len(list))
+				"object", id, "sockets", len(list))
 		}
 	}()
 }

@@ -68,7 +68,7 @@ func (b *instance) prefix(more int) []byte {
 
 // Logger implements State.Logger.
 func (b *instance) Logger() *slog.Logger {
-	return slog.New(&traceHandler{Handler: b.s.h.log.With("object", b.id().String()).Handler(),
+	return slog.New(&traceHandler{Handler: b.s.h.log.With("object", b.id()).Handler(),
 		b: b})
 }
 
@@ -148,7 +148,7 @@ func (b *instance) ended() error {
 }
 
 func (b *instance) failed(what string, err error) error {
-	b.s.h.log.Error("storage failed", "object", b.id().String(), "operation", what, "error", err)
+	b.s.h.log.Error("storage failed", "object", b.id(), "operation", what, "error", err)
 	e := &actor.Error{Code: actor.CodeInternal, Outcome: actor.Ran, Object: b.id(),
 		Message: "storage failed on the owner: see its log"}
 	return e.WithCause(err)

@@ -39,7 +39,7 @@ func (t task) execute(r *run) ending {
 		return e
 	}
 	if err := t(r); err != nil {
-		r.s.h.log.Warn("a task of WaitUntil failed", "object", r.Object.String(), "error", err)
+		r.s.h.log.Warn("a task of WaitUntil failed", "object", r.Object, "error", err)
 		r.res.Err = actor.Returned(err) // for the tail record
 	}
 	return returned
@@ -51,5 +51,5 @@ func (task) respond(*run, *Result)                                {}
 
 func (task) refuse(r *run, why tenure.Why, _ actor.Outcome, _ *shard.MovedError) {
 	r.s.h.log.Warn("a task of WaitUntil was dropped with its activation",
-		"object", r.Object.String(), "reason", why.String())
+		"object", r.Object, "reason", why.String())
 }

@@ -183,8 +183,9 @@ func (s *ownedShard) loadCrashes() error {
 		id := actor.ID{Class: class, Key: k}
 		found, died := rec.Found(s.probation.orphan != 0, program(), nowMilli())
 		if died {
-			s.h.log.Error("an object may end the process that runs it: "+quarantineText(id, &found),
-				"object", id.String(), "method", found.Method, "deaths", found.Deaths)
+			s.h.log.Error("an object may end the process that runs it",
+				"effect", quarantineText(id, &found),
+				"object", id, "method", found.Method, "deaths", found.Deaths)
 		}
 		if found != rec {
 			writes = append(writes, crashWrite(id, &found))

@@ -111,7 +111,7 @@ func (r *run) exec() (e ending) {
 
 func (r *run) panicked(p any) *actor.Error {
 	stack := debug.Stack()
-	r.s.h.log.Error("the class's code panicked; the object is reset", "object", r.Object.String(),
+	r.s.h.log.Error("the class's code panicked; the object is reset", "object", r.Object,
 		"method", r.call.Method, "panic", p, "stack", string(stack))
 	return &actor.Error{Code: actor.CodePanic, Outcome: actor.Ran, Remote: true, Reset: true,
 		Message: fmt.Sprintf("the object's code panicked: %v", p)}

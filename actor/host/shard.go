@@ -314,11 +314,13 @@ func (s *ownedShard) commit(out []tenure.Action, writes []shard.Write) ([]tenure
 	case errors.Is(err, shard.ErrBusy):
 		return out, err
 	case err == nil:
-		s.h.log.Error("the lease numbered a batch out of order; its shard is given up under "+
-			"this token", "shard", s.lease.Shard(), "token", s.lease.Token(),
+		s.h.log.Error("the lease numbered a batch out of order",
+			"effect", "the token is given up",
+			"shard", s.lease.Shard(), "token", s.lease.Token(),
 			"number", pos, "want", s.t.Submitted()+1)
 	case !errors.Is(err, shard.ErrTokenEnded):
-		s.h.log.Error("the lease refused a batch; its shard is given up under this token",
+		s.h.log.Error("the lease refused a batch",
+			"effect", "the token is given up",
 			"shard", s.lease.Shard(), "token", s.lease.Token(), "error", err)
 	}
 	return s.lost(out, nil), nil

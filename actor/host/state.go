@@ -155,7 +155,7 @@ func (r *run) upgrade(from int) (err error) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			r.s.h.log.Error("an upgrade panicked", "object", r.Object.String(), "panic", p,
+			r.s.h.log.Error("an upgrade panicked", "object", r.Object, "panic", p,
 				"stack", string(debug.Stack()))
 			err = fmt.Errorf("panic: %v", p)
 		}

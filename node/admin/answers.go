@@ -134,7 +134,7 @@ func (a *Admin) askSelf(ctx context.Context, id ring.NodeID, inView bool) selfSt
 		err = transport.DecodeBody(b, &s)
 	}
 	if err != nil {
-		a.log.Debug("a member does not answer", "node", id.String(), "error", err)
+		a.log.Debug("a member does not answer", "peer", id, "error", err)
 	}
 	return s
 }

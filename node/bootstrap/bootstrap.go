@@ -224,7 +224,7 @@ func (b *Bootstrap) answerFormed(name string, p *founding.Proposal) ([]byte, err
 		return nil, errors.New("this node is starting; ask again")
 	case name == requestPromise:
 		b.log.Warn("a node proposes another cluster to a member of this one",
-			"proposer", p.Proposer.String())
+			"proposer", p.Proposer)
 	}
 	return []byte{byte(founding.OutcomeAborted)}, nil
 }

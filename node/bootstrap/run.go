@@ -225,7 +225,7 @@ func (r *run) exchange(ctx context.Context, a founding.Action, name string) {
 		err = errors.New("the answer is not an outcome")
 	}
 	if err != nil {
-		r.log.Debug("a founder did not answer", "node", a.To.ID.String(), "request", name,
+		r.log.Debug("a founder did not answer", "peer", a.To.ID, "request", name,
 			"error", err)
 		return
 	}
@@ -271,5 +271,5 @@ func (w *waitLog) say(reason string) {
 		return
 	}
 	w.last, w.at = reason, time.Now()
-	w.log.Warn(reason)
+	w.log.Warn("this node has no cluster yet", "reason", reason)
 }

@@ -102,7 +102,7 @@ func (c *Control) systemVoters(r *ring.Ring) (out []ring.Member) {
 func (c *Control) ringOf(ctx context.Context, m ring.Member) *ring.Ring {
 	b, err := c.askMember(ctx, m, requestRing, nil)
 	if err != nil {
-		c.log.Debug("no ring from a member", "from", m.ID.String(), "error", err)
+		c.log.Debug("no ring from a member", "from", m.ID, "error", err)
 		return nil
 	}
 	r, err := ring.Decode(b)

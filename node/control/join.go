@@ -67,7 +67,7 @@ func enter(e *store.Engine, log *slog.Logger, id ring.NodeID, b []byte) error {
 	if err := e.PutRecord(RecordRing, a.Ring); err != nil {
 		return err
 	}
-	log.Info("admitted", "cluster", r.Cluster().String(), "epoch", r.Epoch())
+	log.Info("admitted", "cluster", r.Cluster(), "epoch", r.Epoch())
 	return e.SetCluster(r.Cluster(), r.Shards(), r.Replicas(), a.Timing)
 }
 

@@ -91,9 +91,9 @@ func (p *replicas) startLocked(ctx context.Context, g ring.GroupID, r *ring.Ring
 	case rec.Replica != 0 && rec.Replica != rep.ID:
 		return nil
 	case rep.ID < rec.MinNext && rec.Replica == 0:
-		p.log.Error(
-			"the ring places a replica here that has been removed here; the group goes on "+
-				"without it", "group", g.String(), "replica", rep.ID, "epoch", r.Epoch())
+		p.log.Error("the ring places a removed replica here",
+			"effect", "the group continues without it",
+			"group", g, "replica", rep.ID, "epoch", r.Epoch())
 		return nil
 	}
 	if _, ok := p.aside[g]; ok {
@@ -234,8 +234,8 @@ func (p *replicas) ask(ctx context.Context, g ring.GroupID,
 		err = transport.DecodeBody(b, &c)
 	}
 	if err != nil || c.Replica != rep.ID {
-		p.log.Debug("a replica does not say who belongs to its group", "group", g.String(),
-			"node", rep.Node.String(), "error", err)
+		p.log.Debug("a replica does not say who belongs to its group", "group", g,
+			"peer", rep.Node, "error", err)
 		return nil
 	}
 	return []replica.Configuration{c}
@@ -264,7 +264,7 @@ func (p *replicas) end(ctx context.Context, rec store.ReplicaRecord) (kept bool,
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	g := rec.Group
-	log := p.log.With("group", g.String(), "replica", rec.Replica)
+	log := p.log.With("group", g, "replica", rec.Replica)
 	r := p.cfg.Newest.Load()
 	a, _ := r.Group(g)
 	rep, here := a.On(p.cfg.Self.ID)

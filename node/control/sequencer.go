@@ -239,8 +239,9 @@ func (q *sequencer) decide(at time.Time) {
 		q.log.Error("no next ring can be made", "error", err)
 	}
 	if lost != 0 {
-		q.log.Warn("a member has been dead for too long; its replicas are made anew elsewhere",
-			"member", lost.String(), "replace-after", q.cfg.ReplaceAfter)
+		q.log.Warn("a member has been dead for too long",
+			"effect", "its replicas are rebuilt on other nodes",
+			"member", lost, "replace-after", q.cfg.ReplaceAfter)
 	}
 	if next != nil {
 		for _, s := range steps {

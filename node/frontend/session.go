@@ -44,7 +44,7 @@ func (s *session) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 	case transport.KindRaft:
 		if err := members.Receive(c.Peer().Node, body); err != nil {
 			s.f.log.Warn("connection closed: a Raft frame cannot be read",
-				"from", c.Peer().Node.String(), "error", err)
+				"from", c.Peer().Node, "error", err)
 			c.Close()
 		}
 	case transport.KindChunk:

@@ -158,9 +158,9 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 			objects.Resume(s)
 			return errKept
 		case move.Cancel:
-			h.log.Warn(
-				"events of a shard are cancelled: they ran on when the node's time to stop "+
-					"was over", "shard", s)
+			h.log.Warn("events of a shard are cancelled",
+				"reason", "they were still running at the end of --drain-timeout",
+				"shard", s)
 			objects.CutShard(s)
 			return h.pass(ctx, s, to)
 		case move.Pass:
@@ -186,7 +186,7 @@ func (h *Handover) pass(ctx context.Context, s ring.ShardID, to ring.NodeID) err
 		h.cfg.Host.Resume(s)
 		return err
 	}
-	h.log.Info("a shard was handed over", "shard", s, "to", to.String())
+	h.log.Info("a shard was handed over", "shard", s, "to", to)
 	return nil
 }
 

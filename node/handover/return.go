@@ -113,7 +113,7 @@ func (h *Handover) passSystem(ctx context.Context, r *ring.Ring) {
 		return
 	}
 	if err := h.passGroup(ctx, ring.SystemGroup, to); err != nil && ctx.Err() == nil {
-		h.log.Warn("the system shard was not handed over", "to", to.String(), "error", err)
+		h.log.Warn("the system shard was not handed over", "to", to, "error", err)
 	}
 }
 

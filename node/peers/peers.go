@@ -116,7 +116,7 @@ func (p *Peers) link(to ring.NodeID, purpose transport.Purpose) *tcp.Link {
 				}
 			},
 			Fail: func(err error) {
-				p.log.Debug("peer unreachable", "peer", to.String(), "error", err)
+				p.log.Debug("peer unreachable", "peer", to, "error", err)
 			},
 		})
 		p.links[k] = l

@@ -109,7 +109,7 @@ func (r *Refusals) Refuse(from ring.NodeID, what string) {
 	}
 	r.mu.Unlock()
 	if log {
-		r.Logger.Error("a member sent what cannot be true; it is ignored", "from", from.String(),
+		r.Logger.Error("a member sent what cannot be true; it is ignored", "from", from,
 			"what", what)
 		if r.Keep != nil {
 			go r.keep() // the caller must not wait for the disk

@@ -247,7 +247,7 @@ func (g *Gossip) Leave(timeout time.Duration) error { return g.list.Leave(timeou
 func (g *Gossip) updateMember(n *memberlist.Node) {
 	m, err := member(n)
 	if err != nil {
-		g.log.Warn("a node's gossip cannot be read; it is ignored", "node", n.Name, "error", err)
+		g.log.Warn("a node's gossip cannot be read; it is ignored", "peer", n.Name, "error", err)
 		return
 	}
 	g.mu.Lock()
@@ -315,7 +315,7 @@ func (g *Gossip) conflict(existing, other *memberlist.Node) {
 	}
 	if warn {
 		g.log.Warn("a node is heard at two addresses; was its data directory copied?",
-			"node", existing.Name, "first", address(existing), "second", m.Gossip)
+			"peer", existing.Name, "first", address(existing), "second", m.Gossip)
 	}
 }
 

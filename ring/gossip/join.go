@@ -95,12 +95,10 @@ func (g *Gossip) warnAlone(err error) {
 	g.mu.Unlock()
 	switch {
 	case member:
-		g.log.Warn(
-			"no other member answers where it was; "+
-				"if they have new addresses, start this node with --join and the new "+
+		g.log.Warn("no other member answers where it was",
+			"advice", "if they have new addresses, start this node with --join and the new "+
 				"--gossip address of one",
-			"error", lastLine(err),
-		)
+			"error", lastLine(err))
 	case len(g.cfg.Seeds) > 0:
 		g.log.Warn("no seed answers; waiting, and trying again",
 			"seeds", strings.Join(g.cfg.Seeds, ","), "error", lastLine(err))

@@ -214,7 +214,7 @@ func (d *Driver) add(r *opened, spec *GroupSpec) error {
 		Fresh:     r.fresh,
 		Abstain:   m.log.Regressed(),
 		Preferred: spec.Replicas[0].ID == m.self,
-		Logger:    RaftLogger(d.cfg.Logger.With("group", m.id.String())),
+		Logger:    RaftLogger(d.cfg.Logger.With("group", m.id)),
 		History:   r.history,
 		Born:      d.born,
 	})
@@ -302,21 +302,19 @@ func (d *Driver) open(spec *GroupSpec) (*opened, error) {
 		return nil, otherReplica(g, log.Replica(), r.self)
 	}
 	if log.Regressed() {
-		d.cfg.Logger.Error(
-			"a replica has lost what it had written, so it neither votes nor campaigns; "+
-				"to replace it, start the node with a new, empty --data",
-			"group", g.String(), "replica", r.self, "error", log.Regression(),
-		)
+		d.cfg.Logger.Error("a replica has lost what it had written",
+			"advice", "it neither votes nor campaigns; to replace it, start the node with a"+
+				" new, empty --data",
+			"group", g, "replica", r.self, "error", log.Regression())
 	}
 	r.log, r.state = log, NewStateStore(e, g)
 	if r.applied, r.fence, err = r.state.Load(); err != nil {
 		return nil, err
 	}
 	if r.history, err = loadHistory(e, log, r.applied, r.fence); err != nil {
-		d.cfg.Logger.Warn(
-			"a replica's history cannot be read and starts again: earlier owners are forgotten",
-			"group", g.String(), "error", err,
-		)
+		d.cfg.Logger.Warn("a replica's history cannot be read",
+			"effect", "it starts again, without earlier owners",
+			"group", g, "error", err)
 	}
 	return r, nil
 }

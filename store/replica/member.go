@@ -213,7 +213,7 @@ func (m *member) guard(f func()) {
 			if lost, ok := p.(lostLog); ok {
 				m.d.cfg.Engine.Fatal(m.d.cfg.Engine.Damaged(fmt.Errorf("%s: %w", m.id, lost)))
 			}
-			m.d.cfg.Logger.Error("a replica hit an impossible state", "group", m.id.String(),
+			m.d.cfg.Logger.Error("a replica hit an impossible state", "group", m.id,
 				"panic", p, "stack", string(debug.Stack()))
 			m.halt(fmt.Errorf("impossible state: %v", p))
 		}
@@ -226,10 +226,9 @@ func (m *member) halt(err error) {
 		return
 	}
 	m.halted = true
-	m.d.cfg.Logger.Error(
-		"a replica has halted; the group goes on without it while a majority works",
-		"group", m.id.String(), "replica", m.self, "error", err,
-	)
+	m.d.cfg.Logger.Error("a replica has halted",
+		"effect", "the group continues while a majority works",
+		"group", m.id, "replica", m.self, "error", err)
 	if m.lease != nil {
 		l := m.lease
 		m.lease = nil

@@ -37,10 +37,9 @@ func (d *Driver) checkDisk() {
 		return
 	}
 	if d.stalled = stall > 0; d.stalled {
-		d.cfg.Logger.Error(
-			"the disk does not finish a write; until it does, other nodes take over the shards",
-			"for", stall.String(),
-		)
+		d.cfg.Logger.Error("the disk does not finish a write",
+			"effect", "other nodes take over the shards until it does",
+			"for", stall.String())
 	} else {
 		d.cfg.Logger.Info("the disk works again")
 	}

@@ -95,7 +95,7 @@ func (m *member) sendSnapshot(to ring.NodeID, msg *raftpb.Message) {
 	m.frozen = nil
 	m.sends = append(m.sends, src)
 	m.d.stats.sending.Add(1)
-	m.d.cfg.Logger.Info("sending a snapshot", "group", m.id.String(), "to", to.String(),
+	m.d.cfg.Logger.Info("sending a snapshot", "group", m.id, "to", to,
 		"index", src.state.Index)
 	m.d.cfg.Network.SendSnapshot(to, src, func(err error) {
 		m.d.stats.sending.Add(-1)
@@ -107,7 +107,7 @@ func (m *member) sendSnapshot(to ring.NodeID, msg *raftpb.Message) {
 			} else {
 				m.d.stats.unsent.Add(1)
 				m.d.cfg.Logger.Warn("a snapshot was not delivered; it will be tried again",
-					"group", m.id.String(), "to", to.String(), "error", err)
+					"group", m.id, "to", to, "error", err)
 			}
 			m.guard(func() { m.g.ReportSnapshot(r, err == nil) })
 			m.d.enqueue(m)

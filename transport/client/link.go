@@ -114,7 +114,7 @@ func (l *link) dial(ctx context.Context) {
 }
 
 func (l *link) unreachable(err error, start time.Time) {
-	l.client.log.Debug("a node could not be reached", "node", l.node, "addr", l.addr, "error", err)
+	l.client.log.Debug("a node could not be reached", "peer", l.node, "addr", l.addr, "error", err)
 	now := time.Now()
 	l.client.health.dialFailed(l.node, now)
 	if refused := (*tcp.RefusedError)(nil); errors.As(err, &refused) {
