@@ -257,7 +257,7 @@ func TestDevFromErrors(t *testing.T) {
 
 // TestDevFromEncrypted: the certificates are for the cluster, and not for the session.
 func TestDevFromEncrypted(t *testing.T) {
-	c, err := startUp("--nodes", "1", "--tls")
+	c, err := startUp("--tls")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,9 +39,15 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := ports[0]
+	tls := newCertificates(t, "shop").issue("node", "n1")
+	pem, err := os.ReadFile(filepath.Join(tls, "tls.key"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	key := strings.Split(string(pem), "\n")[1]
 	p := program(t.Context(), "node", "--data", data, "--listen", at.listen, "--gossip", at.gossip,
 		"--http", at.http, "--web", "127.0.0.1:0", "--admin-token-file", file, "--log-level",
-		"debug")
+		"debug", "--tls", tls)
 	stdout, stderr := newLines(), newLines()
 	p.Stdout, p.Stderr = stdout, stderr
 	if err := p.Start(); err != nil {
@@ -75,6 +81,14 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 	o := runProgram(t, "gateway", "--server", at.listen, "--web", "127.0.0.1:0", "--web-origin",
 		"https://ann:"+password+"@shop.example.com/cart")
 	seen["error of a command"] = o.stderr
+	t.Setenv("RINGFENCE_TOKEN", token)
+	seen["help"] = runProgram(t, "node", "--help").stdout
+	if err := os.WriteFile(filepath.Join(tls, "tls.crt"), pem, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	o = runProgram(t, "status", "--server", at.listen, "--tls", tls)
+	o.want(t, exitError)
+	seen["error about a key in place of a certificate"] = o.stderr
 	if line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.Process.Pid)); err == nil {
 		seen["command line"] = string(line)
 	}
@@ -97,7 +111,7 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 		t.Error("the log has no debug lines")
 	}
 	for where, text := range seen {
-		for _, secret := range []string{token, login, password} {
+		for _, secret := range []string{token, login, password, key} {
 			if i := bytes.Index([]byte(text), []byte(secret)); i >= 0 {
 				t.Errorf("%s has %s: …%.200q", where, secret, text[max(0, i-80):])
 			}

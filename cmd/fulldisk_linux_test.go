@@ -72,6 +72,7 @@ func TestFullDisk(t *testing.T) {
 	ballast := ""
 	wantFull := func() {
 		t.Helper()
+		began := time.Now()
 		for deadline, running := time.After(time.Minute), true; running; {
 			ballast = fill(t, disk)
 			increment()
@@ -83,6 +84,7 @@ func TestFullDisk(t *testing.T) {
 			default:
 			}
 		}
+		t.Logf("the node ended %v after its disk was full", time.Since(began))
 		lines := strings.Split(strings.TrimSpace(p.err.String()), "\n")
 		last := lines[len(lines)-1]
 		if code := p.cmd.ProcessState.ExitCode(); code != exitError ||
@@ -115,4 +117,30 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("the counter is at %d, and %d increments were acknowledged", n, acked)
 	}
 	p.terminate(t)
+}
+
+// TestDoctorSeesNearlyFullDisk leaves a running node less than a twentieth of its disk.
+func TestDoctorSeesNearlyFullDisk(t *testing.T) {
+	disk := smallDisk(t, "160m")
+	at, err := freeAddrs(1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := startNode(t, []string{"node", "--data", filepath.Join(disk, "data"),
+		"--listen", at[0].listen, "--gossip", at[0].gossip, "--http", "off"})
+	if !out.wait(time.After(time.Minute), nil, "serving at") {
+		t.Fatal("the node does not serve")
+	}
+	var fs unix.Statfs_t
+	if err := unix.Statfs(disk, &fs); err != nil {
+		t.Fatal(err)
+	}
+	ballast := make([]byte, int64(fs.Bavail)*int64(fs.Bsize)-4<<20)
+	if err := os.WriteFile(filepath.Join(disk, "ballast"), ballast, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the doctor names the disk", func() bool {
+		o := runProgram(t, "doctor", "--server", at[0].listen)
+		return o.code == exitError && strings.Contains(o.stdout, "nearly full")
+	})
 }

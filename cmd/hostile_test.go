@@ -80,7 +80,19 @@ func TestHostileTextStaysText(t *testing.T) {
 			store([]byte(o.stdout)) // which succeeds only if the object has exactly that
 		}
 	}
-	runProgram(t, "call", object, "No\x1b\n").want(t, 1)
+	runProgram(t, "call", object, "No\x1b\n", "--server", c.server()).want(t, 1)
+	for _, args := range [][]string{
+		{"sql", "--server", c.server(), object, "SELECT 1"},
+		{"tail", "--server", c.server(), "Map", "--since", "1h", "--prefix", "hostile/"},
+	} {
+		if shows, out := getsThrough(t, args, "<script>"); !shows || !isText(out) {
+			t.Errorf("%q prints %.300q", args, out)
+		}
+	}
+	o := runProgram(t, "__complete", "inspect", "--server", c.server(), "Map/hostile")
+	if !isText(o.stdout) {
+		t.Errorf("the completion is %.300q", o.stdout)
+	}
 	runProgram(t, "objects", "Map", "--prefix", "\xff", "--server", c.server()).want(t, 2, "UTF-8")
 	runProgram(t, "tail", "Map", "--prefix", "\xff", "--server", c.server()).want(t, 2, "UTF-8")
 
@@ -107,6 +119,12 @@ func TestHostileTextStaysText(t *testing.T) {
 			bytes.ContainsFunc(b, unicode.IsControl) {
 			t.Errorf("%s: %d %.300q (%v)", question, code, b, err)
 		}
+	}
+	code, b := get("objects", url.Values{"class": {"Map"}, "prefix": {"hostile/"}})
+	var list node.Objects
+	if err := json.Unmarshal(b, &list); err != nil || len(list.Objects) != 1 ||
+		list.Objects[0].Key != key || bytes.ContainsFunc(b, unicode.IsControl) {
+		t.Errorf("objects: %d %.300q (%v)", code, b, err)
 	}
 	if code, b := get("storage", url.Values{"object": {object}, "prefix": {"\xff"}}); code != 400 {
 		t.Errorf("a prefix that JSON would change: %d %.300q", code, b)

@@ -1,7 +1,9 @@
 package cmd
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"regexp"
 	"slices"
@@ -119,4 +121,72 @@ func startNode(t *testing.T, args []string) *lines {
 	}
 	t.Cleanup(func() { _ = c.Wait() }) // the end of the test's context has killed it
 	return out
+}
+
+// commandsOf returns the command lines of a page that match a pattern, without their comments.
+func commandsOf(t *testing.T, page, pattern string) (lines []string) {
+	t.Helper()
+	b, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, line := range regexp.MustCompile(`(?m)^    (`+pattern+`)[^#\n]*`).FindAll(b, -1) {
+		lines = append(lines, strings.TrimSpace(string(line)))
+	}
+	if len(lines) == 0 {
+		t.Fatalf("%s has no command %s", page, pattern)
+	}
+	return lines
+}
+
+// shellWords returns the arguments of a command line. It knows '…' and $(ringfence …).
+func shellWords(t *testing.T, line string) []string {
+	t.Helper()
+	words := regexp.MustCompile(`'[^']*'|\$\([^)]*\)|\S+`).FindAllString(line, -1)[1:]
+	for i, w := range words {
+		if words[i] = strings.Trim(w, "'"); strings.HasPrefix(w, "$(") {
+			o := runProgram(t, shellWords(t, w[2:len(w)-1])...)
+			o.want(t, 0)
+			words[i] = strings.TrimSpace(o.stdout)
+		}
+	}
+	return words
+}
+
+// TestManualOfOneNode runs the manual's commands for TLS, and then those for curl and SQL against
+// the node that they have started.
+func TestManualOfOneNode(t *testing.T) {
+	lines := slices.Concat(
+		commandsOf(t, "README.md", `ringfence (cert|.* --tls)|curl`),
+		commandsOf(t, "ringfence/deploy/README.md", "ringfence cert issue"),
+		commandsOf(t, "../transport/web/README.md", "curl"),
+		[]string{"ringfence call Sheet/ada Fill 0"},
+		commandsOf(t, "../actor/sqlite/README.md", "ringfence"))
+	at, err := freeAddrs(2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ours := strings.NewReplacer("localhost:7422", at[0].http, "localhost:7423", at[1].http,
+		"Cart/", "Sheet/", "FROM item", "FROM cell")
+	t.Chdir(t.TempDir())
+	t.Setenv("RINGFENCE_SERVER", at[0].listen)
+	t.Setenv(tlsEnv, "certs/admin/ann")
+	for _, line := range lines {
+		switch args := shellWords(t, ours.Replace(line)); {
+		case args[0] == "node":
+			startWeb(t, append(args, "--listen", at[0].listen, "--gossip", at[0].gossip,
+				"--http", at[0].http, "--web", at[1].http, "--web-open")...)
+		case args[0] == "-d":
+			if status, body := post(t, "http://"+args[2], args[1]); status != http.StatusOK {
+				t.Errorf("%s: %d %s", line, status, body)
+			}
+		case strings.HasPrefix(line, "curl"):
+			body := get(t, "http://"+args[0])
+			if !json.Valid([]byte(body)) || strings.Contains(body, `"detail"`) {
+				t.Errorf("%s: %s", line, body)
+			}
+		default:
+			runProgram(t, args...).want(t, 0)
+		}
+	}
 }

@@ -118,6 +118,9 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 			others = append(others, n.Addr)
 		}
 	}
+	if len(s.Nodes) == 1 { // no other node could refuse to let the last one go
+		others = servers
+	}
 	if id == "" {
 		return departure{}, fmt.Errorf(
 			"--server %s is no node's address as the cluster knows it: give the node's ID, "+

@@ -43,6 +43,10 @@ func TestUpPrintsWhatWorks(t *testing.T) {
 	if len(c.pids) != 3 || len(c.calls) != 4 {
 		t.Fatalf("want three nodes and four lines to try:\n%s", c.out)
 	}
+	_, console, found := strings.Cut(c.out.String(), "Console: ")
+	if !found || !strings.Contains(get(t, strings.Fields(console)[0]), "<title>") {
+		t.Errorf("no address leads to the console:\n%s", c.out)
+	}
 	for _, line := range c.calls {
 		f := strings.Fields(line)
 		if f[0] == "curl" {

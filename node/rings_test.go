@@ -1,10 +1,14 @@
 package node
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -72,12 +76,33 @@ func TestWrongRingOfOneMember(t *testing.T) {
 				}
 			}
 			increment(t, cl, "a")
-			if name == "another cluster" && !slices.ContainsFunc(status(t, others[0]).Refused,
-				func(m RefusedMessages) bool {
-					return m.From == liar.ID().String() && m.Refused > 0
-				}) {
-				t.Errorf("the status does not name node %s: %+v", liar.ID(), status(t, others[0]))
+			if name == "another cluster" {
+				checkAccused(t, others[0], liar.ID().String())
 			}
 		})
+	}
+}
+
+// checkAccused checks that status, metrics and verify show the member whose messages n has refused.
+func checkAccused(t *testing.T, n *running, sender string) {
+	t.Helper()
+	refused := status(t, n).Refused
+	if !slices.ContainsFunc(refused, func(m RefusedMessages) bool {
+		return m.From == sender && m.Refused > 0
+	}) {
+		t.Errorf("the status does not name node %s: %+v", sender, refused)
+	}
+	v, err := VerifyCluster(t.Context(), dialTo(t, n), n.Addr(), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.ContainsFunc(v.Wrong, func(w admin.WrongSender) bool { return w.Node == sender }) {
+		t.Errorf("verify does not name node %s: %+v", sender, v.Wrong)
+	}
+	page := httptest.NewRecorder()
+	n.admin.Handler(nil).ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	counted := regexp.MustCompile(`(?m)^ringfence_member_messages_refused_total\S* [1-9]`)
+	if !counted.Match(page.Body.Bytes()) {
+		t.Error("the metrics count no refused message")
 	}
 }

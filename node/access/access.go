@@ -117,7 +117,6 @@ func Method(name string) Right {
 // Commands maps each command to the right that it needs on a cluster.
 var Commands = map[string]Right{
 	"call":    Call,
-	"bench":   Call,
 	"gateway": Call,
 	"status":  See,
 	"where":   See,
@@ -133,6 +132,7 @@ var Commands = map[string]Right{
 	"delete":  Change,
 	"leave":   Change,
 	"remove":  Change,
+	"bench":   Change, // it reads the status and calls objects, which only these roles may
 	"node":    Member,
 
 	"up":      Local,
