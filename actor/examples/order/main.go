@@ -93,6 +93,9 @@ func (o *Order) Place(ctx context.Context, steps []Step) error {
 	if p, err := o.Progress(ctx); err != nil || p.Steps != nil {
 		return err
 	}
+	if len(steps) == 0 {
+		return actor.Fail("empty", "an order needs at least one step")
+	}
 	for i := range steps {
 		steps[i].Order = o.s.ID().Key
 	}

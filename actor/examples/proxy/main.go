@@ -7,6 +7,8 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"log"
 	"net"
 	"net/http"
@@ -69,10 +71,11 @@ func take(ctx context.Context, c *client.Client, caller string) (time.Duration, 
 	return time.Duration(reply.RetryAfter) * time.Millisecond, nil
 }
 
-// caller returns the key that a request is limited by: an API key, or otherwise an address.
+// caller returns the key that a request is limited by: an API key, or otherwise an address. The
+// service must refuse unknown API keys. The hash keeps them out of logs, and bounds their length.
 func caller(r *http.Request) string {
 	if key := r.Header.Get("X-API-Key"); key != "" {
-		return "key " + key
+		return fmt.Sprintf("key %x", sha256.Sum256([]byte(key)))
 	}
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {

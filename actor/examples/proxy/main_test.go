@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
@@ -18,12 +19,11 @@ func TestLimited(t *testing.T) {
 	err := node.With(t.Context(), cfg, []actor.Class{stock.RateLimiter()},
 		func(_ context.Context, c *client.Client) error {
 			service := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-				_,
-					_ = io.WriteString(w, "served")
+				_, _ = io.WriteString(w, "served")
 			})
 			proxy := httptest.NewServer(limited(c, service))
 			defer proxy.Close()
-			for _, key := range []string{"ann", "ben"} {
+			for _, key := range []string{"ann", "ben", strings.Repeat("long", 500)} {
 				served, refused := 0, 0
 				for refused == 0 && served < 1000 {
 					r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, proxy.URL,
