@@ -1,0 +1,26 @@
+package bench_test
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/ringfence/ringfence/bench"
+)
+
+// memory is a system that counts in memory.
+type memory struct{ n atomic.Int64 }
+
+func (m *memory) Do(context.Context, bench.Op) error { m.n.Add(1); return nil }
+func (m *memory) Close() error                       { return nil }
+
+func ExampleDrive() {
+	var m memory
+	r, err := bench.Drive(context.Background(), &m, bench.Load{Callers: 4, Limit: 1000}, bench.Hooks{})
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	fmt.Println(r.Ops, m.n.Load())
+	// Output: 1000 1000
+}
