@@ -36,7 +36,7 @@ func (r *ref) Start(ctx context.Context, method string, arg any,
 	if arg != nil {
 		b, err := actor.Marshal(arg)
 		if err != nil {
-			c.answer(&host.Result{Err: &actor.Error{Code: actor.CodeBadArgument,
+			c.finish(&host.Result{Err: &actor.Error{Code: actor.CodeBadArgument,
 				Outcome: actor.DidNotRun, Object: r.id,
 				Message: fmt.Sprintf("the argument of %s cannot be encoded: %v", method, err)}})
 			return actor.NewPending(c)
@@ -62,7 +62,7 @@ func (r *ref) start(ctx context.Context, method string, opts []actor.CallOption)
 	}
 	c.Call = host.Call{Object: r.id, Method: method, Chain: host.Chain(ctx),
 		Waiting: host.Waiting(ctx), Idempotent: o.Idempotent,
-		Caller: actor.CallerOf(ctx), Respond: c.answer}
+		Caller: actor.CallerOf(ctx), Respond: c.finish}
 	c.Deadline, _ = ctx.Deadline()
 	return c
 }
@@ -79,7 +79,7 @@ func (c *call) send(w *world) *call {
 	if c.bad != nil {
 		e := *c.bad
 		e.Object = c.Object
-		c.answer(&host.Result{Err: &e})
+		c.finish(&host.Result{Err: &e})
 		return c
 	}
 	respond := c.Respond
@@ -100,13 +100,13 @@ func (w *world) again(c *call, r *host.Result) {
 	w.s.mu.Lock()
 	defer w.s.mu.Unlock()
 	if w.s.over {
-		c.answer(r)
+		c.finish(r)
 		return
 	}
 	w.s.work <- func() { w.host().Deliver(0, &c.Call) }
 }
 
-func (c *call) answer(r *host.Result) {
+func (c *call) finish(r *host.Result) {
 	c.res = r
 	close(c.done)
 }

@@ -64,7 +64,7 @@ func (c *Call) respond(r *run, res *Result) {
 			r.s.h.counts.failed.Add(1)
 		}
 	}
-	c.answer(r, res)
+	c.reply(r, res)
 }
 
 func (c *Call) refuse(r *run, why tenure.Why, o actor.Outcome, lost *shard.MovedError) {
@@ -90,10 +90,10 @@ func (c *Call) refuse(r *run, why tenure.Why, o actor.Outcome, lost *shard.Moved
 	if o == actor.DidNotRun {
 		h.counts.refused.Add(1)
 	}
-	c.answer(r, &Result{Err: err})
+	c.reply(r, &Result{Err: err})
 }
 
-func (c *Call) answer(r *run, res *Result) {
+func (c *Call) reply(r *run, res *Result) {
 	r.s.h.bytes.Add(-int64(r.Bytes))
 	res.Epoch, res.Token = uint64(r.s.lease.Epoch()), uint64(r.s.lease.Token())
 	if e := res.Err; e != nil && e.Token == 0 {

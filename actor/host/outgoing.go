@@ -228,7 +228,7 @@ func (c *outCall) Wait(ctx context.Context, into any) error {
 	// Decode the answer only when the event has the turn again: into may point to the class's
 	// memory, which another event may use until then.
 	var raw msgpack.RawMessage
-	err := c.answer(ctx, &raw)
+	err := c.awaitReply(ctx, &raw)
 	if c.cancel != nil && ctx.Err() == nil {
 		c.cancel() // release the context: the call is over
 	}
@@ -249,7 +249,7 @@ func (c *outCall) Wait(ctx context.Context, into any) error {
 	return nil
 }
 
-func (c *outCall) answer(ctx context.Context, raw *msgpack.RawMessage) error {
+func (c *outCall) awaitReply(ctx context.Context, raw *msgpack.RawMessage) error {
 	select {
 	case <-c.left:
 	case <-ctx.Done():

@@ -85,9 +85,9 @@ func (b *instance) submit(r *run, waiter any, outward bool) (space chan struct{}
 		switch gates := r.pending.gates || r.attempt != nil; {
 		case s.t.IsLost():
 		case gates:
-			out = s.t.Submit(out, &b.act, r.pending.take())
+			out = s.t.Submit(out, &b.act, r.pending.drain())
 		default:
-			out = s.t.SubmitUnconfirmed(out, &b.act, r.pending.take())
+			out = s.t.SubmitUnconfirmed(out, &b.act, r.pending.drain())
 		}
 	}
 	why := s.t.Broken(&r.Event)

@@ -188,8 +188,8 @@ func (p *pending) stores(record []byte) bool {
 	})
 }
 
-// take returns the writes and empties pending. No transaction may be open.
-func (p *pending) take() []shard.Write {
+// drain returns the writes and empties pending. No transaction may be open.
+func (p *pending) drain() []shard.Write {
 	ws := p.writes
 	*p = pending{}
 	return ws

@@ -256,7 +256,7 @@ func (r *run) seal(e ending) []shard.Write {
 		r.keepVersion()
 	}
 	r.unconfirmed = !r.pending.gates && r.attempt == nil
-	ws := r.pending.take()
+	ws := r.pending.drain()
 	r.wrote(ws)
 	if e == returned {
 		ws = r.remember(ws)

@@ -75,19 +75,19 @@ func (m *merger) full() bool { return m.limit > 0 && len(m.out) == m.limit || m.
 // next adds one entry of the scan. It returns false to end the scan.
 func (m *merger) next(key, value []byte) bool {
 	for len(m.mem) > 0 && !m.full() && bytes.Compare(m.mem[0].Key, key) == m.less {
-		m.take()
+		m.emitPending()
 	}
 	switch {
 	case m.full():
 	case len(m.mem) > 0 && bytes.Equal(m.mem[0].Key, key):
-		m.take()
+		m.emitPending()
 	default:
 		m.emit(key, bytes.Clone(value))
 	}
 	return !m.full()
 }
 
-func (m *merger) take() {
+func (m *merger) emitPending() {
 	w := &m.mem[0]
 	m.mem = m.mem[1:]
 	if !w.Delete {
@@ -97,7 +97,7 @@ func (m *merger) take() {
 
 func (m *merger) rest() {
 	for len(m.mem) > 0 && !m.full() {
-		m.take()
+		m.emitPending()
 	}
 }
 

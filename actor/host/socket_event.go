@@ -106,7 +106,7 @@ func (e *socketEvent) open(r *run) ending {
 	case subscription.OpenMissing:
 		return r.fail(returned, r.missing())
 	case subscription.OpenFull:
-		return r.answer(&subscription.Opened{Status: 503,
+		return r.setResult(&subscription.Opened{Status: 503,
 			Text: fmt.Sprintf("the object has as many sockets as it may have: %d, or %d MiB "+
 				"of their state", subscription.MaxSockets, subscription.MaxState>>20)})
 	}
@@ -128,10 +128,10 @@ func (e *socketEvent) open(r *run) ending {
 		if !ok {
 			return r.fail(returned, actor.Returned(err))
 		}
-		return r.answer(&subscription.Opened{Status: status, Text: text})
+		return r.setResult(&subscription.Opened{Status: status, Text: text})
 	}
 	done, e.accepted = true, true
-	return r.answer(&subscription.Opened{Changed: s.changed(0)})
+	return r.setResult(&subscription.Opened{Changed: s.changed(0)})
 }
 
 func (e *socketEvent) message(r *run) ending {
@@ -156,7 +156,7 @@ func (e *socketEvent) resumed(r *run) ending {
 		return r.fail(skipped, bad)
 	}
 	if _, resumes := r.class.Sockets(); !resumes {
-		return r.answer(new(subscription.Changed))
+		return r.setResult(new(subscription.Changed))
 	}
 	return e.onSocket(r, func(s *actor.Socket) error {
 		return r.b.object.Value().(actor.SocketResumer).Resumed(r, s)
@@ -177,7 +177,7 @@ func (e *socketEvent) onSocket(r *run, handle func(*actor.Socket) error) ending 
 		return r.fail(returned, actor.Returned(err))
 	}
 	c := s.changed(before)
-	return r.answer(&c)
+	return r.setResult(&c)
 }
 
 // close tells the object that a socket has ended. The owner need not know the socket: its gateway
@@ -216,8 +216,8 @@ func (e *socketEvent) close(r *run) ending {
 	return returned
 }
 
-// answer makes v the event's result.
-func (r *run) answer(v any) ending {
+// setResult makes v the event's result.
+func (r *run) setResult(v any) ending {
 	b, err := actor.Marshal(v)
 	if err != nil { // these types can always be encoded
 		panic("host: an answer to a gateway cannot be encoded: " + err.Error())

@@ -203,7 +203,7 @@ func (db *DB) finishReading() {
 
 // next returns the next row, or nil after the last.
 func (r *result) next(ctx context.Context) ([]any, error) {
-	row, more, err := r.take()
+	row, more, err := r.dequeue()
 	if row != nil || !more {
 		return row, err
 	}
@@ -215,15 +215,15 @@ func (r *result) next(ctx context.Context) ([]any, error) {
 		return r.read(e, chunkBytes)
 	})
 	if err == nil {
-		row, _, err = r.take()
+		row, _, err = r.dequeue()
 	}
 	return row, err
 }
 
-// take returns the next row that is in memory. Without one, more says whether the statement may
+// dequeue returns the next row that is in memory. Without one, more says whether the statement may
 // have others. It takes the lock because another goroutine of the event may run a statement, which
 // reads the rest of the rows.
-func (r *result) take() (row []any, more bool, err error) {
+func (r *result) dequeue() (row []any, more bool, err error) {
 	r.db.mu.Lock()
 	defer r.db.mu.Unlock()
 	if len(r.ahead) == 0 {

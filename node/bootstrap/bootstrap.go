@@ -173,13 +173,13 @@ func (b *Bootstrap) Requests() map[string]func(context.Context, []byte) ([]byte,
 	out := make(map[string]func(context.Context, []byte) ([]byte, error))
 	for _, name := range []string{requestPromise, requestAbort, requestOutcome} {
 		out[name] = func(_ context.Context, body []byte) ([]byte, error) {
-			return b.answer(name, body)
+			return b.reply(name, body)
 		}
 	}
 	return out
 }
 
-func (b *Bootstrap) answer(name string, body []byte) ([]byte, error) {
+func (b *Bootstrap) reply(name string, body []byte) ([]byte, error) {
 	p, err := decodeProposal(body)
 	if err != nil {
 		return nil, err

@@ -14,9 +14,9 @@ type bucket struct {
 	at    time.Duration
 }
 
-// take lets n bytes pass and returns how long to wait before they go. The bucket may go into debt,
+// reserve lets n bytes pass and returns how long to wait before they go. The bucket may go into debt,
 // which delays the next caller.
-func (b *bucket) take(now time.Duration, n int) (wait time.Duration) {
+func (b *bucket) reserve(now time.Duration, n int) (wait time.Duration) {
 	b.level = min(b.burst, b.level+b.rate*(now-b.at).Seconds())
 	b.at = now
 	if b.level < 0 {
@@ -43,7 +43,7 @@ func newThrottle(rate, burst int) *throttle {
 // wait returns when n bytes may pass, or with the cause of ctx's end.
 func (t *throttle) wait(ctx context.Context, n int) error {
 	t.mu.Lock()
-	wait := t.bucket.take(time.Since(t.start), n)
+	wait := t.bucket.reserve(time.Since(t.start), n)
 	t.mu.Unlock()
 	if wait <= 0 {
 		return ctx.Err()

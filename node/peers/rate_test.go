@@ -27,7 +27,7 @@ func TestBucketAgainstTheRule(t *testing.T) {
 			}
 			n := 1 + rng.IntN(4000)
 			most = max(most, n)
-			wait := b.take(now, n)
+			wait := b.reserve(now, n)
 			if limit := time.Duration(
 				float64(time.Second) * float64(100*4000) / float64(rate)); wait < 0 ||
 				wait > limit {

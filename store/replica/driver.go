@@ -160,7 +160,7 @@ func (d *Driver) Run(ctx context.Context) error {
 	ticker := time.NewTicker(period)
 	defer ticker.Stop()
 	last := time.Now()
-	var spare work
+	var free work
 	for {
 		ticks := 0
 		select {
@@ -182,7 +182,7 @@ func (d *Driver) Run(ctx context.Context) error {
 		case now := <-ticker.C:
 			ticks = d.ticksSince(&last, now)
 		}
-		spare = d.round(spare, ticks)
+		free = d.round(free, ticks)
 		if p := d.period(); ticks > 0 && p != period {
 			period = p
 			ticker.Reset(p)
@@ -215,9 +215,9 @@ func (d *Driver) ticksSince(last *time.Time, now time.Time) int {
 
 // round does all work that has arrived since the last round. It returns the memory of that work for
 // reuse.
-func (d *Driver) round(spare work, ticks int) work {
+func (d *Driver) round(free work, ticks int) work {
 	d.stats.rounds.Add(1)
-	w := d.inbox.drain(spare)
+	w := d.inbox.drain(free)
 	// Batches go first. A call may be a hand-over, which would drop those submitted before it.
 	for _, s := range w.submissions {
 		d.submit(s)

@@ -115,17 +115,17 @@ func (b *inbox) call(f func()) {
 	b.signal()
 }
 
-// drain returns the collected work and leaves spare in its place. The caller passes the result to
+// drain returns the collected work and leaves free in its place. The caller passes the result to
 // the next drain, so that the memory is reused.
-func (b *inbox) drain(spare work) work {
-	clear(spare.submissions)
-	clear(spare.received)
-	clear(spare.appended)
-	clear(spare.calls)
-	spare = work{spare.submissions[:0], spare.received[:0], spare.appended[:0], spare.calls[:0]}
+func (b *inbox) drain(free work) work {
+	clear(free.submissions)
+	clear(free.received)
+	clear(free.appended)
+	clear(free.calls)
+	free = work{free.submissions[:0], free.received[:0], free.appended[:0], free.calls[:0]}
 	b.mu.Lock()
 	w := b.work
-	b.work, b.bytes = spare, 0
+	b.work, b.bytes = free, 0
 	b.mu.Unlock()
 	return w
 }

@@ -148,7 +148,7 @@ func TestUnflushedAgainstModel(t *testing.T) {
 
 // In both directions, a scan returns each key once with its present value. That includes keys that
 // are both unflushed and stored, and excludes those removed since they were stored.
-func TestViewReplacesWhatIsStored(t *testing.T) {
+func TestUnflushedReplacesWhatIsStored(t *testing.T) {
 	r := newViewRig(t)
 	r.store([]shard.Write{{Key: []byte("a"), Value: []byte("old")},
 		{Key: []byte("b"), Value: []byte("old")}, {Key: []byte("c"), Value: []byte("kept")}})
@@ -165,7 +165,7 @@ func TestViewReplacesWhatIsStored(t *testing.T) {
 }
 
 // The function of a scan may read, and may panic. No lock is held meanwhile or afterwards.
-func TestViewIsFreeDuringAScan(t *testing.T) {
+func TestUnflushedIsFreeDuringAScan(t *testing.T) {
 	r := newViewRig(t)
 	r.store([]shard.Write{{Key: []byte("a"), Value: []byte("1")}})
 	r.v.add([]shard.Write{{Key: []byte("b"), Value: []byte("1")}})
@@ -207,7 +207,7 @@ func (s lateState) ScanFrom(start, end []byte, reverse bool, begun func(),
 // No write is added or dropped between the moment at which a scan reads the unflushed writes and
 // the moment at which the stored state is fixed. Otherwise the scan would see only a part of the
 // change.
-func TestViewIsHeldUntilTheStateIs(t *testing.T) {
+func TestUnflushedIsHeldUntilTheStateIs(t *testing.T) {
 	r := newViewRig(t)
 	r.store([]shard.Write{{Key: []byte("a"), Value: []byte("1")},
 		{Key: []byte("b"), Value: []byte("1")}})
@@ -236,7 +236,7 @@ func TestViewIsHeldUntilTheStateIs(t *testing.T) {
 }
 
 // A large batch must not leave a large map behind, because each scan visits its empty slots too.
-func TestViewDoesNotStayLarge(t *testing.T) {
+func TestUnflushedDoesNotStayLarge(t *testing.T) {
 	r := newViewRig(t)
 	ws := make([]shard.Write, keepWrites+1)
 	for i := range ws {
@@ -252,10 +252,10 @@ func TestViewDoesNotStayLarge(t *testing.T) {
 	}
 }
 
-// TestViewScansOneMoment scans while another goroutine adds, stores and drops as fast as it can.
+// TestUnflushedScansOneMoment scans while another goroutine adds, stores and drops as fast as it can.
 // Each step changes two of a few keys and a counter of steps. A scan must see all keys as one step
 // left them, and never go back to an earlier step.
-func TestViewScansOneMoment(t *testing.T) {
+func TestUnflushedScansOneMoment(t *testing.T) {
 	const keys, steps = 6, 1500
 	r := newViewRig(t)
 	var after [steps + 1][keys]uint64

@@ -23,9 +23,9 @@ func newBudget(bytes int) *budget {
 	return &budget{turn: make(chan struct{}, 1), pieces: make(chan struct{}, bytes/budgetPiece)}
 }
 
-// take waits until there is room for this many bytes. giveBack frees the room. A size above the
+// reserve waits until there is room for this many bytes. giveBack frees the room. A size above the
 // whole budget counts as the whole budget.
-func (b *budget) take(bytes int, patience time.Duration) (giveBack func(), err error) {
+func (b *budget) reserve(bytes int, patience time.Duration) (giveBack func(), err error) {
 	late := time.NewTimer(patience)
 	defer late.Stop()
 	select {

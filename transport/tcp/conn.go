@@ -84,9 +84,9 @@ type Conn struct {
 	// blocking.
 	direct DirectWriter
 
-	mu    sync.Mutex
-	buf   []byte // frames to be written
-	spare []byte // replaces buf while that is being written
+	mu   sync.Mutex
+	buf  []byte // frames to be written
+	free []byte // replaces buf while that is being written
 	// rest has the bytes that flush could not write. writing then stays set, and the writer sends
 	// them.
 	rest    []byte

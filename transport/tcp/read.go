@@ -100,7 +100,7 @@ func (c *Conn) readFrame(limit func(transport.Kind) int) (transport.Header, []by
 		if size := transport.FrameSize(b); size > c.br.Size() &&
 			size <= transport.MaxSocketsBody+transport.HeaderSize { // else ReadFrame refuses it
 			// Wait for two frame timeouts: a connection that holds a share is cut off after one.
-			giveBack, err := c.large.take(size, 2*c.times.frame)
+			giveBack, err := c.large.reserve(size, 2*c.times.frame)
 			if err != nil {
 				return transport.Header{}, nil, err
 			}

@@ -123,7 +123,7 @@ func (c *Conn) write() {
 		}
 		b := c.takeRest()
 		if b == nil {
-			b = c.take()
+			b = c.swap()
 		}
 		if b != nil {
 			if err := c.writeAll(b); err != nil {
@@ -146,17 +146,17 @@ func (c *Conn) littleWaits() bool {
 	return len(c.buf) < writeEnough && c.rest == nil
 }
 
-// take returns the buffered frames for writing. It swaps buf and spare, so senders never append to
+// swap returns the buffered frames for writing. It swaps buf and free, so senders never append to
 // the buffer that is being written. It returns nil if there is nothing to write or another
 // goroutine is writing.
-func (c *Conn) take() []byte {
+func (c *Conn) swap() []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.writing || len(c.buf) == 0 {
 		return nil
 	}
 	b := c.buf
-	c.buf, c.spare, c.writing = c.spare[:0], b, true
+	c.buf, c.free, c.writing = c.free[:0], b, true
 	if c.room != nil {
 		close(c.room)
 		c.room = nil
@@ -178,8 +178,8 @@ func (c *Conn) wrote() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.writing = false
-	if cap(c.spare) > keepBuffer {
-		c.spare = nil
+	if cap(c.free) > keepBuffer {
+		c.free = nil
 	}
 	if len(c.buf) > 0 && !c.batch || c.closing.Load() {
 		c.wakeWriter()
@@ -207,7 +207,7 @@ func (c *Conn) flush() {
 		c.wakeIfGathered()
 		return
 	}
-	b := c.take()
+	b := c.swap()
 	if b == nil {
 		return
 	}

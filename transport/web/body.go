@@ -28,7 +28,7 @@ type budget struct {
 	held atomic.Int64
 }
 
-func (b *budget) take(n int) bool {
+func (b *budget) reserve(n int) bool {
 	if b.held.Add(int64(n)) <= b.most {
 		return true
 	}
@@ -58,7 +58,7 @@ func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte,
 		// The read that returns io.EOF needs room for one more byte.
 		size = int(min(firstRead, r.ContentLength+1))
 	}
-	if !h.budget.take(size) {
+	if !h.budget.reserve(size) {
 		writeError(w, full())
 		return nil, false
 	}
@@ -78,7 +78,7 @@ func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte,
 			unread(w, err)
 			return nil, false
 		case len(body) == cap(body):
-			if !h.budget.take(cap(body)) {
+			if !h.budget.reserve(cap(body)) {
 				h.budget.free(cap(body))
 				writeError(w, full())
 				return nil, false

@@ -45,7 +45,7 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNoContent)
 		return
 	}
-	if !h.budget.take(len(result)) {
+	if !h.budget.reserve(len(result)) {
 		e := &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.Ran,
 			Object: actor.ID{Class: t.class, Key: t.key},
 			Message: "the method ran, but too many large results wait for slow readers, so this " +

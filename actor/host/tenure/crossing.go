@@ -86,7 +86,7 @@ func (t *Tenure) Calls(out []Action, ev *Event, w *Outgoing) []Action {
 		return out
 	}
 	for {
-		found := o.queue.take(o.crosses)
+		found := o.queue.dequeue(o.crosses)
 		if found == nil {
 			return out
 		}

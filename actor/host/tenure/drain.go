@@ -70,5 +70,5 @@ func (t *Tenure) pickAwaited(o *object) *Event {
 	if !t.runs() || mutRefusesAwaited() {
 		return nil
 	}
-	return o.queue.take(func(ev *Event) bool { return ev.Awaited })
+	return o.queue.dequeue(func(ev *Event) bool { return ev.Awaited })
 }

@@ -61,8 +61,8 @@ func (q *eventQueue) pop() *Event {
 	return ev
 }
 
-// take removes and returns the first event for which ok returns true, or nil.
-func (q *eventQueue) take(ok func(*Event) bool) *Event {
+// dequeue removes and returns the first event for which ok returns true, or nil.
+func (q *eventQueue) dequeue(ok func(*Event) bool) *Event {
 	var before *Event
 	for ev := q.first; ev != nil; before, ev = ev, ev.next {
 		if !ok(ev) {

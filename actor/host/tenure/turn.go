@@ -141,7 +141,7 @@ func (a *Activation) returning() *Event {
 	if a.ready.first == nil {
 		return nil
 	}
-	return a.ready.take(func(ev *Event) bool {
+	return a.ready.dequeue(func(ev *Event) bool {
 		return a.pinned == 0 || a.gone || ev.pins > 0 || ev.Inner
 	})
 }
@@ -241,7 +241,7 @@ func (t *Tenure) stop(out []Action, ev *Event) []Action {
 	a := ev.a
 	if a.turn == ev {
 		a.turn = nil
-	} else if a.ready.take(func(e *Event) bool { return e == ev }) != nil {
+	} else if a.ready.dequeue(func(e *Event) bool { return e == ev }) != nil {
 		// The code of ev has ended, but one of its goroutines still waits for the turn.
 		out = append(out, Action{Kind: ActWake, Waiter: ev.waiter, Why: WhyReset})
 	}

@@ -18,9 +18,9 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// backlogRig is a driver whose loop does not run, with one group in which its replica follows. Only
+// applyRig is a driver whose loop does not run, with one group in which its replica follows. Only
 // what the test asks for happens: rounds, ticks, and the appender's work.
-type backlogRig struct {
+type applyRig struct {
 	t      *testing.T
 	fs     *vfs.MemFS
 	e      *store.Engine
@@ -29,7 +29,7 @@ type backlogRig struct {
 	append *store.Batch // the appender's
 }
 
-func newBacklogRig(t *testing.T) *backlogRig {
+func newApplyRig(t *testing.T) *applyRig {
 	fs := vfs.NewCrashableMem()
 	e, err := store.Open("data", store.Options{FS: fs, Logger: slog.New(slog.DiscardHandler),
 		Fatal: func(msg string) { panic(msg) }})
@@ -41,7 +41,7 @@ func newBacklogRig(t *testing.T) *backlogRig {
 	group := ring.ShardID(0).Group()
 	noErr(t, startHere(d, GroupSpec{Group: group, Replicas: firstReplicas(0),
 		Founders: []ring.ReplicaID{1, 2, 3}, Owner: newFollower()}))
-	r := &backlogRig{t: t, fs: fs, e: e, d: d, m: d.groups[group], append: e.NewBatch()}
+	r := &applyRig{t: t, fs: fs, e: e, d: d, m: d.groups[group], append: e.NewBatch()}
 	t.Cleanup(func() { noErr(t, r.append.Close()) })
 	r.run()
 	return r
@@ -60,14 +60,14 @@ func startHere(d *Driver, spec GroupSpec) error {
 }
 
 // run does rounds and writes until nothing is left to do.
-func (r *backlogRig) run() {
+func (r *applyRig) run() {
 	for r.d.round(work{}, 0); r.write(); {
 		r.d.round(work{}, 0)
 	}
 }
 
 // write does the appender's work and reports whether there was any.
-func (r *backlogRig) write() bool {
+func (r *applyRig) write() bool {
 	a := r.d.disk
 	jobs := a.pending
 	if a.pending = nil; len(jobs) == 0 {
@@ -79,7 +79,7 @@ func (r *backlogRig) write() bool {
 }
 
 // store stores what is due.
-func (r *backlogRig) store() {
+func (r *applyRig) store() {
 	r.d.apply()
 	r.run()
 }
@@ -94,7 +94,7 @@ func decided(index uint64, key string, conf *raftpb.ConfState) *group.Output {
 }
 
 // stored checks the state on a disk.
-func (r *backlogRig) stored(when string, e *store.Engine, index uint64, keys map[string]uint64) {
+func (r *applyRig) stored(when string, e *store.Engine, index uint64, keys map[string]uint64) {
 	r.t.Helper()
 	s := NewStateStore(e, r.m.id)
 	applied, fence, err := s.Load()
@@ -111,8 +111,8 @@ func (r *backlogRig) stored(when string, e *store.Engine, index uint64, keys map
 }
 
 // A follower stores its applied entries after a few ticks, all at once.
-func TestBacklogIsStoredAfterAFewTicks(t *testing.T) {
-	r := newBacklogRig(t)
+func TestApplyQueueIsStoredAfterAFewTicks(t *testing.T) {
+	r := newApplyRig(t)
 	before := r.m.g.Applied()
 	r.m.act(decided(2, "a", nil))
 	r.m.act(decided(3, "b", nil))
@@ -136,8 +136,8 @@ func TestBacklogIsStoredAfterAFewTicks(t *testing.T) {
 }
 
 // Unflushed tasks do not grow beyond their limit.
-func TestBacklogHasALimit(t *testing.T) {
-	r := newBacklogRig(t)
+func TestApplyQueueHasALimit(t *testing.T) {
+	r := newApplyRig(t)
 	for i := uint64(2); ; i++ {
 		r.m.act(decided(i, "k", nil))
 		if len(r.d.due) > 0 {
@@ -154,8 +154,8 @@ func TestBacklogHasALimit(t *testing.T) {
 
 // A configuration change is stored at once, with everything before it, and survives a power
 // failure.
-func TestBacklogEndsWithAChangeOfTheConfiguration(t *testing.T) {
-	r := newBacklogRig(t)
+func TestApplyQueueEndsWithAChangeOfTheConfiguration(t *testing.T) {
+	r := newApplyRig(t)
 	r.m.act(decided(2, "a", nil))
 	r.m.act(decided(3, "b", &raftpb.ConfState{Voters: []uint64{1, 2}}))
 	r.m.act(decided(4, "a", nil))
@@ -174,8 +174,8 @@ func TestBacklogEndsWithAChangeOfTheConfiguration(t *testing.T) {
 
 // A snapshot is newer than the unflushed tasks. If they were stored over it, they would take the
 // state back.
-func TestBacklogIsStoredBeforeASnapshot(t *testing.T) {
-	r := newBacklogRig(t)
+func TestApplyQueueIsStoredBeforeASnapshot(t *testing.T) {
+	r := newApplyRig(t)
 	r.m.act(decided(2, "a", nil))
 	index, term := uint64(9), uint64(2)
 	r.m.act(&group.Output{Append: []*raftpb.Message{{Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: &index, Term: &term}}}}})
@@ -190,8 +190,8 @@ func TestBacklogIsStoredBeforeASnapshot(t *testing.T) {
 }
 
 // The rows of a requested history go as far as its head: unflushed tasks are stored first.
-func TestBacklogIsStoredBeforeTheHistoryIsRead(t *testing.T) {
-	r := newBacklogRig(t)
+func TestApplyQueueIsStoredBeforeTheHistoryIsRead(t *testing.T) {
+	r := newApplyRig(t)
 	o := decided(2, "a", nil)
 	h := shard.NewHistory(1, shard.Fence{}, nil)
 	h.Conf(2, 3, []byte("change"), 5, 0)
@@ -215,7 +215,7 @@ func TestBacklogIsStoredBeforeTheHistoryIsRead(t *testing.T) {
 // A state may be stored before the history has any row. If the process ends then, the history must
 // still begin where the group does. Otherwise it could not be compared with other copies.
 func TestHistoryBeginsWithTheGroup(t *testing.T) {
-	r := newBacklogRig(t)
+	r := newApplyRig(t)
 	b := r.e.NewBatch()
 	// A new leader's empty entry.
 	entry := &raftpb.Entry{Index: new(uint64(2)), Term: new(uint64(2))}
@@ -235,8 +235,8 @@ func TestHistoryBeginsWithTheGroup(t *testing.T) {
 }
 
 // A driver that stops stores everything first.
-func TestBacklogIsStoredAtTheEnd(t *testing.T) {
-	r := newBacklogRig(t)
+func TestApplyQueueIsStoredAtTheEnd(t *testing.T) {
+	r := newApplyRig(t)
 	r.m.act(decided(2, "a", nil))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -275,7 +275,7 @@ func TestTasksInOneBatchLeaveWhatEachWouldLeave(t *testing.T) {
 			}
 			tasks = append(tasks, task)
 		}
-		r := newBacklogRig(t)
+		r := newApplyRig(t)
 		b := r.e.NewBatch()
 		if _, err := r.m.state.StageApply(b, tasks...); err != nil {
 			t.Fatal(err)

@@ -23,9 +23,9 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// ownerRig is a backlogRig with one group in which this replica is the only voter.
+// ownerRig is an applyRig with one group in which this replica is the only voter.
 type ownerRig struct {
-	*backlogRig
+	*applyRig
 	owner *openings
 	clock time.Duration // advances with the ticks
 }
@@ -58,7 +58,7 @@ func alone(owner shard.Owner, epoch ring.Epoch, learners ...ring.ReplicaID) Grou
 func newOwnerRig(t *testing.T, fs *vfs.MemFS, look func(*lease)) *ownerRig {
 	t.Helper()
 	e := openEngine(t, fs)
-	r := &ownerRig{backlogRig: &backlogRig{t: t, fs: fs, e: e, append: e.NewBatch()},
+	r := &ownerRig{applyRig: &applyRig{t: t, fs: fs, e: e, append: e.NewBatch()},
 		owner: &openings{newFollower(), look}}
 	d := NewDriver(DriverConfig{Engine: e, Node: 2, Boot: ring.BootID(rand.Uint64()),
 		Timing: group.LANTiming, LogBytes: 4 << 10, Now: func() time.Duration { return r.clock },
@@ -192,7 +192,7 @@ func (r *ownerRig) crash(percent int) *ownerRig {
 
 // An owner is told of its writes, and can read them, before they are stored. They are stored a few
 // ticks later, and then there are no unflushed writes.
-func TestOwnerIsToldBeforeItsWritesAreStored(t *testing.T) {
+func TestEarlyApply(t *testing.T) {
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	r.commit(set("a", 1), set("b", 1), set("c", 1))
 	r.ticks(flushTicks)
@@ -217,7 +217,7 @@ func TestOwnerIsToldBeforeItsWritesAreStored(t *testing.T) {
 }
 
 // Writes that an owner was told of do not wait beyond their limit.
-func TestToldHasALimit(t *testing.T) {
+func TestEarlyApplyHasALimit(t *testing.T) {
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	before := r.storedIndex()
 	for i := uint64(1); r.storedIndex() == before; i++ {
@@ -297,7 +297,7 @@ func TestNothingOvertakesARange(t *testing.T) {
 }
 
 // A configuration change is stored at once and synced, with everything that was reported before it.
-func TestConfigurationIsStoredWithWhatWasTold(t *testing.T) {
+func TestConfigurationIsStoredWithEarlyApply(t *testing.T) {
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	r.ticks(flushTicks)
 	r.commit(set("a", 1))
@@ -430,7 +430,7 @@ func TestSnapshotHoldsWhatIsStored(t *testing.T) {
 
 // What was acknowledged survives a power failure even if it was not stored, because the log has it.
 // The log is not truncated beyond what is stored, and the history does not go further either.
-func TestWhatWasToldSurvivesACrash(t *testing.T) {
+func TestEarlyApplySurvivesACrash(t *testing.T) {
 	for _, percent := range []int{0, 50, 100} {
 		r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 		r.commit(set("a", 1), set("b", 1))
@@ -481,7 +481,7 @@ func TestRemovedReplicaStoresNothing(t *testing.T) {
 
 // A replica that halts stores what its owner was told of, so that its state is not behind for
 // longer than necessary.
-func TestHaltedReplicaStoresWhatWasTold(t *testing.T) {
+func TestHaltedReplicaStoresEarlyApply(t *testing.T) {
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	before := r.storedIndex()
 	r.commit(set("a", 1))
@@ -500,7 +500,7 @@ func TestHaltedReplicaStoresWhatWasTold(t *testing.T) {
 
 // The rows of a requested history go as far as its head: what was reported is stored first. The
 // same holds when a driver ends.
-func TestToldIsStoredForTheHistoryAndAtTheEnd(t *testing.T) {
+func TestEarlyApplyIsStoredForTheHistoryAndAtTheEnd(t *testing.T) {
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	before := r.storedIndex()
 	r.commit(set("a", 1))
