@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -12,7 +13,11 @@ import (
 // while the machine sleeps.
 func clock() time.Duration {
 	var ts unix.Timespec
-	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {
+	// The call never blocks, so the scheduler need not know of it, as it would with
+	// unix.ClockGettime. Every event and every access to storage reads this clock.
+	_, _, err := unix.RawSyscall(unix.SYS_CLOCK_GETTIME, unix.CLOCK_BOOTTIME,
+		uintptr(unsafe.Pointer(&ts)), 0)
+	if err != 0 {
 		panic(fmt.Sprintf("replica: this system has no CLOCK_BOOTTIME, which clock leases need: %v",
 			err))
 	}
