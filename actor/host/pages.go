@@ -22,7 +22,9 @@ func (b *instance) Page(ctx context.Context, key string) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	r.noteReads(1)
-	return b.read(r, b.pageKey(key))
+	var room [256]byte
+	id := b.id()
+	return b.read(r, shard.AppendPageKey(room[:0], id.Class, id.Key, key))
 }
 
 // WritePages implements actor.PageBackend.

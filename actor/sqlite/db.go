@@ -21,8 +21,9 @@ type DB struct {
 	state *actor.State
 	pages actor.PageBackend
 	steps []string
-	used  atomic.Int64 // when the last statement began, by the clock of the pool
-	open  atomic.Bool  // engine is not nil
+	ended atomic.Uint64 // counts the uses of SQLite that have ended
+	used  atomic.Int64  // when the last statement began, by the clock of the pool
+	open  atomic.Bool   // engine is not nil
 
 	stepping atomic.Bool // the steps run
 
@@ -119,7 +120,8 @@ func (db *DB) run(ctx context.Context, fn func(*engine) error) error {
 	}
 	// An event that is outside waits here until it has the turn. If it waited while it holds the
 	// lock, the event that has the turn could wait for the lock, and neither would go on.
-	_, exists, err := db.pages.Page(ctx, pagefile.HeadKey)
+	ended := db.ended.Load()
+	head, exists, err := db.pages.Page(ctx, pagefile.HeadKey)
 	if err == nil && !exists && len(db.steps) > 0 && !db.stepping.Load() {
 		err = db.runSteps(ctx, 0) // Storage.DeleteAll has removed the database
 	}
@@ -132,6 +134,7 @@ func (db *DB) run(ctx context.Context, fn func(*engine) error) error {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	defer func() {
+		db.ended.Add(1)
 		if db.engine != nil && db.engine.running {
 			db.close()
 		}
@@ -148,6 +151,11 @@ func (db *DB) run(ctx context.Context, fn func(*engine) error) error {
 		db.engine = e
 		db.open.Store(true)
 		pool.add(db)
+	}
+	// The head is still current unless another goroutine of the event has run a statement since.
+	// With an old one, SQLite would write pages of two different states.
+	if db.engine.file.head = nil; exists && db.ended.Load() == ended {
+		db.engine.file.head = head
 	}
 	return db.engine.use(ctx, func() error { return fn(db.engine) })
 }

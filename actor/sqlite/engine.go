@@ -137,8 +137,9 @@ func (i *interrupt) Err() error {
 // statement is a prepared statement.
 type statement struct {
 	*sqlite3.Stmt
-	text   string // "": it is not worth keeping
-	vacuum bool
+	text    string // "": it is not worth keeping
+	vacuum  bool
+	columns []string // shared by all its results
 }
 
 // refresh has SQLite read the schema anew if that was rolled back with the storage. SQLite only
@@ -181,6 +182,9 @@ func (e *engine) last(text string) (*statement, error) {
 		}
 		st := &statement{Stmt: prepared, vacuum: isVacuum(rest)}
 		if isBlank(tail) {
+			for i := range st.ColumnCount() {
+				st.columns = append(st.columns, st.ColumnName(i))
+			}
 			if rest == text && !e.rules.unsafe {
 				st.text = text
 			}

@@ -24,10 +24,7 @@ func read(ctx context.Context, s pagefile.Store, query string,
 		if err != nil {
 			return err
 		}
-		r := &result{st: st}
-		for i := range st.ColumnCount() {
-			r.columns = append(r.columns, st.ColumnName(i))
-		}
+		r := &result{st: st, columns: st.columns}
 		none := true
 		for ; st.Step(); none = false {
 			if err := row(r.columns, r.row()); err != nil {

@@ -120,11 +120,9 @@ func (db *DB) query(ctx context.Context, text string, args []any, all bool) (*re
 			r.end(nil)
 			return err
 		}
-		for i := range st.ColumnCount() {
-			r.columns = append(r.columns, st.ColumnName(i))
-			if !all {
-				r.types = append(r.types, strings.ToUpper(st.ColumnDeclType(i)))
-			}
+		r.columns = st.columns
+		for i := 0; !all && i < len(r.columns); i++ {
+			r.types = append(r.types, strings.ToUpper(st.ColumnDeclType(i)))
 		}
 		if all || !st.ReadOnly() {
 			return r.read(e, -1)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -37,19 +38,7 @@ func scanner[T any](columns []string) (func(row []any, into *T) error, error) {
 		}, nil
 	}
 	fields := make([][]int, len(columns))
-	byName := map[string][]int{}
-	for _, f := range reflect.VisibleFields(t) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || f.Anonymous && name == "" {
-			continue
-		}
-		if byName[plain(f.Name)] == nil { // the tag of another field wins
-			byName[plain(f.Name)] = f.Index
-		}
-		if name != "" && name != "-" {
-			byName[plain(name)] = f.Index
-		}
-	}
+	byName := fieldsOf(t)
 	for i, c := range columns {
 		if fields[i] = byName[plain(c)]; fields[i] == nil {
 			return nil, fmt.Errorf("sqlite: %v has no field for column %q: add one, or name it "+
@@ -69,6 +58,30 @@ func scanner[T any](columns []string) (func(row []any, into *T) error, error) {
 		}
 		return nil
 	}, nil
+}
+
+var structFields sync.Map // results of fieldsOf, by reflect.Type
+
+// fieldsOf returns the index of each field of a struct, by the plain names of its columns.
+func fieldsOf(t reflect.Type) map[string][]int {
+	if known, ok := structFields.Load(t); ok {
+		return known.(map[string][]int)
+	}
+	byName := map[string][]int{}
+	for _, f := range reflect.VisibleFields(t) {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if !f.IsExported() || f.Anonymous && name == "" {
+			continue
+		}
+		if byName[plain(f.Name)] == nil { // the tag of another field wins
+			byName[plain(f.Name)] = f.Index
+		}
+		if name != "" && name != "-" {
+			byName[plain(name)] = f.Index
+		}
+	}
+	structFields.Store(t, byName)
+	return byName
 }
 
 // plain is a name as columns and fields are compared.

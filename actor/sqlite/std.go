@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 )
 
@@ -114,7 +115,7 @@ func (s stdStmt) Query([]driver.Value) (driver.Rows, error) { return nil, driver
 
 type stdRows struct{ *result }
 
-func (r *stdRows) Columns() []string { return r.columns }
+func (r *stdRows) Columns() []string { return slices.Clone(r.columns) }
 
 func (r *stdRows) Close() error {
 	r.result.close()

@@ -52,11 +52,21 @@ func (files) FullPathname(name string) (string, error)    { return name, nil }
 type file struct {
 	*pagefile.File
 	lock    vfs.LockLevel
-	failure error // of the storage, while the statement ran
-	written int   // bytes
+	failure error  // of the storage, while the statement ran
+	written int    // bytes
+	head    []byte // the current value under pagefile.HeadKey, or nil if it must be read
 }
 
 var _ vfs.FileCommitPhaseTwo = (*file)(nil)
+
+// Begin begins a transaction. A statement begins two, and reading the head for each would cost a
+// short query a sixth of its time.
+func (f *file) Begin() error {
+	if f.head != nil {
+		return f.BeginAt(f.head)
+	}
+	return f.File.Begin()
+}
 
 // keep remembers the first failure: SQLite only passes on that there was one.
 func (f *file) keep(err error) error {
@@ -119,6 +129,7 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 
 // CommitPhaseTwo implements vfs.FileCommitPhaseTwo.
 func (f *file) CommitPhaseTwo() error {
+	f.head = nil
 	size, err := f.Flush()
 	f.written += size
 	return f.keep(err)

@@ -8,6 +8,11 @@ package shard
 // its key. Neither class nor key may contain NUL.
 func PagePrefix(class, key string) []byte { return MetaKey(class, key, MetaPages) }
 
+// AppendPageKey appends the key of a page to b.
+func AppendPageKey(b []byte, class, key, name string) []byte {
+	return append(append(appendObject(b, kindMeta, class, key), MetaPages), name...)
+}
+
 // PageName returns the name in the key of a page. ok is false for any other key.
 func PageName[T string | []byte](key T) (name T, ok bool) {
 	if len(key) == 0 || key[0] != kindMeta {

@@ -47,7 +47,19 @@ var ErrChanged = errors.New("the database was changed while it was read")
 
 // Begin begins a transaction: it drops writes that were not flushed, and sees the stored pages.
 func (f *File) Begin() error {
-	h, err := f.readHead()
+	raw, ok, err := f.page(HeadKey)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		raw = nil
+	}
+	return f.BeginAt(raw)
+}
+
+// BeginAt is Begin for a caller that has just read the value under HeadKey.
+func (f *File) BeginAt(head []byte) error {
+	h, err := decodeHead(head)
 	if err != nil {
 		return err
 	}

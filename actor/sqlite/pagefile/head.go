@@ -26,10 +26,10 @@ type head struct {
 	first []byte // difference of page 1
 }
 
-func (f *File) readHead() (h head, err error) {
-	raw, ok, err := f.page(HeadKey)
-	if err != nil || !ok {
-		return h, err
+// decodeHead reads the value under HeadKey. nil means that there is no file.
+func decodeHead(raw []byte) (h head, err error) {
+	if raw == nil {
+		return h, nil
 	}
 	if len(raw) == 0 || raw[0] != formVersion {
 		return h, fmt.Errorf("the object's database is stored in a form that this build does not "+
