@@ -94,6 +94,7 @@ var mayImport = []struct {
 		belowNode...)},
 	{[]string{"node/..."}, append([]string{"node", "node/..."}, belowNode...)},
 	{[]string{"bench"}, []string{"actor", "node", "transport/client"}},
+	{[]string{"bench/pairs"}, nil},
 	{[]string{"bench/sql"}, []string{"actor", "actor/sqlite", "cmd"}},
 	{[]string{"cmd/ringfence"}, []string{"actor/sqlite", "actor/stock", "cmd"}},
 	{[]string{"cmd", "cmd/..."}, []string{"actor", "actor/sqlite/pagefile", "actor/stock", "node",
