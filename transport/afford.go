@@ -49,6 +49,9 @@ func skimFor(t reflect.Type, isJSON bool, b []byte, base uint64) error {
 		if err := Skim(b); err != nil {
 			return err
 		}
+		if items, _, _, _ := skimHead(b, false); items == 0 { // no list and no map, or an empty one
+			return nil
+		}
 	}
 	p := planOf(t)
 	if p == nil || p.most*uint64(len(b)) <= base { // this is the usual case

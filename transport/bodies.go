@@ -130,12 +130,13 @@ func (r *reader) caller() *Principal {
 	return &Principal{r.string("caller's role", MaxCaller), r.string("caller's name", MaxCaller)}
 }
 
-// DecodeCall reads the body of a Call. Arg aliases b.
+// DecodeCall reads the body of a Call. Arg aliases b. If c already has the same class or method,
+// DecodeCall keeps that string.
 func DecodeCall(b []byte, c *Call) error {
 	r := read("call", b)
-	c.Class = r.string("class", MaxClass)
+	c.Class = r.stringLike(c.Class, "class", MaxClass)
 	c.Key = r.string("key", MaxKey)
-	c.Method = r.string("method", MaxMethod)
+	c.Method = r.stringLike(c.Method, "method", MaxMethod)
 	c.Encoding = Encoding(r.uint("encoding", uint64(EncodingJSON)))
 	c.Arg = r.bytes("argument", MaxCallBody)
 	c.TimeoutMillis = r.uint("timeout", math.MaxInt64/1_000_000)

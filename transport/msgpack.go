@@ -188,8 +188,14 @@ func (r *reader) raw(name string, bin bool, limit int) []byte {
 	return v
 }
 
-func (r *reader) string(name string, limit int) string {
+func (r *reader) string(name string, limit int) string { return r.stringLike("", name, limit) }
+
+// stringLike is string, but allocates nothing if the field equals likely.
+func (r *reader) stringLike(likely, name string, limit int) string {
 	v := r.raw(name, false, limit)
+	if string(v) == likely {
+		return likely
+	}
 	if !utf8.Valid(v) {
 		r.fail("%s is not UTF-8", name)
 		return ""

@@ -67,7 +67,7 @@ func (l *Lane) run(a *tenure.Activation, r *run) {
 	r.a = a
 	next, follows := r.s.end(r, r.exec())
 	if r.lane.Swap(nil) != nil {
-		r.method.pace.took(l.h.clock() - r.start)
+		r.method.pace.took(time.Duration(r.took.Load()))
 	}
 	if follows != nil {
 		l.h.spawn(next, follows)

@@ -27,7 +27,7 @@ type run struct {
 	lane   atomic.Pointer[Lane] // the lane whose goroutine runs the event; nil if another one does
 	trace  *trace               // nil unless the event is traced
 	start  time.Duration        // when its code began, by Host.clock
-	slow   atomic.Int64         // run time of its code; 0 unless the event was slow
+	took   atomic.Int64         // run time of its code; 0 until that has ended
 	a      *tenure.Activation
 	b      *instance // nil until the activation has one
 	res    Result
@@ -182,7 +182,7 @@ func (r *run) begin() *actor.Error {
 }
 
 func (r *run) expired() bool {
-	return !r.call.Deadline.IsZero() && !time.Now().Before(r.call.Deadline)
+	return !r.call.Deadline.IsZero() && time.Until(r.call.Deadline) <= 0
 }
 
 // remaining returns how long the event may wait until the lease accepts its batch.

@@ -95,9 +95,7 @@ func (r *run) codeBegins() {
 }
 
 func (r *run) codeEnded() {
-	if took := r.s.h.clock() - r.start; took > slowTime {
-		r.slow.Store(int64(took))
-	}
+	r.took.Store(int64(r.s.h.clock() - r.start))
 	if t := r.trace; t != nil {
 		t.mu.Lock()
 		t.ended = time.Now()
@@ -125,8 +123,8 @@ func (r *run) noteReads(n int) {
 // report tells metrics and tails that an event has ended, with err as its reply. Call it before the
 // reply is sent: after that the call may be reused.
 func (r *run) report(err *actor.Error) {
-	slow, t := time.Duration(r.slow.Load()), r.trace
-	keep := err != nil || slow > 0
+	took, t := time.Duration(r.took.Load()), r.trace
+	keep := err != nil || took > slowTime
 	if t == nil && !keep && r.interest == tail.Unwatched || isDetour(err) {
 		return
 	}
@@ -142,7 +140,7 @@ func (r *run) report(err *actor.Error) {
 		rec = t.record(time.Now())
 	case keep:
 		rec = r.described()
-		rec.At, rec.Run = time.Now().Add(-slow).UTC(), slow.Microseconds()
+		rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
 	case r.interest == tail.Counted:
 		_, method := r.names()
 		r.s.h.tail.Skip(r.Object.Class, r.Object.Key, method)

@@ -98,6 +98,7 @@ func (c *Client) object(class, key string) *ref {
 	r := &ref{client: c, id: actor.ID{Class: class, Key: key}, stream: c.streams.Add(1)}
 	r.fault = r.id.Validate()
 	r.s = newStream(c.opts.MaxPerRef, rand.Uint64())
+	r.s.queue, r.s.actions = r.queue[:0], r.actions[:0]
 	return r
 }
 

@@ -39,6 +39,10 @@ type ref struct {
 	placed     bool // shard is known
 	sender     sender
 	senderNode ring.NodeID
+
+	// Most references have one call at a time. With this room, their stream allocates nothing.
+	queue   [1]*call
+	actions [1]action
 }
 
 func (r *ref) ID() actor.ID { return r.id }
