@@ -21,7 +21,8 @@ func (*forest) Echo(_ context.Context, f forest) (forest, error) { return f, nil
 // in the cycle.
 func TestTypesThatContainThemselves(t *testing.T) {
 	const text = `{"Maps":{"a":{"b":{}}},"Lists":[[],[[]]]}`
-	c := Define("Forest", func(context.Context, *State) (*forest, error) { return new(forest), nil })
+	c := Define("Forest",
+		func(context.Context, *State) (*forest, error) { return new(forest), nil })
 	m, _ := c.Method("Echo")
 	if err := m.CheckJSON([]byte(text)); err != nil {
 		t.Fatal(err)

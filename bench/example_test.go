@@ -16,7 +16,8 @@ func (m *memory) Close() error                       { return nil }
 
 func ExampleDrive() {
 	var m memory
-	r, err := bench.Drive(context.Background(), &m, bench.Load{Callers: 4, Limit: 1000}, bench.Hooks{})
+	load := bench.Load{Callers: 4, Limit: 1000}
+	r, err := bench.Drive(context.Background(), &m, load, bench.Hooks{})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -24,7 +24,8 @@ func (*mirror) Echo(_ context.Context, v any) (any, error) { return v, nil }
 // should grow no faster than the size.
 func BenchmarkGrowth(b *testing.B) {
 	open := func(context.Context, *actor.State) (*mirror, error) { return new(mirror), nil }
-	cfg := node.Config{Data: b.TempDir(), Listen: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)}
+	cfg := node.Config{Data: b.TempDir(), Listen: "127.0.0.1:0",
+		Logger: slog.New(slog.DiscardHandler)}
 	classes := []actor.Class{actor.Define("Mirror", open)}
 	err := node.With(b.Context(), cfg, classes, func(_ context.Context, c *client.Client) error {
 		h, err := web.NewHandler(web.Config{Client: c, Loopback: true})

@@ -18,8 +18,8 @@ type importLine struct {
 
 // importParts passes the lines of an export on, and checks that each object is complete.
 //
-// It moves the alarm of an object with several lines behind the last one. The alarms of a backup are
-// often overdue. They would fire at once, and their handlers would see half an object.
+// It moves the alarm of an object with several lines behind the last one. The alarms of a backup
+// are often overdue. They would fire at once, and their handlers would see half an object.
 type importParts struct {
 	give  func(importLine)
 	open  *importLine      // the last line, if its object continues

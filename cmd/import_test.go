@@ -58,9 +58,11 @@ func TestImportSetsAlarmLast(t *testing.T) {
 	c := sharedCluster.get(t)
 	export := func(object string, year int) string {
 		const storage = `"storage":[{"key":"k%03d","value":1}]`
-		text := fmt.Sprintf(`{"object":%q,"alarm":{"at":"%d-01-01T00:00:00Z"},`+storage, object, year, 0)
+		text := fmt.Sprintf(`{"object":%q,"alarm":{"at":"%d-01-01T00:00:00Z"},`+storage,
+			object, year, 0)
 		for i := 1; i < 100; i++ {
-			text += fmt.Sprintf(`,"next":"k%03d"}`+"\n"+`{"object":%q,"part":true,`+storage, i, object, i)
+			text += fmt.Sprintf(`,"next":"k%03d"}`+"\n"+`{"object":%q,"part":true,`+storage,
+				i, object, i)
 		}
 		return text + "}\n"
 	}

@@ -27,14 +27,16 @@ func TestRefusedOperator(t *testing.T) {
 	cl := dialTo(t, n)
 	for _, resume := range []string{`"from":"a"`, `"database":{}`} {
 		q := fmt.Appendf(nil, `{"shard":%d,"class":"Counter","key":"mine",
-			"after":{"class":"Counter","key":"other",%s}}`, n.Ring().ShardOf("Counter", "other"), resume)
+			"after":{"class":"Counter","key":"other",%s}}`,
+			n.Ring().ShardOf("Counter", "other"), resume)
 		b, err := cl.Request(t.Context(), n.Addr(), "export", q)
 		if transport.CodeOf(err) != transport.CodeForbidden {
 			t.Errorf("an export that resumes another object with %s: %s, %v", resume, b, err)
 		}
 	}
 	for _, path := range []string{"inspect?object=Counter/other", "objects?class=Counter", "tail"} {
-		if code, body, _ := p.do(t, http.MethodGet, "/v1/admin/"+path); code != http.StatusForbidden {
+		code, body, _ := p.do(t, http.MethodGet, "/v1/admin/"+path)
+		if code != http.StatusForbidden {
 			t.Errorf("%s: %d %s", path, code, body)
 		}
 	}

@@ -229,8 +229,8 @@ func (b *instance) checkSize(ws []shard.Write) error {
 		size += shard.WriteSize(&ws[i])
 	}
 	if size > shard.MaxBatchBytes {
-		return refused(actor.CodeBatchTooLarge, b.id(), "this part of the object has %d bytes, and "+
-			"at most %d are allowed: split it, as an export does", size, shard.MaxBatchBytes)
+		return refused(actor.CodeBatchTooLarge, b.id(), "this part of the object has %d bytes, "+
+			"and at most %d are allowed: split it, as an export does", size, shard.MaxBatchBytes)
 	}
 	return nil
 }

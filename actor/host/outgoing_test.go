@@ -41,7 +41,8 @@ func TestTwoWaitersOfOneCall(t *testing.T) {
 		}
 		w.send("k", "Do", "two")
 		<-answered
-		back := w.send("k", "Read", nil, func(c *Call) { c.Chain, c.Waiting = []string{"Probe/x"}, 1 })
+		back := w.send("k", "Read", nil,
+			func(c *Call) { c.Chain, c.Waiting = []string{"Probe/x"}, 1 })
 		close(end)
 		back.want(int64(0))
 	})

@@ -93,7 +93,8 @@ func (db *DB) schema(ctx context.Context) (int, error) {
 func (db *DB) step(ctx context.Context, n int, text string) error {
 	large := false
 	err := db.state.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
-		if err := db.run(ctx, func(e *engine) error { e.file.written = 0; return nil }); err != nil {
+		err := db.run(ctx, func(e *engine) error { e.file.written = 0; return nil })
+		if err != nil {
 			return err
 		}
 		if _, err := db.Exec(ctx, text); err != nil {

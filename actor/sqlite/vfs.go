@@ -59,8 +59,8 @@ type file struct {
 
 var _ vfs.FileCommitPhaseTwo = (*file)(nil)
 
-// Begin begins a transaction. A statement begins two, and reading the head for each would cost a
-// short query a sixth of its time.
+// Begin begins a transaction. It reuses the head that DB.run has read, because a short query
+// spends much of its time on reading that.
 func (f *file) Begin() error {
 	if f.head != nil {
 		return f.BeginAt(f.head)

@@ -47,8 +47,11 @@ func main() {
 			log.Fatal(err)
 		}
 		a, b := got[0], got[1]
-		log.Printf("pair %d: %.0f and %.0f ops/s, %.1f and %.1f µs", i+1, a.Rate, b.Rate, a.CPU, b.CPU)
-		rate, p50, cpu = append(rate, b.Rate/a.Rate), append(p50, b.P50/a.P50), append(cpu, b.CPU/a.CPU)
+		log.Printf("pair %d: %.0f and %.0f ops/s, %.1f and %.1f µs",
+			i+1, a.Rate, b.Rate, a.CPU, b.CPU)
+		rate = append(rate, b.Rate/a.Rate)
+		p50 = append(p50, b.P50/a.P50)
+		cpu = append(cpu, b.CPU/a.CPU)
 	}
 	fmt.Printf("ops/s %s, p50 %s, processor time %s\n", summary(rate), summary(p50), summary(cpu))
 }

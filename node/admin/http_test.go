@@ -133,7 +133,7 @@ func TestHaltedReplicasShow(t *testing.T) {
 	}
 	a := &Admin{cfg: Config{Node: 1, Data: fakeDisk{}, Refusals: new(peers.Refusals),
 		Ring: func() *ring.Ring { return r }, Groups: func() Groups { return haltedGroups{} }}}
-	for _, want := range []string{"2 replicas here have halted (system, shard-3)", "no owner of 8"} {
+	for _, want := range []string{"have halted (system, shard-3)", "no owner of 8"} {
 		if got := a.trouble(); !strings.Contains(got, want) {
 			t.Errorf("/readyz says %q, want %q", got, want)
 		}

@@ -18,7 +18,8 @@ import (
 type formedCluster struct{ Gossip }
 
 func (formedCluster) View() gossip.View {
-	return gossip.View{Members: []gossip.Member{{ID: 9, Meta: gossip.Meta{Cluster: ring.ClusterID{9}}}}}
+	m := gossip.Member{ID: 9, Meta: gossip.Meta{Cluster: ring.ClusterID{9}}}
+	return gossip.View{Members: []gossip.Member{m}}
 }
 
 func (formedCluster) Changed() <-chan struct{} { return nil }
@@ -50,7 +51,8 @@ func TestJoiningNodePromisesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = b.Run(t.Context(), Config{
-		Self:   founding.Candidate{Member: members[1], Expect: 2, Shards: 8, Replicas: 2, Timing: "lan"},
+		Self: founding.Candidate{Member: members[1], Expect: 2, Shards: 8, Replicas: 2,
+			Timing: "lan"},
 		Gossip: formedCluster{},
 		Join: func(ctx context.Context, _ []string) (bool, error) {
 			out, err := b.Requests()[requestPromise](ctx, proposal)

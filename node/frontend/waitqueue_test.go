@@ -138,8 +138,8 @@ func TestWaitQueueRefusesInTime(t *testing.T) {
 	})
 }
 
-// TestShortDeadlineBehindLongOne checks that a waiting call is refused before its deadline, wherever
-// it stands in the queue. Otherwise its caller must assume that it may have run.
+// TestShortDeadlineBehindLongOne checks that a waiting call is refused before its deadline,
+// wherever it stands in the queue. Otherwise its caller must assume that it may have run.
 func TestShortDeadlineBehindLongOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, end := newWaitRig(), time.Now().Add(300*time.Millisecond)

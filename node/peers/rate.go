@@ -14,8 +14,8 @@ type bucket struct {
 	at    time.Duration
 }
 
-// reserve lets n bytes pass and returns how long to wait before they go. The bucket may go into debt,
-// which delays the next caller.
+// reserve lets n bytes pass and returns how long to wait before they go. The bucket may go into
+// debt, which delays the next caller.
 func (b *bucket) reserve(now time.Duration, n int) (wait time.Duration) {
 	b.level = min(b.burst, b.level+b.rate*(now-b.at).Seconds())
 	b.at = now

@@ -16,8 +16,8 @@ import (
 )
 
 // TestAcceptedBatchIsNeverDropped fills the queue of a shard whose disk is slow, and submits more
-// in the middle of the driver's round. The lease may refuse a batch. But if it has accepted one, the
-// batch must be stored by the time that its number is acknowledged.
+// in the middle of the driver's round. The lease may refuse a batch. But if it has accepted one,
+// the batch must be stored by the time that its number is acknowledged.
 func TestAcceptedBatchIsNeverDropped(t *testing.T) {
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	l, large := r.m.lease, make([]byte, 2<<20)

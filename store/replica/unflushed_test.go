@@ -252,9 +252,9 @@ func TestUnflushedDoesNotStayLarge(t *testing.T) {
 	}
 }
 
-// TestUnflushedScansOneMoment scans while another goroutine adds, stores and drops as fast as it can.
-// Each step changes two of a few keys and a counter of steps. A scan must see all keys as one step
-// left them, and never go back to an earlier step.
+// TestUnflushedScansOneMoment scans while another goroutine adds, stores and drops as fast as it
+// can. Each step changes two of a few keys and a counter of steps. A scan must see all keys as one
+// step left them, and never go back to an earlier step.
 func TestUnflushedScansOneMoment(t *testing.T) {
 	const keys, steps = 6, 1500
 	r := newViewRig(t)

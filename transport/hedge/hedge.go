@@ -14,9 +14,9 @@ const (
 	atOnce = 16
 )
 
-// Answers asks the nodes in order, and yields each answer as it arrives. It asks the next node after
-// an answer, or after Pause without one. When the loop ends, Answers cancels the requests in flight
-// and waits for them, so ask must return when its context ends.
+// Answers asks the nodes in order, and yields each answer as it arrives. It asks the next node
+// after an answer, or after Pause without one. When the loop ends, Answers cancels the requests in
+// flight and waits for them, so ask must return when its context ends.
 func Answers[N, A any](ctx context.Context, nodes []N, ask func(context.Context, N) A) iter.Seq[A] {
 	return func(yield func(A) bool) {
 		var running sync.WaitGroup

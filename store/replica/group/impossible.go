@@ -50,8 +50,8 @@ func (g *Group) impossible(m *raftpb.Message) string {
 			}
 		}
 	case raftpb.MsgAppResp:
-		// Only a leader can tell. A former leader may have lost entries that it had sent and not yet
-		// synced, and would accuse a healthy follower.
+		// Only a leader can tell. A former leader may have lost entries that it had sent and not
+		// yet synced, and would accuse a healthy follower.
 		if m.GetTerm() == g.term && !m.GetReject() && m.GetIndex() > g.last &&
 			g.rn.BasicStatus().RaftState == raft.StateLeader {
 			return "it acknowledges entries that do not exist"
