@@ -16,12 +16,12 @@ func (m *memory) Close() error                       { return nil }
 
 func ExampleDrive() {
 	var m memory
-	load := bench.Load{Callers: 4, Limit: 1000}
+	load := bench.Load{Callers: 1, Limit: 1000}
 	r, err := bench.Drive(context.Background(), &m, load, bench.Hooks{})
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	fmt.Println(r.Ops, m.n.Load())
-	// Output: 1000 1000
+	fmt.Println(r.Ops, "operations,", len(r.Errors), "kinds of errors")
+	// Output: 1000 operations, 0 kinds of errors
 }

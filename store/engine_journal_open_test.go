@@ -87,7 +87,7 @@ func TestDamagedJournal(t *testing.T) {
 		}, "record 3 of the logs' journal: a wrong checksum"},
 		{"a key of another length", func(e *Engine, b *pebble.Batch) error {
 			return b.Set([]byte{spaceJournal, 7}, nil, nil)
-		}, "key 0507 is no record"},
+		}, "key 0507 is not a record"},
 		{"a log's key without a group", func(e *Engine, b *pebble.Batch) error {
 			return b.Set([]byte{spaceLog, 7}, nil, nil)
 		}, "key 0307 belongs to no group"},
@@ -154,7 +154,7 @@ func TestRecordThatLacksSomething(t *testing.T) {
 	}()
 	select {
 	case msg := <-fatal:
-		wantError(t, errors.New(msg), "record 1", "lacks 1 things",
+		wantError(t, errors.New(msg), "record 1", "lacks 1 live items",
 			"data directory /data is damaged", "another, empty --data")
 	case err := <-came:
 		t.Fatalf("came back with %v", err)
