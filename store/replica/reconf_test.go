@@ -218,16 +218,20 @@ type confSeen struct {
 	disk *vfs.MemFS
 }
 
-// SendRaft runs on the driver's goroutine, which also applies. So the store now has the state on
-// which this message is based.
+// SendRaft runs on the driver's goroutine. While the appender stores a change, that is visible
+// before it is synced, but the group has not applied it yet. At any other time, the store has the
+// state on which this message is based.
 func (c *confWitness) SendRaft(to ring.NodeID, body []byte) {
+	defer c.port.SendRaft(to, body)
+	if m := c.n.d.groups[c.group]; m == nil || m.unacked > 0 {
+		return
+	}
 	if conf, ok, err := c.n.e.GroupRecord(c.group, store.RecordConf); err != nil {
 		panic(err)
 	} else if ok && !bytes.Equal(conf, c.last) {
 		c.last = bytes.Clone(conf)
 		c.seen <- confSeen{c.last, c.n.fs.CrashClone(vfs.CrashCloneCfg{})}
 	}
-	c.port.SendRaft(to, body)
 }
 
 // check waits until the node has sent something after one more change, and checks the copy of the
