@@ -156,7 +156,12 @@ func (s *Socket) resumeNow() {
 			return &subscription.Resumed{Subscription: number, Socket: s.number}
 		}, &answer)
 		if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome != actor.Ran {
-			return // the next owner resumes it, or the next message does
+			// The call may have gone to the dead owner, although the subscription is at the next
+			// one already. Then no other loss is reported, so only a retry resumes the socket.
+			if e.Outcome == actor.MayHaveRun && ctx.Err() == nil {
+				continue
+			}
+			return // the next message resumes it
 		}
 		o.mu.Lock()
 		o.sub.Resumed(s.number, &answer)
