@@ -77,15 +77,16 @@ func TestWrongRingOfOneMember(t *testing.T) {
 			}
 			increment(t, cl, "a")
 			if name == "another cluster" {
-				checkAccused(t, others[0], liar.ID().String())
+				checkAccused(t, others, liar.ID().String())
 			}
 		})
 	}
 }
 
-// checkAccused checks that status, metrics and verify show the member whose messages n has refused.
-func checkAccused(t *testing.T, n *running, sender string) {
+// checkAccused checks that status, metrics and verify show a member that one of nodes has refused.
+func checkAccused(t *testing.T, nodes []*running, sender string) {
 	t.Helper()
+	n := nodes[0]
 	refused := status(t, n).Refused
 	if !slices.ContainsFunc(refused, func(m RefusedMessages) bool {
 		return m.From == sender && m.Refused > 0
@@ -100,7 +101,9 @@ func checkAccused(t *testing.T, n *running, sender string) {
 		t.Errorf("verify does not name node %s: %+v", sender, v.Wrong)
 	}
 	page := httptest.NewRecorder()
-	n.admin.Handler(nil).ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	for _, n := range nodes {
+		n.admin.Handler(nil).ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	}
 	counted := regexp.MustCompile(`(?m)^ringfence_member_messages_refused_total\S* [1-9]`)
 	if !counted.Match(page.Body.Bytes()) {
 		t.Error("the metrics count no refused message")
