@@ -33,6 +33,7 @@ type mutantCase struct {
 	set      func(on bool)
 	profile  Profile
 	survives string // the reason why it must not be caught, or ""
+	skip     uint64 // seeds that are known to miss it; skipping them only saves time
 }
 
 func noSeqCheck(on bool)    { shard.Mutant.NoSeqCheck = on }
@@ -82,11 +83,12 @@ var mutantCases = []mutantCase{
 	}, profile: lateAnswers},
 	{name: "older round joined", set: func(on bool) {
 		tenure.Mutant.JoinEarlierRound = on
-	}, profile: lateAnswers},
+	}, profile: lateAnswers, skip: 186},
 	{
 		name:    "a shard that is paused refuses calls that its events wait for",
 		set:     func(on bool) { tenure.Mutant.RefusesAwaited = on },
 		profile: planned,
+		skip:    55,
 	},
 	{name: "token not checked again at release", set: func(on bool) {
 		tenure.Mutant.StaleRelease = on
@@ -103,6 +105,7 @@ var mutantCases = []mutantCase{
 		name:    "a promise forbids no vote in the present term",
 		set:     func(on bool) { group.Mutant.VoteInPresentTerm = on },
 		profile: slowNetworks,
+		skip:    141,
 	},
 	{
 		name:    "waiver lifts later promises",
@@ -147,6 +150,7 @@ var mutantCases = []mutantCase{
 		name:    "a refused candidate does not say what is committed",
 		set:     func(on bool) { group.Mutant.RefusedIsSilent = on },
 		profile: fadingLeaders,
+		skip:    35,
 	},
 	{name: "replica IDs handed out again", set: func(on bool) {
 		ring.Mutant.ReusedID = on
@@ -212,7 +216,7 @@ func huntMutant(t *testing.T, m mutantCase) string {
 		return fmt.Sprintf("%s\tsurvived 60\t%s\t–\t–\t%s", m.name, m.survives, name)
 	}
 	needed, by := 0, ""
-	for seed := uint64(1); seed <= mutantSeeds; seed++ {
+	for seed := m.skip + 1; seed <= mutantSeeds; seed++ {
 		if res := run(t, Config{Seed: seed, Profile: m.profile}); res.Violation != nil {
 			needed, by = int(seed), res.Violation.Invariant
 			break
