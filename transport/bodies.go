@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -81,6 +82,8 @@ func DecodeHelloReply(b []byte, h *HelloReply) error {
 func AppendCall(b []byte, c *Call) []byte {
 	fields := 10
 	switch {
+	case c.SentMillis > 0:
+		fields = 15
 	case c.Caller != nil:
 		fields = 14
 	case c.Repeated:
@@ -112,6 +115,9 @@ func AppendCall(b []byte, c *Call) []byte {
 		}
 		b = appendUint(b, repeated)
 	}
+	if fields > 14 {
+		return appendUint(appendCaller(b, cmp.Or(c.Caller, &Principal{})), c.SentMillis)
+	}
 	return appendCaller(b, c.Caller)
 }
 
@@ -124,10 +130,14 @@ func appendCaller(b []byte, p *Principal) []byte {
 }
 
 func (r *reader) caller() *Principal {
-	if r.left == 0 || r.err != nil {
+	if r.left == 0 {
 		return nil
 	}
-	return &Principal{r.string("caller's role", MaxCaller), r.string("caller's name", MaxCaller)}
+	role, name := r.string("caller's role", MaxCaller), r.string("caller's name", MaxCaller)
+	if role == "" && name == "" {
+		return nil
+	}
+	return &Principal{role, name}
 }
 
 // DecodeCall reads the body of a Call. Arg aliases b. If c already has the same class or method,
@@ -147,6 +157,7 @@ func DecodeCall(b []byte, c *Call) error {
 	c.Waiting = r.uint("number of waiting objects", MaxChain)
 	c.Repeated = r.uint("repeated", math.MaxUint8) != 0
 	c.Caller = r.caller()
+	c.SentMillis = r.uint("time of sending", math.MaxInt64/1_000_000)
 	return r.end()
 }
 

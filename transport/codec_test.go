@@ -112,7 +112,7 @@ func sampleBodies() map[string]struct {
 	call := Call{Class: "Counter", Key: "a/b", Method: "Increment", Encoding: EncodingJSON,
 		Arg: []byte(`{"x":1}`), TimeoutMillis: 30000, Stream: 5, Generation: 2,
 		Chain: []string{"A/1", "B/2"}, Idempotent: "k", Repeated: true,
-		Caller: &Principal{"user", "anna"}}
+		Caller: &Principal{"user", "anna"}, SentMillis: 70_000}
 	reply := Reply{Code: 65535, Outcome: 3, Flags: 15, Encoding: EncodingMsgpack,
 		Result: bytes.Repeat([]byte{1}, 300), App: "sold-out", Message: strings.Repeat("m", 70),
 		Epoch: 4, Token: 1 << 40, Hint: 77}
@@ -182,8 +182,8 @@ func TestBodies(t *testing.T) {
 				t.Errorf("%s cut at %d was accepted", name, i)
 			}
 		}
-		longer := bytes.Clone(s.bytes) // additional fields of a newer version are ignored
-		longer[0]++
+		// Additional fields of a newer version are ignored.
+		longer := append(appendArray(nil, int(s.bytes[0]&0x0f)+1), s.bytes[1:]...)
 		longer = append(longer, 0xa3, 'n', 'e', 'w')
 		if got, err := s.decode(longer); err != nil || !reflect.DeepEqual(got, s.in) {
 			t.Errorf("%s with a field more: %v", name, err)

@@ -123,6 +123,9 @@ type Call struct {
 	// Caller is the principal that started the call chain, or nil. It is encoded as two fields,
 	// role and name. Old versions ignore them.
 	Caller *Principal
+	// SentMillis is when the call was sent, counted from before the connection was dialed. 0 means
+	// the same as for the call before. Old versions neither send nor read it.
+	SentMillis uint64
 }
 
 // Principal is the identity on whose behalf a call or a request is made.

@@ -128,6 +128,7 @@ func (s *session) call(h transport.Header, body []byte) {
 		return
 	}
 	s.class, s.method = c.Class, c.Method
+	s.streams.clock.advance(c.SentMillis)
 	if takes := access.Method(c.Method); !takes.Allows(s.who.Role) {
 		s.forbid(h, takes)
 		return

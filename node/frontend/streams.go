@@ -32,8 +32,9 @@ const (
 // one Ref would overtake one another. The client goes on with a higher generation once it has all
 // replies.
 type streams struct {
-	f    *Frontend
-	peer peer // nil for the objects of this node
+	f     *Frontend
+	peer  peer // nil for the objects of this node
+	clock peerClock
 
 	mu      sync.Mutex
 	refused map[uint64]refusal // by stream
@@ -55,10 +56,12 @@ type refusal struct {
 	generation uint64
 	at         time.Time
 	sent       uint64 // its number among those that have been sent; 0 before that
+	late       bool   // a call of the generation arrived after its deadline
 }
 
 func newStreams(f *Frontend, p peer) *streams {
-	return &streams{f: f, peer: p, refused: make(map[uint64]refusal), askAt: refusedAsk}
+	return &streams{f: f, peer: p, clock: peerClock{zero: time.Now()},
+		refused: make(map[uint64]refusal), askAt: refusedAsk}
 }
 
 // delivery is one call on its way through the node.
@@ -71,6 +74,7 @@ type delivery struct {
 	generation uint64
 	event      host.Call
 	shard      ring.ShardID
+	late       bool      // it arrived after its deadline
 	until      time.Time // while it waits for an owner: when it is refused
 }
 
@@ -109,8 +113,14 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 	}
 	d.shard = r.ShardOf(c.Class, c.Key)
 	if c.TimeoutMillis > 0 {
-		timeout := min(c.TimeoutMillis, math.MaxInt64/uint64(time.Millisecond))
-		d.event.Deadline = time.Now().Add(time.Duration(timeout) * time.Millisecond)
+		millis := min(c.TimeoutMillis, math.MaxInt64/uint64(time.Millisecond))
+		now, timeout := time.Now(), time.Duration(millis)*time.Millisecond
+		if d.late = b.clock.delay(now) > timeout; d.late {
+			// With this code, a client that still waits sends the call again.
+			d.fail(notOwner(object, "the call arrived after its deadline"), 0)
+			return
+		}
+		d.event.Deadline = now.Add(timeout)
 	}
 	d.event.Respond = d.respond
 	if relay := b.f.cfg.Relay; relay != nil && relay(d.stream, &d.event) {
@@ -129,6 +139,9 @@ func (b *streams) isRefused(d *delivery) bool {
 	defer b.mu.Unlock()
 	r, ok := b.refused[d.stream]
 	if ok && d.generation > r.generation {
+		if r.late { // The peer has read the refusal, so this call is new.
+			b.clock.reset()
+		}
 		delete(b.refused, d.stream)
 		b.count.Store(int64(len(b.refused)))
 		ok = false
@@ -142,6 +155,7 @@ func (b *streams) refuse(d *delivery) {
 	b.refused[d.stream] = refusal{
 		generation: max(b.refused[d.stream].generation, d.generation),
 		at:         time.Now(),
+		late:       b.refused[d.stream].late || d.late,
 	}
 	full := len(b.refused) > refusedMax
 	if full && b.peer == nil {

@@ -43,6 +43,7 @@ type link struct {
 	node   ring.NodeID
 	addr   string
 	id     ring.BootID // see succeed
+	began  time.Time   // before the dial
 
 	mu      sync.Mutex
 	state   linkState
@@ -57,6 +58,7 @@ type link struct {
 	pending         map[uint64]*call // by frame ID
 	requests        int              // requests in progress on the connection
 	unansweredBytes int              // argument bytes of the calls in pending
+	sentMillis      uint64           // of the last call
 	keepalive       keepalive
 	received        atomic.Uint64 // bytes received
 
@@ -66,7 +68,7 @@ type link struct {
 
 func newLink(c *Client, node ring.NodeID, addr string) *link {
 	l := &link{client: c, node: node, addr: addr, id: ring.BootID(rand.Uint64() | 1),
-		slow: c.health.hung(node), pending: make(map[uint64]*call)}
+		began: time.Now(), slow: c.health.hung(node), pending: make(map[uint64]*call)}
 	l.encode = func(b []byte) []byte { return transport.AppendCall(b, &l.wire) }
 	return l
 }
@@ -159,7 +161,7 @@ func (l *link) drain(ctx context.Context) {
 		}
 		c := l.backlog[0]
 		l.backlog = slices.Delete(l.backlog, 0, 1)
-		id, w := l.conn.NextID(), c.wire()
+		id, w := l.conn.NextID(), l.stamp(c)
 		l.addPending(id, c)
 		l.mu.Unlock()
 		err := l.conn.Send(
@@ -204,7 +206,7 @@ func (l *link) send(c *call) (answer, bool) {
 // link is open and has no backlog.
 func (l *link) sendFrame(c *call) (answer, bool) {
 	id := l.conn.NextID()
-	l.wire = c.wire()
+	l.wire = l.stamp(c)
 	l.addPending(id, c)
 	h, sent := transport.Header{Kind: transport.KindCall, ID: id}, false
 	if len(l.pending) == 1 { // A single call need not wait for others to share a write with.
@@ -217,6 +219,7 @@ func (l *link) sendFrame(c *call) (answer, bool) {
 		return answer{}, true
 	}
 	l.deletePending(id)
+	l.sentMillis = 0 // the node has not learned it
 	if err := l.conn.Err(); err != nil {
 		return answer{kind: answerUnsent, text: err.Error()}, false
 	}
@@ -225,9 +228,20 @@ func (l *link) sendFrame(c *call) (answer, bool) {
 	return answer{}, true
 }
 
-// wire returns the call in wire form. The caller holds the ref's lock, or the call is in flight.
-func (c *call) wire() transport.Call {
-	left := time.Until(c.deadline)
+// stamp returns the call in wire form, with the time of sending if that has changed. The node needs
+// it to refuse a call that arrives after its deadline. The caller holds the lock.
+func (l *link) stamp(c *call) transport.Call {
+	age := time.Since(l.began)
+	w := c.wire(c.deadline.Sub(l.began.Add(age)))
+	if sent := uint64(age.Milliseconds()) + 1; sent != l.sentMillis {
+		w.SentMillis, l.sentMillis = sent, sent
+	}
+	return w
+}
+
+// wire returns the call in wire form, with the time that is left. The caller holds the ref's lock,
+// or the call is in flight.
+func (c *call) wire(left time.Duration) transport.Call {
 	millis := uint64(1) // 0 would mean none
 	if left > time.Millisecond {
 		millis = uint64((left + time.Millisecond - 1) / time.Millisecond)

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
@@ -30,7 +31,7 @@ func (s localSender) send(c *call) (answer, bool) {
 	const returned, answered = 1, 2
 	var state atomic.Uint32
 	var a answer
-	s.local.Call(c.wire(), func(r transport.Reply) {
+	s.local.Call(c.wire(time.Until(c.deadline)), func(r transport.Reply) {
 		ans := classify(&reply{r})
 		a = ans
 		if state.Swap(answered) == returned {
