@@ -83,20 +83,20 @@ func TestAlarmThatEndsTheProcess(t *testing.T) {
 				q[0].Method != "Alarm" {
 				t.Fatalf("%+v", q)
 			}
-			time.Sleep(4 * time.Second)
+			time.Sleep(14 * time.Second)
 			w.died = false
 			w.takeOver(true)
 		}
-		time.Sleep(3 * time.Second) // the quarantine of 10 s is over
+		time.Sleep(3 * time.Second) // the quarantine of 30 s is over
 		k.want(w.world, 3)
 		w.ownerDies()
-		time.Sleep(19 * time.Second)
+		time.Sleep(59 * time.Second)
 		k.want(w.world, 3)
 		close(k.end) // the class is corrected
 		time.Sleep(2 * time.Second)
 		k.want(w.world, 4)
 		w.send("bad", "Read", nil).want(int64(0))
-		time.Sleep(20 * time.Second) // as long again as the quarantine
+		time.Sleep(time.Minute) // as long again as the quarantine
 		w.send("bad", "Read", nil).want(int64(0))
 		w.send("good", "Read", nil).want(int64(2))
 		w.nothingStored()

@@ -70,11 +70,10 @@ func TestDeadly(t *testing.T) {
 	}
 }
 
-// An object may end two processes before it is quarantined, and some more after its first
-// quarantines.
+// An object may end two processes. Then its first quarantine outlasts the test.
 const (
-	deadlyTime = 40 * time.Second
-	maxDeaths  = 5
+	deadlyTime = 20 * time.Second
+	maxDeaths  = 2
 )
 
 // supervise starts nodes again a second after they ended, for a time, and says how many did.

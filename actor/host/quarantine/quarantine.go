@@ -16,8 +16,9 @@ type Record struct {
 }
 
 const (
-	firstTime = 10_000 // ms
-	maxDouble = 10     // the duration doubles at most this often, to 2 h 50 min
+	// firstTime lets the two dead nodes start again and catch up before a third one can die.
+	firstTime = 30_000 // ms
+	maxDouble = 8      // the duration doubles at most this often, to 2 h 8 min
 )
 
 // duration returns how long a quarantine lasts after a number of deaths.

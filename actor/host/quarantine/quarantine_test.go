@@ -37,60 +37,60 @@ func (s *played) end() {
 func TestScripts(t *testing.T) {
 	for name, script := range map[string]string{
 		"each quarantine is longer": `
-			begin      runs
-			died       quarantined 10 s
-			after 9 s  quarantined 1 s
-			after 1 s  runs
-			begin      runs
-			died       quarantined 20 s
-			after 20 s runs
-			begin      runs
-			died       quarantined 40 s`,
+			begin       runs
+			died        quarantined 30 s
+			after 27 s  quarantined 3 s
+			after 3 s   runs
+			begin       runs
+			died        quarantined 60 s
+			after 60 s  runs
+			begin       runs
+			died        quarantined 120 s`,
 		"an event that ends clears its object": `
-			begin      runs
-			end        forgotten
-			died       forgotten`,
+			begin       runs
+			end         forgotten
+			died        forgotten`,
 		"a hand-over proves nothing, and shortens nothing": `
-			begin      runs
-			moved      runs
-			begin      runs
-			died       quarantined 10 s
-			after 4 s  quarantined 6 s
-			moved      quarantined 6 s`,
+			begin       runs
+			moved       runs
+			begin       runs
+			died        quarantined 30 s
+			after 12 s  quarantined 18 s
+			moved       quarantined 18 s`,
 		"the death of an owner on which nothing ran": `
-			begin      runs
-			died       quarantined 10 s
-			died       quarantined 10 s
-			after 10 s runs
-			died       runs`,
+			begin       runs
+			died        quarantined 30 s
+			died        quarantined 30 s
+			after 30 s  runs
+			died        runs`,
 		"harmless events in between do not shorten the quarantine": `
-			begin      runs
-			died       quarantined 10 s
-			after 10 s runs
-			begin      runs
-			end        runs
-			begin      runs
-			died       quarantined 20 s
-			after 39 s runs
-			begin      runs
-			end        runs
-			after 1 s  runs
-			begin      runs
-			end        forgotten`,
+			begin       runs
+			died        quarantined 30 s
+			after 30 s  runs
+			begin       runs
+			end         runs
+			begin       runs
+			died        quarantined 60 s
+			after 117 s runs
+			begin       runs
+			end         runs
+			after 3 s   runs
+			begin       runs
+			end         forgotten`,
 		"another build begins at once, on probation": `
-			begin      runs
-			died       quarantined 10 s
-			deployed   runs
-			begin      runs
-			died       quarantined 20 s
-			deployed   runs
-			begin      runs
-			end        forgotten`,
+			begin       runs
+			died        quarantined 30 s
+			deployed    runs
+			begin       runs
+			died        quarantined 60 s
+			deployed    runs
+			begin       runs
+			end         forgotten`,
 		"the clock of the next owner is behind": `
-			begin      runs
-			died       quarantined 10 s
-			after -90000 s quarantined 90010 s
-			moved      quarantined 10 s`,
+			begin       runs
+			died        quarantined 30 s
+			after -270000 s quarantined 270030 s
+			moved       quarantined 30 s`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, program := &played{now: 1_800_000_000}, uint64(7)
@@ -141,7 +141,7 @@ func TestQuarantineIsBounded(t *testing.T) {
 	for range 3 {
 		r, _ = r.Begin(1, "Pay").Found(true, 0, 0)
 	}
-	if want := int64(10_000 << 10); r.Deaths != 255 || r.Until != want {
+	if want := int64(30_000 << 8); r.Deaths != 255 || r.Until != want {
 		t.Errorf("%d deaths, quarantined %d ms; want 255 and %d", r.Deaths, r.Until, want)
 	}
 }
