@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -181,6 +182,33 @@ func TestSlowOwnerIsHeard(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s: %v", name, err)
 			}
+		}
+	})
+}
+
+// TestPageOfOneShardIsFull lists objects that all belong to the same shard, far more than its share
+// of a page.
+func TestPageOfOneShardIsFull(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 1, stock.Counter())
+		r := c.Node(0).Ring()
+		for i, stored := 0, 0; stored < 120; i++ {
+			if key := fmt.Sprint(i); r.ShardOf("Counter", key) == 0 {
+				stored++
+				err := c.Client().Object("Counter", key).Call(t.Context(), "Increment", 1, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		b, err := c.Client().Request(t.Context(), c.Node(0).Addr(), "objects",
+			[]byte(`{"class": "Counter", "limit": 100}`))
+		var page node.Objects
+		if err := errors.Join(err, json.Unmarshal(b, &page)); err != nil {
+			t.Fatal(err)
+		}
+		if len(page.Objects) != 100 || page.Cursor == "" {
+			t.Errorf("%d objects and the cursor %q", len(page.Objects), page.Cursor)
 		}
 	})
 }

@@ -88,7 +88,13 @@ const requestObjectsHere = "objects.here"
 type objectsHere struct {
 	Query  stored.Query   `json:"query"`
 	Copies []ring.ShardID `json:"copies,omitempty"` // shards whose local copy may be read
+	// Share is how many objects to read of each shard. 0 means Query.Limit.
+	Share int `json:"share,omitempty"`
 }
+
+// shareOf returns how many objects of a page one shard has at most, as a rule. Keys are spread by
+// their hashes. To read a whole page of each shard would multiply the work by the number of shards.
+func shareOf(limit, shards int) int { return min(limit, 2*limit/shards+16) }
 
 type objectsPart struct {
 	stored.Part
@@ -126,13 +132,17 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 			wanted[s] = true
 		}
 	}
+	ofShard := q.Query
+	if q.Share > 0 {
+		ofShard.Limit = min(q.Share, ofShard.Limit)
+	}
 	var parts []stored.Part
 	for i, copied := range wanted {
 		at, ok := a.place(ring.ShardID(i), copied)
 		if !ok {
 			continue
 		}
-		ids, more, err := stored.Objects(at, q.Query)
+		ids, more, err := stored.Objects(at, ofShard)
 		if err != nil {
 			return out, err
 		}
@@ -162,12 +172,22 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
-	out := Objects{Objects: []Object{}}
-	parts, err := a.gather(ctx, query, q.Copy, &out)
-	if err != nil {
-		return nil, err
+	r := a.cfg.Ring()
+	if r == nil {
+		return nil, errForming
 	}
-	ids, more := stored.Merge(query.Limit, parts...)
+	out := Objects{Objects: []Object{}}
+	var ids []actor.ID
+	var more bool
+	for _, share := range []int{shareOf(query.Limit, r.Shards()), query.Limit} {
+		parts, err := a.gather(ctx, objectsHere{Query: query, Share: share}, q.Copy, &out)
+		if err != nil {
+			return nil, err
+		}
+		if ids, more = stored.Merge(query.Limit, parts...); !more || len(ids) == query.Limit {
+			break
+		}
+	}
 	for _, id := range ids {
 		out.Objects = append(out.Objects, Object{id.String(), id.Key})
 	}
@@ -179,7 +199,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 
 // gather asks all members until every shard is covered by its owner. If copied is set, a copy may
 // cover a shard that has had no owner for ownerTime.
-func (a *Admin) gather(ctx context.Context, query stored.Query, copied bool,
+func (a *Admin) gather(ctx context.Context, question objectsHere, copied bool,
 	out *Objects) (parts []stored.Part, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -195,7 +215,7 @@ func (a *Admin) gather(ctx context.Context, query stored.Query, copied bool,
 		if r == nil || a.cfg.Peers() == nil {
 			return nil, errForming
 		}
-		q := objectsHere{Query: query}
+		q := question
 		if copied && time.Since(began) >= ownerTime {
 			for s := range ring.ShardID(r.Shards()) {
 				if !covered[s] {
