@@ -56,6 +56,8 @@ type Driver struct {
 	inbox *inbox
 	disk  *appender
 
+	leaseNow func() time.Duration // cfg.Now or a little later: see quickClock
+
 	groups   map[ring.GroupID]*member // only the driver's goroutine uses it
 	order    []*member                // the same by ascending ID: nothing depends on map order
 	ready    []*member                // groups that have work to do
@@ -85,12 +87,14 @@ func NewDriver(cfg DriverConfig) *Driver {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
+	leaseNow := cfg.Now
 	if cfg.Now == nil {
-		cfg.Now = clock
+		cfg.Now, leaseNow = clock, (&quickClock{source: clock}).now
 	}
 	d := &Driver{
 		cfg:      cfg,
 		start:    cfg.Now(),
+		leaseNow: leaseNow,
 		born:     time.Now().UnixMilli(),
 		inbox:    newInbox(),
 		starting: make(chan struct{}, 1),

@@ -48,7 +48,7 @@ func (l *lease) Scan(start, end []byte, reverse bool, fn func(key, value []byte)
 func (l *lease) Proves() bool { return l.d.cfg.Clock }
 
 func (l *lease) Valid() bool {
-	return l.why.Load() == nil && int64(l.d.now()) < l.until.Load()
+	return l.why.Load() == nil && int64(l.d.leaseNow()-l.d.start) < l.until.Load()
 }
 
 func (l *lease) Check(ctx context.Context) error {
