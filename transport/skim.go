@@ -30,6 +30,10 @@ func Skim(b []byte) error {
 func flat(b []byte) bool {
 	depth := 0
 	for left := uint64(1); left > 0; left-- {
+		if len(b) > 0 && b[0] < 0x80 { // a small integer, as most fields of a call are
+			b = b[1:]
+			continue
+		}
 		items, skip, isMap, err := skimHead(b, false)
 		if err != nil || skip > uint64(len(b)) {
 			return false

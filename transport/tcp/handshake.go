@@ -34,6 +34,7 @@ func (e *strangerError) Error() string { return e.text }
 // it refuses clients with that text.
 func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 	_ = nc.SetDeadline(time.Now().Add(handshakeTime))
+	nc = newSocketReader(nc)
 	who, untrusted := Principal{}, (*transport.Refused)(nil)
 	if s.cfg.Security != nil {
 		var err error

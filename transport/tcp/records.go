@@ -51,12 +51,11 @@ func (r *Records) Begin() {
 
 // Flush writes the collected records.
 func (r *Records) Flush() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.gather = false
-	if len(r.buf) == 0 {
+	if r.FlushNow() {
 		return nil
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	_, err := r.Conn.Write(r.buf)
 	r.release()
 	return err

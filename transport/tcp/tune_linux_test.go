@@ -59,7 +59,7 @@ func (c throughConn) WritesTo() net.Conn { return c.Conn }
 
 func option(t *testing.T, nc net.Conn, opt int) (v int) {
 	t.Helper()
-	raw, err := nc.(*net.TCPConn).SyscallConn()
+	raw, err := socket(nc).SyscallConn()
 	if err != nil {
 		t.Fatal(err)
 	}

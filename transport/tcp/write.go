@@ -188,6 +188,11 @@ func (c *Conn) wrote() {
 
 // writeAll writes b in pieces. It calls Write even if b is empty: see DirectWriter.
 func (c *Conn) writeAll(b []byte) error {
+	if w, ok := c.direct.(*socketWriter); ok {
+		if b = w.WriteNow(b); b == nil {
+			return nil
+		}
+	}
 	for {
 		piece := b[:min(len(b), writePiece)]
 		_ = c.nc.SetWriteDeadline(time.Now().Add(c.times.write))

@@ -2,7 +2,10 @@
 
 package tcp
 
-import "syscall"
+import (
+	"net"
+	"syscall"
+)
 
 // socketWriter does nothing on this system. The connection's writer does all the writing.
 type socketWriter struct{}
@@ -13,3 +16,5 @@ func (*socketWriter) write([]byte) int { return 0 }
 
 // WriteNow implements DirectWriter.
 func (*socketWriter) WriteNow(b []byte) (rest []byte) { return b }
+
+func newSocketReader(nc net.Conn) net.Conn { return nc }
