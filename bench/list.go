@@ -15,8 +15,8 @@ import (
 
 const (
 	listPage     = 1000
-	listStorers  = 192 // goroutines that store the objects; a node serves 256 requests at a time
-	listChangers = 16  // goroutines that store and delete other objects during the listing
+	listStorers  = 96 // goroutines that store the objects; a node serves 256 requests at a time
+	listChangers = 16 // goroutines that store and delete other objects during the listing
 )
 
 func listWorkload() Workload {
