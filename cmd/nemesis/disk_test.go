@@ -12,27 +12,27 @@ import (
 	"time"
 )
 
-// disk is a node's own file system, XFS in a file. It is mounted only in the mount namespace of the
+// disk is a node's own file system in a file. It is mounted only in the mount namespace of the
 // node's process, so it goes away with the process.
 type disk struct{ image, dir string }
 
 const diskSize = 320 << 20 // XFS makes none that is smaller than 300 MiB
 
-// needsDisks ends a test if the machine does not allow it to mount file systems.
-func needsDisks(t *testing.T) {
+// needsDisks ends a test if the machine does not allow it to mount file systems of a kind.
+func needsDisks(t *testing.T, kind string) {
 	t.Helper()
-	needsTools(t, "mkfs.xfs", "xfs_io", "mount")
-	d := newDisk(t, t.TempDir())
+	needsTools(t, "mkfs."+kind, "mount")
+	d := newDisk(t, kind, t.TempDir())
 	// in a mount namespace that ends with it
-	probe := in(net.client(), "mount", "-t", "xfs", "-o", "loop", d.image, d.dir)
+	probe := in(net.client(), "mount", "-o", "loop", d.image, d.dir)
 	if out, err := probe.CombinedOutput(); err != nil {
-		notRun(t, "this machine mounts no XFS in a file: %v: %s", err, out)
+		notRun(t, "this machine mounts no %s in a file: %v: %s", kind, err, out)
 	}
 }
 
-func newDisk(t *testing.T, dir string) *disk {
+func newDisk(t *testing.T, kind, dir string) *disk {
 	t.Helper()
-	d := &disk{filepath.Join(dir, "xfs.img"), filepath.Join(dir, "mnt")}
+	d := &disk{filepath.Join(dir, kind+".img"), filepath.Join(dir, "mnt")}
 	if err := os.MkdirAll(d.dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func newDisk(t *testing.T, dir string) *disk {
 		err = errors.Join(f.Truncate(diskSize), f.Close())
 	}
 	if err == nil {
-		err = run("mkfs.xfs -q "+d.image, "")
+		err = run("mkfs."+kind+" -q "+d.image, "")
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -49,13 +49,14 @@ func newDisk(t *testing.T, dir string) *disk {
 	return d
 }
 
-// mountThenRun mounts an image, frees the space that a test had filled, and runs the command. It
+// mountThenRun mounts an image, lifts the ballast or the quota of a test, and runs the command. It
 // retries, because XFS refuses to mount a file system again while an earlier mount is going away.
 const mountThenRun = `for i in $(seq 100); do
-	mount -t xfs -o loop "$1" "$2" 2>/dev/null && break
+	mount -o loop "$1" "$2" 2>/dev/null && break
 	sleep 0.1
 done
 mountpoint -q "$2" || { echo "$1 cannot be mounted" >&2; exit 70; }
+case $1 in */btrfs.img) btrfs quota disable "$2" ;; esac
 rm -f "$2/ballast"; shift 2; exec "$@"`
 
 func (d *disk) mounted(name string, args []string) (string, []string) {
@@ -63,12 +64,13 @@ func (d *disk) mounted(name string, args []string) (string, []string) {
 }
 
 // startOnDisks starts a cluster whose nodes have file systems of their own.
-func startOnDisks(t *testing.T, n int) *cluster {
+func startOnDisks(t *testing.T, kind string, n int) *cluster {
 	t.Helper()
+	needsDisks(t, kind)
 	c := newCluster(t, 64)
 	c.founders(n)
 	for _, p := range c.nodes {
-		p.disk = newDisk(t, c.data(p.number))
+		p.disk = newDisk(t, kind, c.data(p.number))
 		p.args[2] = filepath.Join(p.disk.dir, "data")
 	}
 	for _, p := range c.nodes {
@@ -99,8 +101,7 @@ func (p *process) powerOff(t *testing.T) {
 // may be lost.
 func TestPower(t *testing.T) {
 	needsNemesis(t)
-	needsDisks(t)
-	c := startOnDisks(t, 3)
+	c := startOnDisks(t, "xfs", 3)
 	t.Run("one", func(t *testing.T) {
 		u := startUser(t, c)
 		for range rounds(5, 30) {
@@ -171,8 +172,7 @@ func (p *process) fill(t *testing.T, limit time.Duration) (full bool) {
 // TestFull fills the disk of the node that owns the most while callers write.
 func TestFull(t *testing.T) {
 	needsNemesis(t)
-	needsDisks(t)
-	c := startOnDisks(t, 3)
+	c := startOnDisks(t, "xfs", 3)
 	u := startUser(t, c)
 	for range rounds(2, 10) {
 		victim, keys := u.busiest()
@@ -197,5 +197,29 @@ func TestFull(t *testing.T) {
 		c.waitWhole(t, 30*time.Second)
 		u.more(2 * counters)
 	}
+	u.finish().wantOutages(t, silentLimit)
+}
+
+// TestQuota gives the busiest node a quota that it has used up. Its disk has room, so the node
+// learns of the quota only from a write that fails.
+func TestQuota(t *testing.T) {
+	needsNemesis(t)
+	c := startOnDisks(t, "btrfs", 3)
+	u := startUser(t, c)
+	victim, keys := u.busiest()
+	from := now()
+	for _, command := range []string{"quota enable", "quota rescan -w", "qgroup limit 16K 0/5"} {
+		if err := run("btrfs "+command+" "+victim.seen(""), ""); err != nil {
+			t.Fatal(err)
+		}
+	}
+	victim.wantEnd(t, 10*time.Second, 1, "disk quota exceeded", "raise the quota")
+	remark(t, "the process ended: %s", victim.lastWords(t))
+	u.more(2 * counters)
+	u.fault("full quota", from, keys)
+	victim.start(t)
+	victim.waitServing(t)
+	c.waitWhole(t, 30*time.Second)
+	u.more(2 * counters)
 	u.finish().wantOutages(t, silentLimit)
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // optional has the tools that some scenarios need, with their Debian packages.
-var optional = map[string]string{"strace": "strace", "mkfs.xfs": "xfsprogs", "xfs_io": "xfsprogs",
-	"mount": "mount"}
+var optional = map[string]string{"strace": "strace", "mkfs.xfs": "xfsprogs",
+	"mkfs.btrfs": "btrfs-progs", "mount": "mount"}
 
 // installTools installs missing tools if possible. A scenario that still lacks one reports it.
 func installTools() {
