@@ -35,15 +35,18 @@ func (e *Engine) NewInstall(g ring.GroupID) (*Install, error) {
 	if err != nil {
 		return nil, err
 	}
-	rec, err := e.Replica(g)
-	if err != nil {
-		return nil, err
-	}
-	if rec.Replica == 0 {
-		return nil, fmt.Errorf("store: %v has no replica here to install a snapshot into", g)
-	}
+	// Read the record only after the last installation has ended. Otherwise this one could get the
+	// generation that has just become live, and erase it.
 	if !gs.installing.CompareAndSwap(false, true) {
 		return nil, ErrInstalling
+	}
+	rec, err := e.Replica(g)
+	if err == nil && rec.Replica == 0 {
+		err = fmt.Errorf("store: %v has no replica here to install a snapshot into", g)
+	}
+	if err != nil {
+		gs.installing.Store(false)
+		return nil, err
 	}
 	rec.generation++
 	i := &Install{e: e, g: g, gs: gs, rec: rec, batch: e.db.NewBatch()}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -284,4 +285,28 @@ func TestReadersSeeWholeInstalls(t *testing.T) {
 	}
 	close(stop)
 	wg.Wait()
+}
+
+// An installation that begins while another one is committed must not get the same generation:
+// its Abort would erase the live state.
+func TestInstallBesideCommit(t *testing.T) {
+	e := openTest(t, vfs.NewMem(), "/d")
+	must(t, e.CreateReplica(1, 1, nil))
+	for range 300 {
+		in, err := e.NewInstall(1)
+		must(t, err)
+		must(t, in.Add([]byte("k"), []byte("v")))
+		b := e.NewBatch()
+		must(t, in.Stage(b))
+		committed := make(chan error)
+		go func() { committed <- b.Commit(false) }()
+		for err = ErrInstalling; err == ErrInstalling; runtime.Gosched() {
+			in, err = e.NewInstall(1)
+		}
+		must(t, errors.Join(err, <-committed))
+		must(t, errors.Join(in.Abort(), b.Close()))
+		if got := dumpReader(t, e.StateReader(1)); got != "k=v " {
+			t.Fatalf("the state is %q", got)
+		}
+	}
 }
