@@ -17,9 +17,6 @@ const defaultJournalBytes = 512 << 20
 
 // loadJournal builds the in-memory index of all entries and hard states.
 func (e *Engine) loadJournal() error {
-	if err := e.findMoved(); err != nil {
-		return err
-	}
 	it, err := e.db.NewIter(
 		&pebble.IterOptions{LowerBound: []byte{spaceJournal}, UpperBound: []byte{spaceJournal + 1}},
 	)
@@ -29,10 +26,15 @@ func (e *Engine) loadJournal() error {
 	for ok := it.First(); ok && err == nil; ok = it.Next() {
 		err = e.loadRecord(it)
 	}
-	if err = errors.Join(err, it.Close()); err == nil {
-		err = e.loadLogs()
+	if err = errors.Join(err, it.Close()); err != nil {
+		return e.Damaged(err)
 	}
-	if err != nil {
+	// This comes after the records. A removal in one of them may be older than the move, and would
+	// make the index forget keys that exist.
+	if err := e.findMoved(); err != nil {
+		return err
+	}
+	if err := e.loadLogs(); err != nil {
 		return e.Damaged(err)
 	}
 	return nil

@@ -309,3 +309,22 @@ func FuzzJournal(f *testing.F) {
 		}
 	})
 }
+
+// A crash may keep the copies of moved entries, and lose the removal of their records. The copies
+// must still go when the entries are deleted, or a later start finds a gap in the log.
+func TestCrashBetweenMoveAndTrim(t *testing.T) {
+	fs := vfs.NewMem()
+	e := openTest(t, fs, "/d")
+	must(t, e.CreateReplica(1, 1, func(b *Batch) { b.SetEntry(1, 5, []byte("h"), []byte("d")) }))
+	must(t, e.moveFront(1<<20))
+	must(t, e.Close())
+	e = openTest(t, fs, "/d")
+	b := e.NewBatch()
+	defer b.Close()
+	b.DeleteEntries(1, 0, 6)
+	must(t, b.Commit(true))
+	if _, closer, err := e.db.Get(appendEntryKey(nil, 1, 5)); err == nil {
+		t.Error("the copy of a deleted entry is still there")
+		must(t, closer.Close())
+	}
+}
