@@ -247,7 +247,8 @@ func (g *Group) attachWaiver(m *raftpb.Message) {
 	switch m.GetType() {
 	case raftpb.MsgTimeoutNow:
 		if l := g.lead; l != nil && l.term == m.GetTerm() {
-			w := waiver{ring.ReplicaID(m.GetFrom()), l.term, l.asked}
+			// Not l.asked: the transfer may have ended, and a new lease may rest on later requests.
+			w := waiver{ring.ReplicaID(m.GetFrom()), l.term, l.floor}
 			m.Context = w.append(nil)
 		}
 	case raftpb.MsgVote:
@@ -319,7 +320,7 @@ func (g *Group) notePromise(p Ping) {
 		g.leadRefused(p.From)
 		return
 	}
-	if p.Number <= l.floor && !mutLateAcksCount() {
+	if p.Number <= l.floor && !mutLateAcksCount() && !mutLeaseSurvivesTransfer() {
 		return
 	}
 	l.known = false
@@ -329,8 +330,11 @@ func (g *Group) notePromise(p Ping) {
 
 // zeroLease gives up the lease: promises made up to now no longer count.
 func (g *Group) zeroLease() {
-	if l := g.lead; l != nil && !mutLeaseSurvivesTransfer() {
+	if l := g.lead; l != nil {
 		l.floor = l.asked
+		if mutLeaseSurvivesTransfer() {
+			return
+		}
 		l.known = false
 		clear(l.acked)
 	}

@@ -320,3 +320,25 @@ func TestRefusedHandOver(t *testing.T) {
 		})
 	}
 }
+
+// A transfer may end before its call to campaign has left. The waiver of that call must not cover
+// the promises on which the leader's next lease rests.
+func TestWaiverCoversOnlyTheLeaseGivenUp(t *testing.T) {
+	c := led(t)
+	g := c.g[1]
+	givenUp := g.lead.asked
+	g.TransferLeader(2)
+	g.Ping(c.now, Ping{Kind: PingDecline, From: 2, To: 1, Term: g.Term(), Number: givenUp})
+	if g.lead.asked == givenUp {
+		t.Fatal("the leader asks for no new promises")
+	}
+	for _, m := range g.Ready().Send {
+		if m.GetType() == raftpb.MsgTimeoutNow {
+			if w, _ := parseWaiver(m.GetContext()); w.number != givenUp {
+				t.Errorf("the waiver covers request %d, want %d", w.number, givenUp)
+			}
+			return
+		}
+	}
+	t.Fatal("no call to campaign")
+}
