@@ -140,10 +140,13 @@ func (e *Engine) openLocked(opts Options) error {
 	// A directory with a FORMAT file once had a complete database. If its MANIFEST is missing,
 	// Pebble would silently create an empty database in its place.
 	err = e.openDatabase(e.pebbleOptions(opts, known != 0))
-	if err != nil && known == 0 && e.unfinished() {
+	if err != nil && known == 0 && e.shortage(err) == nil && e.unfinished() {
+		// Keep it: it may also be a database that was restored without the files beside it.
+		db := e.fs.PathJoin(e.dir, dirDatabase)
+		aside := fmt.Sprintf("%s.unfinished-%d", db, time.Now().UnixNano())
 		e.log.Warn("the first start was interrupted, so the database is created again",
-			"dir", e.dir, "error", err.Error())
-		if err = e.fs.RemoveAll(e.fs.PathJoin(e.dir, dirDatabase)); err == nil {
+			"dir", e.dir, "kept", aside, "error", err.Error())
+		if err = e.fs.Rename(db, aside); err == nil {
 			err = e.openDatabase(e.pebbleOptions(opts, false))
 		}
 	}

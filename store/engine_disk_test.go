@@ -247,3 +247,45 @@ func TestDisk(t *testing.T) {
 		t.Error("low disks are not told from others")
 	}
 }
+
+// Other programs have a directory named db too. Open must leave it alone.
+func TestDatabaseOfAnotherProgram(t *testing.T) {
+	for _, files := range [][]string{{"db/CURRENT"}, {"db/schema.rb", "Gemfile"}} {
+		fs := vfs.NewMem()
+		must(t, fs.MkdirAll("/d/db", 0o700))
+		for _, name := range files {
+			f, err := fs.Create("/d/"+name, vfs.WriteCategoryUnspecified)
+			must(t, err)
+			must(t, f.Close())
+		}
+		before := fs.String()
+		_, err := Open("/d", testOptions(fs))
+		if after := fs.String(); after != before {
+			t.Fatalf("before:\n%s\nafter:\n%s", before, after)
+		}
+		wantError(t, err, "holds no Ringfence data")
+	}
+}
+
+// An error of the system says nothing about the data, even if it is no known shortage.
+func TestSystemErrorsAreNoDamage(t *testing.T) {
+	f := &failing{what: func(o errorfs.Op) bool { return o.Path == "/d/"+fileWatermark }}
+	f.set(syscall.ESTALE)
+	_, err := Open("/d", testOptions(errorfs.Wrap(unflushed(t), f)))
+	if !errors.Is(err, syscall.ESTALE) || strings.Contains(err.Error(), "damaged") {
+		t.Fatal(err)
+	}
+}
+
+// Pebble calls SyncTo for large tables on real files. If its errors went unnoticed, the flush would
+// be repeated for ever.
+func TestFailedWriteBackIsNoticed(t *testing.T) {
+	g := &diskGuard{}
+	if _, err := (flushFile{fullFile{}, g}).SyncTo(1); err == nil || g.flush.Load() == nil {
+		t.Errorf("the guard does not know of the error %v", err)
+	}
+}
+
+type fullFile struct{ vfs.File }
+
+func (fullFile) SyncTo(int64) (bool, error) { return false, syscall.ENOSPC }

@@ -128,14 +128,16 @@ func (e *Engine) openError(err error) error {
 }
 
 // Damaged explains err, which came up when stored data was read or decoded: what is stored differs
-// from what was written. If the read failed because of one of the shortages, Damaged reports that
-// instead.
+// from what was written. If the system refused the read, Damaged reports that instead.
 func (e *Engine) Damaged(err error) error {
 	if errors.Is(err, ErrClosed) {
 		return err
 	}
 	if s := e.shortage(err); s != nil {
 		return s
+	}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != syscall.ENOENT {
+		return fmt.Errorf("data directory %s cannot be read: %s: %w", e.dir, keepRemedy, err)
 	}
 	return fmt.Errorf("data directory %s is damaged: %s: %w", e.dir, keepRemedy, err)
 }

@@ -69,12 +69,18 @@ func (e *Engine) checkForeign() error {
 	}
 	for _, name := range names {
 		switch name {
-		case fileLock, filePID, fileFormat, fileWatermark, dirDatabase:
+		case fileLock, filePID, fileFormat, fileWatermark:
 			return nil
 		}
 	}
 	// The file system creates this directory on a new volume.
 	names = slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" })
+	// Other programs have a directory named db too. CURRENT is a file of LevelDB and RocksDB.
+	if slices.Equal(names, []string{dirDatabase}) {
+		if _, err := e.fs.Stat(e.fs.PathJoin(e.dir, dirDatabase, "CURRENT")); err != nil {
+			return nil
+		}
+	}
 	if len(names) > 0 {
 		return fmt.Errorf(
 			"data directory %s is not empty and holds no Ringfence data (%q is in it): "+
@@ -153,7 +159,11 @@ func (e *Engine) writeFile(name string, data []byte) error {
 	if err := e.fs.Rename(path+".tmp", path); err != nil {
 		return fmt.Errorf("data directory %s: %w", e.dir, err)
 	}
-	if err := e.syncDir(e.dir); err != nil {
+	d, err := e.fs.OpenDir(e.dir)
+	if err != nil {
+		return fmt.Errorf("data directory %s: %w", e.dir, err)
+	}
+	if err := errors.Join(d.Sync(), d.Close()); err != nil {
 		e.Fatal(fmt.Errorf("fsync of directory %s: %w", e.dir, err))
 	}
 	return nil

@@ -133,6 +133,18 @@ func (f flushFile) SyncData() error {
 	return err
 }
 
+func (f flushFile) SyncTo(length int64) (bool, error) {
+	full, err := f.File.SyncTo(length)
+	f.g.flushed(err)
+	return full, err
+}
+
+func (f flushFile) Close() error {
+	err := f.File.Close()
+	f.g.flushed(err)
+	return err
+}
+
 // check ends the process if err is not nil. It is for errors of a WAL or a directory.
 func (g *diskGuard) check(what, name string, err error) {
 	if err != nil && !mutFatalReturns() {

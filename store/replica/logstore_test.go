@@ -633,10 +633,15 @@ func TestHoleFoundWhileReadingEndsTheProcess(t *testing.T) {
 // TestWatermarkWaitsForFiles: a process that may not open more files continues, and writes its
 // watermark as soon as it may.
 func TestWatermarkWaitsForFiles(t *testing.T) {
+	watermarkWaits(t, errorfs.OpCreate, "WATERMARK.tmp")
+	watermarkWaits(t, errorfs.OpOpenDir, "")
+}
+
+func watermarkWaits(t *testing.T, fails errorfs.OpKind, name string) {
 	mem := vfs.NewMem()
 	var none atomic.Bool // Pebble's goroutines use it too
 	fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(o errorfs.Op) error {
-		if none.Load() && o.Kind == errorfs.OpCreate && strings.HasSuffix(o.Path, "WATERMARK.tmp") {
+		if none.Load() && o.Kind == fails && strings.HasSuffix(o.Path, name) {
 			return syscall.EMFILE
 		}
 		return nil

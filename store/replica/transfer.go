@@ -362,8 +362,7 @@ func (d *Driver) received(from ring.NodeID, g ring.GroupID, in *incoming) {
 		return
 	}
 	m.install, m.installIndex = in.in, in.msg.GetSnapshot().GetMetadata().GetIndex()
-	m.guard(func() { m.g.Step(d.now(), in.msg) })
-	d.enqueue(m)
+	m.receive(from, func() { m.g.Step(d.now(), in.msg) })
 }
 
 // claim returns the received data for an Append task, if the task has this snapshot.
