@@ -251,7 +251,12 @@ func (r *ref) giveUp(c *call, why actor.Code) {
 	}
 	c.giveUpCode = why
 	if c.state == callFlying && r.sender.withdraw(c) {
-		r.applyAnswer(c, answer{kind: answerUnsent, text: "still connecting"})
+		// Complete the call before its answer. Otherwise the stream sends it to the next node.
+		a := answer{kind: answerUnsent, text: "still connecting"}
+		r.s.withdrawn(c, a)
+		r.execute(nil)
+		r.applyAnswer(c, a)
+		return
 	}
 	r.s.giveUp(c)
 	r.execute(nil)

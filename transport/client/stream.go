@@ -105,6 +105,13 @@ func (s *stream) giveUp(c *call) {
 	}
 }
 
+// withdrawn completes a call that was given up before its sender had sent it. answered must follow.
+func (s *stream) withdrawn(c *call, a answer) {
+	s.actions = s.actions[:0]
+	c.asked, c.lastReason = s.node, a.text
+	s.complete(c, completionNotRun, answer{})
+}
+
 // answered handles the answer to a call in flight. Every call that was sent gets exactly one.
 func (s *stream) answered(c *call, a answer, v *routeRow) {
 	s.actions = s.actions[:0]

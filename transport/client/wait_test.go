@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -565,4 +566,19 @@ func TestClientsOfTwoBubbles(t *testing.T) {
 			adds(t, c.Object("T", "k"), 0, 20)()
 		})
 	}
+}
+
+// A call that is given up while its connection is dialed has not left, and goes to no other node.
+func TestCanceledCallStaysUnsent(t *testing.T) {
+	bubble(t, 2, func(t *testing.T, f *fakeCluster, c *Client) {
+		dead, keys := f.busiest()
+		defer f.net.cut(dead.addr)()
+		f.move(f.shard("T", keys[0]), dead.id%2+1)
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(50*time.Millisecond, cancel)
+		wantError(t, c.Object("T", keys[0]).Call(ctx, "Add", 7, nil), actor.ErrCanceled,
+			actor.DidNotRun)
+		synctest.Wait()
+		wantLog(t, f, keys[0], 0)
+	})
 }
