@@ -26,13 +26,22 @@ const (
 type Refused struct {
 	Code Code
 	Text string
+	// Handshake says that the connection was refused, so no node has seen the request.
+	Handshake bool
+}
+
+// Answer returns the refusal in err, if that is a node's answer to a request. A refused handshake
+// is none: the node may be stopping, or another one may have its address.
+func Answer(err error) (*Refused, bool) {
+	e, ok := errors.AsType[*Refused](err)
+	return e, ok && !e.Handshake
 }
 
 func (e *Refused) Error() string { return e.Text }
 
 // Refuse returns a *Refused.
 func Refuse(c Code, format string, args ...any) error {
-	return &Refused{c, fmt.Sprintf(format, args...)}
+	return &Refused{Code: c, Text: fmt.Sprintf(format, args...)}
 }
 
 // CodeOf returns the code of the *Refused in err, or CodeOther.
@@ -61,7 +70,7 @@ var earlierTexts = []struct {
 }
 
 // refused returns the error for a peer's text and code, or nil if the text is empty.
-func refused(text string, code Code) error {
+func refused(text string, code Code, handshake bool) error {
 	if text == "" {
 		return nil
 	}
@@ -70,11 +79,11 @@ func refused(text string, code Code) error {
 			code = e.code
 		}
 	}
-	return &Refused{code, text}
+	return &Refused{Code: code, Text: text, Handshake: handshake}
 }
 
 // Err returns why the peer refused, as a *Refused, or nil.
-func (p *Response) Err() error { return refused(p.Error, p.Code) }
+func (p *Response) Err() error { return refused(p.Error, p.Code, false) }
 
 // Err returns why the peer refused, as a *Refused, or nil.
-func (h *HelloReply) Err() error { return refused(h.Error, h.Code) }
+func (h *HelloReply) Err() error { return refused(h.Error, h.Code, true) }

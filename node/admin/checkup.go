@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -49,7 +48,7 @@ func (a *Admin) answerCheckup(ctx context.Context, _ []byte) ([]byte, error) {
 		}
 		wg.Go(func() {
 			_, err := peers.Ask(ctx, m.ID, "ping", nil)
-			if _, answered := errors.AsType[*transport.Refused](err); err == nil || answered {
+			if _, answered := transport.Answer(err); err == nil || answered {
 				return // any response shows that it is reachable
 			}
 			mu.Lock()

@@ -157,7 +157,7 @@ func (a *Admin) atOwner(ctx context.Context, s ring.ShardID, name string, body [
 			if got.err == nil && !got.Elsewhere {
 				return got.Body, nil
 			}
-			if e, refused := errors.AsType[*transport.Refused](got.err); refused {
+			if e, refused := transport.Answer(got.err); refused {
 				return nil, e
 			}
 			delete(asked, got.node)

@@ -65,8 +65,7 @@ func (l *leader) passOn(ctx context.Context, name string, body []byte) ([]byte, 
 			l.last.Store(uint64(a.from))
 			return a.body, nil
 		}
-		if e, ok := errors.AsType[*transport.Refused](a.err); ok &&
-			e.Code != transport.CodeNotSequencer {
+		if e, ok := transport.Answer(a.err); ok && e.Code != transport.CodeNotSequencer {
 			return nil, e
 		}
 		err = a.err

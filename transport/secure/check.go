@@ -19,7 +19,8 @@ func (c *credentials) check(chain []*x509.Certificate, use x509.ExtKeyUsage) (Id
 }
 
 func refuse(format string, args ...any) error {
-	return transport.Refuse(transport.CodeUntrusted, format, args...)
+	return &transport.Refused{Code: transport.CodeUntrusted, Text: fmt.Sprintf(format, args...),
+		Handshake: true}
 }
 
 func (c *credentials) peer(chain []*x509.Certificate, use x509.ExtKeyUsage) (Identity, error) {

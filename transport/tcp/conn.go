@@ -73,6 +73,7 @@ type Peer struct {
 
 // Conn is one connection after its handshake. All methods are safe for concurrent use.
 type Conn struct {
+	number  uint64 // in the order of arrival at a Server
 	nc      net.Conn
 	purpose transport.Purpose
 	peer    Peer

@@ -108,7 +108,7 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 			r.Version, MinVersion, MaxVersion)
 	}
 	if why := notWanted(&hello, &r); why != "" {
-		return nil, &RefusedError{addr, transport.Refuse(transport.CodeOther, "%s", why)}
+		return nil, &RefusedError{addr, &transport.Refused{Text: why, Handshake: true}}
 	}
 	_ = nc.SetDeadline(time.Time{})
 	return newConn(nc, br, hello.Purpose,

@@ -34,6 +34,7 @@ func (e *strangerError) Error() string { return e.text }
 // it refuses clients with that text.
 func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 	_ = nc.SetDeadline(time.Now().Add(handshakeTime))
+	number := s.numberOf(nc)
 	nc = newSocketReader(nc)
 	who, untrusted := Principal{}, (*transport.Refused)(nil)
 	if s.cfg.Security != nil {
@@ -75,7 +76,7 @@ func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 	if calls && !s.arrive() {
 		reply.Error, calls = "this node is stopping: ask another", false
 	}
-	if calls && hello.Node == 0 && !s.replace(hello.Boot) {
+	if calls && hello.Node == 0 && !s.replace(hello.Boot, number) {
 		reply.Error, calls = "calls of this client's last connection still arrive: try again", false
 		s.depart(nil)
 	}
@@ -97,6 +98,7 @@ func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 	if hello.Purpose == transport.PurposeCalls || hello.Purpose == transport.PurposeSockets {
 		c.times.idle, c.large = s.cfg.IdleTimeout, s.large
 	}
+	c.number = number
 	c.handler = s.cfg.Handler(c)
 	if calls {
 		s.enter(c)

@@ -136,7 +136,9 @@ func (s *Server) enter(c *Conn) {
 	s.arriving--
 	s.calls[c] = struct{}{}
 	if id := c.peer.Boot; id != 0 && c.peer.Node == 0 {
-		s.clients[id] = c
+		if other := s.clients[id]; other == nil || other.number < c.number {
+			s.clients[id] = c
+		}
 	}
 	if s.leaving {
 		c.GoAway()

@@ -1,6 +1,7 @@
 package tcp
 
 import (
+	"net"
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
@@ -16,13 +17,17 @@ import (
 const replaceTime = time.Second
 
 // replace ends the connection for calls with the given ID, if there is one. It reports whether no
-// more of its calls can arrive.
-func (s *Server) replace(id ring.BootID) bool {
+// more of its calls can arrive. It ends no connection that arrived after the given number: a halted
+// server finds a client's abandoned dials beside the present one, and reads them in any order.
+func (s *Server) replace(id ring.BootID, number uint64) bool {
 	s.mu.Lock()
 	old := s.clients[id]
 	s.mu.Unlock()
 	if old == nil {
 		return true
+	}
+	if old.number > number {
+		return false
 	}
 	old.Close()
 	select {
@@ -31,4 +36,10 @@ func (s *Server) replace(id ring.BootID) bool {
 	case <-time.After(replaceTime):
 		return false
 	}
+}
+
+func (s *Server) numberOf(nc net.Conn) uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.conns[nc]
 }

@@ -1,6 +1,8 @@
 package tcp
 
 import (
+	"context"
+	"net"
 	"testing"
 
 	"github.com/ringfence/ringfence/ring"
@@ -38,5 +40,29 @@ func TestConnectionIsReplaced(t *testing.T) {
 	defer s.mu.Unlock()
 	if len(s.clients) != 2 { // not those of nodes
 		t.Errorf("%d connections with an ID are known, want 2", len(s.clients))
+	}
+}
+
+// A halted server finds a client's abandoned dials beside its present one. Whichever it reads
+// first, the newest connection stays.
+func TestAbandonedDialReplacesNothing(t *testing.T) {
+	addr, _, s := serveWith(t, ServerConfig{})
+	early, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer early.Close()
+	eventually(t, "the first connection", func() bool { return s.Stats().Open == 1 })
+	hello := transport.Hello{Purpose: transport.PurposeCalls, Boot: 1}
+	live, err := Dial(t.Context(), addr, hello, DialOptions{Handler: newCollector()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer live.Close()
+	eventually(t, "the second connection", func() bool { return s.callConns() == 1 })
+	_, err = Dial(t.Context(), addr, hello, DialOptions{Handler: newCollector(),
+		Net: func(context.Context, string) (net.Conn, error) { return early, nil }})
+	if _, answered := transport.Answer(err); err == nil || answered || live.Err() != nil {
+		t.Errorf("the abandoned dial: %v; the live connection: %v", err, live.Err())
 	}
 }

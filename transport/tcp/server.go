@@ -70,7 +70,8 @@ type Stats struct {
 type Server struct {
 	cfg   ServerConfig
 	mu    sync.Mutex
-	conns map[net.Conn]struct{}
+	conns map[net.Conn]uint64 // with their numbers, in the order of arrival
+	last  uint64              // the highest number
 	perIP map[netip.Addr]int
 	large *budget
 	stats Stats
@@ -105,7 +106,7 @@ func NewServer(cfg ServerConfig) *Server {
 	return &Server{
 		cfg:     cfg,
 		large:   newBudget(cfg.BodyBytes),
-		conns:   make(map[net.Conn]struct{}),
+		conns:   make(map[net.Conn]uint64),
 		perIP:   make(map[netip.Addr]int),
 		calls:   make(map[*Conn]struct{}),
 		clients: make(map[ring.BootID]*Conn),
@@ -214,7 +215,8 @@ func (s *Server) admit(nc net.Conn, ip netip.Addr) (full string, ok bool) {
 		s.stats.Full++
 		return full, false
 	}
-	s.conns[nc] = struct{}{}
+	s.last++
+	s.conns[nc] = s.last
 	s.perIP[ip]++
 	return full, true
 }
