@@ -22,8 +22,8 @@ func (a *app) exportCommand() *cobra.Command {
 class, or everything. No object wakes up. import stores them again.
 
 Each object is as it was at one moment; one with more than 12 MiB comes in parts, which may be of
-different moments.
-A database with more than 4 MiB needs a moment in which nobody writes to it.
+different moments. Its database needs a moment in which nobody writes to it. With --db, that holds
+for a database with more than 4 MiB.
 
 A line has the object, its alarm, the version of its state, the idempotency keys that it
 remembers, its storage, and the pages of its database.

@@ -80,7 +80,7 @@ type entryJSON struct {
 // Bounds of an export.
 const (
 	exportObjects = 512      // per response
-	exportBytes   = 12 << 20 // JSON bytes of an object that are read as one snapshot
+	exportBytes   = 12 << 20 // bytes of an object in one snapshot: storage as JSON, and pages
 	exportPage    = 4 << 20  // bytes per response, not counting its last object
 	exportTime    = 500 * time.Millisecond
 	partKeys      = 4096    // keys per line, so that an import can store it in one batch

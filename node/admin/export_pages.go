@@ -20,7 +20,9 @@ type DatabaseCursor struct {
 }
 
 // exportAll returns the next lines of an object: first its storage, then its database. The two are
-// consistent with each other if they fit into one response.
+// consistent with each other if they fit into one response. So an object of up to exportBytes must
+// come in one. Otherwise its database could be newer than its idempotency records, and a call that
+// is retried after an import would take effect twice.
 func exportAll(r shard.Reader, id actor.ID,
 	after *ExportCursor) (lines []json.RawMessage, next *ExportCursor, err error) {
 	next = &ExportCursor{Class: id.Class, Key: id.Key}
@@ -37,14 +39,24 @@ func exportAll(r shard.Reader, id actor.ID,
 			return nil, nil, err
 		}
 		lines, from, err := exportObject(r, id, string(after.From), head != nil)
-		if err != nil || from != nil || head == nil {
-			if next.From = ""; from == nil {
+		if err != nil {
+			return nil, nil, err
+		}
+		if from != nil {
+			next.From = *from
+			return lines, next, nil
+		}
+		if head == nil {
+			if head, err = stored.Page(r, id, pagefile.HeadKey); err != nil || head == nil {
 				return lines, nil, err
 			}
-			next.From = *from
-			return lines, next, err
+			continue // an event has created the database in between
 		}
-		p, err := readPages(r, id, "", pagesBytes)
+		room := exportBytes
+		for _, line := range lines {
+			room -= len(line)
+		}
+		p, err := readPages(r, id, "", max(room, pagesBytes))
 		if err != nil {
 			return nil, nil, err
 		}
@@ -77,8 +89,8 @@ func exportDatabase(r shard.Reader, id actor.ID,
 	if !bytes.Equal(p.Head, at.Head) {
 		if at.Tries++; at.Tries == exportTries {
 			return nil, nil, transport.Refuse(transport.CodeOther, "the database of object %v "+
-				"changes too fast to be exported: it has more than 4 MiB, and needs a moment in "+
-				"which nobody writes", id)
+				"changes too fast to be exported: the object has more than %d MiB, and needs a "+
+				"moment in which nobody writes", id, exportBytes>>20)
 		}
 		if p, err = readPages(r, id, "", pagesBytes); err != nil {
 			return nil, nil, err

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
@@ -92,7 +93,7 @@ func (s pageStore) write(t *testing.T, pages ...int) {
 func TestExportWhileDatabaseChanges(t *testing.T) {
 	for _, change := range []string{"nothing", "changed", "deleted"} {
 		from, to := pageStore{}, pageStore{}
-		all := make([]int, 3*pagesBytes/pagefile.PageSize)
+		all := make([]int, (exportBytes+pagesBytes)/pagefile.PageSize)
 		for i := range all {
 			all[i] = i + 1
 		}
@@ -130,6 +131,62 @@ func TestExportWhileDatabaseChanges(t *testing.T) {
 		}
 		if !bytes.Equal(to.content(t), from.content(t)) || len(to) != len(from) {
 			t.Errorf("%s: the import has another database", change)
+		}
+	}
+}
+
+// hookedStore calls afterGet after each Get.
+type hookedStore struct {
+	pageStore
+	afterGet func()
+}
+
+func (s hookedStore) Get(key []byte) ([]byte, bool, error) {
+	defer s.afterGet()
+	return s.pageStore.Get(key)
+}
+
+// TestExportIsOfOneMoment lets an event write a key and the database during an export. The export
+// has both writes or neither.
+func TestExportIsOfOneMoment(t *testing.T) {
+	for name, size := range map[string]int{"created": 0, "changed": 11 << 20} {
+		from := pageStore{}
+		if size > 0 {
+			all := make([]int, size/pagefile.PageSize)
+			for i := range all {
+				all[i] = i + 1
+			}
+			from.write(t, all...)
+		}
+		before := from[from.key(pagefile.HeadKey)]
+		event := sync.OnceFunc(func() {
+			from[string(shard.ObjectPrefix(pageOwner.Class, pageOwner.Key))+"k"] = []byte{1}
+			from.write(t, 1)
+		})
+		var r shard.Reader = from
+		if size == 0 {
+			r = hookedStore{from, event}
+		}
+		var key, database bool
+		for after := new(ExportCursor); after != nil; event() {
+			lines, next, err := exportAll(r, pageOwner, after)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, line := range lines {
+				var e Exported
+				if err := json.Unmarshal(line, &e); err != nil {
+					t.Fatal(err)
+				}
+				key = key || len(e.Storage) > 0
+				if len(e.Pages) > 0 && string(e.Pages[0].Name) == pagefile.HeadKey {
+					database = !bytes.Equal(e.Pages[0].Value, before)
+				}
+			}
+			after = next
+		}
+		if key != database {
+			t.Errorf("%s: has the new key: %v, the new database: %v", name, key, database)
 		}
 	}
 }
