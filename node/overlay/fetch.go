@@ -76,8 +76,8 @@ func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error
 }
 
 func (o *Overlay) readOnce(ctx context.Context,
-	q admin.ExportRequest) (parts []*host.Content, answers int, sum [sha256.Size]byte, _ error) {
-	hash, size := sha256.New(), 0
+	q admin.ExportRequest) (_ []*host.Content, answers int, sum [sha256.Size]byte, _ error) {
+	hash, object := sha256.New(), objectCopy{}
 	for more := true; more; answers++ {
 		body, err := json.Marshal(&q)
 		if err != nil {
@@ -101,21 +101,44 @@ func (o *Overlay) readOnce(ctx context.Context,
 			if err != nil {
 				return nil, 0, sum, err
 			}
-			for _, item := range slices.Concat(c.Items, c.Pages) {
-				size += len(item.Key) + len(actor.SharedBytes(item.Value))
-			}
-			if size > o.limit {
+			if object.add(c); object.size() > o.limit {
 				return nil, 0, sum, fmt.Errorf("it has stored more than %d MiB, and no more is "+
 					"copied: --live %s sends its calls to the cluster instead", o.limit>>20,
 					q.Class)
 			}
-			parts = append(parts, c)
 		}
 		if more = page.Next != nil; more {
 			q.After = *page.Next
 		}
 	}
-	return parts, answers, [sha256.Size]byte(hash.Sum(nil)), nil
+	return object.parts, answers, [sha256.Size]byte(hash.Sum(nil)), nil
+}
+
+// objectCopy collects the parts of an object.
+type objectCopy struct {
+	parts                []*host.Content
+	itemBytes, pageBytes int
+}
+
+// add appends a part. If the part restarts the database, add drops the earlier parts with pages.
+// An export puts nothing else into those.
+func (o *objectCopy) add(c *host.Content) {
+	if c.NewPages {
+		o.parts = slices.DeleteFunc(o.parts, func(p *host.Content) bool { return len(p.Pages) > 0 })
+		o.pageBytes = 0
+	}
+	o.parts = append(o.parts, c)
+	o.itemBytes += sizeOf(c.Items)
+	o.pageBytes += sizeOf(c.Pages)
+}
+
+func (o *objectCopy) size() int { return o.itemBytes + o.pageBytes }
+
+func sizeOf(entries []actor.Entry) (n int) {
+	for _, e := range entries {
+		n += len(e.Key) + len(actor.SharedBytes(e.Value))
+	}
+	return n
 }
 
 // ask sends a request to any node of the cluster. It retries for a while, because nodes may be
