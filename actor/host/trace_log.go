@@ -83,9 +83,29 @@ func (t *trace) log(h *traceHandler, rec *slog.Record) {
 	size := tail.LogSize(&l)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	leftOut := t.cutMark()
 	if len(t.logs) < traceLogs && t.size+size <= traceBytes {
 		t.logs, t.size = append(t.logs, l), t.size+size
+	} else {
+		leftOut++
 	}
+	if leftOut > 0 { // a new map, because the record of a running event may share the old one
+		t.logs = append(t.logs, tail.Log{At: l.At, Level: "warn",
+			Msg:   "log lines are left out: the event logged too much",
+			Attrs: map[string]any{"lines": leftOut}})
+	}
+}
+
+// cutMark removes the last line if it counts the lines that are left out, and returns that count.
+// No line of a class looks like it: addAttr never stores an int.
+func (t *trace) cutMark() int {
+	if last := len(t.logs) - 1; last >= 0 {
+		if n, ok := t.logs[last].Attrs["lines"].(int); ok {
+			t.logs = t.logs[:last]
+			return n
+		}
+	}
+	return 0
 }
 
 func levelOf(l slog.Level) string {

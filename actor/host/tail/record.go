@@ -1,6 +1,9 @@
 package tail
 
 import (
+	"bytes"
+	"encoding/json"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -33,6 +36,14 @@ type Log struct {
 	Level string         `json:"level"`
 	Msg   string         `json:"msg"`
 	Attrs map[string]any `json:"attrs"`
+}
+
+// UnmarshalJSON decodes numbers as json.Number. A float64 would round large integers.
+func (l *Log) UnmarshalJSON(b []byte) error {
+	type plain Log
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.UseNumber()
+	return d.Decode((*plain)(l))
 }
 
 // Outcomes of events.
@@ -90,8 +101,12 @@ func (r *Record) contains(text string) bool {
 			return true
 		}
 		for k, v := range l.Attrs {
-			if s, ok := v.(string); strings.Contains(strings.ToLower(k), text) ||
-				ok && strings.Contains(strings.ToLower(s), text) {
+			s, ok := v.(string)
+			if !ok {
+				s = fmt.Sprint(v)
+			}
+			if strings.Contains(strings.ToLower(k), text) ||
+				strings.Contains(strings.ToLower(s), text) {
 				return true
 			}
 		}
