@@ -64,7 +64,7 @@ more than a second.`,
 			return usagef(c, "--outcome %s: want one of %s", shown(q.Filter.Outcome),
 				strings.Join(node.TailOutcomes, ", "))
 		}
-		q.Filter.Objects, q.Reader, q.Wait = args, rand.Text(), node.TailWait
+		q.Filter.Objects, q.Wait = args, node.TailWait
 		f.timeout = dialTimeout
 		cl, err := f.asker(c)
 		if err != nil {
@@ -90,9 +90,11 @@ type follower struct {
 	cl     *asker
 	q      node.TailQuestion
 	asJSON bool
+	server string // gave the last status; only run uses it
 
 	mu     sync.Mutex
 	addrs  map[string]string // of the nodes that it follows, by ID
+	listed []node.NodeStatus // by the last status
 	failed error             // ends the tail
 }
 
@@ -104,9 +106,7 @@ func (t *follower) run(ctx context.Context) error {
 	look := time.NewTicker(tailLook)
 	defer look.Stop()
 	for first := true; ; first = false {
-		asking, done := context.WithTimeout(ctx, tailAsk)
-		s, err := statusFrom(asking, t.cl.Client, t.cl.servers)
-		done()
+		s, err := t.status(ctx)
 		if err != nil && first {
 			return err
 		}
@@ -124,6 +124,51 @@ func (t *follower) run(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// status asks for the nodes of the cluster. If --server does not answer, it asks the nodes that it
+// follows, and stays with the first that does.
+func (t *follower) status(ctx context.Context) (s node.Status, err error) {
+	var choices [][]string
+	if t.server != "" {
+		choices = append(choices, []string{t.server})
+	}
+	choices = append(choices, t.cl.servers)
+	t.mu.Lock()
+	for _, addr := range t.addrs {
+		if addr != "" && addr != t.server {
+			choices = append(choices, []string{addr})
+		}
+	}
+	t.mu.Unlock()
+	for _, servers := range choices {
+		asking, done := context.WithTimeout(ctx, tailAsk)
+		s, err = statusFrom(asking, t.cl.Client, servers)
+		done()
+		if err != nil {
+			continue
+		}
+		if t.server = ""; len(servers) == 1 {
+			t.server = servers[0]
+		}
+		t.mu.Lock()
+		t.listed = s.Nodes
+		t.mu.Unlock()
+		break
+	}
+	return s, err
+}
+
+// forget drops a node if the cluster no longer lists it, and reports whether it did.
+func (t *follower) forget(id string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.listed) == 0 ||
+		slices.ContainsFunc(t.listed, func(n node.NodeStatus) bool { return n.ID == id }) {
+		return false
+	}
+	delete(t.addrs, id)
+	return true
 }
 
 // meet records a node's address. It reports whether the node is new.
@@ -164,9 +209,10 @@ func (t *follower) say(format string, args ...any) {
 }
 
 // follow polls one node for records until ctx ends. It keeps polling a node that stops or dies,
-// because the node may come back.
+// because the node may come back, until the cluster has removed it.
 func (t *follower) follow(ctx context.Context, id string) {
 	q, lost, silent, known := t.q, uint64(0), false, false
+	q.Node, q.Reader = id, rand.Text()
 	for ctx.Err() == nil {
 		answer, err := t.ask(ctx, t.addr(id), &q)
 		if e, ok := errors.AsType[*transport.Refused](err); ok &&
@@ -178,6 +224,10 @@ func (t *follower) follow(ctx context.Context, id string) {
 			if ctx.Err() == nil && !silent {
 				t.say("node %s does not answer: events that ended there may be missing (%s)", id,
 					onLine(oneLine(err.Error())))
+			}
+			if t.forget(id) {
+				t.say("node %s has left the cluster", id)
+				return
 			}
 			silent = true
 			select {
@@ -192,13 +242,14 @@ func (t *follower) follow(ctx context.Context, id string) {
 		case answer.New:
 			lost = 0
 			t.say("following node %s again: events that ended there meanwhile are missing", id)
-		case silent:
+		case silent && answer.Skipped == 0 && answer.Lost == lost:
 			t.say("node %s answers again; nothing is missing", id)
+		case silent:
+			t.say("node %s answers again", id)
 		}
 		known, silent = true, false
-		if answer.Lost > lost {
-			t.say("%d events of node %s are left out: they came faster than they were read",
-				answer.Lost-lost, id)
+		if n := answer.Skipped + answer.Lost - min(lost, answer.Lost); n > 0 {
+			t.say("%d events of node %s are left out: they came faster than they were read", n, id)
 			lost = answer.Lost
 		}
 		t.print(answer.Records)
@@ -208,6 +259,9 @@ func (t *follower) follow(ctx context.Context, id string) {
 
 func (t *follower) ask(ctx context.Context, addr string,
 	q *node.TailQuestion) (*node.TailAnswer, error) {
+	if addr == "" { // the client would ask any node
+		return nil, errors.New("its address is not known")
+	}
 	ctx, cancel := context.WithTimeout(ctx, tailAsk)
 	defer cancel()
 	body, err := json.Marshal(q)

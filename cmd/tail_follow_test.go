@@ -54,7 +54,7 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		said, shown := newLines(), &shownEvents{by: map[[2]string]int{}}
 		f := follower{a: &app{out: shown, err: said}, cl: onVirtual(c), asJSON: true,
-			q: node.TailQuestion{Reader: "test", Wait: node.TailWait}, addrs: map[string]string{}}
+			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		ended := make(chan error, 1)
@@ -120,5 +120,51 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 			}
 		}
 		t.Logf("%d of %d calls are missing, of a node that died; it said\n%s", missing, calls, said)
+	})
+}
+
+// TestTailOutlivesItsServer: once the only node in --server has left, the tail drops it and still
+// finds new nodes.
+func TestTailOutlivesItsServer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 4, stock.Counter())
+		said := newLines()
+		f := follower{a: &app{out: newLines(), err: said}, cl: onVirtual(c),
+			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
+		f.cl.servers = f.cl.servers[3:]
+		ctx, stop := context.WithCancel(t.Context())
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer stop()
+		wg.Go(func() { _ = f.run(ctx) })
+		await := func(text string) {
+			t.Helper()
+			eventually(t, text, func() bool { return strings.Contains(said.String(), text) })
+		}
+		server := c.Node(3).ID().String()
+		await("following node " + server)
+		c.Leave(3)
+		await("following node " + c.Node(c.Add()).ID().String())
+		await("node " + server + " has left")
+	})
+}
+
+// TestTailAsksTheRightNode: no other node answers for one that has lost its address, or has none.
+func TestTailAsksTheRightNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 1, stock.Counter())
+		const id = "0123456789abcdef"
+		for _, addr := range []string{c.Node(0).Addr(), ""} {
+			said := newLines()
+			f := follower{a: &app{out: newLines(), err: said}, cl: onVirtual(c),
+				q:     node.TailQuestion{Wait: node.TailWait},
+				addrs: map[string]string{id: addr}}
+			ctx, stop := context.WithTimeout(t.Context(), 2*tailAsk)
+			f.follow(ctx, id)
+			stop()
+			if !strings.HasPrefix(said.String(), "node "+id+" does not answer") {
+				t.Errorf("at %q: %s", addr, said)
+			}
+		}
 	})
 }

@@ -165,6 +165,9 @@ type Question struct {
 	Reader string `json:"reader"` // the reader's name, chosen at random
 	After  uint64 `json:"after"`  // number of the last record that it has
 	Filter Filter `json:"filter"`
+	// Node is the node that is meant, if it is set. Another one at the same address refuses,
+	// because each node numbers its own records.
+	Node string `json:"node,omitempty"`
 	// In the first question: also send errors and slow events that were kept, this far back.
 	Since time.Duration `json:"since,omitempty"`
 	Wait  time.Duration `json:"wait,omitempty"` // how long to wait for new records
@@ -184,6 +187,9 @@ type Answer struct {
 
 // Read answers a question.
 func (h *Hub) Read(ctx context.Context, q *Question) (*Answer, error) {
+	if q.Node != "" && q.Node != h.Node {
+		return nil, fmt.Errorf("this is node %s, not %.16s", h.Node, q.Node)
+	}
 	r, isNew, err := h.reader(q)
 	if err != nil {
 		return nil, err
