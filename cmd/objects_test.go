@@ -53,6 +53,19 @@ func TestObjectsFromOutside(t *testing.T) {
 	run("delete", "Counter", "--all", "--yes").want(t, 1, "class Counter is served by")
 	run("delete", "Counter/see", "--yes").want(t, 0)
 
+	gone := filepath.Join(t.TempDir(), "gone.jsonl")
+	if err := os.WriteFile(gone, []byte(strings.ReplaceAll(one.stdout, "Counter/see", "Gone/a")+
+		strings.ReplaceAll(one.stdout, "Counter/see", "Gone/b")), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	run("import", gone).want(t, 0)
+	var count struct{ Deleted int }
+	run("delete", "Gone", "--all", "--yes", "--json").result(t, &count)
+	if count.Deleted != 2 {
+		t.Errorf("--all deleted %d objects, want 2", count.Deleted)
+	}
+	run("export", "Gone").want(t, 0, "no object of class Gone")
+
 	var i node.Inspection
 	run("inspect", "Counter/see", "--json").result(t, &i)
 	if i.Active || i.Keys != 0 || i.Idempotent != 0 || i.Owner == nil || len(i.Copies) != 3 {

@@ -233,6 +233,12 @@ func TestMetricsNames(t *testing.T) {
 			t.Errorf("%s has %d series, the first with %d labels", name, len(f.GetMetric()), labels)
 		}
 	}
+	for _, phase := range []string{"queue", "run", "gate"} {
+		bucket := "ringfence_event_" + phase + `_seconds_bucket{le="0.001"}`
+		if !strings.Contains(body, bucket) {
+			t.Errorf("the classic bucket %s is missing", bucket)
+		}
+	}
 	if m["go_goroutines"] == nil || m["process_start_time_seconds"] == nil {
 		t.Error("the process and Go collectors are missing")
 	}
