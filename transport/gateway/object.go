@@ -278,7 +278,7 @@ func (o *object) end(l *line, e *subscription.End) {
 	}
 	old := o.sub.Number()
 	gone := &subscription.Action{Kind: transport.SocketClose, Code: 1012,
-		Data: []byte("the gateway was cut off")}
+		Data: []byte(cutOff)}
 	for _, n := range o.sub.End(e, fresh) {
 		if s := o.sockets[n]; s != nil {
 			s.gone = true
@@ -351,7 +351,7 @@ func (o *object) missed(l *line) {
 // resume resumes the sockets that may have missed messages. The caller holds the lock.
 func (o *object) resume() {
 	for n, s := range o.sockets {
-		if o.sub.MustResume(n) {
+		if s.opened && o.sub.MustResume(n) { // Open resumes the others, once they are accepted
 			go s.resume()
 		}
 	}

@@ -18,6 +18,9 @@ const (
 	eventTime = time.Minute
 	// maxEventPause is the longest time between two attempts.
 	maxEventPause = time.Second
+	// maxClosedPause is the longest time between two rounds of Closed. A failing constructor or a
+	// quarantine may last long.
+	maxClosedPause = 10 * time.Second
 )
 
 // WebSocket close codes; see RFC 6455 and the IANA registry.
@@ -27,6 +30,9 @@ const (
 	codeLater    = 1013
 )
 
+// cutOff is the reason to close a socket that its object has given up.
+const cutOff = "the gateway was cut off"
+
 // Socket is a WebSocket as its object sees it.
 type Socket struct {
 	object  *object
@@ -34,6 +40,7 @@ type Socket struct {
 	deliver func(*subscription.Action)
 	caller  *actor.Principal // the principal that opened the socket, or nil
 	turn    chan struct{}    // held during an event, so that events do not overlap
+	opened  bool             // Open has succeeded; guarded by object.mu
 	gone    bool             // the object knows that it is closed; guarded by object.mu
 }
 
@@ -63,7 +70,9 @@ func (g *Gateway) Open(ctx context.Context, id actor.ID, r subscription.Open,
 		return nil, &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.DidNotRun, Object: id,
 			Overloaded: true, Message: "too many WebSockets are being opened: connect again later"}
 	}
-	ctx, cancel = context.WithTimeout(ctx, openTime)
+	// Wait for the answer even if the request is cancelled. Without it, Closed would have to run
+	// for a socket that the object may have refused.
+	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), openTime)
 	defer cancel()
 	var answer subscription.Opened
 	err := s.event(ctx, subscription.MethodOpen, func(number uint64) any {
@@ -84,6 +93,10 @@ func (g *Gateway) Open(ctx context.Context, id actor.ID, r subscription.Open,
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.deliver(o.sub.Opened(s.number, &answer.Changed))
+	s.opened = true
+	if o.sub.MustResume(s.number) {
+		go s.resume()
+	}
 	return s, nil
 }
 
@@ -100,9 +113,6 @@ func (s *Socket) context() context.Context {
 func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
-	if s.mustResume() {
-		s.resumeNow()
-	}
 	ctx, cancel := context.WithTimeout(s.context(), eventTime)
 	defer cancel()
 	var answer subscription.Changed
@@ -122,6 +132,8 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 		return 0, ""
 	case e.Outcome == actor.MayHaveRun:
 		return codeRestart, "nobody knows whether the last message has arrived"
+	case e.Message == cutOff:
+		return codeRestart, cutOff
 	case e.Retryable || e.Overloaded:
 		return codeLater, "the object does not accept messages now"
 	}
@@ -140,13 +152,13 @@ func (s *Socket) resume() {
 	defer func() { <-s.object.slots }()
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
-	s.resumeNow()
+	ctx, cancel := context.WithTimeout(s.context(), eventTime)
+	defer cancel()
+	_ = s.resumeNow(ctx) // if it fails, the next message resumes the socket
 }
 
 // resumeNow calls MethodResumed until no loss is left. The caller holds the socket's turn.
-func (s *Socket) resumeNow() {
-	ctx, cancel := context.WithTimeout(s.context(), eventTime)
-	defer cancel()
+func (s *Socket) resumeNow(ctx context.Context) error {
 	for o := s.object; s.mustResume(); {
 		var answer subscription.Changed
 		err := s.event(ctx, subscription.MethodResumed, func(number uint64) any {
@@ -161,12 +173,13 @@ func (s *Socket) resumeNow() {
 			if e.Outcome == actor.MayHaveRun && ctx.Err() == nil {
 				continue
 			}
-			return // the next message resumes it
+			return err
 		}
 		o.mu.Lock()
 		o.sub.Resumed(s.number, &answer)
 		o.mu.Unlock()
 	}
+	return nil
 }
 
 // Closed tells the object that the socket has ended. It returns when the object knows, or when the
@@ -179,16 +192,36 @@ func (s *Socket) Closed(code int, text string) {
 	c, gone := o.sub.Closing(s.number), s.gone
 	o.mu.Unlock()
 	c.Code, c.Text = code, text
-	for !gone {
+	for try := 0; !gone; try++ {
 		ctx, cancel := context.WithTimeout(s.context(), eventTime)
 		err := s.event(ctx, subscription.MethodClosed, func(number uint64) any { return c }, nil,
 			actor.Idempotent(c.Key()))
 		cancel()
-		e, failed := errors.AsType[*actor.Error](err)
-		gone = !failed || e.Outcome == actor.Ran || e.Code == actor.CodeStopping ||
-			e.Outcome == actor.DidNotRun && !e.Retryable && !e.Overloaded
+		if gone = !mustRepeatClosed(err); !gone {
+			time.Sleep(backOff(try, maxClosedPause))
+		}
 	}
 	o.gateway.forget(s)
+}
+
+// mustRepeatClosed reports whether MethodClosed must be sent again after err. If the gateway gave
+// up too early, the object would keep a socket that no longer exists.
+func mustRepeatClosed(err error) bool {
+	e, failed := errors.AsType[*actor.Error](err)
+	switch {
+	case !failed || e.Outcome == actor.Ran || e.Conflict || e.Code == actor.CodeInterrupted:
+		return false // the object has seen the close
+	case e.Code == actor.CodeStopping:
+		return false
+	}
+	return e.Outcome != actor.DidNotRun || e.Retryable || e.Overloaded ||
+		e.Code == actor.CodeConstructor || e.Code == actor.CodeQuarantined
+}
+
+// backOff returns a random pause that doubles with each try, up to limit.
+func backOff(try int, limit time.Duration) time.Duration {
+	d := min(retryPause<<min(try, 10), limit)
+	return d/2 + rand.N(d/2)
 }
 
 // event sends an event. It retries until ctx ends if the event did not run for a transient reason.
@@ -200,9 +233,20 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		if err := o.await(ctx); err != nil {
 			return err
 		}
+		// Resume after await, because only the new owner reports a loss. A caller that may not
+		// call Resumed may still send messages.
+		if method == subscription.MethodMessage {
+			if err := s.resumeNow(ctx); err != nil && !errors.Is(err, actor.ErrForbidden) {
+				return err
+			}
+		}
 		o.mu.Lock()
-		number, l := o.sub.Number(), o.line
+		number, l, known := o.sub.Number(), o.line, o.sockets[s.number] == s
 		o.mu.Unlock()
+		if !known && method != subscription.MethodClosed { // every owner would answer Missing
+			return &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun, Object: o.id,
+				Retryable: true, Message: cutOff}
+		}
 		// A new Ref is safe here: the socket's next event starts only after this one has ended.
 		err := o.gateway.client.Object(o.id.Class, o.id.Key).Call(ctx, method, arg(number), answer,
 			opts...)
@@ -216,9 +260,8 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		case !e.Retryable && !e.Overloaded:
 			return err
 		}
-		d := min(retryPause<<min(try, 10), maxEventPause)
 		select {
-		case <-time.After(d/2 + rand.N(d/2)):
+		case <-time.After(backOff(try, maxEventPause)):
 		case <-ctx.Done():
 		}
 	}
