@@ -77,7 +77,12 @@ func NewHandler(c Config) (http.Handler, error) {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	steady(w, r)
+	if r.ContentLength != 0 {
+		original, copied := r, steady(w, r)
+		// net/http removes a form's temporary files only if the original request has the form.
+		defer func() { original.MultipartForm = copied.MultipartForm }()
+		r = copied
+	}
 	path := r.URL.EscapedPath()
 	if !strings.HasPrefix(path, "/v1/") {
 		if isUpgrade(r) {

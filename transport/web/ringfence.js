@@ -93,7 +93,8 @@ const passing = [1001, 1005, 1006, 1011, 1012, 1013, 1014]
 // "close" at the end, with code and reason. What is sent while there is no line leaves after the next "open". A message
 // that was under way when the line broke may have arrived or not.
 export function connect(type, key, options) {
-  return typeof key === "string" ? new Connection(urlOf(type, key, "", options ?? {}), options)
+  const hasKey = key !== undefined && typeof key !== "object"
+  return hasKey ? new Connection(urlOf(type, key, "", options ?? {}), options)
     : new Connection(new URL(type, key?.url ?? globalThis.location?.href ?? home).href, key)
 }
 

@@ -249,3 +249,16 @@ func TestStop(t *testing.T) {
 		}
 	})
 }
+
+// A caller that waits for 100 Continue gets its refusal at once.
+func TestRefusalBeforeContinue(t *testing.T) {
+	inWorld(t, 10, func(w *world) {
+		c := w.dial(post + "Origin: https://other.example\r\nExpect: 100-continue\r\n" +
+			"Content-Length: 9\r\n\r\n")
+		defer c.Close()
+		_ = c.SetReadDeadline(time.Now().Add(time.Second))
+		if got := readStatus(t, c); got != http.StatusForbidden {
+			t.Errorf("status %d", got)
+		}
+	})
+}

@@ -152,15 +152,15 @@ func (s *socket) write() {
 }
 
 // tend pings an idle connection, and closes it if no pong arrives. While a message is being sent,
-// the write timeout of steadyConn applies instead.
+// the write timeout of steadyConn applies instead. During an event it sends only the heartbeat.
 func (s *socket) tend() {
 	steps := s.steps.Load()
-	if steps%2 == 0 && !s.port.backlog.isActive(s) {
+	if !s.port.backlog.isActive(s) {
 		conn := s.conn.Load()
 		ctx, cancel := context.WithTimeout(context.Background(), pongTime)
 		defer cancel()
 		if s.beats && conn.Write(ctx, websocket.MessageText, []byte(heartbeat)) != nil ||
-			conn.Ping(ctx) != nil && s.steps.Load() == steps {
+			steps%2 == 0 && conn.Ping(ctx) != nil && s.steps.Load() == steps {
 			s.cut()
 			return
 		}

@@ -76,6 +76,9 @@ func (g *guest) Message(binary bool, data []byte) (int, string) {
 		g.deliver(answer)
 		g.deliver(&subscription.Action{Kind: transport.SocketClose, Code: 4000,
 			Data: []byte("you said so")})
+	case "slow":
+		time.Sleep(2*pingEvery + time.Second)
+		g.deliver(answer)
 	case "crash":
 		return 1012, ""
 	default:
@@ -109,7 +112,8 @@ func (w *world) connect(path string, headers ...string) (*websocket.Conn, *http.
 		}
 	}
 	return websocket.Dial(w.t.Context(), "ws://"+w.addr+path, &websocket.DialOptions{
-		HTTPHeader: header,
+		HTTPHeader:   header,
+		Subprotocols: header.Values("Sec-WebSocket-Protocol"),
 		HTTPClient: &http.Client{Transport: &http.Transport{
 			DisableKeepAlives: true,
 			DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -315,6 +319,23 @@ func TestStopWithoutCluster(t *testing.T) {
 		w.ended <- err
 		if took := time.Since(began); err != nil || took > 2*untoldTime {
 			t.Errorf("it stops after %v, %v", took, err)
+		}
+	})
+}
+
+// TestHeartbeatsDuringEvent: ringfence.js must not take a long event for a dead connection.
+func TestHeartbeatsDuringEvent(t *testing.T) {
+	inHall(t, func(w *world, _ *hall) {
+		c, _, err := w.connect("/v1/objects/Desk/a/", "Sec-WebSocket-Protocol: "+heartbeats)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		defer func() { _ = c.CloseNow() }()
+		w.write(c, websocket.MessageText, "slow")
+		for _, want := range []string{"hello ", heartbeat, heartbeat, "slow"} {
+			if got := w.read(c); got != want {
+				w.t.Fatalf("%q, want %q", got, want)
+			}
 		}
 	})
 }

@@ -22,12 +22,14 @@ type steadyBody struct {
 	read  int64
 }
 
-// steady wraps r's body in a steadyBody. This also applies to the application's pages.
-func steady(w http.ResponseWriter, r *http.Request) {
-	if r.ContentLength != 0 {
-		r.Body = &steadyBody{ReadCloser: r.Body, rc: http.NewResponseController(w),
-			began: time.Now()}
-	}
+// steady returns a copy of r with a steadyBody. This also applies to the application's pages.
+//
+// r must keep its body, because net/http looks at the body's type. Otherwise a refusal would wait
+// for the body of a caller that waits for 100 Continue.
+func steady(w http.ResponseWriter, r *http.Request) *http.Request {
+	c := *r
+	c.Body = &steadyBody{ReadCloser: r.Body, rc: http.NewResponseController(w), began: time.Now()}
+	return &c
 }
 
 func (b *steadyBody) Read(p []byte) (int, error) {

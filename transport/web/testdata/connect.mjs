@@ -36,6 +36,13 @@ assert.equal(room.open, false)
 assert.deepEqual(seen, ["open", "hello ", "early", "1,2", "\0", "\0\0x", "", "lost 1012", "open", "hello ", "later", "bye",
   "close 4000 you said so"])
 
+// A key may be a number, as for object. The stub shows the URL and connects to nothing.
+const real = WebSocket
+globalThis.WebSocket = class { constructor(to) { note(to) } close() {} }
+connect("Desk", 42, { url }).close()
+assert.equal(seen.at(-1), url.replace("http", "ws") + "/v1/objects/Desk/42/")
+globalThis.WebSocket = real
+
 // Heartbeats come every 200 ms here.
 const quiet = connect("/v1/objects/Desk/quiet/", { url, silence: 5000 })
 quiet.onlost = () => assert.fail("a quiet line was given up")
