@@ -138,7 +138,7 @@ func (t *Text) Message(ctx context.Context, s *actor.Socket, m actor.Message) er
 	for _, o := range c.Recent[len(c.Recent)-missed:] {
 		e = e.after(o)
 	}
-	if c.Text = e.apply(c.Text); len(c.Text) > maxLetters {
+	if c.Text = e.apply(c.Text); len([]rune(c.Text)) > maxLetters {
 		return s.Close(ctx, 4000, "the text is too long")
 	}
 	c.Revision++

@@ -2,11 +2,15 @@ package main
 
 import (
 	"math/rand/v2"
+	"os/exec"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/examples/browser"
 )
 
@@ -63,4 +67,40 @@ func TestEditorInBrowser(t *testing.T) {
 			}
 		}
 	})
+}
+
+// The limit counts letters, not bytes.
+func TestMaxLetters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		text := actortest.New[*Text](t, classes()[0], "a")
+		s, err := text.Connect(t.Context(), &actor.SocketRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, e := range []Edit{{ID: "fits", Put: strings.Repeat("ü", maxLetters)},
+			{ID: "one more", Put: "x"}} {
+			err := s.Send(t.Context(), message(e))
+			synctest.Wait()
+			if _, closed := s.Closed(); closed != (i == 1) {
+				t.Fatalf("%s: closed is %v, %v", e.ID, closed, err)
+			}
+		}
+	})
+}
+
+// Pending edits keep what somebody else has put at the same position.
+func TestPageTie(t *testing.T) {
+	node, err := exec.LookPath("node")
+	if err != nil {
+		t.Skip("Node.js is not installed")
+	}
+	html := string(page)
+	script := html[strings.Index(html, "let base"):strings.Index(html, "function show")] + `
+		pending = [{ at: 0, cut: 0, put: "a" }, { at: 0, cut: 1, put: "" }]
+		take({ at: 0, cut: 0, put: "X" })
+		console.log(pending.reduce(apply, base))`
+	out, err := exec.CommandContext(t.Context(), node, "-e", script).CombinedOutput()
+	if err != nil || string(out) != "X\n" {
+		t.Errorf("the text is %q, %v", out, err)
+	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // Supply is a class for things that can run out: goods, money in cents, places in a van. It stores
-// how much is left, and under by/ORDER what each order has taken.
+// how much is left, and under by/ORDER/INDEX what each step of an order has taken.
 type Supply struct{ s *actor.State }
 
 func NewSupply(_ context.Context, s *actor.State) (*Supply, error) { return &Supply{s}, nil }
@@ -42,8 +42,11 @@ func (u *Supply) Fill(ctx context.Context, n int64) error {
 // Step is what an order takes from one supply.
 type Step struct {
 	Order, From string
+	Index       int // position in the order, which may name a supply twice
 	N           int64
 }
+
+func (p Step) key() string { return fmt.Sprintf("by/%s/%d", p.Order, p.Index) }
 
 // Take gives an order its part. It does so once, however often the order asks.
 func (u *Supply) Take(ctx context.Context, p Step) error {
@@ -51,27 +54,27 @@ func (u *Supply) Take(ctx context.Context, p Step) error {
 	if err != nil {
 		return err
 	}
-	_, known, err := actor.Get[int64](ctx, u.s.Storage(), "by/"+p.Order)
+	_, known, err := actor.Get[int64](ctx, u.s.Storage(), p.key())
 	if err != nil || known {
 		return err
 	}
 	if left < p.N {
 		return actor.Fail("short", "%s has %d, %d are wanted", u.s.ID().Key, left, p.N)
 	}
-	return u.s.Storage().PutMany(ctx, map[string]any{"left": left - p.N, "by/" + p.Order: p.N})
+	return u.s.Storage().PutMany(ctx, map[string]any{"left": left - p.N, p.key(): p.N})
 }
 
-// GiveBack undoes Take. It keeps a record of the order, so that a Take that arrives late takes
+// GiveBack undoes Take. It keeps a record of the step, so that a Take that arrives late takes
 // nothing.
 func (u *Supply) GiveBack(ctx context.Context, p Step) error {
-	taken, _, err := actor.Get[int64](ctx, u.s.Storage(), "by/"+p.Order)
+	taken, _, err := actor.Get[int64](ctx, u.s.Storage(), p.key())
 	if err != nil {
 		return err
 	}
 	if err := u.Fill(ctx, taken); err != nil {
 		return err
 	}
-	return u.s.Storage().Put(ctx, "by/"+p.Order, 0)
+	return u.s.Storage().Put(ctx, p.key(), 0)
 }
 
 // Order is the class that takes the steps.
@@ -97,7 +100,7 @@ func (o *Order) Place(ctx context.Context, steps []Step) error {
 		return actor.Fail("empty", "an order needs at least one step")
 	}
 	for i := range steps {
-		steps[i].Order = o.s.ID().Key
+		steps[i].Order, steps[i].Index = o.s.ID().Key, i
 	}
 	if err := o.s.Storage().Put(ctx, "progress", Progress{Steps: steps}); err != nil {
 		return err

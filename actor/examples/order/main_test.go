@@ -103,3 +103,21 @@ func TestOwnersKilled(t *testing.T) {
 		o.left(t, 6, 2, 6)
 	})
 }
+
+// Each step counts, even if another one names the same supply.
+func TestSameSupplyTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := actortest.New[*Order](t, classes()[1], "x", actortest.With(classes()[0]))
+		o := objects(first.Object)
+		o.fill(t)
+		for _, van := range []int64{1, 100} { // the second order is undone
+			steps := []Step{{From: "stock", N: 1}, {From: "stock", N: 2}, {From: "van", N: van}}
+			order := o("Order", fmt.Sprint(van))
+			if err := order.Call(t.Context(), "Place", steps, nil); err != nil {
+				t.Fatal(err)
+			}
+			first.Advance(time.Minute)
+			o.left(t, 7, 10, 9)
+		}
+	})
+}
