@@ -125,3 +125,16 @@ func TestRelayKeepsOrder(t *testing.T) {
 		}
 	})
 }
+
+func TestRelayRefusesSockets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 1, stock.Counter())
+		o := overlay.Of(c.Client(), overlay.Config{Live: []string{"Counter"}}, 1)
+		result := make(chan *host.Result, 1)
+		o.Relay(7, &host.Call{Object: actor.ID{Class: "Counter", Key: "c"}, Method: "socket.open",
+			Respond: func(r *host.Result) { result <- r }})
+		if r := <-result; r.Err == nil || !strings.Contains(r.Err.Error(), "--live Counter") {
+			t.Fatalf("the error does not name the flag: %v", r.Err)
+		}
+	})
+}

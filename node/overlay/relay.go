@@ -3,6 +3,8 @@ package overlay
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -21,8 +23,8 @@ type lineKey struct {
 	object actor.ID
 }
 
-// Relay sends a call to the cluster if its class is live. If the class is unknown here, Relay
-// refuses the call. It reports whether it has done either. It does not block.
+// Relay sends a call to the cluster if its class is live. It refuses calls of unknown classes, and
+// WebSockets of live ones. It reports whether it has done either. It does not block.
 //
 // The chain of waiting objects is not sent. In the cluster, the same names belong to other objects,
 // which are not waiting.
@@ -32,6 +34,10 @@ func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 			return false
 		}
 		c.Respond(&host.Result{Err: unknown(c)})
+		return true
+	}
+	if strings.HasPrefix(c.Method, "socket.") {
+		c.Respond(&host.Result{Err: noSockets(c)})
 		return true
 	}
 	ctx, cancel := context.Background(), context.CancelFunc(func() {})
@@ -63,6 +69,14 @@ func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 		respond(c, actor.EncodingMsgpack, b, err)
 	}()
 	return true
+}
+
+// noSockets is the error for a WebSocket of a live class. The gateway has subscribed at this node,
+// so the object in the cluster could not reach the socket.
+func noSockets(c *host.Call) *actor.Error {
+	return &actor.Error{Code: actor.CodeUnknownMethod, Outcome: actor.DidNotRun, Object: c.Object,
+		Message: fmt.Sprintf("--live %.100s sends calls to the cluster, but not WebSockets: "+
+			"connect to the cluster's web port, or take the class out of --live", c.Object.Class)}
 }
 
 func (o *Overlay) start(ctx context.Context, k lineKey, method string, arg any,
