@@ -161,8 +161,11 @@ func unwatched(err error) error {
 			"max_user_instances: %w", err)
 }
 
-// lockDevDir makes the directory and locks it. Git ignores it.
+// lockDevDir makes the directory and locks it. If it is new, Git ignores it.
 func lockDevDir(dir string) (io.Closer, error) {
+	if err := os.MkdirAll(filepath.Dir(filepath.Clean(dir)), 0o755); err != nil {
+		return nil, err
+	}
 	if err := os.Mkdir(dir, 0o755); err == nil {
 		if err := os.WriteFile(filepath.Join(dir, ".gitignore"), []byte("*\n"), 0o644); err != nil {
 			return nil, err

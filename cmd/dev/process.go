@@ -13,6 +13,10 @@ import (
 // stopTime is how long a program may take to stop before it is killed.
 const stopTime = 10 * time.Second
 
+// drainTime is how long output is still read after a program has ended. A child of the program may
+// hold it open for ever.
+const drainTime = 500 * time.Millisecond
+
 // Process is one run of a program.
 type Process struct {
 	Serving <-chan struct{} // closed when the node of the program serves
@@ -25,18 +29,21 @@ type Process struct {
 // Start starts a command that runs a node. What the program prints goes to out, except what the
 // node says of its ports.
 func Start(c *exec.Cmd, out io.Writer) (*Process, error) {
-	stdout, err := c.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
+	stdout, w := io.Pipe()
+	c.Stdout, c.WaitDelay = w, drainTime
 	if err := c.Start(); err != nil {
 		return nil, err
 	}
 	serving, done := make(chan struct{}), make(chan struct{})
 	p := &Process{Serving: serving, Done: done, cmd: c}
 	go func() {
+		if err := c.Wait(); !errors.Is(err, exec.ErrWaitDelay) {
+			p.Err = err
+		}
+		w.Close()
+	}()
+	go func() {
 		forward(stdout, out, serving)
-		p.Err = c.Wait()
 		close(done)
 	}()
 	return p, nil

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 // ErrNoGo says that there is nothing to build a program with.
@@ -55,25 +56,39 @@ type Files struct {
 	packages map[string]bool // directories whose Go files count
 	assets   map[string]bool // directories in which all files count
 	single   map[string]bool // files that count wherever they are
+	missing  []string        // those of packages that are imported but not written yet
+}
+
+func newFiles() *Files {
+	return &Files{packages: map[string]bool{}, assets: map[string]bool{}, single: map[string]bool{}}
 }
 
 // files returns what the program is built from, without the standard library and modules that were
 // downloaded. Packages with errors count too.
 func (s *Source) files(ctx context.Context) (*Files, error) {
-	out, err := run(ctx, "list", "-e", "-deps", "-json=Dir,Standard,Module,EmbedFiles", s.Package)
+	out, err := run(ctx, "list", "-e", "-deps", "-json=Dir,ImportPath,Standard,Module,EmbedFiles",
+		s.Package)
 	if err != nil {
 		return nil, err
 	}
-	f := &Files{map[string]bool{}, map[string]bool{}, map[string]bool{}}
+	f := newFiles()
+	var missing []string         // import paths
+	roots := map[string]string{} // directories of local modules, by module path
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p listed
 		if err := d.Decode(&p); errors.Is(err, io.EOF) {
+			f.addMissing(missing, roots)
 			return f, nil
 		} else if err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
 		}
-		if p.Dir != "" && !p.Standard && p.Module.local() {
+		if p.Dir == "" {
+			missing = append(missing, p.ImportPath)
+		} else if !p.Standard && p.Module.local() {
 			f.add(&p)
+			if p.Module != nil && p.Module.Dir != "" {
+				roots[p.Module.Path] = p.Module.Dir
+			}
 		}
 	}
 }
@@ -81,12 +96,15 @@ func (s *Source) files(ctx context.Context) (*Files, error) {
 // listed is a package as `go list` prints it.
 type listed struct {
 	Dir        string
+	ImportPath string
 	Standard   bool
 	Module     *module
 	EmbedFiles []string
 }
 
 type module struct {
+	Path    string
+	Dir     string
 	GoMod   string
 	Main    bool
 	Version string
@@ -116,9 +134,25 @@ func (f *Files) add(p *listed) {
 	}
 }
 
+// addMissing adds the directories in which local modules would have these packages.
+func (f *Files) addMissing(imports []string, roots map[string]string) {
+	for _, path := range imports {
+		for module, root := range roots {
+			if rel, ok := strings.CutPrefix(path+"/", module+"/"); ok {
+				dir := filepath.Join(root, rel)
+				f.packages[dir], f.missing = true, append(f.missing, dir)
+			}
+		}
+	}
+}
+
 // quickFlags save a quarter of the time: they leave out what only debuggers and releases need. The
 // user's own flags come after them, and so win.
-const quickFlags = "GOFLAGS=-ldflags=-w -buildvcs=false "
+const quickFlags = "GOFLAGS=-ldflags=-s -buildvcs=false "
+
+// quickGC makes compiler and linker collect garbage less often. The user's own GOGC wins. With
+// "off", a first build on many cores could run out of memory.
+const quickGC = "GOGC=400"
 
 // run runs the command go, and returns what it prints: on success only standard output.
 func run(ctx context.Context, args ...string) ([]byte, error) {
@@ -128,7 +162,8 @@ func run(ctx context.Context, args ...string) ([]byte, error) {
 		if err != nil {
 			return own, err
 		}
-		c.Env = append(os.Environ(), quickFlags+string(bytes.TrimSpace(own)))
+		c.Env = append([]string{quickGC}, os.Environ()...)
+		c.Env = append(c.Env, quickFlags+string(bytes.TrimSpace(own)))
 	}
 	var stdout, stderr bytes.Buffer
 	c.Stdout, c.Stderr = &stdout, &stderr

@@ -1,11 +1,13 @@
 package dev
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
@@ -19,9 +21,10 @@ const quietTime = 50 * time.Millisecond
 type Watcher struct {
 	Changed <-chan struct{} // has room for one
 
-	notify *fsnotify.Watcher
-	trees  []string // all Go files in and below them count
-	files  atomic.Pointer[Files]
+	changed chan<- struct{}
+	notify  *fsnotify.Watcher
+	trees   []string // all Go files in and below them count
+	files   atomic.Pointer[Files]
 }
 
 // Watch watches the Go files in dir, and those in and below trees. Follow adds others. The caller
@@ -36,7 +39,7 @@ func Watch(dir string, trees []string) (*Watcher, error) {
 		return nil, err
 	}
 	changed := make(chan struct{}, 1)
-	w := &Watcher{Changed: changed, notify: n}
+	w := &Watcher{Changed: changed, changed: changed, notify: n}
 	for _, tree := range trees {
 		if tree, err = filepath.Abs(tree); err != nil {
 			n.Close()
@@ -48,7 +51,7 @@ func Watch(dir string, trees []string) (*Watcher, error) {
 		n.Close()
 		return nil, err
 	}
-	go w.run(changed)
+	go w.run()
 	return w, nil
 }
 
@@ -72,7 +75,7 @@ func (w *Watcher) Follow(f *Files) error {
 			return err
 		}
 	}
-	w.files.Store(f)
+	old := w.files.Swap(f)
 	for dir := range dirs {
 		// A directory that has gone meanwhile is no error: its packages cannot be built any more,
 		// and the compiler says so.
@@ -80,7 +83,49 @@ func (w *Watcher) Follow(f *Files) error {
 			return err
 		}
 	}
+	for _, dir := range f.missing {
+		if err := w.watchPath(dir); err != nil {
+			return err
+		}
+		// The package may have been written during the build, when nothing watched it.
+		if _, err := os.Stat(dir); err == nil && !old.packages[dir] {
+			w.signal()
+		}
+	}
 	return nil
+}
+
+// watchPath watches dir or, while it does not exist, the nearest directory above it.
+func (w *Watcher) watchPath(dir string) error {
+	absent := func(err error) bool { return os.IsNotExist(err) || errors.Is(err, syscall.ENOTDIR) }
+	if err := w.notify.Add(dir); !absent(err) || dir == filepath.Dir(dir) {
+		return err
+	}
+	if err := w.watchPath(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	if err := w.notify.Add(dir); !absent(err) { // it may have been made meanwhile
+		return err
+	}
+	return nil
+}
+
+// watchMissing reports whether a new directory leads to a missing package, and then watches it.
+func (w *Watcher) watchMissing(made string) (leads bool) {
+	for _, dir := range w.files.Load().missing {
+		if within(made, dir) {
+			_ = w.watchPath(dir) // the next Follow reports the error
+			leads = true
+		}
+	}
+	return leads
+}
+
+func (w *Watcher) signal() {
+	select {
+	case w.changed <- struct{}{}:
+	default:
+	}
 }
 
 // below adds a directory and those below it, except those that the command go ignores.
@@ -103,7 +148,7 @@ func ignored(name string) bool {
 		name == "node_modules"
 }
 
-func (w *Watcher) run(changed chan<- struct{}) {
+func (w *Watcher) run() {
 	var quiet <-chan time.Time
 	for {
 		select {
@@ -111,7 +156,8 @@ func (w *Watcher) run(changed chan<- struct{}) {
 			if !ok {
 				return
 			}
-			if !e.Has(fsnotify.Chmod) && w.counts(e.Name) {
+			if e.Has(fsnotify.Create) && w.watchMissing(e.Name) ||
+				!e.Has(fsnotify.Chmod) && w.counts(e.Name) {
 				quiet = time.After(quietTime)
 			}
 		case _, ok := <-w.notify.Errors: // events were lost
@@ -121,10 +167,7 @@ func (w *Watcher) run(changed chan<- struct{}) {
 			quiet = time.After(quietTime)
 		case <-quiet:
 			quiet = nil
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			w.signal()
 		}
 	}
 }
@@ -146,9 +189,13 @@ func (w *Watcher) counts(file string) bool {
 	return err == nil && st.IsDir() && w.inTree(dir)
 }
 
+func within(tree, dir string) bool {
+	return dir == tree || strings.HasPrefix(dir, tree+string(filepath.Separator))
+}
+
 func (w *Watcher) inTree(dir string) bool {
 	for _, tree := range w.trees {
-		if dir == tree || strings.HasPrefix(dir, tree+string(filepath.Separator)) {
+		if within(tree, dir) {
 			return true
 		}
 	}

@@ -13,7 +13,7 @@ func TestWhatCounts(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(tree, "new"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	f := &Files{map[string]bool{}, map[string]bool{}, map[string]bool{}}
+	f := newFiles()
 	f.add(&listed{Dir: "/app/shop", Module: &module{GoMod: "/app/go.mod", Main: true},
 		EmbedFiles: []string{"page.html", "static/a.css"}})
 	w := &Watcher{trees: []string{tree}}
@@ -95,4 +95,47 @@ func TestWatch(t *testing.T) {
 	}
 	write(filepath.Join(added, "b.go"))
 	changed("a file in the new directory")
+}
+
+// TestMissingPackage writes a package after the import that names it.
+func TestMissingPackage(t *testing.T) {
+	for _, when := range []string{"during the build", "after the build"} {
+		t.Run(when, func(t *testing.T) {
+			check := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			t.Chdir(t.TempDir())
+			check(os.WriteFile("go.mod", []byte("module app\ngo 1.26\n"), 0o644))
+			check(os.WriteFile("main.go", []byte(`package main; import _ "app/lib/foo"`), 0o644))
+			w, err := Watch(".", nil)
+			check(err)
+			defer w.Close()
+			changed := func() {
+				t.Helper()
+				select {
+				case <-w.Changed:
+				case <-time.After(10 * time.Second):
+					t.Fatal("the change was not noticed")
+				}
+			}
+			files, err := (&Source{Package: ".", Program: "app"}).Build(t.Context())
+			if files == nil || err == nil {
+				t.Fatalf("Build: %v, %v", files, err)
+			}
+			if when == "after the build" {
+				check(w.Follow(files))
+				check(os.MkdirAll("lib/foo", 0o755))
+				changed()
+				check(os.WriteFile("lib/foo/foo.go", []byte("package foo"), 0o644))
+			} else {
+				check(os.MkdirAll("lib/foo", 0o755))
+				check(os.WriteFile("lib/foo/foo.go", []byte("package foo"), 0o644))
+				check(w.Follow(files))
+			}
+			changed()
+		})
+	}
 }
