@@ -51,11 +51,22 @@ const silence = 25_000 // milliseconds; the node sends something every ten secon
 // follow reads a tail until the signal ends it, and goes on where it was after each interruption.
 // It hands over the records of each piece together, as JSON that nobody has read yet: most of them
 // are never looked at.
+//
+// A hidden tab ends its stream: a browser has only six connections to a host for all its tabs.
 export async function follow(filter, {records, missed, state}, signal) {
   const query = new URLSearchParams(Object.entries(filter).filter(([, value]) => value))
-  let last = ''
+  let last = '', lastAt, quiet
+  document.addEventListener('visibilitychange', () => document.hidden && quiet?.abort('hidden'),
+    {signal})
   while (!signal.aborted) {
-    const quiet = new AbortController()
+    if (document.hidden) {
+      await new Promise(done =>
+        document.addEventListener('visibilitychange', done, {once: true}))
+      continue
+    }
+    // A node that has forgotten this tail must not repeat what the page has.
+    if (last) query.set('since', Math.max(0, Date.now() - lastAt) + 'ms')
+    quiet = new AbortController()
     const ends = AbortSignal.any([signal, quiet.signal])
     let timer
     const heard = () => {
@@ -83,13 +94,18 @@ export async function follow(filter, {records, missed, state}, signal) {
           const data = event.startsWith('data: ', at) ? event.slice(at + 6) : ''
           if (event.startsWith('event: missed')) missed(JSON.parse(data))
           else if (data) lines.push(data)
-          if (event.startsWith('id: ')) last = event.slice(4, event.indexOf('\n'))
+        }
+        const id = rest.lastIndexOf('\nid: ', end) + 1
+        if (rest.startsWith('id: ', id)) {
+          last = rest.slice(id + 4, rest.indexOf('\n', id))
+          lastAt = Date.now()
         }
         rest = rest.slice(end + 2)
         if (lines.length) records(lines)
       }
     } catch (e) {
       if (signal.aborted) return
+      if (quiet.signal.reason === 'hidden') continue
       state(e instanceof Problem ? e.message : 'The node does not answer. Trying again…')
     } finally {
       clearTimeout(timer)

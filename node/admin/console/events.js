@@ -26,6 +26,7 @@ export class Events {
     this.fresh = [] // those that came after the last picture
     this.shown = []
     this.length = this.news = this.lost = this.rate = this.waited = 0
+    this.gaps = new Set() // nodes that may have lost events, and cannot say how many
     this.ofOne = ofOne
     this.list = new List('Events', i => this.row(this.shown.at(-1 - i), i))
     this.list.onchoose = i => this.open(this.shown.at(-1 - i))
@@ -39,7 +40,10 @@ export class Events {
         this.add(lines)
         heard()
       },
-      missed: m => { this.lost += m.events ?? 0 },
+      missed: m => {
+        if (m.events) this.lost += m.events
+        else this.gaps.add(m.node)
+      },
       state: problem => { this.problem = problem },
     }, signal)
     this.counted = performance.now()
@@ -90,6 +94,7 @@ export class Events {
     if (!words[0]) words[0] = this.shown.length || this.news ? 'Live' : 'Live. Nothing has happened yet.'
     if (this.perSecond) words.push(`${this.perSecond.toLocaleString('en')} events/s`)
     if (this.lost) words.push(`${this.lost.toLocaleString('en')} left out: too many to read`)
+    for (const node of this.gaps) words.push(`events of node ${node} may be missing`)
     set(this.said, words.join(' · '))
     set(this.button, !still ? 'Pause' : this.news ?
       `Go on (${this.news.toLocaleString('en')} new)` : 'Go on')

@@ -1,5 +1,4 @@
 import {ask} from './api.js'
-import {describe} from './objects.js'
 import {clip, h, note, tell, visible} from './dom.js'
 
 // An editor has an element, and text returns what it holds as JSON, or undefined for nothing.
@@ -152,16 +151,29 @@ export function caller(cls, key, signal) {
     place.replaceChildren(argument?.element ?? h('p', {class: 'dim'}, 'It takes no argument.'))
   }
   // Nothing is chosen at first, so that nobody calls by mistake what happens to be the first one.
-  const select = h('select', {name: 'method', required: true, onchange: choose},
-    h('option', {value: '', disabled: true, selected: true}, 'Choose…'))
-  describe().then(d => {
-    schemas = d.schemas ?? {}
-    methods = d.classes.find(c => c.class === cls)?.methods ?? []
-    select.append(...methods.map(m => h('option', {value: m.method}, m.method)))
-    if (methods.length) return
-    send.disabled = true
-    place.replaceChildren(h('p', {class: 'dim'}, 'This node has no methods of the class.'))
-  }, e => signal.aborted || tell(said, e.message, true))
+  const none = h('option', {value: '', disabled: true, selected: true}, 'Choose…')
+  const select = h('select', {name: 'method', required: true, onchange: choose, onfocus: load},
+    none)
+  let described
+  load()
+
+  // load asks for the methods, which change with the node's program.
+  function load() {
+    ask('classes', {}, signal).then(d => {
+      schemas = d.schemas ?? {}
+      methods = d.classes.find(c => c.class === cls)?.methods ?? []
+      const all = JSON.stringify([methods, schemas])
+      if (all === described) return // what somebody has typed stays
+      described = all
+      const chosen = methods.find(m => m.method === select.value)
+      select.replaceChildren(none, ...methods.map(m => h('option', {value: m.method}, m.method)))
+      select.value = chosen?.method ?? ''
+      send.disabled = !methods.length
+      if (chosen) choose()
+      else if (methods.length) place.replaceChildren()
+      else place.replaceChildren(h('p', {class: 'dim'}, 'This node has no methods of the class.'))
+    }, e => signal.aborted || tell(said, e.message, true))
+  }
 
   async function call(e) {
     e.preventDefault()

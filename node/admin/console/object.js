@@ -31,7 +31,7 @@ export function page([cls, key], _, signal) {
       const began = performance.now()
       await refresh()
       last = performance.now()
-      await pause(Math.max(750, 30 * (last - began)))
+      await pause(Math.min(5000, Math.max(750, 30 * (last - began))))
     }
   }
   keepFresh()

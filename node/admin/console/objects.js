@@ -2,17 +2,6 @@ import {ask} from './api.js'
 import {List} from './list.js'
 import {clip, h, later, note, objectLink, plural, tell, text} from './dom.js'
 
-let described
-
-// describe asks once what can be called.
-export function describe() {
-  described ??= ask('classes').catch(e => {
-    described = null
-    throw e
-  })
-  return described
-}
-
 const most = 500 // objects asked for at a time
 const longest = 500 // characters of a key in the list
 
@@ -52,13 +41,13 @@ export function page([cls], query, signal) {
     cursor = undefined
     asking = null
     list.element.scrollTop = 0
-    list.chosen = -1
+    list.show(0)
     more()
   }
   const search = later(150, restart)
 
   const classes = h('nav', {class: 'classes', 'aria-label': 'Classes'})
-  describe().then(d => {
+  ask('classes', {}, signal).then(d => {
     const names = d.classes.map(c => c.class)
     if (cls && !names.includes(cls)) names.push(cls)
     if (!cls && names.length) location.replace('#/objects/' + encodeURIComponent(names[0]))
