@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/ext/fts5"
+	"github.com/ncruces/go-sqlite3/vfs"
 
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
@@ -26,6 +28,7 @@ type engine struct {
 	interrupt interrupt
 	prepared  map[string]*statement // those not in use, by their text
 	rules     rules
+	streak    streak
 	schema    uint32 // number of the schema that SQLite knows
 	// running is set while SQLite runs. If it is still set after that, SQLite has panicked, and the
 	// engine can only be closed.
@@ -77,6 +80,11 @@ func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 		}
 	}()
 	err = e.explain(fn())
+	if err != nil || e.file.lock > vfs.LOCK_SHARED { // a function of a query may have written
+		if failed := e.endStreak(); failed != nil {
+			return cmp.Or(err, e.explain(failed)) // close the engine
+		}
+	}
 	if e.rules.unsafe {
 		e.rules.unsafe = false
 		if e.internal("PRAGMA foreign_keys = ON") != nil {
@@ -139,6 +147,7 @@ type statement struct {
 	*sqlite3.Stmt
 	text    string // "": it is not worth keeping
 	vacuum  bool
+	selects bool
 	columns []string // shared by all its results
 }
 
@@ -165,6 +174,9 @@ func (e *engine) forgetPrepared() {
 
 // last runs all statements of a text but the last one, and returns that.
 func (e *engine) last(text string) (*statement, error) {
+	if err := e.extendStreak(e.prepared[text]); err != nil {
+		return nil, err
+	}
 	if err := e.refresh(); err != nil {
 		return nil, err
 	}
@@ -180,7 +192,8 @@ func (e *engine) last(text string) (*statement, error) {
 		if prepared == nil {
 			return nil, errNoStatement
 		}
-		st := &statement{Stmt: prepared, vacuum: isVacuum(rest)}
+		st := &statement{Stmt: prepared, vacuum: beginsWith(rest, "VACUUM"),
+			selects: beginsWith(rest, "SELECT")}
 		if isBlank(tail) {
 			for i := range st.ColumnCount() {
 				st.columns = append(st.columns, st.ColumnName(i))
@@ -233,9 +246,9 @@ func (e *engine) release(st *statement) {
 	e.prepared[st.text] = st
 }
 
-func isVacuum(text string) bool {
-	word := strings.ToUpper(skipBlank(text))
-	return strings.HasPrefix(word, "VACUUM")
+func beginsWith(text, word string) bool {
+	text = skipBlank(text)
+	return strings.EqualFold(text[:min(len(text), len(word))], word)
 }
 
 // isBlank reports whether a text has no statement.

@@ -1,6 +1,7 @@
 package sqlite_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -127,6 +128,8 @@ func (p *program) statements(ctx context.Context, b *box, depth int) error {
 			}
 		case 3:
 			err = b.s.Storage().Put(ctx, "key", p.rnd.IntN(100))
+		case 4, 5, 6, 7:
+			err = p.repeat(ctx, b)
 		default:
 			query := p.statement()
 			_, err = b.db.Exec(ctx, query)
@@ -163,13 +166,13 @@ func (p *program) transaction(ctx context.Context, b *box, depth int) error {
 			return err
 		}
 		if p.rnd.IntN(2) == 0 {
-			return errWanted
+			return cmp.Or(p.repeat(ctx, b), errWanted)
 		}
 		return nil
 	})
 	if errors.Is(err, errWanted) {
 		p.plain("ROLLBACK TO " + name)
-		err = nil
+		err = p.repeat(ctx, b)
 	}
 	p.plain("RELEASE " + name)
 	return err
@@ -251,6 +254,16 @@ func (p *program) same(ctx context.Context, b *box, query string) error {
 	st.Step()
 	if want := st.ColumnText(0); got != want {
 		p.t.Fatalf("%.60s\ngot  %.600s\nwant %.600s", query, got, want)
+	}
+	return nil
+}
+
+// repeat runs one query several times, so that some of them share a read transaction.
+func (p *program) repeat(ctx context.Context, b *box) error {
+	for range p.rnd.IntN(10) {
+		if err := p.same(ctx, b, `SELECT count(*) || ' ' || total(n * k) FROM t`); err != nil {
+			return err
+		}
 	}
 	return nil
 }
