@@ -36,7 +36,12 @@ type File struct {
 	head  head // as Begin or Flush has seen it
 	pages uint32
 	dirty map[uint32][]byte // pages that were written since
+	// bases has the stored bases of some pages of the last Flush, because the next one mostly writes
+	// the same pages. They hold only for that Flush's head: a rollback may bring older ones back.
+	bases map[uint32][]byte
 }
+
+const maxBases = 4
 
 // New returns the file in s.
 func New(ctx context.Context, s Store) *File { return &File{Context: ctx, store: s} }
@@ -62,6 +67,9 @@ func (f *File) BeginAt(head []byte) error {
 	h, err := decodeHead(head)
 	if err != nil {
 		return err
+	}
+	if !bytes.Equal(head, f.head.raw) {
+		f.bases = nil
 	}
 	f.head, f.pages, f.dirty = h, h.pages, nil
 	return nil
@@ -192,16 +200,22 @@ func (f *File) Flush() (size int, err error) {
 	}
 	next := head{pages: f.pages, count: f.head.count, first: f.head.first}
 	var out []actor.Entry
+	bases := map[uint32][]byte{}
 	for _, n := range slices.Sorted(maps.Keys(f.dirty)) {
 		page, base := f.dirty[n], zeros
-		if n <= f.head.pages {
+		if kept := f.bases[n]; kept != nil {
+			base = kept
+		} else if n <= f.head.pages {
 			if base, err = f.base(n); err != nil {
 				return 0, err
 			}
 		}
 		d, short := difference(base, page, maxDifference)
 		if !short {
-			out = append(out, entry(pageKey(n), page))
+			out, base = append(out, entry(pageKey(n), page)), page
+		}
+		if len(bases) < maxBases {
+			bases[n] = base
 		}
 		switch {
 		case n == 1:
@@ -227,7 +241,7 @@ func (f *File) Flush() (size int, err error) {
 	if err := f.store.WritePages(f.Context, out); err != nil {
 		return 0, err
 	}
-	f.head, f.dirty = next, nil
+	f.head, f.dirty, f.bases = next, nil, bases
 	for _, e := range out {
 		size += len(e.Key) + len(actor.SharedBytes(e.Value))
 	}
