@@ -278,7 +278,7 @@ func (o *object) end(l *line, e *subscription.End) {
 	}
 	old := o.sub.Number()
 	gone := &subscription.Action{Kind: transport.SocketClose, Code: 1012,
-		Data: []byte(cutOff)}
+		Data: []byte(errCutOff.Error())}
 	for _, n := range o.sub.End(e, fresh) {
 		if s := o.sockets[n]; s != nil {
 			s.gone = true

@@ -30,8 +30,8 @@ const (
 	codeLater    = 1013
 )
 
-// cutOff is the reason to close a socket that its object has given up.
-const cutOff = "the gateway was cut off"
+// errCutOff is the reason to close a socket that its object has given up.
+var errCutOff = errors.New("the gateway was cut off")
 
 // Socket is a WebSocket as its object sees it.
 type Socket struct {
@@ -132,8 +132,8 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 		return 0, ""
 	case e.Outcome == actor.MayHaveRun:
 		return codeRestart, "nobody knows whether the last message has arrived"
-	case e.Message == cutOff:
-		return codeRestart, cutOff
+	case errors.Is(err, errCutOff):
+		return codeRestart, errCutOff.Error()
 	case e.Retryable || e.Overloaded:
 		return codeLater, "the object does not accept messages now"
 	}
@@ -244,8 +244,9 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		number, l, known := o.sub.Number(), o.line, o.sockets[s.number] == s
 		o.mu.Unlock()
 		if !known && method != subscription.MethodClosed { // every owner would answer Missing
-			return &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun, Object: o.id,
-				Retryable: true, Message: cutOff}
+			e := &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun, Object: o.id,
+				Retryable: true, Message: errCutOff.Error()}
+			return e.WithCause(errCutOff)
 		}
 		// A new Ref is safe here: the socket's next event starts only after this one has ended.
 		err := o.gateway.client.Object(o.id.Class, o.id.Key).Call(ctx, method, arg(number), answer,
