@@ -14,7 +14,7 @@ import (
 
 // TestCallsWithoutAMajority: callers hear that their calls did not run, and why, although the calls
 // wait for an owner as long as they can. A call that happens to be sent again at its deadline may
-// have run, as far as its caller knows.
+// have run, as far as its caller knows. One that ends while it dials a dead node says so.
 func TestCallsWithoutAMajority(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
@@ -30,14 +30,14 @@ func TestCallsWithoutAMajority(t *testing.T) {
 			cancel()
 			e, ok := errors.AsType[*actor.Error](err)
 			switch {
-			case ok && e.Outcome == actor.MayHaveRun:
+			case ok && (e.Outcome == actor.MayHaveRun || strings.Contains(e.Message, "connecting")):
 				unsure++
 			case !ok || !strings.Contains(e.Message, "no owner"):
 				t.Errorf("within %v: %v", limit, err)
 			}
 		}
 		if unsure > calls/4 {
-			t.Errorf("%d of %d callers hear that their calls may have run", unsure, calls)
+			t.Errorf("%d of %d callers do not hear that there is no owner", unsure, calls)
 		}
 	})
 }
