@@ -92,6 +92,7 @@ type Group struct {
 	heardTick int // tick at which the leader was last heard
 
 	last    uint64 // index of the log's last entry, stored or not yet
+	started uint64 // last when the replica started
 	refused uint64 // number of messages dropped by impossible
 	refusal string // why the last one was dropped
 
@@ -156,7 +157,7 @@ func New(cfg Config) (*Group, error) {
 	if g.last, err = cfg.Storage.LastIndex(); err != nil {
 		return nil, fmt.Errorf("%s: %w", cfg.Group, err)
 	}
-	g.lastConf = g.last
+	g.lastConf, g.started = g.last, g.last
 	if !cfg.Fresh && !mutForgetsPromises() {
 		g.promise.quiet = cfg.Now + cfg.Timing.Promise
 	}

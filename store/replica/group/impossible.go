@@ -27,9 +27,10 @@ func (g *Group) impossiblePing(p *Ping) string {
 // terms. A wrong index would make Raft conclude that its own log is damaged. A fence that went back
 // would let a superseded owner write.
 //
-// A heartbeat may say that entries are committed which this replica does not have. That is
-// possible, and must pass: it shows the replica that it has lost what an earlier process
-// acknowledged.
+// A heartbeat may say that entries are committed which this replica does not have. After a start
+// that must pass: it shows the replica that it has lost what an earlier process acknowledged, and
+// the process ends. Once the log has grown, it has all that its leader knew of. Then such a
+// heartbeat is wrong, and must not end every follower of that leader.
 func (g *Group) impossible(m *raftpb.Message) string {
 	switch {
 	case m.GetTerm() > g.term+mostTerms:
@@ -43,6 +44,10 @@ func (g *Group) impossible(m *raftpb.Message) string {
 		return "its log is of a later term than its sender"
 	}
 	switch m.GetType() {
+	case raftpb.MsgHeartbeat:
+		if m.GetCommit() > g.last && g.last > g.started && !g.cfg.Abstain {
+			return "it commits entries that were never sent"
+		}
 	case raftpb.MsgApp:
 		for i, e := range m.GetEntries() {
 			if e.GetIndex() != m.GetIndex()+1+uint64(i) || e.GetTerm() > m.GetTerm() {

@@ -35,6 +35,8 @@ func TestImpossibleMessages(t *testing.T) {
 			{Type: raftpb.MsgSnap.Enum(), From: new(uint64(1)), Term: &term, Snapshot: snapshot},
 			{Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(1)), Term: &term,
 				Commit: new(uint64(1 << 50))},
+			{Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(1)), Term: &term,
+				Commit: new(c.g[2].last + 1)},
 			{Type: raftpb.MsgApp.Enum(), From: new(uint64(1)), Term: &term, LogTerm: new(term + 1),
 				Index: new(uint64(1))},
 			{Type: raftpb.MsgApp.Enum(), From: new(uint64(1)), Term: &term, LogTerm: &term,
