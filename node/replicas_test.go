@@ -84,7 +84,8 @@ func TestDepartedReplicasAreKeptAside(t *testing.T) {
 	until(t, "the groups' old replicas to end", func() bool {
 		at0, _ := nodes[0].elsewhere(t)
 		at1, run1 := nodes[1].elsewhere(t)
-		return at0 == 0 && at1 > 0 && run1 == 0
+		at2, run2 := nodes[2].elsewhere(t) // IDs are random, so one node may lose no replica
+		return at0 == 0 && at1+at2 > 0 && run1+run2 == 0
 	})
 	// They make room for new ones when the cluster is as it was.
 	if err := nodes[1].request(t, control.RequestLeave, late.ID()); err != nil {
