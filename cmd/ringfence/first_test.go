@@ -60,7 +60,7 @@ func TestFirstProgramInstalled(t *testing.T) {
 		t.Fatal(err)
 	}
 	env := []string{"GOMODCACHE=" + cache, "GOTOOLCHAIN=local", "GOSUMDB=off",
-		"GOFLAGS=-modcacherw -trimpath"}
+		"GOFLAGS=-modcacherw"}
 	forget := func(t *testing.T) {
 		shell(t, ".", nil, "rm -rf "+cache+"/github.com/ringfence "+cache+
 			"/cache/download/github.com/ringfence "+cache+"/cache/vcs")
