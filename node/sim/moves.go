@@ -50,7 +50,7 @@ func (w *world) nextMove(t *trial) {
 			w.endTrial()
 			return
 		}
-		if n := w.nodes[w.aNode()]; w.chance(0.2) && w.allServe() {
+		if n := w.nodes[w.aNode()]; w.chance(0.2) && w.mayRestart(n) {
 			w.drainNode(n)
 		} else {
 			w.moveShard(handOver)
@@ -59,15 +59,16 @@ func (w *world) nextMove(t *trial) {
 	})
 }
 
-// allServe reports whether all nodes run and none is stopping. Operators restart one node at a
-// time.
-func (w *world) allServe() bool {
-	for _, n := range w.nodes {
-		if n.name != 0 && (!n.up || n.stops) {
+// mayRestart reports whether an operator would restart n now. Operators restart one node at a time,
+// and not the one that has just started. That one gives no promises yet. If it restarted again and
+// again, a group of two voters would never get a lease.
+func (w *world) mayRestart(n *node) bool {
+	for _, o := range w.nodes {
+		if o.name != 0 && (!o.up || o.stops) {
 			return false
 		}
 	}
-	return true
+	return w.now > n.started+movedWithin
 }
 
 // checkPause checks a shard whose pause ended without a hand-over. While only planned moves happen,

@@ -29,6 +29,7 @@ type node struct {
 	disk    *disk
 	boot    ring.BootID
 	inc     int // number of the process; requests of earlier processes are void
+	started time.Duration
 	up      bool
 	reps    []*rep      // by group; nil without a replica
 	seq     *sequencing // set while it owns the system shard
@@ -144,7 +145,7 @@ func (n *node) start() {
 	w.stats.Restarts++
 	n.inc++
 	n.boot = ring.BootID(w.rng.Uint64() | 1)
-	n.up = true
+	n.up, n.started = true, w.now
 	if w.on.Has(reserved) {
 		w.chance(0.5)
 	}
