@@ -157,7 +157,8 @@ func (s *story) reachable(not *member) []string {
 func (s *story) routed(ctx context.Context) error {
 	answered := map[*member][]string{}
 	var err error
-	for i := 0; i < 9 && err == nil; i++ {
+	// IDs of nodes are random, so one node may own the first nine objects.
+	for i := 0; (i < 9 || len(answered) < 2 && i < 100) && err == nil; i++ {
 		var n *member
 		var pid int
 		key := fmt.Sprintf("object-%d", i)
@@ -172,7 +173,7 @@ func (s *story) routed(ctx context.Context) error {
 		answered[n] = append(answered[n], fmt.Sprint(i))
 	}
 	if err == nil && len(answered) < 2 {
-		err = errors.New("one node answered for all nine objects")
+		err = errors.New("one node answered for a hundred objects")
 	}
 	var parts []string
 	for n, keys := range answered {
