@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -305,52 +306,52 @@ func TestOrderWhileOwnersMove(t *testing.T) {
 }
 
 func TestDeadlines(t *testing.T) {
-	f := newFakeCluster(t, 3)
-	c := dial(t, f, nil)
-	r := c.Object("T", "k")
-	short := func() context.Context {
-		ctx, cancel := context.WithTimeout(t.Context(), 60*time.Millisecond)
-		t.Cleanup(cancel)
-		return ctx
-	}
-	refusedUntil(
-		t, func() error { return c.Object("T", "k").Call(short(), "Ghost", nil, nil) }, "tried",
-		"last on node",
-	)
-	if err := r.Call(t.Context(), "Echo", nil, nil); err != nil { // opens the connection
-		t.Fatal(err)
-	}
-	wantError(t, r.Call(short(), "Park", nil, nil), actor.ErrDeadline, actor.MayHaveRun,
-		"underway on node")
-	wantError(t, r.Start(short(), "Park", nil).Wait(t.Context(), nil), actor.ErrDeadline,
-		actor.MayHaveRun)
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	wantError(t, r.Call(ended, "Echo", nil, nil), actor.ErrCanceled, actor.DidNotRun)
-	// The parked calls were given up, but later calls of the Ref still run after them.
-	if err := r.Call(t.Context(), "Echo", nil, nil); err != nil {
-		t.Fatal(err)
-	}
-	(<-f.parked)()
-	(<-f.parked)()
-	// The caller may stop waiting before the call is complete.
-	p := r.Start(t.Context(), "Park", nil)
-	wantError(t, p.Wait(short(), nil), actor.ErrDeadline, actor.MayHaveRun, "goes on")
-	(<-f.parked)()
-	if err := p.Wait(t.Context(), nil); err != nil {
-		t.Fatal(err)
-	}
-	if err := p.Wait(ended, nil); err != nil {
-		t.Fatal("a call that has ended does not depend on the context:", err)
-	}
-	// A started call is canceled with its context.
-	ctx, cancel := context.WithCancel(t.Context())
-	p = r.Start(ctx, "Park", nil)
-	park := <-f.parked
-	cancel()
-	wantError(t, p.Wait(t.Context(), nil), actor.ErrCanceled, actor.MayHaveRun)
-	park()
-	eventually(t, "no call is underway", func() bool { return c.calls.Load() == 0 })
+	bubble(t, 3, func(t *testing.T, f *fakeCluster, c *Client) {
+		r := c.Object("T", "k")
+		short := func() context.Context {
+			ctx, cancel := context.WithTimeout(t.Context(), 60*time.Millisecond)
+			t.Cleanup(cancel)
+			return ctx
+		}
+		refusedUntil(
+			t, func() error { return c.Object("T", "k").Call(short(), "Ghost", nil, nil) }, "tried",
+			"last on node",
+		)
+		if err := r.Call(t.Context(), "Echo", nil, nil); err != nil { // opens the connection
+			t.Fatal(err)
+		}
+		wantError(t, r.Call(short(), "Park", nil, nil), actor.ErrDeadline, actor.MayHaveRun,
+			"underway on node")
+		wantError(t, r.Start(short(), "Park", nil).Wait(t.Context(), nil), actor.ErrDeadline,
+			actor.MayHaveRun)
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		wantError(t, r.Call(ended, "Echo", nil, nil), actor.ErrCanceled, actor.DidNotRun)
+		// The parked calls were given up, but later calls of the Ref still run after them.
+		if err := r.Call(t.Context(), "Echo", nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		(<-f.parked)()
+		(<-f.parked)()
+		// The caller may stop waiting before the call is complete.
+		p := r.Start(t.Context(), "Park", nil)
+		wantError(t, p.Wait(short(), nil), actor.ErrDeadline, actor.MayHaveRun, "goes on")
+		(<-f.parked)()
+		if err := p.Wait(t.Context(), nil); err != nil {
+			t.Fatal(err)
+		}
+		if err := p.Wait(ended, nil); err != nil {
+			t.Fatal("a call that has ended does not depend on the context:", err)
+		}
+		// A started call is canceled with its context.
+		ctx, cancel := context.WithCancel(t.Context())
+		p = r.Start(ctx, "Park", nil)
+		park := <-f.parked
+		cancel()
+		wantError(t, p.Wait(t.Context(), nil), actor.ErrCanceled, actor.MayHaveRun)
+		park()
+		eventually(t, "no call is underway", func() bool { return c.calls.Load() == 0 })
+	})
 }
 
 // refusedUntil makes calls that are refused until their deadline. If the deadline comes while a try
@@ -372,20 +373,22 @@ func refusedUntil(t *testing.T, call func() error, parts ...string) {
 }
 
 func TestDefaultTimeout(t *testing.T) {
-	f := newFakeCluster(t, 1)
-	c := dial(t, f, &Options{Timeout: 50 * time.Millisecond})
-	r := c.Object("T", "k")
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	if err := r.Call(ctx, "Echo", nil, nil); err != nil { // opens the connection
-		t.Fatal(err)
-	}
-	wantError(t, r.Call(context.Background(), "Park", nil, nil), actor.ErrDeadline,
-		actor.MayHaveRun)
-	refusedUntil(t, func() error {
-		return c.Object("T", "k").Start(context.Background(), "Ghost", nil).Wait(t.Context(), nil)
-	},
-		"last on node", "not the owner")
+	synctest.Test(t, func(t *testing.T) {
+		f := newFakeClusterOn(t, 1, newPipeNet())
+		c := dial(t, f, &Options{Timeout: 50 * time.Millisecond})
+		r := c.Object("T", "k")
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		if err := r.Call(ctx, "Echo", nil, nil); err != nil { // opens the connection
+			t.Fatal(err)
+		}
+		wantError(t, r.Call(context.Background(), "Park", nil, nil), actor.ErrDeadline,
+			actor.MayHaveRun)
+		refusedUntil(t, func() error {
+			p := c.Object("T", "k").Start(context.Background(), "Ghost", nil)
+			return p.Wait(t.Context(), nil)
+		}, "last on node", "not the owner")
+	})
 }
 
 func TestLimits(t *testing.T) {
@@ -436,26 +439,26 @@ func TestClose(t *testing.T) {
 }
 
 func TestRequest(t *testing.T) {
-	f := newFakeCluster(t, 3)
-	c := dial(t, f, nil)
-	for _, to := range []string{"", f.nodes[2].addr, f.nodes[2].id.String()} {
-		b, err := c.Request(t.Context(), to, "status", []byte("x"))
-		if err != nil || !strings.HasPrefix(string(b), "status of ") ||
-			to != "" && string(b) != "status of 0000000000000002 x" {
-			t.Errorf("%q: %q, %v", to, b, err)
+	bubble(t, 3, func(t *testing.T, f *fakeCluster, c *Client) {
+		for _, to := range []string{"", f.nodes[2].addr, f.nodes[2].id.String()} {
+			b, err := c.Request(t.Context(), to, "status", []byte("x"))
+			if err != nil || !strings.HasPrefix(string(b), "status of ") ||
+				to != "" && string(b) != "status of 0000000000000002 x" {
+				t.Errorf("%q: %q, %v", to, b, err)
+			}
 		}
-	}
-	if _, err := c.Request(t.Context(), ring.NodeID(99).String(), "status", nil); err == nil ||
-		!strings.Contains(err.Error(), "not in the ring") {
-		t.Error(err)
-	}
-	f.nodes[1].setDeaf(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	if _, err := c.Request(ctx, f.nodes[1].addr, "status", nil); err == nil ||
-		!strings.Contains(err.Error(), "in time") {
-		t.Error(err)
-	}
+		if _, err := c.Request(t.Context(), ring.NodeID(99).String(), "status", nil); err == nil ||
+			!strings.Contains(err.Error(), "not in the ring") {
+			t.Error(err)
+		}
+		f.nodes[1].setDeaf(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if _, err := c.Request(ctx, f.nodes[1].addr, "status", nil); err == nil ||
+			!strings.Contains(err.Error(), "in time") {
+			t.Error(err)
+		}
+	})
 }
 
 // Arguments that do not all fit into the send buffer wait for room, in order.

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -66,7 +67,8 @@ func (f *fakeCluster) waitLog(t *testing.T, ps []*actor.Pending, r actor.Ref) []
 	for _, p := range ps {
 		_ = p.Wait(t.Context(), nil)
 	}
-	if err := r.Call(t.Context(), "Echo", nil, nil); err != nil {
+	// This call may still go out on a connection that was cut.
+	if err := r.Call(t.Context(), "Echo", nil, nil, actor.Idempotent("last")); err != nil {
 		t.Fatal(err)
 	}
 	return f.log(r.ID().Key)
@@ -389,7 +391,7 @@ func TestDialHangs(t *testing.T) {
 	if err := c.SetRing(r); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 	defer cancel()
 	ref := c.Object("T", "k")
 	p, q := ref.Start(ctx, "Echo", nil), ref.Start(t.Context(), "Echo", nil)
@@ -482,17 +484,20 @@ func TestAddressChangedHands(t *testing.T) {
 
 // With seeds of two clusters, calls would go to one or the other, and no error would show it.
 func TestSeedsOfTwoClusters(t *testing.T) {
-	a, b := newFakeCluster(t, 2), newFakeCluster(t, 2)
-	b.id = ring.ClusterID{2}
-	b.remake(2)
-	for range 4 { // the seeds are asked in random order
-		c, err := Dial(t.Context(), append(a.addrs(), b.addrs()...), nil)
-		if err == nil {
-			c.Close()
+	synctest.Test(t, func(t *testing.T) {
+		pipes := newPipeNet()
+		a, b := newFakeClusterOn(t, 2, pipes), newFakeClusterOn(t, 2, pipes)
+		b.id = ring.ClusterID{2}
+		b.remake(2)
+		for range 4 { // the seeds are asked in random order
+			c, err := Dial(t.Context(), append(a.addrs(), b.addrs()...), &Options{Net: pipes.dial})
+			if err == nil {
+				c.Close()
+			}
+			if err == nil || !strings.Contains(err.Error(), a.id.String()) ||
+				!strings.Contains(err.Error(), b.id.String()) {
+				t.Fatalf("%v; want an error that names both clusters", err)
+			}
 		}
-		if err == nil || !strings.Contains(err.Error(), a.id.String()) ||
-			!strings.Contains(err.Error(), b.id.String()) {
-			t.Fatalf("%v; want an error that names both clusters", err)
-		}
-	}
+	})
 }

@@ -43,19 +43,19 @@ func TestIdempotentCallIsRepeated(t *testing.T) {
 
 // The client tries until the deadline, and then does not know whether the call ran.
 func TestIdempotentCallAtTheDeadline(t *testing.T) {
-	f := newFakeCluster(t, 1)
-	c := dial(t, f, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	wantError(
-		t, c.Object("Thing", "a").Call(ctx, "Cut", 1, nil, actor.Idempotent("k")),
-		actor.ErrDeadline, actor.MayHaveRun,
-	)
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.calls < 2 {
-		t.Errorf("sent %d times", f.calls)
-	}
+	bubble(t, 1, func(t *testing.T, f *fakeCluster, c *Client) {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		wantError(
+			t, c.Object("Thing", "a").Call(ctx, "Cut", 1, nil, actor.Idempotent("k")),
+			actor.ErrDeadline, actor.MayHaveRun,
+		)
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		if f.calls < 2 {
+			t.Errorf("sent %d times", f.calls)
+		}
+	})
 }
 
 // The owner compares arguments byte by byte.

@@ -171,6 +171,7 @@ func TestIdleTimeout(t *testing.T) {
 // TestIdleTimeoutIsForCalls: a server ends idle connections of clients, but never those between
 // nodes.
 func TestIdleTimeoutIsForCalls(t *testing.T) {
+	t.Parallel()
 	conns := make(chan *Conn, 1)
 	addr, _, _ := serveWith(t, ServerConfig{IdleTimeout: 50 * time.Millisecond,
 		Handler: func(c *Conn) Handler {

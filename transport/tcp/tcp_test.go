@@ -356,32 +356,35 @@ func TestSilentPeerIsCutOff(t *testing.T) {
 // TestBusyConnectionOutlivesTheFrameTime: frames keep coming, and the buffer always has the
 // beginning of the next one. The time limit for one frame must not end such a connection.
 func TestBusyConnectionOutlivesTheFrameTime(t *testing.T) {
-	client, server := net.Pipe()
-	defer client.Close()
-	h := &echo{closed: make(chan error, 1)}
-	c := newConn(server, bufio.NewReaderSize(server, 64<<10), transport.PurposeRaft, Peer{}, nil, h)
-	const frameTime = 200 * time.Millisecond
-	c.times.frame = frameTime
-	go c.run()
-	defer func() {
-		c.Close()
-		<-h.closed
-	}()
-	one := transport.AppendFrame(nil, transport.Header{Kind: transport.KindRaft}, make([]byte, 100))
-	stream := append([]byte(nil), one...)
-	for begin := time.Now(); time.Since(begin) < 4*frameTime; {
-		stream = append(stream, one...)
-		n := len(stream) - 50 // always within a frame whose header is already sent
-		if _, err := client.Write(stream[:n]); err != nil {
-			t.Fatalf("the connection ended after %v: %v", time.Since(begin), err)
+	synctest.Test(t, func(t *testing.T) {
+		client, server := net.Pipe()
+		defer client.Close()
+		h := &echo{closed: make(chan error, 1)}
+		c := newConn(server, bufio.NewReaderSize(server, 64<<10), transport.PurposeRaft,
+			Peer{}, nil, h)
+		const frameTime = 200 * time.Millisecond
+		c.times.frame = frameTime
+		go c.run()
+		defer func() {
+			c.Close()
+			<-h.closed
+		}()
+		one := transport.AppendFrame(nil, transport.Header{Kind: transport.KindRaft},
+			make([]byte, 100))
+		stream := append([]byte(nil), one...)
+		for begin := time.Now(); time.Since(begin) < 4*frameTime; {
+			stream = append(stream, one...)
+			n := len(stream) - 50 // always within a frame whose header is already sent
+			if _, err := client.Write(stream[:n]); err != nil {
+				t.Fatalf("the connection ended after %v: %v", time.Since(begin), err)
+			}
+			stream = append([]byte(nil), stream[n:]...)
+			time.Sleep(frameTime / 4)
 		}
-		stream = append([]byte(nil), stream[n:]...)
-		before := h.frames.Load()
-		eventually(t, "a frame", func() bool { return h.frames.Load() >= before })
-	}
-	if err := c.Err(); err != nil {
-		t.Fatal(err)
-	}
+		if err := c.Err(); err != nil {
+			t.Fatal(err)
+		}
+	})
 }
 
 // TestNeverReadingPeer: the frames that wait for a peer that does not read are limited, and TrySend
