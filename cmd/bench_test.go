@@ -3,6 +3,7 @@ package cmd
 import (
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -18,22 +19,37 @@ import (
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
+// measure runs `bench` until each result has an operation. A short run has none if one fsync or
+// election takes all its time.
+func measure(t *testing.T, args ...string) (results []*bench.Result) {
+	t.Helper()
+	eventually(t, fmt.Sprint(args, " completes an operation"), func() bool {
+		o := runProgram(t, args...)
+		if strings.Contains(o.stderr, "nothing was written") {
+			return false
+		}
+		results = nil
+		o.result(t, &results)
+		return !slices.ContainsFunc(results, func(r *bench.Result) bool { return r.Ops == 0 })
+	})
+	return results
+}
+
 func TestBenchCounter(t *testing.T) {
 	c := sharedCluster.get(t)
-	var results []*bench.Result
 	args := []string{
 		"bench", "counter", "--callers", "16", "--objects", "50", "--duration", "500ms", "--warmup",
 		"100ms", "--json",
 	}
 	for _, mode := range []string{"increment", "get", "echo"} {
-		runProgram(t, append(args, "--server", c.server(), "--mode", mode)...).result(t, &results)
-		if r := results[0]; r.Ops == 0 || r.Nodes != 0 || mode == "increment" &&
+		results := measure(t, append(args, "--server", c.server(), "--mode", mode)...)
+		if r := results[0]; r.Nodes != 0 || mode == "increment" &&
 			(r.Check == nil || !r.Check.OK) {
 			t.Errorf("mode %s: %+v", mode, r)
 		}
 	}
-	runProgram(t, append(args, "--start", "1", "--runs", "2")...).result(t, &results)
-	if len(results) != 2 || results[1].Ops == 0 || results[1].Nodes != 1 {
+	results := measure(t, append(args, "--start", "1", "--runs", "2")...)
+	if len(results) != 2 || results[1].Nodes != 1 {
 		t.Errorf("its own cluster: %+v", results)
 	}
 }
@@ -43,16 +59,15 @@ func TestBenchWorkloads(t *testing.T) {
 	c := sharedCluster.get(t)
 	for _, args := range []string{"twin --rate 500", "storm", "alarms --objects 200",
 		"read --objects 10"} {
-		var results []*bench.Result
 		args := append([]string{"bench"}, strings.Fields(args)...)
 		args = append(args, "--callers", "8", "--duration", "300ms", "--json", "--server",
 			c.server())
 		if args[1] != "alarms" {
 			args = append(args, "--warmup", "100ms")
 		}
-		runProgram(t, args...).result(t, &results)
+		results := measure(t, args...)
 		r := results[0]
-		if r.Ops == 0 || r.Nodes != 0 || r.Check == nil || !r.Check.OK || r.Shards == 0 ||
+		if r.Nodes != 0 || r.Check == nil || !r.Check.OK || r.Shards == 0 ||
 			r.CPUPerOp <= 0 ||
 			r.Workload != args[1] ||
 			!strings.Contains(r.Command, args[1]) {
@@ -63,6 +78,7 @@ func TestBenchWorkloads(t *testing.T) {
 
 // A workload kills a node of its own cluster. The table and the plot show it.
 func TestBenchKill(t *testing.T) {
+	t.Parallel()
 	var results []*bench.Result
 	picture := filepath.Join(t.TempDir(), "kill.svg")
 	runProgram(
@@ -177,11 +193,8 @@ func TestBenchFindsMetrics(t *testing.T) {
 	}
 	p.start(t)
 	p.waitServing(t)
-	var results []*bench.Result
-	runProgram(
-		t, "bench", "read", "--objects", "10", "--callers", "2", "--warmup", "0s", "--duration",
-		"300ms", "--json", "--server", p.listen,
-	).result(t, &results)
+	results := measure(t, "bench", "read", "--objects", "10", "--callers", "2", "--warmup", "0s",
+		"--duration", "300ms", "--json", "--server", p.listen)
 	if results[0].CPUPerOp <= 0 {
 		t.Errorf("the node's processor time is not known: %+v", results[0])
 	}

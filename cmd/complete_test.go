@@ -18,9 +18,10 @@ func TestCompletion(t *testing.T) {
 	} {
 		args := append([]string{"__complete"}, strings.Split(x.args, " ")...)
 		args = append(args[:2:2], append([]string{"--server", c.server()}, args[2:]...)...)
-		if o := runProgram(t, args...); !strings.Contains(o.stdout, x.want) {
-			t.Errorf("%s: want %s, got %s%s", x.args, x.want, o.stdout, o.stderr)
-		}
+		// Completion prints nothing if the cluster takes longer than a second.
+		eventually(t, x.args+" completes to "+x.want, func() bool {
+			return strings.Contains(runProgram(t, args...).stdout, x.want)
+		})
 	}
 	for _, shell := range []string{"bash", "zsh", "fish"} {
 		if o := runProgram(t, "completion", shell); o.code != 0 ||

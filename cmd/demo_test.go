@@ -15,6 +15,7 @@ import (
 
 // TestDemo runs the whole story and holds each of its lines against what it promises.
 func TestDemo(t *testing.T) {
+	t.Parallel()
 	if raceDetector {
 		t.Skip(
 			"the story has three minutes, and a build with the race detector is several times slower; the plain build tells it in the same run of .ci/run",
@@ -57,6 +58,7 @@ func TestDemo(t *testing.T) {
 
 // TestDemoInterrupted: Ctrl-C ends the nodes and removes their directory.
 func TestDemoInterrupted(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c := program(t.Context(), "demo")
 	c.Env = append(c.Env, "TMPDIR="+dir)

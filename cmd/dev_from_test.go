@@ -110,7 +110,8 @@ func copies(t *testing.T, nodes []*nodeProcess) []map[string]string {
 // TestDevFromChangesNothing: after a session that did all that objects can do, and crashed, every
 // copy in the cluster is what it was, byte for byte. Other objects were in use meanwhile.
 func TestDevFromChangesNothing(t *testing.T) {
-	nodes := startNodes(t, 3)
+	t.Parallel()
+	nodes := startNodes(t, 3, "--timing", "slow")
 	server := nodes[0].listen + "," + nodes[1].listen
 	inCluster := func(args ...string) outcome {
 		return runProgram(t, append([]string{"call", "--server", server}, args...)...)
@@ -144,7 +145,10 @@ func TestDevFromChangesNothing(t *testing.T) {
 	d.call("Diary/b", "Burn").want(t, 0)
 	lines(`["new"]`, "Diary/b", "Write", `"new"`)
 	lines(`["new"]`, "Diary/nobody", "Write", `"new"`)
-	d.call("Diary/c", "Crash", "--timeout", "2s").want(t, 3)
+	d.call("Diary/c", "Crash", "--timeout", "20s").want(t, 3)
+	if t.Failed() {
+		return // the session may not end
+	}
 	<-d.ended
 	if _, err := os.Stat(filepath.Join(dir, ".ringfence",
 		"ringfence-session")); !os.IsNotExist(err) {

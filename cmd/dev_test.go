@@ -114,6 +114,7 @@ func (d *devRun) stop() {
 // TestDev changes a program while it runs. Objects keep their state, and while the program cannot
 // be built, the old one serves.
 func TestDev(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	visitors(t, dir, "1")
 	d := startDev(t, dir)

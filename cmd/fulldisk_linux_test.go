@@ -49,6 +49,7 @@ func fill(t *testing.T, dir string) (ballast string) {
 // TestFullDisk fills the disk of a running node. The node ends and says why, and does so again when
 // it is restarted. Once there is space, it still has everything that it acknowledged.
 func TestFullDisk(t *testing.T) {
+	t.Parallel()
 	disk := smallDisk(t, "160m")
 	addrs, err := localAddrs(1, 0)
 	if err != nil {

@@ -42,6 +42,7 @@ func roundsOf(t *testing.T, variable string, def int) int {
 // or as often as RINGFENCE_KILL_ROUNDS says, and at last all at once. The callers' answers must be
 // linearizable, and no acknowledged call may be lost.
 func TestKill(t *testing.T) {
+	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	choose := rand.New(rand.NewPCG(seed, 0))

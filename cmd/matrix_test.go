@@ -44,6 +44,7 @@ func (m matrix) print(columns []string) {
 // TestWhoMayRunWhat runs every command that needs a cluster with a certificate of each role,
 // without one, with an expired one and with one of another cluster. With -v it prints the table.
 func TestWhoMayRunWhat(t *testing.T) {
+	t.Parallel()
 	certs := newCertificates(t, "shop")
 	dirs := map[string]string{"expired": t.TempDir(),
 		"foreign": newCertificates(t, "bank").issue("node", "one")}
@@ -91,8 +92,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 	columns := append(slices.Clone(secure.Roles), "none", "expired", "foreign")
 	try := func(name, text string, args func() []string) {
 		for _, who := range columns {
-			t.Setenv(tlsEnv, dirs[who])
-			allowed, output := getsThrough(t, args(), text)
+			allowed, output := getsThrough(t, args(), text, tlsEnv+"="+dirs[who])
 			m.add(name, who, allowed, access.Commands[name].Allows(who), output)
 		}
 	}
@@ -112,10 +112,12 @@ func TestWhoMayRunWhat(t *testing.T) {
 
 // getsThrough runs a command until it ends, prints text, or logs that TLS keeps it out. A gateway
 // must also pass a call on.
-func getsThrough(t *testing.T, args []string, text string) (allowed bool, output string) {
+func getsThrough(
+	t *testing.T, args []string, text string, env ...string,
+) (allowed bool, output string) {
 	t.Helper()
 	c, out, ended := program(t.Context(), args...), newLines(), make(chan struct{})
-	c.Stdout, c.Stderr = out, out
+	c.Env, c.Stdout, c.Stderr = append(c.Env, env...), out, out
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}

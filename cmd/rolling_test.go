@@ -109,6 +109,7 @@ func (p *nodeProcess) terminate(t *testing.T) {
 // The nodes have slow timing. With the default one, an owner loses its lease if the machine stops
 // it for 400 ms, and then a call may rightly fail.
 func TestRollingRestart(t *testing.T) {
+	t.Parallel()
 	rounds, longest := 1, time.Second
 	if roundsOf(t, "RINGFENCE_KILL_ROUNDS", 1) > 1 {
 		rounds, longest = 3, 10*time.Second

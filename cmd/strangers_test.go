@@ -96,6 +96,7 @@ func (c *crowd) drip(ctx context.Context, n int) {
 // send nothing, and some a byte each second. Members, probes and callers from another address do
 // not notice. -args -conns.idle 10000 -conns.slow 100 is the full size.
 func TestIdleAndSlowConnections(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has all of 127.0.0.0/8 on this machine")
 	}
@@ -116,7 +117,7 @@ func TestIdleAndSlowConnections(t *testing.T) {
 				}
 				with = files
 			}
-			nodes := startNodes(t, 3, flags...)
+			nodes := startNodes(t, 3, append(flags, "--timing", "slow")...)
 			one := nodes[0]
 			if !one.out.wait(time.After(time.Minute), one.ended, "web port at ") {
 				t.Fatal("the web port does not open")

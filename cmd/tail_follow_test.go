@@ -50,6 +50,7 @@ func (s *shownEvents) Write(b []byte) (int, error) {
 // back. Each is shown once, unless the tail says that events of the dead node may be missing. Then
 // only the last moments of that node are.
 func TestTailAcrossDeathAndMove(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		said, shown := newLines(), &shownEvents{by: map[[2]string]int{}}

@@ -43,11 +43,12 @@ func (c certificates) issue(role, name string, flags ...string) string {
 // TestNewAuthorityByRollingRestarts forms an encrypted cluster, and changes its authority and all
 // certificates under load, as the manual says. No call fails.
 func TestNewAuthorityByRollingRestarts(t *testing.T) {
+	t.Parallel()
 	certs := newCertificates(t, "shop")
 	dirs := []string{certs.issue("node", "n1"), certs.issue("node", "n2"),
 		certs.issue("node", "n3")}
 	l, err := startLocal(localOptions{nodes: 3, dir: t.TempDir(), level: "warn", log: t.Output(),
-		env: []string{asProgram + "=1"}, tls: dirs[0]})
+		env: []string{asProgram + "=1"}, tls: dirs[0], flags: []string{"--timing", "slow"}})
 	if err != nil {
 		t.Fatal(err)
 	}

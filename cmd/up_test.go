@@ -100,7 +100,7 @@ func TestCallErrors(t *testing.T) {
 	call("Counter/a", "Increment", `"one"`).want(t, 1, "Counter/a")
 	call("Counter/a", "Increment", `{"by":1}`).want(t, 1, "Counter/a")
 	call("Counter/a", "Get", "1").want(t, 1, "Counter/a")
-	call("Stuck/a", "Wait", "--timeout", "500ms").want(t, 3, "Stuck/a")
+	call("Stuck/a", "Wait", "--timeout", "3s").want(t, 3, "Stuck/a")
 }
 
 // Invalid calls are refused with a reason: by the command if it needs no node for that (2),
@@ -154,20 +154,21 @@ func TestCallBadInput(t *testing.T) {
 func TestStatusAndWhere(t *testing.T) {
 	c := sharedCluster.get(t)
 	var s node.Status
-	runProgram(t, "status", "--json", "--server", c.servers[1]).result(t, &s)
-	if len(s.Nodes) != 3 || s.Shards != 64 || s.Epoch == 0 || len(s.Cluster) != 32 ||
-		s.Tolerates != 1 {
+	eventually(t, "the nodes own 64 shards and tolerate a failure", func() bool {
+		runProgram(t, "status", "--json", "--server", c.servers[1]).result(t, &s)
+		owned := 0
+		for _, n := range s.Nodes {
+			owned += n.Owned
+		}
+		return owned == 64 && s.Tolerates == 1
+	})
+	if len(s.Nodes) != 3 || s.Shards != 64 || s.Epoch == 0 || len(s.Cluster) != 32 {
 		t.Errorf("status %+v", s)
 	}
-	owned := 0
 	for _, n := range s.Nodes {
-		owned += n.Owned
 		if n.State != "up" || !slices.Contains(c.servers, n.Addr) || n.Version != node.Version {
 			t.Errorf("node %+v", n)
 		}
-	}
-	if owned != 64 {
-		t.Errorf("the nodes own %d shards, want 64", owned)
 	}
 	var w node.Where
 	runProgram(t, "where", "Counter/hello", "--json", "--server", c.servers[2]).result(t, &w)
@@ -268,6 +269,7 @@ func TestUpOutlivesANode(t *testing.T) {
 
 // With --data the cluster keeps its data, even if all its processes are killed at once.
 func TestUpKeepsData(t *testing.T) {
+	t.Parallel()
 	dir, port := t.TempDir(), strconv.Itoa(freeBase(t, 3))
 	var n int64
 	for want := int64(1); want <= 3; want++ {

@@ -61,6 +61,7 @@ func copyDir(t *testing.T, dir string) string {
 // A cluster is killed while it works and then verified, both running and stopped. The command finds
 // a copy with a changed value, and a running node whose record differs from the others'.
 func TestVerify(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, 3)
 	var dirs, servers []string
 	for _, n := range nodes {

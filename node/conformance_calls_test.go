@@ -324,12 +324,13 @@ func testObjectCalls(t *testing.T, c *stage) {
 			ended := make(chan time.Duration, 1)
 			c.h.does("out", to("Part", b, "Do", "wait"))
 			c.h.does("wait", func(ctx context.Context, _ *part) (string, error) {
-				began := time.Now()
+				deadline, _ := ctx.Deadline()
+				left := time.Until(deadline)
 				<-ctx.Done()
-				ended <- time.Since(began)
+				ended <- left
 				return "", ctx.Err()
 			})
-			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
 			err := c.cl.Object("Part", a).Call(ctx, "Do", "out", nil)
 			if e := (*actor.Error)(nil); !errors.As(err, &e) ||
@@ -338,8 +339,8 @@ func testObjectCalls(t *testing.T, c *stage) {
 			}
 			select {
 			case d := <-ended:
-				if d > 2*time.Second {
-					t.Errorf("the inner call ended after %v", d)
+				if d > 3*time.Second {
+					t.Errorf("the inner call had %v of its caller's 2 s", d)
 				}
 			case <-time.After(10 * time.Second):
 				t.Error("the inner call goes on after its deadline")

@@ -24,6 +24,7 @@ type stale struct {
 // testStaleOwner cuts a node off while events run on it, lets the others take its objects over, and
 // lets the events go on.
 func testStaleOwner(t *testing.T, c *stage) {
+	settledRing(t, c.nodes...) // shards that earlier rows have moved must not return meanwhile
 	victim := c.nodes[0]
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -119,6 +119,7 @@ func newStage(t *testing.T) *stage {
 	c := &stage{h: &parts{do: map[string]func(context.Context, *part) (string, error){}},
 		switches: []*Switch{{}, {}, {}}}
 	c.nodes = trio(t, func(i int, cfg *Config) {
+		unhurried(i, cfg)
 		cfg.Switch, cfg.DrainTimeout = c.switches[i], 2*time.Second
 	}, c.h.classes()...)
 	waitServing(t, c.nodes...)
@@ -211,6 +212,7 @@ func receive(t *testing.T, what string, c <-chan struct{}) {
 // TestConformanceCluster tests the rows of the conformance list that need nodes, on one cluster;
 // the last ones stop it.
 func TestConformanceCluster(t *testing.T) {
+	t.Parallel()
 	c := newStage(t)
 	for _, r := range []struct {
 		name string

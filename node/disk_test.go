@@ -17,6 +17,7 @@ import (
 // TestDiskShows: /readyz, /metrics and what a node says for status tell of a disk that is nearly
 // full, and of one that hangs.
 func TestDiskShows(t *testing.T) {
+	t.Parallel()
 	mem, hang := vfs.NewMem(), make(chan struct{})
 	var slow atomic.Bool
 	fs := errorfs.Wrap(mem, errorfs.InjectorFunc(func(o errorfs.Op) error {

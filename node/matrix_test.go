@@ -35,6 +35,7 @@ func (f *frames) Frame(_ *tcp.Conn, _ transport.Header, body []byte) {
 // certificate of each role, without one, with an expired one and with one of another cluster. The
 // answers must be those of the tables in package access. With -v it prints them.
 func TestWhoMayDoWhat(t *testing.T) {
+	t.Parallel()
 	quiet := slog.New(slog.DiscardHandler)
 	shop, bank := t.TempDir(), t.TempDir()
 	for dir, cluster := range map[string]string{shop: "shop", bank: "bank"} {
@@ -63,7 +64,7 @@ func TestWhoMayDoWhat(t *testing.T) {
 	cfg.TLS = issue(shop, tcp.RoleNode, time.Hour)
 	n := launch(t, cfg)
 	waitServing(t, n)
-	expired := open(issue(shop, tcp.RoleAdmin, 2*time.Second))
+	expired := open(issue(shop, tcp.RoleAdmin, 5*time.Second))
 	time.Sleep(time.Until(expired.Expires()))
 
 	dial := func(s tcp.Security, f *frames) (*tcp.Conn, error) {

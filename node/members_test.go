@@ -224,6 +224,7 @@ func unhurried(_ int, c *Config) { c.Timing = "slow" }
 // TestNodesJoinAndLeaveUnderLoad grows a cluster from three nodes to five, and takes two away
 // again: no call fails.
 func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
+	t.Parallel()
 	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
 	c := startCounting(t, nodes[0].Addr(), nodes[1].Addr(), nodes[2].Addr())
@@ -272,6 +273,7 @@ func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 
 // TestOneNodeGrowsToThree: replicas and the system shard grow with the cluster, from one copy.
 func TestOneNodeGrowsToThree(t *testing.T) {
+	t.Parallel()
 	cfg := quietConfig(t, t.TempDir())
 	cfg.Shards = 16
 	unhurried(0, &cfg)
@@ -302,7 +304,11 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 // TestDeadNodesAreReplaced: of five nodes two die, one after the other; each is replaced, and
 // nothing is lost.
 func TestDeadNodesAreReplaced(t *testing.T) {
-	nodes := trio(t, func(_ int, c *Config) { c.ReplaceAfter = 4 * time.Second })
+	t.Parallel()
+	nodes := trio(t, func(i int, c *Config) {
+		unhurried(i, c)
+		c.ReplaceAfter = 4 * time.Second
+	})
 	waitServing(t, nodes...)
 	for range 2 {
 		cfg := quietConfig(t, t.TempDir())

@@ -165,7 +165,7 @@ func TestOneNodeFormsAlone(t *testing.T) {
 }
 
 func TestThreeNodesServeThroughAnyOfThem(t *testing.T) {
-	nodes := trio(t, nil)
+	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
 	for i, n := range nodes {
 		if n.known.Cluster() != nodes[0].known.Cluster() ||
@@ -241,7 +241,7 @@ func status(t *testing.T, n *running) (st Status) {
 }
 
 func TestWhereNamesTheOwner(t *testing.T) {
-	nodes := trio(t, nil)
+	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
 	increment(t, dialTo(t, nodes...), "a")
 	var w Where

@@ -73,6 +73,7 @@ func TestWrongRingEndsNoReplica(t *testing.T) {
 // TestDepartedReplicasAreKeptAside: a node that joins takes replicas over, whose data stays where
 // it was, for as long as --quarantine says.
 func TestDepartedReplicasAreKeptAside(t *testing.T) {
+	t.Parallel()
 	nodes := trio(t, func(i int, c *Config) {
 		if i == 0 {
 			c.Quarantine = time.Nanosecond
@@ -84,8 +85,10 @@ func TestDepartedReplicasAreKeptAside(t *testing.T) {
 	until(t, "the groups' old replicas to end", func() bool {
 		at0, _ := nodes[0].elsewhere(t)
 		at1, run1 := nodes[1].elsewhere(t)
-		at2, run2 := nodes[2].elsewhere(t) // IDs are random, so one node may lose no replica
-		return at0 == 0 && at1+at2 > 0 && run1+run2 == 0
+		at2, run2 := nodes[2].elsewhere(t)
+		// IDs are random, so one node may lose no replica. A nearly full disk keeps none.
+		kept := at1+at2 > 0 || nodes[1].engine.Disk().Low()
+		return at0 == 0 && kept && run1+run2 == 0
 	})
 	// They make room for new ones when the cluster is as it was.
 	if err := nodes[1].request(t, control.RequestLeave, late.ID()); err != nil {

@@ -29,7 +29,7 @@ func (r replies) Closed(*tcp.Conn, error) {}
 // generation does, or a reference's calls would overtake one another; a higher generation goes on,
 // and other streams are not concerned.
 func TestRefusalEndsTheGeneration(t *testing.T) {
-	nodes := trio(t, nil)
+	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
 	n := nodes[0]
 	key := func(mine bool) string {

@@ -41,6 +41,7 @@ func overConnections(t *testing.T, accept func(net.Conn) (net.Conn, error)) func
 // TestGossipOverConnections: members find each other, hear news, notice a death, and see the dead
 // one again, all without UDP.
 func TestGossipOverConnections(t *testing.T) {
+	t.Parallel()
 	a := start(t, 1, overConnections(t, nil))
 	b := start(t, 2, overConnections(t, nil), a.Addr())
 	c := start(t, 3, overConnections(t, nil), a.Addr())

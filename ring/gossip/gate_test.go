@@ -65,6 +65,7 @@ func TestStreamsWaitForTheirTurn(t *testing.T) {
 // TestSilentConnectionsTakeNoPlace: connections that say nothing keep no node from being served,
 // and no more than so many of one address stay open.
 func TestSilentConnectionsTakeNoPlace(t *testing.T) {
+	t.Parallel()
 	g, connect := newPlain(t, slog.DiscardHandler)
 	var silent []net.Conn
 	for range strangersMostPer - 1 {

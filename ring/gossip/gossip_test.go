@@ -114,6 +114,7 @@ func TestFastRestartShowsItsBoot(t *testing.T) {
 // TestComesBackElsewhere: a node returns at another address after memberlist has forgotten it. The
 // others' attempts must find it, because the node itself has no seed.
 func TestComesBackElsewhere(t *testing.T) {
+	t.Parallel()
 	a := start(t, 1, nil)
 	b := start(t, 2, nil, a.Addr())
 	see(t, a, "b", has(1, 2))

@@ -173,6 +173,7 @@ func TestNewsIsNotOverwritten(t *testing.T) {
 
 // TestMoveShowsAtOnce: memberlist keeps the address of a killed process for seconds.
 func TestMoveShowsAtOnce(t *testing.T) {
+	t.Parallel()
 	var log lockedBuffer
 	slow := func(c *Config) { c.Fast, c.Logger = false, slog.New(slog.NewTextHandler(&log, nil)) }
 	a := start(t, 1, slow)
