@@ -138,3 +138,29 @@ func TestRelayRefusesSockets(t *testing.T) {
 		}
 	})
 }
+
+type mirror struct{}
+
+func newMirror(context.Context, *actor.State) (*mirror, error) { return &mirror{}, nil }
+
+func (*mirror) Who(ctx context.Context) (string, error) {
+	p := actor.Caller(ctx)
+	return p.Role + "/" + p.Name, nil
+}
+
+// TestRelayKeepsCaller: an object of a live class sees who began the chain of calls.
+func TestRelayKeepsCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 1, actor.Define("Mirror", newMirror))
+		o := overlay.Of(c.Client(), overlay.Config{Live: []string{"Mirror"}}, 1)
+		for _, enc := range []actor.Encoding{actor.EncodingNone, actor.EncodingJSON} {
+			result := make(chan *host.Result, 1)
+			o.Relay(7, &host.Call{Object: actor.ID{Class: "Mirror", Key: "m"}, Method: "Who",
+				Encoding: uint8(enc), Caller: &actor.Principal{Role: "user", Name: "anna"},
+				Respond: func(r *host.Result) { result <- r }})
+			if r := <-result; r.Err != nil || !bytes.Contains(r.Value, []byte("user/anna")) {
+				t.Errorf("encoding %d: the caller is %q (%v); want user/anna", enc, r.Value, r.Err)
+			}
+		}
+	})
+}

@@ -44,6 +44,9 @@ func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 	if !c.Deadline.IsZero() {
 		ctx, cancel = context.WithDeadline(ctx, c.Deadline)
 	}
+	if c.Caller != nil {
+		ctx = actor.WithCaller(ctx, *c.Caller)
+	}
 	var opts []actor.CallOption
 	if c.Idempotent != "" {
 		opts = append(opts, actor.Idempotent(c.Idempotent))
