@@ -17,6 +17,7 @@ type socketEvent struct {
 	*Call
 	handler   string // the method of the class, for tail and Authorize
 	number, n uint64 // the subscription and the socket
+	stream    uint64 // see subscription.Message
 	accepted  bool   // Accept has succeeded
 	closed    bool   // the socket is closed
 	last      bool   // the gateway has no other socket of the object
@@ -140,6 +141,7 @@ func (e *socketEvent) message(r *run) ending {
 	if bad != nil {
 		return r.fail(skipped, bad)
 	}
+	e.stream = arg.Stream
 	m := actor.Message{Text: string(arg.Data)}
 	if arg.IsBinary {
 		if m = (actor.Message{Binary: arg.Data}); arg.Data == nil {
@@ -165,7 +167,7 @@ func (e *socketEvent) resumed(r *run) ending {
 
 // onSocket runs the handler of an event of an open socket.
 func (e *socketEvent) onSocket(r *run, handle func(*actor.Socket) error) ending {
-	if !r.s.knowsSocket(r.Object, e.number, e.n) {
+	if !r.s.knowsSocket(r.Object, e.number, e.n, e.stream) {
 		return r.fail(skipped, r.missing())
 	}
 	if end := r.activate(); end != goesOn {

@@ -105,8 +105,8 @@ func (s *ownedShard) subscribed(id actor.ID, number uint64) (ok bool) {
 	return ok
 }
 
-func (s *ownedShard) knowsSocket(id actor.ID, number, n uint64) (ok bool) {
-	s.withSockets(id, func(o *sockets) { ok = o.Knows(number, n) })
+func (s *ownedShard) knowsSocket(id actor.ID, number, n, stream uint64) (ok bool) {
+	s.withSockets(id, func(o *sockets) { ok = o.Knows(number, n) && o.OnStream(number, stream) })
 	return ok
 }
 

@@ -3,6 +3,7 @@ package nodetest_test
 import (
 	"context"
 	"errors"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
@@ -67,6 +69,11 @@ func (l *socketLog) Closed(ctx context.Context, _ *actor.Socket, _ actor.CloseRe
 	return nil
 }
 
+// Greet sends a message to all sockets.
+func (l *socketLog) Greet(ctx context.Context) error {
+	return l.state.Load().Broadcast(ctx, "", actor.Message{Text: "hello"})
+}
+
 func (l *socketLog) want(t *testing.T, want string) {
 	t.Helper()
 	l.mu.Lock()
@@ -104,6 +111,55 @@ func TestSocketResumesBeforeMessage(t *testing.T) {
 		wg.Go(func() { s.Message(false, nil) })
 		synctest.Wait()
 		c.Restart(0)
+		wg.Wait()
+		s.Closed(1000, "")
+		l.want(t, "Accept Resumed Message Closed")
+	})
+}
+
+// A message that was meant for the dead owner, and that the client takes to the next one, runs
+// after Resumed too.
+func TestSocketResumesBeforeRedirectedMessage(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		var l socketLog
+		c := nodetest.Start(t, 1, l.class())
+		host, err := c.Network().Host("10.0.2.1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var slow atomic.Bool // the next dial waits until the gateway has subscribed again
+		subscribed, greeted := context.WithTimeout(t.Context(), 30*time.Second)
+		defer greeted()
+		var calls atomic.Pointer[net.Conn] // the last connection: Open subscribes, then calls
+		dial := func(ctx context.Context, addr string) (net.Conn, error) {
+			if slow.Swap(false) {
+				<-subscribed.Done()
+			}
+			conn, err := host.Dial(ctx, addr)
+			calls.Store(&conn)
+			return conn, err
+		}
+		cl, err := client.Dial(t.Context(), []string{"10.0.0.1:7420"}, &client.Options{Net: dial})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer cl.Close()
+		s, err := gateway.New(cl).Open(t.Context(), actor.ID{Class: "Log", Key: "a"},
+			subscription.Open{}, func(*subscription.Action) { greeted() })
+		if err != nil {
+			t.Fatal(err)
+		}
+		slow.Store(true)
+		(*calls.Load()).Close()
+		synctest.Wait()
+		var wg sync.WaitGroup
+		wg.Go(func() { s.Message(false, nil) })
+		synctest.Wait() // the message waits in the client
+		c.Kill(0)
+		c.Restart(0)
+		if err := c.Client().Object("Log", "a").Call(t.Context(), "Greet", nil, nil); err != nil {
+			t.Fatal(err)
+		}
 		wg.Wait()
 		s.Closed(1000, "")
 		l.want(t, "Accept Resumed Message Closed")

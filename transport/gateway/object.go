@@ -323,12 +323,12 @@ func (o *object) broken(l *line) {
 // missed handles an event that the owner refused because it does not know the subscription. The
 // node that answered Subscribe is then no longer the owner: its End is in flight, or it is dead.
 // missed waits a second for that End, and then subscribes again.
-func (o *object) missed(l *line) {
+func (o *object) missed(l *line, stream uint64) {
 	late := time.NewTimer(time.Second)
 	defer late.Stop()
 	for {
 		o.mu.Lock()
-		news, same := o.news, o.line == l && o.sub.On()
+		news, same := o.news, o.line == l && o.sub.On() && o.sub.Stream() == stream
 		o.mu.Unlock()
 		if !same {
 			return

@@ -40,6 +40,7 @@ type Socket struct {
 	deliver func(*subscription.Action)
 	caller  *actor.Principal // the principal that opened the socket, or nil
 	turn    chan struct{}    // held during an event, so that events do not overlap
+	stream  uint64           // the stream at the last mustResume; guarded by turn
 	opened  bool             // Open has succeeded; guarded by object.mu
 	gone    bool             // the object knows that it is closed; guarded by object.mu
 }
@@ -118,7 +119,7 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	var answer subscription.Changed
 	err := s.event(ctx, subscription.MethodMessage, func(number uint64) any {
 		return &subscription.Message{Subscription: number, Socket: s.number, IsBinary: binary,
-			Data: data}
+			Data: data, Stream: s.stream}
 	}, &answer)
 	e, failed := errors.AsType[*actor.Error](err)
 	switch {
@@ -143,6 +144,7 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 func (s *Socket) mustResume() bool {
 	s.object.mu.Lock()
 	defer s.object.mu.Unlock()
+	s.stream = s.object.sub.Stream()
 	return s.object.sub.MustResume(s.number)
 }
 
@@ -242,6 +244,7 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		}
 		o.mu.Lock()
 		number, l, known := o.sub.Number(), o.line, o.sockets[s.number] == s
+		stream := o.sub.Stream()
 		o.mu.Unlock()
 		if !known && method != subscription.MethodClosed { // every owner would answer Missing
 			e := &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun, Object: o.id,
@@ -256,7 +259,7 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		case !ok || e.Outcome != actor.DidNotRun || ctx.Err() != nil:
 			return err
 		case e.App == subscription.Missing:
-			o.missed(l)
+			o.missed(l, stream)
 			continue
 		case !e.Retryable && !e.Overloaded:
 			return err

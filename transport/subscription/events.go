@@ -49,6 +49,9 @@ type Message struct {
 	Socket       uint64 `msgpack:"s"`
 	IsBinary     bool   `msgpack:"b,omitempty"`
 	Data         []byte `msgpack:"d"`
+	// Stream is the stream that the gateway knew, or 0 for any. An owner with another stream
+	// answers Missing. Otherwise a redirected message could run before MethodResumed.
+	Stream uint64 `msgpack:"e,omitempty"`
 }
 
 // Resumed is the argument of MethodResumed.

@@ -60,6 +60,9 @@ func NewGateway(class, key string, process, number uint64) *Gateway {
 // Number returns the subscription's number: the ID of its frames, and a field of its events.
 func (g *Gateway) Number() uint64 { return g.number }
 
+// Stream returns the stream of the last owner that answered Subscribe.
+func (g *Gateway) Stream() uint64 { return g.stream }
+
 // On reports whether the owner has answered Subscribe, so that events may be sent.
 func (g *Gateway) On() bool { return g.on }
 

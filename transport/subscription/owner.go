@@ -374,6 +374,12 @@ func (o *Owner) Knows(number, n uint64) bool {
 	return s != nil && !s.gone && s.find(n) != nil
 }
 
+// OnStream reports whether a subscription has this stream. 0 matches any: see Message.Stream.
+func (o *Owner) OnStream(number, stream uint64) bool {
+	s := o.find(number)
+	return s != nil && (stream == 0 || stream == s.stream)
+}
+
 // Socket returns the state of a socket. ok is false if the socket is closed.
 func (o *Owner) Socket(number, n uint64) (st State, ok bool) {
 	k := o.find(number).find(n)
