@@ -12,7 +12,7 @@
 //  1. A gateway applies every part once, and in order.
 //  2. After a planned hand-over, the next owner continues without a gap, and no socket is resumed.
 //  3. If parts may be lost, the gateway is told so before any later part. It then calls
-//     [MethodResumed] for each socket before the socket's other events.
+//     [MethodResumed] for each socket before the socket's next message.
 //  4. Once an owner has told an object that the sockets of a silent gateway are closed, no message
 //     reaches them any more: the gateway closes them when it comes back.
 package subscription
