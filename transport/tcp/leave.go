@@ -76,10 +76,12 @@ func (s *Server) GoAway() {
 
 // Quiesce calls GoAway and waits until no connection for calls is open. Peers close theirs when
 // everything that they sent is answered. When ctx ends, Quiesce flushes and closes the remaining
-// connections, which takes only a moment, and returns an error with their number. Afterwards the
-// server refuses new connections for calls in the handshake, before the peer can send a call.
+// connections, which takes only a moment, and returns an error with their number.
+//
+// From the start of Quiesce, the server refuses new connections for calls in the handshake, before
+// the peer can send a call. Otherwise callers that come and go could keep it waiting until ctx
+// ends, and the last ones would lose their answers.
 func (s *Server) Quiesce(ctx context.Context) error {
-	s.GoAway()
 	s.mu.Lock()
 	if s.quiet == nil {
 		s.quiet = make(chan struct{})
@@ -87,12 +89,13 @@ func (s *Server) Quiesce(ctx context.Context) error {
 	quiet := s.quiet
 	s.checkQuiet()
 	s.mu.Unlock()
+	s.GoAway()
 	select {
 	case <-quiet:
 		return nil
 	case <-ctx.Done():
 	}
-	left := s.close()
+	left := s.openCalls()
 	for _, c := range left {
 		c.CloseAfterFlush(flushTime)
 	}
@@ -106,11 +109,10 @@ func (s *Server) Quiesce(ctx context.Context) error {
 		context.Cause(ctx))
 }
 
-// close refuses new connections for calls from now on and returns the open ones.
-func (s *Server) close() (list []*Conn) {
+// openCalls returns the open connections for calls.
+func (s *Server) openCalls() (list []*Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.shut = true
 	for c := range s.calls {
 		list = append(list, c)
 	}
@@ -122,10 +124,10 @@ func (s *Server) close() (list []*Conn) {
 func (s *Server) arrive() (ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.shut {
+	if s.quiet == nil {
 		s.arriving++
 	}
-	return !s.shut
+	return s.quiet == nil
 }
 
 // enter adds a connection for calls that arrive has admitted. If the server is leaving, the peer is
@@ -163,7 +165,6 @@ func (s *Server) checkQuiet() {
 	if s.quiet == nil || len(s.calls)+s.arriving > 0 {
 		return
 	}
-	s.shut = true
 	select {
 	case <-s.quiet:
 	default:

@@ -156,6 +156,27 @@ func TestQuiesceWaitsForThePeers(t *testing.T) {
 	}
 }
 
+func TestQuiesceRefusesWhileItWaits(t *testing.T) {
+	addr, _, s := serveWith(t, ServerConfig{})
+	col := newCollector()
+	first := dial(t, addr, transport.PurposeCalls, col)
+	done := make(chan error, 1)
+	go func() { done <- s.Quiesce(t.Context()) }()
+	hear(t, col) // GoAway
+	second, err := Dial(t.Context(), addr, transport.Hello{Purpose: transport.PurposeCalls},
+		DialOptions{Handler: newCollector()})
+	if err == nil {
+		second.Close()
+	}
+	if _, ok := errors.AsType[*RefusedError](err); !ok {
+		t.Errorf("a second caller got %v, want a refusal", err)
+	}
+	first.Close()
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+}
+
 // answered waits for a reply and ignores other frames.
 func answered(col *collector) bool {
 	deadline := time.After(10 * time.Second)

@@ -82,8 +82,7 @@ type Server struct {
 	clients  map[ring.BootID]*Conn // those of them that have an ID: see replace
 	arriving int                   // connections for calls whose handshake is being answered
 	leaving  bool                  // see Server.GoAway
-	shut     bool                  // no more connections for calls are accepted
-	quiet    chan struct{}         // for Quiesce; closed when no connection for calls is left
+	quiet    chan struct{}         // set by Quiesce; closed when no connection for calls is left
 }
 
 // NewServer returns a server. Serve runs it.
