@@ -16,7 +16,7 @@ func With(
 	cfg Config,
 	classes []actor.Class,
 	fn func(context.Context, *client.Client) error,
-) error {
+) (err error) {
 	n, err := New(cfg, classes...)
 	if err != nil {
 		return err
@@ -27,7 +27,9 @@ func With(
 		defer cancel()
 		ended <- n.Run(ctx)
 	}()
-	err = fn(ctx, n.client)
-	cancel()
-	return errors.Join(err, <-ended)
+	defer func() { // also after a panic or t.Fatal, or the node would keep its directory
+		cancel()
+		err = errors.Join(err, <-ended)
+	}()
+	return fn(ctx, n.client)
 }
