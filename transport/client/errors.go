@@ -9,7 +9,7 @@ import (
 
 // replyError returns the error for a reply whose code is not 0.
 func replyError(id actor.ID, r *transport.Reply) *actor.Error {
-	return &actor.Error{
+	e := &actor.Error{
 		Code:       actor.Code(r.Code),
 		Outcome:    outcome(r.Outcome),
 		Retryable:  r.Flags&transport.FlagRetryable != 0,
@@ -24,6 +24,12 @@ func replyError(id actor.ID, r *transport.Reply) *actor.Error {
 		Epoch:      uint64(r.Epoch),
 		Token:      r.Token,
 	}
+	// The owner's timer races with ours, and the caller must get the same advice from both. The
+	// owner cannot set the flag: on the wire, it asks the client to send the call again.
+	if e.Code == actor.CodeDeadline && e.Outcome == actor.DidNotRun && !e.Remote {
+		e.Retryable = true
+	}
+	return e
 }
 
 // outcome decodes an outcome. An unknown one means that the call may have run.
