@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strconv"
 	"sync"
+	"syscall"
 )
 
 const (
@@ -89,7 +91,15 @@ func claim() error {
 }
 
 // free probes n ports, starting at port. After an error, busy is the offset of the port in use.
+//
+// No process may start during a probe. It would hold a copy of the socket until it runs its
+// program, and the caller would find the port in use. On other systems than Linux, package net
+// takes ForkLock itself, and taking it twice can deadlock.
 func free(port, n int) (busy int, err error) {
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	for i := range n {
 		l, err := net.Listen("tcp", addr(port+i))
 		if err != nil {

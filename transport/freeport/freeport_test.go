@@ -2,7 +2,11 @@ package freeport
 
 import (
 	"net"
+	"os/exec"
+	"runtime"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 )
 
@@ -98,5 +102,33 @@ func TestRefuses(t *testing.T) {
 		if _, err := Run(n); err == nil || !strings.Contains(err.Error(), "want 1 to 511") {
 			t.Errorf("%d: %v", n, err)
 		}
+	}
+}
+
+// A child process has copies of all open sockets until it runs its program. A port must be free
+// although other goroutines start processes while Run probes it.
+func TestFreeWhileProcessesStart(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("Run keeps processes from starting only on Linux")
+	}
+	const processes = 200
+	var started atomic.Int64
+	var starting sync.WaitGroup
+	defer starting.Wait()
+	for range 4 {
+		starting.Go(func() {
+			for started.Add(1) < processes {
+				if err := exec.Command("true").Run(); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	for started.Load() < processes {
+		c, err := net.ListenPacket("udp", addr(run(t, 1)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = c.Close()
 	}
 }
