@@ -13,6 +13,7 @@ import (
 // TestNoTextEmptiesADirectory reads all texts of the module. What a data directory holds may be the
 // only good copy: a node that cannot go on with it gets another one, and the old one stays.
 func TestNoTextEmptiesADirectory(t *testing.T) {
+	t.Parallel()
 	broken := regexp.MustCompile(`"\s*\+\s*"|\s+(// )?`) // strings and comments over several lines
 	fresh := regexp.MustCompile("empty `?--data")
 	advice := regexp.MustCompile(

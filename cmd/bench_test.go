@@ -56,6 +56,7 @@ func TestBenchCounter(t *testing.T) {
 
 // Workloads run on a running cluster, except those that need their own.
 func TestBenchWorkloads(t *testing.T) {
+	t.Parallel()
 	c := sharedCluster.get(t)
 	for _, args := range []string{"twin --rate 500", "storm", "alarms --objects 200",
 		"read --objects 10"} {

@@ -237,6 +237,7 @@ func must(b []byte, err error) []byte {
 }
 
 func TestDevFromErrors(t *testing.T) {
+	t.Parallel()
 	c := sharedCluster.get(t)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

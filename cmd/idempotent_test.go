@@ -28,6 +28,7 @@ const onceCounters = 16
 // the client within a short deadline, and then by the caller. Each key counts once, and its answer
 // stays the same.
 func TestConformanceIdempotent(t *testing.T) {
+	t.Parallel()
 	nodes := startNodes(t, 3)
 	o := newOnce(t, nodes)
 	o.waitForMore(t, 500)

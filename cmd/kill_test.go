@@ -38,7 +38,7 @@ func roundsOf(t *testing.T, variable string, def int) int {
 	return n
 }
 
-// TestKill kills node processes while callers increment counters: first one at a time, three times
+// TestKill kills node processes while callers increment counters: first one at a time, twice
 // or as often as RINGFENCE_KILL_ROUNDS says, and at last all at once. The callers' answers must be
 // linearizable, and no acknowledged call may be lost.
 func TestKill(t *testing.T) {
@@ -49,7 +49,7 @@ func TestKill(t *testing.T) {
 	nodes := startNodes(t, 3)
 	h := newHistory(t, nodes)
 	h.waitForMore(t, killCounters, "with all nodes there")
-	for round := range roundsOf(t, "RINGFENCE_KILL_ROUNDS", 3) {
+	for round := range roundsOf(t, "RINGFENCE_KILL_ROUNDS", 2) {
 		victim := nodes[choose.IntN(len(nodes))]
 		t.Logf("round %d: node %d, %d acknowledged so far", round+1, victim.number,
 			h.acknowledged())

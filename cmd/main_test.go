@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -30,6 +31,9 @@ func TestMain(m *testing.M) {
 			Authenticate: knowUser,
 		}.Main()
 	}
+	// Tests with a cluster of their own mostly wait for it, so more run at once than there are
+	// processors. The command line can still set -parallel.
+	_ = flag.Set("test.parallel", "4")
 	code := m.Run()
 	if err := sharedCluster.stop(); err != nil {
 		fmt.Fprintln(os.Stderr, err)

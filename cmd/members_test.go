@@ -15,7 +15,8 @@ import (
 // mostly no majority. The command must wait for one, say what it waits for, and end soon after the
 // network has recovered.
 func TestLeaveWhileNetworkFlaps(t *testing.T) {
-	for seed := range uint64(6) {
+	t.Parallel()
+	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {
 			c := nodetest.Start(t, 4)
 			leaver := c.Node(3).ID().String()

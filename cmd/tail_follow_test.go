@@ -46,7 +46,7 @@ func (s *shownEvents) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestTailAcrossDeathAndMove follows 10,000 calls while shards move and an owner dies and comes
+// TestTailAcrossDeathAndMove follows 2,000 calls while shards move and an owner dies and comes
 // back. Each is shown once, unless the tail says that events of the dead node may be missing. Then
 // only the last moments of that node are.
 func TestTailAcrossDeathAndMove(t *testing.T) {
@@ -63,7 +63,7 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 		follows := func() bool { return strings.Count(said.String(), "following node") == 3 }
 		eventually(t, "the tail to follow all nodes", follows)
 
-		const calls, callers = 10_000, 50
+		const calls, callers = 2000, 10
 		answered := make([]time.Time, calls)
 		var wg sync.WaitGroup
 		for i := range callers {

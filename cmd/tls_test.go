@@ -74,7 +74,9 @@ func TestNewAuthorityByRollingRestarts(t *testing.T) {
 	for i := range 8 {
 		load.Go(func() {
 			object := cl.Object("Counter", fmt.Sprint("tls ", i))
+			pace := time.Tick(10 * time.Millisecond) // leaves processors to other tests
 			for want := int64(1); ctx.Err() == nil; want++ {
+				<-pace
 				got, err := actor.Call[int64](t.Context(), object, "Increment", int64(1))
 				if err != nil || got != want {
 					t.Errorf("call %d of caller %d: %d, %v", want, i, got, err)

@@ -235,6 +235,7 @@ func send(t *testing.T, network, addr string, b []byte) {
 // `up` reports a node that was killed, and the others go on. Ctrl-C then ends all of them and
 // removes the temporary directory.
 func TestUpOutlivesANode(t *testing.T) {
+	t.Parallel()
 	c, err := startUp()
 	if err != nil {
 		t.Fatal(err)

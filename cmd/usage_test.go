@@ -156,6 +156,7 @@ func TestVersionOfInstalledModule(t *testing.T) {
 
 // One address has no listener, another has one that does not answer. The error names both.
 func TestNoClusterThere(t *testing.T) {
+	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -211,6 +211,7 @@ func TestPackageComments(t *testing.T) {
 }
 
 func TestApplicationsLinkNoDatabase(t *testing.T) {
+	t.Parallel()
 	for pkg, heavy := range neverLinked {
 		if _, err := os.Stat(filepath.Join(root(t), pkg)); err != nil {
 			t.Fatalf("package %s: %v", pkg, err)

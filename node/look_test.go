@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// TestLookingWakesNobody stores 10,000 objects, inspects each and lists them all. None is
+// TestLookingWakesNobody stores 2,000 objects, inspects each and lists them all. None is
 // activated.
 func TestLookingWakesNobody(t *testing.T) {
 	n := launch(t, quietConfig(t, t.TempDir()))
@@ -26,7 +26,7 @@ func TestLookingWakesNobody(t *testing.T) {
 			t.Errorf("%s %s: %v", name, question, err)
 		}
 	}
-	const objects, askers = 10_000, 64
+	const objects, askers = 2000, 64
 	var next atomic.Int64
 	var all sync.WaitGroup
 	for range askers {

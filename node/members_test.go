@@ -350,6 +350,7 @@ func TestDeadNodesAreReplaced(t *testing.T) {
 }
 
 func TestRefusedChanges(t *testing.T) {
+	t.Parallel()
 	nodes := trio(t, nil)
 	waitServing(t, nodes...)
 	until(t, "reports of all", func() bool {
@@ -376,6 +377,7 @@ func TestRefusedChanges(t *testing.T) {
 // TestCopyOfADirectoryIsRefused: a second process with one identity ends by itself, and the first
 // goes on.
 func TestCopyOfADirectoryIsRefused(t *testing.T) {
+	t.Parallel()
 	cfg := quietConfig(t, t.TempDir())
 	cfg.Listen, cfg.Gossip = freeAddr(t), "127.0.0.1:0"
 	original := launch(t, cfg)

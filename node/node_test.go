@@ -165,6 +165,7 @@ func TestOneNodeFormsAlone(t *testing.T) {
 }
 
 func TestThreeNodesServeThroughAnyOfThem(t *testing.T) {
+	t.Parallel()
 	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
 	for i, n := range nodes {
@@ -241,6 +242,7 @@ func status(t *testing.T, n *running) (st Status) {
 }
 
 func TestWhereNamesTheOwner(t *testing.T) {
+	t.Parallel()
 	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
 	increment(t, dialTo(t, nodes...), "a")
@@ -264,6 +266,7 @@ func TestWhereNamesTheOwner(t *testing.T) {
 }
 
 func TestANodeStopsAndItsObjectsGoOn(t *testing.T) {
+	t.Parallel()
 	nodes := trio(t, nil)
 	waitServing(t, nodes...)
 	c := dialTo(t, nodes...)
@@ -282,6 +285,7 @@ func TestANodeStopsAndItsObjectsGoOn(t *testing.T) {
 }
 
 func TestNodesThatDoNotAgreeSayWhy(t *testing.T) {
+	t.Parallel()
 	var log strings.Builder
 	var mu sync.Mutex
 	w := writerFunc(func(p []byte) (int, error) {
@@ -312,6 +316,7 @@ type writerFunc func([]byte) (int, error)
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func TestDirectoryOfAnotherClusterIsRefused(t *testing.T) {
+	t.Parallel()
 	nodes := trio(t, nil)
 	waitServing(t, nodes...)
 	dir := t.TempDir()

@@ -29,6 +29,7 @@ func (r replies) Closed(*tcp.Conn, error) {}
 // generation does, or a reference's calls would overtake one another; a higher generation goes on,
 // and other streams are not concerned.
 func TestRefusalEndsTheGeneration(t *testing.T) {
+	t.Parallel()
 	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
 	n := nodes[0]

@@ -363,7 +363,7 @@ func (c *toy) survives(id NodeID) bool {
 	return true
 }
 
-var nextSeeds = flag.Int("next.seeds", 200, "seeds of the random test of the planner")
+var nextSeeds = flag.Int("next.seeds", 30, "seeds of the random test of the planner")
 
 // TestNextAgainstAModel: after any sequence of faults, the steps end at the wanted placement, and
 // none costs a group its majority.

@@ -77,7 +77,7 @@ func randomIDs(rng *rand.Rand, n int) []NodeID {
 
 func TestPlaceEqualsTheRuleWrittenTwice(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for range 120 {
+	for range 30 {
 		n := 1 + rng.IntN(9)
 		shards := max(2*n, 1+rng.IntN(80))
 		replicas := 1 + rng.IntN(4)

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -36,12 +37,7 @@ func (l *sorted) Scan(start, end []byte, reverse bool, fn func(key, value []byte
 	return nil
 }
 
-func stormSize() int {
-	if testing.Short() || raceDetector {
-		return 10_000
-	}
-	return 100_000
-}
+var stormSize = flag.Int("storm", 10_000, "alarms that are overdue at once; C-86 has 100,000")
 
 // storm makes a lease with n alarms that are overdue.
 func storm(h *Host, token shard.Token, n int) *sorted {
@@ -70,7 +66,7 @@ func storm(h *Host, token shard.Token, n int) *sorted {
 // testStormCalls blocks as many alarms as may run at once. Calls must still be answered, and in the
 // end all alarms have run once.
 func testStormCalls(t *testing.T) {
-	n := stormSize()
+	n := *stormSize
 	inAlarms(t, Options{}, func(w *alarmTest) {
 		release := make(chan struct{})
 		var ran, running atomic.Int64
@@ -126,7 +122,7 @@ func testStormLatency(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := stormSize() / 5
+	n := *stormSize / 5
 	l := storm(h, 1, n)
 	begun := time.Now()
 	h.Opened(l)

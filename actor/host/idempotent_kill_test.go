@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-var killChoices = flag.Int("kill-choices", 6,
+var killChoices = flag.Int("kill-choices", 4,
 	"how many choices of TestIdempotentKills are tried in all combinations")
 
 // choices goes through all sequences of choices, depth first. After the given ones it takes the

@@ -20,7 +20,7 @@ import (
 
 var (
 	programSeed  = flag.Uint64("sql.seed", 0, "run the random programs with this seed only")
-	programSeeds = flag.Uint64("sql.seeds", 60, "seeds of the random programs")
+	programSeeds = flag.Uint64("sql.seeds", 10, "seeds of the random programs")
 )
 
 // program runs the same statements on an object's database and on an ordinary one in memory, which

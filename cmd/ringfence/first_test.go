@@ -92,7 +92,8 @@ func TestFirstCommands(t *testing.T) {
 	}
 	bin := t.TempDir()
 	env := []string{"GOBIN=" + bin, "PATH=" + bin + ":" + os.Getenv("PATH"),
-		"RINGFENCE_SERVER=127.0.0.1:" + strconv.Itoa(port)}
+		"RINGFENCE_SERVER=127.0.0.1:" + strconv.Itoa(port),
+		"GOFLAGS=-ldflags=-w " + os.Getenv("GOFLAGS")} // halves the time of the link
 	for _, c := range commands {
 		switch line := strings.TrimSpace(c[1]); line {
 		case "go test ./...":

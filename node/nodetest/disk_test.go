@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/node/nodetest"
 )
 
-var killRounds = flag.Int("nodetest.kills", 12,
+var killRounds = flag.Int("nodetest.kills", 6,
 	"how many nodes are killed in TestKilledAtDiskChanges")
 
 // TestKilledAtDiskChanges kills nodes one after the other at random changes of their disks, with

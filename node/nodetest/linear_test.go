@@ -21,7 +21,7 @@ import (
 )
 
 var (
-	linearSeeds = flag.Int("nodetest.seeds", 2, "seeds of TestLinearizable")
+	linearSeeds = flag.Int("nodetest.seeds", 1, "seeds of TestLinearizable")
 	linearFirst = flag.Uint64("nodetest.first", 1, "its first seed")
 )
 

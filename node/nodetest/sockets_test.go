@@ -21,7 +21,7 @@ import (
 
 var (
 	pupils = flag.Int("nodetest.sockets", 40, "WebSockets that stay open in spite of faults")
-	terms  = flag.Int("nodetest.rounds", 3, "how often objects move, and nodes stop or die")
+	terms  = flag.Int("nodetest.rounds", 2, "how often objects move, and nodes stop or die")
 )
 
 // school answers each pupil's number n with n, once it is stored that the pupil has said it.

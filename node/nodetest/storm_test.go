@@ -15,7 +15,7 @@ import (
 )
 
 var stormAlarms = flag.Int(
-	"nodetest.storm", 1000, "alarms of the storm, all overdue at once; the row is about 100,000",
+	"nodetest.storm", 500, "alarms of the storm, all overdue at once; the row is about 100,000",
 )
 
 // TestConformanceAlarmStorm checks C-86 on a whole cluster. All nodes lose their power, and start

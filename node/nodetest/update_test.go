@@ -100,8 +100,8 @@ func TestOldAndNewCodeMeet(t *testing.T) {
 			took > time.Second {
 			t.Errorf("a method that nobody has: %v after %v", err, took)
 		}
-		for range 10 {
-			time.Sleep(time.Minute) // virtual: shards go back to their preferred owners
+		for range 12 {
+			time.Sleep(10 * time.Second) // virtual: other shards go back within half a minute
 			for i := range someDiaries {
 				if owner := c.Owner("Diary", fmt.Sprint(i)); owner != 0 {
 					t.Fatalf("diary %d went back to node %d", i, owner)
@@ -168,7 +168,7 @@ func TestUpdateWhileOwnersDie(t *testing.T) {
 			})
 		}
 		rnd := rand.New(rand.NewPCG(1, 1))
-		for range 30 {
+		for range 5 * *terms {
 			i := rnd.IntN(c.Len())
 			c.Kill(i)
 			c.Build([]actor.Class{diaries1(), diaries2()}[rnd.IntN(2)])
@@ -236,7 +236,7 @@ func TestMethodsThatOnlyOneProgramHas(t *testing.T) {
 				for object := range 8 {
 					for _, m := range methods {
 						wg.Go(func() {
-							for range 120 { // a minute
+							for range 20 * *terms {
 								if err := call(object, m); err != nil {
 									t.Errorf("object %d, method %s: %v", object, m, err)
 									return

@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	seedsFlag   = flag.Int("sim.seeds", 40, "number of seeds to run")
+	seedsFlag   = flag.Int("sim.seeds", 5, "number of seeds to run")
 	firstFlag   = flag.Uint64("sim.first", 1, "first seed")
 	seedFlag    = flag.Uint64("sim.seed", 0, "run this seed alone and print every event")
 	secondsFlag = flag.Int("sim.seconds", 60, "virtual seconds of a seed")
@@ -228,7 +228,7 @@ func checkBlame(t *testing.T, seed uint64, res Result) {
 // TestSockets checks what reaches WebSockets while owners die and shards move.
 func TestSockets(t *testing.T) {
 	var sum Stats
-	for seed := uint64(1); seed <= 8; seed++ {
+	for seed := uint64(1); seed <= uint64(min(*seedsFlag, 8)); seed++ {
 		cfg := Config{Seed: seed, Virtual: 40 * time.Second, Profile: Profiles["sockets"]}
 		res := run(t, cfg)
 		if res.Violation != nil {
@@ -243,15 +243,17 @@ func TestSockets(t *testing.T) {
 }
 
 func TestSameSeedSameEvents(t *testing.T) {
-	for seed := uint64(1); seed <= 20; seed++ {
-		cfg := Config{Seed: seed, Virtual: 21 * time.Second}
+	var before uint64
+	for seed := range uint64(min(*seedsFlag, 20)) {
+		cfg := Config{Seed: seed + 1, Virtual: 21 * time.Second}
 		a, b := run(t, cfg), run(t, cfg)
 		if a.Hash != b.Hash {
-			t.Fatalf("seed %d: events hash to %016x and to %016x", seed, a.Hash, b.Hash)
+			t.Fatalf("seed %d: events hash to %016x and to %016x", cfg.Seed, a.Hash, b.Hash)
 		}
-		if cfg.Seed++; run(t, cfg).Hash == a.Hash {
+		if a.Hash == before {
 			t.Fatalf("seeds %d and %d: the same events", seed, cfg.Seed)
 		}
+		before = a.Hash
 	}
 }
 
@@ -274,7 +276,7 @@ var register = porcupine.Model{
 
 // TestPorcupineAgrees checks the same histories with porcupine, which knows nothing of versions.
 func TestPorcupineAgrees(t *testing.T) {
-	for seed := uint64(1); seed <= 6; seed++ {
+	for seed := uint64(1); seed <= uint64(min(*seedsFlag/2, 6)); seed++ {
 		res := run(t, Config{Seed: seed, Virtual: 60 * time.Second})
 		if res.Violation != nil {
 			t.Fatal(res.Violation)

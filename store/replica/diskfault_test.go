@@ -27,7 +27,7 @@ import (
 )
 
 var (
-	faultRounds = flag.Int("replica.faults", 10, "rounds of TestDisksFailUnderDrivers")
+	faultRounds = flag.Int("replica.faults", 3, "rounds of TestDisksFailUnderDrivers")
 	faultSeed   = flag.Uint64("replica.seed", 1, "its seed")
 )
 

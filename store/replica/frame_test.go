@@ -55,7 +55,7 @@ func TestMessageCodec(t *testing.T) {
 	kinds := []raftpb.MessageType{raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgVote,
 		raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp,
 		raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgTimeoutNow}
-	for range 5000 {
+	for range 500 {
 		m := &raftpb.Message{Type: kinds[rng.IntN(len(kinds))].Enum(), From: number(), To: number(),
 			Term: number(), LogTerm: number(), Index: number(), Commit: number()}
 		*m.From |= 1

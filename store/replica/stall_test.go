@@ -67,6 +67,7 @@ func startStalling(t *testing.T) (w *wire, nodes []*driverNode, owner *driverNod
 // TestStalledDiskGivesItsShardsAway: while an owner's disk does not finish a write, other nodes own
 // its shards, and the node says what is wrong.
 func TestStalledDiskGivesItsShardsAway(t *testing.T) {
+	t.Parallel()
 	_, nodes, owner := startStalling(t)
 	if owner.d.DiskStall() != 0 {
 		t.Fatal("a disk that works counts as stalled")
@@ -106,6 +107,7 @@ func TestStalledDiskGivesItsShardsAway(t *testing.T) {
 
 // TestStopDoesNotWaitForAStalledDisk: the process ends even if a write does not.
 func TestStopDoesNotWaitForAStalledDisk(t *testing.T) {
+	t.Parallel()
 	_, _, owner := startStalling(t)
 	said := make(chan string, 1)
 	owner.fatal = func(msg string) { // the process ends here

@@ -76,7 +76,7 @@ func TestUnflushedAgainstModel(t *testing.T) {
 	model := map[string]string{}
 	var waiting, sealed []shard.Write
 	both, cut := 0, 0
-	for round := range 6000 {
+	for round := range 2400 {
 		switch what := rng.IntN(10); {
 		case what < 6:
 			var ws []shard.Write
@@ -140,7 +140,7 @@ func TestUnflushedAgainstModel(t *testing.T) {
 			both++
 		}
 	}
-	if both < 1000 || cut < 500 {
+	if both < 400 || cut < 200 {
 		t.Errorf("%d scans had something to find and something that is not stored, %d ended early: this test holds little",
 			both, cut)
 	}

@@ -1,6 +1,0 @@
-//go:build race
-
-package host
-
-// raceDetector says that this build is several times slower.
-const raceDetector = true
