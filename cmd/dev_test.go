@@ -73,8 +73,6 @@ func startDev(t *testing.T, dir string, args ...string) *devRun {
 	d := &devRun{t: t, out: newLines(), ended: make(chan struct{})}
 	d.cmd = program(t.Context(), append([]string{"dev", "--base-port", "0"}, args...)...)
 	d.cmd.Dir, d.cmd.Stdout, d.cmd.Stderr = dir, d.out, d.out
-	// Debug information would double the time of each link.
-	d.cmd.Env = append(d.cmd.Env, "GOFLAGS=-ldflags=-w "+os.Getenv("GOFLAGS"))
 	if err := d.cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
