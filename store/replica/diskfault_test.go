@@ -250,8 +250,10 @@ func (f *faultWorld) open(n *faultNode) error {
 		_ = d.Run(ctx)
 	}(n.d, n.done)
 	f.w.mu.Lock()
-	f.w.cut[n.id] = false
-	f.w.nodes[n.id] = n.d
+	if !n.ended { // an error in the background may have ended it already
+		f.w.cut[n.id] = false
+		f.w.nodes[n.id] = n.d
+	}
 	f.w.mu.Unlock()
 	started := make(chan error, 1)
 	go func(d *Driver, owner *follower) {
@@ -548,20 +550,21 @@ func (f *faultWorld) restart(ended map[string]int, nodes ...*faultNode) {
 					f.t.Fatalf("node %v: the error of opening hides its cause: %v", n.id, err)
 				}
 				f.die(n, n.dead, err.Error())
-				<-n.dead // another goroutine may be ending it already
-				n.disk = &diskErrors{}
-				f.check(n)
 			} else if n.disk.count() > 0 {
 				ended["not, at open"]++ // for example, if a file could not be removed
 			}
-		}
-		if f.w.get(n.id, n.id) == nil {
-			<-n.dead
-			if err := f.open(n); err != nil {
-				f.t.Fatalf("node %v does not start: %v", n.id, err)
+			if f.w.get(n.id, n.id) != nil {
+				n.disk.arm("", 0, false)
+				continue
 			}
+			// The error has ended the process, during its start or just after it.
+			<-n.dead
+			n.disk = &diskErrors{}
+			f.check(n)
 		}
-		n.disk.arm("", 0, false)
+		if err := f.open(n); err != nil {
+			f.t.Fatalf("node %v does not start: %v", n.id, err)
+		}
 	}
 }
 
