@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"runtime"
 	"strconv"
 	"sync"
@@ -97,6 +98,11 @@ func claim() error {
 // takes ForkLock itself, and taking it twice can deadlock.
 func free(port, n int) (busy int, err error) {
 	if runtime.GOOS == "linux" {
+		// Package os starts one process without that lock, when it first looks for pidfd support.
+		// FindProcess makes it do so now.
+		if p, err := os.FindProcess(os.Getpid()); err == nil {
+			_ = p.Release()
+		}
 		syscall.ForkLock.RLock()
 		defer syscall.ForkLock.RUnlock()
 	}
