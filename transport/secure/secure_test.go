@@ -371,10 +371,13 @@ func TestReload(t *testing.T) {
 	addr, _ := serve(t, server)
 	ctx, stop := context.WithCancel(t.Context())
 	var load sync.WaitGroup
-	for range 4 {
+	var dialing [4]sync.Mutex
+	for i := range dialing {
 		load.Go(func() {
 			for ctx.Err() == nil {
+				dialing[i].Lock()
 				c, err := dial(addr, client, calls)
+				dialing[i].Unlock()
 				if err != nil {
 					t.Errorf("a caller was refused: %v", err)
 					return
@@ -382,6 +385,14 @@ func TestReload(t *testing.T) {
 				c.Close()
 			}
 		})
+	}
+	// A handshake keeps the files that it began with. So it must end before the next step of the
+	// change: else its certificate may meet a peer that has dropped the old authority.
+	awaitHandshakes := func() {
+		for i := range dialing {
+			dialing[i].Lock()
+			defer dialing[i].Unlock()
+		}
 	}
 	// The expiry tells which certificates are in use.
 	step := func(what string, files *secure.Files, role string, valid time.Duration) {
@@ -419,8 +430,10 @@ func TestReload(t *testing.T) {
 	}
 	eventually(t, "the server does not know the new authority", accepts(addr, newClient))
 	eventually(t, "the client does not know the new authority", accepts(newAddr, client))
+	awaitHandshakes()
 	step("the server has the old certificate", server, tcp.RoleNode, 2*time.Hour)
 	step("the client has the old certificate", client, tcp.RoleClient, 3*time.Hour)
+	awaitHandshakes()
 	// Now nobody needs the old one.
 	one, _, _ := strings.Cut(string(both), "-----END CERTIFICATE-----\n")
 	for _, dir := range []string{ca, dirs[tcp.RoleNode], dirs[tcp.RoleClient]} {
