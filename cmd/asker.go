@@ -39,6 +39,7 @@ const (
 )
 
 // ask retries a request until the timeout, because shards may be moving and nodes may be starting.
+// Each round allows a node as much time as all rounds before it took, so a slow request succeeds.
 func (a *asker) ask(ctx context.Context, name string, question, into any) error {
 	began := time.Now()
 	var last *transport.Refused // more informative than another node's timeout
@@ -55,7 +56,8 @@ func (a *asker) ask(ctx context.Context, name string, question, into any) error 
 				return err
 			}
 		}
-		answer, err := ask(ctx, a.Client, a.servers, name, body)
+		round := transport.WithPatience(ctx, time.Since(began))
+		answer, err := ask(round, a.Client, a.servers, name, body)
 		if err == nil {
 			if err = json.Unmarshal(answer, into); err != nil {
 				err = fmt.Errorf("the answer to %q cannot be read: %w", name, err)

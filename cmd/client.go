@@ -123,9 +123,9 @@ func dialServers(ctx context.Context, servers []string,
 	return cl, nil
 }
 
-// askTime is the timeout for each server if there are several. A server that is cut off must not
-// use up the time for the others.
-const askTime = 3 * time.Second
+// askTime returns the timeout for each server if there are several. A server that is cut off must
+// not use up the time for the others. One that gives up gets a second more to say why.
+func askTime(ctx context.Context) time.Duration { return transport.Patience(ctx) + time.Second }
 
 // ask tries the servers in the given order, so the user can choose which node answers.
 func ask(ctx context.Context, cl *client.Client, servers []string, name string,
@@ -158,7 +158,7 @@ func askOne(
 ) ([]byte, error) {
 	if others {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, askTime)
+		ctx, cancel = context.WithTimeout(ctx, askTime(ctx))
 		defer cancel()
 	}
 	return cl.Request(ctx, server, name, body)

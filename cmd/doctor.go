@@ -108,7 +108,7 @@ func examine(ctx context.Context, cl *asker, s *node.Status) []examined {
 		wg.Go(func() {
 			x := &out[i]
 			x.id = n.ID
-			ctx, cancel := context.WithTimeout(ctx, askTime)
+			ctx, cancel := context.WithTimeout(ctx, askTime(ctx))
 			defer cancel()
 			b, err := cl.Request(ctx, n.Addr, "checkup", []byte("{}"))
 			if err == nil {

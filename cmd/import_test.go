@@ -49,7 +49,8 @@ func importText(t *testing.T, lines string) outcome {
 	if err := os.WriteFile(file, []byte(lines), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return runProgram(t, "import", file, "--server", sharedCluster.get(t).server())
+	return runProgram(t, "import", file, "--server", sharedCluster.get(t).server(),
+		"--timeout", "2m")
 }
 
 // TestImportSetsAlarmLast imports objects in many parts. An overdue alarm must not fire on half of

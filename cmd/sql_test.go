@@ -37,7 +37,8 @@ func TestDatabaseFromOutside(t *testing.T) {
 	c := sharedCluster.get(t)
 	run := func(args ...string) outcome {
 		t.Helper()
-		return runProgram(t, append(args, "--server", c.server())...)
+		// With the race detector on a busy machine, one large answer takes many seconds.
+		return runProgram(t, append(args, "--server", c.server(), "--timeout", "2m")...)
 	}
 	const rows = 5000
 	for after := 0; after < rows; after += 500 {
@@ -92,7 +93,7 @@ func TestDatabaseFromOutside(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := strings.Count(o.stdout, "\n"); n < 4 {
-		t.Errorf("a large database is exported in %d lines", n)
+		t.Fatalf("a large database is exported in %d lines", n)
 	}
 	for _, lines := range []int{1, 2} { // an export that was interrupted
 		half := strings.Join(strings.SplitAfter(o.stdout, "\n")[:lines], "")

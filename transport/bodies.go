@@ -195,10 +195,17 @@ func DecodeReply(b []byte, p *Reply) error {
 // AppendRequest appends the body of a Request.
 func AppendRequest(b []byte, q *Request) []byte {
 	fields := 2
-	if q.Caller != nil {
+	switch {
+	case q.PatienceMillis > 0:
+		fields = 5
+	case q.Caller != nil:
 		fields = 4
 	}
-	return appendCaller(appendBytes(appendString(appendArray(b, fields), q.Name), q.Body), q.Caller)
+	b = appendBytes(appendString(appendArray(b, fields), q.Name), q.Body)
+	if fields > 4 {
+		return appendUint(appendCaller(b, cmp.Or(q.Caller, &Principal{})), q.PatienceMillis)
+	}
+	return appendCaller(b, q.Caller)
 }
 
 // DecodeRequest reads the body of a Request. Body aliases b.
@@ -207,6 +214,7 @@ func DecodeRequest(b []byte, q *Request) error {
 	q.Name = r.string("name", MaxMethod)
 	q.Body = r.bytes("body", MaxCallBody)
 	q.Caller = r.caller()
+	q.PatienceMillis = r.uint("patience", math.MaxInt64/1_000_000)
 	return r.end()
 }
 

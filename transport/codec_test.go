@@ -116,7 +116,8 @@ func sampleBodies() map[string]struct {
 	reply := Reply{Code: 65535, Outcome: 3, Flags: 15, Encoding: EncodingMsgpack,
 		Result: bytes.Repeat([]byte{1}, 300), App: "sold-out", Message: strings.Repeat("m", 70),
 		Epoch: 4, Token: 1 << 40, Hint: 77}
-	request := Request{Name: "where", Body: []byte{1}, Caller: &Principal{"", "shop"}}
+	request := Request{Name: "where", Body: []byte{1}, Caller: &Principal{"", "shop"},
+		PatienceMillis: 6000}
 	response := Response{Error: "no", Body: bytes.Repeat([]byte{2}, 70000)}
 	errBody := ErrorBody{Message: "what?"}
 	type sample = struct {

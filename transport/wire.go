@@ -163,6 +163,8 @@ type Request struct {
 	Name   string
 	Body   []byte
 	Caller *Principal // as in a Call
+	// PatienceMillis is the sender's Patience; 0 means MinPatience. Old versions ignore it.
+	PatienceMillis uint64
 }
 
 // Response is the answer to a Request or a chunk. Error is empty on success.

@@ -126,6 +126,7 @@ func (a *Admin) atOwner(ctx context.Context, s ring.ShardID, name string, body [
 	ask := func(nodes []ring.NodeID) {
 		q := hereRequest{Name: name, Shard: s, Body: body,
 			Copy: copied && !changes && time.Since(began) >= ownerTime}
+		ctx := transport.WithPatience(ctx, time.Since(began))
 		for _, id := range nodes {
 			if _, answered := heard[id]; answered || asked[id] {
 				continue

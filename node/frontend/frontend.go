@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/ring"
@@ -16,10 +15,7 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-const (
-	requestTime = 2 * time.Second // timeout of one request
-	requestsMax = 256             // concurrent requests
-)
+const requestsMax = 256 // concurrent requests
 
 // Host runs the objects of this node.
 type Host interface {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
@@ -107,7 +108,8 @@ func (s *session) request(id uint64, body []byte) {
 	}
 	s.f.background(func() {
 		defer func() { <-s.f.requests }()
-		ctx, cancel := context.WithTimeout(s.f.ctx, requestTime)
+		ctx := transport.WithPatience(s.f.ctx, time.Duration(q.PatienceMillis)*time.Millisecond)
+		ctx, cancel := context.WithTimeout(ctx, transport.Patience(ctx))
 		if p := access.Caller(s.who, q.Caller); p != nil {
 			ctx = actor.WithCaller(ctx, actor.Principal(*p))
 		}

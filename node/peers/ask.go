@@ -11,8 +11,8 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// AskTime is the timeout of one request to another node.
-const AskTime = 2 * time.Second
+// AskTime is the timeout of one request to another node, unless its context has more patience.
+const AskTime = transport.MinPatience
 
 // AskAt sends a request to the node at addr. If want is 0, any node there is accepted.
 func (p *Peers) AskAt(ctx context.Context, addr string, want ring.NodeID, name string,
@@ -42,7 +42,7 @@ func (p *Peers) ask(ctx context.Context, addrs []string, id ring.NodeID, name st
 	get func(context.Context, string, transport.Hello, tcp.DialOptions) (*tcp.Conn, func(bool),
 		error)) ([]byte, error) {
 	asker := ctx
-	ctx, cancel := context.WithTimeout(ctx, AskTime)
+	ctx, cancel := context.WithTimeout(ctx, transport.Patience(ctx))
 	defer cancel()
 	opts := p.dialOptions()
 	opts.ConnectTimeout = AskTime / time.Duration(1+len(addrs)) // leaves time for the answer

@@ -7,8 +7,11 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Roundtrip sends a request and waits for the response.
+// Roundtrip sends a request with the transport.Patience of ctx, and waits for the response.
 func (c *Conn) Roundtrip(ctx context.Context, q transport.Request) (transport.Response, error) {
+	if d := transport.Patience(ctx); d > transport.MinPatience {
+		q.PatienceMillis = uint64(d.Milliseconds())
+	}
 	return c.exchange(ctx, transport.KindRequest,
 		func(b []byte) []byte { return transport.AppendRequest(b, &q) })
 }
