@@ -36,7 +36,7 @@ func TestSlowOwner(t *testing.T) {
 			HTTP: addr(i + 2), Join: []string{addr(1), addr(4)}, BootstrapExpect: 2, Shards: 8,
 			Timing: "slow", DrainTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 			Authorize: func(context.Context, actor.Access) error {
-				time.Sleep(slow)
+				time.Sleep(slow) // stands for the work of the owner
 				return nil
 			}}, stock.Counter())
 		if err != nil {

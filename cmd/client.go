@@ -124,7 +124,7 @@ func dialServers(ctx context.Context, servers []string,
 }
 
 // askTime returns the timeout for each server if there are several. A server that is cut off must
-// not use up the time for the others. One that gives up gets a second more to say why.
+// not use up the time for the others. The extra second lets the server's own refusal arrive.
 func askTime(ctx context.Context) time.Duration { return transport.Patience(ctx) + time.Second }
 
 // ask tries the servers in the given order, so the user can choose which node answers.
