@@ -157,7 +157,7 @@ func (w *Watcher) run() {
 				return
 			}
 			if e.Has(fsnotify.Create) && w.watchMissing(e.Name) ||
-				!e.Has(fsnotify.Chmod) && w.counts(e.Name) {
+				e.Op != fsnotify.Chmod && w.counts(e.Name) {
 				quiet = time.After(quietTime)
 			}
 		case _, ok := <-w.notify.Errors: // events were lost

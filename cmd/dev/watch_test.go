@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/fsnotify/fsnotify"
 )
 
 // TestWhatCounts: only what the program is built from starts it again.
@@ -137,5 +139,22 @@ func TestMissingPackage(t *testing.T) {
 			}
 			changed()
 		})
+	}
+}
+
+// TestWriteWithChmod: an event may have several operations. kqueue joins those of one file.
+func TestWriteWithChmod(t *testing.T) {
+	dir := t.TempDir()
+	w, err := Watch(dir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	w.notify.Events <- fsnotify.Event{Name: filepath.Join(dir, "main.go"),
+		Op: fsnotify.Write | fsnotify.Chmod}
+	select {
+	case <-w.Changed:
+	case <-time.After(10 * time.Second):
+		t.Error("the write was not noticed")
 	}
 }
