@@ -29,6 +29,7 @@ type App struct {
 // Main runs the command line with the application and ends the process. If the application has a
 // class with the name of a stock class, its own class is used.
 func (p App) Main() {
+	exitWithParent()
 	ctx, stop := untilStopped()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	a := &app{name: filepath.Base(os.Args[0]), front: p, classes: withStock(p.Classes),

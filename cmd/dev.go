@@ -75,9 +75,7 @@ called. Nothing changes in the cluster, and the copies vanish at the end.`,
 		outliveReaders()
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
-		if underGoRun() {
-			go endWithParent(ctx, cancel)
-		}
+		endWithGoRun(ctx, cancel)
 		return a.dev(ctx, &o)
 	}
 	return c

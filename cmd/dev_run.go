@@ -147,8 +147,8 @@ func goRunPackage() string {
 
 func (d *developer) start(ctx context.Context, exe string) error {
 	c := exec.Command(exe, d.args...)
-	c.SysProcAttr = boundToParent()
 	c.Env = append(os.Environ(), tlsEnv+"=") // its own node encrypts nothing
+	bindToParent(c)
 	c.Stderr = plainWriter(d.a.err)
 	var err error
 	if d.running, err = dev.Start(c, plainWriter(d.say)); err != nil {

@@ -142,7 +142,7 @@ func (p *nodeProcess) start(t *testing.T) {
 		make(chan struct{})
 	if p.binary != "" {
 		p.cmd = exec.Command(p.binary, p.args...)
-		p.cmd.SysProcAttr = boundToParent()
+		bindToParent(p.cmd)
 	}
 	p.cmd.Stdout, p.cmd.Stderr = p.out, p.err
 	if err := p.cmd.Start(); err != nil {

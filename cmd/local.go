@@ -188,8 +188,8 @@ func (l *local) start(c *child) error {
 		args = append(args, "--web-origin", strings.Join(l.web.origins, ","))
 	}
 	p := &process{cmd: exec.Command(l.exe, append(args, l.flags...)...), done: make(chan struct{})}
-	p.cmd.SysProcAttr = boundToParent()
 	p.cmd.Env = append(append(os.Environ(), tlsEnv+"="), l.env...)
+	bindToParent(p.cmd)
 	stderr, err := p.cmd.StderrPipe()
 	if err != nil {
 		return err

@@ -60,7 +60,7 @@ func program(ctx context.Context, args ...string) *exec.Cmd {
 	}
 	c := exec.CommandContext(ctx, exe, args...)
 	c.Env = append(os.Environ(), asProgram+"=1")
-	c.SysProcAttr = boundToParent()
+	bindToParent(c)
 	return c
 }
 

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// boundToParent makes a child end with this process, however this process ends. Ctrl-C reaches only
-// this process, which then stops the children in order.
-func boundToParent() *syscall.SysProcAttr {
+// childAttr gives a child its own process group. The kernel kills it when this process ends, even
+// if it is halted.
+func childAttr() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 

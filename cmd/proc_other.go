@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// boundToParent has no way here to make a child end with this process.
-func boundToParent() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
+// childAttr gives a child its own process group.
+func childAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func processCPU(int) (time.Duration, error) {
 	return 0, errors.New("the processor time of another process is not known here")

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,6 +20,7 @@ import (
 
 func (a *app) upCommand() *cobra.Command {
 	o := localOptions{web: &webFlags{}}
+	var timing string
 	c := &cobra.Command{
 		Use:   "up",
 		Short: "Start a local cluster in the foreground, and print how to call it",
@@ -39,6 +39,8 @@ removed at the end.`,
 	)
 	c.Flags().BoolVar(&o.issue, "tls", false,
 		"encrypt all connections, with certificates of its own")
+	c.Flags().StringVar(&timing, "timing", "",
+		"lan, or slow for a busy machine; fixed when the cluster forms (default lan)")
 	o.web.addOrigins(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(checkLocal(c, o.nodes, o.basePort),
@@ -48,6 +50,13 @@ removed at the end.`,
 		if _, err := a.logger(c); err != nil {
 			return err
 		}
+		switch timing {
+		case "":
+		case "lan", "slow":
+			o.flags = []string{"--timing", timing}
+		default:
+			return usagef(c, "--timing %s: want lan or slow", timing)
+		}
 		outliveReaders()
 		o.level, o.log = a.level, a.err
 		l, err := startLocal(o)
@@ -56,9 +65,7 @@ removed at the end.`,
 		}
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
-		if underGoRun() {
-			go endWithParent(ctx, cancel)
-		}
+		endWithGoRun(ctx, cancel)
 		err = a.runLocal(ctx, l)
 		return errors.Join(err, l.stop())
 	}
@@ -181,25 +188,6 @@ func builtByGoRun(exe string) bool {
 	fresh := filepath.Base(dir) == "exe" &&
 		strings.Contains(dir, string(filepath.Separator)+"go-build")
 	return fresh || cacheDir.MatchString(filepath.Base(dir))
-}
-
-// parentPause is the time between two checks for the parent process.
-const parentPause = time.Second
-
-// endWithParent ends the cluster when `go run` has ended. A SIGTERM ends only `go run`, and the
-// user would not know which process to stop.
-func endWithParent(ctx context.Context, end func()) {
-	parent := os.Getppid()
-	t := time.NewTicker(parentPause)
-	defer t.Stop()
-	for os.Getppid() == parent {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
-	}
-	end()
 }
 
 // invocation returns the command that started this program, so that the user can type it again.

@@ -26,6 +26,7 @@ type cluster struct {
 	all        []*member
 	log        io.Writer
 	bound      *syscall.SysProcAttr
+	bind       func(*exec.Cmd)
 
 	begin chan func() // functions for the thread that the children are bound to, see local.keep
 	over  chan struct{}
@@ -75,6 +76,7 @@ func newCluster(o *Options) (*cluster, error) {
 		dir:   dir,
 		log:   o.Log,
 		bound: o.Bound,
+		bind:  o.Bind,
 		begin: make(chan func()),
 		over:  make(chan struct{}),
 	}
@@ -128,6 +130,9 @@ func (d *cluster) start(n *member) error {
 	}
 	r.cmd.SysProcAttr = d.bound
 	r.cmd.Env = append(os.Environ(), "RINGFENCE_TLS=") // these nodes encrypt nothing
+	if d.bind != nil {
+		d.bind(r.cmd)
+	}
 	in, err := r.cmd.StdinPipe()
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/exec"
 	"syscall"
 	"time"
 
@@ -19,7 +20,8 @@ type Options struct {
 	Keep     bool      // keep the nodes' directory
 	Level    string    // level of the nodes' logs
 
-	Bound *syscall.SysProcAttr // makes a node's process end when this one ends
+	Bound *syscall.SysProcAttr // attributes of each node's process
+	Bind  func(*exec.Cmd)      // if not nil, makes a node's process end when this one ends
 	Dial  func(ctx context.Context, servers []string) (*client.Client, error)
 	Ask   func(ctx context.Context, cl *client.Client, servers []string, name string,
 		body []byte) ([]byte, error)

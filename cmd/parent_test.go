@@ -1,0 +1,47 @@
+package cmd
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+)
+
+// TestNodeEndsWithItsParent: a node ends when its parent is killed, without help from the kernel,
+// as on macOS. The parent is a shell, which sets no signal for its death.
+func TestNodeEndsWithItsParent(t *testing.T) {
+	t.Parallel()
+	addrs, err := localAddrs(1, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	node := program(t.Context(), "node", "--data", t.TempDir(), "--listen", addrs[0].listen,
+		"--gossip", addrs[0].gossip, "--http", "off", "--shards", "1")
+	shell := exec.Command("sh", append([]string{"-c",
+		parentEnv + `=$$ "$@" & echo "pid $!"; wait`, "sh"}, node.Args...)...)
+	out, ended := newLines(), make(chan struct{})
+	shell.Env, shell.Stdout, shell.Stderr = node.Env, out, out
+	if err := shell.Start(); err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		_ = shell.Wait() // returns when the node, too, has closed the output
+		close(ended)
+	}()
+	serves := out.wait(time.After(time.Minute), ended, "serving at ")
+	_ = shell.Process.Kill()
+	if !serves {
+		t.Errorf("the node does not serve:\n%s", out)
+	}
+	select {
+	case <-ended:
+	case <-time.After(30 * time.Second):
+		t.Error("the node outlives its parent")
+		pid, _ := strconv.Atoi(regexp.MustCompile(`pid (\d+)`).FindStringSubmatch(out.String())[1])
+		if p, err := os.FindProcess(pid); err == nil {
+			_ = p.Kill()
+		}
+	}
+}
