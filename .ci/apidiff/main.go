@@ -1,12 +1,14 @@
-// Command apidiff OLD NEW compares what two checkouts of this module export to its users, and fails
-// if a program that compiles with OLD may not compile with NEW.
+// Command apidiff [-all] OLD NEW compares what two checkouts of this module export to its users, and
+// fails if a program that compiles with OLD may not compile with NEW.
 //
-// The comparison is that of golang.org/x/exp/apidiff. Two things are added. Of the inner packages
-// only the types that users meet count. And a type that moved to another package, with an alias at
-// its old place, is compared with the type there: apidiff alone calls each use of it a change.
+// The comparison is that of golang.org/x/exp/apidiff. Two things are added. Of the packages that
+// are not public only the types that users meet count, or with -all every exported name. And a type
+// that moved to another package, with an alias at its old place, is compared with the type there:
+// apidiff alone calls each use of it a change.
 package main
 
 import (
+	"flag"
 	"fmt"
 	"go/types"
 	"maps"
@@ -21,20 +23,18 @@ import (
 
 const module = "github.com/ringfence/ringfence/"
 
-var (
-	// public are the packages that users import: all that they export counts.
-	public = []string{"actor", "actor/actortest", "actor/stock", "transport/client", "node",
-		"node/nodetest", "cmd", "bench"}
-	// inner are packages of which only the types count that public ones show.
-	inner = []string{"ring", "transport", "transport/inmem", "store"}
-)
+// public are the packages that users import: all that they export counts.
+var public = []string{"actor", "actor/actortest", "actor/sqlite", "actor/stock", "transport/client",
+	"transport/web", "node", "node/nodetest", "cmd", "bench"}
 
 func main() {
-	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: apidiff OLD NEW   (two checkouts)")
+	all := flag.Bool("all", false, "count the names of every package that a program can import")
+	flag.Parse()
+	if flag.NArg() != 2 {
+		fmt.Fprintln(os.Stderr, "usage: apidiff [-all] OLD NEW   (two checkouts)")
 		os.Exit(2)
 	}
-	changes, err := compare(os.Args[1], os.Args[2])
+	changes, err := compare(flag.Arg(0), flag.Arg(1), *all)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "apidiff:", err)
 		os.Exit(2)
@@ -50,12 +50,12 @@ func main() {
 }
 
 // compare returns the changes from one checkout to the other that break users.
-func compare(oldDir, newDir string) ([]string, error) {
-	was, err := load(oldDir, paths(public, inner)...)
+func compare(oldDir, newDir string, all bool) ([]string, error) {
+	was, err := load(oldDir)
 	if err != nil {
 		return nil, err
 	}
-	is, err := load(newDir, "./...")
+	is, err := load(newDir)
 	if err != nil {
 		return nil, err
 	}
@@ -64,10 +64,12 @@ func compare(oldDir, newDir string) ([]string, error) {
 	var out []string
 	for _, p := range slices.Sorted(maps.Keys(was)) {
 		counts := func(name string) bool {
-			return slices.Contains(public, p) || shown[module+p+"."+name]
+			return all || slices.Contains(public, p) || shown[module+p+"."+name]
 		}
 		if is[p] == nil {
-			out = append(out, p+": the package is gone")
+			if slices.ContainsFunc(was[p].Scope().Names(), counts) {
+				out = append(out, p+": the package is gone")
+			}
 			continue
 		}
 		out = append(out, broken(was[p], is[p], moved, counts)...)
@@ -81,18 +83,10 @@ func compare(oldDir, newDir string) ([]string, error) {
 	return slices.Compact(out), nil
 }
 
-func paths(lists ...[]string) []string {
-	var out []string
-	for _, p := range slices.Concat(lists...) {
-		out = append(out, "./"+p)
-	}
-	return out
-}
-
-// load returns the packages by their path in the module.
-func load(dir string, patterns ...string) (map[string]*types.Package, error) {
+// load returns the packages that a program can import, by their path in the module.
+func load(dir string) (map[string]*types.Package, error) {
 	loaded, err := packages.Load(&packages.Config{Dir: dir,
-		Mode: packages.NeedName | packages.NeedTypes}, patterns...)
+		Mode: packages.NeedName | packages.NeedTypes}, "./...")
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +95,9 @@ func load(dir string, patterns ...string) (map[string]*types.Package, error) {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("%s: %s: %v", dir, p.PkgPath, p.Errors[0])
 		}
-		out[strings.TrimPrefix(p.PkgPath, module)] = p.Types
+		if p.Name != "main" && !strings.Contains(p.PkgPath+"/", "/internal/") {
+			out[strings.TrimPrefix(p.PkgPath, module)] = p.Types
+		}
 	}
 	return out, nil
 }
@@ -121,6 +117,9 @@ func broken(was, is *types.Package, moved map[string]string,
 		if c.Compatible || name != nil && !counts(name[1]) {
 			continue
 		}
+		if strings.Contains(c.Message, ": value changed from ") && mayChange(was, name[1]) {
+			continue
+		}
 		if m := retyped.FindStringSubmatch(c.Message); m != nil &&
 			m[2] == asBefore(m[4], was.Path(), moved) {
 			continue // only the place of a type is another
@@ -128,6 +127,13 @@ func broken(was, is *types.Package, moved map[string]string,
 		out = append(out, strings.TrimPrefix(was.Path(), module)+": "+c.Message)
 	}
 	return out
+}
+
+// mayChange reports whether a constant may get another value: the version, and constants that only
+// the module's own code is meant to use.
+func mayChange(p *types.Package, name string) bool {
+	path := strings.TrimPrefix(p.Path(), module)
+	return path == "node" && name == "Version" || !slices.Contains(public, path)
 }
 
 var qualified = regexp.MustCompile(regexp.QuoteMeta(module) + `[\w/]+\.\w+`)

@@ -22,7 +22,7 @@ func checkout(t *testing.T, files map[string]string) string {
 		}
 	}
 	write("go.mod", "module "+strings.TrimSuffix(module, "/")+"\n\ngo 1.26.0\n")
-	for _, p := range append(append([]string{}, public...), inner...) {
+	for _, p := range public {
 		write(p+"/a.go", "package "+filepath.Base(p)+"\n")
 	}
 	for name, text := range files {
@@ -86,7 +86,7 @@ func (Write) Size() int { return 0 }
 			" to func(Config, " + module + "store.Write) (" + module + "store.Token, error)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := compare(was, checkout(t, c.files))
+			got, err := compare(was, checkout(t, c.files), false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -95,5 +95,32 @@ func (Write) Size() int { return 0 }
 					strings.ReplaceAll(c.want, " | ", "\n"))
 			}
 		})
+	}
+}
+
+// TestWhichPackagesCount removes a name from a public package, from an inner one and from an
+// internal one, removes a whole package, and changes two constants.
+func TestWhichPackagesCount(t *testing.T) {
+	was := checkout(t, map[string]string{
+		"actor/sqlite/a.go":   "package sqlite\nconst Max = 1\nfunc Open() {}\n",
+		"node/a.go":           "package node\nconst Version = \"1\"\n",
+		"node/admin/a.go":     "package admin\nfunc New() {}\n",
+		"node/peers/a.go":     "package peers\nfunc New() {}\n",
+		"cmd/internal/x/a.go": "package x\nfunc New() {}\n",
+	})
+	is := checkout(t, map[string]string{
+		"actor/sqlite/a.go": "package sqlite\nconst Max = 2\n",
+		"node/a.go":         "package node\nconst Version = \"2\"\n",
+		"node/admin/a.go":   "package admin\n",
+	})
+	const inPublic = "actor/sqlite: Max: value changed from 1 to 2 | actor/sqlite: Open: removed"
+	for all, want := range map[bool]string{
+		false: inPublic,
+		true:  inPublic + " | node/admin: New: removed | node/peers: the package is gone",
+	} {
+		got, err := compare(was, is, all)
+		if s := strings.Join(got, " | "); err != nil || s != want {
+			t.Errorf("all=%v: %s, %v; want %s", all, s, err, want)
+		}
 	}
 }

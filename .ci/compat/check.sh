@@ -1,7 +1,8 @@
 #!/bin/sh
-# check.sh [CHECKOUT]   checks that everything that worked with 74cef54 works with this checkout (default:
-# the one that this file is in): programs and their tests, the command line, data directories of format 2.
-# Two minutes. It uses the ports 25000 to 25399, so a second run on this machine waits for the first.
+# check.sh [CHECKOUT]   checks that everything that worked with 74cef54 and d2ba972 (0.1.0) works with
+# this checkout (default: the one that this file is in): programs and their tests, the command line,
+# data directories and exports. It uses the ports 25000 to 25399, so a second run on this machine
+# waits for the first.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 main=$(cd "${1:-$here/../..}" && pwd)
@@ -15,7 +16,7 @@ go mod edit -replace "github.com/ringfence/ringfence=$main"
 export GOFLAGS="${GOFLAGS:-} -mod=mod"
 go vet ./...
 go test ./...
-go build -o "$work/ringfence" github.com/ringfence/ringfence/cmd/ringfence
-go build -o "$work/vault" ./vault
+go build -ldflags=-w -o "$work/" github.com/ringfence/ringfence/cmd/ringfence ./vault ./archive
 ./cli.sh "$work/ringfence" 9>&-
 data/open.sh "$work/vault" 9>&-
+data/d2ba972.py "$work/archive" 9>&-
