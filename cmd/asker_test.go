@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
@@ -20,6 +21,7 @@ import (
 // with a large export on a busy machine. A later attempt must get the time, both at the owner and
 // at a node that forwards the request.
 func TestSlowOwner(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const slow = 3500 * time.Millisecond
 	port, err := freeport.Run(6)

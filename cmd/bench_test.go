@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -56,6 +57,7 @@ func TestBenchCounter(t *testing.T) {
 
 // Workloads run on a running cluster, except those that need their own.
 func TestBenchWorkloads(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	c := sharedCluster.get(t)
 	for _, args := range []string{"twin --rate 500", "storm", "alarms --objects 200",
@@ -79,6 +81,7 @@ func TestBenchWorkloads(t *testing.T) {
 
 // A workload kills a node of its own cluster. The table and the plot show it.
 func TestBenchKill(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	var results []*bench.Result
 	picture := filepath.Join(t.TempDir(), "kill.svg")

@@ -11,14 +11,16 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestDemo runs the whole story and holds each of its lines against what it promises.
 func TestDemo(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	if raceDetector {
 		t.Skip(
-			"the story has three minutes, and a build with the race detector is several times slower; the plain build tells it in the same run of .ci/run",
+			"the story has three minutes, and a build with the race detector is several times slower",
 		)
 	}
 	dir := t.TempDir()
@@ -58,6 +60,7 @@ func TestDemo(t *testing.T) {
 
 // TestDemoInterrupted: Ctrl-C ends the nodes and removes their directory.
 func TestDemoInterrupted(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	dir := t.TempDir()
 	c := program(t.Context(), "demo")

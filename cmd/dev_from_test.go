@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/shard"
@@ -110,6 +111,7 @@ func copies(t *testing.T, nodes []*nodeProcess) []map[string]string {
 // TestDevFromChangesNothing: after a session that did all that objects can do, and crashed, every
 // copy in the cluster is what it was, byte for byte. Other objects were in use meanwhile.
 func TestDevFromChangesNothing(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := startNodes(t, 3, "--timing", "slow")
 	server := nodes[0].listen + "," + nodes[1].listen
@@ -262,6 +264,7 @@ func TestDevFromErrors(t *testing.T) {
 
 // TestDevFromEncrypted: the certificates are for the cluster, and not for the session.
 func TestDevFromEncrypted(t *testing.T) {
+	slowtest.Only(t)
 	c, err := startUp("--tls")
 	if err != nil {
 		t.Fatal(err)

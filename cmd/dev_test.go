@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const visitorsSource = `package main
@@ -114,6 +116,7 @@ func (d *devRun) stop() {
 // TestDev changes a program while it runs. Objects keep their state, and while the program cannot
 // be built, the old one serves.
 func TestDev(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	dir := t.TempDir()
 	visitors(t, dir, "1")

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // smallDisk mounts a small file system for the test.
@@ -49,6 +51,7 @@ func fill(t *testing.T, dir string) (ballast string) {
 // TestFullDisk fills the disk of a running node. The node ends and says why, and does so again when
 // it is restarted. Once there is space, it still has everything that it acknowledged.
 func TestFullDisk(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	disk := smallDisk(t, "160m")
 	addrs, err := localAddrs(1, 0)

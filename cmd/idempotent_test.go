@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -23,16 +24,16 @@ import (
 // is repeated.
 const onceCounters = 16
 
-// TestConformanceIdempotent kills owners while callers increment counters, twice or as often as
-// RINGFENCE_ONCE_ROUNDS says. Each call has its own key and is repeated until it is answered: by
-// the client within a short deadline, and then by the caller. Each key counts once, and its answer
-// stays the same.
+// TestConformanceIdempotent kills owners while callers increment counters. Each call has its own
+// key and is repeated until it is answered: by the client within a short deadline, and then by the
+// caller. Each key counts once, and its answer stays the same.
 func TestConformanceIdempotent(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	o := newOnce(t, nodes)
 	o.waitForMore(t, 500)
-	for round := range roundsOf(t, "RINGFENCE_ONCE_ROUNDS", 2) {
+	for round := range 2 {
 		victim := o.owner(t, fmt.Sprintf("once-%d", rand.IntN(onceCounters)))
 		victim.kill(t)
 		o.waitForMore(t, 500)

@@ -3,10 +3,10 @@ package cmd
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -25,23 +26,12 @@ import (
 // a third.
 const killCounters = 1000
 
-// roundsOf returns the number in an environment variable, or def.
-func roundsOf(t *testing.T, variable string, def int) int {
-	s := os.Getenv(variable)
-	if s == "" {
-		return def
-	}
-	n, err := strconv.Atoi(s)
-	if err != nil || n < 1 {
-		t.Fatalf("%s=%s: want a number above 0", variable, s)
-	}
-	return n
-}
+var killRounds = flag.Int("kill.rounds", slowtest.Pick(2, 15), "how many nodes TestKill kills")
 
-// TestKill kills node processes while callers increment counters: first one at a time, twice
-// or as often as RINGFENCE_KILL_ROUNDS says, and at last all at once. The callers' answers must be
-// linearizable, and no acknowledged call may be lost.
+// TestKill kills node processes while callers increment counters: first one at a time, and at last
+// all at once. The callers' answers must be linearizable, and no acknowledged call may be lost.
 func TestKill(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
@@ -49,7 +39,7 @@ func TestKill(t *testing.T) {
 	nodes := startNodes(t, 3)
 	h := newHistory(t, nodes)
 	h.waitForMore(t, killCounters, "with all nodes there")
-	for round := range roundsOf(t, "RINGFENCE_KILL_ROUNDS", 2) {
+	for round := range *killRounds {
 		victim := nodes[choose.IntN(len(nodes))]
 		t.Logf("round %d: node %d, %d acknowledged so far", round+1, victim.number,
 			h.acknowledged())

@@ -68,7 +68,6 @@ func program(ctx context.Context, args ...string) *exec.Cmd {
 type outcome struct {
 	code             int
 	stdout, stderr   string
-	took             time.Duration
 	commandLineAsRun string
 }
 
@@ -79,7 +78,6 @@ func runProgram(t *testing.T, args ...string) outcome {
 	c := program(ctx, args...)
 	var stdout, stderr bytes.Buffer
 	c.Stdout, c.Stderr = &stdout, &stderr
-	began := time.Now()
 	err := c.Run()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
 		t.Fatalf("%q: %v", args, err)
@@ -91,7 +89,6 @@ func runProgram(t *testing.T, args ...string) outcome {
 		c.ProcessState.ExitCode(),
 		stdout.String(),
 		stderr.String(),
-		time.Since(began),
 		strings.Join(args, " "),
 	}
 }
@@ -225,7 +222,8 @@ func (c *cluster) stop() error {
 	return nil
 }
 
-// shared is one cluster for all tests that do no harm to it.
+// shared is one cluster for all tests that do no harm to it. Its timing is slow: with the default
+// one, an owner loses its lease when a busy machine stops it for 400 ms.
 type shared struct {
 	once sync.Once
 	c    *cluster
@@ -236,7 +234,7 @@ var sharedCluster shared
 
 func (s *shared) get(t *testing.T) *cluster {
 	t.Helper()
-	s.once.Do(func() { s.c, s.err = startUp() })
+	s.once.Do(func() { s.c, s.err = startUp("--timing", "slow") })
 	if s.err != nil {
 		t.Fatal(s.err)
 	}

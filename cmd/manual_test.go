@@ -59,6 +59,7 @@ func TestManualIsComplete(t *testing.T) {
 // TestManualWorks runs the commands of README.md that make a cluster by hand, in their order. It
 // changes the ports, because other programs may use the usual ones.
 func TestManualWorks(t *testing.T) {
+	t.Parallel()
 	text := manual(t)
 	var section string
 	for _, name := range []string{"On several machines", "Growing and shrinking"} {

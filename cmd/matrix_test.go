@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -44,6 +45,7 @@ func (m matrix) print(columns []string) {
 // TestWhoMayRunWhat runs every command that needs a cluster with a certificate of each role,
 // without one, with an expired one and with one of another cluster. With -v it prints the table.
 func TestWhoMayRunWhat(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	certs := newCertificates(t, "shop")
 	dirs := map[string]string{"expired": t.TempDir(),

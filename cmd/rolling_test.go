@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -103,17 +104,17 @@ func (p *nodeProcess) terminate(t *testing.T) {
 }
 
 // TestRollingRestart stops one node process after the other with SIGTERM and starts it again, under
-// load. No call may fail. Events take up to a second. If RINGFENCE_KILL_ROUNDS is above 1, all
-// nodes are restarted three times, and events take up to ten seconds.
-//
+// load. No call may fail. Events take up to a second.
+func TestRollingRestart(t *testing.T) { restartInTurn(t, 1, time.Second) }
+
+// TestRollingRestartWithLongEvents restarts all nodes three times, under events of up to 10 s.
+func TestRollingRestartWithLongEvents(t *testing.T) { restartInTurn(t, 3, 10*time.Second) }
+
 // The nodes have slow timing. With the default one, an owner loses its lease if the machine stops
 // it for 400 ms, and then a call may rightly fail.
-func TestRollingRestart(t *testing.T) {
+func restartInTurn(t *testing.T, rounds int, longest time.Duration) {
+	slowtest.Only(t)
 	t.Parallel()
-	rounds, longest := 1, time.Second
-	if roundsOf(t, "RINGFENCE_KILL_ROUNDS", 1) > 1 {
-		rounds, longest = 3, 10*time.Second
-	}
 	nodes := startNodes(t, 3, "--timing", "slow")
 	h := newHistory(t, nodes)
 	endRelays := callRelays(t, nodes, longest)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // completions asks a shell what it offers for a line, with the script that the command completion
@@ -33,6 +34,7 @@ _ringfence`,
 
 // TestShellsComplete has each shell that is installed complete a class, a key and a node.
 func TestShellsComplete(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	runProgram(t, "call", "Counter/shell-key", "Increment", "1", "--server", c.server()).want(t, 0)
 	var s node.Status

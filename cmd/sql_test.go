@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Sheet is an object with a database.
@@ -34,6 +35,7 @@ func (s *Sheet) Fill(ctx context.Context, after int) error {
 // TestDatabaseFromOutside reads a database without waking its object, as a whole and with SQL, and
 // brings it back from a backup. It is so large that it comes in parts.
 func TestDatabaseFromOutside(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	run := func(args ...string) outcome {
 		t.Helper()

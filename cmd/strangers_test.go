@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
@@ -96,6 +97,7 @@ func (c *crowd) drip(ctx context.Context, n int) {
 // send nothing, and some a byte each second. Members, probes and callers from another address do
 // not notice. -args -conns.idle 10000 -conns.slow 100 is the full size.
 func TestIdleAndSlowConnections(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has all of 127.0.0.0/8 on this machine")

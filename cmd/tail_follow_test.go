@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // onVirtual returns what a command asks with in a cluster in virtual time.
@@ -50,6 +51,7 @@ func (s *shownEvents) Write(b []byte) (int, error) {
 // back. Each is shown once, unless the tail says that events of the dead node may be missing. Then
 // only the last moments of that node are.
 func TestTailAcrossDeathAndMove(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
@@ -127,6 +129,7 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 // TestTailOutlivesItsServer: once the only node in --server has left, the tail drops it and still
 // finds new nodes.
 func TestTailOutlivesItsServer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 4, stock.Counter())
 		said := newLines()

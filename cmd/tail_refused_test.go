@@ -17,6 +17,7 @@ import (
 // TestTailThatIsRefused: a tail that the application forbids ends with its reason. It does not wait
 // for a better answer.
 func TestTailThatIsRefused(t *testing.T) {
+	t.Parallel()
 	cfg := node.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", Shards: 4,
 		Logger: slog.New(slog.DiscardHandler),
 		Authorize: func(_ context.Context, a actor.Access) error {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -43,6 +44,7 @@ func (c certificates) issue(role, name string, flags ...string) string {
 // TestNewAuthorityByRollingRestarts forms an encrypted cluster, and changes its authority and all
 // certificates under load, as the manual says. No call fails.
 func TestNewAuthorityByRollingRestarts(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	certs := newCertificates(t, "shop")
 	dirs := []string{certs.issue("node", "n1"), certs.issue("node", "n2"),
@@ -151,6 +153,7 @@ func TestNewAuthorityByRollingRestarts(t *testing.T) {
 // TestCommandsHearWhyTLSFails: a command that cannot connect says why at once, and not when its
 // time is over.
 func TestCommandsHearWhyTLSFails(t *testing.T) {
+	t.Parallel()
 	certs := newCertificates(t, "shop")
 	n1, me := certs.issue("node", "n1"), certs.issue("client", "me")
 	stranger := newCertificates(t, "shop").issue("client", "me")

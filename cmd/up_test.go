@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -91,6 +93,7 @@ func TestFlagsAnywhereAndNegativeNumbers(t *testing.T) {
 }
 
 func TestCallErrors(t *testing.T) {
+	t.Parallel()
 	c := sharedCluster.get(t)
 	call := func(args ...string) outcome {
 		return runProgram(t, append([]string{"call", "--server", c.server()}, args...)...)
@@ -270,6 +273,7 @@ func TestUpOutlivesANode(t *testing.T) {
 
 // With --data the cluster keeps its data, even if all its processes are killed at once.
 func TestUpKeepsData(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	dir, port := t.TempDir(), strconv.Itoa(freeBase(t, 3))
 	var n int64
@@ -311,6 +315,28 @@ func freeBase(t *testing.T, n int) int {
 		t.Fatal(err)
 	}
 	return base
+}
+
+// TestUpTiming: the nodes get the timing that `up` was given.
+func TestUpTiming(t *testing.T) {
+	t.Parallel()
+	runProgram(t, "up", "--timing", "never").want(t, 2, "--timing never", "lan or slow")
+	dir := t.TempDir()
+	c, err := startUp("--nodes", "1", "--data", dir, "--timing", "slow")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := c.stop(); err != nil {
+		t.Fatal(err)
+	}
+	e, err := store.Open(c.dir, store.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer e.Close()
+	if got := e.Identity().Timing; got != "slow" {
+		t.Errorf("the cluster has formed with the timing %q", got)
+	}
 }
 
 func TestUpPortInUse(t *testing.T) {

@@ -13,13 +13,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var (
-	upgradeFrom = flag.String(
-		"upgrade.from", "",
-		"the revision whose binary TestUpgrade begins with: an ancestor of the commit that is checked out, such as HEAD~1",
-	)
+	upgradeFrom = flag.String("upgrade.from", "d2ba972", // 0.1.0
+		"the revision whose binary TestUpgrade begins with: an ancestor of HEAD")
 	upgradeMay = flag.Bool(
 		"upgrade.refused", false,
 		"the versions differ in a format: take it for right that a node of the newer one refuses the older one's data by name",
@@ -32,9 +32,7 @@ var (
 // other's data, it must name the format and leave the data alone, so that the node can go on with
 // the other version. Going back, this is always allowed; going forward, only with -upgrade.refused.
 func TestUpgrade(t *testing.T) {
-	if *upgradeFrom == "" {
-		t.Skip("-upgrade.from REV names the version to begin with; .ci/run upgrade gives one")
-	}
+	slowtest.Only(t)
 	older, newer := buildRevision(t, *upgradeFrom), buildProgram(t, checkout(t))
 	nodes := startNodesOf(t, older, 3)
 	h := newHistory(t, nodes)
@@ -125,6 +123,7 @@ func namesVersions(line string) bool {
 // A data directory of another format is refused by name and left unchanged: the program that wrote
 // it opens it again.
 func TestOtherFormat(t *testing.T) {
+	t.Parallel()
 	n := startNodes(t, 1)[0]
 	n.terminate(t)
 	format := filepath.Join(n.args[2], "FORMAT")

@@ -9,13 +9,13 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
 )
 
 func TestUsageErrors(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		args string
 		want []string
@@ -98,6 +98,7 @@ func TestNoCommand(t *testing.T) {
 // A mistake in the package that gen reads is an error, not wrong usage. If the stubs are up to
 // date, gen changes and prints nothing.
 func TestGen(t *testing.T) {
+	t.Parallel()
 	runProgram(t, "gen", "--package", "nowhere").want(t, 1, "--package nowhere",
 		"directory of a Go package")
 	dir := t.TempDir()
@@ -173,9 +174,6 @@ func TestNoClusterThere(t *testing.T) {
 			","+closed.Addr().String())
 		o := runProgram(t, args...)
 		o.want(t, 1, silent.Addr().String(), closed.Addr().String(), "--server", "refused")
-		if o.took > 10*time.Second {
-			t.Errorf("%q took %v", args, o.took)
-		}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/shard"
@@ -61,6 +62,7 @@ func copyDir(t *testing.T, dir string) string {
 // A cluster is killed while it works and then verified, both running and stopped. The command finds
 // a copy with a changed value, and a running node whose record differs from the others'.
 func TestVerify(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := startNodes(t, 3)
 	var dirs, servers []string

@@ -9,6 +9,7 @@ import (
 func ipNet(s string) net.Addr { return &net.IPNet{IP: net.ParseIP(s)} }
 
 func TestAdvertised(t *testing.T) {
+	t.Parallel()
 	bound := &net.TCPAddr{IP: net.ParseIP("127.0.0.1"), Port: 7420}
 	for _, c := range []struct{ given, want string }{
 		{"", "127.0.0.1:7420"},
@@ -36,6 +37,7 @@ func TestAdvertised(t *testing.T) {
 
 // TestAllInterfaces: whoever is told 0.0.0.0 or [::] calls itself.
 func TestAllInterfaces(t *testing.T) {
+	t.Parallel()
 	for _, any := range []string{"0.0.0.0", "::"} {
 		got, err := advertised("--advertise-listen", "", &net.TCPAddr{IP: net.ParseIP(any),
 			Port: 7420})
@@ -54,6 +56,7 @@ func TestAllInterfaces(t *testing.T) {
 }
 
 func TestOnlyAddress(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		all  []net.Addr
 		want string // empty: an error that names what there is

@@ -14,6 +14,7 @@ import (
 
 // A misspelt token must not give a lock back that somebody else holds.
 func TestCheckArgument(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, stock.Classes()...).Client()
 		for _, x := range []struct{ class, method, arg, want string }{

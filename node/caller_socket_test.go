@@ -26,6 +26,7 @@ func (door) Closed(context.Context, *actor.Socket, actor.CloseReason) error { re
 
 // TestCallerOfSocket: a message of a WebSocket has the caller who opened it, also for Authorize.
 func TestCallerOfSocket(t *testing.T) {
+	t.Parallel()
 	cfg := quietConfig(t, t.TempDir())
 	cfg.Authorize = func(_ context.Context, a actor.Access) error {
 		if a.Caller.Name != "anna" {

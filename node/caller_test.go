@@ -29,6 +29,7 @@ func (w *witness) Ask(ctx context.Context, through []string) (string, error) {
 // TestCaller checks that the caller of a chain of calls is known to its last object, to the
 // records of events and to Authorize, on whichever node each object is.
 func TestCaller(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	var asked []actor.Access
 	witnesses := actor.Define("Witness",

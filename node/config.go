@@ -19,8 +19,9 @@ import (
 	"github.com/ringfence/ringfence/store/replica/group"
 )
 
-// Version of this build, as `ringfence version` and `ringfence status` print it.
-const Version = "0.1.0-dev"
+// Version of this build, as `ringfence version` and `ringfence status` print it. Between releases
+// it is the next version, followed by "-dev".
+const Version = "0.2.0-dev"
 
 // Config says how a node runs. Zero values mean the defaults named here. New checks the rest.
 type Config struct {

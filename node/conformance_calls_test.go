@@ -352,6 +352,7 @@ func testObjectCalls(t *testing.T, c *stage) {
 // TestConformanceSameNode: calls of objects to objects of the same node take no socket. All of its
 // sockets would be seen by its switch.
 func TestConformanceSameNode(t *testing.T) {
+	t.Parallel()
 	c := &stage{h: &parts{do: map[string]func(context.Context, *part) (string, error){}},
 		switches: []*Switch{{}}}
 	cfg := quietConfig(t, t.TempDir())
@@ -371,6 +372,7 @@ func TestConformanceSameNode(t *testing.T) {
 // TestConformanceBadInput sends what is not acceptable, and expects the documented error and an
 // object as it was.
 func TestConformanceBadInput(t *testing.T) {
+	t.Parallel()
 	h := &parts{do: map[string]func(context.Context, *part) (string, error){}}
 	cfg := quietConfig(t, t.TempDir())
 	cfg.Shards = 4

@@ -9,6 +9,7 @@ import (
 
 // A function may also end by a panic, or by t.Fatal. The node must have stopped then too.
 func TestWithStopsAfterPanic(t *testing.T) {
+	t.Parallel()
 	cfg := quietConfig(t, t.TempDir())
 	defer func() {
 		if recover() == nil {

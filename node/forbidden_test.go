@@ -14,6 +14,7 @@ import (
 // TestRefusedOperator checks that an operator hears a refusal of Authorize as such, and that an
 // export's cursor is no way around it.
 func TestRefusedOperator(t *testing.T) {
+	t.Parallel()
 	p := probe(t, func(c *Config) {
 		c.Authorize = func(_ context.Context, a actor.Access) error {
 			if a.Object.Key != "mine" {

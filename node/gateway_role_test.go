@@ -18,6 +18,7 @@ import (
 // closed, and Authorize is not asked about that. So callers with other certificates are refused at
 // once.
 func TestOnlyGatewaysHoldSockets(t *testing.T) {
+	t.Parallel()
 	ca := t.TempDir()
 	if err := secure.NewAuthority(ca, "shop", time.Hour); err != nil {
 		t.Fatal(err)

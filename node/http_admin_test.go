@@ -13,6 +13,7 @@ import (
 
 // TestAdminHTTP asks over HTTP what commands ask, and follows a tail that is cut off.
 func TestAdminHTTP(t *testing.T) {
+	t.Parallel()
 	p := probe(t, nil)
 	r := p.run(t)
 	receive(t, "the node to serve", r.Serving())
@@ -79,6 +80,7 @@ func TestAdminHTTP(t *testing.T) {
 }
 
 func TestAdminToken(t *testing.T) {
+	t.Parallel()
 	p := probe(t, func(c *Config) { c.AdminToken = "secret" })
 	defer p.Close()
 	for given, want := range map[string]int{"": 401, "Bearer wrong": 401, "Bearer secret": 503} {
@@ -128,6 +130,7 @@ func (p *probed) post(t *testing.T, name, body string,
 
 // TestAdminCalls calls an object for an operator, and takes it out of memory.
 func TestAdminCalls(t *testing.T) {
+	t.Parallel()
 	p := probe(t, nil)
 	r := p.run(t)
 	receive(t, "the node to serve", r.Serving())
@@ -153,6 +156,7 @@ func TestAdminCalls(t *testing.T) {
 
 // TestAdminSession types the token once, as the console does.
 func TestAdminSession(t *testing.T) {
+	t.Parallel()
 	p := probe(t, func(c *Config) { c.AdminToken = "secret" })
 	defer p.Close()
 	if code, _, _ := p.post(t, "login", `{"token":"wrong"}`); code != 401 {
@@ -189,6 +193,7 @@ func TestAdminSession(t *testing.T) {
 
 // TestAdminOrigins lets the pages of one other site ask.
 func TestAdminOrigins(t *testing.T) {
+	t.Parallel()
 	const ops = "https://ops.example"
 	p := probe(t, func(c *Config) { c.Origins = []string{ops} })
 	defer p.Close()

@@ -143,6 +143,7 @@ func (m metrics) want(t *testing.T, values map[string]float64) {
 }
 
 func TestHTTPOfOneNode(t *testing.T) {
+	t.Parallel()
 	p := probe(t, func(c *Config) { c.Shards = 8 })
 	p.want(t, "/healthz", 200, "ok")
 	p.want(t, "/readyz", 503, "no cluster yet: waiting until 1 nodes")
@@ -205,6 +206,7 @@ func TestHTTPOfOneNode(t *testing.T) {
 // What a node says of itself follows the conventions, has few labels, and does not grow with the
 // number of shards.
 func TestMetricsNames(t *testing.T) {
+	t.Parallel()
 	p := probe(t, nil)
 	r := p.run(t)
 	waitServing(t, r)
@@ -250,6 +252,7 @@ func TestMetricsNames(t *testing.T) {
 }
 
 func TestHTTPReadyNamesWhatItWaitsFor(t *testing.T) {
+	t.Parallel()
 	gossip := freeAddr(t)
 	for text, change := range map[string]func(*Config){
 		"waiting until 3 nodes list each other": func(c *Config) {
@@ -266,6 +269,7 @@ func TestHTTPReadyNamesWhatItWaitsFor(t *testing.T) {
 }
 
 func TestHTTPRefusesOtherRequests(t *testing.T) {
+	t.Parallel()
 	p := probe(t, nil)
 	defer p.Close()
 	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
@@ -295,6 +299,7 @@ func idleDriver(n *Node) *replica.Driver {
 
 // A driver that does not turn makes a node sick; a node that ends says why.
 func TestHealthOfStuckNode(t *testing.T) {
+	t.Parallel()
 	n, err := New(quietConfig(t, t.TempDir()), stock.Counter())
 	if err != nil {
 		t.Fatal(err)
@@ -375,6 +380,7 @@ func TestHTTPConnectionLimit(t *testing.T) {
 
 // A header without end is refused, and so is one that is too large.
 func TestHTTPHeaderLimit(t *testing.T) {
+	t.Parallel()
 	p := probe(t, nil)
 	defer p.Close()
 	req, err := http.NewRequest(http.MethodGet, p.url+"/healthz", nil)
@@ -393,6 +399,7 @@ func TestHTTPHeaderLimit(t *testing.T) {
 }
 
 func TestListenHTTP(t *testing.T) {
+	t.Parallel()
 	if ln, err := listenHTTP(Config{}); ln != nil || err != nil {
 		t.Errorf("without --http: %v, %v", ln, err)
 	}
@@ -418,6 +425,7 @@ func TestListenHTTP(t *testing.T) {
 
 // The port ends with its context, also while a probe waits for an answer.
 func TestHTTPEnds(t *testing.T) {
+	t.Parallel()
 	p := probe(t, nil)
 	defer p.Close()
 	p.known.driver.Store(idleDriver(p.Node))

@@ -12,6 +12,7 @@ import (
 // TestLogLines checks that each line of a node's log names its component, and shows the node's ID
 // as commands do.
 func TestLogLines(t *testing.T) {
+	t.Parallel()
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 // TestLookingWakesNobody stores 2,000 objects, inspects each and lists them all. None is
 // activated.
 func TestLookingWakesNobody(t *testing.T) {
+	t.Parallel()
 	n := launch(t, quietConfig(t, t.TempDir()))
 	waitServing(t, n)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

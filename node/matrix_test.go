@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"text/tabwriter"
 	"time"
 
@@ -64,8 +65,19 @@ func TestWhoMayDoWhat(t *testing.T) {
 	cfg.TLS = issue(shop, tcp.RoleNode, time.Hour)
 	n := launch(t, cfg)
 	waitServing(t, n)
-	expired := open(issue(shop, tcp.RoleAdmin, 5*time.Second))
-	time.Sleep(time.Until(expired.Expires()))
+	var expired *secure.Files
+	dir, past := t.TempDir(), time.Now().Add(-10*time.Minute)
+	synctest.Test(t, func(t *testing.T) { // Open refuses a certificate that has expired
+		time.Sleep(time.Until(past))
+		id := secure.Identity{Principal: tcp.Principal{Role: tcp.RoleAdmin, Name: "one"}}
+		err := secure.Issue(shop, dir, id, time.Minute)
+		if err == nil {
+			expired, err = secure.Open(dir, quiet)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	})
 
 	dial := func(s tcp.Security, f *frames) (*tcp.Conn, error) {
 		return tcp.Dial(t.Context(), n.Addr(), transport.Hello{Purpose: transport.PurposeCalls},

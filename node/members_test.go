@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
@@ -224,6 +225,7 @@ func unhurried(_ int, c *Config) { c.Timing = "slow" }
 // TestNodesJoinAndLeaveUnderLoad grows a cluster from three nodes to five, and takes two away
 // again: no call fails.
 func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
@@ -273,6 +275,7 @@ func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 
 // TestOneNodeGrowsToThree: replicas and the system shard grow with the cluster, from one copy.
 func TestOneNodeGrowsToThree(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	cfg := quietConfig(t, t.TempDir())
 	cfg.Shards = 16
@@ -304,6 +307,7 @@ func TestOneNodeGrowsToThree(t *testing.T) {
 // TestDeadNodesAreReplaced: of five nodes two die, one after the other; each is replaced, and
 // nothing is lost.
 func TestDeadNodesAreReplaced(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := trio(t, func(i int, c *Config) {
 		unhurried(i, c)

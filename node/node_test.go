@@ -140,6 +140,7 @@ func increment(t *testing.T, c *client.Client, key string) int64 {
 }
 
 func TestOneNodeFormsAlone(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	n := launch(t, quietConfig(t, dir))
 	waitServing(t, n)
@@ -341,6 +342,7 @@ func TestDirectoryOfAnotherClusterIsRefused(t *testing.T) {
 }
 
 func TestConfigRefuses(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	for _, c := range []struct {
 		change func(*Config)
@@ -381,6 +383,7 @@ func TestConfigRefuses(t *testing.T) {
 }
 
 func TestDirectoryIsRefusedByName(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "data")
 	n := launch(t, quietConfig(t, dir))
 	waitServing(t, n)
@@ -413,6 +416,7 @@ func TestDirectoryIsRefusedByName(t *testing.T) {
 }
 
 func TestStrangersAreRefused(t *testing.T) {
+	t.Parallel()
 	n := launch(t, quietConfig(t, t.TempDir()))
 	waitServing(t, n)
 	for _, c := range []struct {

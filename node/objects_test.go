@@ -19,6 +19,7 @@ import (
 // TestObjectsWithoutOwner: objects are listed and read while a node is dead, and, from the copy
 // that is left, while there is no majority. A change then waits for one.
 func TestObjectsWithoutOwner(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		ctx := context.Background()
@@ -86,6 +87,7 @@ func TestObjectsWithoutOwner(t *testing.T) {
 // TestListWhileShardsMove lists objects page by page while shards change their owners and other
 // objects come and go. What stood still is listed once.
 func TestListWhileShardsMove(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		ctx, end := context.WithCancel(t.Context())
@@ -161,6 +163,7 @@ func TestListWhileShardsMove(t *testing.T) {
 // TestSlowOwnerIsHeard asks a node that is far away from the object's owner. The answer takes
 // longer than the node waits before it also asks others.
 func TestSlowOwnerIsHeard(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		key := ""
@@ -189,6 +192,7 @@ func TestSlowOwnerIsHeard(t *testing.T) {
 // TestPageOfOneShardIsFull lists objects that all belong to the same shard, far more than its share
 // of a page.
 func TestPageOfOneShardIsFull(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, stock.Counter())
 		r := c.Node(0).Ring()

@@ -43,6 +43,7 @@ func wrongRing(t *testing.T, r *ring.Ring, members []ring.Member, ahead ring.Epo
 // TestWrongRingEndsNoReplica: a ring of the node's own cluster says that other nodes have its
 // replicas. Its groups know better.
 func TestWrongRingEndsNoReplica(t *testing.T) {
+	t.Parallel()
 	// A wrong ring names nobody who could take a shard over.
 	nodes := trio(t, func(_ int, c *Config) { c.DrainTimeout = time.Millisecond })
 	waitServing(t, nodes...)

@@ -16,6 +16,7 @@ import (
 // who ask. Nobody ends, nothing is removed, and a ring that the sequencer makes replaces it if its
 // epoch can be true.
 func TestWrongRingOfOneMember(t *testing.T) {
+	t.Parallel()
 	for name, lie := range map[string]func(*ring.Ring, ring.NodeID) *ring.Ring{
 		"the next epoch": func(r *ring.Ring, _ ring.NodeID) *ring.Ring {
 			return wrongRing(t, r, r.Members(), 1)

@@ -11,6 +11,7 @@ import (
 
 // TestUnencryptedTrafficWarns: a node warns if other machines reach it and it has no certificate.
 func TestUnencryptedTrafficWarns(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		addr   string
 		secure *secure.Files

@@ -8,6 +8,7 @@ import (
 
 // TestSeedsOfTwoClusters: a new node whose --join names members of two clusters joins neither.
 func TestSeedsOfTwoClusters(t *testing.T) {
+	t.Parallel()
 	a, b := launch(t, quietConfig(t, t.TempDir())), launch(t, quietConfig(t, t.TempDir()))
 	waitServing(t, a, b)
 	cfg := quietConfig(t, t.TempDir())

@@ -92,6 +92,7 @@ func TestRefusalEndsTheGeneration(t *testing.T) {
 // of the system's will be sent again, and may then run for the first time: what follows it in its
 // generation must not run before.
 func TestErrorOfACallWithAKeyEndsTheGeneration(t *testing.T) {
+	t.Parallel()
 	n := launch(t, quietConfig(t, t.TempDir()))
 	waitServing(t, n)
 	r := replies{make(chan transport.Reply, 1)}

@@ -16,6 +16,7 @@ import (
 
 // TestTailAcrossDeath: each call has one record, also while its shard moves or its owner dies.
 func TestTailAcrossDeath(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		ctx := context.Background()

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // toy is a model of a cluster that carries out rings late and incompletely.
@@ -363,7 +365,8 @@ func (c *toy) survives(id NodeID) bool {
 	return true
 }
 
-var nextSeeds = flag.Int("next.seeds", 30, "seeds of the random test of the planner")
+var nextSeeds = flag.Int("next.seeds", slowtest.Pick(10, 200),
+	"seeds of the random test of the planner")
 
 // TestNextAgainstAModel: after any sequence of faults, the steps end at the wanted placement, and
 // none costs a group its majority.

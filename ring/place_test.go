@@ -14,6 +14,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring/script"
 )
 
@@ -77,7 +78,7 @@ func randomIDs(rng *rand.Rand, n int) []NodeID {
 
 func TestPlaceEqualsTheRuleWrittenTwice(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
-	for range 30 {
+	for range slowtest.Pick(8, 30) {
 		n := 1 + rng.IntN(9)
 		shards := max(2*n, 1+rng.IntN(80))
 		replicas := 1 + rng.IntN(4)

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -56,6 +57,8 @@ type Options struct {
 	// unknown, so the process must not continue. By default it logs the message and exits with
 	// status 1.
 	Fatal func(msg string)
+
+	flushPatience time.Duration // for tests; 0 means flushPatience
 }
 
 // Engine is a node's one Pebble database. It has the Raft logs, which are synced, and the state of
@@ -120,7 +123,8 @@ func newEngine(dir string, opts Options) *Engine {
 	if e.log == nil {
 		e.log = slog.Default()
 	}
-	e.disk = &diskGuard{FS: e.fs, fatal: e.Fatal, log: e.log}
+	e.disk = &diskGuard{FS: e.fs, fatal: e.Fatal, log: e.log,
+		patience: cmp.Or(opts.flushPatience, flushPatience)}
 	hook := opts.Fatal
 	e.fatal = func(msg string) {
 		if hook != nil {

@@ -89,6 +89,7 @@ func TestStartWithoutRoom(t *testing.T) {
 			var log lines
 			opts := testOptions(errorfs.Wrap(disk, f))
 			opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			opts.flushPatience = retryPause
 			opened, failed := openLater(opts)
 			select {
 			case <-opened:
@@ -150,6 +151,7 @@ func TestFullWhileRunning(t *testing.T) {
 	f := &failing{what: tables}
 	fatal := make(chan string, 1)
 	opts := testOptions(errorfs.Wrap(vfs.NewMem(), f))
+	opts.flushPatience = retryPause
 	opts.Fatal = func(msg string) {
 		fatal <- msg
 		select {}

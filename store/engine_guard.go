@@ -27,9 +27,10 @@ import (
 // Before a marker file changes, the guard makes file names durable: see syncNames.
 type diskGuard struct {
 	vfs.FS
-	fatal func(error)
-	log   *slog.Logger
-	armed atomic.Bool // the database is open; before that, the caller handles errors of the WAL
+	fatal    func(error)
+	log      *slog.Logger
+	patience time.Duration // see flushPatience
+	armed    atomic.Bool   // the database is open; before that, the caller handles errors of the WAL
 
 	failed   atomic.Int64            // when a flush or compaction last failed
 	reported atomic.Int64            // when a failure was last logged
@@ -85,9 +86,9 @@ func (g *diskGuard) flushEnd(i pebble.FlushInfo) {
 
 // createTable creates the file for a table of a flush or compaction.
 func (g *diskGuard) createTable(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if f := g.flush.Load(); f != nil && category == categoryFlush && since(f.at) >= flushPatience &&
+	if f := g.flush.Load(); f != nil && category == categoryFlush && since(f.at) >= g.patience &&
 		!mutFatalReturns() {
-		g.fatal(fmt.Errorf("tables cannot be written for %v: %w", flushPatience, f.err))
+		g.fatal(fmt.Errorf("tables cannot be written for %v: %w", g.patience, f.err))
 	}
 	if last := g.failed.Load(); last != 0 && since(last) < retryPause {
 		time.Sleep(retryPause)

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -243,7 +244,7 @@ func TestLoadedLogs(t *testing.T) {
 			}
 			b := e.NewBatch()
 			loaded, cut := 0, 0
-			for round := range 300 {
+			for round := range slowtest.Pick(120, 300) {
 				for range 1 + rng.IntN(20) {
 					g := 1 + rng.IntN(5)
 					switch k := rng.IntN(30); {

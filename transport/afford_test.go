@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // row is a typical row of a table. wide takes much memory for few bytes.
@@ -110,6 +112,7 @@ func TestSkimForRefusesBombs(t *testing.T) {
 }
 
 func TestSkimForLetsThroughWhatUsersSend(t *testing.T) {
+	slowtest.Only(t)
 	var rows []row
 	var sparse []map[string]any
 	ids := make([]int64, 0, 2<<20)
@@ -158,6 +161,7 @@ func TestSkimForLetsThroughWhatUsersSend(t *testing.T) {
 
 // The estimate is right: the largest list that is accepted takes no more than the budget.
 func TestSkimForReckonsRight(t *testing.T) {
+	slowtest.Only(t)
 	const base = 128 << 10
 	for _, typ := range []reflect.Type{reflect.TypeFor[[]row](), reflect.TypeFor[[]any](),
 		reflect.TypeFor[any](), reflect.TypeFor[[]*wide](),

@@ -3,7 +3,6 @@ package actortest
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // The state of a document has another shape in each version: the text is under a key that only code
@@ -217,13 +217,11 @@ func history(t *testing.T, seed uint64) string {
 	return l.problem
 }
 
-var seeds = flag.Uint64("seeds", 200, "histories of TestOldCodeNeverReadsNewState")
-
 // TestOldCodeNeverReadsNewState tests C-99 and C-100. Builds come and go in any order, owners die,
 // and batches are lost. Each document must be upgraded once to each version, and older code must
 // never see it.
 func TestOldCodeNeverReadsNewState(t *testing.T) {
-	for seed := range *seeds {
+	for seed := range slowtest.Pick[uint64](60, 200) {
 		if problem := history(t, seed); problem != "" {
 			t.Fatalf("seed %d: %s", seed, problem)
 		}

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -37,7 +37,8 @@ func (l *sorted) Scan(start, end []byte, reverse bool, fn func(key, value []byte
 	return nil
 }
 
-var stormSize = flag.Int("storm", 10_000, "alarms that are overdue at once; C-86 has 100,000")
+// stormSize is the number of alarms that are overdue at once. Row C-86 has 100,000.
+var stormSize = slowtest.Pick(4000, 100_000)
 
 // storm makes a lease with n alarms that are overdue.
 func storm(h *Host, token shard.Token, n int) *sorted {
@@ -66,7 +67,7 @@ func storm(h *Host, token shard.Token, n int) *sorted {
 // testStormCalls blocks as many alarms as may run at once. Calls must still be answered, and in the
 // end all alarms have run once.
 func testStormCalls(t *testing.T) {
-	n := *stormSize
+	n := stormSize
 	inAlarms(t, Options{}, func(w *alarmTest) {
 		release := make(chan struct{})
 		var ran, running atomic.Int64
@@ -122,7 +123,7 @@ func testStormLatency(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := *stormSize / 5
+	n := stormSize / 5
 	l := storm(h, 1, n)
 	begun := time.Now()
 	h.Opened(l)

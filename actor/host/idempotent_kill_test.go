@@ -3,15 +3,15 @@ package host
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-var killChoices = flag.Int("kill-choices", 4,
-	"how many choices of TestIdempotentKills are tried in all combinations")
+// killChoices is how many choices of TestIdempotentKills are tried in all combinations.
+var killChoices = slowtest.Pick(3, 6)
 
 // choices goes through all sequences of choices, depth first. After the given ones it takes the
 // first option.
@@ -57,7 +57,7 @@ func TestIdempotentKills(t *testing.T) {
 			opts []actor.ClassOption
 		}{{"", nil}, {" interleaved", []actor.ClassOption{actor.Interleaved()}}} {
 			t.Run(method+class.name, func(t *testing.T) {
-				c := &choices{depth: *killChoices}
+				c := &choices{depth: killChoices}
 				worlds, answered, interrupted := 0, 0, 0
 				for {
 					inWorld(t, Options{}, func(t *testing.T, w *world) {

@@ -14,12 +14,14 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
 var (
 	modelSeed  = flag.Uint64("storage.seed", 0, "run the storage property test with this seed only")
-	modelSeeds = flag.Uint64("storage.seeds", 600, "seeds of the storage property test")
+	modelSeeds = flag.Uint64("storage.seeds", slowtest.Pick[uint64](150, 600),
+		"seeds of the storage property test")
 )
 
 // storageModel is what one object's storage must look like: a map, and its content after each

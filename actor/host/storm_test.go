@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -72,10 +73,7 @@ func (c *stormy) add(ctx context.Context, mood int) (int64, error) {
 // those that did not run are not. In the end nothing is left in memory.
 func TestStorm(t *testing.T) {
 	const objects, callers = 5, 8
-	each := 1500
-	if testing.Short() {
-		each = 300
-	}
+	each := slowtest.Pick(300, 1500)
 	var busy sync.Map
 	class := actor.Define("Stormy", func(_ context.Context, s *actor.State) (*stormy, error) {
 		return &stormy{s: s, busy: &busy}, nil

@@ -14,9 +14,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
-
-var kills = flag.Int("sql.kills", 3, "how many owners lose their power in TestOwnersDie")
 
 // TestOwnersDie counts in databases while their owners lose their power. Each call that was
 // answered has taken effect exactly once.
@@ -45,7 +44,7 @@ func TestOwnersDie(t *testing.T) {
 				}
 			})
 		}
-		for n := range *kills {
+		for n := range slowtest.Pick(2, 6) {
 			time.Sleep(time.Second)
 			owner := c.Owner("Box", fmt.Sprint("k", n%objects))
 			c.Kill(owner)

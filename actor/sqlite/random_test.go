@@ -16,11 +16,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/sqlite"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var (
 	programSeed  = flag.Uint64("sql.seed", 0, "run the random programs with this seed only")
-	programSeeds = flag.Uint64("sql.seeds", 10, "seeds of the random programs")
+	programSeeds = flag.Uint64("sql.seeds", slowtest.Pick[uint64](4, 60),
+		"seeds of the random programs")
 )
 
 // program runs the same statements on an object's database and on an ordinary one in memory, which

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // newModule writes a module that uses the module under test, and returns its directory.
@@ -365,6 +367,7 @@ func run(...ringfence.Class) {}
 // A program that does not compile without its stubs compiles with them. Stubs that are up to date
 // are not changed, and outdated ones are replaced.
 func TestRun(t *testing.T) {
+	slowtest.Only(t)
 	dir := newModule(
 		t,
 		map[string]string{

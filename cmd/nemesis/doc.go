@@ -2,7 +2,7 @@
 // namespaces, breaks the network, disks and processes under load, and checks the replies to the
 // callers. It has only tests:
 //
-//	go test ./cmd/nemesis -nemesis -timeout 60m -v
+//	go test -tags slow ./cmd/nemesis -nemesis -timeout 60m -v
 //
 // It needs root, ip (iproute2) and nft (nftables), and fails without them. Without -nemesis, only
 // the tests of its checkers run. Some scenarios need strace, xfsprogs or a control group.

@@ -1,7 +1,8 @@
+//go:build slow
+
 package main
 
 import (
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,9 +14,6 @@ import (
 
 	"github.com/ringfence/ringfence/transport/freeport"
 )
-
-var installed = flag.Bool("installed", false,
-	"run the README's first program with the module from a git URL and from a proxy, too: minutes if nothing is compiled yet")
 
 const module = "github.com/ringfence/ringfence"
 
@@ -39,11 +37,8 @@ func TestFirstProgram(t *testing.T) {
 
 // TestFirstProgramInstalled runs all lines, including `go get`: first from a git URL, and then from
 // the zip file that go has made of it, as a proxy would serve it. All other modules come from this
-// machine's cache.
+// machine's cache. It takes minutes if nothing is compiled yet.
 func TestFirstProgramInstalled(t *testing.T) {
-	if !*installed {
-		t.Skip("needs -installed")
-	}
 	// Also gets module files that a build does not need.
 	for _, args := range []string{"mod download", "list -m all"} {
 		shell(t, "../..", nil, "go "+args)
@@ -79,40 +74,9 @@ func TestFirstProgramInstalled(t *testing.T) {
 	})
 }
 
-// TestFirstCommands runs the README's first commands, but for the tests: these are running.
-func TestFirstCommands(t *testing.T) {
-	intro, _, _ := strings.Cut(read(t, "../../README.md"), "\n## ")
-	commands := anyCommand.FindAllStringSubmatch(intro, -1)
-	if len(commands) != 4 {
-		t.Fatalf("the README begins with %d commands: want 4", len(commands))
-	}
-	port, err := freeport.Run(30)
-	if err != nil {
-		t.Fatal(err)
-	}
-	bin := t.TempDir()
-	env := []string{"GOBIN=" + bin, "PATH=" + bin + ":" + os.Getenv("PATH"),
-		"RINGFENCE_SERVER=127.0.0.1:" + strconv.Itoa(port),
-		"GOFLAGS=-ldflags=-w " + os.Getenv("GOFLAGS")} // halves the time of the link
-	for _, c := range commands {
-		switch line := strings.TrimSpace(c[1]); line {
-		case "go test ./...":
-		case "ringfence up":
-			up := exec.Command(filepath.Join(bin, "ringfence"), "up")
-			up.Args[0] = "ringfence" // as a shell that finds it in PATH
-			startUp(t, up, "ringfence", bin, env, port)
-		default:
-			if out := strings.TrimSpace(shell(t, "../..", env, line)); c[2] != "" && out != c[2] {
-				t.Errorf("%s: got %q, want %q", line, out, c[2])
-			}
-		}
-	}
-}
-
 var (
-	anyCommand = regexp.MustCompile(`(?m)^    (\S[^#\n]*)# (?:.*prints (\d+)$)?`)
-	codeBlock  = regexp.MustCompile("(?s)`([a-z_]+\\.go)`[^`]*```go\n(.*?)```")
-	command    = regexp.MustCompile(`(?m)^    (go [^#\n]*)(?:# prints (.*))?$`)
+	codeBlock = regexp.MustCompile("(?s)`([a-z_]+\\.go)`[^`]*```go\n(.*?)```")
+	command   = regexp.MustCompile(`(?m)^    (go [^#\n]*)(?:# prints (.*))?$`)
 )
 
 // firstProgram writes the README's files into an empty directory and runs its commands there, in

@@ -1,21 +1,35 @@
+//go:build slow
+
 package main
 
 import (
 	"bufio"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 )
 
-// `go run` of the stock binary prints a line that works as printed, and a SIGTERM to go run, which
-// ends that alone, takes the cluster with it. What the commands do is tested in package cmd.
-func TestGoRunUp(t *testing.T) {
-	up := exec.Command("go", "run", "./cmd/ringfence", "up", "--nodes", "1", "--base-port", "0")
-	up.Dir = filepath.Join("..", "..")
+// TestFirstCommands runs the README's first command, and the call that it prints. A SIGTERM ends
+// only `go run`, and the cluster must end with it. The README's second command runs these tests.
+func TestFirstCommands(t *testing.T) {
+	intro, _, _ := strings.Cut(read(t, "../../README.md"), "\n## ")
+	commands := command.FindAllStringSubmatch(regexp.MustCompile(`#.*`).ReplaceAllString(intro, ""),
+		-1)
+	if len(commands) != 2 || strings.TrimSpace(commands[1][1]) != "go test ./..." {
+		t.Fatalf("the README begins with %q: want a command that starts nodes, and the tests",
+			commands)
+	}
+	shell(t, ".", nil, "go list -export -deps . >/dev/null") // may take longer than next waits
+	up := exec.Command("go", append(strings.Fields(commands[0][1])[1:], "--base-port", "0")...)
+	up.Dir, up.Stderr = filepath.Join("..", ".."), t.Output()
 	lines := start(t, up)
+	if line := next(t, lines, "cluster "); !strings.Contains(line, "3 nodes") {
+		t.Errorf("want three nodes: %s", line)
+	}
 	call := next(t, lines, "go run ./cmd/ringfence call ")
 	c := exec.Command("go", strings.Fields(call)[1:]...)
 	c.Dir = up.Dir

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -91,6 +92,7 @@ func (s pageStore) write(t *testing.T, pages ...int) {
 // TestExportWhileDatabaseChanges exports a database that comes in parts, and changes or deletes it
 // between them. What an import stores is the database as it was in the end, never half of each.
 func TestExportWhileDatabaseChanges(t *testing.T) {
+	slowtest.Only(t)
 	for _, change := range []string{"nothing", "changed", "deleted"} {
 		from, to := pageStore{}, pageStore{}
 		all := make([]int, (exportBytes+pagesBytes)/pagefile.PageSize)

@@ -88,6 +88,7 @@ func (b *bells) want(times int) {
 
 // TestConformanceAlarms has the rows that need a cluster; the others are in package host.
 func TestConformanceAlarms(t *testing.T) {
+	t.Parallel()
 	row := func(name string, nodes, delay int, fault func(b *bells)) {
 		t.Run(name, func(t *testing.T) {
 			virtual(t, func(t *testing.T) {

@@ -38,6 +38,7 @@ func (f *fuse) Blow(context.Context) error {
 // One object crashes at most two nodes. Then it is quarantined and listed in the status, and all
 // others are served.
 func TestObjectThatEndsProcesses(t *testing.T) {
+	t.Parallel()
 	for name, light := range map[string]func(ctx context.Context, r actor.Ref) error{
 		"alarm": func(ctx context.Context, r actor.Ref) error {
 			return r.Call(ctx, "Light", nil, nil)

@@ -71,6 +71,7 @@ func (f *friend) Tell(ctx context.Context, whom string) error {
 // Two objects call each other at the same time. Exactly one of the calls is refused, at once,
 // unless a class lets it in.
 func TestCallsThatCross(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name    string
 		a, b    string // objects
@@ -137,6 +138,7 @@ func TestCallsThatCross(t *testing.T) {
 
 // A call without a waiting caller is not part of a cycle. It runs, whatever the other calls are.
 func TestStartedCallsDoNotCross(t *testing.T) {
+	t.Parallel()
 	for _, keys := range [][2]string{{"a", "b"}, {"b", "a"}} {
 		synctest.Test(t, func(t *testing.T) {
 			cl := nodetest.Start(t, 1, actor.Define("Plain", newFriend)).Client()

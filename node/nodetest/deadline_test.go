@@ -27,6 +27,7 @@ func nodeAndCaller(t *testing.T) (*nodetest.Cluster, *inmem.Host) {
 // A call whose bytes the network holds back ends at its deadline, and does not run when they
 // arrive. The next call of its Ref has time left, and runs.
 func TestDeadlineCountsFromSending(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c, caller := nodeAndCaller(t)
 		cl, err := client.Dial(t.Context(), []string{c.Node(0).Addr()},
@@ -74,6 +75,7 @@ func (r replies) Frame(_ *tcp.Conn, h transport.Header, body []byte) {
 
 // The clock of a caller stands still while its machine sleeps. That costs one repeated call.
 func TestCallerWhoseClockStoodStill(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c, caller := nodeAndCaller(t)
 		got := make(replies, 1)

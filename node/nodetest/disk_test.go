@@ -9,15 +9,17 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-var killRounds = flag.Int("nodetest.kills", 6,
+var killRounds = flag.Int("nodetest.kills", slowtest.Pick(3, 12),
 	"how many nodes are killed in TestKilledAtDiskChanges")
 
 // TestKilledAtDiskChanges kills nodes one after the other at random changes of their disks, with
 // callers that use keys and alarms. No acknowledged call is lost, none takes effect twice, each
 // alarm fires once and not early, and the cluster serves.
 func TestKilledAtDiskChanges(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(
 			t, 3, tallies(), actor.Define("Bell", newBell, actor.IdleTimeout(500*time.Millisecond)),

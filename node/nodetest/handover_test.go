@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -53,6 +54,7 @@ func hopsApart(c *nodetest.Cluster, n int) (keys []string) {
 // An event calls an object of its own shard while the shard is handed over. It must get its answer,
 // or each would wait for the other.
 func TestHandOverLetsObjectsOfAShardCallEachOther(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, hops())
 		r := c.Node(0).Ring()
@@ -120,6 +122,8 @@ func (x *callers) call(
 // A deployment interrupts nothing: three rolling restarts, while 64 callers call objects that call
 // others, and events run for up to 10 s.
 func TestRollingRestartsInterruptNothing(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, hops())
 		short, long := &callers{stop: make(chan struct{})}, &callers{stop: make(chan struct{})}
@@ -165,6 +169,7 @@ func TestRollingRestartsInterruptNothing(t *testing.T) {
 
 // Shards go back to a restarted node. They wait for long events and cancel none.
 func TestShardsGoBackWhenLongEventsHaveEnded(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, hops())
 		c.Stop(0)

@@ -9,6 +9,7 @@ import (
 
 // TestManyJoinAtOnce checks that a busy member says so, and that a joining node asks again.
 func TestManyJoinAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := start(t, 3, 64, stock.Counter())
 		const joiners = 20

@@ -19,6 +19,7 @@ func (*book) Page(context.Context) ([]byte, error) { return make([]byte, 1<<20),
 
 // The replies together are larger than a connection's send buffer, so they wait for room.
 func TestLargeAnswersAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cl := nodetest.Start(t, 1, actor.Define("Book", newBook)).Client()
 		var wg sync.WaitGroup

@@ -18,10 +18,11 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var (
-	linearSeeds = flag.Int("nodetest.seeds", 1, "seeds of TestLinearizable")
+	linearSeeds = flag.Int("nodetest.seeds", slowtest.Pick(1, 2), "seeds of TestLinearizable")
 	linearFirst = flag.Uint64("nodetest.first", 1, "its first seed")
 )
 
@@ -280,6 +281,7 @@ func (h *history) call(ctx context.Context, a access) (string, error) {
 // cluster has all kinds of faults. Then it searches for an order of the calls that explains all
 // results.
 func TestLinearizable(t *testing.T) {
+	t.Parallel()
 	for i := range *linearSeeds {
 		seed := *linearFirst + uint64(i)
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -416,6 +418,7 @@ func oneFault(t *testing.T, c *nodetest.Cluster, rng *rand.Rand) string {
 
 // The checker must refuse bad histories.
 func TestLinearizableNoticesBadHistories(t *testing.T) {
+	t.Parallel()
 	// Each line has the call's clocks, its method, its argument and its result: ? if unknown, ! if
 	// refused.
 	at := func(call, ret int64, method string, op, v int, got string) access {

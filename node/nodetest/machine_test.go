@@ -11,11 +11,13 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/inmem"
 )
 
 // A machine that loses its power keeps what was synced and nothing else.
 func TestDisk(t *testing.T) {
+	t.Parallel()
 	h, err := inmem.New(1).Host("10.0.0.1")
 	if err != nil {
 		t.Fatal(err)
@@ -94,6 +96,7 @@ func record(f func(t testing.TB)) string {
 }
 
 func TestMisuse(t *testing.T) {
+	t.Parallel()
 	for want, f := range map[string]func(t testing.TB){
 		"nodetest: 0 nodes: want 1 to 8": func(t testing.TB) { Start(t, 0) },
 		"nodetest: 9 nodes: want 1 to 8": func(t testing.TB) { Start(t, 9) },
@@ -124,6 +127,7 @@ func TestMisuse(t *testing.T) {
 
 // A cluster leaves no goroutines behind in real time, either.
 func TestRealTime(t *testing.T) {
+	slowtest.Only(t)
 	before := runtime.NumGoroutine()
 	if inBubble() {
 		t.Fatal("this is no bubble")

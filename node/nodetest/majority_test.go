@@ -16,6 +16,7 @@ import (
 // wait for an owner as long as they can. A call that happens to be sent again at its deadline may
 // have run, as far as its caller knows. One that ends while it dials a dead node says so.
 func TestCallsWithoutAMajority(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		c.Kill(1)

@@ -14,6 +14,7 @@ import (
 // Two of three nodes lose their power and come back at new addresses. No ring can have the
 // addresses before there is a majority, so the remaining node must find the others by gossip.
 func TestMostNodesMoved(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, 3, stock.Classes()...)
 		time.Sleep(3 * time.Second)

@@ -16,6 +16,7 @@ import (
 // before it stops: some shards could go to no other node, and would have no owner until an
 // election.
 func TestRestartsInARowLeaveNoShardWithoutAnOwner(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		var longest atomic.Int64
@@ -67,6 +68,7 @@ func TestRestartsInARowLeaveNoShardWithoutAnOwner(t *testing.T) {
 // A node that comes back after seconds connects to the others. They must then connect to it at
 // once, and not wait for their own next try.
 func TestWhoComesBackIsDialedAtOnce(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		if _, err := actor.Call[int64](t.Context(), c.Client().Object("Tally", "t"), "Add",

@@ -102,6 +102,7 @@ func (l *socketLog) start(t *testing.T, nodes int) (*nodetest.Cluster, *gateway.
 
 // A message that waits for the next owner runs after Resumed.
 func TestSocketResumesBeforeMessage(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		var l socketLog
 		c, s := l.start(t, 1)
@@ -120,6 +121,7 @@ func TestSocketResumesBeforeMessage(t *testing.T) {
 // A message that was meant for the dead owner, and that the client takes to the next one, runs
 // after Resumed too.
 func TestSocketResumesBeforeRedirectedMessage(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		var l socketLog
 		c := nodetest.Start(t, 1, l.class())
@@ -168,6 +170,7 @@ func TestSocketResumesBeforeRedirectedMessage(t *testing.T) {
 
 // A Closed that was cut off after part of its effects never runs again, so the gateway gives up.
 func TestSocketClosedIsInterrupted(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		var l socketLog
 		stored, done := make(chan error, 1), make(chan struct{})
@@ -194,6 +197,7 @@ func TestSocketClosedIsInterrupted(t *testing.T) {
 }
 
 func TestSocketClosedOutlastsConstructor(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		var l socketLog
 		c, s := l.start(t, 3)
@@ -206,6 +210,7 @@ func TestSocketClosedOutlastsConstructor(t *testing.T) {
 
 // A message does not wait for a socket that the object has given up.
 func TestSocketIsGone(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		var l socketLog
 		c, s := l.start(t, 1)
@@ -223,6 +228,7 @@ func TestSocketIsGone(t *testing.T) {
 
 // Closed does not run for a refused socket, even if the browser left during Accept.
 func TestSocketRefusedAfterCancel(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
@@ -21,7 +22,8 @@ import (
 
 var (
 	pupils = flag.Int("nodetest.sockets", 40, "WebSockets that stay open in spite of faults")
-	terms  = flag.Int("nodetest.rounds", 2, "how often objects move, and nodes stop or die")
+	terms  = flag.Int("nodetest.rounds", slowtest.Pick(2, 6),
+		"how often objects move, and nodes stop or die")
 )
 
 // school answers each pupil's number n with n, once it is stored that the pupil has said it.
@@ -215,6 +217,7 @@ func inSchool(t *testing.T, c *nodetest.Cluster, fault func()) (loud, quiet, sai
 
 // TestSocketsOutliveUpdates: planned changes close no socket, and lose and repeat no message.
 func TestSocketsOutliveUpdates(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, schools())
 		before := resumed.Load()
@@ -238,6 +241,7 @@ func TestSocketsOutliveUpdates(t *testing.T) {
 
 // TestSocketsOutliveDeaths: when nodes die, only sockets with a message under way are closed.
 func TestSocketsOutliveDeaths(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, schools())
 		loud, quiet, said := inSchool(t, c, func() {
@@ -272,6 +276,7 @@ func otherGateway(t *testing.T, c *nodetest.Cluster) (*gateway.Gateway, *client.
 // TestFloodOfConnects: those who talk to an object hardly notice when many others connect to it. In
 // virtual time all others would be first.
 func TestFloodOfConnects(t *testing.T) {
+	t.Parallel()
 	c := nodetest.Start(t, 1, schools())
 	p := enrol(t, gateway.New(c.Client()), "s", "p")
 	crowd, _ := otherGateway(t, c)
@@ -298,6 +303,7 @@ func TestFloodOfConnects(t *testing.T) {
 // TestDeathOfAGateway: within 4 s the objects know that its sockets are closed, also if their
 // shards move meanwhile.
 func TestDeathOfAGateway(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, schools())
 		g, doomed := otherGateway(t, c)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // whileOwnersDie runs workers, and cuts the power of an object's owner several times. The workers
@@ -57,6 +58,7 @@ func once(what string, n int) actor.CallOption { return actor.Idempotent(fmt.Spr
 // Two holders never have the lock at the same time, and each grant has a higher token than the one
 // before.
 func TestLockWhileOwnersDie(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Classes()...)
 		lock := stock.NewLockRef(c.Client(), "l")
@@ -101,6 +103,8 @@ func TestLockWhileOwnersDie(t *testing.T) {
 
 // Every pushed message is delivered, and no acknowledged one comes again.
 func TestQueueWhileOwnersDie(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Classes()...)
 		queue := stock.NewQueueRef(c.Client(), "q")
@@ -162,6 +166,8 @@ func TestQueueWhileOwnersDie(t *testing.T) {
 
 // A map has all entries of a Put, or none.
 func TestMapWhileOwnersDie(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Classes()...)
 		m := stock.NewMapRef(c.Client(), "m")

@@ -68,6 +68,7 @@ func stopWhileOneSleeps(t *testing.T, c *nodetest.Cluster) (took time.Duration, 
 // TestStopHasALimit: a node that stops waits for long events until its time is over. Then their
 // callers hear that they may have run, and alarms run again on the next owner.
 func TestStopHasALimit(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		var rang atomic.Int32
 		c := nodetest.Start(t, 3, sleepers(&rang))
@@ -95,6 +96,7 @@ func TestStopHasALimit(t *testing.T) {
 
 // TestStopWithoutASuccessor: waiting would help nobody if no node can take the shards.
 func TestStopWithoutASuccessor(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, sleepers(new(atomic.Int32)))
 		took, err := stopWhileOneSleeps(t, c)
@@ -110,6 +112,7 @@ func TestStopWithoutASuccessor(t *testing.T) {
 // TestStopCutsNothingOff: events of up to ten seconds follow one another in every shard, so that
 // none is ever idle. A node that stops hands its shards over all the same, and no call fails.
 func TestStopCutsNothingOff(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		class := actor.Define("Napper", func(context.Context, *actor.State) (napper, error) {
 			return napper{}, nil

@@ -87,9 +87,7 @@ func (p *page) Fill(ctx context.Context, size int) error {
 // TestConformanceStorageUnderKill checks C-52, C-63, C-65 and C-69 while the owner loses its power
 // again and again.
 func TestConformanceStorageUnderKill(t *testing.T) {
-	if testing.Short() {
-		t.Skip("kills and restarts nodes for seconds; go test without -short, and so .ci/run, does")
-	}
+	t.Parallel()
 	c := nodetest.Start(t, 3, actor.Define("Page", newPage, actor.StorageLimit(pageLimit)))
 	ref := c.Client().Object("Page", "p")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

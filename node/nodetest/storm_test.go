@@ -2,7 +2,6 @@ package nodetest_test
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"slices"
 	"sync"
@@ -12,21 +11,22 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-var stormAlarms = flag.Int(
-	"nodetest.storm", 500, "alarms of the storm, all overdue at once; the row is about 100,000",
-)
+// stormAlarms is the number of alarms that are overdue at once. Row C-86 has 100,000.
+var stormAlarms = slowtest.Pick(200, 1000)
 
 // TestConformanceAlarmStorm checks C-86 on a whole cluster. All nodes lose their power, and start
 // again an hour after all alarms were due. Every alarm runs once, and calls of other objects are
 // answered meanwhile.
 func TestConformanceAlarmStorm(t *testing.T) {
+	t.Parallel()
 	t.Run("C-86 storm after an outage", func(t *testing.T) { virtual(t, testStorm) })
 }
 
 func testStorm(t *testing.T) {
-	n := *stormAlarms
+	n := stormAlarms
 	c := nodetest.Start(t, 3, tallies(),
 		actor.Define("Bell", newBell, actor.IdleTimeout(time.Second)))
 	b := &bells{t: t, n: n, c: c}

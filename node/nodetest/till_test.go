@@ -58,6 +58,7 @@ func (t *Till) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 // TestTill shows how a user tests a class with failures. The till keeps its money and its limit
 // while its owners die, and the alarm ends the minute on whichever node owns it then.
 func TestTill(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, actor.Define("Till", NewTill))
 		till := c.Client().Object("Till", "front")

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // diary1 and diary2 are two versions of one class. The second has an additional method, and records
@@ -81,6 +82,7 @@ func writeAll(t *testing.T, c *nodetest.Cluster) {
 // TestOldAndNewCodeMeet checks C-100. One node of three has the new program. Its methods can be
 // called on every object, and state that it has stored never goes back to the old program.
 func TestOldAndNewCodeMeet(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, diaries1())
 		writeAll(t, c)
@@ -144,6 +146,8 @@ func differ(t *testing.T, c *nodetest.Cluster, want bool) {
 // or the new program. Each object is upgraded once, the old program never sees its state after
 // that, and no page is lost.
 func TestUpdateWhileOwnersDie(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, diaries1())
 		writeAll(t, c)
@@ -215,6 +219,7 @@ func ledgers2() actor.Class {
 // program lacks, and callers of a method that the old one lacks, are all served, also if they call
 // the same object.
 func TestMethodsThatOnlyOneProgramHas(t *testing.T) {
+	t.Parallel()
 	for name, methods := range map[string][]string{
 		"removed": {"Old"}, "added": {"New"}, "both": {"Old", "New"},
 	} {

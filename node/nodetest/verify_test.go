@@ -35,6 +35,7 @@ func groupOf(v *node.Verification, name string) node.VerifiedGroup {
 // Owners are killed, cut off, stopped and moved; a node is added and another removed. The replicas'
 // records show every change of owner, and agree.
 func TestVerify(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		name := fmt.Sprintf("shard-%d", c.Node(0).Ring().ShardOf("Tally", "a"))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -97,6 +98,7 @@ func (a *adders) check(t *testing.T, least int64) {
 
 // In a cluster of three, the owners lose their power in turn while callers are active.
 func TestOwnersLosePower(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		a := newAdders(t, c, 4)
@@ -122,6 +124,7 @@ func TestOwnersLosePower(t *testing.T) {
 
 // All nodes lose their power at once. Every acknowledged write was synced by a majority.
 func TestAllLosePower(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		for key, n := range map[string]int64{"a": 30, "b": 20, "c": 10} {
@@ -141,6 +144,8 @@ func TestAllLosePower(t *testing.T) {
 
 // A member that is dead for five minutes is replaced.
 func TestReplaceAfter(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
 	for name, sequencer := range map[string]bool{"the sequencer's node": true, "another": false} {
 		t.Run(name, func(t *testing.T) {
 			virtual(t, func(t *testing.T) { testReplaceAfter(t, sequencer) })
@@ -187,6 +192,7 @@ func testReplaceAfter(t *testing.T, sequencer bool) {
 // An owner is cut off. An event on it that uses storage learns that its object has moved. One that
 // does not use storage cannot reply.
 func TestCutOwner(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		hold, started := make(chan struct{}), make(chan struct{})
 		c := nodetest.Start(t, 3,
@@ -219,6 +225,7 @@ func TestCutOwner(t *testing.T) {
 
 // The owner receives messages but cannot send any. Another node takes over, and nothing is lost.
 func TestCutOneWay(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		a := newAdders(t, c, 4)
@@ -242,6 +249,7 @@ func TestCutOneWay(t *testing.T) {
 
 // The network is slow and loses packets, and connections break.
 func TestBadNetwork(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		a := newAdders(t, c, 4)
@@ -267,6 +275,7 @@ func TestBadNetwork(t *testing.T) {
 // In a planned move, the object gets a new activation, the caller sees no error, and the ring takes
 // the shard back.
 func TestMove(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		a := newAdders(t, c, 4)
@@ -303,6 +312,7 @@ func TestMove(t *testing.T) {
 // Rolling restarts and a new fourth node, while callers without idempotency keys are active: no
 // call fails.
 func TestStopAndAdd(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		a := newAdders(t, c, 4)
@@ -326,6 +336,7 @@ func TestStopAndAdd(t *testing.T) {
 // where no node answers. The others find it in a few seconds, and the cluster can then lose another
 // node at once.
 func TestRelocate(t *testing.T) {
+	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
 		a := newAdders(t, c, 8)

@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var (
-	seedsFlag   = flag.Int("sim.seeds", 5, "number of seeds to run")
+	seedsFlag   = flag.Int("sim.seeds", slowtest.Pick(2, 20), "number of seeds to run")
 	firstFlag   = flag.Uint64("sim.first", 1, "first seed")
 	seedFlag    = flag.Uint64("sim.seed", 0, "run this seed alone and print every event")
 	secondsFlag = flag.Int("sim.seconds", 60, "virtual seconds of a seed")
@@ -118,6 +120,7 @@ func again(c Config) string {
 // TestCorpus first runs the seeds that once failed. Each line of testdata/corpus.txt has a Config
 // and what it found.
 func TestCorpus(t *testing.T) {
+	slowtest.Only(t)
 	b, err := os.ReadFile("testdata/corpus.txt")
 	if err != nil {
 		t.Fatal(err)
@@ -190,7 +193,7 @@ func TestSeeds(t *testing.T) {
 		"%.1f s, %.0f virtual seconds a second\n%s", wall.Seconds(),
 		sum.Virtual.Seconds()/wall.Seconds(), sum.String(),
 	)
-	// Rare events happen in one seed of twenty; .ci/run has 300.
+	// Rare events happen in one seed of twenty; the step seeds of .ci/run has 300.
 	if zero := sum.Zero(); zero != nil && *profileFlag == "" && *onlyFlag == "" &&
 		sum.Seeds >= 200 {
 		t.Errorf("never happened, hence not tested: %s", strings.Join(zero, "; "))
@@ -201,7 +204,7 @@ func TestSeeds(t *testing.T) {
 // messages, and that the others know which one it is.
 func TestOneNodeHasABug(t *testing.T) {
 	// In seeds 180 and 224, a restarted leader gets a late acknowledgement from a healthy follower.
-	for _, seed := range []uint64{1, 2, 3, 180, 224} {
+	for _, seed := range slowtest.Pick([]uint64{180}, []uint64{1, 2, 3, 180, 224}) {
 		cfg := Config{Seed: seed, Virtual: time.Minute, Profile: Profiles["wrong-one"]}
 		res := run(t, cfg)
 		if res.Violation != nil {

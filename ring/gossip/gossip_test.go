@@ -129,6 +129,7 @@ func TestComesBackElsewhere(t *testing.T) {
 }
 
 func TestLostPeerIsTriedForEver(t *testing.T) {
+	t.Parallel()
 	a := start(t, 1, nil)
 	b := start(t, 2, nil, a.Addr())
 	see(t, a, "b", has(1, 2))
@@ -167,6 +168,7 @@ func TestGarbageOnTheGossipPort(t *testing.T) {
 }
 
 func TestPortInUseAndSeedsThatNeverAnswer(t *testing.T) {
+	t.Parallel()
 	a := start(t, 1, nil)
 	_, err := Start(Config{Node: 2, Bind: a.Addr(), Meta: Meta{Listen: "x:1"},
 		Logger: slog.New(slog.DiscardHandler)})

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -173,6 +174,7 @@ func TestNewsIsNotOverwritten(t *testing.T) {
 
 // TestMoveShowsAtOnce: memberlist keeps the address of a killed process for seconds.
 func TestMoveShowsAtOnce(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	var log lockedBuffer
 	slow := func(c *Config) { c.Fast, c.Logger = false, slog.New(slog.NewTextHandler(&log, nil)) }
@@ -199,6 +201,7 @@ func TestMoveShowsAtOnce(t *testing.T) {
 // TestAloneMemberNamesTheCure: if all nodes have new addresses, none finds another by itself. Each
 // says what helps, and does not fill its log.
 func TestAloneMemberNamesTheCure(t *testing.T) {
+	t.Parallel()
 	var log lockedBuffer
 	a := start(t, 1, func(c *Config) {
 		c.Meta.Cluster = ring.ClusterID{1}

@@ -20,6 +20,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
@@ -27,8 +28,9 @@ import (
 )
 
 var (
-	faultRounds = flag.Int("replica.faults", 3, "rounds of TestDisksFailUnderDrivers")
-	faultSeed   = flag.Uint64("replica.seed", 1, "its seed")
+	faultRounds = flag.Int("replica.faults", slowtest.Pick(3, 10),
+		"rounds of TestDisksFailUnderDrivers")
+	faultSeed = flag.Uint64("replica.seed", 1, "its seed")
 )
 
 var errInjected = errors.New("an injected error")

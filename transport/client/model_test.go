@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -370,10 +371,7 @@ func (m *simCluster) check() (ok, resent, repeated int) {
 }
 
 func TestRouterModel(t *testing.T) {
-	seeds := uint64(1500)
-	if testing.Short() {
-		seeds = 200
-	}
+	seeds := slowtest.Pick[uint64](300, 1500)
 	ok, resent, repeated := 0, 0, 0
 	for seed := range seeds {
 		m := newSimCluster(t, seed)

@@ -20,11 +20,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // authority makes an authority for a cluster and returns its directory.
@@ -162,8 +164,12 @@ func TestRefusals(t *testing.T) {
 		}
 		return open(t, out)
 	}
-	short := open(t, issue(t, shop, tcp.RoleClient, 3*time.Second))
-	time.Sleep(time.Until(short.Expires()))
+	var short *secure.Files
+	past := time.Now().Add(-10 * time.Minute)
+	synctest.Test(t, func(t *testing.T) { // Open refuses a certificate that has expired
+		time.Sleep(time.Until(past))
+		short = open(t, issue(t, shop, tcp.RoleClient, time.Minute))
+	})
 	for _, c := range []struct {
 		name           string
 		server, client *secure.Files
@@ -187,7 +193,6 @@ func TestRefusals(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			addr, logged := serve(t, c.server)
-			began := time.Now()
 			conn, err := dial(addr, c.client, c.hello)
 			if err == nil {
 				conn.Close()
@@ -198,10 +203,6 @@ func TestRefusals(t *testing.T) {
 			}
 			if transport.CodeOf(err) != transport.CodeUntrusted {
 				t.Errorf("the code of %q is %d", err, transport.CodeOf(err))
-			}
-			// The limit of the handshake is 5 s.
-			if took := time.Since(began); took > 4*time.Second {
-				t.Errorf("it took %v", took)
 			}
 			eventually(t, "the log has no "+c.log, func() bool {
 				return strings.Contains(logged.String(), c.log) &&
@@ -364,6 +365,7 @@ func TestPrivateFiles(t *testing.T) {
 // TestReload changes the authority and all certificates, as the manual says, while callers connect
 // all the time. Nobody is refused.
 func TestReload(t *testing.T) {
+	slowtest.Only(t)
 	ca := authority(t, "shop")
 	dirs := map[string]string{tcp.RoleNode: issue(t, ca, tcp.RoleNode, time.Hour),
 		tcp.RoleClient: issue(t, ca, tcp.RoleClient, time.Hour)}

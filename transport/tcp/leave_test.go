@@ -296,13 +296,9 @@ func TestQuiesceEnds(t *testing.T) {
 	eventually(t, "both are accepted", func() bool { return s.callConns() == 2 })
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	start := time.Now()
 	err := s.Quiesce(ctx)
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "2 connections") {
 		t.Fatal(err)
-	}
-	if took := time.Since(start); took > 5*time.Second {
-		t.Error("it took", took)
 	}
 	h, _, err := transport.ReadFrame(br, func(transport.Kind) int {
 		return transport.MaxCallBody

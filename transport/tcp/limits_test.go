@@ -168,12 +168,12 @@ func TestIdleTimeout(t *testing.T) {
 	})
 }
 
-// TestIdleTimeoutIsForCalls: a server ends idle connections of clients, but never those between
-// nodes.
+// TestIdleTimeoutIsForCalls: connections of clients get the server's idle timeout, but never those
+// between nodes. TestIdleTimeout shows what it does.
 func TestIdleTimeoutIsForCalls(t *testing.T) {
 	t.Parallel()
 	conns := make(chan *Conn, 1)
-	addr, _, _ := serveWith(t, ServerConfig{IdleTimeout: 50 * time.Millisecond,
+	addr, _, _ := serveWith(t, ServerConfig{IdleTimeout: time.Hour,
 		Handler: func(c *Conn) Handler {
 			conns <- c
 			return &echo{}
@@ -184,9 +184,10 @@ func TestIdleTimeoutIsForCalls(t *testing.T) {
 			t.Errorf("purpose %d: %v", p, c.times.idle)
 		}
 	}
-	c := dial(t, addr, transport.PurposeCalls, &echo{})
-	<-(<-conns).Done()
-	<-c.Done()
+	dial(t, addr, transport.PurposeCalls, &echo{})
+	if c := <-conns; c.times.idle != time.Hour {
+		t.Errorf("calls: %v", c.times.idle)
+	}
 }
 
 func TestConnectionLimits(t *testing.T) {

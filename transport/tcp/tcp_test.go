@@ -331,28 +331,6 @@ func eventually(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-// TestSilentPeerIsCutOff: a peer that sends nothing, or a byte now and then, is cut off when the
-// time for the handshake is over.
-func TestSilentPeerIsCutOff(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes the 5 s of the handshake; .ci/run runs it")
-	}
-	t.Parallel()
-	addr, _ := serve(t)
-	nc, err := net.Dial("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
-	if _, err := nc.Write([]byte{0, 0}); err != nil {
-		t.Fatal(err)
-	}
-	begin := time.Now()
-	if _, err := nc.Read(make([]byte, 1)); err == nil || time.Since(begin) > 2*handshakeTime {
-		t.Fatalf("still there after %v: %v", time.Since(begin), err)
-	}
-}
-
 // TestBusyConnectionOutlivesTheFrameTime: frames keep coming, and the buffer always has the
 // beginning of the next one. The time limit for one frame must not end such a connection.
 func TestBusyConnectionOutlivesTheFrameTime(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -43,6 +44,7 @@ func TestScript(t *testing.T) {
 }
 
 func TestScriptConnect(t *testing.T) {
+	slowtest.Only(t)
 	node, err := exec.LookPath("node")
 	if err != nil {
 		t.Skip("Node.js is not installed")

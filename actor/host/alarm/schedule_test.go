@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/script"
 	"github.com/ringfence/ringfence/store/shard"
@@ -315,10 +316,7 @@ func (m *alarmModel) step() {
 // deliver one early or twice at once, or deliver too many. In the end all alarms have been
 // delivered.
 func TestAlarmsAgainstModel(t *testing.T) {
-	seeds := 400
-	if testing.Short() {
-		seeds = 50
-	}
+	seeds := slowtest.Pick(100, 400)
 	for seed := range seeds {
 		m := &alarmModel{t: t, rng: rand.New(rand.NewPCG(uint64(seed), 7)), now: 100_000, shard: 3,
 			index: map[actor.ID]int64{}, flying: map[actor.ID]int64{},

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -68,10 +69,7 @@ type waiting struct {
 }
 
 func TestTenureAgainstOracle(t *testing.T) {
-	runs := 600
-	if testing.Short() {
-		runs = 60
-	}
+	runs := slowtest.Pick(200, 600)
 	for seed := range runs {
 		if wrong := history(uint64(seed)); wrong != "" {
 			t.Fatalf("seed %d: %s", seed, wrong)

@@ -1,3 +1,5 @@
+//go:build slow
+
 package console_test
 
 import (
@@ -16,15 +18,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var objects = flag.Int("console.objects", 0, "how many objects TestConsoleUnderLoad makes")
+var objects = flag.Int("console.objects", 1000, "how many objects TestConsoleUnderLoad makes")
 
 // TestConsoleUnderLoad logs how soon the console opens, and how much of a processor its page takes,
 // while a thousand calls a second run on many objects.
 func TestConsoleUnderLoad(t *testing.T) {
-	if *objects == 0 {
-		t.Skip("it measures: run it with -console.objects 100000 while nothing else runs; .ci/run " +
-			"runs it with a few objects")
-	}
 	b := startBrowser(t)
 	m := start(t, 1, "")[0]
 	increment := func(ctx context.Context, i int) error {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -149,7 +150,7 @@ func (w *formWorld) step() {
 }
 
 func TestNoNodeIsInTwoClusters(t *testing.T) {
-	for seed := range uint64(3000) {
+	for seed := range slowtest.Pick[uint64](500, 3000) {
 		size := 3 + int(seed%4) // more nodes than are expected, too
 		w := newFormWorld(t, seed, size, 3)
 		w.lossy = true

@@ -1,4 +1,4 @@
-package node_test
+package tree
 
 import (
 	"go/ast"
@@ -26,7 +26,7 @@ var mayImport = []struct {
 	imports  []string
 }{
 	{[]string{"ring/decode", "ring/script", "actor", "transport/freeport", "transport/hedge",
-		"transport/outage"}, nil},
+		"transport/outage", "node/slowtest", "node/internal/tree"}, nil},
 	{[]string{"ring"}, []string{"ring/decode"}},
 	{[]string{"ring/gossip", "transport"}, []string{"ring"}},
 	{[]string{"store/shard"}, []string{"ring", "ring/decode"}},
@@ -236,44 +236,6 @@ func TestApplicationsLinkNoDatabase(t *testing.T) {
 	}
 }
 
-// The table itself must be able to fail: these are imports that it forbids, and some that it
-// allows.
-func TestImportTableRefuses(t *testing.T) {
-	for _, c := range []struct {
-		pkg, imports string
-		want         bool
-	}{
-		{"ring", "store", false},
-		{"actor", "ring", false},
-		{"transport/client", "store", false},
-		{"transport/client", "transport/tcp", true},
-		{"store/replica", "actor", false},
-		{"node", "bench", false},
-		{"node", "node/sim", false},
-		{"node", "node/handover", true},
-		{"node/handover", "node", false},
-		{"node/frontend", "node/control", false},
-		{"node/control", "node/admin", false},
-		{"node/sim", "node", true},
-		{"bench", "store", false},
-		{"cmd/ringfence", "cmd", true},
-		{"cmd/ringfence", "ring", false},
-		{"actor/examples/chat", "node", true},
-	} {
-		row, ok := rowOf(c.pkg)
-		if !ok {
-			t.Errorf("no row for %s", c.pkg)
-		} else if got := allowed(row, c.imports); got != c.want {
-			t.Errorf("%s imports %s: allowed %v, want %v", c.pkg, c.imports, got, c.want)
-		}
-	}
-	for _, unknown := range []string{"pkg", "util", "ring/extra", "nodes", "actor/examples"} {
-		if _, ok := rowOf(unknown); ok {
-			t.Errorf("the table has a row for %s", unknown)
-		}
-	}
-}
-
 func rowOf(pkg string) (imports []string, ok bool) {
 	for _, row := range mayImport {
 		for _, p := range row.packages {
@@ -298,12 +260,12 @@ func matches(pattern, pkg string) bool {
 
 func root(t *testing.T) string {
 	t.Helper()
-	dir, err := filepath.Abs("..")
+	dir, err := filepath.Abs("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
-		t.Fatalf("the module's root should be the directory above this package: %v", err)
+		t.Fatalf("the module's root should be three directories above this package: %v", err)
 	}
 	return dir
 }

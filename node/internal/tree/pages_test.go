@@ -1,4 +1,4 @@
-package node_test
+package tree
 
 import (
 	"io/fs"
@@ -99,8 +99,8 @@ func hasAnchor(page, anchor string) bool {
 	return false
 }
 
-// TestReadingGuide: the functions with which a reader of the source begins are where README.md
-// says.
+// TestReadingGuide: the functions with which a reader of the source begins are where
+// node/README.md says.
 func TestReadingGuide(t *testing.T) {
 	pages, source := readPages(t)
 	_, guide, _ := strings.Cut(pages["node/README.md"], "\n## Reading the source\n")

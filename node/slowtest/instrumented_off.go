@@ -1,0 +1,5 @@
+//go:build !race && !lockorder
+
+package slowtest
+
+const instrumented = false
