@@ -1,5 +1,10 @@
 name: CI
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -10,8 +15,9 @@ concurrency:
 
 jobs:
   run:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with:
@@ -19,4 +25,38 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
+      - uses: actions/cache@v4 # the commit at which each step last passed
+        with:
+          path: ~/.cache/ringfence-ci/green
+          key: green-${{ github.run_id }}
+          restore-keys: green-
       - run: .ci/run
+
+  nightly:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      # Root installs the tools of the steps, and makes the network namespaces of the step nemesis.
+      - run: |
+          sudo git config --system --add safe.directory "$PWD"
+          sudo env "PATH=$PATH" .ci/run all
+      - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...
+
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: go vet -tags slow ./...
+      - run: go test ./...
+      - run: go test -tags slow ./cmd ./cmd/ringfence -run '^Test(FirstCommands|Kill|UpKeepsData|Dev)$'

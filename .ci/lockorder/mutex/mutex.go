@@ -131,7 +131,8 @@ func remove(g uintptr, m any) bool {
 // report appends to a file: go test shows the output of failed packages only, and a test may start
 // other processes.
 func report(outer, inner holding) {
-	f, err := os.OpenFile(reports, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	f, err := os.OpenFile(os.Getenv("LOCKORDER_REPORTS"),
+		os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		panic(err)
 	}

@@ -1,9 +1,11 @@
-// Command rewrite makes a copy of the module use the mutexes of .ci/lockorder. It runs in the
-// copy's root, and is given the name of the file for what they report.
+// Command rewrite writes an overlay for `go test -overlay`, in which the module uses the mutexes of
+// .ci/lockorder. It runs in the module's root, and is given a directory for overlay.json and the
+// changed files.
 package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -19,7 +21,7 @@ import (
 
 const (
 	module = "github.com/ringfence/ringfence"
-	target = "internal/lockorder"
+	target = ".ci/lockorder/mutex"
 )
 
 func main() {
@@ -29,7 +31,12 @@ func main() {
 	}
 }
 
-func write(reports string) error {
+func write(out string) error {
+	overlay := map[string]string{}
+	replace := func(path string, src []byte) error {
+		overlay[path] = filepath.Join(out, fmt.Sprint(len(overlay), ".go"))
+		return os.WriteFile(overlay[path], src, 0o644)
+	}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -39,21 +46,24 @@ func write(reports string) error {
 		case d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil
 		}
-		return rewrite(path)
+		return rewrite(path, replace)
 	})
 	if err != nil {
-		return err
-	}
-	if err := os.CopyFS(target, os.DirFS(".ci/lockorder/mutex")); err != nil {
 		return err
 	}
 	table, err := order("node/README.md")
 	if err != nil {
 		return err
 	}
-	facts := fmt.Sprintf("package lockorder\n\nvar order = %#v\n\nconst reports = %q\n", table,
-		reports)
-	return os.WriteFile(filepath.Join(target, "order.go"), []byte(facts), 0o644)
+	facts := fmt.Appendf(nil, "package lockorder\n\nvar order = %#v\n", table)
+	if err := replace(filepath.Join(target, "order.go"), facts); err != nil {
+		return err
+	}
+	b, err := json.Marshal(map[string]any{"Replace": overlay})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(out, "overlay.json"), b, 0o644)
 }
 
 // skipped: hidden folders, and modules of their own.
@@ -90,7 +100,7 @@ type edit struct {
 }
 
 // rewrite changes the mutexes of a file, and none of its line numbers.
-func rewrite(path string) error {
+func rewrite(path string, replace func(path string, src []byte) error) error {
 	src, err := os.ReadFile(path)
 	if err != nil || !bytes.Contains(src, []byte("Mutex")) {
 		return err
@@ -144,7 +154,7 @@ func rewrite(path string) error {
 	for _, e := range edits {
 		src = slices.Concat(src[:e.from], []byte(e.text), src[e.to:])
 	}
-	return os.WriteFile(path, src, 0o644)
+	return replace(path, src)
 }
 
 // nameOf is the type and the field, or the variable, whose type is the last node.

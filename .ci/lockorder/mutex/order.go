@@ -1,0 +1,4 @@
+package lockorder
+
+// order has the names of the locks in the table. Command rewrite replaces this file.
+var order []string
