@@ -23,10 +23,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // authority makes an authority for a cluster and returns its directory.
