@@ -212,7 +212,7 @@ packages_fuzz() { dirs_with '^func Fuzz' '*_test.go' | timed fuzz 20 actor=60 st
 step_fuzz() {
   local package target code=0
   for package; do
-    for target in $(grep -hoE '^func Fuzz\w*' "$package"/*_test.go | cut -c6-); do
+    for target in $(sed -nE 's/^func (Fuzz\w*).*/\1/p' "$package"/*_test.go | xargs); do
       echo "$package $target"
       go test "$package" -vet=off -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZ_RUNS:-5000}x" ||
         code=1
