@@ -10,7 +10,7 @@
 # The step NAME is the function step_NAME. It returns 77 if this machine lacks what it needs.
 
 release=d2ba972 # 0.1.0
-budget=${CI_BUDGET:-1140}
+budget=${CI_BUDGET:-1080} # of 20 minutes, two are left for what the estimates miss
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 unavailable=77
 

@@ -104,7 +104,8 @@ packages_race_more() {
   local others='ring|node/(sim|internal/tree)|store/audit|actor/host/tenure|actor/examples/.*'
   others+="|cmd/(gen|ringfence|nemesis)|node/admin/console|$(IFS='|' && echo "${raced[*]}")"
   dirs_with '^func Test' '*_test.go' | grep -vxE "$others" |
-    timed race 15 cmd=300 node/nodetest=200 node=150 store=60 actor/sqlite=60 transport=60
+    timed race 20 cmd=350 node=200 store=140 node/nodetest=120 bench=70 transport=70 \
+      node/{admin,overlay}=55 actor/{actortest,sqlite}=35 transport/web=35
 }
 
 # Whole clusters take ten times as long with the detector, so cmd and nodetest run only a test for
@@ -165,7 +166,7 @@ with_imports() {
 
 packages_slow() {
   dirs_with 'slowtest\.|^//go:build slow' '*_test.go' | grep -vxE 'cmd/ringfence|node/admin/console' |
-    timed slow 8 cmd=300 node/nodetest=120 node=60 node/sim=40 actor/host=40 store/replica=30
+    timed slow 8 cmd=190 node/nodetest=130 node=50 node/sim=45 actor/host=25 store/replica=30
 }
 
 step_slow() { slow_test -skip "$own_step" "$@"; }
@@ -175,7 +176,7 @@ packages_importers() { packages_slow | with_imports; }
 step_importers() { step_slow "$@"; }
 
 packages_mutants() {
-  dirs_with '^func Test.*Mutants' '*_test.go' | timed mutants 20 node/sim=300 node/nodetest=60 |
+  dirs_with '^func Test.*Mutants' '*_test.go' | timed mutants 20 node/sim=130 node/nodetest=30 |
     with_imports
 }
 
@@ -200,12 +201,12 @@ packages_locks() {
   dirs_with '^func Test' '*_test.go' |
     grep -E '^(actor/(actortest|host|sqlite|stock)|ring/gossip|store|store/replica|transport/.*)$' |
     timed locks 15
-  printf '%s\n' node node/nodetest | timed locks 90 | with_imports
+  printf '%s\n' node node/nodetest | timed locks 110 | with_imports
 }
 
 step_locks() { LOCKS_SKIP=$own_step .ci/locks "$@"; }
 
-packages_fuzz() { dirs_with '^func Fuzz' '*_test.go' | timed fuzz 20 actor=60 store/replica=60; }
+packages_fuzz() { dirs_with '^func Fuzz' '*_test.go' | timed fuzz 30 actor=70 store/replica=70; }
 
 # Each target gets so many inputs, not so many seconds: before Go 1.27 the coordinator can take its
 # own deadline for a failure (go.dev/issue/75804).

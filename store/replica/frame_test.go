@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -55,7 +56,7 @@ func TestMessageCodec(t *testing.T) {
 	kinds := []raftpb.MessageType{raftpb.MsgApp, raftpb.MsgAppResp, raftpb.MsgVote,
 		raftpb.MsgVoteResp, raftpb.MsgPreVote, raftpb.MsgPreVoteResp,
 		raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp, raftpb.MsgTimeoutNow}
-	for range 500 {
+	for range slowtest.Pick(60, 500) {
 		m := &raftpb.Message{Type: kinds[rng.IntN(len(kinds))].Enum(), From: number(), To: number(),
 			Term: number(), LogTerm: number(), Index: number(), Commit: number()}
 		*m.From |= 1

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -76,7 +77,8 @@ func TestUnflushedAgainstModel(t *testing.T) {
 	model := map[string]string{}
 	var waiting, sealed []shard.Write
 	both, cut := 0, 0
-	for round := range 2400 {
+	rounds := slowtest.Pick(600, 2400)
+	for round := range rounds {
 		switch what := rng.IntN(10); {
 		case what < 6:
 			var ws []shard.Write
@@ -140,7 +142,7 @@ func TestUnflushedAgainstModel(t *testing.T) {
 			both++
 		}
 	}
-	if both < 400 || cut < 200 {
+	if both < rounds/6 || cut < rounds/12 {
 		t.Errorf("%d scans had something to find and something that is not stored, %d ended early: this test holds little",
 			both, cut)
 	}
