@@ -141,10 +141,14 @@ main() {
   '') forced=false wanted=("${steps[@]}") ;;
   all) wanted=("${steps[@]}") ;;
   list) forced=false && list && exit ;;
+  -h | --help | help) sed -n '2,/^set /s/^# \?//p' .ci/run && exit ;;
   esac
   for name in "${wanted[@]}"; do
-    if [ -z "$name" ] || [ -z "${kind[$name]:-}" ]; then
-      echo "unknown step \"$name\": use all or list alone, or some of: ${steps[*]}" >&2
+    if [ "$name" = all ] || [ "$name" = list ]; then
+      echo "$name must stand alone" >&2
+      exit 2
+    elif [ -z "$name" ] || [ -z "${kind[$name]:-}" ]; then
+      echo "unknown step \"$name\": use all, list, or some of: ${steps[*]}" >&2
       exit 2
     fi
   done

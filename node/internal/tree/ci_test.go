@@ -41,6 +41,7 @@ commit() { git add -A && git -c user.name=t -c user.email=t@example.com commit -
 		{"nothing has changed since the release",
 			"git init -q; mkdir a b; touch a/x b/x; commit; git tag first; run", 0, "quick", ""},
 		{"an unknown step", "run quick quack", 2, "", `unknown step "quack"`},
+		{"all beside a step", "run all quick", 2, "", "all must stand alone"},
 		{"an unknown base", "CI_BASE=nowhere run", 2, "", "CI_BASE=nowhere"},
 		{"a new file", "touch a/y; run", 0, "quick a parts./a ./b", ""},
 		{"a pass with uncommitted files is not remembered", "commit; run", 0,
