@@ -1,5 +1,5 @@
-// Command apidiff [-all] OLD NEW compares what two checkouts of this module export to its users, and
-// fails if a program that compiles with OLD may not compile with NEW.
+// Command apidiff [-all] OLD NEW compares what two checkouts of this module export to its users,
+// and fails if a program that compiles with OLD may not compile with NEW.
 //
 // The comparison is that of golang.org/x/exp/apidiff. Two things are added. Of the packages that
 // are not public only the types that users meet count, or with -all every exported name. And a type
