@@ -99,6 +99,15 @@ func (r *StateReader) ScanFrom(start, end []byte, reverse bool, begun func(),
 	}
 }
 
+// View implements shard.Viewer.
+func (r *StateReader) View() (shard.View, error) {
+	f, err := r.e.Freeze(r.g)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
 func newDataIter(from pebble.Reader, prefix, start, end []byte) (*pebble.Iterator, error) {
 	lower := append(prefix[:len(prefix):len(prefix)], start...)
 	upper := shard.PrefixEnd(prefix)
@@ -129,7 +138,7 @@ func scanIter(it *pebble.Iterator, reverse bool, fn func(key, value []byte) bool
 	return nil
 }
 
-// Frozen is a group's state at one moment, from which a snapshot is made. It keeps old files on
+// Frozen is a group's state at one moment, for a snapshot or a long read. It keeps old files on
 // disk, so close it soon. Engine.Close closes those still open.
 type Frozen struct {
 	e    *Engine
@@ -180,24 +189,41 @@ func (f *Frozen) Record(r GroupRecord) (value []byte, ok bool, err error) {
 	return getCopy(f.snap, appendRecordKey(nil, f.g, r))
 }
 
-// Export calls fn for all data after the key after, in ascending order; nil means from the
-// beginning. It stops when fn returns an error, and returns that. key and value are valid only
-// during the call.
-func (f *Frozen) Export(after []byte, fn func(key, value []byte) error) error {
+// Get implements shard.Reader.
+func (f *Frozen) Get(key []byte) ([]byte, bool, error) {
+	if err := f.enter(); err != nil {
+		return nil, false, err
+	}
+	defer f.e.gate.leave()
+	return getCopy(f.snap, append(appendDataPrefix(nil, f.g, f.gen), key...))
+}
+
+// Scan implements shard.Reader.
+func (f *Frozen) Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error {
+	if end != nil && bytes.Compare(start, end) >= 0 {
+		return nil
+	}
 	if err := f.enter(); err != nil {
 		return err
 	}
 	defer f.e.gate.leave()
+	it, err := newDataIter(f.snap, appendDataPrefix(nil, f.g, f.gen), start, end)
+	if err != nil {
+		return err
+	}
+	return scanIter(it, reverse, fn)
+}
+
+// Export calls fn for all data after the key after, in ascending order; nil means from the
+// beginning. It stops when fn returns an error, and returns that. key and value are valid only
+// during the call.
+func (f *Frozen) Export(after []byte, fn func(key, value []byte) error) error {
 	start := after
 	if after != nil {
 		start = append(after[:len(after):len(after)], 0)
 	}
-	it, err := newDataIter(f.snap, appendDataPrefix(nil, f.g, f.gen), start, nil)
-	if err != nil {
-		return err
-	}
 	var ferr error
-	err = scanIter(it, false, func(k, v []byte) bool {
+	err := f.Scan(start, nil, false, func(k, v []byte) bool {
 		ferr = fn(k, v)
 		return ferr == nil
 	})

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"sync"
@@ -39,10 +40,43 @@ func (l *lease) Token() shard.Token  { return l.token }
 func (l *lease) Epoch() ring.Epoch   { return l.epoch }
 func (l *lease) Orphaned() bool      { return l.orphan }
 
-func (l *lease) Get(key []byte) ([]byte, bool, error) { return l.unflushed.get(l.stored, key) }
+// ended returns a *shard.MovedError if the lease has ended.
+//
+// Every read ends with this check. After the end of a lease its unflushed writes stay as they are,
+// while the stored state under them follows the next owner. Together they show a state that never
+// existed. A check before the read is not enough, because the lease may end during it.
+func (l *lease) ended() error {
+	if why := l.why.Load(); why != nil {
+		return why
+	}
+	return nil
+}
+
+func (l *lease) Get(key []byte) ([]byte, bool, error) {
+	value, ok, err := l.unflushed.get(l.stored, key)
+	if why := l.ended(); why != nil {
+		return nil, false, why
+	}
+	return value, ok, err
+}
 
 func (l *lease) Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error {
-	return l.unflushed.scan(l.stored, start, end, reverse, fn)
+	err := l.unflushed.scan(l.stored, start, end, reverse, func(key, value []byte) bool {
+		return l.why.Load() == nil && fn(key, value)
+	})
+	return cmp.Or(l.ended(), err)
+}
+
+// View implements shard.Viewer.
+func (l *lease) View() (shard.View, error) {
+	v, err := l.unflushed.view(l.stored)
+	if why := l.ended(); why != nil {
+		if err == nil {
+			_ = v.Close() // the end of the lease is what matters
+		}
+		return nil, why
+	}
+	return v, err
 }
 
 func (l *lease) Proves() bool { return l.d.cfg.Clock }
@@ -77,6 +111,9 @@ func (l *lease) Check(ctx context.Context) error {
 }
 
 func (l *lease) Commit(writes []shard.Write) (uint64, error) {
+	if err := shard.CheckBatch(writes); err != nil {
+		return 0, err
+	}
 	size := int64(0)
 	for i := range writes {
 		size += int64(shard.WriteSize(&writes[i]))

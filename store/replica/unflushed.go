@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"sync"
 	"unsafe"
@@ -144,4 +145,40 @@ func orderOf(reverse bool) func(a, b []byte) int {
 		return func(a, b []byte) int { return bytes.Compare(b, a) }
 	}
 	return bytes.Compare
+}
+
+// view returns the unflushed writes over the stored state, both as they are now.
+func (u *unflushedWrites) view(stored shard.Viewer) (shard.View, error) {
+	u.mu.RLock()
+	defer u.mu.RUnlock()
+	under, err := stored.View()
+	if err != nil {
+		return nil, err
+	}
+	v := &leaseView{under: stillState{under}}
+	v.over.writes, v.over.sealed = maps.Clone(u.writes), maps.Clone(u.sealed)
+	return v, nil
+}
+
+// leaseView is what a lease could read at one moment.
+type leaseView struct {
+	over  unflushedWrites
+	under stillState
+}
+
+func (v *leaseView) Get(key []byte) ([]byte, bool, error) { return v.over.get(v.under, key) }
+
+func (v *leaseView) Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error {
+	return v.over.scan(v.under, start, end, reverse, fn)
+}
+
+func (v *leaseView) Close() error { return v.under.Close() }
+
+// stillState is a storedState that does not change.
+type stillState struct{ shard.View }
+
+func (s stillState) ScanFrom(start, end []byte, reverse bool, begun func(),
+	fn func(key, value []byte) bool) error {
+	begun()
+	return s.Scan(start, end, reverse, fn)
 }

@@ -2,7 +2,9 @@ package shard
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"math/bits"
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/decode"
@@ -44,8 +46,39 @@ const (
 	MaxEntryBytes  = 16 << 20
 )
 
+// WriteOverhead bounds what the log form of a write adds to its keys and value.
+const WriteOverhead = 8
+
 // WriteSize is how many bytes a write counts for the limits.
-func WriteSize(w *Write) int { return len(w.Key) + len(w.Value) + len(w.End) + 8 }
+func WriteSize(w *Write) int { return len(w.Key) + len(w.Value) + len(w.End) + WriteOverhead }
+
+// MaxEncodedBatch bounds the log form of one batch. It leaves room for the heads of the entry and
+// of its message in a Raft frame, whose limit no version may change.
+const MaxEncodedBatch = MaxBatchBytes + 63<<10
+
+// ErrTooLarge means that no entry can carry a batch. Nothing was submitted.
+var ErrTooLarge = errors.New("store: the batch is too large for the log")
+
+// CheckBatch returns ErrTooLarge if no entry can carry the writes. A lease refuses such a batch.
+// Its entry would never reach a follower, nor would any entry behind it, so the shard would stop.
+func CheckBatch(writes []Write) error {
+	field := func(b []byte) int { return (bits.Len(uint(len(b))|1)+6)/7 + len(b) }
+	size := 0
+	for i := range writes {
+		w := &writes[i]
+		size += 1 + field(w.Key)
+		switch {
+		case w.IsRange():
+			size += field(w.End)
+		case !w.Delete:
+			size += field(w.Value)
+		}
+	}
+	if size > MaxEncodedBatch {
+		return ErrTooLarge
+	}
+	return nil
+}
 
 // AppendAcquire appends the log form of an acquire.
 func AppendAcquire(b []byte, a Acquire) []byte {

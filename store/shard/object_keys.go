@@ -52,8 +52,11 @@ func CrashKey(class, key string) []byte {
 }
 
 // ParseCrashKey returns the parts of a key that CrashKey made. ok is false for any other key.
-func ParseCrashKey(b []byte) (class, key string, ok bool) {
-	if len(b) == 0 || b[0] != kindCrash {
+func ParseCrashKey(b []byte) (class, key string, ok bool) { return parseNamed(kindCrash, b) }
+
+// parseNamed parses kind ‖ class ‖ 0 ‖ key.
+func parseNamed(kind byte, b []byte) (class, key string, ok bool) {
+	if len(b) == 0 || b[0] != kind {
 		return "", "", false
 	}
 	c, k, found := bytes.Cut(b[1:], []byte{0})
@@ -88,10 +91,35 @@ func ParseStateKey(b []byte) (class string, ok bool) {
 // StateRange returns the range of the keys that StateKey makes.
 func StateRange() (start, end []byte) { return []byte{kindState}, []byte{kindState + 1} }
 
+// ReceiptKey returns the key of one slot for receipts of operators' changes: kind ‖ slot, which is
+// big endian. Version 0.1.0 keeps these keys and never reads them.
+func ReceiptKey(slot uint16) []byte {
+	return binary.BigEndian.AppendUint16([]byte{kindReceipt}, slot)
+}
+
+// ReceiptRange returns the range of the keys that ReceiptKey makes.
+func ReceiptRange() (start, end []byte) { return []byte{kindReceipt}, []byte{kindReceipt + 1} }
+
+// ImportKey returns the key of the record that an import has stored only a part of an object: kind
+// ‖ class ‖ 0 ‖ key. The value names the import. All these records are in one range, so a new owner
+// finds them with one short scan. Version 0.1.0 keeps these keys and never reads them.
+func ImportKey(class, key string) []byte {
+	b := make([]byte, 0, 2+len(class)+len(key))
+	b = append(append(append(b, kindImport), class...), 0)
+	return append(b, key...)
+}
+
+// ParseImportKey returns the parts of a key that ImportKey made. ok is false for any other key.
+func ParseImportKey(b []byte) (class, key string, ok bool) { return parseNamed(kindImport, b) }
+
+// ImportRange returns the range of the keys that ImportKey makes.
+func ImportRange() (start, end []byte) { return []byte{kindImport}, []byte{kindImport + 1} }
+
 // IsShared reports whether key belongs to the whole shard although events of single objects write
 // it.
 func IsShared[T string | []byte](key T) bool {
-	return len(key) > 0 && (key[0] == kindAlarm || key[0] == kindState)
+	return len(key) > 0 && (key[0] == kindAlarm || key[0] == kindState || key[0] == kindReceipt ||
+		key[0] == kindImport)
 }
 
 // AppendVersion appends the stored form of a version.
@@ -115,8 +143,14 @@ func DescribeKey(key []byte) string {
 	if class, ok := ParseStateKey(key); ok {
 		return fmt.Sprintf("the highest state version of class %s", class)
 	}
+	if class, k, ok := ParseImportKey(key); ok {
+		return fmt.Sprintf("the record of the unfinished import of %s/%s", class, k)
+	}
 	if len(key) == 0 {
 		return "the empty key"
+	}
+	if key[0] == kindReceipt {
+		return fmt.Sprintf("receipt %x of an operator's change", key[1:])
 	}
 	if key[0] == kindSystem {
 		return fmt.Sprintf("the record %q of the system shard", key[1:])

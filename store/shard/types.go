@@ -46,9 +46,24 @@ type Reader interface {
 	Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error
 }
 
+// View is a shard's state at one moment. It keeps old data on disk, so close it soon.
+type View interface {
+	Reader
+	// Close frees the view. No read may be in progress.
+	Close() error
+}
+
+// Viewer is a Reader that can hold its state still. The leases and the copies of a node are
+// Viewers.
+type Viewer interface {
+	// View returns the present state. It can still be read after the lease has ended.
+	View() (View, error)
+}
+
 // Lease is an owner's right to a shard. It has one token for its whole life and is never reused for
 // another. All methods are safe for concurrent use. Only Check may block.
 type Lease interface {
+	// Reader fails with a *MovedError once the lease has ended.
 	Reader
 	Shard() ring.ShardID
 	Token() Token
@@ -74,7 +89,7 @@ type Lease interface {
 	// token. The batches of a lease are numbered 1, 2, 3 … in the order of the calls, and pos is
 	// the batch's number. Commit never blocks, and owns writes and their bytes afterwards. The
 	// result comes as Owner.Applied or Owner.Lost. Commit returns ErrTokenEnded if the token has
-	// ended, and ErrBusy if too many bytes are queued.
+	// ended, ErrBusy if too many bytes are queued, and the error of CheckBatch.
 	Commit(writes []Write) (pos uint64, err error)
 	// Confirm requests confirming round n. The round begins after this call, and the answer comes
 	// as Owner.Confirmed. The caller numbers rounds 1, 2, 3 …
@@ -138,6 +153,8 @@ const (
 	kindState  byte = 6 // for each class, the highest stored state version
 	// objects that came from another cluster; only in sessions of `dev --from`
 	kindFetched byte = 7
+	kindReceipt byte = 8 // the last changes by operators that took effect
+	kindImport  byte = 9 // objects of which an import has stored only a part
 )
 
 // The host's records about an object. New records get higher numbers, and a number keeps its

@@ -99,12 +99,21 @@ func (g *Group) settled() bool {
 	}
 	n := 0
 	for _, v := range g.conf.GetVoters() {
-		if v == uint64(g.cfg.Holder.Replica) && g.applied >= l.confIndex ||
-			l.acked[ring.ReplicaID(v)] > l.confAsked && g.has(v, l.confIndex) {
+		if g.knowsConf(v) {
 			n++
 		}
 	}
 	return len(g.conf.GetVotersOutgoing()) == 0 && n > len(g.conf.GetVoters())/2
+}
+
+// knowsConf reports whether a replica is known to have applied the last configuration change. If
+// that was in an earlier term, an answer in this term must do.
+func (g *Group) knowsConf(id uint64) bool {
+	l := g.lead
+	if id == uint64(g.cfg.Holder.Replica) {
+		return g.applied >= l.confIndex
+	}
+	return l.acked[ring.ReplicaID(id)] > l.confAsked && g.has(id, l.confIndex)
 }
 
 // has reports whether this leader knows that a replica has the entry at index in its log.

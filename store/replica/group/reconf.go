@@ -151,12 +151,13 @@ type Facts struct {
 	Spare  int              `msgpack:"-"` // number of voters that may fail before the group stops
 }
 
-// spare returns how many more voters may fail. Voters count if they answer and would lead; a
-// majority of these must remain.
+// spare returns how many more voters may fail. A majority must remain of those that answer, would
+// lead, and know the configuration. A voter that has not applied its promotion does not campaign:
+// if it counted, the figure would allow the loss of the only replica that can lead.
 func (g *Group) spare(voters []uint64) int {
 	live := 0
 	for _, v := range voters {
-		if g.hears(v) && !g.lead.declined[ring.ReplicaID(v)] {
+		if g.hears(v) && !g.lead.declined[ring.ReplicaID(v)] && g.knowsConf(v) {
 			live++
 		}
 	}
