@@ -183,6 +183,9 @@ func (l *lease) Check(context.Context) error {
 }
 
 func (l *lease) Commit(writes []shard.Write) (uint64, error) {
+	if err := shard.CheckBatch(writes); err != nil {
+		return 0, err
+	}
 	s := l.s
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -133,17 +133,19 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 		return true
 	})
 	if err != nil {
-		h.log.Error("the index of alarms cannot be read; it is tried again", "shard", step.Shard,
-			"error", err)
+		if !leaseEnded(err) {
+			h.log.Error("the index of alarms cannot be read; it is tried again",
+				"shard", step.Shard, "error", err)
+		}
 		h.withAlarms(func(a *alarm.Schedule) { a.ScanFailed(step.Shard, step.Token, nowMilli()) })
 		return
 	}
 	h.withAlarms(func(a *alarm.Schedule) { a.Scanned(step.Shard, step.Token, found, next) })
 }
 
-// noteShared notes what a batch does to the shard's own records: the versions of classes, and the
-// index of alarms. The schedule learns of the latter when the batch is applied. pos is the batch,
-// which was just submitted. Call noteShared with the lock held.
+// noteShared notes what a batch does to the shard's own records: the versions of classes,
+// unfinished imports, and the index of alarms. The schedule learns of the index when the batch is
+// applied. pos is the batch, which was just submitted. Call noteShared with the lock held.
 func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 	for i := range writes {
 		if !shard.IsShared(writes[i].Key) {
@@ -152,6 +154,7 @@ func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 		at, class, key, ok := shard.ParseAlarmKey(writes[i].Key)
 		if !ok {
 			s.noteVersion(&writes[i])
+			s.noteImport(&writes[i])
 			continue
 		}
 		id := actor.ID{Class: class, Key: key}

@@ -11,14 +11,17 @@ import (
 
 // Cloudflare's Durable Objects use these texts.
 const (
-	textCount   = "Durable Object is overloaded. Too many requests queued."
-	textBytes   = "Durable Object is overloaded. Too much data queued."
-	textAge     = "Durable Object is overloaded. Requests queued for too long."
-	textRate    = "Durable Object is overloaded. Too many requests for the same object within a 10 second window."
-	textSection = "A call to blockConcurrencyWhile() in a Durable Object waited for too long. The call was canceled and the Durable Object was reset."
+	textCount = "Durable Object is overloaded. Too many requests queued."
+	textBytes = "Durable Object is overloaded. Too much data queued."
+	textAge   = "Durable Object is overloaded. Requests queued for too long."
+	textRate  = "Durable Object is overloaded. Too many requests for the same object within a " +
+		"10 second window."
+	textSection = "A call to blockConcurrencyWhile() in a Durable Object waited for too long. " +
+		"The call was canceled and the Durable Object was reset."
 	textNested  = "blockConcurrencyWhile() calls are nested too deeply."
-	textTimeout = "Durable Object storage operation exceeded timeout which caused object to be reset."
-	textAbort   = "Application called abort() to reset Durable Object."
+	textTimeout = "Durable Object storage operation exceeded timeout which caused object to be " +
+		"reset."
+	textAbort = "Application called abort() to reset Durable Object."
 )
 
 const moving = "the object is moving to another node"
@@ -57,4 +60,17 @@ func waited(id actor.ID, cause error, outcome actor.Outcome, what string) *actor
 		e.Code, e.Message = actor.CodeDeadline, what+": the deadline has passed"
 	}
 	return e.WithCause(cause)
+}
+
+// leaseEnded reports whether a read failed only because its lease has ended.
+func leaseEnded(err error) bool {
+	_, ok := errors.AsType[*shard.MovedError](err)
+	return ok
+}
+
+// tooLarge returns the error for a batch that the lease has refused.
+func tooLarge(id actor.ID) *actor.Error {
+	return &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran, Remote: true, Object: id,
+		Message: fmt.Sprintf("the batch has more than %d MiB, with the object's name in each key; "+
+			"nothing of it was written: write less at a time", actor.MaxBatchBytes>>20)}
 }

@@ -106,6 +106,9 @@ func (l *fake) Scan(start, end []byte, reverse bool, fn func(key, value []byte) 
 }
 
 func (l *fake) Commit(writes []shard.Write) (uint64, error) {
+	if err := shard.CheckBatch(writes); err != nil {
+		return 0, err
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.why != nil {

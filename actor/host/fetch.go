@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
@@ -49,7 +50,7 @@ func (r *run) copyObject() error {
 		if err != nil {
 			return err
 		}
-		return r.store(ws)
+		return r.store(append(ws, c.alarmWrites(r.Object, nil)...))
 	})
 }
 
@@ -75,6 +76,9 @@ func (r *run) store(ws []shard.Write) error {
 		}
 		space := s.awaitSpace()
 		s.mu.Unlock()
+		if errors.Is(err, shard.ErrTooLarge) {
+			return tooLarge(r.Object)
+		}
 		if err := full.wait(nil, s.h.opts.CommitTimeout, space); err != nil {
 			return err
 		}

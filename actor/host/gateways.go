@@ -133,8 +133,10 @@ func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscrib
 			" accepts no WebSockets: it needs the methods of actor.SocketHandler")
 	}
 	if err := sh.needSockets(id); err != nil {
-		h.log.Error("the record of an object's sockets cannot be read", "object", id,
-			"error", err)
+		if !leaseEnded(err) {
+			h.log.Error("the record of an object's sockets cannot be read", "object", id,
+				"error", err)
+		}
 		return false
 	}
 	served := false

@@ -22,6 +22,7 @@ type instance struct {
 	book   atomic.Pointer[ledger] // idempotency keys of the object; nil until one is used
 	quota  quota
 	stage  atomic.Uint32 // isNew, isBegun or isConstructed
+	denied atomic.Bool   // a read has failed because the lease ended: no stale reply may leave
 }
 
 // Stages of an instance's construction. Host.live counts the instances that are constructed and not
@@ -143,11 +144,19 @@ func (b *instance) deny(r *run, why *shard.MovedError) error {
 
 func (b *instance) ended() error {
 	return &actor.Error{Code: actor.CodeNotInEvent, Outcome: actor.Ran, Remote: true,
-		Object:  b.id(),
-		Message: "storage used after the method had returned: wait in the method for the goroutines that it starts"}
+		Object: b.id(),
+		Message: "storage used after the method had returned: wait in the method for the " +
+			"goroutines that it starts"}
 }
 
+// failed returns the error for a read that has failed. Call it without the shard's lock.
 func (b *instance) failed(what string, err error) error {
+	if why, ok := errors.AsType[*shard.MovedError](err); ok {
+		if b.denied.Store(true); !b.s.over.Load() {
+			b.s.lose(why) // at once, or the event's reply could leave as if the read had worked
+		}
+		return moved(b.id(), b.s.lease, why)
+	}
 	b.s.h.log.Error("storage failed", "object", b.id(), "operation", what, "error", err)
 	e := &actor.Error{Code: actor.CodeInternal, Outcome: actor.Ran, Object: b.id(),
 		Message: "storage failed on the owner: see its log"}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/store/shard"
 )
 
 // maxSections is how deep critical sections may be nested.
@@ -76,6 +77,9 @@ func (b *instance) submit(r *run, waiter any, outward bool) (space chan struct{}
 			space = s.awaitSpace()
 			s.mu.Unlock()
 			r.mu.Unlock()
+			if errors.Is(err, shard.ErrTooLarge) {
+				return nil, tooLarge(b.id())
+			}
 			return space, nil
 		}
 		if r.attempt != nil {

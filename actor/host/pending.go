@@ -81,7 +81,17 @@ func (p *pending) clear(ranges ...shard.Write) {
 	keep(old[before:])
 }
 
-func weight(w *shard.Write) int { return len(w.Key) + len(w.Value) + len(w.End) }
+// weight is how many bytes a write counts for the event's limit.
+//
+// A batch within the limits must pass shard.CheckBatch. That has room for the encoding of
+// actor.MaxBatchKeys writes. The host's records do not count as keys, and an event that keeps
+// moving its alarm makes any number of them. So their encoding counts as bytes.
+func weight(w *shard.Write) int {
+	if isRecord(w) {
+		return shard.WriteSize(w)
+	}
+	return len(w.Key) + len(w.Value) + len(w.End)
+}
 
 func isRecord(w *shard.Write) bool { return !shard.IsObjectKey(w.Key) }
 

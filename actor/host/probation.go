@@ -37,10 +37,7 @@ func (r *run) admit(repeated bool) (until int64, _ *actor.Error) {
 		return 0, nil
 	}
 	if err := s.loadCrashes(); err != nil {
-		s.h.log.Error("the crash records of a shard cannot be read", "shard", s.lease.Shard(),
-			"error", err)
-		return 0, refused(actor.CodeInternal, r.Object,
-			"storage failed on the owner: see its log").WithCause(err)
+		return 0, notRun(instanceOf(r.a).failed("reading the shard's crash records", err))
 	}
 	s.mu.Lock()
 	x := s.probation.records[r.Object]
@@ -231,8 +228,10 @@ func (h *Host) Quarantined() (out []Quarantined) {
 			return
 		}
 		if err := s.loadCrashes(); err != nil {
-			h.log.Error("the crash records of a shard cannot be read", "shard", s.lease.Shard(),
-				"error", err)
+			if !leaseEnded(err) {
+				h.log.Error("the crash records of a shard cannot be read",
+					"shard", s.lease.Shard(), "error", err)
+			}
 			return
 		}
 		s.mu.Lock()

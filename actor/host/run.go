@@ -72,6 +72,10 @@ func (r *run) fail(e ending, err *actor.Error) ending {
 		// The error came from the constructor, so the method did not run.
 		err.Outcome = actor.DidNotRun
 	}
+	if e == skipped && err.Code == actor.CodeMoved && err.Outcome == actor.DidNotRun {
+		// The lease ended while the host read for the event. The next owner can run it.
+		err = r.s.h.elsewhere(r.Object, moving)
+	}
 	r.res = Result{Err: err}
 	return e
 }
@@ -131,6 +135,9 @@ func (r *run) activate() ending {
 	version := 0
 	if isNew {
 		err := r.fetch()
+		if err == nil {
+			err = r.checkImported()
+		}
 		if err == nil {
 			version, err = r.checkState()
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/actor/host/list"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/store/shard"
@@ -25,18 +26,20 @@ type ownedShard struct {
 
 	over atomic.Bool // set when the Tenure is lost, to be read without the lock
 
-	mu        sync.Mutex
-	t         *tenure.Tenure
-	why       *shard.MovedError        // set when the Tenure is lost, if known
-	space     chan struct{}            // closed at the next Applied or Lost; nil if not needed
-	index     list.Queue[alarm.Change] // changes to the alarm index in unapplied batches
-	firing    map[actor.ID]*alarmEvent // alarms whose delivery has begun
-	probation probation
-	versions  atomic.Pointer[map[string]int] // by class, see state.go; nil until loaded
-	sockets   map[actor.ID]*sockets          // WebSockets by object; allocated on first use
-	opened    time.Duration                  // by Host.clock
-	drained   Drained
-	onDrop    map[*instance][]func() // see actor.PageBackend; nil until one is needed
+	mu         sync.Mutex
+	t          *tenure.Tenure
+	why        *shard.MovedError        // set when the Tenure is lost, if known
+	space      chan struct{}            // closed at the next Applied or Lost; nil if not needed
+	index      list.Queue[alarm.Change] // changes to the alarm index in unapplied batches
+	firing     map[actor.ID]*alarmEvent // alarms whose delivery has begun
+	probation  probation
+	versions   atomic.Pointer[map[string]int]      // by class, see state.go; nil until loaded
+	book       atomic.Pointer[ticket.Book]         // nil until loaded; its methods need the lock
+	unfinished atomic.Pointer[map[actor.ID]string] // see edit_unfinished.go; nil until loaded
+	sockets    map[actor.ID]*sockets               // WebSockets by object; allocated on first use
+	opened     time.Duration                       // by Host.clock
+	drained    Drained
+	onDrop     map[*instance][]func() // see actor.PageBackend; nil until one is needed
 	// news has capacity 1. It signals that drained has changed or the Tenure is lost.
 	news chan struct{}
 }
@@ -243,6 +246,10 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 		}
 		space := s.awaitSpace()
 		s.mu.Unlock()
+		if errors.Is(err, shard.ErrTooLarge) {
+			e = r.fail(resetting, tooLarge(r.Object))
+			continue
+		}
 		r.waits()
 		if err := full.wait(nil, r.remaining(), space); err != nil {
 			e = r.fail(resetting, err)
@@ -253,8 +260,8 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 func (s *ownedShard) ended(out []tenure.Action, r *run, e ending,
 	writes []shard.Write) []tenure.Action {
 	end := tenure.End{Writes: writes, Unconfirmed: r.unconfirmed, Reply: &r.res,
-		Bytes: len(r.res.Value) + callOverhead, Touched: r.touched.Load(), Denied: r.denied.Load(),
-		Proved: r.proved}
+		Bytes: len(r.res.Value) + callOverhead, Touched: r.touched.Load(),
+		Denied: r.denied.Load() || instanceOf(r.a).denied.Load(), Proved: r.proved}
 	switch e {
 	case returned:
 		return s.t.Ended(out, &r.Event, end)
@@ -302,16 +309,17 @@ func (s *ownedShard) cancelOthers(r *run) {
 }
 
 // commit gives writes to the lease just before the Tenure numbers them. Call it with the lock held,
-// and only if the Tenure is not lost. The only error is ErrBusy. If the token has ended, the Tenure
-// is lost when commit returns.
+// and only if the Tenure is not lost. The only errors are ErrBusy and ErrTooLarge. If the token has
+// ended, the Tenure is lost when commit returns.
 func (s *ownedShard) commit(out []tenure.Action, writes []shard.Write) ([]tenure.Action, error) {
+	s.keepHighestVersions(writes)
 	pos, err := s.lease.Commit(writes)
 	switch {
 	case err == nil && pos == s.t.Submitted()+1:
 		s.noteShared(writes, pos)
 		s.h.counts.batches.Add(1)
 		return out, nil
-	case errors.Is(err, shard.ErrBusy):
+	case errors.Is(err, shard.ErrBusy), errors.Is(err, shard.ErrTooLarge):
 		return out, err
 	case err == nil:
 		s.h.log.Error("the lease numbered a batch out of order",

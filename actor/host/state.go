@@ -18,8 +18,8 @@ import (
 // the state, and write what newer code cannot read. So
 //
 //   - the object's record is part of the first batch that stores anything in that version;
-//   - the class's record is written in the same batch or an earlier one, and never lowered. So if it
-//     is missing, no object has a record, and the host looks for none.
+//   - the class's record is written in the same batch or an earlier one, and never lowered. So if
+//     it is missing, no object has a record, and the host looks for none.
 
 // stateKey returns the key of the object's record.
 func (b *instance) stateKey() []byte {
@@ -61,7 +61,7 @@ func (h *Host) StateVersions(s ring.ShardID) map[string]int {
 		return nil
 	}
 	versions, err := sh.storedVersions()
-	if err != nil {
+	if err != nil && !leaseEnded(err) {
 		h.log.Error("the classes' state versions cannot be read", "shard", s, "error", err)
 	}
 	return versions
@@ -70,6 +70,22 @@ func (h *Host) StateVersions(s ring.ShardID) map[string]int {
 // unreadable stands for a record that this build cannot read. It is higher than any version of a
 // class.
 const unreadable = 1 << 31
+
+// keepHighestVersions raises each class's record in a batch to the one that is stored. The writer
+// has compared them without the lock, and another object may have stored a higher one since. Call
+// it with the lock held, just before the batch is submitted.
+func (s *ownedShard) keepHighestVersions(writes []shard.Write) {
+	for i := range writes {
+		class, ok := shard.ParseStateKey(writes[i].Key)
+		if !ok {
+			continue
+		}
+		v, _ := shard.DecodeVersion(writes[i].Value)
+		if m := s.versions.Load(); m != nil && (*m)[class] > v {
+			writes[i].Value = shard.AppendVersion(nil, (*m)[class])
+		}
+	}
+}
 
 // noteVersion remembers a class's record that has just been submitted. Call it with the lock held.
 func (s *ownedShard) noteVersion(w *shard.Write) {

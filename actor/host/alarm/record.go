@@ -26,6 +26,19 @@ const (
 
 func NewRecord(at int64) Record { return Record{Scheduled: at, Due: at} }
 
+// heldDue is the due time of an alarm that an import holds back: 9999-12-30T00:00:00Z.
+const heldDue = 253402128000000
+
+// Hold returns the record of an alarm that is set, but does not fire. The object sees the time for
+// which it was set, and may move or delete it.
+func (r Record) Hold() Record {
+	r.Due = heldDue
+	return r
+}
+
+// IsHeld reports whether Hold made the record.
+func (r *Record) IsHeld() bool { return r.Due == heldDue && r.Scheduled != heldDue }
+
 func (r *Record) IsRetry() bool { return r.Failures > 0 || r.uncounted > 0 }
 
 // AfterFailure returns the record after a run that failed at now. byClass says that the class's

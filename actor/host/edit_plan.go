@@ -1,0 +1,368 @@
+package host
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Content is the data that an operator imports into an empty object.
+type Content struct {
+	Items []actor.Entry // storage entries
+	Pages []actor.Entry // see actor.PageBackend
+	// NewPages: Pages replace the existing pages.
+	NewPages bool
+	Alarm    *alarm.Record // nil: none
+	Version  int           // state version
+	Replies  []actor.Entry // stored replies, by idempotency key
+	// An object may come in parts: its storage in the order of the keys, then its pages. Follows:
+	// this is not the first part. Next is the key at which the next part of the storage begins,
+	// empty for the last. MorePages: a later part has pages.
+	Follows   bool
+	Next      string
+	MorePages bool
+
+	// Import names the import. Only that import can go on with an object that it has begun.
+	Import string
+	// Announced: the part before has said that this one follows. So an object that is not being
+	// imported was complete, and this part is only compared with it.
+	Announced bool
+	// Hold: Alarm is that of the whole object. The last part stores it so that it does not fire. A
+	// part that has only the alarm, without Hold, releases it.
+	Hold bool
+	// OnlyHeld: a part that has only the alarm sets no other one than a held one.
+	OnlyHeld bool
+}
+
+// continues reports whether another part of the object follows.
+func (c *Content) continues() bool { return c.Next != "" || c.MorePages }
+
+func (c *Content) onlyAlarm() bool {
+	return c.Follows && c.Alarm != nil && !c.Hold && !c.NewPages && len(c.Items)+len(c.Pages) == 0
+}
+
+// plan is what a Change writes.
+type plan struct {
+	writes    []shard.Write
+	needsIdle bool // the writes change what an activation may have in memory
+	notEmpty  bool // the object has other data, so nothing is written
+}
+
+// planChange decides what a change writes.
+//
+// An object that equals the content stays as it is, so that an import can be repeated. An object
+// that differs stays as it is, too: no part is added to it, because that would bring back keys
+// which it has deleted. What an interrupted import has left is replaced.
+func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
+	unfinished, err := b.s.unfinishedImports()
+	if err != nil {
+		return p, b.failed("reading the shard's unfinished imports", err)
+	}
+	begunBy, begun := unfinished[b.id()]
+	c := ch.Content
+	var old *alarm.Record
+	if rec, ok, err := b.alarm(r); err != nil {
+		return p, err
+	} else if ok {
+		old = &rec
+	}
+	var found match
+	switch {
+	case ch.Delete || begun && !c.Follows:
+		if p.writes, err = b.deletion(r); err != nil {
+			return p, err
+		}
+		old = nil
+	case c.onlyAlarm():
+		return plan{writes: c.alarmWrites(b.id(), old)}, nil
+	case begun && begunBy != c.Import:
+		found = differs
+	case !begun:
+		if found, err = b.compare(c, old); err != nil {
+			return p, err
+		}
+	}
+	switch found {
+	case differs:
+		return plan{notEmpty: true}, nil
+	case equal:
+		return plan{writes: c.alarmWrites(b.id(), old)}, nil
+	}
+	p.needsIdle = true
+	mark := shard.Write{Key: shard.ImportKey(b.id().Class, b.id().Key), Delete: true}
+	if c != nil {
+		ws, err := b.contentWrites(c)
+		if err != nil {
+			return p, err
+		}
+		p.writes = overwrite(p.writes, append(ws, c.alarmWrites(b.id(), old)...))
+		if c.continues() {
+			mark.Value, mark.Delete = []byte(c.Import), false
+		}
+	}
+	if begun || !mark.Delete {
+		p.writes = append(p.writes, mark)
+	}
+	return p, nil
+}
+
+// overwrite returns the writes of first and then second, with one write for each key.
+func overwrite(first, second []shard.Write) []shard.Write {
+	if len(first) == 0 {
+		return second
+	}
+	again := make(map[string]bool, len(second))
+	for i := range second {
+		again[string(second[i].Key)] = true
+	}
+	first = slices.DeleteFunc(first, func(w shard.Write) bool { return again[string(w.Key)] })
+	return append(first, second...)
+}
+
+// alarmWrites returns what c does to an object whose alarm is old. An alarm that the object has set
+// itself stays.
+func (c *Content) alarmWrites(id actor.ID, old *alarm.Record) []shard.Write {
+	switch {
+	case c.Alarm == nil, c.Hold && (old != nil || c.continues()):
+	case c.Hold:
+		return c.Alarm.Hold().Set(id, 0)
+	case old == nil && !c.OnlyHeld:
+		return c.Alarm.Set(id, 0)
+	case old != nil && old.IsHeld() && old.Scheduled == c.Alarm.Scheduled:
+		return c.Alarm.Set(id, old.Due)
+	}
+	return nil
+}
+
+// match is how an object's data compares with a part of an import.
+type match uint8
+
+const (
+	empty match = iota // the part can be stored
+	equal
+	differs
+)
+
+// compare compares c with what the object has where c belongs. old is the object's alarm.
+func (b *instance) compare(c *Content, old *alarm.Record) (match, error) {
+	want := map[string][]byte{}
+	for _, w := range b.dataWrites(c) {
+		want[string(w.Key)] = w.Value
+	}
+	ranges, err := b.rangesOf(c)
+	if err != nil {
+		return 0, err
+	}
+	found := 0
+	for _, in := range ranges {
+		entries, err := b.stored(in[0], in[1], len(want)+4) // three that do not count, and one more
+		if err != nil {
+			return 0, err
+		}
+		for _, e := range entries {
+			if !b.isData(e.Key) {
+				continue
+			}
+			if v, ok := want[e.Key]; !ok || !bytes.Equal(v, actor.SharedBytes(e.Value)) {
+				return differs, nil
+			}
+			found++
+		}
+	}
+	switch {
+	case found != 0 && found != len(want):
+		return differs, nil
+	case c.Follows && found == len(want):
+		return equal, nil
+	case c.Follows && c.Announced:
+		return differs, nil
+	case c.Follows:
+		return empty, nil
+	}
+	if found == 0 && old == nil {
+		if has, err := b.hasData(); err != nil || !has {
+			return empty, err
+		}
+	}
+	// Commands of 0.1.0 send the alarm of a large object after its last part.
+	sameAlarm := old == nil || c.Alarm == nil && c.continues() && !c.Hold ||
+		c.Alarm != nil && c.Alarm.Scheduled == old.Scheduled
+	if found != len(want) || !sameAlarm {
+		return differs, nil
+	}
+	return equal, nil
+}
+
+// rangesOf returns the ranges of keys in which c says what the object has.
+func (b *instance) rangesOf(c *Content) (ranges [][2][]byte, _ error) {
+	least := func(a, b actor.Entry) int { return strings.Compare(a.Key, b.Key) }
+	if !c.Follows || len(c.Items) > 0 {
+		start, end := b.prefix(0), shard.PrefixEnd(b.prefix(0))
+		if c.Follows {
+			start = b.write(slices.MinFunc(c.Items, least).Key, nil, false).Key
+		}
+		if c.Next != "" {
+			end = b.write(c.Next, nil, false).Key
+		}
+		if bytes.Compare(start, end) >= 0 {
+			return nil, refused(actor.CodeBadArgument, b.id(),
+				"a part of the object ends before it begins")
+		}
+		ranges = append(ranges, [2][]byte{start, end})
+	}
+	if !c.Follows {
+		ranges = append(ranges, [2][]byte{b.recordsStart(), b.pageKey("")})
+	}
+	start, end := b.pageKey(""), shard.PrefixEnd(b.pageKey(""))
+	if len(c.Pages) > 0 && c.Follows && !c.NewPages {
+		start = b.pageKey(slices.MinFunc(c.Pages, least).Key)
+	}
+	if len(c.Pages) > 0 && c.MorePages {
+		end = b.pageKey(slices.MaxFunc(c.Pages, least).Key + "\x00")
+	}
+	if len(c.Pages) > 0 || c.NewPages || !c.Follows && !c.MorePages {
+		ranges = append(ranges, [2][]byte{start, end})
+	}
+	return ranges, nil
+}
+
+// isData reports whether a key of the object is compared with an import. Its size and its sockets
+// are in no export, and its alarm has rules of its own.
+func (b *instance) isData(key string) bool {
+	record, ok := strings.CutPrefix(key, string(b.recordsStart()))
+	return !ok || len(record) != 1 ||
+		record[0] != shard.MetaSize && record[0] != shard.MetaSockets &&
+			record[0] != shard.MetaAlarm
+}
+
+// hasData reports whether the object has any storage or pages.
+func (b *instance) hasData() (bool, error) {
+	for _, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
+		if found, err := b.stored(prefix, shard.PrefixEnd(prefix), 1); err != nil ||
+			len(found) > 0 {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// fewKeys is how many keys a deletion removes one by one. Each removal of a range slows all reads
+// of the node until Pebble has compacted it, and a command may delete millions of small objects.
+const fewKeys = 16
+
+// deletion returns the writes that remove all data of the object.
+func (b *instance) deletion(r *run) ([]shard.Write, error) {
+	var ranges, keys []shard.Write
+	for _, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
+		found, err := b.stored(prefix, shard.PrefixEnd(prefix), fewKeys+1)
+		if err != nil {
+			return nil, err
+		}
+		if len(found) > fewKeys {
+			ranges, found = append(ranges, b.removal(prefix)), nil
+		}
+		for _, e := range found {
+			keys = append(keys, shard.Write{Key: []byte(e.Key), Delete: true})
+		}
+	}
+	ws := append(ranges, keys...)
+	indexed, err := b.clearAlarm(r)
+	if err != nil {
+		return nil, err
+	}
+	records, err := b.stored(b.recordsStart(), b.pageKey(""), 0)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range records {
+		ws = append(ws, shard.Write{Key: []byte(e.Key), Delete: true})
+	}
+	for _, w := range indexed {
+		if findWrite(ws, w.Key) < 0 {
+			ws = append(ws, w)
+		}
+	}
+	return ws, nil
+}
+
+// recordsStart returns where the host's records about the object begin. They end at its pages.
+func (b *instance) recordsStart() []byte {
+	key := shard.MetaKey(b.id().Class, b.id().Key, 0)
+	return key[:len(key)-1]
+}
+
+// stored returns the entries from start to end by their whole keys: all, or the first limit.
+func (b *instance) stored(start, end []byte, limit int) ([]actor.Entry, error) {
+	b.s.mu.Lock()
+	mem, all := b.s.t.Unapplied(&b.act, start, end)
+	b.s.mu.Unlock()
+	m := merger{mem: mem, limit: limit, maxBytes: math.MaxInt, less: -1}
+	if !all {
+		if err := b.s.lease.Scan(start, end, false, m.next); err != nil {
+			return nil, b.failed("reading what the object has stored", err)
+		}
+	}
+	m.rest()
+	return m.out, nil
+}
+
+// dataWrites returns the writes of what an export has of c, except for the alarm.
+func (b *instance) dataWrites(c *Content) (ws []shard.Write) {
+	for _, e := range c.Items {
+		ws = append(ws, b.write(e.Key, actor.SharedBytes(e.Value), false))
+	}
+	for _, e := range c.Pages {
+		ws = append(ws, shard.Write{Key: b.pageKey(e.Key), Value: actor.SharedBytes(e.Value)})
+	}
+	for _, e := range c.Replies {
+		ws = append(ws, shard.Write{Key: b.recordKey(e.Key), Value: actor.SharedBytes(e.Value)})
+	}
+	if c.Version > 0 {
+		ws = append(ws, shard.Write{Key: b.stateKey(), Value: shard.AppendVersion(nil, c.Version)})
+	}
+	return ws
+}
+
+// contentWrites returns the writes that store c, except for the alarm.
+func (b *instance) contentWrites(c *Content) (ws []shard.Write, err error) {
+	for _, e := range c.Replies {
+		if err := new(record).decode(actor.SharedBytes(e.Value)); err != nil {
+			return nil, fmt.Errorf("the reply of the idempotency key %.40q: %w", e.Key, err)
+		}
+	}
+	if pages := b.pageKey(""); c.NewPages {
+		old, err := b.stored(pages, shard.PrefixEnd(pages), 1)
+		if err != nil {
+			return nil, err
+		}
+		if len(old) > 0 { // see fewKeys
+			ws = append(ws, b.removal(pages))
+		}
+	}
+	ws = append(ws, b.dataWrites(c)...)
+	size, err := b.stored(b.quotaKey(), shard.PrefixEnd(b.quotaKey()), 1)
+	if err != nil {
+		return nil, err
+	}
+	if len(size) > 0 { // without the record, the data is measured anew
+		ws = append(ws, shard.Write{Key: b.quotaKey(), Delete: true})
+	}
+	if c.Version > 0 {
+		versions, err := b.s.storedVersions()
+		if err != nil {
+			return nil, b.failed("reading the classes' state versions", err)
+		}
+		// The class's record must be stored before any object of the version: see state.go.
+		if versions[b.id().Class] < c.Version {
+			ws = append(ws, shard.Write{Key: shard.StateKey(b.id().Class),
+				Value: shard.AppendVersion(nil, c.Version)})
+		}
+	}
+	return ws, nil
+}
