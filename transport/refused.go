@@ -20,6 +20,7 @@ const (
 	CodeInUse                    // another process runs with the same identity
 	CodeUntrusted                // a certificate is missing or wrong
 	CodeForbidden                // the role in the sender's certificate does not allow this
+	CodeGone                     // the view that the request goes on reading has ended
 )
 
 // Refused is the error with which a node refuses a request.

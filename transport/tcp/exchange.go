@@ -2,6 +2,7 @@ package tcp
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 
 	"github.com/ringfence/ringfence/transport"
@@ -49,8 +50,18 @@ func (c *Conn) exchange(ctx context.Context, k transport.Kind,
 	case r := <-ch:
 		return r.resp, r.err
 	case <-ctx.Done():
+		if k == transport.KindRequest && c.purpose == transport.PurposeCalls {
+			c.withdraw(id)
+		}
 		return transport.Response{}, context.Cause(ctx)
 	}
+}
+
+// withdraw tells the peer that nobody waits for a request any more. No response is awaited.
+func (c *Conn) withdraw(id uint64) {
+	q := transport.Request{Name: transport.RequestWithdraw, Body: binary.AppendUvarint(nil, id)}
+	c.TrySend(transport.Header{Kind: transport.KindRequest, ID: c.NextID()},
+		func(b []byte) []byte { return transport.AppendRequest(b, &q) })
 }
 
 // answered passes a response to the goroutine that waits for it. It returns false if the frame is
