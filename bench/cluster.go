@@ -7,10 +7,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // Cluster is a Ringfence cluster as its callers see it. A *client.Client is one.
@@ -97,35 +96,16 @@ const askTime = 5 * time.Second
 func (e *Env) statusOf(ctx context.Context, addr string) (*node.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	b, err := e.Cluster.Request(ctx, addr, "status", nil)
-	if err != nil {
-		return nil, err
-	}
-	s, err := node.DecodeStatus(b)
-	if err != nil {
-		return nil, fmt.Errorf("the answer is not a status: %w", err)
-	}
-	return &s, nil
+	return ops.At(e.Cluster, addr).Status(ctx)
 }
 
 // where returns the owner and the replicas of an object.
 func (e *Env) where(ctx context.Context, class, key string) (*node.Where, error) {
-	body, err := msgpack.Marshal(node.WhereRequest{Class: class, Key: key})
+	w, err := ops.At(e.Cluster, e.Servers...).Where(ctx, actor.ID{Class: class, Key: key})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("where is %s/%s: %w", class, key, err)
 	}
-	var all []error
-	for _, addr := range e.Servers {
-		b, err := e.Cluster.Request(ctx, addr, "where", body)
-		if err == nil {
-			var w node.Where
-			if w, err = node.DecodeWhere(b); err == nil {
-				return &w, nil
-			}
-		}
-		all = append(all, fmt.Errorf("%s: %w", addr, err))
-	}
-	return nil, fmt.Errorf("where is %s/%s: %w", class, key, errors.Join(all...))
+	return w, nil
 }
 
 // whole waits until each of the nodes sees all of them up and an owner for every shard. If settled

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 const (
@@ -88,20 +88,16 @@ type lists struct {
 
 func (*lists) Close() error { return nil }
 
-func (t *lists) ask(ctx context.Context, name string, question any) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.load.Timeout)
-	defer cancel()
-	body, err := json.Marshal(question)
-	if err != nil {
-		return nil, err
-	}
-	return t.e.Cluster.Request(ctx, t.e.Servers[0], name, body)
-}
+func (t *lists) ops() *ops.Client { return ops.New(t.e.Cluster, t.e.Servers[:1], t.load.Timeout) }
 
 func (t *lists) store(ctx context.Context, key string) error {
-	_, err := t.ask(ctx, "import", map[string]any{"object": counterClass + "/" + key,
+	object := counterClass + "/" + key
+	line, err := json.Marshal(map[string]any{"object": object,
 		"storage": []any{map[string]any{"key": "n", "value": 1}}})
-	return err
+	if err != nil {
+		return err
+	}
+	return t.ops().Change(ctx, ops.ChangeRequest{Object: object, Line: line})
 }
 
 // change stores and deletes objects between the others until ctx ends.
@@ -111,21 +107,17 @@ func (t *lists) change(ctx context.Context, from int) {
 		if t.store(ctx, key) != nil {
 			continue // the next one may succeed
 		}
-		if _, err := t.ask(ctx, "delete",
-			node.DeleteRequest{Object: counterClass + "/" + key}); err == nil {
+		if t.ops().Delete(ctx, ops.DeleteRequest{Object: counterClass + "/" + key}) == nil {
 			t.changed.Add(1)
 		}
 	}
 }
 
 func (t *lists) Do(ctx context.Context, _ Op) error {
-	b, err := t.ask(ctx, "objects", node.ObjectsRequest{Class: counterClass, Prefix: string(t.keys),
-		Limit: listPage, Cursor: t.cursor})
+	page, err := t.ops().Objects(ctx, ops.ObjectsRequest{Class: counterClass,
+		Prefix: string(t.keys),
+		Limit:  listPage, Cursor: t.cursor})
 	if err != nil {
-		return err
-	}
-	var page node.Objects
-	if err := json.Unmarshal(b, &page); err != nil {
 		return err
 	}
 	for _, o := range page.Objects {

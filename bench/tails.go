@@ -3,13 +3,13 @@ package bench
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // Tails are people who watch the events of all nodes while a workload runs.
@@ -71,16 +71,8 @@ func (e *Env) watch(ctx context.Context, t Tails) (stop func(), err error) {
 func (e *Env) askTail(ctx context.Context, addr string, q *node.TailQuestion) error {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	body, err := json.Marshal(q)
+	a, err := ops.At(e.Cluster, addr).Tail(ctx, q)
 	if err != nil {
-		return err
-	}
-	b, err := e.Cluster.Request(ctx, addr, "tail", body)
-	if err != nil {
-		return err
-	}
-	var a node.TailAnswer
-	if err := json.Unmarshal(b, &a); err != nil {
 		return err
 	}
 	q.After = a.Last

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
@@ -61,9 +62,8 @@ func TestSlowOwner(t *testing.T) {
 	for i, n := range nodes {
 		asking.Go(func() {
 			// The address stands twice, because only one of several servers has a time limit.
-			a := asker{cl, []string{n.Addr(), n.Addr()}, time.Minute}
-			q := &node.ObjectRequest{Object: "Counter/a"}
-			if err := a.ask(t.Context(), "inspect", q, new(node.Inspection)); err != nil {
+			a := ops.New(cl, []string{n.Addr(), n.Addr()}, time.Minute)
+			if _, err := a.Inspect(t.Context(), "Counter/a"); err != nil {
 				t.Errorf("node %d: %v", i, err)
 			}
 		})

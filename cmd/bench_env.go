@@ -14,10 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/ringfence/ringfence/bench"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -144,13 +142,9 @@ func (e *benchEnv) close() error {
 // nodeMetrics reads a node's metrics that have no labels. It asks the node for their address: two
 // ports after --listen there may be another program.
 func (e *benchEnv) nodeMetrics(ctx context.Context, listen string) (map[string]float64, error) {
-	b, err := e.cl.Request(ctx, listen, "self", nil)
+	self, err := ops.At(e.cl, listen).Self(ctx)
 	if err != nil {
 		return nil, err
-	}
-	var self node.NodeStatus
-	if err := msgpack.Unmarshal(b, &self); err != nil {
-		return nil, fmt.Errorf("what %s says of itself: %w", listen, err)
 	}
 	if self.HTTP == "" { // Older nodes do not report it.
 		self.HTTP = httpAddr("", listen)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -121,52 +119,6 @@ func dialServers(ctx context.Context, servers []string,
 			"give --server the --listen addresses of nodes that run, all of one cluster:\n%w", err)
 	}
 	return cl, nil
-}
-
-// askTime returns the timeout for each server if there are several. A server that is cut off must
-// not use up the time for the others. The extra second lets the server's own refusal arrive.
-func askTime(ctx context.Context) time.Duration { return transport.Patience(ctx) + time.Second }
-
-// ask tries the servers in the given order, so the user can choose which node answers.
-func ask(ctx context.Context, cl *client.Client, servers []string, name string,
-	body []byte) ([]byte, error) {
-	var all []error
-	same := true
-	for _, s := range servers {
-		b, err := askOne(ctx, cl, s, len(servers) > 1, name, body)
-		if err == nil {
-			return b, nil
-		}
-		all = append(all, err)
-		same = same && answerOf(s, err) == answerOf(servers[0], all[0])
-	}
-	if len(all) == 0 {
-		return nil, errors.New("no other node is alive")
-	}
-	if !same {
-		return nil, fmt.Errorf("no node could do it:\n%w", errors.Join(all...))
-	}
-	// Every node refused for the same reason.
-	if e, ok := errors.AsType[*transport.Refused](all[0]); ok {
-		return nil, e
-	}
-	return nil, errors.New(answerOf(servers[0], all[0]))
-}
-
-func askOne(
-	ctx context.Context, cl *client.Client, server string, others bool, name string, body []byte,
-) ([]byte, error) {
-	if others {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, askTime(ctx))
-		defer cancel()
-	}
-	return cl.Request(ctx, server, name, body)
-}
-
-// answerOf returns a server's error without its address.
-func answerOf(server string, err error) string {
-	return strings.TrimPrefix(err.Error(), server+": ")
 }
 
 func writeJSON(w io.Writer, v any) error {

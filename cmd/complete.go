@@ -2,13 +2,12 @@ package cmd
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -96,13 +95,9 @@ func (a *app) completeObject(c *cobra.Command,
 			cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 	}
 	askServers(c, func(ctx context.Context, cl *client.Client, servers []string) {
-		body, err := json.Marshal(node.ObjectsRequest{Class: class, Prefix: prefix, Limit: 100})
+		found, err := ops.At(cl, servers...).Objects(ctx,
+			ops.ObjectsRequest{Class: class, Prefix: prefix, Limit: 100})
 		if err != nil {
-			return
-		}
-		var found node.Objects
-		if b, err := ask(ctx, cl, servers, "objects", body); err != nil ||
-			json.Unmarshal(b, &found) != nil {
 			return
 		}
 		for _, o := range found.Objects {

@@ -11,16 +11,18 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // database reads the database of an object from a cluster. It implements pagefile.Store. All pages
-// are as of one moment: if the database changes meanwhile, reading fails with
-// pagefile.ErrChanged.
+// are as of one moment. If the node loses its view of that moment, or is of 0.1.0 and the database
+// changes, reading fails with pagefile.ErrChanged.
 type database struct {
 	cl     *asker
 	object string
 	head   []byte
+	view   string
 	parts  []databasePart // cache, oldest first
 	copied bool
 }
@@ -45,18 +47,18 @@ func (d *database) Page(ctx context.Context, name string) ([]byte, bool, error) 
 			return v, ok, nil
 		}
 	}
-	q := node.PagesRequest{Object: d.object, From: []byte(name)}
+	q := ops.PagesRequest{Object: d.object, From: []byte(name), Hold: true, View: d.view}
 	if len(d.parts) > 0 {
 		q.Bytes = databaseMore
 	}
-	var a node.Pages
-	if err := d.cl.ask(ctx, "pages", &q, &a); err != nil {
+	a, err := d.cl.Pages(ctx, q)
+	if transport.CodeOf(err) == transport.CodeGone ||
+		err == nil && len(d.parts) > 0 && !bytes.Equal(a.Head, d.head) {
+		return nil, false, pagefile.ErrChanged
+	} else if err != nil {
 		return nil, false, err
 	}
-	if len(d.parts) > 0 && !bytes.Equal(a.Head, d.head) {
-		return nil, false, pagefile.ErrChanged
-	}
-	d.head, d.copied = a.Head, d.copied || a.Copied
+	d.head, d.view, d.copied = a.Head, a.View, d.copied || a.Copied
 	p := databasePart{name, string(a.Next), make(map[string][]byte, len(a.Pages))}
 	for _, page := range a.Pages {
 		p.pages[string(page.Name)] = page.Value
@@ -78,8 +80,7 @@ const (
 	databasePause = 50 * time.Millisecond
 )
 
-// readDatabase runs fn with an object's database, and retries if the database has changed
-// meanwhile.
+// readDatabase runs fn with an object's database, and starts over if its moment is lost.
 func (a *app) readDatabase(ctx context.Context, cl *asker, object string,
 	fn func(*database) error) error {
 	for try := 1; ; try++ {
@@ -92,8 +93,8 @@ func (a *app) readDatabase(ctx context.Context, cl *asker, object string,
 			return err
 		}
 		if try == databaseTries {
-			return fmt.Errorf("the database of %s changes too fast to be read: it has more than "+
-				"4 MiB, and needs a moment in which nobody writes", object)
+			return fmt.Errorf("cannot read the database of %s as of one moment: its nodes keep "+
+				"failing, or are of version 0.1.0 while it changes", object)
 		}
 		select {
 		case <-time.After(databasePause):
@@ -129,7 +130,9 @@ func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string
 		if _, err := out.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
-		last, page := time.Now(), make([]byte, pagefile.PageSize)
+		p := a.newProgress()
+		defer p.clear()
+		page := make([]byte, pagefile.PageSize)
 		for at := int64(0); at < size; at += pagefile.PageSize {
 			if _, err := f.ReadAt(page, at); err != nil {
 				return err
@@ -137,10 +140,7 @@ func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string
 			if _, err := out.Write(page); err != nil {
 				return err
 			}
-			if time.Since(last) >= progressPause {
-				last = time.Now()
-				fmt.Fprintf(a.err, "exported %d of %d MiB\n", at>>20, size>>20)
-			}
+			p.show("exported %d of %d MiB", at>>20, size>>20)
 		}
 		return out.Truncate(size)
 	})

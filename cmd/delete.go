@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 func (a *app) deleteCommand() *cobra.Command {
@@ -25,6 +24,9 @@ idempotency keys that it remembers. The object must be idle, or become so within
 
 With --all, all objects of a class are deleted. That is for classes that are gone: while any node
 serves the class it is refused.
+
+A deletion takes effect at most once, and does not begin after the command has given up. If the
+command cannot tell whether it has taken effect, the exit code is 3.
 
 The command asks first. --yes skips the question; without a terminal it is needed.`,
 		Example: fmt.Sprintf("  %s delete Counter/hello\n  %s delete OldClass --all --yes",
@@ -60,9 +62,11 @@ The command asks first. --yes skips the question; without a terminal it is neede
 		if all {
 			n, err = a.deleteAll(c, cl, args[0])
 		} else {
-			err = cl.ask(c.Context(), "delete", node.DeleteRequest{Object: args[0]}, &struct{}{})
+			err = cl.Delete(c.Context(), ops.DeleteRequest{Object: args[0]})
 		}
-		if err != nil {
+		if errors.Is(err, ops.ErrMayHaveRun) {
+			return fmt.Errorf("%w; inspect shows what is stored", err)
+		} else if err != nil {
 			return err
 		}
 		if asJSON {
@@ -75,10 +79,11 @@ The command asks first. --yes skips the question; without a terminal it is neede
 }
 
 func (a *app) deleteAll(c *cobra.Command, cl *asker, class string) (n int, err error) {
-	last := time.Now()
-	for q := (node.ObjectsRequest{Class: class}); ; {
-		var page node.Objects
-		if err := cl.ask(c.Context(), "objects", &q, &page); err != nil {
+	p := a.newProgress()
+	defer p.clear()
+	for q := (ops.ObjectsRequest{Class: class}); ; {
+		page, err := cl.Objects(c.Context(), q)
+		if err != nil {
 			return n, err
 		}
 		if len(page.Serving) > 0 {
@@ -86,14 +91,12 @@ func (a *app) deleteAll(c *cobra.Command, cl *asker, class string) (n int, err e
 				class, strings.Join(page.Serving, ", "))
 		}
 		for _, o := range page.Objects {
-			if err := cl.ask(c.Context(), "delete",
-				node.DeleteRequest{Object: o.Object, Unserved: true}, &struct{}{}); err != nil {
+			if err := cl.Delete(c.Context(),
+				ops.DeleteRequest{Object: o.Object, Unserved: true}); err != nil {
 				return n, fmt.Errorf("%w; %s deleted before", err, plural(n, "object"))
 			}
-			if n++; time.Since(last) >= progressPause {
-				last = time.Now()
-				fmt.Fprintf(a.err, "deleted %d objects\n", n)
-			}
+			n++
+			p.show("deleted %d objects", n)
 		}
 		if q.Cursor = page.Cursor; q.Cursor == "" {
 			return n, nil

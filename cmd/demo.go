@@ -35,7 +35,6 @@ hold ends the demonstration with exit code 1.`,
 		}
 		return demoFailed(demo.Run(c.Context(), demo.Options{
 			Out: a.out, Log: a.err, JSON: asJSON, Keep: keep, Level: level, Bind: bindToParent,
-			Ask: ask,
 			Dial: func(ctx context.Context, servers []string) (*client.Client, error) {
 				return dialServers(ctx, servers, client.Options{})
 			},

@@ -144,7 +144,7 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 		return err
 	}
 	defer cl.Close()
-	d.tail = &follower{a: a, cl: &asker{Client: cl}, asJSON: o.asJSON,
+	d.tail = &follower{a: a, cl: &asker{conn: cl}, asJSON: o.asJSON,
 		q: node.TailQuestion{Wait: node.TailWait}}
 	// The kernel ends a child when the thread that started it ends.
 	runtime.LockOSThread()

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -81,15 +81,14 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 			"node that runs:\n%w", err)
 	}
 	defer dialed.Close()
-	cl := &asker{dialed, o.from.Servers, dialTimeout}
-	s, err := statusFrom(ctx, dialed, cl.servers)
+	cl := ops.New(dialed, o.from.Servers, dialTimeout)
+	s, err := statusFrom(ctx, dialed, o.from.Servers)
 	if err != nil {
 		return err
 	}
 	for _, class := range o.from.Live {
-		var page node.Objects
-		if err := cl.ask(c.Context(), "objects", &node.ObjectsRequest{Class: class, Limit: 1},
-			&page); err != nil {
+		page, err := cl.Objects(c.Context(), ops.ObjectsRequest{Class: class, Limit: 1})
+		if err != nil {
 			return err
 		}
 		if len(page.Serving) == 0 {

@@ -2,7 +2,6 @@ package cmd
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -54,7 +54,7 @@ calls.`,
 		defer cl.Close()
 		ctx, cancel := context.WithTimeout(c.Context(), f.timeout)
 		defer cancel()
-		s, err := statusFrom(ctx, cl.Client, cl.servers)
+		s, err := statusFrom(ctx, cl.conn, cl.servers)
 		if err != nil {
 			return err
 		}
@@ -108,11 +108,11 @@ func examine(ctx context.Context, cl *asker, s *node.Status) []examined {
 		wg.Go(func() {
 			x := &out[i]
 			x.id = n.ID
-			ctx, cancel := context.WithTimeout(ctx, askTime(ctx))
+			ctx, cancel := context.WithTimeout(ctx, transport.MinPatience+time.Second)
 			defer cancel()
-			b, err := cl.Request(ctx, n.Addr, "checkup", []byte("{}"))
+			checkup, err := ops.At(cl.conn, n.Addr).Checkup(ctx)
 			if err == nil {
-				err = json.Unmarshal(b, &x.Checkup)
+				x.Checkup = *checkup
 			}
 			// The node reads its clock last, so compare it with the time of the response.
 			x.err, x.ahead, x.doubt = err, time.Until(x.Now), clockDoubt

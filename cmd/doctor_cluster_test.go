@@ -51,7 +51,7 @@ func TestDoctorFinds(t *testing.T) {
 				cl := onVirtual(c)
 				harm(t, c)
 				time.Sleep(10 * time.Second) // until the nodes know
-				s, err := statusFrom(t.Context(), cl.Client, cl.servers)
+				s, err := statusFrom(t.Context(), cl.conn, cl.servers)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -1,37 +1,48 @@
 package cmd
 
 import (
-	"bytes"
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
+	"io"
+	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/exportfile"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 func (a *app) exportCommand() *cobra.Command {
 	var f clientFlags
-	var db string
+	var db, out string
+	var o ops.ExportOptions
 	c := &cobra.Command{
 		Use:   "export [CLASS[/KEY]]",
-		Short: "Print objects with all that they have stored, as JSON lines: a backup",
-		Long: `Print objects with all that they have stored, as JSON lines: one object, all of a
+		Short: "Write objects with all that they have stored, as JSON lines: a backup",
+		Long: `Write objects with all that they have stored, as JSON lines: one object, all of a
 class, or everything. No object wakes up. import stores them again.
 
-Each object is as it was at one moment; one with more than 12 MiB comes in parts, which may be of
-different moments. Its database needs a moment in which nobody writes to it. With --db, that holds
-for a database with more than 4 MiB.
+For a backup, give --out. That file has a first line and a last one with counts and a checksum, so
+import can tell that it is whole. It replaces the old file only when it is whole. Without --out the
+lines go to standard output, and an export that was cut looks like a smaller one.
+
+Each object is as it was at one moment, however large and busy it is. An object or a shard that
+cannot be read is named, the others are exported, and the exit code is 1. With --out they are then
+in FILE.incomplete, and FILE stays as it was.
 
 A line has the object, its alarm, the version of its state, the idempotency keys that it
-remembers, its storage, and the pages of its database.
+remembers, its storage, and the pages of its database. A large object has several lines.
 
 Values that JSON lacks have one name, which says what they are: {"$bytes":…} in base64,
 {"$time":…}, {"$float32":…}, {"$float":"NaN"}, {"$map":[[key,value],…]} for a map whose keys are
 no text, {"$wide":…} for a value with a mark of the codec, and {"$raw":…} for other msgpack.`,
-		Example: fmt.Sprintf("  %s export > backup.jsonl\n  %s export Map/settings\n"+
+		Example: fmt.Sprintf("  %s export --out backup.jsonl\n  %s export Map/settings\n"+
 			"  %s export Notes/ada --db ada.db", a.name, a.name, a.name),
 		Args: between(0, 1),
 	}
@@ -39,11 +50,14 @@ no text, {"$wide":…} for a value with a mark of the codec, and {"$raw":…} fo
 	c.Flags().Bool("json", true, "the lines are always JSON")
 	c.Flags().StringVar(&db, "db", "",
 		"write the database of CLASS/KEY to a new `file`, in SQLite's own format")
+	c.Flags().StringVar(&out, "out", "",
+		"write a backup that import can check to this `file`; a name with .gz compresses it")
+	c.Flags().BoolVar(&o.FromCopies, "from-copies", false,
+		"read shards that have no owner from any copy, which may lack the last writes")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		var q node.ExportRequest
 		if len(args) == 1 {
-			q.Class, q.Key, _ = strings.Cut(args[0], "/")
-			err := actor.ValidateClass(q.Class)
+			o.Class, o.Key, _ = strings.Cut(args[0], "/")
+			err := actor.ValidateClass(o.Class)
 			if strings.Contains(args[0], "/") {
 				_, err = actor.ParseID(args[0])
 			}
@@ -51,8 +65,11 @@ no text, {"$wide":…} for a value with a mark of the codec, and {"$raw":…} fo
 				return usagef(c, "%v", err)
 			}
 		}
-		if c.Flags().Changed("db") && (q.Key == "" || db == "") {
+		if c.Flags().Changed("db") && (o.Key == "" || db == "") {
 			return usagef(c, "--db %s: want one object, and a file that does not exist yet", db)
+		}
+		if c.Flags().Changed("out") && (out == "" || c.Flags().Changed("db")) {
+			return usagef(c, "--out %s: want the name of a file, and no --db", out)
 		}
 		cl, err := f.asker(c)
 		if err != nil {
@@ -60,64 +77,141 @@ no text, {"$wide":…} for a value with a mark of the codec, and {"$raw":…} fo
 		}
 		defer cl.Close()
 		if c.Flags().Changed("db") {
-			return a.exportDatabase(c.Context(), cl, q.Class+"/"+q.Key, db)
+			return a.exportDatabase(c.Context(), cl, o.Class+"/"+o.Key, db)
 		}
-		return a.export(c, cl, &q)
+		return a.export(c.Context(), cl, o, out)
 	}
 	return c
 }
 
-func (a *app) export(c *cobra.Command, cl *asker, q *node.ExportRequest) error {
-	shards, found := []int{}, 0
-	if q.Key != "" {
-		var i node.Inspection
-		if err := cl.ask(c.Context(), "inspect",
-			&node.ObjectRequest{Object: q.Class + "/" + q.Key}, &i); err != nil {
-			return err
-		}
-		shards = append(shards, int(i.Shard))
-	} else {
-		s, err := statusFrom(c.Context(), cl.Client, cl.servers)
-		if err != nil {
-			return err
-		}
-		for i := range s.Shards {
-			shards = append(shards, i)
-		}
+// export writes an export to the file out. If that is empty, it prints a plain one.
+func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out string) error {
+	x := exportRun{progress: a.newProgress()}
+	defer x.clear()
+	if out == "" || out == "-" {
+		// Progress would be mixed with the lines.
+		x.terminal = x.terminal && !isTerminal(os.Stdout)
 	}
-	last := time.Now()
-	for n, shard := range shards {
-		q.Shard, q.After = shard, node.ExportCursor{}
-		for more := true; more; {
-			var page node.Export
-			if err := cl.ask(c.Context(), "export", q, &page); err != nil {
-				return err
-			}
-			var lines bytes.Buffer
-			for _, o := range page.Objects {
-				lines.Write(o)
-				lines.WriteByte('\n')
-			}
-			if _, err := a.out.Write(lines.Bytes()); err != nil {
-				return err
-			}
-			if found += len(page.Objects); time.Since(last) >= progressPause {
-				last = time.Now()
-				fmt.Fprintf(a.err, "exported %d objects; shard %d of %d\n", found, n+1, len(shards))
-			}
-			if more = page.Next != nil; more {
-				q.After = *page.Next
-			}
-		}
+	if out == "" {
+		w := bufio.NewWriterSize(unfiltered(a.out), 64<<10)
+		err := x.run(ctx, cl, o, func(l ops.Line) error {
+			_, _ = w.Write(l.JSON) // WriteByte returns the same error
+			return w.WriteByte('\n')
+		})
+		return cmp.Or(err, w.Flush(), x.incomplete())
+	}
+	if out == "-" {
+		return cmp.Or(x.sealed(ctx, cl, o, unfiltered(a.out)), x.incomplete())
+	}
+	file, err := exportfile.Create(out)
+	if err != nil {
+		return err
+	}
+	defer file.Discard()
+	o.Dir = file.Dir()
+	suffix, kept := "", ""
+	if err = x.sealed(ctx, cl, o, file); x.Missing > 0 {
+		suffix = ".incomplete"
+	}
+	if err == nil {
+		kept, err = file.Keep(suffix)
 	}
 	switch {
-	case found > 0:
-	case q.Key != "":
-		return fmt.Errorf("object %s/%s has nothing stored", q.Class, q.Key)
-	case q.Class != "": // a misspelt class must not silently give an empty backup
-		fmt.Fprintf(a.err, "no object of class %s has anything stored\n", q.Class)
+	case err != nil:
+		return fmt.Errorf("%w; %s is unchanged", err, out)
+	case x.Missing > 0:
+		return fmt.Errorf("%w; the rest is in %s, and %s is unchanged", x.incomplete(), kept, out)
+	}
+	x.say("%s exported to %s", plural(x.objects, "object"), out)
+	return nil
+}
+
+// exportRun is one export in progress.
+type exportRun struct {
+	*progress
+	exportfile.Gaps
+	objects int
+	shards  int // that are missing
+}
+
+// sealed writes a sealed export.
+func (x *exportRun) sealed(ctx context.Context, cl *asker, o ops.ExportOptions,
+	to io.Writer) error {
+	w := exportfile.NewWriter(to, node.Version)
+	if err := x.run(ctx, cl, o, w.Write); err != nil {
+		return err
+	}
+	return w.End(x.Gaps)
+}
+
+// run passes the lines of an export to write. They are escaped for a terminal, also in a file:
+// people print files.
+func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
+	write func(ops.Line) error) error {
+	if o.FromCopies {
+		x.say("warning: a shard without an owner is read from a copy, which may lack the last " +
+			"writes")
+	}
+	o.Progress = func(p ops.ExportProgress) {
+		x.Copied = p.Copied
+		x.show("exported %d objects; shard %d of %d; %s", x.objects, p.Shard, p.Shards,
+			mib(p.Bytes))
+	}
+	o.Torn = func(object string) {
+		x.say("warning: a node of version 0.1.0 reads %s in parts, which may be of different "+
+			"moments",
+			object)
+	}
+	for l, err := range cl.Export(ctx, o) {
+		if m, ok := errors.AsType[*ops.Missing](err); ok {
+			if x.Missing++; m.Object == "" {
+				x.shards++
+			}
+			x.say("%v", m)
+			continue
+		}
+		if err == nil {
+			if !plain(l.JSON) {
+				l.JSON = escape(l.JSON)
+			}
+			err = write(l)
+		}
+		if err != nil {
+			return fmt.Errorf("the export is not complete: %w", cmp.Or(context.Cause(ctx), err))
+		}
+		if !l.Part {
+			x.objects++
+		}
+	}
+	if x.Copied > 0 {
+		x.say("warning: %s had no owner: what was written there last may be missing",
+			plural(x.Copied, "shard"))
+	}
+	switch {
+	case x.objects > 0 || x.Missing > 0:
+	case o.Key != "":
+		return fmt.Errorf("object %s/%s has nothing stored", o.Class, o.Key)
+	case o.Class != "": // a misspelt class must not silently give an empty backup
+		x.say("no object of class %s has anything stored", o.Class)
 	default:
-		fmt.Fprintln(a.err, "no object has anything stored")
+		x.say("no object has anything stored")
 	}
 	return nil
+}
+
+// incomplete returns an error if something could not be exported.
+func (x *exportRun) incomplete() error {
+	var lacks []string
+	if n := x.Missing - x.shards; n > 0 {
+		lacks = append(lacks, plural(n, "object"))
+	}
+	if x.shards > 0 {
+		lacks = append(lacks, plural(x.shards, "shard")+
+			" (--from-copies reads those that have no owner)")
+	}
+	if lacks == nil {
+		return nil
+	}
+	return fmt.Errorf("%s exported, but the export lacks %s", plural(x.objects, "object"),
+		strings.Join(lacks, " and "))
 }

@@ -11,10 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -41,7 +39,8 @@ func TestConformanceIdempotent(t *testing.T) {
 		victim.waitServing(t)
 		o.waitForMore(t, 500)
 		t.Logf(
-			"round %d: node %d was killed; %d calls answered, %d tries failed and may have run, %d answers asked for again",
+			"round %d: node %d was killed; %d calls answered, %d tries failed and may have run, "+
+				"%d answers asked for again",
 			round+1, victim.number, o.answered.Load(), o.unsure.Load(), o.replayed.Load(),
 		)
 	}
@@ -163,22 +162,15 @@ func (o *once) waitForMore(t *testing.T, n int64) {
 // owner returns the process that owns a counter.
 func (o *once) owner(t *testing.T, key string) (owner *nodeProcess) {
 	t.Helper()
-	question, err := msgpack.Marshal(node.WhereRequest{Class: "Counter", Key: key})
-	if err != nil {
-		t.Fatal(err)
-	}
 	var servers []string
 	for _, n := range o.nodes {
 		servers = append(servers, n.listen)
 	}
 	eventually(t, "the owner of "+key+" is known", func() bool {
-		b, err := ask(t.Context(), o.cl, servers, "where", question)
+		where, err := ops.At(o.cl, servers...).Where(t.Context(), actor.ID{Class: "Counter",
+			Key: key})
 		if err != nil {
 			return false
-		}
-		where, err := node.DecodeWhere(b)
-		if err != nil {
-			t.Fatal(err)
 		}
 		i := slices.IndexFunc(o.nodes, func(n *nodeProcess) bool {
 			return n.listen == where.Owner.Addr

@@ -1,156 +1,149 @@
 package cmd
 
 import (
-	"bufio"
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"sync"
-	"sync/atomic"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 func (a *app) importCommand() *cobra.Command {
 	var f clientFlags
-	var asJSON bool
+	var asJSON, skip, replace bool
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Store the objects of an export; they must have nothing stored yet",
+		Short: "Store the objects of an export",
 		Long: `Store the objects of an export again, with their alarms and the idempotency keys
-that they remember. - reads from standard input. The cluster may have another number of nodes and
-shards than the one that was exported.
+that they remember. - reads from standard input. The file may be compressed with gzip. The cluster
+may have another number of nodes and shards than the one that was exported.
 
-An object that has something stored is refused, and ends the command. What was stored before
-stays. Call no object before it is stored: one with more than 2 MiB is stored in parts.`,
-		Example: fmt.Sprintf("  %s import backup.jsonl", a.name),
-		Args:    exactly(1),
+A file of export --out is checked first: if it is cut or damaged, nothing is stored.
+
+An object that already equals the file counts as stored, so an import can be repeated. One that has
+other data is named and left alone, and the exit code is 1, unless a flag says otherwise.
+
+No imported alarm fires before every object is stored or skipped. Keep callers away until the
+command has ended: an object that is called before it is stored begins from nothing.`,
+		Example: fmt.Sprintf("  %s import backup.jsonl\n  %s import backup.jsonl.gz "+
+			"--skip-existing",
+			a.name, a.name),
+		Args: exactly(1),
 	}
 	f.addForEach(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.Flags().BoolVar(&skip, "skip-existing", false, "keep objects that have other data, and go on")
+	c.Flags().BoolVar(&replace, "replace", false,
+		"delete what the objects of the file have stored now, and store the file's data")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		in := c.InOrStdin()
-		if args[0] != "-" {
-			file, err := os.Open(args[0])
-			if err != nil {
-				return err
-			}
-			defer file.Close()
-			in = file
+		existing := ops.Refuse
+		switch {
+		case skip && replace:
+			return usagef(c, "--skip-existing and --replace: want one of them")
+		case skip:
+			existing = ops.Skip
+		case replace:
+			existing = ops.Replace
 		}
+		in, err := openImport(args[0], c.InOrStdin())
+		if err != nil {
+			return err
+		}
+		defer in.close()
 		cl, err := f.asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		n, err := a.importFrom(c.Context(), cl, in)
+		n, err := a.importFrom(c.Context(), cl, in, existing)
 		if err != nil {
-			return fmt.Errorf("%w; %s stored", err, plural(int(n), "object"))
+			return fmt.Errorf("%w; %s", err, importedText(&n))
 		}
 		if asJSON {
-			return writeJSON(a.out, map[string]int64{"objects": n})
+			counts := map[string]int{"objects": n.Objects}
+			if skip {
+				counts["skipped"] = n.Skipped
+			}
+			return writeJSON(a.out, counts)
 		}
-		_, err = fmt.Fprintf(a.out, "%s stored\n", plural(int(n), "object"))
+		_, err = fmt.Fprintln(a.out, importedText(&n))
 		return err
 	}
 	return c
 }
 
-// Limits on the lines in flight. A large line takes several slots, which bounds the memory of this
-// command and of the nodes.
-const (
-	importLines = 64
-	importSize  = 256 << 10 // bytes per slot
-)
-
-func (a *app) importFrom(ctx context.Context, cl *asker, in io.Reader) (int64, error) {
-	// A failure stops only the reading. Requests in flight finish, so that the count is right.
-	reading, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	var stored atomic.Int64
-	var wg sync.WaitGroup
-	var busy sync.Map // by object: closed when its line is stored
-	room := make(chan struct{}, importLines)
-	err := a.readExport(reading, in, func(l importLine) {
-		// The lines of one object are stored in order: a part needs the part before it, and of two
-		// copies of an object, the second must be refused.
-		if before, ok := busy.Load(l.Object); ok {
-			<-before.(chan struct{})
-		}
-		size := min(1+len(l.body)/importSize, importLines)
-		for range size { // cannot deadlock: no other goroutine takes slots
-			room <- struct{}{}
-		}
-		done := make(chan struct{})
-		busy.Store(l.Object, done)
-		wg.Go(func() {
-			defer func() {
-				for range size {
-					<-room
-				}
-			}()
-			defer close(done)
-			defer busy.Delete(l.Object)
-			if reading.Err() != nil {
-				return
-			}
-			if err := cl.ask(ctx, "import", l.body, &struct{}{}); err != nil {
-				fail(fmt.Errorf("line %d: %w", l.number, err))
-			} else if !l.Part {
-				stored.Add(1)
-			}
-		})
-	}, &stored)
-	wg.Wait()
-	if cause := context.Cause(reading); cause != nil {
-		err = cause
+func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
+	existing ops.Existing) (n ops.Imported, _ error) {
+	p := a.newProgress()
+	defer p.clear()
+	// --replace must not delete an object for which the file has only a part.
+	checked, err := in.check(ctx, p, existing == ops.Replace)
+	if err != nil {
+		return n, err
 	}
-	return stored.Load(), err
+	total, notEmpty := "", false
+	var last error // the command's own error names it, so that one failure takes one line
+	if checked.Objects > 0 {
+		total = fmt.Sprint(" of ", checked.Objects)
+	}
+	n, err = cl.Import(ctx, exportfile.NewReader(in).Lines(), ops.ImportOptions{
+		Existing: existing,
+		Progress: func(n ops.Imported) {
+			p.show("stored %d%s objects; %s", n.Objects, total, mib(n.Bytes))
+		},
+		Failed: func(line int, object string, err error) {
+			notEmpty = notEmpty || errors.Is(err, ops.ErrNotEmpty)
+			if last != nil {
+				p.say("%v", last)
+			}
+			last = fmt.Errorf("line %d: cannot import %s: %w", line, onLine(object), err)
+		},
+	})
+	switch {
+	case err == nil && last == nil:
+		warnAbout(p, &checked)
+		return n, nil
+	case err != nil && last != nil:
+		p.say("%v", last)
+	case err == nil:
+		err = last
+	}
+	if n.Failed > 1 {
+		err = fmt.Errorf("%w; %d objects have failed", err, n.Failed)
+	}
+	if notEmpty {
+		err = fmt.Errorf("%w; --skip-existing keeps an object that has other data, and --replace "+
+			"overwrites it", err)
+	}
+	return n, err
 }
 
-// readExport calls give for each line. A line may be no longer than a node's largest response.
-func (a *app) readExport(ctx context.Context, in io.Reader, give func(importLine),
-	stored *atomic.Int64) error {
-	r := bufio.NewScanner(in)
-	r.Buffer(make([]byte, 0, 64<<10), transport.MaxCallBody)
-	last := time.Now()
-	parts := importParts{give: give}
-	for n := 1; r.Scan() && ctx.Err() == nil; n++ {
-		text := bytes.TrimSpace(r.Bytes())
-		if len(text) == 0 {
-			continue
-		}
-		l := importLine{number: n, body: bytes.Clone(text)}
-		err := errors.New("want an object in { }")
-		if text[0] == '{' {
-			err = json.Unmarshal(text, &l)
-		}
-		if err == nil {
-			_, err = actor.ParseID(l.Object)
-		}
-		if err != nil {
-			return fmt.Errorf("line %d is not one of an export: %w", n, err)
-		}
-		if err := parts.add(l); err != nil {
-			return err
-		}
-		if time.Since(last) >= progressPause {
-			last = time.Now()
-			fmt.Fprintf(a.err, "stored %d objects\n", stored.Load())
-		}
+// warnAbout says what an export may lack.
+func warnAbout(p *progress, s *exportfile.Summary) {
+	if s.Plain {
+		p.say("warning: the completeness of this export cannot be checked; export --out writes " +
+			"one whose completeness can")
 	}
-	if errors.Is(r.Err(), bufio.ErrTooLong) {
-		return fmt.Errorf("a line has more than %d MiB: it is not one of an export",
-			transport.MaxCallBody>>20)
+	if s.Missing > 0 {
+		p.say("warning: the export lacks objects or shards that could not be read: %d", s.Missing)
 	}
-	return cmp.Or(r.Err(), parts.end())
+	if s.Copied > 0 {
+		p.say("warning: the export has read %s from a copy, which may lack the last writes",
+			plural(s.Copied, "shard"))
+	}
+}
+
+func importedText(n *ops.Imported) string {
+	text := plural(n.Objects, "object") + " stored"
+	if n.Skipped > 0 {
+		text += fmt.Sprintf(", %d skipped", n.Skipped)
+	}
+	if n.Held > 0 {
+		text += fmt.Sprintf("; %s will not fire until you repeat the import and it succeeds",
+			plural(n.Held, "alarm"))
+	}
+	return text
 }

@@ -1,14 +1,17 @@
 package cmd
 
 import (
+	"bytes"
 	"crypto/rand"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // TestImportOrder: many lines are stored at a time, but those of one object in their order.
@@ -77,5 +80,77 @@ func TestImportSetsAlarmLast(t *testing.T) {
 	importText(t, export(later, 2100)).want(t, 0)
 	if i := inspect(later); i.Keys != 100 || i.Alarm == nil || i.Alarm.At.Year() != 2100 {
 		t.Errorf("%+v", i)
+	}
+}
+
+// importPipe imports text from standard input.
+func importPipe(t *testing.T, text string, flags ...string) outcome {
+	t.Helper()
+	args := append([]string{"import", "-", "--server", sharedCluster.get(t).server()}, flags...)
+	c := program(t.Context(), args...)
+	var stdout, stderr strings.Builder
+	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(text), &stdout, &stderr
+	_ = c.Run() // the exit code says how it has ended
+	return outcome{c.ProcessState.ExitCode(), stdout.String(), stderr.String(),
+		strings.Join(args, " ")}
+}
+
+// TestBackupFile follows a file of export --out: it is replaced only by a whole one, and nothing of
+// a cut one is stored.
+func TestBackupFile(t *testing.T) {
+	c := sharedCluster.get(t)
+	run := func(args ...string) outcome {
+		return runProgram(t, append(args, "--server", c.server())...)
+	}
+	class, copied := "Old"+rand.Text(), "New"+rand.Text()
+	line := func(key string, value int) string {
+		return fmt.Sprintf(`{"object":"%s/%s","storage":[{"key":"k","value":%d}]}`+"\n",
+			class, key, value)
+	}
+	importPipe(t, line("a", 1)+line("b", 2)).want(t, 0, "completeness")
+	importText(t, "").want(t, 1, "empty")
+
+	dir := t.TempDir()
+	backup := filepath.Join(dir, "backup.jsonl")
+	run("export", class, "--out", backup).want(t, 0, "2 objects")
+	run("export", class, "--out", backup+".gz").want(t, 0)
+	whole, err := os.ReadFile(backup)
+	if err != nil {
+		t.Fatal(err)
+	}
+	importText(t, `{"object":"`+class+`/half","next":"z","storage":[{"key":"k","value":1}]}`).
+		want(t, 1, "not complete")
+	o := run("export", class, "--out", backup)
+	if now, _ := os.ReadFile(backup); o.code != 1 || !strings.Contains(o.stderr, class+"/half") ||
+		!bytes.Equal(now, whole) {
+		t.Errorf("an export that lacks an object: %+v\n%s", o, now)
+	}
+	run("import", backup+".incomplete").want(t, 0, "lacks")
+	if files, _ := os.ReadDir(dir); len(files) != 3 {
+		t.Errorf("files: %v", files)
+	}
+
+	lines := slices.Collect(strings.Lines(strings.ReplaceAll(string(whole), class, copied)))
+	importPipe(t, strings.Join(lines[:3], "")).want(t, 1, "cut after line 3", "0 objects stored")
+	importText(t, strings.Join(lines, "")).want(t, 1, "checksum", "0 objects stored")
+	importText(t, strings.Join(lines[1:], "")).want(t, 1, "first line", "0 objects stored")
+	run("export", copied).want(t, 0, "no object")
+
+	importPipe(t, line("a", 7)+"{", "--replace").want(t, 1, "line 2", "0 objects stored")
+	importText(t, line("a", 1)).want(t, 0) // so it is as it was
+	importPipe(t, line("a", 7), "--replace").want(t, 0)
+	run("import", backup).want(t, 1, class+"/a", "--skip-existing", "1 object stored")
+	var n struct{ Objects, Skipped int }
+	if run("import", backup+".gz", "--skip-existing", "--json").result(t, &n); n.Objects != 1 ||
+		n.Skipped != 1 {
+		t.Errorf("%+v", n)
+	}
+	run("import", backup, "--skip-existing", "--replace").want(t, 2)
+	run("delete", class, "--all", "--yes").want(t, 0) // other tests export everything
+}
+
+func TestExitCodeOfChangeThatMayHaveRun(t *testing.T) {
+	if code := exitCode(fmt.Errorf("line 3: %w", ops.ErrMayHaveRun)); code != exitUnknown {
+		t.Errorf("got %d", code)
 	}
 }

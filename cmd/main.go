@@ -14,13 +14,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // Exit codes.
 const (
 	exitError   = 1
 	exitUsage   = 2
-	exitUnknown = 3 // a call failed and may have run
+	exitUnknown = 3 // a call or a change failed and may have run
 )
 
 // Main runs the command line with the given classes. For pages, authentication or authorization,
@@ -127,6 +128,9 @@ func exactly(n int) cobra.PositionalArgs { return between(n, n) }
 func exitCode(err error) int {
 	if _, ok := errors.AsType[*usageError](err); ok {
 		return exitUsage
+	}
+	if errors.Is(err, ops.ErrMayHaveRun) {
+		return exitUnknown
 	}
 	if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome != actor.DidNotRun &&
 		e.Outcome != actor.Ran {

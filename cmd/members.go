@@ -2,7 +2,6 @@ package cmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/node"
-	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -128,9 +127,12 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 			servers[0],
 		)
 	}
-	body, err := node.NodeRequest(id)
-	if err != nil {
+	if _, err := node.NodeRequest(id); err != nil {
 		return departure{}, err
+	}
+	depart := ops.At(cl, others...).Leave
+	if request == "remove" {
+		depart = ops.At(cl, others...).Remove
 	}
 	said := ""
 	say := func(text string) {
@@ -143,8 +145,8 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 	defer t.Stop()
 	for asked := false; ; {
 		if !asked {
-			_, err = ask(ctx, cl, others, request, body)
-			if asked = err == nil; !asked && !passes(err) {
+			err = depart(ctx, id)
+			if asked = err == nil; !asked && !ops.Passes(err) {
 				return departure{}, err
 			}
 		}
@@ -165,20 +167,15 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 		case <-ctx.Done():
 			if !asked {
 				return departure{}, fmt.Errorf(
-					"node %s was not let go: no node could do it in time; repeat the command", id)
+					"no node has confirmed in time that node %s goes, but %w; repeat the "+
+						"command", id,
+					ops.ErrMayHaveRun)
 			}
 			return departure{}, fmt.Errorf(
 				"node %s is not gone yet: %s; it goes on: watch it with status", id, said)
 		case <-t.C:
 		}
 	}
-}
-
-// passes reports whether a request failed for a temporary reason: no node answered, or the cluster
-// has no leader now.
-func passes(err error) bool {
-	e, ok := errors.AsType[*transport.Refused](err)
-	return !ok || e.Code == transport.CodeBusy || e.Code == transport.CodeNotSequencer
 }
 
 // underWay returns what still delays the departure of a node.
@@ -193,13 +190,9 @@ func underWay(s *node.Status, id string) string {
 }
 
 func statusFrom(ctx context.Context, cl *client.Client, servers []string) (node.Status, error) {
-	b, err := ask(ctx, cl, servers, "status", nil)
+	s, err := ops.At(cl, servers...).Status(ctx)
 	if err != nil {
 		return node.Status{}, err
 	}
-	s, err := node.DecodeStatus(b)
-	if err != nil {
-		err = fmt.Errorf("the answer is not a status: %w", err)
-	}
-	return s, err
+	return *s, nil
 }

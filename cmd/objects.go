@@ -53,12 +53,12 @@ come and go: an object that exists throughout is listed once.`,
 			return err
 		}
 		defer cl.Close()
-		var found node.Objects
-		if err := cl.ask(c.Context(), "objects", &q, &found); err != nil {
+		found, err := cl.Objects(c.Context(), q)
+		if err != nil {
 			return err
 		}
 		if asJSON {
-			return writeJSON(a.out, &found)
+			return writeJSON(a.out, found)
 		}
 		var lines strings.Builder
 		for _, o := range found.Objects {
@@ -125,15 +125,14 @@ func (a *app) inspectCommand() *cobra.Command {
 			return err
 		}
 		defer cl.Close()
-		var i node.Inspection
-		if err := cl.ask(c.Context(), "inspect",
-			&node.ObjectRequest{Object: object}, &i); err != nil {
+		i, err := cl.Inspect(c.Context(), object)
+		if err != nil {
 			return err
 		}
 		if asJSON {
-			return writeJSON(a.out, &i)
+			return writeJSON(a.out, i)
 		}
-		return writeInspection(a.out, &i)
+		return writeInspection(a.out, i)
 	}
 	return c
 }
@@ -176,7 +175,13 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 			text += fmt.Sprintf(", failed %d times, again at %s", i.Alarm.Failures,
 				i.Alarm.Due.Format(time.RFC3339Nano))
 		}
+		if i.AlarmHeld {
+			text += "; it does not fire until its import is repeated and succeeds"
+		}
 		row("alarm", "%s", text)
+	}
+	if i.Unfinished {
+		row("import", "unfinished: the object does not run until it is imported again or deleted")
 	}
 	switch {
 	case len(i.Running) > 0:
@@ -201,7 +206,7 @@ func (a *app) storageCommand() *cobra.Command {
 		Short: "Show the keys and values that an object has stored, without waking it",
 		Long: `Show the keys and values that an object has stored, without waking it: one line for
 each key, with a tab before the value in JSON. What JSON lacks is written as in an export, for
-example {"$bytes":"aGk="}.`,
+example {"$bytes":"aGk="}. Every 4 MiB are of one moment; export reads a whole object so.`,
 		Example: fmt.Sprintf("  %s storage Map/settings --prefix user/", a.name),
 		Args:    exactly(1),
 	}
@@ -221,14 +226,14 @@ example {"$bytes":"aGk="}.`,
 		out := storageWriter{w: a.out, asJSON: asJSON}
 		q := node.StorageRequest{Object: object, Prefix: node.Text(prefix)}
 		for {
-			var page node.Storage
-			if err := cl.ask(c.Context(), "storage", &q, &page); err != nil {
+			page, err := cl.Storage(c.Context(), q)
+			if err != nil {
 				return err
 			}
 			if page.Copied && q.From == "" {
 				a.sayCopied()
 			}
-			if err := out.page(&page); err != nil || page.Next == nil {
+			if err := out.page(page); err != nil || page.Next == nil {
 				return err
 			}
 			q.From = *page.Next

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -59,7 +60,7 @@ func (c *child) waitServing(ctx context.Context, n int) (*node.Status, error) {
 	pause := time.NewTicker(readyPause)
 	defer pause.Stop()
 	for {
-		s, err := askStatus(ctx, cl, c.addrs.listen)
+		s, err := ops.At(cl, c.addrs.listen).Status(ctx)
 		if err == nil {
 			if err = lacking(s, n); err == nil {
 				return s, nil
@@ -71,18 +72,6 @@ func (c *child) waitServing(ctx context.Context, n int) (*node.Status, error) {
 		case <-pause.C:
 		}
 	}
-}
-
-func askStatus(ctx context.Context, cl *client.Client, addr string) (*node.Status, error) {
-	b, err := cl.Request(ctx, addr, "status", nil)
-	if err != nil {
-		return nil, err
-	}
-	s, err := node.DecodeStatus(b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: the answer is not a status: %w", addr, err)
-	}
-	return &s, nil
 }
 
 // lacking returns an error that says what a cluster of n nodes still waits for, or nil.

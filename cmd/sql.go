@@ -24,8 +24,7 @@ func (a *app) sqlCommand() *cobra.Command {
 		Long: `Read the database of an object with SQL, without waking it. The query sees the
 database as it is stored at one moment, and cannot change it.
 
-SQLite runs in this command, and fetches only the parts of the database that the query needs. If
-these have more than 4 MiB, it needs a moment in which nobody writes to the database.`,
+SQLite runs in this command, and fetches only the parts of the database that the query needs.`,
 		Example: fmt.Sprintf("  %s sql Notes/ada 'SELECT title FROM note LIMIT 10'\n"+
 			"  %s sql Notes/ada 'SELECT name, sql FROM sqlite_schema'", a.name, a.name),
 		Args: exactly(2),

@@ -99,10 +99,13 @@ func TestDatabaseFromOutside(t *testing.T) {
 	}
 	for _, lines := range []int{1, 2} { // an export that was interrupted
 		half := strings.Join(strings.SplitAfter(o.stdout, "\n")[:lines], "")
-		importText(t, strings.ReplaceAll(half, `"Sheet/a"`, strconv.Quote(c.unused("Sheet")))).
+		other := c.unused("Sheet")
+		importText(t, strings.ReplaceAll(half, `"Sheet/a"`, strconv.Quote(other))).
 			want(t, 1, "is not complete")
+		run("sql", other, "SELECT 1").want(t, 1, "only a part")
+		run("delete", other, "--yes").want(t, 0)
 	}
-	run("import", backup).want(t, 1, "is not empty")
+	run("import", backup).want(t, 0) // it equals the file
 	run("delete", "Sheet/a", "--yes").want(t, 0)
 	var i node.Inspection
 	if run("inspect", "Sheet/a", "--json").result(t, &i); i.Database != 0 || i.Active {

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -125,27 +125,19 @@ func (a *app) whereCommand() *cobra.Command {
 		if err != nil {
 			return usagef(c, "%v", err)
 		}
-		question, err := msgpack.Marshal(node.WhereRequest{Class: id.Class, Key: id.Key})
-		if err != nil {
-			return err
-		}
 		ctx, cl, done, err := f.dial(c, client.Options{})
 		if err != nil {
 			return err
 		}
 		defer done()
-		b, err := ask(ctx, cl, f.servers, "where", question)
+		where, err := ops.At(cl, f.servers...).Where(ctx, id)
 		if err != nil {
 			return err
-		}
-		where, err := node.DecodeWhere(b)
-		if err != nil {
-			return fmt.Errorf("the answer does not say where an object is: %w", err)
 		}
 		if asJSON {
 			return writeJSON(a.out, where)
 		}
-		return writeWhere(a.out, &where)
+		return writeWhere(a.out, where)
 	}
 	return c
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -143,7 +144,7 @@ func (t *follower) status(ctx context.Context) (s node.Status, err error) {
 	t.mu.Unlock()
 	for _, servers := range choices {
 		asking, done := context.WithTimeout(ctx, tailAsk)
-		s, err = statusFrom(asking, t.cl.Client, servers)
+		s, err = statusFrom(asking, t.cl.conn, servers)
 		done()
 		if err != nil {
 			continue
@@ -264,16 +265,7 @@ func (t *follower) ask(ctx context.Context, addr string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, tailAsk)
 	defer cancel()
-	body, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	b, err := t.cl.Request(ctx, addr, "tail", body)
-	if err != nil {
-		return nil, err
-	}
-	answer := new(node.TailAnswer)
-	return answer, json.Unmarshal(b, answer)
+	return ops.At(t.cl.conn, addr).Tail(ctx, q)
 }
 
 func (t *follower) print(records []*node.TailRecord) {

@@ -19,7 +19,7 @@ import (
 
 // onVirtual returns what a command asks with in a cluster in virtual time.
 func onVirtual(c *nodetest.Cluster) *asker {
-	cl := &asker{Client: c.Client(), timeout: time.Minute}
+	cl := &asker{conn: c.Client()}
 	for i := range c.Len() {
 		cl.servers = append(cl.servers, c.Node(i).Addr())
 	}

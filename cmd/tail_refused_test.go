@@ -41,7 +41,7 @@ func TestTailThatIsRefused(t *testing.T) {
 			}
 			out, said := newLines(), newLines()
 			f := follower{a: &app{out: out, err: said}, addrs: map[string]string{},
-				cl: &asker{Client: c, servers: []string{s.Nodes[0].Addr}, timeout: time.Minute},
+				cl: &asker{conn: c, servers: []string{s.Nodes[0].Addr}},
 				q:  node.TailQuestion{Wait: node.TailWait}}
 			ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 			defer cancel()

@@ -26,6 +26,15 @@ func (t terminal) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// unfiltered returns the writer behind a terminal, for text that is escaped already. A buffer
+// before the terminal would cut characters in two, and their halves would be escaped.
+func unfiltered(w io.Writer) io.Writer {
+	if t, ok := w.(terminal); ok {
+		return t.w
+	}
+	return w
+}
+
 // plain reports whether nothing needs to be escaped. That is true for nearly all output.
 func plain(b []byte) bool {
 	return !bytes.ContainsFunc(b, hidden) && utf8.Valid(b)

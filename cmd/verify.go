@@ -104,9 +104,6 @@ func (a *app) verify(c *cobra.Command, f *clientFlags, dirs []string) (*node.Ver
 	return nil, errors.New("no node answered:\n" + strings.Join(all, "\n"))
 }
 
-// progressPause is the time between two lines about the progress.
-const progressPause = 2 * time.Second
-
 // progressTo returns a function that prints the progress of a verification at intervals.
 func progressTo(w io.Writer) node.Progress {
 	last := time.Now()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/bootstrap"
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/peers"
@@ -129,6 +130,11 @@ func (n *Node) requests() func(context.Context, transport.Request) ([]byte, erro
 			return nil, errors.New("the cluster is forming: this node has no ring yet")
 		}
 		if answer := c.Request(q.Name); answer != nil {
+			if access.Request(q.Name) == access.Change {
+				if err := transport.AwaitWithdrawal(ctx); err != nil {
+					return nil, err
+				}
+			}
 			return answer(ctx, q.Body)
 		}
 		return nil, fmt.Errorf("the question %q is not known here: this node runs version %s",

@@ -247,6 +247,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Client:     func() *client.Client { return n.client },
 		Data:       n.engine,
 		Host:       n.host,
+		Changes:    n.host,
 		Refusals:   n.refusals,
 		Times:      n.times,
 		Serving:    n.serving,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // cutOff cuts an owner off the network while two of its events run, and then heals the network.
@@ -219,19 +220,19 @@ func (s *story) share(ctx context.Context, n *member) (int, error) {
 // placed returns for how many shards placement prefers a node. It returns 0 if the node is not a
 // member.
 func (s *story) placed(ctx context.Context, n *member) (placed int, err error) {
-	b, err := s.Ask(ctx, s.cl, s.reachable(nil), "ring", nil)
+	r, err := ops.At(s.cl, s.reachable(nil)...).Ring(ctx)
 	if err != nil {
 		return 0, err
 	}
-	return node.Placed(b, n.addrs.listen)
+	return node.Placed(r.Encode(), n.addrs.listen)
 }
 
 func (s *story) status(ctx context.Context) (node.Status, error) {
-	b, err := s.Ask(ctx, s.cl, s.reachable(nil), "status", nil)
+	status, err := ops.At(s.cl, s.reachable(nil)...).Status(ctx)
 	if err != nil {
 		return node.Status{}, err
 	}
-	return node.DecodeStatus(b)
+	return *status, nil
 }
 
 // left makes the second node leave the cluster.
@@ -239,10 +240,7 @@ func (s *story) left(ctx context.Context) error {
 	n := s.nodes.all[1]
 	s.load.window()
 	began := time.Now()
-	body, err := node.NodeRequest(n.id)
-	if err == nil {
-		_, err = s.Ask(ctx, s.cl, s.reachable(n), "leave", body)
-	}
+	err := ops.At(s.cl, s.reachable(n)...).Leave(ctx, n.id)
 	if err == nil {
 		select {
 		case <-n.run.done:

@@ -23,7 +23,8 @@ type Options struct {
 	Bound *syscall.SysProcAttr // attributes of each node's process
 	Bind  func(*exec.Cmd)      // if not nil, makes a node's process end when this one ends
 	Dial  func(ctx context.Context, servers []string) (*client.Client, error)
-	Ask   func(ctx context.Context, cl *client.Client, servers []string, name string,
+	// Deprecated: Ask is not called.
+	Ask func(ctx context.Context, cl *client.Client, servers []string, name string,
 		body []byte) ([]byte, error)
 	Serving func(ctx context.Context, number int, listen string, nodes int) (*node.Status, error)
 }

@@ -8,10 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -120,17 +118,9 @@ func pauseFor(ctx context.Context, d time.Duration) error {
 // knows.
 func (s *story) owner(ctx context.Context, class, key string,
 	not *member) (*member, uint64, error) {
-	question, err := msgpack.Marshal(node.WhereRequest{Class: class, Key: key})
-	if err != nil {
-		return nil, 0, err
-	}
 	for {
-		b, err := s.Ask(ctx, s.cl, s.reachable(not), "where", question)
+		where, err := ops.At(s.cl, s.reachable(not)...).Where(ctx, actor.ID{Class: class, Key: key})
 		if err == nil {
-			where, err := node.DecodeWhere(b)
-			if err != nil {
-				return nil, 0, err
-			}
 			for _, n := range s.nodes.all {
 				if n != not && where.Owner.ID != "" && n.addrs.listen == where.Owner.Addr {
 					return n, where.Token, nil

@@ -66,6 +66,7 @@ var Frames = map[transport.Kind]Right{
 var Requests = map[string]Right{
 	"ping":     Connect, // has no handler: even a refusal is a sign of life
 	"ring":     Connect,
+	"withdraw": Connect,
 	"argument": Call,
 	"call":     Call,
 
@@ -86,6 +87,8 @@ var Requests = map[string]Right{
 
 	"import": Change,
 	"delete": Change,
+	"ticket": Change,
+	"change": Change,
 	"evict":  Change,
 	"leave":  Change,
 	"remove": Change,

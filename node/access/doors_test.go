@@ -43,7 +43,7 @@ func TestEveryDoorHasARule(t *testing.T) {
 		}
 	}
 	requests := append(find(t, `\b[rR]equest[A-Z]?\w* *= "([a-z.]+)"`, "node"),
-		find(t, `\t"([a-z.]+)": *\{(?:true|false), a\.`, "node/admin")...)
+		find(t, `\t\{name: "([a-z.]+)", `, "node/admin")...)
 	for _, r := range requests {
 		if _, ok := Requests[r[1]]; !ok {
 			t.Errorf("the request %q has no row in Requests", r[1])

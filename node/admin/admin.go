@@ -61,6 +61,12 @@ type Host interface {
 	Delete(context.Context, ring.ShardID, actor.ID) *actor.Error
 }
 
+// Changes makes operators' changes to the objects of shards that this node owns.
+type Changes interface {
+	Ticket(s ring.ShardID, id actor.ID, life time.Duration) (host.Ticket, *actor.Error)
+	Change(context.Context, ring.ShardID, actor.ID, *host.Change) (host.Outcome, *actor.Error)
+}
+
 // DataDir is the data directory.
 type DataDir interface {
 	Disk() store.Disk
@@ -93,6 +99,7 @@ type Config struct {
 	Described  []actor.Class // the subset that operators see
 	Data       DataDir
 	Host       Host
+	Changes    Changes
 	Refusals   *peers.Refusals
 	Times      *Times
 	Serving    <-chan struct{} // closed once the node serves
@@ -111,10 +118,12 @@ type Config struct {
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.
 type Admin struct {
-	cfg      Config
-	log      *slog.Logger
-	describe func() ([]byte, error) // describes the classes; computed on first use
-	reading  chan struct{}          // semaphore: one "tables" request at a time
+	cfg        Config
+	log        *slog.Logger
+	describe   func() ([]byte, error) // describes the classes; computed on first use
+	reading    chan struct{}          // semaphore: one "tables" request at a time
+	operations map[string]*operation
+	views      views
 }
 
 // New returns the Admin of a node.
@@ -123,14 +132,17 @@ func New(cfg Config) *Admin {
 	t.Node, t.Build = cfg.Node.String(), cfg.Version
 	a := &Admin{cfg: cfg, log: cfg.Logger, reading: make(chan struct{}, 1)}
 	a.describe = sync.OnceValues(a.describeClasses)
+	a.operations = a.allOperations()
 	return a
 }
 
 // Requests returns the handlers for requests of operators and of other nodes, by name.
 func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
 	all := map[string]func(context.Context, []byte) ([]byte, error){}
-	for name, o := range a.operations() {
-		all[name] = o.answer
+	for name, o := range a.operations {
+		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
+			return a.answer(ctx, o, body)
+		}
 	}
 	// The status is JSON only over HTTP: clients of 74cef54 expect msgpack.
 	maps.Copy(all, map[string]func(context.Context, []byte) ([]byte, error){

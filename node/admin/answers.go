@@ -52,8 +52,9 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 	if m, ok := r.Member(a.cfg.Node); ok && m.State != ring.Lost {
 		s.State = m.State.String()
 	}
-	s.Owned, s.Quarantined = len(a.Owned()), a.quarantined()
-	s.Halted, s.Refused, s.Groups = halted(a.cfg.Node, r, groups), a.refused(), leads(ctx, groups)
+	owned := a.Owned()
+	s.Owned, s.Quarantined, s.Groups = len(owned), a.quarantined(), leads(ctx, groups, owned)
+	s.Halted, s.Refused = halted(a.cfg.Node, r, groups), a.refused()
 	return s
 }
 

@@ -18,34 +18,6 @@ func (a *Admin) authorize(ctx context.Context, action string, id actor.ID) error
 	return transport.Refuse(transport.CodeForbidden, "%v", err)
 }
 
-// authorizeObject is authorize for a request about one object. The request's name is the action.
-func (a *Admin) authorizeObject(ctx context.Context, action string, body []byte) error {
-	var q struct {
-		Object string `json:"object"`
-		ExportRequest
-	}
-	if err := decodeJSON(body, &q); err != nil {
-		return err
-	}
-	if action == "pages" || action == "tables" { // both read the object's database
-		action = actor.ActionStorage
-	}
-	if action == actor.ActionExport { // of an object, a class, or all
-		if q.After.withinObject() { // the cursor may name another object
-			if err := a.authorize(ctx, action,
-				actor.ID{Class: q.After.Class, Key: q.After.Key}); err != nil {
-				return err
-			}
-		}
-		return a.authorize(ctx, action, actor.ID{Class: q.Class, Key: q.Key})
-	}
-	id, err := actor.ParseID(q.Object)
-	if err != nil {
-		return err
-	}
-	return a.authorize(ctx, action, id)
-}
-
 // authorizeTail authorizes each object or class of a tail's filter. An empty filter is authorized
 // as the zero ID, which means all objects.
 func (a *Admin) authorizeTail(ctx context.Context, objects []string) error {

@@ -2,29 +2,12 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 )
-
-// CallRequest asks to call a method of an object for an operator.
-type CallRequest struct {
-	Object   string          `json:"object"` // Class/Key
-	Method   string          `json:"method"`
-	Argument json.RawMessage `json:"argument,omitempty"`
-}
-
-// CallAnswer says how the call ended.
-type CallAnswer struct {
-	Result json.RawMessage `json:"result"` // null if there is none
-	// Outcome is ran, may-have-run or did-not-run.
-	Outcome string `json:"outcome"`
-	Error   string `json:"error,omitempty"`
-	App     string `json:"app,omitempty"` // the class's own code of the error
-}
 
 // answerCall makes the call as a program would. A failed call is reported in the response, not as
 // an error.
@@ -66,21 +49,9 @@ const (
 	evictTime  = time.Second
 )
 
-// Eviction says whether an object was in memory, and has been evicted.
-type Eviction struct {
-	Evicted bool `json:"evicted"`
-}
-
 // evict drops an object from memory, as if it had been idle for long. What it stored stays.
-func (a *Admin) evict(ctx context.Context, at place, body []byte) ([]byte, error) {
-	var q ObjectRequest
-	if err := decodeJSON(body, &q); err != nil {
-		return nil, err
-	}
-	id, err := actor.ParseID(q.Object)
-	if err != nil {
-		return nil, err
-	}
+func (a *Admin) evict(ctx context.Context, at place, _ []byte) ([]byte, error) {
+	id := at.object
 	for began := time.Now(); ; {
 		if active, running := a.cfg.Host.Look(at.shard, id); !active && len(running) == 0 {
 			return encodeJSON(&Eviction{})

@@ -11,20 +11,6 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Checkup is one node's own view of the cluster's health.
-type Checkup struct {
-	Now time.Time `json:"now"` // by the node's clock
-	// Unreached are the members that do not answer this node, though they may answer others.
-	Unreached []string `json:"unreached"`
-	Hot       []Hot    `json:"hot"`
-}
-
-// Hot is an object that refused calls because too many waited.
-type Hot struct {
-	Object  string `json:"object"`
-	Refused int    `json:"refused"` // in the last five minutes, as far as the node remembers
-}
-
 const (
 	reachTime = time.Second // timeout of a ping
 	hotTime   = 5 * time.Minute
@@ -73,7 +59,7 @@ func hot(records []*tail.Record) []Hot {
 	out := []Hot{}
 	for object, n := range refused {
 		if n >= hotCalls {
-			out = append(out, Hot{object, n})
+			out = append(out, Hot{Object: object, Refused: n})
 		}
 	}
 	slices.SortFunc(out, func(a, b Hot) int {

@@ -7,12 +7,10 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -90,19 +88,20 @@ func (s pageStore) write(t *testing.T, pages ...int) {
 }
 
 // TestExportWhileDatabaseChanges exports a database that comes in parts, and changes or deletes it
-// between them. What an import stores is the database as it was in the end, never half of each.
+// between them, as a command of 0.1.0 sees it that has lost its view. What an import stores is the
+// database as it was in the end, never half of each.
 func TestExportWhileDatabaseChanges(t *testing.T) {
-	slowtest.Only(t)
 	for _, change := range []string{"nothing", "changed", "deleted"} {
 		from, to := pageStore{}, pageStore{}
-		all := make([]int, (exportBytes+pagesBytes)/pagefile.PageSize)
+		all := make([]int, 3*partBytes/pagefile.PageSize)
 		for i := range all {
 			all[i] = i + 1
 		}
 		from.write(t, all...)
 		answers := 0
-		for after := new(ExportCursor); after != nil; answers++ {
-			lines, next, err := exportAll(from, pageOwner, after)
+		for after := (&ExportCursor{Class: pageOwner.Class,
+			Key: pageOwner.Key}); after != nil; answers++ {
+			lines, next, err := exportLines(from, after, partBytes)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -133,62 +132,6 @@ func TestExportWhileDatabaseChanges(t *testing.T) {
 		}
 		if !bytes.Equal(to.content(t), from.content(t)) || len(to) != len(from) {
 			t.Errorf("%s: the import has another database", change)
-		}
-	}
-}
-
-// hookedStore calls afterGet after each Get.
-type hookedStore struct {
-	pageStore
-	afterGet func()
-}
-
-func (s hookedStore) Get(key []byte) ([]byte, bool, error) {
-	defer s.afterGet()
-	return s.pageStore.Get(key)
-}
-
-// TestExportIsOfOneMoment lets an event write a key and the database during an export. The export
-// has both writes or neither.
-func TestExportIsOfOneMoment(t *testing.T) {
-	for name, size := range map[string]int{"created": 0, "changed": 11 << 20} {
-		from := pageStore{}
-		if size > 0 {
-			all := make([]int, size/pagefile.PageSize)
-			for i := range all {
-				all[i] = i + 1
-			}
-			from.write(t, all...)
-		}
-		before := from[from.key(pagefile.HeadKey)]
-		event := sync.OnceFunc(func() {
-			from[string(shard.ObjectPrefix(pageOwner.Class, pageOwner.Key))+"k"] = []byte{1}
-			from.write(t, 1)
-		})
-		var r shard.Reader = from
-		if size == 0 {
-			r = hookedStore{from, event}
-		}
-		var key, database bool
-		for after := new(ExportCursor); after != nil; event() {
-			lines, next, err := exportAll(r, pageOwner, after)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, line := range lines {
-				var e Exported
-				if err := json.Unmarshal(line, &e); err != nil {
-					t.Fatal(err)
-				}
-				key = key || len(e.Storage) > 0
-				if len(e.Pages) > 0 && string(e.Pages[0].Name) == pagefile.HeadKey {
-					database = !bytes.Equal(e.Pages[0].Value, before)
-				}
-			}
-			after = next
-		}
-		if key != database {
-			t.Errorf("%s: has the new key: %v, the new database: %v", name, key, database)
 		}
 	}
 }

@@ -13,24 +13,6 @@ import (
 	"github.com/ringfence/ringfence/store"
 )
 
-// HaltedReplica is a replica that does not work any more. Its group goes on without it while a
-// majority works.
-type HaltedReplica struct {
-	Group string `json:"group" msgpack:"group"` // shard-N or system
-	Node  string `json:"node" msgpack:"node"`
-	Cause string `json:"cause" msgpack:"cause"`
-}
-
-// RefusedMessages counts the messages of one node that another one did not accept, since the
-// receiver started.
-type RefusedMessages struct {
-	From string `json:"from" msgpack:"from"`
-	By   string `json:"by" msgpack:"by"`
-	// Refused counts impossible messages: the sender has a bug, or its machine has a fault.
-	Refused uint64 `json:"refused" msgpack:"refused"`
-	Dropped uint64 `json:"dropped" msgpack:"dropped"` // came faster than they could be handled
-}
-
 // groupsLed summarizes the groups that a node leads.
 type groupsLed struct {
 	Shards []ring.ShardID `msgpack:"shards"` // that it serves
@@ -39,11 +21,12 @@ type groupsLed struct {
 	Spare int `msgpack:"spare"`
 }
 
-// leads summarizes the groups that this node leads. It returns nil if the driver does not answer.
-func leads(ctx context.Context, groups Groups) *groupsLed {
+// leads summarizes the groups that this node leads. If the driver does not answer, it reports the
+// owned shards, and that no voter may fail: nothing is known of them.
+func leads(ctx context.Context, groups Groups, owned []ring.ShardID) *groupsLed {
 	led, err := groups.Facts(ctx)
 	if err != nil {
-		return nil
+		return &groupsLed{Shards: owned}
 	}
 	l := &groupsLed{Spare: math.MaxInt32}
 	for _, f := range led {
@@ -77,19 +60,19 @@ func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 		s.Halted = append(s.Halted, a.Halted...)
 		s.Refused = append(s.Refused, a.Refused...)
 		s.Unowned -= a.Owned
-		silent[r.Members()[i].ID] = a.silent()
+		silent[r.Members()[i].ID] = isSilent(a.NodeStatus)
 		led = append(led, a.Groups)
 		nodes, builds = append(nodes, a.ID), append(builds, a.Classes)
 	}
 	s.Differences = build.Differences(nodes, builds)
 	s.Unowned = max(s.Unowned, 0)
 	s.Tolerates = tolerates(r, silent)
-	s.judge(led)
+	judge(s, led)
 	return s
 }
 
-// silent reports whether a node did not answer.
-func (s NodeStatus) silent() bool { return s.State == "dead" || s.State == "suspect" }
+// isSilent reports whether a node did not answer.
+func isSilent(s NodeStatus) bool { return s.State == "dead" || s.State == "suspect" }
 
 // movesOf lists the replicas that a ring is adding or removing.
 func movesOf(r *ring.Ring) []Move {
@@ -135,16 +118,15 @@ func tolerates(r *ring.Ring, silent map[ring.NodeID]bool) int {
 // judge finds the shards without an owner, and corrects how many more nodes may fail: the ring says
 // where voters should be, the leaders of the groups know which of them are alive. It needs the
 // answers of all nodes that are not silent. Nodes of 74cef54 do not report their groups; if there
-// is one, judge stops early.
-func (s *Status) judge(led []*groupsLed) {
+// is one, judge cannot say which shards have no owner.
+func judge(s *Status, led []*groupsLed) {
 	owned := make([]bool, s.Shards)
-	system := false
+	system, all := false, true
 	for i, l := range led {
 		if l == nil {
-			if n := s.Nodes[i]; n.silent() || n.State == "joining" && n.Owned == 0 {
-				continue
-			}
-			return
+			n := s.Nodes[i]
+			all = all && (isSilent(n) || n.State == "joining" && n.Owned == 0)
+			continue
 		}
 		for _, id := range l.Shards {
 			if int(id) < len(owned) {
@@ -153,6 +135,9 @@ func (s *Status) judge(led []*groupsLed) {
 		}
 		system = system || l.System
 		s.Tolerates = max(0, min(s.Tolerates, l.Spare))
+	}
+	if !all {
+		return
 	}
 	for id, ok := range owned {
 		if !ok {

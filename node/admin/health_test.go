@@ -33,10 +33,12 @@ func TestStatusJudgesByLiveVoters(t *testing.T) {
 		{"a dead node says nothing", []NodeStatus{dead, up},
 			[]*groupsLed{nil, leads(true, 1, 0, 1, 2)}, 1, nil},
 		{"a build of 74cef54 does not say", []NodeStatus{up, up},
-			[]*groupsLed{nil, leads(true, 0, 1)}, 1, nil},
+			[]*groupsLed{nil, leads(true, 1, 1)}, 1, nil},
+		{"beside such a build, a shard has lost a voter", []NodeStatus{up, up},
+			[]*groupsLed{nil, leads(true, 0, 1)}, 0, nil},
 	} {
 		s := Status{Shards: 3, Tolerates: 1, Nodes: c.nodes}
-		s.judge(c.groups)
+		judge(&s, c.groups)
 		if s.Tolerates != c.tolerates || !reflect.DeepEqual(s.UnownedShards, c.unowned) ||
 			s.Unowned != len(c.unowned) {
 			t.Errorf("%s: tolerates %d, without owners %v; want %d and %v", c.name, s.Tolerates,

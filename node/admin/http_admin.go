@@ -50,9 +50,9 @@ func (a *Admin) administer(g *gate) http.Handler {
 			return
 		}
 		r = r.WithContext(actor.WithCaller(r.Context(), actor.Principal{Role: tcp.RoleAdmin}))
-		op, known := a.operations()[name]
+		op, known := a.operations[name]
 		switch {
-		case !known:
+		case !known || op.msgpack:
 			answerProblem(w, http.StatusNotFound, errors.New("there is no such question"))
 		case r.Method == http.MethodGet && name == "tail":
 			a.serveTail(w, r)
@@ -65,7 +65,7 @@ func (a *Admin) administer(g *gate) http.Handler {
 	})
 }
 
-func (a *Admin) answerHTTP(w http.ResponseWriter, r *http.Request, op operation) {
+func (a *Admin) answerHTTP(w http.ResponseWriter, r *http.Request, op *operation) {
 	var body []byte
 	var err error
 	if r.Method == http.MethodPost {
@@ -80,13 +80,15 @@ func (a *Admin) answerHTTP(w http.ResponseWriter, r *http.Request, op operation)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), adminTime)
 	defer cancel()
-	answer, err := op.answer(ctx, body)
+	answer, err := a.answer(ctx, op, body)
 	switch {
 	case errors.Is(err, errForming) || transport.CodeOf(err) == transport.CodeBusy:
 		w.Header().Set("Retry-After", "1")
 		answerProblem(w, http.StatusServiceUnavailable, err)
 	case transport.CodeOf(err) == transport.CodeForbidden:
 		answerProblem(w, http.StatusForbidden, err)
+	case transport.CodeOf(err) == transport.CodeGone:
+		answerProblem(w, http.StatusGone, err)
 	case err != nil:
 		answerProblem(w, http.StatusBadRequest, err)
 	default:
@@ -129,7 +131,7 @@ func questionOf(query url.Values) ([]byte, error) {
 			if n, err := strconv.Atoi(values[0]); err == nil {
 				q[name] = n
 			}
-		case "copy":
+		case "copy", "hold", "keep_going":
 			if yes, err := strconv.ParseBool(values[0]); err == nil {
 				q[name] = yes
 			}

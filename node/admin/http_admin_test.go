@@ -31,7 +31,7 @@ func TestAdminBody(t *testing.T) {
 	} {
 		w := httptest.NewRecorder()
 		new(Admin).answerHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/admin/status", c.body),
-			operation{})
+			&operation{})
 		if w.Code != c.want {
 			t.Errorf("%s: %d %s", c.name, w.Code, w.Body)
 		}

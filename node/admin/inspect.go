@@ -7,54 +7,17 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/stored"
-	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/store/shard"
 )
-
-// ObjectRequest asks about one object.
-type ObjectRequest struct {
-	Object string `json:"object"` // Class/Key
-	MayCopy
-}
-
-// Inspection is what a cluster knows of one object without waking it.
-type Inspection struct {
-	Object  string     `json:"object"`
-	Shard   uint32     `json:"shard"`
-	Owner   *NodeInfo  `json:"owner"` // null: the shard has none, and a copy was read
-	Token   uint64     `json:"token"`
-	Copies  []NodeInfo `json:"copies"`
-	Active  bool       `json:"active"`  // it is in memory
-	Running []string   `json:"running"` // methods that run now
-
-	Keys  int   `json:"keys"`
-	Bytes int64 `json:"bytes"` // of keys and values
-	// Database is the size of its SQL database in bytes, 0 without one.
-	Database     int64  `json:"database,omitempty"`
-	Partial      bool   `json:"partial,omitempty"` // counting timed out; Keys and Bytes are too low
-	Alarm        *Alarm `json:"alarm"`
-	StateVersion int    `json:"state_version"`
-	Idempotent   int    `json:"idempotent"` // idempotency keys that it remembers
-	Sockets      int    `json:"sockets"`
-	// LastError is the newest event that failed, if its owner remembers one.
-	LastError *tail.Record `json:"last_error"`
-}
-
-// Alarm is an object's alarm.
-type Alarm struct {
-	At       time.Time `json:"at"`           // what SetAlarm was given
-	Due      time.Time `json:"due,omitzero"` // of the next try, after failures
-	Failures int       `json:"failures,omitempty"`
-}
 
 func alarmOf(r *alarm.Record) *Alarm {
 	if r == nil {
 		return nil
 	}
 	a := &Alarm{At: time.UnixMilli(r.Scheduled).UTC(), Failures: int(r.Failures)}
-	if r.Due != r.Scheduled {
+	if r.Due != r.Scheduled && !r.IsHeld() {
 		a.Due = time.UnixMilli(r.Due).UTC()
 	}
 	return a
@@ -63,15 +26,8 @@ func alarmOf(r *alarm.Record) *Alarm {
 // countTime is the timeout for counting an object's keys.
 const countTime = 800 * time.Millisecond
 
-func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error) {
-	var q ObjectRequest
-	if err := decodeJSON(body, &q); err != nil {
-		return nil, err
-	}
-	id, err := actor.ParseID(q.Object)
-	if err != nil {
-		return nil, err
-	}
+func (a *Admin) inspect(_ context.Context, at place, _ []byte) ([]byte, error) {
+	id := at.object
 	out := Inspection{Object: id.String(), Shard: uint32(at.shard), Token: uint64(at.token),
 		Running: []string{}}
 	if at.token != 0 {
@@ -95,6 +51,10 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 		return nil, err
 	}
 	out.Alarm, out.StateVersion = alarmOf(records.Alarm), records.Version
+	out.AlarmHeld = records.Alarm != nil && records.Alarm.IsHeld()
+	if out.Unfinished, err = stored.Unfinished(at, id); err != nil {
+		return nil, err
+	}
 	out.Idempotent = len(records.Replies)
 	head, err := stored.Page(at, id, pagefile.HeadKey)
 	if err != nil {
@@ -114,42 +74,15 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 	return encodeJSON(&out)
 }
 
-// StorageRequest asks for what an object has stored, in the order of its keys.
-type StorageRequest struct {
-	Object string     `json:"object"`
-	Prefix value.Text `json:"prefix,omitempty"`
-	From   value.Text `json:"from,omitempty"`  // the first key; see Storage.Next
-	Limit  int        `json:"limit,omitempty"` // 0: as many as fit into an answer
-	MayCopy
-}
-
-// Storage is the response to a StorageRequest.
-type Storage struct {
-	Object  string  `json:"object"`
-	Storage []Entry `json:"storage"`
-	// Next is the first key of the next page, or nil after the last page.
-	Next   *value.Text `json:"next,omitempty"`
-	Copied bool        `json:"copied,omitempty"` // the shard has no owner: a copy was read
-}
-
-// Entry is one key and its value.
-type Entry struct {
-	Key   value.Text  `json:"key"`
-	Value value.Value `json:"value"`
-}
-
 // storageBytes bounds a response, not counting its last value.
 const storageBytes = 4 << 20
 
-func (a *Admin) storage(at place, body []byte) ([]byte, error) {
+func (a *Admin) storage(_ context.Context, at place, body []byte) ([]byte, error) {
 	var q StorageRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
-	id, err := actor.ParseID(q.Object)
-	if err != nil {
-		return nil, err
-	}
+	id := at.object
 	entries, next, err := readEntries(at, id, string(q.Prefix), string(q.From), q.Limit,
 		storageBytes)
 	if err != nil {
@@ -164,7 +97,7 @@ func (a *Admin) storage(at place, body []byte) ([]byte, error) {
 	return encodeJSON(&out)
 }
 
-// readEntries reads entries from one snapshot, until their JSON reaches size bytes or there are
+// readEntries reads entries until their JSON reaches size bytes or there are
 // limit of them. next is the first unread key, or nil.
 func readEntries(r shard.Reader, id actor.ID, prefix, from string,
 	limit, size int) (out []entryJSON, next *value.Text, err error) {

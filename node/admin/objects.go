@@ -13,46 +13,6 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Bounds of one list of objects.
-const (
-	ObjectsDefault = 1000
-	ObjectsMax     = 10_000
-)
-
-// ObjectsRequest asks for the objects of a class that have something stored, in the order of their
-// keys.
-type ObjectsRequest struct {
-	Class  string `json:"class"`
-	Prefix string `json:"prefix,omitempty"`
-	Limit  int    `json:"limit,omitempty"` // 0: ObjectsDefault
-	Cursor string `json:"cursor,omitempty"`
-	MayCopy
-}
-
-// MayCopy is part of a read-only request.
-type MayCopy struct {
-	// Copy allows reading a copy if the shard has no owner. The copy may lack the latest writes.
-	Copy bool `json:"copy,omitempty"`
-}
-
-// AllowCopy lets a copy answer where there is no owner.
-func (m *MayCopy) AllowCopy() { m.Copy = true }
-
-// Objects is the response to an ObjectsRequest.
-type Objects struct {
-	Objects []Object `json:"objects"`
-	Cursor  string   `json:"cursor,omitempty"` // of the next page; empty: there is none
-	Copied  int      `json:"copied,omitempty"` // shards that have no owner: a copy was read
-	// Serving are the nodes that can run the class.
-	Serving []string `json:"serving,omitempty"`
-}
-
-// Object names an object.
-type Object struct {
-	Object string `json:"object"` // Class/Key
-	Key    string `json:"key"`
-}
-
 // cursorMark begins each cursor, so that none begins like a flag.
 const cursorMark = "k"
 
@@ -60,7 +20,7 @@ func cursorOf(key string) string {
 	return cursorMark + base64.RawURLEncoding.EncodeToString([]byte(key))
 }
 
-func (q *ObjectsRequest) query() (s stored.Query, err error) {
+func queryOf(q *ObjectsRequest) (s stored.Query, err error) {
 	if err := actor.ValidateClass(q.Class); err != nil {
 		return s, err
 	}
@@ -138,11 +98,14 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 	}
 	var parts []stored.Part
 	for i, copied := range wanted {
-		at, ok := a.place(ring.ShardID(i), copied)
-		if !ok {
+		at, err := a.place(ring.ShardID(i), copied, true)
+		if errors.Is(err, errElsewhere) {
 			continue
+		} else if err != nil {
+			return out, err
 		}
 		ids, more, err := stored.Objects(at, ofShard)
+		at.release()
 		if err != nil {
 			return out, err
 		}
@@ -168,7 +131,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
-	query, err := q.query()
+	query, err := queryOf(&q)
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +152,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 		}
 	}
 	for _, id := range ids {
-		out.Objects = append(out.Objects, Object{id.String(), id.Key})
+		out.Objects = append(out.Objects, Object{Object: id.String(), Key: id.Key})
 	}
 	if more && len(ids) > 0 {
 		out.Cursor = cursorOf(ids[len(ids)-1].Key)

@@ -9,54 +9,107 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
 )
 
-// operation is an operator's request that any node serves, with JSON in and out.
+// operation is an operator's request that any node serves.
 type operation struct {
+	name    string
 	changes bool // false: read-only
-	answer  func(context.Context, []byte) ([]byte, error)
+	// msgpack: it is a step of a change with a ticket, and not served over HTTP. All others have
+	// JSON in and out.
+	msgpack bool
+
+	// answer runs on the node that gets the request. If it is nil, the request goes to the shard
+	// that target finds in it. There the application authorizes the target, and then run runs.
+	answer func(context.Context, []byte) ([]byte, error)
+	target func(body []byte) (target, error)
+	run    func(context.Context, place, []byte) ([]byte, error)
 }
 
-// operations returns all operations, by name. They are served both as named requests and over HTTP.
-// Package access lists the rights that they require.
-func (a *Admin) operations() map[string]operation {
-	return map[string]operation{
-		"status":  {false, a.answerStatusJSON},
-		"classes": {false, a.answerClasses},
-		"objects": {false, a.answerObjects},
-		"inspect": {false, a.ofObject("inspect")},
-		"storage": {false, a.ofObject("storage")},
-		"pages":   {false, a.ofObject("pages")},
-		"tables":  {false, a.ofObject("tables")},
-		"export":  {false, a.answerExport},
-		"tail":    {false, a.answerTail},
-		"checkup": {false, a.answerCheckup},
-		"call":    {true, a.answerCall},
-		"evict":   {true, a.ofObject("evict")},
-		"import":  {true, a.ofObject("import")},
-		"delete":  {true, a.ofObject("delete")},
+// target is what a request is about.
+type target struct {
+	object  actor.ID // decides the shard, unless it is zero
+	shard   int
+	access  []actor.Access // what the application must allow; the caller is added
+	copy    bool           // a copy will do if the shard has no owner
+	unowned bool           // the sender knows that it has none
+	view    string         // the request goes on reading this view of the object
+}
+
+// allOperations returns the operations, by name. They are served both as named requests and over
+// HTTP. Package access lists the rights that they require.
+func (a *Admin) allOperations() map[string]*operation {
+	all := map[string]*operation{}
+	for _, o := range []*operation{
+		{name: "status", answer: a.answerStatusJSON},
+		{name: "classes", answer: a.answerClasses},
+		{name: "objects", answer: a.answerObjects},
+		{name: "tail", answer: a.answerTail},
+		{name: "checkup", answer: a.answerCheckup},
+		{name: "inspect", target: ofObject(actor.ActionInspect), run: a.inspect},
+		{name: "storage", target: ofObject(actor.ActionStorage), run: a.storage},
+		{name: "pages", target: ofObject(actor.ActionStorage), run: a.pages},
+		{name: "tables", target: ofObject(actor.ActionStorage), run: a.tables},
+		{name: "export", target: ofExport, run: a.export},
+		{name: "call", changes: true, answer: a.answerCall},
+		{name: "evict", changes: true, target: ofObject(actor.ActionEvict), run: a.evict},
+		{name: "import", changes: true, answer: a.answerImport},
+		{name: "delete", changes: true, answer: a.answerDelete},
+		{name: "ticket", msgpack: true, target: ofTicket, run: a.ticket},
+		{name: "change", msgpack: true, changes: true, target: ofChange, run: a.change},
+	} {
+		all[o.name] = o
 	}
+	return all
 }
 
-// ofObject returns a handler that forwards a request to the owner of its object.
-func (a *Admin) ofObject(name string) func(context.Context, []byte) ([]byte, error) {
-	return func(ctx context.Context, body []byte) ([]byte, error) {
+// answer runs an operation here, or at the shard that it is about.
+func (a *Admin) answer(ctx context.Context, o *operation, body []byte) ([]byte, error) {
+	if o.changes && !o.msgpack {
+		if err := transport.AwaitWithdrawal(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if o.answer != nil {
+		return o.answer(ctx, body)
+	}
+	t, err := o.target(body)
+	if err != nil {
+		return nil, err
+	}
+	s, err := t.shardIn(a.cfg.Ring())
+	if err != nil {
+		return nil, err
+	}
+	q := hereRequest{Name: o.name, Shard: s, Body: body}
+	if t.view != "" {
+		return a.atView(ctx, t.view, &q)
+	}
+	return a.atOwner(ctx, q, &t)
+}
+
+func (t *target) shardIn(r *ring.Ring) (ring.ShardID, error) {
+	if r != nil && !t.object.IsZero() {
+		return r.ShardOf(t.object.Class, t.object.Key), nil
+	}
+	return ring.ShardID(t.shard), checkShard(r, t.shard)
+}
+
+// ofObject returns the target function of a request about one object.
+func ofObject(action string) func([]byte) (target, error) {
+	return func(body []byte) (target, error) {
 		var q struct {
 			Object string `json:"object"`
 			Copy   bool   `json:"copy"`
+			View   string `json:"view"`
 		}
 		if err := decodeJSON(body, &q); err != nil {
-			return nil, err
+			return target{}, err
 		}
 		id, err := actor.ParseID(q.Object)
-		if err != nil {
-			return nil, err
-		}
-		r := a.cfg.Ring()
-		if r == nil {
-			return nil, errForming
-		}
-		return a.atOwner(ctx, r.ShardOf(id.Class, id.Key), name, body, q.Copy)
+		return target{object: id, access: []actor.Access{{Object: id, Action: action}},
+			copy: q.Copy, view: q.View}, err
 	}
 }
 

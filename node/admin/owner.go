@@ -11,7 +11,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/ring/gossip"
+	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -30,13 +31,6 @@ type hereAnswer struct {
 	Body      []byte `msgpack:"body"`
 }
 
-// place is a shard as this node can read it.
-type place struct {
-	shard.Reader
-	shard ring.ShardID
-	token shard.Token // 0: this node is not the owner, and reads its copy
-}
-
 func (a *Admin) answerHere(ctx context.Context, body []byte) ([]byte, error) {
 	var q hereRequest
 	if err := transport.DecodeBody(body, &q); err != nil {
@@ -53,57 +47,50 @@ func (a *Admin) here(ctx context.Context, q *hereRequest) (out hereAnswer, err e
 	if err := checkShard(a.cfg.Ring(), int(q.Shard)); err != nil {
 		return out, err
 	}
-	at, ok := a.place(q.Shard, q.Copy)
-	if !ok {
-		return hereAnswer{Elsewhere: true}, nil
-	}
-	if err := a.authorizeObject(ctx, q.Name, q.Body); err != nil {
-		return out, err
-	}
-	switch q.Name {
-	case "inspect":
-		out.Body, err = a.inspect(ctx, at, q.Body)
-	case "storage":
-		out.Body, err = a.storage(at, q.Body)
-	case "pages":
-		out.Body, err = a.pages(at, q.Body)
-	case "tables":
-		out.Body, err = a.tables(ctx, at, q.Body)
-	case "export":
-		out.Body, err = a.export(ctx, at, q.Body)
-	case "import":
-		out.Body, err = a.store(ctx, at, q.Body)
-	case "evict":
-		out.Body, err = a.evict(ctx, at, q.Body)
-	case "delete":
-		out.Body, err = a.delete(ctx, at, q.Body)
+	switch o := a.operations[q.Name]; {
+	case o != nil && o.run != nil:
+		out.Body, err = a.run(ctx, o, q)
+	case o != nil && o.changes: // a node of 0.1.0 forwards an import or a deletion
+		if _, err = a.place(q.Shard, false, false); err == nil {
+			out.Body, err = a.answer(ctx, o, q.Body)
+		}
 	default:
 		err = fmt.Errorf("the question %q is not known here: this node runs version %s", q.Name,
 			a.cfg.Version)
 	}
-	if errors.Is(err, errElsewhere) {
+	if errors.Is(err, errElsewhere) || errors.Is(err, store.ErrClosed) {
 		return hereAnswer{Elsewhere: true}, nil
 	}
 	return out, err
 }
 
-// errElsewhere means that the shard has moved to another node meanwhile.
-var errElsewhere = errors.New("this node does not own the shard")
-
-// place returns a reader of the shard if this node owns it. Otherwise, if copied is set, it returns
-// a reader of the local copy.
-func (a *Admin) place(s ring.ShardID, copied bool) (place, bool) {
-	if r, t, ok := a.cfg.Host.Stored(s); ok {
-		return place{r, s, t}, true
+// run runs an operation on this node's own data.
+func (a *Admin) run(ctx context.Context, o *operation, q *hereRequest) ([]byte, error) {
+	t, err := o.target(q.Body)
+	if err != nil {
+		return nil, err
 	}
-	if r := a.cfg.Ring(); copied && r != nil {
-		// A learner's copy may be incomplete.
-		if rep, ok := r.Shard(s).On(a.cfg.Node); ok && rep.Role != ring.Learner {
-			return place{a.cfg.Copy(s), s, 0}, true
+	var at place
+	if t.view != "" {
+		at, err = a.views.open(t.view, t.object)
+	} else {
+		at, err = a.place(q.Shard, q.Copy, !o.changes && !o.msgpack)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer at.release()
+	at.object = t.object
+	for _, access := range t.access {
+		if err := a.authorize(ctx, access.Action, access.Object); err != nil {
+			return nil, err
 		}
 	}
-	return place{}, false
+	return o.run(ctx, at, q.Body)
 }
+
+// errElsewhere means that the shard has moved to another node meanwhile.
+var errElsewhere = errors.New("this node does not own the shard")
 
 // Timing of the search for a shard's owner.
 const (
@@ -114,18 +101,17 @@ const (
 // atOwner runs an operation on the owner of a shard. It tries the hinted owner first. If there is
 // no result soon, it tries all replicas; only the owner runs the operation. A read is retried on
 // the other replicas while a slow response is pending. A change is retried only when no request is
-// pending. If copied is set, a read falls back to a copy after ownerTime; the copy may lack the
+// pending. If t allows it, a read falls back to a copy after ownerTime; the copy may lack the
 // latest acknowledged writes.
-func (a *Admin) atOwner(ctx context.Context, s ring.ShardID, name string, body []byte,
-	copied bool) ([]byte, error) {
+func (a *Admin) atOwner(ctx context.Context, request hereRequest, t *target) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	began, changes := time.Now(), a.operations()[name].changes
+	began, s, changes := time.Now(), request.Shard, a.operations[request.Name].changes
 	answers := make(chan result)
 	asked, heard := map[ring.NodeID]bool{}, map[ring.NodeID]error{}
 	ask := func(nodes []ring.NodeID) {
-		q := hereRequest{Name: name, Shard: s, Body: body,
-			Copy: copied && !changes && time.Since(began) >= ownerTime}
+		q := request
+		q.Copy = t.copy && !changes && (t.unowned || time.Since(began) >= ownerTime)
 		ctx := transport.WithPatience(ctx, time.Since(began))
 		for _, id := range nodes {
 			if _, answered := heard[id]; answered || asked[id] {
@@ -148,7 +134,7 @@ func (a *Admin) atOwner(ctx context.Context, s ring.ShardID, name string, body [
 		if a.cfg.Peers() == nil || r == nil {
 			return nil, errForming
 		}
-		if nodes := a.ownerFirst(r, s); first {
+		if nodes := a.ownerFirst(r, s); first && !t.unowned {
 			ask(nodes[:1])
 		} else {
 			ask(nodes)
@@ -172,6 +158,31 @@ func (a *Admin) atOwner(ctx context.Context, s ring.ShardID, name string, body [
 			return nil, noOwner(s, last)
 		}
 	}
+}
+
+// atView runs an operation on the node that holds a view.
+func (a *Admin) atView(ctx context.Context, view string, q *hereRequest) ([]byte, error) {
+	node, ok := nodeOf(view)
+	if !ok {
+		return nil, errGone
+	}
+	if a.cfg.Peers() == nil {
+		return nil, errForming
+	}
+	got := a.askHere(ctx, node, q)
+	if e, refused := transport.Answer(got.err); refused {
+		return nil, e
+	}
+	alive := slices.ContainsFunc(a.cfg.View().Members,
+		func(m gossip.Member) bool { return m.ID == node })
+	switch {
+	case got.err == nil && !got.Elsewhere:
+		return got.Body, nil
+	case got.err != nil && alive: // it may only be slow, and starting over costs much
+		return nil, transport.Refuse(transport.CodeBusy, "node %v does not answer: %v", node,
+			got.err)
+	}
+	return nil, errGone
 }
 
 // ownerFirst returns the nodes that have a copy of a shard. The first one is the owner, as far as

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,26 +17,6 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// TablesRequest asks for the tables of an object's database, and for rows of one of them.
-type TablesRequest struct {
-	Object string `json:"object"`
-	Table  string `json:"table,omitempty"`  // empty: the first one
-	Offset int    `json:"offset,omitempty"` // rows to skip
-	Limit  int    `json:"limit,omitempty"`  // 0: as many as allowed
-	MayCopy
-}
-
-// Tables is the response to a TablesRequest.
-type Tables struct {
-	Tables  []string            `json:"tables"` // and views, by name
-	Table   string              `json:"table"`  // the source of Rows; empty: there is none
-	Columns []string            `json:"columns"`
-	Rows    [][]json.RawMessage `json:"rows"` // in the form of an export
-	More    bool                `json:"more,omitempty"`
-	Cut     bool                `json:"cut,omitempty"`    // long values were truncated
-	Copied  bool                `json:"copied,omitempty"` // the shard has no owner: a copy was read
-}
-
 // Bounds of one response. A view may compute for ever, and each request needs an SQL engine.
 const (
 	tableRows  = 100
@@ -51,10 +30,7 @@ func (a *Admin) tables(ctx context.Context, at place, body []byte) ([]byte, erro
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
-	id, err := actor.ParseID(q.Object)
-	if err != nil {
-		return nil, err
-	}
+	id := at.object
 	if q.Limit <= 0 || q.Limit > tableRows {
 		q.Limit = tableRows
 	}
@@ -67,19 +43,15 @@ func (a *Admin) tables(ctx context.Context, at place, body []byte) ([]byte, erro
 		return nil, transport.Refuse(transport.CodeBusy,
 			"the tables of other objects are being read; ask again")
 	}
-	for range exportTries {
-		out, err := readTables(ctx, at, id, &q)
-		if errors.Is(err, pagefile.ErrChanged) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		out.Copied = at.token == 0
-		return encodeJSON(out)
+	if err := checkFinished(at, id); err != nil {
+		return nil, err
 	}
-	return nil, transport.Refuse(transport.CodeBusy,
-		"the database of object %v changes too fast to be read; ask again", id)
+	out, err := readTables(ctx, at, id, &q)
+	if err != nil {
+		return nil, err
+	}
+	out.Copied = at.token == 0
+	return encodeJSON(out)
 }
 
 // readTables lists the tables and reads rows of one. It omits SQLite's internal and shadow tables,
@@ -87,15 +59,11 @@ func (a *Admin) tables(ctx context.Context, at place, body []byte) ([]byte, erro
 func readTables(ctx context.Context, r shard.Reader, id actor.ID,
 	q *TablesRequest) (*Tables, error) {
 	out := &Tables{Tables: []string{}, Columns: []string{}, Rows: [][]json.RawMessage{}}
-	first, err := readPages(r, id, "", pagesBytes)
-	if err != nil || first.Head == nil {
+	head, err := stored.Page(r, id, pagefile.HeadKey)
+	if err != nil || head == nil {
 		return out, err
 	}
-	db := &databaseReader{Reader: r, id: id, head: first.Head, next: string(first.Next),
-		pages: map[string][]byte{}}
-	for _, p := range first.Pages {
-		db.pages[string(p.Name)] = p.Value
-	}
+	db := &databaseReader{r, id}
 	err = pagefile.Read(ctx, db, `SELECT name FROM pragma_table_list WHERE schema = 'main' AND
 		type <> 'shadow' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`,
 		func(_ []string, row []any) error {
@@ -161,31 +129,15 @@ func cutCell(v any) (short any, cut bool) {
 	return v, false
 }
 
-// databaseReader is the database of an object as it was at one moment. It implements
-// pagefile.Store. The first pages are in memory. If the database has changed when others are
-// needed, reading fails with pagefile.ErrChanged.
+// databaseReader is the database of an object in a view. It implements pagefile.Store.
 type databaseReader struct {
 	shard.Reader
-	id    actor.ID
-	head  []byte
-	pages map[string][]byte
-	next  string // the first page that is not in memory; empty: all are
+	id actor.ID
 }
 
 // Page implements pagefile.Store.
 func (d *databaseReader) Page(_ context.Context, name string) ([]byte, bool, error) {
-	if d.next == "" || name < d.next {
-		v, ok := d.pages[name]
-		return v, ok, nil
-	}
 	v, err := stored.Page(d.Reader, d.id, name)
-	if err != nil {
-		return nil, false, err
-	}
-	head, err := stored.Page(d.Reader, d.id, pagefile.HeadKey)
-	if err == nil && !bytes.Equal(head, d.head) {
-		err = pagefile.ErrChanged
-	}
 	return v, v != nil, err
 }
 

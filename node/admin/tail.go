@@ -2,14 +2,14 @@ package admin
 
 import (
 	"context"
-	"time"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // TailWait is how long a node waits for a record before it answers that there is none. It must stay
 // below the request timeout of two seconds.
-const TailWait = time.Second
+const TailWait = ops.TailWait
 
 // readTail reads the records of this node, if the application allows it.
 func (a *Admin) readTail(ctx context.Context, q *tail.Question) (*tail.Answer, error) {

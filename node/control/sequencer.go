@@ -178,7 +178,9 @@ func (q *sequencer) step(now time.Time) *ring.Ring {
 	}
 	if q.machine.Current() == nil {
 		if err := q.read(); err != nil {
-			q.log.Error("the system shard's ring cannot be read", "error", err)
+			if _, ended := errors.AsType[*shard.MovedError](err); !ended {
+				q.log.Error("the system shard's ring cannot be read", "error", err)
+			}
 			return nil
 		}
 		if q.machine.Current() == nil {

@@ -1,10 +1,8 @@
 package frontend
 
 import (
-	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
@@ -21,6 +19,7 @@ type session struct {
 	streams *streams
 	lane    *host.Lane // of a connection for calls
 	late    lateReplies
+	running runningRequests
 
 	class, method string // of the last call; the next one usually has the same
 }
@@ -30,6 +29,7 @@ func (s *session) Closed(*tcp.Conn, error) {
 	if s.lane != nil {
 		s.lane.End()
 	}
+	s.running.withdrawAll()
 }
 
 // Frame implements tcp.Handler. It runs on the connection's reading goroutine. It blocks only if
@@ -84,39 +84,6 @@ func (s *session) respond(id uint64, body []byte, err error) {
 		resp = transport.Response{Error: err.Error(), Code: transport.CodeOf(err)}
 	}
 	s.c.Respond(id, resp)
-}
-
-// request answers a request on a goroutine of its own, because some of them ask other nodes. Their
-// number is bounded.
-func (s *session) request(id uint64, body []byte) {
-	var q transport.Request
-	if err := transport.DecodeRequest(body, &q); err != nil {
-		s.c.Refuse(id, err.Error())
-		return
-	}
-	if takes := access.Request(q.Name); !takes.Allows(s.who.Role) {
-		s.respond(id, nil, transport.Refuse(transport.CodeForbidden, "%s", forbidden(s.who, takes)))
-		return
-	}
-	q.Body = append([]byte(nil), q.Body...)
-	select {
-	case s.f.requests <- struct{}{}:
-	default:
-		s.respond(id, nil, transport.Refuse(transport.CodeBusy,
-			"this node is answering too many questions; ask again"))
-		return
-	}
-	s.f.background(func() {
-		defer func() { <-s.f.requests }()
-		ctx := transport.WithPatience(s.f.ctx, time.Duration(q.PatienceMillis)*time.Millisecond)
-		ctx, cancel := context.WithTimeout(ctx, transport.Patience(ctx))
-		if p := access.Caller(s.who, q.Caller); p != nil {
-			ctx = actor.WithCaller(ctx, actor.Principal(*p))
-		}
-		defer cancel()
-		b, err := s.f.cfg.Request(ctx, q)
-		s.respond(id, b, err)
-	})
 }
 
 func (s *session) call(h transport.Header, body []byte) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/inmem"
@@ -373,14 +374,10 @@ func (c *Cluster) Add() int {
 func (c *Cluster) Leave(i int) {
 	c.t.Helper()
 	m := c.running(i)
-	body, err := node.NodeRequest(m.n.ID().String())
-	if err != nil {
-		c.t.Fatalf("nodetest: %v", err)
-	}
 	c.waitFor(serveTime, fmt.Sprintf("node %d cannot leave", i), func() string {
 		ctx, cancel := context.WithTimeout(context.Background(), serveTime)
 		defer cancel()
-		if _, err := c.client.Request(ctx, m.listen(), "leave", body); err != nil {
+		if err := ops.At(c.client, m.listen()).Leave(ctx, m.n.ID().String()); err != nil {
 			return err.Error()
 		}
 		return ""

@@ -4,5 +4,7 @@ import "github.com/ringfence/ringfence/transport/client"
 
 // Of returns an overlay on a client's cluster, which copies objects up to a limit.
 func Of(cl *client.Client, cfg Config, limit int) *Overlay {
-	return &Overlay{cfg: cfg, client: cl, limit: limit, lines: map[lineKey]*line{}}
+	o := newOverlay(cfg, nil, cl)
+	o.limit = limit
+	return o
 }

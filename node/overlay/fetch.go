@@ -1,27 +1,24 @@
 package overlay
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash"
 	"slices"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
-	"github.com/ringfence/ringfence/node/admin"
-	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 const (
 	maxObject = 64 << 20 // size limit of a copied object: bytes of keys and values
 	fetchTime = 30 * time.Second
-	askTime   = 5 * time.Second // how long a failing request is retried
-	askPause  = 100 * time.Millisecond
 )
 
 // never is the due time of a copied alarm that must not fire. The object still sees the time for
@@ -49,75 +46,66 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 	return nil
 }
 
-// read returns a consistent copy of an object. A large object takes several responses and may
-// change between them, so it is read until two reads are equal.
+// read returns an object as it was at one moment. A node of 0.1.0 reads a large object in parts of
+// different moments, so then it is read until two reads are equal.
 func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error) {
-	q := admin.ExportRequest{Class: id.Class, Key: id.Key}
-	body, err := msgpack.Marshal(admin.WhereRequest{Class: id.Class, Key: id.Key})
+	r, err := o.ops.Ring(ctx)
 	if err != nil {
 		return nil, err
 	}
-	answer, err := o.ask(ctx, "where", body)
-	if err != nil {
-		return nil, err
-	}
-	where, err := admin.DecodeWhere(answer)
-	if err != nil {
-		return nil, err
-	}
-	q.Shard = int(where.Shard)
-	for last := ([sha256.Size]byte{}); ; {
-		parts, answers, sum, err := o.readOnce(ctx, q)
-		if err != nil || answers == 1 || sum == last {
-			return parts, err
+	q := ops.ExportRequest{Shard: int(r.ShardOf(id.Class, id.Key)), Class: id.Class, Key: id.Key}
+	for last := []byte(nil); ; {
+		object, err := o.readOnce(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		sum := object.hash.Sum(nil)
+		if !object.torn || bytes.Equal(sum, last) {
+			return object.parts, nil
 		}
 		last = sum
 	}
 }
 
-func (o *Overlay) readOnce(ctx context.Context,
-	q admin.ExportRequest) (_ []*host.Content, answers int, sum [sha256.Size]byte, _ error) {
-	hash, object := sha256.New(), objectCopy{}
-	for more := true; more; answers++ {
-		body, err := json.Marshal(&q)
+func (o *Overlay) readOnce(ctx context.Context, q ops.ExportRequest) (*objectCopy, error) {
+	object := &objectCopy{hash: sha256.New()}
+	for chunk, err := range o.ops.ExportShard(ctx, q) {
 		if err != nil {
-			return nil, 0, sum, err
+			return nil, err
 		}
-		answer, err := o.ask(ctx, "export", body)
-		if err != nil {
-			return nil, 0, sum, err
+		if len(chunk.Failed) > 0 {
+			return nil, errors.New(chunk.Failed[0].Error)
 		}
-		var page admin.Export
-		if err := json.Unmarshal(answer, &page); err != nil {
-			return nil, 0, sum, err
+		if chunk.Restart {
+			object = &objectCopy{hash: sha256.New()}
 		}
-		for _, line := range page.Objects {
-			hash.Write(line)
-			var e admin.Exported
-			if err := json.Unmarshal(line, &e); err != nil {
-				return nil, 0, sum, err
+		object.torn = object.torn || chunk.Torn != ""
+		for _, line := range chunk.Lines {
+			object.hash.Write(line.JSON)
+			var e ops.Exported
+			if err := json.Unmarshal(line.JSON, &e); err != nil {
+				return nil, err
 			}
 			c, err := e.Content()
 			if err != nil {
-				return nil, 0, sum, err
+				return nil, err
 			}
 			if object.add(c); object.size() > o.limit {
-				return nil, 0, sum, fmt.Errorf("it has stored more than %d MiB, and no more is "+
+				return nil, fmt.Errorf("it has stored more than %d MiB, and no more is "+
 					"copied: --live %s sends its calls to the cluster instead", o.limit>>20,
 					q.Class)
 			}
 		}
-		if more = page.Next != nil; more {
-			q.After = *page.Next
-		}
 	}
-	return object.parts, answers, [sha256.Size]byte(hash.Sum(nil)), nil
+	return object, nil
 }
 
 // objectCopy collects the parts of an object.
 type objectCopy struct {
 	parts                []*host.Content
 	itemBytes, pageBytes int
+	hash                 hash.Hash // of the lines
+	torn                 bool      // see ops.Chunk
 }
 
 // add appends a part. If the part restarts the database, add drops the earlier parts with pages.
@@ -139,24 +127,4 @@ func sizeOf(entries []actor.Entry) (n int) {
 		n += len(e.Key) + len(actor.SharedBytes(e.Value))
 	}
 	return n
-}
-
-// ask sends a request to any node of the cluster. It retries for a while, because nodes may be
-// starting and shards may be moving.
-func (o *Overlay) ask(ctx context.Context, name string, body []byte) ([]byte, error) {
-	for began := time.Now(); ; {
-		answer, err := o.client.Request(ctx, "", name, body)
-		if err == nil {
-			return answer, nil
-		}
-		refused, ok := errors.AsType[*transport.Refused](err)
-		if ok && refused.Code != transport.CodeBusy || time.Since(began) > askTime {
-			return nil, err
-		}
-		select {
-		case <-time.After(askPause):
-		case <-ctx.Done():
-			return nil, err
-		}
-	}
 }

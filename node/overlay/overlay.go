@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -29,6 +30,7 @@ type Overlay struct {
 	cfg    Config
 	has    func(class string) bool // whether this node has a class
 	client *client.Client
+	ops    *ops.Client
 	limit  int // size limit of a copied object, in bytes
 
 	mu    sync.Mutex
@@ -45,8 +47,13 @@ func New(cfg Config, has func(class string) bool, opts *client.Options) (*Overla
 			"the cluster at %s does not answer: give --from the --listen address "+
 				"of a node that runs:\n%w", strings.Join(cfg.Servers, ","), err)
 	}
-	return &Overlay{cfg: cfg, has: has, client: cl, limit: maxObject,
-		lines: map[lineKey]*line{}}, nil
+	return newOverlay(cfg, has, cl), nil
+}
+
+func newOverlay(cfg Config, has func(class string) bool, cl *client.Client) *Overlay {
+	servers := append(slices.Clone(cfg.Servers), "") // any other node of the ring, if these fail
+	return &Overlay{cfg: cfg, has: has, client: cl, ops: ops.New(cl, servers, fetchTime),
+		limit: maxObject, lines: map[lineKey]*line{}}
 }
 
 // Close ends the connections. Calls that are on their way to the cluster may have run. Close does

@@ -52,7 +52,9 @@ var mayImport = []struct {
 	{[]string{"actor/host/alarm"}, []string{"actor", "ring", "store/shard"}},
 	{[]string{"actor/host/tenure"}, []string{"actor", "actor/host/list", "store/shard"}},
 	{[]string{"actor/host/stored"}, []string{"actor", "actor/host/alarm", "store/shard"}},
-	{[]string{"actor/host"}, []string{"actor", "actor/host/alarm", "actor/host/list",
+	{[]string{"actor/host/internal/ticket"}, []string{"actor", "store/shard"}},
+	{[]string{"actor/host"}, []string{"actor/host/internal/ticket", "actor", "actor/host/alarm",
+		"actor/host/list",
 		"actor/host/quarantine", "actor/host/tail", "actor/host/tenure", "ring", "store/shard",
 		"transport/subscription"}},
 	{[]string{"actor/actortest"}, []string{"actor", "actor/host", "ring", "store/shard",
@@ -78,7 +80,9 @@ var mayImport = []struct {
 	{[]string{"node/control"}, []string{"ring", "ring/gossip", "store", "store/replica",
 		"store/replica/group", "store/shard", "transport", "transport/hedge"}},
 	{[]string{"node/admin/value", "node/admin/console"}, nil},
-	{[]string{"node/admin"}, []string{"actor", "actor/host", "actor/host/alarm",
+	{[]string{"node/ops"}, []string{"actor", "actor/host", "actor/host/alarm", "actor/host/tail",
+		"actor/sqlite/pagefile", "node/admin/value", "node/handover/build", "ring", "transport"}},
+	{[]string{"node/admin"}, []string{"node/ops", "actor", "actor/host", "actor/host/alarm",
 		"actor/host/stored", "actor/host/tail", "actor/sqlite/pagefile",
 		"node/admin/console",
 		"node/admin/value", "node/control", "node/handover/build",
@@ -87,18 +91,21 @@ var mayImport = []struct {
 		"store/shard",
 		"transport", "transport/client", "transport/tcp", "transport/web/origin",
 		"transport/web/schema"}},
-	{[]string{"node"}, append([]string{"node/overlay", "transport/web/origin", "node/admin",
+	{[]string{"node"}, append([]string{"node/access", "node/overlay", "transport/web/origin",
+		"node/admin",
 		"node/admin/value", "node/bootstrap", "node/bootstrap/founding",
 		"node/control", "node/frontend", "node/handover", "node/handover/build",
 		"node/handover/move", "node/peers"},
 		belowNode...)},
 	{[]string{"node/..."}, append([]string{"node", "node/..."}, belowNode...)},
-	{[]string{"bench"}, []string{"actor", "node", "transport/client"}},
+	{[]string{"bench"}, []string{"actor", "node", "node/ops", "transport/client"}},
+	{[]string{"cmd/internal/saved"}, nil},
+	{[]string{"cmd/internal/exportfile"}, []string{"cmd/internal/saved", "node/ops", "transport"}},
 	{[]string{"bench/pairs"}, nil},
 	{[]string{"bench/sql"}, []string{"actor", "actor/sqlite", "cmd"}},
 	{[]string{"cmd/ringfence"}, []string{"actor/sqlite", "actor/stock", "cmd"}},
 	{[]string{"cmd", "cmd/..."}, []string{"actor", "actor/sqlite/pagefile", "actor/stock", "node",
-		"bench", "transport",
+		"node/ops", "cmd/internal/exportfile", "cmd/internal/saved", "bench", "transport",
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
 		"cmd/demo", "cmd/dev",
 		"cmd/gen"}},
@@ -119,6 +126,8 @@ var neverLinked = map[string][]string{
 		"github.com/hashicorp/memberlist", module + "/store", module + "/node"},
 	"actor/actortest": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist", module + "/node"},
+	"node/ops": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
+		"github.com/hashicorp/memberlist"},
 	// Every program has the command line, and only some have SQL.
 	"cmd": {"github.com/ncruces/go-sqlite3"},
 	"actor": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
@@ -130,7 +139,8 @@ var neverLinked = map[string][]string{
 // goroutine or I/O.
 var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/replica/group",
 	"actor/host/alarm", "actor/host/list", "actor/host/tenure", "actor/host/quarantine",
-	"actor/host/stored", "node/admin/value", "node/handover/move", "node/handover/build",
+	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
+	"node/handover/build",
 	"node/bootstrap/founding",
 	"transport/subscription"}
 
@@ -184,7 +194,8 @@ func TestImportTable(t *testing.T) {
 	for dir, src := range readModule(t) {
 		row, ok := rowOf(dir)
 		if !ok {
-			t.Errorf("package %s stands in no row of the import table: add it to mayImport in this file or move it",
+			t.Errorf("package %s stands in no row of the import table: add it to mayImport in "+
+				"this file or move it",
 				dir)
 			continue
 		}

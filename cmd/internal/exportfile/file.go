@@ -1,0 +1,92 @@
+package exportfile
+
+import (
+	"cmp"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// File is the destination of an export. What is written goes to a temporary file beside it, so that
+// an export that fails leaves the last good one in place. A name that ends in .gz is compressed.
+type File struct {
+	io.Writer
+	path   string
+	file   *os.File
+	direct bool // path is a pipe or a device, which cannot be replaced
+	zip    *gzip.Writer
+}
+
+// Create begins to write the file at path. The caller must call Discard.
+func Create(path string) (_ *File, err error) {
+	f := &File{path: path}
+	old, err := os.Stat(path)
+	switch {
+	case err == nil && old.IsDir():
+		return nil, fmt.Errorf("cannot write %s: it is a directory; name a file in it", path)
+	case err == nil && !old.Mode().IsRegular():
+		f.direct = true
+		f.file, err = os.OpenFile(path, os.O_WRONLY, 0)
+	default:
+		if target, err := filepath.EvalSymlinks(path); err == nil {
+			f.path = target
+		}
+		f.file, err = os.CreateTemp(f.Dir(), "."+filepath.Base(f.path)+".*")
+		if err == nil && old != nil {
+			_ = f.file.Chmod(old.Mode().Perm()) // otherwise only its owner can read it
+		}
+	}
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, fmt.Errorf("cannot write %s: %w; it needs a directory that exists and is "+
+			"writable",
+			path, e.Err)
+	}
+	if f.Writer = f.file; strings.HasSuffix(strings.ToLower(path), ".gz") {
+		f.zip, _ = gzip.NewWriterLevel(f.file, gzip.BestSpeed) // the level is valid
+		f.Writer = f.zip
+	}
+	return f, err
+}
+
+// Dir returns a directory for temporary files, or "" for the system's.
+func (f *File) Dir() string {
+	if f.direct {
+		return ""
+	}
+	return filepath.Dir(f.path)
+}
+
+// Keep makes the file durable under its name with suffix appended, and returns that name.
+func (f *File) Keep(suffix string) (string, error) {
+	var err error
+	if f.zip != nil {
+		err = f.zip.Close()
+	}
+	if f.direct {
+		return f.path, cmp.Or(err, f.file.Close())
+	}
+	if err = cmp.Or(err, f.file.Sync(), f.file.Close()); err != nil {
+		return "", err
+	}
+	if err := os.Rename(f.file.Name(), f.path+suffix); err != nil {
+		return "", err
+	}
+	if dir, err := os.Open(f.Dir()); err == nil {
+		_ = dir.Sync() // not every file system can
+		_ = dir.Close()
+	}
+	return f.path + suffix, nil
+}
+
+// Discard removes the temporary file, unless Keep has kept it.
+func (f *File) Discard() {
+	_ = f.file.Close()
+	if !f.direct {
+		_ = os.Remove(f.file.Name())
+	}
+}

@@ -1,0 +1,140 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// ofTicket needs no authorization: a ticket shows nothing and changes nothing.
+func ofTicket(body []byte) (target, error) {
+	var q ops.TicketRequest
+	if err := transport.DecodeBody(body, &q); err != nil {
+		return target{}, err
+	}
+	id, err := actor.ParseID(q.Object)
+	return target{object: id}, err
+}
+
+func (a *Admin) ticket(_ context.Context, at place, body []byte) ([]byte, error) {
+	var q ops.TicketRequest
+	if err := transport.DecodeBody(body, &q); err != nil {
+		return nil, err
+	}
+	t, err := a.cfg.Changes.Ticket(at.shard, at.object, min(q.Life, transport.MaxPatience))
+	if err != nil {
+		return nil, refusal(err)
+	}
+	return msgpack.Marshal(t)
+}
+
+func ofChange(body []byte) (t target, err error) {
+	var q ops.ChangeRequest
+	if err := transport.DecodeBody(body, &q); err != nil {
+		return t, err
+	}
+	t.object, err = actor.ParseID(q.Object)
+	if q.Delete {
+		t.access = append(t.access, actor.Access{Object: t.object, Action: actor.ActionDelete})
+	}
+	if !q.Delete || q.Line != nil {
+		t.access = append(t.access, actor.Access{Object: t.object, Action: actor.ActionImport})
+	}
+	return t, err
+}
+
+func (a *Admin) change(ctx context.Context, at place, body []byte) ([]byte, error) {
+	var q ops.ChangeRequest
+	if err := transport.DecodeBody(body, &q); err != nil {
+		return nil, err
+	}
+	if q.Unserved && a.cfg.Host.HasClass(at.object.Class) {
+		return nil, fmt.Errorf("node %v serves class %s", a.cfg.Node, at.object.Class)
+	}
+	change, err := q.Change()
+	if err != nil {
+		return nil, err
+	}
+	outcome, failed := a.cfg.Changes.Change(ctx, at.shard, at.object, change)
+	if failed != nil {
+		return nil, refusal(failed)
+	}
+	return []byte(outcome), nil
+}
+
+// refusal converts the host's error. Only a refusal that is not CodeBusy tells the sender that the
+// change has not taken effect.
+func refusal(err *actor.Error) error {
+	switch {
+	case err.Code == actor.CodeNotOwner, err.Code == actor.CodeStopping,
+		err.Code == actor.CodeMoved:
+		return errElsewhere
+	case err.Retryable || err.Overloaded || err.Outcome == actor.MayHaveRun ||
+		err.Code == actor.CodeDeadline || err.Code == actor.CodeCanceled:
+		return transport.Refuse(transport.CodeBusy, "%v", err)
+	}
+	return transport.Refuse(transport.CodeOther, "%s", cmp.Or(err.Message, err.Error()))
+}
+
+// answerImport stores one line of an export, for a sender that has no ticket.
+func (a *Admin) answerImport(ctx context.Context, body []byte) ([]byte, error) {
+	var q ObjectRequest
+	if err := decodeJSON(body, &q); err != nil {
+		return nil, err
+	}
+	return a.changeFor(ctx, ops.ChangeRequest{Object: q.Object, Line: body})
+}
+
+// answerDelete deletes an object, for a sender that has no ticket.
+func (a *Admin) answerDelete(ctx context.Context, body []byte) ([]byte, error) {
+	var q DeleteRequest
+	if err := decodeJSON(body, &q); err != nil {
+		return nil, err
+	}
+	return a.changeFor(ctx, ops.ChangeRequest{Object: q.Object, Delete: true, Unserved: q.Unserved})
+}
+
+// changeFor gets the tickets on a sender's behalf. So the change is safe from this node to the
+// owner. On the way to this node, only its withdrawal protects it.
+func (a *Admin) changeFor(ctx context.Context, q ops.ChangeRequest) ([]byte, error) {
+	if a.cfg.Ring() == nil {
+		return nil, errForming
+	}
+	switch err := ops.New(toOwner{a}, []string{""}, transport.MaxPatience).Change(ctx, q); {
+	case err == nil:
+		return []byte("{}"), nil
+	case errors.Is(err, ops.ErrNotEmpty):
+		return nil, fmt.Errorf("%w: delete it first [%s]", err, q.Object)
+	case errors.Is(err, ops.ErrMayHaveRun), ops.Passes(err):
+		return nil, transport.Refuse(transport.CodeBusy, "%v", err)
+	default:
+		return nil, err
+	}
+}
+
+// toOwner is an ops.Sender that passes the requests of a change to the object's owner.
+type toOwner struct{ a *Admin }
+
+func (o toOwner) Request(ctx context.Context, _, name string, body []byte) ([]byte, error) {
+	find := o.a.operations[name].target
+	if find == nil { // the owner is of 0.1.0, and gets the request as it has arrived
+		find = ofObject(name)
+	}
+	t, err := find(body)
+	var s ring.ShardID
+	if err == nil {
+		s, err = t.shardIn(o.a.cfg.Ring())
+	}
+	if err != nil {
+		return nil, transport.Refuse(transport.CodeOther, "%v", err)
+	}
+	return o.a.atOwner(ctx, hereRequest{Name: name, Shard: s, Body: body}, &t)
+}

@@ -1,0 +1,153 @@
+package admin
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/node/admin/value"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// exportedJSON is an Exported whose values are JSON already.
+type exportedJSON struct {
+	Object       string      `json:"object"`
+	Part         bool        `json:"part,omitempty"`
+	Next         *value.Text `json:"next,omitempty"`
+	StateVersion int         `json:"state_version,omitempty"`
+	Alarm        *Alarm      `json:"alarm,omitempty"`
+	Idempotent   []Entry     `json:"idempotent,omitempty"`
+	Storage      []entryJSON `json:"storage"`
+	Pages        []Page      `json:"pages,omitempty"`
+	MorePages    bool        `json:"more_pages,omitempty"`
+}
+
+type entryJSON struct {
+	Key   value.Text      `json:"key"`
+	Value json.RawMessage `json:"value"`
+	size  int             // as it is stored
+}
+
+// Bounds of a line, so that an import can store it in one batch.
+const (
+	partKeys  = 4096
+	partBytes = 2 << 20 // not counting its last value
+)
+
+// exportLines returns the next lines of the cursor's object: first its storage, then its database.
+// They have about room bytes. next is nil after the last line. r must not change meanwhile.
+func exportLines(r shard.Reader, from *ExportCursor,
+	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
+	id := actor.ID{Class: from.Class, Key: from.Key}
+	if err := checkFinished(r, id); err != nil {
+		return nil, nil, err
+	}
+	head, err := stored.Page(r, id, pagefile.HeadKey)
+	if err != nil {
+		return nil, nil, err
+	}
+	at := DatabaseCursor{Head: head}
+	if from.Database == nil {
+		var key *value.Text
+		if lines, key, err = storageLines(r, id, string(from.From), head != nil, room); key != nil {
+			next = &ExportCursor{Class: id.Class, Key: id.Key, From: *key}
+		}
+		if err != nil || next != nil || head == nil {
+			return lines, next, err
+		}
+		for _, line := range lines {
+			room -= len(line)
+		}
+	} else if at, err = resumeDatabase(id, *from.Database, head); err != nil {
+		return nil, nil, err
+	}
+	p, err := readPages(r, id, string(at.From), max(room, partBytes))
+	if err != nil {
+		return nil, nil, err
+	}
+	if head == nil { // it was deleted: see resumeDatabase
+		p.Pages = []Page{{Name: []byte(pagefile.HeadKey)}}
+	}
+	more, err := pageLines(id, p.Pages, p.Next != nil)
+	if at.From = p.Next; p.Next != nil {
+		next = &ExportCursor{Class: id.Class, Key: id.Key, Database: &at}
+	}
+	return append(lines, more...), next, err
+}
+
+// exportTries bounds how often a database starts over.
+const exportTries = 100
+
+// resumeDatabase returns where the export of a database with the given head goes on. Only a command
+// of 0.1.0 that has lost its view meets another head than before. Its export then starts over:
+// pages of two states would make a corrupt database.
+func resumeDatabase(id actor.ID, at DatabaseCursor, head []byte) (DatabaseCursor, error) {
+	switch {
+	case bytes.Equal(head, at.Head):
+		return at, nil
+	case at.Tries+1 >= exportTries:
+		return at, fmt.Errorf("the database of object %v changes too fast for this command: "+
+			"use that of version 0.2.0 or later", id)
+	}
+	return DatabaseCursor{Head: head, Tries: at.Tries + 1}, nil
+}
+
+// storageLines returns the lines with an object's records and storage, from the key from on. next
+// is the first key that they lack. database says that lines with pages follow.
+func storageLines(r shard.Reader, id actor.ID, from string, database bool,
+	room int) (lines []json.RawMessage, next *value.Text, err error) {
+	entries, next, err := readEntries(r, id, "", from, 0, room)
+	if err != nil {
+		return nil, nil, err
+	}
+	line := exportedJSON{Object: id.String(), Part: from != "", MorePages: database}
+	if from == "" {
+		records, err := stored.ReadRecords(r, id)
+		if err != nil || len(entries) == 0 && records.None() && !database {
+			return nil, nil, err
+		}
+		line.StateVersion, line.Alarm = records.Version, alarmOf(records.Alarm)
+		for _, r := range records.Replies {
+			line.Idempotent = append(line.Idempotent, Entry{Key: value.Text(r.Key), Value: r.Value})
+		}
+	}
+	for first := true; first || len(entries) > 0; first = false {
+		n, size := 0, 0
+		for n < len(entries) && n < partKeys && size < partBytes {
+			size += len(line.Object) + entries[n].size // a batch has the name with each key
+			n++
+		}
+		line.Storage, entries = entries[:n:n], entries[n:]
+		if line.Next = next; len(entries) > 0 {
+			line.Next = &entries[0].Key
+		}
+		b, err := encodeJSON(&line)
+		if err != nil {
+			return nil, nil, err
+		}
+		lines = append(lines, b)
+		line = exportedJSON{Object: line.Object, Part: true, MorePages: database}
+	}
+	return lines, next, nil
+}
+
+// pageLines returns lines with pages. Each fits into a batch. more says that other pages follow.
+func pageLines(id actor.ID, pages []Page, more bool) (lines []json.RawMessage, err error) {
+	for len(pages) > 0 {
+		n, size := 0, 0
+		for n < len(pages) && n < partKeys && size < partBytes {
+			size += len(id.Class) + len(id.Key) + len(pages[n].Value)
+			n++
+		}
+		b, err := encodeJSON(&exportedJSON{Object: id.String(), Part: true, Storage: []entryJSON{},
+			Pages: pages[:n], MorePages: more || n < len(pages)})
+		if err != nil {
+			return nil, err
+		}
+		lines, pages = append(lines, b), pages[n:]
+	}
+	return lines, nil
+}

@@ -1,0 +1,97 @@
+package nodetest_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+// agenda stores items, and may move its alarm with each one.
+type agenda struct{ s *actor.Storage }
+
+func newAgenda(_ context.Context, s *actor.State) (*agenda, error) {
+	return &agenda{s.Storage()}, nil
+}
+
+func (*agenda) Alarm(context.Context, actor.AlarmInfo) error { return nil }
+
+func (a *agenda) Note(ctx context.Context) error { return a.s.Put(ctx, "note", 1) }
+
+// Fill stores items until the host says that the batch is full. Their size makes it reach the
+// limits of keys and of bytes at about the same time.
+func (a *agenda) Fill(ctx context.Context, alarms bool) (err error) {
+	at, item := time.Now().Add(24*time.Hour), make([]byte, 707)
+	for n := 0; err == nil; n++ {
+		if err = a.s.Put(ctx, fmt.Sprintf("%0120d", n), item); err == nil && alarms {
+			err = a.s.SetAlarm(ctx, at.Add(time.Duration(n)*time.Second))
+		}
+	}
+	if errors.Is(err, actor.ErrBatchTooLarge) {
+		return nil
+	}
+	return err
+}
+
+// TestLogCarriesWhatTheHostAccepts: otherwise no follower ever gets the entry, nor any entry behind
+// it, and the shard stands still.
+func TestLogCarriesWhatTheHostAccepts(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 3, actor.Define("Agenda", newAgenda))
+		c.Settle()
+		ring, neighbour := c.Node(0).Ring(), "n"
+		for i := 0; ring.ShardOf("Agenda", neighbour) != ring.ShardOf("Agenda", "a"); i++ {
+			neighbour = fmt.Sprint("n", i)
+		}
+		call := func(key, method string, arg any) error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			return c.Client().Object("Agenda", key).Call(ctx, method, arg, nil)
+		}
+		for _, alarms := range []bool{false, true} {
+			if err := call("a", "Fill", alarms); err != nil {
+				t.Errorf("a batch within the limits, with alarms %v: %v", alarms, err)
+			}
+			if err := call(neighbour, "Note", nil); err != nil {
+				t.Errorf("another object of the shard: %v", err)
+			}
+		}
+	})
+}
+
+// TestToleratesIsNeverTooHigh: once status says that one node may fail, any node may. A cluster of
+// one grows to three, and loses a node at that moment.
+func TestToleratesIsNeverTooHigh(t *testing.T) {
+	t.Parallel()
+	for round := 0; round < slowtest.Pick(3, 30) && !t.Failed(); round++ {
+		synctest.Test(t, func(t *testing.T) {
+			c := nodetest.Start(t, 1)
+			c.Add()
+			c.Add()
+			status := new(ops.Status)
+			for began := time.Now(); status.Tolerates < 1; time.Sleep(5 * time.Millisecond) {
+				var err error
+				status, err = ops.At(c.Client(), c.Node(0).Addr()).Status(t.Context())
+				if err != nil || time.Since(began) > time.Minute {
+					t.Fatalf("%+v, %v", status, err)
+				}
+			}
+			victim := []int{0, 0, 0, 1, 2}[round%5]
+			c.Kill(victim)
+			time.Sleep(10 * time.Second)
+			n := len(c.Node((victim+1)%3).Owned()) + len(c.Node((victim+2)%3).Owned())
+			if n != status.Shards {
+				t.Errorf("status said that a node may fail; without node %d, %d of %d shards have "+
+					"an owner", victim, n, status.Shards)
+			}
+		})
+	}
+}

@@ -1,0 +1,206 @@
+package ops
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// DeleteRequest asks to delete all data of an object.
+type DeleteRequest struct {
+	Object   string `json:"object"`
+	Unserved bool   `json:"unserved,omitempty"` // only if the owner does not know its class
+}
+
+// TicketRequest asks the owner of an object for a host.Ticket. Both are in msgpack.
+type TicketRequest struct {
+	Object string        `msgpack:"object"`
+	Life   time.Duration `msgpack:"life"` // at most transport.MaxPatience
+}
+
+// ChangeRequest asks the owner of an object for a host.Change, in msgpack. The response is the
+// host.Outcome.
+type ChangeRequest struct {
+	Object   string      `msgpack:"object"`
+	Ticket   host.Ticket `msgpack:"ticket"`
+	Delete   bool        `msgpack:"delete,omitempty"`   // first delete all
+	Unserved bool        `msgpack:"unserved,omitempty"` // see DeleteRequest
+	Line     []byte      `msgpack:"line,omitempty"`     // then store this line of an export
+
+	// See host.Content. With Hold, Alarm is the object's alarm in JSON, if it has one.
+	Import    string `msgpack:"import,omitempty"`
+	Announced bool   `msgpack:"announced,omitempty"`
+	Hold      bool   `msgpack:"hold,omitempty"`
+	Alarm     []byte `msgpack:"alarm,omitempty"`
+	OnlyHeld  bool   `msgpack:"only_held,omitempty"`
+}
+
+// Change returns what the request asks for.
+func (q *ChangeRequest) Change() (*host.Change, error) {
+	change := &host.Change{Ticket: q.Ticket, Delete: q.Delete}
+	if q.Delete && q.Line == nil {
+		return change, nil
+	}
+	e, err := DecodeExported(q.Line)
+	if err != nil {
+		return nil, err
+	}
+	if e.Object != q.Object {
+		return nil, fmt.Errorf("the line is of object %.100q, not %.100q", e.Object, q.Object)
+	}
+	if q.Alarm != nil {
+		if err := json.Unmarshal(q.Alarm, &e.Alarm); err != nil {
+			return nil, fmt.Errorf("the alarm is invalid: %w", err)
+		}
+	}
+	c, err := e.Content()
+	if err != nil {
+		return nil, err
+	}
+	c.Import, c.Announced, c.Hold, c.OnlyHeld = q.Import, q.Announced, q.Hold, q.OnlyHeld
+	change.Content = c
+	return change, nil
+}
+
+// Errors of a change. After any other than ErrMayHaveRun, it has not taken effect and never will.
+var (
+	ErrMayHaveRun = errors.New("the change may have run")
+	ErrNotEmpty   = errors.New("the object is not empty")
+	ErrInUse      = errors.New("the object is in use: it can be changed only when it is idle")
+)
+
+// Delete deletes all data of an object.
+func (c *Client) Delete(ctx context.Context, q DeleteRequest) error {
+	return c.Change(ctx, ChangeRequest{Object: q.Object, Delete: true, Unserved: q.Unserved})
+}
+
+// Change makes a change, at most once. It gets the tickets itself.
+func (c *Client) Change(ctx context.Context, q ChangeRequest) error {
+	_, err := c.change(ctx, q, true)
+	return err
+}
+
+// errOldNode means that a node on the way is of version 0.1.0, which has no tickets.
+var errOldNode = errors.New("a node of version 0.1.0 is in the way; " +
+	"repeat the command when all nodes are updated")
+
+// change is Change. It reports whether it went to a node of 0.1.0, which mayBeOld must allow.
+func (c *Client) change(ctx context.Context, q ChangeRequest, mayBeOld bool) (old bool, _ error) {
+	ch := changer{c: c, q: q}
+	if c.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.timeout)
+		defer cancel()
+	}
+	ch.end, _ = ctx.Deadline()
+	err := c.retry(ctx, ch.attempt)
+	switch {
+	case errors.Is(err, errOldNode) && mayBeOld:
+		return true, c.changeOld(ctx, ch.server, &q)
+	case err != nil && ch.doubt:
+		return false, fmt.Errorf("%w: %w", ErrMayHaveRun, err)
+	case err != nil && ch.inUse:
+		return false, ErrInUse
+	}
+	return false, err
+}
+
+// changer is the state of one change between its attempts.
+type changer struct {
+	c   *Client
+	q   ChangeRequest
+	end time.Time // when the sender gives up; zero: not known
+
+	server string // of the last attempt
+	// doubt: the change was sent with q.Ticket, and no response has said how it ended. It keeps
+	// that ticket until one does. With a new ticket it could take effect twice.
+	doubt bool
+	inUse bool // the last outcome was host.InUse
+}
+
+// leastLife is the life below which a ticket is not worth a further attempt. The sender would give
+// up while it runs, and could not say what became of it.
+const leastLife = 250 * time.Millisecond
+
+var errNoTime = errors.New("the time is up")
+
+func (ch *changer) attempt(ctx context.Context, server string) error {
+	again := ch.server != "" || ch.q.Ticket != host.Ticket{}
+	ch.server = server
+	doubted := ch.doubt
+	if !doubted {
+		if err := ch.getTicket(ctx, again); err != nil {
+			return err
+		}
+	}
+	body, err := msgpack.Marshal(&ch.q)
+	if err != nil {
+		return final{err}
+	}
+	ch.doubt = true
+	b, err := ch.c.sender.Request(ctx, server, "change", body)
+	if unknownRequest(err) { // a later owner or another server may know the receipt
+		return transport.Refuse(transport.CodeBusy, "%v", errOldNode)
+	}
+	if e, ok := transport.Answer(err); ok && !Passes(err) {
+		ch.doubt, ch.inUse = doubted, false
+		return final{e}
+	}
+	if err != nil {
+		return err
+	}
+	ch.doubt, ch.inUse = false, host.Outcome(b) == host.InUse
+	switch host.Outcome(b) {
+	case host.Done:
+		return nil
+	case host.NotEmpty:
+		return final{ErrNotEmpty}
+	case host.Void, host.InUse:
+		return transport.Refuse(transport.CodeBusy, "the owner could not make the change in time")
+	}
+	ch.doubt = true
+	return final{errors.New("the response was lost, and the owner no longer knows")}
+}
+
+// getTicket gets a ticket that ends before the sender gives up, so that nothing begins after that.
+// It also ends before the node's patience does, so that the owner can say that nothing has run.
+func (ch *changer) getTicket(ctx context.Context, again bool) error {
+	life := transport.Patience(ctx) * 3 / 4
+	if !ch.end.IsZero() {
+		if life = min(life, time.Until(ch.end)*3/4); life <= 0 || again && life < leastLife {
+			return errNoTime
+		}
+	}
+	body, err := msgpack.Marshal(TicketRequest{ch.q.Object, life})
+	if err != nil {
+		return final{err}
+	}
+	b, err := ch.c.sender.Request(ctx, ch.server, "ticket", body)
+	switch {
+	case unknownRequest(err):
+		return final{errOldNode}
+	case err != nil:
+		return err
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case !ch.end.IsZero() && time.Until(ch.end) < life: // the ticket was long on its way
+		return errNoTime
+	}
+	return unreadable("ticket", transport.DecodeBody(b, &ch.q.Ticket))
+}
+
+// unknownRequest reports whether a node has refused a request because it does not know its name.
+// With TLS, it takes such a name for one that only nodes may send.
+func unknownRequest(err error) bool {
+	e, ok := transport.Answer(err)
+	return ok && (strings.Contains(e.Text, "is not known here") ||
+		e.Code == transport.CodeForbidden && strings.HasSuffix(e.Text, "one of the roles node"))
+}

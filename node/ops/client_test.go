@@ -1,0 +1,112 @@
+package ops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/transport"
+)
+
+type senderFunc func(ctx context.Context, to, name string, body []byte) ([]byte, error)
+
+func (f senderFunc) Request(ctx context.Context, to, name string, body []byte) ([]byte, error) {
+	return f(ctx, to, name, body)
+}
+
+// TestRetryPolicy has a silent server, and one whose first response takes long.
+func TestRetryPolicy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		work := 7 * time.Second
+		c := New(senderFunc(func(ctx context.Context, to, _ string, _ []byte) ([]byte, error) {
+			if to == "silent" {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			if time.Sleep(min(work, transport.Patience(ctx))); work > transport.Patience(ctx) {
+				return nil, transport.Refuse(transport.CodeBusy, "too slow")
+			}
+			return []byte("{}"), nil
+		}), []string{"silent", "slow"}, time.Minute)
+		if _, err := c.Inspect(t.Context(), "C/k"); err != nil {
+			t.Fatalf("a slow request: %v", err)
+		}
+		work = 0
+		began := time.Now()
+		if _, err := c.Inspect(t.Context(), "C/k"); err != nil || time.Since(began) > 0 {
+			t.Errorf("the next request has waited %v for the silent server: %v",
+				time.Since(began), err)
+		}
+		work = time.Hour
+		if _, err := c.Inspect(t.Context(), "C/k"); err == nil || !strings.Contains(err.Error(),
+			"too slow") {
+			t.Errorf("at the timeout: %v", err)
+		}
+	})
+}
+
+// TestChangesAtOldNodes: nodes of 0.1.0 have no tickets and hold no alarms. So nothing is sent
+// twice, and alarms come last.
+func TestChangesAtOldNodes(t *testing.T) {
+	for _, unknown := range []error{
+		transport.Refuse(transport.CodeOther, `the question "ticket" is not known here`),
+		transport.Refuse(transport.CodeForbidden, "… it takes one of the roles node"),
+	} {
+		var mu sync.Mutex
+		var sent []string
+		c := New(senderFunc(func(_ context.Context, _, name string, body []byte) ([]byte, error) {
+			if name == "ticket" {
+				return nil, unknown
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if sent = append(sent, name+" "+string(body)); name == "delete" {
+				return nil, errors.New("connection reset")
+			}
+			return []byte("{}"), nil
+		}), []string{"a", "b"}, time.Minute)
+		if err := c.Delete(t.Context(), DeleteRequest{Object: "C/k"}); !errors.Is(err,
+			ErrMayHaveRun) {
+			t.Errorf("a deletion without a response: %v", err)
+		}
+		n, err := c.Import(t.Context(), func(yield func(Line, error) bool) {
+			yield(ParseLine(1, []byte(`{"object":"C/k","alarm":{"at":"X"}}`)))
+		}, ImportOptions{})
+		want := []string{`delete {"object":"C/k"}`,
+			`import {"object":"C/k","alarm":{"at":"X"},"alarm":null}`,
+			`import {"alarm":{"at":"X"},"object":"C/k","part":true}`}
+		if !slices.Equal(sent, want) || n.Objects != 1 || n.Held != 0 || err != nil {
+			t.Errorf("sent %q: %+v, %v", sent, n, err)
+		}
+	}
+}
+
+// TestExportLeavesOutFailedAttempts: the first attempt of a large object meets an owner of 0.1.0,
+// which ignores the view. The second fails for good.
+func TestExportLeavesOutFailedAttempts(t *testing.T) {
+	const first = `{"objects":[{"object":"C/a"},{"object":"C/b"}],
+		"next":{"class":"C","key":"b","from":"k","view":"v"}}`
+	responses := []string{first, `{"objects":[{"object":"C/b","part":true}]}`, first, "",
+		`{"objects":[{"object":"C/c"}]}`}
+	var got []string
+	x := exporter{c: At(senderFunc(func(context.Context, string, string, []byte) ([]byte, error) {
+		next := responses[0]
+		if responses = responses[1:]; next == "" {
+			return nil, transport.Refuse(transport.CodeOther, "unreadable")
+		}
+		return []byte(next), nil
+	}), "a"), yield: func(l Line, err error) bool {
+		got = append(got, fmt.Sprint(l.Object, err))
+		return true
+	}}
+	want := []string{"C/a<nil>", "cannot export object C/b: unreadable", "C/c<nil>"}
+	if err := x.shard(t.Context(), ExportRequest{}); err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v", got, err)
+	}
+}

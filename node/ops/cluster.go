@@ -1,0 +1,186 @@
+package ops
+
+import (
+	"context"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/ring"
+)
+
+// Status is the answer to the request "status": msgpack on the wire, JSON on the command line.
+type Status struct {
+	Cluster  string `json:"cluster" msgpack:"cluster"`
+	Epoch    uint64 `json:"epoch" msgpack:"epoch"`
+	Shards   int    `json:"shards" msgpack:"shards"`
+	Replicas int    `json:"replicas" msgpack:"replicas"`
+	// How many more nodes may fail, whichever they are, before a shard or the system shard stops.
+	Tolerates int `json:"tolerates" msgpack:"tolerates"`
+	// Shards without an owner as far as known.
+	Unowned int          `json:"unowned" msgpack:"unowned"`
+	Nodes   []NodeStatus `json:"nodes" msgpack:"nodes"`
+	// Moves lists the replicas that are being added or removed; it is empty in a stable cluster.
+	Moves []Move `json:"moves" msgpack:"moves"`
+	// Quarantined lists at most 100 objects of each node.
+	Quarantined []Quarantined `json:"quarantined,omitempty" msgpack:"quarantined,omitempty"`
+	// UnownedShards lists the shards that Unowned counts, if all responding nodes report their
+	// shards.
+	UnownedShards []int             `json:"unowned_shards,omitempty" msgpack:"unowned_shards,omitempty"`
+	Halted        []HaltedReplica   `json:"halted,omitempty" msgpack:"halted,omitempty"`
+	Refused       []RefusedMessages `json:"refused,omitempty" msgpack:"refused,omitempty"`
+	// Differences are the classes in which the programs of the nodes differ, as during an update.
+	Differences []ClassDifference `json:"differences,omitempty" msgpack:"differences,omitempty"`
+}
+
+// NodeStatus is one node as the answering node sees it.
+type NodeStatus struct {
+	ID      string `json:"id" msgpack:"id"`
+	Addr    string `json:"addr" msgpack:"addr"`
+	State   string `json:"state" msgpack:"state"` // joining, up, leaving, suspect or dead
+	Version string `json:"version" msgpack:"version"`
+	Owned   int    `json:"owned" msgpack:"owned"` // shards it serves now
+	// What is wrong with its disk, if anything is.
+	Disk string `json:"disk,omitempty" msgpack:"disk,omitempty"`
+	// HTTP is where it serves its metrics; empty if it serves none or does not say.
+	HTTP string `json:"http,omitempty" msgpack:"http,omitempty"`
+	// Build is the version of the node's program; empty if the node does not say.
+	Build string `json:"build,omitempty" msgpack:"build,omitempty"`
+	// Encrypted says that the node accepts only encrypted connections.
+	Encrypted bool `json:"encrypted,omitempty" msgpack:"encrypted,omitempty"`
+	// Certificate says when the node's certificate expires, if that is soon.
+	Certificate string `json:"certificate,omitempty" msgpack:"certificate,omitempty"`
+}
+
+// NodeInfo names a node by its ID and its --listen address as others reach it.
+type NodeInfo struct {
+	ID   string `json:"id" msgpack:"id"`
+	Addr string `json:"addr" msgpack:"addr"`
+}
+
+// Quarantined is an object that does not run for a while, because the nodes that ran it died.
+type Quarantined struct {
+	Object string    `json:"object" msgpack:"object"`
+	Method string    `json:"method" msgpack:"method"` // ran when the last node died
+	Until  time.Time `json:"until" msgpack:"until"`
+}
+
+// HaltedReplica is a replica that does not work any more. Its group goes on without it while a
+// majority works.
+type HaltedReplica struct {
+	Group string `json:"group" msgpack:"group"` // shard-N or system
+	Node  string `json:"node" msgpack:"node"`
+	Cause string `json:"cause" msgpack:"cause"`
+}
+
+// RefusedMessages counts the messages of one node that another one did not accept, since the
+// receiver started.
+type RefusedMessages struct {
+	From string `json:"from" msgpack:"from"`
+	By   string `json:"by" msgpack:"by"`
+	// Refused counts impossible messages: the sender has a bug, or its machine has a fault.
+	Refused uint64 `json:"refused" msgpack:"refused"`
+	Dropped uint64 `json:"dropped" msgpack:"dropped"` // came faster than they could be handled
+}
+
+// ClassDifference is a class in which the programs of the nodes differ.
+type ClassDifference = build.Difference
+
+// Move is one replica that is being added or removed.
+type Move struct {
+	Group string `json:"group" msgpack:"group"` // shard-N or system
+	Step  string `json:"step" msgpack:"step"`   // filling, leaving
+	Node  string `json:"node" msgpack:"node"`
+}
+
+// WhereRequest is the body of the request "where".
+type WhereRequest struct {
+	Class string `msgpack:"class"`
+	Key   string `msgpack:"key"`
+}
+
+// Where is the answer to "where".
+type Where struct {
+	Object   string     `json:"object" msgpack:"object"`
+	Shard    uint32     `json:"shard" msgpack:"shard"`
+	Epoch    uint64     `json:"epoch" msgpack:"epoch"`
+	Token    uint64     `json:"token" msgpack:"token"` // 0 if no owner is known
+	Owner    NodeInfo   `json:"owner" msgpack:"owner"`
+	Replicas []NodeInfo `json:"replicas" msgpack:"replicas"`
+}
+
+// Checkup is one node's own view of the cluster's health.
+type Checkup struct {
+	Now time.Time `json:"now"` // by the node's clock
+	// Unreached are the members that do not answer this node, though they may answer others.
+	Unreached []string `json:"unreached"`
+	Hot       []Hot    `json:"hot"`
+}
+
+// Hot is an object that refused calls because too many waited.
+type Hot struct {
+	Object  string `json:"object"`
+	Refused int    `json:"refused"` // in the last five minutes, as far as the node remembers
+}
+
+// Status returns the state of the cluster.
+func (c *Client) Status(ctx context.Context) (*Status, error) {
+	return askMsgpack[Status](ctx, c, "status", nil)
+}
+
+// Self returns what a node says of itself. Use it with At.
+func (c *Client) Self(ctx context.Context) (*NodeStatus, error) {
+	return askMsgpack[NodeStatus](ctx, c, "self", nil)
+}
+
+// Checkup returns one node's view of the cluster's health. Use it with At.
+func (c *Client) Checkup(ctx context.Context) (*Checkup, error) {
+	return askJSON[Checkup](ctx, c, "checkup", struct{}{})
+}
+
+// Where returns the shard of an object, with its replicas and its owner.
+func (c *Client) Where(ctx context.Context, id actor.ID) (*Where, error) {
+	return askMsgpack[Where](ctx, c, "where", WhereRequest{Class: id.Class, Key: id.Key})
+}
+
+// Ring returns the newest ring that a node knows.
+func (c *Client) Ring(ctx context.Context) (*ring.Ring, error) {
+	b, err := c.ask(ctx, "ring", func() ([]byte, error) { return nil, nil })
+	if err != nil {
+		return nil, err
+	}
+	r, err := ring.Decode(b)
+	return r, unreadable("ring", err)
+}
+
+// TailWait is how long a node waits for a record before it answers that there is none. It must stay
+// below the request timeout of two seconds.
+const TailWait = time.Second
+
+// Tail returns the next records of one node. Use it with At.
+func (c *Client) Tail(ctx context.Context, q *tail.Question) (*tail.Answer, error) {
+	return askJSON[tail.Answer](ctx, c, "tail", q)
+}
+
+// Leave makes the node with the given ID leave the cluster. It returns once that has begun. A
+// repetition changes nothing, because no other node ever gets the ID.
+func (c *Client) Leave(ctx context.Context, node string) error {
+	return c.depart(ctx, "leave",
+		node)
+}
+
+// Remove is Leave for a node that is dead.
+func (c *Client) Remove(ctx context.Context, node string) error {
+	return c.depart(ctx, "remove", node)
+}
+
+func (c *Client) depart(ctx context.Context, name, node string) error {
+	id, err := ring.ParseNodeID(node)
+	if err == nil {
+		_, err = c.ask(ctx, name, func() ([]byte, error) { return msgpack.Marshal(uint64(id)) })
+	}
+	return err
+}

@@ -1,0 +1,239 @@
+package ops
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"sync"
+)
+
+// Existing says what an import does with an object that has other data than the export.
+type Existing uint8
+
+// The choices.
+const (
+	Refuse  Existing = iota // it stays as it is, and counts as failed
+	Skip                    // it stays as it is
+	Replace                 // its data is deleted first
+)
+
+// ImportOptions says how Import stores objects. The functions may be nil, and are called one at a
+// time.
+type ImportOptions struct {
+	Existing Existing
+	Progress func(Imported)
+	Failed   func(line int, object string, err error)
+}
+
+// Imported counts what an import has done.
+type Imported struct {
+	Objects int // stored, or found equal
+	Skipped int
+	Failed  int
+	Bytes   int64 // of the lines
+	Held    int   // alarms that do not fire yet
+}
+
+// Limits on the lines in flight. A large line takes several slots, which bounds the memory of the
+// sender and of the nodes.
+const (
+	importSlots = 64
+	slotBytes   = 256 << 10
+)
+
+// Import stores the lines of an export, which ParseLine has read. An object that is refused is
+// reported, and the others are stored. Any other error ends the import. It can be repeated.
+//
+// Alarms are held until every object is stored. Those of a backup are often overdue. If they fired
+// at once, they would call objects that are not stored yet, and these would begin from nothing.
+func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
+	o ImportOptions) (Imported, error) {
+	im := &importer{c: c, o: o, name: rand.Text()[:12], slots: make(chan struct{}, importSlots),
+		busy: map[string]chan struct{}{}}
+	defer im.alarms.reset()
+	err := im.store(ctx, lines)
+	if err == nil && im.count.Failed == 0 {
+		err = im.release(ctx)
+	}
+	return im.count, err
+}
+
+type importer struct {
+	c       *Client
+	o       ImportOptions
+	name    string
+	slots   chan struct{}
+	running sync.WaitGroup
+
+	mu     sync.Mutex
+	busy   map[string]chan struct{} // by object: closed when its line is stored
+	count  Imported
+	alarms spool // each a heldAlarm in JSON
+	err    error // what has ended the import
+}
+
+// importedObject is the state of an object between its lines.
+type importedObject struct {
+	alarm     json.RawMessage
+	announced bool // the line before has said that another follows
+	old       bool // its first line went to a node of 0.1.0
+	counted   bool
+	over      bool // it was skipped or refused, so its other lines are left out
+}
+
+// heldAlarm is an alarm that the end of the import releases.
+type heldAlarm struct {
+	Object string
+	Line   int
+	Alarm  json.RawMessage
+	Old    bool // it is not stored yet
+	// Skipped: it is held only if an earlier import has stored the object.
+	Skipped bool
+}
+
+func (im *importer) store(ctx context.Context, lines iter.Seq2[Line, error]) error {
+	object := new(importedObject)
+	for l, err := range lines {
+		if err != nil {
+			return cmp.Or(im.wait(ctx), err)
+		}
+		if !l.Part {
+			object = new(importedObject)
+		}
+		if object := object; !im.start(ctx, l.Object, len(l.JSON),
+			func() { im.storeLine(ctx, &l, object) }) {
+			break
+		}
+	}
+	return im.wait(ctx)
+}
+
+// start runs send beside the others, once there is room for size bytes. What is sent for one object
+// keeps its order. It returns false if the import has ended.
+func (im *importer) start(ctx context.Context, object string, size int, send func()) bool {
+	im.mu.Lock()
+	before := im.busy[object]
+	im.mu.Unlock()
+	if before != nil {
+		<-before
+	}
+	slots := min(1+size/slotBytes, importSlots)
+	for range slots { // cannot deadlock: no other goroutine takes slots
+		im.slots <- struct{}{}
+	}
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	if im.err != nil || ctx.Err() != nil {
+		return false
+	}
+	done := make(chan struct{})
+	im.busy[object] = done
+	im.running.Go(func() {
+		send()
+		im.mu.Lock()
+		delete(im.busy, object)
+		if im.o.Progress != nil {
+			im.o.Progress(im.count)
+		}
+		im.mu.Unlock()
+		close(done)
+		for range slots {
+			<-im.slots
+		}
+	})
+	return true
+}
+
+// wait waits for all that is in flight, so that the counts are right.
+func (im *importer) wait(ctx context.Context) error {
+	im.running.Wait()
+	return cmp.Or(im.err, context.Cause(ctx))
+}
+
+func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
+	if o.over {
+		return
+	}
+	if l.alarm != nil {
+		o.alarm = l.alarm
+	}
+	// A node of 0.1.0 would finish an object without removing the record that it is unfinished.
+	old, err := im.c.change(ctx, ChangeRequest{Object: l.Object, Line: l.JSON,
+		Delete: im.o.Existing == Replace && !l.Part, Import: im.name,
+		Announced: o.announced && !o.old, Hold: true, Alarm: o.alarm}, !o.announced || o.old)
+	o.announced, o.old = l.Continues, o.old || old
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.count.Bytes += int64(len(l.JSON))
+	switch {
+	case err == nil && (l.Continues || o.counted):
+	case err == nil:
+		o.counted = true
+		im.count.Objects++
+	case errors.Is(err, ErrNotEmpty) && im.o.Existing == Skip:
+		o.over = true
+		im.count.Skipped++
+	default:
+		o.over = true
+		im.fail(l.Number, l.Object, err)
+		return
+	}
+	if o.alarm != nil && (o.over && !o.old || !o.over && !l.Continues) {
+		b, err := json.Marshal(heldAlarm{l.Object, l.Number, o.alarm, o.old, o.over})
+		im.err = cmp.Or(im.err, err, im.alarms.add(b))
+		if o.alarm = nil; !o.over {
+			im.count.Held++
+		}
+	}
+}
+
+// fail reports an object that was refused, or else ends the import. Call it with the lock held.
+func (im *importer) fail(line int, object string, err error) {
+	switch {
+	case errors.Is(err, ErrMayHaveRun) && !errors.Is(im.err, ErrMayHaveRun):
+		im.err = fmt.Errorf("line %d: %w", line, err)
+	case errors.Is(err, ErrNotEmpty), errors.Is(err, ErrInUse), errors.Is(err, errOldNode),
+		!errors.Is(err, ErrMayHaveRun) && !Passes(err):
+		if im.count.Failed++; im.o.Failed != nil {
+			im.o.Failed(line, object, err)
+		}
+	case im.err == nil:
+		im.err = fmt.Errorf("line %d: %w", line, err)
+	}
+}
+
+// release lets the held alarms fire.
+func (im *importer) release(ctx context.Context) error {
+	for b, err := range im.alarms.lines() {
+		var a heldAlarm
+		if err == nil {
+			err = json.Unmarshal(b, &a)
+		}
+		if err != nil {
+			return cmp.Or(im.wait(ctx), err)
+		}
+		if !im.start(ctx, a.Object, 0, func() { im.releaseAlarm(ctx, &a) }) {
+			break
+		}
+	}
+	return im.wait(ctx)
+}
+
+func (im *importer) releaseAlarm(ctx context.Context, a *heldAlarm) {
+	line, err := json.Marshal(map[string]any{"object": a.Object, "part": true, "alarm": a.Alarm})
+	if err == nil {
+		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Line: line, OnlyHeld: !a.Old})
+	}
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	switch {
+	case err != nil:
+		im.fail(a.Line, a.Object, fmt.Errorf("cannot release its alarm: %w", err))
+	case !a.Skipped:
+		im.count.Held--
+	}
+}
