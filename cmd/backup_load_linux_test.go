@@ -81,7 +81,7 @@ func (s *Sheet) Check(ctx context.Context) (int, error) {
 		(SELECT note FROM cell WHERE x = 1) = (SELECT note FROM cell ORDER BY x DESC LIMIT 1)`)
 }
 
-// peakOf returns the highest resident memory of a process in MiB, or 0 if it has ended. The figure
+// peakOf returns the highest resident memory of a process in KiB, or 0 if it has ended. The figure
 // of wait4 would include this process, from before the exec.
 func peakOf(p *os.Process) int {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Pid))
@@ -89,13 +89,13 @@ func peakOf(p *os.Process) int {
 	if _, rest, ok := strings.Cut(string(status), "VmHWM:"); ok {
 		_, _ = fmt.Sscan(rest, &kib)
 	}
-	return kib >> 10
+	return kib
 }
 
 // peakMiB returns the highest resident memory of nodes since the last call.
 func peakMiB(nodes ...*nodeProcess) (peaks []int) {
 	for _, n := range nodes {
-		peaks = append(peaks, peakOf(n.cmd.Process))
+		peaks = append(peaks, peakOf(n.cmd.Process)>>10)
 		_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", n.cmd.Process.Pid), []byte("5"), 0)
 	}
 	return peaks
@@ -122,7 +122,8 @@ func measured(t *testing.T, during func(), args ...string) {
 	if err := <-ended; err != nil {
 		t.Fatalf("%s: %v: %s", args[0], err, &out)
 	}
-	t.Logf("%s: %v, %d MiB", args[0], time.Since(began).Round(100*time.Millisecond), peak)
+	t.Logf("%s: %v, %d MiB", args[0], time.Since(began).Round(100*time.Millisecond),
+		peak>>10)
 }
 
 // TestBackupThroughFaults exports while 64 callers write to everything. One node hands its shards
