@@ -222,7 +222,7 @@ step_fuzz() {
   return "$code"
 }
 
-step_upgrade() { slow_test ./cmd -run '^TestUpgrade$' -v "-upgrade.from=$release"; }
+step_upgrade() { slow_test ./cmd -run '^TestUpgrade' -v "-upgrade.from=$release"; }
 
 step_licences() { go run -C .ci/licences . "$PWD"; }
 
