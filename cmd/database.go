@@ -19,12 +19,13 @@ import (
 // are as of one moment. If the node loses its view of that moment, or is of 0.1.0 and the database
 // changes, reading fails with pagefile.ErrChanged.
 type database struct {
-	cl     *asker
-	object string
-	head   []byte
-	view   string
-	parts  []databasePart // cache, oldest first
-	copied bool
+	cl      *asker
+	object  string
+	head    []byte
+	view    string
+	parts   []databasePart // cache, oldest first
+	copied  bool
+	mayCopy bool // without first waiting long for an owner
 }
 
 // databasePart has all pages whose names are in a range.
@@ -48,7 +49,7 @@ func (d *database) Page(ctx context.Context, name string) ([]byte, bool, error) 
 		}
 	}
 	q := ops.PagesRequest{Object: d.object, From: []byte(name), Hold: true, View: d.view}
-	if len(d.parts) > 0 {
+	if q.Copy = d.mayCopy; len(d.parts) > 0 {
 		q.Bytes = databaseMore
 	}
 	a, err := d.cl.Pages(ctx, q)
@@ -105,7 +106,8 @@ func (a *app) readDatabase(ctx context.Context, cl *asker, object string,
 }
 
 // exportDatabase writes the database of an object to a new file.
-func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string) (err error) {
+func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string,
+	fromCopies bool) (err error) {
 	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -119,6 +121,7 @@ func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string
 		}
 	}()
 	err = a.readDatabase(ctx, cl, object, func(d *database) error {
+		d.mayCopy = fromCopies
 		f := pagefile.New(ctx, d)
 		if err := f.Begin(); err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -151,7 +152,10 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 			alive++
 		}
 	}
-	if alive >= s.Replicas {
+	if 2*alive <= len(s.Nodes) { // no node can join without a majority
+		revive = "start it again; if the majority is lost for good, export --from-copies saves " +
+			"the data"
+	} else if alive >= s.Replicas {
 		revive = "start it again; or else the cluster replaces it, at once with the command remove"
 	}
 	for _, n := range s.Nodes {
@@ -249,6 +253,17 @@ func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 					Advice: "look for a firewall or route that works in one direction",
 				})
 			}
+		}
+		if x.AwaitsImport != "" && !slices.ContainsFunc(all,
+			func(f finding) bool { return f.Cause == "import" }) {
+			all = append(all, finding{
+				Cause: "import",
+				Problem: fmt.Sprintf("an import has not finished: objects such as %s are half "+
+					"stored, "+
+					"or their alarms are held", x.AwaitsImport),
+				Advice: "unless it is still running, repeat it; add --skip-existing if objects " +
+					"have run since",
+			})
 		}
 		for _, h := range x.Hot {
 			all = append(all, finding{

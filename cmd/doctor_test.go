@@ -43,6 +43,9 @@ func TestDiagnose(t *testing.T) {
 		"one-way": func(_ *node.Status, x []examined) { x[0].Unreached = []string{"b"} },
 		"silent":  func(_ *node.Status, x []examined) { x[1].err = errors.New("no route to host") },
 		"clocks":  func(_ *node.Status, x []examined) { x[1].ahead = -time.Minute },
+		"import": func(_ *node.Status, x []examined) {
+			x[0].AwaitsImport, x[1].AwaitsImport = "Cart/a", "Cart/b"
+		},
 		"hot-object": func(_ *node.Status, x []examined) {
 			x[1].Hot = []node.Hot{{Object: "Counter/x", Refused: 50}}
 		},
@@ -66,7 +69,8 @@ func TestDiagnose(t *testing.T) {
 
 // TestAdviceForADeadNode: nothing is promised that the cluster cannot do.
 func TestAdviceForADeadNode(t *testing.T) {
-	for nodes, want := range map[int]string{3: "too few to replace it", 4: "the cluster replaces it"} {
+	for nodes, want := range map[int]string{3: "too few to replace it",
+		4: "the cluster replaces it"} {
 		s := node.Status{Shards: 8, Replicas: 3, Nodes: make([]node.NodeStatus, nodes)}
 		s.Nodes[1].State = "dead"
 		if got := diagnose(&s, nil); len(got) != 1 || !strings.Contains(got[0].Advice, want) {

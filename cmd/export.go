@@ -77,7 +77,7 @@ no text, {"$wide":…} for a value with a mark of the codec, and {"$raw":…} fo
 		}
 		defer cl.Close()
 		if c.Flags().Changed("db") {
-			return a.exportDatabase(c.Context(), cl, o.Class+"/"+o.Key, db)
+			return a.exportDatabase(c.Context(), cl, o.Class+"/"+o.Key, db, o.FromCopies)
 		}
 		return a.export(c.Context(), cl, o, out)
 	}
@@ -109,18 +109,24 @@ func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out st
 	}
 	defer file.Discard()
 	o.Dir = file.Dir()
-	suffix, kept := "", ""
-	if err = x.sealed(ctx, cl, o, file); x.Missing > 0 {
-		suffix = ".incomplete"
-	}
-	if err == nil {
-		kept, err = file.Keep(suffix)
-	}
+	err = x.sealed(ctx, cl, o, file)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%w; %s is unchanged", err, out)
+	case x.Missing > 0 && x.objects > 0:
+		var kept string
+		if kept, err = file.Keep(".incomplete"); err == nil {
+			err = fmt.Errorf("%w; the rest is in %s", x.incomplete(), kept)
+		}
 	case x.Missing > 0:
-		return fmt.Errorf("%w; the rest is in %s, and %s is unchanged", x.incomplete(), kept, out)
+		err = x.incomplete()
+	case x.objects == 0 && file.ReplacesObjects():
+		err = errors.New("an empty export would replace one that has objects; if that is right, " +
+			"remove the file first")
+	default:
+		_, err = file.Keep("")
+	}
+	if err != nil {
+		return fmt.Errorf("%w; %s was not written", err, out)
 	}
 	x.say("%s exported to %s", plural(x.objects, "object"), out)
 	return nil
@@ -167,7 +173,7 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 			if x.Missing++; m.Object == "" {
 				x.shards++
 			}
-			x.say("%v", m)
+			x.say("%s", oneLine(m.Error()))
 			continue
 		}
 		if err == nil {

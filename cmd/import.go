@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,7 +28,8 @@ An object that already equals the file counts as stored, so an import can be rep
 other data is named and left alone, and the exit code is 1, unless a flag says otherwise.
 
 No imported alarm fires before every object is stored or skipped. Keep callers away until the
-command has ended: an object that is called before it is stored begins from nothing.`,
+command has ended: an object that is called before it is stored begins from nothing.
+--replace first holds the alarms that the file's objects have now. Those of other objects go on.`,
 		Example: fmt.Sprintf("  %s import backup.jsonl\n  %s import backup.jsonl.gz "+
 			"--skip-existing",
 			a.name, a.name),
@@ -84,6 +86,14 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 	if err != nil {
 		return n, err
 	}
+	if existing == ops.Replace {
+		err := cl.Pause(ctx, exportfile.NewReader(in).Lines(), func(n ops.Imported) {
+			p.show("held the alarms of %d of %d objects", n.Objects, checked.Objects)
+		})
+		if err = cmp.Or(err, in.rewind()); err != nil {
+			return ops.Imported{Held: 1}, err
+		}
+	}
 	total, notEmpty := "", false
 	var last error // the command's own error names it, so that one failure takes one line
 	if checked.Objects > 0 {
@@ -92,10 +102,16 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 	n, err = cl.Import(ctx, exportfile.NewReader(in).Lines(), ops.ImportOptions{
 		Existing: existing,
 		Progress: func(n ops.Imported) {
-			p.show("stored %d%s objects; %s", n.Objects, total, mib(n.Bytes))
+			if n.Releasing {
+				p.show("stored %d objects; %d alarms are left to release", n.Objects, n.Held)
+			} else {
+				p.show("stored %d%s objects; %s", n.Objects, total, mib(n.Bytes))
+			}
 		},
 		Failed: func(line int, object string, err error) {
-			notEmpty = notEmpty || errors.Is(err, ops.ErrNotEmpty)
+			if errors.Is(err, ops.ErrNotEmpty) {
+				notEmpty, err = true, fmt.Errorf("%w, and differs from the file", err)
+			}
 			if last != nil {
 				p.say("%v", last)
 			}
@@ -114,7 +130,9 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 	if n.Failed > 1 {
 		err = fmt.Errorf("%w; %d objects have failed", err, n.Failed)
 	}
-	if notEmpty {
+	if n.OldNode {
+		err = fmt.Errorf("%w; nodes of version 0.1.0 need --replace to repeat an import", err)
+	} else if notEmpty {
 		err = fmt.Errorf("%w; --skip-existing keeps an object that has other data, and --replace "+
 			"overwrites it", err)
 	}
@@ -141,9 +159,11 @@ func importedText(n *ops.Imported) string {
 	if n.Skipped > 0 {
 		text += fmt.Sprintf(", %d skipped", n.Skipped)
 	}
-	if n.Held > 0 {
-		text += fmt.Sprintf("; %s will not fire until you repeat the import and it succeeds",
-			plural(n.Held, "alarm"))
+	switch {
+	case n.Held > 0 && n.Releasing:
+		text += "; some alarms are still held: repeat the import with --skip-existing"
+	case n.Held > 0:
+		text += "; the alarms that it has held do not fire until you repeat it and it succeeds"
 	}
 	return text
 }

@@ -81,8 +81,13 @@ func (s *importSource) check(ctx context.Context, p *progress,
 		r.Thorough = always || r.Sealed
 		p.show("checked %d objects", r.Objects)
 	}
+	return r.Summary, s.rewind()
+}
+
+// rewind goes back to the start of an input that check has read to its end.
+func (s *importSource) rewind() error {
 	_, err := s.file.Seek(s.start, io.SeekStart)
-	return r.Summary, err
+	return err
 }
 
 // peek reads a pipe up to its first object, and puts back what it has read.

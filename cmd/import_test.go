@@ -125,6 +125,12 @@ func TestBackupFile(t *testing.T) {
 		!bytes.Equal(now, whole) {
 		t.Errorf("an export that lacks an object: %+v\n%s", o, now)
 	}
+	if o := run("export", copied, "--out", backup); o.code != 1 {
+		t.Errorf("an empty export replaces the backup: %+v", o)
+	}
+	if o := run("doctor"); !strings.Contains(o.stdout, class+"/half") {
+		t.Errorf("doctor does not name the unfinished import: %+v", o)
+	}
 	run("import", backup+".incomplete").want(t, 0, "lacks")
 	if files, _ := os.ReadDir(dir); len(files) != 3 {
 		t.Errorf("files: %v", files)

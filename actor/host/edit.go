@@ -20,6 +20,9 @@ type Change struct {
 	Ticket  Ticket
 	Delete  bool     // first remove all data, including the alarm and the idempotency keys
 	Content *Content // then store this; nil: nothing
+	// Pause holds the alarm that the object has, and Resume releases a held one. Either stands
+	// alone.
+	Pause, Resume bool
 }
 
 // Outcome says how a Change has ended. The texts are sent between nodes, so they never change.
@@ -200,7 +203,10 @@ func (e *edit) execute(r *run) ending {
 			return r.fail(skipped, err)
 		}
 	}
-	if active && e.Delete {
+	r.s.mu.Lock()
+	firing := r.s.firing[r.Object] != nil
+	r.s.mu.Unlock()
+	if active && (e.Delete || e.Pause && firing) {
 		return r.fail(skipped, overloaded(r.Object, textInUse))
 	}
 	var err error

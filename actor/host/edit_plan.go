@@ -74,6 +74,12 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 	}
 	var found match
 	switch {
+	case ch.Pause && old != nil:
+		return plan{writes: old.Hold().Set(b.id(), old.Due)}, nil
+	case ch.Resume && old != nil && old.IsHeld():
+		return plan{writes: old.Release().Set(b.id(), old.Due)}, nil
+	case ch.Pause || ch.Resume:
+		return p, nil
 	case ch.Delete || begun && !c.Follows:
 		if p.writes, err = b.deletion(r); err != nil {
 			return p, err

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -24,6 +25,7 @@ func (a *Admin) answerCheckup(ctx context.Context, _ []byte) ([]byte, error) {
 	}
 	out := Checkup{Unreached: []string{},
 		Hot: hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime)))}
+	out.AwaitsImport = a.awaitsImport()
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
 	var wg sync.WaitGroup
@@ -46,6 +48,18 @@ func (a *Admin) answerCheckup(ctx context.Context, _ []byte) ([]byte, error) {
 	slices.Sort(out.Unreached)
 	out.Now = time.Now().UTC()
 	return encodeJSON(&out)
+}
+
+// awaitsImport returns an object of this node that waits for the end of an import, or "".
+func (a *Admin) awaitsImport() string {
+	for _, s := range a.Owned() {
+		if r, _, ok := a.cfg.Host.Stored(s); ok {
+			if id, err := stored.AwaitingImport(r); err == nil && !id.IsZero() {
+				return id.String()
+			}
+		}
+	}
+	return ""
 }
 
 // hot returns up to ten hot objects, ordered by refused calls, highest first.

@@ -350,3 +350,39 @@ func TestImportHoldsAlarms(t *testing.T) {
 		}
 	})
 }
+
+// TestReplaceHoldsLiveAlarms lets the alarms of a cluster fall due while an import replaces their
+// objects and those that they call.
+func TestReplaceHoldsLiveAlarms(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 1, stock.Counter(), actor.Define("Renewal", newRenewal))
+		o := operator(c)
+		counter, _ := ops.ParseLine(1, []byte(`{"object":"Counter/a","storage":[]}`))
+		renewal, _ := ops.ParseLine(2, fmt.Appendf(nil, `{"object":"Renewal/a","alarm":{"at":%q}}`,
+			time.Now().Add(time.Minute).Format(time.RFC3339)))
+		file := thenError([]ops.Line{counter, renewal}, nil)
+		_, err := o.Import(t.Context(), file, ops.ImportOptions{})
+		if err = cmp.Or(err, o.Pause(t.Context(), file, nil)); err != nil {
+			t.Fatal(err)
+		}
+		awaits := func(want string) {
+			t.Helper()
+			if got, err := o.Checkup(t.Context()); err != nil || got.AwaitsImport != want {
+				t.Errorf("%+v, %v; want %q", got, err, want)
+			}
+		}
+		awaits("Renewal/a")
+		_, err = o.Import(t.Context(), func(yield func(ops.Line, error) bool) {
+			yield(counter, nil)
+			time.Sleep(2 * time.Minute)
+			yield(renewal, nil)
+		}, ops.ImportOptions{Existing: ops.Replace})
+		time.Sleep(time.Minute)
+		if n := mustCall[int](t, c.Client().Object("Counter", "a"), "Get", nil); n != 1 ||
+			err != nil {
+			t.Errorf("the alarm has counted %d times: %v", n, err)
+		}
+		awaits("")
+	})
+}

@@ -35,6 +35,9 @@ type ChangeRequest struct {
 	Unserved bool        `msgpack:"unserved,omitempty"` // see DeleteRequest
 	Line     []byte      `msgpack:"line,omitempty"`     // then store this line of an export
 
+	Pause  bool `msgpack:"pause,omitempty"` // see host.Change
+	Resume bool `msgpack:"resume,omitempty"`
+
 	// See host.Content. With Hold, Alarm is the object's alarm in JSON, if it has one.
 	Import    string `msgpack:"import,omitempty"`
 	Announced bool   `msgpack:"announced,omitempty"`
@@ -45,6 +48,9 @@ type ChangeRequest struct {
 
 // Change returns what the request asks for.
 func (q *ChangeRequest) Change() (*host.Change, error) {
+	if q.Pause || q.Resume {
+		return &host.Change{Ticket: q.Ticket, Pause: q.Pause, Resume: q.Resume}, nil
+	}
 	change := &host.Change{Ticket: q.Ticket, Delete: q.Delete}
 	if q.Delete && q.Line == nil {
 		return change, nil
@@ -102,6 +108,9 @@ func (c *Client) change(ctx context.Context, q ChangeRequest, mayBeOld bool) (ol
 	}
 	ch.end, _ = ctx.Deadline()
 	err := c.retry(ctx, ch.attempt)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) { // no node is to blame
+		err = context.Cause(ctx)
+	}
 	switch {
 	case errors.Is(err, errOldNode) && mayBeOld:
 		return true, c.changeOld(ctx, ch.server, &q)

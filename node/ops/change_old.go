@@ -15,7 +15,7 @@ import (
 // sent once, with all the time that is left. Such a node cannot hold an alarm: the line is stored
 // without it.
 func (c *Client) changeOld(ctx context.Context, server string, q *ChangeRequest) error {
-	if q.OnlyHeld {
+	if q.OnlyHeld || q.Pause || q.Resume {
 		return errOldNode
 	}
 	if q.Delete {

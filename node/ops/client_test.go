@@ -87,6 +87,25 @@ func TestChangesAtOldNodes(t *testing.T) {
 	}
 }
 
+// TestOldNodeSkipsNoLeftover: what is not empty there may be half of the file's object.
+func TestOldNodeSkipsNoLeftover(t *testing.T) {
+	c := At(senderFunc(func(_ context.Context, _, name string, _ []byte) ([]byte, error) {
+		if name == "ticket" {
+			return nil, transport.Refuse(transport.CodeOther, "it is not known here")
+		}
+		return nil, transport.Refuse(transport.CodeOther,
+			"the object is not empty: delete it first")
+	}), "a")
+	n, err := c.Import(t.Context(), func(yield func(Line, error) bool) {
+		yield(ParseLine(1, []byte(`{"object":"C/small"}`)))
+		yield(ParseLine(2, []byte(`{"object":"C/alarm","alarm":{}}`)))
+		yield(ParseLine(3, []byte(`{"object":"C/large","more_pages":true}`)))
+	}, ImportOptions{Existing: Skip})
+	if n.Skipped != 1 || n.Failed != 2 || err != nil {
+		t.Errorf("%+v, %v", n, err)
+	}
+}
+
 // TestExportLeavesOutFailedAttempts: the first attempt of a large object meets an owner of 0.1.0,
 // which ignores the view. The second fails for good.
 func TestExportLeavesOutFailedAttempts(t *testing.T) {

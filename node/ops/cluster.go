@@ -118,6 +118,8 @@ type Checkup struct {
 	// Unreached are the members that do not answer this node, though they may answer others.
 	Unreached []string `json:"unreached"`
 	Hot       []Hot    `json:"hot"`
+	// AwaitsImport names one object of this node that is half imported, or whose alarm is held.
+	AwaitsImport string `json:"awaits_import,omitempty"`
 }
 
 // Hot is an object that refused calls because too many waited.

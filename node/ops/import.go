@@ -31,11 +31,13 @@ type ImportOptions struct {
 
 // Imported counts what an import has done.
 type Imported struct {
-	Objects int // stored, or found equal
-	Skipped int
-	Failed  int
-	Bytes   int64 // of the lines
-	Held    int   // alarms that do not fire yet
+	Objects   int // stored, or found equal
+	Skipped   int
+	Failed    int
+	Bytes     int64 // of the lines
+	Held      int   // alarms that may not fire yet
+	Releasing bool  // all objects are stored, and the alarms are being released
+	OldNode   bool  // a node of 0.1.0 has stored something
 }
 
 // Limits on the lines in flight. A large line takes several slots, which bounds the memory of the
@@ -52,14 +54,43 @@ const (
 // at once, they would call objects that are not stored yet, and these would begin from nothing.
 func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 	o ImportOptions) (Imported, error) {
-	im := &importer{c: c, o: o, name: rand.Text()[:12], slots: make(chan struct{}, importSlots),
-		busy: map[string]chan struct{}{}}
+	im := c.importer(o)
 	defer im.alarms.reset()
 	err := im.store(ctx, lines)
 	if err == nil && im.count.Failed == 0 {
+		im.count.Releasing = true
 		err = im.release(ctx)
 	}
 	return im.count, err
+}
+
+// Pause holds the alarms that the objects of an export have in the cluster. Call it before an
+// Import that replaces them. Otherwise the alarm of an object that is not replaced yet could act on
+// one that is, and would do so again once it is replaced itself. Nodes of 0.1.0 hold nothing.
+func (c *Client) Pause(ctx context.Context, lines iter.Seq2[Line, error],
+	progress func(Imported)) error {
+	im := c.importer(ImportOptions{Progress: progress})
+	for l, err := range lines {
+		if err != nil {
+			return cmp.Or(im.wait(ctx), err)
+		}
+		if l.JSON = nil; !l.Part && !im.start(ctx, l.Object, 0, func() {
+			err := c.Change(ctx, ChangeRequest{Object: l.Object, Pause: true})
+			im.mu.Lock()
+			defer im.mu.Unlock()
+			if im.count.Objects++; err != nil {
+				im.fail(l.Number, l.Object, err) // Import reports an object that is refused
+			}
+		}) {
+			break
+		}
+	}
+	return im.wait(ctx)
+}
+
+func (c *Client) importer(o ImportOptions) *importer {
+	return &importer{c: c, o: o, name: rand.Text()[:12], slots: make(chan struct{}, importSlots),
+		busy: map[string]chan struct{}{}}
 }
 
 type importer struct {
@@ -91,7 +122,7 @@ type heldAlarm struct {
 	Line   int
 	Alarm  json.RawMessage
 	Old    bool // it is not stored yet
-	// Skipped: it is held only if an earlier import has stored the object.
+	// Skipped: the object has a held alarm only if an earlier import has stored or paused it.
 	Skipped bool
 }
 
@@ -169,7 +200,12 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	im.count.Bytes += int64(len(l.JSON))
+	im.count.OldNode = im.count.OldNode || old
 	switch {
+	case errors.Is(err, ErrNotEmpty) && o.old && (l.Part || l.Continues || o.alarm != nil):
+		o.over = true
+		im.fail(l.Number, l.Object, errOldLeftover)
+		return
 	case err == nil && (l.Continues || o.counted):
 	case err == nil:
 		o.counted = true
@@ -182,7 +218,7 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 		im.fail(l.Number, l.Object, err)
 		return
 	}
-	if o.alarm != nil && (o.over && !o.old || !o.over && !l.Continues) {
+	if o.over && !o.old || o.alarm != nil && !o.over && !l.Continues {
 		b, err := json.Marshal(heldAlarm{l.Object, l.Number, o.alarm, o.old, o.over})
 		im.err = cmp.Or(im.err, err, im.alarms.add(b))
 		if o.alarm = nil; !o.over {
@@ -191,12 +227,17 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	}
 }
 
+var errOldLeftover = errors.New("the object is not empty, and a node of version 0.1.0 cannot " +
+	"tell " +
+	"whether an interrupted import has left it incomplete; use --replace, or delete it")
+
 // fail reports an object that was refused, or else ends the import. Call it with the lock held.
 func (im *importer) fail(line int, object string, err error) {
 	switch {
 	case errors.Is(err, ErrMayHaveRun) && !errors.Is(im.err, ErrMayHaveRun):
 		im.err = fmt.Errorf("line %d: %w", line, err)
 	case errors.Is(err, ErrNotEmpty), errors.Is(err, ErrInUse), errors.Is(err, errOldNode),
+		errors.Is(err, errOldLeftover),
 		!errors.Is(err, ErrMayHaveRun) && !Passes(err):
 		if im.count.Failed++; im.o.Failed != nil {
 			im.o.Failed(line, object, err)
@@ -226,7 +267,8 @@ func (im *importer) release(ctx context.Context) error {
 func (im *importer) releaseAlarm(ctx context.Context, a *heldAlarm) {
 	line, err := json.Marshal(map[string]any{"object": a.Object, "part": true, "alarm": a.Alarm})
 	if err == nil {
-		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Line: line, OnlyHeld: !a.Old})
+		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Line: line, OnlyHeld: !a.Old,
+			Resume: a.Skipped})
 	}
 	im.mu.Lock()
 	defer im.mu.Unlock()

@@ -101,7 +101,7 @@ func (a *Alarm) record() (*alarm.Record, error) {
 		rec.Due = a.Due.UnixMilli()
 	}
 	if rec.IsHeld() { // version 0.1.0 exports the due time of a held alarm
-		rec.Due = rec.Scheduled
+		rec = rec.Release()
 	}
 	rec.Failures = uint8(a.Failures)
 	if _, ok := alarm.DecodeRecord(rec.Encode()); !ok || int(rec.Failures) != a.Failures {

@@ -76,5 +76,5 @@ func spoolError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("cannot use a temporary file: %w; make room there, or set TMPDIR", err)
+	return fmt.Errorf("cannot use a temporary file: %w; make room there", err)
 }

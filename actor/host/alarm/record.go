@@ -36,6 +36,17 @@ func (r Record) Hold() Record {
 	return r
 }
 
+// Release undoes Hold. An alarm that had failed is retried at once.
+func (r Record) Release() Record {
+	r.Due = r.Scheduled
+	return r
+}
+
+// HeldRange returns the range of the index that has the held alarms.
+func HeldRange() (start, end []byte) {
+	return shard.AlarmKey(heldDue, "", ""), shard.AlarmKey(heldDue+1, "", "")
+}
+
 // IsHeld reports whether Hold made the record.
 func (r *Record) IsHeld() bool { return r.Due == heldDue && r.Scheduled != heldDue }
 

@@ -84,9 +84,3 @@ func (r *Records) Same(o *Records) bool {
 
 // None reports whether there are no records.
 func (r *Records) None() bool { return len(r.raw) == 0 }
-
-// Unfinished reports whether an import has stored only a part of an object.
-func Unfinished(r shard.Reader, id actor.ID) (bool, error) {
-	_, ok, err := r.Get(shard.ImportKey(id.Class, id.Key))
-	return ok, err
-}

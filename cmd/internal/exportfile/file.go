@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // File is the destination of an export. What is written goes to a temporary file beside it, so that
@@ -36,7 +37,9 @@ func Create(path string) (_ *File, err error) {
 		if target, err := filepath.EvalSymlinks(path); err == nil {
 			f.path = target
 		}
-		f.file, err = os.CreateTemp(f.Dir(), "."+filepath.Base(f.path)+".*")
+		prefix := "." + filepath.Base(f.path) + ".export-"
+		removeStale(f.Dir(), prefix)
+		f.file, err = os.CreateTemp(f.Dir(), prefix)
 		if err == nil && old != nil {
 			_ = f.file.Chmod(old.Mode().Perm()) // otherwise only its owner can read it
 		}
@@ -51,6 +54,37 @@ func Create(path string) (_ *File, err error) {
 		f.Writer = f.zip
 	}
 	return f, err
+}
+
+// staleAfter is the age at which a temporary file is taken for that of an export that was killed.
+const staleAfter = 6 * time.Hour
+
+func removeStale(dir, prefix string) {
+	files, _ := os.ReadDir(dir) // Create reports a bad directory
+	for _, file := range files {
+		if !strings.HasPrefix(file.Name(), prefix) {
+			continue
+		}
+		if st, err := file.Info(); err == nil && time.Since(st.ModTime()) > staleAfter {
+			_ = os.Remove(filepath.Join(dir, file.Name())) // the next export tries again
+		}
+	}
+}
+
+// ReplacesObjects reports whether the file that Keep would replace is an export with objects.
+func (f *File) ReplacesObjects() bool {
+	if f.direct {
+		return false
+	}
+	old, err := os.Open(f.path)
+	if err != nil {
+		return false
+	}
+	defer old.Close()
+	for _, err := range NewReader(old).Lines() {
+		return err == nil
+	}
+	return false
 }
 
 // Dir returns a directory for temporary files, or "" for the system's.

@@ -188,6 +188,8 @@ func (r *Reader) checkEnd() error {
 	return r.checkObjectEnded()
 }
 
+const jqRounds = ", but jq before 1.7 changes large numbers"
+
 // explain says why text is no line of an export. err is that of ops.ParseLine.
 func (r *Reader) explain(text []byte, err error) error {
 	n := r.lines.number
@@ -200,9 +202,9 @@ func (r *Reader) explain(text []byte, err error) error {
 	case bytes.IndexByte(text, 0) >= 0:
 		why = "it has zero bytes, so the file is damaged or is no text" + useAnother
 	case text[0] == '[':
-		why = "want one object on each line, not a list; jq -c '.[]' converts it"
+		why = "want one object on each line, not a list; jq -c '.[]' converts it" + jqRounds
 	case string(text) == "{" && !r.lines.open:
-		why = "want one whole object on each line; jq -c . converts it"
+		why = "want one whole object on each line; jq -c . converts it" + jqRounds
 	case text[0] == '{' && unfinished && r.lines.open:
 		return fmt.Errorf("the file is cut in line %d%s", n, useAnother)
 	case text[0] == '{' && unfinished:
