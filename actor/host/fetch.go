@@ -54,7 +54,7 @@ func (r *run) copyObject() error {
 	})
 }
 
-// store submits writes of an event that has not begun, and waits until they are applied.
+// store submits writes that are not part of the event's batch, and waits until they are applied.
 func (r *run) store(ws []shard.Write) error {
 	wait := make(chan tenure.Why, 1)
 	var full spaceWait
@@ -62,6 +62,10 @@ func (r *run) store(ws []shard.Write) error {
 		var buf acts
 		s.mu.Lock()
 		out, err := buf[:0], error(nil)
+		if s.t.Broken(&r.Event) != 0 {
+			s.mu.Unlock()
+			return s.h.elsewhere(r.Object, moving)
+		}
 		if !s.t.IsLost() {
 			out, err = s.commit(out, ws)
 		}

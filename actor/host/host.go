@@ -36,6 +36,9 @@ type Options struct {
 	// event is queued and delays other calls, so it must not block. If it is nil, nothing is
 	// refused.
 	Authorize func(context.Context, actor.Access) error
+	// NewFormats reports whether every member of the cluster reads the formats that came after
+	// version 0.1.0. If it is nil, they do.
+	NewFormats func() bool
 
 	// Measured is called for a sample of events, with how long each waited for its turn, ran, and
 	// waited until its reply could leave. If it is nil, nothing is measured. It must not block.
@@ -93,6 +96,7 @@ func def[T int | int64 | time.Duration](v *T, d T) {
 // Host runs the activations of a node. It is the shard.Owner of the node's shards, and safe for
 // concurrent use.
 type Host struct {
+	notices notices
 	opts    Options
 	log     *slog.Logger
 	classes map[string]*class

@@ -22,8 +22,16 @@ type instance struct {
 	book   atomic.Pointer[ledger] // idempotency keys of the object; nil until one is used
 	quota  quota
 	stage  atomic.Uint32 // isNew, isBegun or isConstructed
-	denied atomic.Bool   // a read has failed because the lease ended: no stale reply may leave
+	flags  atomic.Uint32
 }
+
+// Flags of an instance.
+const (
+	readDenied    uint32 = 1 << iota // the lease ended in a read: no stale reply may leave
+	guardDeadline                    // see GuardDeadline
+)
+
+func (b *instance) has(flag uint32) bool { return b.flags.Load()&flag != 0 }
 
 // Stages of an instance's construction. Host.live counts the instances that are constructed and not
 // dropped.
@@ -115,6 +123,10 @@ func (b *instance) enter(ctx context.Context) (*run, error) {
 		r.waits()
 	}
 	err = b.s.lease.Check(ctx)
+	if errors.Is(err, context.DeadlineExceeded) && r.callersDeadline(ctx) {
+		// The caller's deadline must not keep one write of a method and refuse the next.
+		err = b.s.lease.Check(context.Background())
+	}
 	var why *shard.MovedError
 	switch {
 	case err == nil:
@@ -152,7 +164,7 @@ func (b *instance) ended() error {
 // failed returns the error for a read that has failed. Call it without the shard's lock.
 func (b *instance) failed(what string, err error) error {
 	if why, ok := errors.AsType[*shard.MovedError](err); ok {
-		if b.denied.Store(true); !b.s.over.Load() {
+		if b.flags.Or(readDenied); !b.s.over.Load() {
 			b.s.lose(why) // at once, or the event's reply could leave as if the read had worked
 		}
 		return moved(b.id(), b.s.lease, why)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -322,13 +323,10 @@ func (b *instance) section(r *run, fn func() error) error {
 	b.s.mu.Lock()
 	b.s.t.Pin(&r.Event)
 	b.s.mu.Unlock()
-	timer := time.AfterFunc(b.s.h.opts.SectionTimeout, func() {
-		e := &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.Ran, Remote: true,
-			Overloaded: true, Reset: true, Object: b.id(), Message: textSection}
-		b.timeUp(e, true)
-	})
+	timer := &sectionTimer{r: r}
+	timer.start()
 	defer func() {
-		timer.Stop()
+		timer.stop()
 		r.mu.Lock()
 		r.depth--
 		r.mu.Unlock()
@@ -396,5 +394,35 @@ func (b *instance) timeUp(err *actor.Error, all bool) {
 	s.do(out)
 	for _, r := range runs {
 		r.cancel()
+	}
+}
+
+// sectionTimer resets the activation if a critical section takes too long.
+type sectionTimer struct {
+	r       *run
+	untimed uint8 // r.untimed when the timer was started
+	timer   atomic.Pointer[time.Timer]
+	stopped atomic.Bool
+}
+
+func (t *sectionTimer) start() {
+	t.untimed = t.r.addUntimed(0)
+	t.timer.Store(time.AfterFunc(t.r.s.h.opts.SectionTimeout, t.fire))
+}
+
+func (t *sectionTimer) stop() {
+	t.stopped.Store(true)
+	t.timer.Load().Stop()
+}
+
+func (t *sectionTimer) fire() {
+	switch now := t.r.addUntimed(0); {
+	case t.stopped.Load():
+	case now != t.untimed || now%2 == 1: // untimed work has run, or still runs
+		t.start()
+	default:
+		b := t.r.b
+		b.timeUp(&actor.Error{Code: actor.CodeOverloaded, Outcome: actor.Ran, Remote: true,
+			Overloaded: true, Reset: true, Object: b.id(), Message: textSection}, true)
 	}
 }

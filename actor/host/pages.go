@@ -1,7 +1,11 @@
 package host
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"math"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/store/shard"
@@ -33,12 +37,71 @@ func (b *instance) WritePages(ctx context.Context, entries []actor.Entry) error 
 	if err != nil {
 		return err
 	}
+	return b.change(r, b.pageWrites(entries), true)
+}
+
+func (b *instance) pageWrites(entries []actor.Entry) []shard.Write {
 	ws := make([]shard.Write, len(entries))
 	for i, e := range entries {
 		raw := actor.SharedBytes(e.Value)
 		ws[i] = shard.Write{Key: b.pageKey(e.Key), Value: raw, Delete: raw == nil}
 	}
-	return b.change(r, ws, true)
+	return ws
+}
+
+// WritePagesOver is WritePages, but may exceed the class's storage limit: by a quarter, or by any
+// amount if always is set. A file that frees room often needs some first.
+func (b *instance) WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error {
+	r, err := b.enter(ctx)
+	if err != nil {
+		return err
+	}
+	limit := b.limit() + min(b.limit()/4, math.MaxInt64-b.limit())
+	if always {
+		limit = math.MaxInt64
+	}
+	return b.changeUpTo(r, b.pageWrites(entries), true, limit)
+}
+
+// WriteScratch stores scratch pages at once, beside the event's batch: see shard.Scratch. No
+// rollback takes them back. It returns when they are durable.
+func (b *instance) WriteScratch(ctx context.Context, entries []actor.Entry) error {
+	for _, e := range entries {
+		if !strings.HasPrefix(e.Key, shard.Scratch) {
+			return fmt.Errorf("page %x is no scratch page", e.Key)
+		}
+	}
+	return b.aside(ctx, b.pageWrites(entries))
+}
+
+// DropScratch removes all scratch pages, as WriteScratch stores them.
+func (b *instance) DropScratch(ctx context.Context) error {
+	prefix := b.pageKey(shard.Scratch)
+	if found, err := b.stored(prefix, shard.PrefixEnd(prefix), 1); err != nil || len(found) == 0 {
+		return err
+	}
+	return b.aside(ctx, []shard.Write{b.removal(prefix)})
+}
+
+func (b *instance) aside(ctx context.Context, ws []shard.Write) error {
+	r, err := b.enter(ctx)
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	over, cleared := r.over, r.pending.clears(b.pageKey(shard.Scratch))
+	r.mu.Unlock()
+	switch {
+	case over:
+		return b.ended()
+	case cleared: // the event's DeleteAll would remove them later
+		return tooLarge(b.id())
+	}
+	r.waits()
+	if err := r.store(ws); err != nil {
+		return cmp.Or(b.standing(r), err)
+	}
+	return nil
 }
 
 // OnDrop implements actor.PageBackend. The functions are not in the instance, so that activations

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -33,6 +34,11 @@ func (b *instance) quotaKey() []byte {
 
 // change adds writes to the event's batch, with the update of the size record. It adds all or none.
 func (b *instance) change(r *run, ws []shard.Write, gates bool) error {
+	return b.changeUpTo(r, ws, gates, b.limit())
+}
+
+// changeUpTo is change with another limit than that of the class, if the class has one.
+func (b *instance) changeUpTo(r *run, ws []shard.Write, gates bool, limit int64) error {
 	q := &b.quota
 	if b.limit() == 0 && q.none.Load() {
 		return b.add(r, ws, gates)
@@ -44,7 +50,7 @@ func (b *instance) change(r *run, ws []shard.Write, gates bool) error {
 	if b.limit() == 0 {
 		record, err = b.unmeasured()
 	} else {
-		record, err = b.measured(r, ws)
+		record, err = b.measured(r, ws, limit)
 	}
 	if err != nil {
 		return err
@@ -67,7 +73,7 @@ func (b *instance) unmeasured() ([]shard.Write, error) {
 }
 
 // measured returns the write that updates the size record for ws, if one is needed.
-func (b *instance) measured(r *run, ws []shard.Write) ([]shard.Write, error) {
+func (b *instance) measured(r *run, ws []shard.Write, limit int64) ([]shard.Write, error) {
 	before, known, err := b.size(r)
 	if err != nil {
 		return nil, err
@@ -75,12 +81,16 @@ func (b *instance) measured(r *run, ws []shard.Write) ([]shard.Write, error) {
 	after, storage, pages := before, len(b.prefix(0)), len(b.pageKey(""))
 	for i := range ws {
 		w := &ws[i]
+		page, isPage := shard.PageName(w.Key)
+		if isPage && bytes.HasPrefix(page, []byte(shard.Scratch)) {
+			continue
+		}
 		old, present, err := b.read(r, w.Key)
 		if err != nil {
 			return nil, err
 		}
 		name := int64(len(w.Key) - storage)
-		if _, ok := shard.PageName(w.Key); ok {
+		if isPage {
 			name = int64(len(w.Key) - pages)
 		}
 		if present {
@@ -91,10 +101,11 @@ func (b *instance) measured(r *run, ws []shard.Write) ([]shard.Write, error) {
 		}
 	}
 	switch {
-	case after > before && after > b.limit():
+	case after > before && after > limit:
 		return nil, &actor.Error{Code: actor.CodeStorageFull, Outcome: actor.Ran, Remote: true,
 			Object: b.id(),
-			Message: fmt.Sprintf("the object's storage is full: it holds %d bytes, this would make it %d, and its class allows %d; nothing of this operation was written",
+			Message: fmt.Sprintf("the object's storage is full: it holds %d bytes, this would "+
+				"make it %d, and its class allows %d; nothing of this operation was written",
 				before, after, b.limit())}
 	case after == before && known:
 		return nil, nil
@@ -120,8 +131,8 @@ func (b *instance) size(r *run) (size int64, known bool, _ error) {
 	if n, ok := decodeSize(raw); present && ok {
 		return n, true, nil
 	}
-	for _, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
-		o := actor.ListOptions{}
+	for i, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
+		o := actor.ListOptions{End: []string{"", shard.Scratch}[i]}
 		for more := true; more; {
 			var entries []actor.Entry
 			if entries, more, err = b.listIn(r, prefix, o, 1<<20); err != nil {

@@ -39,11 +39,13 @@ type run struct {
 	touched     atomic.Bool   // the event has used storage
 	denied      atomic.Bool   // storage has refused the event, because the lease was over
 	out         atomic.Bool   // the event is outside and has released the turn
+	number      atomic.Uint32 // see Event; 0 until it is asked for
 
 	mu          sync.Mutex
 	over        bool  // the code has returned, and can no longer use storage
 	unconfirmed bool  // no reply waits for the event's last batch
 	depth       uint8 // nesting of critical sections, at most maxSections
+	untimed     uint8 // counts the beginnings and ends of untimed work: see Untimed
 	// back is closed when the event has the turn again. It is nil if nothing waits for that.
 	back    chan struct{}
 	attempt *attempt // nil until a method with an idempotency key begins
@@ -125,7 +127,7 @@ func (r *run) body() ending {
 	if err := r.begin(); err != nil {
 		return r.fail(skipped, err)
 	}
-	return r.kind.execute(r)
+	return r.guardDeadline(r.kind.execute(r))
 }
 
 // activate runs the constructor if the activation has no instance yet. It returns goesOn if the
@@ -190,6 +192,12 @@ func (r *run) begin() *actor.Error {
 
 func (r *run) expired() bool {
 	return !r.call.Deadline.IsZero() && time.Until(r.call.Deadline) <= 0
+}
+
+// callersDeadline reports whether the deadline of ctx is that of r's caller, and has passed.
+func (r *run) callersDeadline(ctx context.Context) bool {
+	at, ok := ctx.Deadline()
+	return ok && r.expired() && !at.Before(r.call.Deadline)
 }
 
 // remaining returns how long the event may wait until the lease accepts its batch.

@@ -24,7 +24,8 @@ type ownedShard struct {
 	h     *Host
 	lease shard.Lease
 
-	over atomic.Bool // set when the Tenure is lost, to be read without the lock
+	events atomic.Uint32 // the last run.number
+	over   atomic.Bool   // set when the Tenure is lost, to be read without the lock
 
 	mu         sync.Mutex
 	t          *tenure.Tenure
@@ -261,7 +262,7 @@ func (s *ownedShard) ended(out []tenure.Action, r *run, e ending,
 	writes []shard.Write) []tenure.Action {
 	end := tenure.End{Writes: writes, Unconfirmed: r.unconfirmed, Reply: &r.res,
 		Bytes: len(r.res.Value) + callOverhead, Touched: r.touched.Load(),
-		Denied: r.denied.Load() || instanceOf(r.a).denied.Load(), Proved: r.proved}
+		Denied: r.denied.Load() || instanceOf(r.a).has(readDenied), Proved: r.proved}
 	switch e {
 	case returned:
 		return s.t.Ended(out, &r.Event, end)

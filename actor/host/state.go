@@ -160,7 +160,7 @@ func (b *instance) hasState(r *run) (bool, error) {
 		return true, err
 	}
 	pages, _, err := b.pages(r, "", 1, 0)
-	return len(pages) > 0, err
+	return len(pages) > 0 && pages[0].Key < shard.Scratch, err
 }
 
 // upgrade brings the object's state from an older version to that of the class.

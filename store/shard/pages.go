@@ -35,3 +35,8 @@ func IsLargePage[T string | []byte](key T) bool {
 	name, ok := PageName(key)
 	return ok && len(name) > 1
 }
+
+// Scratch begins the names of scratch pages. They hold a large change until one write of another
+// page puts it into effect. Until then they are not part of the object's state, and they never
+// count for its storage limit.
+const Scratch = "\xff"
