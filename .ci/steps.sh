@@ -3,19 +3,20 @@
 
 module=$(go list -m)
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.
-modules=(.ci/apidiff .ci/deploy .ci/licences bench/peers)
+modules=(.ci/apidiff .ci/deploy .ci/licences bench/peers actor/sqlite/libraries)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # All checks, less those of style in which this repository differs. node/internal/tree holds where
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need other programs or old commits.
-own_step='TestUpgrade$|TestFirst|Browser|Script$|ScriptConnect|Generated|ConsoleUnderLoad|ShellsCom'
+own_step='TestUpgrade($|Of|Drops|Keeps)|TestFirst|Browser|Script$|ScriptConnect|Generated|ConsoleUnderLoad|ShellsCom'
 
 slow_test() { go test -tags slow -vet=off -count=1 -timeout 30m "$@"; }
 
 # dirs_with PATTERN GLOB prints the packages of the module with a file that matches both.
 dirs_with() {
-  git grep --untracked -lE "$1" -- "$2" ':!.ci' ':!bench/peers' | xargs -n1 dirname | sort -u
+  git grep --untracked -lE "$1" -- "$2" ':!.ci' ':!bench/peers' ':!actor/sqlite/libraries' |
+    xargs -n1 dirname | sort -u
 }
 
 # need TEST PACKAGE… installs Debian packages unless the test passes, or ends the step as not run.
@@ -249,6 +250,9 @@ step_deploy() {
 }
 
 step_peers() { go test -C bench/peers -count=1 -timeout 10m ./...; }
+
+# GORM's dialect imports a driver in C, which nothing here uses.
+step_libraries() { CGO_ENABLED=0 go test -C actor/sqlite/libraries -count=1 ./...; }
 
 # What it compiles stays in .cache.
 step_first() { slow_test ./cmd/ringfence -run FirstProgram -v; }

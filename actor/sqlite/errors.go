@@ -1,10 +1,10 @@
 package sqlite
 
 import (
-	"context"
 	"database/sql"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
@@ -68,16 +68,35 @@ func (e *engine) explain(err error) error {
 	}
 	out := &Error{Code: Code(code), Message: strings.TrimPrefix(err.Error(), "sqlite3: ")}
 	switch out.Code & 0xff {
-	case Interrupted:
-		if out.cause = e.interrupt.ended; out.cause == nil {
-			out.cause = context.Canceled
-		}
-		out.Message = fmt.Sprintf("the statement was interrupted and has changed nothing: %v",
-			out.cause)
+	case Full:
+		out.Message = fmt.Sprintf("a temporary file of the statement has no room: the node's "+
+			"disk is "+
+			"full, or a sort or a subquery has more than %d MiB", spillMost>>20)
 	case NotAuthorized:
 		if e.rules.denied != "" {
 			out.Message = e.rules.denied
 		}
 	}
+	if strings.Contains(out.Message, "pattern too complex") {
+		out.Message = fmt.Sprintf("a pattern of LIKE or GLOB has at most %d bytes; instr finds a "+
+			"longer text", maxPattern)
+	}
 	return out
+}
+
+// explainPanic returns the error for a panic of SQLite.
+func (e *engine) explainPanic(p any) error {
+	effect := "has changed nothing"
+	if e.file.committed {
+		effect = "has taken effect, and then failed"
+	}
+	// The library's stack is small, and lies at the start of its memory.
+	if r, ok := p.(runtime.Error); ok && strings.Contains(r.Error(), "out of range") {
+		return &Error{Code: TooBig, Message: fmt.Sprintf("the statement %s: it is nested too "+
+			"deeply "+
+			"for SQLite's stack, which has room for about 200 levels or terms; split it, or "+
+			"pass a "+
+			"list with json_each", effect)}
+	}
+	return &Error{Code: NoMemory, Message: fmt.Sprintf("the statement %s: %v", effect, p)}
 }

@@ -3,6 +3,8 @@ package sqlite
 import (
 	"sync"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/sqlite/resources"
 )
 
 // DefaultMaxOpen is how many databases are open at a time, unless SetMaxOpen changes it.
@@ -10,13 +12,44 @@ const DefaultMaxOpen = 1000
 
 // SetMaxOpen bounds how many databases this process keeps open, for all its objects together. If
 // another one is needed, the one is closed that was idle for longest. Its object stays in memory,
-// and its next statement takes a few milliseconds more. An open database takes some 350 KB, and up
-// to 1 MB more for pages that it remembers.
+// and its next statement takes a few milliseconds more. See also [SetMaxMemory].
 func SetMaxOpen(n int) {
 	pool.mu.Lock()
 	pool.max = max(n, 1)
 	pool.mu.Unlock()
 	pool.thin(0)
+}
+
+// SetMaxMemory sets the budget in bytes for the open databases of this process, as SetMaxOpen does
+// for their number. An open database takes from 0.4 to 4 MiB, outside Go's heap. 0 means the
+// default: a quarter of GOMEMLIMIT or of the cgroup's limit, at most half of the room between the
+// two, and 1 GiB without either.
+func SetMaxMemory(bytes int64) {
+	resources.SetBudget(max(bytes, 0))
+	pool.thin(0)
+}
+
+// idleMost is the memory above which a database is closed after its statement. SQLite gives nothing
+// back before that, so it would keep what its largest statement has needed.
+const idleMost = 4 << 20
+
+// settle counts the memory of the engine after it has run, and reports whether that has grown. It
+// closes an engine that is broken or large. Call it with the lock held.
+func (db *DB) settle() (grew bool) {
+	e := db.engine
+	if e == nil {
+		return false
+	}
+	size := e.size()
+	if e.running || size > idleMost && db.reading == nil {
+		db.close()
+		return false
+	}
+	if grew = size > db.size; grew {
+		resources.Add(size-db.size, 0)
+		db.size = size
+	}
+	return grew
 }
 
 // pool has the databases that are open.
@@ -32,26 +65,33 @@ func (p *openDatabases) add(db *DB) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.all[db] = struct{}{}
+	resources.Add(0, 1)
 }
 
 func (p *openDatabases) remove(db *DB) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.all, db)
+	resources.Add(-db.size, -1)
+	db.size = 0
 }
 
 // thin closes databases until there is room for more. Call it without a lock. Databases that are in
 // use stay, so there may be as many more as events run SQL at the same time.
 func (p *openDatabases) thin(more int) {
-	tried := map[*DB]bool{}
+	var tried map[*DB]bool
 	for {
 		db := p.surplus(more, tried)
 		if db == nil {
 			return
 		}
+		if tried == nil {
+			tried = map[*DB]bool{}
+		}
 		tried[db] = true
 		if db.mu.TryLock() {
-			if db.reading == nil || db.reading.ctx.Err() != nil { // nobody reads on after its event
+			// Nobody reads on after its event.
+			if db.reading == nil || !db.host.Running(db.reading.event) {
 				db.close()
 			}
 			db.mu.Unlock()
@@ -64,7 +104,7 @@ func (p *openDatabases) thin(more int) {
 func (p *openDatabases) surplus(more int, tried map[*DB]bool) (oldest *DB) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.all)+more <= p.max {
+	if u := resources.Now(); len(p.all)+more <= p.max && u.Bytes <= u.Budget {
 		return nil
 	}
 	for db := range p.all {
@@ -77,4 +117,5 @@ func (p *openDatabases) surplus(more int, tried map[*DB]bool) (oldest *DB) {
 
 var began = time.Now()
 
+// ticks returns the time in nanoseconds since any fixed moment.
 func ticks() int64 { return int64(time.Since(began)) }

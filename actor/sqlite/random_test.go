@@ -1,6 +1,7 @@
 package sqlite_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -21,7 +23,7 @@ import (
 
 var (
 	programSeed  = flag.Uint64("sql.seed", 0, "run the random programs with this seed only")
-	programSeeds = flag.Uint64("sql.seeds", slowtest.Pick[uint64](4, 60),
+	programSeeds = flag.Uint64("sql.seeds", slowtest.Pick[uint64](6, 100),
 		"seeds of the random programs")
 )
 
@@ -31,13 +33,17 @@ type program struct {
 	t   *testing.T
 	rnd *rand.Rand
 	o   *object
-	ref *sqlite3.Conn
+	ref *sqlite3.Conn // kv.key has the value of the key
+
+	deadline bool // the caller of the event gives up after a second
 }
 
 var errWanted = errors.New("the program wants to fail")
 
-// TestRandomPrograms runs random statements, with evictions, rollbacks, batches that are refused or
-// lost, and moves between and within statements.
+// TestRandomPrograms runs random methods with statements, keys and transactions. Deadlines of
+// callers and of methods pass, batches are refused or lost, the pool closes the database, and the
+// object moves between and within statements. The ordinary database gets only what has reported
+// success, so each error must tell the truth about its effect.
 func TestRandomPrograms(t *testing.T) {
 	at := uint64(0)
 	t.Cleanup(func() {
@@ -60,7 +66,8 @@ func TestRandomPrograms(t *testing.T) {
 			p := &program{t: t, rnd: rand.New(rand.NewPCG(at, 1)), ref: ref,
 				o: actortest.New[*box](t, boxes(steps), "k")}
 			p.both(ref.Exec(steps), nil, steps)
-			p.both(ref.Exec("PRAGMA user_version = 1"), nil, "")
+			p.both(ref.Exec("PRAGMA user_version = 1; ATTACH ':memory:' AS kv; "+
+				"CREATE TABLE kv.key AS SELECT 0 AS v"), nil, "")
 			for range 4 + p.rnd.IntN(12) {
 				p.event()
 			}
@@ -85,9 +92,24 @@ func (p *program) event() {
 		p.o.FailCommit()
 	}
 	p.plain("BEGIN")
-	err := p.o.Inside(p.t.Context(), func(ctx context.Context, b *box) error {
-		return p.statements(ctx, b, 0)
+	p.deadline = p.rnd.IntN(2) == 0
+	ctx, cancel := context.WithTimeout(p.t.Context(), map[bool]time.Duration{true: time.Second,
+		false: 24 * time.Hour}[p.deadline])
+	defer cancel()
+	ended, marker := make(chan error, 1), 1+p.rnd.IntN(1e9)
+	err := p.o.Inside(ctx, func(ctx context.Context, b *box) error {
+		err := cmp.Or(b.s.Storage().Put(ctx, "marker", marker), p.statements(ctx, b, 0))
+		ended <- err
+		return err
 	})
+	// The caller has heard nothing, and the event goes on: all of it or nothing.
+	if ctx.Err() != nil {
+		time.Sleep(time.Hour)
+		if err = <-ended; err == nil && !bytes.Equal(actor.SharedBytes(p.o.Stored()["marker"]),
+			encoded(p.t, marker)) {
+			err = actor.ErrMoved
+		}
+	}
 	p.o.MoveAt(0)
 	if err != nil {
 		if !errors.Is(err, actor.ErrMoved) {
@@ -113,7 +135,16 @@ func (p *program) plain(query string) {
 func (p *program) statements(ctx context.Context, b *box, depth int) error {
 	for range 1 + p.rnd.IntN(5) {
 		var err error
-		switch p.rnd.IntN(20) {
+		switch p.rnd.IntN(28) {
+		case 20, 21:
+			if p.deadline && depth == 0 { // a transaction has a time limit
+				time.Sleep(time.Second)
+			}
+		case 22:
+			sqlite.SetMaxMemory(1) // closes the database
+			sqlite.SetMaxMemory(0)
+		case 23, 24, 25, 26, 27:
+			err = p.doubtful(ctx, b)
 		case 0, 1:
 			if depth < 3 {
 				err = p.transaction(ctx, b, depth)
@@ -129,13 +160,21 @@ func (p *program) statements(ctx context.Context, b *box, depth int) error {
 				p.t.Error("a batch of 9 MB was accepted")
 			}
 		case 3:
-			err = b.s.Storage().Put(ctx, "key", p.rnd.IntN(100))
+			v := p.rnd.IntN(100)
+			p.plain(fmt.Sprint("UPDATE kv.key SET v = ", v))
+			err = b.s.Storage().Put(ctx, "key", v)
 		case 4, 5, 6, 7:
 			err = p.repeat(ctx, b)
 		default:
 			query := p.statement()
-			_, err = b.db.Exec(ctx, query)
-			err = p.both(p.ref.Exec(query), err, query)
+			var r sqlite.Result
+			r, err = b.db.Exec(ctx, query)
+			wanted := p.ref.Exec(query)
+			if err == nil && wanted == nil && !strings.Contains(query, " INDEX ") &&
+				!strings.Contains(query, " TABLE ") && r.RowsAffected != p.ref.Changes() {
+				p.t.Errorf("%.200s: %d rows, want %d", query, r.RowsAffected, p.ref.Changes())
+			}
+			err = p.both(wanted, err, query)
 		}
 		// A comparison makes SQLite look at the schema. Some statements must do without.
 		if err == nil && p.rnd.IntN(3) > 0 {
@@ -146,6 +185,43 @@ func (p *program) statements(ctx context.Context, b *box, depth int) error {
 		}
 	}
 	return nil
+}
+
+func encoded(t *testing.T, v any) []byte {
+	b, err := actor.Marshal(v)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// doubtful runs a statement that the method's deadline may interrupt, or whose rows may not fit. If
+// it fails, it must have changed nothing.
+func (p *program) doubtful(ctx context.Context, b *box) (err error) {
+	query := fmt.Sprintf(`UPDATE t SET n = n + 1 WHERE k %% %d = 0`, 1+p.rnd.IntN(30))
+	// The method's own deadline is before the caller's.
+	own, cancel := context.WithDeadline(ctx, time.Time{}.Add(1))
+	defer cancel()
+	during := &ending{Context: own, left: p.rnd.IntN(12)}
+	switch p.rnd.IntN(4) {
+	case 0:
+		_, err = b.db.Exec(during, query)
+	case 1:
+		_, err = sqlite.All[int](during, b.db, query+` RETURNING n`)
+	case 2:
+		_, err = sqlite.All[uint8](ctx, b.db, query+` RETURNING n * 6`)
+	case 3:
+		if _, err = sqlite.One[int](ctx, b.db, query+` RETURNING n`); errors.Is(err,
+			sqlite.ErrNoRows) {
+			return nil
+		}
+	}
+	if err == nil {
+		p.plain(query)
+	} else if _, ofStorage := errors.AsType[*actor.Error](err); !ofStorage {
+		return nil
+	}
+	return err
 }
 
 // both compares the results of a statement. It returns the error if it comes from storage.
@@ -223,13 +299,22 @@ func (p *program) statement() string {
 
 // compare compares the content of both databases, and every now and then the tree's structure.
 func (p *program) compare(ctx context.Context, b *box) error {
+	v, _, err := actor.Get[int](ctx, b.s.Storage(), "key")
+	if err != nil {
+		return err
+	}
+	st, _, _ := p.ref.Prepare(`SELECT v FROM kv.key`)
+	if st.Step(); st.ColumnInt(0) != v {
+		p.t.Errorf("the key has %d, want %d", v, st.ColumnInt(0))
+	}
+	st.Close()
 	for i := range 4 {
 		sum := fmt.Sprintf(`SELECT count(*) || ' ' || ifnull(sum(n), '') FROM u%d`, i)
 		if err := p.same(ctx, b, sum); err != nil {
 			return err
 		}
 	}
-	err := p.same(ctx, b, `SELECT (SELECT group_concat(name) FROM sqlite_schema) || ' ' ||
+	err = p.same(ctx, b, `SELECT (SELECT group_concat(name) FROM sqlite_schema) || ' ' ||
 		count(*) || ' ' || ifnull(sum(n * k), '') || ' ' || ifnull(sum(length(b)), '') || ' ' ||
 		ifnull(group_concat(k || substr(b, -16)), '') FROM t`)
 	if err != nil {

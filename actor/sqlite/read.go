@@ -11,7 +11,7 @@ func init() { pagefile.SetReader(read) }
 // read implements pagefile.Reader, for commands and the console, which do not wake the object.
 func read(ctx context.Context, s pagefile.Store, query string,
 	row func(columns []string, row []any) error) error {
-	e, err := openEngine(ctx, s)
+	e, err := openEngine(ctx, s, forObject)
 	if err != nil {
 		return err
 	}

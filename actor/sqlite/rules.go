@@ -9,9 +9,13 @@ import (
 // rules is what objects may not do with SQL: what storage does better, and what would be gone, or
 // still there, when another event runs.
 type rules struct {
-	off    bool
-	denied string // what was refused last, and what to do instead
-	unsafe bool   // foreign keys may be off
+	purpose       purpose
+	off           bool
+	inTransaction bool   // a step has run BEGIN
+	denied        string // what was refused last, and what to do instead
+
+	// What the statement that is being prepared does.
+	setsKeys, readsRowID bool
 }
 
 // pragmas that objects may use. They read, but for foreign_keys and optimize.
@@ -25,7 +29,7 @@ var pragmas = func() map[string]bool {
 	return all
 }()
 
-func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, _,
+func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, schema,
 	_ string) sqlite3.AuthorizerReturnCode {
 	// VACUUM attaches a file without a name. VACUUM INTO would write one of the node's machine.
 	if r.off && (action != sqlite3.AUTH_ATTACH || name == "") {
@@ -34,23 +38,51 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, _,
 	deny := ""
 	switch action {
 	case sqlite3.AUTH_TRANSACTION, sqlite3.AUTH_SAVEPOINT:
-		deny = "BEGIN, COMMIT, ROLLBACK and SAVEPOINT are not for objects: use " +
-			"Storage.Transaction, which takes back keys and values too"
+		// Files of migrations often have BEGIN and COMMIT. A draft has no journal for a rollback.
+		if r.purpose != forSteps || action == sqlite3.AUTH_SAVEPOINT || name == "ROLLBACK" {
+			deny = "BEGIN, COMMIT, ROLLBACK and SAVEPOINT are not for objects: use " +
+				"Storage.Transaction, which takes back keys and values too"
+		}
 	case sqlite3.AUTH_ATTACH, sqlite3.AUTH_DETACH:
 		deny = "ATTACH and VACUUM INTO are not for objects: each has one database, and no files"
 	case sqlite3.AUTH_CREATE_TEMP_TABLE, sqlite3.AUTH_CREATE_TEMP_VIEW,
 		sqlite3.AUTH_CREATE_TEMP_INDEX, sqlite3.AUTH_CREATE_TEMP_TRIGGER:
-		deny = "what is temporary would vanish with the object's memory: use WITH, or a table"
-	case sqlite3.AUTH_PRAGMA:
-		name = strings.ToLower(name)
-		if !pragmas[name] || name == "page_size" && value != "" {
-			deny = "PRAGMA " + name + " is not for objects"
+		deny = noTemp
+	case sqlite3.AUTH_INSERT: // whatever is created is inserted into its schema's table
+		if schema == "temp" {
+			deny = noTemp
 		}
-		r.unsafe = r.unsafe || name == "foreign_keys"
+	case sqlite3.AUTH_PRAGMA:
+		deny = r.pragma(strings.ToLower(name), value)
+	case sqlite3.AUTH_FUNCTION:
+		r.readsRowID = r.readsRowID || strings.EqualFold(value, "last_insert_rowid")
+	}
+	if r.purpose == forConstants && action != sqlite3.AUTH_SELECT &&
+		action != sqlite3.AUTH_FUNCTION {
+		deny = "it needs the database"
 	}
 	if deny == "" {
 		return sqlite3.AUTH_OK
 	}
 	r.denied = deny
 	return sqlite3.AUTH_DENY
+}
+
+const noTemp = "what is temporary would vanish with the object's memory: use WITH, or a table"
+
+// pragma returns why a pragma is refused, or "". One that would have no effect is refused too.
+func (r *rules) pragma(name, value string) string {
+	switch {
+	case name == "defer_foreign_keys" && r.inTransaction:
+	case name == "defer_foreign_keys":
+		return "PRAGMA defer_foreign_keys has an effect only between BEGIN and COMMIT, in a " +
+			"schema step"
+	case name == "foreign_keys" && value != "" && r.inTransaction:
+		return "PRAGMA foreign_keys has no effect after BEGIN: put it first"
+	case name == "foreign_keys":
+		r.setsKeys = true
+	case !pragmas[name] || name == "page_size" && value != "":
+		return "PRAGMA " + name + " is not for objects"
+	}
+	return ""
 }

@@ -4,7 +4,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -19,6 +21,12 @@ var (
 func scanner[T any](columns []string) (func(row []any, into *T) error, error) {
 	t := reflect.TypeFor[T]()
 	if t == reflect.TypeFor[map[string]any]() {
+		for i, c := range columns {
+			if slices.Contains(columns[:i], c) {
+				return nil, fmt.Errorf("sqlite: two columns have the name %q: rename one with "+
+					"AS", c)
+			}
+		}
 		return func(row []any, into *T) error {
 			m := make(map[string]any, len(row))
 			for i, v := range row {
@@ -37,13 +45,9 @@ func scanner[T any](columns []string) (func(row []any, into *T) error, error) {
 			return assign(reflect.ValueOf(into).Elem(), columns[0], row[0])
 		}, nil
 	}
-	fields := make([][]int, len(columns))
-	byName := fieldsOf(t)
-	for i, c := range columns {
-		if fields[i] = byName[plain(c)]; fields[i] == nil {
-			return nil, fmt.Errorf("sqlite: %v has no field for column %q: add one, or name it "+
-				"with AS or a json tag", t, c)
-		}
+	fields, err := fieldsFor(t, columns)
+	if err != nil {
+		return nil, err
 	}
 	return func(row []any, into *T) error {
 		v := reflect.ValueOf(into).Elem()
@@ -60,24 +64,77 @@ func scanner[T any](columns []string) (func(row []any, into *T) error, error) {
 	}, nil
 }
 
+// field is a field of a struct under one of its names.
+type field struct {
+	name   string // its own, or that of its json tag
+	tagged bool
+	index  []int
+}
+
+// fieldsFor returns the index of the field that each column fills.
+func fieldsFor(t reflect.Type, columns []string) ([][]int, error) {
+	byName, out := fieldsOf(t), make([][]int, len(columns))
+	for i, c := range columns {
+		found := byName[plain(c)]
+		if len(found) > 1 { // the spelling may decide
+			exact := slices.DeleteFunc(slices.Clone(found),
+				func(f field) bool { return f.name != c })
+			if len(exact) == 1 {
+				found = exact
+			}
+		}
+		switch len(found) {
+		case 0:
+			return nil, fmt.Errorf("sqlite: %v has no field for column %q: add one, or name it "+
+				"with AS or a json tag", t, c)
+		case 1:
+			out[i] = found[0].index
+		default:
+			return nil, fmt.Errorf("sqlite: column %q fits the fields %s and %s of %v: give them "+
+				"different json tags", c, t.FieldByIndex(found[0].index).Name,
+				t.FieldByIndex(found[1].index).Name, t)
+		}
+		for j := range i {
+			if slices.Equal(out[j], out[i]) {
+				return nil, fmt.Errorf("sqlite: the columns %q and %q both fill the field %s of "+
+					"%v: "+
+					"rename one with AS", columns[j], c, t.FieldByIndex(out[i]).Name, t)
+			}
+		}
+	}
+	return out, nil
+}
+
 var structFields sync.Map // results of fieldsOf, by reflect.Type
 
-// fieldsOf returns the index of each field of a struct, by the plain names of its columns.
-func fieldsOf(t reflect.Type) map[string][]int {
+// fieldsOf returns the fields of a struct by their plain names. As in encoding/json, an outer field
+// wins over an embedded one, and then a tag over a field's own name. Several fields are a tie.
+func fieldsOf(t reflect.Type) map[string][]field {
 	if known, ok := structFields.Load(t); ok {
-		return known.(map[string][]int)
+		return known.(map[string][]field)
 	}
-	byName := map[string][]int{}
+	byName := map[string][]field{}
+	rank := func(f field) int {
+		if f.tagged {
+			return 2 * len(f.index)
+		}
+		return 2*len(f.index) + 1
+	}
+	add := func(f field) {
+		switch others := byName[plain(f.name)]; {
+		case others == nil || rank(f) < rank(others[0]):
+			byName[plain(f.name)] = []field{f}
+		case rank(f) == rank(others[0]):
+			byName[plain(f.name)] = append(others, f)
+		}
+	}
 	for _, f := range reflect.VisibleFields(t) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if !f.IsExported() || f.Anonymous && name == "" {
+		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if !f.IsExported() || f.Anonymous && tag == "" {
 			continue
 		}
-		if byName[plain(f.Name)] == nil { // the tag of another field wins
-			byName[plain(f.Name)] = f.Index
-		}
-		if name != "" && name != "-" {
-			byName[plain(name)] = f.Index
+		if add(field{f.Name, false, f.Index}); tag != "" && tag != "-" {
+			add(field{tag, true, f.Index})
 		}
 	}
 	structFields.Store(t, byName)
@@ -101,13 +158,7 @@ var errNull = errors.New("it is NULL: use a pointer, a sql.Null, or coalesce")
 func set(into reflect.Value, v any) error {
 	if into.CanAddr() {
 		if s, ok := into.Addr().Interface().(sql.Scanner); ok {
-			switch s.(type) {
-			case *sql.NullTime, *sql.Null[time.Time]:
-				if t, err := toTime(v); err == nil {
-					v = t
-				}
-			}
-			return s.Scan(v)
+			return scanInto(s, v)
 		}
 	}
 	if into.Type() == timeType && v != nil {
@@ -163,6 +214,10 @@ func set(into reflect.Value, v any) error {
 			}
 		}
 	case float64:
+		if whole := int64(v); (into.CanInt() || into.CanUint()) && float64(whole) == v &&
+			math.Abs(v) <= 1<<53 {
+			return set(into, whole)
+		}
 		if ok = into.CanFloat() && !into.OverflowFloat(v); ok {
 			into.SetFloat(v)
 		}
@@ -183,23 +238,38 @@ func set(into reflect.Value, v any) error {
 	return nil
 }
 
-func isBytes(t reflect.Type) bool {
-	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
-}
-
-// toTime reads a time as SQLite's functions write it, and as bind does.
-func toTime(v any) (time.Time, error) {
-	switch v := v.(type) {
-	case int64:
-		return time.Unix(v, 0).UTC(), nil
-	case string:
-		text := strings.Replace(v, "T", " ", 1)
-		for _, form := range []string{"2006-01-02 15:04:05.999999999Z07:00",
-			"2006-01-02 15:04:05.999999999", "2006-01-02 15:04", "2006-01-02"} {
-			if t, err := time.Parse(form, text); err == nil {
-				return t, nil
+// scanInto passes a value to a sql.Scanner.
+func scanInto(s sql.Scanner, v any) error {
+	switch s.(type) {
+	case *sql.NullFloat64, *sql.Null[float64], *sql.Null[float32]: // which would round an integer
+		exact := reflect.TypeFor[float64]()
+		if _, small := s.(*sql.Null[float32]); small {
+			exact = reflect.TypeFor[float32]()
+		}
+		if _, ok := v.(int64); ok {
+			if err := set(reflect.New(exact).Elem(), v); err != nil {
+				return err
 			}
 		}
+	case *sql.NullTime, *sql.Null[time.Time]:
+		if v != nil {
+			t, err := toTime(v)
+			if err != nil {
+				return err
+			}
+			v = t
+		}
 	}
-	return time.Time{}, fmt.Errorf("%.40v (%T) is no time", v, v)
+	err := s.Scan(v)
+	// It may want a time, as one that embeds sql.NullTime.
+	if text, ok := v.(string); ok && err != nil {
+		if t, notTime := toTime(text); notTime == nil && s.Scan(t) == nil {
+			return nil
+		}
+	}
+	return err
+}
+
+func isBytes(t reflect.Type) bool {
+	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 }

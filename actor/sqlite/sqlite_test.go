@@ -617,9 +617,6 @@ func TestStd(t *testing.T) {
 					t.Errorf("got %v, %d, %v", at, n, err)
 				}
 			}
-			if _, err := std.BeginTx(ctx, nil); err == nil {
-				t.Error("a transaction began")
-			}
 			return rows.Err()
 		})
 	})

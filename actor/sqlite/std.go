@@ -8,31 +8,47 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
 )
 
-// Std returns the database for code that wants a database/sql.DB, such as that which sqlc writes.
-// Use its methods that take a context, with that of the event. It has no transactions of its own:
-// use [actor.Storage.Transaction], which also covers what runs through Std. It is closed with the
-// activation.
+// Std returns the database for code that wants a database/sql.DB, such as sqlc, sqlx and GORM. Give
+// its methods [Context] of the event's context. Without a context, only queries that name no table
+// work.
+//
+// A transaction of it is like [actor.Storage.Transaction]: it covers all that the event writes, and
+// ends with the event. Std is closed with the activation. If a library closes it before, the next
+// call of Std returns another.
 //
 // Columns that are declared as DATE, DATETIME or TIMESTAMP are read as a time.Time.
 func (db *DB) Std() *sql.DB {
+	db.host.GuardDeadline()
 	db.mu.Lock()
-	defer db.mu.Unlock()
 	if db.std == nil {
 		db.std = sql.OpenDB(connector{db})
-		if db.dropped {
-			_ = db.std.Close()
-		}
 	}
-	return db.std
+	std, dropped := db.std, db.dropped
+	db.mu.Unlock()
+	if dropped {
+		_ = std.Close()
+	}
+	return std
 }
 
 // connector implements driver.Connector. All its connections are the same database.
 type connector struct{ db *DB }
 
-func (c connector) Connect(context.Context) (driver.Conn, error) { return stdConn(c), nil }
+func (c connector) Connect(context.Context) (driver.Conn, error) { return &stdConn{db: c.db}, nil }
 func (c connector) Driver() driver.Driver                        { return stdDriver{} }
+
+// Close is called when the sql.DB is closed.
+func (c connector) Close() error {
+	c.db.mu.Lock()
+	defer c.db.mu.Unlock()
+	c.db.std = nil
+	return nil
+}
 
 type stdDriver struct{}
 
@@ -40,35 +56,117 @@ func (stdDriver) Open(string) (driver.Conn, error) {
 	return nil, errors.New("sqlite: an object's database is opened with sqlite.Open")
 }
 
-type stdConn struct{ db *DB }
-
-var (
-	_ driver.ExecerContext  = stdConn{}
-	_ driver.QueryerContext = stdConn{}
-)
-
-func (c stdConn) Close() error { return nil }
-
-func (c stdConn) Begin() (driver.Tx, error) {
-	return nil, errors.New("sqlite: there is no BEGIN: use Storage.Transaction, which also takes " +
-		"back what runs through Std, and keys and values")
+type stdConn struct {
+	db *DB
+	tx context.Context // of its open transaction, for statements without a context
 }
 
-func (c stdConn) Prepare(query string) (driver.Stmt, error) { return stdStmt{c, query}, nil }
+var (
+	_ driver.ExecerContext  = (*stdConn)(nil)
+	_ driver.QueryerContext = (*stdConn)(nil)
+	_ driver.ConnBeginTx    = (*stdConn)(nil)
+)
 
-func (c stdConn) ExecContext(ctx context.Context, query string,
+func (c *stdConn) Close() error { return nil }
+
+// Begin implements driver.Conn. database/sql does not call it.
+func (c *stdConn) Begin() (driver.Tx, error) { return nil, driver.ErrSkip }
+
+// BeginTx accepts any isolation: an event is alone with its database.
+func (c *stdConn) BeginTx(ctx context.Context, _ driver.TxOptions) (driver.Tx, error) {
+	ctx = original(ctx)
+	sp, err := c.db.host.Begin(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.tx = ctx
+	return stdTx{c, sp}, nil
+}
+
+type stdTx struct {
+	c  *stdConn
+	sp actor.Savepoint
+}
+
+func (tx stdTx) Commit() error {
+	if tx.c.tx = nil; tx.sp.Commit() {
+		return nil
+	}
+	_ = tx.Rollback()
+	return errors.New("sqlite: the transaction is rolled back: its event or an outer " +
+		"transaction has " +
+		"ended, or an inner one has not")
+}
+
+// Rollback takes the lock, because database/sql may call it on a goroutine of its own. A statement
+// that runs meanwhile would write its pages over those of another state.
+func (tx stdTx) Rollback() error {
+	db := tx.c.db
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	tx.c.tx = nil
+	tx.sp.Rollback(true)
+	db.ended.Add(1)
+	return nil
+}
+
+// eventOf returns the context for a statement, and whether it is that of an event.
+func (c *stdConn) eventOf(ctx context.Context) (_ context.Context, ok bool) {
+	if event, _ := c.db.host.Event(ctx); event != 0 {
+		return original(ctx), true
+	}
+	if c.tx != nil {
+		return c.tx, true
+	}
+	return ctx, false
+}
+
+func (c *stdConn) Prepare(query string) (driver.Stmt, error) { return stdStmt{c, query}, nil }
+
+func (c *stdConn) ExecContext(ctx context.Context, query string,
 	args []driver.NamedValue) (driver.Result, error) {
+	ctx, _ = c.eventOf(ctx)
 	r, err := c.db.Exec(ctx, query, plainArgs(args)...)
 	return stdResult{r}, err
 }
 
-func (c stdConn) QueryContext(ctx context.Context, query string,
+func (c *stdConn) QueryContext(ctx context.Context, query string,
 	args []driver.NamedValue) (driver.Rows, error) {
-	r, err := c.db.query(ctx, query, plainArgs(args), false)
-	if err != nil {
+	ctx, inEvent := c.eventOf(ctx)
+	r := &result{db: c.db, ctx: ctx}
+	if !inEvent && len(args) == 0 && r.constant(query) == nil {
+		return &stdRows{r}, nil
+	}
+	if err := r.query(query, plainArgs(args)); err != nil {
 		return nil, err
 	}
 	return &stdRows{r}, nil
+}
+
+// constant reads the rows of a query that names no table, and needs no event. Libraries ask for
+// SQLite's version so when they start.
+func (r *result) constant(query string) error {
+	ctx, cancel := context.WithTimeout(r.ctx, time.Second)
+	defer cancel()
+	e, err := openEngine(ctx, newDraft(nil), forConstants)
+	if err != nil {
+		return err
+	}
+	defer e.close()
+	found := result{}
+	err = e.use(ctx, func() (err error) {
+		if found.st, err = e.last(query); err != nil {
+			return err
+		}
+		for found.columns = found.st.columns; found.st.Step(); {
+			found.ahead = append(found.ahead, found.row())
+		}
+		return found.st.Err()
+	})
+	if err == nil {
+		r.columns, r.ahead, r.types = found.columns, found.ahead, make([]string, len(found.columns))
+	}
+	return err
 }
 
 func plainArgs(args []driver.NamedValue) []any {
@@ -88,7 +186,7 @@ func (s stdResult) RowsAffected() (int64, error) { return s.r.RowsAffected, nil 
 
 // stdStmt is a prepared statement. The database keeps statements prepared by itself.
 type stdStmt struct {
-	stdConn
+	*stdConn
 	query string
 }
 
@@ -116,6 +214,12 @@ func (s stdStmt) Query([]driver.Value) (driver.Rows, error) { return nil, driver
 type stdRows struct{ *result }
 
 func (r *stdRows) Columns() []string { return slices.Clone(r.columns) }
+
+// ColumnTypeDatabaseTypeName returns the declared type without its length.
+func (r *stdRows) ColumnTypeDatabaseTypeName(i int) string {
+	name, _, _ := strings.Cut(r.types[i], "(")
+	return strings.TrimSpace(name)
+}
 
 func (r *stdRows) Close() error {
 	r.result.close()

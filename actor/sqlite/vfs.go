@@ -13,12 +13,16 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
-const vfsName = "ringfence"
+// The file systems of statements and of steps.
+const vfsName, draftVFS = "ringfence", "ringfence-draft"
 
-func init() { vfs.Register(vfsName, files{}) }
+func init() {
+	vfs.Register(vfsName, files{spillMost})
+	vfs.Register(draftVFS, files{})
+}
 
-// files is SQLite's file system. It has only the files that are being opened.
-type files struct{}
+// files is SQLite's file system. It has only the files that are being opened, and temporary ones.
+type files struct{ spillLimit int64 }
 
 var (
 	offered  sync.Map // *file by name
@@ -29,12 +33,19 @@ var (
 func offer(f *file) (name string, done func()) {
 	path := strconv.FormatUint(lastFile.Add(1), 36)
 	offered.Store(path, f)
-	return "file:" + path + "?vfs=" + vfsName, func() { offered.Delete(path) }
+	system := vfsName
+	if f.draft {
+		system = draftVFS
+	}
+	return "file:" + path + "?vfs=" + system, func() { offered.Delete(path) }
 }
 
-// Open implements vfs.VFS. SQLite keeps journals and temporary files in memory, so it asks for no
-// others, unless a statement names one.
-func (files) Open(name string, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
+// Open implements vfs.VFS. Temporary files have no name. SQLite keeps its journal in memory, so it
+// asks for no other file, unless a statement names one.
+func (fs files) Open(name string, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
+	if name == "" {
+		return &spill{limit: fs.spillLimit}, flags, nil
+	}
 	f, ok := offered.LoadAndDelete(name)
 	if !ok || flags&vfs.OPEN_MAIN_DB == 0 {
 		return nil, flags, sqlite3.CANTOPEN
@@ -51,10 +62,11 @@ func (files) FullPathname(name string) (string, error)    { return name, nil }
 // not taken place.
 type file struct {
 	*pagefile.File
-	lock    vfs.LockLevel
-	failure error  // of the storage, while the statement ran
-	written int    // bytes
-	head    []byte // the current value under pagefile.HeadKey, or nil if it must be read
+	lock      vfs.LockLevel
+	draft     bool   // it is flushed also within a transaction, to bound its memory
+	failure   error  // why the statement must not commit
+	committed bool   // the statement has taken effect
+	head      []byte // the current value under pagefile.HeadKey, or nil if it must be read
 }
 
 var _ vfs.FileCommitPhaseTwo = (*file)(nil)
@@ -119,6 +131,11 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	if f.failure != nil { // SQLite rolls back, and what it restores is still stored
 		return len(b), nil
 	}
+	if f.draft && f.Dirty() >= pagefile.StagedPages {
+		if _, err := f.Flush(); err != nil {
+			return 0, f.keep(err)
+		}
+	}
 	if f.Dirty() >= maxPages {
 		return 0, f.keep(&actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran,
 			Remote: true, Message: "one SQL statement changes more than 10,000 pages of 4 KiB: " +
@@ -129,9 +146,12 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 
 // CommitPhaseTwo implements vfs.FileCommitPhaseTwo.
 func (f *file) CommitPhaseTwo() error {
+	if f.failure != nil {
+		return f.failure
+	}
 	f.head = nil
-	size, err := f.Flush()
-	f.written += size
+	_, err := f.Flush()
+	f.committed = err == nil && !f.draft
 	return f.keep(err)
 }
 

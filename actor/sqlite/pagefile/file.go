@@ -31,13 +31,17 @@ type File struct {
 	// Context is what the Store is given. Set it before each use by another event: files of SQLite
 	// have no way for it.
 	Context context.Context
+	// ShortTimes is recorded in the head when the file is made. It says in which form the database
+	// stores times.
+	ShortTimes bool
 
 	store Store
 	head  head // as Begin or Flush has seen it
 	pages uint32
 	dirty map[uint32][]byte // pages that were written since
-	// bases has the stored bases of some pages of the last Flush, because the next one mostly writes
-	// the same pages. They hold only for that Flush's head: a rollback may bring older ones back.
+	// bases has the stored bases of some pages of the last Flush, because the next one mostly
+	// writes the same pages. They hold only for that Flush's head: a rollback may bring older ones
+	// back.
 	bases map[uint32][]byte
 }
 
@@ -133,6 +137,9 @@ func place(b []byte, off int64) (n uint32, in int, err error) {
 
 // stored returns a page as it is stored.
 func (f *File) stored(n uint32) ([]byte, error) {
+	if page, err := f.staged(n); page != nil || err != nil {
+		return page, err
+	}
 	base, err := f.base(n)
 	if err != nil {
 		return nil, err
@@ -198,14 +205,22 @@ func (f *File) Flush() (size int, err error) {
 	if len(f.dirty) == 0 && f.pages == f.head.pages {
 		return 0, nil
 	}
-	next := head{pages: f.pages, count: f.head.count, first: f.head.first}
-	var out []actor.Entry
+	return f.flush(f.head.stage, nil)
+}
+
+// flush writes the dirty pages and the entries out, and a head with the stage s.
+func (f *File) flush(s stage, out []actor.Entry) (size int, err error) {
+	next := f.head
+	next.pages, next.stage = f.pages, s
+	if f.head.raw == nil {
+		next.shortTimes = f.ShortTimes
+	}
 	bases := map[uint32][]byte{}
 	for _, n := range slices.Sorted(maps.Keys(f.dirty)) {
 		page, base := f.dirty[n], zeros
 		if kept := f.bases[n]; kept != nil {
 			base = kept
-		} else if n <= f.head.pages {
+		} else if n <= f.head.extent() {
 			if base, err = f.base(n); err != nil {
 				return 0, err
 			}
@@ -213,6 +228,11 @@ func (f *File) Flush() (size int, err error) {
 		d, short := difference(base, page, maxDifference)
 		if !short {
 			out, base = append(out, entry(pageKey(n), page)), page
+		}
+		if f.head.stage.covers(n) { // or the staged page would hide this one
+			if out, err = f.remove(out, n, f.head.stage.key(n)); err != nil {
+				return 0, err
+			}
 		}
 		if len(bases) < maxBases {
 			bases[n] = base
@@ -229,11 +249,9 @@ func (f *File) Flush() (size int, err error) {
 			}
 		}
 	}
-	for n := f.pages + 1; n <= f.head.pages; n++ {
-		for _, key := range []string{pageKey(n), differenceKey(n)} {
-			if out, err = f.remove(out, n, key); err != nil {
-				return 0, err
-			}
+	if s.name == f.head.stage.name { // a new stage leaves these to Fold
+		if out, err = f.removePages(out, f.pages+1, f.head.pages); err != nil {
+			return 0, err
 		}
 	}
 	next.raw = next.encode()
@@ -248,9 +266,25 @@ func (f *File) Flush() (size int, err error) {
 	return size, nil
 }
 
+// removePages adds the removal of the pages from first to last.
+func (f *File) removePages(out []actor.Entry, first, last uint32) (_ []actor.Entry, err error) {
+	for n := first; n <= last; n++ {
+		keys := []string{pageKey(n), differenceKey(n)}
+		if f.head.stage.covers(n) {
+			keys = append(keys, f.head.stage.key(n))
+		}
+		for _, key := range keys {
+			if out, err = f.remove(out, n, key); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return out, nil
+}
+
 // remove adds the removal of a key of page n, if it is stored.
 func (f *File) remove(out []actor.Entry, n uint32, key string) ([]actor.Entry, error) {
-	if n > f.head.pages {
+	if n > f.head.extent() {
 		return out, nil
 	}
 	if _, ok, err := f.page(key); !ok || err != nil {

@@ -1,0 +1,62 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+)
+
+// host is the object's storage, with what a database must know of events. Package actor/host
+// describes the methods.
+type host interface {
+	actor.PageBackend
+	pagefile.Scratch
+	WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error
+
+	Event(ctx context.Context) (number uint32, deadline time.Time)
+	Running(number uint32) bool
+	AbortIfWritten(ctx context.Context, why error) error
+	GuardDeadline()
+	Untimed(ctx context.Context) (end func())
+	Begin(ctx context.Context) (actor.Savepoint, error)
+	MaySync(ctx context.Context) bool
+
+	NewFormats() bool
+	Notice(text string)
+}
+
+func hostOf(pages actor.PageBackend) host {
+	if h, ok := pages.(host); ok {
+		return h
+	}
+	return pagesOnly{pages}
+}
+
+// pagesOnly is a host of another program, which has no more than actor.PageBackend. A step must fit
+// into a batch there, and every deadline counts as the method's own.
+type pagesOnly struct{ actor.PageBackend }
+
+func (pagesOnly) WriteScratch(context.Context,
+	[]actor.Entry) error {
+	return actor.ErrBatchTooLarge
+}
+func (pagesOnly) DropScratch(context.Context) error           { return nil }
+func (pagesOnly) Event(context.Context) (uint32, time.Time)   { return 1, time.Time{} }
+func (pagesOnly) Running(uint32) bool                         { return true }
+func (pagesOnly) AbortIfWritten(context.Context, error) error { return nil }
+func (pagesOnly) GuardDeadline()                              {}
+func (pagesOnly) Untimed(context.Context) func()              { return func() {} }
+func (pagesOnly) MaySync(context.Context) bool                { return false }
+func (pagesOnly) NewFormats() bool                            { return false }
+func (pagesOnly) Notice(string)                               {}
+
+func (p pagesOnly) WritePagesOver(ctx context.Context, entries []actor.Entry, _ bool) error {
+	return p.WritePages(ctx, entries)
+}
+
+func (pagesOnly) Begin(context.Context) (actor.Savepoint, error) {
+	return nil, errors.New("sqlite: this host has no BEGIN: use Storage.Transaction")
+}

@@ -1,0 +1,132 @@
+package pagefile
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"hash/crc32"
+	"maps"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+// watched is a Store with scratch pages. It calls after when a batch is stored.
+type watched struct {
+	memory
+	after func()
+}
+
+func (w *watched) WritePages(ctx context.Context, entries []actor.Entry) error {
+	defer w.after()
+	return w.memory.WritePages(ctx, entries)
+}
+
+func (w *watched) WriteScratch(ctx context.Context, entries []actor.Entry) error {
+	return w.WritePages(ctx, entries)
+}
+
+func (w *watched) DropScratch(context.Context) error {
+	maps.DeleteFunc(w.memory, func(key string, _ []byte) bool { return key[0] == 0xff })
+	return nil
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func opened(t *testing.T, s Store) *File {
+	f := New(t.Context(), s)
+	must(t, f.Begin())
+	return f
+}
+
+// sumOf returns the checksum of a file.
+func sumOf(t *testing.T, s Store) uint32 {
+	f, sum, page := opened(t, s), crc32.NewIEEE(), make([]byte, PageSize)
+	for at := int64(0); at < f.Size(); at += PageSize {
+		_, err := f.ReadAt(page, at)
+		must(t, err)
+		sum.Write(page)
+	}
+	return sum.Sum32()
+}
+
+// change gives a file a random size of up to most pages, and changes some of them a little or much.
+func change(t *testing.T, r *rand.Rand, s Store, most int) {
+	f, page := opened(t, s), make([]byte, PageSize)
+	old, size, share := f.Size(), int64(1+r.IntN(most))*PageSize, r.Float64()
+	must(t, f.Truncate(min(old, size)))
+	for at := int64(0); at < size; at += PageSize {
+		if clear(page); at > 0 && at < old && r.Float64() > share {
+			continue
+		} else if at < old {
+			_, err := f.ReadAt(page, at)
+			must(t, err)
+		}
+		for i := range []int{1, PageSize / 8}[r.IntN(2)] {
+			binary.BigEndian.PutUint64(page[i*8:], r.Uint64())
+		}
+		_, err := f.WriteAt(page, at)
+		must(t, err)
+	}
+	_, err := f.Flush()
+	must(t, err)
+}
+
+// TestEveryBatchOfAStageIsSound mixes large changes, folding and ordinary writes. After each batch
+// the file is as before the change, or as after it. In the end no key is left over.
+func TestEveryBatchOfAStageIsSound(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	var before, after uint32
+	s := &watched{memory: memory{}}
+	s.after = func() {
+		if sum := sumOf(t, s.memory); sum != before && sum != after {
+			t.Fatal("the file is in a state that it never had")
+		}
+	}
+	const most = 2*StagedPages + 100
+	for range 40 {
+		switch r.IntN(3) {
+		case 0:
+			draft := maps.Clone(s.memory)
+			change(t, r, draft, most)
+			after = sumOf(t, draft)
+			must(t, opened(t, s).Replace(s, opened(t, draft), func(key string) bool {
+				return !bytes.Equal(draft[key], s.memory[key])
+			}))
+		case 1:
+			seed, plain := r.Uint64(), maps.Clone(s.memory)
+			for f := opened(t, plain); f.Staged(); {
+				must(t, f.Fold())
+			}
+			change(t, rand.New(rand.NewPCG(seed, 0)), plain, most)
+			after = sumOf(t, plain)
+			change(t, rand.New(rand.NewPCG(seed, 0)), s, most)
+		case 2:
+			if f := opened(t, s); f.Staged() {
+				must(t, f.Fold())
+			}
+		}
+		if before = after; sumOf(t, s.memory) != after {
+			t.Fatal("the change has not taken effect")
+		}
+	}
+	f := opened(t, s)
+	for f.Staged() {
+		must(t, f.Fold())
+	}
+	must(t, s.DropScratch(t.Context()))
+	for key := range s.memory {
+		if key != HeadKey && key >= pageKey(f.pages+1) {
+			t.Fatalf("%x is left beyond %d pages", key, f.pages)
+		}
+	}
+	if form := s.memory[HeadKey][0]; form != formFirst {
+		t.Errorf("version 0.1.0 cannot read the form %d", form)
+	}
+}

@@ -1,0 +1,214 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+)
+
+// result has the rows of a query. While the statement has more of them, it is db.reading: another
+// statement first reads the rest into memory. So none runs in the middle of another, and a loop
+// never sees half of a change.
+type result struct {
+	db  *DB
+	ctx context.Context
+	all bool // read all rows at once
+	one bool // more than one row is an error
+	// fits checks the rows of a statement that writes, before it commits. nil: any row fits.
+	fits func(columns []string) (func(row []any) error, error)
+
+	event   uint32
+	effort  effort
+	st      *statement // nil when it has ended
+	columns []string
+	types   []string // declared, of columns; only if the rows are read one after the other
+	ahead   [][]any
+	size    int   // bytes of ahead, about
+	err     error // that comes after ahead
+}
+
+const (
+	chunkBytes = 64 << 10 // that a loop reads at a time
+	// aheadBytes bounds the rows that are read ahead because of another statement.
+	aheadBytes = 64 << 20
+)
+
+var errAhead = errors.New("sqlite: a loop over Rows ran another statement, and what was left of " +
+	"its rows has more than 64 MiB: read them in parts, with LIMIT")
+
+// query runs a query. It reads all rows if r.all is set, or if the statement writes: its changes
+// take effect after the last row.
+func (r *result) query(text string, args []any) error {
+	args, err := convert(args)
+	if err != nil {
+		return err
+	}
+	err = r.db.run(r.ctx, func(e *engine) error {
+		r.db.finishReading()
+		st, err := e.last(text)
+		if err != nil {
+			return err
+		}
+		r.st, r.columns, r.event = st, st.columns, e.session.event
+		if err := st.bind(args, e.shortTimes); err != nil {
+			r.end(nil)
+			return err
+		}
+		for i := 0; !r.all && i < len(r.columns); i++ {
+			r.types = append(r.types, strings.ToUpper(st.ColumnDeclType(i)))
+		}
+		switch e.begin(st); {
+		case !st.ReadOnly():
+			err := r.write(e)
+			e.finish(st, err == nil)
+			r.end(nil)
+			return err
+		case r.all:
+			return r.read(e, -1)
+		}
+		r.db.reading = r
+		return r.read(e, chunkBytes)
+	})
+	if p, ok := err.(*scanPanic); ok {
+		panic(p.value)
+	}
+	return err
+}
+
+var errSeveral = errors.New("sqlite: One wants exactly one row, and the statement returns more; " +
+	"it " +
+	"has changed nothing")
+
+// write runs a statement that writes. If a row does not fit, the file refuses to commit. An error
+// after the commit would look like a refusal, and the job that the statement has taken would be
+// lost.
+func (r *result) write(e *engine) (err error) {
+	fits := func([]any) error { return nil }
+	if r.fits != nil {
+		if fits, err = r.fits(r.columns); err != nil {
+			return err
+		}
+	}
+	for r.st.Step() {
+		r.ahead = append(r.ahead, r.row())
+		if err = fits(r.ahead[len(r.ahead)-1]); r.one && len(r.ahead) > 1 {
+			err = errSeveral
+		}
+		if err != nil {
+			return e.file.keep(err)
+		}
+	}
+	return r.st.Err()
+}
+
+// read reads rows until they have limit bytes; all if limit is negative.
+func (r *result) read(e *engine, limit int) error {
+	e.interrupt.resume(r.effort)
+	for r.st != nil && (limit < 0 || r.size < limit) {
+		if r.st.Step() {
+			r.ahead = append(r.ahead, r.row())
+			continue
+		}
+		err := r.st.Err()
+		r.end(nil)
+		return err
+	}
+	r.effort = e.interrupt.spent()
+	return nil
+}
+
+func (r *result) row() []any {
+	row := make([]any, len(r.columns))
+	for i := range row {
+		r.size += 16
+		switch r.st.ColumnType(i) {
+		case sqlite3.INTEGER:
+			row[i] = r.st.ColumnInt64(i)
+		case sqlite3.FLOAT:
+			row[i] = r.st.ColumnFloat(i)
+		case sqlite3.TEXT:
+			s := r.st.ColumnText(i)
+			row[i], r.size = s, r.size+len(s)
+		case sqlite3.BLOB:
+			b := r.st.ColumnBlob(i, []byte{})
+			row[i], r.size = b, r.size+len(b)
+		}
+	}
+	return row
+}
+
+// end ends the statement. err, if not nil, comes after the rows that were read. Call it with the
+// database's lock held.
+func (r *result) end(err error) {
+	if r.st != nil {
+		r.db.engine.release(r.st)
+		r.st = nil
+	}
+	if r.db.reading == r {
+		r.db.reading = nil
+	}
+	if r.err == nil {
+		r.err = err
+	}
+}
+
+// finishReading ends the statement of a loop because another one begins. The loop goes on with what
+// is in memory. If its event has ended, nobody does.
+func (db *DB) finishReading() {
+	r := db.reading
+	if r == nil {
+		return
+	}
+	e := db.engine
+	if r.event != e.session.event && !db.host.Running(r.event) {
+		r.end(context.Canceled)
+		return
+	}
+	err := r.read(e, aheadBytes)
+	if r.st != nil {
+		err = errAhead
+	}
+	r.end(e.explain(err))
+	e.file.failure = nil // that was the loop's, and must not stop the statement that follows
+}
+
+// next returns the next row, or nil after the last.
+func (r *result) next(ctx context.Context) ([]any, error) {
+	row, more, err := r.dequeue()
+	if row != nil || !more {
+		return row, err
+	}
+	err = r.db.run(ctx, func(e *engine) error {
+		if r.st == nil { // another statement has read the rest, or the database was closed
+			return nil
+		}
+		r.ahead, r.size = nil, 0
+		return r.read(e, chunkBytes)
+	})
+	if err == nil {
+		row, _, err = r.dequeue()
+	}
+	return row, err
+}
+
+// dequeue returns the next row that is in memory. Without one, more says whether the statement may
+// have others. It takes the lock because another goroutine of the event may run a statement, which
+// reads the rest of the rows.
+func (r *result) dequeue() (row []any, more bool, err error) {
+	r.db.mu.Lock()
+	defer r.db.mu.Unlock()
+	if len(r.ahead) == 0 {
+		return nil, r.st != nil, r.err
+	}
+	row, r.ahead = r.ahead[0], r.ahead[1:]
+	return row, true, nil
+}
+
+func (r *result) close() {
+	r.db.mu.Lock()
+	defer r.db.mu.Unlock()
+	r.end(nil)
+	r.db.settle()
+}

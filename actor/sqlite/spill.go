@@ -1,0 +1,83 @@
+package sqlite
+
+import (
+	"bytes"
+	"os"
+
+	"github.com/ncruces/go-sqlite3"
+	"github.com/ncruces/go-sqlite3/vfs"
+
+	"github.com/ringfence/ringfence/actor/sqlite/resources"
+)
+
+const (
+	spillMemory = 1 << 20 // bytes of a spill that stay in memory
+	// spillMost bounds each temporary file of a statement, so that a runaway query does not fill
+	// the node's disk. Those of steps have no bound.
+	spillMost = 1 << 30
+)
+
+// spill is a temporary file: of a sort, of a subquery, or of a draft. It is in memory while it is
+// small. Where no file can be made, it stays there up to maxMemory. It implements vfs.File.
+type spill struct {
+	limit  int64 // 0: none
+	memory []byte
+	file   *os.File
+	noFile bool
+	size   int64
+}
+
+func (s *spill) ReadAt(b []byte, off int64) (int, error) {
+	if s.file != nil {
+		return s.file.ReadAt(b, off)
+	}
+	return bytes.NewReader(s.memory).ReadAt(b, off)
+}
+
+func (s *spill) WriteAt(b []byte, off int64) (int, error) {
+	end := off + int64(len(b))
+	if s.file == nil && !s.noFile && end > spillMemory {
+		s.file, _ = resources.TempFile()
+		if s.noFile = s.file == nil; !s.noFile {
+			if _, err := s.file.Write(s.memory); err != nil {
+				return 0, vfs.SystemError(err, sqlite3.FULL)
+			}
+			s.memory = nil
+		}
+	}
+	if s.limit > 0 && end > s.limit || s.file == nil && end > maxMemory {
+		return 0, sqlite3.FULL
+	}
+	if s.size = max(s.size, end); s.file == nil {
+		s.memory = append(s.memory, make([]byte, int(s.size)-len(s.memory))...)
+		return copy(s.memory[off:], b), nil
+	}
+	n, err := s.file.WriteAt(b, off)
+	if err != nil {
+		err = vfs.SystemError(err, sqlite3.FULL)
+	}
+	return n, err
+}
+
+func (s *spill) Truncate(size int64) error {
+	if s.size = min(s.size, size); s.file != nil {
+		return s.file.Truncate(s.size)
+	}
+	s.memory = s.memory[:s.size]
+	return nil
+}
+
+func (s *spill) Close() error {
+	if s.memory = nil; s.file != nil {
+		return s.file.Close()
+	}
+	return nil
+}
+
+func (s *spill) Size() (int64, error)                            { return s.size, nil }
+func (s *spill) Sync(vfs.SyncFlag) error                         { return nil }
+func (s *spill) Lock(vfs.LockLevel) error                        { return nil }
+func (s *spill) Unlock(vfs.LockLevel) error                      { return nil }
+func (s *spill) CheckReservedLock() (bool, error)                { return false, nil }
+func (s *spill) SectorSize() int                                 { return 0 }
+func (s *spill) DeviceCharacteristics() vfs.DeviceCharacteristic { return 0 }

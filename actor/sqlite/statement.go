@@ -1,0 +1,181 @@
+package sqlite
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ncruces/go-sqlite3"
+)
+
+// statement is a prepared statement.
+type statement struct {
+	*sqlite3.Stmt
+	text        string // "": it is not worth keeping
+	vacuum      bool
+	selects     bool
+	changesRows bool // it is an INSERT, an UPDATE or a DELETE
+	readsRowID  bool // it or one of its triggers calls last_insert_rowid
+	inserted    bool // with readsRowID: it has inserted a row with the session's last rowid
+	parameters  []parameter
+	inOrder     bool     // no parameter has a number other than its place
+	columns     []string // shared by all its results
+}
+
+// refresh has SQLite read the schema anew if that was rolled back with the storage. SQLite only
+// notices when a statement was prepared for another number. A prepared statement from before the
+// changes has the right number again, and would run with what SQLite remembers of the changes.
+func (e *engine) refresh() error {
+	if err := e.file.Begin(); err != nil {
+		return e.file.keep(err)
+	}
+	if e.file.Schema() == e.schema {
+		return nil
+	}
+	e.forgetPrepared()
+	return e.internal("PRAGMA writable_schema = RESET")
+}
+
+func (e *engine) forgetPrepared() {
+	for _, st := range e.prepared {
+		_ = st.Close() // it does not run
+	}
+	clear(e.prepared)
+}
+
+// exec runs all statements of a text, and returns what the last one has changed.
+func (e *engine) exec(text string, args []any) (Result, error) {
+	st, err := e.last(text)
+	if err != nil {
+		return Result{}, err
+	}
+	defer e.release(st)
+	if err := st.bind(args, e.shortTimes); err != nil {
+		return Result{}, err
+	}
+	return e.run(st)
+}
+
+// last runs all statements of a text but the last one, and returns that.
+func (e *engine) last(text string) (*statement, error) {
+	e.interrupt.resume(effort{})
+	if e.purpose != forSteps { // which have transactions of their own, and no rollbacks
+		if err := e.extendStreak(e.prepared[text]); err != nil {
+			return nil, err
+		}
+		if err := e.refresh(); err != nil {
+			return nil, err
+		}
+	}
+	if st := e.prepared[text]; st != nil {
+		delete(e.prepared, text)
+		return st, nil
+	}
+	for rest := text; ; {
+		st, tail, err := e.prepare(rest)
+		if err != nil {
+			return nil, err
+		}
+		if isBlank(tail) {
+			if rest == text && !e.rules.setsKeys { // such a pragma takes effect when it is prepared
+				st.text = text
+			}
+			return st, nil
+		}
+		if err = errEarlyParameters; len(st.parameters) == 0 {
+			_, err = e.run(st)
+		}
+		_ = st.Close() // it has the error of run
+		if err != nil {
+			return nil, err
+		}
+		rest = tail
+		e.interrupt.resume(effort{})
+	}
+}
+
+// prepare prepares the first statement of a text.
+func (e *engine) prepare(text string) (_ *statement, tail string, err error) {
+	e.rules.readsRowID, e.rules.setsKeys = false, false
+	e.rules.inTransaction = e.purpose == forSteps && !e.conn.GetAutocommit()
+	prepared, tail, err := e.conn.Prepare(text)
+	if e.rules.setsKeys {
+		// Which fails only for unknown settings.
+		on, _ := e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY)
+		e.keysOff, e.session.keysOff = !on, !on
+	}
+	if err != nil {
+		return nil, "", err
+	}
+	if prepared == nil {
+		return nil, "", errNoStatement
+	}
+	st := &statement{Stmt: prepared, vacuum: beginsWith(text, "VACUUM"),
+		selects: beginsWith(text, "SELECT"), readsRowID: e.rules.readsRowID}
+	st.changesRows = !st.ReadOnly() && slices.ContainsFunc(rowWords,
+		func(word string) bool { return beginsWith(text, word) })
+	st.parameters, st.inOrder = parametersOf(prepared)
+	for i := range st.ColumnCount() {
+		st.columns = append(st.columns, st.ColumnName(i))
+	}
+	return st, tail, nil
+}
+
+// rowWords begin the statements that change rows.
+var rowWords = []string{"INSERT", "UPDATE", "DELETE", "REPLACE", "WITH"}
+
+var (
+	errNoStatement     = &Error{Code: 1, Message: "the text has no statement"}
+	errEarlyParameters = &Error{Code: 1,
+		Message: "only the last statement of a text may have parameters: run them one at a time"}
+)
+
+// run runs a statement to its end.
+func (e *engine) run(st *statement) (Result, error) {
+	if st.vacuum { // it consists of statements that objects may not run
+		e.rules.off = true
+		defer func() { e.rules.off = false }()
+	}
+	e.begin(st)
+	err := st.Exec()
+	return e.finish(st, err == nil), err
+}
+
+// release keeps a statement for later.
+func (e *engine) release(st *statement) {
+	if st.text == "" || e.prepared[st.text] != nil || st.Reset() != nil && e.file.failure != nil {
+		_ = st.Close()
+		return
+	}
+	if len(e.prepared) >= maxStatements {
+		for text, other := range e.prepared {
+			_ = other.Close()
+			delete(e.prepared, text)
+			break
+		}
+	}
+	_ = st.ClearBindings() // which never fails
+	e.prepared[st.text] = st
+}
+
+func beginsWith(text, word string) bool {
+	text = skipBlank(text)
+	return strings.EqualFold(text[:min(len(text), len(word))], word)
+}
+
+// isBlank reports whether a text has no statement.
+func isBlank(text string) bool { return skipBlank(text) == "" }
+
+// skipBlank returns the text from its first statement on.
+func skipBlank(text string) string {
+	for {
+		text = strings.TrimLeft(text, " \t\r\n\f;")
+		switch {
+		case strings.HasPrefix(text, "--"):
+			_, text, _ = strings.Cut(text, "\n")
+		case strings.HasPrefix(text, "/*"):
+			_, text, _ = strings.Cut(text[2:], "*/")
+		default:
+			return text
+		}
+	}
+}

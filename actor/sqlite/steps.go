@@ -1,0 +1,190 @@
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+)
+
+// schemaAt is where the database's header has its user_version, the number of steps.
+const schemaAt = 60
+
+// stepsOf returns how many steps a database has had. It needs no SQLite, so that an object that
+// runs no SQL becomes active as quickly as any other.
+func stepsOf(f *pagefile.File) (int, error) {
+	if f.Size() == 0 {
+		return 0, nil
+	}
+	var b [4]byte
+	_, err := f.ReadAt(b[:], schemaAt)
+	return int(binary.BigEndian.Uint32(b[:])), err
+}
+
+// migrate brings the database to its last step. A database that is not stored, and has no rows
+// after its steps, becomes the store's template instead. Call it with the lock held.
+//
+// No deadline ends it: every later call would begin the same work, and none would finish.
+func (db *DB) migrate(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	f := pagefile.New(ctx, db.host)
+	if err := f.Begin(); err != nil {
+		return err
+	}
+	had, err := stepsOf(f)
+	if err != nil {
+		return err
+	}
+	if had > len(db.steps) {
+		return fmt.Errorf("sqlite: %v has had %d schema steps, and this build knows %d: "+
+			"update the node", db.state.ID(), had, len(db.steps))
+	}
+	var record []byte
+	if had > 0 {
+		if record, _, err = db.host.Page(ctx, pagefile.StepsKey); err != nil {
+			return err
+		}
+		db.compareSteps(record, had)
+	}
+	if had == len(db.steps) && !f.Staged() {
+		return nil
+	}
+	if f.Size() == 0 {
+		if db.store.template = knownTemplate(db.templateKey()); db.store.template != nil {
+			return nil
+		}
+	}
+	defer db.host.Untimed(ctx)()
+	maySync := db.host.MaySync(ctx) // before the steps' own writes
+	if had < len(db.steps) {
+		if err := db.runSteps(ctx, f.Size() == 0, had, record); err != nil {
+			return err
+		}
+	}
+	if !maySync { // staged pages serve as they are, until a later activation folds them
+		return nil
+	}
+	return db.fold(ctx)
+}
+
+func (db *DB) templateKey() templateKey { return keyOfTemplate(db.steps, db.host.NewFormats()) }
+
+// runSteps runs the steps after those that the database has had, and stores all or none of them.
+func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) error {
+	d, key := newDraft(db.host), db.templateKey()
+	defer d.spill.Close()
+	e, err := openEngine(ctx, d, forSteps)
+	if err != nil {
+		return err
+	}
+	defer e.close()
+	e.file.ShortTimes = key.shortTimes
+	for i := had; i < len(db.steps); i++ {
+		if err := e.step(ctx, db.steps, i); err != nil {
+			return fmt.Errorf("sqlite: schema step %d: %w", i+1, err)
+		}
+	}
+	steps := actor.Entry{Key: pagefile.StepsKey, Value: actor.NewValue(recordOf(db.steps, had,
+		record))}
+	if err := d.WritePages(ctx, []actor.Entry{steps}); err != nil {
+		return err
+	}
+	if !isNew || len(d.written) > pagefile.StagedPages || e.hasRows(ctx) {
+		if err := db.commit(ctx, d, key.shortTimes, steps); err != nil {
+			return fmt.Errorf("sqlite: cannot store the schema steps up to %d: %w",
+				len(db.steps), err)
+		}
+		return nil
+	}
+	entries, err := d.entries(ctx)
+	if err != nil {
+		return err
+	}
+	db.store.template = template{}
+	for _, e := range entries {
+		if raw := actor.SharedBytes(e.Value); raw != nil {
+			db.store.template[e.Key] = raw
+		}
+	}
+	keepTemplate(key, db.store.template)
+	return nil
+}
+
+// commit puts a draft into the event's batch. A large one is staged, so that the event keeps its
+// room.
+func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, steps actor.Entry) error {
+	whole := func() error {
+		if len(d.written) > actor.MaxBatchKeys {
+			return actor.ErrBatchTooLarge
+		}
+		entries, err := d.entries(ctx)
+		if err != nil {
+			return err
+		}
+		return db.host.WritePagesOver(ctx, entries, true)
+	}
+	staged := func() error {
+		f := pagefile.New(ctx, unlimited{db.host})
+		f.ShortTimes = shortTimes
+		next, err := d.file(ctx)
+		if err = cmp.Or(err, f.Begin()); err != nil {
+			return err
+		}
+		return f.Replace(db.host, next, d.changed, steps)
+	}
+	first, second := whole, staged
+	if len(d.written) > pagefile.StagedPages {
+		first, second = staged, whole
+	}
+	if err := first(); !errors.Is(err, actor.ErrBatchTooLarge) {
+		return err
+	}
+	return second()
+}
+
+// fold moves staged pages to their own names.
+func (db *DB) fold(ctx context.Context) error {
+	f := pagefile.New(ctx, unlimited{db.host})
+	if err := f.Begin(); err != nil || !f.Staged() {
+		return err
+	}
+	err := db.state.Storage().Sync(ctx)
+	for err == nil && f.Staged() {
+		if err = f.Fold(); err == nil {
+			err = db.state.Storage().Sync(ctx)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return db.host.DropScratch(ctx)
+}
+
+// compareSteps reports the steps that differ from those that the database has had. That does not
+// stop the object: programs with such a change run today.
+func (db *DB) compareSteps(record []byte, had int) {
+	for i := range min(had, len(record)/sumSize) {
+		if ran := stepSum(record[i*sumSize:]); ran != (stepSum{}) && ran != sumOf(db.steps[i]) {
+			db.host.Notice(fmt.Sprintf("schema step %d of class %s differs from the one that its "+
+				"objects have had, and does not run again for them: undo the change, and add a "+
+				"step",
+				i+1, db.state.ID().Class))
+		}
+	}
+}
+
+// recordOf returns the value under pagefile.StepsKey. old is the one from before the steps after
+// had.
+func recordOf(steps []string, had int, old []byte) []byte {
+	record := make([]byte, min(len(steps)*sumSize, pagefile.PageSize))
+	copy(record[:min(had*sumSize, len(record))], old)
+	for i := had; i < len(record)/sumSize; i++ {
+		sum := sumOf(steps[i])
+		copy(record[i*sumSize:], sum[:])
+	}
+	return record
+}

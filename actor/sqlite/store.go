@@ -1,0 +1,118 @@
+package sqlite
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+)
+
+// store is the pagefile.Store of an object's statements.
+type store struct {
+	host host
+	// template stands in for the database while none is stored. The first write stores it too.
+	template template
+}
+
+// Page implements pagefile.Store.
+func (s *store) Page(ctx context.Context, key string) ([]byte, bool, error) {
+	if s.template == nil {
+		return s.host.Page(ctx, key)
+	}
+	if key == pagefile.HeadKey { // which also shows whether the object has moved
+		if raw, ok, err := s.host.Page(ctx, key); ok || err != nil {
+			return raw, ok, err
+		}
+	}
+	raw, ok := s.template[key]
+	return raw, ok, nil
+}
+
+// WritePages implements pagefile.Store. The last entry is the head.
+func (s *store) WritePages(ctx context.Context, entries []actor.Entry) error {
+	if s.template != nil {
+		err := s.host.WritePages(ctx, s.template.with(entries))
+		if err == nil {
+			s.template = nil
+		}
+		return err
+	}
+	err := s.host.WritePages(ctx, entries)
+	if err == nil || !errors.Is(err, actor.ErrStorageFull) {
+		return err
+	}
+	// A DELETE rewrites pages, and their differences take more bytes than before. A full object
+	// could never make room if that was refused.
+	head, _, _ := s.host.Page(ctx, pagefile.HeadKey)
+	if pagefile.SizeOf(actor.SharedBytes(entries[len(entries)-1].Value)) > pagefile.SizeOf(head) {
+		return err
+	}
+	return s.host.WritePagesOver(ctx, entries, false)
+}
+
+// unlimited is the pagefile.Store of schema steps. The class's storage limit does not refuse them,
+// because the object could then serve no call, not even one that deletes.
+type unlimited struct{ host }
+
+// WritePages implements pagefile.Store.
+func (u unlimited) WritePages(ctx context.Context, entries []actor.Entry) error {
+	return u.WritePagesOver(ctx, entries, true)
+}
+
+// template is a database that has had its steps and has no rows, by the keys of its pages. All
+// objects with these steps share it, so it never changes.
+type template map[string][]byte
+
+// with returns the writes that store the template with changes.
+func (t template) with(changes []actor.Entry) []actor.Entry {
+	all := slices.Clone(changes)
+	for _, key := range slices.Sorted(maps.Keys(t)) {
+		if !slices.ContainsFunc(changes, func(e actor.Entry) bool { return e.Key == key }) {
+			all = append(all, actor.Entry{Key: key, Value: actor.NewValue(t[key])})
+		}
+	}
+	return all
+}
+
+// templates has the templates of the process. Steps are mostly constants, so there are few.
+var templates struct {
+	mu    sync.Mutex
+	known map[templateKey]template
+}
+
+type templateKey struct {
+	steps      [sha256.Size]byte
+	shortTimes bool
+}
+
+// templatesMost bounds the templates. Each has at most pagefile.StagedPages keys.
+const templatesMost = 64
+
+func keyOfTemplate(steps []string, shortTimes bool) templateKey {
+	sum := sha256.New()
+	for _, step := range steps {
+		fmt.Fprintf(sum, "%d %s", len(step), step)
+	}
+	return templateKey{[sha256.Size]byte(sum.Sum(nil)), shortTimes}
+}
+
+func knownTemplate(k templateKey) template {
+	templates.mu.Lock()
+	defer templates.mu.Unlock()
+	return templates.known[k]
+}
+
+func keepTemplate(k templateKey, t template) {
+	templates.mu.Lock()
+	defer templates.mu.Unlock()
+	if templates.known == nil || len(templates.known) == templatesMost {
+		templates.known = map[templateKey]template{}
+	}
+	templates.known[k] = t
+}
