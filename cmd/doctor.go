@@ -265,6 +265,13 @@ func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 					"have run since",
 			})
 		}
+		for _, text := range x.Notices {
+			all = append(all, finding{
+				Cause:   "class",
+				Problem: fmt.Sprintf("node %s: %s", x.id, text),
+				Advice:  "correct the class and deploy it; its objects run meanwhile",
+			})
+		}
 		for _, h := range x.Hot {
 			all = append(all, finding{
 				Cause: "hot-object",

@@ -46,6 +46,7 @@ func TestDiagnose(t *testing.T) {
 		"import": func(_ *node.Status, x []examined) {
 			x[0].AwaitsImport, x[1].AwaitsImport = "Cart/a", "Cart/b"
 		},
+		"class": func(_ *node.Status, x []examined) { x[0].Notices = []string{"a step differs"} },
 		"hot-object": func(_ *node.Status, x []examined) {
 			x[1].Hot = []node.Hot{{Object: "Counter/x", Refused: 50}}
 		},

@@ -26,7 +26,7 @@ func TestMain(m *testing.M) {
 		App{
 			Classes: []actor.Class{actor.Define("Stuck", newStuck), actor.Define("Relay", newRelay),
 				actor.Define("Diary", newDiary), actor.Define("Sheet", newSheet),
-				actor.Define("Several", newSeveral)},
+				actor.Define("Several", newSeveral), actor.Define("Books", newBooks)},
 			Web:          newFront,
 			Authenticate: knowUser,
 		}.Main()

@@ -61,6 +61,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.MaxActivations, "max-activations", node.DefaultMaxActivations,
 		"maximum number of objects in memory; above it, idle ones are evicted early",
 	)
+	fl.IntVar(&f.cfg.SQLMemory, "sql-memory", 0,
+		"`bytes` for all open SQL databases (default: from GOMEMLIMIT and the cgroup, or 1GiB)")
 	fl.DurationVar(
 		&f.cfg.ReplaceAfter, "replace-after", node.DefaultReplaceAfter,
 		"how long a node may be dead before other nodes replace its replicas",

@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -92,6 +93,9 @@ func (w *rowWriter) row(columns []string, row []any) error {
 		switch v := v.(type) {
 		case nil:
 			cells[i] = "NULL"
+		case float64:
+			text, _ := json.Marshal(v) // %v writes an exponent from a million on
+			cells[i] = cmp.Or(string(text), fmt.Sprint(v))
 		case []byte:
 			cells[i] = fmt.Sprintf("x'%x'", v)
 		default:
@@ -111,8 +115,14 @@ func (w *rowWriter) object(columns []string, row []any) error {
 	if w.n++; w.n > 1 {
 		before = ",\n  {"
 	}
+	taken := map[string]bool{}
 	for i, v := range row {
-		name, err := json.Marshal(columns[i])
+		column := columns[i]
+		for n := 1; taken[column]; n++ { // as SQLite names the columns of a subquery
+			column = fmt.Sprint(columns[i], ":", n)
+		}
+		taken[column] = true
+		name, err := json.Marshal(column)
 		if err != nil {
 			return err
 		}

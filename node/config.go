@@ -73,6 +73,9 @@ type Config struct {
 	// MaxActivations is how many objects this node keeps in memory. Beyond it, idle ones are
 	// evicted early. Default 200,000.
 	MaxActivations int
+	// SQLMemory is the budget in bytes for all SQL databases of the process: see
+	// sqlite.SetMaxMemory. 0 leaves it as it is.
+	SQLMemory int
 	// Authorize may refuse requests that are about objects: see cmd.App. Default: none is refused.
 	Authorize func(context.Context, actor.Access) error
 	Logger    *slog.Logger
@@ -190,6 +193,9 @@ func (c *Config) fillFormation() error {
 	}
 	if c.MaxActivations == 0 {
 		c.MaxActivations = DefaultMaxActivations
+	}
+	if c.SQLMemory != 0 && c.SQLMemory < 1<<20 {
+		return fmt.Errorf("--sql-memory %d: want at least 1MiB, or 0 for the default", c.SQLMemory)
 	}
 	if c.MaxActivations < 1 {
 		return fmt.Errorf("--max-activations %d: want at least 1", c.MaxActivations)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/node/access"
@@ -42,6 +43,18 @@ func (k *known) Hint(g ring.GroupID) (h replica.Hint, ok bool) {
 		return d.Hint(g)
 	}
 	return h, false
+}
+
+// formats is this build's gossip.Meta.Formats. 1: databases with times as SQLite writes them.
+const formats = 1
+
+// newFormats reports whether every member is known to read what this build may store. A member that
+// this process has never heard may be of 0.1.0.
+func (k *known) newFormats() bool {
+	r, g := k.Ring(), k.gossip.Load()
+	return r != nil && g != nil && !slices.ContainsFunc(r.Members(), func(m ring.Member) bool {
+		return g.Formats(m.ID) < formats
+	})
 }
 
 func (k *known) epoch() ring.Epoch {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/bootstrap"
 	"github.com/ringfence/ringfence/node/frontend"
@@ -78,6 +79,13 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Objects:        objects,
 		MaxActivations: cfg.MaxActivations,
 		Measured:       n.times.Event,
+		NewFormats:     func() bool { return n.known.newFormats() },
+	}
+	if cfg.SQLMemory > 0 {
+		resources.SetBudget(int64(cfg.SQLMemory))
+	}
+	if cfg.Machine == nil {
+		resources.SetTempDir(cfg.Data)
 	}
 	if cfg.From != nil {
 		has := func(class string) bool { return n.host.HasClass(class) }
@@ -248,6 +256,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Data:       n.engine,
 		Host:       n.host,
 		Changes:    n.host,
+		Notices:    n.host.Notices,
 		Refusals:   n.refusals,
 		Times:      n.times,
 		Serving:    n.serving,

@@ -102,6 +102,7 @@ func (n *Node) startGossip() (*gossip.Gossip, error) {
 			Cluster:  n.engine.Identity().Cluster,
 			Listen:   n.self.Addr,
 			Version:  Version,
+			Formats:  formats,
 			Expect:   n.cfg.BootstrapExpect,
 			Shards:   n.cfg.Shards,
 			Replicas: n.cfg.Replicas,

@@ -112,6 +112,7 @@ type Config struct {
 	View    func() gossip.View              // of the other nodes
 	Network func() tcp.Stats
 	Expires func() time.Time // of the node's certificate; nil if it encrypts nothing
+	Notices func() []string  // mistakes in the classes; nil: none
 	Failure func() error     // why the node ends; nil if it does not
 	Logger  *slog.Logger
 }

@@ -25,7 +25,9 @@ func (a *Admin) answerCheckup(ctx context.Context, _ []byte) ([]byte, error) {
 	}
 	out := Checkup{Unreached: []string{},
 		Hot: hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime)))}
-	out.AwaitsImport = a.awaitsImport()
+	if out.AwaitsImport = a.awaitsImport(); a.cfg.Notices != nil {
+		out.Notices = a.cfg.Notices()
+	}
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
 	var wg sync.WaitGroup

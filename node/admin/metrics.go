@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -173,6 +174,18 @@ var hostFigures = []figure[host.Metrics]{
 		func(m *host.Metrics) float64 { return float64(m.Bytes) }),
 }
 
+var sqlFigures = []figure[resources.Usage]{
+	gauge("sql_memory_bytes", "Memory of the open SQL databases of the process, outside Go's heap.",
+		func(u *resources.Usage) float64 { return float64(u.Bytes) }),
+	gauge("sql_memory_budget_bytes", "Above this, idle SQL databases are closed.",
+		func(u *resources.Usage) float64 { return float64(u.Budget) }),
+	gauge("sql_open_databases", "SQL databases that are open.",
+		func(u *resources.Usage) float64 { return float64(u.Open) }),
+	counter("sql_opened_total", "SQL databases opened. If it grows quickly, the budget is too "+
+		"small.",
+		func(u *resources.Usage) float64 { return float64(u.Opened) }),
+}
+
 var storeFigures = []figure[store.Stats]{
 	gauge("store_files_bytes", "Size of the database's files.",
 		func(s *store.Stats) float64 { return float64(s.DiskBytes) }),
@@ -251,6 +264,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 	collect(to, factFigures, a.facts())
 	collect(to, hostFigures, a.cfg.Host.Metrics())
+	collect(to, sqlFigures, resources.Now())
 	collect(to, storeFigures, a.cfg.Data.Stats())
 	collect(to, diskFigures, a.cfg.Data.Disk())
 	if groups := a.cfg.Groups(); groups != nil {

@@ -120,6 +120,8 @@ type Checkup struct {
 	Hot       []Hot    `json:"hot"`
 	// AwaitsImport names one object of this node that is half imported, or whose alarm is held.
 	AwaitsImport string `json:"awaits_import,omitempty"`
+	// Notices are mistakes in the classes that do not stop their objects.
+	Notices []string `json:"notices,omitempty"`
 }
 
 // Hot is an object that refused calls because too many waited.

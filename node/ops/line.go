@@ -57,7 +57,13 @@ func (e *Exported) Content() (_ *host.Content, err error) {
 }
 
 func entriesOf(in []Entry, maxKey int) (out []actor.Entry, err error) {
+	seen := make(map[value.Text]bool, len(in))
 	for _, e := range in {
+		if seen[e.Key] {
+			return nil, transport.Refuse(transport.CodeOther, "the key %.40q is there twice",
+				string(e.Key))
+		}
+		seen[e.Key] = true
 		if len(e.Key) == 0 || len(e.Key) > maxKey {
 			return nil, transport.Refuse(transport.CodeOther,
 				"the key %.40q has %d bytes: want 1 to %d", string(e.Key), len(e.Key), maxKey)

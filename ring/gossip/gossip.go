@@ -70,6 +70,7 @@ type Gossip struct {
 	mu      sync.Mutex
 	meta    Meta
 	members map[ring.NodeID]Member
+	formats map[ring.NodeID]uint8 // Meta.Formats, also of nodes that have left the view
 	moved   map[ring.NodeID]move
 	version uint64
 	join    joiner
@@ -252,11 +253,22 @@ func (g *Gossip) updateMember(n *memberlist.Node) {
 	}
 	g.mu.Lock()
 	g.members[m.ID] = m
+	if g.formats == nil || len(g.formats) > everMax {
+		g.formats = map[ring.NodeID]uint8{}
+	}
+	g.formats[m.ID] = m.Meta.Formats
 	delete(g.moved, m.ID)
 	g.remember(m.Gossip)
 	g.version++
 	g.mu.Unlock()
 	g.signal()
+}
+
+// Formats returns the Meta.Formats that a node has announced last, or 0 if it was never heard.
+func (g *Gossip) Formats(id ring.NodeID) uint8 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return max(g.members[id].Meta.Formats, g.formats[id])
 }
 
 // everMax limits how many addresses are remembered.

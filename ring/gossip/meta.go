@@ -21,14 +21,16 @@ type Meta struct {
 	// --bootstrap-expect.
 	Expect, Shards, Replicas int
 	Timing                   string
+	// Formats counts the additions to stored data that the build reads. Version 0.1.0 has 0.
+	Formats uint8
 }
 
 const metaFormat = 1
 
 var errMeta = errors.New("gossip: metadata cannot be read")
 
-// encode returns the metadata in binary form: format, cluster, uvarints, and strings with a length
-// byte.
+// encode returns the metadata in binary form: format, cluster, uvarints, strings with a length
+// byte, and Formats.
 func (m Meta) encode() ([]byte, error) {
 	b := append([]byte{metaFormat}, m.Cluster[:]...)
 	for _, v := range [...]uint64{uint64(m.Boot), uint64(m.Epoch), uint64(m.Expect),
@@ -41,6 +43,7 @@ func (m Meta) encode() ([]byte, error) {
 		}
 		b = append(append(b, byte(len(s))), s...)
 	}
+	b = append(b, m.Formats)
 	if len(b) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf(
 			"gossip: metadata of %d bytes; at most %d fit: give a shorter --advertise-listen",
@@ -77,6 +80,9 @@ func decodeMeta(b []byte) (m Meta, err error) {
 		}
 		n := 1 + int(b[0]) // computed as an int, because 255 + 1 is 0 in a byte
 		*s, b = string(b[1:n]), b[n:]
+	}
+	if len(b) > 0 {
+		m.Formats = b[0]
 	}
 	return m, nil
 }

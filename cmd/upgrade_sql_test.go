@@ -1,0 +1,50 @@
+package cmd
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+// TestUpgradeKeepsOldDatabaseForm: a new database is one that 0.1.0 reads, until the last member is
+// updated. Then it stays as it is.
+func TestUpgradeKeepsOldDatabaseForm(t *testing.T) {
+	slowtest.Only(t)
+	nodes := startNodesOf(t, buildRevision(t, *upgradeFrom), 3, "--shards", "6", "--timing", "slow")
+	update := func(n *nodeProcess) {
+		n.terminate(t)
+		n.binary = ""
+		n.start(t)
+		n.waitServing(t)
+	}
+	form := func(object string) byte {
+		t.Helper()
+		eventually(t, object+" is written", func() bool {
+			return runProgram(t, "call", object, "Transfer", "--server", nodes[0].listen).code == 0
+		})
+		o := runProgram(t, "export", object, "--server", nodes[0].listen)
+		_, pages, _ := strings.Cut(o.stdout, "\n")
+		e, err := ops.DecodeExported([]byte(pages))
+		if err != nil {
+			t.Fatalf("%v: %+v", err, o)
+		}
+		return e.Pages[0].Value[0]
+	}
+	update(nodes[0])
+	update(nodes[1])
+	if got := form("Books/early"); got != 1 {
+		t.Errorf("beside a node of 0.1.0, a new database has the form %d", got)
+	}
+	update(nodes[2])
+	n := 0
+	eventually(t, "new databases have the new form", func() bool {
+		n++
+		return form(fmt.Sprint("Books/", n)) == 3
+	})
+	if got := form("Books/early"); got != 1 {
+		t.Errorf("an older database has got the form %d", got)
+	}
+}
