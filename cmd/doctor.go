@@ -269,7 +269,7 @@ func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 			all = append(all, finding{
 				Cause:   "class",
 				Problem: fmt.Sprintf("node %s: %s", x.id, text),
-				Advice:  "correct the class and deploy it; its objects run meanwhile",
+				Advice:  "correct the class, and deploy it",
 			})
 		}
 		for _, h := range x.Hot {

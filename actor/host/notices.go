@@ -9,7 +9,7 @@ import (
 // noticesMost bounds the notices that a host keeps.
 const noticesMost = 100
 
-// notices are mistakes in the classes that do not stop their objects, each with one such object.
+// notices are mistakes in the classes, each with one object.
 type notices struct {
 	mu      sync.Mutex
 	objects map[string]string // by the text

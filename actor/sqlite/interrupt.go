@@ -18,7 +18,7 @@ type interrupt struct {
 	ctx      context.Context // of the statement; nil: nothing interrupts it
 	deadline time.Time       // of the event's caller; zero: none
 	effort   effort          // of the statement, up to began
-	began    int64           // by ticks
+	began    int64           // by ticks; 0: its clock has not started
 	asked    uint
 	byCaller error // the error of a statement that the caller's deadline has ended
 }
@@ -34,20 +34,20 @@ const (
 	// longAsked bounds a statement where time stands still, as in testing/synctest. SQLite asks for
 	// each row, and after every 1,000 instructions.
 	longAsked = 1 << 20
+	// shortAsked is how often SQLite asks for a statement of one row. Such a one reads no clock.
+	shortAsked = 2
 	// leaseEvery is after how many questions the interrupt also looks whether the object has moved.
 	leaseEvery = 64
 )
 
 // resume says that a statement begins or goes on, after the effort so far.
 func (i *interrupt) resume(so effort) {
-	if i.effort, i.file.committed = so, false; !i.deadline.IsZero() {
-		i.began = ticks()
-	}
+	i.effort, i.began, i.file.committed = so, 0, false
 }
 
 // spent returns the effort of the statement so far.
 func (i *interrupt) spent() effort {
-	if i.deadline.IsZero() {
+	if i.began == 0 {
 		return i.effort
 	}
 	return effort{i.effort.time + time.Duration(ticks()-i.began), i.effort.asked}
@@ -66,7 +66,9 @@ func (i *interrupt) Err() error {
 	if f.failure != nil {
 		return f.failure
 	}
-	i.effort.asked++
+	if i.effort.asked++; i.began == 0 && i.effort.asked > shortAsked && !i.deadline.IsZero() {
+		i.began = ticks()
+	}
 	if err := i.ctx.Err(); err != nil {
 		callers := i.callers(err)
 		if spent := i.spent(); !callers || spent.time >= longStatement || spent.asked >= longAsked {

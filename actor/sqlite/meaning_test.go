@@ -97,7 +97,8 @@ func TestEachFieldIsFilledOnce(t *testing.T) {
 			`SELECT 2 userid, 1 user_id`))
 		outcome(t, "a tie", "error: A and B")(sqlite.One[twins](ctx, b.db, `SELECT 1 AS UserID`))
 		outcome(t, "a whole float", "3")(sqlite.One[int](ctx, b.db, `SELECT round(2.6)`))
-		outcome(t, "a fraction", "error: does not fit")(sqlite.One[int](ctx, b.db, `SELECT 2.6`))
+		outcome(t, "a fraction", "error: : 2.6 (float64) does not fit")(
+			sqlite.One[int](ctx, b.db, `SELECT 2.6`))
 		outcome(t, "2^53+1", "error: does not fit")(sqlite.One[sql.NullFloat64](ctx, b.db,
 			`SELECT 9007199254740993`))
 		s, err := sqlite.One[stamp](ctx, b.db, `SELECT '2030-05-06'`)

@@ -78,8 +78,7 @@ func (r *result) query(text string, args []any) error {
 }
 
 var errSeveral = errors.New("sqlite: One wants exactly one row, and the statement returns more; " +
-	"it " +
-	"has changed nothing")
+	"it has changed nothing")
 
 // write runs a statement that writes. If a row does not fit, the file refuses to commit. An error
 // after the commit would look like a refusal, and the job that the statement has taken would be

@@ -39,7 +39,9 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 	switch action {
 	case sqlite3.AUTH_TRANSACTION, sqlite3.AUTH_SAVEPOINT:
 		// Files of migrations often have BEGIN and COMMIT. A draft has no journal for a rollback.
-		if r.purpose != forSteps || action == sqlite3.AUTH_SAVEPOINT || name == "ROLLBACK" {
+		if r.purpose == forSteps && (action == sqlite3.AUTH_SAVEPOINT || name == "ROLLBACK") {
+			deny = "a step has no ROLLBACK and no SAVEPOINT: if it fails, nothing of it is kept"
+		} else if r.purpose != forSteps {
 			deny = "BEGIN, COMMIT, ROLLBACK and SAVEPOINT are not for objects: use " +
 				"Storage.Transaction, which takes back keys and values too"
 		}

@@ -233,7 +233,7 @@ func set(into reflect.Value, v any) error {
 		}
 	}
 	if !ok {
-		return fmt.Errorf("%.40v (%T) does not fit a %v", v, v, into.Type())
+		return fmt.Errorf("%.40s (%T) does not fit a %v", fmt.Sprint(v), v, into.Type())
 	}
 	return nil
 }

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/ringfence/ringfence/actor"
 )
 
 // Std returns the database for code that wants a database/sql.DB, such as sqlc, sqlx and GORM. Give
@@ -58,7 +56,7 @@ func (stdDriver) Open(string) (driver.Conn, error) {
 
 type stdConn struct {
 	db *DB
-	tx context.Context // of its open transaction, for statements without a context
+	tx *stdTx // nil: none is open
 }
 
 var (
@@ -72,51 +70,13 @@ func (c *stdConn) Close() error { return nil }
 // Begin implements driver.Conn. database/sql does not call it.
 func (c *stdConn) Begin() (driver.Tx, error) { return nil, driver.ErrSkip }
 
-// BeginTx accepts any isolation: an event is alone with its database.
-func (c *stdConn) BeginTx(ctx context.Context, _ driver.TxOptions) (driver.Tx, error) {
-	ctx = original(ctx)
-	sp, err := c.db.host.Begin(ctx)
-	if err != nil {
-		return nil, err
-	}
-	c.tx = ctx
-	return stdTx{c, sp}, nil
-}
-
-type stdTx struct {
-	c  *stdConn
-	sp actor.Savepoint
-}
-
-func (tx stdTx) Commit() error {
-	if tx.c.tx = nil; tx.sp.Commit() {
-		return nil
-	}
-	_ = tx.Rollback()
-	return errors.New("sqlite: the transaction is rolled back: its event or an outer " +
-		"transaction has " +
-		"ended, or an inner one has not")
-}
-
-// Rollback takes the lock, because database/sql may call it on a goroutine of its own. A statement
-// that runs meanwhile would write its pages over those of another state.
-func (tx stdTx) Rollback() error {
-	db := tx.c.db
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	tx.c.tx = nil
-	tx.sp.Rollback(true)
-	db.ended.Add(1)
-	return nil
-}
-
 // eventOf returns the context for a statement, and whether it is that of an event.
 func (c *stdConn) eventOf(ctx context.Context) (_ context.Context, ok bool) {
 	if event, _ := c.db.host.Event(ctx); event != 0 {
 		return original(ctx), true
 	}
 	if c.tx != nil {
-		return c.tx, true
+		return c.tx.ctx, true
 	}
 	return ctx, false
 }
@@ -125,6 +85,11 @@ func (c *stdConn) Prepare(query string) (driver.Stmt, error) { return stdStmt{c,
 
 func (c *stdConn) ExecContext(ctx context.Context, query string,
 	args []driver.NamedValue) (driver.Result, error) {
+	if c.tx != nil {
+		if m := savepointStatement.FindStringSubmatch(query); m != nil {
+			return stdResult{}, c.tx.savepoint(strings.ToUpper(m[1][:3]), m[2])
+		}
+	}
 	ctx, _ = c.eventOf(ctx)
 	r, err := c.db.Exec(ctx, query, plainArgs(args)...)
 	return stdResult{r}, err

@@ -32,7 +32,7 @@ func (e *engine) step(ctx context.Context, steps []string, i int) error {
 			}
 			if after > before {
 				return &Error{Code: ConstraintForeignKey,
-					Message: fmt.Sprintf("with foreign keys off, "+
+					Message: fmt.Sprintf("with foreign keys turned off by it or an earlier step, "+
 						"it leaves %d rows that refer to nothing; rebuild a table within one "+
 						"step, "+
 						"and "+

@@ -44,16 +44,23 @@ func essence(text string) []byte {
 	return out
 }
 
-// downMark begins the part of a file of goose, dbmate or sql-migrate that undoes the migration.
-var downMark = regexp.MustCompile(
-	`(?mi)^[ \t]*--[ \t]*(\+goose +down|migrate:down|\+migrate +down)\b`)
+// directionMark begins a part of a file of goose, dbmate or sql-migrate.
+var directionMark = regexp.MustCompile(
+	`(?mi)^[ \t]*--[ \t]*(?:\+goose +|migrate:|\+migrate +)(up|down)\b`)
 
-// upOf returns the part of a step that runs.
-func upOf(step string) string {
-	if at := downMark.FindStringIndex(step); at != nil {
-		return step[:at[0]]
+// upOf returns a step without the parts that undo it.
+func upOf(step string) (up string) {
+	from, runs := 0, true
+	for _, m := range directionMark.FindAllStringSubmatchIndex(step, -1) {
+		if runs {
+			up += step[from:m[0]]
+		}
+		from, runs = m[0], strings.EqualFold(step[m[2]:m[3]], "up")
 	}
-	return step
+	if runs {
+		up += step[from:]
+	}
+	return up
 }
 
 var onlyKeysOff = regexp.MustCompile(`(?i)^pragmaforeign_keys[=(]['"]?(off|0|false|no)['"]?\)?;?$`)

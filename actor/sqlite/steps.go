@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
@@ -48,7 +49,9 @@ func (db *DB) migrate(ctx context.Context) error {
 		if record, _, err = db.host.Page(ctx, pagefile.StepsKey); err != nil {
 			return err
 		}
-		db.compareSteps(record, had)
+		if err := db.compareSteps(record, had); err != nil {
+			return err
+		}
 	}
 	if had == len(db.steps) && !f.Staged() {
 		return nil
@@ -85,6 +88,11 @@ func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) 
 	e.file.ShortTimes = key.shortTimes
 	for i := had; i < len(db.steps); i++ {
 		if err := e.step(ctx, db.steps, i); err != nil {
+			// The caller may have gone, and then nobody would see the error.
+			if _, ofStorage := errors.AsType[*actor.Error](err); !ofStorage {
+				db.host.Notice(fmt.Sprintf("schema step %d of class %s fails, so objects do not "+
+					"run: %v", i+1, db.state.ID().Class, err))
+			}
 			return fmt.Errorf("sqlite: schema step %d: %w", i+1, err)
 		}
 	}
@@ -165,16 +173,27 @@ func (db *DB) fold(ctx context.Context) error {
 }
 
 // compareSteps reports the steps that differ from those that the database has had. That does not
-// stop the object: programs with such a change run today.
-func (db *DB) compareSteps(record []byte, had int) {
+// stop the object, because programs with such a change run today. Only a step that has moved to the
+// end is an error: it would run a second time.
+func (db *DB) compareSteps(record []byte, had int) error {
+	class := db.state.ID().Class
 	for i := range min(had, len(record)/sumSize) {
-		if ran := stepSum(record[i*sumSize:]); ran != (stepSum{}) && ran != sumOf(db.steps[i]) {
-			db.host.Notice(fmt.Sprintf("schema step %d of class %s differs from the one that its "+
-				"objects have had, and does not run again for them: undo the change, and add a "+
-				"step",
-				i+1, db.state.ID().Class))
+		ran := stepSum(record[i*sumSize:])
+		if ran == (stepSum{}) || ran == sumOf(db.steps[i]) {
+			continue
 		}
+		same := func(step string) bool { return sumOf(step) == ran }
+		if moved := slices.IndexFunc(db.steps[had:], same); moved >= 0 {
+			text := fmt.Sprintf("schema step %d of class %s has run before, as step %d, and "+
+				"would run twice: add new steps at the end", had+moved+1, class, i+1)
+			db.host.Notice(text)
+			return errors.New("sqlite: " + text)
+		}
+		db.host.Notice(fmt.Sprintf("schema step %d of class %s differs from the one that its "+
+			"objects have had, and does not run again for them: undo the change, and add a step",
+			i+1, class))
 	}
+	return nil
 }
 
 // recordOf returns the value under pagefile.StepsKey. old is the one from before the steps after

@@ -86,6 +86,24 @@ func TestChangedStepIsNamed(t *testing.T) {
 	})
 }
 
+// TestMovedStepDoesNotRunTwice: a merge has put another step before the last one.
+func TestMovedStepDoesNotRunTwice(t *testing.T) {
+	const scale = `UPDATE pocket SET cents = cents * 100`
+	in(t, boxes(pockets, scale), func(t *testing.T, o *object) {
+		do(t, o, nothing)
+		var log strings.Builder
+		logger := actortest.Logger(slog.New(slog.NewTextHandler(&log, nil)))
+		for step, text := range map[[2]string]string{{itemTable, scale}: "would run twice",
+			{scale, `DROP TABLE absent`}: "no such table"} {
+			o = actortest.Update[*box](o, boxes(pockets, step[0], step[1]), logger)
+			outcome(t, step[0], "error: "+text)(nil, o.Inside(t.Context(), nothing))
+			outcome(t, "the log", "true")(strings.Contains(log.String(), text), nil)
+		}
+		o = actortest.Update[*box](o, boxes(pockets, scale, itemTable))
+		want(t, o, balance, "map[c:10000,0]")
+	})
+}
+
 func TestStepsAsPeopleWriteThem(t *testing.T) {
 	whole := strings.Join(rebuild, ";\n")
 	for _, c := range []struct {
@@ -104,6 +122,8 @@ func TestStepsAsPeopleWriteThem(t *testing.T) {
 			INSERT INTO person VALUES (3, ''); COMMIT`}, "3"},
 		{[]string{"-- +goose Up\r\nINSERT INTO note VALUES (1);\r\n-- +goose Down\r\nDROP TABLE " +
 			"note;"}, "3"},
+		{[]string{"-- migrate:down\nDROP TABLE note;\n-- migrate:up\nINSERT INTO note VALUES " +
+			"(1)"}, "3"},
 		{[]string{"-- nothing any more", "", "VACUUM"}, "2"},
 	} {
 		in(t, boxes(people), func(t *testing.T, o *object) {

@@ -66,5 +66,5 @@ func toTime(v any) (time.Time, error) {
 			}
 		}
 	}
-	return time.Time{}, fmt.Errorf("%.40v (%T) is no time", v, v)
+	return time.Time{}, fmt.Errorf("%.40s (%T) is no time", fmt.Sprint(v), v)
 }

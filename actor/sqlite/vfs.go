@@ -139,7 +139,7 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	if f.Dirty() >= maxPages {
 		return 0, f.keep(&actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran,
 			Remote: true, Message: "one SQL statement changes more than 10,000 pages of 4 KiB: " +
-				"change fewer rows at a time, and Sync between the parts"})
+				"change fewer rows at a time and Sync between the parts, or make it a schema step"})
 	}
 	return f.File.WriteAt(b, off)
 }

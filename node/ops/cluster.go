@@ -120,7 +120,7 @@ type Checkup struct {
 	Hot       []Hot    `json:"hot"`
 	// AwaitsImport names one object of this node that is half imported, or whose alarm is held.
 	AwaitsImport string `json:"awaits_import,omitempty"`
-	// Notices are mistakes in the classes that do not stop their objects.
+	// Notices are mistakes in the classes, such as a schema step that fails.
 	Notices []string `json:"notices,omitempty"`
 }
 

@@ -34,8 +34,8 @@ func newShelf(ctx context.Context, s *actor.State) (*shelf, error) {
 	if err != nil {
 		return nil, err
 	}
-	orm, err := gorm.Open(gormsqlite.New(gormsqlite.Config{Conn: db.Std()}), &gorm.Config{
-		DisableNestedTransaction: true, Logger: logger.Discard})
+	orm, err := gorm.Open(gormsqlite.New(gormsqlite.Config{Conn: db.Std()}),
+		&gorm.Config{Logger: logger.Discard})
 	return &shelf{authors.New(db.Std()), sqlx.NewDb(db.Std(), "sqlite3"), orm}, err
 }
 
@@ -123,7 +123,7 @@ type (
 	// strictOwner is the next release's Owner. GORM rebuilds the table for it.
 	strictOwner struct {
 		gorm.Model
-		Name string `gorm:"not null;default:nobody"`
+		Name string `gorm:"unique"`
 	}
 )
 
@@ -142,14 +142,25 @@ func TestGORM(t *testing.T) {
 		}); !errors.Is(err, errUndo) {
 			t.Errorf("a transaction that fails: %v", err)
 		}
-		return cmp.Or(db.AutoMigrate(&strictOwner{}), db.Delete(&Pet{}, "name = ?", "tom").Error)
+		err := db.Transaction(func(tx *gorm.DB) error {
+			_ = tx.Transaction(func(tx *gorm.DB) error {
+				return cmp.Or(tx.Create(&Owner{Name: "eve"}).Error, errUndo)
+			})
+			return tx.Transaction(func(tx *gorm.DB) error {
+				return tx.Delete(&Pet{}, "name = ?",
+					"tom").Error
+			})
+		})
+		return cmp.Or(err, db.Exec(`PRAGMA foreign_keys = OFF`).Error,
+			db.AutoMigrate(&strictOwner{}),
+			db.Exec(`PRAGMA foreign_keys = ON`).Error)
 	}, func(ctx context.Context, s *shelf) error {
 		var got []Owner
 		err := s.gorm.WithContext(ctx).Preload("Pets").Find(&got).Error
 		if len(got) != 1 || len(got[0].Pets) != 1 || time.Since(got[0].CreatedAt) > time.Hour {
 			t.Errorf("got %+v", got)
 		}
-		if s.gorm.WithContext(ctx).Exec(`UPDATE owners SET name = NULL`).Error == nil {
+		if s.gorm.WithContext(ctx).Exec(`INSERT INTO owners (name) VALUES ('ada')`).Error == nil {
 			t.Error("the table was not rebuilt")
 		}
 		return err
