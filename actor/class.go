@@ -39,6 +39,8 @@ type ClassOptions struct {
 
 	// upgrade is a pointer, because options must be comparable.
 	upgrade *func(context.Context, *State, int) error
+	// internal has the names given to Internal, or wholeClass. It is nil without the option.
+	internal *[]string
 }
 
 // ClassOption configures a class.
@@ -131,6 +133,7 @@ func Define[T any](name string, newT func(context.Context, *State) (T, error),
 		}
 	}
 	slices.Sort(d.names)
+	errs = append(errs, d.checkInternal()...)
 	d.err = errors.Join(errs...)
 	return Class{d}
 }
