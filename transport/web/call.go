@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -95,6 +96,20 @@ func asError(err error) *actor.Error {
 	return &actor.Error{Code: actor.CodeInternal, Outcome: actor.MayHaveRun, Message: err.Error()}
 }
 
+var (
+	quotedKey = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"$`)
+	unescape  = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
+)
+
+// unquoteKey returns the key in an Idempotency-Key header. The IETF draft writes it as a quoted
+// string (RFC 8941), and most clients write it bare.
+func unquoteKey(header string) string {
+	if m := quotedKey.FindStringSubmatch(header); m != nil {
+		return unescape.Replace(m[1])
+	}
+	return header
+}
+
 // callOptions reads a call's headers.
 func callOptions(r *http.Request) (ctx context.Context, cancel context.CancelFunc,
 	opts []actor.CallOption, bad *actor.Error) {
@@ -104,7 +119,7 @@ func callOptions(r *http.Request) (ctx context.Context, cancel context.CancelFun
 			return nil, nil, nil, refusal(actor.CodeBadArgument,
 				"the request has %d headers Idempotency-Key: want one", len(keys))
 		}
-		opts = append(opts, actor.Idempotent(keys[0]))
+		opts = append(opts, actor.Idempotent(unquoteKey(keys[0])))
 	}
 	if text := r.Header.Get("Ringfence-Timeout"); text != "" { // default: the client's Timeout
 		d, err := time.ParseDuration(text)

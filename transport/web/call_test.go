@@ -206,3 +206,14 @@ func TestCodeNames(t *testing.T) {
 		}
 	}
 }
+
+func TestIdempotencyKeyMayBeQuoted(t *testing.T) {
+	url := newPort(t, nil).URL + objectsPath + "Desk/a/Add"
+	for _, forms := range [][2]string{{`k`, `"k"`}, {`a"b\c`, `"a\"b\\c"`}, {`"open`, `"\"open"`}} {
+		first := send(t, "POST", url, "1", "Idempotency-Key: "+forms[0])
+		again := send(t, "POST", url, "1", "Idempotency-Key: "+forms[1])
+		if first.status != 200 || again.body != first.body {
+			t.Errorf("%s are two keys: %s, then %s", forms, first.body, again.body)
+		}
+	}
+}

@@ -91,7 +91,14 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Pages.ServeHTTP(w, r)
 		return
 	}
-	r, done := h.gate.admit(w, r)
+	if f := scriptFiles[path]; f != nil {
+		// These files hold no secret, and an import can send no token.
+		if !h.gate.pages.AnswerPreflight(w, r) {
+			f.ServeHTTP(w, r)
+		}
+		return
+	}
+	r, done := h.gate.admit(w, keyInPath(r))
 	if done {
 		return
 	}
@@ -103,8 +110,6 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.call(w, r)
 	case path == "/v1/openapi.json":
 		h.serveOpenAPI(w, r)
-	case path == "/v1/ringfence.js":
-		script.ServeHTTP(w, r)
 	default:
 		writeProblem(w, http.StatusNotFound,
 			refusal(actor.CodeUnknownMethod, "there is nothing at %.200q", r.URL.Path))

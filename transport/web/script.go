@@ -5,5 +5,11 @@ import _ "embed"
 //go:embed ringfence.js
 var ringfenceJS []byte
 
-// script is the module of GET /v1/ringfence.js.
-var script = newFile("text/javascript; charset=utf-8", ringfenceJS)
+//go:embed ringfence.d.ts
+var ringfenceTypes []byte
+
+// scriptFiles are the JavaScript module and its type declarations, by their paths.
+var scriptFiles = map[string]*file{
+	"/v1/ringfence.js":   newFile("text/javascript; charset=utf-8", ringfenceJS),
+	"/v1/ringfence.d.ts": newFile("text/plain; charset=utf-8", ringfenceTypes),
+}

@@ -3,6 +3,7 @@ package web
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
@@ -13,16 +14,42 @@ const objectsPath = "/v1/objects/"
 // target is the object and method that a request calls.
 type target struct{ class, key, method string }
 
+// keyInPath rewrites /v1/objects/{class}/{method}?key=K to /v1/objects/{class}/K/{method}, and the
+// same without a method for a WebSocket. It returns any other request as it is.
+//
+// Browsers and proxies tidy paths such as a//b and a/../b, even if they are percent-encoded, so
+// such keys travel in the query. Authenticate and Accept see one form, whichever was sent.
+// Otherwise a check of the path could be passed by naming the key in the query.
+func keyInPath(r *http.Request) *http.Request {
+	rest, ok := strings.CutPrefix(r.URL.EscapedPath(), objectsPath)
+	if !ok || r.URL.RawQuery == "" || strings.Count(rest, "/") != 1 {
+		return r
+	}
+	class, method, _ := strings.Cut(rest, "/")
+	pairs := strings.Split(r.URL.RawQuery, "&")
+	for i, pair := range pairs {
+		q, _ := url.ParseQuery(pair) // a malformed pair names no key
+		if !q.Has("key") {
+			continue
+		}
+		u := *r.URL
+		u.RawPath = objectsPath + class + "/" + url.PathEscape(q.Get("key")) + "/" + method
+		u.Path, _ = url.PathUnescape(u.RawPath) // all parts are escaped
+		u.RawQuery = strings.Join(slices.Delete(pairs, i, i+1), "&")
+		r = r.WithContext(r.Context())
+		r.URL, r.RequestURI = &u, u.RequestURI()
+		break
+	}
+	return r
+}
+
 // readTarget parses the raw path /v1/objects/{class}/{key}/{method}. The class is the first segment
 // and the method the last. Everything between is the key, even if a proxy has decoded its slashes.
-//
-// Browsers remove the segments . and .. even if they are percent-encoded. To reach these two keys,
-// a path without a key takes it from the query: /v1/objects/{class}/{method}?key=..
 func readTarget(r *http.Request) (target, *actor.Error) {
 	class, rest, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), objectsPath), "/")
 	last := strings.LastIndexByte(rest, '/')
 	t := target{class: class, key: rest[:max(last, 0)], method: rest[last+1:]}
-	if t.method == "" {
+	if last < 0 || t.method == "" {
 		return t, noTarget(r)
 	}
 	for _, part := range []*string{&t.class, &t.key, &t.method} {
@@ -30,13 +57,6 @@ func readTarget(r *http.Request) (target, *actor.Error) {
 		if *part, err = url.PathUnescape(*part); err != nil {
 			return t, refusal(actor.CodeBadArgument, "the path is not percent-encoded: %v", err)
 		}
-	}
-	if last < 0 {
-		q := r.URL.Query()
-		if !q.Has("key") {
-			return t, noTarget(r)
-		}
-		t.key = q.Get("key")
 	}
 	if strings.HasPrefix(t.method, "socket.") { // reserved for the gateway
 		return t, noTarget(r)

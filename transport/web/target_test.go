@@ -1,10 +1,38 @@
 package web
 
 import (
+	"errors"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"testing"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/transport/client"
 )
+
+func TestKeyInQueryLooksLikeKeyInPath(t *testing.T) {
+	for sent, want := range map[string]string{
+		"Desk/Add?key=a%2F%2Fb":     "Desk/a%2F%2Fb/Add",
+		"Room/?a=1&key=..&key=mine": "Room/../?a=1&key=mine",
+		"Desk/a/Add?key=secret":     "Desk/a/Add?key=secret",
+		"Desk/Add?key=%zz":          "Desk/Add?key=%zz",
+	} {
+		var seen string
+		h, err := NewHandler(Config{Client: new(client.Client),
+			Authenticate: func(r *http.Request) (actor.Principal, error) {
+				seen = r.URL.RequestURI()
+				return actor.Principal{}, errors.New("no token")
+			}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("POST", objectsPath+sent, nil))
+		if seen != objectsPath+want {
+			t.Errorf("Authenticate sees %s as %s, want %s", sent, seen, want)
+		}
+	}
+}
 
 // FuzzTarget: whatever a path calls can also be written in the usual way, and that calls the same.
 func FuzzTarget(f *testing.F) {
@@ -17,8 +45,9 @@ func FuzzTarget(f *testing.F) {
 		if err != nil {
 			return
 		}
-		_, _ = readObject(&http.Request{URL: u})
-		got, bad := readTarget(&http.Request{URL: u})
+		r := keyInPath(&http.Request{URL: u})
+		_, _ = readObject(r)
+		got, bad := readTarget(r)
 		if bad != nil {
 			return
 		}

@@ -10,6 +10,12 @@ assert.equal(await desk("js").Rest(), undefined)
 assert.deepEqual(await desk("js").Write({ text: "hi" }), { text: "hi" })
 for (const key of ["a b", "a/b", "100%", ".", "..", "a/../b", "%2e%2e", "grün", "?#"]) assert.equal(await desk(key).Key(), key)
 for (let i = 0; i < 2; i++) assert.equal(await desk("once", { idempotencyKey: "a" }).Add(1), 1)
+for (const key of ["https://example.com/x", "QUJD//8=", "dir/", "/", "a\\b", "a;b", "a+b&c=d/"]) assert.equal(await desk(key).Key(), key)
+const names = ["größe", "鍵", "k", " k", "k ", '"k"', '"k\\"']
+for (let i = 0; i < 2; i++) {
+  for (const [n, idempotencyKey] of names.entries()) assert.equal(await desk("names", { idempotencyKey }).Add(1), n + 1)
+}
+assert.equal(await desk("large").Add(2n ** 53n + 1n), 2n ** 53n + 1n)
 
 const failure = (promise) => promise.then(() => assert.fail("no error"), (e) => e)
 const sold = await failure(desk("js").Sold())
