@@ -19,7 +19,9 @@ not wait for the reply. NewCounterRef makes a CounterRef from a client or an obj
 
 Without --type and --class, the command writes one file, such as counter_ref.go, for each class that
 the package defines with actor.Define. It prints the names of the files that it has changed. The
-package need not compile yet, but its imports must. Put this line into the package:
+package need not compile yet, but its imports must. If a class can have no stub, the command says
+why, writes the files of the others, and fails. If the package has several releases of a class, the
+stub is for the highest StateVersion, and then the highest Version. Put this line into the package:
 
     //go:generate go tool ringfence gen
 

@@ -1,6 +1,7 @@
 package gen
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"go/ast"
@@ -18,13 +19,16 @@ type class struct {
 	name    string     // empty if it is not a constant
 	typ     types.Type // result type of its constructor; nil if unknown
 	pos     token.Pos  // position of the call of actor.Define
+	release [2]int64   // its StateVersion and Version, as far as they are constants
 	methods []method
+	err     error // why it gets no stub
 }
 
 // stub returns the name of the stub's type.
 func (c *class) stub() string { return strings.ToUpper(c.name[:1]) + c.name[1:] + "Ref" }
 
-// choose returns the classes that o asks for, sorted by name, with their methods.
+// choose returns the classes that o asks for, sorted by name, with their methods. The error
+// is about o. What is wrong with one class is in its err, so that the others get their stubs.
 func (p *pkg) choose(o Options) ([]*class, error) {
 	if o.Class != "" {
 		if err := actor.ValidateClass(o.Class); err != nil {
@@ -50,22 +54,22 @@ func (p *pkg) choose(o Options) ([]*class, error) {
 			return nil, err
 		}
 	}
-	chosen, err := p.distinct(chosen)
-	if err != nil {
-		return nil, err
-	}
-	var errs []error
+	chosen = p.distinct(chosen)
 	for _, c := range chosen {
-		errs = append(errs, actor.ValidateClass(c.name))
-		c.methods, err = p.callable(c)
-		errs = append(errs, err)
+		if c.err == nil {
+			c.methods, c.err = p.callable(c)
+			c.err = errors.Join(actor.ValidateClass(c.name), c.err)
+		}
 	}
-	return chosen, errors.Join(errs...)
+	return chosen, nil
 }
 
 // allOf returns all classes that the package defines, or those with one name.
 func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 	if len(defined) == 0 {
+		if name == "" && p.usesStock() {
+			return nil, nil // package stock has their stubs
+		}
 		return nil, fmt.Errorf(
 			"package %s calls actor.Define nowhere%s: name the Go type of the class with --type, "+
 				"and the class with --class if it has another name",
@@ -78,13 +82,13 @@ func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 		case name != "" && c.name != name:
 			continue
 		case c.name == "":
-			return nil, fmt.Errorf(
+			c.err = fmt.Errorf(
 				"%v: the name that actor.Define is given is not a constant%s: make it one, "+
 					"or give --type and --class",
 				p.position(c.pos), p.because(),
 			)
 		case c.typ == nil:
-			return nil, fmt.Errorf(
+			c.err = fmt.Errorf(
 				"%v: what the constructor of class %s returns cannot be found out%s",
 				p.position(c.pos), c.name, p.because(),
 			)
@@ -98,6 +102,26 @@ func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 		)
 	}
 	return chosen, nil
+}
+
+// usesStock reports whether the package takes classes from package stock.
+func (p *pkg) usesStock() bool {
+	for _, obj := range p.info.Uses {
+		fn, ok := obj.(*types.Func)
+		if !ok || fn.Pkg() == nil || fn.Pkg().Path() != actorPath+"/stock" {
+			continue
+		}
+		for v := range fn.Signature().Results().Variables() {
+			t := v.Type()
+			if list, ok := t.(*types.Slice); ok {
+				t = list.Elem()
+			}
+			if isNamed(t, actorPath, "Class") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // ofType returns the classes whose objects have a type of the package. If the package defines none,
@@ -167,21 +191,26 @@ func typeName(t types.Type) string {
 	return ""
 }
 
-// distinct sorts the classes by name and removes duplicates.
-func (p *pkg) distinct(classes []*class) ([]*class, error) {
-	slices.SortStableFunc(classes, func(a, b *class) int { return strings.Compare(a.name, b.name) })
+// distinct sorts the classes by name and removes duplicates. Of several releases of a class, the
+// newest stays.
+func (p *pkg) distinct(classes []*class) []*class {
+	slices.SortStableFunc(classes, func(a, b *class) int {
+		return cmp.Or(strings.Compare(a.name, b.name), slices.Compare(b.release[:], a.release[:]))
+	})
 	var out []*class
 	for _, c := range classes {
-		if n := len(out); n == 0 || out[n-1].name != c.name {
+		if n := len(out); n == 0 || out[n-1].name != c.name || c.name == "" {
 			out = append(out, c)
-		} else if last := out[n-1]; !types.Identical(last.typ, c.typ) {
-			return nil, fmt.Errorf(
-				"class %s is defined twice, at %v and %v, with different types: "+
-					"choose one with --type",
-				c.name, p.position(last.pos), p.position(c.pos))
+		} else if last := out[n-1]; last.release == c.release && last.err == nil {
+			if last.err = c.err; c.err == nil && !types.Identical(last.typ, c.typ) {
+				last.err = fmt.Errorf(
+					"class %s is defined twice, at %v and %v, with different types: "+
+						"choose one with --type",
+					c.name, p.position(last.pos), p.position(c.pos))
+			}
 		}
 	}
-	return out, nil
+	return out
 }
 
 func names(classes []*class) string {
@@ -213,25 +242,45 @@ func (p *pkg) defined() []*class {
 
 // define returns the class of one call, or nil if it is not a call of actor.Define.
 func (p *pkg) define(call *ast.CallExpr) *class {
-	id := calledName(call.Fun)
-	if id == nil || len(call.Args) < 2 {
+	if p.actorFunc(call) != "Define" || len(call.Args) < 2 {
 		return nil
 	}
-	fn, ok := p.info.Uses[id].(*types.Func)
-	if !ok || fn.Pkg() == nil || fn.Pkg().Path() != actorPath || fn.Name() != "Define" {
-		return nil
-	}
-	c := &class{pos: call.Pos()}
+	c := &class{pos: call.Pos(), release: p.release(call.Args[2:])}
 	if v := p.info.Types[call.Args[0]].Value; v != nil && v.Kind() == constant.String {
 		c.name = constant.StringVal(v)
 	}
-	if inst, ok := p.info.Instances[id]; ok && inst.TypeArgs.Len() == 1 {
+	if inst, ok := p.info.Instances[calledName(call.Fun)]; ok && inst.TypeArgs.Len() == 1 {
 		c.typ = inst.TypeArgs.At(0)
 	} else if sig, ok := p.info.Types[call.Args[1]].Type.(*types.Signature); ok &&
 		sig.Results().Len() == 2 {
 		c.typ = sig.Results().At(0).Type()
 	}
 	return c
+}
+
+// release returns the numbers of the options StateVersion and Version. No other option matters: an
+// Internal method has a stub like any other, because objects call it.
+func (p *pkg) release(options []ast.Expr) (numbers [2]int64) {
+	for _, o := range options {
+		call, ok := ast.Unparen(o).(*ast.CallExpr)
+		if !ok || len(call.Args) == 0 {
+			continue
+		}
+		i := slices.Index([]string{"StateVersion", "Version"}, p.actorFunc(call))
+		if v := p.info.Types[call.Args[0]].Value; i >= 0 && v != nil && v.Kind() == constant.Int {
+			numbers[i], _ = constant.Int64Val(v)
+		}
+	}
+	return numbers
+}
+
+// actorFunc returns the name of the function of package actor that is called, or "".
+func (p *pkg) actorFunc(call *ast.CallExpr) string {
+	fn, ok := p.info.Uses[calledName(call.Fun)].(*types.Func)
+	if !ok || fn.Pkg() == nil || fn.Pkg().Path() != actorPath {
+		return ""
+	}
+	return fn.Name()
 }
 
 // calledName returns the last identifier of a function's name, without type arguments.

@@ -34,8 +34,8 @@ type Options struct {
 }
 
 // Run writes the stubs and returns the names of the changed files, sorted. It runs the go command.
-// If anything is wrong, it writes no file; only an error of the file system may come after some are
-// written.
+// If a class can have no stub, its file stays as it is, the other files are written, and the error
+// names the class.
 func Run(ctx context.Context, o Options) (changed []string, err error) {
 	return run(ctx, goList, o)
 }
@@ -56,27 +56,28 @@ func run(ctx context.Context, list lister, o Options) (changed []string, err err
 		return nil, err
 	}
 	files, err := p.plan(dir, o.Out, classes)
-	if err != nil {
-		return nil, err
-	}
+	errs := []error{err}
 	for _, f := range files {
-		if f.source, err = p.render(f.classes); err != nil {
-			return nil, err
-		}
-		if err := p.checkNames(f, files); err != nil {
-			return nil, err
-		}
-	}
-	for _, f := range files {
-		did, err := f.write()
-		if err != nil {
-			return changed, err
-		}
-		if did {
+		did, err := p.update(f, files)
+		if errs = append(errs, err); did {
 			changed = append(changed, f.name)
 		}
 	}
-	return changed, nil
+	return changed, errors.Join(errs...)
+}
+
+// update writes f, which is one of files.
+func (p *pkg) update(f *file, files []*file) (changed bool, err error) {
+	if err := f.mayReplace(); err != nil {
+		return false, err
+	}
+	if f.source, err = p.render(f.classes); err != nil {
+		return false, err
+	}
+	if err := p.checkNames(f, files); err != nil {
+		return false, err
+	}
+	return f.write()
 }
 
 // file is one file to write.
@@ -105,36 +106,51 @@ func checkOut(dir, out string) error {
 	return nil
 }
 
-// plan assigns the classes to files.
+// plan assigns the classes to files. The error is about the classes that are in none of them.
 func (p *pkg) plan(dir, out string, classes []*class) ([]*file, error) {
-	seen := map[string]*class{}
+	refuseNamesakes(classes)
 	var files []*file
+	var good []*class
+	var errs []error
 	for _, c := range classes {
-		stub := strings.ToLower(c.stub())
-		if other := seen[stub]; other != nil {
-			return nil, fmt.Errorf(
+		if c.err != nil {
+			errs = append(errs, c.err)
+			continue
+		}
+		good = append(good, c)
+		files = append(files, &file{name: filepath.Join(dir, strings.ToLower(c.name)+"_ref.go"),
+			classes: []*class{c}})
+	}
+	switch {
+	case out == "" || len(good) == 0:
+		return files, errors.Join(errs...)
+	case len(errs) == 0:
+		return []*file{{name: out, classes: good}}, nil
+	}
+	// A file with only some classes would lose the earlier stubs of the others, which code uses.
+	return nil, errors.Join(append(errs, fmt.Errorf(
+		"cannot write the stubs of %s: %s is for all classes; correct the others, "+
+			"or choose classes with --type", names(good), out))...)
+}
+
+// refuseNamesakes gives an error to classes whose names differ only in case.
+func refuseNamesakes(classes []*class) {
+	seen := map[string]*class{}
+	for _, c := range classes {
+		if c.err != nil {
+			continue
+		}
+		name := strings.ToLower(c.name)
+		if other := seen[name]; other != nil {
+			c.err = fmt.Errorf(
 				"the classes %s and %s would have stubs of the same name: make one at a time, "+
 					"with --class and --out, in different packages, or rename one",
 				other.name, c.name,
 			)
+			other.err = fmt.Errorf("class %s gets no stub, because of class %s", other.name, c.name)
 		}
-		seen[stub] = c
-		if out == "" {
-			files = append(files, &file{
-				name:    filepath.Join(dir, strings.ToLower(c.name)+"_ref.go"),
-				classes: []*class{c},
-			})
-		}
+		seen[name] = c
 	}
-	if out != "" {
-		files = []*file{{name: out, classes: classes}}
-	}
-	for _, f := range files {
-		if err := f.mayReplace(); err != nil {
-			return nil, err
-		}
-	}
-	return files, nil
 }
 
 // mayReplace returns an error if the file exists and was not written by this program.

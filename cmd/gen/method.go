@@ -29,9 +29,10 @@ func (p *pkg) callable(c *class) ([]method, error) {
 	var methods []method
 	var errs []error
 	set := types.NewMethodSet(c.typ)
+	sockets := socketMethods(set)
 	for i := range set.Len() {
 		fn := set.At(i).Obj().(*types.Func)
-		if !fn.Exported() {
+		if !fn.Exported() || sockets[fn.Name()] {
 			continue
 		}
 		m, err := p.method(c, fn)

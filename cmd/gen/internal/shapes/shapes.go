@@ -18,6 +18,9 @@ func Classes() map[string]actor.Class {
 		actor.Define("Good", newGood), actor.Define("Bad", newBad),
 		actor.Define("Valued", newValued), actor.Define("Empty", newEmpty),
 		actor.Define("Rung", newRung),
+		actor.Define("Room", zero[*Room]), actor.Define("Hall", zero[Hall]),
+		actor.Define("Door", zero[*Door]), actor.Define("Tape", zero[*Tape]),
+		actor.Define("Porch", zero[Porch]), actor.Define("Lobby", zero[Lobby]),
 		actor.Define("Greeter", NewGreeter), actor.Define("ints", newList[int]),
 		actor.Define[pair[string, time.Duration]]("Pair",
 			func(context.Context, *actor.State) (pair[string, time.Duration], error) {
