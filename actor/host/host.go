@@ -115,6 +115,9 @@ type Host struct {
 	live  atomic.Int64 // number of activations
 	crowd chan struct{}
 
+	activated chan struct{} // capacity 1; wakes the janitor
+	ticked    atomic.Uint64 // number of the janitor's ticks
+
 	limiter limiter // limits events on probation
 
 	gateways gateways // tracks the gateways that hold WebSockets
@@ -161,7 +164,7 @@ func newClass(c actor.Class, p tenure.Policy) *class {
 func New(classes []actor.Class, opts Options) (*Host, error) {
 	opts.fill()
 	h := &Host{began: time.Now(), opts: opts, log: opts.Logger, classes: map[string]*class{},
-		jobs: make(chan job), crowd: make(chan struct{}, 1),
+		jobs: make(chan job), crowd: make(chan struct{}, 1), activated: make(chan struct{}, 1),
 		alarms: alarm.NewSchedule(alarm.DefaultLimits), alarmKick: make(chan struct{}, 1),
 		alarmsDone: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{})}
 	h.watch.init()
@@ -300,7 +303,10 @@ func (h *Host) elsewhere(id actor.ID, text string) *actor.Error {
 func (h *Host) Opened(l shard.Lease) {
 	sh := &ownedShard{h: h, lease: l, opened: h.clock(), firing: map[actor.ID]*alarmEvent{},
 		news: make(chan struct{}, 1)}
-	sh.t = tenure.New(l.Token(), sh.newActivation)
+	sh.t = tenure.New(l.Token(), func() *tenure.Activation {
+		h.wakeJanitor()
+		return sh.newActivation()
+	})
 	if l.Orphaned() {
 		sh.probation.orphan = nowMilli()
 	}
@@ -445,6 +451,9 @@ func (h *Host) worker(j job) {
 }
 
 // janitor drops activations that have been idle for long, or that are too many.
+//
+// It rests while no object is in memory. Ticks only measure the age of what is there, so none is
+// missed. Without the rest, each second of virtual time would cost a test a wake-up.
 func (h *Host) janitor() {
 	defer close(h.done)
 	tick := time.NewTicker(h.opts.Tick)
@@ -456,10 +465,45 @@ func (h *Host) janitor() {
 		case <-h.crowd:
 			h.thin()
 		case <-tick.C:
+			h.ticked.Add(1)
 			h.each((*ownedShard).tick)
 			h.reportLong()
 			h.thin()
+			if h.rest() { // a ticker that nobody reads wakes nobody
+				tick.Reset(h.opts.Tick)
+			}
 		}
+	}
+}
+
+// rest waits while no object is in memory. It reports whether it has waited.
+func (h *Host) rest() bool {
+	select { // before the count, so that the signal of a later activation stays
+	case <-h.activated:
+		return false
+	default:
+	}
+	objects := 0
+	h.each(func(sh *ownedShard) {
+		sh.mu.Lock()
+		defer sh.mu.Unlock()
+		objects += sh.t.Objects()
+	})
+	if objects > 0 {
+		return false
+	}
+	select {
+	case <-h.activated:
+	case <-h.stop:
+	}
+	return true
+}
+
+// wakeJanitor ends the janitor's rest.
+func (h *Host) wakeJanitor() {
+	select {
+	case h.activated <- struct{}{}:
+	default:
 	}
 }
 
