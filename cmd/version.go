@@ -13,7 +13,8 @@ import (
 // versionInfo has what a bug report needs to know about a binary.
 type versionInfo struct {
 	Version  string `json:"version"`
-	Commit   string `json:"commit"` // empty if the binary was built outside a checkout
+	Module   string `json:"module,omitempty"` // the version by which the command go fetched the code
+	Commit   string `json:"commit"`           // empty if the binary was built outside a checkout
 	Modified bool   `json:"modified"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
@@ -28,26 +29,34 @@ func (a *app) versionCommand() *cobra.Command {
 		if asJSON {
 			return writeJSON(a.out, v)
 		}
-		_, err := fmt.Fprintf(a.out, "ringfence %s%s %s %s\n", v.Version, v.commitText(), v.Go,
-			v.Platform)
+		_, err := fmt.Fprintf(a.out, "ringfence %s%s %s %s%s\n", v.Version, v.commitText(), v.Go,
+			v.Platform, v.moduleText())
 		return err
 	}
 	return c
 }
 
 func thisVersion() versionInfo {
-	v := versionInfo{Version: node.Version, Go: runtime.Version(),
-		Platform: runtime.GOOS + "/" + runtime.GOARCH}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		v.read(info)
+	info, _ := debug.ReadBuildInfo()
+	return versionOf(info)
+}
+
+// versionOf describes a binary. Its version is always the one that its nodes report to `status`.
+// info may be nil.
+func versionOf(info *debug.BuildInfo) versionInfo {
+	var built versionInfo
+	if info != nil {
+		built.read(info)
 	}
-	return v
+	return versionInfo{Version: node.Version, Module: built.Version, Commit: built.Commit,
+		Modified: built.Modified, Go: runtime.Version(),
+		Platform: runtime.GOOS + "/" + runtime.GOARCH}
 }
 
 // module is this module's path in the build information of programs that use it.
 const module = "github.com/ringfence/ringfence"
 
-// read takes the version from the build information. A build of a checkout has a commit instead.
+// read takes the module's version from the build information. A checkout has a commit instead.
 func (v *versionInfo) read(info *debug.BuildInfo) {
 	for _, s := range info.Settings {
 		switch s.Key {
@@ -59,10 +68,17 @@ func (v *versionInfo) read(info *debug.BuildInfo) {
 	}
 	for _, m := range append(info.Deps, &info.Main) {
 		if installed := m.Version != "" && m.Version != "(devel)"; m.Path == module && installed &&
-			(m != &info.Main || v.Commit == "") {
+			m.Replace == nil && (m != &info.Main || v.Commit == "") {
 			v.Version = m.Version
 		}
 	}
+}
+
+func (v versionInfo) moduleText() string {
+	if v.Module == "" || v.Module == "v"+v.Version {
+		return ""
+	}
+	return " (module " + v.Module + ")"
 }
 
 func (v versionInfo) commitText() string {
