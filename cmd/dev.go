@@ -91,6 +91,7 @@ type developer struct {
 	addrs   nodeAddrs
 	args    []string // of the program
 
+	announced  bool // the user knows that the first build takes long
 	introduced bool // the user knows how to reach the node
 
 	running  *dev.Process    // nil if none runs

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/dev"
+	"github.com/ringfence/ringfence/node"
 )
 
 // run builds and starts the program, and again after each change, until ctx ends.
@@ -99,6 +101,7 @@ func (d *developer) build(ctx context.Context) (exe string, err error) {
 			return os.Executable()
 		}
 	}
+	d.announceBuild()
 	for again := true; again; {
 		building, cancel := context.WithCancel(ctx)
 		var files *dev.Files
@@ -129,6 +132,15 @@ func (d *developer) build(ctx context.Context) (exe string, err error) {
 	}
 	d.built, d.file = true, file
 	return d.source.Program, nil
+}
+
+// announceBuild explains the wait for the first build. Without the command go, there is none.
+func (d *developer) announceBuild() {
+	if _, err := exec.LookPath("go"); err == nil && !d.announced {
+		d.announced = true
+		fmt.Fprintln(d.say, "Building the program. The first build also compiles its "+
+			"dependencies, which can take a minute.")
+	}
 }
 
 // goRunPackage returns the package from which `go run` has built this program, if it is one in or
@@ -224,8 +236,32 @@ func (d *developer) followEvents(ctx context.Context) {
 				answer.Lost-lost)
 			lost = answer.Lost
 		}
+		if !d.o.asJSON {
+			dropLogged(answer.Records, d.a.level)
+		}
 		d.tail.print(answer.Records)
 		q.After = answer.Last
+	}
+}
+
+// dropLogged removes the log lines that a node with this --log-level prints itself. They would
+// appear twice. The node's copy stays, because only it has the lines outside of events.
+func dropLogged(records []*node.TailRecord, level string) {
+	var least slog.Level
+	if least.UnmarshalText([]byte(level)) != nil {
+		return
+	}
+	for _, r := range records {
+		kept := r.Logs[:0]
+		for _, line := range r.Logs {
+			var l slog.Level
+			// The line that counts those left out of a record is in no log.
+			if l.UnmarshalText([]byte(line.Level)) != nil || l < least ||
+				strings.HasPrefix(line.Msg, "log lines are left out") {
+				kept = append(kept, line)
+			}
+		}
+		r.Logs = kept
 	}
 }
 

@@ -33,6 +33,8 @@ func (v *Visitors) Come(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	v.s.Logger().Warn("a visitor", "number", n+STEP)
+	v.s.Logger().Debug("the door")
 	return n + STEP, v.s.Storage().Put(ctx, "n", n+STEP)
 }
 
@@ -126,6 +128,8 @@ func TestDev(t *testing.T) {
 		t.Errorf("the first visitor is number %d", n)
 	}
 	d.wait("Visitors/a Come ok")
+	d.wait("a visitor")
+	d.wait("debug: the door")
 
 	visitors(t, dir, "+")
 	d.wait("the old program goes on")
@@ -147,6 +151,12 @@ func TestDev(t *testing.T) {
 		t.Errorf("a second dev in the directory: %v\n%s", err, out)
 	}
 	d.stop()
+	// A warning, such as that of a changed schema step, is in the node's log and in its event.
+	for _, once := range []string{"Building the program.", "number=1\n"} {
+		if n := strings.Count(d.out.String(), once); n != 1 {
+			t.Errorf("%q is printed %d times:\n%s", once, n, d.out)
+		}
+	}
 }
 
 // TestDevStock: without a program in the directory, the stock classes run, and nothing is built.

@@ -8,10 +8,13 @@ import (
 	"fmt"
 	"go/build"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 )
 
 // ErrNoGo says that there is nothing to build a program with.
@@ -57,6 +60,9 @@ type Files struct {
 	assets   map[string]bool // directories in which all files count
 	single   map[string]bool // files that count wherever they are
 	missing  []string        // those of packages that are imported but not written yet
+	patterns []pattern       // of go:embed
+	partial  bool            // some imports were not found, so their files are not known
+	listed   time.Time       // when the list was begun; zero if no build belongs to it
 }
 
 func newFiles() *Files {
@@ -66,18 +72,20 @@ func newFiles() *Files {
 // files returns what the program is built from, without the standard library and modules that were
 // downloaded. Packages with errors count too.
 func (s *Source) files(ctx context.Context) (*Files, error) {
-	out, err := run(ctx, "list", "-e", "-deps", "-json=Dir,ImportPath,Standard,Module,EmbedFiles",
-		s.Package)
+	f := newFiles()
+	f.listed = time.Now()
+	out, err := run(ctx, "list", "-e", "-deps",
+		"-json=Dir,ImportPath,Standard,Module,EmbedFiles,EmbedPatterns", s.Package)
 	if err != nil {
 		return nil, err
 	}
-	f := newFiles()
 	var missing []string         // import paths
 	roots := map[string]string{} // directories of local modules, by module path
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {
 		var p listed
 		if err := d.Decode(&p); errors.Is(err, io.EOF) {
 			f.addMissing(missing, roots)
+			f.partial = len(missing) > 0
 			return f, nil
 		} else if err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
@@ -95,11 +103,12 @@ func (s *Source) files(ctx context.Context) (*Files, error) {
 
 // listed is a package as `go list` prints it.
 type listed struct {
-	Dir        string
-	ImportPath string
-	Standard   bool
-	Module     *module
-	EmbedFiles []string
+	Dir           string
+	ImportPath    string
+	Standard      bool
+	Module        *module
+	EmbedFiles    []string
+	EmbedPatterns []string
 }
 
 type module struct {
@@ -119,6 +128,9 @@ func (m *module) local() bool {
 
 func (f *Files) add(p *listed) {
 	f.packages[p.Dir] = true
+	for _, text := range p.EmbedPatterns {
+		f.patterns = append(f.patterns, newPattern(p.Dir, text))
+	}
 	for _, name := range p.EmbedFiles {
 		file := filepath.Join(p.Dir, name)
 		if dir := filepath.Dir(file); dir == p.Dir {
@@ -131,6 +143,18 @@ func (f *Files) add(p *listed) {
 		root := filepath.Dir(p.Module.GoMod)
 		f.single[filepath.Join(root, "go.mod")], f.single[filepath.Join(root, "go.sum")] = true,
 			true
+	}
+}
+
+// keep adds the files of an earlier build.
+func (f *Files) keep(old *Files) {
+	maps.Copy(f.packages, old.packages)
+	maps.Copy(f.assets, old.assets)
+	maps.Copy(f.single, old.single)
+	for _, p := range old.patterns {
+		if !slices.ContainsFunc(f.patterns, p.equal) {
+			f.patterns = append(f.patterns, p)
+		}
 	}
 }
 

@@ -1,13 +1,13 @@
 package dev
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
@@ -23,8 +23,12 @@ type Watcher struct {
 
 	changed chan<- struct{}
 	notify  *fsnotify.Watcher
+	dir     string   // the working directory
 	trees   []string // all Go files in and below them count
 	files   atomic.Pointer[Files]
+
+	mu      sync.Mutex
+	watched map[string]fs.FileInfo // see renew; nil for a directory that is not there
 }
 
 // Watch watches the Go files in dir, and those in and below trees. Follow adds others. The caller
@@ -39,7 +43,7 @@ func Watch(dir string, trees []string) (*Watcher, error) {
 		return nil, err
 	}
 	changed := make(chan struct{}, 1)
-	w := &Watcher{Changed: changed, changed: changed, notify: n}
+	w := &Watcher{Changed: changed, changed: changed, notify: n, dir: dir}
 	for _, tree := range trees {
 		if tree, err = filepath.Abs(tree); err != nil {
 			n.Close()
@@ -51,7 +55,9 @@ func Watch(dir string, trees []string) (*Watcher, error) {
 		n.Close()
 		return nil, err
 	}
-	go w.run()
+	lost := make(chan struct{}, 1)
+	go w.readErrors(lost)
+	go w.run(lost)
 	return w, nil
 }
 
@@ -60,65 +66,27 @@ func (w *Watcher) Close() error { return w.notify.Close() }
 
 // Follow watches f instead of the files that were followed before.
 func (w *Watcher) Follow(f *Files) error {
-	dirs := map[string]bool{}
-	for dir := range f.packages {
-		dirs[dir] = true
+	if f.partial { // a replaced module may be gone only for a moment
+		f.keep(w.files.Load())
 	}
-	for dir := range f.assets {
-		dirs[dir] = true
+	w.files.Store(f)
+	added, err := w.renew()
+	// Nothing watched these directories during the build.
+	if slices.ContainsFunc(added, func(dir string) bool {
+		return slices.Contains(f.missing, dir) || !f.listed.IsZero() && w.newer(dir, f.listed)
+	}) {
+		w.signal()
 	}
-	for file := range f.single {
-		dirs[filepath.Dir(file)] = true
-	}
-	for _, tree := range w.trees {
-		if err := below(tree, dirs); err != nil {
-			return err
-		}
-	}
-	old := w.files.Swap(f)
-	for dir := range dirs {
-		// A directory that has gone meanwhile is no error: its packages cannot be built any more,
-		// and the compiler says so.
-		if err := w.notify.Add(dir); err != nil && !os.IsNotExist(err) {
-			return err
-		}
-	}
-	for _, dir := range f.missing {
-		if err := w.watchPath(dir); err != nil {
-			return err
-		}
-		// The package may have been written during the build, when nothing watched it.
-		if _, err := os.Stat(dir); err == nil && !old.packages[dir] {
-			w.signal()
-		}
-	}
-	return nil
+	return err
 }
 
-// watchPath watches dir or, while it does not exist, the nearest directory above it.
-func (w *Watcher) watchPath(dir string) error {
-	absent := func(err error) bool { return os.IsNotExist(err) || errors.Is(err, syscall.ENOTDIR) }
-	if err := w.notify.Add(dir); !absent(err) || dir == filepath.Dir(dir) {
-		return err
-	}
-	if err := w.watchPath(filepath.Dir(dir)); err != nil {
-		return err
-	}
-	if err := w.notify.Add(dir); !absent(err) { // it may have been made meanwhile
-		return err
-	}
-	return nil
-}
-
-// watchMissing reports whether a new directory leads to a missing package, and then watches it.
-func (w *Watcher) watchMissing(made string) (leads bool) {
-	for _, dir := range w.files.Load().missing {
-		if within(made, dir) {
-			_ = w.watchPath(dir) // the next Follow reports the error
-			leads = true
-		}
-	}
-	return leads
+// newer reports whether a file that counts was written in dir after a time.
+func (w *Watcher) newer(dir string, than time.Time) bool {
+	entries, _ := os.ReadDir(dir) // if it has gone, the one above it has an event
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		info, err := e.Info()
+		return err == nil && info.ModTime().After(than) && w.counts(filepath.Join(dir, e.Name()))
+	})
 }
 
 func (w *Watcher) signal() {
@@ -128,27 +96,23 @@ func (w *Watcher) signal() {
 	}
 }
 
-// below adds a directory and those below it, except those that the command go ignores.
-func below(tree string, dirs map[string]bool) error {
-	return filepath.WalkDir(tree, func(path string, d fs.DirEntry, err error) error {
-		switch {
-		case path != tree && (os.IsNotExist(err) || d != nil && d.IsDir() && ignored(d.Name())):
-			return fs.SkipDir
-		case err != nil:
-			return err
-		case d.IsDir():
-			dirs[path] = true
-		}
-		return nil
-	})
-}
-
+// ignored reports whether the command go looks for no packages in a directory.
 func ignored(name string) bool {
-	return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_") || name == "testdata" ||
-		name == "node_modules"
+	return hidden(name) || name == "testdata" || name == "node_modules"
 }
 
-func (w *Watcher) run() {
+// readErrors has a goroutine of its own: fsnotify may hold the lock that renew needs while it
+// reports an error.
+func (w *Watcher) readErrors(lost chan<- struct{}) {
+	for range w.notify.Errors {
+		select {
+		case lost <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (w *Watcher) run(lost <-chan struct{}) {
 	var quiet <-chan time.Time
 	for {
 		select {
@@ -156,17 +120,16 @@ func (w *Watcher) run() {
 			if !ok {
 				return
 			}
-			if e.Has(fsnotify.Create) && w.watchMissing(e.Name) ||
+			if e.Has(fsnotify.Create|fsnotify.Remove|fsnotify.Rename) && w.follows(e.Name) ||
 				e.Op != fsnotify.Chmod && w.counts(e.Name) {
 				quiet = time.After(quietTime)
 			}
-		case _, ok := <-w.notify.Errors: // events were lost
-			if !ok {
-				return
-			}
+		case <-lost: // events were lost
 			quiet = time.After(quietTime)
 		case <-quiet:
 			quiet = nil
+			// Before the signal: the build sees what is there by now, and the watches what follows.
+			_, _ = w.renew() // the next Follow reports the error
 			w.signal()
 		}
 	}
@@ -175,22 +138,26 @@ func (w *Watcher) run() {
 // counts reports whether the program may be another one because of a file.
 func (w *Watcher) counts(file string) bool {
 	f, dir, name := w.files.Load(), filepath.Dir(file), filepath.Base(file)
+	embeds, _ := f.embeds(file)
 	switch {
-	case f.single[file]:
+	case f.single[file] || embeds:
 		return true
-	case ignored(name):
-		return false
+	case ignored(name): // but a pattern may lead through it
 	case f.assets[dir]:
 		return true
 	case strings.HasSuffix(name, ".go"):
 		return !strings.HasSuffix(name, "_test.go") && (f.packages[dir] || w.inTree(dir))
 	}
-	st, err := os.Stat(file) // a new directory may have packages
-	return err == nil && st.IsDir() && w.inTree(dir)
+	if !w.enters(file) {
+		return false
+	}
+	st, err := os.Stat(file) // a new directory may have packages or assets
+	return err == nil && st.IsDir()
 }
 
 func within(tree, dir string) bool {
-	return dir == tree || strings.HasPrefix(dir, tree+string(filepath.Separator))
+	const sep = string(filepath.Separator)
+	return dir == tree || strings.HasPrefix(dir, strings.TrimSuffix(tree, sep)+sep)
 }
 
 func (w *Watcher) inTree(dir string) bool {
