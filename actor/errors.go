@@ -49,7 +49,8 @@ var codes = [...]struct{ name, text string }{
 	CodeCallCycle:     {"call cycle", "the call came back to an object that waits for it"},
 	CodeBatchTooLarge: {"batch too large", "too many writes in one batch: nothing was written"},
 	CodeNotInEvent: {"not in event",
-		"storage used outside a running event of its activation: pass on the context that the method was given"},
+		"storage used outside a running event of its activation: pass on the context that the " +
+			"method was given"},
 	CodeUnknownClass:  {"unknown class", "no class of this name is registered"},
 	CodeUnknownMethod: {"unknown method", "the class has no callable method of this name"},
 	CodeBadArgument:   {"bad argument", "the argument is not acceptable"},
@@ -64,16 +65,19 @@ var codes = [...]struct{ name, text string }{
 	CodeUnreachable:   {"unreachable", "no node answered"},
 	CodeStorageFull:   {"storage full", "the object's storage is full"},
 	CodeInterrupted: {"interrupted",
-		"an earlier call with this idempotency key was cut off after part of its effects; it is not run again"},
+		"an earlier call with this idempotency key was cut off after part of its effects; it is " +
+			"not run again"},
 	CodeNotStored: {"reply not stored",
 		"an earlier call with this idempotency key ran, but its reply was too large to be stored"},
 	CodeQuarantined: {"quarantined",
-		"the nodes that ran the object died, so it is quarantined: correct its class, or call again later"},
+		"the object may have crashed the nodes that ran it: call again later, or correct its " +
+			"class"},
 
 	CodeUnauthenticated: {"unauthenticated", "log in first"},
 	CodeForbidden:       {"forbidden", "this caller may not do that"},
 	CodeNewerState: {"newer state",
-		"newer code has stored the object's state, and this node's build must not touch it: update the node"},
+		"newer code has stored the object's state, and this node's build must not touch it: " +
+			"update the node"},
 }
 
 // String returns the code's name, or its number if this version does not know it.

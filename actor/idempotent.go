@@ -33,11 +33,13 @@ const IdempotentHours = 24
 //
 // key is 1 to 256 bytes of UTF-8 without NUL. Otherwise the call fails with [ErrBadArgument]. The
 // same happens if an earlier call with the key had another method or argument. Arguments are
-// compared as they were sent: JSON differs from msgpack.
+// compared as they were sent: JSON differs from msgpack. It also happens if a user of a gateway
+// (see [WithCaller]) sends a key that another user has used for this object.
 //
 // An object remembers its last 1,024 keys, as long as their replies together take no more than
 // 1 MiB. When a key is added that exceeds this, the oldest keys are forgotten. A call with a
 // forgotten key runs again. The age of a key does not matter, and DeleteAll forgets none.
+// Keys that begin with "ringfence.auto:" or "socket.close " are reserved, and counted apart.
 //
 //   - The reply is in the same batch as the writes only if the method submits nothing before its
 //     end. Before the method goes outside (Await, a call to another object), or writes before a

@@ -183,7 +183,7 @@ func distinct(keys []string) []string {
 }
 
 // DeleteAll removes everything that the object has stored, and its alarm. It is part of the event's
-// batch, however much data there is. Only DeleteAll leaves nothing behind. It fails within a
+// batch, however much data there is. The replies of [Idempotent] calls stay. It fails within a
 // transaction.
 func (s *Storage) DeleteAll(ctx context.Context) error {
 	defer s.writes.Add(1)

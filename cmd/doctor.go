@@ -191,8 +191,9 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 	all = append(all, diagnoseNodes(s, nodes)...)
 	for _, q := range s.Quarantined {
 		add("quarantined",
-			"correct the method, and update the nodes; the object runs again after its quarantine",
-			"object %s does not run until %s: nodes died while its method %s ran",
+			"if the logs of those nodes show a crash, correct the method and deploy it; else wait",
+			"object %s does not run until %s: nodes stopped answering while its method %s ran, "+
+				"which may have crashed them",
 			q.Object, q.Until.Format(time.RFC3339), q.Method)
 	}
 	if len(builds) > 1 || len(s.Differences) > 0 {

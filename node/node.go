@@ -78,6 +78,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Authorize:      cfg.Authorize,
 		Objects:        objects,
 		MaxActivations: cfg.MaxActivations,
+		Processes:      processes{n},
 		Measured:       n.times.Event,
 		NewFormats:     func() bool { return n.known.newFormats() },
 	}

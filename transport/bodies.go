@@ -82,6 +82,8 @@ func DecodeHelloReply(b []byte, h *HelloReply) error {
 func AppendCall(b []byte, c *Call) []byte {
 	fields := 10
 	switch {
+	case c.Caller != nil && *c.Caller == Principal{}:
+		fields = 16
 	case c.SentMillis > 0:
 		fields = 15
 	case c.Caller != nil:
@@ -115,10 +117,14 @@ func AppendCall(b []byte, c *Call) []byte {
 		}
 		b = appendUint(b, repeated)
 	}
-	if fields > 14 {
-		return appendUint(appendCaller(b, cmp.Or(c.Caller, &Principal{})), c.SentMillis)
+	if fields < 15 {
+		return appendCaller(b, c.Caller)
 	}
-	return appendCaller(b, c.Caller)
+	b = appendUint(appendCaller(b, cmp.Or(c.Caller, &Principal{})), c.SentMillis)
+	if fields > 15 {
+		b = appendUint(b, 1)
+	}
+	return b
 }
 
 // appendCaller appends the two fields of a caller, or nothing if there is none.
@@ -158,6 +164,9 @@ func DecodeCall(b []byte, c *Call) error {
 	c.Repeated = r.uint("repeated", math.MaxUint8) != 0
 	c.Caller = r.caller()
 	c.SentMillis = r.uint("time of sending", math.MaxInt64/1_000_000)
+	if r.uint("anonymous user", math.MaxUint8) != 0 && c.Caller == nil {
+		c.Caller = new(Principal)
+	}
 	return r.end()
 }
 

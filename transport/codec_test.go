@@ -185,12 +185,21 @@ func TestBodies(t *testing.T) {
 		}
 		// Additional fields of a newer version are ignored.
 		longer := append(appendArray(nil, int(s.bytes[0]&0x0f)+1), s.bytes[1:]...)
+		if name == "call" { // the sample lacks the last field, which only an anonymous user has
+			longer = append(append(appendArray(nil, 17), s.bytes[1:]...), 0)
+		}
 		longer = append(longer, 0xa3, 'n', 'e', 'w')
 		if got, err := s.decode(longer); err != nil || !reflect.DeepEqual(got, s.in) {
 			t.Errorf("%s with a field more: %v", name, err)
 		}
 	}
 	var c Call
+	for _, p := range []*Principal{{}, nil} {
+		err := DecodeCall(AppendCall(nil, &Call{Caller: p, SentMillis: 1}), &c)
+		if err != nil || !reflect.DeepEqual(c.Caller, p) {
+			t.Errorf("the caller %v arrives as %v: %v", p, c.Caller, err)
+		}
+	}
 	if err := DecodeCall([]byte{0x92, 0xa1, 'C', 0xa1, 'k'}, &c); err != nil || c.Key != "k" ||
 		c.Method != "" {
 		t.Errorf("a call with fewer fields: %+v, %v", c, err)

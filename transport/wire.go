@@ -121,7 +121,8 @@ type Call struct {
 	// ignore it.
 	Repeated bool
 	// Caller is the principal that started the call chain, or nil. It is encoded as two fields,
-	// role and name. Old versions ignore them.
+	// role and name. Old versions ignore them. The zero Principal is an anonymous user of a
+	// gateway: a field after SentMillis tells it from nil.
 	Caller *Principal
 	// SentMillis is when the call was sent, counted from before the connection was dialed. 0 means
 	// the same as for the call before. Old versions neither send nor read it.

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	textNoHandler = "Attempted to run a scheduled alarm without a handler, did you remember to define an Alarm method?"
+	textNoHandler = "Attempted to run a scheduled alarm without a handler, did you remember to " +
+		"define an Alarm method?"
 	textAlarmTime = "the alarm's handler ran for too long"
 )
 
@@ -231,6 +232,8 @@ func (al *alarmEvent) failed(h *Host, err *actor.Error) {
 	case al.givenUp:
 		h.counts.alarmsDropped.Add(1)
 		next = "it is given up"
+		h.notices.add(al.call.Object, "an alarm of class "+al.call.Object.Class+
+			" was given up because it kept failing: the log has its errors")
 	}
 	h.log.Warn("an alarm failed", "effect", next, "object", al.call.Object,
 		"retries", al.rec.Failures, "error", err.Message)

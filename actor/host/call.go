@@ -21,15 +21,19 @@ type Call struct {
 	// Repeated: an earlier attempt may have run. The field is here to fill padding: 8 more bytes in
 	// a Call would cost a node 32.
 	Repeated bool
-	Arg      []byte    // must not be modified
-	Deadline time.Time // zero: none
-	Chain    []string  // objects that wait for this call, outermost first
+	// Certified: Caller is the role and name of a program's certificate, and not a user.
+	Certified bool
+	Arg       []byte    // must not be modified
+	Deadline  time.Time // zero: none
+	Chain     []string  // objects that wait for this call, outermost first
 	// Waiting is how many objects at the end of Chain are certain to wait until this call is
 	// answered. The others may have started a call without waiting for it.
 	Waiting int
 	// Idempotent is the idempotency key, see actor.Idempotent. It is empty if there is none.
 	Idempotent string
-	Caller     *actor.Principal // began the call chain; nil if anonymous
+	// Caller began the call chain. It is nil if nobody is named, and points to the zero Principal
+	// for an anonymous user of a gateway.
+	Caller *actor.Principal
 	// Visit is for test kits. If it is set, it runs instead of a method, with what the class's
 	// constructor returned. It has no result.
 	Visit func(ctx context.Context, object any) error
@@ -71,6 +75,7 @@ func (c *Call) callers() []string { return c.Chain[len(c.Chain)-min(c.Waiting, l
 
 func (c *Call) crossed(w *tenure.Outgoing) *actor.Error {
 	return refused(actor.CodeCallCycle, c.Object,
-		"two objects called each other at the same time: %v waits for %v, which waits for this call; "+
+		"two objects called each other at the same time: %v waits for %v, which waits for this "+
+			"call; "+
 			"call in one direction only, or make a class Interleaved", c.Object, w.To)
 }

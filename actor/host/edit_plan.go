@@ -167,7 +167,11 @@ func (b *instance) compare(c *Content, old *alarm.Record) (match, error) {
 	}
 	found := 0
 	for _, in := range ranges {
-		entries, err := b.stored(in[0], in[1], len(want)+4) // three that do not count, and one more
+		limit := len(want) + 1
+		if bytes.Equal(in[0], b.recordsStart()) {
+			limit = 0 // many of them do not count
+		}
+		entries, err := b.stored(in[0], in[1], limit)
 		if err != nil {
 			return 0, err
 		}
@@ -238,13 +242,15 @@ func (b *instance) rangesOf(c *Content) (ranges [][2][]byte, _ error) {
 	return ranges, nil
 }
 
-// isData reports whether a key of the object is compared with an import. Its size and its sockets
-// are in no export, and its alarm has rules of its own.
+// isData reports whether a key of the object is compared with an import. Its size, its sockets and
+// its automatic idempotency keys are in no export, and its alarm has rules of its own.
 func (b *instance) isData(key string) bool {
 	record, ok := strings.CutPrefix(key, string(b.recordsStart()))
-	return !ok || len(record) != 1 ||
-		record[0] != shard.MetaSize && record[0] != shard.MetaSockets &&
+	if ok && len(record) == 1 {
+		return record[0] != shard.MetaSize && record[0] != shard.MetaSockets &&
 			record[0] != shard.MetaAlarm
+	}
+	return !ok || !shard.IsAutomaticRecord([]byte(record))
 }
 
 // hasData reports whether the object has any storage or pages.
@@ -327,7 +333,9 @@ func (b *instance) dataWrites(c *Content) (ws []shard.Write) {
 		ws = append(ws, shard.Write{Key: b.pageKey(e.Key), Value: actor.SharedBytes(e.Value)})
 	}
 	for _, e := range c.Replies {
-		ws = append(ws, shard.Write{Key: b.recordKey(e.Key), Value: actor.SharedBytes(e.Value)})
+		if !shard.IsAutomaticKey(e.Key) { // exports of 0.1.0 have them
+			ws = append(ws, shard.Write{Key: b.recordKey(e.Key), Value: actor.SharedBytes(e.Value)})
+		}
 	}
 	if c.Version > 0 {
 		ws = append(ws, shard.Write{Key: b.stateKey(), Value: shard.AppendVersion(nil, c.Version)})

@@ -126,7 +126,7 @@ func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscrib
 	}
 	cl := h.classes[m.Class]
 	if cl == nil {
-		return refuse("this node does not know the class: " + h.names)
+		return refuse(h.noClass(&Call{Object: id, Method: subscription.MethodOpen}).Message)
 	}
 	if accepts, _ := cl.Sockets(); !accepts {
 		return refuse("class " + m.Class +

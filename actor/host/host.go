@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,6 +37,9 @@ type Options struct {
 	// NewFormats reports whether every member of the cluster reads the formats that came after
 	// version 0.1.0. If it is nil, they do.
 	NewFormats func() bool
+	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
+	// as dead.
+	Processes Processes
 
 	// Measured is called for a sample of events, with how long each waited for its turn, ran, and
 	// waited until its reply could leave. If it is nil, nothing is measured. It must not block.
@@ -100,7 +101,6 @@ type Host struct {
 	opts    Options
 	log     *slog.Logger
 	classes map[string]*class
-	names   string // lists the classes, for error messages
 	counts  counters
 	tail    tail.Hub
 	began   time.Time // see clock
@@ -169,7 +169,6 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 		alarmsDone: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{})}
 	h.watch.init()
 	var errs []error
-	var names []string
 	for _, c := range classes {
 		if err := c.Err(); err != nil {
 			errs = append(errs, err)
@@ -182,14 +181,9 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 			continue
 		}
 		h.classes[c.Name()] = newClass(c, h.policy(c.Options()))
-		names = append(names, c.Name())
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
-	}
-	slices.Sort(names)
-	if h.names = "it has no classes"; len(names) > 0 {
-		h.names = "it has " + strings.Join(names, ", ")
 	}
 	go h.janitor()
 	go h.watch.keep(h.stop)
@@ -247,14 +241,16 @@ func (h *Host) accept(s ring.ShardID, c *Call) (*tenure.Activation, *run) {
 func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	cl := h.classes[c.Object.Class]
 	if cl == nil {
-		return nil, refused(actor.CodeUnknownClass, c.Object,
-			"no class %.100q: this node does not know it, %s", c.Object.Class, h.names)
+		return nil, h.noClass(c)
+	}
+	if err := h.guardInternal(cl, c); err != nil {
+		return nil, err
 	}
 	m, k := cl.methods[c.Method], kind(c)
 	if m == nil && c.Visit == nil {
 		e := cl.socketEvent(c)
 		if e == nil {
-			return nil, cl.NoMethod(c.Method)
+			return nil, h.noMethod(cl, c)
 		}
 		k = e
 	}

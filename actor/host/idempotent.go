@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -17,6 +18,7 @@ type attempt struct {
 	arg []byte // hash of the argument
 	// noted: a submitted batch says that the method has begun. Guarded by the run's lock.
 	noted bool
+	task  atomic.Bool   // the method may have called WaitUntil
 	ended chan struct{} // closed when the event has ended and its record can be read
 }
 
@@ -91,7 +93,7 @@ func (b *instance) remembered(r *run, key string) (rec record, ok bool, err erro
 	if _, err := b.enter(r); err != nil {
 		return rec, false, err
 	}
-	if err := b.loadLedger(); err != nil {
+	if err := b.loadLedger(kindOfKey(key)); err != nil {
 		return rec, false, err
 	}
 	value, ok, err := b.read(r, b.recordKey(key))
@@ -108,33 +110,37 @@ func (b *instance) recordKey(key string) []byte {
 	return append(shard.MetaKey(b.id().Class, b.id().Key, shard.MetaReply), key...)
 }
 
-// loadLedger reads which keys the object remembers. It does so once per activation.
-func (b *instance) loadLedger() error {
-	if b.ledger().isLoaded() {
+// loadLedger reads which keys of a kind the object remembers. It does so once per activation.
+func (b *instance) loadLedger(kind keyKind) error {
+	if b.ledger().isLoaded(kind) {
 		return nil
 	}
-	start := b.recordKey("")
+	start := b.recordKey(keyPrefixes[kind])
 	end := shard.PrefixEnd(start)
 	b.s.mu.Lock()
 	mem, all := b.s.t.Unapplied(&b.act, start, end)
 	b.s.mu.Unlock()
-	m := merger{mem: mem, prefix: len(start), maxBytes: math.MaxInt, less: -1}
+	m := merger{mem: mem, prefix: len(start) - len(keyPrefixes[kind]), maxBytes: math.MaxInt,
+		less: -1}
 	if !all {
 		if err := b.s.lease.Scan(start, end, false, m.next); err != nil {
 			return b.failed("reading the stored replies", err)
 		}
 	}
 	m.rest()
-	keys := make([]keptKey, len(m.out))
-	for i := range m.out {
+	keys := make([]keptKey, 0, len(m.out))
+	for _, e := range m.out {
+		if kindOfKey(e.Key) != kind {
+			continue
+		}
 		var rec record
-		value := actor.SharedBytes(m.out[i].Value)
+		value := actor.SharedBytes(e.Value)
 		if err := rec.decode(value); err != nil {
 			return b.failed("reading a stored reply", err)
 		}
-		keys[i] = keptKey{key: m.out[i].Key, seq: rec.Seq, bytes: len(m.out[i].Key) + len(value)}
+		keys = append(keys, keptKey{key: e.Key, seq: rec.Seq, bytes: len(e.Key) + len(value)})
 	}
-	b.ledger().load(keys)
+	b.ledger().load(kind, keys)
 	return nil
 }
 
@@ -142,20 +148,30 @@ func (b *instance) loadLedger() error {
 func (r *run) replay(rec *record) ending {
 	key := r.call.Idempotent
 	switch {
+	// Users choose their keys. One must not get the reply of another, or be told that a call has
+	// run which has not. So this comes first, and its error says nothing about the record.
+	case rec.Caller != "" && r.call.byUser() && rec.Caller != r.call.user():
+		e := refused(actor.CodeBadArgument, r.Object, "another user has used the idempotency key "+
+			"%.40q for this object: make each key unique, for example a random UUID", key)
+		e.Conflict = true
+		return r.fail(returned, e)
 	case rec.Method != r.call.Method || !bytes.Equal(rec.Arg, hashArg(r.call)):
 		e := refused(actor.CodeBadArgument, r.Object,
-			"the idempotency key %.40q belongs to an earlier call of %s with other bytes as its argument, or of another method: "+
-				"use a key for one call only, and repeat that with the same argument in the same encoding", key, rec.Method)
+			"the idempotency key %.40q belongs to an earlier call of %s with other bytes as its "+
+				"argument, or of another method: "+
+				"use a key for one call only, and repeat that with the same argument in the "+
+				"same encoding", key, rec.Method)
 		e.Conflict = true
 		return r.fail(returned, e)
 	case rec.State == recordBegun:
 		return r.fail(returned, &actor.Error{Code: actor.CodeInterrupted, Outcome: actor.MayHaveRun,
-			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q was cut off after part of its effects; it is not run again: look at the object",
+			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q was cut off "+
+				"after part of its effects; it is not run again: look at the object",
 				key)})
 	case rec.State == recordNotStored:
 		return r.fail(returned, &actor.Error{Code: actor.CodeNotStored, Outcome: actor.Ran,
-			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q ran, but its reply of more than %d bytes was not stored",
-				key, actor.IdempotentReplyBytes)})
+			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q ran, but its "+
+				"reply was not stored, because it was too large", key)})
 	case rec.Code != 0:
 		return r.fail(returned, rec.error())
 	}
@@ -170,16 +186,23 @@ func (r *run) begun() {
 	if a == nil || a.noted || r.pending.find(r.b.recordKey(a.key)) >= 0 {
 		return
 	}
-	for _, w := range r.b.keep(r.record(recordBegun), a.key) {
+	for _, w := range r.recordWrites(r.record(recordBegun), r.pending.bytes) {
 		r.pending.add(w)
 	}
 }
 
-// remember adds the event's reply to ws, its last batch. It does not store a system error if the
-// event had no effect, because a later call may succeed. Call it with r's lock held.
-func (r *run) remember(ws []shard.Write) []shard.Write {
+// remember adds the event's reply to ws, its last batch, which has size bytes. Call it with r's
+// lock held.
+//
+// If the event had no effect, it does not store a system error, because a later call may succeed.
+// For a key of ringfence.js it then stores nothing at all, or each read by a page would be a write.
+func (r *run) remember(ws []shard.Write, size int) []shard.Write {
 	a, err := r.attempt, r.res.Err
-	if a == nil || err != nil && err.Code != actor.CodeApp && len(ws) == 0 && !a.noted {
+	if a == nil {
+		return ws
+	}
+	effect := len(ws) > 0 || a.noted || r.box.Load() != nil || a.task.Load()
+	if !effect && (err != nil && err.Code != actor.CodeApp || kindOfKey(a.key) == scriptKey) {
 		return ws
 	}
 	rec := r.record(recordAnswered)
@@ -187,10 +210,14 @@ func (r *run) remember(ws []shard.Write) []shard.Write {
 	if err != nil {
 		rec.setError(err)
 	}
-	if len(rec.Value)+len(rec.App)+len(rec.Message) > actor.IdempotentReplyBytes {
+	most := actor.IdempotentReplyBytes
+	if size > actor.IdempotentBatchBytes {
+		most = fullBatchReply
+	}
+	if len(rec.Value)+len(rec.App)+len(rec.Message) > most {
 		rec = r.record(recordNotStored)
 	}
-	for _, w := range r.b.keep(rec, a.key) {
+	for _, w := range r.recordWrites(rec, size) {
 		if i := findWrite(ws, w.Key); i >= 0 {
 			ws[i] = w
 		} else {
@@ -211,12 +238,24 @@ func findWrite(ws []shard.Write, key []byte) int {
 
 func (r *run) record(state uint8) *record {
 	return &record{State: state, At: time.Now().UnixMilli(), Method: r.call.Method,
-		Arg: r.attempt.arg}
+		Arg: r.attempt.arg, Caller: r.call.user()}
 }
 
-// keep returns the writes that store rec under key and delete the records that no longer fit.
-func (b *instance) keep(rec *record, key string) []shard.Write {
-	value, forgotten := b.ledger().keep(rec, key)
+// An automatic key leaves the batch its full limits, and the log has only some KiB beyond those. So
+// a batch that is nearly full carries a short reply, and leaves most evictions to the next one.
+const (
+	fullBatchReply     = 1 << 10
+	fullBatchEvictions = 2
+)
+
+// recordWrites returns the writes that store rec under r's key and delete the records that no
+// longer fit. They join a batch of size bytes.
+func (r *run) recordWrites(rec *record, size int) []shard.Write {
+	b, key, most := r.b, r.attempt.key, actor.IdempotentKeys
+	if size > actor.IdempotentBatchBytes {
+		most = fullBatchEvictions
+	}
+	value, forgotten := b.ledger().add(rec, key, most)
 	ws := make([]shard.Write, 0, 1+len(forgotten))
 	for _, old := range forgotten {
 		ws = append(ws, shard.Write{Key: b.recordKey(old), Delete: true})
@@ -226,7 +265,7 @@ func (b *instance) keep(rec *record, key string) []shard.Write {
 
 // room returns how many keys and bytes the class's code may write in one batch of r.
 func (r *run) room() (keys, size int) {
-	if r.call.Idempotent != "" {
+	if key := r.call.Idempotent; key != "" && kindOfKey(key) == chosenKey {
 		return actor.IdempotentBatchKeys, actor.IdempotentBatchBytes
 	}
 	return actor.MaxBatchKeys, actor.MaxBatchBytes

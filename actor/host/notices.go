@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"github.com/ringfence/ringfence/actor"
 )
 
 // noticesMost bounds the notices that a host keeps.
@@ -15,19 +17,23 @@ type notices struct {
 	objects map[string]string // by the text
 }
 
+// add keeps a text, and reports whether it is new.
+func (n *notices) add(id actor.ID, text string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if _, known := n.objects[text]; known || len(n.objects) == noticesMost {
+		return false
+	}
+	if n.objects == nil {
+		n.objects = map[string]string{}
+	}
+	n.objects[text] = id.String()
+	return true
+}
+
 // Notice reports a mistake in the object's class. Each text is logged once, and kept for Notices.
 func (b *instance) Notice(text string) {
-	n := &b.s.h.notices
-	n.mu.Lock()
-	_, known := n.objects[text]
-	if known = known || len(n.objects) == noticesMost; !known {
-		if n.objects == nil {
-			n.objects = map[string]string{}
-		}
-		n.objects[text] = b.id().String()
-	}
-	n.mu.Unlock()
-	if !known {
+	if b.s.h.notices.add(b.id(), text) {
 		b.Logger().Warn(text)
 	}
 }

@@ -66,7 +66,7 @@ func (b *instance) submit(r *run, waiter any, outward bool) (space chan struct{}
 		r.mu.Unlock()
 		return nil, err
 	}
-	if outward || len(r.pending.writes) > 0 {
+	if outward || len(r.pending.writes) > 0 || r.box.Load() != nil {
 		r.begun()
 	}
 	r.keepVersion()
@@ -175,6 +175,9 @@ func (b *instance) leave(r *run) {
 	b.s.applyLocked(out)
 	r.mu.Unlock()
 	b.s.do(out)
+	if r.onProbation {
+		r.movesOnProbation(true)
+	}
 }
 
 // comeBack waits until r has the turn again. Nothing ends this wait early: without the turn, the
@@ -206,6 +209,9 @@ func (b *instance) comeBack(r *run) error {
 	r.mu.Unlock()
 	b.s.do(out)
 	why := <-wait
+	if r.onProbation {
+		r.movesOnProbation(false)
+	}
 	r.mu.Lock()
 	r.out.Store(false)
 	close(r.back)
@@ -268,6 +274,9 @@ func (b *instance) WaitUntil(fn func(context.Context) error) {
 		call: &Call{Object: b.id(), Method: "WaitUntil"}}
 	r.Event = tenure.Event{Object: b.id(), Data: r}
 	r.watch()
+	if l := b.book.Load(); l != nil {
+		l.taskStarted()
+	}
 	var buf acts
 	b.s.mu.Lock()
 	gone := b.s.t.IsLost() || b.act.IsGone()

@@ -22,7 +22,7 @@ type probation struct {
 
 type crashRecord struct {
 	quarantine.Record
-	running int // events of the object that run on probation
+	running map[*run]bool // the events that run on probation, and whether they are outside
 }
 
 // admit refuses the event if its object is in quarantine, and returns the end of the quarantine.
@@ -71,10 +71,16 @@ func (s *ownedShard) beginProbation(r *run) *actor.Error {
 			s.probation.none.Store(false)
 		}
 		rec := x.Begin(s.lease.Token(), r.call.Method)
+		if rec.Process = (quarantine.Process{}); s.h.opts.Processes != nil {
+			rec.Process = s.h.opts.Processes.Self()
+		}
 		out, err := s.note(buf[:0], wait, crashWrite(r.Object, &rec))
 		if err == nil {
 			x.Record = rec
-			x.running++
+			if x.running == nil {
+				x.running = map[*run]bool{}
+			}
+			x.running[r] = false
 			r.onProbation = true
 			s.applyLocked(out)
 			s.do(out)
@@ -109,7 +115,8 @@ func (s *ownedShard) endProbation(out []tenure.Action, r *run) []tenure.Action {
 		return out
 	}
 	x := s.probation.records[r.Object]
-	if x.running--; x.running > 0 || s.t.IsLost() {
+	if delete(x.running, r); len(x.running) > 0 || s.t.IsLost() {
+		out, _ = s.noteOutside(out, r.Object, nil)
 		return out
 	}
 	rec, keep := x.End(nowMilli())
@@ -126,6 +133,49 @@ func (s *ownedShard) endProbation(out []tenure.Action, r *run) []tenure.Action {
 		s.probation.none.Store(len(s.probation.records) == 0)
 	}
 	return out
+}
+
+// movesOnProbation writes to the log that r goes outside or comes back, and waits until that is
+// applied. If r went on at once, the next owner could blame it for a death that it only waited
+// through, or excuse one that it has caused.
+func (r *run) movesOnProbation(outside bool) {
+	var buf acts
+	s, wait := r.s, make(chan tenure.Why, 1)
+	s.mu.Lock()
+	out, noted := buf[:0], false
+	if x := s.probation.records[r.Object]; x != nil {
+		if _, runs := x.running[r]; runs {
+			x.running[r] = outside
+			out, noted = s.noteOutside(out, r.Object, wait)
+		}
+	}
+	s.applyLocked(out)
+	s.do(out)
+	if noted {
+		<-wait
+	}
+}
+
+// noteOutside updates Record.Outside, if it has changed and the log has room. Call it with the lock
+// held.
+func (s *ownedShard) noteOutside(out []tenure.Action, id actor.ID,
+	waiter any) (_ []tenure.Action, noted bool) {
+	x := s.probation.records[id]
+	rec := x.Record
+	rec.Outside = true
+	for r, outside := range x.running {
+		if rec.Outside = rec.Outside && outside; len(x.running) == 1 {
+			rec.Method = r.call.Method // not that of a later event which has ended
+		}
+	}
+	if rec == x.Record || s.t.IsLost() {
+		return out, false
+	}
+	out, err := s.note(out, waiter, crashWrite(id, &rec))
+	if err == nil {
+		x.Record = rec
+	}
+	return out, err == nil
 }
 
 // crashWrite returns the write that stores an object's record, or deletes it if rec is nil.
@@ -156,8 +206,8 @@ func (s *ownedShard) note(out []tenure.Action, waiter any,
 	return out, nil
 }
 
-// loadCrashes reads the shard's records once under each token. It also notes which objects killed
-// the previous owner.
+// loadCrashes reads the shard's records once under each token. It also notes which objects may
+// have killed the previous owner.
 func (s *ownedShard) loadCrashes() error {
 	s.probation.load.Lock()
 	defer s.probation.load.Unlock()
@@ -197,6 +247,11 @@ func (s *ownedShard) loadCrashes() error {
 	s.mu.Lock()
 	s.probation.records = records
 	s.probation.none.Store(len(records) == 0)
+	if s.h.opts.Processes != nil {
+		for p := range s.presumedDead() {
+			go s.awaitLife(p)
+		}
+	}
 	out := buf[:0]
 	if len(writes) > 0 { // if there is no room for them, the next owner finds the same deaths
 		out, _ = s.note(out, nil, writes...)
@@ -207,13 +262,13 @@ func (s *ownedShard) loadCrashes() error {
 }
 
 func quarantineText(id actor.ID, rec *quarantine.Record) string {
-	return "the nodes that ran " + id.Class + "." + rec.Method +
-		" died, so the object is quarantined until " +
-		time.UnixMilli(rec.Until).UTC().Format(time.RFC3339) +
-		": correct the class and restart the nodes with it, or wait"
+	return "the object is quarantined until " +
+		"" + time.UnixMilli(rec.Until).UTC().Format(time.RFC3339) +
+		": nodes stopped answering while they ran " + id.Class + "." + rec.Method +
+		", which may have crashed them; if their logs show that, correct the class and deploy it"
 }
 
-// Quarantined is an object in quarantine. It does not run, because nodes died while they ran it.
+// Quarantined is an object in quarantine. It does not run, because it may crash nodes.
 type Quarantined struct {
 	Object actor.ID
 	Method string // the method that ran

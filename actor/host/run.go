@@ -271,10 +271,11 @@ func (r *run) seal(e ending) []shard.Write {
 		r.keepVersion()
 	}
 	r.unconfirmed = !r.pending.gates && r.attempt == nil
+	size := r.pending.bytes
 	ws := r.pending.drain()
 	r.wrote(ws)
 	if e == returned {
-		ws = r.remember(ws)
+		ws = r.remember(ws, size)
 	}
 	return ws
 }

@@ -102,9 +102,10 @@ func (s *session) call(h transport.Header, body []byte) {
 		s.forbid(h, takes)
 		return
 	}
-	c.Caller = access.Caller(s.who, c.Caller)
+	claimed := c.Caller
+	c.Caller = access.Caller(s.who, claimed)
 	if s.who.Role != "" && s.who.Role != tcp.RoleNode {
 		c.Chain, c.Waiting = nil, 0 // no object waits for the call, whatever its sender says
 	}
-	s.streams.call(&c, &delivery{from: s, id: h.ID}, s.lane)
+	s.streams.call(&c, &delivery{from: s, id: h.ID, certified: c.Caller != claimed}, s.lane)
 }

@@ -74,6 +74,7 @@ type delivery struct {
 	generation uint64
 	event      host.Call
 	shard      ring.ShardID
+	certified  bool      // see host.Call
 	late       bool      // it arrived after its deadline
 	until      time.Time // while it waits for an owner: when it is refused
 }
@@ -92,6 +93,7 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 		Waiting:    int(c.Waiting),
 		Idempotent: c.Idempotent,
 		Repeated:   c.Repeated,
+		Certified:  d.certified,
 		Caller:     (*actor.Principal)(c.Caller),
 	}
 	if err := object.Validate(); err != nil {
@@ -214,7 +216,7 @@ func (b *streams) forget(sent uint64) {
 // respond replies with the host's result.
 func (d *delivery) respond(res *host.Result) {
 	if res.Err != nil {
-		if needsProgram(res.Err) {
+		if needsProgram(res.Err) && !d.streams.f.hides(&d.event) {
 			d.findRunner(res.Err)
 			return
 		}
@@ -237,6 +239,12 @@ func needsProgram(err *actor.Error) bool {
 		return err.Outcome == actor.DidNotRun && !err.Relayed
 	}
 	return false
+}
+
+// hides is host.Host.Hides. Host does not have the method, because programs may implement that.
+func (f *Frontend) hides(c *host.Call) bool {
+	h, ok := f.cfg.Host.(*host.Host)
+	return ok && h.Hides(c)
 }
 
 // findRunner hands the shard to a node whose program can run the call, and sends the caller there.

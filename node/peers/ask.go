@@ -31,6 +31,19 @@ func (p *Peers) AskOften(ctx context.Context, id ring.NodeID, name string,
 	return p.ask(ctx, p.addresses(id), id, name, body, p.often.Get)
 }
 
+// Boot returns the boot ID with which a node answers a new connection, or 0 if it does not. Gossip
+// cannot tell: it holds a node to be alive for seconds after a crash.
+func (p *Peers) Boot(ctx context.Context, id ring.NodeID) ring.BootID {
+	for _, addr := range p.addresses(id) {
+		c, err := tcp.Dial(ctx, addr, p.hello(transport.PurposeCalls, id), p.dialOptions())
+		if err == nil {
+			c.Close()
+			return c.Peer().Boot
+		}
+	}
+	return 0
+}
+
 // dialOnce is like tcp.Pool.Get, but the connection is closed after one request.
 func dialOnce(ctx context.Context, addr string, hello transport.Hello,
 	opts tcp.DialOptions) (*tcp.Conn, func(failed bool), error) {

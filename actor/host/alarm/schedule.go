@@ -331,6 +331,18 @@ func (a *Schedule) ScanFailed(s ring.ShardID, t shard.Token, now int64) {
 	}
 }
 
+// Resume ends the wait of an alarm whose object has left its quarantine early.
+func (a *Schedule) Resume(s ring.ShardID, t shard.Token, id actor.ID) {
+	w := a.find(s, t)
+	if w == nil {
+		return
+	}
+	if e := w.entries[id]; e != nil && !e.running {
+		w.remove(e)
+		w.set(e.At, id)
+	}
+}
+
 // Done reports that a delivery has ended. stored is 0, or the time of the alarm in the object's
 // record if the delivery found a different time than it expected. With Quarantined it is the end of
 // the quarantine.

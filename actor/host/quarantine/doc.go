@@ -4,7 +4,8 @@
 // If one of these events killed the first owner, it kills the next one too, and so on through the
 // cluster. So an event that may have run on a dead owner is on probation. The shard's log records
 // its start before it runs, and its end afterwards. A new owner that finds an event without an end
-// knows what killed the process. It quarantines the object: none of its events runs for a while.
+// suspects it. It quarantines the object: none of its events runs for a while, or until the old
+// owner turns out to be alive.
 //
 // The package is pure: it has no clock, lock or I/O. Times are in milliseconds since the epoch.
 package quarantine

@@ -3,6 +3,7 @@ package quarantine
 import (
 	"encoding/binary"
 
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -13,7 +14,23 @@ type Record struct {
 	Until   int64       // end of the quarantine
 	Program uint64      // the build for which Until holds; 0: unknown
 	Method  string      // the last method that ran on probation
+
+	// Process runs the event. After Found it is the owner that counts as dead, or zero.
+	Process Process
+	Outside bool  // all events that run on probation wait outside
+	Excused uint8 // deaths in a row that did not count, because the events were outside
 }
+
+// Process is one run of a node. It is zero if it is not known.
+type Process struct {
+	Node ring.NodeID
+	Boot ring.BootID
+}
+
+// excusedMost is how many deaths in a row do not count if the events were outside. An event that
+// waits for a slow service is there at any crash, whatever its cause. But the function that it
+// waits for may be the cause, so later deaths count.
+const excusedMost = 2
 
 const (
 	// firstTime lets the two dead nodes start again and catch up before a third one can die.
@@ -26,17 +43,23 @@ func duration(deaths uint8) int64 { return firstTime << min(max(int(deaths), 1)-
 
 // Begin returns the record to store before the owner with the token runs method on probation.
 func (r Record) Begin(t shard.Token, method string) Record {
-	r.Token, r.Method = t, method
+	r.Token, r.Method, r.Outside = t, method, false
 	return r
 }
 
 // Found returns the record that a new owner continues with. program is the build that it runs.
-// orphaned says that the previous owner died. If that owner is alive, it has only lost the shard
-// during the event, which proves nothing against the object. died reports whether this owner is the
-// first to find out about a death.
+// orphaned says that the previous owner went silent. It counts as dead until [Record.Lives]. died
+// reports whether this owner is the first to find out about a death.
 func (r Record) Found(orphaned bool, program uint64, now int64) (_ Record, died bool) {
 	died = r.Token != 0 && orphaned
-	r.Token = 0
+	if died && r.Outside && r.Excused < excusedMost {
+		died = false
+		r.Excused++
+	}
+	if r.Token != 0 && !died {
+		r.Process = Process{}
+	}
+	r.Token, r.Outside = 0, false
 	if died {
 		r.Deaths += min(1, 255-r.Deaths)
 		r.Until, r.Program = now+duration(r.Deaths), program
@@ -53,8 +76,16 @@ func (r Record) Found(orphaned bool, program uint64, now int64) (_ Record, died 
 // Otherwise, if only some of its events crash the node, each death would begin again with the
 // shortest quarantine.
 func (r Record) End(now int64) (_ Record, keep bool) {
-	r.Token = 0
+	r.Token, r.Process, r.Outside, r.Excused = 0, Process{}, false, 0
 	return r, r.Deaths > 0 && now < r.Until+duration(r.Deaths)
+}
+
+// Lives returns the record after its Process has answered. That owner was only cut off or paused,
+// which proves nothing against the object.
+func (r Record) Lives(now int64) Record {
+	r.Deaths -= min(1, r.Deaths)
+	r.Until, r.Process, r.Excused = now, Process{}, 0
+	return r
 }
 
 // Quarantined reports whether no event of the object may run.
@@ -69,7 +100,13 @@ func (r Record) Encode() []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(r.Until))
 	b = binary.BigEndian.AppendUint64(b, r.Program)
 	b = binary.AppendUvarint(b, uint64(len(r.Method)))
-	return append(b, r.Method...)
+	b = append(b, r.Method...)
+	b = binary.BigEndian.AppendUint64(b, uint64(r.Process.Node))
+	b = binary.BigEndian.AppendUint64(b, uint64(r.Process.Boot))
+	if r.Outside {
+		return append(b, r.Excused, 1)
+	}
+	return append(b, r.Excused, 0)
 }
 
 // Decode decodes what Encode made. ok is false for anything else.
@@ -86,5 +123,10 @@ func Decode(b []byte) (r Record, ok bool) {
 		return Record{}, false
 	}
 	r.Method = string(b[head+size:][:n])
+	if b = b[head+size:][n:]; len(b) >= 2*8+2 { // records of 0.1.0 end before
+		r.Process = Process{ring.NodeID(binary.BigEndian.Uint64(b)),
+			ring.BootID(binary.BigEndian.Uint64(b[8:]))}
+		r.Excused, r.Outside = b[16], b[17] != 0
+	}
 	return r, true
 }

@@ -149,9 +149,15 @@ func TestQuarantineIsBounded(t *testing.T) {
 func TestRecord(t *testing.T) {
 	r := Record{Token: 1 << 40, Deaths: 3, Until: 1_800_000_000_000, Program: 1 << 63,
 		Method: "Pay"}
+	old := r
+	r.Process, r.Outside, r.Excused = Process{7, 9}, true, 2
 	b := r.Encode()
 	if got, ok := Decode(append(b, "of a later version"...)); !ok || got != r {
 		t.Errorf("%+v, %v; want %+v", got, ok, r)
+	}
+	b = b[:len(b)-18]
+	if got, ok := Decode(b); !ok || got != old {
+		t.Errorf("as 0.1.0 writes it: %+v, %v; want %+v", got, ok, old)
 	}
 	for i := range b {
 		if _, ok := Decode(b[:i]); ok {

@@ -37,13 +37,17 @@ type Records struct {
 // ErrRecord says that a record has a form that this version does not know.
 var ErrRecord = errors.New("one of its records cannot be read: it may come from a newer version")
 
-// ReadRecords reads the records about an object.
+// ReadRecords reads the records about an object, except for those of automatic idempotency keys.
 func ReadRecords(r shard.Reader, id actor.ID) (out Records, err error) {
 	head := shard.MetaKey(id.Class, id.Key, 0)
 	head = head[:len(head)-1]
 	unknown := false
 	err = r.Scan(head, shard.PagePrefix(id.Class, id.Key), false, func(k, v []byte) bool {
-		name, value := k[len(head):], bytes.Clone(v)
+		name := k[len(head):]
+		if shard.IsAutomaticRecord(name) {
+			return true
+		}
+		value := bytes.Clone(v)
 		out.raw = append(out.raw, Item{string(name), value})
 		if len(name) == 0 {
 			unknown = true

@@ -24,11 +24,11 @@ const sameObject = 32
 // Objects returns objects in the order of their classes and keys. more says that others follow.
 func Objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 	storage, records := shard.ObjectRanges(q.Class, q.Prefix, q.After.Class, q.After.Key)
-	a, moreA, err := distinct(r, storage, q.Limit)
+	a, moreA, err := distinct(r, storage, q.Limit, func([]byte) bool { return false })
 	if err != nil {
 		return nil, false, err
 	}
-	b, moreB, err := distinct(r, records, q.Limit)
+	b, moreB, err := distinct(r, records, q.Limit, shard.IsAutomaticRecord)
 	if err != nil {
 		return nil, false, err
 	}
@@ -36,16 +36,17 @@ func Objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 	return ids, more, nil
 }
 
-// distinct returns the objects that have keys in a range, each once.
-func distinct(r shard.Reader, in shard.ObjectRange,
-	limit int) (ids []actor.ID, more bool, err error) {
+// distinct returns the objects that have keys in a range, each once. ignore gets what follows the
+// object's name in a key.
+func distinct(r shard.Reader, in shard.ObjectRange, limit int,
+	ignore func([]byte) bool) (ids []actor.ID, more bool, err error) {
 	size := 0
 	for jump := true; jump && err == nil; {
 		jump = false
 		same := 0
 		err = r.Scan(in.Start, in.End, false, func(k, _ []byte) bool {
-			class, key, _, ok := shard.ParseObject(k)
-			if !ok {
+			class, key, rest, ok := shard.ParseObject(k)
+			if !ok || ignore(rest) {
 				return true
 			}
 			if n := len(ids); n > 0 && string(class) == ids[n-1].Class &&

@@ -47,7 +47,7 @@ var mayImport = []struct {
 	{[]string{"transport/web"}, []string{"actor", "transport", "transport/client",
 		"transport/gateway", "transport/subscription",
 		"transport/web/origin", "transport/web/schema"}},
-	{[]string{"actor/host/quarantine"}, []string{"store/shard"}},
+	{[]string{"actor/host/quarantine"}, []string{"ring", "store/shard"}},
 	{[]string{"actor/host/list", "actor/host/tail"}, nil},
 	{[]string{"actor/host/alarm"}, []string{"actor", "ring", "store/shard"}},
 	{[]string{"actor/host/tenure"}, []string{"actor", "actor/host/list", "store/shard"}},
