@@ -43,7 +43,7 @@ func (a *Admin) describeClasses() ([]byte, error) {
 			m, _ := c.Method(name)
 			method := methodInfo{Method: name}
 			if m.Arg != nil {
-				method.Argument = s.Of(m.Arg, c.Name()+name+"Argument")
+				method.Argument = s.OfArgument(m.Arg, c.Name()+name+"Argument")
 			}
 			if m.Result != nil {
 				method.Result = s.Of(m.Result, c.Name()+name+"Result")
@@ -52,7 +52,6 @@ func (a *Admin) describeClasses() ([]byte, error) {
 		}
 		out.Classes = append(out.Classes, info)
 	}
-	s.Finish()
 	out.Schemas = s.Registry.Map()
 	return encodeJSON(&out)
 }

@@ -1,12 +1,13 @@
 package schema
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"math/big"
-	"net"
-	"net/url"
 	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,150 +16,215 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// Set builds the schemas of Go types as encoding/json writes them. Package huma does most of the
-// work; Set corrects the cases in which huma differs from encoding/json.
+// Set builds the schemas of Go types by the rules of encoding/json. Package huma only reads the
+// tags of fields, such as doc and enum: its own schemas differ from encoding/json in many ways.
 type Set struct {
-	Registry huma.Registry // the schemas that others refer to
+	Registry huma.Registry // its Map has the schemas that others refer to
 	path     string
+	names    map[component]string
 }
 
-// New returns the set for the methods of classes. A reference is path followed by a schema's name.
-func New(classes []actor.Class, path string) *Set {
-	names := map[string]reflect.Type{}
-	s := &Set{path: path, Registry: huma.NewMapRegistry(path,
-		func(t reflect.Type, hint string) string {
-			for t.Kind() == reflect.Pointer {
-				t = t.Elem()
-			}
-			name := huma.DefaultSchemaNamer(t, hint)
-			unique := name
-			// Add a number if a type from another package has the same name.
-			for n := 2; t.Name() != "" && names[unique] != nil && names[unique] != t; n++ {
-				unique = fmt.Sprint(name, n)
-			}
-			names[unique] = t
-			return unique
-		})}
-	seen := map[reflect.Type]bool{}
-	for _, c := range classes {
-		for _, name := range c.Methods() {
-			m, _ := c.Method(name)
-			s.replace(m.Arg, seen)
-			s.replace(m.Result, seen)
+// component is a schema with a name.
+type component struct {
+	t       reflect.Type
+	name    string // before it was made unique
+	reading bool
+}
+
+// New returns an empty set. A reference is path followed by a schema's name. It ignores the classes.
+func New(_ []actor.Class, path string) *Set {
+	return &Set{Registry: huma.NewMapRegistry(path, huma.DefaultSchemaNamer), path: path,
+		names: map[component]string{}}
+}
+
+// Of returns a schema that every result of type t fits. hint names a struct without a name.
+func (s *Set) Of(t reflect.Type, hint string) *huma.Schema { return walk{Set: s}.of(t, hint) }
+
+// OfArgument returns a schema of what an argument of type t may be. It refers to the same schemas
+// as Of, except for types that are read in another form than they are written.
+func (s *Set) OfArgument(t reflect.Type, hint string) *huma.Schema {
+	if t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct {
+		t = t.Elem() // such a method seldom expects nil
+	}
+	return walk{Set: s, reading: true}.of(t, hint)
+}
+
+// Finish does nothing.
+//
+// Deprecated: Schemas are complete when Of returns.
+func (s *Set) Finish() {}
+
+// walk is the way from an argument or a result to one of the types in it.
+type walk struct {
+	*Set
+	reading bool
+	outer   []reflect.Type // the pointers, lists and maps since the last component
+}
+
+func (w walk) of(t reflect.Type, hint string) *huma.Schema {
+	if has[huma.SchemaProvider](t) {
+		if s := w.provided(t); s != nil {
+			return s
+		}
+	}
+	switch form := formOf(t, w.reading); {
+	case t == reflect.TypeFor[time.Time]():
+		return &huma.Schema{Type: huma.TypeString, Format: "date-time"}
+	case t == reflect.TypeFor[big.Int]():
+		return &huma.Schema{Type: huma.TypeInteger}
+	case form == asJSON:
+		return &huma.Schema{}
+	case form == asText:
+		return &huma.Schema{Type: huma.TypeString}
+	case form == asNull:
+		return &huma.Schema{Type: "null"}
+	case w.pointsAtItself(t):
+		return &huma.Schema{Type: "null"}
+	case t.Kind() == reflect.Struct, t.Name() != "" && slices.Contains(w.outer, t):
+		return w.reference(t, hint)
+	}
+	return w.transformed(t, w.byKind(t, hint))
+}
+
+// pointsAtItself reports whether t is a type such as P in "type P *P".
+func (w walk) pointsAtItself(t reflect.Type) bool {
+	i := slices.Index(w.outer, t)
+	return i >= 0 && !slices.ContainsFunc(w.outer[i:],
+		func(t reflect.Type) bool { return t.Kind() != reflect.Pointer })
+}
+
+// provided returns the schema that a type gives for itself, or nil if its method panics.
+func (w walk) provided(t reflect.Type) *huma.Schema {
+	defer func() { _ = recover() }()
+	s := *reflect.New(t).Interface().(huma.SchemaProvider).Schema(w.Registry)
+	return &s
+}
+
+// transformed returns s as the type changes it, if it has a method for that.
+func (w walk) transformed(t reflect.Type, s *huma.Schema) (changed *huma.Schema) {
+	defer func() { _, changed = recover(), cmp.Or(changed, s) }()
+	if own, ok := reflect.New(t).Interface().(huma.SchemaTransformer); ok {
+		return own.TransformSchema(w.Registry, s)
+	}
+	return s
+}
+
+var notInComponent = regexp.MustCompile(`[^a-zA-Z0-9._-]`)
+
+// reference returns a reference to the schema of t, and adds that to the registry if it is new.
+func (w walk) reference(t reflect.Type, hint string) *huma.Schema {
+	c := component{t, notInComponent.ReplaceAllString(huma.DefaultSchemaNamer(t, hint), "_"),
+		w.reading && lopsided(t, map[reflect.Type]bool{})}
+	if w.names[c] == "" {
+		base, all := cmp.Or(c.name, "Struct"), w.Registry.Map()
+		if c.reading {
+			base += "Input"
+		}
+		name := base
+		for n := 2; all[name] != nil; n++ { // another package has a type of this name
+			name = fmt.Sprint(base, n)
+		}
+		w.names[c], all[name] = name, &huma.Schema{} // t may contain itself
+		all[name] = w.transformed(t, walk{Set: w.Set, reading: c.reading}.byKind(t, hint))
+	}
+	return &huma.Schema{Ref: w.path + w.names[c]}
+}
+
+func (w walk) byKind(t reflect.Type, hint string) *huma.Schema {
+	w.outer = append(slices.Clip(w.outer), t)
+	switch t.Kind() {
+	case reflect.Struct:
+		return w.object(t)
+	case reflect.Pointer:
+		return orNull(w.of(t.Elem(), hint))
+	case reflect.Map:
+		s := &huma.Schema{Type: huma.TypeObject, Nullable: true,
+			AdditionalProperties: w.of(t.Elem(), t.Name()+"Value")}
+		if keyForm(t.Key(), w.reading) == byKind {
+			s.Extensions = map[string]any{"propertyNames": &huma.Schema{Type: huma.TypeString,
+				Pattern: quotedPattern(t.Key())}}
+		}
+		return s
+	case reflect.Slice:
+		if t.Elem().Kind() == reflect.Uint8 && formOf(t.Elem(), false) == byKind {
+			return &huma.Schema{Type: huma.TypeString, Nullable: true, ContentEncoding: "base64"}
+		}
+		return &huma.Schema{Type: huma.TypeArray, Nullable: true,
+			Items: w.of(t.Elem(), t.Name()+"Item")}
+	case reflect.Array:
+		return &huma.Schema{Type: huma.TypeArray, Items: w.of(t.Elem(), t.Name()+"Item"),
+			MinItems: new(t.Len()), MaxItems: new(t.Len())}
+	}
+	return scalar(t)
+}
+
+// orNull returns a schema that allows null, and what s allows.
+func orNull(s *huma.Schema) *huma.Schema {
+	switch {
+	case s.Ref != "":
+		return &huma.Schema{AnyOf: []*huma.Schema{s, {Type: "null"}}}
+	case s.Type != "" && s.Type != "null":
+		s.Nullable = true
+	}
+	return s
+}
+
+// object returns the schema of a struct. It allows other members, because methods ignore them.
+func (w walk) object(t reflect.Type) *huma.Schema {
+	s := &huma.Schema{Type: huma.TypeObject, Properties: map[string]*huma.Schema{},
+		DependentRequired: map[string][]string{}}
+	for _, f := range fieldsOf(t) {
+		s.Properties[f.name] = w.withTags(w.member(f, t.Name()+f.Name+"Struct"), f)
+		required, err := strconv.ParseBool(f.Tag.Get("required"))
+		if err != nil {
+			required = !f.omitted && !f.indirect
+		}
+		if required && f.Tag.Get("hidden") != "true" {
+			s.Required = append(s.Required, f.name)
+		}
+		if others := f.Tag.Get("dependentRequired"); others != "" {
+			s.DependentRequired[f.name] = strings.Split(others, ",")
 		}
 	}
 	return s
 }
 
-// Of returns the schema of t, usually a reference. If huma rejects t, the schema allows any value.
-func (s *Set) Of(t reflect.Type, hint string) (schema *huma.Schema) {
+func (w walk) member(f field, hint string) *huma.Schema {
+	t := pointee(f.Type)
+	s := w.of(t, hint)
+	switch form := formOf(t, w.reading); {
+	case f.quoted && form == byKind:
+		s = &huma.Schema{Type: huma.TypeString, Pattern: quotedPattern(t)}
+	case f.quoted && form == asText && w.reading: // encoding/json unquotes it twice
+		s = &huma.Schema{Type: huma.TypeString, Pattern: quotedPattern(reflect.TypeFor[string]())}
+	}
+	if f.Type.Kind() == reflect.Pointer && !f.omitted {
+		return orNull(s)
+	}
+	return s
+}
+
+// given is a registry that answers with a schema that is already made.
+type given struct {
+	huma.Registry
+	schema *huma.Schema
+}
+
+func (g given) Schema(reflect.Type, bool, string) *huma.Schema { return g.schema }
+
+// withTags adds what the tags of a field say. huma panics at a tag that it cannot read, which may
+// be meant for another library. The schema then stays without the remaining tags.
+func (w walk) withTags(s *huma.Schema, f field) (tagged *huma.Schema) {
+	nullable := s.Nullable
 	defer func() {
-		if recover() != nil || schema == nil {
-			schema = &huma.Schema{}
+		_ = recover()
+		s.Nullable = nullable || s.Nullable && s.Type != ""
+		for _, part := range []*huma.Schema{s, s.Items} {
+			if part != nil && part.Nullable && part.Enum != nil {
+				part.Enum = append(slices.Clip(part.Enum), nil)
+			}
 		}
+		tagged = s
 	}()
-	return s.Registry.Schema(t, true, hint)
-}
-
-// integer is the schema of a big.Int, which writes itself as a number of any length.
-type integer struct{}
-
-func (integer) Schema(huma.Registry) *huma.Schema { return &huma.Schema{Type: huma.TypeInteger} }
-
-var (
-	marshaler = reflect.TypeFor[json.Marshaler]()
-	known     = map[reflect.Type]bool{
-		reflect.TypeFor[time.Time]():       true,
-		reflect.TypeFor[json.RawMessage](): true,
-	}
-	instead = map[reflect.Type]reflect.Type{
-		reflect.TypeFor[big.Int](): reflect.TypeFor[integer](),
-		reflect.TypeFor[net.IP]():  reflect.TypeFor[string](), // huma would allow only IPv4
-		reflect.TypeFor[url.URL](): reflect.TypeFor[any](),
-	}
-)
-
-// replace registers aliases for the types within t that have their own JSON encoding.
-func (s *Set) replace(t reflect.Type, seen map[reflect.Type]bool) {
-	if t == nil || seen[t] || known[t] {
-		return
-	}
-	seen[t] = true
-	if other := instead[t]; other != nil {
-		s.Registry.RegisterTypeAlias(t, other)
-		return
-	}
-	if t.Kind() != reflect.Pointer && t.Kind() != reflect.Interface &&
-		reflect.PointerTo(t).Implements(marshaler) {
-		s.Registry.RegisterTypeAlias(t, reflect.TypeFor[any]())
-		return
-	}
-	if t.Name() != "" && containsItself(t) { // huma would overflow the stack
-		flat := reflect.TypeFor[[]any]()
-		if t.Kind() == reflect.Map {
-			flat = reflect.TypeFor[map[string]any]()
-		}
-		s.Registry.RegisterTypeAlias(t, flat)
-		return
-	}
-	switch t.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		s.replace(t.Elem(), seen)
-	case reflect.Struct:
-		for i := range t.NumField() {
-			s.replace(t.Field(i).Type, seen)
-		}
-	}
-}
-
-// containsItself reports whether the elements of t lead back to t without a struct in between.
-func containsItself(t reflect.Type) bool {
-	seen := map[reflect.Type]bool{}
-	e := t
-	for ; !seen[e]; e = e.Elem() {
-		switch e.Kind() {
-		case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-			seen[e] = true
-		default:
-			return false
-		}
-	}
-	return e == t
-}
-
-// Finish corrects huma's defaults in all schemas. Call it after the last Of.
-func (s *Set) Finish() {
-	for name, schema := range s.Registry.Map() {
-		if schema.AdditionalProperties == false {
-			schema.AdditionalProperties = nil // methods ignore unknown fields
-		}
-		t := s.Registry.TypeFromRef(s.path + name)
-		for i := range t.NumField() {
-			tag, opts, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
-			if tag == "" {
-				tag = t.Field(i).Name
-			}
-			if p := schema.Properties[tag]; p != nil && strings.Contains(","+opts+",", ",string,") {
-				schema.Properties[tag] = &huma.Schema{Type: huma.TypeString,
-					Description: p.Description}
-			}
-		}
-		for _, p := range schema.Properties {
-			nilIsNull(p)
-		}
-	}
-}
-
-// nilIsNull allows the null that a nil map or []byte becomes.
-func nilIsNull(s *huma.Schema) {
-	if s.Items != nil {
-		nilIsNull(s.Items)
-	}
-	if values, ok := s.AdditionalProperties.(*huma.Schema); ok {
-		s.Nullable = true
-		nilIsNull(values)
-	}
-	if s.ContentEncoding != "" {
-		s.Nullable = true
-	}
+	return huma.SchemaFromField(given{w.Registry, s}, f.StructField, "")
 }

@@ -19,7 +19,6 @@ func TestTypeThatContainsItself(t *testing.T) {
 	open := func(context.Context, *actor.State) (*forest, error) { return new(forest), nil }
 	s := New([]actor.Class{actor.Define("Forest", open)}, "#/")
 	ref := s.Of(reflect.TypeFor[forest](), "").Ref
-	s.Finish()
 	if got := s.Registry.SchemaFromRef(ref); got == nil || got.Properties["Tree"].Type != "object" {
 		t.Errorf("the schema is %+v", got)
 	}
