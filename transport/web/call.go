@@ -26,9 +26,14 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 		writeError(w, bad)
 		return
 	}
+	id := actor.ID{Class: t.class, Key: t.key}
+	if bad := h.refuseHidden(id, t.method); bad != nil {
+		h.failed(w, r, t, bad)
+		return
+	}
 	ctx, cancel, opts, bad := callOptions(r)
 	if bad != nil {
-		h.refuse(w, actor.ID{Class: t.class, Key: t.key}, bad)
+		h.refuse(w, id, bad)
 		return
 	}
 	defer cancel()
@@ -47,8 +52,7 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !h.budget.reserve(len(result)) {
-		e := &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.Ran,
-			Object: actor.ID{Class: t.class, Key: t.key},
+		e := &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.Ran, Object: id,
 			Message: "the method ran, but too many large results wait for slow readers, so this " +
 				"one was dropped"}
 		writeError(w, e)
@@ -76,7 +80,7 @@ func (h *handler) failed(w http.ResponseWriter, r *http.Request, t target, e *ac
 		h.Logger.Info("a call over HTTP failed", "class", t.class, "key", t.key, "method", t.method,
 			"error", e, "trace", traceID(r))
 	}
-	writeError(w, e)
+	writeError(w, withoutNames(e, t))
 }
 
 var traceparent = regexp.MustCompile(`^[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2}(-.*)?$`)

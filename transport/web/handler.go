@@ -17,8 +17,11 @@ import (
 // Config configures the port for applications.
 type Config struct {
 	Client *client.Client
-	// Classes are described in /v1/openapi.json. Other classes can be called too.
+	// Classes are described in /v1/openapi.json. The port answers 404 for what [actor.Internal]
+	// covers in them. Other classes can be called too.
 	Classes []actor.Class
+	// Hidden names classes for which the port answers 404, as if they did not exist.
+	Hidden []string
 	// Pages serves every path outside /v1/. If it is nil, these paths return 404.
 	Pages http.Handler
 	// Authenticate identifies the sender of a request to /v1/. Its error text is sent to the
@@ -64,12 +67,14 @@ func NewHandler(c Config) (http.Handler, error) {
 		return nil, err
 	}
 	openAPI := sync.OnceValues(func() (*file, error) {
-		body, err := describe(c.Classes)
-		return newFile("application/json", body), err
+		return c.openAPIFile(c.visibleClasses())
 	})
 	sockets := gateway.New(c.Client)
 	open := func(ctx context.Context, id actor.ID, r subscription.Open,
 		deliver func(*subscription.Action)) (events, error) {
+		if bad := c.refuseHidden(id, ""); bad != nil {
+			return nil, bad
+		}
 		return sockets.Open(ctx, id, r, deliver)
 	}
 	return &handler{Config: c, gate: g, budget: budget{most: maxHeld}, sockets: newSockets(),

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -17,26 +18,30 @@ import (
 const schemasPath = "#/components/schemas/"
 
 // describe makes the OpenAPI document of the classes.
-func describe(classes []actor.Class) ([]byte, error) {
+func describe(classes []actor.Class, additions ...func(*huma.OpenAPI)) ([]byte, error) {
 	s := schema.New(classes, schemasPath)
 	problemType := s.Of(reflect.TypeFor[problem](), "Problem")
 	var names []string
+	var tags []*huma.Tag // viewers follow their order, so a program's own classes come first
 	paths := map[string]*huma.PathItem{}
 	for _, c := range classes {
-		names = append(names, c.Name())
+		names, tags = append(names, c.Name()), append(tags, &huma.Tag{Name: c.Name()})
 		for _, name := range c.Methods() {
+			if c.Internal(name) {
+				continue
+			}
 			m, _ := c.Method(name)
 			paths[objectsPath+c.Name()+"/{key}/"+name] = &huma.PathItem{Post: operation(c, m, s)}
 		}
 	}
-	s.Finish()
-	return json.MarshalIndent(&huma.OpenAPI{
+	doc := &huma.OpenAPI{
 		OpenAPI: "3.1.0",
 		Info: &huma.Info{Title: "Objects", Version: buildVersion(), Description: fmt.Sprintf(
 			"The classes of the program that serves this page: %s. Nodes that run another "+
 				"program may have others, which are called in the same way. "+
 				"A gateway describes your classes if it is your program's own: run its command "+
 				"gateway.", strings.Join(names, ", "))},
+		Tags:  tags,
 		Paths: paths,
 		Components: &huma.Components{
 			Schemas:    s.Registry,
@@ -48,7 +53,30 @@ func describe(classes []actor.Class) ([]byte, error) {
 				},
 			}},
 		},
-	}, "", " ")
+	}
+	for _, add := range additions {
+		add(doc)
+	}
+	return json.MarshalIndent(doc, "", " ")
+}
+
+// addLogin lets generated clients send a token. Authenticate may as well read a cookie or another
+// header, so the token is optional.
+func addLogin(doc *huma.OpenAPI) {
+	doc.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"bearer": {
+		Type: "http", Scheme: "bearer",
+		Description: "The program's Authenticate decides who may call. It may want this token, " +
+			"or else a cookie or another header."}}
+	doc.Security = []map[string][]string{{"bearer": {}}, {}}
+}
+
+func (c *Config) openAPIFile(classes []actor.Class) (*file, error) {
+	var additions []func(*huma.OpenAPI)
+	if c.Authenticate != nil {
+		additions = append(additions, addLogin)
+	}
+	body, err := describe(classes, additions...)
+	return newFile("application/json", body), err
 }
 
 var parameters = map[string]*huma.Param{
@@ -75,7 +103,7 @@ func operation(c actor.Class, m *actor.Method, s *schema.Set) *huma.Operation {
 	}
 	if m.Arg != nil {
 		op.RequestBody = &huma.RequestBody{Required: m.Arg.Kind() != reflect.Interface,
-			Content: jsonOf(s.Of(m.Arg, c.Name()+m.Name+"Argument"))}
+			Content: jsonOf(s.OfArgument(m.Arg, c.Name()+m.Name+"Argument"))}
 	}
 	if m.Result != nil {
 		op.Responses["200"] = &huma.Response{Description: "What the method returns.",
@@ -98,9 +126,20 @@ func buildVersion() string {
 	return "unknown"
 }
 
-// serveOpenAPI answers GET /v1/openapi.json.
+// serveOpenAPI answers GET /v1/openapi.json. With ?class=A&class=B it describes only these.
 func (h *handler) serveOpenAPI(w http.ResponseWriter, r *http.Request) {
 	f, err := h.openAPI()
+	if names := r.URL.Query()["class"]; names != nil {
+		classes := slices.DeleteFunc(h.visibleClasses(),
+			func(c actor.Class) bool { return !slices.Contains(names, c.Name()) })
+		for _, name := range names {
+			if !slices.ContainsFunc(classes, func(c actor.Class) bool { return c.Name() == name }) {
+				writeError(w, refusal(actor.CodeUnknownClass, "no class %.100q is described", name))
+				return
+			}
+		}
+		f, err = h.openAPIFile(classes)
+	}
 	if err != nil {
 		writeError(w, &actor.Error{Code: actor.CodeInternal, Outcome: actor.Ran,
 			Message: "the classes cannot be described: " + err.Error()})

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"math/big"
 	"net"
+	"net/http"
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -75,7 +77,8 @@ func (*ruler[T]) Draw(_ context.Context, l T) (T, error) { return l, nil }
 
 func documented(t *testing.T) (text []byte, doc map[string]any) {
 	t.Helper()
-	text, err := describe(append(classes(), actor.Define("Odder", newOdder), lineOfAnother()))
+	text, err := describe(append(classes(), actor.Define("Odder", newOdder), lineOfAnother()),
+		addLogin)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,5 +180,26 @@ func TestOpenAPIRoute(t *testing.T) {
 	if a := send(t, "POST", port.URL+"/v1/openapi.json", ""); a.status != 405 ||
 		!slices.Contains(a.header["Allow"], "GET, HEAD") {
 		t.Errorf("POST: %d %v", a.status, a.header)
+	}
+}
+
+func TestOpenAPIOfSomeClasses(t *testing.T) {
+	url := newPort(t, nil).URL + "/v1/openapi.json"
+	if a := send(t, "GET", url+"?class=Small", ""); !strings.Contains(a.body, "Small.Add") ||
+		strings.Contains(a.body, "Desk") {
+		t.Errorf("%d %.500s", a.status, a.body)
+	}
+	if a := send(t, "GET", url+"?class=Small&class=Typo", ""); a.status != 404 {
+		t.Errorf("a class that does not exist: %d", a.status)
+	}
+}
+
+func TestOpenAPIOffersTokenIfThereIsALogin(t *testing.T) {
+	for _, login := range []func(*http.Request) (actor.Principal, error){nil,
+		func(*http.Request) (actor.Principal, error) { return actor.Principal{}, nil }} {
+		f, err := (&Config{Authenticate: login}).openAPIFile(classes())
+		if err != nil || bytes.Contains(f.body, []byte(`"securitySchemes"`)) != (login != nil) {
+			t.Errorf("with a login: %v; %v, %.500s", login != nil, err, f.body)
+		}
 	}
 }
