@@ -2,6 +2,8 @@ package web
 
 import (
 	"net/http"
+	"sync"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/transport/web/origin"
@@ -11,11 +13,15 @@ import (
 type gate struct {
 	Config
 	pages *origin.Rules
+
+	mu       sync.Mutex
+	logged   time.Time // when logRefusal last wrote a line
+	unlogged int       // refusals since then
 }
 
 func newGate(c Config) (*gate, error) {
 	pages, err := origin.New(c.Origins)
-	return &gate{c, pages}, err
+	return &gate{Config: c, pages: pages}, err
 }
 
 // admit checks access, and returns the request with its caller set. If done is true, admit has
@@ -54,22 +60,40 @@ func (g *gate) checkOrigin(r *http.Request) *actor.Error {
 		copied := *r
 		copied.Method, as = http.MethodPost, &copied
 	}
-	if g.pages.Check(as) == nil {
-		return nil
+	if err := g.pages.Check(as); err != nil {
+		return g.logRefusal(refusal(actor.CodeForbidden, "%v", err))
 	}
-	return refusal(actor.CodeForbidden, "the page at %.200q may not call this port: --web-origin "+
-		"names pages of other origins that may", r.Header.Get("Origin"))
+	return nil
 }
 
 // noWay returns the refusal of a port without Authenticate, where no login could help.
 func (g *gate) noWay() *actor.Error {
 	if g.Loopback {
-		return refusal(actor.CodeForbidden,
-			"this port serves calls from its own machine alone, and none that a proxy passes on")
+		return g.logRefusal(refusal(actor.CodeForbidden,
+			"this port serves calls from its own machine alone, and none that a proxy passes on "+
+				"or that use HTTP/1.0; behind a proxy, give the program an Authenticate"))
 	}
 	return refusal(actor.CodeUnauthenticated,
 		"this port lets nobody call objects: its program has no Authenticate, and was not "+
 			"started with --web-open")
+}
+
+// refusalPause is the least time between two lines about refusals, which any stranger can cause.
+const refusalPause = 10 * time.Second
+
+// logRefusal logs e and returns it. Browsers hide these refusals from the page, so the log is the
+// only place where a person sees the cause.
+func (g *gate) logRefusal(e *actor.Error) *actor.Error {
+	g.mu.Lock()
+	due, unlogged := time.Since(g.logged) >= refusalPause, g.unlogged
+	if g.unlogged++; due {
+		g.logged, g.unlogged = time.Now(), 0
+	}
+	g.mu.Unlock()
+	if due && g.Logger != nil {
+		g.Logger.Warn("the web port refused a request", "error", e.Message, "unlogged", unlogged)
+	}
+	return e
 }
 
 func (g *gate) fromHere(r *http.Request) bool { return g.Loopback && g.pages.FromHere(r) }

@@ -16,27 +16,61 @@ type Rules struct {
 	cross  *http.CrossOriginProtection
 }
 
-// New returns rules that also allow the given origins, such as https://shop.example.com.
+// New returns rules that also allow the given origins, such as https://shop.example.com. Capitals
+// and a default port do not matter. It refuses an origin that no browser can send.
 func New(others []string) (*Rules, error) {
-	p := &Rules{others, http.NewCrossOriginProtection()}
-	for _, o := range others {
-		if err := p.cross.AddTrustedOrigin(o); err != nil {
-			return nil, fmt.Errorf("origin %q: want one such as https://shop.example.com: %w",
-				o, err)
+	p := &Rules{cross: http.NewCrossOriginProtection()}
+	for _, given := range others {
+		o, err := normalize(given)
+		if err == nil {
+			err = p.cross.AddTrustedOrigin(o)
 		}
+		if err != nil {
+			if i := strings.LastIndexByte(given, '@'); i >= 0 {
+				given = "…" + given[i:] // it may have a password
+			}
+			return nil, fmt.Errorf(
+				"cannot allow the origin %q: %w; write it like https://shop.example.com", given, err)
+		}
+		p.others = append(p.others, o)
 	}
 	return p, nil
 }
 
-// Check returns an error if a browser sent the request from an origin that is not allowed.
-func (p *Rules) Check(r *http.Request) error { return p.cross.Check(r) }
+// Check returns an error if a browser sent the request from an origin that is not allowed. Its text
+// has the cause and the remedy.
+func (p *Rules) Check(r *http.Request) error {
+	if p.cross.Check(r) == nil {
+		return nil
+	}
+	const remedy = "--web-origin names pages of other origins that may"
+	page := r.Header.Get("Origin")
+	if r.Header.Get("Sec-Fetch-Site") != "" {
+		return fmt.Errorf("the page at %.200q may not call this port: %s", page, remedy)
+	}
+	// Browsers omit that header for WebSockets and without TLS. Then Origin is compared with Host.
+	return fmt.Errorf("the page at %.200q may not call this port: the request is for %.200q; a "+
+		"proxy must pass on the header Host with its port, and %s", page, r.Host, remedy)
+}
 
-// FromHere reports whether a request counts as local. A forwarded request does not, because a local
-// proxy may relay it from anywhere. The Origin, if any, must be allowed or have a local host name.
-// Otherwise a foreign page could point its own name at this machine (DNS rebinding), and the
+// showsProxy reports whether a request has a sign of a proxy. nginx adds no header unless it is
+// told to, but then speaks HTTP/1.0. A proxy with HTTP/1.1 and no header cannot be told from a
+// local program.
+func showsProxy(r *http.Request) bool {
+	for name := range r.Header {
+		if name == "Via" || strings.Contains(name, "Forwarded") || strings.HasSuffix(name, "-Ip") {
+			return true
+		}
+	}
+	return !r.ProtoAtLeast(1, 1)
+}
+
+// FromHere reports whether a request counts as local. One that shows a proxy does not, because a
+// local proxy may relay it from anywhere. The Origin, if any, must be allowed or have a local host
+// name. Otherwise a foreign page could point its own name at this machine (DNS rebinding), and the
 // browser would treat the port as same-origin.
 func (p *Rules) FromHere(r *http.Request) bool {
-	if r.Header["Forwarded"] != nil || r.Header["X-Forwarded-For"] != nil {
+	if showsProxy(r) {
 		return false
 	}
 	at, err := netip.ParseAddrPort(r.RemoteAddr)
@@ -78,9 +112,9 @@ func (p *Rules) AnswerPreflight(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	h.Set("Access-Control-Allow-Methods", "GET, POST")
-	h.Set("Access-Control-Allow-Headers",
-		"Authorization, Content-Type, Idempotency-Key, Last-Event-ID, Ringfence-Timeout, "+
-			"Traceparent")
+	// Authenticate may read any header. Browsers do not take "*" together with credentials.
+	h.Add("Vary", "Access-Control-Request-Headers")
+	h["Access-Control-Allow-Headers"] = r.Header["Access-Control-Request-Headers"]
 	h.Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return true
