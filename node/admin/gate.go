@@ -20,7 +20,8 @@ type gate struct {
 var (
 	errToken = errors.New("this needs the token of --admin-token-file, as a bearer token, or " +
 		"typed into the console")
-	errRemote = errors.New("without --admin-token-file only this machine may ask, and no proxy")
+	errRemote = errors.New("without --admin-token-file only this machine may ask, and no proxy " +
+		"or client with HTTP/1.0")
 )
 
 func (g *gate) admit(r *http.Request) error {

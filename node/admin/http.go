@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -97,8 +98,16 @@ func (a *Admin) Handler(draining <-chan struct{}) http.Handler {
 	g := &gate{a.cfg.AdminToken, a.cfg.Origins}
 	mux.Handle("/v1/admin/{name}", a.administer(g))
 	mux.Handle("GET "+console.Path, g.guard(console.Handler()))
-	mux.Handle("GET /{$}", http.RedirectHandler(console.Path, http.StatusFound))
+	mux.HandleFunc("GET /{$}", toConsole)
+	mux.HandleFunc("GET "+strings.TrimSuffix(console.Path, "/"), toConsole)
 	return mux
+}
+
+// toConsole redirects with a relative address, which keeps the path prefix of a proxy. The
+// redirects of net/http are absolute.
+func toConsole(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Location", "."+console.Path)
+	w.WriteHeader(http.StatusFound)
 }
 
 // connLimit bounds the connections, so that untrusted clients cannot use up the file descriptors

@@ -100,6 +100,7 @@ func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("X-Accel-Buffering", "no") // or nginx holds events back until a buffer is full
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Time{}) // the server's read timeout would end the tail
 	send := func(text string) bool {

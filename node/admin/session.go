@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,10 +27,10 @@ func (g *gate) sign(text string) string {
 func (g *gate) cookieName() string { return "ringfence_" + g.sign("name")[:8] }
 
 func (g *gate) hasSession(r *http.Request) bool {
-	c, err := r.Cookie(g.cookieName())
-	if err != nil {
-		return false
-	}
+	return slices.ContainsFunc(r.CookiesNamed(g.cookieName()), g.isSession)
+}
+
+func (g *gate) isSession(c *http.Cookie) bool {
 	until, signed, _ := strings.Cut(c.Value, ".")
 	t, err := strconv.ParseInt(until, 10, 64)
 	return err == nil && hmac.Equal([]byte(signed), []byte(g.sign(until))) && time.Now().Unix() < t
@@ -51,7 +52,8 @@ func (g *gate) login(w http.ResponseWriter, r *http.Request) {
 		answerProblem(w, http.StatusUnauthorized, errToken)
 	default:
 		until := strconv.FormatInt(time.Now().Add(sessionTime).Unix(), 10)
-		g.setCookie(w, until+"."+g.sign(until), int(sessionTime/time.Second))
+		http.SetCookie(w, g.cookie(r, until+"."+g.sign(until), int(sessionTime/time.Second)))
+		w.WriteHeader(http.StatusNoContent)
 	}
 }
 
@@ -61,11 +63,19 @@ func (g *gate) logout(w http.ResponseWriter, r *http.Request) {
 		answerProblem(w, http.StatusForbidden, err)
 		return
 	}
-	g.setCookie(w, "", -1)
+	ended := g.cookie(r, "", -1)
+	http.SetCookie(w, ended)
+	ended.Path = "/v1/admin/" // as nodes of 0.1.0 set it
+	http.SetCookie(w, ended)
+	w.WriteHeader(http.StatusNoContent)
 }
 
-func (g *gate) setCookie(w http.ResponseWriter, value string, age int) {
-	http.SetCookie(w, &http.Cookie{Name: g.cookieName(), Value: value, Path: "/v1/admin/",
-		MaxAge: age, HttpOnly: true, SameSite: http.SameSiteStrictMode})
-	w.WriteHeader(http.StatusNoContent)
+// cookie returns the session's cookie. It has no path, so the browser takes the directory of the
+// request as it knows it, with the prefix of a proxy. Behind a proxy with TLS the cookie is Secure;
+// otherwise one http:// link to the site would send it in plain text.
+func (g *gate) cookie(r *http.Request, value string, age int) *http.Cookie {
+	return &http.Cookie{Name: g.cookieName(), Value: value, MaxAge: age, HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+		Secure: strings.HasPrefix(r.Header.Get("Origin"), "https:") ||
+			strings.HasPrefix(r.Header.Get("X-Forwarded-Proto"), "https")}
 }

@@ -16,23 +16,25 @@ export const parse = text => JSON.parse(text, (_, value, from) =>
   typeof value === 'number' && from?.source && JSON.rawJSON && String(value) !== from.source ?
     JSON.rawJSON(from.source) : value)
 
-async function problemOf(answer) {
+export async function problemOf(answer) {
   const text = await answer.text()
   if (answer.status === 401) refused.dispatchEvent(new Event('login'))
   try {
     return new Problem(answer.status, JSON.parse(text).detail)
   } catch {
-    return new Problem(answer.status, text || answer.statusText)
+    const page = answer.headers.get('Content-Type')?.startsWith('text/html') // of a proxy
+    return new Problem(answer.status, !page && text || `the answer has status ${answer.status}`)
   }
 }
 
 const patience = 15_000 // milliseconds
 
-// ask sends a question to /v1/admin/. It may be JSON already.
+// ask sends a question to /v1/admin/. It may be JSON already. All addresses are relative, because a
+// proxy may put a prefix before them.
 export async function ask(name, question = {}, signal) {
   const late = AbortSignal.timeout(patience)
   try {
-    const answer = await fetch('/v1/admin/' + name, {
+    const answer = await fetch('../v1/admin/' + name, {
       method: 'POST',
       body: typeof question === 'string' ? question : JSON.stringify(question),
       signal: signal ? AbortSignal.any([signal, late]) : late,
@@ -75,7 +77,7 @@ export async function follow(filter, {records, missed, state}, signal) {
     }
     try {
       heard()
-      const answer = await fetch('/v1/admin/tail?' + query,
+      const answer = await fetch('../v1/admin/tail?' + query,
         {signal: ends, headers: last ? {'Last-Event-ID': last} : {}})
       if (!answer.ok) throw await problemOf(answer)
       state('')

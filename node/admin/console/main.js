@@ -1,4 +1,4 @@
-import {ask, refused} from './api.js'
+import {ask, problemOf, refused} from './api.js'
 import {cluster, poll, problems, silent, watch} from './health.js'
 import {h, note, tell, visible} from './dom.js'
 
@@ -45,12 +45,14 @@ function login() {
     autocomplete: 'current-password'})
   main.replaceChildren(h('form', {class: 'login', onsubmit: async e => {
     e.preventDefault()
-    const answer = await fetch('/v1/admin/login',
+    const answer = await fetch('../v1/admin/login',
       {method: 'POST', body: JSON.stringify({token: token.value})}).catch(() => null)
     if (answer?.ok) {
       logout.hidden = false
       localStorage.setItem('token', 'typed')
       show()
+    } else if (answer && answer.status !== 401) {
+      tell(said, (await problemOf(answer)).message, true)
     } else {
       tell(said, answer ? 'This is not the token.' : 'The node does not answer.', true)
     }
