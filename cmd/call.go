@@ -3,17 +3,22 @@ package cmd
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/secure"
 )
 
 func (a *app) callCommand() *cobra.Command {
 	var f clientFlags
 	var key string
+	var user actor.Principal
 	c := &cobra.Command{
 		Use:   "call CLASS/KEY METHOD [JSON]",
 		Short: "Call a method of an object and print its result as JSON",
@@ -25,7 +30,10 @@ from standard input. Fields that the method does not know are refused, and so is
 or a text.
 
 Exit code 3 means that the call failed and may have run. With --idempotency-key, you can simply
-repeat it: it takes effect once, and returns its first result again.`,
+repeat it: it takes effect once, and returns its first result again.
+
+With --as and --as-role, the method and Authorize see the caller that Authenticate would return for
+a user. With --tls, that needs the certificate of a gateway or a node.`,
 		Example: fmt.Sprintf(
 			"  %s call Counter/hello Increment 1\n"+
 				"  %s call Counter/hello Get --server 127.0.0.1:7430\n"+
@@ -40,6 +48,8 @@ repeat it: it takes effect once, and returns its first result again.`,
 		&key, "idempotency-key", "",
 		"`name` of this call: repeated with the same name and argument, it takes effect once",
 	)
+	c.Flags().StringVar(&user.Name, "as", "", "call as the user with this `name`")
+	c.Flags().StringVar(&user.Role, "as-role", "", "call as a user with this `role`")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		id, err := actor.ParseID(args[0])
 		if err != nil {
@@ -58,6 +68,9 @@ repeat it: it takes effect once, and returns its first result again.`,
 			}
 			opts = append(opts, actor.Idempotent(key))
 		}
+		if err := checkUser(c, user, f.tls); err != nil {
+			return err
+		}
 		ctx, cl, done, err := f.dial(c, client.Options{Timeout: f.timeout})
 		if err != nil {
 			return err
@@ -73,6 +86,9 @@ repeat it: it takes effect once, and returns its first result again.`,
 				return err
 			}
 		}
+		if user != (actor.Principal{}) {
+			ctx = actor.WithCaller(ctx, user)
+		}
 		result, err := cl.CallJSON(ctx, id.Class, id.Key, args[1], arg, opts...)
 		if err != nil {
 			return err
@@ -84,4 +100,27 @@ repeat it: it takes effect once, and returns its first result again.`,
 		return err
 	}
 	return c
+}
+
+// checkUser returns an error if a call with --as or --as-role would run as somebody else. A node
+// does not refuse a user that the sender may not name: it takes the certificate's holder instead.
+func checkUser(c *cobra.Command, user actor.Principal, tls string) error {
+	for _, name := range []string{"as", "as-role"} {
+		if f := c.Flag(name); f.Changed && f.Value.String() == "" {
+			return usagef(c, "--%s is empty: give it a value, or leave it out", name)
+		}
+	}
+	if user == (actor.Principal{}) || tls == "" {
+		return nil
+	}
+	files, err := secure.Open(tls, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return err
+	}
+	holder, claim := files.Identity().Principal, (*transport.Principal)(&user)
+	if access.Caller(holder, claim) != claim {
+		return fmt.Errorf("cannot call as a user: a certificate with the role %s may not name "+
+			"one; give --tls the certificate of a gateway", holder.Role)
+	}
+	return nil
 }

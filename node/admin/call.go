@@ -7,15 +7,57 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/transport"
 )
 
-// answerCall makes the call as a program would. A failed call is reported in the response, not as
-// an error.
+// callAs is the name of a call for a user, which only HTTP serves. It is no mere field of "call":
+// a node of 0.1.0 would ignore the field, and run the call as the operator.
+const callAs = "call-as"
+
+// userCall is a call that may name a user.
+type userCall struct {
+	CallRequest
+	As *actor.Principal `json:"as"`
+}
+
+// answerCall makes a call for the sender of the request.
 func (a *Admin) answerCall(ctx context.Context, body []byte) ([]byte, error) {
-	var q CallRequest
+	var q userCall
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
+	if q.As != nil {
+		return nil, errors.New(`cannot call as a user: "call" runs as its sender; send the ` +
+			"request to /v1/admin/" + callAs)
+	}
+	return a.call(ctx, &q.CallRequest)
+}
+
+// answerCallAs makes a call for the user that an operator names.
+//
+// The operator has the role admin, which may not name users in a cluster with certificates: see
+// access.Caller. Other nodes trust this node's claim, so without the check here the token would get
+// past every rule that Authorize has for admins.
+func (a *Admin) answerCallAs(ctx context.Context, body []byte) ([]byte, error) {
+	if a.cfg.Expires != nil {
+		return nil, transport.Refuse(transport.CodeForbidden, "cannot call as a user: in a "+
+			"cluster with certificates only gateways and nodes may name one; run call --as with "+
+			"a gateway's certificate")
+	}
+	var q userCall
+	if err := decodeJSON(body, &q); err != nil {
+		return nil, err
+	}
+	if q.As == nil || *q.As == (actor.Principal{}) {
+		return nil, errors.New(`cannot call as a user: the request names no user; add "as" with ` +
+			`a "name", a "role" or both`)
+	}
+	return a.call(actor.WithCaller(ctx, *q.As), &q.CallRequest)
+}
+
+// call makes the call as a program would. A failed call is reported in the response, not as an
+// error.
+func (a *Admin) call(ctx context.Context, q *CallRequest) ([]byte, error) {
 	id, err := actor.ParseID(q.Object)
 	if err != nil {
 		return nil, err

@@ -51,6 +51,9 @@ func (a *Admin) administer(g *gate) http.Handler {
 		}
 		r = r.WithContext(actor.WithCaller(r.Context(), actor.Principal{Role: tcp.RoleAdmin}))
 		op, known := a.operations[name]
+		if name == callAs {
+			op, known = &operation{name: callAs, changes: true, answer: a.answerCallAs}, true
+		}
 		switch {
 		case !known || op.msgpack:
 			answerProblem(w, http.StatusNotFound, errors.New("there is no such question"))

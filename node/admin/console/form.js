@@ -144,6 +144,8 @@ export function caller(cls, key, signal) {
   const said = note()
   const result = h('pre', {class: 'result', hidden: true})
   const send = h('button', {class: 'main'}, 'Call')
+  const user = plainInput({name: 'user', placeholder: 'none'})
+  const role = plainInput({name: 'role', placeholder: 'none'})
   let methods = [], schemas = {}, argument = null
   const choose = () => {
     const m = methods.find(m => m.method === select.value)
@@ -182,26 +184,30 @@ export function caller(cls, key, signal) {
       const typed = argument?.text()
       tell(said, 'Calling…')
       send.disabled = true
-      const question = JSON.stringify({object: `${cls}/${key}`, method: select.value})
+      const as = user.value || role.value ? {name: user.value, role: role.value} : undefined
+      const question = JSON.stringify({object: `${cls}/${key}`, method: select.value, as})
       const began = performance.now()
-      const answer = await ask('call',
+      const answer = await ask(as ? 'call-as' : 'call',
         typed === undefined ? question : `${question.slice(0, -1)},"argument":${typed}}`, signal)
       const ms = Math.round(performance.now() - began)
       if (answer.error) {
         tell(said, `${visible(answer.error)} (${answer.outcome.replaceAll('-', ' ')})`, true)
         return
       }
-      tell(said, `Done in ${ms} ms.`)
+      tell(said, `Done in ${ms} ms${as ? ', as ' + visible(as.name || as.role) : ''}.`)
       result.hidden = answer.result === null
       result.textContent = clip(JSON.stringify(answer.result, null, 2), shown)
         .split('\n').map(visible).join('\n')
     } catch (e) {
-      if (!signal.aborted) tell(said, e.message, true)
+      const old = 'This node cannot call as a user. Update it, or use the console of a newer one.'
+      if (!signal.aborted) tell(said, e.status === 404 ? old : e.message, true)
     } finally {
       send.disabled = false
     }
   }
   return h('form', {class: 'call', onsubmit: call}, h('h2', {}, 'Call'),
-    h('div', {class: 'fields'}, h('label', {class: 'wide'}, 'Method', select), send), place, said,
-    result)
+    h('div', {class: 'fields'}, h('label', {class: 'wide'}, 'Method', select), send), place,
+    h('div', {class: 'fields'}, labelled('As user', 'in place of the operator', user),
+      labelled('With role', 'as Authenticate gives it', role)),
+    said, result)
 }

@@ -111,7 +111,7 @@ var mayImport = []struct {
 	{[]string{"cmd", "cmd/..."}, []string{"actor", "actor/sqlite/pagefile", "actor/stock", "node",
 		"node/ops", "cmd/internal/exportfile", "cmd/internal/saved", "bench", "transport",
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
-		"cmd/demo", "cmd/dev",
+		"cmd/demo", "cmd/dev", "node/access",
 		"cmd/gen"}},
 }
 
