@@ -113,6 +113,8 @@ func TestImage(t *testing.T) {
 	volume := filepath.Join(image, must[*instructions.VolumeCommand](t, final).Volumes[0])
 	entry := must[*instructions.EntrypointCommand](t, final).CmdLine[0]
 	if err := errors.Join(os.MkdirAll(volume, 0o755), os.Chown(volume, uid, uid),
+		os.MkdirAll(filepath.Dir(image+tokenFile), 0o755),
+		os.WriteFile(image+tokenFile, []byte("sesame"), 0o400), os.Chown(image+tokenFile, uid, uid),
 		os.Link(program, filepath.Join(image, entry))); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,8 @@ import (
 const (
 	root  = "../.."
 	files = root + "/cmd/ringfence/deploy/"
+
+	tokenFile = "/etc/ringfence/token"
 )
 
 // stopTime is how long a node may take at most after --drain-timeout, as the manual says.

@@ -20,4 +20,6 @@ EXPOSE 7420 7421 7421/udp 7422
 ENV RINGFENCE_SERVER=127.0.0.1:7420
 HEALTHCHECK --start-period=1m --timeout=10s CMD ["/ringfence", "probe", "http://127.0.0.1:7422/readyz"]
 ENTRYPOINT ["/ringfence"]
-CMD ["node", "--data=/var/lib/ringfence/node", "--listen=0.0.0.0:7420"]
+# Mount the token: -v /etc/ringfence/token:/etc/ringfence/token:ro
+CMD ["node", "--data=/var/lib/ringfence/node", "--listen=0.0.0.0:7420", \
+    "--admin-token-file=/etc/ringfence/token"]

@@ -93,6 +93,9 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
+            - name: RINGFENCE_TOKEN # for the console and /v1/admin/
+              valueFrom:
+                secretKeyRef: {name: ringfence-token, key: token}
             - name: GOMEMLIMIT
               value: 1800MiB # a tenth below the limit
             # - {name: RINGFENCE_TLS, value: /tls} # TLS

@@ -1,0 +1,29 @@
+package deploy
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// Without a token, a node trusts a proxy on its machine.
+func TestEveryDeploymentHasAToken(t *testing.T) {
+	for _, name := range []string{"Dockerfile", "ringfence.service", "README.md"} {
+		text := strings.ReplaceAll(read(t, files+name), "\\\n", "")
+		if !regexp.MustCompile(`node\W+--data=.*--admin-token-file=` + tokenFile).MatchString(text) {
+			t.Errorf("%s starts a node without %s", name, tokenFile)
+		}
+	}
+	set, _, _ := manifests(t)
+	for _, e := range set.Spec.Template.Spec.Containers[0].Env {
+		if e.Name == "RINGFENCE_TOKEN" {
+			secret := e.ValueFrom.SecretKeyRef
+			if !strings.Contains(read(t, files+"README.md"),
+				"create secret generic "+secret.Name+" --from-file="+secret.Key+"\n") {
+				t.Errorf("README.md does not make the secret %v", secret)
+			}
+			return
+		}
+	}
+	t.Error("kubernetes.yaml has no RINGFENCE_TOKEN")
+}
