@@ -137,6 +137,12 @@ func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// namedRecord also names its object in the form that the other requests of /v1/admin/ take.
+type namedRecord struct {
+	*tail.Record
+	Object string `json:"object"`
+}
+
 // eventsOf formats a batch as events and advances the position. A "missed" event says that records
 // of a node were dropped, and how many if that is known. With "silent", it says that the node does
 // not answer; its records may still arrive later.
@@ -163,7 +169,7 @@ func eventsOf(at *position, b *batch) string {
 	for i, rec := range b.Records {
 		m.last = b.Last - uint64(len(b.Records)-1-i)
 		at.on[b.node] = m
-		if data, err := encodeJSON(rec); err == nil {
+		if data, err := encodeJSON(namedRecord{rec, rec.Class + "/" + rec.Key}); err == nil {
 			fmt.Fprintf(&out, "id: %s\ndata: %s\n\n", at, data)
 		}
 	}
