@@ -14,8 +14,25 @@
 //
 // # Time
 //
-// Within synctest.Test time is virtual and costs nothing. Outside, everything works except
+// Within synctest.Test time is virtual. Idle time costs nothing once the objects have left memory,
+// except that a set alarm takes a few milliseconds for each day. Outside, everything works except
 // [Object.Advance] and [Object.FireAlarm].
+//
+// # Applications and users
+//
+// [WithApp] adds the classes and the Authorize of a cmd.App, and [Authorize] only such a function.
+// A call comes from the user that [actor.WithCaller] has put into its context:
+//
+//	cart := actortest.New[*Cart](t, cartClass, "ann", actortest.WithApp(app))
+//	ann := actor.WithCaller(t.Context(), actor.Principal{Role: "user", Name: "ann"})
+//	err := cart.Call(ann, "Add", "tea", nil)
+//
+// For Authenticate and the pages, see package node/nodetest.
+//
+// # Limits
+//
+// Calls, storage, mailboxes and WebSockets have the limits of a node. One thing differs: the test's
+// own calls have only the deadline of their context, while a client gives up after 30 s by default.
 //
 // # Faults
 //

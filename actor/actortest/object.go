@@ -30,6 +30,9 @@ type world struct {
 	s *theShard
 	c config // of the build that runs the objects
 
+	ctx context.Context // ends with the test
+	end context.CancelFunc
+
 	gateways map[actor.ID]*gateway // hold the WebSockets; guarded by the shard's lock
 	sockets  uint64                // the number of the newest gateway
 }
@@ -41,6 +44,7 @@ type Option func(*config)
 
 type config struct {
 	classes []actor.Class
+	app     []actor.Class // of WithApp
 	host    host.Options
 }
 
@@ -58,9 +62,8 @@ func New[T any](t testing.TB, c actor.Class, key string, opts ...Option) *Object
 	t.Helper()
 	o := config{classes: []actor.Class{c}}
 	o.host.Logger = slog.New(slog.NewTextHandler(t.Output(), nil))
-	for _, opt := range opts {
-		opt(&o)
-	}
+	o.host.Skim = skim
+	o.apply(opts)
 	w := &world{t: t, s: newShard()}
 	o.host.Objects = func(id actor.ID) actor.Ref { return &ref{w, id} }
 	h, err := host.New(o.classes, o.host)
@@ -69,6 +72,7 @@ func New[T any](t testing.TB, c actor.Class, key string, opts ...Option) *Object
 		t.Fatalf("actortest: %v", err)
 	}
 	w.c = o
+	w.ctx, w.end = context.WithCancel(context.Background())
 	w.s.h.Store(h)
 	w.s.open()
 	t.Cleanup(w.close)
@@ -92,6 +96,7 @@ func (w *world) close() {
 	if err := w.host().Close(ctx); err != nil {
 		w.t.Errorf("actortest: at the end of the test: %v", err)
 	}
+	w.end()
 	w.s.close()
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
@@ -43,6 +44,14 @@ func (r *ref) Start(ctx context.Context, method string, arg any,
 		}
 		c.Encoding, c.Arg = uint8(actor.EncodingMsgpack), b
 	}
+	if c.bad == nil {
+		c.bad = c.check()
+	}
+	// A node's client bounds the calls of objects. The test's own calls have the deadline that the
+	// test gives them, as those of a client have the Timeout that its program chooses.
+	if c.Deadline.IsZero() && len(c.Chain) > 0 {
+		c.Deadline, c.bounded = time.Now().Add(callTime), true
+	}
 	return actor.NewPending(c.send(r.w))
 }
 
@@ -73,6 +82,8 @@ type call struct {
 	bad  *actor.Error // set if the call is invalid and must not be sent
 	done chan struct{}
 	res  *host.Result
+
+	bounded bool // Deadline comes from callTime, not from a context
 }
 
 func (c *call) send(w *world) *call {
@@ -108,13 +119,40 @@ func (w *world) again(c *call, r *host.Result) {
 
 func (c *call) finish(r *host.Result) {
 	c.res = r
+	if c.bounded && time.Now().After(c.Deadline) {
+		c.res = &host.Result{Err: c.late()}
+	}
 	close(c.done)
+}
+
+func (c *call) answered() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// late returns the error of a call that has had no answer within callTime.
+func (c *call) late() *actor.Error {
+	e := &actor.Error{Code: actor.CodeDeadline, Outcome: actor.MayHaveRun, Retryable: true,
+		Object: c.Object, Message: fmt.Sprintf("no answer within %v", callTime)}
+	return e.WithCause(context.DeadlineExceeded)
 }
 
 // Wait implements actor.Waiter.
 func (c *call) Wait(ctx context.Context, into any) error {
+	var late <-chan time.Time
+	if c.bounded && !c.answered() {
+		t := time.NewTimer(time.Until(c.Deadline))
+		defer t.Stop()
+		late = t.C
+	}
 	select {
 	case <-c.done:
+	case <-late:
+		return c.late()
 	case <-ctx.Done():
 		e := over(ctx, actor.MayHaveRun,
 			"waiting for the answer ended before it came; the call goes on")
@@ -124,10 +162,14 @@ func (c *call) Wait(ctx context.Context, into any) error {
 	if c.res.Err != nil {
 		return c.res.Err
 	}
-	if into == nil || c.res.Encoding == uint8(actor.EncodingNone) {
+	if c.res.Encoding == uint8(actor.EncodingNone) {
 		return nil
 	}
-	if err := actor.Unmarshal(c.res.Value, into); err != nil {
+	err := checkResult(c.res.Value, into)
+	if err == nil && into != nil {
+		err = actor.Unmarshal(c.res.Value, into)
+	}
+	if err != nil {
 		e := &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Object: c.Object,
 			Message: fmt.Sprintf("%s ran, but its result cannot be stored in a %T: %v", c.Method,
 				into, err)}

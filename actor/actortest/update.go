@@ -2,7 +2,6 @@ package actortest
 
 import (
 	"context"
-	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
@@ -11,8 +10,8 @@ import (
 // Update switches all objects of the test to another build, as a rolling restart does. Events in
 // progress have 5 s to end. Later ones run on the new build, with the stored state. The new build
 // has the class c, whose constructor returns an N, and the classes given by [With]. It keeps all
-// classes of the old build that have other names. To test a rollback, call Update with the older
-// class:
+// classes of the old build that have other names, and its Authorize unless an option gives another.
+// To test a rollback, call Update with the older class:
 //
 //	v1 := actortest.New[*StockV1](t, stockV1, "umbrella")
 //	v2 := actortest.Update[*StockV2](v1, stockV2)
@@ -25,16 +24,8 @@ func Update[N, T any](o *Object[T], c actor.Class, opts ...Option) *Object[N] {
 			o.id, c.Name())
 	}
 	next := config{classes: []actor.Class{c}, host: w.c.host}
-	for _, opt := range opts {
-		opt(&next)
-	}
-	for _, old := range w.c.classes {
-		if !slices.ContainsFunc(next.classes, func(c actor.Class) bool {
-			return c.Name() == old.Name()
-		}) {
-			next.classes = append(next.classes, old)
-		}
-	}
+	next.apply(opts)
+	next.addOthers(w.c.classes)
 	h, err := host.New(next.classes, next.host)
 	if err != nil {
 		w.t.Fatalf("actortest: %v", err)
