@@ -75,7 +75,7 @@ func checkResult(b []byte, into any) error {
 // checkMessage returns why a web port closes a socket that sends m, or nil.
 func checkMessage(m actor.Message) *actor.CloseReason {
 	switch {
-	case len(m.Binary) > transport.MaxMessage || m.Binary == nil && len(m.Text) > transport.MaxMessage:
+	case max(len(m.Binary), len(m.Text)) > transport.MaxMessage:
 		return &actor.CloseReason{Code: codeTooLarge}
 	case m.Binary == nil && !utf8.ValidString(m.Text):
 		return &actor.CloseReason{Code: codeNotUTF8, Text: "a text message is not UTF-8"}

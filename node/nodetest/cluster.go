@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/inmem"
 )
 
@@ -45,6 +46,12 @@ type Cluster struct {
 	members []*member
 	moved   int // number of moves to other addresses
 	client  *client.Client
+	gateway *gateway.Gateway // holds the sockets of Connect
+
+	// Only with StartApp.
+	appClasses []actor.Class
+	authorize  func(context.Context, actor.Access) error
+	web        *webPort
 
 	placedFor *ring.Ring // for Settle: the placement of replicas that this ring's members ask for
 	placed    [][]ring.NodeID
@@ -53,13 +60,14 @@ type Cluster struct {
 // member is one machine, with its node if one runs.
 type member struct {
 	*machine
-	cfg    node.Config
-	n      *node.Node
-	cancel context.CancelFunc
-	done   chan struct{} // closed when Run has returned
-	err    error         // error of Run
-	cut    bool
-	left   bool // has left the cluster for good
+	cfg     node.Config
+	classes []actor.Class // of its last node
+	n       *node.Node
+	cancel  context.CancelFunc
+	done    chan struct{} // closed when Run has returned
+	err     error         // error of Run
+	cut     bool
+	left    bool // has left the cluster for good
 }
 
 // Start forms a cluster of 1 to 8 nodes that have the classes, and waits until all of them serve.
@@ -72,31 +80,39 @@ func Start(t testing.TB, n int, c ...actor.Class) *Cluster {
 
 func start(t testing.TB, n, shards int, c ...actor.Class) *Cluster {
 	t.Helper()
+	cl := &Cluster{t: t, classes: c}
+	cl.form(n, shards)
+	return cl
+}
+
+// form starts the founders, and the client.
+func (c *Cluster) form(n, shards int) {
+	c.t.Helper()
 	if n < 1 || n > shards/2 {
-		t.Fatalf("nodetest: %d nodes: want 1 to %d", n, shards/2)
+		c.t.Fatalf("nodetest: %d nodes: want 1 to %d", n, shards/2)
 	}
-	cl := &Cluster{t: t, classes: c, net: inmem.New(1)}
-	t.Cleanup(cl.close)
-	cl.outside = cl.newHost("10.0.1.1")
+	c.net = inmem.New(1)
+	c.t.Cleanup(c.close)
+	c.outside = c.newHost("10.0.1.1")
 	for range n {
-		m := cl.newMember()
+		m := c.newMember()
 		m.cfg.Shards = shards
 		if n > 1 {
 			m.cfg.BootstrapExpect = n
 		}
-		cl.seeds = append(cl.seeds, m.gossip())
+		c.seeds = append(c.seeds, m.gossip())
 	}
-	for _, m := range cl.members {
+	for _, m := range c.members {
 		if n > 1 {
-			m.cfg.Join = cl.seeds
+			m.cfg.Join = c.seeds
 		}
-		cl.run(m)
+		c.run(m)
 	}
-	for i := range cl.members {
-		cl.await(i)
+	for i := range c.members {
+		c.await(i)
 	}
-	cl.client = cl.dial()
-	return cl
+	c.client = c.dial()
+	c.gateway = gateway.New(c.client)
 }
 
 func (c *Cluster) newHost(ip string) *inmem.Host {
@@ -124,6 +140,8 @@ func (c *Cluster) newMember() *member {
 		Listen: m.listen(),
 		Gossip: m.gossip(),
 		Logger: slog.New(slog.NewTextHandler(m.log, nil)),
+
+		Authorize: c.authorize,
 	}
 	c.members = append(c.members, m)
 	return m
@@ -132,8 +150,13 @@ func (c *Cluster) newMember() *member {
 // run starts a node on m.
 func (c *Cluster) run(m *member) {
 	c.t.Helper()
-	m.cfg.Machine = m.nodeMachine()
-	n, err := node.New(m.cfg, c.classes...)
+	c.runWith(m, c.classes)
+}
+
+func (c *Cluster) runWith(m *member, classes []actor.Class) {
+	c.t.Helper()
+	m.cfg.Machine, m.classes = m.nodeMachine(), classes
+	n, err := node.New(m.cfg, classes...)
 	if err != nil {
 		c.t.Fatalf("nodetest: %v", err)
 	}
@@ -180,6 +203,7 @@ const stragglerTime = 30 * time.Second
 // close ends all nodes by a loss of power. A clean stop would be pointless, because no node remains
 // to take the shards.
 func (c *Cluster) close() {
+	c.closeWeb()
 	if c.client != nil {
 		c.client.Close()
 	}
@@ -296,6 +320,11 @@ func (c *Cluster) Stop(i int) {
 // of them in one call.
 func (c *Cluster) Restart(nodes ...int) {
 	c.t.Helper()
+	c.restart(nodes, c.run)
+}
+
+func (c *Cluster) restart(nodes []int, run func(*member)) {
+	c.t.Helper()
 	for _, i := range nodes {
 		m := c.member(i)
 		if m.n != nil && !m.killed.Load() {
@@ -311,7 +340,7 @@ func (c *Cluster) Restart(nodes ...int) {
 				m.host.Plug()
 			}
 		}
-		c.run(m)
+		run(m)
 	}
 	for _, i := range nodes {
 		c.await(i)

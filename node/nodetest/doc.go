@@ -11,6 +11,27 @@
 //
 // Use package actor/actortest to test a single object.
 //
+// # Applications and users
+//
+// [StartApp] runs a cmd.App: its classes, the stock classes, its Authorize, and its web port with
+// Authenticate and the pages. [Cluster.Web] returns an HTTP client for that port.
+//
+//	c := nodetest.StartApp(t, 3, app)
+//	res, err := c.Web().Get("http://app/")
+//	ann := actor.WithCaller(t.Context(), actor.Principal{Role: "user", Name: "ann"})
+//	err = c.Client().Object("Cart", "ann").Call(ann, "Add", "tea", nil)
+//
+// Authorize also sees the requests of [Cluster.Client] that name no user, as anonymous ones.
+//
+// # WebSockets
+//
+// [Cluster.Connect] opens a WebSocket of an object, through a gateway outside of all nodes. To pass
+// Authenticate or a page on the way, give [Cluster.Web] to a library for WebSockets.
+//
+// # Limits
+//
+// The nodes are real, so they have all limits of a node.
+//
 // # Faults
 //
 // [Cluster.Kill] cuts a node's power: its disk keeps what was synced, and messages on their way are
@@ -22,9 +43,13 @@
 //
 // # Time
 //
-// Within synctest.Test time is virtual. A cluster of three forms in a tenth of a second, and five
-// minutes of an idle cluster take a second or two. Goroutines still run in any order. Outside of
+// Within synctest.Test time is virtual. Goroutines still run in any order. Outside of
 // synctest.Test, time is real.
+//
+// Idle time is not free here, because heartbeats, leases and gossip go on. A cluster of three forms
+// in a tenth of a second. Each idle minute then takes about 0.3 s of CPU time, or 0.05 s with one
+// node. [Cluster.Skip] passes a day in about 0.4 s, with the nodes switched off. For weeks of
+// alarms, use package actor/actortest.
 //
 // In virtual time, a test must not wait for anything outside of the test, and must not hold a lock
 // while it waits for time to pass. Time only moves while all goroutines wait. So a loop that calls
