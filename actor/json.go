@@ -19,19 +19,20 @@ import (
 
 // marshalJSON encodes a result. It passes a pointer to encoding/json, because some types have
 // MarshalJSON only for pointers. It does not escape "<", because people read results, and no HTML
-// page embeds them. It replaces invalid UTF-8 in the output of a custom MarshalJSON, as
-// encoding/json does with strings.
+// page embeds them.
 func marshalJSON(v any) ([]byte, error) {
 	if r := reflect.ValueOf(v); r.IsValid() {
 		v = pointer(withPointers(r))
 	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(v); err != nil {
-		return nil, err
-	}
-	return bytes.ToValidUTF8(bytes.TrimSuffix(b.Bytes(), []byte("\n")), []byte("\ufffd")), nil
+	return exactJSON(v, func(v any) ([]byte, error) {
+		var b bytes.Buffer
+		e := json.NewEncoder(&b)
+		e.SetEscapeHTML(false)
+		if err := e.Encode(v); err != nil {
+			return nil, err
+		}
+		return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
+	})
 }
 
 // unmarshalJSON decodes an argument. Numbers in an any get the same types as in Unmarshal. As in
@@ -41,23 +42,29 @@ func unmarshalJSON(b []byte, into any) error {
 		return err
 	}
 	err := readJSON(b, into)
-	var bad *json.UnmarshalTypeError
-	if errors.As(err, &bad) && strings.HasPrefix(bad.Value, "number") {
-		if whole := wholeNumbers(b); !bytes.Equal(whole, b) {
-			err = readJSON(whole, into)
+	if err == nil {
+		return nil
+	}
+	whole := wholeNumbers(b)
+	if bad, ok := errors.AsType[*json.UnmarshalTypeError](err); ok &&
+		strings.HasPrefix(bad.Value, "number") && !bytes.Equal(whole, b) {
+		if err = readJSON(whole, into); err == nil {
+			return nil
 		}
 	}
-	if errors.As(err, &bad) {
-		err = fmt.Errorf("a JSON %s is no %v: %s", bad.Value, bad.Type, wantedJSON(bad.Type))
-		if bad.Field != "" {
-			err = at(bad.Field, err)
-		}
-	}
-	return err
+	return explainJSON(reflect.TypeOf(into).Elem(), whole, err)
 }
+
+const wantTime = `want a time such as "2026-05-31T06:30:00Z"`
 
 // wantedJSON describes the JSON that type t expects, for error messages.
 func wantedJSON(t reflect.Type) string {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if implements(t, fromText) {
+		return "want text in double quotes"
+	}
 	switch t.Kind() {
 	case reflect.Bool:
 		return "want true or false"

@@ -13,7 +13,7 @@ import (
 func natural(text []byte) (v any, ok bool) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	if d.Decode(&v) != nil {
+	if d.Decode(&v) != nil || checkText(text) != nil {
 		return nil, false
 	}
 	v, err := numbers(v, func(n json.Number) (any, error) {
@@ -55,7 +55,7 @@ func (d *decoder) json() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(x)
+	return exactJSON(bytesIfNotText(x), json.Marshal)
 }
 
 // jsonMethods encodes types with MarshalJSON and UnmarshalJSON. It uses plain, the encoding by

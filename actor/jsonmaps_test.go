@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"encoding/json"
 	"math/big"
 	"testing"
 )
@@ -37,7 +36,6 @@ func TestResultsInJSON(t *testing.T) {
 			X, y int
 		}{Totals{sums}, 1, 2},
 		`{"Sums":{"a":7},"Children":[{"Sums":null}]}`: branch{sums, []*branch{{}}},
-		"\"\ufffd\"": json.RawMessage("\"\xff\""),
 	} {
 		if got, err := marshalJSON(v); err != nil || string(got) != want {
 			t.Errorf("%T: got %s, %v, want %s", v, got, err, want)

@@ -161,10 +161,13 @@ func (m *Method) callAny(ctx context.Context, in Instance, arg Arg,
 	if m.Result == nil {
 		return nil, EncodingNone, nil
 	}
+	value := out[0].Interface()
 	if e != EncodingJSON {
 		e = EncodingMsgpack
+	} else if m.Result.Kind() == reflect.Interface {
+		value = bytesIfNotText(value)
 	}
-	b, err := encode(e, out[0].Interface())
+	b, err := encode(e, value)
 	if err != nil {
 		return nil, EncodingNone, m.unencodable(err)
 	}

@@ -32,7 +32,7 @@ func checkJSON(t reflect.Type, b []byte) error {
 		t = t.Elem()
 	}
 	if t == timeType && !null {
-		return checkLeaf(t, b, `want a time such as "2026-05-31T06:30:00Z"`)
+		return checkLeaf(t, b, wantTime)
 	}
 	if t.Kind() != reflect.Pointer && implements(t, ownJSON) {
 		return nil
@@ -110,8 +110,9 @@ func checkObject(t reflect.Type, d *json.Decoder) error {
 }
 
 type jsonField struct {
-	name string
-	typ  reflect.Type
+	name   string
+	typ    reflect.Type
+	quoted bool
 }
 
 func known(fields map[string]jsonField) string {
@@ -146,11 +147,11 @@ func addJSONFields(to map[string]jsonField, t reflect.Type, depth int) {
 			if name == "" {
 				name = f.Name
 			}
-			typ := f.Type
-			if slices.Contains(strings.Split(options, ","), "string") { // a number in quotes
+			typ, quoted := f.Type, slices.Contains(strings.Split(options, ","), "string")
+			if quoted { // a number in quotes
 				typ = anyType
 			}
-			to[strings.ToLower(name)] = jsonField{name, typ}
+			to[strings.ToLower(name)] = jsonField{name, typ, quoted}
 		}
 	}
 	for low, f := range within {
