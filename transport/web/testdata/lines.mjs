@@ -70,7 +70,9 @@ test("messages leave as they were sent, and in that order", () => {
   room.send(5)
   line.accept()
   assert.deepEqual(line.sent, ["0,1", "0,0,2", "3", "5", "open"])
-  for (const data of [undefined, null, {}, "\ud800"]) assert.throws(() => room.send(data), TypeError)
+  for (const data of [undefined, null, {}, "\ud800"]) {
+    assert.throws(() => room.send(data), TypeError)
+  }
 })
 
 test("no message is dropped in silence", () => {

@@ -58,7 +58,8 @@ test("an argument is sent as it is, or the call throws", async () => {
     await refused(() => object("Shop", "k").Set({ lines: [{ price: value }] }))
   }
   await refused(() => object("Shop", "k").Set({ price: NaN }), /"price"/)
-  await object("Shop", "k").Set({ id: -(2n ** 63n), at: new Date(0), no: undefined, all: [1n, "1"] })
+  await object("Shop", "k").Set({ id: -(2n ** 63n), at: new Date(0), no: undefined,
+    all: [1n, "1"] })
   assert.equal(sent.at(-1).body,
     `{"id":-9223372036854775808,"at":"1970-01-01T00:00:00.000Z","all":[1,"1"]}`)
 })

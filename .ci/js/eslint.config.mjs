@@ -1,0 +1,19 @@
+// The rules for JavaScript files that are new since 0.1.0. check.sh installs what this file loads.
+import { createRequire } from "node:module"
+
+const load = createRequire(new URL("../../.cache/js/", import.meta.url))
+const globals = load("globals")
+
+export default [
+  load("@eslint/js").configs.recommended,
+  {
+    languageOptions: { globals: globals.browser },
+    rules: {
+      "eqeqeq": ["error", "smart"],
+      "max-len": ["error", { code: 100 }],
+      "no-var": "error",
+      "prefer-const": ["error", { destructuring: "all" }],
+    },
+  },
+  { files: ["**/*.mjs", "**/*.cjs", "**/testdata/**"], languageOptions: { globals: globals.node } },
+]
