@@ -10,8 +10,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/ringfence/ringfence/cmd/internal/saved"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/saved"
 )
 
 // readArgument returns the JSON of a call's argument: as it was typed, from a file for @FILE, or
@@ -42,9 +42,9 @@ func readArgument(arg string, stdin io.Reader) ([]byte, error) {
 				transport.MaxCallBody>>20)
 		}
 	}
-	text, err := saved.ToUTF8(text)
-	if err == nil {
-		text, err = checkJSON(text, r == nil)
+	text, err := saved.ReadJSON(withoutPlus(text), r == nil)
+	if errors.Is(err, saved.ErrEmpty) {
+		return nil, fmt.Errorf("%s %w: leave it out for a method without one", from, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", from, err)
@@ -52,17 +52,12 @@ func readArgument(arg string, stdin io.Reader) ([]byte, error) {
 	return text, nil
 }
 
-// checkJSON returns text without the spaces around it if it is one JSON value. Otherwise the error
-// says where it is wrong, and what would be right. typed says that the text comes from the command
-// line.
-func checkJSON(text []byte, typed bool) ([]byte, error) {
-	text = bytes.TrimSpace(text)
-	if len(text) == 0 {
-		return nil, errors.New("is empty: leave it out for a method without one")
-	}
-	if n, ok := bytes.CutPrefix(text, []byte("+")); ok && json.Valid(n) &&
+// withoutPlus turns +5 into 5, and leaves other texts as they are.
+func withoutPlus(text []byte) []byte {
+	plain, _ := saved.ToUTF8(text) // ReadJSON reports the error
+	if n, ok := bytes.CutPrefix(bytes.TrimSpace(plain), []byte("+")); ok && json.Valid(n) &&
 		unicode.IsDigit(rune(n[0])) {
-		return n, nil
+		return n
 	}
-	return text, saved.CheckJSON(text, typed)
+	return text
 }

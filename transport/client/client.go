@@ -11,10 +11,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/saved"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -104,18 +106,28 @@ func (c *Client) object(class, key string) *ref {
 
 // CallJSON calls a method with a JSON argument, or none if jsonArg is empty. It returns the result
 // as JSON, empty if there is none. The owner converts both; package actor describes the shapes. The
-// options are those of Ref.Call. The error is an *actor.Error.
+// options are those of Ref.Call. The error is an *actor.Error. The argument may have a byte-order
+// mark, or be in UTF-16.
 func (c *Client) CallJSON(
 	ctx context.Context, class, key, method string, jsonArg []byte, opts ...actor.CallOption,
 ) ([]byte, error) {
 	r := c.object(class, key)
-	if len(jsonArg) > 0 && !json.Valid(jsonArg) {
-		return nil, failed(
-			r.id, actor.CodeBadArgument,
-			"the argument %.100q is not JSON: strings need double quotes", jsonArg,
-		)
+	if len(jsonArg) > 0 {
+		var err error
+		if jsonArg, err = readJSON(jsonArg); err != nil {
+			return nil, failed(r.id, actor.CodeBadArgument, "the argument %v", err)
+		}
 	}
 	return r.callJSON(ctx, method, jsonArg, opts)
+}
+
+// readJSON returns valid JSON as it is, with its spaces: a call that is repeated with an
+// idempotency key must have the same bytes, also if an earlier version sent it first.
+func readJSON(b []byte) ([]byte, error) {
+	if json.Valid(b) && utf8.Valid(b) {
+		return b, nil
+	}
+	return saved.ReadJSON(b, false)
 }
 
 // Close ends all connections and waits for the client's goroutines. Calls that wait to be sent fail

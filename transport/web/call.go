@@ -1,7 +1,6 @@
 package web
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/transport/saved"
 )
 
 var jsonType = []string{"application/json"} // shared by all responses: net/http only reads it
@@ -42,7 +42,14 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer h.budget.free(cap(body))
-	result, err := h.Client.CallJSON(ctx, t.class, t.key, t.method, bytes.TrimSpace(body), opts...)
+	arg, err := saved.ReadJSON(body, false)
+	if err != nil && !errors.Is(err, saved.ErrEmpty) {
+		bad = refusal(actor.CodeBadArgument, "the argument %v", err)
+		bad.Object = id
+		h.failed(w, r, t, bad)
+		return
+	}
+	result, err := h.Client.CallJSON(ctx, t.class, t.key, t.method, arg, opts...)
 	if err != nil {
 		h.failed(w, r, t, asError(err))
 		return

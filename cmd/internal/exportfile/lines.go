@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/ringfence/ringfence/cmd/internal/saved"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/saved"
 )
 
 // maxLine leaves room for the rest of the request that carries a line.

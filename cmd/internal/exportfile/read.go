@@ -9,8 +9,9 @@ import (
 	"iter"
 	"unicode/utf8"
 
-	"github.com/ringfence/ringfence/cmd/internal/saved"
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport/saved"
 )
 
 // Summary is what a Reader has found so far.
@@ -65,7 +66,7 @@ func (r *Reader) next() (ops.Line, error) {
 			return ops.Line{}, err
 		}
 		l, err := ops.ParseLine(r.lines.number, text)
-		if err == nil && utf8.Valid(text) {
+		if err == nil && actor.CheckText(text) == nil {
 			return l, r.add(&l)
 		}
 		var mark struct{ Export string }
@@ -215,6 +216,8 @@ func (r *Reader) explain(text []byte, err error) error {
 		why = fmt.Sprintf("want an object in { }, not %.40q", text)
 	case !json.Valid(text):
 		return fmt.Errorf("line %d %w", n, saved.CheckJSON(text, false))
+	case err == nil:
+		why = actor.CheckText(text).Error()
 	default:
 		why = err.Error()
 	}

@@ -135,6 +135,7 @@ func TestErrorsNameCauseAndLine(t *testing.T) {
 		{lines[0][:30] + "\n" + lines[1], "line 1 is cut"},
 		{lines[0] + "\x00\x00\x00\x00", "line 2 is not one of an export: it has zero bytes"},
 		{strings.ReplaceAll(plain, "ö", "\xf6"), "line 1 is not in UTF-8"},
+		{strings.ReplaceAll(plain, "ö", `\ud800`), "its text is not UTF-8"},
 		{lines[0] + `{"object":"Map/a","storage":[],}`, "line 2 is not JSON: character 32"},
 		{`{"object":"Map/a","storage":[],"more":1}`, `line 1 is not one of an export`},
 		{`{"name":"ada"}`, `no field "object"`},
