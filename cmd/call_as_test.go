@@ -20,6 +20,9 @@ func (*Mirror) Who(ctx context.Context) (string, error) {
 	return actor.Caller(ctx).Role + ":" + actor.Caller(ctx).Name, nil
 }
 
+// Polish is internal.
+func (*Mirror) Polish(context.Context) error { return nil }
+
 // startMirrors runs a node whose Authorize refuses eve. It counts the calls that reach Authorize.
 func startMirrors(t *testing.T, tls string) (at nodeAddrs, calls *atomic.Int64) {
 	t.Helper()
@@ -36,7 +39,8 @@ func startMirrors(t *testing.T, tls string) (at nodeAddrs, calls *atomic.Int64) 
 			}
 			return nil
 		}}, actor.Define("Mirror",
-		func(context.Context, *actor.State) (*Mirror, error) { return &Mirror{}, nil }))
+		func(context.Context, *actor.State) (*Mirror, error) { return &Mirror{}, nil },
+		actor.Internal("Polish")))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,6 +92,9 @@ func TestOperatorsActAsAUser(t *testing.T) {
 	askMirror(t, at, "--as", "eve", "--as-role", "user").want(t, exitError, "eve may not")
 	askMirror(t, at, "--as", "", "--as-role", "user").want(t, exitUsage, "--as")
 	askMirror(t, at, "--as", strings.Repeat("n", 257)).want(t, exitError, "256 bytes")
+	polish := []string{"call", "Mirror/a", "Polish", "--server", at.listen}
+	runProgram(t, polish...).want(t, 0)
+	runProgram(t, append(polish, "--as", "ann")...).want(t, exitError, "Polish")
 
 	wantAdminCall(t, at, "call", "", 200, `"admin:"`)
 	wantAdminCall(t, at, "call-as", `,"as":{"name":"ann","role":"user"}`, 200, `"user:ann"`)

@@ -8,9 +8,10 @@ import (
 
 // Without a token, a node trusts a proxy on its machine.
 func TestEveryDeploymentHasAToken(t *testing.T) {
+	withToken := regexp.MustCompile(`node\W+--data=.*--admin-token-file=` + tokenFile)
 	for _, name := range []string{"Dockerfile", "ringfence.service", "README.md"} {
 		text := strings.ReplaceAll(read(t, files+name), "\\\n", "")
-		if !regexp.MustCompile(`node\W+--data=.*--admin-token-file=` + tokenFile).MatchString(text) {
+		if !withToken.MatchString(text) {
 			t.Errorf("%s starts a node without %s", name, tokenFile)
 		}
 	}

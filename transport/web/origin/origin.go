@@ -29,8 +29,8 @@ func New(others []string) (*Rules, error) {
 			if i := strings.LastIndexByte(given, '@'); i >= 0 {
 				given = "…" + given[i:] // it may have a password
 			}
-			return nil, fmt.Errorf(
-				"cannot allow the origin %q: %w; write it like https://shop.example.com", given, err)
+			return nil, fmt.Errorf("cannot allow the origin %q: %w; write it like "+
+				"https://shop.example.com", given, err)
 		}
 		p.others = append(p.others, o)
 	}
