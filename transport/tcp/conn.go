@@ -168,6 +168,23 @@ func writerOf(nc net.Conn) *socketWriter {
 	return newSocketWriter(raw)
 }
 
+// reason returns why the socket failed if a direct write has learned that, or else err.
+func (c *Conn) reason(err error) error {
+	if w, ok := c.direct.(*socketWriter); ok {
+		return w.reason(err)
+	}
+	for nc := c.nc; ; {
+		switch v := nc.(type) {
+		case *Records:
+			return v.raw.reason(err)
+		case interface{ NetConn() net.Conn }:
+			nc = v.NetConn()
+		default:
+			return err
+		}
+	}
+}
+
 // run runs reader and writer. It returns when both have ended.
 func (c *Conn) run() {
 	defer close(c.over)

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"time"
 
@@ -55,6 +56,9 @@ func (c *Conn) read(turn uint64) {
 	err, mine := c.readFrames(turn)
 	returned = true
 	if mine {
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			err = c.reason(err)
+		}
 		c.close(err)
 		close(c.readOver)
 	}

@@ -14,6 +14,8 @@ func newSocketWriter(syscall.RawConn) *socketWriter { return nil }
 
 func (*socketWriter) write([]byte) int { return 0 }
 
+func (*socketWriter) reason(err error) error { return err }
+
 // WriteNow implements DirectWriter.
 func (*socketWriter) WriteNow(b []byte) (rest []byte) { return b }
 

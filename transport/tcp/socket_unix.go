@@ -5,6 +5,7 @@ package tcp
 import (
 	"io"
 	"net"
+	"sync/atomic"
 	"syscall"
 )
 
@@ -14,24 +15,42 @@ type socketWriter struct {
 	b    []byte
 	n    int
 	once func(fd uintptr) bool
+	// err is the first error of a write. Linux reports a reset only once: later writes get EPIPE,
+	// and reads get EOF, as after an orderly end.
+	err atomic.Pointer[net.OpError]
 }
 
 func newSocketWriter(raw syscall.RawConn) *socketWriter {
 	w := &socketWriter{raw: raw}
 	w.once = func(fd uintptr) bool {
-		w.n, _ = sysWrite(fd, w.b)
+		var err error
+		w.n, err = sysWrite(fd, w.b)
+		// The next write gets EPIPE again.
+		if err != nil && err != syscall.EAGAIN && err != syscall.EINTR && err != syscall.EPIPE {
+			w.err.CompareAndSwap(nil, &net.OpError{Op: "write", Net: "tcp", Err: err})
+		}
 		return true // even if the socket is full, so that Write does not wait
 	}
 	return w
 }
 
 // write writes what the socket accepts now, with one system call, and returns how many bytes that
-// was. It ignores errors; the writer of the rest gets them again.
+// was. It keeps errors for reason.
 func (w *socketWriter) write(b []byte) int {
 	w.b, w.n = b, 0
 	_ = w.raw.Write(w.once)
 	w.b = nil
 	return max(w.n, 0)
+}
+
+// reason returns the error that a write of w has taken from the socket, or else err. w may be nil.
+func (w *socketWriter) reason(err error) error {
+	if w != nil {
+		if first := w.err.Load(); first != nil {
+			return first
+		}
+	}
+	return err
 }
 
 // WriteNow implements DirectWriter.

@@ -197,7 +197,7 @@ func (c *Conn) writeAll(b []byte) error {
 		piece := b[:min(len(b), writePiece)]
 		_ = c.nc.SetWriteDeadline(time.Now().Add(c.times.write))
 		if _, err := c.nc.Write(piece); err != nil {
-			return err
+			return c.reason(err)
 		}
 		if b = b[len(piece):]; len(b) == 0 {
 			return nil
