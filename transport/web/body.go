@@ -15,7 +15,7 @@ const (
 	maxHeld = 256 << 20
 	// firstRead is the initial buffer size for a body. The buffer grows as bytes arrive, so a
 	// caller cannot reserve 8 MiB just by declaring that length.
-	firstRead = 16 << 10
+	firstRead = 4 << 10
 	// maxDrained is how much of a refused body is read and discarded. Many clients read the
 	// response only after they have sent the whole body, and would otherwise see a broken
 	// connection.
@@ -28,8 +28,10 @@ type budget struct {
 	held atomic.Int64
 }
 
+// reserve reports whether there is room for n bytes. Small calls always have room, so that large
+// bodies that stall cannot keep them out. The limit of connections bounds them.
 func (b *budget) reserve(n int) bool {
-	if b.held.Add(int64(n)) <= b.most {
+	if b.held.Add(int64(n)) <= b.most || n <= firstRead {
 		return true
 	}
 	b.free(n)

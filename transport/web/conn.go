@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// listener limits the number of open connections. At the limit, a new connection replaces the one
-// that has been idle longest. If none is idle, the new one is refused.
+// listener limits the number of open connections. At the limit, a new connection replaces one that
+// waits for its caller: see spare. If there is none, the new one is refused.
 type listener struct {
 	net.Listener
 	limits
@@ -50,15 +50,15 @@ const (
 	answerLate = "HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 )
 
-// admit registers a connection. At the limit, it closes the connection that has been idle longest,
-// or returns nil if none is idle.
+// admit registers a connection. At the limit, it closes a spare one, or returns nil if there is
+// none.
 func (l *listener) admit(nc net.Conn) *conn {
 	c := &conn{Conn: nc, l: l}
 	c.idle.Store(time.Now().UnixNano())
 	l.mu.Lock()
 	var idle *conn
 	if len(l.open) >= l.conns {
-		if idle = l.longestIdle(); idle == nil {
+		if idle = l.spare(); idle == nil {
 			l.mu.Unlock()
 			return nil
 		}
@@ -72,10 +72,20 @@ func (l *listener) admit(nc net.Conn) *conn {
 	return c
 }
 
-func (l *listener) longestIdle() (found *conn) {
-	least := int64(0)
+// spare returns the connection that has waited longest for a request or for a body that lags.
+// Bodies that have lagged for a second go first. Without this, callers that announce bodies and
+// send none could keep all others out.
+func (l *listener) spare() (found *conn) {
+	now := time.Now().UnixNano()
+	least := now
 	for c := range l.open {
-		if since := c.idle.Load(); since != 0 && (found == nil || since < least) {
+		since := c.idle.Load()
+		if since == 0 {
+			if since = c.body.lagging.Load(); since != 0 && now-since >= int64(time.Second) {
+				return c
+			}
+		}
+		if since != 0 && since <= least {
 			found, least = c, since
 		}
 	}
@@ -95,6 +105,7 @@ type conn struct {
 	net.Conn
 	l *listener
 
+	body    bodyWait
 	idle    atomic.Int64 // idle since this Unix time in ns; 0 during a request
 	late    atomic.Bool  // a read timed out
 	handled atomic.Bool  // the request has reached its handler, which responds
@@ -110,11 +121,15 @@ func watch(nc net.Conn, s http.ConnState) {
 	switch s {
 	case http.StateActive:
 		c.idle.Store(0)
+		t, secure := nc.(*tls.Conn) // in HTTP/2, a body does not hold its connection
+		c.body.expect(!secure || t.ConnectionState().NegotiatedProtocol != "h2")
 	case http.StateIdle:
+		c.body.expect(false)
 		c.late.Store(false)
 		c.handled.Store(false)
 		c.idle.Store(time.Now().UnixNano())
 	case http.StateHijacked:
+		c.body.expect(false)
 		c.raw.Store(true)
 		c.l.release(c)
 	}
@@ -141,8 +156,10 @@ func note(h http.Handler) http.Handler {
 	})
 }
 
+func (c *conn) SetReadDeadline(t time.Time) error { return c.body.setDeadline(c.Conn, t) }
+
 func (c *conn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
+	n, err := c.body.read(c.Conn, b)
 	if err != nil && errors.Is(err, os.ErrDeadlineExceeded) {
 		c.late.Store(true)
 	}
@@ -176,6 +193,7 @@ func writeSteadily(c net.Conn, b []byte, limit time.Duration) (n int, err error)
 // CloseWrite half-closes the connection. net/http calls it so that the client can read the response
 // before the connection closes.
 func (c *conn) CloseWrite() error {
+	c.idle.Store(time.Now().UnixNano()) // net/http only waits from now on
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
