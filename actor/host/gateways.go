@@ -186,7 +186,8 @@ func (h *Host) Seen(s ring.ShardID, id actor.ID, number uint64, m *subscription.
 	if sh := h.open(s); sh != nil {
 		sh.withSockets(id, func(o *sockets) {
 			o.Seen(number, m)
-			if o.Empty() && len(o.queue) == 0 && o.news == nil {
+			o.tell()
+			if o.Empty() && len(o.queue) == 0 {
 				delete(sh.sockets, id)
 			}
 		})
@@ -240,6 +241,7 @@ func (h *Host) silent(gateway uint64) {
 		defer s.mu.Unlock()
 		for id, o := range s.sockets {
 			lost[id] = append(lost[id], o.Silent(gateway)...)
+			o.tell()
 		}
 	})
 	g := &h.gateways

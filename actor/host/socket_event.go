@@ -103,6 +103,7 @@ func (e *socketEvent) open(r *run) ending {
 	if end := r.activate(); end != goesOn {
 		return end
 	}
+	r.s.awaitRoom(r, r) // for the action that tells the gateway of the socket
 	switch r.s.openSocket(r.Object, e.number, e.n) {
 	case subscription.OpenMissing:
 		return r.fail(returned, r.missing())
@@ -175,6 +176,11 @@ func (e *socketEvent) onSocket(r *run, handle func(*actor.Socket) error) ending 
 	}
 	s := &socketRef{b: r.b, number: e.number, n: e.n}
 	before := s.state().Version
+	// After Socket.Close, only Closed runs. Otherwise a guest who was turned away could write until
+	// the close has reached the gateway. This comes after the constructor, which may close sockets.
+	if c := s.changed(before); c.Dismissed {
+		return r.setResult(&c)
+	}
 	if err := handle(actor.NewSocket(s)); err != nil {
 		return r.fail(returned, actor.Returned(err))
 	}

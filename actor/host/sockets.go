@@ -17,7 +17,9 @@ type sockets struct {
 	// queue holds the outboxes of events, in the order in which the events ended. Each entry waits
 	// for the output gate, and none leaves before those in front of it.
 	queue []*outbox
-	news  chan struct{} // closed when a gateway has subscribed; nil without waiters
+	bytes int           // of the outboxes in queue
+	news  chan struct{} // closed when a gateway subscribes or catches up; nil without waiters
+	stuck bool          // an event has waited for room in vain: see awaitRoom
 }
 
 // outbox buffers an event's socket operations. Until it is sealed, the event's lock guards it, and
@@ -137,11 +139,13 @@ func (k *socketRef) state() (st subscription.State) {
 	return st
 }
 
-// changed returns the state if it is newer than before.
+// changed returns the state if it is newer than before, and whether the object has closed the
+// socket.
 func (k *socketRef) changed(before uint64) (c subscription.Changed) {
 	if st := k.state(); st.Version > before {
 		c = subscription.Changed{Version: st.Version, Tags: st.Tags, Attachment: st.Attachment}
 	}
+	k.b.s.withSockets(k.b.id(), func(o *sockets) { c.Dismissed = o.Hidden(k.number, k.n) })
 	return c
 }
 
@@ -229,6 +233,9 @@ func (b *instance) toSockets(ctx context.Context, do func(*sockets, *outbox)) er
 	if err := b.s.needSockets(b.id()); err != nil {
 		return b.failed("reading the record of sockets", err)
 	}
+	if r.box.Load() == nil {
+		b.s.awaitRoom(ctx, r)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.over {
@@ -302,10 +309,7 @@ func (b *instance) awaitGateways(ctx context.Context) error {
 		left := gatewayWait - (s.h.clock() - s.opened)
 		s.withSockets(b.id(), func(o *sockets) {
 			if absent = o.Awaits(); absent && left > 0 {
-				if o.news == nil {
-					o.news = make(chan struct{})
-				}
-				news = o.news
+				news = o.await()
 			}
 		})
 		if news == nil {
@@ -342,6 +346,14 @@ func (b *instance) giveUp(r *run) {
 	})
 }
 
+// await returns the channel that the next tell closes.
+func (o *sockets) await() chan struct{} {
+	if o.news == nil {
+		o.news = make(chan struct{})
+	}
+	return o.news
+}
+
 func (o *sockets) tell() {
 	if o.news != nil {
 		close(o.news)
@@ -355,6 +367,7 @@ func (s *ownedShard) seal(r *run) *outbox {
 	if o := s.sockets[r.Object]; o != nil && !box.sealed {
 		box.object, box.sealed, box.undo = o, true, nil
 		o.queue = append(o.queue, box)
+		o.bytes += box.bytes
 	}
 	return box
 }
@@ -400,8 +413,10 @@ func (s *ownedShard) passed(a *tenure.Action) {
 		for _, to := range o.queue[0].to {
 			send(o.Emit(to.number, to.actions))
 		}
+		o.bytes -= o.queue[0].bytes
 		o.queue[0] = nil
 		o.queue = o.queue[1:]
+		o.tell()
 	}
 }
 

@@ -21,9 +21,16 @@ type Sockets interface {
 	Heard(gateway uint64)
 }
 
-// gatewayMax bounds the parts that wait for one gateway. A gateway that falls further behind is
-// disconnected. It subscribes again, and then gets what it has missed.
+// gatewayMax bounds the parts that wait for one subscription, and the queue of a gateway without
+// its parts. A gateway that falls further behind is disconnected. It subscribes again, and then
+// gets what it has missed.
+//
+// The parts of different subscriptions do not add up. Their owners keep them anyway, and would
+// repeat them all at once on the next connection, which would end in the same way.
 const gatewayMax = 256 << 20
+
+// entrySize is the approximate memory size of a queued frame without its actions.
+const entrySize = 256
 
 // gateway is the connection of a process that holds WebSockets.
 type gateway struct {
@@ -35,7 +42,8 @@ type gateway struct {
 	mu      sync.Mutex
 	lines   map[uint64]*line // by subscription, until its end is sent
 	queue   []queued
-	bytes   int
+	entries int            // frames that are not written yet
+	bytes   map[uint64]int // size of their actions, by subscription
 	sending bool
 }
 
@@ -128,7 +136,7 @@ func (g *gateway) seen(number uint64, m *subscription.Seen) {
 // Send implements host.Line. It is called with the shard's lock held, so another goroutine does the
 // sending.
 func (l *line) Send(f subscription.Frame) {
-	q := queued{Frame: f, from: l, size: 256}
+	q := queued{Frame: f, from: l}
 	if f.Part != nil {
 		for i := range f.Part.Actions {
 			q.size += subscription.Size(&f.Part.Actions[i])
@@ -140,8 +148,8 @@ func (l *line) Send(f subscription.Frame) {
 		delete(g.lines, f.To)
 	}
 	g.queue = append(g.queue, q)
-	g.bytes += q.size
-	full, first := g.bytes > gatewayMax, !g.sending
+	g.count(&q, 1)
+	full, first := max(g.bytes[f.To], g.entries*entrySize) > gatewayMax, !g.sending
 	g.sending = true
 	g.mu.Unlock()
 	if full {
@@ -149,6 +157,17 @@ func (l *line) Send(f subscription.Frame) {
 	}
 	if first {
 		g.f.background(g.send)
+	}
+}
+
+// count adds a frame to the backlog, or removes it if sign is -1. The caller holds the lock.
+func (g *gateway) count(q *queued, sign int) {
+	if g.bytes == nil {
+		g.bytes = map[uint64]int{}
+	}
+	g.entries += sign
+	if g.bytes[q.To] += sign * q.size; g.bytes[q.To] == 0 {
+		delete(g.bytes, q.To)
 	}
 }
 
@@ -166,8 +185,9 @@ func (g *gateway) send() {
 		for i := range list {
 			g.write(&list[i])
 			g.mu.Lock()
-			g.bytes -= list[i].size
+			g.count(&list[i], -1)
 			g.mu.Unlock()
+			list[i] = queued{} // its part may be freed
 		}
 	}
 }

@@ -16,9 +16,9 @@ const (
 	// beatTime is the interval of a gateway's heartbeats to each node. After 3 s without one, a
 	// node tells its objects that the gateway's sockets are closed.
 	beatTime = 500 * time.Millisecond
-	// silentTime is the timeout of a ping. It must be shorter than the 3 s for which the next owner
-	// waits for an object's gateways.
-	silentTime = 1500 * time.Millisecond
+	// silentTime is how long a node may send nothing, although it is pinged after each beatTime. It
+	// must be shorter than the 3 s for which the next owner waits for an object's gateways.
+	silentTime = 2 * time.Second
 )
 
 // line is the connection to one node. All subscriptions there share it.
@@ -28,7 +28,8 @@ type line struct {
 	ready   chan struct{} // closed when conn or err is set
 	conn    *tcp.Conn
 	err     error
-	silent  atomic.Bool // the node did not answer a ping
+	heard   chan struct{} // capacity 1; signals a frame from the node
+	silent  atomic.Bool   // the node has sent nothing for silentTime
 }
 
 // connect returns the line to a node, and dials if there is none. If ctx ends first, the dial
@@ -37,7 +38,7 @@ func (g *Gateway) connect(ctx context.Context, node ring.NodeID) (*line, error) 
 	g.mu.Lock()
 	l := g.lines[node]
 	if l == nil {
-		l = &line{gateway: g, node: node, ready: make(chan struct{})}
+		l = &line{gateway: g, node: node, ready: make(chan struct{}), heard: make(chan struct{}, 1)}
 		g.lines[node] = l
 		go l.dial()
 	}
@@ -87,27 +88,47 @@ func (l *line) beat() {
 	}
 }
 
-// watch closes the line when the node falls silent. Any answer to a ping will do.
+// watch closes the line when the node falls silent. Any frame is a sign of life: during a burst,
+// the answer to a ping waits behind the parts, or finds no room.
 func (l *line) watch() {
-	for l.conn.Err() == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), silentTime)
-		_, _ = l.conn.Roundtrip(ctx, transport.Request{Name: "ping"})
-		silent := ctx.Err() != nil
-		cancel()
-		if silent {
+	late, tick := time.NewTimer(silentTime), time.NewTicker(beatTime)
+	defer late.Stop()
+	defer tick.Stop()
+	for {
+		select {
+		case <-l.heard:
+			late.Reset(silentTime)
+		case <-tick.C:
+			go l.ping()
+		case <-late.C:
 			l.silent.Store(true)
 			l.conn.Close()
 			return
-		}
-		select {
-		case <-time.After(beatTime):
 		case <-l.conn.Done():
+			return
 		}
+	}
+}
+
+func (l *line) ping() {
+	ctx, cancel := context.WithTimeout(context.Background(), silentTime)
+	defer cancel()
+	_, _ = l.conn.Roundtrip(ctx, transport.Request{Name: "ping"}) // any answer will do
+	if ctx.Err() == nil {
+		l.hear()
+	}
+}
+
+func (l *line) hear() {
+	select {
+	case l.heard <- struct{}{}:
+	default:
 	}
 }
 
 // Frame implements tcp.Handler.
 func (l *line) Frame(_ *tcp.Conn, h transport.Header, body []byte) {
+	l.hear()
 	if h.Kind == transport.KindGoAway {
 		return // each subscription gets its own End
 	}

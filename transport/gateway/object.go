@@ -250,7 +250,7 @@ func (o *object) part(l *line, p *subscription.Part) {
 func (o *object) deliver(do []subscription.Delivery) {
 	for _, d := range do {
 		if s := o.sockets[d.Socket]; s != nil {
-			s.deliver(d.Action)
+			s.apply(d.Action)
 		}
 	}
 }

@@ -33,6 +33,10 @@ const (
 // errCutOff is the reason to close a socket that its object has given up.
 var errCutOff = errors.New("the gateway was cut off")
 
+// errDismissed is the result of an event that was dropped, because the object has closed the
+// socket.
+var errDismissed = errors.New("the object has closed the socket")
+
 // Socket is a WebSocket as its object sees it.
 type Socket struct {
 	object  *object
@@ -42,7 +46,8 @@ type Socket struct {
 	turn    chan struct{}    // held during an event, so that events do not overlap
 	stream  uint64           // the stream at the last mustResume; guarded by turn
 	opened  bool             // Open has succeeded; guarded by object.mu
-	gone    bool             // the object knows that it is closed; guarded by object.mu
+	gone    bool             // the object needs no MethodClosed any more; guarded by object.mu
+	ended   bool             // deliver has got the object's close; guarded by object.mu
 }
 
 // Refused is the error of a socket that its object has refused with an HTTP status.
@@ -101,6 +106,31 @@ func (g *Gateway) Open(ctx context.Context, id actor.ID, r subscription.Open,
 	return s, nil
 }
 
+// apply delivers an action of the object. The caller holds the object's lock.
+//
+// After a close, Closed runs at once, although the browser may read earlier messages for long.
+// The next owner will not know the socket, so it could not report it if this process died.
+func (s *Socket) apply(a *subscription.Action) {
+	if s.ended {
+		return
+	}
+	s.deliver(a)
+	if s.ended = a.Kind == subscription.CloseSocket; s.ended {
+		go s.Closed(int(a.Code), string(a.Data))
+	}
+}
+
+// dismissed reports whether the object has closed the socket. If that close may have been lost
+// with its owner, dismissed makes up for it. The caller holds the object's lock.
+func (s *Socket) dismissed() bool {
+	sub := s.object.sub
+	if !s.ended && sub.Dismissed(s.number) && sub.MustResume(s.number) {
+		s.apply(&subscription.Action{Kind: subscription.CloseSocket, Code: codeRestart,
+			Data: []byte(errDismissed.Error())})
+	}
+	return s.ended || sub.Dismissed(s.number)
+}
+
 // context returns the context for events after Open. It carries the caller that opened the socket.
 func (s *Socket) context() context.Context {
 	if s.caller == nil {
@@ -110,7 +140,7 @@ func (s *Socket) context() context.Context {
 }
 
 // Message sends a message to the object, and returns when its event has ended. If code is not 0,
-// the socket must be closed with it.
+// the socket must be closed with it. The message is dropped if the object has closed the socket.
 func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
@@ -123,6 +153,8 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	}, &answer)
 	e, failed := errors.AsType[*actor.Error](err)
 	switch {
+	case err == errDismissed:
+		return 0, ""
 	case !failed:
 		o := s.object
 		o.mu.Lock()
@@ -169,6 +201,9 @@ func (s *Socket) resumeNow(ctx context.Context) error {
 			o.sub.Resuming(s.number)
 			return &subscription.Resumed{Subscription: number, Socket: s.number}
 		}, &answer)
+		if err == errDismissed {
+			return err
+		}
 		if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome != actor.Ran {
 			// The call may have gone to the dead owner, although the subscription is at the next
 			// one already. Then no other loss is reported, so only a retry resumes the socket.
@@ -185,13 +220,14 @@ func (s *Socket) resumeNow(ctx context.Context) error {
 }
 
 // Closed tells the object that the socket has ended. It returns when the object knows, or when the
-// client is closed.
+// client is closed. Only the first call counts.
 func (s *Socket) Closed(code int, text string) {
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
 	o := s.object
 	o.mu.Lock()
 	c, gone := o.sub.Closing(s.number), s.gone
+	s.gone = true
 	o.mu.Unlock()
 	c.Code, c.Text = code, text
 	for try := 0; !gone; try++ {
@@ -231,34 +267,45 @@ func backOff(try int, limit time.Duration) time.Duration {
 func (s *Socket) event(ctx context.Context, method string, arg func(number uint64) any,
 	answer any, opts ...actor.CallOption) error {
 	o := s.object
+	needsOpen := method == subscription.MethodMessage || method == subscription.MethodResumed
 	for try := 0; ; try++ {
-		if err := o.await(ctx); err != nil {
-			return err
-		}
+		err := o.await(ctx)
 		// Resume after await, because only the new owner reports a loss. A caller that may not
 		// call Resumed may still send messages.
-		if method == subscription.MethodMessage {
-			if err := s.resumeNow(ctx); err != nil && !errors.Is(err, actor.ErrForbidden) {
-				return err
+		if err == nil && method == subscription.MethodMessage {
+			if err = s.resumeNow(ctx); errors.Is(err, actor.ErrForbidden) {
+				err = nil
 			}
 		}
 		o.mu.Lock()
 		number, l, known := o.sub.Number(), o.line, o.sockets[s.number] == s
 		stream := o.sub.Stream()
+		if needsOpen && s.dismissed() {
+			err = errDismissed
+		}
 		o.mu.Unlock()
+		if err != nil {
+			return err
+		}
 		if !known && method != subscription.MethodClosed { // every owner would answer Missing
 			e := &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun, Object: o.id,
 				Retryable: true, Message: errCutOff.Error()}
 			return e.WithCause(errCutOff)
 		}
 		// A new Ref is safe here: the socket's next event starts only after this one has ended.
-		err := o.gateway.client.Object(o.id.Class, o.id.Key).Call(ctx, method, arg(number), answer,
+		err = o.gateway.client.Object(o.id.Class, o.id.Key).Call(ctx, method, arg(number), answer,
 			opts...)
 		e, ok := errors.AsType[*actor.Error](err)
 		switch {
 		case !ok || e.Outcome != actor.DidNotRun || ctx.Err() != nil:
 			return err
 		case e.App == subscription.Missing:
+			o.mu.Lock()
+			expected := needsOpen && s.dismissed() // Subscribe has left the socket out
+			o.mu.Unlock()
+			if expected {
+				return errDismissed
+			}
 			o.missed(l, stream)
 			continue
 		case !e.Retryable && !e.Overloaded:

@@ -15,4 +15,6 @@
 //     [MethodResumed] for each socket before the socket's next message.
 //  4. Once an owner has told an object that the sockets of a silent gateway are closed, no message
 //     reaches them any more: the gateway closes them when it comes back.
+//  5. Once an object has closed a socket, no event but [MethodClosed] runs for it, at this owner or
+//     a later one. A close is lost only as a message is: with its owner, and under rule 3.
 package subscription

@@ -41,6 +41,8 @@ type Changed struct {
 	Version    uint64   `msgpack:"v,omitempty"`
 	Tags       []string `msgpack:"g,omitempty"`
 	Attachment []byte   `msgpack:"a,omitempty"`
+	// Dismissed says that the object has closed the socket.
+	Dismissed bool `msgpack:"x,omitempty"`
 }
 
 // Message is the argument of MethodMessage.

@@ -34,6 +34,7 @@ type held struct {
 	resume bool      // messages may have been lost
 	// resuming is set while MethodResumed is in flight, and again if there is another loss then.
 	resuming, again bool
+	dismissed       bool // the object has closed it
 }
 
 // accepted reports whether the object has accepted the socket and the socket is not closing. The
@@ -116,7 +117,7 @@ func (g *Gateway) Subscribe() *Subscribe {
 	m := &Subscribe{Class: g.class, Key: g.key, Gateway: g.process, Try: g.try, Seen: g.seen,
 		Stream: g.stream, Ended: g.ended, Clean: g.clean}
 	for _, k := range g.sockets {
-		if k.accepted() {
+		if k.accepted() && !k.dismissed { // the next owner would take it for open
 			m.Sockets = append(m.Sockets, k.State)
 		}
 	}
@@ -159,7 +160,11 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 		// Copy the action, so that a slow reader does not keep the whole part in memory.
 		a := &Action{Kind: p.Actions[i].Kind, Code: p.Actions[i].Code, Data: p.Actions[i].Data}
 		for _, n := range p.Actions[i].Sockets {
-			switch k := g.find(n); {
+			k := g.find(n)
+			if k != nil && a.Kind == CloseSocket {
+				k.dismissed = true
+			}
+			switch {
 			case k == nil || k.phase == closing:
 			case k.phase == opening:
 				k.early = append(k.early, a)
@@ -227,6 +232,17 @@ func (g *Gateway) Opened(n uint64, c *Changed) (do []Delivery) {
 // Changed applies the reply to an event.
 func (g *Gateway) Changed(n uint64, c *Changed) {
 	g.keep(&State{Socket: n, Version: c.Version, Tags: c.Tags, Attachment: c.Attachment})
+	if k := g.find(n); k != nil && c.Dismissed {
+		k.dismissed = true
+	}
+}
+
+// Dismissed reports whether the object has closed a socket. The driver then sends no event but
+// MethodClosed. If it must resume the socket, it closes it instead: the part with the object's
+// close may be lost.
+func (g *Gateway) Dismissed(n uint64) bool {
+	k := g.find(n)
+	return k != nil && k.dismissed
 }
 
 // MustResume reports whether the driver must call MethodResumed before the socket's next event.

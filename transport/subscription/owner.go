@@ -40,8 +40,9 @@ const (
 	MaxUnseen = 64 << 20
 
 	// maxPart is the size at which Emit starts a new part. It keeps parts well below the limits of
-	// package transport, however much an event sends.
-	maxPart = 4 << 20
+	// package transport, however much an event sends. And a gateway on a slow link hears from the
+	// node before it takes it for dead.
+	maxPart = 256 << 10
 )
 
 // Frame is a message from the owner on one subscription: a Part or an End.
@@ -368,7 +369,7 @@ func (o *Owner) Numbers(fn func(uint64)) {
 	}
 }
 
-// Knows reports whether events of a socket may run.
+// Knows reports whether this owner is responsible for the events of a socket. See also Hidden.
 func (o *Owner) Knows(number, n uint64) bool {
 	s := o.find(number)
 	return s != nil && !s.gone && s.find(n) != nil
@@ -441,12 +442,32 @@ func (o *Owner) Hide(number, n uint64, hidden bool) bool {
 	return true
 }
 
+// Hidden reports whether the object has closed a socket.
+func (o *Owner) Hidden(number, n uint64) bool {
+	k := o.find(number).find(n)
+	return k != nil && k.hidden
+}
+
+// Unseen returns how many bytes of parts the gateway that is furthest behind has not confirmed.
+// A gateway in the owner's process is never behind.
+func (o *Owner) Unseen() (most int) {
+	for _, s := range o.subs {
+		if s.gateway != InProcess {
+			most = max(most, s.bytes)
+		}
+	}
+	return most
+}
+
 // Emit packs an event's actions for one subscription into parts. It returns no frames if the
 // gateway is gone.
 func (o *Owner) Emit(to uint64, actions []Action) (out []Frame) {
 	s := o.find(to)
 	if s == nil || s.gateway == 0 || s.gone {
 		return nil
+	}
+	if s.gateway == InProcess && s.bytes > MaxUnseen { // its line cannot lose parts
+		s.seen(s.next)
 	}
 	if s.bytes > MaxUnseen {
 		s.next++ // skip a number, so that the gateway learns of the loss
