@@ -1,14 +1,17 @@
 package web
 
 import (
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
-// Limits of the messages that wait for slow readers.
+// Limits of the messages that wait for sockets. A long queue does not show a slow reader, because
+// all that an event sends comes at once, up to 64 MiB. A reader that stops is found by writeTime.
 const (
-	maxBehind  = 4 << 20   // bytes per socket
+	maxBehind  = 136 << 20 // bytes per socket: room for two such events
 	maxWaiting = 256 << 20 // bytes for all sockets
 )
 
@@ -16,14 +19,19 @@ const (
 // small messages would count as next to nothing.
 func sizeOf(m *subscription.Action) int { return len(m.Data) + overhead }
 
-const overhead = 128
+const (
+	overhead = 128
+	slotSize = 8 // of a message in each further queue
+)
 
 // outbox has the messages that wait for one socket. backlog.mu guards it.
 type outbox struct {
 	queue  []*subscription.Action
-	behind int  // queued bytes
-	active bool // a goroutine sends the queue, or will once the socket is served
-	shut   bool // no more messages are accepted
+	frames [][]byte  // control frames and heartbeats, which overtake the queue
+	behind int       // queued bytes
+	moved  time.Time // when the first message of the queue became the first
+	active bool      // a goroutine sends the queue, or will once the socket is served
+	shut   bool      // no more messages are accepted
 }
 
 // backlog counts the messages that wait for all sockets of a port. A message to many sockets counts
@@ -32,6 +40,7 @@ type backlog struct {
 	mu        sync.Mutex
 	each, all int // limits in bytes: per socket and in total
 	bytes     int
+	slots     int                          // the length of all queues
 	waiting   map[*socket]struct{}         // sockets with queued messages
 	readers   map[*subscription.Action]int // number of queues that hold each message
 }
@@ -53,6 +62,10 @@ func (b *backlog) push(s *socket, m *subscription.Action) (start bool, late []*s
 		b.bytes += sizeOf(m)
 	}
 	b.readers[m]++
+	b.slots++
+	if len(s.queue) == 0 {
+		s.moved = time.Now()
+	}
 	s.queue = append(s.queue, m)
 	s.behind += sizeOf(m)
 	b.waiting[s] = struct{}{}
@@ -60,7 +73,7 @@ func (b *backlog) push(s *socket, m *subscription.Action) (start bool, late []*s
 		b.clear(s)
 		late = append(late, s)
 	}
-	for b.bytes > b.all {
+	for b.bytes+(b.slots-len(b.readers))*slotSize > b.all {
 		slowest := b.slowest()
 		b.clear(slowest)
 		late = append(late, slowest)
@@ -70,27 +83,62 @@ func (b *backlog) push(s *socket, m *subscription.Action) (start bool, late []*s
 	return start, late
 }
 
+// standTime is how long a socket may take for a message before it counts as standing.
+const standTime = time.Second
+
+// slowest returns the socket that is furthest behind. Those that stand come first, or they would
+// push out a quick reader that has just been sent a burst.
 func (b *backlog) slowest() (found *socket) {
+	since, foundStands := time.Now().Add(-standTime), false
 	for s := range b.waiting {
-		if found == nil || s.behind > found.behind {
-			found = s
+		stands := s.moved.Before(since)
+		if found == nil || stands && !foundStands ||
+			stands == foundStands && s.behind > found.behind {
+			found, foundStands = s, stands
 		}
 	}
 	return found
 }
 
-// next returns the first message in a socket's queue. The message stays queued, and counts against
-// the limits, until sent is called. If the queue is empty, next marks the socket as inactive and
-// returns nil.
+// maxFrames is how many frames may wait to overtake a socket's messages. Beyond it the oldest is
+// dropped: RFC 6455 asks only for an answer to the newest ping.
+const maxFrames = 32
+
+// pushFrame queues a whole frame ahead of a socket's messages. If start is set, the caller must
+// start the socket's writer.
+func (b *backlog) pushFrame(s *socket, frame []byte) (start bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s.shut {
+		return false
+	}
+	if s.frames = append(s.frames, frame); len(s.frames) > maxFrames {
+		s.frames = s.frames[1:]
+	}
+	start, s.active = !s.active, true
+	return start
+}
+
+// next returns what the writer sends next: the waiting frames as a message of the kind rawFrames,
+// or else the first message in the queue. That message stays queued, and counts against the limits,
+// until sent is called. If nothing waits, next marks the socket as inactive and returns nil.
 func (b *backlog) next(s *socket) *subscription.Action {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(s.queue) == 0 {
+	switch {
+	case len(s.frames) > 0:
+		m := &subscription.Action{Kind: rawFrames, Data: slices.Concat(s.frames...)}
+		s.frames = nil
+		return m
+	case len(s.queue) == 0:
 		s.active = false
 		return nil
 	}
 	return s.queue[0]
 }
+
+// rawFrames is a kind of action that no object sends.
+const rawFrames = 255
 
 // sent removes the message that next returned.
 func (b *backlog) sent(s *socket) {
@@ -100,7 +148,7 @@ func (b *backlog) sent(s *socket) {
 		return
 	}
 	b.drop(s, s.queue[0])
-	s.queue[0] = nil
+	s.queue[0], s.moved = nil, time.Now()
 	if s.queue = s.queue[1:]; len(s.queue) == 0 {
 		s.queue = nil // an idle socket keeps no array
 		delete(b.waiting, s)
@@ -114,6 +162,13 @@ func (b *backlog) isActive(s *socket) bool {
 	return s.active
 }
 
+// isShut reports whether the socket accepts no more messages.
+func (b *backlog) isShut(s *socket) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return s.shut
+}
+
 // shut drops the messages that wait for a socket, and accepts no more.
 func (b *backlog) shut(s *socket) {
 	b.mu.Lock()
@@ -125,12 +180,13 @@ func (b *backlog) clear(s *socket) {
 	for _, m := range s.queue {
 		b.drop(s, m)
 	}
-	s.queue, s.shut = nil, true
+	s.queue, s.frames, s.shut = nil, nil, true
 	delete(b.waiting, s)
 }
 
 func (b *backlog) drop(s *socket, m *subscription.Action) {
 	s.behind -= sizeOf(m)
+	b.slots--
 	if b.readers[m]--; b.readers[m] == 0 {
 		delete(b.readers, m)
 		b.bytes -= sizeOf(m)

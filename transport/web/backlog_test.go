@@ -3,6 +3,8 @@ package web
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ringfence/ringfence/transport/subscription"
 )
@@ -45,5 +47,34 @@ func TestBacklog(t *testing.T) {
 	b.shut(other)
 	if b.bytes != 0 || len(b.waiting) != 0 {
 		t.Errorf("in the end %d bytes wait for %d", b.bytes, len(b.waiting))
+	}
+}
+
+// When memory is short, a socket that stands goes before one that has just been sent more.
+func TestStandingSocketGoesFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBacklog()
+		b.all = 1000
+		stands, quick := &socket{}, &socket{}
+		b.push(stands, &subscription.Action{Data: make([]byte, 100)})
+		time.Sleep(2 * time.Second)
+		_, late := b.push(quick, &subscription.Action{Data: make([]byte, 800)})
+		if !slices.Equal(late, []*socket{stands}) {
+			t.Error("the quick reader is closed")
+		}
+	})
+}
+
+// A message to many sockets takes a place in each queue, and these places count.
+func TestPlacesInQueuesCount(t *testing.T) {
+	b := newBacklog()
+	b.all = 1000
+	m, closed := new(subscription.Action), 0
+	for range 1000 {
+		_, late := b.push(&socket{}, m)
+		closed += len(late)
+	}
+	if closed == 0 {
+		t.Error("1000 places take no memory")
 	}
 }

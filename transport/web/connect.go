@@ -22,7 +22,7 @@ type portKey struct{}
 // The object finds the principal that WithCaller set in actor.SocketRequest.
 func Connect(w http.ResponseWriter, r *http.Request, ref actor.Ref) {
 	if bad := checkUpgrade(r); bad != nil {
-		writeError(w, bad)
+		refuseUpgrade(w, bad)
 		return
 	}
 	h, ok := r.Context().Value(portKey{}).(*handler)
@@ -42,7 +42,7 @@ func Connect(w http.ResponseWriter, r *http.Request, ref actor.Ref) {
 // connectTarget answers GET /v1/objects/{class}/{key}/ for WebSockets.
 func (h *handler) connectTarget(w http.ResponseWriter, r *http.Request) {
 	if bad := checkUpgrade(r); bad != nil {
-		writeError(w, bad)
+		refuseUpgrade(w, bad)
 		return
 	}
 	id, bad := readObject(r)
@@ -68,7 +68,7 @@ func (h *handler) connect(w http.ResponseWriter, r *http.Request, id actor.ID) {
 		h.refuseSocket(w, r, id, err)
 		return
 	}
-	conn, err := upgrade(w, r)
+	conn, err := s.upgrade(w, r)
 	go func() { // net/http keeps more memory for a handler that has not returned
 		defer done()
 		if err != nil { // the browser disconnected, or its request was invalid

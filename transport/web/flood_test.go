@@ -59,7 +59,8 @@ func TestTenThousandMissingBodies(t *testing.T) {
 			})
 			t.Logf("%d calls beside them: median %v, 99th percentile %v, longest %v (before: "+
 				"median %v); heap and stacks %d MiB, before %d MiB", len(busy), busy[len(busy)/2],
-				busy[len(busy)*99/100], busy[len(busy)-1], quiet[len(quiet)/2], peak>>20, before>>20)
+				busy[len(busy)*99/100], busy[len(busy)-1], quiet[len(quiet)/2], peak>>20,
+				before>>20)
 			if peak-before > mostMemory {
 				t.Errorf("they take %d MiB", (peak-before)>>20)
 			}
@@ -88,7 +89,8 @@ func serveOnLoopback(t *testing.T) (addr string) {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- Serve(t.Context(), ln, nil, h, time.Second, slog.New(slog.DiscardHandler)) }()
+	log := slog.New(slog.DiscardHandler)
+	go func() { ended <- Serve(t.Context(), ln, nil, h, time.Second, log) }()
 	t.Cleanup(func() { <-ended })
 	return ln.Addr().String()
 }

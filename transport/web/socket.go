@@ -3,6 +3,8 @@ package web
 import (
 	"context"
 	"errors"
+	"io"
+	"os"
 	"sync/atomic"
 	"time"
 	"unicode/utf8"
@@ -13,12 +15,7 @@ import (
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
-const (
-	maxMessage = 1 << 20 // bytes of a message from a browser
-	// pingEvery keeps proxies from closing idle connections, and detects dead ones.
-	pingEvery = 15 * time.Second
-	pongTime  = 15 * time.Second
-)
+const maxMessage = 1 << 20 // bytes of a message from a browser
 
 // events delivers a socket's events to its object; see gateway.Socket.
 type events interface {
@@ -26,24 +23,25 @@ type events interface {
 	Closed(code int, text string)
 }
 
-// socket is a WebSocket to a browser. One goroutine reads it. A writer goroutine runs only while
-// messages are queued, so an idle socket has none.
+// socket is a WebSocket to a browser. One goroutine reads it. Two more run only while messages
+// wait, one for each direction, so an idle socket has neither.
 type socket struct {
 	outbox
+	pulse
+	in   inbox
 	port *sockets
 	conn atomic.Pointer[websocket.Conn] // nil until the object has accepted the socket
+	wire wire                           // what conn writes to
 	to   events
-	beat *time.Timer
-	// beats is set if the peer is ringfence.js, which expects heartbeats.
-	beats bool
-	// steps is incremented before and after each message's event, so it is odd during the event.
-	// The socket is not read then, so pongs go unnoticed.
-	steps atomic.Uint64
-	why   atomic.Pointer[websocket.CloseError] // this side's reason to close
+	why  atomic.Pointer[websocket.CloseError] // this side's reason to close
 }
 
 // newSocket makes a socket whose messages wait until it is served.
-func newSocket(p *sockets) *socket { return &socket{port: p, outbox: outbox{active: true}} }
+func newSocket(p *sockets) *socket {
+	s := &socket{port: p, outbox: outbox{active: true}}
+	s.in.moved.L = &s.in.mu
+	return s
+}
 
 // serve passes the browser's messages on until the socket ends.
 func (s *socket) serve(conn *websocket.Conn, to events) {
@@ -56,31 +54,69 @@ func (s *socket) serve(conn *websocket.Conn, to events) {
 	s.beat = time.AfterFunc(time.Hour, s.tend)
 	s.beat.Reset(s.port.every)
 	why := s.read(conn)
+	s.deaf.Store(true)
+	s.in.drain() // messages that came before the end are handled before it
+	if why == notText {
+		s.end(why)
+	}
 	if own := s.why.Load(); own != nil {
 		why = *own
 	}
-	s.beat.Stop()
 	s.port.backlog.shut(s)
+	s.beat.Stop()
+	if t := s.ending.Load(); t != nil {
+		t.Stop()
+	}
 	s.to.Closed(int(why.Code), why.Reason)
 	_ = conn.CloseNow()
 }
 
-// read delivers messages until the socket ends, and returns the reason.
+// Reasons of the port to close a socket.
+var (
+	notText = websocket.CloseError{Code: websocket.StatusInvalidFramePayloadData,
+		Reason: "a text message is not UTF-8"}
+	tooSlow = websocket.CloseError{Code: websocket.StatusTryAgainLater,
+		Reason: "the messages were read too slowly"}
+)
+
+// read queues messages until the socket ends, and returns the reason. The library handles pings
+// and the browser's close only while it is read, so read does not wait for events.
 func (s *socket) read(conn *websocket.Conn) websocket.CloseError {
 	for {
-		kind, data, err := conn.Read(context.Background())
+		kind, r, err := conn.Reader(context.Background())
 		if err != nil {
 			return reasonOf(err)
 		}
-		if kind == websocket.MessageText && !utf8.Valid(data) {
-			return s.end(websocket.CloseError{Code: websocket.StatusInvalidFramePayloadData,
-				Reason: "a text message is not UTF-8"})
+		s.deaf.Store(true)
+		reserved := s.in.awaitRoom(&s.port.ahead)
+		s.heard.Store(true)
+		s.deaf.Store(false)
+		data, err := io.ReadAll(r)
+		s.port.ahead.free(reserved)
+		switch {
+		case err != nil:
+			return reasonOf(err)
+		case kind == websocket.MessageText && !utf8.Valid(data):
+			return notText
 		}
-		s.steps.Add(1)
-		code, text := s.to.Message(kind == websocket.MessageBinary, data)
-		s.steps.Add(1)
-		if code != 0 {
-			return s.end(websocket.CloseError{Code: websocket.StatusCode(code), Reason: text})
+		if s.in.push(&s.port.ahead, incoming{kind == websocket.MessageBinary, data}) {
+			go s.deliver()
+		}
+	}
+}
+
+// deliver runs the events of the queued messages, one after the other. inbox.push says when to
+// start it.
+func (s *socket) deliver() {
+	for more := true; more; more = s.in.pop(&s.port.ahead) {
+		// After a message that may be lost, no later one runs: the object must not see a gap.
+		if m := s.in.first(); !s.in.broken {
+			if code, text := s.to.Message(m.binary, m.data); code != 0 {
+				s.in.broken = true
+				why := websocket.CloseError{Code: websocket.StatusCode(code), Reason: text}
+				s.why.CompareAndSwap(nil, &why)
+				go s.end(why) // it needs the reader, which may wait for room
+			}
 		}
 	}
 }
@@ -97,13 +133,12 @@ func reasonOf(err error) websocket.CloseError {
 
 // end closes the socket with a reason, and waits a few seconds for the browser to confirm. Queued
 // messages are dropped. If end is called several times, the first reason wins.
-func (s *socket) end(why websocket.CloseError) websocket.CloseError {
+func (s *socket) end(why websocket.CloseError) {
 	s.why.CompareAndSwap(nil, &why)
 	s.port.backlog.shut(s)
-	if conn := s.conn.Load(); conn != nil {
-		_ = conn.Close(why.Code, why.Reason) // fails if the connection is already dead
+	if conn, first := s.conn.Load(), s.why.Load(); conn != nil {
+		_ = conn.Close(first.Code, first.Reason) // fails if the connection is already dead
 	}
-	return why
 }
 
 // cut closes an unresponsive connection without the closing handshake.
@@ -119,51 +154,42 @@ func (s *socket) send(m *subscription.Action) {
 		go s.write()
 	}
 	for _, l := range late {
-		go l.end(websocket.CloseError{Code: websocket.StatusTryAgainLater,
-			Reason: "the messages were read too slowly"})
+		go l.end(tooSlow)
 	}
 }
-
-// heartbeat tells ringfence.js that the connection is alive, because a page cannot see pings. A
-// text message that begins with this byte is escaped with a second one, which ringfence.js removes.
-const heartbeat = "\x00"
 
 // write sends the waiting messages. backlog.push says when to start it, so that only one goroutine
 // runs it.
 func (s *socket) write() {
-	conn := s.conn.Load()
 	for m := s.port.backlog.next(s); m != nil; m = s.port.backlog.next(s) {
-		kind, data := websocket.MessageText, m.Data
-		switch {
-		case m.Kind == transport.SocketClose:
-			s.end(websocket.CloseError{Code: websocket.StatusCode(m.Code), Reason: string(data)})
-			return
-		case m.Kind == transport.SocketBinary:
-			kind = websocket.MessageBinary
-		case s.beats && len(data) > 0 && data[0] == heartbeat[0]:
-			data = append([]byte(heartbeat), data...)
+		err := s.writeOne(m)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			s.why.CompareAndSwap(nil, &tooSlow)
 		}
-		if conn.Write(context.Background(), kind, data) != nil {
+		if err != nil {
 			s.cut()
 			return
 		}
-		s.port.backlog.sent(s)
+		if m.Kind != rawFrames {
+			s.port.backlog.sent(s)
+		}
 	}
 }
 
-// tend pings an idle connection, and closes it if no pong arrives. While a message is being sent,
-// the write timeout of steadyConn applies instead. During an event it sends only the heartbeat.
-func (s *socket) tend() {
-	steps := s.steps.Load()
-	if !s.port.backlog.isActive(s) {
-		conn := s.conn.Load()
-		ctx, cancel := context.WithTimeout(context.Background(), pongTime)
-		defer cancel()
-		if s.beats && conn.Write(ctx, websocket.MessageText, []byte(heartbeat)) != nil ||
-			steps%2 == 0 && conn.Ping(ctx) != nil && s.steps.Load() == steps {
-			s.cut()
-			return
-		}
+func (s *socket) writeOne(m *subscription.Action) error {
+	kind, data := websocket.MessageText, m.Data
+	switch {
+	case m.Kind == rawFrames:
+		_, err := s.wire.Write(data)
+		return err
+	case m.Kind == transport.SocketClose:
+		s.endAfterReading(websocket.CloseError{Code: websocket.StatusCode(m.Code),
+			Reason: string(data)})
+		return nil
+	case m.Kind == transport.SocketBinary:
+		kind = websocket.MessageBinary
+	case s.beats && len(data) > 0 && data[0] == heartbeat[0]:
+		data = append([]byte(heartbeat), data...)
 	}
-	s.beat.Reset(s.port.every)
+	return s.conn.Load().Write(context.Background(), kind, data)
 }

@@ -16,6 +16,7 @@ const maxSockets = 65536
 // sockets are the WebSockets of a port.
 type sockets struct {
 	backlog *backlog
+	ahead   budget        // see inbox
 	every   time.Duration // see pingEvery
 	most    int
 
@@ -26,8 +27,8 @@ type sockets struct {
 }
 
 func newSockets() *sockets {
-	return &sockets{backlog: newBacklog(), every: pingEvery, most: maxSockets,
-		open: map[*socket]struct{}{}, servers: map[*http.Server]bool{}}
+	return &sockets{backlog: newBacklog(), ahead: budget{most: maxAllAhead}, every: pingEvery,
+		most: maxSockets, open: map[*socket]struct{}{}, servers: map[*http.Server]bool{}}
 }
 
 // enter makes a socket for a request. The caller must call done when the socket has ended and its

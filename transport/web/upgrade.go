@@ -28,12 +28,15 @@ func checkUpgrade(r *http.Request) *actor.Error {
 	case r.Method != http.MethodGet:
 		return refusal(actor.CodeBadArgument, "a WebSocket begins with GET, and this is %.20q",
 			r.Method)
-	case r.ProtoMajor != 1:
-		return refusal(actor.CodeBadArgument, "WebSockets need HTTP/1.1, and this is %.10q",
-			r.Proto)
-	case r.Header.Get("Sec-Websocket-Version") != "13":
-		return refusal(actor.CodeBadArgument, "the version of WebSockets is %.10q: want 13",
-			r.Header.Get("Sec-Websocket-Version"))
+	case r.ProtoMajor != 1 || r.ProtoMinor < 1:
+		return refusal(actor.CodeBadArgument, "WebSockets need HTTP/1.1, and this is %.10q: a "+
+			"proxy in front must use that version", r.Proto)
+	case r.Header.Get("Sec-Websocket-Version") != socketVersion:
+		return refusal(actor.CodeBadArgument, "the version of WebSockets is %.10q: want %s",
+			r.Header.Get("Sec-Websocket-Version"), socketVersion)
+	case len(r.Header["Sec-Websocket-Key"]) > 1:
+		return refusal(actor.CodeBadArgument, "the request has %d headers Sec-WebSocket-Key: "+
+			"want one", len(r.Header["Sec-Websocket-Key"]))
 	}
 	key := r.Header.Get("Sec-Websocket-Key")
 	if b, err := base64.StdEncoding.DecodeString(key); err != nil || len(b) != 16 {
@@ -41,6 +44,16 @@ func checkUpgrade(r *http.Request) *actor.Error {
 			"the header Sec-WebSocket-Key is %.40q: want 16 bytes in Base64", key)
 	}
 	return nil
+}
+
+// socketVersion is the version of the protocol in RFC 6455.
+const socketVersion = "13"
+
+// refuseUpgrade responds with the error of checkUpgrade. It names the version that the port knows,
+// as section 4.4 of the RFC requires.
+func refuseUpgrade(w http.ResponseWriter, bad *actor.Error) {
+	w.Header().Set("Sec-Websocket-Version", socketVersion)
+	writeError(w, bad)
 }
 
 func hasToken(values []string, want string) bool {
@@ -62,17 +75,19 @@ func tokens(values []string) (all []string) {
 // heartbeats is the subprotocol of ringfence.js: see heartbeat.
 const heartbeats = "ringfence.v1"
 
-// upgrade upgrades the request to a WebSocket. On error it has already responded.
-func upgrade(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
+// upgrade upgrades the request to the WebSocket of s. On error it has already responded.
+func (s *socket) upgrade(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
 	// Browsers close the connection if the server selects none of their subprotocols. The page
 	// knows best which one the class speaks, so select its first.
 	offered := tokens(r.Header["Sec-Websocket-Protocol"])
 	if slices.Contains(offered, heartbeats) {
 		offered = []string{heartbeats}
 	}
-	conn, err := websocket.Accept(takeover{w}, r, &websocket.AcceptOptions{
+	conn, err := websocket.Accept(takeover{w, &s.wire}, r, &websocket.AcceptOptions{
 		Subprotocols:       offered[:min(1, len(offered))],
 		InsecureSkipVerify: true, // the gate has checked the origin
+		OnPingReceived:     s.pinged,
+		OnPongReceived:     s.ponged,
 	})
 	if err != nil {
 		return nil, err
@@ -81,8 +96,11 @@ func upgrade(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
 	return conn, nil
 }
 
-// takeover makes Hijack return a steadyConn with small buffers.
-type takeover struct{ http.ResponseWriter }
+// takeover makes Hijack return a wire with small buffers.
+type takeover struct {
+	http.ResponseWriter
+	wire *wire
+}
 
 // idleBuffer is the size of a socket's read and write buffers. Those of net/http are larger than an
 // idle socket needs.
@@ -93,15 +111,10 @@ func (t takeover) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	nc = steadyConn{nc}
+	t.wire.Conn, nc = nc, t.wire
 	if rw.Reader.Buffered() == 0 {
 		rw.Reader = bufio.NewReaderSize(nc, idleBuffer)
 	}
 	rw.Writer = bufio.NewWriterSize(nc, idleBuffer)
 	return nc, rw, nil
 }
-
-// steadyConn is a connection whose writes time out if the peer stops reading.
-type steadyConn struct{ net.Conn }
-
-func (c steadyConn) Write(b []byte) (int, error) { return writeSteadily(c.Conn, b, writeTime) }
