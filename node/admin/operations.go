@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/saved"
 )
 
 // operation is an operator's request that any node serves.
@@ -117,7 +118,11 @@ func decodeJSON(body []byte, into any) error {
 	if len(body) == 0 {
 		return errors.New("the question is empty: want a JSON object")
 	}
-	err := actor.CheckText(body) // decoding invalid text would name another object
+	body, err := saved.ReadJSON(body, false)
+	if err != nil {
+		return fmt.Errorf("the question %w", err)
+	}
+	err = actor.CheckText(body) // decoding invalid text would name another object
 	if err == nil {
 		err = json.Unmarshal(body, into)
 	}

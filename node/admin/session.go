@@ -4,7 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -43,7 +43,10 @@ func (g *gate) login(w http.ResponseWriter, r *http.Request) {
 	}
 	err := g.pages.Check(r)
 	if err == nil {
-		err = json.NewDecoder(http.MaxBytesReader(w, r.Body, httpHeaderBytes)).Decode(&q)
+		var body []byte
+		if body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, httpHeaderBytes)); err == nil {
+			err = decodeJSON(body, &q)
+		}
 	}
 	switch {
 	case err != nil:

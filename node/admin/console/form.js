@@ -11,6 +11,7 @@ function typeOf(schema) {
 }
 
 export function editor(schema, schemas, label, required, depth = 0) {
+  if (schema.anyOf?.[1]?.type === 'null') [schema, required] = [schema.anyOf[0], false] // a pointer
   while (schema.$ref) schema = schemas[schema.$ref.split('/').pop()] ?? {}
   const type = typeOf(schema)
   if (schema.enum) return choice(schema, label)

@@ -1,0 +1,22 @@
+package admin
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestRequestsAreReadAsOtherJSON(t *testing.T) {
+	var q CallRequest
+	if err := decodeJSON([]byte("\ufeff"+`{"object":"Map/a"}`), &q); q.Object != "Map/a" {
+		t.Errorf("with a byte-order mark: %+v, %v", q, err)
+	}
+	for body, want := range map[string]string{
+		`{"object":"Map/a",}`: "character 19",
+		`{"argument":NaN}`:    "no such number",
+		`{"object":"Map/a"`:   "cut off",
+	} {
+		if err := decodeJSON([]byte(body), &q); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", body, err, want)
+		}
+	}
+}
