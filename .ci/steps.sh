@@ -9,7 +9,7 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need other programs or old commits.
-own_step='TestUpgrade($|Of|Drops|Keeps)|TestFirst|Browser|Script$|ScriptConnect|Generated|ConsoleUnderLoad|ShellsCom'
+own_step='TestUpgrade($|Of|Drops|Keeps)|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ConsoleUnderLoad|ShellsCom'
 
 slow_test() { go test -tags slow -vet=off -count=1 -timeout 30m "$@"; }
 
@@ -236,6 +236,17 @@ step_web() {
   slow_test -v -run 'Script|Generated|Browser' ./transport/web ./actor/examples/{shop,chat,editor} \
     ./node/admin/console
   slow_test -v -run ConsoleUnderLoad ./node/admin/console
+}
+
+step_js() {
+  need 'command -v npm' npm
+  .ci/js/check.sh
+}
+
+step_nginx() {
+  need 'command -v chromium' chromium
+  need 'command -v nginx || [ -x /usr/sbin/nginx ]' nginx
+  slow_test -v -run Browser ./cmd/docs
 }
 
 step_shells() {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/transport/client"
@@ -24,6 +25,17 @@ type App struct {
 	// object, many times at once. It must answer from memory, because other calls wait meanwhile.
 	// If it is nil, nothing is refused.
 	Authorize func(context.Context, actor.Access) error
+	// NoStock leaves out the classes of package actor/stock and those of the benchmarks. The
+	// commands bench and demo need them.
+	NoStock bool
+}
+
+// classes returns the classes that the application's nodes run.
+func (p App) classes() []actor.Class {
+	if p.NoStock {
+		return slices.Clone(p.Classes)
+	}
+	return withStock(p.Classes)
 }
 
 // Main runs the command line with the application and ends the process. If the application has a
@@ -32,7 +44,7 @@ func (p App) Main() {
 	exitWithParent()
 	ctx, stop := untilStopped()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	a := &app{name: filepath.Base(os.Args[0]), front: p, classes: withStock(p.Classes),
+	a := &app{name: filepath.Base(os.Args[0]), front: p, classes: p.classes(),
 		out: terminal{os.Stdout}, err: terminal{os.Stderr}}
 	os.Exit(a.run(ctx, os.Args[1:]))
 }

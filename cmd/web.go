@@ -18,12 +18,14 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/web"
+	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
 // webFlags are the flags of commands that serve the port for applications.
 type webFlags struct {
 	addr     string
 	open     bool
+	bench    bool
 	loopback bool // also set by `up`, not only by a flag
 	origins  []string
 	secure   string // directory of --web-tls
@@ -37,6 +39,8 @@ func (f *webFlags) add(c *cobra.Command, addr string) {
 	}
 	c.Flags().StringVar(&f.addr, "web", addr, usage)
 	c.Flags().BoolVar(&f.open, "web-open", false, "let everybody who reaches --web call objects")
+	c.Flags().BoolVar(&f.bench, "web-bench", false,
+		"also serve the classes of the benchmarks at --web")
 	c.Flags().StringVar(&f.secure, "web-tls", "",
 		"`directory` with tls.crt and tls.key for browsers; without it, --web speaks HTTP")
 	f.addOrigins(c)
@@ -52,17 +56,15 @@ func (f *webFlags) check(c *cobra.Command) error {
 	if f.addr == "" && (f.open || f.secure != "") {
 		return usagef(c, "--web-open and --web-tls need --web")
 	}
+	if f.addr == "" && f.bench {
+		return usagef(c, "--web-bench needs --web")
+	}
 	return f.checkOrigins(c)
 }
 
 func (f *webFlags) checkOrigins(c *cobra.Command) error {
-	p := http.NewCrossOriginProtection()
-	for _, o := range f.origins {
-		if err := p.AddTrustedOrigin(o); err != nil {
-			return usagef(c,
-				"--web-origin %s: want the scheme and host of a site, such as "+
-					"https://shop.example.com", shown(o))
-		}
+	if _, err := origin.New(f.origins); err != nil {
+		return usagef(c, "--web-origin: %v", err)
 	}
 	return nil
 }
@@ -153,21 +155,31 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 func (p *webPort) handler(cl *client.Client) (http.Handler, error) {
 	c := web.Config{Client: cl, Classes: p.a.described(), Authenticate: p.a.front.Authenticate,
 		Open: p.flags.open, Loopback: p.flags.loopback, Origins: p.flags.origins, Logger: p.log}
+	if !p.flags.bench {
+		c.Hidden = p.a.benchNames()
+	}
 	if p.a.front.Web != nil {
 		c.Pages = p.a.front.Web(cl)
 	}
 	return web.NewHandler(c)
 }
 
+// benchNames returns the names of the benchmarks' classes, less those that the program uses itself.
+func (a *app) benchNames() (names []string) {
+	for _, c := range bench.Classes() {
+		own := func(own actor.Class) bool { return own.Name() == c.Name() }
+		if !slices.ContainsFunc(a.front.Classes, own) {
+			names = append(names, c.Name())
+		}
+	}
+	return names
+}
+
 // described returns the classes that callers may see: all except those for benchmarks.
 func (a *app) described() []actor.Class {
-	hidden := bench.Classes()
-	return slices.DeleteFunc(slices.Clone(a.classes), func(c actor.Class) bool {
-		return slices.ContainsFunc(hidden,
-			func(h actor.Class) bool { return h.Name() == c.Name() }) &&
-			!slices.ContainsFunc(a.front.Classes,
-				func(own actor.Class) bool { return own.Name() == c.Name() })
-	})
+	hidden := a.benchNames()
+	return slices.DeleteFunc(slices.Clone(a.classes),
+		func(c actor.Class) bool { return slices.Contains(hidden, c.Name()) })
 }
 
 // lateHandler makes requests wait, for a limited time, until it has its handler.

@@ -31,7 +31,8 @@ func ringfenceSystem() *system {
 	return &system{
 		name: "ringfence", version: node.Version, nodes: 3, conns: 1,
 		settings: fmt.Sprintf(
-			"3 nodes, 3 copies, %d shards; each batch fsynced by a majority before its reply; clock leases; all else by default",
+			"3 nodes, 3 copies, %d shards; each batch fsynced by a majority before its reply; "+
+				"clock leases; all else by default",
 			defaultShards,
 		),
 		start: startRingfence,
@@ -74,7 +75,8 @@ func startRingfence(ctx context.Context, e env) (_ cluster, err error) {
 		p, err := e.family.start(
 			"ringfence node "+strconv.Itoa(i+1), "serving at", e.log, self, ringfenceCommand,
 			"node", "--data", filepath.Join(e.dir, strconv.Itoa(i+1)), "--listen", listen[i],
-			"--gossip", gossip[i], "--http", http[i], "--web", web[i], "--web-open", "--join",
+			"--gossip", gossip[i], "--http", http[i], "--web", web[i], "--web-open",
+			"--web-bench", "--join",
 			strings.Join(gossip[:], ","), "--bootstrap-expect", strconv.Itoa(n), "--shards",
 			strconv.Itoa(e.shards),
 		)

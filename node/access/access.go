@@ -168,15 +168,16 @@ func (g Guest) String() string {
 
 // Routes maps each HTTP path, without its parameters, to the callers that may use it.
 var Routes = map[string]Guest{
-	"/healthz":         Everybody,
-	"/readyz":          Everybody,
-	"/metrics":         Everybody,
-	"/v1/admin/":       Operator,
-	"/ui/":             Operator, // public if there is a token, because the pages ask for it
-	"/v1/objects/":     User,
-	"/v1/openapi.json": User,
-	"/v1/ringfence.js": User,
-	"/":                Application,
+	"/healthz":           Everybody,
+	"/readyz":            Everybody,
+	"/metrics":           Everybody,
+	"/v1/admin/":         Operator,
+	"/ui/":               Operator, // public if there is a token, because the pages ask for it
+	"/v1/objects/":       User,
+	"/v1/openapi.json":   User,
+	"/v1/ringfence.js":   Everybody,
+	"/v1/ringfence.d.ts": Everybody,
+	"/":                  Application,
 }
 
 // Route returns the longest entry of Routes that matches a pattern or path.

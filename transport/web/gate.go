@@ -45,7 +45,9 @@ func (g *gate) admit(w http.ResponseWriter, r *http.Request) (_ *http.Request, d
 		}
 	}
 	if g.Open || g.fromHere(r) {
-		return r, false
+		// An owner takes a call without any caller for a program's. It would run internal methods,
+		// and give out the stored replies of other users. A middleware may have set the caller.
+		return WithCaller(r, Caller(r)), false
 	}
 	writeError(w, g.noWay())
 	return r, true

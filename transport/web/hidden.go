@@ -10,8 +10,7 @@ import (
 // refuseHidden returns an error if the port must act as if the class or the method did not exist.
 // The method of a WebSocket is "".
 //
-// The owner also refuses internal methods, but only for a caller with a name. It would take an
-// anonymous visitor of an open port for an operator.
+// The owner also refuses internal methods, unless it runs an older program.
 func (c *Config) refuseHidden(id actor.ID, method string) *actor.Error {
 	code := actor.CodeUnknownClass
 	if !slices.Contains(c.Hidden, id.Class) {

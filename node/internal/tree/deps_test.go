@@ -114,8 +114,7 @@ var mayImport = []struct {
 	{[]string{"cmd", "cmd/..."}, []string{"actor", "actor/sqlite/pagefile", "actor/stock", "node",
 		"node/ops", "cmd/internal/exportfile", "transport/saved", "bench", "transport",
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
-		"cmd/demo", "cmd/dev", "node/access",
-		"cmd/gen"}},
+		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen"}},
 }
 
 var belowNode = []string{"ring", "ring/gossip", "actor", "actor/host", "actor/host/alarm",
