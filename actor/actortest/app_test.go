@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
@@ -47,4 +48,29 @@ func TestClassWithoutSockets(t *testing.T) {
 		}
 		hears(t, join(t, actortest.Update[*room](old, rooms()), "ann"), "ann is here")
 	})
+}
+
+// The object closes a socket and moves. Nothing but Closed runs afterwards, and no message waits
+// for an owner that does not know the socket.
+func TestCloseAndMove(t *testing.T) {
+	for at := range 4 {
+		synctest.Test(t, func(t *testing.T) {
+			r := actortest.New[*room](t, rooms(), "lobby")
+			ann := join(t, r, "ann")
+			says(t, ann, "bye")
+			if at%2 == 1 {
+				r.Move()
+			}
+			r.MoveAt(at / 2)
+			began := time.Now()
+			_ = ann.Send(t.Context(), actor.Message{Text: "still here"}) // the close may have come
+			hears(t, ann, "ann is here")
+			if _, err := ann.Receive(t.Context()); !errors.Is(err, actortest.ErrClosed) {
+				t.Error(err)
+			}
+			if len(r.Stored()) > 0 || time.Since(began) > time.Second {
+				t.Errorf("stored %v after %v", r.Stored(), time.Since(began))
+			}
+		})
+	}
 }

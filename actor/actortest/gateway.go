@@ -23,7 +23,7 @@ type gateway struct {
 	sub     *subscription.Gateway
 	sockets map[uint64]*Socket
 	frames  []subscription.Frame
-	news    chan struct{} // closed when the object's owner has answered
+	news    chan struct{} // closed when the object's owner has answered, or a socket is closed
 	refused string        // why the object's class accepts no sockets
 }
 
@@ -121,12 +121,17 @@ func (g *gateway) resume() {
 		if !g.sub.MustResume(n) {
 			continue
 		}
+		if g.sub.Dismissed(n) { // the object's close was lost with its owner
+			g.close(s, actor.CloseReason{Code: codeRestart,
+				Text: "the object has closed the socket"})
+			continue
+		}
 		g.sub.Resumed(n, new(subscription.Changed))
 		go func() {
 			var answer subscription.Changed
 			ctx, cancel := s.context(g.w.ctx, messageTime)
 			defer cancel()
-			err := g.event(ctx, subscription.MethodResumed,
+			err := s.event(ctx, subscription.MethodResumed,
 				func(number uint64) any {
 					return &subscription.Resumed{Subscription: number, Socket: n}
 				}, &answer)
@@ -165,13 +170,14 @@ func (g *gateway) close(s *Socket, why actor.CloseReason) {
 	}
 	s.closed = &why
 	s.signal()
+	g.tell() // an event of the socket may wait for an owner that knows it
 	c := g.sub.Closing(s.n)
 	c.Code, c.Text = why.Code, why.Text
 	go func() {
 		defer close(s.told)
 		ctx, cancel := s.context(g.w.ctx, messageTime)
 		defer cancel()
-		s.toldErr = g.event(ctx, subscription.MethodClosed, func(uint64) any { return c }, nil,
+		s.toldErr = s.event(ctx, subscription.MethodClosed, func(uint64) any { return c }, nil,
 			actor.Idempotent(c.Key()))
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -184,16 +190,20 @@ func (g *gateway) close(s *Socket, why actor.CloseReason) {
 const fullPause = 100 * time.Millisecond
 
 // event sends a socket event. Until ctx ends, it retries while the owner does not know the
-// subscription yet, or the object's mailbox is full.
-func (g *gateway) event(ctx context.Context, method string, arg func(number uint64) any, answer any,
+// subscription yet, or the object's mailbox is full. A closed socket has no event but Closed.
+func (s *Socket) event(ctx context.Context, method string, arg func(number uint64) any, answer any,
 	opts ...actor.CallOption) error {
-	for {
+	for g := s.g; ; {
 		g.mu.Lock()
 		on, number, news, refused := g.sub.On(), g.sub.Number(), g.news, g.refused
+		closed := s.closed != nil || g.sub.Dismissed(s.n)
 		g.mu.Unlock()
 		if refused != "" {
 			return &actor.Error{Code: actor.CodeUnknownMethod, Outcome: actor.DidNotRun,
 				Object: g.id, Message: refused}
+		}
+		if closed && method != subscription.MethodClosed {
+			return ErrClosed
 		}
 		var full error
 		var pause <-chan time.Time

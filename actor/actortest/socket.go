@@ -49,7 +49,7 @@ func (o *Object[T]) Connect(ctx context.Context, r *actor.SocketRequest) (*Socke
 	var answer subscription.Opened
 	opening, cancel := s.context(ctx, openTime)
 	defer cancel()
-	err := g.event(opening, subscription.MethodOpen, func(number uint64) any {
+	err := s.event(opening, subscription.MethodOpen, func(number uint64) any {
 		return &subscription.Open{Subscription: number, Socket: s.n, Path: r.Path, Query: r.Query,
 			Header: r.Header, Role: r.Caller.Role, Name: r.Caller.Name}
 	}, &answer)
@@ -94,7 +94,7 @@ func (s *Socket) Send(ctx context.Context, m actor.Message) error {
 	var answer subscription.Changed
 	sending, cancel := s.context(ctx, messageTime)
 	defer cancel()
-	err := s.g.event(sending, subscription.MethodMessage, func(number uint64) any {
+	err := s.event(sending, subscription.MethodMessage, func(number uint64) any {
 		return &subscription.Message{Subscription: number, Socket: s.n, IsBinary: m.Binary != nil,
 			Data: data}
 	}, &answer)

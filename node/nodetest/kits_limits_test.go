@@ -152,10 +152,15 @@ var callLimits = []limitCase{
 			got <- verdict(b.Call(ctx, "Do", "29s", nil), b.Call(ctx, "Do", "31s", nil))
 			return nil
 		}
-		k.inside(func(ctx context.Context, s *actor.State) string {
-			return verdict(s.Storage().SetAlarm(ctx, time.Now().Add(time.Second)))
-		})
-		k.rig.do = doSleep
+		k.rig.do = func(ctx context.Context, s *actor.State, arg any) (any, error) {
+			if arg == nil {
+				return nil, s.Storage().SetAlarm(ctx, time.Now().Add(time.Second))
+			}
+			return doSleep(ctx, s, arg)
+		}
+		if err := k.Call(k.Context(), "Do", nil, nil); err != nil {
+			return verdict(err)
+		}
 		defer time.Sleep(2 * time.Second)
 		return <-got
 	}},
@@ -311,6 +316,7 @@ var socketLimits = []limitCase{
 		})},
 	{name: "what one event sends", want: "64 overloaded/ran 64", slow: true, run: bursts(1, 100)},
 	{name: "what many events send", want: "80 ok 80", slow: true, run: bursts(10, 8)},
+	{name: "full events in a row", want: "192 ok 192", slow: true, run: bursts(3, 64)},
 	{name: "sockets of an object", want: "32768 503", slow: true, run: fillSockets},
 	{name: "state of all sockets", want: "7281 overloaded/ran", slow: true,
 		run: func(k *kit) string {
@@ -348,5 +354,24 @@ var socketLimits = []limitCase{
 			k.Start(k.Context(), "Do", "0s")
 			time.Sleep(time.Second)
 			return k.send(s, actor.Message{})
+		}},
+	{name: "after Close only Closed runs", want: "1 message, Closed [4000]",
+		run: func(k *kit) string {
+			messages, codes := 0, []int(nil)
+			k.rig.message = func(ctx context.Context, _ *actor.State, s *actor.Socket,
+				_ actor.Message) error {
+				messages++
+				return s.Close(ctx, 4000, "")
+			}
+			k.rig.closed = func(_ context.Context, why actor.CloseReason) {
+				codes = append(codes, why.Code)
+			}
+			s := k.socket()
+			for range 3 {
+				_ = s.Send(k.Context(), actor.Message{}) // fails once the close has arrived
+			}
+			_, _ = s.Receive(k.Context())
+			_ = s.Close(k.Context(), 1000, "")
+			return fmt.Sprint(messages, " message, Closed ", codes)
 		}},
 }
