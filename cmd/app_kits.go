@@ -15,15 +15,14 @@ import (
 // Hosted returns the classes that the application's nodes run, and its Authorize. For test kits:
 // see WithApp of package actor/actortest and StartApp of package node/nodetest.
 func (p App) Hosted() ([]actor.Class, func(context.Context, actor.Access) error) {
-	return withStock(p.Classes), p.Authorize
+	return p.classes(), p.Authorize
 }
 
 // ServeWeb serves the web port on ln until ctx ends, as the command `gateway` does without flags.
 // It closes ln. For test kits.
 func (p App) ServeWeb(ctx context.Context, ln net.Listener, c *client.Client,
 	log *slog.Logger) error {
-	classes, _ := p.Hosted()
-	h, err := (&webPort{a: &app{front: p, classes: classes}, log: log}).handler(c)
+	h, err := (&webPort{a: &app{front: p, classes: p.classes()}, log: log}).handler(c)
 	if err != nil {
 		return errors.Join(err, ln.Close())
 	}
