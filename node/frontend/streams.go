@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -213,6 +214,10 @@ func (b *streams) forget(sent uint64) {
 	b.askAt = len(b.refused) + refusedAsk
 }
 
+// maxResult leaves room for the rest of a reply. A larger frame would end the caller's connection,
+// with all its other calls.
+const maxResult = transport.MaxCallBody - 256
+
 // respond replies with the host's result.
 func (d *delivery) respond(res *host.Result) {
 	if res.Err != nil {
@@ -221,6 +226,13 @@ func (d *delivery) respond(res *host.Result) {
 			return
 		}
 		d.failWithHint(res.Err)
+		return
+	}
+	if d.from != nil && len(res.Value) > maxResult {
+		d.fail(&actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Remote: true,
+			Message: fmt.Sprintf("%s ran, but its result of %d bytes does not fit a reply of "+
+				"%d MiB: return it in parts", d.event.Method, len(res.Value),
+				transport.MaxCallBody>>20)}, 0)
 		return
 	}
 	d.reply(&transport.Reply{

@@ -66,13 +66,13 @@ var callLimits = []limitCase{
 			return verdict(s.Object("Rig", "b").Call(ctx, "Count", make([]byte, 32<<20), nil))
 		})
 	}},
-	{name: "result", want: "ok true", slow: true, run: func(k *kit) string {
+	{name: "result", want: "ok bad-argument/ran", slow: true, run: func(k *kit) string {
 		k.rig.do = func(_ context.Context, _ *actor.State, n any) (any, error) {
 			return make([]byte, n.(int64)), nil
 		}
 		var b []byte
-		return fmt.Sprint(verdict(k.Call(k.Context(), "Do", largestCall, &b)), " ",
-			k.Call(k.Context(), "Do", 32<<20, &b) != nil)
+		return verdict(k.Call(k.Context(), "Do", largestCall, &b),
+			k.Call(k.Context(), "Do", 32<<20, &b))
 	}},
 	{name: "nesting of an argument", want: okThenUnsent, run: func(k *kit) string {
 		k.rig.do = doNothing
