@@ -168,7 +168,7 @@ func TestWhoMayOpenWhat(t *testing.T) {
 	m, columns := matrix{t, map[string][]string{}}, []string{"stranger", "user", "operator"}
 	for route, guest := range access.Routes {
 		host, method := at[0].http, http.MethodGet
-		if guest == access.User || guest == access.Application {
+		if guest != access.Operator && strings.HasPrefix(route, "/v1/") || route == "/" {
 			host = web
 		}
 		if route == "/v1/objects/" {

@@ -180,7 +180,7 @@ func TestDrainSoon(t *testing.T) {
 			}
 			select {
 			case <-news:
-			case <-time.After(100 * time.Millisecond):
+			case <-time.After(70 * time.Millisecond): // never at the moment when the event ends
 			}
 		}
 		long.want("")
