@@ -21,8 +21,10 @@ import (
 type Set struct {
 	Registry huma.Registry // its Map has the schemas that others refer to
 	path     string
-	names    map[component]string
+	*naming  // behind a pointer, because a Set must stay comparable
 }
+
+type naming struct{ names map[component]string }
 
 // component is a schema with a name.
 type component struct {
@@ -34,7 +36,7 @@ type component struct {
 // New returns an empty set. A reference is path followed by a schema's name. It ignores the classes.
 func New(_ []actor.Class, path string) *Set {
 	return &Set{Registry: huma.NewMapRegistry(path, huma.DefaultSchemaNamer), path: path,
-		names: map[component]string{}}
+		naming: &naming{names: map[component]string{}}}
 }
 
 // Of returns a schema that every result of type t fits. hint names a struct without a name.
