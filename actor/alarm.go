@@ -14,9 +14,12 @@ import (
 //	Alarm(ctx context.Context, info AlarmInfo) error
 //
 // The handler runs as a separate event at the time passed to [Storage.SetAlarm]. It runs at least
-// once, and never twice at the same time. While it runs, no alarm is set unless it calls SetAlarm.
-// The alarm is removed in the handler's last batch. So a handler whose writes are durable does not
-// run again.
+// once, and never twice at once on one owner. While it runs, no alarm is set unless it calls
+// SetAlarm. The alarm is removed in the handler's last batch. So a handler whose writes are durable
+// does not run again.
+//
+// An owner that is cut off or paused may still be in the handler when the next owner runs it. Its
+// writes are refused, and its context ends once it learns of that. But other systems may see both.
 //
 // The handler fails if it returns an error, panics, is reset, or takes longer than 15 minutes. It
 // then keeps the writes that a method would keep, and runs again after 2, 4, 8, 16, 32 and 64 s,
@@ -59,7 +62,8 @@ func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
 func alarmTime(at time.Time) (int64, error) {
 	if at.IsZero() || !at.After(time.UnixMilli(0)) {
 		return 0, inEvent(CodeBadArgument,
-			"SetAlarm cannot be called with an alarm time <= 0, that is %v: want a time after 1970, or DeleteAlarm", at)
+			"SetAlarm cannot be called with an alarm time <= 0, that is %v: want a time after "+
+				"1970, or DeleteAlarm", at)
 	}
 	if !at.Before(maxAlarm) {
 		return 0, inEvent(CodeBadArgument,
@@ -116,7 +120,8 @@ func newAlarm(class string, typ reflect.Type, rm reflect.Method) (*Method, error
 	}
 	if f.IsVariadic() || f.NumIn() != first+2 || f.In(first) != contextType ||
 		f.In(first+1) != alarmInfoType || f.NumOut() != 1 || f.Out(0) != errorType {
-		return nil, fmt.Errorf("class %s: the name Alarm is for the handler of alarms: want Alarm(ctx context.Context, info actor.AlarmInfo) error, or another name",
+		return nil, fmt.Errorf("class %s: the name Alarm is for the handler of alarms: want "+
+			"Alarm(ctx context.Context, info actor.AlarmInfo) error, or another name",
 			class)
 	}
 	return &Method{Name: rm.Name, Arg: alarmInfoType, class: class, index: rm.Index,

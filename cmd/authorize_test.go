@@ -26,8 +26,10 @@ func authorize(_ context.Context, a actor.Access) error {
 	switch {
 	case !a.Via.IsZero(): // your own code: an object, also in its alarm
 		return nil
-	case a.Caller.Role != "user": // a command, the console or a Go program
+	case a.Caller == actor.Principal{}: // a command or a Go program, without certificates
 		return nil
+	case a.Caller.Role == "admin" || a.Caller.Role == "reader" || a.Caller.Role == "client":
+		return nil // the same with a certificate, or the console
 	case a.Object.Class == "Cart" && a.Object.Key == a.Caller.Name: // calls and sockets
 		return nil
 	}
@@ -71,7 +73,10 @@ func withApp(t *testing.T, p App, flags webFlags,
 			return err
 		}
 		test(self.Addr, func(user, path string) int {
-			r, w := httptest.NewRequest("POST", "/v1/objects/"+path, nil), httptest.NewRecorder()
+			if path[0] != '/' {
+				path = "/v1/objects/" + path
+			}
+			r, w := httptest.NewRequest("POST", path, nil), httptest.NewRecorder()
 			r.Header.Set("X-User", user)
 			r.Header.Set("Idempotency-Key", path)
 			h.ServeHTTP(w, r)
@@ -111,6 +116,8 @@ func TestAuthorizeOfTheManual(t *testing.T) {
 		eventually(t, "the call and the alarm have counted", func() bool {
 			return runProgram(t, "call", "Counter/paid", "Get", "--server", server).stdout == "2\n"
 		})
+		runProgram(t, "call", "Cart/ann", "Pay", "--as", "ben", "--server", server).
+			want(t, 1, "somebody else")
 		for _, command := range []string{"call Cart/ann Refund", "objects Cart", "export",
 			"inspect Cart/ann", "delete Cart/ann --yes"} {
 			if o := runProgram(t, append(strings.Fields(command), "--server",
@@ -151,4 +158,22 @@ func TestWhichClassesTheWebPortServes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPagesCallForTheirVisitor(t *testing.T) {
+	t.Parallel()
+	p := App{Classes: []actor.Class{actor.Define("Cart", newCart, actor.Internal("Refund"))},
+		Web: func(c *client.Client) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				err := c.Object("Cart", "x").Call(r.Context(), r.URL.Path[1:], nil, nil)
+				if errors.Is(err, actor.ErrUnknownMethod) {
+					http.NotFound(w, r)
+				}
+			})
+		}}
+	withApp(t, p, webFlags{}, func(_ string, post func(user, path string) int) {
+		if pay, refund := post("", "/Pay"), post("", "/Refund"); pay != 200 || refund != 404 {
+			t.Errorf("Pay: %d, Refund: %d", pay, refund)
+		}
+	})
 }

@@ -97,6 +97,17 @@ func (al *alarmEvent) end(s *ownedShard) {
 	}
 }
 
+// cancelAlarms ends the contexts of the alarm handlers that run, because the next owner runs them
+// again. Call it with the lock held.
+func (s *ownedShard) cancelAlarms() {
+	s.t.EachRunning(func(ev *tenure.Event) {
+		r := ev.Data.(*run)
+		if _, isAlarm := r.kind.(*alarmEvent); isAlarm {
+			go r.cancel() // an event's lock comes before the shard's
+		}
+	})
+}
+
 // fire runs the handler, unless the constructor has deleted the alarm.
 func (al *alarmEvent) fire(r *run) ending {
 	h, b := r.s.h, r.b

@@ -16,6 +16,7 @@ type limiter struct {
 	mu sync.Mutex
 	quarantine.Limiter
 	waiting []chan struct{} // each is closed when its event may begin
+	calls   int             // how many at the front of waiting have a caller
 }
 
 // slot is one event's place in the limiter.
@@ -31,7 +32,7 @@ const slotTime = time.Second
 
 // acquire waits until r may run. It returns nil if r's context ends first. An event that another
 // one waits for skips the queue: the other one may have the last slot, and keeps it for up to
-// slotTime.
+// slotTime. Calls go before alarms, of which thousands may be due, and for which nobody waits.
 func (l *limiter) acquire(r *run) *slot {
 	l.mu.Lock()
 	if len(r.call.Chain) > 0 || len(l.waiting) == 0 && l.Room() {
@@ -40,7 +41,12 @@ func (l *limiter) acquire(r *run) *slot {
 		return l.newSlot()
 	}
 	turn := make(chan struct{})
-	l.waiting = append(l.waiting, turn)
+	if _, isAlarm := r.kind.(*alarmEvent); isAlarm {
+		l.waiting = append(l.waiting, turn)
+	} else {
+		l.waiting = slices.Insert(l.waiting, l.calls, turn)
+		l.calls++
+	}
 	l.mu.Unlock()
 	select {
 	case <-turn:
@@ -50,7 +56,9 @@ func (l *limiter) acquire(r *run) *slot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := slices.Index(l.waiting, turn); i >= 0 {
-		l.waiting = slices.Delete(l.waiting, i, i+1)
+		if l.waiting = slices.Delete(l.waiting, i, i+1); i < l.calls {
+			l.calls--
+		}
 	} else {
 		l.next()
 	}
@@ -82,7 +90,7 @@ func (l *limiter) next() {
 	for len(l.waiting) > 0 && l.Room() {
 		l.Begin()
 		close(l.waiting[0])
-		l.waiting = l.waiting[1:]
+		l.waiting, l.calls = l.waiting[1:], max(l.calls-1, 0)
 	}
 }
 

@@ -154,6 +154,7 @@ func (r *run) movesOnProbation(outside bool) {
 	if noted {
 		<-wait
 	}
+	r.slot.release() // it is not to blame while it is outside, so it need not run alone
 }
 
 // noteOutside updates Record.Outside, if it has changed and the log has room. Call it with the lock

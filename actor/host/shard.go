@@ -92,6 +92,7 @@ func (s *ownedShard) lost(out []tenure.Action, why *shard.MovedError) []tenure.A
 		s.why = why
 	}
 	if !s.over.Swap(true) {
+		s.cancelAlarms()
 		s.closeAlarms()
 		s.notifyDrain()
 		s.closeSockets()

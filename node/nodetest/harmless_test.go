@@ -3,6 +3,9 @@ package nodetest_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,6 +20,14 @@ type settler struct {
 	began chan struct{}
 }
 
+var settlersCanceled atomic.Int32
+
+func settlers(began chan struct{}) actor.Class {
+	return actor.Define("Settler", func(_ context.Context, s *actor.State) (*settler, error) {
+		return &settler{s, began}, nil
+	}, actor.Interleaved())
+}
+
 func (p *settler) Start(ctx context.Context) error {
 	return p.s.Storage().SetAlarm(ctx, time.Now().Add(time.Second))
 }
@@ -28,11 +39,12 @@ func (p *settler) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 		p.began <- struct{}{}
 		select {
 		case <-ctx.Done():
+			settlersCanceled.Add(1)
 		case <-time.After(10 * time.Second):
 		}
 		return nil
 	}
-	switch p.s.ID().Key {
+	switch where, _, _ := strings.Cut(p.s.ID().Key, "/"); where {
 	case "outside":
 		return p.s.Await(ctx, wait)
 	case "back":
@@ -48,10 +60,7 @@ func withSettler(t *testing.T, key string,
 	test func(t *testing.T, c *nodetest.Cluster, next func() int, quarantined func() bool)) {
 	synctest.Test(t, func(t *testing.T) {
 		began := make(chan struct{}, 16)
-		c := nodetest.Start(t, 3, actor.Define("Settler",
-			func(_ context.Context, s *actor.State) (*settler, error) {
-				return &settler{s, began}, nil
-			}, actor.Interleaved()))
+		c := nodetest.Start(t, 3, settlers(began))
 		o := c.Client().Object("Settler", key)
 		if err := o.Call(t.Context(), "Start", nil, nil); err != nil {
 			t.Fatal(err)
@@ -110,4 +119,58 @@ func TestDeathsOutsideCountFromTheThird(t *testing.T) {
 				}
 			})
 	}
+}
+
+// TestSlowAlarmsKeepNoCallWaiting: the alarms of a dead owner, and the calls that its callers
+// repeat, are all on probation.
+func TestSlowAlarmsKeepNoCallWaiting(t *testing.T) {
+	for _, where := range []string{"outside", "inside"} {
+		synctest.Test(t, func(t *testing.T) {
+			const alarms = 300
+			began := make(chan struct{}, 2*alarms)
+			c := nodetest.Start(t, 3, settlers(began))
+			for i := range alarms {
+				o := c.Client().Object("Settler", fmt.Sprint(where, "/", i))
+				if err := o.Call(t.Context(), "Start", nil, nil); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for range alarms {
+				<-began
+			}
+			dead, orphans := c.Owner("Settler", "x"), 0
+			for i := range alarms {
+				if c.Owner("Settler", fmt.Sprint(where, "/", i)) == dead {
+					orphans++
+				}
+			}
+			c.Kill(dead)
+			ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
+			defer cancel()
+			err := c.Client().Object("Settler", "x").Call(ctx, "Look", nil, nil,
+				actor.Idempotent("k"))
+			if err != nil {
+				t.Errorf("%s: %v", where, err)
+			}
+			if <-ctx.Done(); where == "outside" && len(began) != orphans {
+				t.Errorf("%d of %d alarms run again", len(began), orphans)
+			}
+		})
+	}
+}
+
+// TestAlarmEndsWithItsLease: the next owner runs the handler again, and both would be at work.
+func TestAlarmEndsWithItsLease(t *testing.T) {
+	withSettler(t, "outside",
+		func(t *testing.T, c *nodetest.Cluster, next func() int, _ func() bool) {
+			owner := next()
+			before := settlersCanceled.Load()
+			c.Cut(owner)
+			next()
+			c.Heal(owner)
+			time.Sleep(2 * time.Second)
+			if n := settlersCanceled.Load() - before; n != 1 {
+				t.Errorf("%d contexts have ended, want that of the old owner", n)
+			}
+		})
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -170,7 +171,7 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	case e.Retryable || e.Overloaded:
 		return codeLater, "the object does not accept messages now"
 	}
-	return codeInternal, e.Error()
+	return codeInternal, cmp.Or(e.Message, e.Code.String())
 }
 
 func (s *Socket) mustResume() bool {

@@ -82,14 +82,18 @@ func NewHandler(c Config) (http.Handler, error) {
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	original, path := r, r.URL.EscapedPath()
+	isPage := !strings.HasPrefix(path, "/v1/")
+	if isPage { // its calls are a visitor's: see gate.admit
+		r = WithCaller(r, Caller(r))
+	}
 	if r.ContentLength != 0 {
-		original, copied := r, steady(w, r)
+		copied := steady(w, r)
 		// net/http removes a form's temporary files only if the original request has the form.
 		defer func() { original.MultipartForm = copied.MultipartForm }()
 		r = copied
 	}
-	path := r.URL.EscapedPath()
-	if !strings.HasPrefix(path, "/v1/") {
+	if isPage {
 		if isUpgrade(r) {
 			r = r.WithContext(context.WithValue(r.Context(), portKey{}, h)) // for Connect
 		}

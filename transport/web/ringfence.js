@@ -14,7 +14,7 @@
 //                   gets a random one, because browsers repeat requests unasked; false sends none
 //   signal          an AbortSignal
 //
-// Values are exact, or the call throws. An integer that a number would change arrives as a BigInt.
+// Values are exact, or the call throws. An integer that a number would print otherwise arrives as a BigInt.
 //
 // connect opens a WebSocket to an object, and a new one whenever the line breaks:
 //
