@@ -70,8 +70,10 @@ func (l *leader) passOn(ctx context.Context, name string, body []byte) ([]byte, 
 		}
 		err = a.err
 	}
-	return nil, fmt.Errorf("the system shard has no leader that could be asked; try again: %w",
-		errors.Join(err, context.Cause(ctx)))
+	// The code tells the sender to try again, whatever the last node's error was.
+	none := transport.Refuse(transport.CodeNotSequencer,
+		"cannot reach a leader of the system shard")
+	return nil, fmt.Errorf("%w; try again: %w", none, errors.Join(err, context.Cause(ctx)))
 }
 
 // candidates returns the other nodes that may run the sequencer, the likeliest first.

@@ -318,3 +318,20 @@ func (c *cell) Next(ctx context.Context) (int, error) {
 	}
 	return v + 1, c.st.Put(ctx, "v", v+1)
 }
+
+// TestMissingLeaderMayPass: leave gave up if the last node that was asked did not answer.
+func TestMissingLeaderMayPass(t *testing.T) {
+	for alone := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			c := nodetest.Start(t, 3)
+			c.Cut((alone + 1) % 3)
+			c.Cut((alone + 2) % 3)
+			time.Sleep(time.Second)
+			err := ops.At(c.Client(), c.Node(alone).Addr()).
+				Remove(t.Context(), c.Node((alone+1)%3).ID().String())
+			if err == nil || !ops.Passes(err) {
+				t.Errorf("at node %d: %v", alone, err)
+			}
+		})
+	}
+}
