@@ -207,7 +207,7 @@ packages_locks() {
 
 step_locks() { LOCKS_SKIP=$own_step .ci/locks "$@"; }
 
-packages_fuzz() { dirs_with '^func Fuzz' '*_test.go' | timed fuzz 30 actor=70 store/replica=70; }
+packages_fuzz() { dirs_with '^func Fuzz' '*_test.go' | timed fuzz 30 actor/codec=60 store/replica=70; }
 
 # Each target gets so many inputs, not so many seconds: before Go 1.27 the coordinator can take its
 # own deadline for a failure (go.dev/issue/75804).

@@ -316,7 +316,7 @@ func FuzzDecode(f *testing.F) {
 		e := EncodingMsgpack
 		if isJSON {
 			e = EncodingJSON
-		} else if wellFormed(b) != nil {
+		} else if Unmarshal(b, new(Raw)) != nil {
 			return // the node's check refuses it
 		}
 		if n := allocated(func() { _, _ = m.Decode(e, b, nil) }); n > uint64(64*len(b)+64<<10) {

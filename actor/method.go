@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+
+	"github.com/ringfence/ringfence/actor/codec"
 )
 
 // Method is a method of a class that can be called.
@@ -79,8 +81,8 @@ func travels(t reflect.Type) bool {
 
 // Arg is a decoded argument.
 type Arg struct {
-	v reflect.Value
-	scalar
+	v      reflect.Value
+	scalar codec.Scalar
 }
 
 // Decode decodes the method's argument. skim, if not nil, first rejects input that is unsafe to
@@ -99,7 +101,7 @@ func (m *Method) Decode(e Encoding, b []byte,
 	case !given:
 		return arg, m.bad(fmt.Sprintf("wants an argument of type %v, and none was sent", m.Arg))
 	}
-	if e == EncodingMsgpack && m.plain.arg != 0 && arg.read(m.plain.arg, b) {
+	if e == EncodingMsgpack && m.plain.arg != 0 && arg.scalar.Read(m.plain.arg, b) {
 		return arg, nil
 	}
 	// A type's custom decoder is user code, and may panic.
@@ -135,7 +137,7 @@ func (m *Method) bad(why string) *Error {
 // EncodingNone if the method returns no value.
 func (m *Method) Call(ctx context.Context, in Instance, arg Arg,
 	e Encoding) (result []byte, _ Encoding, err error) {
-	if m.plain.call != nil && (m.Arg == nil || arg.kind != 0) {
+	if m.plain.call != nil && (m.Arg == nil || arg.scalar.Kind != 0) {
 		return m.callPlain(ctx, in, arg.scalar, e)
 	}
 	return m.callAny(ctx, in, arg, e)
@@ -165,7 +167,7 @@ func (m *Method) callAny(ctx context.Context, in Instance, arg Arg,
 	if e != EncodingJSON {
 		e = EncodingMsgpack
 	} else if m.Result.Kind() == reflect.Interface {
-		value = bytesIfNotText(value)
+		value = codec.BytesIfNotText(value)
 	}
 	b, err := encode(e, value)
 	if err != nil {

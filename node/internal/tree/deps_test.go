@@ -25,8 +25,9 @@ var mayImport = []struct {
 	packages []string
 	imports  []string
 }{
-	{[]string{"ring/decode", "ring/script", "actor", "transport/freeport", "transport/hedge",
+	{[]string{"ring/decode", "ring/script", "actor/codec", "transport/freeport", "transport/hedge",
 		"transport/outage", "node/slowtest", "node/internal/tree"}, nil},
+	{[]string{"actor"}, []string{"actor/codec"}},
 	{[]string{"ring"}, []string{"ring/decode"}},
 	{[]string{"ring/gossip", "transport"}, []string{"ring"}},
 	{[]string{"store/shard"}, []string{"ring", "ring/decode"}},
@@ -137,7 +138,8 @@ var neverLinked = map[string][]string{
 	// Every program has the command line, and only some have SQL.
 	"cmd": {"github.com/ncruces/go-sqlite3"},
 	"actor": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
-		"github.com/hashicorp/memberlist", module + "/"},
+		"github.com/hashicorp/memberlist", module + "/store", module + "/node",
+		module + "/transport", module + "/ring"},
 }
 
 // pure are the packages that only decide: same input, same result. The simulation drives them in

@@ -1,0 +1,170 @@
+package codec
+
+import (
+	"encoding/binary"
+	"errors"
+	"reflect"
+	"time"
+)
+
+// A time is stored with its offset from UTC, so that it reads the same on every node. Earlier
+// versions store only the instant, as a timestamp of msgpack, and must be able to read what this
+// version writes:
+//
+//   - A time in UTC is a timestamp.
+//   - In a field of a struct, or a value of a map, any other time is a timestamp, too. Before it
+//     comes an entry with the same name and the offset. Earlier versions keep the later of the two.
+//   - Elsewhere such a time is text with a marked length, see appendMarked.
+
+// offsetMark begins the value of an entry with an offset. It is a timestamp with more nanoseconds
+// than a second has. The seconds of the timestamp are the offset.
+var offsetMark = string([]byte{0xc7, 12, 0xff, 0xff, 0xff, 0xff, 0xff})
+
+const timeLayout = "2006-01-02T15:04:05.999999999Z07:00"
+
+func offsetOf(t time.Time) int {
+	_, o := t.Zone()
+	return o
+}
+
+// timeIn returns the time that a value of a map or a field holds.
+func timeIn(v reflect.Value) (t time.Time, ok bool) {
+	if (v.Kind() == reflect.Interface || v.Kind() == reflect.Pointer) && !v.IsNil() {
+		v = v.Elem()
+	}
+	if v.Type() != timeType {
+		return t, false
+	}
+	return v.Interface().(time.Time), true
+}
+
+// offsetEntry writes the offset of t as the value of a key that is already written, and then writes
+// the key again. key is the encoded key.
+func (e *encoder) offsetEntry(t time.Time, key []byte) {
+	if o := offsetOf(t); o != 0 {
+		e.b = appendUint64(append(e.b, offsetMark...), uint64(o))
+		e.b = append(e.b, key...)
+		e.offset = true
+	}
+}
+
+func (e *encoder) time(t time.Time) error {
+	if !e.offset && offsetOf(t) != 0 {
+		if y := t.Year(); y < 0 || y > 9999 {
+			return errors.New("a time outside of the years 0 to 9999 is kept in UTC only")
+		}
+		layout := timeLayout
+		if offsetOf(t)%60 != 0 {
+			layout += ":00"
+		}
+		e.b = appendMarked(e.b, t.Format(layout))
+		return nil
+	}
+	e.offset = false
+	sec, ns := uint64(t.Unix()), uint64(t.Nanosecond())
+	switch {
+	case sec>>34 != 0:
+		e.b = append(e.b, 0xc7, 12, 0xff, byte(ns>>24), byte(ns>>16), byte(ns>>8), byte(ns))
+		e.b = appendUint64(e.b, sec)
+	case ns == 0 && sec>>32 == 0:
+		e.b = append(e.b, 0xd6, 0xff, byte(sec>>24), byte(sec>>16), byte(sec>>8), byte(sec))
+	default:
+		e.b = appendUint64(append(e.b, 0xd7, 0xff), ns<<34|sec)
+	}
+	return nil
+}
+
+// appendMarked appends text with a length of four bytes, even if fewer would do. That marks the
+// text as a time.
+func appendMarked(b []byte, s string) []byte {
+	return append(append(b, 0xdb, 0, 0, 0, byte(len(s))), s...)
+}
+
+// markedTime reads a text that appendMarked has written. b is a whole value.
+func markedTime(b []byte) (t time.Time, ok bool) {
+	if len(b) < 5 || b[0] != 0xdb || b[1] != 0 || b[2] != 0 || b[3] != 0 {
+		return t, false
+	}
+	t, err := parseTime(string(b[5:]))
+	return t, err == nil
+}
+
+func parseTime(s string) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339Nano, s)
+	if err != nil {
+		if t, e := time.Parse(timeLayout+":00", s); e == nil {
+			return t, nil
+		}
+	}
+	return t, err
+}
+
+// offsetEntry consumes the next value if it is a UTC offset. The offset applies to the next time
+// value.
+func (d *decoder) offsetEntry() bool {
+	if len(d.b) < 15 || string(d.b[:7]) != offsetMark {
+		return false
+	}
+	d.offset, d.b = int(int64(binary.BigEndian.Uint64(d.b[7:15]))), d.b[15:]
+	return true
+}
+
+// time reads raw if it is a timestamp. A year that time.Time cannot handle wraps, as it did when it
+// was encoded.
+func (d *decoder) time(raw []byte) (t time.Time, err error) {
+	if len(raw) < 6 {
+		return t, errNoTime
+	}
+	switch data := raw[2:]; {
+	case raw[0] == 0xd6 && raw[1] == 0xff:
+		t = time.Unix(int64(binary.BigEndian.Uint32(data)), 0)
+	case raw[0] == 0xd7 && raw[1] == 0xff:
+		u := binary.BigEndian.Uint64(data)
+		t = time.Unix(int64(u&(1<<34-1)), int64(u>>34))
+	case raw[0] == 0xc7 && raw[1] == 12 && raw[2] == 0xff:
+		t = time.Unix(int64(binary.BigEndian.Uint64(data[5:])),
+			int64(binary.BigEndian.Uint32(data[1:])))
+	default:
+		return t, errNoTime
+	}
+	o := d.offset
+	d.offset = 0
+	if o == 0 {
+		return t.UTC(), nil
+	}
+	// Prefer the local zone, as time.Parse does. It knows about summer time, and an offset does
+	// not.
+	if local := t.Local(); offsetOf(local) == o {
+		return local, nil
+	}
+	return t.In(time.FixedZone("", o)), nil
+}
+
+var errNoTime = errors.New("it is no timestamp")
+
+func decodeTime(d *decoder, v reflect.Value) error {
+	v.SetZero()
+	c, err := d.peek()
+	if err != nil || c == 0xc0 {
+		return d.skip(err)
+	}
+	var t time.Time
+	switch {
+	case isText(c):
+		var s []byte
+		if s, err = d.blob(); err == nil {
+			t, err = parseTime(string(s))
+		}
+	case isExt(c):
+		var raw []byte
+		if raw, err = d.raw(); err == nil {
+			t, err = d.time(raw)
+		}
+	default:
+		return wrongKind(c, timeType, nil)
+	}
+	if err == nil {
+		*v.Addr().Interface().(*time.Time) = t // saves allocating a copy
+	}
+	return err
+}

@@ -1,0 +1,84 @@
+package actor
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/ringfence/ringfence/actor/codec"
+)
+
+// Encoding says how an argument or a result is encoded. The numbers are on the wire.
+type Encoding uint8
+
+const (
+	EncodingNone    Encoding = 0 // no argument or no result
+	EncodingMsgpack Encoding = 1
+	EncodingJSON    Encoding = 2
+)
+
+// Raw is a value that is already encoded: exactly one msgpack value, nested at most 100 deep.
+// Anything else fails with [ErrBadArgument]. [Marshal] and Put store its bytes as they are, and a
+// Get into a *Raw copies what is stored. An empty Raw stands for nil, in both directions. In JSON a
+// Raw is base64, like any []byte.
+type Raw = codec.Raw
+
+// Raw returns a copy of the encoded value.
+func (v Value) Raw() Raw { return bytes.Clone(v.raw) }
+
+// Marshal encodes v as msgpack, the format of stored values, arguments and results. It returns an
+// error if Unmarshal could not restore the value; the error names the field.
+//
+// Struct fields are named by their msgpack tag, else by their json tag. Fields that are not
+// exported are left out, as in encoding/json. A type may have its own encoding: by the methods of
+// msgpack, by MarshalBinary or MarshalText, or by MarshalJSON if it has fields that are not
+// exported. Keys of maps are sorted, so equal values have equal bytes.
+func Marshal(v any) ([]byte, error) { return codec.Marshal(v) }
+
+// Unmarshal decodes the output of Marshal into the variable that into points to. It does not retain
+// b. Bytes after the value are an error. Empty input decodes as nil, because an empty Raw stands
+// for nil.
+//
+// The result does not depend on the variable's old value, and shares no memory with it. There is
+// one exception: a struct field that was added after the value was stored keeps its content, so
+// that a program can set defaults first.
+//
+// The variable may be of another type than the encoded value if that type can hold the value:
+// 3.0 fits an int, and 300 does not fit an int8. Names of fields match as in encoding/json, which
+// prefers the exact name and else ignores case. In an any, integers become int64, those above its
+// range uint64, other numbers float64, bytes a string, lists []any, and maps and structs
+// map[string]any.
+func Unmarshal(b []byte, into any) error { return codec.Unmarshal(b, into) }
+
+func encode(e Encoding, v any) ([]byte, error) {
+	if e == EncodingJSON {
+		return codec.MarshalJSON(v)
+	}
+	return Marshal(v)
+}
+
+func decode(e Encoding, b []byte, into any) error {
+	switch e {
+	case EncodingJSON:
+		return codec.UnmarshalJSON(b, into)
+	case EncodingMsgpack:
+		return Unmarshal(b, into)
+	}
+	return fmt.Errorf("unknown encoding number %d: want msgpack (1) or JSON (2)", e)
+}
+
+// CheckJSON finds mistakes in a hand-written argument. Decode accepts some of them, as
+// encoding/json does: null for a number, string or boolean, and fields that the method does not
+// know. Programs may send these, because a caller may be newer than the class. CheckJSON also
+// reports other errors, because its messages name the field, the value and the expected form.
+// For hosts.
+func (m *Method) CheckJSON(arg []byte) error {
+	if m.Arg == nil || !json.Valid(arg) {
+		return nil // Decode reports this error
+	}
+	return codec.CheckJSON(m.Arg, arg)
+}
+
+// CheckText refuses JSON with text that encoding/json would change silently: invalid UTF-8 and
+// halves of surrogate pairs. Two names could become one. For hosts.
+func CheckText(b []byte) error { return codec.CheckText(b) }
