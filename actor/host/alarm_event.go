@@ -73,7 +73,7 @@ func (al *alarmEvent) execute(r *run) ending {
 			al.result = alarm.Unknown
 		}
 		return e
-	} else if e != goesOn {
+	} else if e != notEnded {
 		return e
 	}
 	return al.fire(r)

@@ -31,7 +31,8 @@ func (b *instance) SetAlarm(ctx context.Context, at int64) error {
 	if !r.class.HasAlarm() {
 		return &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Remote: true,
 			Object: b.id(),
-			Message: fmt.Sprintf("class %s must have the method Alarm(ctx context.Context, info actor.AlarmInfo) error in order to call SetAlarm",
+			Message: fmt.Sprintf("class %s must have the method Alarm(ctx context.Context, info "+
+				"actor.AlarmInfo) error in order to call SetAlarm",
 				b.id().Class)}
 	}
 	old, ok, err := b.alarm(r)
@@ -85,7 +86,7 @@ func (b *instance) clearAlarm(r *run) ([]shard.Write, error) {
 func (r *run) writesAlarm() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	_, _, own := r.pending.lookup(alarm.RecordKey(r.Object))
+	_, _, own := r.pending.Lookup(alarm.RecordKey(r.Object))
 	return own
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -234,7 +235,7 @@ func TestConformanceIdempotent(t *testing.T) {
 			last := w.l.batches[len(w.l.batches)-1]
 			size := 0
 			for i := range last {
-				size += weight(&last[i])
+				size += batch.Weight(&last[i])
 			}
 			if size > actor.MaxBatchBytes || len(last) > actor.MaxBatchKeys {
 				t.Fatalf("%d keys, %d bytes", len(last), size)

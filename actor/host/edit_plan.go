@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -346,7 +347,7 @@ func (b *instance) dataWrites(c *Content) (ws []shard.Write) {
 // contentWrites returns the writes that store c, except for the alarm.
 func (b *instance) contentWrites(c *Content) (ws []shard.Write, err error) {
 	for _, e := range c.Replies {
-		if err := new(record).decode(actor.SharedBytes(e.Value)); err != nil {
+		if err := new(ledger.Record).Decode(actor.SharedBytes(e.Value)); err != nil {
 			return nil, fmt.Errorf("the reply of the idempotency key %.40q: %w", e.Key, err)
 		}
 	}
@@ -372,7 +373,8 @@ func (b *instance) contentWrites(c *Content) (ws []shard.Write, err error) {
 		if err != nil {
 			return nil, b.failed("reading the classes' state versions", err)
 		}
-		// The class's record must be stored before any object of the version: see state.go.
+		// The class's record must be stored before any object of the version: see
+		// storage_version.go.
 		if versions[b.id().Class] < c.Version {
 			ws = append(ws, shard.Write{Key: shard.StateKey(b.id().Class),
 				Value: shard.AppendVersion(nil, c.Version)})

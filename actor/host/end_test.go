@@ -38,7 +38,8 @@ func TestBusy(t *testing.T) {
 		w.wait()
 		w.l.confirm()
 		if e := p.fails(actor.ErrOverloaded, actor.Ran); !e.Reset ||
-			e.Message != "Durable Object storage operation exceeded timeout which caused object to be reset." {
+			e.Message != "Durable Object storage operation exceeded timeout which caused object "+
+				"to be reset." {
 			t.Errorf("%+v", e)
 		}
 		setBusy(false)
@@ -171,7 +172,7 @@ func TestDrainSoon(t *testing.T) {
 		began := time.Now()
 		for {
 			w.h.DrainShard(fakeShard, 1)
-			d, news := w.h.Drained(fakeShard)
+			d, changed := w.h.Drained(fakeShard)
 			if d.Quiet {
 				break
 			}
@@ -179,7 +180,7 @@ func TestDrainSoon(t *testing.T) {
 				w.send("b", "Memory", nil).want(int64(0))
 			}
 			select {
-			case <-news:
+			case <-changed:
 			case <-time.After(70 * time.Millisecond): // never at the moment when the event ends
 			}
 		}

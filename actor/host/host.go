@@ -186,7 +186,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 		return nil, err
 	}
 	go h.janitor()
-	go h.watch.keep(h.stop)
+	go h.watch.run(h.stop)
 	go h.alarmLoop()
 	return h, nil
 }
@@ -298,7 +298,7 @@ func (h *Host) elsewhere(id actor.ID, text string) *actor.Error {
 // Opened implements shard.Owner. A closed host ignores it.
 func (h *Host) Opened(l shard.Lease) {
 	sh := &ownedShard{h: h, lease: l, opened: h.clock(), firing: map[actor.ID]*alarmEvent{},
-		news: make(chan struct{}, 1)}
+		changed: make(chan struct{}, 1)}
 	sh.t = tenure.New(l.Token(), func() *tenure.Activation {
 		h.wakeJanitor()
 		return sh.newActivation()

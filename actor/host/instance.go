@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -18,8 +19,8 @@ type instance struct {
 	s      *ownedShard
 	object actor.Instance
 	state  actor.State
-	broken atomic.Pointer[fatal]  // why the activation was reset
-	book   atomic.Pointer[ledger] // idempotency keys of the object; nil until one is used
+	broken atomic.Pointer[fatal]         // why the activation was reset
+	book   atomic.Pointer[ledger.Ledger] // idempotency keys of the object; nil until one is used
 	quota  quota
 	stage  atomic.Uint32 // isNew, isBegun or isConstructed
 	flags  atomic.Uint32
@@ -61,9 +62,9 @@ func (b *instance) id() actor.ID { return b.act.Object() }
 func (b *instance) ID() actor.ID { return b.id() }
 
 // ledger returns the object's ledger of idempotency keys.
-func (b *instance) ledger() *ledger {
+func (b *instance) ledger() *ledger.Ledger {
 	if b.book.Load() == nil {
-		b.book.CompareAndSwap(nil, new(ledger))
+		b.book.CompareAndSwap(nil, new(ledger.Ledger))
 	}
 	return b.book.Load()
 }

@@ -149,8 +149,8 @@ func (w *watch) begin() {
 	}
 }
 
-// keep scans the lanes until stop is closed.
-func (w *watch) keep(stop <-chan struct{}) {
+// run scans the lanes until stop is closed.
+func (w *watch) run(stop <-chan struct{}) {
 	defer close(w.done)
 	for {
 		select {

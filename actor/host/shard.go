@@ -34,15 +34,15 @@ type ownedShard struct {
 	index      list.Queue[alarm.Change] // changes to the alarm index in unapplied batches
 	firing     map[actor.ID]*alarmEvent // alarms whose delivery has begun
 	probation  probation
-	versions   atomic.Pointer[map[string]int]      // by class, see state.go; nil until loaded
+	versions   atomic.Pointer[map[string]int]      // by class, see storage_version.go; nil until loaded
 	book       atomic.Pointer[ticket.Book]         // nil until loaded; its methods need the lock
 	unfinished atomic.Pointer[map[actor.ID]string] // see edit_unfinished.go; nil until loaded
 	sockets    map[actor.ID]*sockets               // WebSockets by object; allocated on first use
 	opened     time.Duration                       // by Host.clock
 	drained    Drained
 	onDrop     map[*instance][]func() // see actor.PageBackend; nil until one is needed
-	// news has capacity 1. It signals that drained has changed or the Tenure is lost.
-	news chan struct{}
+	// changed has capacity 1. It signals that drained has changed or the Tenure is lost.
+	changed chan struct{}
 }
 
 // acts has room for the actions of most steps, so that those allocate nothing.
@@ -202,111 +202,6 @@ func (s *ownedShard) work(a *tenure.Activation, r *run) {
 	for r != nil {
 		r.a = a
 		a, r = s.end(r, r.exec())
-	}
-}
-
-// end tells the Tenure how the code of r has ended. It returns the next event for the calling
-// goroutine to run.
-func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
-	var buf acts
-	r.codeEnded()
-	writes := r.seal(e)
-	if _, unheard := r.kind.(task); unheard {
-		r.report(r.res.Err)
-	}
-	var full spaceWait
-	for {
-		s.mu.Lock()
-		out, err := buf[:0], error(nil)
-		if b := r.b; b != nil && e != skipped {
-			if err := b.broken.Load(); err != nil {
-				if e != unborn {
-					e = resetting
-				}
-				r.fail(e, err.of(actor.Ran))
-			}
-		}
-		ws := writes
-		if e == returned && s.t.Broken(&r.Event) == 0 {
-			ws = r.kind.lastBatch(r, writes)
-			if len(ws) > 0 {
-				out, err = s.commit(out, ws)
-			}
-			if err == nil && !s.t.IsLost() {
-				r.kind.submitted(r)
-			}
-		}
-		if err == nil {
-			box := s.endSockets(r, e)
-			out = s.endProbation(s.ended(out, r, e, ws), r)
-			if box != nil {
-				out = s.t.AwaitGate(out, r.a, box)
-			}
-			r.attemptEnded()
-			s.applyLocked(out)
-			return s.perform(out)
-		}
-		space := s.awaitSpace()
-		s.mu.Unlock()
-		if errors.Is(err, shard.ErrTooLarge) {
-			e = r.fail(resetting, tooLarge(r.Object))
-			continue
-		}
-		r.waits()
-		if err := full.wait(nil, r.remaining(), space); err != nil {
-			e = r.fail(resetting, err)
-		}
-	}
-}
-
-func (s *ownedShard) ended(out []tenure.Action, r *run, e ending,
-	writes []shard.Write) []tenure.Action {
-	end := tenure.End{Writes: writes, Unconfirmed: r.unconfirmed, Reply: &r.res,
-		Bytes: len(r.res.Value) + callOverhead, Touched: r.touched.Load(),
-		Denied: r.denied.Load() || instanceOf(r.a).has(readDenied), Proved: r.proved}
-	switch e {
-	case returned:
-		return s.t.Ended(out, &r.Event, end)
-	case skipped:
-		return s.t.Skip(out, &r.Event, &r.res)
-	case unborn:
-		out = s.alarmReset(out, r.a, r.res.Err)
-		s.h.counts.resets.Add(1)
-		shared := r.res // shared by all events that waited for the constructor; each one copies it
-		end.Reply = &shared
-		return s.t.Failed(out, &r.Event, end)
-	default:
-		s.h.counts.resets.Add(1)
-		others := &Result{Err: fatal{err: r.res.Err}.of(actor.MayHaveRun)}
-		var queued any
-		if r.b != nil {
-			r.b.broken.CompareAndSwap(nil, &fatal{err: others.Err})
-			if f := r.b.broken.Load(); f.all {
-				queued = &Result{Err: f.of(actor.DidNotRun)}
-			}
-		}
-		s.cancelOthers(r)
-		out = s.alarmReset(out, r.a, r.res.Err)
-		return s.t.Reset(out, &r.Event, end, others, queued)
-	}
-}
-
-// cancelOthers ends the contexts of the other events in progress on the activation of r, which is
-// about to be reset. Called with the lock held.
-func (s *ownedShard) cancelOthers(r *run) {
-	var others []*run
-	r.a.EachInProgress(func(ev *tenure.Event) {
-		if o := ev.Data.(*run); o != r {
-			others = append(others, o)
-		}
-	})
-	if len(others) > 0 {
-		// Use a new goroutine, because the events' locks must be taken before the shard's.
-		go func() {
-			for _, o := range others {
-				o.cancel()
-			}
-		}()
 	}
 }
 

@@ -34,7 +34,7 @@ func (h *Host) Drained(s ring.ShardID) (Drained, <-chan struct{}) {
 	}
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	return sh.drained, sh.news
+	return sh.drained, sh.changed
 }
 
 // Resume cancels DrainShard. Queued events begin.
@@ -108,7 +108,7 @@ func (s *ownedShard) noteDrain() {
 
 func (s *ownedShard) notifyDrain() {
 	select {
-	case s.news <- struct{}{}:
+	case s.changed <- struct{}{}:
 	default:
 	}
 }
@@ -122,7 +122,7 @@ func (s *ownedShard) waitQuiet(ctx context.Context) error {
 			return nil
 		}
 		select {
-		case <-s.news:
+		case <-s.changed:
 		case <-ctx.Done():
 			return fmt.Errorf("shard %d: %d events still run and %d replies wait for their "+
 				"writes: %w", s.lease.Shard(), running, held, context.Cause(ctx))

@@ -100,7 +100,7 @@ func (e *socketEvent) open(r *run) ending {
 	if !r.s.subscribed(r.Object, e.number) {
 		return r.fail(skipped, r.missing())
 	}
-	if end := r.activate(); end != goesOn {
+	if end := r.activate(); end != notEnded {
 		return end
 	}
 	r.s.awaitRoom(r, r) // for the action that tells the gateway of the socket
@@ -171,7 +171,7 @@ func (e *socketEvent) onSocket(r *run, handle func(*actor.Socket) error) ending 
 	if !r.s.knowsSocket(r.Object, e.number, e.n, e.stream) {
 		return r.fail(skipped, r.missing())
 	}
-	if end := r.activate(); end != goesOn {
+	if end := r.activate(); end != notEnded {
 		return end
 	}
 	s := &socketRef{b: r.b, number: e.number, n: e.n}
@@ -204,7 +204,7 @@ func (e *socketEvent) close(r *run) ending {
 	if arg.Silent && r.s.subscribed(r.Object, e.number) {
 		return skipped
 	}
-	if end := r.activate(); end != goesOn {
+	if end := r.activate(); end != notEnded {
 		return end
 	}
 	if e.Idempotent != "" {

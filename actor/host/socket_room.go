@@ -19,15 +19,15 @@ const roomWait = 5 * time.Second
 func (s *ownedShard) awaitRoom(ctx context.Context, r *run) {
 	var late <-chan time.Time
 	for {
-		var news chan struct{}
+		var woken chan struct{}
 		s.withSockets(r.Object, func(o *sockets) {
 			if o.bytes+o.Unseen() <= subscription.MaxUnseen {
 				o.stuck = false
 			} else if !o.stuck {
-				news = o.await()
+				woken = o.await()
 			}
 		})
-		if news == nil {
+		if woken == nil {
 			return
 		}
 		if late == nil {
@@ -35,7 +35,7 @@ func (s *ownedShard) awaitRoom(ctx context.Context, r *run) {
 			late = time.After(roomWait)
 		}
 		select {
-		case <-news:
+		case <-woken:
 		case <-late:
 			s.withSockets(r.Object, func(o *sockets) { o.stuck = true })
 			return

@@ -33,7 +33,7 @@ func (b *instance) read(r *run, k []byte) ([]byte, bool, error) {
 		r.mu.Unlock()
 		return nil, false, b.ended()
 	}
-	value, present, found := r.pending.lookup(k)
+	value, present, found := r.pending.Lookup(k)
 	r.mu.Unlock()
 	if found {
 		return value, present, nil
@@ -147,12 +147,12 @@ func (b *instance) DeleteAll(ctx context.Context) error {
 	if err := r.within(textDeleteAllInTx); err != nil {
 		return err
 	}
-	r.pending.clear(ranges...)
+	r.pending.Clear(ranges...)
 	// These are few, and the earlier writes are gone, so the batch has room for them.
 	for _, w := range slices.Concat(size, alarm, r.dropVersion()) {
-		r.pending.add(w)
+		r.pending.Add(w)
 	}
-	r.pending.gates = true
+	r.pending.Gates = true
 	return nil
 }
 
@@ -173,15 +173,17 @@ func (b *instance) add(r *run, ws []shard.Write, gates bool) error {
 		return b.ended()
 	}
 	maxKeys, maxBytes := r.room()
-	if keys, size := r.pending.after(ws); keys > maxKeys || size > maxBytes {
+	if keys, size := r.pending.After(ws); keys > maxKeys || size > maxBytes {
 		return &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran, Remote: true,
 			Object: b.id(),
-			Message: fmt.Sprintf("the event's batch would have %d keys and %d bytes, the object's name with each key: at most %d and %d are allowed; nothing of this operation was written: Sync before it, or write less",
+			Message: fmt.Sprintf("the event's batch would have %d keys and %d bytes, the "+
+				"object's name with each key: at most %d and %d are allowed; nothing of this "+
+				"operation was written: Sync before it, or write less",
 				keys, size, maxKeys, maxBytes)}
 	}
 	for _, w := range ws {
-		r.pending.add(w)
+		r.pending.Add(w)
 	}
-	r.pending.gates = r.pending.gates || gates && len(ws) > 0
+	r.pending.Gates = r.pending.Gates || gates && len(ws) > 0
 	return nil
 }

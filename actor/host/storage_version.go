@@ -186,8 +186,8 @@ func (r *run) upgrade(from int) (err error) {
 	if !mutForgetsUpgrade() {
 		r.storeVersion()
 	}
-	r.pending.gates = true
-	keys, size := r.pending.after(nil)
+	r.pending.Gates = true
+	keys, size := r.pending.After(nil)
 	maxKeys, maxBytes := r.room()
 	r.mu.Unlock()
 	// Leave the event room in its batch. Otherwise it could never succeed.
@@ -202,27 +202,27 @@ func (r *run) upgrade(from int) (err error) {
 func (r *run) storeVersion() {
 	own := r.class.StateVersion()
 	value := shard.AppendVersion(nil, own)
-	r.pending.add(shard.Write{Key: r.b.stateKey(), Value: value})
+	r.pending.Add(shard.Write{Key: r.b.stateKey(), Value: value})
 	if m := r.s.versions.Load(); (m == nil || (*m)[r.Object.Class] < own) && !mutNoClassVersion() {
-		r.pending.add(shard.Write{Key: shard.StateKey(r.Object.Class), Value: value})
+		r.pending.Add(shard.Write{Key: shard.StateKey(r.Object.Class), Value: value})
 	}
 }
 
 // keepVersion adds the object's record if r is about to store anything else of the object. Call it
 // with r's lock held, before what r has written is submitted.
 func (r *run) keepVersion() {
-	if len(r.pending.writes) == 0 || r.class.StateVersion() == 0 || mutNoFirstVersion() {
+	if len(r.pending.Writes) == 0 || r.class.StateVersion() == 0 || mutNoFirstVersion() {
 		return
 	}
 	key := r.b.stateKey()
-	_, present, found := r.pending.lookup(key)
+	_, present, found := r.pending.Lookup(key)
 	if !found {
 		r.s.mu.Lock()
 		// If the record is no longer cached, it is written again.
 		_, present, _ = r.s.t.Lookup(&r.b.act, key)
 		r.s.mu.Unlock()
 	}
-	if !present && r.pending.stores(alarm.RecordKey(r.Object)) {
+	if !present && r.pending.Stores(alarm.RecordKey(r.Object)) {
 		r.storeVersion()
 	}
 }

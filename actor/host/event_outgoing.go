@@ -75,7 +75,8 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	if err != nil {
 		if e := (*actor.Error)(nil); errors.As(err, &e) && e.Code == actor.CodeNotInEvent &&
 			e.Message == "" {
-			e.Message, e.Outcome = "an object called another outside of its running event: pass on the context that the method was given", actor.DidNotRun
+			e.Message, e.Outcome = "an object called another outside of its running event: pass "+
+				"on the context that the method was given", actor.DidNotRun
 		}
 		return c.fail(err)
 	}
@@ -102,7 +103,8 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	if full {
 		return c.fail(&actor.Error{Code: actor.CodeOverloaded, Outcome: actor.DidNotRun,
 			Overloaded: true, Object: o.id,
-			Message: "1,024 calls of this Ref wait for the writes before them: wait for some, or Sync"})
+			Message: "1,024 calls of this Ref wait for the writes before them: wait for some, " +
+				"or Sync"})
 	}
 	c.ctx, c.cancel = detached(ctx, r)
 	if waits {

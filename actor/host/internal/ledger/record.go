@@ -1,4 +1,4 @@
-package host
+package ledger
 
 import (
 	"bytes"
@@ -9,9 +9,9 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// record is the stored result of a call with an idempotency key. It is a msgpack array, so new
+// Record is the stored result of a call with an idempotency key. It is a msgpack array, so new
 // fields must come last.
-type record struct {
+type Record struct {
 	State    uint8
 	Seq      uint64 // numbers the object's records in the order in which they were made
 	At       int64  // time of the call in ms since the epoch; informational only
@@ -23,16 +23,16 @@ type record struct {
 	Flags    uint8
 	App      string
 	Message  string
-	Caller   string // see Call.user; empty: anybody may get the reply
+	Caller   string // the user; empty: anybody may get the reply
 }
 
 // The states of a record are stored. Never give a number another meaning.
 const (
 	// The call has begun and not ended, although some of its effects are stored or took place
 	// elsewhere.
-	recordBegun     uint8 = 1
-	recordAnswered  uint8 = 2
-	recordNotStored uint8 = 3 // the call ran, but its answer was too large to store
+	Begun     uint8 = 1
+	Answered  uint8 = 2
+	NotStored uint8 = 3 // the call ran, but its answer was too large to store
 )
 
 const (
@@ -43,12 +43,12 @@ const (
 	flagRelayed
 )
 
-// decode decodes what encode wrote. Fields that b lacks become zero, and fields of later versions
+// Decode decodes what Encode wrote. Fields that b lacks become zero, and fields of later versions
 // are ignored. The record does not share memory with b.
 //
 // It checks each declared length against the bytes that are there before it allocates. The msgpack
 // library would first allocate up to some MiB.
-func (r *record) decode(b []byte) error {
+func (r *Record) Decode(b []byte) error {
 	in := bytes.NewReader(b)
 	dec := msgpack.NewDecoder(in)
 	fields, err := dec.DecodeArrayLen()
@@ -77,7 +77,7 @@ func (r *record) decode(b []byte) error {
 			*into = string(s)
 		}
 	}
-	*r = record{}
+	*r = Record{}
 	for _, into := range []any{&r.State, &r.Seq, &r.At, &r.Method, &r.Arg, &r.Encoding, &r.Value,
 		&r.Code, &r.Flags, &r.App, &r.Message, &r.Caller} {
 		take(into)
@@ -98,19 +98,19 @@ func decodeBytes(dec *msgpack.Decoder, in *bytes.Reader) ([]byte, error) {
 	return b, dec.ReadFull(b)
 }
 
-func (r *record) encode() []byte {
+func (r *Record) Encode() []byte {
 	var buf bytes.Buffer
 	enc := msgpack.NewEncoder(&buf)
 	enc.UseArrayEncodedStructs(true)
 	enc.UseCompactInts(true)
 	if err := enc.Encode(r); err != nil {
 		// Every field of a record can be encoded.
-		panic("host: a record cannot be encoded: " + err.Error())
+		panic("ledger: a record cannot be encoded: " + err.Error())
 	}
 	return buf.Bytes()
 }
 
-func (r *record) setError(e *actor.Error) {
+func (r *Record) SetError(e *actor.Error) {
 	r.Code, r.App, r.Message = uint16(e.Code), e.App, e.Message
 	for flag, set := range map[uint8]bool{flagRetryable: e.Retryable, flagOverloaded: e.Overloaded,
 		flagRemote: e.Remote, flagReset: e.Reset, flagRelayed: e.Relayed} {
@@ -120,7 +120,7 @@ func (r *record) setError(e *actor.Error) {
 	}
 }
 
-func (r *record) error() *actor.Error {
+func (r *Record) Err() *actor.Error {
 	return &actor.Error{Code: actor.Code(r.Code), Outcome: actor.Ran, App: r.App,
 		Message:   r.Message,
 		Retryable: r.Flags&flagRetryable != 0, Overloaded: r.Flags&flagOverloaded != 0,

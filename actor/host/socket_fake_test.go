@@ -210,7 +210,8 @@ func inSockets(t *testing.T, fn func(w *world, g *testGateway, log func() string
 		w.crashTo(true)
 		var mu sync.Mutex
 		var events []string
-		w.hooks.socket = func(_ context.Context, _ *probe, s *actor.Socket, event, text string) error {
+		w.hooks.socket = func(_ context.Context, _ *probe, s *actor.Socket, event,
+			text string) error {
 			mu.Lock()
 			defer mu.Unlock()
 			events = append(events, strings.TrimSpace(event+" "+text))

@@ -35,7 +35,7 @@ var (
 type task func(context.Context) error
 
 func (t task) execute(r *run) ending {
-	if e := r.activate(); e != goesOn {
+	if e := r.activate(); e != notEnded {
 		return e
 	}
 	if err := t(r); err != nil {

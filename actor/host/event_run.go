@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/batch"
+	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/store/shard"
@@ -47,30 +49,30 @@ type run struct {
 	depth       uint8 // nesting of critical sections, at most maxSections
 	untimed     uint8 // counts the beginnings and ends of untimed work: see Untimed
 	// back is closed when the event has the turn again. It is nil if nothing waits for that.
-	back    chan struct{}
-	attempt *attempt // nil until a method with an idempotency key begins
-	pending pending
-	box     atomic.Pointer[outbox] // the event's socket operations; nil if none
-	inner   context.Context        // made by the first Done
-	cancel2 context.CancelFunc
+	back        chan struct{}
+	attempt     *ledger.Attempt // nil until a method with an idempotency key begins
+	pending     batch.Pending
+	box         atomic.Pointer[outbox] // the event's socket operations; nil if none
+	inner       context.Context        // made by the first Done
+	cancelInner context.CancelFunc
 }
 
 // ending is how the code of an event ended.
 type ending uint8
 
 const (
-	goesOn    ending = iota // it has not ended
-	returned                // by itself, with or without an error
-	skipped                 // the code did not begin
-	unborn                  // the constructor failed or aborted
-	resetting               // a panic, an Abort, or writes that could not be submitted
+	notEnded          ending = iota // it has not ended
+	returned                        // by itself, with or without an error
+	skipped                         // the code did not begin
+	constructorFailed               // the constructor failed or aborted
+	resetting                       // a panic, an Abort, or writes that could not be submitted
 )
 
 func (r *run) fail(e ending, err *actor.Error) ending {
 	if err.Object.IsZero() {
 		err.Object = r.Object
 	}
-	if e == unborn {
+	if e == constructorFailed {
 		// The error came from the constructor, so the method did not run.
 		err.Outcome = actor.DidNotRun
 	}
@@ -96,7 +98,7 @@ func (r *run) exec() (e ending) {
 		}
 		kind := resetting
 		if r.b == nil || !r.b.constructed() {
-			kind = unborn
+			kind = constructorFailed
 		}
 		if p := recover(); p != nil {
 			e = r.fail(kind, r.panicked(p))
@@ -130,7 +132,7 @@ func (r *run) body() ending {
 	return r.guardDeadline(r.kind.execute(r))
 }
 
-// activate runs the constructor if the activation has no instance yet. It returns goesOn if the
+// activate runs the constructor if the activation has no instance yet. It returns notEnded if the
 // event may continue, and otherwise how the event ended.
 func (r *run) activate() ending {
 	isNew := instanceOf(r.a).stage.Load() == isNew
@@ -150,7 +152,7 @@ func (r *run) activate() ending {
 	r.s.h.counts.started.Add(1)
 	if isNew {
 		if err := r.construct(version); err != nil {
-			return r.fail(unborn, err)
+			return r.fail(constructorFailed, err)
 		}
 		if r.expired() { // the constructor's writes and the activation stay
 			return r.fail(returned, r.late())
@@ -160,7 +162,7 @@ func (r *run) activate() ending {
 	if r.b = instanceOf(r.a); !r.b.constructed() {
 		return r.fail(skipped, r.call.cycle())
 	}
-	return goesOn
+	return notEnded
 }
 
 // begin decides whether the event may start now.
@@ -263,16 +265,16 @@ func (r *run) seal(e ending) []shard.Write {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.over = true
-	if r.cancel2 != nil {
-		r.cancel2()
+	if r.cancelInner != nil {
+		r.cancelInner()
 	}
-	r.pending.rollback()
+	r.pending.Rollback()
 	if e == returned {
 		r.keepVersion()
 	}
-	r.unconfirmed = !r.pending.gates && r.attempt == nil
-	size := r.pending.bytes
-	ws := r.pending.drain()
+	r.unconfirmed = !r.pending.Gates && r.attempt == nil
+	size := r.pending.Bytes
+	ws := r.pending.Drain()
 	r.wrote(ws)
 	if e == returned {
 		ws = r.remember(ws, size)
@@ -282,7 +284,7 @@ func (r *run) seal(e ending) []shard.Write {
 
 func (r *run) cancel() {
 	r.Done()
-	r.cancel2()
+	r.cancelInner()
 }
 
 // The methods of context.Context.
@@ -296,12 +298,12 @@ func (r *run) Done() <-chan struct{} {
 	defer r.mu.Unlock()
 	if r.inner == nil {
 		if r.call.Deadline.IsZero() {
-			r.inner, r.cancel2 = context.WithCancel(context.Background())
+			r.inner, r.cancelInner = context.WithCancel(context.Background())
 		} else {
-			r.inner, r.cancel2 = context.WithDeadline(context.Background(), r.call.Deadline)
+			r.inner, r.cancelInner = context.WithDeadline(context.Background(), r.call.Deadline)
 		}
 		if r.over {
-			r.cancel2()
+			r.cancelInner()
 		}
 	}
 	return r.inner.Done()

@@ -89,7 +89,7 @@ func (b *instance) aside(ctx context.Context, ws []shard.Write) error {
 		return err
 	}
 	r.mu.Lock()
-	over, cleared := r.over, r.pending.clears(b.pageKey(shard.Scratch))
+	over, cleared := r.over, r.pending.Clears(b.pageKey(shard.Scratch))
 	r.mu.Unlock()
 	switch {
 	case over:

@@ -40,7 +40,7 @@ func (b *instance) Running(number uint32) (yes bool) {
 func (r *run) hasWrites() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.pending.writes) > 0
+	return len(r.pending.Writes) > 0
 }
 
 // AbortIfWritten resets the activation if the event of ctx has writes that are not submitted. They
@@ -108,7 +108,7 @@ func (b *instance) Begin(ctx context.Context) (actor.Savepoint, error) {
 	if r.over {
 		return nil, b.ended()
 	}
-	return &savepoint{r, r.pending.mark()}, nil
+	return &savepoint{r, r.pending.Mark()}, nil
 }
 
 // MaySync reports whether a Sync now would split no method's writes, and no transaction.
@@ -119,8 +119,8 @@ func (b *instance) MaySync(ctx context.Context) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.pending.marks) == 0 &&
-		(!b.constructed() || len(r.pending.writes) == 0 && r.attempt == nil)
+	return len(r.pending.Marks) == 0 &&
+		(!b.constructed() || len(r.pending.Writes) == 0 && r.attempt == nil)
 }
 
 // NewFormats reports whether every member of the cluster reads the formats that came after 0.1.0.

@@ -66,13 +66,13 @@ func (b *instance) submit(r *run, waiter any, outward bool) (space chan struct{}
 		r.mu.Unlock()
 		return nil, err
 	}
-	if outward || len(r.pending.writes) > 0 || r.box.Load() != nil {
-		r.begun()
+	if outward || len(r.pending.Writes) > 0 || r.box.Load() != nil {
+		r.markBegun()
 	}
 	r.keepVersion()
 	s.mu.Lock()
 	out := buf[:0]
-	if ws := r.pending.writes; len(ws) > 0 && s.t.Broken(&r.Event) == 0 {
+	if ws := r.pending.Writes; len(ws) > 0 && s.t.Broken(&r.Event) == 0 {
 		var err error
 		if out, err = s.commit(out, ws); err != nil {
 			space = s.awaitSpace()
@@ -84,15 +84,15 @@ func (b *instance) submit(r *run, waiter any, outward bool) (space chan struct{}
 			return space, nil
 		}
 		if r.attempt != nil {
-			r.attempt.noted = true
+			r.attempt.Noted = true
 		}
 		r.wrote(ws)
-		switch gates := r.pending.gates || r.attempt != nil; {
+		switch gates := r.pending.Gates || r.attempt != nil; {
 		case s.t.IsLost():
 		case gates:
-			out = s.t.Submit(out, &b.act, r.pending.drain())
+			out = s.t.Submit(out, &b.act, r.pending.Drain())
 		default:
-			out = s.t.SubmitUnconfirmed(out, &b.act, r.pending.drain())
+			out = s.t.SubmitUnconfirmed(out, &b.act, r.pending.Drain())
 		}
 	}
 	why := s.t.Broken(&r.Event)
@@ -118,7 +118,7 @@ func (b *instance) submit(r *run, waiter any, outward bool) (space chan struct{}
 // see the writes.
 func (b *instance) publish(ctx context.Context, r *run) error {
 	r.mu.Lock()
-	needless := len(r.pending.writes) == 0 && len(r.pending.marks) == 0 || r.out.Load() ||
+	needless := len(r.pending.Writes) == 0 && len(r.pending.Marks) == 0 || r.out.Load() ||
 		!r.class.policy.Interleaved && !r.class.policy.Reentrant
 	r.mu.Unlock()
 	if needless {
@@ -275,7 +275,7 @@ func (b *instance) WaitUntil(fn func(context.Context) error) {
 	r.Event = tenure.Event{Object: b.id(), Data: r}
 	r.watch()
 	if l := b.book.Load(); l != nil {
-		l.taskStarted()
+		l.TaskStarted()
 	}
 	var buf acts
 	b.s.mu.Lock()

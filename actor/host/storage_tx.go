@@ -5,17 +5,19 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/batch"
 )
 
 const (
 	textDeleteAllInTx = "Cannot call deleteAll() within a transaction"
-	textDurableInTx   = "Sync, Await and calls to other objects must come before a transaction or after it: what they make durable, or tell others, could not be rolled back"
+	textDurableInTx   = "Sync, Await and calls to other objects must come before a transaction " +
+		"or after it: what they make durable, or tell others, could not be rolled back"
 )
 
 // savepoint is an actor.Savepoint: a mark in its event's writes.
 type savepoint struct {
 	r *run
-	m *mark
+	m *batch.Mark
 }
 
 // Transaction implements actor.Backend.
@@ -30,7 +32,7 @@ func (b *instance) Transaction(ctx context.Context, fn func(actor.Savepoint) err
 			r.mu.Unlock()
 			return b.ended()
 		}
-		s := &savepoint{r, r.pending.mark()}
+		s := &savepoint{r, r.pending.Mark()}
 		r.mu.Unlock()
 		return fn(s)
 	})
@@ -46,7 +48,7 @@ func (b *instance) Transaction(ctx context.Context, fn func(actor.Savepoint) err
 // within returns the error for an operation that is not allowed in a transaction, or nil outside of
 // one. Call it with the run's lock held.
 func (r *run) within(text string) error {
-	if len(r.pending.marks) == 0 {
+	if len(r.pending.Marks) == 0 {
 		return nil
 	}
 	return &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Remote: true,
@@ -54,7 +56,7 @@ func (r *run) within(text string) error {
 }
 
 // index returns the place of the mark among those that are open, or -1.
-func (s *savepoint) index() int { return slices.Index(s.r.pending.marks, s.m) }
+func (s *savepoint) index() int { return slices.Index(s.r.pending.Marks, s.m) }
 
 // Open implements actor.Savepoint.
 func (s *savepoint) Open() bool {
@@ -67,10 +69,10 @@ func (s *savepoint) Open() bool {
 func (s *savepoint) Commit() bool {
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
-	if i := s.index(); i < 0 || i < len(s.r.pending.marks)-1 {
+	if i := s.index(); i < 0 || i < len(s.r.pending.Marks)-1 {
 		return false
 	}
-	s.r.pending.keep()
+	s.r.pending.Release()
 	return true
 }
 
@@ -84,9 +86,9 @@ func (s *savepoint) Rollback(inner bool) bool {
 	if i < 0 {
 		return true
 	}
-	if !inner && i < len(s.r.pending.marks)-1 {
+	if !inner && i < len(s.r.pending.Marks)-1 {
 		return false
 	}
-	s.r.pending.undo(i)
+	s.r.pending.Undo(i)
 	return true
 }

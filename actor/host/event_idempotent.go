@@ -5,22 +5,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math"
-	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/store/shard"
 )
-
-// attempt is a running call with an idempotency key.
-type attempt struct {
-	key string
-	arg []byte // hash of the argument
-	// noted: a submitted batch says that the method has begun. Guarded by the run's lock.
-	noted bool
-	task  atomic.Bool   // the method may have called WaitUntil
-	ended chan struct{} // closed when the event has ended and its record can be read
-}
 
 // recall answers r with the stored answer of an earlier event with its idempotency key. If there
 // was none, ok is false, r is now the attempt with that key, and its method must run. In both cases
@@ -28,7 +18,7 @@ type attempt struct {
 func (r *run) recall() (e ending, ok bool) {
 	b, key := r.b, r.call.Idempotent
 	for {
-		other := b.ledger().attempt(key)
+		other := b.ledger().Attempt(key)
 		if other == nil {
 			break
 		}
@@ -44,22 +34,22 @@ func (r *run) recall() (e ending, ok bool) {
 		return r.replay(&rec), true
 	}
 	r.mu.Lock()
-	r.attempt = &attempt{key: key, arg: hashArg(r.call), ended: make(chan struct{})}
+	r.attempt = &ledger.Attempt{Key: key, Arg: hashArg(r.call), Ended: make(chan struct{})}
 	r.mu.Unlock()
-	b.ledger().begin(r.attempt)
+	b.ledger().Begin(r.attempt)
 	return 0, false
 }
 
 // awaitAttempt waits outside until the other event with r's key has ended. r has written nothing
 // that must be submitted first: the other event is on the same activation, so r did not run the
 // constructor.
-func (r *run) awaitAttempt(other *attempt) *actor.Error {
+func (r *run) awaitAttempt(other *ledger.Attempt) *actor.Error {
 	if r.Inner {
 		return r.call.cycle()
 	}
 	r.b.leave(r)
 	select {
-	case <-other.ended:
+	case <-other.Ended:
 	case <-r.Done():
 	}
 	if err := r.b.comeBack(r); err != nil {
@@ -89,18 +79,18 @@ func hashArg(c *Call) []byte {
 }
 
 // remembered reads the record of a key.
-func (b *instance) remembered(r *run, key string) (rec record, ok bool, err error) {
+func (b *instance) remembered(r *run, key string) (rec ledger.Record, ok bool, err error) {
 	if _, err := b.enter(r); err != nil {
 		return rec, false, err
 	}
-	if err := b.loadLedger(kindOfKey(key)); err != nil {
+	if err := b.loadLedger(ledger.KindOf(key)); err != nil {
 		return rec, false, err
 	}
 	value, ok, err := b.read(r, b.recordKey(key))
 	if err != nil || !ok {
 		return rec, false, err
 	}
-	if err := rec.decode(value); err != nil {
+	if err := rec.Decode(value); err != nil {
 		return rec, false, b.failed("reading a stored reply", err)
 	}
 	return rec, true, nil
@@ -111,16 +101,16 @@ func (b *instance) recordKey(key string) []byte {
 }
 
 // loadLedger reads which keys of a kind the object remembers. It does so once per activation.
-func (b *instance) loadLedger(kind keyKind) error {
-	if b.ledger().isLoaded(kind) {
+func (b *instance) loadLedger(kind ledger.Kind) error {
+	if b.ledger().IsLoaded(kind) {
 		return nil
 	}
-	start := b.recordKey(keyPrefixes[kind])
+	start := b.recordKey(kind.Prefix())
 	end := shard.PrefixEnd(start)
 	b.s.mu.Lock()
 	mem, all := b.s.t.Unapplied(&b.act, start, end)
 	b.s.mu.Unlock()
-	m := merger{mem: mem, prefix: len(start) - len(keyPrefixes[kind]), maxBytes: math.MaxInt,
+	m := merger{mem: mem, prefix: len(start) - len(kind.Prefix()), maxBytes: math.MaxInt,
 		less: -1}
 	if !all {
 		if err := b.s.lease.Scan(start, end, false, m.next); err != nil {
@@ -128,24 +118,25 @@ func (b *instance) loadLedger(kind keyKind) error {
 		}
 	}
 	m.rest()
-	keys := make([]keptKey, 0, len(m.out))
+	keys := make([]ledger.Stored, 0, len(m.out))
 	for _, e := range m.out {
-		if kindOfKey(e.Key) != kind {
+		if ledger.KindOf(e.Key) != kind {
 			continue
 		}
-		var rec record
+		var rec ledger.Record
 		value := actor.SharedBytes(e.Value)
-		if err := rec.decode(value); err != nil {
+		if err := rec.Decode(value); err != nil {
 			return b.failed("reading a stored reply", err)
 		}
-		keys = append(keys, keptKey{key: e.Key, seq: rec.Seq, bytes: len(e.Key) + len(value)})
+		keys = append(keys, ledger.Stored{Key: e.Key, Seq: rec.Seq,
+			Bytes: len(e.Key) + len(value)})
 	}
-	b.ledger().load(kind, keys)
+	b.ledger().Load(kind, keys)
 	return nil
 }
 
 // replay answers r with the stored record of its key.
-func (r *run) replay(rec *record) ending {
+func (r *run) replay(rec *ledger.Record) ending {
 	key := r.call.Idempotent
 	switch {
 	// Users choose their keys. One must not get the reply of another, or be told that a call has
@@ -163,31 +154,31 @@ func (r *run) replay(rec *record) ending {
 				"same encoding", key, rec.Method)
 		e.Conflict = true
 		return r.fail(returned, e)
-	case rec.State == recordBegun:
+	case rec.State == ledger.Begun:
 		return r.fail(returned, &actor.Error{Code: actor.CodeInterrupted, Outcome: actor.MayHaveRun,
 			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q was cut off "+
 				"after part of its effects; it is not run again: look at the object",
 				key)})
-	case rec.State == recordNotStored:
+	case rec.State == ledger.NotStored:
 		return r.fail(returned, &actor.Error{Code: actor.CodeNotStored, Outcome: actor.Ran,
 			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q ran, but its "+
 				"reply was not stored, because it was too large", key)})
 	case rec.Code != 0:
-		return r.fail(returned, rec.error())
+		return r.fail(returned, rec.Err())
 	}
 	r.res = Result{Encoding: rec.Encoding, Value: rec.Value}
 	return returned
 }
 
-// begun adds to r's writes that its method has begun, unless that is noted already. Call it with
-// r's lock held, before the writes are submitted.
-func (r *run) begun() {
+// markBegun records in r's batch that the method has started, unless that is stored already. Call
+// it with r's lock held, before the writes are submitted.
+func (r *run) markBegun() {
 	a := r.attempt
-	if a == nil || a.noted || r.pending.find(r.b.recordKey(a.key)) >= 0 {
+	if a == nil || a.Noted || r.pending.Find(r.b.recordKey(a.Key)) >= 0 {
 		return
 	}
-	for _, w := range r.recordWrites(r.record(recordBegun), r.pending.bytes) {
-		r.pending.add(w)
+	for _, w := range r.recordWrites(r.record(ledger.Begun), r.pending.Bytes) {
+		r.pending.Add(w)
 	}
 }
 
@@ -201,21 +192,22 @@ func (r *run) remember(ws []shard.Write, size int) []shard.Write {
 	if a == nil {
 		return ws
 	}
-	effect := len(ws) > 0 || a.noted || r.box.Load() != nil || a.task.Load()
-	if !effect && (err != nil && err.Code != actor.CodeApp || kindOfKey(a.key) == scriptKey) {
+	effect := len(ws) > 0 || a.Noted || r.box.Load() != nil || a.Task.Load()
+	if !effect && (err != nil && err.Code != actor.CodeApp ||
+		ledger.KindOf(a.Key) == ledger.Script) {
 		return ws
 	}
-	rec := r.record(recordAnswered)
+	rec := r.record(ledger.Answered)
 	rec.Encoding, rec.Value = r.res.Encoding, r.res.Value
 	if err != nil {
-		rec.setError(err)
+		rec.SetError(err)
 	}
 	most := actor.IdempotentReplyBytes
 	if size > actor.IdempotentBatchBytes {
 		most = fullBatchReply
 	}
 	if len(rec.Value)+len(rec.App)+len(rec.Message) > most {
-		rec = r.record(recordNotStored)
+		rec = r.record(ledger.NotStored)
 	}
 	for _, w := range r.recordWrites(rec, size) {
 		if i := findWrite(ws, w.Key); i >= 0 {
@@ -236,9 +228,9 @@ func findWrite(ws []shard.Write, key []byte) int {
 	return -1
 }
 
-func (r *run) record(state uint8) *record {
-	return &record{State: state, At: time.Now().UnixMilli(), Method: r.call.Method,
-		Arg: r.attempt.arg, Caller: r.call.user()}
+func (r *run) record(state uint8) *ledger.Record {
+	return &ledger.Record{State: state, At: time.Now().UnixMilli(), Method: r.call.Method,
+		Arg: r.attempt.Arg, Caller: r.call.user()}
 }
 
 // An automatic key leaves the batch its full limits, and the log has only some KiB beyond those. So
@@ -250,12 +242,12 @@ const (
 
 // recordWrites returns the writes that store rec under r's key and delete the records that no
 // longer fit. They join a batch of size bytes.
-func (r *run) recordWrites(rec *record, size int) []shard.Write {
-	b, key, most := r.b, r.attempt.key, actor.IdempotentKeys
+func (r *run) recordWrites(rec *ledger.Record, size int) []shard.Write {
+	b, key, most := r.b, r.attempt.Key, actor.IdempotentKeys
 	if size > actor.IdempotentBatchBytes {
 		most = fullBatchEvictions
 	}
-	value, forgotten := b.ledger().add(rec, key, most)
+	value, forgotten := b.ledger().Add(rec, key, most)
 	ws := make([]shard.Write, 0, 1+len(forgotten))
 	for _, old := range forgotten {
 		ws = append(ws, shard.Write{Key: b.recordKey(old), Delete: true})
@@ -265,7 +257,7 @@ func (r *run) recordWrites(rec *record, size int) []shard.Write {
 
 // room returns how many keys and bytes the class's code may write in one batch of r.
 func (r *run) room() (keys, size int) {
-	if key := r.call.Idempotent; key != "" && kindOfKey(key) == chosenKey {
+	if key := r.call.Idempotent; key != "" && ledger.KindOf(key) == ledger.Chosen {
 		return actor.IdempotentBatchKeys, actor.IdempotentBatchBytes
 	}
 	return actor.MaxBatchKeys, actor.MaxBatchBytes
@@ -275,6 +267,6 @@ func (r *run) room() (keys, size int) {
 // submitted.
 func (r *run) attemptEnded() {
 	if r.attempt != nil {
-		r.b.ledger().end(r.attempt)
+		r.b.ledger().End(r.attempt)
 	}
 }

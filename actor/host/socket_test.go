@@ -57,7 +57,8 @@ func TestConformanceSockets(t *testing.T) {
 		g.message(a, "hello").ok()
 		g.want("1 hello")
 		w.send("k", "Do", "list").want("ru-1 ru-2 ")
-		w.hooks.socket = func(ctx context.Context, p *probe, s *actor.Socket, event, what string) error {
+		w.hooks.socket = func(ctx context.Context, p *probe, s *actor.Socket, event,
+			what string) error {
 			here, err := p.s.Sockets(ctx, "")
 			if len(here) != 1 || s.Tags()[0] != "all" {
 				t.Errorf("in Closed, %d sockets are open, and its own has the tags %v", len(here),
@@ -114,7 +115,8 @@ func TestSocketsPassTheOutputGate(t *testing.T) {
 // what it has sent leaves. After a panic nothing does, and the socket is as it was.
 func TestConformanceSocketError(t *testing.T) {
 	inSockets(t, func(w *world, g *testGateway, _ func() string) {
-		w.hooks.socket = func(ctx context.Context, p *probe, s *actor.Socket, event, what string) error {
+		w.hooks.socket = func(ctx context.Context, p *probe, s *actor.Socket, event,
+			what string) error {
 			if event != "message" {
 				return s.SetTags(ctx, "first")
 			}
@@ -147,7 +149,8 @@ func TestConformanceSocketError(t *testing.T) {
 // if it panics later.
 func TestSyncLetsMessagesLeave(t *testing.T) {
 	inSockets(t, func(w *world, g *testGateway, _ func() string) {
-		w.hooks.socket = func(ctx context.Context, p *probe, s *actor.Socket, event, _ string) error {
+		w.hooks.socket = func(ctx context.Context, p *probe, s *actor.Socket, event,
+			_ string) error {
 			if event != "message" {
 				return nil
 			}
@@ -370,7 +373,8 @@ func TestMoveWhileOpening(t *testing.T) {
 // the next owner.
 func TestLimitOfState(t *testing.T) {
 	inSockets(t, func(w *world, g *testGateway, _ func() string) {
-		w.hooks.socket = func(ctx context.Context, p *probe, s *actor.Socket, event, _ string) error {
+		w.hooks.socket = func(ctx context.Context, p *probe, s *actor.Socket, event,
+			_ string) error {
 			if event != "message" {
 				return nil
 			}

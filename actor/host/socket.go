@@ -18,7 +18,7 @@ type sockets struct {
 	// for the output gate, and none leaves before those in front of it.
 	queue []*outbox
 	bytes int           // of the outboxes in queue
-	news  chan struct{} // closed when a gateway subscribes or catches up; nil without waiters
+	woken chan struct{} // closed when a gateway subscribes or catches up; nil without waiters
 	stuck bool          // an event has waited for room in vain: see awaitRoom
 }
 
@@ -304,15 +304,15 @@ func (b *instance) awaitGateways(ctx context.Context) error {
 		return b.failed("reading the record of sockets", err)
 	}
 	for {
-		var news chan struct{}
+		var woken chan struct{}
 		absent := false
 		left := gatewayWait - (s.h.clock() - s.opened)
 		s.withSockets(b.id(), func(o *sockets) {
 			if absent = o.Awaits(); absent && left > 0 {
-				news = o.await()
+				woken = o.await()
 			}
 		})
-		if news == nil {
+		if woken == nil {
 			if absent {
 				b.giveUp(r)
 			}
@@ -321,7 +321,7 @@ func (b *instance) awaitGateways(ctx context.Context) error {
 		r.waits()
 		t := time.NewTimer(left)
 		select {
-		case <-news:
+		case <-woken:
 		case <-t.C:
 		case <-ctx.Done():
 			t.Stop()
@@ -340,24 +340,24 @@ func (b *instance) giveUp(r *run) {
 	defer r.mu.Unlock()
 	b.s.withSockets(b.id(), func(o *sockets) {
 		if record, changed := o.GiveUp(); changed && !r.over {
-			r.pending.add(socketRecord(b.id(), record))
-			r.pending.gates = true
+			r.pending.Add(socketRecord(b.id(), record))
+			r.pending.Gates = true
 		}
 	})
 }
 
-// await returns the channel that the next tell closes.
+// await returns the channel that the next notify closes.
 func (o *sockets) await() chan struct{} {
-	if o.news == nil {
-		o.news = make(chan struct{})
+	if o.woken == nil {
+		o.woken = make(chan struct{})
 	}
-	return o.news
+	return o.woken
 }
 
-func (o *sockets) tell() {
-	if o.news != nil {
-		close(o.news)
-		o.news = nil
+func (o *sockets) notify() {
+	if o.woken != nil {
+		close(o.woken)
+		o.woken = nil
 	}
 }
 
@@ -416,7 +416,7 @@ func (s *ownedShard) passed(a *tenure.Action) {
 		o.bytes -= o.queue[0].bytes
 		o.queue[0] = nil
 		o.queue = o.queue[1:]
-		o.tell()
+		o.notify()
 	}
 }
 
@@ -426,7 +426,7 @@ func (s *ownedShard) passed(a *tenure.Action) {
 func (s *ownedShard) closeSockets() {
 	for id, o := range s.sockets {
 		send(o.End(len(o.queue) == 0, 0))
-		o.tell()
+		o.notify()
 		s.h.gateways.keep(id, &o.Owner)
 	}
 	s.sockets = nil

@@ -38,7 +38,7 @@ func (b *instance) listIn(r *run, prefix []byte, o actor.ListOptions,
 	b.s.mu.Unlock()
 	r.mu.Lock()
 	over := r.over
-	mem, all = r.pending.over(mem, start, end), all || r.pending.clears(start)
+	mem, all = r.pending.Over(mem, start, end), all || r.pending.Clears(start)
 	r.mu.Unlock()
 	if over {
 		return nil, false, b.ended()

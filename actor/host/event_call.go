@@ -18,7 +18,7 @@ func (c *Call) execute(r *run) ending {
 	if bad != nil {
 		return r.fail(skipped, bad)
 	}
-	if e := r.activate(); e != goesOn {
+	if e := r.activate(); e != notEnded {
 		return e
 	}
 	if c.Idempotent != "" {
@@ -37,7 +37,7 @@ func (c *Call) execute(r *run) ending {
 }
 
 func (c *Call) visit(r *run) ending {
-	if e := r.activate(); e != goesOn {
+	if e := r.activate(); e != notEnded {
 		return e
 	}
 	if err := c.Visit(r, r.b.object.Value()); err != nil {

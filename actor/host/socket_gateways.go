@@ -143,7 +143,7 @@ func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscrib
 	sh.withSockets(id, func(o *sockets) {
 		served = true
 		send(o.Subscribe(number, m, l))
-		o.tell()
+		o.notify()
 	})
 	if served { // the shard has come back here
 		h.gateways.forget(number)
@@ -186,7 +186,7 @@ func (h *Host) Seen(s ring.ShardID, id actor.ID, number uint64, m *subscription.
 	if sh := h.open(s); sh != nil {
 		sh.withSockets(id, func(o *sockets) {
 			o.Seen(number, m)
-			o.tell()
+			o.notify()
 			if o.Empty() && len(o.queue) == 0 {
 				delete(sh.sockets, id)
 			}
@@ -241,7 +241,7 @@ func (h *Host) silent(gateway uint64) {
 		defer s.mu.Unlock()
 		for id, o := range s.sockets {
 			lost[id] = append(lost[id], o.Silent(gateway)...)
-			o.tell()
+			o.notify()
 		}
 	})
 	g := &h.gateways

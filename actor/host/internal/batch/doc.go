@@ -1,0 +1,2 @@
+// Package batch collects the writes of one event until the host submits them. It is pure.
+package batch

@@ -1,0 +1,238 @@
+package batch
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Pending holds an event's unsubmitted writes: one write per key, in the order in which the keys
+// were first written. The first writes may remove ranges; all others come after them.
+type Pending struct {
+	Writes  []shard.Write
+	index   map[string]int // index of each key in writes; nil while there are few
+	Bytes   int
+	records int32   // writes of the host's own records
+	cleared uint8   // writes that remove ranges
+	Gates   bool    // some of the writes are confirmed, so replies wait for the batch
+	Marks   []*Mark // savepoints, outermost first
+}
+
+// Mark is a savepoint, to which writes can be undone. While one is open, nothing is submitted or
+// cleared.
+type Mark struct {
+	n, bytes int  // len(Pending.Writes) and Pending.Bytes when the mark was made
+	gates    bool // Pending.Gates when the mark was made
+	// saved holds the old values of the first n writes, if they were overwritten since. A later
+	// Mark may have them instead.
+	saved map[int]shard.Write
+}
+
+const indexFrom = 8
+
+func (p *Pending) Find(key []byte) int {
+	if p.index != nil {
+		if i, ok := p.index[string(key)]; ok {
+			return i
+		}
+		return -1
+	}
+	for i := range p.Writes {
+		if bytes.Equal(p.Writes[i].Key, key) {
+			return i
+		}
+	}
+	return -1
+}
+
+// Lookup returns what the event would read under key. found is false if the event has not written
+// there.
+func (p *Pending) Lookup(key []byte) (value []byte, present, found bool) {
+	if i := p.Find(key); i >= 0 {
+		return p.Writes[i].Value, !p.Writes[i].Delete, true
+	}
+	return nil, false, p.Clears(key)
+}
+
+// Clears reports whether the event has removed a range that key is in.
+func (p *Pending) Clears(key []byte) bool { return removed(p.Writes[:p.cleared], key) }
+
+func removed(ranges []shard.Write, key []byte) bool {
+	return slices.ContainsFunc(ranges, func(w shard.Write) bool { return w.Removes(key) })
+}
+
+// Clear puts the removal of ranges before all other writes, and drops those in the ranges.
+func (p *Pending) Clear(ranges ...shard.Write) {
+	old, before := p.Writes, p.cleared
+	*p = Pending{}
+	for i := range ranges {
+		p.Add(ranges[i])
+	}
+	retain := func(ws []shard.Write) {
+		for i := range ws {
+			if !removed(ranges, ws[i].Key) {
+				p.Add(ws[i])
+			}
+		}
+	}
+	retain(old[:before])
+	p.cleared = uint8(len(p.Writes))
+	retain(old[before:])
+}
+
+// Weight is how many bytes a write counts for the event's limit.
+//
+// A batch within the limits must pass shard.CheckBatch. That has room for the encoding of
+// actor.MaxBatchKeys writes. The host's records do not count as keys, and an event that keeps
+// moving its alarm makes any number of them. So their encoding counts as bytes.
+func Weight(w *shard.Write) int {
+	if isRecord(w) {
+		return shard.WriteSize(w)
+	}
+	return len(w.Key) + len(w.Value) + len(w.End)
+}
+
+func isRecord(w *shard.Write) bool { return !shard.IsObjectKey(w.Key) }
+
+// After returns how many keys and bytes there would be with ws added. The host's own records do not
+// count as keys. No key may be in ws twice.
+func (p *Pending) After(ws []shard.Write) (keys, size int) {
+	keys, size = len(p.Writes)-int(p.records), p.Bytes
+	for i := range ws {
+		if j := p.Find(ws[i].Key); j >= 0 {
+			size -= Weight(&p.Writes[j])
+		} else if !isRecord(&ws[i]) {
+			keys++
+		}
+		size += Weight(&ws[i])
+	}
+	return keys, size
+}
+
+func (p *Pending) Add(w shard.Write) {
+	p.Bytes += Weight(&w)
+	if i := p.Find(w.Key); i >= 0 {
+		p.Bytes -= Weight(&p.Writes[i])
+		if len(p.Marks) > 0 {
+			p.Marks[len(p.Marks)-1].save(i, p.Writes[i])
+		}
+		p.Writes[i] = w
+		return
+	}
+	p.Writes = append(p.Writes, w)
+	if isRecord(&w) {
+		p.records++
+	}
+	switch {
+	case p.index != nil:
+		p.index[string(w.Key)] = len(p.Writes) - 1
+	case len(p.Writes) > indexFrom:
+		p.index = make(map[string]int, 4*indexFrom)
+		for i := range p.Writes {
+			p.index[string(p.Writes[i].Key)] = i
+		}
+	}
+}
+
+// Mark makes a savepoint.
+func (p *Pending) Mark() *Mark {
+	m := &Mark{n: len(p.Writes), bytes: p.Bytes, gates: p.Gates}
+	p.Marks = append(p.Marks, m)
+	return m
+}
+
+// save remembers write i as it was when m was made.
+func (m *Mark) save(i int, w shard.Write) {
+	if _, ok := m.saved[i]; ok || i >= m.n {
+		return
+	}
+	if m.saved == nil {
+		m.saved = make(map[int]shard.Write)
+	}
+	m.saved[i] = w
+}
+
+// Release closes the innermost savepoint. Its writes then belong to the one around it.
+func (p *Pending) Release() {
+	last := len(p.Marks) - 1
+	m := p.Marks[last]
+	if p.Marks = p.Marks[:last]; last > 0 {
+		for i, w := range m.saved {
+			p.Marks[last-1].save(i, w)
+		}
+	}
+}
+
+// Undo closes savepoint i and those within it, and undoes what was written since.
+func (p *Pending) Undo(i int) {
+	for j := len(p.Marks) - 1; j >= i; j-- {
+		for k, w := range p.Marks[j].saved {
+			p.Writes[k] = w
+		}
+	}
+	m := p.Marks[i]
+	p.Marks, p.Bytes, p.Gates = p.Marks[:i], m.bytes, m.gates
+	for k := m.n; k < len(p.Writes); k++ {
+		if isRecord(&p.Writes[k]) {
+			p.records--
+		}
+		delete(p.index, string(p.Writes[k].Key))
+	}
+	clear(p.Writes[m.n:])
+	p.Writes = p.Writes[:m.n]
+}
+
+// Rollback undoes the writes of transactions that have not ended.
+func (p *Pending) Rollback() {
+	if len(p.Marks) > 0 {
+		p.Undo(0)
+	}
+}
+
+// Stores reports whether the event stores a value in the object's storage, or one under the key
+// record.
+func (p *Pending) Stores(record []byte) bool {
+	return slices.ContainsFunc(p.Writes, func(w shard.Write) bool {
+		return !w.Delete && (shard.IsObjectKey(w.Key) || bytes.Equal(w.Key, record))
+	})
+}
+
+// Drain returns the writes and empties Pending. No transaction may be open.
+func (p *Pending) Drain() []shard.Write {
+	ws := p.Writes
+	*p = Pending{}
+	return ws
+}
+
+// Over merges the writes of p to keys in [start, end) into base, which is sorted. The result is
+// sorted too, and writes of p win.
+func (p *Pending) Over(base []shard.Write, start, end []byte) []shard.Write {
+	var own []shard.Write
+	if p.cleared > 0 {
+		base = slices.DeleteFunc(base, func(w shard.Write) bool { return p.Clears(w.Key) })
+	}
+	for _, w := range p.Writes {
+		if !w.IsRange() && bytes.Compare(w.Key, start) >= 0 &&
+			(end == nil || bytes.Compare(w.Key, end) < 0) {
+			own = append(own, w)
+		}
+	}
+	if len(own) == 0 {
+		return base
+	}
+	slices.SortFunc(own, byKey)
+	out := make([]shard.Write, 0, len(base)+len(own))
+	for _, w := range own {
+		for len(base) > 0 && byKey(base[0], w) < 0 {
+			out, base = append(out, base[0]), base[1:]
+		}
+		if len(base) > 0 && byKey(base[0], w) == 0 {
+			base = base[1:]
+		}
+		out = append(out, w)
+	}
+	return append(out, base...)
+}
+
+func byKey(a, b shard.Write) int { return bytes.Compare(a.Key, b.Key) }
