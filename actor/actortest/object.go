@@ -115,7 +115,8 @@ func (o *Object[T]) Inside(ctx context.Context,
 	c.Visit = func(ctx context.Context, object any) error {
 		v, ok := object.(T)
 		if !ok {
-			return fmt.Errorf("actortest: the constructor of class %s returns a %T: that is what New must be given, not %T",
+			return fmt.Errorf("actortest: the constructor of class %s returns a %T: use that as "+
+				"the type argument of New, not %T",
 				o.id.Class, object, v)
 		}
 		return fn(ctx, v)
@@ -132,7 +133,8 @@ func (o *Object[T]) Evict() {
 	o.w.t.Helper()
 	o.waitIdle()
 	if o.Active() && !o.w.host().Evict(0, o.id) {
-		o.w.t.Fatalf("actortest: %v cannot be evicted: an event of it is in progress, or what it wrote is held back",
+		o.w.t.Fatalf("actortest: %v cannot be evicted: an event is running, or its writes are "+
+			"held back",
 			o.id)
 	}
 }

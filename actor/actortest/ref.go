@@ -64,7 +64,7 @@ func (r *ref) start(ctx context.Context, method string, opts []actor.CallOption)
 			Message: method + ": the context is nil"}
 	}
 	if ctx.Err() != nil { // a client does the same
-		c.bad = over(ctx, actor.DidNotRun, "the call's context had ended before it")
+		c.bad = over(ctx, actor.DidNotRun, "the context ended before the call")
 	}
 	if err := r.id.Validate(); err != nil {
 		errors.As(err, &c.bad)
@@ -155,7 +155,7 @@ func (c *call) Wait(ctx context.Context, into any) error {
 		return c.late()
 	case <-ctx.Done():
 		e := over(ctx, actor.MayHaveRun,
-			"waiting for the answer ended before it came; the call goes on")
+			"the context ended before the reply came; the call continues")
 		e.Object = c.Object
 		return e
 	}

@@ -117,7 +117,7 @@ func reasonOf(err error) *actor.CloseReason {
 		return nil // the test has moved the object
 	case e.Outcome == actor.MayHaveRun:
 		return &actor.CloseReason{Code: codeRestart,
-			Text: "nobody knows whether the last message has arrived"}
+			Text: "the last message may not have arrived"}
 	case e.Retryable || e.Overloaded:
 		return &actor.CloseReason{Code: codeLater, Text: "the object does not accept messages now"}
 	}

@@ -67,7 +67,7 @@ func (al *alarmEvent) execute(r *run) ending {
 		if r.res.Err.Code == actor.CodeNewerState {
 			r.class.tooOld.Do(func() {
 				r.s.h.log.Warn("an alarm cannot fire on this node",
-					"effect", "such alarms are kept, and tried again",
+					"effect", "the alarm is kept and retried",
 					"error", r.res.Err)
 			})
 			al.result = alarm.Unknown
@@ -124,7 +124,7 @@ func (al *alarmEvent) fire(r *run) ending {
 	moved := rec != al.rec
 	if moved {
 		r.class.movesAlarm.Do(func() {
-			h.log.Warn("a constructor set an alarm that was due to a later time",
+			h.log.Warn("a constructor postponed an alarm that was due",
 				"advice", "its handler still runs, but each activation moves the alarm: let the"+
 					" constructor set it only if State.Storage().Alarm reports none",
 				"class", b.id().Class, "object", b.id())
@@ -234,7 +234,7 @@ func byClass(err *actor.Error, id actor.ID) bool {
 
 // failed counts and logs a failure. It must be logged, because no caller gets the error.
 func (al *alarmEvent) failed(h *Host, err *actor.Error) {
-	next := "it was set anew, or deleted, meanwhile"
+	next := "the alarm was replaced or deleted meanwhile"
 	h.counts.alarmsFailed.Add(1)
 	switch {
 	case al.again:

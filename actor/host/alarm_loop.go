@@ -87,7 +87,7 @@ func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 		if !warned[step.ID.Class] && len(warned) < maxWarned {
 			warned[step.ID.Class] = true
 			h.log.Warn("an alarm is due for a class that this node does not know",
-				"effect", "such alarms are kept, and tried again",
+				"effect", "the alarm is kept and retried",
 				"class", step.ID.Class, "object", step.ID)
 		}
 		h.alarmDone(step.Shard, step.Token, step.ID, alarm.Unknown, 0)
@@ -127,14 +127,14 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 		if at, class, k, ok := shard.ParseAlarmKey(key); ok {
 			found = append(found, alarm.Entry{At: at, ID: actor.ID{Class: class, Key: k}})
 		} else {
-			h.log.Error("the index of alarms has a malformed key", "shard", step.Shard,
+			h.log.Error("the alarm index has a malformed key", "shard", step.Shard,
 				"key", key)
 		}
 		return true
 	})
 	if err != nil {
 		if !leaseEnded(err) {
-			h.log.Error("the index of alarms cannot be read; it is tried again",
+			h.log.Error("cannot read the alarm index; retrying",
 				"shard", step.Shard, "error", err)
 		}
 		h.withAlarms(func(a *alarm.Schedule) { a.ScanFailed(step.Shard, step.Token, nowMilli()) })

@@ -16,7 +16,7 @@ func (b *instance) alarm(r *run) (rec alarm.Record, ok bool, _ error) {
 		return rec, false, err
 	}
 	if rec, ok = alarm.DecodeRecord(raw); !ok {
-		b.s.h.log.Error("an object's alarm cannot be read, and counts as not set",
+		b.s.h.log.Error("cannot read an object's alarm; it counts as not set",
 			"object", b.id(), "record", raw)
 	}
 	return rec, ok, nil

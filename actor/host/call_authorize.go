@@ -20,7 +20,7 @@ func (h *Host) Authorize(ctx context.Context, a actor.Access) (refusal *actor.Er
 			h.log.Error("Authorize panicked; the request is refused", "object", a.Object,
 				"action", a.Action, "panic", p, "stack", string(debug.Stack()))
 			refusal = refused(actor.CodeInternal, a.Object,
-				"the application could not decide whether this is allowed: see the owner's log")
+				"cannot authorize the request: Authorize panicked; see the owner's log")
 		}
 	}()
 	err := h.opts.Authorize(ctx, a)
@@ -58,7 +58,7 @@ func (h *Host) authorizeCall(c *Call, k kind) *actor.Error {
 	if n := len(c.Chain); n > 0 {
 		via, err := actor.ParseID(c.Chain[n-1])
 		if err != nil {
-			return refused(actor.CodeBadArgument, c.Object, "the chain of calls: %v", err)
+			return refused(actor.CodeBadArgument, c.Object, "invalid call chain: %v", err)
 		}
 		a.Via = via
 	}

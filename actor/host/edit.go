@@ -132,7 +132,7 @@ func (h *Host) changeNow(ctx context.Context, s ring.ShardID, id actor.ID, c Cha
 	return overloaded(id, textInUse)
 }
 
-const textInUse = "the object is in use: it can be changed from outside only when it is idle"
+const textInUse = "the object is in use: an operator can change it only while it is idle"
 
 func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcome, *actor.Error) {
 	h := s.h

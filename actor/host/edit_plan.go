@@ -223,7 +223,7 @@ func (b *instance) rangesOf(c *Content) (ranges [][2][]byte, _ error) {
 		}
 		if bytes.Compare(start, end) >= 0 {
 			return nil, refused(actor.CodeBadArgument, b.id(),
-				"a part of the object ends before it begins")
+				"invalid import: a part of the object has an empty range of keys")
 		}
 		ranges = append(ranges, [2][]byte{start, end})
 	}

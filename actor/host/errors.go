@@ -71,6 +71,6 @@ func leaseEnded(err error) bool {
 // tooLarge returns the error for a batch that the lease has refused.
 func tooLarge(id actor.ID) *actor.Error {
 	return &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran, Remote: true, Object: id,
-		Message: fmt.Sprintf("the batch has more than %d MiB, with the object's name in each key; "+
-			"nothing of it was written: write less at a time", actor.MaxBatchBytes>>20)}
+		Message: fmt.Sprintf("the batch has more than %d MiB, counting the object's name in "+
+			"each key, and was dropped; write less at a time", actor.MaxBatchBytes>>20)}
 }

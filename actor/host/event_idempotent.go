@@ -148,16 +148,17 @@ func (r *run) replay(rec *ledger.Record) ending {
 		return r.fail(returned, e)
 	case rec.Method != r.call.Method || !bytes.Equal(rec.Arg, hashArg(r.call)):
 		e := refused(actor.CodeBadArgument, r.Object,
-			"the idempotency key %.40q belongs to an earlier call of %s with other bytes as its "+
-				"argument, or of another method: "+
-				"use a key for one call only, and repeat that with the same argument in the "+
-				"same encoding", key, rec.Method)
+			"the idempotency key %.40q belongs to an earlier call of %s with a different "+
+				"argument or method; use each key for one call only, and retry with the same "+
+				"argument in the same encoding", key, rec.Method)
 		e.Conflict = true
 		return r.fail(returned, e)
 	case rec.State == ledger.Begun:
 		return r.fail(returned, &actor.Error{Code: actor.CodeInterrupted, Outcome: actor.MayHaveRun,
-			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q was cut off "+
-				"after part of its effects; it is not run again: look at the object",
+			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q was "+
+				"interrupted after part of its effects, and does not run again; check the "+
+				"object's "+
+				"state",
 				key)})
 	case rec.State == ledger.NotStored:
 		return r.fail(returned, &actor.Error{Code: actor.CodeNotStored, Outcome: actor.Ran,

@@ -82,7 +82,7 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	}
 	if o.to == nil {
 		return c.fail(&actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun,
-			Object: o.id, Message: "this host has no way to other objects"})
+			Object: o.id, Message: "this host cannot call other objects"})
 	}
 	if err := o.id.Validate(); err != nil {
 		return c.fail(err) // its message shows only the printable part of the key
@@ -103,8 +103,8 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	if full {
 		return c.fail(&actor.Error{Code: actor.CodeOverloaded, Outcome: actor.DidNotRun,
 			Overloaded: true, Object: o.id,
-			Message: "1,024 calls of this Ref wait for the writes before them: wait for some, " +
-				"or Sync"})
+			Message: "1,024 calls of this Ref are waiting for earlier writes; wait for some of " +
+				"them, or call Sync"})
 	}
 	c.ctx, c.cancel = detached(ctx, r)
 	if waits {

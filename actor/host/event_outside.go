@@ -289,7 +289,7 @@ func (b *instance) WaitUntil(fn func(context.Context) error) {
 	case !ok:
 		panic(&actor.Error{Code: actor.CodeOverloaded, Outcome: actor.Ran, Overloaded: true,
 			Object:  b.id(),
-			Message: "WaitUntil: more than 1,024 tasks of the object wait to begin"})
+			Message: "WaitUntil: more than 1,024 tasks of the object are queued"})
 	}
 }
 

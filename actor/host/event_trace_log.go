@@ -91,7 +91,7 @@ func (t *trace) log(h *traceHandler, rec *slog.Record) {
 	}
 	if leftOut > 0 { // a new map, because the record of a running event may share the old one
 		t.logs = append(t.logs, tail.Log{At: l.At, Level: "warn",
-			Msg:   "log lines are left out: the event logged too much",
+			Msg:   "some log lines are omitted: the event logged too much",
 			Attrs: map[string]any{"lines": leftOut}})
 	}
 }

@@ -176,7 +176,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 		}
 		if h.classes[c.Name()] != nil {
 			errs = append(errs,
-				fmt.Errorf("class %s is given twice: give each class once, under a name of its own",
+				fmt.Errorf("class %s is given twice: each class needs a unique name",
 					c.Name()))
 			continue
 		}

@@ -224,7 +224,7 @@ func (s *ownedShard) loadCrashes() error {
 		class, k, ok := shard.ParseCrashKey(key)
 		rec, readable := quarantine.Decode(value)
 		if !ok || !readable {
-			s.h.log.Error("a crash record cannot be read, and is ignored", "shard", s.lease.Shard(),
+			s.h.log.Error("cannot read a crash record; it is ignored", "shard", s.lease.Shard(),
 				"key", key, "record", value)
 			return true
 		}
@@ -285,7 +285,7 @@ func (h *Host) Quarantined() (out []Quarantined) {
 		}
 		if err := s.loadCrashes(); err != nil {
 			if !leaseEnded(err) {
-				h.log.Error("the crash records of a shard cannot be read",
+				h.log.Error("cannot read the crash records of a shard",
 					"shard", s.lease.Shard(), "error", err)
 			}
 			return

@@ -34,7 +34,7 @@ type ownedShard struct {
 	index      list.Queue[alarm.Change] // changes to the alarm index in unapplied batches
 	firing     map[actor.ID]*alarmEvent // alarms whose delivery has begun
 	probation  probation
-	versions   atomic.Pointer[map[string]int]      // by class, see storage_version.go; nil until loaded
+	versions   atomic.Pointer[map[string]int]      // by class; nil until loaded
 	book       atomic.Pointer[ticket.Book]         // nil until loaded; its methods need the lock
 	unfinished atomic.Pointer[map[actor.ID]string] // see edit_unfinished.go; nil until loaded
 	sockets    map[actor.ID]*sockets               // WebSockets by object; allocated on first use

@@ -169,8 +169,8 @@ func (k *socketRef) Keep(ctx context.Context, tags []string, attachment []byte) 
 		}
 	})
 	if err == nil && full {
-		err = k.b.overloaded("the tags and attachments of the object's sockets have 32 MiB, as " +
-			"much as they may have: keep less with each, or use more objects")
+		err = k.b.overloaded("the tags and attachments of the object's sockets have reached the " +
+			"limit of 32 MiB; store less with each socket, or use more objects")
 	}
 	return err
 }
@@ -246,8 +246,8 @@ func (b *instance) toSockets(ctx context.Context, do func(*sockets, *outbox)) er
 		box = new(outbox)
 	}
 	if box.bytes > maxOutbox {
-		return b.overloaded("an event sends more than 64 MiB to sockets at once: call " +
-			"Storage.Sync in between")
+		return b.overloaded("cannot send more than 64 MiB to sockets at once; call Storage.Sync " +
+			"in between")
 	}
 	b.s.mu.Lock()
 	defer b.s.mu.Unlock()

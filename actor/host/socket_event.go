@@ -109,8 +109,8 @@ func (e *socketEvent) open(r *run) ending {
 		return r.fail(returned, r.missing())
 	case subscription.OpenFull:
 		return r.setResult(&subscription.Opened{Status: 503,
-			Text: fmt.Sprintf("the object has as many sockets as it may have: %d, or %d MiB "+
-				"of their state", subscription.MaxSockets, subscription.MaxState>>20)})
+			Text: fmt.Sprintf("too many sockets: an object may have %d, with %d MiB of tags and "+
+				"attachments", subscription.MaxSockets, subscription.MaxState>>20)})
 	}
 	s := &socketRef{b: r.b, number: e.number, n: e.n}
 	done := false
@@ -228,7 +228,7 @@ func (e *socketEvent) close(r *run) ending {
 func (r *run) setResult(v any) ending {
 	b, err := actor.Marshal(v)
 	if err != nil { // these types can always be encoded
-		panic("host: an answer to a gateway cannot be encoded: " + err.Error())
+		panic("host: cannot encode a reply to a gateway: " + err.Error())
 	}
 	r.res = Result{Encoding: uint8(actor.EncodingMsgpack), Value: b}
 	return returned

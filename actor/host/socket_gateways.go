@@ -134,7 +134,7 @@ func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscrib
 	}
 	if err := sh.needSockets(id); err != nil {
 		if !leaseEnded(err) {
-			h.log.Error("the record of an object's sockets cannot be read", "object", id,
+			h.log.Error("cannot read the record of an object's sockets", "object", id,
 				"error", err)
 		}
 		return false
@@ -317,7 +317,7 @@ func (h *Host) tellClosed(id actor.ID, list []subscription.Closed) {
 			}
 		}
 		if len(list) > 0 {
-			h.log.Error("an object could not be told that sockets are closed",
+			h.log.Error("cannot run Closed for the sockets of a lost gateway",
 				"object", id, "sockets", len(list))
 		}
 	}()

@@ -176,9 +176,9 @@ func (b *instance) add(r *run, ws []shard.Write, gates bool) error {
 	if keys, size := r.pending.After(ws); keys > maxKeys || size > maxBytes {
 		return &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran, Remote: true,
 			Object: b.id(),
-			Message: fmt.Sprintf("the event's batch would have %d keys and %d bytes, the "+
-				"object's name with each key: at most %d and %d are allowed; nothing of this "+
-				"operation was written: Sync before it, or write less",
+			Message: fmt.Sprintf("cannot write: the event's batch would have %d keys and %d "+
+				"bytes, counting the object's name in each key, and at most %d and %d are "+
+				"allowed; call Sync first, or write less",
 				keys, size, maxKeys, maxBytes)}
 	}
 	for _, w := range ws {

@@ -68,7 +68,7 @@ func (b *instance) WritePagesOver(ctx context.Context, entries []actor.Entry, al
 func (b *instance) WriteScratch(ctx context.Context, entries []actor.Entry) error {
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Key, shard.Scratch) {
-			return fmt.Errorf("page %x is no scratch page", e.Key)
+			return fmt.Errorf("page %x is not a scratch page", e.Key)
 		}
 	}
 	return b.aside(ctx, b.pageWrites(entries))

@@ -104,8 +104,8 @@ func (b *instance) measured(r *run, ws []shard.Write, limit int64) ([]shard.Writ
 	case after > before && after > limit:
 		return nil, &actor.Error{Code: actor.CodeStorageFull, Outcome: actor.Ran, Remote: true,
 			Object: b.id(),
-			Message: fmt.Sprintf("the object's storage is full: it holds %d bytes, this would "+
-				"make it %d, and its class allows %d; nothing of this operation was written",
+			Message: fmt.Sprintf("the object's storage is full: it holds %d bytes, this write "+
+				"would make it %d, and its class allows %d; nothing was written",
 				before, after, b.limit())}
 	case after == before && known:
 		return nil, nil

@@ -11,7 +11,7 @@ import (
 const (
 	textDeleteAllInTx = "Cannot call deleteAll() within a transaction"
 	textDurableInTx   = "Sync, Await and calls to other objects must come before a transaction " +
-		"or after it: what they make durable, or tell others, could not be rolled back"
+		"or after it, because their effects cannot be rolled back"
 )
 
 // savepoint is an actor.Savepoint: a mark in its event's writes.

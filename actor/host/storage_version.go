@@ -39,7 +39,7 @@ func (s *ownedShard) storedVersions() (map[string]int, error) {
 		class, ok := shard.ParseStateKey(key)
 		v, readable := shard.DecodeVersion(value)
 		if !ok || !readable {
-			s.h.log.Error("a class's state version cannot be read", "shard", s.lease.Shard(),
+			s.h.log.Error("cannot read a class's state version", "shard", s.lease.Shard(),
 				"key", key, "record", value)
 			v = unreadable
 		}
@@ -62,7 +62,7 @@ func (h *Host) StateVersions(s ring.ShardID) map[string]int {
 	}
 	versions, err := sh.storedVersions()
 	if err != nil && !leaseEnded(err) {
-		h.log.Error("the classes' state versions cannot be read", "shard", s, "error", err)
+		h.log.Error("cannot read the classes' state versions", "shard", s, "error", err)
 	}
 	return versions
 }

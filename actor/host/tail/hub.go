@@ -228,7 +228,7 @@ func (h *Hub) hasNews(r *reader, after uint64) bool {
 // answer with them may be lost, or a browser may not have read all of it.
 func (h *Hub) reader(q *Question) (r *reader, isNew bool, err error) {
 	if q.Reader == "" || len(q.Reader) > MaxReader {
-		return nil, false, fmt.Errorf("a tail needs a name of 1 to %d bytes for its reader",
+		return nil, false, fmt.Errorf("invalid tail request: want a reader name of 1 to %d bytes",
 			MaxReader)
 	}
 	h.mu.Lock()
@@ -245,7 +245,7 @@ func (h *Hub) reader(q *Question) (r *reader, isNew bool, err error) {
 		return r, false, nil
 	}
 	if len(h.readers) == readers {
-		return nil, false, fmt.Errorf("%d tails read from this node, and it allows no more",
+		return nil, false, fmt.Errorf("too many tails: this node allows %d",
 			readers)
 	}
 	r = &reader{name: q.Reader, filter: q.Filter, first: q.After + 1, news: make(chan struct{}, 1)}
