@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
@@ -30,7 +31,6 @@ const (
 	requestSelf     = "self"
 	requestWhere    = "where"
 	requestOwner    = "owner"
-	requestHistory  = "history"
 	requestArgument = "argument"
 )
 
@@ -151,12 +151,12 @@ func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, err
 		requestSelf:     a.answerSelf,
 		requestWhere:    a.answerWhere,
 		requestOwner:    a.answerOwner,
-		requestHistory:  a.answerHistory,
 		requestArgument: a.answerArgument,
 		build.Request:   a.answerBuild,
 
-		requestHere:        a.answerHere,
-		requestObjectsHere: a.answerObjectsHere,
+		verify.RequestHistory: a.answerHistory,
+		requestHere:           a.answerHere,
+		requestObjectsHere:    a.answerObjectsHere,
 	})
 	return all
 }

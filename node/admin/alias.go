@@ -1,6 +1,13 @@
 package admin
 
-import "github.com/ringfence/ringfence/node/ops"
+import (
+	"context"
+	"log/slog"
+
+	"github.com/ringfence/ringfence/node/admin/internal/verify"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport/client"
+)
 
 // The requests and responses. Package ops describes them.
 type (
@@ -40,6 +47,12 @@ type (
 	DatabaseCursor  = ops.DatabaseCursor
 	Export          = ops.Export
 	DeleteRequest   = ops.DeleteRequest
+	Verification    = ops.Verification
+	VerifiedNode    = ops.VerifiedNode
+	WrongSender     = ops.WrongSender
+	VerifiedGroup   = ops.VerifiedGroup
+	VerifiedRings   = ops.VerifiedRings
+	Progress        = ops.Progress
 )
 
 // Bounds of one list of objects.
@@ -47,3 +60,19 @@ const (
 	ObjectsDefault = ops.ObjectsDefault
 	ObjectsMax     = ops.ObjectsMax
 )
+
+// VerifyCluster compares what all nodes of a running cluster recorded. It changes nothing. An error
+// means that nothing could be verified; the result names nodes that did not answer. progress may be
+// nil.
+func VerifyCluster(ctx context.Context, cl *client.Client, server string,
+	progress Progress) (*Verification, error) {
+	return verify.Cluster(ctx, cl, server, progress)
+}
+
+// VerifyData compares data directories of nodes that do not run: histories, what is left of the
+// logs, and the states of all copies, key by key. It changes nothing. An error means that nothing
+// could be verified. progress may be nil.
+func VerifyData(ctx context.Context, dirs []string, log *slog.Logger,
+	progress Progress) (*Verification, error) {
+	return verify.Data(ctx, dirs, log, progress)
+}

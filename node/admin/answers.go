@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport"
@@ -220,4 +221,16 @@ func (a *Admin) ownerFrom(ctx context.Context, id ring.NodeID,
 	}
 	err = transport.DecodeBody(b, &o)
 	return o, err
+}
+
+func (a *Admin) answerHistory(ctx context.Context, body []byte) ([]byte, error) {
+	groups := a.cfg.Groups()
+	if groups == nil {
+		return nil, errForming
+	}
+	replicas, err := a.cfg.Data.Replicas()
+	if err != nil {
+		return nil, err
+	}
+	return verify.AnswerHistory(ctx, body, replicas, groups.History)
 }

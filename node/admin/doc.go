@@ -1,6 +1,6 @@
-// Package admin serves operators: the status of a node and its cluster, the location and contents
-// of objects, verification of the nodes' histories, and health checks.
+// Package admin serves operators. It has two jobs: the status, health and metrics of a node and its
+// cluster, and the operations on objects.
 //
-// [Admin] serves one node's named requests and its HTTP port. [VerifyCluster], [VerifyData] and
-// [CheckArgument] run outside the nodes.
+// [Admin] answers one node's named requests, and stands behind its HTTP port (internal/httpport).
+// [VerifyCluster], [VerifyData] (internal/verify) and [CheckArgument] run outside the nodes.
 package admin

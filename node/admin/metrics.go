@@ -1,12 +1,10 @@
 package admin
 
 import (
-	"net/http"
 	"runtime"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
@@ -15,15 +13,13 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// metrics serves a node's metrics as Prometheus text, from a registry of its own: several nodes may
-// live in one process.
-func (a *Admin) metrics() http.Handler {
+// metrics returns a registry for this node alone: several nodes may live in one process.
+func (a *Admin) metrics() *prometheus.Registry {
 	reg := prometheus.NewRegistry()
 	t := a.cfg.Times
 	reg.MustRegister(t.queue, t.run, t.gate, t.fsync, collector{a}, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return promhttp.HandlerFor(reg,
-		promhttp.HandlerOpts{ErrorLog: a.quietLog(), MaxRequestsInFlight: scrapes})
+	return reg
 }
 
 // collector reads the counters that the parts of a node keep anyway.

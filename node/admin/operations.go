@@ -1,17 +1,16 @@
 package admin
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
-	"github.com/ringfence/ringfence/transport/saved"
 )
+
+var encodeJSON, decodeJSON = jsonbody.Encode, jsonbody.Decode
 
 // operation is an operator's request that any node serves.
 type operation struct {
@@ -112,33 +111,6 @@ func ofObject(action string) func([]byte) (target, error) {
 		return target{object: id, access: []actor.Access{{Object: id, Action: action}},
 			copy: q.Copy, view: q.View}, err
 	}
-}
-
-func decodeJSON(body []byte, into any) error {
-	if len(body) == 0 {
-		return errors.New("the question is empty: want a JSON object")
-	}
-	body, err := saved.ReadJSON(body, false)
-	if err != nil {
-		return fmt.Errorf("the question %w", err)
-	}
-	err = actor.CheckText(body) // decoding invalid text would name another object
-	if err == nil {
-		err = json.Unmarshal(body, into)
-	}
-	if err != nil {
-		return fmt.Errorf("the question cannot be read: %w", err)
-	}
-	return nil
-}
-
-// encodeJSON is json.Marshal, but leaves <, > and & as they are: each would take six bytes.
-func encodeJSON(v any) ([]byte, error) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(v)
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
 func checkShard(r *ring.Ring, s int) error {

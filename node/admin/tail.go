@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
 )
 
 // TailWait is how long a node waits for a record before it answers that there is none. It must stay
@@ -32,4 +34,22 @@ func (a *Admin) answerTail(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	return encodeJSON(answer)
+}
+
+// askTail reads the records of any member.
+func (a *Admin) askTail(ctx context.Context, id ring.NodeID,
+	q *tail.Question) (*tail.Answer, error) {
+	if id == a.cfg.Node {
+		return a.readTail(ctx, q)
+	}
+	body, err := jsonbody.Encode(q)
+	if err != nil {
+		return nil, err
+	}
+	b, err := a.cfg.Peers().Ask(ctx, id, "tail", body)
+	if err != nil {
+		return nil, err
+	}
+	answer := new(tail.Answer)
+	return answer, jsonbody.Decode(b, answer)
 }

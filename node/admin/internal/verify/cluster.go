@@ -1,20 +1,21 @@
-package admin
+package verify
 
 import (
 	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/audit"
 	"github.com/ringfence/ringfence/store/shard"
-	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -23,43 +24,31 @@ const (
 	historyTime  = 10 * time.Second // timeout of one request
 )
 
-// VerifyCluster compares what all nodes of a running cluster recorded. It changes nothing. An error
-// means that nothing could be verified; the result names nodes that did not answer. progress may be
-// nil.
-func VerifyCluster(
-	ctx context.Context, cl *client.Client, server string, progress Progress,
-) (*Verification, error) {
-	b, err := cl.Request(ctx, server, requestStatus, nil)
+// Cluster compares the histories of all nodes of the cluster that server belongs to.
+func Cluster(ctx context.Context, cl *client.Client, server string,
+	progress ops.Progress) (*ops.Verification, error) {
+	var r *ring.Ring
+	status, err := ops.At(cl, server).Status(ctx)
+	if err == nil {
+		r, err = ops.At(cl, server).Ring(ctx)
+	}
 	if err != nil {
+		if !strings.Contains(err.Error(), server) { // the caller may try several
+			err = fmt.Errorf("%s: %w", server, err)
+		}
 		return nil, err
-	}
-	status, err := DecodeStatus(b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: the answer is not a status: %w", server, err)
-	}
-	if b, err = cl.Request(ctx, server, "ring", nil); err != nil {
-		return nil, err
-	}
-	r, err := ring.Decode(b)
-	if err != nil {
-		return nil, fmt.Errorf("%s: the answer is not a ring: %w", server, err)
 	}
 	v := &verifier{progress: progress, rings: map[string][]control.Adopted{}}
 	v.Cluster = r.Cluster().String()
-	w := &clusterAudit{
-		cl:     cl,
-		r:      r,
-		addrs:  map[ring.NodeID]string{},
-		silent: map[ring.NodeID]error{},
-		v:      v,
-	}
+	w := &clusterAudit{cl: cl, r: r, v: v, addrs: map[ring.NodeID]string{},
+		silent: map[ring.NodeID]error{}}
 	for _, n := range status.Nodes {
 		id, err := ring.ParseNodeID(n.ID)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", server, err)
 		}
 		w.addrs[id] = n.Addr
-		v.Nodes = append(v.Nodes, VerifiedNode{n.ID, n.Addr})
+		v.Nodes = append(v.Nodes, ops.VerifiedNode{ID: n.ID, From: n.Addr})
 	}
 	for _, r := range status.Refused {
 		v.wrong(r.From, r.By, r.Refused)
@@ -158,7 +147,7 @@ func (w *clusterAudit) verify(ctx context.Context, from ring.GroupID, count int)
 			}
 		}
 		as, _ := w.r.Group(g)
-		w.v.add(a, len(as.Replicas), VerifiedGroup{})
+		w.v.add(a, len(as.Replicas), ops.VerifiedGroup{})
 	}
 }
 
@@ -174,7 +163,7 @@ func (w *clusterAudit) histories(ctx context.Context, from ring.GroupID,
 		if !w.holds(id, from, count) {
 			return
 		}
-		b, err := w.ask(ctx, id, requestHistory, body)
+		b, err := w.ask(ctx, id, RequestHistory, body)
 		if err != nil {
 			return
 		}
@@ -208,25 +197,4 @@ func (w *clusterAudit) holds(id ring.NodeID, from ring.GroupID, count int) bool 
 		}
 	}
 	return false
-}
-
-// decodeHistories decodes the answer to requestHistory.
-func decodeHistories(b []byte) (map[ring.GroupID]shard.ReplicaHistory, error) {
-	var all []historyAnswer
-	if err := transport.DecodeBody(b, &all); err != nil {
-		return nil, fmt.Errorf("its histories cannot be read: %w", err)
-	}
-	out := make(map[ring.GroupID]shard.ReplicaHistory, min(len(all), historyGroups))
-	for _, a := range all {
-		if a.Error != "" {
-			continue // counted as a replica that could not be read
-		}
-		h, err := shard.DecodeReplicaHistory(a.History)
-		if err != nil {
-			return nil, fmt.Errorf("its history of %v cannot be read: %w",
-				ring.GroupID(a.Group), err)
-		}
-		out[ring.GroupID(a.Group)] = h
-	}
-	return out, nil
 }

@@ -1,4 +1,4 @@
-package admin
+package httpport
 
 import (
 	"net/http"
@@ -8,8 +8,8 @@ import (
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
-// TestGate: without a token only this machine may ask, and no page of another site.
-func TestGate(t *testing.T) {
+// TestGuard: without a token only this machine may ask, and no page of another site.
+func TestGuard(t *testing.T) {
 	pages, err := origin.New(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -31,15 +31,15 @@ func TestGate(t *testing.T) {
 		if c.header != "" {
 			r.Header.Set(c.header, c.value)
 		}
-		g := gate{pages: pages}
+		g := guard{pages: pages}
 		if err := g.admit(r); (err == nil) != c.want {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }
 
-// TestConsoleGate: a caller that may type the token gets the page that asks for it.
-func TestConsoleGate(t *testing.T) {
+// TestConsoleGuard: a caller that may type the token gets the page that asks for it.
+func TestConsoleGuard(t *testing.T) {
 	pages, err := origin.New(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -56,8 +56,8 @@ func TestConsoleGate(t *testing.T) {
 		r := httptest.NewRequest("GET", "/ui/", nil)
 		r.RemoteAddr, r.Host = c.remote, c.host
 		w := httptest.NewRecorder()
-		g := gate{c.token, pages}
-		g.guard(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
+		g := guard{c.token, pages}
+		g.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
 		if w.Code != c.want {
 			t.Errorf("%+v: %d", c, w.Code)
 		}

@@ -1,4 +1,4 @@
-package admin
+package verify
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
@@ -16,12 +17,9 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// VerifyData compares data directories of nodes that do not run: histories, what is left of the
-// logs, and the states of all copies, key by key. It changes nothing. An error means that nothing
-// could be verified. progress may be nil.
-func VerifyData(
-	ctx context.Context, dirs []string, log *slog.Logger, progress Progress,
-) (*Verification, error) {
+// Data compares the histories, logs and states in data directories.
+func Data(ctx context.Context, dirs []string, log *slog.Logger,
+	progress ops.Progress) (*ops.Verification, error) {
 	v := &verifier{progress: progress, rings: map[string][]control.Adopted{}}
 	s := &dataAudit{v: v, engines: map[ring.NodeID]*store.Engine{}}
 	defer s.close()
@@ -82,7 +80,7 @@ func (s *dataAudit) open(dir string, log *slog.Logger) error {
 	}
 	s.engines[id.Node] = e
 	s.v.Cluster = id.Cluster.String()
-	s.v.Nodes = append(s.v.Nodes, VerifiedNode{id.Node.String(), dir})
+	s.v.Nodes = append(s.v.Nodes, ops.VerifiedNode{ID: id.Node.String(), From: dir})
 	return nil
 }
 
@@ -163,7 +161,7 @@ func (s *dataAudit) groups() (out []ring.GroupID, err error) {
 func (s *dataAudit) verify(ctx context.Context, g ring.GroupID, said func(keys uint64)) error {
 	var copies []audit.State
 	var all []shard.ReplicaHistory
-	more := VerifiedGroup{}
+	more := ops.VerifiedGroup{}
 	bad := func(text ...string) {
 		s.v.bad(text...)
 		more.Violations += len(text)

@@ -1,4 +1,4 @@
-package admin
+package httpport
 
 import (
 	"crypto/hmac"
@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 )
 
 // sessionTime is how long a console login lasts.
@@ -17,27 +19,27 @@ const sessionTime = 30 * 24 * time.Hour
 
 // sign returns an HMAC of text, keyed with the token. So a session is valid on all nodes with that
 // token, ends when the token changes, and does not reveal the token.
-func (g *gate) sign(text string) string {
+func (g *guard) sign(text string) string {
 	m := hmac.New(sha256.New, []byte(g.token))
 	m.Write([]byte("console " + text))
 	return hex.EncodeToString(m.Sum(nil))
 }
 
 // cookieName differs between clusters: browsers send a host's cookies to all its ports.
-func (g *gate) cookieName() string { return "ringfence_" + g.sign("name")[:8] }
+func (g *guard) cookieName() string { return "ringfence_" + g.sign("name")[:8] }
 
-func (g *gate) hasSession(r *http.Request) bool {
+func (g *guard) hasSession(r *http.Request) bool {
 	return slices.ContainsFunc(r.CookiesNamed(g.cookieName()), g.isSession)
 }
 
-func (g *gate) isSession(c *http.Cookie) bool {
+func (g *guard) isSession(c *http.Cookie) bool {
 	until, signed, _ := strings.Cut(c.Value, ".")
 	t, err := strconv.ParseInt(until, 10, 64)
 	return err == nil && hmac.Equal([]byte(signed), []byte(g.sign(until))) && time.Now().Unix() < t
 }
 
 // login answers POST /v1/admin/login: the console sends the token once, and gets a cookie.
-func (g *gate) login(w http.ResponseWriter, r *http.Request) {
+func (g *guard) login(w http.ResponseWriter, r *http.Request) {
 	var q struct {
 		Token string `json:"token"`
 	}
@@ -45,7 +47,7 @@ func (g *gate) login(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		var body []byte
 		if body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, httpHeaderBytes)); err == nil {
-			err = decodeJSON(body, &q)
+			err = jsonbody.Decode(body, &q)
 		}
 	}
 	switch {
@@ -61,7 +63,7 @@ func (g *gate) login(w http.ResponseWriter, r *http.Request) {
 }
 
 // logout answers POST /v1/admin/logout.
-func (g *gate) logout(w http.ResponseWriter, r *http.Request) {
+func (g *guard) logout(w http.ResponseWriter, r *http.Request) {
 	if err := g.pages.Check(r); err != nil {
 		answerProblem(w, http.StatusForbidden, err)
 		return
@@ -76,7 +78,7 @@ func (g *gate) logout(w http.ResponseWriter, r *http.Request) {
 // cookie returns the session's cookie. It has no path, so the browser takes the directory of the
 // request as it knows it, with the prefix of a proxy. Behind a proxy with TLS the cookie is Secure;
 // otherwise one http:// link to the site would send it in plain text.
-func (g *gate) cookie(r *http.Request, value string, age int) *http.Cookie {
+func (g *guard) cookie(r *http.Request, value string, age int) *http.Cookie {
 	return &http.Cookie{Name: g.cookieName(), Value: value, MaxAge: age, HttpOnly: true,
 		SameSite: http.SameSiteStrictMode,
 		Secure: strings.HasPrefix(r.Header.Get("Origin"), "https:") ||

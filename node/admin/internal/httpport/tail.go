@@ -1,4 +1,4 @@
-package admin
+package httpport
 
 import (
 	"context"
@@ -12,8 +12,17 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 )
+
+// Tails reads the records of the nodes.
+type Tails struct {
+	Authorize func(ctx context.Context, objects []string) error
+	Members   func() []ring.Member // nil until they can be asked
+	Read      func(context.Context, ring.NodeID, *tail.Question) (*tail.Answer, error)
+}
 
 // position is the cursor of an HTTP tail on each node. It is sent as the event ID, so that a
 // browser that reconnects, to any node, resumes where it was.
@@ -73,7 +82,7 @@ type batch struct {
 // serveTail sends the records of all nodes as server-sent events, until the client disconnects. A
 // slow client blocks only its own follow goroutines. The nodes then drop records, and the client is
 // told how many.
-func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
+func serveTail(w http.ResponseWriter, r *http.Request, tails Tails) {
 	at := &position{rand.Text(), map[string]mark{}}
 	query := r.URL.Query()
 	err := checkText(query)
@@ -89,11 +98,11 @@ func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 		answerProblem(w, http.StatusBadRequest, err)
 		return
 	}
-	q := tail.Question{Reader: at.reader, Since: since, Wait: TailWait,
+	q := tail.Question{Reader: at.reader, Since: since, Wait: ops.TailWait,
 		Filter: tail.Filter{Objects: query["object"],
 			Prefix: query.Get("prefix"), Method: query.Get("method"), Outcome: query.Get("outcome"),
 			Search: query.Get("search")}}
-	if err := a.authorizeTail(r.Context(), q.Filter.Objects); err != nil {
+	if err := tails.Authorize(r.Context(), q.Filter.Objects); err != nil {
 		answerProblem(w, http.StatusForbidden, err)
 		return
 	}
@@ -114,17 +123,15 @@ func (a *Admin) serveTail(w http.ResponseWriter, r *http.Request) {
 	defer quiet.Stop()
 	known := id != "" // on a reconnect, the initial members already know this tail
 	for ok := send(": tail\n\n"); ok; {
-		if r := a.cfg.Ring(); r != nil && a.cfg.Peers() != nil {
-			for _, m := range r.Members() {
-				if !following[m.ID] {
-					following[m.ID] = true
-					mine := q
-					mine.After = at.on[m.ID.String()].last
-					go a.follow(ctx, m.ID, mine, known, batches)
-				}
+		for _, m := range tails.Members() {
+			if !following[m.ID] {
+				following[m.ID] = true
+				mine := q
+				mine.After = at.on[m.ID.String()].last
+				go tails.follow(ctx, m.ID, mine, known, batches)
 			}
-			known = false
 		}
+		known = known && len(following) == 0
 		select {
 		case b := <-batches:
 			ok = send(eventsOf(at, &b))
@@ -169,7 +176,7 @@ func eventsOf(at *position, b *batch) string {
 	for i, rec := range b.Records {
 		m.last = b.Last - uint64(len(b.Records)-1-i)
 		at.on[b.node] = m
-		if data, err := encodeJSON(namedRecord{rec, rec.Class + "/" + rec.Key}); err == nil {
+		if data, err := jsonbody.Encode(namedRecord{rec, rec.Class + "/" + rec.Key}); err == nil {
 			fmt.Fprintf(&out, "id: %s\ndata: %s\n\n", at, data)
 		}
 	}
@@ -182,34 +189,35 @@ func eventsOf(at *position, b *batch) string {
 const (
 	tailPause = 200 * time.Millisecond
 	tailMany  = 500
+	tailRetry = 100 * time.Millisecond // after a node has not answered
 )
 
 // follow polls a node for its records until ctx ends. known says that the node has answered the
 // tail before.
-func (a *Admin) follow(ctx context.Context, id ring.NodeID, q tail.Question, known bool,
+func (t Tails) follow(ctx context.Context, id ring.NodeID, q tail.Question, known bool,
 	to chan<- batch) {
-	tell := func(b batch) {
+	deliver := func(b batch) {
 		select {
 		case to <- b:
 		case <-ctx.Done():
 		}
 	}
 	for silent := false; ctx.Err() == nil; {
-		answer, err := a.askTail(ctx, id, &q)
+		answer, err := t.Read(ctx, id, &q)
 		if err != nil {
 			if !silent && ctx.Err() == nil {
-				tell(batch{node: id.String()})
+				deliver(batch{node: id.String()})
 			}
 			silent = true
 			select {
-			case <-time.After(ownerPause):
+			case <-time.After(tailRetry):
 			case <-ctx.Done():
 			}
 			continue
 		}
 		q.After, q.Since = answer.Last, 0
 		if len(answer.Records) > 0 || answer.New || answer.Lost > 0 {
-			tell(batch{id.String(), answer, known})
+			deliver(batch{id.String(), answer, known})
 		}
 		known, silent = true, false
 		if len(answer.Records) > 0 && len(answer.Records) < tailMany {
@@ -219,21 +227,4 @@ func (a *Admin) follow(ctx context.Context, id ring.NodeID, q tail.Question, kno
 			}
 		}
 	}
-}
-
-func (a *Admin) askTail(ctx context.Context, id ring.NodeID,
-	q *tail.Question) (*tail.Answer, error) {
-	if id == a.cfg.Node {
-		return a.readTail(ctx, q)
-	}
-	body, err := encodeJSON(q)
-	if err != nil {
-		return nil, err
-	}
-	b, err := a.cfg.Peers().Ask(ctx, id, "tail", body)
-	if err != nil {
-		return nil, err
-	}
-	answer := new(tail.Answer)
-	return answer, decodeJSON(b, answer)
 }

@@ -1,4 +1,4 @@
-package admin
+package httpport
 
 import (
 	"errors"
@@ -15,7 +15,7 @@ type failing struct{ error }
 func (f failing) Read([]byte) (int, error) { return 0, f }
 func (f failing) Unwrap() error            { return f.error }
 
-// TestAdminBody: a question that is too large, too slow or cut off is refused by what is wrong.
+// TestAdminBody: a request that is too large, too slow or cut off is refused by what is wrong.
 func TestAdminBody(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -30,8 +30,8 @@ func TestAdminBody(t *testing.T) {
 		{"cut off", failing{errors.New("gone")}, http.StatusBadRequest},
 	} {
 		w := httptest.NewRecorder()
-		new(Admin).answerHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/admin/status", c.body),
-			&operation{})
+		answerHTTP(w, httptest.NewRequest(http.MethodPost, "/v1/admin/status", c.body),
+			Operation{})
 		if w.Code != c.want {
 			t.Errorf("%s: %d %s", c.name, w.Code, w.Body)
 		}

@@ -1,4 +1,4 @@
-package admin
+package httpport
 
 import (
 	"crypto/subtle"
@@ -10,9 +10,9 @@ import (
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
-// gate decides who may use /v1/admin/: callers with the token, or, while there is none, this
+// guard decides who may use /v1/admin/: callers with the token, or, while there is none, this
 // machine.
-type gate struct {
+type guard struct {
 	token string
 	pages *origin.Rules
 }
@@ -24,7 +24,7 @@ var (
 		"or client with HTTP/1.0")
 )
 
-func (g *gate) admit(r *http.Request) error {
+func (g *guard) admit(r *http.Request) error {
 	if err := g.pages.Check(r); err != nil {
 		return err
 	}
@@ -43,8 +43,8 @@ func (g *gate) admit(r *http.Request) error {
 	return nil
 }
 
-// guard serves the console's pages to callers that may type the token. The pages hold no data.
-func (g *gate) guard(pages http.Handler) http.Handler {
+// protect serves the console's pages to callers that may type the token. The pages hold no data.
+func (g *guard) protect(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if g.token == "" {
 			if err := g.admitLocal(r); err != nil {
@@ -56,14 +56,14 @@ func (g *gate) guard(pages http.Handler) http.Handler {
 	})
 }
 
-func (g *gate) isToken(given string) bool {
+func (g *guard) isToken(given string) bool {
 	return subtle.ConstantTimeCompare([]byte(given), []byte(g.token)) == 1
 }
 
 // admitLocal admits requests from this machine. It also checks the Host header, against DNS
 // rebinding: a foreign site can point its name at this machine. The browser then treats the port as
 // the site's own, and sends no Origin header with a GET.
-func (g *gate) admitLocal(r *http.Request) error {
+func (g *guard) admitLocal(r *http.Request) error {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h

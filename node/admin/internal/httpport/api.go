@@ -1,4 +1,4 @@
-package admin
+package httpport
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -22,9 +23,9 @@ const (
 	adminBody = transport.MaxCallBody
 )
 
-// administer serves the operators' API: POST /v1/admin/NAME with a JSON body. Read-only operations
+// api serves the operators' API: POST /v1/admin/NAME with a JSON body. Read-only operations
 // also accept GET, with the fields in the query.
-func (a *Admin) administer(g *gate) http.Handler {
+func (c *Config) api(g *guard) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
@@ -50,17 +51,14 @@ func (a *Admin) administer(g *gate) http.Handler {
 			return
 		}
 		r = r.WithContext(actor.WithCaller(r.Context(), actor.Principal{Role: tcp.RoleAdmin}))
-		op, known := a.operations[name]
-		if name == callAs {
-			op, known = &operation{name: callAs, changes: true, answer: a.answerCallAs}, true
-		}
+		op, known := c.Operations[name]
 		switch {
-		case !known || op.msgpack:
+		case !known:
 			answerProblem(w, http.StatusNotFound, errors.New("there is no such question"))
 		case r.Method == http.MethodGet && name == "tail":
-			a.serveTail(w, r)
-		case r.Method == http.MethodPost, r.Method == http.MethodGet && !op.changes:
-			a.answerHTTP(w, r, op)
+			serveTail(w, r, c.Tails)
+		case r.Method == http.MethodPost, r.Method == http.MethodGet && !op.Changes:
+			answerHTTP(w, r, op)
 		default:
 			w.Header().Set("Allow", http.MethodPost)
 			answerProblem(w, http.StatusMethodNotAllowed, errors.New("want POST"))
@@ -68,24 +66,22 @@ func (a *Admin) administer(g *gate) http.Handler {
 	})
 }
 
-func (a *Admin) answerHTTP(w http.ResponseWriter, r *http.Request, op *operation) {
+func answerHTTP(w http.ResponseWriter, r *http.Request, op Operation) {
 	var body []byte
 	var err error
 	if r.Method == http.MethodPost {
-		if body, err = readQuestion(w, r); err != nil {
+		if body, err = readBody(w, r); err != nil {
 			return
 		}
-	} else {
-		if body, err = questionOf(r.URL.Query()); err != nil {
-			answerProblem(w, http.StatusBadRequest, err)
-			return
-		}
+	} else if body, err = requestOf(r.URL.Query()); err != nil {
+		answerProblem(w, http.StatusBadRequest, err)
+		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), adminTime)
 	defer cancel()
-	answer, err := a.answer(ctx, op, body)
+	answer, err := op.Answer(ctx, body)
 	switch {
-	case errors.Is(err, errForming) || transport.CodeOf(err) == transport.CodeBusy:
+	case transport.CodeOf(err) == transport.CodeBusy:
 		w.Header().Set("Retry-After", "1")
 		answerProblem(w, http.StatusServiceUnavailable, err)
 	case transport.CodeOf(err) == transport.CodeForbidden:
@@ -100,8 +96,8 @@ func (a *Admin) answerHTTP(w http.ResponseWriter, r *http.Request, op *operation
 	}
 }
 
-// readQuestion reads a request's body. If that fails, it writes the error response.
-func readQuestion(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
+// readBody reads a request's body. If that fails, it writes the error response.
+func readBody(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 	if r.ContentLength > adminBody {
 		err = new(http.MaxBytesError)
 	} else {
@@ -121,8 +117,8 @@ func readQuestion(w http.ResponseWriter, r *http.Request) (body []byte, err erro
 	return body, err
 }
 
-// questionOf converts a URL query into a JSON request.
-func questionOf(query url.Values) ([]byte, error) {
+// requestOf converts a URL query into a JSON request.
+func requestOf(query url.Values) ([]byte, error) {
 	if err := checkText(query); err != nil {
 		return nil, err
 	}
@@ -140,7 +136,7 @@ func questionOf(query url.Values) ([]byte, error) {
 			}
 		}
 	}
-	return encodeJSON(q)
+	return jsonbody.Encode(q)
 }
 
 // checkText refuses values that are not UTF-8. JSON encoding would silently alter them, and they
@@ -158,7 +154,7 @@ func checkText(query url.Values) error {
 }
 
 func answerProblem(w http.ResponseWriter, status int, err error) {
-	b, _ := encodeJSON(map[string]any{"title": http.StatusText(status), "status": status,
+	b, _ := jsonbody.Encode(map[string]any{"title": http.StatusText(status), "status": status,
 		"detail": err.Error()})
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.WriteHeader(status)

@@ -1,0 +1,163 @@
+package httpport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/ringfence/ringfence/node/admin/console"
+	"github.com/ringfence/ringfence/transport/web/origin"
+)
+
+// Bounds of the HTTP port. It is for probes and a scraper: a few small requests at a time.
+const (
+	httpConns       = 64
+	httpHeaderBytes = 16 << 10
+	httpHeaderTime  = 5 * time.Second
+	httpAnswerTime  = 30 * time.Second
+	httpIdleTime    = 2 * time.Minute
+	httpStopTime    = time.Second // for the requests under way when the node ends
+	scrapes         = 4           // concurrent scrapes; each visits every shard
+)
+
+// Config is the node behind the port.
+type Config struct {
+	Token   string // "": only this machine has access to the API and the console
+	Origins *origin.Rules
+	Logger  *slog.Logger
+	Metrics prometheus.Gatherer
+	// The probes. Each returns the text of a success, or the reason for a failure.
+	Healthy, Ready func(context.Context) (string, error)
+	Operations     map[string]Operation // by name
+	Tails          Tails
+}
+
+// Operation is served at /v1/admin/NAME. The transport.Code of an error decides the status.
+type Operation struct {
+	Changes bool // false: GET is allowed too
+	Answer  func(ctx context.Context, body []byte) ([]byte, error)
+}
+
+// Handler serves all routes of the port.
+func (c *Config) Handler() http.Handler {
+	mux := http.NewServeMux() // a pattern with GET answers HEAD too, and 405 to the others
+	mux.Handle("GET /healthz", probe(c.Healthy))
+	mux.Handle("GET /readyz", probe(c.Ready))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(c.Metrics,
+		promhttp.HandlerOpts{ErrorLog: c.quietLog(), MaxRequestsInFlight: scrapes}))
+	g := &guard{c.Token, c.Origins}
+	mux.Handle("/v1/admin/{name}", c.api(g))
+	mux.Handle("GET "+console.Path, g.protect(console.Handler()))
+	mux.HandleFunc("GET /{$}", toConsole)
+	mux.HandleFunc("GET "+strings.TrimSuffix(console.Path, "/"), toConsole)
+	return mux
+}
+
+// quietLog logs at debug level, so that untrusted clients cannot flood the log.
+func (c *Config) quietLog() *log.Logger {
+	return slog.NewLogLogger(c.Logger.Handler(), slog.LevelDebug)
+}
+
+// Serve serves the port on ln until ctx ends; then it closes ln.
+func (c *Config) Serve(ctx context.Context, ln net.Listener) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	srv := &http.Server{
+		Handler:                      c.Handler(),
+		ErrorLog:                     c.quietLog(),
+		ConnState:                    (&connLimit{most: httpConns}).watch,
+		BaseContext:                  func(net.Listener) context.Context { return ctx },
+		ReadHeaderTimeout:            httpHeaderTime,
+		ReadTimeout:                  httpHeaderTime,
+		WriteTimeout:                 httpAnswerTime,
+		IdleTimeout:                  httpIdleTime,
+		MaxHeaderBytes:               httpHeaderBytes - 4<<10, // net/http adds 4 KiB
+		DisableGeneralOptionsHandler: true,
+	}
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		<-ctx.Done()
+		grace, done := context.WithTimeout(context.WithoutCancel(ctx), httpStopTime)
+		defer done()
+		if srv.Shutdown(grace) != nil {
+			_ = srv.Close() // aborts the remaining requests
+		}
+	}()
+	c.Logger.Info("serving HTTP", "addr", ln.Addr().String())
+	err := srv.Serve(ln)
+	cancel()
+	<-stopped
+	if errors.Is(err, http.ErrServerClosed) {
+		return nil
+	}
+	return fmt.Errorf("--http %s: %w", ln.Addr(), err)
+}
+
+// toConsole redirects with a relative address, which keeps the path prefix of a proxy. The
+// redirects of net/http are absolute.
+func toConsole(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Location", "."+console.Path)
+	w.WriteHeader(http.StatusFound)
+}
+
+// connLimit bounds the connections, so that untrusted clients cannot use up the file descriptors
+// that calls need. A new one takes the place of the oldest idle one, or else of the oldest one: a
+// probe must always get an answer.
+type connLimit struct {
+	most int
+
+	mu   sync.Mutex
+	open []*limited // the oldest first
+}
+
+type limited struct {
+	conn   net.Conn
+	active bool // a request is being read or answered
+}
+
+func (l *connLimit) watch(c net.Conn, s http.ConnState) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := slices.IndexFunc(l.open, func(o *limited) bool { return o.conn == c })
+	switch {
+	case s == http.StateNew:
+		if len(l.open) >= l.most {
+			k := max(0, slices.IndexFunc(l.open, func(o *limited) bool { return !o.active }))
+			_ = l.open[k].conn.Close() // the server notices
+			l.open = slices.Delete(l.open, k, k+1)
+		}
+		l.open = append(l.open, &limited{conn: c})
+	case i < 0:
+	case s == http.StateClosed, s == http.StateHijacked:
+		l.open = slices.Delete(l.open, i, i+1)
+	default:
+		l.open[i].active = s == http.StateActive
+	}
+}
+
+// probe answers 200 with the text of check, or 503 with its error.
+func probe(check func(context.Context) (string, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		w.Header().Set("Cache-Control", "no-store")
+		text, err := check(r.Context())
+		if err != nil {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			text = err.Error()
+		}
+		_, _ = io.WriteString(w, text+"\n")
+	}
+}

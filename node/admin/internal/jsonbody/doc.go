@@ -1,0 +1,2 @@
+// Package jsonbody reads and writes the JSON of operators' requests and responses.
+package jsonbody

@@ -1,0 +1,109 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+)
+
+const (
+	// turnTime is how long the driver's loop may take for one iteration. It normally iterates at
+	// least once a tick, so its leases have long expired by then.
+	turnTime = 5 * time.Second
+	turnLook = 5 * time.Millisecond
+)
+
+// sick returns the reason why this process is unhealthy, or nil. A node that only waits for other
+// nodes is healthy.
+func (a *Admin) sick(ctx context.Context) error {
+	if err := a.cfg.Failure(); err != nil {
+		return fmt.Errorf("the node ends: %w", err)
+	}
+	groups := a.cfg.Groups()
+	if groups == nil {
+		return nil // it runs nothing yet
+	}
+	if t := groups.DiskStall(); t > 0 {
+		return fmt.Errorf(
+			"the disk has not finished a write for %v: other nodes take over this node's shards",
+			t.Round(time.Second),
+		)
+	}
+	return turns(ctx, func() uint64 { return groups.Stats().Rounds })
+}
+
+// turns waits for the next iteration of the driver's loop. It polls a counter instead of sending a
+// request, because the probes' requests would pile up if the loop hangs.
+func turns(ctx context.Context, count func() uint64) error {
+	first, began := count(), time.Now()
+	ctx, cancel := context.WithTimeout(ctx, turnTime)
+	defer cancel()
+	look := time.NewTicker(turnLook)
+	defer look.Stop()
+	for count() == first {
+		select {
+		case <-look.C:
+		case <-ctx.Done():
+			return fmt.Errorf(
+				"the driver's loop has not turned for %v: the disk or the processor is stuck",
+				time.Since(began).Round(10*time.Millisecond),
+			)
+		}
+	}
+	return nil
+}
+
+// ready returns the text of a successful readiness probe. A node with problems lists them but stays
+// ready: it serves as well as before, so sending its callers away would not help.
+func (a *Admin) ready() string {
+	if s := a.trouble(); s != "" {
+		return "ready, but " + s
+	}
+	return "ready"
+}
+
+// unready returns the reason why calls should not be sent to this node, or nil.
+func (a *Admin) unready(draining <-chan struct{}) error {
+	if d := a.cfg.Data.Disk(); d.Stalled >= stalledTime {
+		return errors.New(diskTrouble(d))
+	}
+	select {
+	case <-draining:
+		return errors.New("the node is stopping: its shards go to other nodes")
+	default:
+	}
+	r, groups, alone := a.cfg.Ring(), a.cfg.Groups(), a.cfg.Data.Identity().Cluster.IsZero()
+	if r != nil {
+		if me, ok := r.Member(a.cfg.Node); ok && me.State == ring.Leaving {
+			return errors.New("the node is leaving the cluster: its replicas move to other nodes")
+		}
+	}
+	if a.serving() {
+		return nil
+	}
+	switch {
+	case alone && a.cfg.Expect > 0:
+		return fmt.Errorf("no cluster yet: waiting until %d nodes list each other", a.cfg.Expect)
+	case alone:
+		return errors.New(
+			"no cluster yet: waiting for one of the nodes of --join to take this node in",
+		)
+	case r == nil || groups == nil:
+		return errors.New("no ring yet: waiting for the system shard, or for a node that has one")
+	}
+	c := countShards(a.cfg.Node, r, groups)
+	return fmt.Errorf("waiting for the owners of %d of the %d shards that have a replica here",
+		c.replicas-c.known, c.replicas)
+}
+
+func (a *Admin) serving() bool {
+	select {
+	case <-a.cfg.Serving:
+		return true
+	default:
+		return false
+	}
+}
