@@ -3,12 +3,15 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -17,22 +20,34 @@ import (
 
 const module = "github.com/ringfence/ringfence"
 
-// TestFirstProgram runs the first program of the README as it is printed there, but without `go
-// get`, which would need the module files of all indirect dependencies. The program gets the
-// versions of this checkout.
-func TestFirstProgram(t *testing.T) {
-	firstProgram(t, nil, func(dir string) {
-		checkout, err := filepath.Abs("../..")
-		if err != nil {
-			t.Fatal(err)
+// TestFirstProgram runs the first program of the README as it is printed there.
+func TestFirstProgram(t *testing.T) { firstProgram(t, nil, useCheckout) }
+
+// TestFirstProgramOfTutorial runs the whole tutorial, and with it the commands of dev.md that need
+// no other cluster and no second build.
+func TestFirstProgramOfTutorial(t *testing.T) {
+	tutorial := read(t, "../../actor/docs/tutorial.md")
+	follow(t, tutorial, 4, 16, nil, useCheckout)
+	for _, c := range command.FindAllStringSubmatch(read(t, "../../actor/docs/dev.md"), -1) {
+		if strings.HasPrefix(c[1], "go run ") && !strings.Contains(c[1], "--from") &&
+			!strings.Contains(tutorial, "\n    "+c[1]) {
+			t.Errorf("dev.md has %q, which the tutorial does not run", c[1])
 		}
-		mod := strings.Replace(read(t, "../../go.mod"), "module "+module, "module example.com/shop",
-			1)
-		mod += "tool " + module + "/cmd/ringfence\nrequire " + module +
-			" v0.0.0\nreplace " + module + " => " + checkout + "\n"
-		write(t, filepath.Join(dir, "go.mod"), mod)
-		write(t, filepath.Join(dir, "go.sum"), read(t, "../../go.sum"))
-	})
+	}
+}
+
+// useCheckout stands in for `go get`, which would need the module files of all indirect
+// dependencies. The program in dir gets the versions of this checkout.
+func useCheckout(t *testing.T, dir string) {
+	checkout, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	name, _, _ := strings.Cut(read(t, filepath.Join(dir, "go.mod")), "\n")
+	mod := strings.Replace(read(t, "../../go.mod"), "module "+module, name, 1)
+	mod += "require " + module + " v0.0.0\nreplace " + module + " => " + checkout + "\n"
+	write(t, filepath.Join(dir, "go.mod"), mod)
+	write(t, filepath.Join(dir, "go.sum"), read(t, "../../go.sum"))
 }
 
 // TestFirstProgramInstalled runs all lines, including `go get`: first from a git URL, and then from
@@ -75,42 +90,57 @@ func TestFirstProgramInstalled(t *testing.T) {
 }
 
 var (
-	codeBlock = regexp.MustCompile("(?s)`([a-z_]+\\.go)`[^`]*```go\n(.*?)```")
-	command   = regexp.MustCompile(`(?m)^    (go [^#\n]*)(?:# prints (.*))?$`)
+	codeBlock = regexp.MustCompile("(?s)`([a-z_/]+\\.go)`[^`]*(?:`[a-z]+`[^`]*)*```go\n(.*?)```")
+	command   = regexp.MustCompile(`(?m)^    ((?:go|\./\w+|kill) [^#\n]*)(?:# prints (.*))?$`)
+	address   = regexp.MustCompile(`127\.0\.0\.1:74\d\d`)
 )
 
-// firstProgram writes the README's files into an empty directory and runs its commands there, in
-// their order. If get is not nil, it replaces `go get`.
-func firstProgram(t *testing.T, env []string, get func(dir string)) {
+func firstProgram(t *testing.T, env []string, get func(t *testing.T, dir string)) {
 	_, section, _ := strings.Cut(read(t, "../../README.md"), "\n## A first program\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	dir := t.TempDir()
-	files := codeBlock.FindAllStringSubmatch(section, -1)
-	for _, f := range files {
-		write(t, filepath.Join(dir, f[1]), f[2])
-	}
-	commands := command.FindAllStringSubmatch(section, -1)
-	if len(files) != 2 || len(commands) != 7 {
-		t.Fatalf("the README has %d files and %d commands: want 2 and 7", len(files), len(commands))
-	}
+	follow(t, section, 1, 5, env, get)
+}
+
+// follow writes the files of a page into an empty directory and runs its commands there, in their
+// order. It moves the ports, because other programs may use the usual ones. If get is not nil, it
+// replaces `go get`.
+func follow(t *testing.T, page string, wantFiles, wantCommands int, env []string,
+	get func(t *testing.T, dir string)) {
 	port, err := freeport.Run(30)
 	if err != nil {
 		t.Fatal(err)
 	}
+	page = address.ReplaceAllStringFunc(page, func(addr string) string {
+		n, _ := strconv.Atoi(addr[len(addr)-4:]) // the pattern allows only digits
+		return fmt.Sprint("127.0.0.1:", n-7420+port)
+	})
+	env = append(slices.Clone(env), fmt.Sprintf(
+		"RINGFENCE_SERVER=127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d", port, port+10, port+20))
+	files, commands := codeBlock.FindAllStringSubmatch(page, -1),
+		command.FindAllStringSubmatch(page, -1)
+	if len(files) != wantFiles || len(commands) != wantCommands {
+		t.Fatalf("the page has %d files and %d commands: want %d and %d", len(files),
+			len(commands), wantFiles, wantCommands)
+	}
+	dir := t.TempDir()
+	for _, f := range files {
+		write(t, filepath.Join(dir, f[1]), f[2])
+	}
+	stopDev := func() {}
 	for _, c := range commands {
-		line := strings.TrimSpace(c[1])
-		switch {
+		switch line := strings.TrimSpace(c[1]); {
 		case get != nil && strings.HasPrefix(line, "go get "):
-			get(dir)
-		case line == "go run . up":
-			// Compile first: that may take longer than startUp waits.
+			get(t, dir)
+		case line == "go run . up", line == "go run . dev":
+			// Compile first: that may take longer than next waits.
 			shell(t, dir, env, "go list -export -deps . >/dev/null")
-			startUp(t, exec.Command("go", "run", ".", "up"), "go run example.com/shop", dir, env,
-				port)
+			var lines <-chan string
+			lines, stopDev = background(t, dir, env, fmt.Sprint(line, " --base-port ", port))
+			next(t, lines, "go run example.com/") // a command to try, so the cluster serves
+		case strings.Contains(line, " node --data "):
+			stopDev()
+			background(t, dir, env, line+" --timing slow") // clients wait until it serves
 		default:
-			if strings.HasPrefix(line, "go run . ") { // other programs may use the usual ports
-				line += " --server 127.0.0.1:" + strconv.Itoa(port)
-			}
 			if out := strings.TrimSpace(shell(t, dir, env, line)); c[2] != "" && out != c[2] {
 				t.Errorf("%s: got %q, want %q", line, out, c[2])
 			}
@@ -118,21 +148,20 @@ func firstProgram(t *testing.T, env []string, get func(dir string)) {
 	}
 }
 
-// startUp runs `up` until the end of the test. It returns when the
-// cluster serves at port. self is how the program names itself.
-func startUp(t *testing.T, up *exec.Cmd, self, dir string, env []string, port int) {
-	up.Args = append(up.Args, "--base-port", strconv.Itoa(port))
-	up.Dir, up.Env, up.Stderr = dir, append(os.Environ(), env...), t.Output()
-	lines := start(t, up)
-	t.Cleanup(func() {
-		if err := up.Process.Signal(syscall.SIGTERM); err != nil {
-			t.Error(err)
-		}
+// background runs a command until stop is called or the test ends, and returns its output.
+func background(t *testing.T, dir string, env []string, line string) (lines <-chan string,
+	stop func()) {
+	args := strings.Fields(line)
+	c := exec.Command(args[0], args[1:]...)
+	c.Dir, c.Env, c.Stderr = dir, append(os.Environ(), env...), t.Output()
+	lines = start(t, c)
+	stop = sync.OnceFunc(func() {
+		_ = c.Process.Signal(syscall.SIGTERM) // the page may have killed it
 		next(t, lines, "")
-		_ = up.Wait() // a signal has ended it
+		_ = c.Wait() // a signal has ended it
 	})
-	next(t, lines, "From another terminal:")
-	next(t, lines, self+" status")
+	t.Cleanup(stop)
+	return lines, stop
 }
 
 // shell runs a command line and returns its standard output.
@@ -160,6 +189,9 @@ func read(t *testing.T, name string) string {
 
 func write(t *testing.T, name, text string) {
 	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		t.Fatal(err)
+	}
 	if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}

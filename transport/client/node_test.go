@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
 )
@@ -17,7 +18,16 @@ func startNode() (addr string, stop func()) {
 	}
 	cfg := node.Config{Data: dir, Listen: "127.0.0.1:0", Shards: 4,
 		Logger: slog.New(slog.DiscardHandler)}
-	n, err := node.New(cfg, stock.Counter())
+	addr, end := runNode(cfg, stock.Counter())
+	return addr, func() {
+		end()
+		_ = os.RemoveAll(dir) // a directory for temporary files
+	}
+}
+
+// runNode returns when the node serves.
+func runNode(cfg node.Config, classes ...actor.Class) (addr string, stop func()) {
+	n, err := node.New(cfg, classes...)
 	if err != nil {
 		panic(err)
 	}
@@ -34,6 +44,5 @@ func startNode() (addr string, stop func()) {
 		if err := <-ended; err != nil {
 			panic(err)
 		}
-		_ = os.RemoveAll(dir) // a directory for temporary files
 	}
 }

@@ -99,6 +99,32 @@ func hasAnchor(page, anchor string) bool {
 	return false
 }
 
+// TestPageCode: the first Go blocks of a page stand in a folder whose tests run them. The tests of
+// cmd/ringfence run README.md and the tutorial themselves.
+func TestPageCode(t *testing.T) {
+	pages, source := readPages(t)
+	goBlock := regexp.MustCompile("(?s)```go\n(.*?)```")
+	indent := regexp.MustCompile(`(?m)^\t+`)
+	for _, p := range []struct {
+		page, folder string
+		blocks       int
+	}{
+		{"actor/docs/outside.md", "actor/docs", 1},
+		{"transport/client/README.md", "transport/client", 4},
+	} {
+		blocks := goBlock.FindAllStringSubmatch(pages[p.page], p.blocks)
+		if len(blocks) != p.blocks {
+			t.Errorf("%s has %d Go blocks, want %d", p.page, len(blocks), p.blocks)
+		}
+		code := indent.ReplaceAllString(source[p.folder], "")
+		for _, b := range blocks {
+			if !strings.Contains(code, indent.ReplaceAllString(b[1], "")) {
+				t.Errorf("%s shows code that is not in %s:\n%s", p.page, p.folder, b[1])
+			}
+		}
+	}
+}
+
 // TestReadingGuide: the functions with which a reader of the source begins are where
 // node/README.md says.
 func TestReadingGuide(t *testing.T) {
