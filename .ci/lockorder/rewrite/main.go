@@ -51,7 +51,7 @@ func write(out string) error {
 	if err != nil {
 		return err
 	}
-	table, err := order("node/README.md")
+	table, err := order("node/docs/concurrency.md")
 	if err != nil {
 		return err
 	}
