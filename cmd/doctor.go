@@ -109,7 +109,7 @@ func examine(ctx context.Context, cl *asker, s *node.Status) []examined {
 		wg.Go(func() {
 			x := &out[i]
 			x.id = n.ID
-			ctx, cancel := context.WithTimeout(ctx, transport.MinPatience+time.Second)
+			ctx, cancel := context.WithTimeout(ctx, transport.MinAttemptTimeout+time.Second)
 			defer cancel()
 			checkup, err := ops.At(cl.conn, n.Addr).Checkup(ctx)
 			if err == nil {

@@ -121,7 +121,7 @@ func component(log *slog.Logger, name string) *slog.Logger { return log.With("co
 
 // skim checks an argument before it is decoded.
 func skim(e actor.Encoding, t reflect.Type, b []byte) error {
-	return transport.SkimFor(t, e == actor.EncodingJSON, b)
+	return transport.ValidateFor(t, e == actor.EncodingJSON, b)
 }
 
 // listen opens the ports, and determines their advertised addresses.

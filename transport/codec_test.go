@@ -235,7 +235,7 @@ func TestBodiesRefuse(t *testing.T) {
 	}
 }
 
-func TestSkim(t *testing.T) {
+func TestValidate(t *testing.T) {
 	deep := func(n int) []byte { return append(bytes.Repeat([]byte{0x91}, n), 0xc0) }
 	for _, c := range []struct {
 		b    []byte
@@ -259,7 +259,7 @@ func TestSkim(t *testing.T) {
 		{[]byte{0xc7, 5, 0xff, 1, 2, 3, 4, 5}, ErrBadType},
 		{[]byte{0xc1}, ErrBadType},
 	} {
-		if err := Skim(c.b); !errors.Is(err, c.want) {
+		if err := Validate(c.b); !errors.Is(err, c.want) {
 			t.Errorf("% x…: got %v, want %v", c.b[:min(len(c.b), 8)], err, c.want)
 		}
 	}
@@ -269,39 +269,39 @@ func TestSkim(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := Skim(b); err != nil {
+		if err := Validate(b); err != nil {
 			t.Errorf("%T: %v", v, err)
 		}
 	}
 	b := AppendCall(nil, &Call{Class: "Counter", Key: "a", Method: "Increment", Arg: []byte{5}})
-	if n := testing.AllocsPerRun(100, func() { _ = Skim(b) }); n != 0 {
-		t.Errorf("Skim allocates %v times", n)
+	if n := testing.AllocsPerRun(100, func() { _ = Validate(b) }); n != 0 {
+		t.Errorf("Validate allocates %v times", n)
 	}
 }
 
-// FuzzFlat: flat accepts nothing that skim refuses.
+// FuzzFlat: flat accepts nothing that the full check refuses.
 func FuzzFlat(f *testing.F) {
 	for _, s := range sampleBodies() {
 		f.Add(s.bytes)
 	}
 	f.Add(append(bytes.Repeat([]byte{0x91}, MaxDepth+1), 0xc0))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if flat(b) && skim(b) != nil {
-			t.Errorf("% x: %v", b, skim(b))
+		if flat(b) && untrusted.Validate(b) != nil {
+			t.Errorf("% x: %v", b, untrusted.Validate(b))
 		}
 	})
 }
 
-// FuzzSkim: the library decodes everything that Skim accepts, without a panic and without
+// FuzzValidate: the library decodes everything that Validate accepts, without a panic and without
 // allocating far more than the input.
-func FuzzSkim(f *testing.F) {
+func FuzzValidate(f *testing.F) {
 	for _, s := range sampleBodies() {
 		f.Add(s.bytes)
 	}
 	f.Add([]byte{0xdd, 0x7f, 0xff, 0xff, 0xff})
 	f.Add([]byte{0x81, 0xa1, 'a', 0x93, 1, 2, 3})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if Skim(b) != nil {
+		if Validate(b) != nil {
 			return
 		}
 		n := allocated(func() {
@@ -391,12 +391,12 @@ func TestClip(t *testing.T) {
 	}
 }
 
-func BenchmarkSkim(b *testing.B) {
+func BenchmarkValidate(b *testing.B) {
 	body := AppendCall(nil, &Call{Class: "Counter", Key: "a", Method: "Increment", Arg: []byte{5},
 		Stream: 1, Generation: 1, TimeoutMillis: 30000})
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := Skim(body); err != nil {
+		if err := Validate(body); err != nil {
 			b.Fatal(err)
 		}
 	}

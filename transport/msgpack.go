@@ -1,65 +1,21 @@
 package transport
 
 import (
-	"encoding/binary"
-	"errors"
 	"fmt"
-	"math"
 	"unicode/utf8"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
-// A small msgpack encoder and decoder for the bodies of frames. The application's own data use the
-// library.
+// The bodies of frames are msgpack arrays of unsigned integers, strings, bytes and arrays.
 
-func appendArray(b []byte, n int) []byte {
-	if n < 16 {
-		return append(b, 0x90|byte(n))
-	}
-	return append(b, 0xdc, byte(n>>8), byte(n))
-}
-
-func appendUint(b []byte, v uint64) []byte {
-	switch {
-	case v < 0x80:
-		return append(b, byte(v))
-	case v <= math.MaxUint8:
-		return append(b, 0xcc, byte(v))
-	case v <= math.MaxUint16:
-		return append(b, 0xcd, byte(v>>8), byte(v))
-	case v <= math.MaxUint32:
-		return binary.BigEndian.AppendUint32(append(b, 0xce), uint32(v))
-	}
-	return binary.BigEndian.AppendUint64(append(b, 0xcf), v)
-}
-
-func appendString(b []byte, s string) []byte {
-	switch n := len(s); {
-	case n < 32:
-		b = append(b, 0xa0|byte(n))
-	case n <= math.MaxUint8:
-		b = append(b, 0xd9, byte(n))
-	case n <= math.MaxUint16:
-		b = append(b, 0xda, byte(n>>8), byte(n))
-	default:
-		b = binary.BigEndian.AppendUint32(append(b, 0xdb), uint32(n))
-	}
-	return append(b, s...)
-}
-
-func appendBytes(b, v []byte) []byte {
-	switch n := len(v); {
-	case n <= math.MaxUint8:
-		b = append(b, 0xc4, byte(n))
-	case n <= math.MaxUint16:
-		b = append(b, 0xc5, byte(n>>8), byte(n))
-	default:
-		b = binary.BigEndian.AppendUint32(append(b, 0xc6), uint32(n))
-	}
-	return append(b, v...)
-}
+func appendArray(b []byte, n int) []byte     { return msgpack.AppendHeader(b, msgpack.Array, n) }
+func appendUint(b []byte, v uint64) []byte   { return msgpack.AppendUint(b, v) }
+func appendString(b []byte, s string) []byte { return msgpack.AppendString(b, s) }
+func appendBytes(b, v []byte) []byte         { return msgpack.AppendBytes(b, v) }
 
 // reader reads the fields of an array in order and remembers the first error. The array must have
-// passed Skim. A field that an older version did not send reads as zero.
+// passed Validate. A field that an older version did not send reads as zero.
 type reader struct {
 	b    []byte
 	left int
@@ -70,7 +26,7 @@ type reader struct {
 // read begins to read a body, which must be an array.
 func read(what string, b []byte) reader {
 	r := reader{b: b, what: what}
-	if r.err = Skim(b); r.err == nil {
+	if r.err = Validate(b); r.err == nil {
 		r.left = r.arrayLen()
 	}
 	return r
@@ -94,17 +50,13 @@ func (r *reader) arrayLen() int {
 	if r.err != nil {
 		return 0
 	}
-	items, skip, isMap, err := skimHead(r.b, false)
-	c := byte(0)
-	if len(r.b) > 0 {
-		c = r.b[0]
-	}
-	if err != nil || isMap || (c&0xf0 != 0x90 && c != 0xdc && c != 0xdd) {
+	h, _ := msgpack.ReadHeader(r.b) // after an error, the kind is Invalid
+	if h.Kind != msgpack.Array {
 		r.fail("an array is missing")
 		return 0
 	}
-	r.b = r.b[skip:]
-	return int(items)
+	r.b = r.b[h.End:]
+	return h.Items
 }
 
 // next reports whether there is another field.
@@ -120,71 +72,36 @@ func (r *reader) uint(name string, limit uint64) uint64 {
 	if !r.next() {
 		return 0
 	}
-	v, n, err := uintAt(r.b)
-	switch {
-	case err != nil:
+	h, _ := msgpack.ReadHeader(r.b)
+	if h.Kind != msgpack.Uint {
 		r.fail("%s is not an unsigned integer", name)
-	case v > limit:
-		r.fail("%s is %d; at most %d is possible", name, v, limit)
-	}
-	if r.err != nil {
 		return 0
 	}
-	r.b = r.b[n:]
+	v := msgpack.ReadUint(r.b[:h.End])
+	if v > limit {
+		r.fail("%s is %d; at most %d is possible", name, v, limit)
+		return 0
+	}
+	r.b = r.b[h.End:]
 	return v
 }
 
-var errNotUint = errors.New("not an unsigned integer")
-
-func uintAt(b []byte) (v uint64, n int, err error) {
-	if len(b) == 0 {
-		return 0, 0, errNotUint
-	}
-	switch c := b[0]; {
-	case c < 0x80:
-		return uint64(c), 1, nil
-	case c == 0xcc && len(b) >= 2:
-		return uint64(b[1]), 2, nil
-	case c == 0xcd && len(b) >= 3:
-		return uint64(binary.BigEndian.Uint16(b[1:])), 3, nil
-	case c == 0xce && len(b) >= 5:
-		return uint64(binary.BigEndian.Uint32(b[1:])), 5, nil
-	case c == 0xcf && len(b) >= 9:
-		return binary.BigEndian.Uint64(b[1:]), 9, nil
-	}
-	return 0, 0, errNotUint
-}
-
 // raw reads a string or bytes without copying.
-func (r *reader) raw(name string, bin bool, limit int) []byte {
+func (r *reader) raw(name string, kind msgpack.Kind, limit int) []byte {
 	if !r.next() {
 		return nil
 	}
-	c := byte(0)
-	if len(r.b) > 0 {
-		c = r.b[0]
-	}
-	var head, n uint64
-	switch {
-	case !bin && c&0xe0 == 0xa0:
-		head, n = 1, uint64(c&0x1f)
-	case !bin && (c == 0xd9 || c == 0xda || c == 0xdb),
-		bin && (c == 0xc4 || c == 0xc5 || c == 0xc6):
-		n, head, _ = declared(r.b)
-	default:
-		r.fail("%s has another type", name)
+	h, _ := msgpack.ReadHeader(r.b)
+	if h.Kind != kind {
+		r.fail("%s has the wrong type", name)
 		return nil
 	}
-	if n > uint64(limit) {
-		r.fail("%s is %d bytes long; at most %d are allowed", name, n, limit)
+	if h.Len() > limit {
+		r.fail("%s is %d bytes long; at most %d are allowed", name, h.Len(), limit)
 		return nil
 	}
-	if head+n > uint64(len(r.b)) {
-		r.fail("%s ends too soon", name)
-		return nil
-	}
-	v := r.b[head : head+n : head+n]
-	r.b = r.b[head+n:]
+	v := r.b[h.Start:h.End:h.End]
+	r.b = r.b[h.End:]
 	return v
 }
 
@@ -192,7 +109,7 @@ func (r *reader) string(name string, limit int) string { return r.stringLike("",
 
 // stringLike is string, but allocates nothing if the field equals likely.
 func (r *reader) stringLike(likely, name string, limit int) string {
-	v := r.raw(name, false, limit)
+	v := r.raw(name, msgpack.String, limit)
 	if string(v) == likely {
 		return likely
 	}
@@ -203,7 +120,7 @@ func (r *reader) stringLike(likely, name string, limit int) string {
 	return string(v)
 }
 
-func (r *reader) bytes(name string, limit int) []byte { return r.raw(name, true, limit) }
+func (r *reader) bytes(name string, limit int) []byte { return r.raw(name, msgpack.Bytes, limit) }
 
 func (r *reader) strings(name string, count, limit int) []string {
 	if !r.next() {

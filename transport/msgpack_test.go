@@ -39,8 +39,9 @@ func TestPrimitivesAgainstTheLibrary(t *testing.T) {
 		}); !bytes.Equal(mine, theirs) {
 			t.Errorf("%d: % x, the library: % x", v, mine, theirs)
 		}
-		if got, n, err := uintAt(mine); err != nil || got != v || n != len(mine) {
-			t.Errorf("%d reads as %d in %d of %d bytes, %v", v, got, n, len(mine), err)
+		one := reader{b: mine, left: 1}
+		if got := one.uint("v", math.MaxUint64); one.err != nil || got != v || len(one.b) > 0 {
+			t.Errorf("%d reads as %d and leaves %d bytes, %v", v, got, len(one.b), one.err)
 		}
 		if v > 1<<17 {
 			continue
@@ -99,9 +100,9 @@ func TestNoNarrowing(t *testing.T) {
 	}
 }
 
-// TestSkimAgainstTheLibrary: Skim accepts every value that the library writes, and refuses every
+// TestValidateAgainstTheLibrary: Validate accepts every value that the library writes, and refuses every
 // shorter beginning of it.
-func TestSkimAgainstTheLibrary(t *testing.T) {
+func TestValidateAgainstTheLibrary(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	var value func(depth int) any
 	value = func(depth int) any {
@@ -142,11 +143,11 @@ func TestSkimAgainstTheLibrary(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := Skim(b); err != nil {
+		if err := Validate(b); err != nil {
 			t.Fatalf("% x: %v", b, err)
 		}
 		for range 20 {
-			if n := rng.IntN(len(b)); Skim(b[:n]) == nil {
+			if n := rng.IntN(len(b)); Validate(b[:n]) == nil {
 				t.Fatalf("% x cut at %d passes", b, n)
 			}
 		}

@@ -167,13 +167,7 @@ func (r *reader) record(fields func()) {
 	r.left = r.arrayLen()
 	fields()
 	for more := r.left; more > 0 && r.err == nil; more-- {
-		items, skip, _, err := skimHead(r.b, false)
-		if err != nil {
-			r.err = err
-			break
-		}
-		r.b = r.b[skip:]
-		more += int(items)
+		r.b, r.err = untrusted.Skip(r.b)
 	}
 	r.left = left
 }

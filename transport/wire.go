@@ -164,7 +164,8 @@ type Request struct {
 	Name   string
 	Body   []byte
 	Caller *Principal // as in a Call
-	// PatienceMillis is the sender's Patience; 0 means MinPatience. Old versions ignore it.
+	// PatienceMillis is the sender's AttemptTimeout; 0 means MinAttemptTimeout. Old versions
+	// ignore it.
 	PatienceMillis uint64
 }
 

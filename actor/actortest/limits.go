@@ -31,7 +31,7 @@ const (
 )
 
 func skim(e actor.Encoding, t reflect.Type, b []byte) error {
-	return transport.SkimFor(t, e == actor.EncodingJSON, b)
+	return transport.ValidateFor(t, e == actor.EncodingJSON, b)
 }
 
 // check returns the error for a call that a client would not send, or nil.

@@ -6,11 +6,16 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // maxNesting is how deep lists, maps and structs may be nested. Encoders and decoders are
 // recursive: without a limit, a value that contains itself would overflow the stack.
-const maxNesting = 100
+const maxNesting = msgpack.MaxDepth
+
+// anyValue accepts all msgpack within that limit.
+var anyValue = msgpack.Rules{Depth: maxNesting}
 
 // Marshal encodes v as msgpack. The comment of actor.Marshal has the rules.
 func Marshal(v any) ([]byte, error) {

@@ -10,7 +10,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
+	vmsgpack "github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // This file encodes types that have an encoding of their own, and some types of the standard
@@ -19,10 +21,10 @@ import (
 // A type's custom encoding is used only if the type can also decode it. Otherwise its values are
 // encoded by kind, which can be decoded.
 var (
-	packers = []reflect.Type{reflect.TypeFor[msgpack.CustomEncoder](),
-		reflect.TypeFor[msgpack.Marshaler]()}
-	unpackers = []reflect.Type{reflect.TypeFor[msgpack.CustomDecoder](),
-		reflect.TypeFor[msgpack.Unmarshaler]()}
+	packers = []reflect.Type{reflect.TypeFor[vmsgpack.CustomEncoder](),
+		reflect.TypeFor[vmsgpack.Marshaler]()}
+	unpackers = []reflect.Type{reflect.TypeFor[vmsgpack.CustomDecoder](),
+		reflect.TypeFor[vmsgpack.Unmarshaler]()}
 	toBinary   = []reflect.Type{reflect.TypeFor[encoding.BinaryMarshaler]()}
 	fromBinary = []reflect.Type{reflect.TypeFor[encoding.BinaryUnmarshaler]()}
 	toText     = []reflect.Type{reflect.TypeFor[encoding.TextMarshaler]()}
@@ -95,7 +97,7 @@ var (
 	errorType      = reflect.TypeFor[error]()
 	timeType       = reflect.TypeFor[time.Time]()
 	rawType        = reflect.TypeFor[Raw]()
-	rawMessageType = reflect.TypeFor[msgpack.RawMessage]()
+	rawMessageType = reflect.TypeFor[vmsgpack.RawMessage]()
 	jsonRawType    = reflect.TypeFor[json.RawMessage]()
 	jsonNumberType = reflect.TypeFor[json.Number]()
 )
@@ -192,7 +194,7 @@ func (o *own) encode(e *encoder, v reflect.Value) error {
 	if o.text && (e.loose || !o.binary) { // in an any, text is more useful than bytes
 		b, err := p.(encoding.TextMarshaler).MarshalText()
 		if err == nil && e.loose {
-			e.b = appendString(e.b, string(b))
+			e.b = msgpack.AppendString(e.b, string(b))
 		} else {
 			e.b = appendBytes(e.b, b)
 		}
@@ -225,7 +227,7 @@ func (o *own) decode(d *decoder, v reflect.Value) error {
 		return err
 	}
 	b = bytes.Clone(b)
-	if o.text && (!o.binary || c < 0xc4 || c > 0xc6) {
+	if o.text && (!o.binary || !isBytes(c)) {
 		err = v.Addr().Interface().(encoding.TextUnmarshaler).UnmarshalText(b)
 		if err == nil || !o.binary {
 			return err
@@ -242,7 +244,7 @@ func encodePacked(e *encoder, v reflect.Value) error {
 		return nil
 	}
 	start := len(e.b)
-	enc := msgpack.GetEncoder()
+	enc := vmsgpack.GetEncoder()
 	enc.Reset((*sink)(e)) // also resets options that an earlier custom encoder set
 	enc.SetCustomStructTag("json")
 	enc.UseCompactInts(true)
@@ -250,8 +252,8 @@ func encodePacked(e *encoder, v reflect.Value) error {
 	if err := enc.EncodeValue(reflect.ValueOf(pointer(v)).Elem()); err != nil {
 		return err
 	}
-	msgpack.PutEncoder(enc)
-	if err := wellFormed(e.b[start:]); err != nil {
+	vmsgpack.PutEncoder(enc)
+	if err := anyValue.Validate(e.b[start:]); err != nil {
 		return fmt.Errorf("the encoder of %v wrote no msgpack value: %w", v.Type(), err)
 	}
 	return nil
@@ -273,14 +275,14 @@ func decodePacked(d *decoder, v reflect.Value) error {
 }
 
 func decodeByLibrary(raw []byte, v reflect.Value) error {
-	r, dec := bytes.NewReader(raw), msgpack.GetDecoder()
+	r, dec := bytes.NewReader(raw), vmsgpack.GetDecoder()
 	dec.Reset(r)
 	dec.SetCustomStructTag("json")
 	dec.UseLooseInterfaceDecoding(true)
 	if err := dec.DecodeValue(v); err != nil {
 		return err
 	}
-	msgpack.PutDecoder(dec)
+	vmsgpack.PutDecoder(dec)
 	if r.Len() > 0 {
 		return fmt.Errorf("the decoder of %v left %d bytes", v.Type(), r.Len())
 	}
@@ -293,7 +295,7 @@ func encodeRaw(e *encoder, v reflect.Value) error {
 		e.b = append(e.b, 0xc0)
 		return nil
 	}
-	if err := wellFormed(b); err != nil {
+	if err := anyValue.Validate(b); err != nil {
 		return fmt.Errorf("a Raw is not msgpack: %w", err)
 	}
 	e.b = append(e.b, b...)

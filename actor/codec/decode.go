@@ -1,11 +1,12 @@
 package codec
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 	"reflect"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // decoder reads values from the beginning of b.
@@ -16,13 +17,15 @@ type decoder struct {
 	texts  []string // interned strings, see decoder.intern
 }
 
-func isText(c byte) bool {
-	return c >= 0xa0 && c < 0xc0 || c >= 0xd9 && c <= 0xdb || c >= 0xc4 && c <= 0xc6
+func isText(c byte) bool  { return isBytes(c) || msgpack.KindOf(c) == msgpack.String }
+func isBytes(c byte) bool { return msgpack.KindOf(c) == msgpack.Bytes }
+func isList(c byte) bool  { return msgpack.KindOf(c) == msgpack.Array }
+func isMap(c byte) bool   { return msgpack.KindOf(c) == msgpack.Map }
+func isExt(c byte) bool   { return msgpack.KindOf(c) == msgpack.Ext }
+func isNumber(c byte) bool {
+	k := msgpack.KindOf(c)
+	return k == msgpack.Uint || k == msgpack.Int || k == msgpack.Float
 }
-func isList(c byte) bool   { return c >= 0x90 && c < 0xa0 || c == 0xdc || c == 0xdd }
-func isMap(c byte) bool    { return c >= 0x80 && c < 0x90 || c == 0xde || c == 0xdf }
-func isExt(c byte) bool    { return c >= 0xd4 && c <= 0xd8 || c >= 0xc7 && c <= 0xc9 }
-func isNumber(c byte) bool { return c < 0x80 || c >= 0xe0 || c >= 0xca && c <= 0xd3 }
 
 // wrongKind returns err, if it is not nil. Otherwise it returns an error saying that a value with
 // the first byte c does not fit type t.
@@ -53,7 +56,7 @@ func wrongKind(c byte, t reflect.Type, err error) error {
 // peek returns the first byte of the next value.
 func (d *decoder) peek() (byte, error) {
 	if len(d.b) == 0 {
-		return 0, errEndsTooSoon
+		return 0, msgpack.ErrTruncated
 	}
 	return d.b[0], nil
 }
@@ -68,7 +71,7 @@ func (d *decoder) skip(err error) error {
 
 // raw reads the next value as it is encoded. The bytes are not copied.
 func (d *decoder) raw() ([]byte, error) {
-	rest, err := after(d.b)
+	rest, err := anyValue.Skip(d.b)
 	if err != nil {
 		return nil, err
 	}
@@ -79,37 +82,17 @@ func (d *decoder) raw() ([]byte, error) {
 
 // blob reads text or bytes without copying them.
 func (d *decoder) blob() ([]byte, error) {
-	_, size, err := head(d.b)
-	if err != nil || size > uint64(len(d.b)) {
-		return nil, errEndsTooSoon
-	}
-	c, skip := d.b[0], 1
-	switch {
-	case c == 0xd9 || c == 0xc4:
-		skip = 2
-	case c == 0xda || c == 0xc5:
-		skip = 3
-	case c == 0xdb || c == 0xc6:
-		skip = 5
-	}
-	s := d.b[skip:size]
-	d.b = d.b[size:]
-	return s, nil
+	h, err := msgpack.ReadHeader(d.b)
+	s := d.b[h.Start:h.End]
+	d.b = d.b[h.End:]
+	return s, err
 }
 
 // items reads the length of a list or a map.
 func (d *decoder) items() (int, error) {
-	n, size, err := head(d.b)
-	if err != nil {
-		return 0, err
-	}
-	if isMap(d.b[0]) {
-		n /= 2
-	}
-	if d.b = d.b[size:]; n > uint64(len(d.b)) { // each item takes at least a byte
-		return 0, errEndsTooSoon
-	}
-	return int(n), nil
+	h, err := msgpack.ReadHeader(d.b)
+	d.b = d.b[h.End:]
+	return h.Len(), err
 }
 
 func (d *decoder) enter() error {
@@ -125,22 +108,23 @@ func (d *decoder) number(t reflect.Type) (n num, err error) {
 	if !isNumber(c) {
 		return n, wrongKind(c, t, nil)
 	}
-	_, size, err := head(d.b)
-	if err != nil || size > uint64(len(d.b)) {
-		return n, errEndsTooSoon
+	h, err := msgpack.ReadHeader(d.b)
+	if err != nil {
+		return n, err
 	}
-	b := d.b[:size]
-	d.b = d.b[size:]
-	switch c {
-	case 0xca:
-		return num{kind: 'f', f: float64(math.Float32frombits(binary.BigEndian.Uint32(b[1:])))}, nil
-	case 0xcb:
-		return num{kind: 'f', f: math.Float64frombits(binary.BigEndian.Uint64(b[1:]))}, nil
+	b := d.b[:h.End]
+	d.b = d.b[h.End:]
+	switch h.Kind {
+	case msgpack.Float:
+		return num{kind: 'f', f: msgpack.ReadFloat(b)}, nil
+	case msgpack.Int:
+		return num{kind: 'i', i: msgpack.ReadInt(b)}, nil
 	}
-	if i, ok := readInt(b); ok {
-		return num{kind: 'i', i: i}, nil
+	u := msgpack.ReadUint(b)
+	if u > math.MaxInt64 {
+		return num{kind: 'u', u: u}, nil
 	}
-	return num{kind: 'u', u: binary.BigEndian.Uint64(b[1:])}, nil
+	return num{kind: 'i', i: int64(u)}, nil
 }
 
 func noFit(n num, t reflect.Type) error {

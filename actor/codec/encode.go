@@ -3,9 +3,10 @@ package codec
 import (
 	"errors"
 	"fmt"
-	"math"
 	"reflect"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // encoder appends values to b.
@@ -43,7 +44,7 @@ func (e *encoder) value(v any) error {
 		s, _ := scalarOf(v)
 		e.b = s.Append(e.b)
 	case float64:
-		e.b = appendUint64(append(e.b, 0xcb), math.Float64bits(v))
+		e.b = msgpack.AppendFloat64(e.b, v)
 	case time.Time:
 		return e.time(v)
 	case []any:
@@ -58,37 +59,41 @@ func (e *encoder) value(v any) error {
 }
 
 func encodeBool(e *encoder, v reflect.Value) error {
-	e.b = append(e.b, 0xc2)
-	if v.Bool() {
-		e.b[len(e.b)-1] = 0xc3
-	}
+	e.b = msgpack.AppendBool(e.b, v.Bool())
 	return nil
 }
 
 func encodeInt(e *encoder, v reflect.Value) error {
-	e.b = appendInt(e.b, v.Int())
+	e.b = msgpack.AppendInt(e.b, v.Int())
 	return nil
 }
 
 func encodeUint(e *encoder, v reflect.Value) error {
-	e.b = appendUint(e.b, v.Uint())
+	e.b = msgpack.AppendUint(e.b, v.Uint())
 	return nil
 }
 
 func encodeFloat32(e *encoder, v reflect.Value) error {
-	n := math.Float32bits(float32(v.Float()))
-	e.b = append(e.b, 0xca, byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
+	e.b = msgpack.AppendFloat32(e.b, float32(v.Float()))
 	return nil
 }
 
 func encodeFloat64(e *encoder, v reflect.Value) error {
-	e.b = appendUint64(append(e.b, 0xcb), math.Float64bits(v.Float()))
+	e.b = msgpack.AppendFloat64(e.b, v.Float())
 	return nil
 }
 
 func encodeString(e *encoder, v reflect.Value) error {
-	e.b = appendString(e.b, v.String())
+	e.b = msgpack.AppendString(e.b, v.String())
 	return nil
+}
+
+// appendBytes keeps a nil slice apart from an empty one.
+func appendBytes(b, v []byte) []byte {
+	if v == nil {
+		return append(b, 0xc0)
+	}
+	return msgpack.AppendBytes(b, v)
 }
 
 func encodeBytes(e *encoder, v reflect.Value) error {
@@ -97,7 +102,7 @@ func encodeBytes(e *encoder, v reflect.Value) error {
 }
 
 func encodeByteArray(e *encoder, v reflect.Value) error {
-	e.b = appendLength(e.b, 0xc4, v.Len())
+	e.b = msgpack.AppendHeader(e.b, msgpack.Bytes, v.Len())
 	if v.CanAddr() {
 		e.b = append(e.b, v.Bytes()...)
 		return nil
@@ -134,7 +139,7 @@ func (c *codec) encodeList(e *encoder, v reflect.Value) error {
 		return err
 	}
 	n := v.Len()
-	e.b = appendListLen(e.b, n)
+	e.b = msgpack.AppendHeader(e.b, msgpack.Array, n)
 	for i := range n {
 		if err := c.encode(e, v.Index(i)); err != nil {
 			return at(fmt.Sprintf("[%d]", i), err)

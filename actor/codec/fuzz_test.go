@@ -4,7 +4,7 @@ import "testing"
 
 // FuzzUnmarshal decodes values into types of users. A decoded value can be encoded and decoded
 // again. Only well-formed bytes come here: stored values were written by the class itself, and
-// transport.SkimFor checks arguments first.
+// transport.ValidateFor checks arguments first.
 func FuzzUnmarshal(f *testing.F) {
 	type inner struct {
 		A int8
@@ -26,7 +26,7 @@ func FuzzUnmarshal(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if wellFormed(b) != nil || len(b) > 1<<16 {
+		if anyValue.Validate(b) != nil || len(b) > 1<<16 {
 			return
 		}
 		for _, into := range []func() any{

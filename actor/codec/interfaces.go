@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"slices"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // any encodes the value in an any.
@@ -26,7 +28,7 @@ func (e *encoder) anys(l []any) error {
 	if err := e.enter(); err != nil {
 		return err
 	}
-	e.b = appendListLen(e.b, len(l))
+	e.b = msgpack.AppendHeader(e.b, msgpack.Array, len(l))
 	for i, v := range l {
 		if err := e.any(v); err != nil {
 			return at(fmt.Sprintf("[%d]", i), err)
@@ -52,10 +54,10 @@ func (e *encoder) anyMap(m map[string]any) error {
 		}
 	}
 	slices.Sort(keys)
-	e.b = appendMapLen(e.b, n)
+	e.b = msgpack.AppendHeader(e.b, msgpack.Map, n)
 	for _, k := range keys {
 		v, key := m[k], len(e.b)
-		e.b = appendString(e.b, k)
+		e.b = msgpack.AppendString(e.b, k)
 		if t, ok := v.(time.Time); ok {
 			e.offsetEntry(t, e.b[key:])
 		}
@@ -81,7 +83,7 @@ func encodeInterface(e *encoder, v reflect.Value) error {
 		return e.any(v.Interface())
 	}
 	if v.Type() == errorType { // it is decoded as an error with the same text
-		e.b = appendString(e.b, v.Interface().(error).Error())
+		e.b = msgpack.AppendString(e.b, v.Interface().(error).Error())
 		return nil
 	}
 	return fmt.Errorf("it is a %v in a variable of type %v: it could not be decoded, because nothing says that it was a %v; give the variable a concrete type",

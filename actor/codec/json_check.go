@@ -2,12 +2,15 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/codec/fieldtag"
 )
 
 var ownJSON = []reflect.Type{reflect.TypeFor[json.Unmarshaler](),
@@ -118,22 +121,19 @@ func addJSONFields(to map[string]jsonField, t reflect.Type, depth int) {
 	within := map[string]jsonField{}
 	for i := range t.NumField() {
 		f := t.Field(i)
-		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
+		tag := fieldtag.Read(f, "json")
 		inner := f.Type
 		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()
 		}
 		switch {
-		case f.Tag.Get("json") == "-":
-		case f.Anonymous && name == "" && inner.Kind() == reflect.Struct:
+		case tag.Ignored:
+		case f.Anonymous && tag.Name == "" && inner.Kind() == reflect.Struct:
 			if depth < maxNesting {
 				addJSONFields(within, inner, depth+1)
 			}
 		case f.IsExported():
-			if name == "" {
-				name = f.Name
-			}
-			typ, quoted := f.Type, slices.Contains(strings.Split(options, ","), "string")
+			name, typ, quoted := cmp.Or(tag.Name, f.Name), f.Type, tag.Has("string")
 			if quoted { // a number in quotes
 				typ = anyType
 			}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"reflect"
 	"slices"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // natural decodes JSON for an any. ok is false if a number would not survive a round trip through
@@ -96,16 +98,11 @@ func (m *jsonMethods) encode(e *encoder, v reflect.Value) error {
 	if err := e.any(x); err != nil {
 		return err
 	}
-	n, size, err := head(e.b[start:])
-	code := byte(0xdd)
-	switch {
-	case isMap(e.b[start]):
-		code, n = 0xdf, n/2
-	case !isList(e.b[start]):
-		return err
+	h, err := msgpack.ReadHeader(e.b[start:])
+	if h.Kind == msgpack.Map || h.Kind == msgpack.Array {
+		wide := msgpack.AppendWideHeader(make([]byte, 0, 5), h.Kind, h.Len())
+		e.b = slices.Replace(e.b, start, start+h.End, wide...)
 	}
-	e.b = slices.Replace(e.b, start, start+int(size), code, byte(n>>24), byte(n>>16), byte(n>>8),
-		byte(n))
 	return err
 }
 
@@ -118,7 +115,7 @@ func (m *jsonMethods) decode(d *decoder, v reflect.Value) error {
 		return m.plain.decode(d, v)
 	}
 	var text []byte
-	if c >= 0xc4 && c <= 0xc6 {
+	if isBytes(c) {
 		text, err = d.blob()
 		text = bytes.Clone(text)
 	} else {
@@ -158,7 +155,7 @@ func (m *jsonMethods) isPlain(d *decoder, c byte, v reflect.Value) bool {
 			return false
 		}
 		if err == nil {
-			peek.b, err = after(peek.b)
+			peek.b, err = anyValue.Skip(peek.b)
 		}
 	}
 	return true

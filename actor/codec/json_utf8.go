@@ -7,8 +7,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"strings"
 	"unicode/utf8"
+
+	"github.com/ringfence/ringfence/actor/codec/fieldtag"
 )
 
 // encoding/json writes U+FFFD for bytes that are not UTF-8, so a caller would get other data than
@@ -86,12 +87,12 @@ func (m *mender) mend(v reflect.Value, depth int) (bad error) {
 		return notUTF8(v.String())
 	case kind == reflect.Struct:
 		for f, value := range v.Fields() {
-			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+			tag := fieldtag.Read(f, "json")
 			if !f.Anonymous {
-				name = cmp.Or(name, f.Name)
+				tag.Name = cmp.Or(tag.Name, f.Name)
 			}
-			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" {
-				note(name, m.mend(value, depth+1))
+			if (f.IsExported() || f.Anonymous) && !tag.Ignored {
+				note(tag.Name, m.mend(value, depth+1))
 			}
 		}
 	case v.IsZero():

@@ -3,10 +3,11 @@ package codec
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"reflect"
 	"slices"
 	"strconv"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // mapCodec encodes and decodes maps.
@@ -47,7 +48,7 @@ func (m *mapCodec) encode(e *encoder, v reflect.Value) error {
 	slices.SortFunc(entries, func(a, b mapEntry) int {
 		return cmp.Or(cmp.Compare(a.text, b.text), slices.Compare(a.key, b.key))
 	})
-	e.b = appendMapLen(e.b, n)
+	e.b = msgpack.AppendHeader(e.b, msgpack.Map, n)
 	for i, x := range entries {
 		if e.loose && i > 0 && entries[i-1].text == x.text {
 			return fmt.Errorf("two keys are both %q once they are text, as the keys of maps "+
@@ -55,7 +56,7 @@ func (m *mapCodec) encode(e *encoder, v reflect.Value) error {
 		}
 		key := len(e.b)
 		if m.text {
-			e.b = appendString(e.b, x.text)
+			e.b = msgpack.AppendString(e.b, x.text)
 		} else {
 			e.b = append(e.b, x.key...)
 		}
@@ -78,8 +79,8 @@ func (m *mapCodec) encodeKey(e *encoder, k reflect.Value, x *mapEntry) error {
 	}
 	b := slices.Clone(e.b[start:])
 	e.b = e.b[:start]
-	if raw, ok := readBlob(b, 0xc4); ok && (!m.binary || e.loose) {
-		b = appendString(nil, string(raw)) // nodes and clients refuse keys of type bytes
+	if raw, ok := readBlob(b, msgpack.Bytes); ok && (!m.binary || e.loose) {
+		b = msgpack.AppendString(nil, string(raw)) // nodes and clients refuse keys of type bytes
 	}
 	x.key = b
 	if !e.loose {
@@ -166,20 +167,17 @@ func (m *mapCodec) decodeKey(d *decoder, k reflect.Value) error {
 
 // parseKey is the reverse of decoder.key, for all keys but text.
 func parseKey(s string) ([]byte, error) {
-	switch s {
-	case "true":
-		return []byte{0xc3}, nil
-	case "false":
-		return []byte{0xc2}, nil
+	if s == "true" || s == "false" {
+		return msgpack.AppendBool(nil, s == "true"), nil
 	}
 	if i, err := strconv.ParseInt(s, 10, 64); err == nil {
-		return appendInt(nil, i), nil
+		return msgpack.AppendInt(nil, i), nil
 	}
 	if u, err := strconv.ParseUint(s, 10, 64); err == nil {
-		return appendUint(nil, u), nil
+		return msgpack.AppendUint(nil, u), nil
 	}
 	f, err := strconv.ParseFloat(s, 64)
-	return appendUint64([]byte{0xcb}, math.Float64bits(f)), err
+	return msgpack.AppendFloat64(nil, f), err
 }
 
 // key reads a key of a map as text. The result is valid until the next value is read.

@@ -72,7 +72,7 @@ func TestNothingLeadsBackToItself(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", what, err)
 		}
-		if err := wellFormed(b); err != nil {
+		if err := anyValue.Validate(b); err != nil {
 			t.Errorf("%s: %v", what, err)
 		}
 	}

@@ -159,7 +159,7 @@ func FuzzUnmarshalNarrow(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if wellFormed(b) != nil { // callers check this first
+		if anyValue.Validate(b) != nil { // callers check this first
 			return
 		}
 		var n narrow

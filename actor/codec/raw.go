@@ -3,25 +3,25 @@ package codec
 import (
 	"fmt"
 
-	"github.com/vmihailenco/msgpack/v5"
+	vmsgpack "github.com/vmihailenco/msgpack/v5"
 )
 
 // Raw is exactly one msgpack value, or empty for nil. Users know it as actor.Raw.
 type Raw []byte
 
 // EncodeMsgpack implements msgpack.CustomEncoder.
-func (r Raw) EncodeMsgpack(enc *msgpack.Encoder) error {
+func (r Raw) EncodeMsgpack(enc *vmsgpack.Encoder) error {
 	if len(r) == 0 {
 		return enc.EncodeNil()
 	}
-	if err := wellFormed(r); err != nil {
+	if err := anyValue.Validate(r); err != nil {
 		return fmt.Errorf("a Raw is not msgpack: %w", err)
 	}
-	return enc.Encode(msgpack.RawMessage(r))
+	return enc.Encode(vmsgpack.RawMessage(r))
 }
 
 // DecodeMsgpack implements msgpack.CustomDecoder.
-func (r *Raw) DecodeMsgpack(dec *msgpack.Decoder) error {
+func (r *Raw) DecodeMsgpack(dec *vmsgpack.Decoder) error {
 	b, err := dec.DecodeRaw()
 	*r = Raw(b)
 	return err

@@ -51,10 +51,10 @@ func TestRaw(t *testing.T) {
 		t.Errorf("%x, %v", inside, err)
 	}
 	deep := append(bytes.Repeat([]byte{0x91}, maxNesting), 1)
-	if err := wellFormed(deep); err != nil {
+	if err := anyValue.Validate(deep); err != nil {
 		t.Error(err)
 	}
-	if err := wellFormed(append([]byte{0x91}, deep...)); err == nil {
+	if err := anyValue.Validate(append([]byte{0x91}, deep...)); err == nil {
 		t.Error("too deep, and accepted")
 	}
 }
@@ -70,7 +70,7 @@ func FuzzRaw(f *testing.F) {
 		r := bytes.NewReader(b)
 		err := msgpack.NewDecoder(r).Skip()
 		ok := err == nil && r.Len() == 0
-		if got := wellFormed(b); (got == nil) != ok && !strings.Contains(got.Error(), "deeper") {
+		if got := anyValue.Validate(b); (got == nil) != ok && !strings.Contains(got.Error(), "deeper") {
 			t.Fatalf("%x: %v; the library says %v and leaves %d bytes", b, got, err, r.Len())
 		}
 	})

@@ -1,5 +1,7 @@
 package codec
 
+import "github.com/ringfence/ringfence/actor/codec/msgpack"
+
 // Scalar is a value of a common type. It is encoded and decoded without reflection, which is
 // faster. Tests check that the result is the same.
 type Scalar struct {
@@ -54,17 +56,14 @@ func scalarOf(v any) (s Scalar, ok bool) {
 func (v *Scalar) Append(b []byte) []byte {
 	switch v.Kind {
 	case Int:
-		return appendInt(b, v.Int)
+		return msgpack.AppendInt(b, v.Int)
 	case Bool:
-		if v.Bool {
-			return append(b, 0xc3)
-		}
-		return append(b, 0xc2)
+		return msgpack.AppendBool(b, v.Bool)
 	case String:
 		if b == nil {
 			b = make([]byte, 0, len(v.String)+5)
 		}
-		return appendString(b, v.String)
+		return msgpack.AppendString(b, v.String)
 	}
 	if b == nil {
 		b = make([]byte, 0, len(v.Bytes)+5)
@@ -80,12 +79,12 @@ func (v *Scalar) Read(k Kind, b []byte) (ok bool) {
 		v.Int, ok = readInt(b)
 	case String:
 		var raw []byte
-		if raw, ok = readBlob(b, 0xd9); ok {
+		if raw, ok = readBlob(b, msgpack.String); ok {
 			v.String = string(raw)
 		}
 	case Bytes:
 		var raw []byte
-		if raw, ok = readBlob(b, 0xc4); ok {
+		if raw, ok = readBlob(b, msgpack.Bytes); ok {
 			v.Bytes = append(make([]byte, 0, len(raw)), raw...)
 		}
 	}
@@ -114,16 +113,35 @@ func readInto(b []byte, into any) (ok bool) {
 			return true
 		}
 	case *string:
-		if raw, ok := readBlob(b, 0xd9); ok && p != nil {
+		if raw, ok := readBlob(b, msgpack.String); ok && p != nil {
 			*p = string(raw)
 			return true
 		}
 	case *[]byte:
-		if raw, ok := readBlob(b, 0xc4); ok && p != nil {
+		if raw, ok := readBlob(b, msgpack.Bytes); ok && p != nil {
 			// Never reuse the old array: it may be shared.
 			*p = append(make([]byte, 0, len(raw)), raw...)
 			return true
 		}
 	}
 	return false
+}
+
+// readInt reads b if it is exactly one integer that fits an int64.
+func readInt(b []byte) (int64, bool) {
+	switch h, _ := msgpack.ReadHeader(b); {
+	case h.End != len(b):
+	case h.Kind == msgpack.Int:
+		return msgpack.ReadInt(b), true
+	case h.Kind == msgpack.Uint:
+		n := int64(msgpack.ReadUint(b))
+		return n, n >= 0
+	}
+	return 0, false
+}
+
+// readBlob returns the payload of b, if b is exactly one value of the kind.
+func readBlob(b []byte, k msgpack.Kind) ([]byte, bool) {
+	h, _ := msgpack.ReadHeader(b) // after an error, the kind is Invalid
+	return b[h.Start:], h.Kind == k && h.End == len(b)
 }

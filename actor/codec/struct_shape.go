@@ -1,11 +1,14 @@
 package codec
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/codec/fieldtag"
 )
 
 // shape says how a struct is encoded: as a map with the names of its fields as keys.
@@ -46,27 +49,14 @@ type tag struct {
 	omit, inline, noinline, intern, asList bool
 }
 
-func parseTag(f reflect.StructField) (t tag) {
-	s := f.Tag.Get("msgpack")
-	if s == "" {
-		s = f.Tag.Get("json")
-	}
-	name, opts, _ := strings.Cut(s, ",")
-	t.name = name
-	for o := range strings.SplitSeq(opts, ",") {
-		switch {
-		case o == "omitempty":
-			t.omit = true
-		case o == "inline":
-			t.inline = true
-		case o == "noinline":
-			t.noinline = true
-		case o == "intern":
-			t.intern = true
-		case o == "as_array" || o == "asArray":
-			t.asList = true
-		case strings.HasPrefix(o, "alias:"):
-			t.alias = o[len("alias:"):]
+func parseTag(f reflect.StructField) tag {
+	g := fieldtag.Read(f, "msgpack", "json")
+	t := tag{name: g.Name, omit: g.Has("omitempty"), inline: g.Has("inline"),
+		noinline: g.Has("noinline"), intern: g.Has("intern"),
+		asList: g.Has("as_array") || g.Has("asArray")}
+	for _, o := range g.Options {
+		if alias, ok := strings.CutPrefix(o, "alias:"); ok {
+			t.alias = alias
 		}
 	}
 	return t
@@ -88,7 +78,7 @@ func (b *builder) shape(t reflect.Type) *shape {
 		if f.Name == "_msgpack" {
 			s.array, omitAll = g.asList, g.omit
 		} else if g.name != "-" && f.IsExported() && (!f.Anonymous || g.name != "") {
-			taken[nameOf(f, g)] = true
+			taken[cmp.Or(g.name, f.Name)] = true
 		}
 	}
 	for i := range t.NumField() {
@@ -121,15 +111,8 @@ func (b *builder) shape(t reflect.Type) *shape {
 	return s
 }
 
-func nameOf(f reflect.StructField, g tag) string {
-	if g.name != "" {
-		return g.name
-	}
-	return f.Name
-}
-
 func (b *builder) add(s *shape, f reflect.StructField, g tag, taken map[string]bool) {
-	own := &field{name: nameOf(f, g), index: f.Index, omit: g.omit, intern: g.intern}
+	own := &field{name: cmp.Or(g.name, f.Name), index: f.Index, omit: g.omit, intern: g.intern}
 	inner, isPointer := f.Type, f.Type.Kind() == reflect.Pointer
 	if isPointer {
 		inner = inner.Elem()

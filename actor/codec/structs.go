@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // in returns the field in v. ok is false if an embedded pointer on the way to it is nil.
@@ -39,13 +41,13 @@ func (s *shape) encode(e *encoder, v reflect.Value) error {
 		e.depth--
 		return nil
 	}
-	e.b = appendMapLen(e.b, s.count(v))
+	e.b = msgpack.AppendHeader(e.b, msgpack.Map, s.count(v))
 	for _, f := range s.fields {
 		x, ok := f.in(v)
 		if !ok || f.omit && f.isEmpty(x) {
 			continue
 		}
-		e.b = appendString(e.b, f.name)
+		e.b = msgpack.AppendString(e.b, f.name)
 		if f.time {
 			if t, ok := timeIn(x); ok {
 				f.offsetEntry(e, t)
@@ -60,7 +62,7 @@ func (s *shape) encode(e *encoder, v reflect.Value) error {
 }
 
 func (s *shape) encodeListed(e *encoder, v reflect.Value) error {
-	e.b = appendListLen(e.b, len(s.listed))
+	e.b = msgpack.AppendHeader(e.b, msgpack.Array, len(s.listed))
 	for _, f := range s.listed {
 		x, ok := f.in(v)
 		if !ok {
@@ -78,7 +80,7 @@ func (s *shape) encodeListed(e *encoder, v reflect.Value) error {
 // the field is an any, the entry has no name. Earlier versions fail if an any comes twice, but skip
 // names that a struct does not have.
 func (f *field) offsetEntry(e *encoder, t time.Time) {
-	name := appendString(nil, f.name)
+	name := msgpack.AppendString(nil, f.name)
 	if f.open && offsetOf(t) != 0 {
 		e.b = append(e.b[:len(e.b)-len(name)], 0xa0)
 	}
@@ -143,7 +145,7 @@ func (s *shape) decode(d *decoder, v reflect.Value) error {
 			f = nil
 		}
 		if f == nil {
-			d.b, err = after(d.b)
+			d.b, err = anyValue.Skip(d.b)
 		} else {
 			err = f.decodeIn(d, v)
 		}

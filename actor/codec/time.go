@@ -5,6 +5,8 @@ import (
 	"errors"
 	"reflect"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // A time is stored with its offset from UTC, so that it reads the same on every node. Earlier
@@ -42,7 +44,7 @@ func timeIn(v reflect.Value) (t time.Time, ok bool) {
 // the key again. key is the encoded key.
 func (e *encoder) offsetEntry(t time.Time, key []byte) {
 	if o := offsetOf(t); o != 0 {
-		e.b = appendUint64(append(e.b, offsetMark...), uint64(o))
+		e.b = binary.BigEndian.AppendUint64(append(e.b, offsetMark...), uint64(o))
 		e.b = append(e.b, key...)
 		e.offset = true
 	}
@@ -61,23 +63,14 @@ func (e *encoder) time(t time.Time) error {
 		return nil
 	}
 	e.offset = false
-	sec, ns := uint64(t.Unix()), uint64(t.Nanosecond())
-	switch {
-	case sec>>34 != 0:
-		e.b = append(e.b, 0xc7, 12, 0xff, byte(ns>>24), byte(ns>>16), byte(ns>>8), byte(ns))
-		e.b = appendUint64(e.b, sec)
-	case ns == 0 && sec>>32 == 0:
-		e.b = append(e.b, 0xd6, 0xff, byte(sec>>24), byte(sec>>16), byte(sec>>8), byte(sec))
-	default:
-		e.b = appendUint64(append(e.b, 0xd7, 0xff), ns<<34|sec)
-	}
+	e.b = msgpack.AppendTime(e.b, t)
 	return nil
 }
 
 // appendMarked appends text with a length of four bytes, even if fewer would do. That marks the
 // text as a time.
 func appendMarked(b []byte, s string) []byte {
-	return append(append(b, 0xdb, 0, 0, 0, byte(len(s))), s...)
+	return append(msgpack.AppendWideHeader(b, msgpack.String, len(s)), s...)
 }
 
 // markedTime reads a text that appendMarked has written. b is a whole value.
@@ -109,28 +102,16 @@ func (d *decoder) offsetEntry() bool {
 	return true
 }
 
-// time reads raw if it is a timestamp. A year that time.Time cannot handle wraps, as it did when it
-// was encoded.
+// time reads raw, a whole value, if it is a timestamp.
 func (d *decoder) time(raw []byte) (t time.Time, err error) {
-	if len(raw) < 6 {
-		return t, errNoTime
-	}
-	switch data := raw[2:]; {
-	case raw[0] == 0xd6 && raw[1] == 0xff:
-		t = time.Unix(int64(binary.BigEndian.Uint32(data)), 0)
-	case raw[0] == 0xd7 && raw[1] == 0xff:
-		u := binary.BigEndian.Uint64(data)
-		t = time.Unix(int64(u&(1<<34-1)), int64(u>>34))
-	case raw[0] == 0xc7 && raw[1] == 12 && raw[2] == 0xff:
-		t = time.Unix(int64(binary.BigEndian.Uint64(data[5:])),
-			int64(binary.BigEndian.Uint32(data[1:])))
-	default:
+	t, ok := msgpack.ReadTime(raw)
+	if !ok {
 		return t, errNoTime
 	}
 	o := d.offset
 	d.offset = 0
 	if o == 0 {
-		return t.UTC(), nil
+		return t, nil
 	}
 	// Prefer the local zone, as time.Parse does. It knows about summer time, and an offset does
 	// not.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/codec/fieldtag"
 )
 
 var (
@@ -129,7 +131,7 @@ func fieldsOf(t reflect.Type) map[string][]field {
 		}
 	}
 	for _, f := range reflect.VisibleFields(t) {
-		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		tag := fieldtag.Read(f, "json").Name
 		if !f.IsExported() || f.Anonymous && tag == "" {
 			continue
 		}

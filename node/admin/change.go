@@ -29,7 +29,7 @@ func (a *Admin) ticket(_ context.Context, at place, body []byte) ([]byte, error)
 	if err := transport.DecodeBody(body, &q); err != nil {
 		return nil, err
 	}
-	t, err := a.cfg.Changes.Ticket(at.shard, at.object, min(q.Life, transport.MaxPatience))
+	t, err := a.cfg.Changes.Ticket(at.shard, at.object, min(q.Life, transport.MaxAttemptTimeout))
 	if err != nil {
 		return nil, refusal(err)
 	}
@@ -108,7 +108,7 @@ func (a *Admin) changeFor(ctx context.Context, q ops.ChangeRequest) ([]byte, err
 	if a.cfg.Ring() == nil {
 		return nil, errForming
 	}
-	switch err := ops.New(toOwner{a}, []string{""}, transport.MaxPatience).Change(ctx, q); {
+	switch err := ops.New(toOwner{a}, []string{""}, transport.MaxAttemptTimeout).Change(ctx, q); {
 	case err == nil:
 		return []byte("{}"), nil
 	case errors.Is(err, ops.ErrNotEmpty):

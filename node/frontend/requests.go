@@ -37,7 +37,7 @@ func (s *session) request(id uint64, body []byte) {
 			"this node is answering too many questions; ask again"))
 		return
 	}
-	ctx := transport.WithPatience(s.f.ctx, time.Duration(q.PatienceMillis)*time.Millisecond)
+	ctx := transport.WithAttemptTimeout(s.f.ctx, time.Duration(q.PatienceMillis)*time.Millisecond)
 	if p := access.Caller(s.who, q.Caller); p != nil {
 		ctx = actor.WithCaller(ctx, actor.Principal(*p))
 	}
@@ -84,7 +84,7 @@ func (r *runningRequests) begin(ctx context.Context, id uint64) context.Context 
 		twin()
 	}
 	ctx, r.cancels[id] = context.WithTimeout(transport.WithDoubt(ctx, r.doubt),
-		transport.Patience(ctx))
+		transport.AttemptTimeout(ctx))
 	return ctx
 }
 

@@ -23,7 +23,7 @@ type DeleteRequest struct {
 // TicketRequest asks the owner of an object for a host.Ticket. Both are in msgpack.
 type TicketRequest struct {
 	Object string        `msgpack:"object"`
-	Life   time.Duration `msgpack:"life"` // at most transport.MaxPatience
+	Life   time.Duration `msgpack:"life"` // at most transport.MaxAttemptTimeout
 }
 
 // ChangeRequest asks the owner of an object for a host.Change, in msgpack. The response is the
@@ -182,7 +182,7 @@ func (ch *changer) attempt(ctx context.Context, server string) error {
 // getTicket gets a ticket that ends before the sender gives up, so that nothing begins after that.
 // It also ends before the node's patience does, so that the owner can say that nothing has run.
 func (ch *changer) getTicket(ctx context.Context, again bool) error {
-	life := transport.Patience(ctx) * 3 / 4
+	life := transport.AttemptTimeout(ctx) * 3 / 4
 	if !ch.end.IsZero() {
 		if life = min(life, time.Until(ch.end)*3/4); life <= 0 || again && life < leastLife {
 			return errNoTime

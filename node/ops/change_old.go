@@ -36,7 +36,7 @@ func (c *Client) changeOld(ctx context.Context, server string, q *ChangeRequest)
 
 func (c *Client) sendOnce(ctx context.Context, server, name string, body []byte) error {
 	if end, ok := ctx.Deadline(); ok {
-		ctx = transport.WithPatience(ctx, time.Until(end))
+		ctx = transport.WithAttemptTimeout(ctx, time.Until(end))
 	}
 	_, err := c.sender.Request(ctx, server, name, body)
 	e, refused := transport.Answer(err)

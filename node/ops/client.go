@@ -68,7 +68,7 @@ func (c *Client) retry(ctx context.Context,
 	}
 	var refusal *transport.Refused // says more than another node's timeout
 	for began := time.Now(); ; {
-		errs := c.round(transport.WithPatience(ctx, time.Since(began)), attempt)
+		errs := c.round(transport.WithAttemptTimeout(ctx, time.Since(began)), attempt)
 		if len(errs) == 0 {
 			return nil
 		}
@@ -102,7 +102,7 @@ func (c *Client) round(ctx context.Context,
 		n := (first + i) % len(c.servers)
 		one, cancel := ctx, context.CancelFunc(func() {})
 		if len(c.servers) > 1 {
-			one, cancel = context.WithTimeout(ctx, transport.Patience(ctx)+time.Second)
+			one, cancel = context.WithTimeout(ctx, transport.AttemptTimeout(ctx)+time.Second)
 		}
 		err := attempt(one, c.servers[n])
 		cancel()

@@ -29,7 +29,7 @@ func TestRetryPolicy(t *testing.T) {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			if time.Sleep(min(work, transport.Patience(ctx))); work > transport.Patience(ctx) {
+			if time.Sleep(min(work, transport.AttemptTimeout(ctx))); work > transport.AttemptTimeout(ctx) {
 				return nil, transport.Refuse(transport.CodeBusy, "too slow")
 			}
 			return []byte("{}"), nil

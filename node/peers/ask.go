@@ -12,7 +12,7 @@ import (
 )
 
 // AskTime is the timeout of one request to another node, unless its context has more patience.
-const AskTime = transport.MinPatience
+const AskTime = transport.MinAttemptTimeout
 
 // AskAt sends a request to the node at addr. If want is 0, any node there is accepted.
 func (p *Peers) AskAt(ctx context.Context, addr string, want ring.NodeID, name string,
@@ -55,7 +55,7 @@ func (p *Peers) ask(ctx context.Context, addrs []string, id ring.NodeID, name st
 	get func(context.Context, string, transport.Hello, tcp.DialOptions) (*tcp.Conn, func(bool),
 		error)) ([]byte, error) {
 	asker := ctx
-	ctx, cancel := context.WithTimeout(ctx, transport.Patience(ctx))
+	ctx, cancel := context.WithTimeout(ctx, transport.AttemptTimeout(ctx))
 	defer cancel()
 	opts := p.dialOptions()
 	opts.ConnectTimeout = AskTime / time.Duration(1+len(addrs)) // leaves time for the answer

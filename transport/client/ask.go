@@ -50,7 +50,8 @@ const askTimeout = 5 * time.Second
 // next.
 func (c *Client) askWithTimeout(ctx context.Context, addr string,
 	q transport.Request) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(askTimeout, transport.Patience(ctx)+time.Second))
+	ctx, cancel := context.WithTimeout(ctx,
+		max(askTimeout, transport.AttemptTimeout(ctx)+time.Second))
 	defer cancel()
 	return c.ask(ctx, addr, 0, q)
 }

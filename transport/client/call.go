@@ -102,7 +102,7 @@ func (c *call) result(into any) error {
 	case transport.EncodingMsgpack:
 		err = decodeMsgpack(c.reply.Result, into)
 	case transport.EncodingJSON:
-		if err = skim(true, c.reply.Result, into); err == nil {
+		if err = validate(true, c.reply.Result, into); err == nil {
 			err = json.Unmarshal(c.reply.Result, into)
 		}
 	default:
@@ -133,20 +133,20 @@ func encode(arg any) (b []byte, enc transport.Encoding, err error) {
 	return b, transport.EncodingMsgpack, nil
 }
 
-// skim checks a result before it is decoded into a value. If into has the wrong type, the decoder
-// reports that.
-func skim(isJSON bool, b []byte, into any) error {
+// validate checks a result before it is decoded into a value. If into has the wrong type, the
+// decoder reports that.
+func validate(isJSON bool, b []byte, into any) error {
 	t := reflect.TypeOf(into)
 	if t == nil || t.Kind() != reflect.Pointer {
 		t = reflect.TypeFor[*any]()
 	}
-	return transport.SkimFor(t.Elem(), isJSON, b)
+	return transport.ValidateFor(t.Elem(), isJSON, b)
 }
 
 // decodeMsgpack decodes bytes from the network. It checks them first, because the library trusts
 // the lengths and depths in them.
 func decodeMsgpack(b []byte, into any) (err error) {
-	if err := skim(false, b, into); err != nil {
+	if err := validate(false, b, into); err != nil {
 		return err
 	}
 	defer func() {

@@ -49,7 +49,7 @@ func FuzzResult(f *testing.F) {
 				runtime.ReadMemStats(&before)
 				if !isJSON {
 					_ = decodeMsgpack(b, v)
-				} else if skim(true, b, v) == nil {
+				} else if validate(true, b, v) == nil {
 					_ = json.Unmarshal(b, v)
 				}
 				runtime.ReadMemStats(&after)

@@ -8,9 +8,9 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Roundtrip sends a request with the transport.Patience of ctx, and waits for the response.
+// Roundtrip sends a request with the transport.AttemptTimeout of ctx, and waits for the response.
 func (c *Conn) Roundtrip(ctx context.Context, q transport.Request) (transport.Response, error) {
-	if d := transport.Patience(ctx); d > transport.MinPatience {
+	if d := transport.AttemptTimeout(ctx); d > transport.MinAttemptTimeout {
 		q.PatienceMillis = uint64(d.Milliseconds())
 	}
 	return c.exchange(ctx, transport.KindRequest,

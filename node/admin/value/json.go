@@ -3,7 +3,6 @@ package value
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"math"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // Value is a stored value in msgpack. It marshals to readable JSON.
@@ -76,50 +77,50 @@ var errMalformed = errors.New("it is not msgpack")
 type writer struct{ in, out []byte }
 
 func (w *writer) value(depth int) error {
-	h, err := readHead(w.in)
+	h, err := msgpack.ReadHeader(w.in)
 	if err != nil || depth > maxNesting {
 		return errMalformed
 	}
-	whole, body := w.in[:h.size+h.bytes], w.in[h.size:h.size+h.bytes]
-	w.in = w.in[len(whole):]
+	whole, body := w.in[:h.End], w.in[h.Start:h.End]
+	w.in = w.in[h.End:]
 	var room [16]byte
-	shortest := func(n int) bool {
-		return bytes.Equal(appendHead(room[:0], h.kind, n), whole[:h.size])
+	shortest := func() bool {
+		return bytes.Equal(msgpack.AppendHeader(room[:0], h.Kind, h.Len()), whole[:h.Start])
 	}
-	switch h.kind {
-	case list, dict:
-		wide := h.isWide()
-		if !wide && !shortest(h.items) {
+	wide := h.Start == 5 && h.Len() < 1<<16 // the length has four bytes, though fewer would do
+	switch h.Kind {
+	case msgpack.Array, msgpack.Map:
+		if !wide && !shortest() {
 			return errMalformed // its elements would have to be raw, too
 		}
 		if wide {
 			w.out = append(w.out, `{"$wide":`...)
 		}
-		if h.kind == list {
-			err = w.list(h.items, depth)
+		if h.Kind == msgpack.Array {
+			err = w.list(h.Len(), depth)
 		} else {
-			err = w.dict(h.items, depth)
+			err = w.dict(h.Len(), depth)
 		}
 		if wide {
 			w.out = append(w.out, '}')
 		}
 		return err
-	case text:
+	case msgpack.String:
 		switch {
 		case !utf8.Valid(body):
-		case h.isWide():
+		case wide:
 			w.out = append(appendString(append(w.out, `{"$wide":`...), string(body)), '}')
 			return nil
-		case shortest(len(body)):
+		case shortest():
 			w.out = appendString(w.out, string(body))
 			return nil
 		}
-	case binaryBytes:
-		if shortest(len(body)) {
+	case msgpack.Bytes:
+		if shortest() {
 			w.out = special(w.out, "$bytes", body)
 			return nil
 		}
-	case scalar:
+	default:
 		if w.scalar(whole, room[:0]) {
 			return nil
 		}
@@ -184,44 +185,34 @@ func (w *writer) dict(n, depth int) error {
 // scalar writes nil, a boolean, a number or a time. It returns false, and writes nothing, if b is
 // something else, or in a form that Parse would not choose. room is a scratch buffer.
 func (w *writer) scalar(b, room []byte) bool {
-	c := b[0]
-	switch {
-	case c == 0xc0:
+	switch k := msgpack.KindOf(b[0]); {
+	case k == msgpack.Nil:
 		w.out = append(w.out, "null"...)
-	case c == 0xc2:
-		w.out = append(w.out, "false"...)
-	case c == 0xc3:
-		w.out = append(w.out, "true"...)
-	case c == 0xca:
-		f := float64(math.Float32frombits(binary.BigEndian.Uint32(b[1:])))
+	case k == msgpack.Bool:
+		w.out = strconv.AppendBool(w.out, b[0] == 0xc3)
+	case k == msgpack.Float && len(b) == 5:
+		f := msgpack.ReadFloat(b)
 		if math.IsNaN(f) || math.IsInf(f, 0) {
 			return false
 		}
 		w.out = append(appendFloat(append(w.out, `{"$float32":`...), f, 32), '}')
-	case c == 0xcb:
-		return w.float(math.Float64frombits(binary.BigEndian.Uint64(b[1:])))
-	case c < 0x80 || c >= 0xcc && c <= 0xcf:
-		n := uint64(c)
-		if len(b) > 1 {
-			n = bigEndian(b[1:])
-		}
-		if !bytes.Equal(appendUint(room, n), b) {
+	case k == msgpack.Float:
+		return w.float(msgpack.ReadFloat(b))
+	case k == msgpack.Uint:
+		n := msgpack.ReadUint(b)
+		if !bytes.Equal(msgpack.AppendUint(room, n), b) {
 			return false
 		}
 		w.out = strconv.AppendUint(w.out, n, 10)
-	case c >= 0xe0 || c >= 0xd0 && c <= 0xd3:
-		n := int64(int8(c))
-		if len(b) > 1 {
-			shift := 64 - 8*(len(b)-1)
-			n = int64(bigEndian(b[1:])<<shift) >> shift
-		}
-		if !bytes.Equal(appendInt(room, n), b) {
+	case k == msgpack.Int:
+		n := msgpack.ReadInt(b)
+		if !bytes.Equal(msgpack.AppendInt(room, n), b) {
 			return false
 		}
 		w.out = strconv.AppendInt(w.out, n, 10)
 	default:
-		t, ok := readTime(b)
-		if !ok || !bytes.Equal(appendTime(room, t), b) {
+		t, ok := msgpack.ReadTime(b)
+		if !ok || t.Year() < 0 || t.Year() > 9999 || !bytes.Equal(msgpack.AppendTime(room, t), b) {
 			return false
 		}
 		w.out = append(t.AppendFormat(append(w.out, `{"$time":"`...), time.RFC3339Nano), `"}`...)
@@ -251,11 +242,4 @@ func appendFloat(out []byte, f float64, bits int) []byte {
 		s += ".0" // without a point it would be an integer
 	}
 	return append(out, s...)
-}
-
-func bigEndian(b []byte) (n uint64) {
-	for _, c := range b {
-		n = n<<8 | uint64(c)
-	}
-	return n
 }

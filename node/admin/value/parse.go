@@ -3,16 +3,16 @@ package value
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -27,11 +27,11 @@ func (t *Text) UnmarshalJSON(b []byte) error {
 	if err != nil {
 		return err
 	}
-	h, err := readHead(v)
-	if err != nil || h.kind != text && h.kind != binaryBytes {
+	h, err := msgpack.ReadHeader(v)
+	if err != nil || h.Kind != msgpack.String && h.Kind != msgpack.Bytes {
 		return errors.New(`want text, or {"$bytes":"…"}`)
 	}
-	*t = Text(v[h.size:])
+	*t = Text(v[h.Start:])
 	return nil
 }
 
@@ -66,12 +66,9 @@ func (p parser) value(out []byte, depth int) ([]byte, error) {
 	case nil:
 		return append(out, 0xc0), nil
 	case bool:
-		if t {
-			return append(out, 0xc3), nil
-		}
-		return append(out, 0xc2), nil
+		return msgpack.AppendBool(out, t), nil
 	case string:
-		return append(appendHead(out, text, len(t)), t...), nil
+		return msgpack.AppendString(out, t), nil
 	case json.Number:
 		return appendNumber(out, t.String())
 	case json.Delim:
@@ -86,13 +83,13 @@ func (p parser) value(out []byte, depth int) ([]byte, error) {
 func appendNumber(out []byte, s string) ([]byte, error) {
 	if strings.ContainsAny(s, ".eE") {
 		f, err := strconv.ParseFloat(s, 64)
-		return binary.BigEndian.AppendUint64(append(out, 0xcb), math.Float64bits(f)), err
+		return msgpack.AppendFloat64(out, f), err
 	}
 	if n, err := strconv.ParseInt(s, 10, 64); err == nil {
-		return appendInt(out, n), nil
+		return msgpack.AppendInt(out, n), nil
 	}
 	n, err := strconv.ParseUint(s, 10, 64)
-	return appendUint(out, n), err
+	return msgpack.AppendUint(out, n), err
 }
 
 func (p parser) list(out []byte, depth int) ([]byte, error) {
@@ -105,7 +102,7 @@ func (p parser) list(out []byte, depth int) ([]byte, error) {
 		}
 	}
 	_, err := p.Token()
-	return append(appendHead(out, list, n), items...), err
+	return append(msgpack.AppendHeader(out, msgpack.Array, n), items...), err
 }
 
 func (p parser) dict(out []byte, depth int) ([]byte, error) {
@@ -130,13 +127,13 @@ func (p parser) dict(out []byte, depth int) ([]byte, error) {
 			}
 			return out, err
 		}
-		entries = append(appendHead(entries, text, len(name)), name...)
+		entries = msgpack.AppendString(entries, name)
 		if entries, err = p.value(entries, depth+1); err != nil {
 			return nil, err
 		}
 	}
 	_, err := p.Token()
-	return append(appendHead(out, dict, n), entries...), err
+	return append(msgpack.AppendHeader(out, msgpack.Map, n), entries...), err
 }
 
 // special reads the value of a name that begins with $: see the package comment.
@@ -144,10 +141,14 @@ func (p parser) special(out []byte, name string, depth int) ([]byte, error) {
 	switch name {
 	case "$wide":
 		b, err := p.value(nil, depth+1)
-		if err == nil {
-			b, err = widen(b)
+		if err != nil {
+			return nil, err
 		}
-		return append(out, b...), err
+		h, _ := msgpack.ReadHeader(b) // after an error, the kind is Invalid
+		if h.Kind != msgpack.String && h.Kind != msgpack.Array && h.Kind != msgpack.Map {
+			return nil, errors.New("want text, a list or a map")
+		}
+		return append(msgpack.AppendWideHeader(out, h.Kind, h.Len()), b[h.Start:]...), nil
 	case "$map":
 		return p.pairs(out, depth+1)
 	}
@@ -158,7 +159,7 @@ func (p parser) special(out []byte, name string, depth int) ([]byte, error) {
 	s, isText := t.(string)
 	if n, ok := t.(json.Number); ok && name == "$float32" {
 		f, err := strconv.ParseFloat(n.String(), 32)
-		return binary.BigEndian.AppendUint32(append(out, 0xca), math.Float32bits(float32(f))), err
+		return msgpack.AppendFloat32(out, float32(f)), err
 	}
 	if !isText {
 		return nil, errors.New("want text")
@@ -167,15 +168,15 @@ func (p parser) special(out []byte, name string, depth int) ([]byte, error) {
 	case "$bytes", "$raw":
 		b, err := base64.StdEncoding.DecodeString(s)
 		if name == "$bytes" {
-			out = appendHead(out, binaryBytes, len(b))
+			out = msgpack.AppendHeader(out, msgpack.Bytes, len(b))
 		}
 		return append(out, b...), err
 	case "$time":
 		at, err := time.Parse(time.RFC3339Nano, s)
-		return appendTime(out, at), err
+		return msgpack.AppendTime(out, at), err
 	case "$float":
 		f, err := strconv.ParseFloat(s, 64)
-		return binary.BigEndian.AppendUint64(append(out, 0xcb), math.Float64bits(f)), err
+		return msgpack.AppendFloat64(out, f), err
 	}
 	return nil, errors.New("unknown name")
 }
@@ -208,5 +209,5 @@ func (p parser) pairs(out []byte, depth int) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return append(appendHead(out, dict, n), entries...), open(']')
+	return append(msgpack.AppendHeader(out, msgpack.Map, n), entries...), open(']')
 }

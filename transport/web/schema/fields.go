@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/ringfence/ringfence/actor/codec/fieldtag"
 )
 
 // field is a member of the JSON object that encoding/json makes of a struct.
@@ -54,11 +56,11 @@ func candidates(t reflect.Type, at field, outer []reflect.Type) (all []field) {
 			inner = inner.Elem()
 		}
 		embedded := f.Anonymous && inner.Kind() == reflect.Struct
-		if !f.IsExported() && !embedded || f.Tag.Get("json") == "-" {
+		tag := fieldtag.Read(f, "json")
+		if !f.IsExported() && !embedded || tag.Ignored {
 			continue
 		}
-		options := strings.Split(f.Tag.Get("json"), ",")
-		name, options := options[0], options[1:]
+		name := tag.Name
 		if strings.ContainsFunc(name, notInName) {
 			name = ""
 		}
@@ -69,8 +71,8 @@ func candidates(t reflect.Type, at field, outer []reflect.Type) (all []field) {
 		}
 		all = append(all, field{StructField: f, name: cmp.Or(name, f.Name), depth: at.depth,
 			tagged: name != "", indirect: at.indirect,
-			omitted: slices.Contains(options, "omitempty") || slices.Contains(options, "omitzero"),
-			quoted:  slices.Contains(options, "string") && quotedPattern(inner) != ""})
+			omitted: tag.Has("omitempty") || tag.Has("omitzero"),
+			quoted:  tag.Has("string") && quotedPattern(inner) != ""})
 	}
 	return all
 }

@@ -59,11 +59,11 @@ func decodeAs(t reflect.Type, isJSON bool, b []byte) error {
 	return d.Decode(into)
 }
 
-// affordable is the most that a decoder may allocate for a value that SkimFor has accepted. The
+// allowedBytes is the most that a decoder may allocate for a value that ValidateFor has accepted. The
 // JSON decoder grows lists by doubling.
-func affordable(n int) uint64 { return 3*(affordBase+affordPerByte*uint64(n)) + 1<<20 }
+func allowedBytes(n int) uint64 { return 3*(limitBase+limitPerByte*uint64(n)) + 1<<20 }
 
-func TestSkimForRefusesBombs(t *testing.T) {
+func TestValidateForRefusesBombs(t *testing.T) {
 	type links struct{ L *links }
 	tableType := reflect.TypeFor[table]()
 	const many = 4 << 20
@@ -100,18 +100,18 @@ func TestSkimForRefusesBombs(t *testing.T) {
 		"structs in a list of lists, in JSON": {tableType, true,
 			[]byte(`{"Grid":[` + strings.Repeat(`[{},{},{}],`, many/11) + "[]]}")},
 	} {
-		if err := SkimFor(c.t, c.json, c.b); err == nil ||
+		if err := ValidateFor(c.t, c.json, c.b); err == nil ||
 			!strings.Contains(err.Error(), "send fewer items") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := SkimFor(reflect.TypeFor[links](), false,
+	if err := ValidateFor(reflect.TypeFor[links](), false,
 		in("L", in("L", in("L", []byte{0xc0})))); err != nil {
 		t.Errorf("a type that leads back to itself: %v", err)
 	}
 }
 
-func TestSkimForLetsThroughWhatUsersSend(t *testing.T) {
+func TestValidateForLetsThroughWhatUsersSend(t *testing.T) {
 	slowtest.Only(t)
 	var rows []row
 	var sparse []map[string]any
@@ -147,20 +147,20 @@ func TestSkimForLetsThroughWhatUsersSend(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := SkimFor(c.t, false, b); err != nil {
+		if err := ValidateFor(c.t, false, b); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		if b, err = json.Marshal(c.v); err != nil {
 			t.Fatal(err)
 		}
-		if err := SkimFor(c.t, true, b); err != nil {
+		if err := ValidateFor(c.t, true, b); err != nil {
 			t.Errorf("%s in JSON: %v", name, err)
 		}
 	}
 }
 
 // The estimate is right: the largest list that is accepted takes no more than the budget.
-func TestSkimForReckonsRight(t *testing.T) {
+func TestValidateForEstimatesRight(t *testing.T) {
 	slowtest.Only(t)
 	const base = 128 << 10
 	for _, typ := range []reflect.Type{reflect.TypeFor[[]row](), reflect.TypeFor[[]any](),
@@ -171,7 +171,7 @@ func TestSkimForReckonsRight(t *testing.T) {
 			"\x81\xa1a\x01"} {
 			lo, hi := 0, 1<<17
 			for hi-lo > 10 {
-				if n := (lo + hi) / 2; skimFor(typ, false, array(n, elem), base) == nil {
+				if n := (lo + hi) / 2; validateFor(typ, false, array(n, elem), base) == nil {
 					lo = n
 				} else {
 					hi = n
@@ -180,15 +180,15 @@ func TestSkimForReckonsRight(t *testing.T) {
 			b := array(lo, elem)
 			if n := allocated(func() {
 				_ = decodeAs(typ, false, b)
-			}); n > affordable(len(b))-3*(affordBase-base) {
+			}); n > allowedBytes(len(b))-3*(limitBase-base) {
 				t.Errorf("%v of %d times %q: %d bytes allocated for %d", typ, lo, elem, n, len(b))
 			}
 		}
 	}
 }
 
-// FuzzSkimFor: decoding an accepted value takes no more memory than estimated.
-func FuzzSkimFor(f *testing.F) {
+// FuzzValidateFor: decoding an accepted value takes no more memory than estimated.
+func FuzzValidateFor(f *testing.F) {
 	v := table{Rows: []row{{ID: 1, Name: "a", Tags: []string{"x"}, Next: &row{ID: 2}}},
 		IDs: []int64{1, 300}, Index: map[string]row{"k": {}},
 		Links: []*wide{nil, {}}, Any: map[string]any{"a": []any{1, nil}}, Grid: [][]wide{{{}}}}
@@ -211,9 +211,9 @@ func FuzzSkimFor(f *testing.F) {
 		for _, typ := range types {
 			var err error
 			if n := allocated(func() {
-				err = SkimFor(typ, isJSON, b)
+				err = ValidateFor(typ, isJSON, b)
 			}); n > uint64(4*len(b)+64<<10) {
-				t.Fatalf("%v: reckoning allocates %d bytes for %d", typ, n, len(b))
+				t.Fatalf("%v: estimating allocates %d bytes for %d", typ, n, len(b))
 			}
 			if err != nil {
 				continue
@@ -221,7 +221,7 @@ func FuzzSkimFor(f *testing.F) {
 			func() {
 				// The library panics on some values, and callers recover.
 				defer func() { _ = recover() }()
-				if n := allocated(func() { _ = decodeAs(typ, isJSON, b) }); n > affordable(len(b)) {
+				if n := allocated(func() { _ = decodeAs(typ, isJSON, b) }); n > allowedBytes(len(b)) {
 					t.Errorf("%v: %d bytes allocated for %d", typ, n, len(b))
 				}
 			}()
@@ -229,7 +229,7 @@ func FuzzSkimFor(f *testing.F) {
 	})
 }
 
-func BenchmarkSkimFor(b *testing.B) {
+func BenchmarkValidateFor(b *testing.B) {
 	small, err := msgpack.Marshal(map[string]any{"id": 5, "name": "a"})
 	if err != nil {
 		b.Fatal(err)
@@ -237,7 +237,7 @@ func BenchmarkSkimFor(b *testing.B) {
 	typ := reflect.TypeFor[row]()
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := SkimFor(typ, false, small); err != nil {
+		if err := ValidateFor(typ, false, small); err != nil {
 			b.Fatal(err)
 		}
 	}

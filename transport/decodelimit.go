@@ -9,27 +9,30 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/vmihailenco/msgpack/v5"
+	vmsgpack "github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/actor/codec/fieldtag"
+	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
 // A few bytes can decode into much memory. 4 MiB of nils in a list of structs of 350 bytes take 1.4
 // GiB, because a decoder allocates the list before it reads the items. So the memory for a value is
 // estimated from its bytes and its type before it is decoded. The value is refused if that exceeds
-// affordBase plus affordPerByte for each byte. Real arguments stay far below: a row of a table has
+// limitBase plus limitPerByte for each byte. Real arguments stay far below: a row of a table has
 // perhaps 20 bytes of names and values and becomes a struct of 300 bytes. Up to about 10,000 rows
 // may even be empty.
 const (
-	affordBase    = 4 << 20
-	affordPerByte = 32
+	limitBase    = 4 << 20
+	limitPerByte = 32
 
 	// Memory for an any: the value with its box, an entry of a map, and a map.
 	anySize, anyEntry, anyMap = 32, 64, 320
 )
 
-// SkimFor is Skim for bytes that will be decoded into a value of type t. isJSON says that the bytes
-// are JSON and not msgpack. For JSON, it only estimates the memory.
-func SkimFor(t reflect.Type, isJSON bool, b []byte) error {
-	return skimFor(t, isJSON, b, affordBase)
+// ValidateFor is Validate for bytes that will be decoded into a value of type t. isJSON says that
+// the bytes are JSON and not msgpack. For JSON, it only estimates the memory.
+func ValidateFor(t reflect.Type, isJSON bool, b []byte) error {
+	return validateFor(t, isJSON, b, limitBase)
 }
 
 // bodyBase is the base of the budget in DecodeBody.
@@ -38,33 +41,33 @@ const bodyBase = 256 << 10
 // DecodeBody decodes the body of a request or of a response. The bytes need not be trusted: it
 // refuses a body that would take much more memory than its bytes do.
 func DecodeBody(b []byte, into any) error {
-	if err := skimFor(reflect.TypeOf(into).Elem(), false, b, bodyBase); err != nil {
+	if err := validateFor(reflect.TypeOf(into).Elem(), false, b, bodyBase); err != nil {
 		return err
 	}
-	return msgpack.Unmarshal(b, into)
+	return vmsgpack.Unmarshal(b, into)
 }
 
-func skimFor(t reflect.Type, isJSON bool, b []byte, base uint64) error {
+func validateFor(t reflect.Type, isJSON bool, b []byte, base uint64) error {
 	if !isJSON {
-		if err := Skim(b); err != nil {
+		if err := Validate(b); err != nil {
 			return err
 		}
-		if items, _, _, _ := skimHead(b, false); items == 0 { // no list and no map, or an empty one
+		if h, _ := msgpack.ReadHeader(b); h.Items == 0 { // no list and no map, or an empty one
 			return nil
 		}
 	}
-	p := planOf(t)
+	p := costOf(t)
 	if p == nil || p.most*uint64(len(b)) <= base { // this is the usual case
 		return nil
 	}
-	budget := base + affordPerByte*uint64(len(b))
-	r := reckoner{budget: budget}
+	budget := base + limitPerByte*uint64(len(b))
+	e := estimator{budget: budget}
 	if isJSON {
-		r.json(p, b, 0)
+		e.json(p, b, 0)
 	} else {
-		r.msgpack(p, b)
+		e.msgpack(p, b)
 	}
-	if r.cost > budget {
+	if e.cost > budget {
 		return fmt.Errorf(
 			"transport: %d bytes would take more than %d as a %v: "+
 				"send fewer items at once, or []byte",
@@ -74,48 +77,48 @@ func skimFor(t reflect.Type, isJSON bool, b []byte, base uint64) error {
 	return nil
 }
 
-// plan describes the memory that decoding a type allocates, besides the destination itself. A nil
-// plan means that a value takes no more memory than its encoding.
-type plan struct {
+// typeCost describes the memory that decoding a type allocates, besides the destination itself. A
+// nil typeCost means that a value takes no more memory than its encoding.
+type typeCost struct {
 	kind   reflect.Kind
-	size   uint64           // size of an element, an entry, or what a pointer points to
-	elem   *plan            // for a list, a map or a pointer
-	key    *plan            // for a map
-	fields map[string]*plan // for a struct, by lower-case name or tag
-	list   []*plan          // the same fields in order
-	most   uint64           // for the root: no byte takes more than this
+	size   uint64               // size of an element, an entry, or what a pointer points to
+	elem   *typeCost            // for a list, a map or a pointer
+	key    *typeCost            // for a map
+	fields map[string]*typeCost // for a struct, by lower-case name or tag
+	list   []*typeCost          // the same fields in order
+	most   uint64               // for the root: no byte takes more than this
 }
 
-var plans sync.Map // reflect.Type → *plan
+var typeCosts sync.Map // reflect.Type → *typeCost
 
-func planOf(t reflect.Type) *plan {
-	if p, ok := plans.Load(t); ok {
-		return p.(*plan)
+func costOf(t reflect.Type) *typeCost {
+	if p, ok := typeCosts.Load(t); ok {
+		return p.(*typeCost)
 	}
-	f := planner{seen: map[reflect.Type]*plan{}}
+	f := costFinder{seen: map[reflect.Type]*typeCost{}}
 	p := f.find(t)
 	if p != nil {
 		root := *p
 		root.most = f.most
 		p = &root
 	}
-	plans.Store(t, p)
+	typeCosts.Store(t, p)
 	return p
 }
 
-type planner struct {
-	seen map[reflect.Type]*plan
+type costFinder struct {
+	seen map[reflect.Type]*typeCost
 	most uint64
 }
 
 var ownDecoders = []reflect.Type{
-	reflect.TypeFor[msgpack.CustomDecoder](),
-	reflect.TypeFor[msgpack.Unmarshaler](),
+	reflect.TypeFor[vmsgpack.CustomDecoder](),
+	reflect.TypeFor[vmsgpack.Unmarshaler](),
 	reflect.TypeFor[encoding.BinaryUnmarshaler](),
 	reflect.TypeFor[encoding.TextUnmarshaler](),
 }
 
-func (f *planner) find(t reflect.Type) *plan {
+func (f *costFinder) find(t reflect.Type) *typeCost {
 	if p, ok := f.seen[t]; ok {
 		return p
 	}
@@ -124,7 +127,7 @@ func (f *planner) find(t reflect.Type) *plan {
 			return nil // the type's own code is responsible
 		}
 	}
-	p := &plan{kind: t.Kind()}
+	p := &typeCost{kind: t.Kind()}
 	switch t.Kind() {
 	case reflect.Interface:
 		p.size = anySize
@@ -139,7 +142,7 @@ func (f *planner) find(t reflect.Type) *plan {
 	case reflect.Pointer:
 		p.size = uint64(t.Elem().Size())
 	case reflect.Struct:
-		p.fields = make(map[string]*plan)
+		p.fields = make(map[string]*typeCost)
 	default:
 		return nil
 	}
@@ -158,14 +161,14 @@ func (f *planner) find(t reflect.Type) *plan {
 	return p
 }
 
-func (f *planner) fields(p *plan, t reflect.Type) {
+func (f *costFinder) fields(p *typeCost, t reflect.Type) {
 	for i := range t.NumField() {
 		s := t.Field(i)
 		within := f.find(s.Type)
 		p.list = append(p.list, within)
 		names := []string{s.Name}
 		for _, tag := range []string{"msgpack", "json"} {
-			if n, _, _ := strings.Cut(s.Tag.Get(tag), ","); n != "" {
+			if n := fieldtag.Read(s, tag).Name; n != "" {
 				names = append(names, n)
 			}
 		}
@@ -186,8 +189,8 @@ func (f *planner) fields(p *plan, t reflect.Type) {
 	}
 }
 
-// child returns the plan for item i of a list, or for value i of a map.
-func (p *plan) child(i uint64) *plan {
+// child returns the typeCost for item i of a list, or for value i of a map.
+func (p *typeCost) child(i uint64) *typeCost {
 	switch {
 	case p == nil:
 		return nil
@@ -197,105 +200,94 @@ func (p *plan) child(i uint64) *plan {
 	return p.elem
 }
 
-// reckoner adds up the memory that a value would take.
-type reckoner struct{ cost, budget uint64 }
+// estimator adds up the memory that a value would take.
+type estimator struct{ cost, budget uint64 }
 
-func (r *reckoner) add(n, each uint64) {
-	if each > 0 && n > (math.MaxUint64-r.cost)/each {
-		r.cost = math.MaxUint64
+func (e *estimator) add(n, each uint64) {
+	if each > 0 && n > (math.MaxUint64-e.cost)/each {
+		e.cost = math.MaxUint64
 		return
 	}
-	r.cost += n * each
+	e.cost += n * each
 }
 
 // through follows pointers and adds what each of them allocates.
-func (r *reckoner) through(p *plan) *plan {
+func (e *estimator) through(p *typeCost) *typeCost {
 	for range MaxDepth {
 		if p == nil || p.kind != reflect.Pointer {
 			return p
 		}
-		r.add(1, p.size)
+		e.add(1, p.size)
 		p = p.elem
 	}
 	return nil // a type that only points to itself has no values
 }
 
 // open adds the memory for a map itself; entries adds that for n entries of a list or map.
-func (r *reckoner) open(p *plan, isMap bool) {
+func (e *estimator) open(p *typeCost, isMap bool) {
 	if isMap && p != nil && (p.kind == reflect.Interface || p.kind == reflect.Map) {
-		r.add(1, anyMap)
+		e.add(1, anyMap)
 	}
 }
 
-func (r *reckoner) entries(p *plan, n uint64, isMap bool) {
+func (e *estimator) entries(p *typeCost, n uint64, isMap bool) {
 	switch {
 	case p == nil:
 	case p.kind == reflect.Interface && isMap:
-		r.add(n, anyEntry)
+		e.add(n, anyEntry)
 	case p.kind == reflect.Map && isMap,
 		p.kind == reflect.Slice && !isMap,
 		p.kind == reflect.Interface:
-		r.add(n, p.size)
+		e.add(n, p.size)
 	}
 }
 
-// msgpack adds the memory for the value at the beginning of b, which Skim must have checked. It
+// msgpack adds the memory for the value at the beginning of b, which Validate must have checked. It
 // returns the rest of b.
-func (r *reckoner) msgpack(p *plan, b []byte) []byte {
-	items, skip, isMap, err := skimHead(b, false)
-	if err != nil || skip > uint64(len(b)) {
+func (e *estimator) msgpack(p *typeCost, b []byte) []byte {
+	h, err := msgpack.ReadHeader(b)
+	if err != nil {
 		return nil
 	}
-	if b[0] == 0xc0 {
-		return b[1:]
+	if b = b[h.End:]; h.Kind == msgpack.Nil {
+		return b
 	}
-	p = r.through(p)
-	b = b[skip:]
-	n := items
+	p = e.through(p)
+	n, isMap := uint64(h.Items), h.Kind == msgpack.Map
 	if isMap {
 		n /= 2
 	}
-	r.open(p, isMap)
-	r.entries(p, n, isMap)
-	for i := uint64(0); i < n && len(b) > 0 && r.cost <= r.budget; i++ {
+	e.open(p, isMap)
+	e.entries(p, n, isMap)
+	for i := uint64(0); i < n && len(b) > 0 && e.cost <= e.budget; i++ {
 		child := p.child(i)
 		if isMap {
 			name := b
-			b = r.msgpack(p.keys(), b)
+			b = e.msgpack(p.keys(), b)
 			if p != nil && p.kind == reflect.Struct {
-				child = p.fields[lowerName(name[:len(name)-len(b)])]
+				child = p.fields[foldKey(name)]
 			}
 		}
-		b = r.msgpack(child, b)
+		b = e.msgpack(child, b)
 	}
 	return b
 }
 
-func (p *plan) keys() *plan {
+func (p *typeCost) keys() *typeCost {
 	if p == nil {
 		return nil
 	}
 	return p.key
 }
 
-// lowerName returns the text of a key in any encoding, in lower case.
-func lowerName(b []byte) string {
-	head := 1
-	switch {
-	case len(b) == 0:
-		return ""
-	case b[0] == 0xd9 || b[0] == 0xc4:
-		head = 2
-	case b[0] == 0xda || b[0] == 0xc5:
-		head = 3
-	case b[0] == 0xdb || b[0] == 0xc6:
-		head = 5
-	}
-	return fold(string(b[min(head, len(b)):]))
+// foldKey returns the folded text of the key at the beginning of b.
+func foldKey(b []byte) string {
+	h, _ := msgpack.ReadHeader(b)
+	return fold(string(b[h.Start:h.End]))
 }
 
 // fold returns the same text for all names that a decoder treats as one field. A name that the
-// decoder matches and the plan does not would escape the budget. Lower case alone misses "ſ".
+// decoder matches and the typeCost does not would escape the budget. Lower case alone misses "ſ".
 func fold(name string) string { return strings.ToLower(strings.ToUpper(name)) }
 
 // unescape returns the text of a JSON string that is given without its quotes.
@@ -310,10 +302,10 @@ func unescape(s string) string {
 
 // json adds the memory for the value at the beginning of b and returns the rest of b. It accepts
 // bytes that are not JSON; the decoder refuses them.
-func (r *reckoner) json(p *plan, b []byte, depth int) []byte {
+func (e *estimator) json(p *typeCost, b []byte, depth int) []byte {
 	const deepest = 10_000 // the decoder goes no deeper
 	b = jsonSpace(b)
-	if len(b) == 0 || depth > deepest || r.cost > r.budget {
+	if len(b) == 0 || depth > deepest || e.cost > e.budget {
 		return nil
 	}
 	switch c := b[0]; c {
@@ -321,7 +313,7 @@ func (r *reckoner) json(p *plan, b []byte, depth int) []byte {
 		_, rest := jsonString(b)
 		return rest
 	case '[', '{':
-		return r.jsonItems(r.through(p), b[1:], c == '{', depth+1)
+		return e.jsonItems(e.through(p), b[1:], c == '{', depth+1)
 	}
 	for len(b) > 0 && strings.IndexByte(",:]}[{\"", b[0]) < 0 {
 		b = b[1:]
@@ -329,9 +321,9 @@ func (r *reckoner) json(p *plan, b []byte, depth int) []byte {
 	return b
 }
 
-func (r *reckoner) jsonItems(p *plan, b []byte, isMap bool, depth int) []byte {
-	r.open(p, isMap)
-	for i := uint64(0); r.cost <= r.budget; i++ {
+func (e *estimator) jsonItems(p *typeCost, b []byte, isMap bool, depth int) []byte {
+	e.open(p, isMap)
+	for i := uint64(0); e.cost <= e.budget; i++ {
 		b = jsonSpace(b)
 		if len(b) == 0 {
 			return nil
@@ -355,8 +347,8 @@ func (r *reckoner) jsonItems(p *plan, b []byte, isMap bool, depth int) []byte {
 				b = b[1:]
 			}
 		}
-		r.entries(p, 1, isMap)
-		if b = r.json(child, b, depth); len(b) >= left {
+		e.entries(p, 1, isMap)
+		if b = e.json(child, b, depth); len(b) >= left {
 			return nil // not JSON
 		}
 	}
