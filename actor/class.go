@@ -21,6 +21,7 @@ type definition struct {
 	newT    func(context.Context, *State) (reflect.Value, error)
 	methods map[string]*Method
 	names   []string
+	other   *Method // serves all other names; nil if the class has no such handler
 	alarm   *Method // nil if the class does not handle alarms
 	sockets bool    // the class accepts WebSockets,
 	resumes bool    // and is a SocketResumer
@@ -96,6 +97,25 @@ func Version(n int) ClassOption { return func(o *ClassOptions) { o.Version = n }
 // Neither can the alarm handler Alarm (see [AlarmInfo]) or the methods of a [SocketHandler].
 func Define[T any](name string, newT func(context.Context, *State) (T, error),
 	opts ...ClassOption) Class {
+	var methods []*Method
+	var errs []error
+	typ := reflect.TypeFor[T]()
+	for rm := range typ.Methods() {
+		if rm.Name == "Alarm" || socketMethod(typ, rm.Name) {
+			continue
+		}
+		m, err := newMethod(name, typ, rm)
+		if errs = append(errs, err); m != nil { // Join ignores nil
+			m.plain = plainOf[T](m.fn)
+			methods = append(methods, m)
+		}
+	}
+	return define(name, newT, methods, errors.Join(errs...), opts)
+}
+
+// define makes a class from its table of methods. bad has the errors in that table.
+func define[T any](name string, newT func(context.Context, *State) (T, error), methods []*Method,
+	bad error, opts []ClassOption) Class {
 	d := &definition{name: name, methods: map[string]*Method{}}
 	errs := []error{ValidateClass(name)}
 	if newT == nil {
@@ -113,27 +133,20 @@ func Define[T any](name string, newT func(context.Context, *State) (T, error),
 	errs = append(errs, d.setOptions(opts)...)
 	d.sockets = typ.Implements(handlerType)
 	d.resumes = d.sockets && typ.Implements(resumerType)
-	for i := range typ.NumMethod() {
-		if typ.Method(i).Name == "Alarm" {
-			m, err := newAlarm(name, typ, typ.Method(i))
-			d.alarm, errs = m, append(errs, err) // Join ignores nil
+	if rm, ok := typ.MethodByName("Alarm"); ok {
+		m, err := newAlarm(name, typ, rm)
+		d.alarm, errs = m, append(errs, err)
+	}
+	for _, m := range methods {
+		if m.Name == "" {
+			d.other = m
 			continue
 		}
-		if socketMethod(typ, typ.Method(i).Name) {
-			continue
-		}
-		m, err := newMethod(name, typ, typ.Method(i))
-		if err != nil {
-			errs = append(errs, err)
-		}
-		if m != nil {
-			m.plain = plainOf[T](m.fn)
-			d.methods[m.Name] = m
-			d.names = append(d.names, m.Name)
-		}
+		d.methods[m.Name] = m
+		d.names = append(d.names, m.Name)
 	}
 	slices.Sort(d.names)
-	errs = append(errs, d.checkInternal()...)
+	errs = append(append(errs, bad), d.checkInternal()...)
 	d.err = errors.Join(errs...)
 	return Class{d}
 }
@@ -202,6 +215,10 @@ func (c Class) Version() int { return c.d.opts.Version }
 // Method returns a method that can be called.
 func (c Class) Method(name string) (*Method, bool) {
 	m := c.d.methods[name]
+	if m == nil && c.d.other != nil && isMethodName(name) {
+		named := *c.d.other
+		named.Name, m = name, &named
+	}
 	return m, m != nil
 }
 

@@ -41,7 +41,7 @@ func (d *definition) checkInternal() (errs []error) {
 		return nil
 	}
 	for _, name := range *d.opts.internal {
-		if name != wholeClass && d.methods[name] == nil {
+		if _, ok := (Class{d}).Method(name); !ok && name != wholeClass {
 			errs = append(errs, fmt.Errorf("class %s: Internal(%q): the class has no callable "+
 				"method of this name", d.name, name))
 		}

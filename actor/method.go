@@ -20,6 +20,8 @@ type Method struct {
 	// interface.
 	fn    reflect.Value
 	plain plain // calls the method without reflection, if its types are common
+	// handler is set if the method comes from DefineTable. Arg and Result are then the type any.
+	handler *handler
 }
 
 var (
@@ -42,7 +44,8 @@ func newMethod(class string, typ reflect.Type, rm reflect.Method) (*Method, erro
 		return nil, nil
 	}
 	bad := func(why string) (*Method, error) {
-		return nil, fmt.Errorf("class %s: method %s %s: want func(ctx context.Context [, arg A]) ([R,] error); to keep it from callers, take no context",
+		return nil, fmt.Errorf("class %s: method %s %s: want func(ctx context.Context [, arg "+
+			"A]) ([R,] error); to keep it from callers, take no context",
 			class, rm.Name, why)
 	}
 	m := &Method{Name: rm.Name, class: class, index: rm.Index, fn: rm.Func}
@@ -91,6 +94,8 @@ func (m *Method) Decode(e Encoding, b []byte,
 	skim func(Encoding, reflect.Type, []byte) error) (arg Arg, err *Error) {
 	given := e != EncodingNone && len(b) > 0
 	switch {
+	case m.handler != nil:
+		return m.keepEncoded(e, b, skim)
 	case m.Arg == nil && given && !isNil(e, b):
 		return arg, m.bad("takes no argument, but one was sent")
 	case m.Arg == nil:
@@ -137,6 +142,9 @@ func (m *Method) bad(why string) *Error {
 // EncodingNone if the method returns no value.
 func (m *Method) Call(ctx context.Context, in Instance, arg Arg,
 	e Encoding) (result []byte, _ Encoding, err error) {
+	if m.handler != nil {
+		return m.callHandler(ctx, in, arg, e)
+	}
 	if m.plain.call != nil && (m.Arg == nil || arg.scalar.Kind != 0) {
 		return m.callPlain(ctx, in, arg.scalar, e)
 	}

@@ -53,7 +53,7 @@ func (h *Host) guardInternal(cl *class, c *Call) *actor.Error {
 // Another node would answer the same, so the call must not move the shard there.
 func (h *Host) Hides(c *Call) bool {
 	cl := h.classes[c.Object.Class]
-	return cl != nil && (cl.methods[c.Method] != nil || cl.socketEvent(c) != nil) &&
+	return cl != nil && (cl.method(c.Method) != nil || cl.socketEvent(c) != nil) &&
 		h.guardInternal(cl, c) != nil
 }
 

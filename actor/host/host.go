@@ -149,6 +149,20 @@ type method struct {
 	pace pace
 }
 
+// method returns nil if callers cannot call a method of that name.
+func (cl *class) method(name string) *method {
+	if m := cl.methods[name]; m != nil {
+		return m
+	}
+	other, ok := cl.Method(name) // see actor.DefineTable
+	if !ok {
+		return nil
+	}
+	m := &method{Method: other}
+	m.pace.waited() // nothing is known of it, so it must not run on a lane
+	return m
+}
+
 func newClass(c actor.Class, p tenure.Policy) *class {
 	cl := &class{Class: c, policy: p, methods: make(map[string]*method)}
 	for _, name := range c.Methods() {
@@ -246,7 +260,7 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	if err := h.guardInternal(cl, c); err != nil {
 		return nil, err
 	}
-	m, k := cl.methods[c.Method], kind(c)
+	m, k := cl.method(c.Method), kind(c)
 	if m == nil && c.Visit == nil {
 		e := cl.socketEvent(c)
 		if e == nil {

@@ -41,14 +41,8 @@ func (a *Admin) describeClasses() ([]byte, error) {
 		info := classInfo{c.Name(), c.Version(), c.Options().StateVersion, []methodInfo{}}
 		for _, name := range c.Methods() {
 			m, _ := c.Method(name)
-			method := methodInfo{Method: name}
-			if m.Arg != nil {
-				method.Argument = s.OfArgument(m.Arg, c.Name()+name+"Argument")
-			}
-			if m.Result != nil {
-				method.Result = s.Of(m.Result, c.Name()+name+"Result")
-			}
-			info.Methods = append(info.Methods, method)
+			argument, result := s.OfMethod(c, m)
+			info.Methods = append(info.Methods, methodInfo{name, argument, result})
 		}
 		out.Classes = append(out.Classes, info)
 	}

@@ -101,13 +101,14 @@ func operation(c actor.Class, m *actor.Method, s *schema.Set) *huma.Operation {
 	for _, p := range []string{"key", "idempotencyKey", "timeout"} {
 		op.Parameters = append(op.Parameters, &huma.Param{Ref: "#/components/parameters/" + p})
 	}
-	if m.Arg != nil {
+	argument, result := s.OfMethod(c, m)
+	if argument != nil {
 		op.RequestBody = &huma.RequestBody{Required: m.Arg.Kind() != reflect.Interface,
-			Content: jsonOf(s.OfArgument(m.Arg, c.Name()+m.Name+"Argument"))}
+			Content: jsonOf(argument)}
 	}
-	if m.Result != nil {
+	if result != nil {
 		op.Responses["200"] = &huma.Response{Description: "What the method returns.",
-			Content: jsonOf(s.Of(m.Result, c.Name()+m.Name+"Result"))}
+			Content: jsonOf(result)}
 	} else {
 		op.Responses["204"] = &huma.Response{Description: "It is done."}
 	}

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"math/big"
 	"reflect"
@@ -33,7 +34,8 @@ type component struct {
 	reading bool
 }
 
-// New returns an empty set. A reference is path followed by a schema's name. It ignores the classes.
+// New returns an empty set. A reference is path followed by a schema's name. It ignores the
+// classes.
 func New(_ []actor.Class, path string) *Set {
 	return &Set{Registry: huma.NewMapRegistry(path, huma.DefaultSchemaNamer), path: path,
 		naming: &naming{names: map[component]string{}}}
@@ -49,6 +51,27 @@ func (s *Set) OfArgument(t reflect.Type, hint string) *huma.Schema {
 		t = t.Elem() // such a method seldom expects nil
 	}
 	return walk{Set: s, reading: true}.of(t, hint)
+}
+
+// OfMethod returns the schemas of a method's argument and result. Each is nil if it has none.
+func (s *Set) OfMethod(c actor.Class, m *actor.Method) (argument, result *huma.Schema) {
+	if m.Arg != nil {
+		argument = s.OfArgument(m.Arg, c.Name()+m.Name+"Argument")
+	}
+	if m.Result != nil {
+		result = s.Of(m.Result, c.Name()+m.Name+"Result")
+	}
+	givenArgument, givenResult := m.Schemas()
+	return cmp.Or(verbatim(givenArgument), argument), cmp.Or(verbatim(givenResult), result)
+}
+
+// verbatim returns a schema that is written as the JSON object b, or nil if b is nil.
+func verbatim(b json.RawMessage) *huma.Schema {
+	var s huma.Schema
+	if json.Unmarshal(b, &s.Extensions) != nil {
+		return nil
+	}
+	return &s
 }
 
 // Finish does nothing.
