@@ -2,7 +2,6 @@ package actor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"time"
@@ -30,19 +29,6 @@ type AlarmInfo struct {
 	IsRetry    bool      // an earlier run for the same time has failed
 	RetryCount int       // failed runs so far, without those that the system caused: at most 6
 	Scheduled  time.Time // the time passed to SetAlarm, rounded up to a millisecond
-}
-
-// AlarmBackend is the part of [Backend] that keeps the object's alarm. Times are positive, in
-// milliseconds since the epoch.
-type AlarmBackend interface {
-	// SetAlarm sets the alarm in the event's batch. It returns ErrBadArgument if the class has no
-	// handler.
-	SetAlarm(ctx context.Context, at int64) error
-	// Alarm returns the time to which the alarm is set. ok is false if there is none, or if its
-	// handler has just begun.
-	Alarm(ctx context.Context) (at int64, ok bool, err error)
-	// DeleteAlarm deletes the alarm in the event's batch.
-	DeleteAlarm(ctx context.Context) error
 }
 
 // maxAlarm is the first time that is too late for an alarm.
@@ -104,12 +90,6 @@ type noRetry struct{ error }
 
 func (e *noRetry) Unwrap() error { return e.error }
 
-// RefusesAlarmRetry reports whether err contains a result of [NoAlarmRetry]. For hosts.
-func RefusesAlarmRetry(err error) bool {
-	var e *noRetry
-	return errors.As(err, &e)
-}
-
 var alarmInfoType = reflect.TypeFor[AlarmInfo]()
 
 // newAlarm checks the exported method Alarm.
@@ -130,17 +110,3 @@ func newAlarm(class string, typ reflect.Type, rm reflect.Method) (*Method, error
 
 // HasAlarm reports whether the class handles alarms.
 func (c Class) HasAlarm() bool { return c.d.alarm != nil }
-
-// Fire runs the alarm handler, which the class must have. For hosts.
-func (c Class) Fire(ctx context.Context, in Instance, info AlarmInfo) error {
-	info.Scheduled = info.Scheduled.UTC() // in UTC, so that it is the same on every node
-	_, _, err := c.d.alarm.Call(ctx, in, Arg{v: reflect.ValueOf(info)}, EncodingNone)
-	return err
-}
-
-// Ring is Fire.
-//
-// Deprecated: use Fire.
-func (c Class) Ring(ctx context.Context, in Instance, info AlarmInfo) error {
-	return c.Fire(ctx, in, info)
-}

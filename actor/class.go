@@ -27,7 +27,7 @@ type definition struct {
 	resumes bool    // and is a SocketResumer
 }
 
-// ClassOptions holds the settings of a class.
+// ClassOptions holds the settings of a class. For hosts.
 type ClassOptions struct {
 	AllowStaleReplies bool
 	Interleaved       bool
@@ -203,7 +203,7 @@ func (c Class) Err() error {
 	return c.d.err
 }
 
-// Options returns the settings of the class.
+// Options returns the settings of the class. For hosts.
 func (c Class) Options() ClassOptions { return c.d.opts }
 
 // Methods lists the methods that can be called, sorted. The caller must not change the list.
@@ -212,7 +212,7 @@ func (c Class) Methods() []string { return c.d.names }
 // Version returns the number set by the option Version, or 0.
 func (c Class) Version() int { return c.d.opts.Version }
 
-// Method returns a method that can be called.
+// Method returns a method that can be called. For hosts.
 func (c Class) Method(name string) (*Method, bool) {
 	m := c.d.methods[name]
 	if m == nil && c.d.other != nil && isMethodName(name) {
@@ -223,34 +223,15 @@ func (c Class) Method(name string) (*Method, bool) {
 }
 
 // NoMethod returns the error for a method that Method does not find. The error lists those that
-// exist.
+// exist. For hosts.
 func (c Class) NoMethod(name string) *Error {
 	has := "has no callable methods"
 	if len(c.d.names) > 0 {
 		has = "has " + strings.Join(c.d.names, ", ")
 	}
 	if name == "Alarm" {
-		has = "is not called by that name, which is for the handler of alarms; it " + has
+		has = "reserves that name for the handler of alarms; it " + has
 	}
 	return &Error{Code: CodeUnknownMethod, Outcome: DidNotRun,
 		Message: fmt.Sprintf("no method %.100q: class %s %s", name, c.d.name, has)}
-}
-
-// Instance holds the value that a constructor returned: the memory of one activation.
-type Instance struct{ v reflect.Value }
-
-// Value returns what the constructor returned. For test kits.
-func (i Instance) Value() any { return i.v.Interface() }
-
-// New runs the constructor. For hosts.
-func (c Class) New(ctx context.Context, s *State) (Instance, error) {
-	v, err := c.d.newT(ctx, s)
-	if err = failure(err); err != nil {
-		return Instance{}, err
-	}
-	if k := v.Kind(); (k == reflect.Pointer || k == reflect.Interface) && v.IsNil() {
-		return Instance{}, fmt.Errorf("the constructor of class %s returned nil without an error",
-			c.d.name)
-	}
-	return Instance{v}, nil
 }

@@ -2,7 +2,6 @@ package actor
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 
 	"github.com/ringfence/ringfence/actor/codec"
@@ -66,19 +65,3 @@ func decode(e Encoding, b []byte, into any) error {
 	}
 	return fmt.Errorf("unknown encoding number %d: want msgpack (1) or JSON (2)", e)
 }
-
-// CheckJSON finds mistakes in a hand-written argument. Decode accepts some of them, as
-// encoding/json does: null for a number, string or boolean, and fields that the method does not
-// know. Programs may send these, because a caller may be newer than the class. CheckJSON also
-// reports other errors, because its messages name the field, the value and the expected form.
-// For hosts.
-func (m *Method) CheckJSON(arg []byte) error {
-	if m.Arg == nil || !json.Valid(arg) {
-		return nil // Decode reports this error
-	}
-	return codec.CheckJSON(m.Arg, arg)
-}
-
-// CheckText refuses JSON with text that encoding/json would change silently: invalid UTF-8 and
-// halves of surrogate pairs. Two names could become one. For hosts.
-func CheckText(b []byte) error { return codec.CheckText(b) }

@@ -51,9 +51,9 @@ func TestErrorIs(t *testing.T) {
 	}
 }
 
-// The numbers are on the wire. The table in the package's documentation must agree with the code.
+// The numbers are on the wire. The table in the documentation of Code must agree with the code.
 func TestTableOfCodes(t *testing.T) {
-	doc, err := os.ReadFile("doc.go")
+	doc, err := os.ReadFile("errors.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -51,7 +51,7 @@ func (id ID) Validate() error {
 		return badArgument("object %s/%.40s…: the key has %d bytes: want at most %d", id.Class,
 			id.Key, len(id.Key), MaxKeyBytes)
 	case strings.IndexByte(id.Key, 0) >= 0:
-		return badArgument("object %s/%.100q: the key contains a NUL byte, which keys may not",
+		return badArgument("object %s/%.100q: the key must not contain a NUL byte",
 			id.Class, id.Key)
 	case !utf8.ValidString(id.Key):
 		return badArgument("object %s/%.100q: the key is not UTF-8", id.Class, id.Key)

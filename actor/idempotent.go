@@ -58,7 +58,7 @@ func Idempotent(key string) CallOption {
 	}
 }
 
-// CheckIdempotencyKey returns an error if key is not a valid idempotency key.
+// CheckIdempotencyKey returns an error if key is not a valid idempotency key. For hosts.
 func CheckIdempotencyKey(key string) *Error {
 	why := ""
 	switch {

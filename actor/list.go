@@ -29,7 +29,8 @@ func (s *Storage) List(ctx context.Context, o ListOptions) ([]Entry, error) {
 	entries, more, err := s.b.List(ctx, r, maxListBytes)
 	if err == nil && more {
 		return nil, inEvent(CodeBadArgument,
-			"List: the result has more than %d bytes: set a Limit and go on with StartAfter, or use All", maxListBytes)
+			"List: the result has more than %d bytes: set a Limit and continue with StartAfter, "+
+				"or use All", maxListBytes)
 	}
 	return entries, err
 }

@@ -2,14 +2,13 @@ package actor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 
 	"github.com/ringfence/ringfence/actor/codec"
 )
 
-// Method is a method of a class that can be called.
+// Method is a method of a class that can be called. For hosts.
 type Method struct {
 	Name   string
 	Arg    reflect.Type // nil if the method takes no argument
@@ -82,7 +81,7 @@ func travels(t reflect.Type) bool {
 	return true
 }
 
-// Arg is a decoded argument.
+// Arg is a decoded argument. For hosts.
 type Arg struct {
 	v      reflect.Value
 	scalar codec.Scalar
@@ -182,24 +181,4 @@ func (m *Method) callAny(ctx context.Context, in Instance, arg Arg,
 		return nil, EncodingNone, m.unencodable(err)
 	}
 	return b, e, nil
-}
-
-// Returned turns the error that a method or constructor returned into the one that its caller gets.
-// The outcome is Ran. An *Error inside err keeps its code, application name and flags. Any other
-// error becomes an application error without a name.
-func Returned(err error) *Error {
-	out := &Error{Code: CodeApp}
-	if e := (*Error)(nil); errors.As(err, &e) {
-		*out = *e
-	} else if errors.Is(err, context.DeadlineExceeded) {
-		out.Code = CodeDeadline
-	}
-	if _, ok := err.(*Error); !ok {
-		// The text around the error is useful, and contains the name and the object already.
-		out.Message = err.Error()
-	} else if out.Message == "" {
-		out.Message = out.text()
-	}
-	out.Outcome, out.Remote = Ran, true
-	return out
 }

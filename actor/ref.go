@@ -17,36 +17,8 @@ type Ref interface {
 // CallOption configures one call.
 type CallOption func(*CallOptions)
 
-// CallOptions holds the settings of a call. For implementations of Ref.
-type CallOptions struct {
-	Idempotent string // empty: none
-	Err        *Error // the call must fail with a copy of it; nil: the options are valid
-}
-
-// ApplyCallOptions returns the result of opts.
-func ApplyCallOptions(opts []CallOption) CallOptions {
-	if len(opts) == 0 { // saves an allocation
-		return CallOptions{}
-	}
-	var o CallOptions
-	for _, opt := range opts {
-		if opt != nil {
-			opt(&o)
-		}
-	}
-	return o
-}
-
-// Waiter waits for the reply to one call. Implementations of Ref give one to NewPending.
-type Waiter interface {
-	Wait(ctx context.Context, reply any) error
-}
-
 // Pending is a call that was started.
 type Pending struct{ w Waiter }
-
-// NewPending returns a Pending that waits with w. For implementations of Ref.
-func NewPending(w Waiter) *Pending { return &Pending{w} }
 
 // Wait waits until the call is answered or ctx ends. The end of ctx does not cancel the call. Wait
 // stores the result in the variable that reply points to, or drops it if reply is nil. Several
@@ -54,7 +26,7 @@ func NewPending(w Waiter) *Pending { return &Pending{w} }
 func (p *Pending) Wait(ctx context.Context, reply any) error {
 	if ctx == nil {
 		return &Error{Code: CodeBadArgument, Outcome: MayHaveRun,
-			Message: "Wait: the context is nil; the call goes on"}
+			Message: "Wait: the context is nil; the call continues"}
 	}
 	return p.w.Wait(ctx, reply)
 }

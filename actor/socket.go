@@ -2,7 +2,6 @@ package actor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -85,33 +84,10 @@ func Refuse(status int, text string) error {
 	return &refusal{status, text}
 }
 
-// Refusal returns the status and text of an error made by Refuse. For hosts.
-func Refusal(err error) (status int, text string, ok bool) {
-	if r := (*refusal)(nil); errors.As(err, &r) {
-		return r.status, r.text, true
-	}
-	return 0, "", false
-}
-
 // Socket is a WebSocket of the object. Use it only in events of the object, with their context.
 // Socket operations take effect when the event has ended and its writes are durable, or before it
 // waits outside. If the event panics, they are discarded.
 type Socket struct{ b SocketBackend }
-
-// SocketBackend is the implementation behind a [Socket]. Hosts implement it. The Socket has checked
-// the limits.
-type SocketBackend interface {
-	ID() string
-	// State returns the tags and the encoded attachment, which is nil if there is none.
-	State() (tags []string, attachment []byte)
-	// Keep replaces both.
-	Keep(ctx context.Context, tags []string, attachment []byte) error
-	Send(ctx context.Context, m Message) error
-	Close(ctx context.Context, code int, text string) error
-}
-
-// NewSocket returns a Socket. For hosts.
-func NewSocket(b SocketBackend) *Socket { return &Socket{b} }
 
 // ID returns the socket's name. It never changes, and no other socket has it.
 func (s *Socket) ID() string { return s.b.ID() }
@@ -213,12 +189,6 @@ func (s *Socket) Close(ctx context.Context, code int, text string) error {
 	return s.b.Close(ctx, code, text)
 }
 
-// SocketRuntime is implemented by a [Runtime] that supports WebSockets.
-type SocketRuntime interface {
-	Sockets(ctx context.Context, tag string) ([]*Socket, error)
-	Broadcast(ctx context.Context, tag string, m Message) error
-}
-
 var errNoSockets = &Error{Code: CodeBadArgument, Outcome: Ran, Remote: true,
 	Message: "this host has no WebSockets"}
 
@@ -258,7 +228,3 @@ func socketMethod(typ reflect.Type, name string) bool {
 	}
 	return false
 }
-
-// Sockets reports whether the class accepts WebSockets, and whether it is a [SocketResumer]. For
-// hosts.
-func (c Class) Sockets() (accepts, resumes bool) { return c.d.sockets, c.d.resumes }

@@ -50,18 +50,12 @@ func Get[T any](ctx context.Context, g Getter, key string) (T, bool, error) {
 // Value is a stored value, still encoded.
 type Value struct{ raw []byte }
 
-// NewValue returns a Value that shares raw. For hosts.
-func NewValue(raw []byte) Value { return Value{raw} }
-
-// SharedBytes returns the encoded value, which must not be modified. For hosts.
-func SharedBytes(v Value) []byte { return v.raw }
-
 // Decode stores the value in into, a pointer. The result shares nothing with storage. The zero
 // Value is an error; maps return it for keys that were not found.
 func (v Value) Decode(into any) error {
 	if len(v.raw) == 0 {
 		return inEvent(CodeBadArgument,
-			"there is no value to be read as a %T: its key was not found", into)
+			"cannot read a value as a %T: its key was not found", into)
 	}
 	return Unmarshal(v.raw, into)
 }
@@ -108,7 +102,7 @@ func (s *Storage) GetMany(ctx context.Context, keys ...string) (map[string]Value
 	return values, nil
 }
 
-// PutOptions holds the settings of a Put.
+// PutOptions holds the settings of a Put. For hosts.
 type PutOptions struct {
 	Unconfirmed bool
 }

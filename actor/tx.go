@@ -24,19 +24,6 @@ const (
 	txRolledBack
 )
 
-// Savepoint marks a position in an event's writes. Each [Tx] has one. A host implements it, safe
-// for concurrent use.
-type Savepoint interface {
-	// Open reports whether the savepoint was neither committed nor rolled back.
-	Open() bool
-	// Commit closes the savepoint and keeps what was written since. It does nothing and returns
-	// false if the savepoint is not open, or if one inside it is.
-	Commit() bool
-	// Rollback closes the savepoint and undoes the writes made since. If savepoints inside it are
-	// open, it closes them too if inner is set, and otherwise does nothing and returns false.
-	Rollback(inner bool) bool
-}
-
 // Transaction runs fn. Everything that is written meanwhile takes effect together with the rest of
 // the event's batch, or not at all. If fn returns an error or panics, its writes are undone. The
 // object is not reset, and Transaction returns the error unchanged.

@@ -49,14 +49,3 @@ func (o *ClassOptions) checkStateVersion(class string) error {
 
 // StateVersion returns the number set by the option StateVersion, or 0.
 func (c Class) StateVersion() int { return c.d.opts.StateVersion }
-
-// Upgrade upgrades the stored state to the class's version, as a transaction. For hosts.
-func (c Class) Upgrade(ctx context.Context, s *State, from int) error {
-	upgrade := c.d.opts.upgrade
-	if upgrade == nil || *upgrade == nil {
-		return nil
-	}
-	return s.storage.Transaction(ctx, func(ctx context.Context, _ *Tx) error {
-		return (*upgrade)(ctx, s, from)
-	})
-}

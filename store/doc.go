@@ -3,4 +3,6 @@
 //
 // Package store/shard defines what the state and the logs mean. Package store/replica replicates
 // them.
+//
+// Not for applications.
 package store

@@ -3,4 +3,6 @@
 //
 // It opens no connections; package transport/tcp does that. It knows nothing about Raft or objects,
 // whose data are only bytes here.
+//
+// Not for applications.
 package transport

@@ -5,4 +5,6 @@
 // compile yet. Errors only matter if they hide the type of a class, an argument or a result.
 // Existing stubs are ignored. The imported packages must compile: their types come from the
 // compiler's export data, which `go list -export` finds or makes.
+//
+// Not for applications.
 package gen

@@ -39,4 +39,6 @@
 // root namespace. The nodes end with the inner process, and that ends with the outer one. Each file
 // system is mounted only for the process that uses it. The outer process removes the namespaces at
 // its end; the next run removes those of a killed run.
+//
+// Not for applications.
 package nemesis

@@ -3,4 +3,6 @@
 //
 // [Admin] answers one node's named requests, and stands behind its HTTP port (internal/httpport).
 // [VerifyCluster], [VerifyData] (internal/verify) and [CheckArgument] run outside the nodes.
+//
+// Not for applications.
 package admin

@@ -2,4 +2,6 @@
 //
 // Package founding makes the decisions. [Bootstrap] drives it, stores the promise, and sends the
 // requests between the founders.
+//
+// Not for applications.
 package bootstrap

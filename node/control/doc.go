@@ -4,4 +4,6 @@
 // new one when a member asks to be admitted or to leave, dies, moves, or when a replica must go
 // elsewhere. Members report to it what they know. Every node fetches newer rings, follows them, and
 // runs the replicas that they place on it.
+//
+// Not for applications.
 package control

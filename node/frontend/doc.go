@@ -4,4 +4,6 @@
 // owns the object's shard. If the shard has no owner for a moment, the call waits in a queue. If
 // another node owns it, the call is refused with a hint to that node. Calls of one stream keep
 // their order: see [transport.Call].
+//
+// Not for applications.
 package frontend

@@ -2,4 +2,6 @@
 // them when the node stops.
 //
 // Package move decides when a shard is paused, handed over or kept; this package carries that out.
+//
+// Not for applications.
 package handover

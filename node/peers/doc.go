@@ -2,4 +2,6 @@
 //
 // [Peers] has one link to each node for Raft's frames and one for snapshots. Requests use separate
 // connections. [Refusals] counts what other nodes sent and this node did not accept.
+//
+// Not for applications.
 package peers

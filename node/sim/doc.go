@@ -13,4 +13,6 @@
 //	go test ./node/sim -run TestSeeds -sim.seeds=2000           many
 //	go test ./node/sim -run TestSeeds -sim.seed=17              one, every event printed
 //	go test -tags mutant ./node/sim -run Mutants                weakened protocols: each must be caught
+//
+// Not for applications.
 package sim

@@ -5,4 +5,6 @@
 //
 // A test file that would make its package link a whole node has the build tag itself. The package
 // is not for applications.
+//
+// Not for applications.
 package slowtest

@@ -9,4 +9,6 @@
 // memberlist holds its own lock during callbacks, so they only store the new view and signal a
 // channel. memberlist also does not reconnect after a long partition. A loop does that: it keeps
 // trying the seeds and every known address, with backoff.
+//
+// Not for applications.
 package gossip

@@ -2,4 +2,6 @@
 //
 // A script has commands and, below each one, the output of the package under test. So a reviewer
 // can read a protocol like a conversation, and a change of behaviour shows in the diff.
+//
+// Not for applications.
 package script

@@ -2,4 +2,6 @@
 // verify": it checks the histories that the replicas of a group have recorded, compares them with
 // each other, and compares the copies of the group's state key by key. It neither reads files nor
 // asks nodes; its callers do that.
+//
+// Not for applications.
 package audit

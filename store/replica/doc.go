@@ -11,4 +11,6 @@
 //
 // Raft is go.etcd.io/raft. Its own leases and its forwarding of proposals are off, because both
 // would break what the fence guarantees.
+//
+// Not for applications.
 package replica

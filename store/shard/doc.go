@@ -4,4 +4,6 @@
 //
 // The package is pure: every replica runs the same code over the same log and gets the same result.
 // Package store keeps the state on disk, and package store/replica replicates the log.
+//
+// Not for applications.
 package shard

@@ -5,4 +5,6 @@
 // connection or by another listener. So this package uses ports below the ephemeral range, and each
 // process has its own block of them. A process reserves its block by listening on the block's first
 // port until it exits.
+//
+// Not for applications.
 package freeport

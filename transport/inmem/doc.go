@@ -15,4 +15,6 @@
 // As with the kernel, a connection fails when bytes have not arrived for 10 s, and the other end
 // may not notice. The seed determines delays within their bounds, and which packets are lost. It
 // does not determine the order in which goroutines run.
+//
+// Not for applications.
 package inmem

@@ -4,4 +4,6 @@
 // authorities, tls.crt and tls.key. They are read again when they change. Each certificate names
 // its owner: spiffe://CLUSTER/ROLE/NAME. Both ends check the authority, the cluster and the role of
 // the other one. They do not check host names, so a node may have any address.
+//
+// Not for applications.
 package secure

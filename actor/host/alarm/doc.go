@@ -2,4 +2,6 @@
 // retried. It also defines the stored form of an alarm.
 //
 // The package is pure: it has no clock, lock or I/O. All times are in milliseconds since the epoch.
+//
+// Not for applications.
 package alarm

@@ -8,4 +8,6 @@
 // owner turns out to be alive.
 //
 // The package is pure: it has no clock, lock or I/O. Times are in milliseconds since the epoch.
+//
+// Not for applications.
 package quarantine

@@ -2,4 +2,6 @@
 //
 // Without readers, a [Hub] costs one atomic load per event, and keeps only errors and slow events.
 // With readers, the host makes a record only if one of them may take it: see [Hub.Interest].
+//
+// Not for applications.
 package tail

@@ -3,4 +3,6 @@
 //
 // The package is pure: it has no clock, lock or I/O. Package actor/host carries out its actions,
 // and package node/sim does the same in virtual time.
+//
+// Not for applications.
 package tenure

@@ -21,4 +21,6 @@
 //
 // A difference is a list of runs of bytes: how many bytes are equal before the run, the run's
 // length, and the run. Both numbers are unsigned varints.
+//
+// Not for applications.
 package pagefile

@@ -12,4 +12,6 @@
 //	{"$raw":"1AAB"}                   any other value, as msgpack in base64
 //
 // Package actor uses a four-byte length as a marker, so it must survive the round trip.
+//
+// Not for applications.
 package value

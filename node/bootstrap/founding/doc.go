@@ -16,4 +16,6 @@
 //
 // [Founder] is the protocol of one node. It is pure: the caller says what it sees and carries out
 // the [Action] values that come back, in their order.
+//
+// Not for applications.
 package founding

@@ -16,4 +16,6 @@
 //
 // Nodes of earlier versions do not report their build. Rule 1 treats them as programs without state
 // versions, rule 2 treats them as equal to the owner's, and rule 3 ignores them.
+//
+// Not for applications.
 package build

@@ -41,4 +41,6 @@
 // for the pause to end, while the pause waits for the event, until both time out. With the build
 // tag "mutant", host.Mutant.RefusesAwaited refuses these calls. A simulation in which objects call
 // each other must notice: hand-overs fail, or short events are cancelled.
+//
+// Not for applications.
 package move

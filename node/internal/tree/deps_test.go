@@ -241,6 +241,24 @@ func TestPackageComments(t *testing.T) {
 	}
 }
 
+// forApplications are the packages that users import.
+var forApplications = []string{"actor", "actor/actortest", "actor/sqlite", "actor/stock", "cmd",
+	"transport/client", "transport/web", "node", "node/nodetest", "bench"}
+
+// TestOtherPackagesSaySo: code that several top-level folders share cannot be internal.
+func TestOtherPackagesSaySo(t *testing.T) {
+	for dir, src := range readModule(t) {
+		if src.name == "main" || strings.Contains(dir, "internal") ||
+			slices.Contains(forApplications, dir) {
+			continue
+		}
+		doc, _ := os.ReadFile(filepath.Join(root(t), dir, "doc.go"))
+		if !strings.Contains(string(doc), "Not for applications") {
+			t.Errorf(`%s/doc.go does not say "Not for applications"`, dir)
+		}
+	}
+}
+
 func TestApplicationsLinkNoDatabase(t *testing.T) {
 	t.Parallel()
 	for pkg, heavy := range neverLinked {

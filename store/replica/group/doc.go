@@ -3,4 +3,6 @@
 //
 // The package is pure: it has no clock, lock or I/O. Package store/replica drives the groups of a
 // node, and package node/sim drives them in virtual time.
+//
+// Not for applications.
 package group
