@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -41,10 +43,10 @@ func (p App) classes() []actor.Class {
 // Main runs the command line with the application and ends the process. If the application has a
 // class with the name of a stock class, its own class is used.
 func (p App) Main() {
-	exitWithParent()
+	local.ExitWithParent()
 	ctx, stop := untilStopped()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	a := &app{name: filepath.Base(os.Args[0]), front: p, classes: p.classes(),
-		out: terminal{os.Stdout}, err: terminal{os.Stderr}}
+		out: cli.Terminal{W: os.Stdout}, err: cli.Terminal{W: os.Stderr}}
 	os.Exit(a.run(ctx, os.Args[1:]))
 }

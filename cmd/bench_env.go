@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -23,7 +24,7 @@ import (
 type benchEnv struct {
 	bench.Env
 	cl *client.Client
-	l  *local // nil if the cluster was running already
+	l  *local.Cluster // nil if the cluster was running already
 }
 
 // openBench connects to the cluster. With --start, it starts the cluster first.
@@ -35,7 +36,7 @@ func (a *app) openBench(ctx context.Context, f *benchFlags, w bench.Workload) (*
 		if err := e.startNodes(ctx, a, f, w); err != nil {
 			return nil, err
 		}
-		servers, dir = e.l.servers(), e.l.dir
+		servers, dir = e.l.Servers(), e.l.Dir
 	} else if f.faultCmd != "" {
 		e.Nodes = &commandNodes{command: f.faultCmd, log: a.err}
 	}
@@ -63,33 +64,30 @@ func (a *app) openBench(ctx context.Context, f *benchFlags, w bench.Workload) (*
 
 // startNodes starts a cluster and waits until it serves.
 func (e *benchEnv) startNodes(ctx context.Context, a *app, f *benchFlags, w bench.Workload) error {
-	o := localOptions{nodes: f.start, tls: f.tls, level: a.level, log: a.err, env: w.NodeEnv,
-		flags: slices.Clone(w.NodeFlags)}
-	if w.Web {
-		o.web = &webFlags{}
-	}
+	o := local.Options{Nodes: f.start, TLS: f.tls, Level: a.level, Log: a.err, Env: w.NodeEnv,
+		Flags: slices.Clone(w.NodeFlags), Web: w.Web}
 	if w.Faults && a.level == "warn" {
-		o.level = "error" // The faults make the nodes warn, as expected.
+		o.Level = "error" // The faults make the nodes warn, as expected.
 	}
 	if f.shards > 0 {
-		o.flags = append(o.flags, "--shards", strconv.Itoa(f.shards))
+		o.Flags = append(o.Flags, "--shards", strconv.Itoa(f.shards))
 	}
-	l, err := startLocal(o)
+	l, err := local.Start(o)
 	if err != nil {
 		return err
 	}
 	e.l, e.Started, e.Nodes = l, f.start, &processNodes{l}
 	if w.Web {
-		for _, c := range l.all {
-			e.Web = append(e.Web, c.addrs.web)
+		for _, c := range l.All {
+			e.Web = append(e.Web, c.Web)
 		}
 	}
-	if _, err := processCPU(os.Getpid()); err == nil {
-		e.CPU = l.cpu
+	if _, err := l.CPU(); err == nil {
+		e.CPU = l.CPU
 	}
-	if _, err := l.waitServing(ctx); err != nil {
+	if _, err := l.WaitServing(ctx); err != nil {
 		e.l = nil
-		return errors.Join(err, l.kill())
+		return errors.Join(err, l.Kill())
 	}
 	return nil
 }
@@ -134,7 +132,7 @@ func (e *benchEnv) close() error {
 		e.cl.Close()
 	}
 	if e.l != nil {
-		return e.l.kill() // This removes its data, too.
+		return e.l.Kill() // This removes its data, too.
 	}
 	return nil
 }
@@ -172,107 +170,59 @@ func (e *benchEnv) nodeMetrics(ctx context.Context, listen string) (map[string]f
 	return all, lines.Err()
 }
 
-// cpu returns the processor time of all processes of the cluster, including those that have ended.
-func (l *local) cpu() (sum time.Duration, err error) {
-	for _, c := range l.all {
-		used, err := c.cpu()
-		if err != nil {
-			return 0, err
-		}
-		sum += used
-	}
-	return sum, nil
-}
-
-func (c *child) cpu() (time.Duration, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.run == nil {
-		return c.used, nil
-	}
-	select {
-	case <-c.run.done: // included in used
-		return c.used, nil
-	default:
-	}
-	now, err := processCPU(c.run.cmd.Process.Pid)
-	return c.used + now, err
-}
-
 // processNodes controls the processes of a cluster that this command started.
-type processNodes struct{ l *local }
+type processNodes struct{ l *local.Cluster }
 
 func (p *processNodes) Addrs() []string {
 	var all []string
-	for _, c := range p.l.all {
-		if c.alive() {
-			all = append(all, c.addrs.listen)
+	for _, c := range p.l.All {
+		if c.Alive() {
+			all = append(all, c.Listen)
 		}
 	}
 	return all
 }
 
 func (p *processNodes) Fault(ctx context.Context, f bench.Fault, addr string) error {
-	for _, c := range p.l.all {
-		if c.addrs.listen == addr {
+	for _, c := range p.l.All {
+		if c.Listen == addr {
 			return p.fault(ctx, f, c)
 		}
 	}
 	return fmt.Errorf("no node was started at %s", addr)
 }
 
-func (p *processNodes) fault(ctx context.Context, f bench.Fault, c *child) error {
+func (p *processNodes) fault(ctx context.Context, f bench.Fault, c *local.Node) error {
 	if f == bench.Start {
-		if c.alive() {
-			return fmt.Errorf("node %d runs already", c.number)
+		if c.Alive() {
+			return fmt.Errorf("node %d runs already", c.Number)
 		}
-		return p.l.start(c)
+		return p.l.Start(c)
 	}
-	if !c.alive() {
-		return fmt.Errorf("node %d has ended: %s", c.number, c.howEnded())
+	if !c.Alive() {
+		return fmt.Errorf("node %d has ended: %s", c.Number, c.HowEnded())
 	}
 	switch f {
 	case bench.Pause:
-		c.signal(syscall.SIGSTOP)
+		c.Signal(syscall.SIGSTOP)
 	case bench.Resume:
-		c.signal(syscall.SIGCONT)
+		c.Signal(syscall.SIGCONT)
 	case bench.Kill:
-		c.signal(syscall.SIGKILL)
-		<-c.now().done
+		c.Kill()
 	case bench.Stop:
-		return c.stop(ctx)
+		return c.Stop(ctx)
 	default:
 		return fmt.Errorf("%q is not a known fault", f)
 	}
 	return nil
 }
 
-// stop asks a child to end and waits for it.
-func (c *child) stop(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, stopGrace)
-	defer cancel()
-	c.signal(syscall.SIGTERM)
-	select {
-	case <-c.now().done:
-		if c.now().err != nil {
-			return fmt.Errorf("node %d did not stop cleanly: %s", c.number, c.howEnded())
-		}
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("node %d (pid %d) did not stop: %w", c.number, c.pid(), ctx.Err())
-	}
-}
-
 func (p *processNodes) Add(context.Context) (string, error) {
-	addrs, err := freeAddrs(1)
+	n, err := p.l.Add()
 	if err != nil {
 		return "", err
 	}
-	if err := p.l.add(addrs[0]); err != nil {
-		return "", err
-	}
-	c := p.l.all[len(p.l.all)-1]
-	return c.addrs.listen, p.l.start(c)
+	return n.Listen, p.l.Start(n)
 }
 
 // commandNodes controls nodes elsewhere, through the user's --fault-cmd.

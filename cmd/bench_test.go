@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
@@ -162,7 +163,7 @@ func TestBenchFindsMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	other := http.Server{Addr: hostPort(port + httpPort), Handler: http.NotFoundHandler()}
+	other := http.Server{Addr: local.Addr(port + local.HTTPOffset), Handler: http.NotFoundHandler()}
 	ln, err := net.Listen("tcp", other.Addr)
 	if err != nil {
 		t.Fatal(err)
@@ -171,9 +172,9 @@ func TestBenchFindsMetrics(t *testing.T) {
 	defer other.Close()
 	p := &nodeProcess{
 		number: 1,
-		listen: hostPort(port),
+		listen: local.Addr(port),
 		err:    newLines(),
-		args: []string{"node", "--data", t.TempDir(), "--listen", hostPort(port),
+		args: []string{"node", "--data", t.TempDir(), "--listen", local.Addr(port),
 			"--http", ":" + strconv.Itoa(port+3), "--bootstrap-expect", "1"},
 	}
 	p.start(t)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/transport"
@@ -57,7 +58,7 @@ a user. With --tls, that needs the certificate of a gateway or a node.`,
 		}
 		var arg []byte
 		if len(args) == 3 {
-			if arg, err = readArgument(args[2], c.InOrStdin()); err != nil {
+			if arg, err = cli.ReadArgument(args[2], c.InOrStdin()); err != nil {
 				return usagef(c, "%v", err)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -24,15 +25,15 @@ func (*Mirror) Who(ctx context.Context) (string, error) {
 func (*Mirror) Polish(context.Context) error { return nil }
 
 // startMirrors runs a node whose Authorize refuses eve. It counts the calls that reach Authorize.
-func startMirrors(t *testing.T, tls string) (at nodeAddrs, calls *atomic.Int64) {
+func startMirrors(t *testing.T, tls string) (at local.Addrs, calls *atomic.Int64) {
 	t.Helper()
-	addrs, err := freeAddrs(1)
+	addrs, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	at, calls = addrs[0], new(atomic.Int64)
-	n, err := node.New(node.Config{Data: t.TempDir(), Listen: at.listen, Gossip: at.gossip,
-		HTTP: at.http, Shards: 1, TLS: tls, Logger: slog.New(slog.DiscardHandler),
+	n, err := node.New(node.Config{Data: t.TempDir(), Listen: at.Listen, Gossip: at.Gossip,
+		HTTP: at.HTTP, Shards: 1, TLS: tls, Logger: slog.New(slog.DiscardHandler),
 		Authorize: func(_ context.Context, a actor.Access) error {
 			if calls.Add(1); a.Caller == (actor.Principal{Role: "user", Name: "eve"}) {
 				return errors.New("eve may not")
@@ -59,9 +60,9 @@ func startMirrors(t *testing.T, tls string) (at nodeAddrs, calls *atomic.Int64) 
 	return at, calls
 }
 
-func askMirror(t *testing.T, at nodeAddrs, flags ...string) outcome {
+func askMirror(t *testing.T, at local.Addrs, flags ...string) outcome {
 	t.Helper()
-	return runProgram(t, append([]string{"call", "Mirror/a", "Who", "--server", at.listen},
+	return runProgram(t, append([]string{"call", "Mirror/a", "Who", "--server", at.Listen},
 		flags...)...)
 }
 
@@ -73,9 +74,9 @@ func wantSeenAs(t *testing.T, o outcome, want string) {
 	}
 }
 
-func wantAdminCall(t *testing.T, at nodeAddrs, name, as string, status int, text string) {
+func wantAdminCall(t *testing.T, at local.Addrs, name, as string, status int, text string) {
 	t.Helper()
-	got, body := post(t, "http://"+at.http+"/v1/admin/"+name,
+	got, body := post(t, "http://"+at.HTTP+"/v1/admin/"+name,
 		`{"object":"Mirror/a","method":"Who"`+as+`}`)
 	if got != status || !strings.Contains(body, text) {
 		t.Errorf("%s%s: %d %s, want %d and %s", name, as, got, body, status, text)
@@ -92,7 +93,7 @@ func TestOperatorsActAsAUser(t *testing.T) {
 	askMirror(t, at, "--as", "eve", "--as-role", "user").want(t, exitError, "eve may not")
 	askMirror(t, at, "--as", "", "--as-role", "user").want(t, exitUsage, "--as")
 	askMirror(t, at, "--as", strings.Repeat("n", 257)).want(t, exitError, "256 bytes")
-	polish := []string{"call", "Mirror/a", "Polish", "--server", at.listen}
+	polish := []string{"call", "Mirror/a", "Polish", "--server", at.Listen}
 	runProgram(t, polish...).want(t, 0)
 	runProgram(t, append(polish, "--as", "ann")...).want(t, exitError, "Polish")
 

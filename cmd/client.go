@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -56,7 +57,7 @@ func (f *clientFlags) addServers(c *cobra.Command) {
 }
 
 // tlsEnv sets the default of --tls. Commands that start nodes clear it for them.
-const tlsEnv = "RINGFENCE_TLS"
+const tlsEnv = local.TLSEnv
 
 func addTLS(c *cobra.Command, dir *string) {
 	c.Flags().StringVar(

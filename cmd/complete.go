@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -102,7 +103,7 @@ func (a *app) completeObject(c *cobra.Command,
 		}
 		for _, o := range found.Objects {
 			// A shell cannot show other keys.
-			if !strings.ContainsAny(o.Key, "\n\t") && plain([]byte(o.Key)) {
+			if !strings.ContainsAny(o.Key, "\n\t") && cli.Plain([]byte(o.Key)) {
 				out = append(out, o.Object)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -48,7 +49,7 @@ The command asks first. --yes skips the question; without a terminal it is neede
 			return err
 		}
 		if !yes {
-			if err := confirm(c, "Delete "+onLine(what)+" for ever?",
+			if err := confirm(c, "Delete "+cli.OnLine(what)+" for ever?",
 				"nothing was deleted"); err != nil {
 				return err
 			}

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/demo"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -34,14 +33,9 @@ hold ends the demonstration with exit code 1.`,
 			level = "error" // the faults make the nodes warn, as expected
 		}
 		return demoFailed(demo.Run(c.Context(), demo.Options{
-			Out: a.out, Log: a.err, JSON: asJSON, Keep: keep, Level: level, Bind: bindToParent,
+			Out: a.out, Log: a.err, JSON: asJSON, Keep: keep, Level: level,
 			Dial: func(ctx context.Context, servers []string) (*client.Client, error) {
 				return dialServers(ctx, servers, client.Options{})
-			},
-			Serving: func(ctx context.Context, number int, listen string,
-				nodes int) (*node.Status, error) {
-				n := &child{number: number, addrs: nodeAddrs{listen: listen}}
-				return n.waitServing(ctx, nodes)
 			},
 		}))
 	}

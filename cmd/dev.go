@@ -7,14 +7,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"runtime"
-	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/dev"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -51,7 +51,7 @@ called. Nothing changes in the cluster, and the copies vanish at the end.`,
 	c.Flags().StringVar(&o.data, "data", devDir, "`directory` that keeps what objects store")
 	c.Flags().StringSliceVar(&o.watch, "watch", nil,
 		"also watch the Go files in these `directories` and below (default: those of the program)")
-	c.Flags().IntVar(&o.basePort, "base-port", basePort,
+	c.Flags().IntVar(&o.basePort, "base-port", local.BasePort,
 		"the node's first port; it uses the three after it, too; 0: any free ports")
 	c.Flags().BoolVar(&o.asJSON, "json", false,
 		"print events as JSON lines, and the rest on stderr")
@@ -66,7 +66,7 @@ called. Nothing changes in the cluster, and the copies vanish at the end.`,
 		}
 		for _, dir := range o.watch {
 			if st, err := os.Stat(dir); err != nil || !st.IsDir() {
-				return usagef(c, "--watch %s: there is no such directory", shown(dir))
+				return usagef(c, "--watch %s: there is no such directory", cli.Shown(dir))
 			}
 		}
 		if err := o.checkFrom(c); err != nil {
@@ -88,7 +88,7 @@ type developer struct {
 	say     io.Writer // for people
 	source  dev.Source
 	watcher *dev.Watcher
-	addrs   nodeAddrs
+	addrs   local.Addrs
 	args    []string // of the program
 
 	announced  bool // the user knows that the first build takes long
@@ -115,10 +115,7 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(o.nodeDir())) }()
 	}
-	addrs, err := localAddrs(1, o.basePort)
-	if err == nil {
-		err = addWeb(addrs, o.basePort)
-	}
+	addrs, err := local.Ports(1, o.basePort, true)
 	if err != nil {
 		return err
 	}
@@ -135,7 +132,7 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 		return err
 	}
 	d.source = dev.Source{Package: ".", Program: bin}
-	d.args = d.nodeArgs()
+	d.args = append(d.addrs.Args(o.nodeDir(), a.level, o.web.origins), o.fromArgs()...)
 	if d.watcher, err = dev.Watch(here, o.watch); err != nil {
 		return unwatched(err)
 	}
@@ -147,9 +144,6 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 	defer cl.Close()
 	d.tail = &follower{a: a, cl: &asker{conn: cl}, asJSON: o.asJSON,
 		q: node.TailQuestion{Wait: node.TailWait}}
-	// The kernel ends a child when the thread that started it ends.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
 	defer d.stop()
 	return d.run(ctx)
 }
@@ -179,16 +173,4 @@ func lockDevDir(dir string) (io.Closer, error) {
 			dir, err)
 	}
 	return lock, nil
-}
-
-func (d *developer) nodeArgs() []string {
-	args := []string{"node", "--data", d.o.nodeDir(), "--listen", d.addrs.listen, "--gossip",
-		d.addrs.gossip, "--http", d.addrs.http, "--log-level", d.a.level}
-	if d.addrs.web != "" {
-		args = append(args, "--web", d.addrs.web, "--web-loopback")
-	}
-	if len(d.o.web.origins) > 0 {
-		args = append(args, "--web-origin", strings.Join(d.o.web.origins, ","))
-	}
-	return append(args, d.o.fromArgs()...)
 }

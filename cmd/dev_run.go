@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -17,6 +16,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/dev"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -158,26 +159,16 @@ func goRunPackage() string {
 }
 
 func (d *developer) start(ctx context.Context, exe string) error {
-	c := exec.Command(exe, d.args...)
-	c.Env = append(os.Environ(), tlsEnv+"=") // its own node encrypts nothing
-	bindToParent(c)
-	c.Stderr = plainWriter(d.a.err)
+	c := local.Command(exe, d.args...)
+	c.Stderr = cli.Unfiltered(d.a.err) // as if the user had started the program
 	var err error
-	if d.running, err = dev.Start(c, plainWriter(d.say)); err != nil {
+	if d.running, err = dev.Start(c, cli.Unfiltered(d.say)); err != nil {
 		return err
 	}
 	d.starting = d.running.Serving
 	ctx, d.endTail = context.WithCancel(ctx)
 	go d.followEvents(ctx)
 	return nil
-}
-
-// plainWriter returns what a program may write to as if it had been started by hand.
-func plainWriter(w io.Writer) io.Writer {
-	if t, ok := w.(terminal); ok {
-		return t.w
-	}
-	return w
 }
 
 func (d *developer) stop() {
@@ -223,7 +214,7 @@ func (d *developer) followEvents(ctx context.Context) {
 	q, lost := d.tail.q, uint64(0)
 	q.Reader = rand.Text()
 	for ctx.Err() == nil {
-		answer, err := d.tail.ask(ctx, d.addrs.listen, &q)
+		answer, err := d.tail.ask(ctx, d.addrs.Listen, &q)
 		if err != nil {
 			select {
 			case <-ctx.Done():
@@ -271,15 +262,15 @@ const devPause = 10 * time.Millisecond
 // introduce says how to reach the node.
 func (d *developer) introduce(ctx context.Context) {
 	server := ""
-	if !slices.Contains(knownServers(), d.addrs.listen) {
-		server = " --server " + d.addrs.listen
+	if !slices.Contains(knownServers(), d.addrs.Listen) {
+		server = " --server " + d.addrs.Listen
 	}
 	fmt.Fprintf(d.say, "\n  %s call Counter/hello Increment 1%s\n", invocation(d.a.name), server)
-	if _, port, err := net.SplitHostPort(d.addrs.web); err == nil {
+	if _, port, err := net.SplitHostPort(d.addrs.Web); err == nil {
 		fmt.Fprintf(d.say, "  curl -d 1 localhost:%s/v1/objects/Counter/hello/Increment\n\n", port)
 		fmt.Fprintf(d.say, "Web port: http://localhost:%s/\n", port)
 	}
-	if console := "http://" + d.addrs.http + "/ui/"; hasPage(ctx, console) {
+	if console := "http://" + d.addrs.HTTP + "/ui/"; hasPage(ctx, console) {
 		fmt.Fprintf(d.say, "Console: %s\n", console)
 	}
 	if d.o.session() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
@@ -83,7 +84,7 @@ calls.`,
 func (a *app) writeDiagnosis(d *diagnosis) error {
 	var b strings.Builder
 	for _, x := range d.Findings {
-		fmt.Fprintf(&b, "%s\n    %s\n", onLine(x.Problem), onLine(x.Advice))
+		fmt.Fprintf(&b, "%s\n    %s\n", cli.OnLine(x.Problem), cli.OnLine(x.Advice))
 	}
 	if d.OK {
 		b.WriteString("nothing is wrong\n")

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/access"
 )
 
@@ -34,7 +35,7 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	data := filepath.Join(dir, "data")
-	ports, err := freeAddrs(1)
+	ports, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,8 +46,8 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := strings.Split(string(pem), "\n")[1]
-	p := program(t.Context(), "node", "--data", data, "--listen", at.listen, "--gossip", at.gossip,
-		"--http", at.http, "--web", "127.0.0.1:0", "--admin-token-file", file, "--log-level",
+	p := program(t.Context(), "node", "--data", data, "--listen", at.Listen, "--gossip", at.Gossip,
+		"--http", at.HTTP, "--web", "127.0.0.1:0", "--admin-token-file", file, "--log-level",
 		"debug", "--tls", tls)
 	stdout, stderr := newLines(), newLines()
 	p.Stdout, p.Stderr = stdout, stderr
@@ -60,7 +61,7 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 	_, web, _ := strings.Cut(stdout.String(), "web port at ")
 	web, _, _ = strings.Cut(web, "\n")
 	seen := map[string]string{}
-	operators := "http://" + at.http
+	operators := "http://" + at.HTTP
 	for i, url := range []string{
 		operators + "/v1/admin/inspect?object=Counter/a&password=" + password,
 		operators + "/v1/admin/nothing?password=" + password,
@@ -78,7 +79,7 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 			seen[fmt.Sprintf("answer %d to %s", i, bearer)] = body
 		}
 	}
-	o := runProgram(t, "gateway", "--server", at.listen, "--web", "127.0.0.1:0", "--web-origin",
+	o := runProgram(t, "gateway", "--server", at.Listen, "--web", "127.0.0.1:0", "--web-origin",
 		"https://ann:"+password+"@shop.example.com/cart")
 	seen["error of a command"] = o.stderr
 	t.Setenv("RINGFENCE_TOKEN", token)
@@ -86,7 +87,7 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(tls, "tls.crt"), pem, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	o = runProgram(t, "status", "--server", at.listen, "--tls", tls)
+	o = runProgram(t, "status", "--server", at.Listen, "--tls", tls)
 	o.want(t, exitError)
 	seen["error about a key in place of a certificate"] = o.stderr
 	if line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.Process.Pid)); err == nil {

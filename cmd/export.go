@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
@@ -93,7 +94,7 @@ func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out st
 		x.terminal = x.terminal && !isTerminal(os.Stdout)
 	}
 	if out == "" {
-		w := bufio.NewWriterSize(unfiltered(a.out), 64<<10)
+		w := bufio.NewWriterSize(cli.Unfiltered(a.out), 64<<10)
 		err := x.run(ctx, cl, o, func(l ops.Line) error {
 			_, _ = w.Write(l.JSON) // WriteByte returns the same error
 			return w.WriteByte('\n')
@@ -101,7 +102,7 @@ func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out st
 		return cmp.Or(err, w.Flush(), x.incomplete())
 	}
 	if out == "-" {
-		return cmp.Or(x.sealed(ctx, cl, o, unfiltered(a.out)), x.incomplete())
+		return cmp.Or(x.sealed(ctx, cl, o, cli.Unfiltered(a.out)), x.incomplete())
 	}
 	file, err := exportfile.Create(out)
 	if err != nil {
@@ -177,8 +178,8 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 			continue
 		}
 		if err == nil {
-			if !plain(l.JSON) {
-				l.JSON = escape(l.JSON)
+			if !cli.Plain(l.JSON) {
+				l.JSON = cli.Escape(l.JSON)
 			}
 			err = write(l)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -54,14 +55,14 @@ func TestFullDisk(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	disk := smallDisk(t, "160m")
-	addrs, err := localAddrs(1, 0)
+	addrs, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	data := filepath.Join(disk, "data")
-	p := &nodeProcess{number: 1, listen: addrs[0].listen, err: newLines(),
-		args: []string{"node", "--data", data, "--listen", addrs[0].listen,
-			"--gossip", addrs[0].gossip, "--http", addrs[0].http}}
+	p := &nodeProcess{number: 1, listen: addrs[0].Listen, err: newLines(),
+		args: []string{"node", "--data", data, "--listen", addrs[0].Listen,
+			"--gossip", addrs[0].Gossip, "--http", addrs[0].HTTP}}
 	acked := 0
 	increment := func() bool {
 		ok := runProgram(t, "call", "Counter/x", "Increment", "1", "--server", p.listen,
@@ -126,12 +127,12 @@ func TestFullDisk(t *testing.T) {
 // TestDoctorSeesNearlyFullDisk leaves a running node less than a twentieth of its disk.
 func TestDoctorSeesNearlyFullDisk(t *testing.T) {
 	disk := smallDisk(t, "160m")
-	at, err := freeAddrs(1)
+	at, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	out := startNode(t, []string{"node", "--data", filepath.Join(disk, "data"),
-		"--listen", at[0].listen, "--gossip", at[0].gossip, "--http", "off"})
+		"--listen", at[0].Listen, "--gossip", at[0].Gossip, "--http", "off"})
 	if !out.wait(time.After(time.Minute), nil, "serving at") {
 		t.Fatal("the node does not serve")
 	}
@@ -144,7 +145,7 @@ func TestDoctorSeesNearlyFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	eventually(t, "the doctor names the disk", func() bool {
-		o := runProgram(t, "doctor", "--server", at[0].listen)
+		o := runProgram(t, "doctor", "--server", at[0].Listen)
 		return o.code == exitError && strings.Contains(o.stdout, "nearly full")
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -25,7 +26,7 @@ stay open while nodes come and go behind it. It waits for the cluster if that is
 		Args: exactly(0),
 	}
 	f.addServers(c)
-	web.add(c, hostPort(basePort+webPortAfter))
+	web.add(c, local.Addr(local.BasePort+local.WebOffset))
 	c.Flags().DurationVar(&drain, "drain-timeout", node.DefaultDrainTimeout,
 		"how long requests under way may take when it stops")
 	c.RunE = func(c *cobra.Command, _ []string) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -115,7 +116,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 			if last != nil {
 				p.say("%v", last)
 			}
-			last = fmt.Errorf("line %d: cannot import %s: %w", line, onLine(object), err)
+			last = fmt.Errorf("line %d: cannot import %s: %w", line, cli.OnLine(object), err)
 		},
 	})
 	switch {

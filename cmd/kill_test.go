@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -91,7 +92,7 @@ func startNodes(t *testing.T, n int, flags ...string) []*nodeProcess {
 // startNodesOf starts nodes of another program than this one.
 func startNodesOf(t *testing.T, binary string, n int, flags ...string) []*nodeProcess {
 	t.Helper()
-	addrs, err := localAddrs(n, 0)
+	addrs, err := local.FreeAddrs(n)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,17 +102,17 @@ func startNodesOf(t *testing.T, binary string, n int, flags ...string) []*nodePr
 		var seeds []string
 		for j, other := range addrs {
 			if j != i {
-				seeds = append(seeds, other.gossip)
+				seeds = append(seeds, other.Gossip)
 			}
 		}
 		p := &nodeProcess{
 			number: i + 1,
 			binary: binary,
-			listen: a.listen,
+			listen: a.Listen,
 			err:    newLines(),
 			args: []string{"node", "--data", filepath.Join(dir, strconv.Itoa(i+1)), "--listen",
-				a.listen,
-				"--gossip", a.gossip, "--http", a.http, "--bootstrap-expect", strconv.Itoa(n)},
+				a.Listen,
+				"--gossip", a.Gossip, "--http", a.HTTP, "--bootstrap-expect", strconv.Itoa(n)},
 		}
 		if n > 1 {
 			p.args = append(p.args, "--join", strings.Join(seeds, ","))
@@ -132,7 +133,7 @@ func (p *nodeProcess) start(t *testing.T) {
 		make(chan struct{})
 	if p.binary != "" {
 		p.cmd = exec.Command(p.binary, p.args...)
-		bindToParent(p.cmd)
+		local.BindToParent(p.cmd)
 	}
 	p.cmd.Stdout, p.cmd.Stderr = p.out, p.err
 	if err := p.cmd.Start(); err != nil {

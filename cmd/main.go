@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -53,7 +54,7 @@ type app struct {
 
 func (a *app) run(ctx context.Context, args []string) int {
 	root := a.root()
-	root.SetArgs(guardNumbers(root, args))
+	root.SetArgs(cli.GuardNumbers(root, args))
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	err := root.ExecuteContext(ctx)
@@ -76,7 +77,9 @@ func (a *app) root() *cobra.Command {
 	root.PersistentFlags().StringVar(
 		&a.level, "log-level", "warn", "what to log on stderr: debug, info, warn or error",
 	)
-	root.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		return usagef(c, "%v", cli.FlagError(err))
+	})
 	root.AddCommand(
 		a.upCommand(), a.devCommand(), a.nodeCommand(), a.gatewayCommand(), a.callCommand(),
 		a.statusCommand(), a.whereCommand(), a.tailCommand(), a.doctorCommand(),
@@ -86,7 +89,7 @@ func (a *app) root() *cobra.Command {
 		a.certCommand(), a.probeCommand(), a.versionCommand())
 	a.addCompletion(root)
 	a.addExamples(root)
-	lenientFlags(root)
+	cli.LenientFlags(root)
 	return root
 }
 
@@ -165,4 +168,10 @@ func (a *app) logger(c *cobra.Command) (*slog.Logger, error) {
 		return nil, usagef(c, "--log-level %s: want debug, info, warn or error", a.level)
 	}
 	return slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: level})), nil
+}
+
+// onTerminal reports whether stderr is a terminal, on which a line can be overwritten.
+func (a *app) onTerminal() bool {
+	st, err := os.Stderr.Stat()
+	return err == nil && st.Mode()&os.ModeCharDevice != 0 && a.err == cli.Terminal{W: os.Stderr}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
 // The tests run the commands as processes. The test binary, started with this variable, is a user's
@@ -60,7 +61,7 @@ func program(ctx context.Context, args ...string) *exec.Cmd {
 	}
 	c := exec.CommandContext(ctx, exe, args...)
 	c.Env = append(os.Environ(), asProgram+"=1")
-	bindToParent(c)
+	local.BindToParent(c)
 	return c
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -163,20 +164,20 @@ func TestManualOfOneNode(t *testing.T) {
 		commandsOf(t, "../transport/web/README.md", "curl"),
 		[]string{"ringfence call Sheet/ada Fill 0"},
 		commandsOf(t, "../actor/sqlite/README.md", "ringfence"))
-	at, err := freeAddrs(2)
+	at, err := local.FreeAddrs(2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours := strings.NewReplacer("localhost:7422", at[0].http, "localhost:7423", at[1].http,
+	ours := strings.NewReplacer("localhost:7422", at[0].HTTP, "localhost:7423", at[1].HTTP,
 		"Cart/", "Sheet/", "FROM item", "FROM cell")
 	t.Chdir(t.TempDir())
-	t.Setenv("RINGFENCE_SERVER", at[0].listen)
+	t.Setenv("RINGFENCE_SERVER", at[0].Listen)
 	t.Setenv(tlsEnv, "certs/admin/ann")
 	for _, line := range lines {
 		switch args := shellWords(t, ours.Replace(line)); {
 		case args[0] == "node":
-			startWeb(t, append(args, "--listen", at[0].listen, "--gossip", at[0].gossip,
-				"--http", at[0].http, "--web", at[1].http, "--web-open")...)
+			startWeb(t, append(args, "--listen", at[0].Listen, "--gossip", at[0].Gossip,
+				"--http", at[0].HTTP, "--web", at[1].HTTP, "--web-open")...)
 		case args[0] == "-d":
 			if status, body := post(t, "http://"+args[2], args[1]); status != http.StatusOK {
 				t.Errorf("%s: %d %s", line, status, body)

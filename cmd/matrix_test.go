@@ -13,6 +13,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/secure"
@@ -57,12 +58,12 @@ func TestWhoMayRunWhat(t *testing.T) {
 	for _, role := range secure.Roles {
 		dirs[role] = certs.issue(role, "one")
 	}
-	at, err := freeAddrs(2)
+	at, err := local.FreeAddrs(2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodeAt := func(a nodeAddrs) []string {
-		return []string{"node", "--data", t.TempDir(), "--listen", a.listen, "--gossip", a.gossip,
+	nodeAt := func(a local.Addrs) []string {
+		return []string{"node", "--data", t.TempDir(), "--listen", a.Listen, "--gossip", a.Gossip,
 			"--http", "off", "--shards", "4"}
 	}
 	first := startNode(t, append(nodeAt(at[0]), "--tls", dirs["node"]))
@@ -101,13 +102,13 @@ func TestWhoMayRunWhat(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(access.Commands)) {
 		if c := commands[name]; access.Commands[name] != access.Local && name != "node" {
 			try(name, c.text, func() []string {
-				return append(strings.Fields(name+" "+c.args), "--server", at[0].listen)
+				return append(strings.Fields(name+" "+c.args), "--server", at[0].Listen)
 			})
 		}
 	}
 	// This comes last, because it leaves a dead member behind.
 	try("node", "msg=admitted", func() []string {
-		return append(nodeAt(at[1]), "--join", at[0].gossip, "--log-level", "info")
+		return append(nodeAt(at[1]), "--join", at[0].Gossip, "--log-level", "info")
 	})
 	m.print(columns)
 }
@@ -154,20 +155,20 @@ func getsThrough(
 // TestWhoMayOpenWhat tries every HTTP route as a stranger, a user and an operator. Certificates
 // play no part there. With -v it prints the table.
 func TestWhoMayOpenWhat(t *testing.T) {
-	at, err := freeAddrs(1)
+	at, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("RINGFENCE_TOKEN", "operators")
-	web := startWeb(t, "node", "--data", t.TempDir(), "--listen", at[0].listen,
-		"--gossip", at[0].gossip, "--http", at[0].http, "--web", "127.0.0.1:0")
+	web := startWeb(t, "node", "--data", t.TempDir(), "--listen", at[0].Listen,
+		"--gossip", at[0].Gossip, "--http", at[0].HTTP, "--web", "127.0.0.1:0")
 	paths := map[string]string{"/": "/visits/a", "/v1/admin/": "/v1/admin/status",
 		"/v1/objects/": "/v1/objects/Counter/a/Get"}
 	headers := map[string]http.Header{"stranger": {"Authorization": {"Bearer guess"}},
 		"user": {"User": {"ann"}}, "operator": {"Authorization": {"Bearer operators"}}}
 	m, columns := matrix{t, map[string][]string{}}, []string{"stranger", "user", "operator"}
 	for route, guest := range access.Routes {
-		host, method := at[0].http, http.MethodGet
+		host, method := at[0].HTTP, http.MethodGet
 		if guest != access.Operator && strings.HasPrefix(route, "/v1/") || route == "/" {
 			host = web
 		}

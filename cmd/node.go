@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/demo"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -97,14 +98,10 @@ func httpAddr(given, listen string) string {
 		return ""
 	}
 	if port != 0 {
-		port += httpPort
+		port += local.HTTPOffset
 	}
 	return net.JoinHostPort(h, strconv.Itoa(port))
 }
-
-// stopLimit is how long a node may take to stop after --drain-timeout. Without a limit, a disk or a
-// database that hangs could keep the process alive for ever.
-const stopLimit = 8 * time.Second
 
 func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 	if os.Getenv("GOGC") == "" {
@@ -115,10 +112,10 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 	context.AfterFunc(c.Context(), func() {
 		select {
 		case <-stopped:
-		case <-time.After(cfg.DrainTimeout + stopLimit):
+		case <-time.After(cfg.DrainTimeout + local.StopLimit):
 			cfg.Logger.Error(
 				"the node has not stopped in time; the process ends",
-				"component", "node", "limit", cfg.DrainTimeout+stopLimit, "data", cfg.Data,
+				"component", "node", "limit", cfg.DrainTimeout+local.StopLimit, "data", cfg.Data,
 			)
 			os.Exit(exitError)
 		}

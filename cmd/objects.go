@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -62,7 +63,7 @@ come and go: an object that exists throughout is listed once.`,
 		}
 		var lines strings.Builder
 		for _, o := range found.Objects {
-			lines.WriteString(onLine(o.Object) + "\n")
+			lines.WriteString(cli.OnLine(o.Object) + "\n")
 		}
 		if _, err := io.WriteString(a.out, lines.String()); err != nil {
 			return err
@@ -140,7 +141,7 @@ func (a *app) inspectCommand() *cobra.Command {
 func writeInspection(w io.Writer, i *node.Inspection) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name, format string, args ...any) {
-		fmt.Fprintf(t, "%s\t%s\n", name, onLine(fmt.Sprintf(format, args...)))
+		fmt.Fprintf(t, "%s\t%s\n", name, cli.OnLine(fmt.Sprintf(format, args...)))
 	}
 	row("object", "%s", i.Object)
 	row("shard", "%d", i.Shard)
@@ -258,7 +259,7 @@ func (s *storageWriter) page(p *node.Storage) error {
 	for _, e := range p.Storage {
 		val, _ := e.Value.MarshalJSON() // never fails, for values or keys
 		if !s.asJSON {
-			fmt.Fprintf(&b, "%s\t%s\n", onLine(string(e.Key)), val)
+			fmt.Fprintf(&b, "%s\t%s\n", cli.OnLine(string(e.Key)), val)
 			continue
 		}
 		if s.n > 0 {

@@ -7,20 +7,22 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
 // TestNodeEndsWithItsParent: a node ends when its parent is killed, without help from the kernel,
 // as on macOS. The parent is a shell, which sets no signal for its death.
 func TestNodeEndsWithItsParent(t *testing.T) {
 	t.Parallel()
-	addrs, err := localAddrs(1, 0)
+	addrs, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := program(t.Context(), "node", "--data", t.TempDir(), "--listen", addrs[0].listen,
-		"--gossip", addrs[0].gossip, "--http", "off", "--shards", "1")
+	node := program(t.Context(), "node", "--data", t.TempDir(), "--listen", addrs[0].Listen,
+		"--gossip", addrs[0].Gossip, "--http", "off", "--shards", "1")
 	shell := exec.Command("sh", append([]string{"-c",
-		parentEnv + `=$$ "$@" & echo "pid $!"; wait`, "sh"}, node.Args...)...)
+		local.ParentEnv + `=$$ "$@" & echo "pid $!"; wait`, "sh"}, node.Args...)...)
 	out, ended := newLines(), make(chan struct{})
 	shell.Env, shell.Stdout, shell.Stderr = node.Env, out, out
 	if err := shell.Start(); err != nil {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 )
 
 // progress shows how far a long command has come. On a terminal it overwrites one line. Elsewhere
@@ -43,7 +45,7 @@ func (p *progress) show(format string, args ...any) {
 // say writes a line that stays.
 func (p *progress) say(format string, args ...any) {
 	p.clear()
-	fmt.Fprintln(p.a.err, onLine(fmt.Sprintf(format, args...)))
+	fmt.Fprintln(p.a.err, cli.OnLine(fmt.Sprintf(format, args...)))
 }
 
 // clear removes the progress from a terminal.

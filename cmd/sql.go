@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -81,7 +82,7 @@ func (w *rowWriter) row(columns []string, row []any) error {
 	if w.n++; w.n == 1 && len(columns) > 0 {
 		head := make([]string, len(columns))
 		for i, c := range columns {
-			head[i] = onLine(c)
+			head[i] = cli.OnLine(c)
 		}
 		fmt.Fprintln(w.table, strings.Join(head, "\t"))
 	}
@@ -99,7 +100,7 @@ func (w *rowWriter) row(columns []string, row []any) error {
 		case []byte:
 			cells[i] = fmt.Sprintf("x'%x'", v)
 		default:
-			cells[i] = onLine(fmt.Sprint(v))
+			cells[i] = cli.OnLine(fmt.Sprint(v))
 		}
 	}
 	_, err := fmt.Fprintln(w.table, strings.Join(cells, "\t"))

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -53,7 +54,7 @@ func writeStatus(w io.Writer, s *node.Status) error {
 	}
 	for _, h := range s.Halted {
 		fmt.Fprintf(w, "node %s: its replica of %s has halted: %s\n", h.Node, h.Group,
-			onLine(h.Cause))
+			cli.OnLine(h.Cause))
 	}
 	for _, r := range s.Refused {
 		if r.Refused > 0 {
@@ -63,29 +64,29 @@ func writeStatus(w io.Writer, s *node.Status) error {
 	}
 	for _, n := range s.Nodes {
 		if n.Disk != "" {
-			fmt.Fprintf(w, "node %s: %s\n", n.ID, onLine(n.Disk))
+			fmt.Fprintf(w, "node %s: %s\n", n.ID, cli.OnLine(n.Disk))
 		}
 		if n.Certificate != "" {
 			fmt.Fprintf(w, "node %s: its certificate %s; issue a new one\n", n.ID,
-				onLine(n.Certificate))
+				cli.OnLine(n.Certificate))
 		}
 	}
 	if open := beyondLoopback(s); len(open) > 0 {
 		fmt.Fprintf(w, "traffic to %s is not encrypted; start the nodes with --tls\n",
-			onLine(strings.Join(open, ", ")))
+			cli.OnLine(strings.Join(open, ", ")))
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "ID\tADDR\tSTATE\tVERSION\tOWNED\tBUILD")
 	for _, n := range s.Nodes {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\n", n.ID, n.Addr, n.State, n.Version, n.Owned,
-			onLine(n.Build))
+			cli.OnLine(n.Build))
 	}
 	writeDifferences(t, s.Differences)
 	if len(s.Quarantined) > 0 {
 		fmt.Fprintln(t, "\nQUARANTINED\tUNTIL\tFATAL METHOD")
 		for _, q := range s.Quarantined {
-			fmt.Fprintf(t, "%s\t%s\t%s\n", onLine(q.Object), q.Until.Format(time.RFC3339),
-				onLine(q.Method))
+			fmt.Fprintf(t, "%s\t%s\t%s\n", cli.OnLine(q.Object), q.Until.Format(time.RFC3339),
+				cli.OnLine(q.Method))
 		}
 	}
 	if len(s.Moves) > 0 {
@@ -143,7 +144,7 @@ func (a *app) whereCommand() *cobra.Command {
 }
 
 func writeWhere(w io.Writer, where *node.Where) error {
-	fmt.Fprintf(w, "%s  shard %d  epoch %d  token %d\n", onLine(where.Object), where.Shard,
+	fmt.Fprintf(w, "%s  shard %d  epoch %d  token %d\n", cli.OnLine(where.Object), where.Shard,
 		where.Epoch, where.Token)
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "ROLE\tID\tADDR")

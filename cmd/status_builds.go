@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -20,7 +21,8 @@ func writeDifferences(w io.Writer, all []node.ClassDifference) {
 			if n.Missing {
 				lacks = "the class"
 			}
-			fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", onLine(d.Class), n.Node, n.State, onLine(lacks))
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", cli.OnLine(d.Class), n.Node, n.State,
+				cli.OnLine(lacks))
 		}
 	}
 }

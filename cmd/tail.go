@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
@@ -62,7 +63,7 @@ more than a second.`,
 			return err
 		}
 		if q.Filter.Outcome != "" && !slices.Contains(node.TailOutcomes, q.Filter.Outcome) {
-			return usagef(c, "--outcome %s: want one of %s", shown(q.Filter.Outcome),
+			return usagef(c, "--outcome %s: want one of %s", cli.Shown(q.Filter.Outcome),
 				strings.Join(node.TailOutcomes, ", "))
 		}
 		q.Filter.Objects, q.Wait = args, node.TailWait
@@ -224,7 +225,7 @@ func (t *follower) follow(ctx context.Context, id string) {
 		if err != nil {
 			if ctx.Err() == nil && !silent {
 				t.say("node %s does not answer: events that ended there may be missing (%s)", id,
-					onLine(oneLine(err.Error())))
+					cli.OnLine(oneLine(err.Error())))
 			}
 			if t.forget(id) {
 				t.say("node %s has left the cluster", id)
@@ -291,23 +292,23 @@ func (t *follower) print(records []*node.TailRecord) {
 func writeRecord(b *strings.Builder, r *node.TailRecord) {
 	us := func(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 	fmt.Fprintf(b, "%s %s %s %s %v", r.At.Local().Format("15:04:05.000"),
-		onLine(r.Class+"/"+r.Key), onLine(r.Method), r.Outcome, us(r.Run))
+		cli.OnLine(r.Class+"/"+r.Key), cli.OnLine(r.Method), r.Outcome, us(r.Run))
 	if r.Kind != "call" {
 		fmt.Fprintf(b, " (%s)", r.Kind)
 	}
 	b.WriteByte('\n')
 	if r.Error != nil {
-		fmt.Fprintf(b, "    %s\n", onLine(*r.Error))
+		fmt.Fprintf(b, "    %s\n", cli.OnLine(*r.Error))
 	}
 	for _, l := range r.Logs {
-		fmt.Fprintf(b, "    %s: %s", l.Level, onLine(l.Msg))
+		fmt.Fprintf(b, "    %s: %s", l.Level, cli.OnLine(l.Msg))
 		names := make([]string, 0, len(l.Attrs))
 		for k := range l.Attrs {
 			names = append(names, k)
 		}
 		sort.Strings(names)
 		for _, k := range names {
-			fmt.Fprintf(b, " %s=%s", onLine(k), onLine(fmt.Sprint(l.Attrs[k])))
+			fmt.Fprintf(b, " %s=%s", cli.OnLine(k), cli.OnLine(fmt.Sprint(l.Attrs[k])))
 		}
 		b.WriteByte('\n')
 	}

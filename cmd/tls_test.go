@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
@@ -49,22 +50,22 @@ func TestNewAuthorityByRollingRestarts(t *testing.T) {
 	certs := newCertificates(t, "shop")
 	dirs := []string{certs.issue("node", "n1"), certs.issue("node", "n2"),
 		certs.issue("node", "n3")}
-	l, err := startLocal(localOptions{nodes: 3, dir: t.TempDir(), level: "warn", log: t.Output(),
-		env: []string{asProgram + "=1"}, tls: dirs[0], flags: []string{"--timing", "slow"}})
+	l, err := local.Start(local.Options{Nodes: 3, Dir: t.TempDir(), Level: "warn", Log: t.Output(),
+		Env: []string{asProgram + "=1"}, TLS: dirs[0], Flags: []string{"--timing", "slow"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	stopped := false
 	defer func() {
 		if !stopped {
-			_ = l.kill()
+			_ = l.Kill()
 		}
 	}()
-	if _, err := l.waitServing(t.Context()); err != nil {
+	if _, err := l.WaitServing(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	shop := certs.issue("client", "shop")
-	cl, err := client.Dial(t.Context(), l.servers(), &client.Options{TLS: shop})
+	cl, err := client.Dial(t.Context(), l.Servers(), &client.Options{TLS: shop})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,16 +104,16 @@ func TestNewAuthorityByRollingRestarts(t *testing.T) {
 	}
 	restart := func(tls string) {
 		t.Helper()
-		l.tls = tls
-		for _, c := range l.all {
-			if err := c.stop(t.Context()); err != nil {
+		l.TLS = tls
+		for _, c := range l.All {
+			if err := c.Stop(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			c.tls = tls
-			if err := l.start(c); err != nil {
+			c.TLS = tls
+			if err := l.Start(c); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := c.waitServing(t.Context(), 3); err != nil {
+			if _, err := c.WaitServing(t.Context(), 3); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -145,7 +146,7 @@ func TestNewAuthorityByRollingRestarts(t *testing.T) {
 	}
 	t.Logf("%d calls", calls.Load())
 	stopped = true
-	if err := l.stop(); err != nil {
+	if err := l.Stop(t.Context()); err != nil {
 		t.Error(err)
 	}
 }
@@ -157,16 +158,16 @@ func TestCommandsHearWhyTLSFails(t *testing.T) {
 	certs := newCertificates(t, "shop")
 	n1, me := certs.issue("node", "n1"), certs.issue("client", "me")
 	stranger := newCertificates(t, "shop").issue("client", "me")
-	ports, err := freeAddrs(2)
+	ports, err := local.FreeAddrs(2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	secret, plain := ports[0].listen, ports[1].listen
+	secret, plain := ports[0].Listen, ports[1].Listen
 	for _, args := range [][]string{
-		{"node", "--data", t.TempDir(), "--listen", secret, "--gossip", ports[0].gossip, "--http",
+		{"node", "--data", t.TempDir(), "--listen", secret, "--gossip", ports[0].Gossip, "--http",
 			"off",
 			"--tls", n1},
-		{"node", "--data", t.TempDir(), "--listen", plain, "--gossip", ports[1].gossip, "--http",
+		{"node", "--data", t.TempDir(), "--listen", plain, "--gossip", ports[1].Gossip, "--http",
 			"off"},
 	} {
 		if !startNode(t, args).wait(time.After(time.Minute), nil, "serving at") {
@@ -194,13 +195,13 @@ func TestCommandsHearWhyTLSFails(t *testing.T) {
 func TestWebTLS(t *testing.T) {
 	certs := newCertificates(t, "shop")
 	dir := certs.issue("node", "n1")
-	ports, err := freeAddrs(2)
+	ports, err := local.FreeAddrs(2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := startNode(t, []string{"node", "--data", t.TempDir(), "--listen", ports[0].listen,
+	out := startNode(t, []string{"node", "--data", t.TempDir(), "--listen", ports[0].Listen,
 		"--gossip",
-		ports[0].gossip, "--http", "off", "--tls", dir, "--web", ports[1].listen, "--web-open",
+		ports[0].Gossip, "--http", "off", "--tls", dir, "--web", ports[1].Listen, "--web-open",
 		"--web-tls",
 		dir})
 	if !out.wait(time.After(time.Minute), nil, "web port at") {
@@ -209,7 +210,7 @@ func TestWebTLS(t *testing.T) {
 	// The test's certificate has no host name.
 	cl := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer cl.CloseIdleConnections()
-	r, err := cl.Post("https://"+ports[1].listen+"/v1/objects/Counter/c/Increment",
+	r, err := cl.Post("https://"+ports[1].Listen+"/v1/objects/Counter/c/Increment",
 		"application/json",
 		strings.NewReader("5"))
 	if err != nil {

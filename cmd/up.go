@@ -15,11 +15,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
 
 func (a *app) upCommand() *cobra.Command {
-	o := localOptions{web: &webFlags{}}
+	o := local.Options{Web: true}
+	var web webFlags
+	var encrypt bool
 	var timing string
 	c := &cobra.Command{
 		Use:   "up",
@@ -30,21 +33,21 @@ Every node is a process of this binary. Without --data, the cluster's directory 
 removed at the end.`,
 		Args: exactly(0),
 	}
-	c.Flags().IntVar(&o.nodes, "nodes", 3, "number of nodes")
-	c.Flags().StringVar(&o.dir, "data", "",
+	c.Flags().IntVar(&o.Nodes, "nodes", 3, "number of nodes")
+	c.Flags().StringVar(&o.Dir, "data", "",
 		"`directory` that keeps the nodes' data (default: a temporary one)")
 	c.Flags().IntVar(
-		&o.basePort, "base-port", basePort,
+		&o.BasePort, "base-port", local.BasePort,
 		"first port of the first node; each other node's is 10 higher; 0: any free ports",
 	)
-	c.Flags().BoolVar(&o.issue, "tls", false,
+	c.Flags().BoolVar(&encrypt, "tls", false,
 		"encrypt all connections, with certificates of its own")
 	c.Flags().StringVar(&timing, "timing", "",
 		"lan, or slow for a busy machine; fixed when the cluster forms (default lan)")
-	o.web.addOrigins(c)
+	web.addOrigins(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := errors.Join(checkLocal(c, o.nodes, o.basePort),
-			o.web.checkOrigins(c)); err != nil {
+		if err := errors.Join(checkLocal(c, o.Nodes, o.BasePort),
+			web.checkOrigins(c)); err != nil {
 			return err
 		}
 		if _, err := a.logger(c); err != nil {
@@ -53,13 +56,16 @@ removed at the end.`,
 		switch timing {
 		case "":
 		case "lan", "slow":
-			o.flags = []string{"--timing", timing}
+			o.Flags = []string{"--timing", timing}
 		default:
 			return usagef(c, "--timing %s: want lan or slow", timing)
 		}
 		outliveReaders()
-		o.level, o.log = a.level, a.err
-		l, err := startLocal(o)
+		o.Level, o.Log, o.Origins = a.level, a.err, web.origins
+		if encrypt {
+			o.Issue = issueLocal
+		}
+		l, err := local.Start(o)
 		if err != nil {
 			return err
 		}
@@ -67,26 +73,31 @@ removed at the end.`,
 		defer cancel()
 		endWithGoRun(ctx, cancel)
 		err = a.runLocal(ctx, l)
-		return errors.Join(err, l.stop())
+		hurry, ignore := untilStopped() // a second signal kills the nodes
+		defer ignore()
+		return errors.Join(err, l.Stop(hurry))
 	}
 	return c
 }
+
+// maxLocal is the maximum number of nodes of a local cluster.
+const maxLocal = 32
 
 func checkLocal(c *cobra.Command, nodes, port int) error {
 	switch {
 	case nodes < 1 || nodes > maxLocal:
 		return usagef(c, "%d nodes: want 1 to %d on one host", nodes, maxLocal)
-	case port < 0 || port+portStep*nodes > 65535:
+	case port < 0 || port+local.PortStep*nodes > 65535:
 		return usagef(c, "--base-port %d: want 1 to %d, or 0 for any free ports", port,
-			65535-portStep*nodes)
+			65535-local.PortStep*nodes)
 	}
 	return nil
 }
 
 // runLocal prints the cluster's table once it serves, and returns when ctx ends or the last node
 // has ended.
-func (a *app) runLocal(ctx context.Context, l *local) error {
-	status, err := l.waitServing(ctx)
+func (a *app) runLocal(ctx context.Context, l *local.Cluster) error {
+	status, err := l.WaitServing(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // The user stopped the cluster while it started. That is not an error.
@@ -96,47 +107,47 @@ func (a *app) runLocal(ctx context.Context, l *local) error {
 	if err := a.writeLocal(l, status); err != nil {
 		return err
 	}
-	for left := l.nodes; left > 0; {
+	for left := l.Nodes; left > 0; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case c := <-l.exits:
+		case c := <-l.Exits:
 			left--
-			l.say(
-				"ringfence: node %d (pid %d) ended: %s; %d of %d nodes go on", c.number, c.pid(),
-				c.howEnded(), left, l.nodes,
+			l.Logf(
+				"ringfence: node %d (pid %d) ended: %s; %d of %d nodes go on", c.Number, c.PID(),
+				c.HowEnded(), left, l.Nodes,
 			)
 		}
 	}
 	return errors.New("every node has ended")
 }
 
-func (a *app) writeLocal(l *local, s *node.Status) error {
+func (a *app) writeLocal(l *local.Cluster, s *node.Status) error {
 	ids := map[string]string{}
 	for _, n := range s.Nodes {
 		ids[n.Addr] = n.ID
 	}
 	t := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NODE\tID\tLISTEN\tGOSSIP\tPID\tDATA")
-	for _, c := range l.all {
+	for _, c := range l.All {
 		fmt.Fprintf(
-			t, "%d\t%s\t%s\t%s\t%d\t%s\n", c.number, ids[c.addrs.listen], c.addrs.listen,
-			c.addrs.gossip, c.pid(), c.dir,
+			t, "%d\t%s\t%s\t%s\t%d\t%s\n", c.Number, ids[c.Listen], c.Listen,
+			c.Gossip, c.PID(), c.Dir,
 		)
 	}
 	if err := t.Flush(); err != nil {
 		return err
 	}
 	self, server := invocation(a.name), ""
-	if !slices.Contains(knownServers(), l.all[0].addrs.listen) {
-		server = " --server " + strings.Join(l.servers(), ",")
+	if !slices.Contains(knownServers(), l.All[0].Listen) {
+		server = " --server " + strings.Join(l.Servers(), ",")
 	}
-	last := l.all[len(l.all)-1].addrs.listen
-	if l.tls != "" {
-		server, last = server+" --tls "+l.tls, last+" --tls "+l.tls
+	last := l.All[len(l.All)-1].Listen
+	if l.TLS != "" {
+		server, last = server+" --tls "+l.TLS, last+" --tls "+l.TLS
 	}
 	curl, pages := "", ""
-	if web := l.webAddr(); web != "" {
+	if web := webAddr(l); web != "" {
 		curl = "  curl -d 1 " + web + "/v1/objects/Counter/hello/Increment\n"
 		if a.front.Web != nil {
 			pages = "\nThe application's pages: http://" + web + "/"
@@ -151,15 +162,15 @@ From another terminal:
   %[5]s call Counter/hello Increment 1%[6]s
 %[9]s  %[5]s call Counter/hello Get --server %[7]s
   %[5]s status%[6]s
-`, s.Cluster, plural(l.nodes, "node"), s.Shards, s.Epoch, self, server, last,
-		l.all[0].addrs.http, curl, pages)
+`, s.Cluster, plural(l.Nodes, "node"), s.Shards, s.Epoch, self, server, last,
+		l.All[0].HTTP, curl, pages)
 	return err
 }
 
-// webAddr returns the first node's address for applications, or "" if no node has one.
-func (l *local) webAddr() string {
-	for _, c := range l.all {
-		if _, port, err := net.SplitHostPort(c.addrs.web); err == nil {
+// webAddr returns the first node's web address, or "" if no node has one.
+func webAddr(l *local.Cluster) string {
+	for _, c := range l.All {
+		if _, port, err := net.SplitHostPort(c.Web); err == nil {
 			return "localhost:" + port
 		}
 	}
@@ -177,6 +188,14 @@ func plural(n int, what string) string {
 func underGoRun() bool {
 	exe, err := os.Executable()
 	return err == nil && builtByGoRun(exe)
+}
+
+// endWithGoRun calls end when the `go run` that started this program has ended. A SIGTERM ends only
+// `go run`, and the user would not know which process to stop.
+func endWithGoRun(ctx context.Context, end func()) {
+	if underGoRun() {
+		go local.WatchParent(ctx, os.Getppid(), end)
+	}
 }
 
 var cacheDir = regexp.MustCompile(`^[0-9a-f]{64}-d$`)

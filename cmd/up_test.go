@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store"
@@ -310,7 +311,7 @@ func TestUpKeepsData(t *testing.T) {
 // freeBase returns a --base-port from which the ports of n nodes are free.
 func freeBase(t *testing.T, n int) int {
 	t.Helper()
-	base, err := freeport.Run(n * portStep)
+	base, err := freeport.Run(n * local.PortStep)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -340,31 +341,31 @@ func TestUpTiming(t *testing.T) {
 }
 
 func TestUpPortInUse(t *testing.T) {
-	addrs, err := localAddrs(1, 0)
+	addrs, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, port, _ := net.SplitHostPort(addrs[0].listen)
-	l, err := net.Listen("tcp", addrs[0].listen)
+	_, port, _ := net.SplitHostPort(addrs[0].Listen)
+	l, err := net.Listen("tcp", addrs[0].Listen)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
 	runProgram(
 		t, "up", "--nodes", "1", "--base-port", port,
-	).want(t, 1, addrs[0].listen, "node 1", "--base-port", "in use")
+	).want(t, 1, addrs[0].Listen, "node 1", "--base-port", "in use")
 }
 
 func TestNodeErrors(t *testing.T) {
 	c := sharedCluster.get(t)
-	free, err := localAddrs(1, 0)
+	free, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	node := func(args ...string) outcome {
 		return runProgram(
 			t,
-			append([]string{"node", "--listen", free[0].listen, "--gossip", free[0].gossip},
+			append([]string{"node", "--listen", free[0].Listen, "--gossip", free[0].Gossip},
 				args...)...)
 	}
 	empty := t.TempDir()
@@ -375,7 +376,7 @@ func TestNodeErrors(t *testing.T) {
 	node("--data", empty, "--join", "nowhere").want(t, 1, "--join", "HOST:PORT")
 	node("--data", c.dir).want(t, 1, c.dir)
 	runProgram(
-		t, "node", "--data", empty, "--listen", c.servers[0], "--gossip", free[0].gossip,
+		t, "node", "--data", empty, "--listen", c.servers[0], "--gossip", free[0].Gossip,
 	).want(t, 1, c.servers[0], "--listen", "in use")
 	file := filepath.Join(empty, "file")
 	if err := os.WriteFile(file, []byte("x"), 0o600); err != nil {

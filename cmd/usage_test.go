@@ -210,25 +210,6 @@ func TestOneLine(t *testing.T) {
 	}
 }
 
-func TestFreeAddrs(t *testing.T) {
-	addrs, err := localAddrs(5, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	seen := map[string]bool{}
-	for _, a := range addrs {
-		for _, s := range []string{a.listen, a.gossip} {
-			if seen[s] {
-				t.Errorf("%s is given twice", s)
-			}
-			seen[s] = true
-		}
-		if err := tryPorts(1, a); err != nil {
-			t.Errorf("not free: %v", err)
-		}
-	}
-}
-
 func TestBuiltByGoRun(t *testing.T) {
 	hash := strings.Repeat("0123456789abcdef", 4)
 	for exe, want := range map[string]bool{

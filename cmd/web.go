@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/web"
@@ -93,7 +94,7 @@ func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
 	}
 	ln, err := net.Listen("tcp", f.addr)
 	if err != nil {
-		return nil, fmt.Errorf("--web %s: %w", shown(f.addr), err)
+		return nil, fmt.Errorf("--web %s: %w", cli.Shown(f.addr), err)
 	}
 	return &webPort{a, f, config, ln, log}, nil
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -137,13 +138,13 @@ func TestKeysOverHTTP(t *testing.T) {
 }
 
 func TestNodeWeb(t *testing.T) {
-	addrs, err := localAddrs(1, 0)
+	addrs, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	a := addrs[0]
-	at := startWeb(t, "node", "--data", t.TempDir(), "--listen", a.listen, "--gossip", a.gossip,
-		"--http", a.http, "--web", "127.0.0.1:0", "--web-open", "--web-origin",
+	at := startWeb(t, "node", "--data", t.TempDir(), "--listen", a.Listen, "--gossip", a.Gossip,
+		"--http", a.HTTP, "--web", "127.0.0.1:0", "--web-open", "--web-origin",
 		"https://shop.example")
 	if status, body := post(t, "http://"+at+"/v1/objects/Counter/a/Increment", "5",
 		"Origin: https://shop.example"); status != 200 || body != "5" {

@@ -36,7 +36,7 @@ func (s *story) cutOff(ctx context.Context) error {
 		return err
 	}
 	w := new(watch)
-	if err = n.tell(step, "cut"); err == nil {
+	if err = n.send(step, "cut"); err == nil {
 		w = s.load.watch(counters) // only now: before the cut, the old owner itself may answer
 		err = s.load.await(step, w)
 	}
@@ -45,7 +45,7 @@ func (s *story) cutOff(ctx context.Context) error {
 		_, _, err = s.owner(step, "Counter", counterKey(counters[0]), n)
 	}
 	if err := s.out.check(3,
-		fmt.Sprintf("node %d is cut off: the majority serves its objects", n.number), err,
+		fmt.Sprintf("node %d is cut off: the majority serves its objects", n.Number), err,
 		"%d objects; next success of the first after %v, of the last after %v", len(counters),
 		ms(w.first), ms(w.all)); err != nil {
 		return err
@@ -59,13 +59,13 @@ func (s *story) cutOff(ctx context.Context) error {
 	began := time.Now()
 	step, cancel = context.WithTimeout(ctx, stepTime)
 	defer cancel()
-	if err = n.tell(step, "heal"); err == nil {
+	if err = n.send(step, "heal"); err == nil {
 		err = s.whole(step, 3)
 	}
 	if err == nil {
 		err = s.through(step, n, storing)
 	}
-	return s.out.check(4, fmt.Sprintf("healed: all see three nodes, and node %d follows", n.number),
+	return s.out.check(4, fmt.Sprintf("healed: all see three nodes, and node %d follows", n.Number),
 		err, "%v", ms(time.Since(began)))
 }
 
@@ -84,7 +84,7 @@ func (s *story) twoObjects(ctx context.Context, n *member) (a, b string, err err
 			return a, key, nil
 		}
 	}
-	return "", "", fmt.Errorf("node %d owns none of 200 objects", n.number)
+	return "", "", fmt.Errorf("node %d owns none of 200 objects", n.Number)
 }
 
 // stale shows that the new owner works, and what happens to the two events that still run on the
@@ -104,18 +104,18 @@ func (s *story) stale(ctx context.Context, n *member, storing, computing string,
 		return s.out.check(3, "a new owner writes to the object", err, "")
 	}
 	if err := s.out.check(3, "a new owner writes to the object", nil, "node %d, token %d after %d",
-		now.number, token, before); err != nil {
+		now.Number, token, before); err != nil {
 		return err
 	}
 	var text string
-	if err = n.tell(ctx, "go"); err == nil {
+	if err = n.send(ctx, "go"); err == nil {
 		text, err = n.await(ctx, witnessClass+"/"+storing+": then ")
 	}
 	if err == nil && !strings.Contains(text, actor.MovedText) {
 		err = fmt.Errorf("the old owner's event ended otherwise: %s", text)
 	}
 	if err := s.out.check(3, "the old owner's event touches storage and is refused", err,
-		"as node %d shows it: %s", n.number, text); err != nil {
+		"as node %d shows it: %s", n.Number, text); err != nil {
 		return err
 	}
 	text, err = n.await(ctx, witnessClass+"/"+computing+": computed ")
@@ -123,7 +123,7 @@ func (s *story) stale(ctx context.Context, n *member, storing, computing string,
 		err = fmt.Errorf("it computed %s", text)
 	}
 	return s.out.check(3, "an event that touches no storage runs to its end", err,
-		"as node %d shows it: computed %s", n.number, text)
+		"as node %d shows it: computed %s", n.Number, text)
 }
 
 // withheld checks that the callers of the two events got an error and not the answer.
@@ -150,7 +150,7 @@ func (s *story) withheld(ctx context.Context, store, compute *actor.Pending) err
 
 // through calls an object through one node only. The object was touched once before.
 func (s *story) through(ctx context.Context, n *member, key string) error {
-	cl, err := s.Dial(ctx, []string{n.addrs.listen})
+	cl, err := s.Dial(ctx, []string{n.Listen})
 	if err != nil {
 		return err
 	}
@@ -164,10 +164,10 @@ func (s *story) through(ctx context.Context, n *member, key string) error {
 
 // joined adds the fourth node.
 func (s *story) joined(ctx context.Context) error {
-	n := s.nodes.all[3]
+	n := s.nodes[3]
 	s.load.window()
 	began := time.Now()
-	err := s.nodes.start(n)
+	err := s.start(n)
 	owned := 0
 	if err == nil {
 		if err = s.whole(ctx, 4); err == nil {
@@ -202,7 +202,7 @@ func (s *story) share(ctx context.Context, n *member) (int, error) {
 		}
 		owned := 0
 		for _, m := range st.Nodes {
-			if m.Addr == n.addrs.listen {
+			if m.Addr == n.Listen {
 				owned = m.Owned
 			}
 		}
@@ -212,7 +212,7 @@ func (s *story) share(ctx context.Context, n *member) (int, error) {
 		}
 		if err := pauseFor(ctx, readyPause); err != nil {
 			return owned, fmt.Errorf("node %d owns %d of %d shards; %d moves are under way: %w",
-				n.number, owned, st.Shards, len(st.Moves), err)
+				n.Number, owned, st.Shards, len(st.Moves), err)
 		}
 	}
 }
@@ -224,7 +224,7 @@ func (s *story) placed(ctx context.Context, n *member) (placed int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return node.Placed(r.Encode(), n.addrs.listen)
+	return node.Placed(r.Encode(), n.Listen)
 }
 
 func (s *story) status(ctx context.Context) (node.Status, error) {
@@ -237,19 +237,12 @@ func (s *story) status(ctx context.Context) (node.Status, error) {
 
 // left makes the second node leave the cluster.
 func (s *story) left(ctx context.Context) error {
-	n := s.nodes.all[1]
+	n := s.nodes[1]
 	s.load.window()
 	began := time.Now()
 	err := ops.At(s.cl, s.reachable(n)...).Leave(ctx, n.id)
 	if err == nil {
-		select {
-		case <-n.run.done:
-			if code := n.run.cmd.ProcessState.ExitCode(); code != 0 {
-				err = fmt.Errorf("its process ended with exit code %d: %s", code, n.run.lastLine())
-			}
-		case <-ctx.Done():
-			err = fmt.Errorf("node %d has not left: %w", n.number, ctx.Err())
-		}
+		err = n.Wait(ctx)
 	}
 	if err == nil {
 		err = s.gone(ctx, n)
@@ -258,7 +251,7 @@ func (s *story) left(ctx context.Context) error {
 		err = s.noFailure()
 	}
 	_, longest, _ := s.load.window()
-	return s.out.check(6, fmt.Sprintf("node %d leaves; no call fails", n.number), err,
+	return s.out.check(6, fmt.Sprintf("node %d leaves; no call fails", n.Number), err,
 		"gone after %v; longest wait of a caller %v", ms(time.Since(began)), ms(longest))
 }
 
@@ -278,7 +271,7 @@ func (s *story) gone(ctx context.Context, n *member) error {
 		}
 		if err := pauseFor(ctx, readyPause); err != nil {
 			return fmt.Errorf("the cluster still knows node %d, or %d shards have no owner: %w",
-				n.number, st.Unowned, err)
+				n.Number, st.Unowned, err)
 		}
 	}
 }

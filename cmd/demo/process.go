@@ -1,291 +1,116 @@
 package demo
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
-	"time"
 
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
-// cluster has the processes of a demonstration: three from the start, and a fourth for later.
-type cluster struct {
-	exe, level string
-	dir        string
-	all        []*member
-	log        io.Writer
-	bound      *syscall.SysProcAttr
-	bind       func(*exec.Cmd)
-
-	begin chan func() // functions for the thread that the children are bound to, see local.keep
-	over  chan struct{}
-}
-
-// member is a node that may be started more than once, each time as a new process. Only the
-// goroutine of the story uses it.
+// member is a node that takes commands; see Control. Only the goroutine of the story uses it.
 type member struct {
-	number int
-	addrs  addresses
-	dir    string
-	expect int // value of --bootstrap-expect; 0: the node joins
-	run    *process
-	id     string // as status shows it
+	*local.Node
+	id  string      // as status shows it
+	in  io.Writer   // stdin of the newest process
+	out *transcript // its stdout
 }
 
-// addresses has the addresses of a node.
-type addresses struct{ listen, gossip string }
-
-// process is one process.
-type process struct {
-	cmd  *exec.Cmd
-	in   io.WriteCloser
-	done chan struct{} // closed when the process has ended and Wait has returned
-
-	mu    sync.Mutex
-	lines []string // the newest keptLines lines of its stdout
-	last  string   // the last line of its stderr
-	fresh chan struct{}
+// transcript has the newest keptLines lines of a process's stdout.
+type transcript struct {
+	mu      sync.Mutex
+	lines   []string
+	changed chan struct{}
 }
 
-// keptLines bounds the lines that are kept of a process's stdout.
 const keptLines = 256
 
-func newCluster(o *Options) (*cluster, error) {
-	exe, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("this program's own file is not known: %w", err)
-	}
+// prepare makes the cluster: three nodes from the start, and a fourth for later.
+func (s *story) prepare() error {
 	dir, err := os.MkdirTemp("", "ringfence-demo-")
 	if err != nil {
-		return nil, err
-	}
-	d := &cluster{
-		exe:   exe,
-		level: o.Level,
-		dir:   dir,
-		log:   o.Log,
-		bound: o.Bound,
-		bind:  o.Bind,
-		begin: make(chan func()),
-		over:  make(chan struct{}),
-	}
-	for i := range 4 {
-		n := &member{number: i + 1, dir: filepath.Join(dir, "node"+strconv.Itoa(i+1)), expect: 3}
-		if i == 3 {
-			n.expect = 0
-		}
-		for _, a := range []*string{&n.addrs.listen, &n.addrs.gossip} {
-			if *a, err = freeport.Addr(); err != nil {
-				return nil, errors.Join(err, os.RemoveAll(dir))
-			}
-		}
-		d.all = append(d.all, n)
-	}
-	go func() {
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
-		for {
-			select {
-			case f := <-d.begin:
-				f()
-			case <-d.over:
-				return
-			}
-		}
-	}()
-	return d, nil
-}
-
-// start starts a node's process. It does not wait until the node serves.
-func (d *cluster) start(n *member) error {
-	var seeds []string
-	for _, other := range d.all[:3] {
-		if other != n {
-			seeds = append(seeds, other.addrs.gossip)
-		}
-	}
-	args := []string{
-		"node", "--data", n.dir, "--listen", n.addrs.listen, "--gossip", n.addrs.gossip,
-		"--http", "off", "--join", strings.Join(seeds, ","), "--log-level", d.level,
-		"--control-stdin",
-	}
-	if n.expect > 0 {
-		args = append(args, "--bootstrap-expect", strconv.Itoa(n.expect))
-	}
-	r := &process{
-		cmd:   exec.Command(d.exe, args...),
-		done:  make(chan struct{}),
-		fresh: make(chan struct{}),
-	}
-	r.cmd.SysProcAttr = d.bound
-	r.cmd.Env = append(os.Environ(), "RINGFENCE_TLS=") // these nodes encrypt nothing
-	if d.bind != nil {
-		d.bind(r.cmd)
-	}
-	in, err := r.cmd.StdinPipe()
-	if err != nil {
 		return err
 	}
-	r.in = in
-	out, err := r.cmd.StdoutPipe()
+	s.cluster, err = local.New(local.Options{Nodes: 3, Dir: dir, Level: s.Level, Log: s.Log,
+		Flags: []string{"--http", "off", "--control-stdin"}})
+	if err == nil {
+		_, err = s.cluster.Add()
+	}
 	if err != nil {
-		return err
+		return errors.Join(err, os.RemoveAll(dir))
 	}
-	stderr, err := r.cmd.StderrPipe()
-	if err != nil {
-		return err
+	for _, n := range s.cluster.All {
+		s.nodes = append(s.nodes, &member{Node: n})
 	}
-	started := make(chan error, 1)
-	d.begin <- func() { started <- r.cmd.Start() }
-	if err := <-started; err != nil {
-		return fmt.Errorf("node %d did not start: %w", n.number, err)
-	}
-	n.run = r
-	var readers sync.WaitGroup
-	readers.Go(func() { r.read(out, r.note) })
-	readers.Go(func() {
-		r.read(stderr, func(line string) {
-			r.mu.Lock()
-			r.last = line
-			r.mu.Unlock()
-			fmt.Fprintf(d.log, "node %d: %s\n", n.number, strings.TrimPrefix(line, "ringfence: "))
-		})
-	})
-	go func() {
-		readers.Wait()
-		_ = r.cmd.Wait()
-		close(r.done)
-	}()
 	return nil
 }
 
-// read passes lines to take until r ends. It splits a line that is too long.
-func (*process) read(r io.Reader, take func(string)) {
-	lines := bufio.NewReaderSize(r, 64<<10)
-	for {
-		line, _, err := lines.ReadLine()
-		if err != nil {
-			return
-		}
-		take(string(line))
+// start starts a node's process. It does not wait until the node serves.
+func (s *story) start(n *member) (err error) {
+	c := s.cluster.Command(n.Node)
+	if s.Bound != nil {
+		c.SysProcAttr = s.Bound
 	}
+	if n.in, err = c.StdinPipe(); err != nil {
+		return err
+	}
+	n.out = &transcript{changed: make(chan struct{})}
+	return s.cluster.StartWith(n.Node, c, n.out.add)
 }
 
-func (r *process) note(line string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.lines) == keptLines {
-		r.lines = append(r.lines[:0], r.lines[1:]...)
+func (t *transcript) add(line string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.lines) == keptLines {
+		t.lines = append(t.lines[:0], t.lines[1:]...)
 	}
-	r.lines = append(r.lines, line)
-	close(r.fresh)
-	r.fresh = make(chan struct{})
+	t.lines = append(t.lines, strings.TrimSuffix(line, "\n"))
+	close(t.changed)
+	t.changed = make(chan struct{})
 }
 
 // await waits for a line that begins with prefix, and returns the rest of it.
 func (n *member) await(ctx context.Context, prefix string) (string, error) {
-	r := n.run
-	for {
-		r.mu.Lock()
-		lines, fresh := r.lines, r.fresh
-		for _, line := range lines {
+	for t := n.out; ; {
+		t.mu.Lock()
+		changed := t.changed
+		for _, line := range t.lines {
 			if rest, ok := strings.CutPrefix(line, prefix); ok {
-				r.mu.Unlock()
+				t.mu.Unlock()
 				return rest, nil
 			}
 		}
-		r.mu.Unlock()
+		t.mu.Unlock()
 		select {
-		case <-fresh:
-		case <-r.done:
-			return "", fmt.Errorf("node %d ended (%v) before it said %q: %s", n.number,
-				r.cmd.ProcessState, prefix, r.lastLine())
+		case <-changed:
+		case <-n.Process().Done:
+			return "", fmt.Errorf("node %d ended before it printed %q: %s", n.Number, prefix,
+				n.HowEnded())
 		case <-ctx.Done():
-			return "", fmt.Errorf("node %d did not say %q: %w", n.number, prefix, ctx.Err())
+			return "", fmt.Errorf("node %d did not print %q: %w", n.Number, prefix, ctx.Err())
 		}
 	}
 }
 
-func (r *process) lastLine() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.last
-}
-
-// tell gives a node's process an order and waits for the answer. Give each order only once per
-// process.
-func (n *member) tell(ctx context.Context, order string) error {
-	if _, err := io.WriteString(n.run.in, order+"\n"); err != nil {
-		return fmt.Errorf("node %d does not take orders: %w", n.number, err)
+// send sends a command to a node's process and waits for the answer. Send each command only once
+// per process.
+func (n *member) send(ctx context.Context, command string) error {
+	if _, err := io.WriteString(n.in, command+"\n"); err != nil {
+		return fmt.Errorf("cannot send %q to node %d: %w", command, n.Number, err)
 	}
-	_, err := n.await(ctx, "control: "+order)
+	_, err := n.await(ctx, "control: "+command)
 	return err
 }
 
 // kill kills a node's process and waits for its end.
 func (n *member) kill() error {
-	if err := n.run.cmd.Process.Signal(syscall.SIGKILL); err != nil {
-		return fmt.Errorf("node %d was gone before it was killed: %w", n.number, err)
+	if !n.Alive() {
+		return fmt.Errorf("node %d ended before it was killed: %s", n.Number, n.HowEnded())
 	}
-	<-n.run.done
+	n.Kill()
 	return nil
-}
-
-func (n *member) pid() int { return n.run.cmd.Process.Pid }
-
-// alive reports whether the node's process runs.
-func (n *member) alive() bool {
-	if n.run == nil {
-		return false
-	}
-	select {
-	case <-n.run.done:
-		return false
-	default:
-		return true
-	}
-}
-
-// grace is how long the nodes may take to stop. They all stop at once, so there is no node left to
-// which they could hand over shards.
-const grace = 3 * time.Second
-
-// stop ends all processes, and kills those that still run after grace. It removes the directory
-// unless keep is set.
-func (d *cluster) stop(keep bool) error {
-	ctx, cancel := context.WithTimeout(context.Background(), grace)
-	defer cancel()
-	for _, n := range d.all {
-		if n.alive() {
-			_ = n.run.cmd.Process.Signal(syscall.SIGTERM)
-		}
-	}
-	for _, n := range d.all {
-		if n.run == nil {
-			continue
-		}
-		select {
-		case <-n.run.done:
-		case <-ctx.Done():
-			_ = n.run.cmd.Process.Kill()
-			<-n.run.done
-		}
-		_ = n.run.in.Close()
-	}
-	close(d.over)
-	if keep {
-		return nil
-	}
-	return errors.Join(os.RemoveAll(d.dir))
 }

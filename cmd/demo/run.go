@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os/exec"
+	"os"
 	"syscall"
 	"time"
 
@@ -13,41 +13,47 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-// Options of a demonstration. The functions connect it to the cluster as the command line does.
+// Options of a demonstration.
 type Options struct {
 	Out, Log io.Writer // the claims, and the output of the nodes
 	JSON     bool      // print each claim as a JSON object
 	Keep     bool      // keep the nodes' directory
 	Level    string    // level of the nodes' logs
 
-	Bound *syscall.SysProcAttr // attributes of each node's process
-	Bind  func(*exec.Cmd)      // if not nil, makes a node's process end when this one ends
+	Bound *syscall.SysProcAttr // if not nil, the attributes of each node's process
 	Dial  func(ctx context.Context, servers []string) (*client.Client, error)
 	// Deprecated: Ask is not called.
 	Ask func(ctx context.Context, cl *client.Client, servers []string, name string,
 		body []byte) ([]byte, error)
+	// Deprecated: Serving is not called.
 	Serving func(ctx context.Context, number int, listen string, nodes int) (*node.Status, error)
 }
 
 // longest bounds the time of the whole demonstration.
 const longest = 3 * time.Minute
 
+// grace is how long the nodes may take to stop. They all stop at once, so there is no node left to
+// which they could hand over shards.
+const grace = 3 * time.Second
+
 // Run runs the whole demonstration. It returns an error at the first claim that does not hold.
 func Run(ctx context.Context, o Options) error {
-	nodes, err := newCluster(&o)
-	if err != nil {
+	s := &story{Options: &o, out: &claims{w: o.Out, json: o.JSON, began: time.Now()}}
+	if err := s.prepare(); err != nil {
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, longest)
 	defer cancel()
-	s := &story{Options: &o, nodes: nodes, out: &claims{w: o.Out, json: o.JSON, began: time.Now()}}
-	err = s.tell(limited)
+	err := s.run(limited)
 	if ctx.Err() != nil {
 		err = errors.New("the demonstration was interrupted")
 	}
-	err = errors.Join(err, nodes.stop(o.Keep))
+	hurry, cancel := context.WithTimeout(context.Background(), grace)
+	defer cancel()
+	err = errors.Join(err, s.cluster.Stop(hurry))
 	if o.Keep {
-		fmt.Fprintf(o.Log, "the nodes' data is in %s\n", nodes.dir)
+		fmt.Fprintf(o.Log, "the nodes' data is in %s\n", s.cluster.Dir)
+		return err
 	}
-	return err
+	return errors.Join(err, os.RemoveAll(s.cluster.Dir))
 }

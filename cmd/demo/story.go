@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -16,15 +17,16 @@ import (
 // story is one run of the demonstration.
 type story struct {
 	*Options
-	nodes *cluster
-	out   *claims
-	cl    *client.Client
-	load  *callers
+	cluster *local.Cluster
+	nodes   []*member
+	out     *claims
+	cl      *client.Client
+	load    *callers
 }
 
-func (s *story) tell(ctx context.Context) error {
-	for _, n := range s.nodes.all[:3] {
-		if err := s.nodes.start(n); err != nil {
+func (s *story) run(ctx context.Context) error {
+	for _, n := range s.nodes[:3] {
+		if err := s.start(n); err != nil {
 			return err
 		}
 	}
@@ -60,11 +62,7 @@ func (s *story) formed(ctx context.Context) error {
 	began := time.Now()
 	err := s.whole(ctx, 3)
 	if err == nil {
-		s.cl, err = s.Dial(ctx, []string{
-			s.nodes.all[0].addrs.listen,
-			s.nodes.all[1].addrs.listen,
-			s.nodes.all[2].addrs.listen,
-		})
+		s.cl, err = s.Dial(ctx, s.cluster.Servers()[:3])
 	}
 	return s.out.check(1, "three nodes form one cluster", err, "%v", ms(time.Since(began)))
 }
@@ -74,18 +72,18 @@ func (s *story) formed(ctx context.Context) error {
 func (s *story) whole(ctx context.Context, n int) error {
 	for {
 		epochs := map[uint64]bool{}
-		for _, d := range s.nodes.all {
-			if !d.alive() {
+		for _, d := range s.nodes {
+			if !d.Alive() {
 				continue
 			}
-			st, err := s.Serving(ctx, d.number, d.addrs.listen, n)
+			st, err := d.WaitServing(ctx, n)
 			if err != nil {
 				return err
 			}
 			epochs[st.Epoch] = true
 			for _, m := range st.Nodes {
-				for _, d := range s.nodes.all {
-					if d.addrs.listen == m.Addr {
+				for _, d := range s.nodes {
+					if d.Listen == m.Addr {
 						d.id = m.ID
 					}
 				}
@@ -121,8 +119,8 @@ func (s *story) owner(ctx context.Context, class, key string,
 	for {
 		where, err := ops.At(s.cl, s.reachable(not)...).Where(ctx, actor.ID{Class: class, Key: key})
 		if err == nil {
-			for _, n := range s.nodes.all {
-				if n != not && where.Owner.ID != "" && n.addrs.listen == where.Owner.Addr {
+			for _, n := range s.nodes {
+				if n != not && where.Owner.ID != "" && n.Listen == where.Owner.Addr {
 					return n, where.Token, nil
 				}
 			}
@@ -135,9 +133,9 @@ func (s *story) owner(ctx context.Context, class, key string,
 
 func (s *story) reachable(not *member) []string {
 	var addrs []string
-	for _, n := range s.nodes.all {
-		if n != not && n.alive() {
-			addrs = append(addrs, n.addrs.listen)
+	for _, n := range s.nodes {
+		if n != not && n.Alive() {
+			addrs = append(addrs, n.Listen)
 		}
 	}
 	return addrs
@@ -156,9 +154,9 @@ func (s *story) routed(ctx context.Context) error {
 			break
 		}
 		if pid, err = actor.Call[int](ctx, s.cl.Object(witnessClass, key),
-			"Process", nil); err == nil && pid != n.pid() {
+			"Process", nil); err == nil && pid != n.PID() {
 			err = fmt.Errorf("%s/%s is owned by node %d (pid %d), and pid %d answered",
-				witnessClass, key, n.number, n.pid(), pid)
+				witnessClass, key, n.Number, n.PID(), pid)
 		}
 		answered[n] = append(answered[n], fmt.Sprint(i))
 	}
@@ -168,7 +166,7 @@ func (s *story) routed(ctx context.Context) error {
 	var parts []string
 	for n, keys := range answered {
 		parts = append(parts,
-			fmt.Sprintf("node %d answers object-{%s}", n.number, strings.Join(keys, ",")))
+			fmt.Sprintf("node %d answers object-{%s}", n.Number, strings.Join(keys, ",")))
 	}
 	sort.Strings(parts)
 	return s.out.check(1, "a call reaches its object's owner by ID alone", err, "%s",
@@ -195,7 +193,7 @@ func (s *story) victim(ctx context.Context, not *member) (*member, []int, error)
 		return nil, nil, err
 	}
 	var most *member
-	for _, n := range s.nodes.all {
+	for _, n := range s.nodes {
 		if n != not && len(all[n]) > 0 && (most == nil || len(all[n]) > len(all[most])) {
 			most = n
 		}
@@ -231,7 +229,7 @@ func (s *story) killed(ctx context.Context) error {
 		err = s.load.await(step, w)
 	}
 	if err := s.out.check(2,
-		fmt.Sprintf("node %d is killed under load: others serve its objects", n.number), err,
+		fmt.Sprintf("node %d is killed under load: others serve its objects", n.Number), err,
 		"%d objects; next success of the first after %v, of the last after %v", len(counters),
 		ms(w.first), ms(w.all)); err != nil {
 		return err
@@ -243,10 +241,10 @@ func (s *story) killed(ctx context.Context) error {
 	began := time.Now()
 	step, cancel = context.WithTimeout(ctx, stepTime)
 	defer cancel()
-	if err = s.nodes.start(n); err == nil {
+	if err = s.start(n); err == nil {
 		err = s.whole(step, 3)
 	}
-	return s.out.check(2, fmt.Sprintf("node %d comes back from its directory", n.number), err, "%v",
+	return s.out.check(2, fmt.Sprintf("node %d comes back from its directory", n.Number), err, "%v",
 		ms(time.Since(began)))
 }
 

@@ -1,20 +1,21 @@
 package dev
 
 import (
-	"bufio"
-	"bytes"
-	"errors"
+	"context"
 	"io"
 	"os/exec"
+	"strings"
 	"syscall"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
 // stopTime is how long a program may take to stop before it is killed.
 const stopTime = 10 * time.Second
 
 // drainTime is how long output is still read after a program has ended. A child of the program may
-// hold it open for ever.
+// hold it open forever.
 const drainTime = 500 * time.Millisecond
 
 // Process is one run of a program.
@@ -23,60 +24,44 @@ type Process struct {
 	Done    <-chan struct{} // closed when the process has ended
 	Err     error           // how it ended; set before Done is closed
 
-	cmd *exec.Cmd
+	run *local.Process
 }
 
 // Start starts a command that runs a node. What the program prints goes to out, except what the
 // node says of its ports.
 func Start(c *exec.Cmd, out io.Writer) (*Process, error) {
-	stdout, w := io.Pipe()
-	c.Stdout, c.WaitDelay = w, drainTime
-	if err := c.Start(); err != nil {
+	serving, done := make(chan struct{}), make(chan struct{})
+	served := false
+	c.WaitDelay = drainTime
+	run, err := local.StartProcess(c, func(line string) {
+		switch {
+		case !served && strings.HasPrefix(line, "serving at "):
+			served = true
+			close(serving)
+		case strings.HasPrefix(line, "web port at "):
+		default:
+			_, _ = io.WriteString(out, line) // without a reader, the program goes on
+		}
+	}, nil)
+	if err != nil {
 		return nil, err
 	}
-	serving, done := make(chan struct{}), make(chan struct{})
-	p := &Process{Serving: serving, Done: done, cmd: c}
+	p := &Process{Serving: serving, Done: done, run: run}
 	go func() {
-		if err := c.Wait(); !errors.Is(err, exec.ErrWaitDelay) {
-			p.Err = err
-		}
-		w.Close()
-	}()
-	go func() {
-		forward(stdout, out, serving)
+		<-run.Done
+		p.Err = run.Err
 		close(done)
 	}()
 	return p, nil
 }
 
-func forward(from io.Reader, to io.Writer, serving chan<- struct{}) {
-	served := false
-	for r := bufio.NewReader(from); ; {
-		line, err := r.ReadSlice('\n')
-		switch {
-		case !served && bytes.HasPrefix(line, []byte("serving at ")):
-			served = true
-			close(serving)
-		case bytes.HasPrefix(line, []byte("web port at ")):
-		default:
-			_, _ = to.Write(line) // without a reader, the program goes on
-		}
-		if err != nil && !errors.Is(err, bufio.ErrBufferFull) {
-			return
-		}
-	}
-}
-
 // Stop ends the process as SIGTERM does, and waits for it. It reports whether the process had to be
 // killed.
 func (p *Process) Stop() (killed bool) {
-	_ = p.cmd.Process.Signal(syscall.SIGTERM) // fails only if the process has ended
-	select {
-	case <-p.Done:
-		return false
-	case <-time.After(stopTime):
-	}
-	_ = p.cmd.Process.Kill()
+	ctx, cancel := context.WithTimeout(context.Background(), stopTime)
+	defer cancel()
+	p.run.Signal(syscall.SIGTERM)
+	killed = p.run.WaitOrKill(ctx)
 	<-p.Done
-	return true
+	return killed
 }

@@ -120,13 +120,17 @@ var mayImport = []struct {
 	{[]string{"transport/saved"}, nil},
 	{[]string{"cmd/internal/exportfile"}, []string{"actor", "node/ops", "transport",
 		"transport/saved"}},
+	{[]string{"cmd/internal/cli"}, []string{"transport", "transport/saved"}},
+	{[]string{"cmd/internal/local"}, []string{"node", "node/ops", "transport/client",
+		"transport/freeport"}},
 	{[]string{"bench/pairs"}, nil},
 	{[]string{"bench/sql"}, []string{"actor", "actor/sqlite", "cmd"}},
 	{[]string{"cmd/ringfence"}, []string{"actor/sqlite", "actor/stock", "cmd"}},
 	{[]string{"cmd", "cmd/..."}, []string{"actor", "actor/sqlite/pagefile", "actor/stock", "node",
 		"node/ops", "cmd/internal/exportfile", "transport/saved", "bench", "transport",
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
-		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen"}},
+		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen",
+		"cmd/internal/cli", "cmd/internal/local"}},
 }
 
 var belowNode = []string{"ring", "ring/gossip", "actor", "actor/host", "actor/host/alarm",

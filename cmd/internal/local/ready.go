@@ -1,4 +1,4 @@
-package cmd
+package local
 
 import (
 	"context"
@@ -16,9 +16,9 @@ const (
 	readyPause   = 50 * time.Millisecond
 )
 
-// waitServing waits until every node sees all nodes up and an owner for every shard. It fails if a
+// WaitServing waits until every node sees all nodes up and an owner for every shard. It fails if a
 // process ends first.
-func (l *local) waitServing(ctx context.Context) (*node.Status, error) {
+func (l *Cluster) WaitServing(ctx context.Context) (*node.Status, error) {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	ended := make(chan error, 1)
@@ -26,17 +26,17 @@ func (l *local) waitServing(ctx context.Context) (*node.Status, error) {
 	go func() {
 		defer close(watching)
 		select {
-		case c := <-l.exits:
-			ended <- fmt.Errorf("node %d (pid %d) ended before the cluster served: %s", c.number,
-				c.pid(), c.howEnded())
+		case n := <-l.Exits:
+			ended <- fmt.Errorf("node %d (pid %d) ended before the cluster served: %s", n.Number,
+				n.PID(), n.HowEnded())
 			cancel()
 		case <-ctx.Done():
 		}
 	}()
 	var status *node.Status
 	var err error
-	for _, c := range l.all {
-		if status, err = c.waitServing(ctx, len(l.all)); err != nil {
+	for _, n := range l.All {
+		if status, err = n.WaitServing(ctx, len(l.All)); err != nil {
 			break
 		}
 	}
@@ -50,32 +50,32 @@ func (l *local) waitServing(ctx context.Context) (*node.Status, error) {
 	return status, err
 }
 
-// waitServing asks one node until it sees n nodes up and an owner for every shard.
-func (c *child) waitServing(ctx context.Context, n int) (*node.Status, error) {
-	cl, err := client.Dial(ctx, []string{c.addrs.listen}, &client.Options{TLS: c.tls})
+// WaitServing asks one node until it sees that many nodes up and an owner for every shard.
+func (n *Node) WaitServing(ctx context.Context, nodes int) (*node.Status, error) {
+	cl, err := client.Dial(ctx, []string{n.Listen}, &client.Options{TLS: n.TLS})
 	if err != nil {
-		return nil, fmt.Errorf("node %d does not serve: %w", c.number, err)
+		return nil, fmt.Errorf("node %d does not serve: %w", n.Number, err)
 	}
 	defer cl.Close()
 	pause := time.NewTicker(readyPause)
 	defer pause.Stop()
 	for {
-		s, err := ops.At(cl, c.addrs.listen).Status(ctx)
+		s, err := ops.At(cl, n.Listen).Status(ctx)
 		if err == nil {
-			if err = lacking(s, n); err == nil {
+			if err = lacking(s, nodes); err == nil {
 				return s, nil
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("node %d does not serve: %w", c.number, err)
+			return nil, fmt.Errorf("node %d does not serve: %w", n.Number, err)
 		case <-pause.C:
 		}
 	}
 }
 
-// lacking returns an error that says what a cluster of n nodes still waits for, or nil.
-func lacking(s *node.Status, n int) error {
+// lacking returns an error that says what a cluster of that many nodes still waits for, or nil.
+func lacking(s *node.Status, nodes int) error {
 	up := 0
 	for _, m := range s.Nodes {
 		if m.State == "up" {
@@ -83,8 +83,8 @@ func lacking(s *node.Status, n int) error {
 		}
 	}
 	switch {
-	case up < n:
-		return fmt.Errorf("%d of %d nodes are up", up, n)
+	case up < nodes:
+		return fmt.Errorf("%d of %d nodes are up", up, nodes)
 	case s.Unowned > 0:
 		return fmt.Errorf("%d of %d shards have no owner yet", s.Unowned, s.Shards)
 	case len(s.Nodes) == 0:

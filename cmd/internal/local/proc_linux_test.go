@@ -1,4 +1,4 @@
-package cmd
+package local
 
 import (
 	"os"
@@ -21,6 +21,6 @@ func TestProcessCPU(t *testing.T) {
 		}
 	}
 	if _, err := processCPU(1 << 30); err == nil {
-		t.Error("the processor time of no process")
+		t.Error("the CPU time of no process")
 	}
 }

@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"errors"
@@ -34,8 +34,8 @@ var forms = map[string]string{
 	bytesKind:  "a number of bytes, such as 67108864, 64MB or 64MiB",
 }
 
-// lenientFlags makes the flags of a command and its subcommands lenient.
-func lenientFlags(c *cobra.Command) {
+// LenientFlags makes the flags of a command and its subcommands lenient.
+func LenientFlags(c *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		kind := f.Value.Type()
 		if _, done := f.Value.(lenient); done || kind == "bool" {
@@ -53,7 +53,7 @@ func lenientFlags(c *cobra.Command) {
 	c.Flags().VisitAll(wrap)
 	c.PersistentFlags().VisitAll(wrap)
 	for _, sub := range c.Commands() {
-		lenientFlags(sub)
+		LenientFlags(sub)
 	}
 }
 
@@ -134,24 +134,24 @@ func cleanList(s string) (string, error) {
 	return strings.Join(all, ","), nil
 }
 
-// flagError says what is wrong with a flag, and what would be right.
-func flagError(c *cobra.Command, err error) error {
+// FlagError says what is wrong with a flag, and what would be right.
+func FlagError(err error) error {
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		why := e.Unwrap()
 		if kind := e.GetFlag().Value.Type(); kind == "bool" { // lenient does not wrap these
 			why = errors.New("want " + forms[kind])
 		}
-		return usagef(c, "--%s %s: %v", e.GetFlag().Name, shown(e.GetValue()), why)
+		return fmt.Errorf("--%s %s: %v", e.GetFlag().Name, Shown(e.GetValue()), why)
 	}
-	return usagef(c, "%v", err)
+	return err
 }
 
 // userInfo is the name and password in a URL.
 var userInfo = regexp.MustCompile(`//[^/]*@`)
 
-// shown returns a value as an error message shows it: in quotes if it would be misread without
+// Shown returns a value as an error message shows it: in quotes if it would be misread without
 // them, and without the password that a URL may have.
-func shown(s string) string {
+func Shown(s string) string {
 	s = userInfo.ReplaceAllString(s, "//…@")
 	if s == "" || strings.ContainsAny(s, " \t\n\"'") {
 		return fmt.Sprintf("%q", s)
@@ -159,10 +159,10 @@ func shown(s string) string {
 	return s
 }
 
-// guardNumbers prevents a negative number that is an argument from being read as a flag. No flag
+// GuardNumbers prevents a negative number that is an argument from being read as a flag. No flag
 // begins with a digit, and JSON may begin with a space, so it puts a space before the number. It
 // does not change the values of flags.
-func guardNumbers(root *cobra.Command, args []string) []string {
+func GuardNumbers(root *cobra.Command, args []string) []string {
 	c, _, err := root.Find(args)
 	if err != nil {
 		c = root

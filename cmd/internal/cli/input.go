@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"bytes"
@@ -14,9 +14,9 @@ import (
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
-// readArgument returns the JSON of a call's argument: as it was typed, from a file for @FILE, or
+// ReadArgument returns the JSON of a call's argument: as it was typed, from a file for @FILE, or
 // from standard input for "-".
-func readArgument(arg string, stdin io.Reader) ([]byte, error) {
+func ReadArgument(arg string, stdin io.Reader) ([]byte, error) {
 	from, r := "the argument", io.Reader(nil)
 	switch file, isFile := strings.CutPrefix(arg, "@"); {
 	case arg == "-":

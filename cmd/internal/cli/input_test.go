@@ -1,4 +1,4 @@
-package cmd
+package cli
 
 import (
 	"os"
@@ -36,10 +36,10 @@ func TestArgumentFiles(t *testing.T) {
 		if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := readArgument("@"+file, nil); err != nil || string(got) != want {
+		if got, err := ReadArgument("@"+file, nil); err != nil || string(got) != want {
 			t.Errorf("%s, from a file: %s, %v", name, got, err)
 		}
-		if got, err := readArgument("-", strings.NewReader(saved)); err != nil ||
+		if got, err := ReadArgument("-", strings.NewReader(saved)); err != nil ||
 			string(got) != want {
 			t.Errorf("%s, from standard input: %s, %v", name, got, err)
 		}
@@ -75,7 +75,7 @@ func TestSavedFiles(t *testing.T) {
 			"is not JSON: character 1: invalid character 'e' looking for beginning of value"},
 		"an empty spreadsheet": {"\ufeff\r\n", "is empty"},
 	} {
-		got, err := readArgument("-", strings.NewReader(c.saved))
+		got, err := ReadArgument("-", strings.NewReader(c.saved))
 		if c.refused == "" && (err != nil || string(got) != strings.TrimSpace(c.saved)) {
 			t.Errorf("%s: %s, %v", name, got, err)
 		}
@@ -89,7 +89,7 @@ func TestSavedFiles(t *testing.T) {
 func TestArgumentsAsTyped(t *testing.T) {
 	for in, want := range map[string]string{"5": "5", " -5": "-5", "+5": "5", `"a"`: `"a"`,
 		"\ufeff5": "5", "5.0": "5.0", "null": "null"} {
-		if got, err := readArgument(in, nil); err != nil || string(got) != want {
+		if got, err := ReadArgument(in, nil); err != nil || string(got) != want {
 			t.Errorf("%q: %s, %v", in, got, err)
 		}
 	}
@@ -106,7 +106,7 @@ func TestArgumentsAsTyped(t *testing.T) {
 		"@":                              {"@ needs the name of a file"},
 		"@" + t.TempDir() + "/none.json": {"none.json"},
 	} {
-		_, err := readArgument(in, nil)
+		_, err := ReadArgument(in, nil)
 		for _, part := range want {
 			if err == nil || !strings.Contains(err.Error(), part) {
 				t.Errorf("%q: %v; want %q in it", in, err, part)
@@ -117,7 +117,7 @@ func TestArgumentsAsTyped(t *testing.T) {
 
 func TestTerminal(t *testing.T) {
 	var b strings.Builder
-	w := terminal{&b}
+	w := Terminal{&b}
 	for in, want := range map[string]string{
 		"Zoë\t1\n":                    "Zoë\t1\n",
 		"\x1b[31mred\x1b[0m\r":        `\u001b[31mred\u001b[0m\u000d`,

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package cmd
+package local
 
 import (
 	"errors"
@@ -12,5 +12,5 @@ import (
 func childAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func processCPU(int) (time.Duration, error) {
-	return 0, errors.New("the processor time of another process is not known here")
+	return 0, errors.New("the CPU time of another process is not known here")
 }

@@ -1,4 +1,4 @@
-package cmd
+package local
 
 import (
 	"fmt"
@@ -19,7 +19,7 @@ func childAttr() *syscall.SysProcAttr {
 // on every Linux that Go runs on.
 const ticks = 100
 
-// processCPU returns the processor time that a process has used, user and system.
+// processCPU returns the CPU time that a process has used, user and system.
 func processCPU(pid int) (time.Duration, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
