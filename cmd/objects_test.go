@@ -116,6 +116,6 @@ func TestObjectsFromOutside(t *testing.T) {
 	}
 	run("objects", "Map", "--limit", "0").want(t, 2, "--limit 0")
 	run("objects", "9").want(t, 2, "class")
-	run("objects", "Map", "--cursor", "x").want(t, 1, "no cursor")
+	run("objects", "Map", "--cursor", "x").want(t, 1, "invalid cursor")
 	run("export", "Counter/nothing-here").want(t, 1, "nothing stored")
 }

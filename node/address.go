@@ -28,8 +28,8 @@ func advertised(flag, given string, bound net.Addr) (string, error) {
 	}
 	host, err = hostAddress()
 	if err != nil {
-		return "", fmt.Errorf("%w: give %s HOST:PORT, one that the other nodes can reach",
-			err, flag)
+		return "", fmt.Errorf(
+			"%w: pass %s HOST:PORT with an address that the other nodes can reach", err, flag)
 	}
 	return net.JoinHostPort(host, port), nil
 }
@@ -65,7 +65,7 @@ func hostAddress() (string, error) {
 	}
 	all, err := net.InterfaceAddrs()
 	if err != nil {
-		return "", fmt.Errorf("the addresses of this host cannot be read: %w", err)
+		return "", fmt.Errorf("cannot read the addresses of this host: %w", err)
 	}
 	return onlyAddress(all)
 }

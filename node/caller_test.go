@@ -94,7 +94,7 @@ func TestCaller(t *testing.T) {
 			t.Errorf("%s %v: %v (%v)", refusal.key, refusal.path, err, e)
 		}
 	}
-	for _, q := range []struct{ name, question string }{
+	for _, q := range []struct{ name, request string }{
 		{"inspect", `{"object":"Witness/secret"}`},
 		{"storage", `{"object":"Witness/secret"}`},
 		{"pages", `{"object":"Witness/secret"}`},
@@ -106,7 +106,7 @@ func TestCaller(t *testing.T) {
 		{"tail", `{"reader":"r","filter":{"objects":["Witness/secret"]}}`},
 	} {
 		for _, n := range nodes {
-			if _, err := c.Request(anna, n.Addr(), q.name, []byte(q.question)); err == nil ||
+			if _, err := c.Request(anna, n.Addr(), q.name, []byte(q.request)); err == nil ||
 				!strings.Contains(err.Error(), "not for you") {
 				t.Errorf("%s: %v", q.name, err)
 			}

@@ -113,7 +113,7 @@ const (
 
 func (c *Config) fill() error {
 	if c.Data == "" {
-		return errors.New("a node needs a data directory: give --data DIR")
+		return errors.New("a node needs a data directory: pass --data DIR")
 	}
 	if c.Listen == "" {
 		c.Listen = DefaultListen
@@ -144,7 +144,7 @@ func (c *Config) fill() error {
 		if _, p, err := splitAddr("--join", s); err != nil {
 			return err
 		} else if p == 0 {
-			return fmt.Errorf("--join %s: a seed needs its port, the one of its --gossip", s)
+			return fmt.Errorf("--join %s: the port is missing; use that of the seed's --gossip", s)
 		}
 	}
 	return c.fillFormation()
@@ -159,21 +159,18 @@ func (c *Config) fillFormation() error {
 	}
 	switch {
 	case c.Shards < 1 || c.Shards > ring.MaxShards:
-		return fmt.Errorf(
-			"--shards %d: want 1 to %d; 4 to 16 times the largest number of nodes expected "+
-				"is a good choice", c.Shards, ring.MaxShards)
+		return fmt.Errorf("--shards %d: want 1 to %d; 4 to 16 times the largest number of nodes "+
+			"expected is a good choice", c.Shards, ring.MaxShards)
 	case c.Replicas < 1 || c.Replicas > ring.MaxReplicas:
 		return fmt.Errorf("--replicas %d: want 1 to %d; 3 survives the loss of one node",
 			c.Replicas, ring.MaxReplicas)
 	case c.BootstrapExpect < 0 || c.BootstrapExpect > 64:
-		return fmt.Errorf(
-			"--bootstrap-expect %d: want 1 to 64, the number of nodes that form the cluster "+
-				"together", c.BootstrapExpect)
+		return fmt.Errorf("--bootstrap-expect %d: want 1 to 64, "+
+			"the number of nodes that form the cluster together", c.BootstrapExpect)
 	case c.BootstrapExpect > 1 && c.BootstrapExpect > c.Shards/2:
-		return fmt.Errorf(
-			"--bootstrap-expect %d: with --shards %d at most %d nodes can share the work; "+
-				"create the cluster with more shards",
-			c.BootstrapExpect, c.Shards, max(1, c.Shards/2))
+		return fmt.Errorf("--bootstrap-expect %d: with --shards %d at most %d nodes can share "+
+			"the work; create the cluster with more shards", c.BootstrapExpect, c.Shards,
+			max(1, c.Shards/2))
 	}
 	switch c.Lease {
 	case "":
@@ -201,25 +198,23 @@ func (c *Config) fillFormation() error {
 		return fmt.Errorf("--max-activations %d: want at least 1", c.MaxActivations)
 	}
 	if c.SnapshotRate < replica.ChunkBytes {
-		return fmt.Errorf(
-			"--snapshot-rate %d: want at least %d bytes a second, or a replica might never "+
-				"be filled", c.SnapshotRate, replica.ChunkBytes)
+		return fmt.Errorf("--snapshot-rate %d: want at least %d bytes a second, "+
+			"or a replica might never be filled", c.SnapshotRate, replica.ChunkBytes)
 	}
 	if c.ReplaceAfter == 0 {
 		c.ReplaceAfter = DefaultReplaceAfter
 	}
 	if c.ReplaceAfter < control.AliveTime {
 		return fmt.Errorf(
-			"--replace-after %v: want at least %v, or a node that restarts would be given up",
+			"--replace-after %v: want at least %v, or a node would be replaced while it restarts",
 			c.ReplaceAfter, control.AliveTime)
 	}
 	if c.DrainTimeout == 0 {
 		c.DrainTimeout = DefaultDrainTimeout
 	}
 	if c.DrainTimeout < 0 {
-		return fmt.Errorf(
-			"--drain-timeout %v: want at least 1ms, which cancels at once what runs when the "+
-				"node stops", c.DrainTimeout)
+		return fmt.Errorf("--drain-timeout %v: want at least 1ms, "+
+			"which cancels running events at once when the node stops", c.DrainTimeout)
 	}
 	if c.Quarantine == 0 {
 		c.Quarantine = DefaultQuarantine
@@ -243,9 +238,8 @@ func (c *Config) check(id store.Identity) error {
 	case id.Cluster.IsZero():
 		return nil
 	case c.ShardsSet && c.Shards != id.Shards:
-		return fmt.Errorf(
-			"--shards %d: data directory %s belongs to cluster %s, which has %d shards; the "+
-				"number is fixed for a cluster's life: leave the flag out",
+		return fmt.Errorf("--shards %d: data directory %s belongs to cluster %s, "+
+			"which has %d shards; the number is fixed for a cluster's life: leave the flag out",
 			c.Shards, c.Data, id.Cluster, id.Shards)
 	case c.ReplicasSet && c.Replicas != id.Replicas:
 		return fmt.Errorf(

@@ -34,7 +34,7 @@ func TestAdminHTTP(t *testing.T) {
 		t.Errorf("a GET that deletes: %d %s", code, body)
 	}
 	if code, _, _ := p.do(t, "GET", "/v1/admin/nothing"); code != 404 {
-		t.Errorf("an unknown question: %d", code)
+		t.Errorf("an unknown request: %d", code)
 	}
 
 	last := ""
@@ -103,7 +103,7 @@ func TestAdminToken(t *testing.T) {
 	}
 }
 
-// post asks a question over HTTP as curl does.
+// post sends a request over HTTP as curl does.
 func (p *probed) post(t *testing.T, name, body string,
 	headers ...string) (int, string, http.Header) {
 	t.Helper()

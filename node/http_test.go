@@ -258,7 +258,7 @@ func TestHTTPReadyNamesWhatItWaitsFor(t *testing.T) {
 		"waiting until 3 nodes list each other": func(c *Config) {
 			c.Join, c.BootstrapExpect, c.Shards = []string{gossip}, 3, 16
 		},
-		"take this node in": func(c *Config) { c.Join = []string{gossip} },
+		"admit this node": func(c *Config) { c.Join = []string{gossip} },
 	} {
 		p := probe(t, change)
 		p.want(t, "/readyz", 503, text)
@@ -318,7 +318,7 @@ func TestHealthOfStuckNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		if rec := get(); rec.Code != 503 ||
-			!strings.Contains(rec.Body.String(), "has not turned for 5s") ||
+			!strings.Contains(rec.Body.String(), "no progress for 5s") ||
 			time.Since(began) != 5*time.Second {
 			t.Errorf("with a driver that nobody runs: %d %s after %v", rec.Code, rec.Body,
 				time.Since(began))

@@ -150,7 +150,7 @@ func (n *Node) requests() func(context.Context, transport.Request) ([]byte, erro
 			}
 			return answer(ctx, q.Body)
 		}
-		return nil, fmt.Errorf("the question %q is not known here: this node runs version %s",
+		return nil, fmt.Errorf("the request %q is not known here: this node runs version %s",
 			q.Name, Version)
 	}
 }

@@ -18,13 +18,13 @@ func TestLookingWakesNobody(t *testing.T) {
 	waitServing(t, n)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	ask := func(name, question string, into any) {
-		b, err := n.Client().Request(ctx, n.Addr(), name, []byte(question))
+	ask := func(name, request string, into any) {
+		b, err := n.Client().Request(ctx, n.Addr(), name, []byte(request))
 		if err == nil {
 			err = json.Unmarshal(b, into)
 		}
 		if err != nil {
-			t.Errorf("%s %s: %v", name, question, err)
+			t.Errorf("%s %s: %v", name, request, err)
 		}
 	}
 	const objects, askers = 2000, 64

@@ -28,7 +28,7 @@ type Machine struct {
 }
 
 // ErrPowerLoss is returned by Run when the node's Machine is switched off.
-var ErrPowerLoss = errors.New("the machine has lost its power")
+var ErrPowerLoss = errors.New("the machine has lost power")
 
 // listenAt opens a port for other nodes. flag names the address's flag in errors.
 func (c *Config) listenAt(flag, addr string) (net.Listener, error) {

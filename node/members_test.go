@@ -362,7 +362,7 @@ func TestRefusedChanges(t *testing.T) {
 		return err != nil && strings.Contains(err.Error(), "is alive: let it leave instead")
 	})
 	if err := nodes[2].request(t, control.RequestLeave, 12345); err == nil ||
-		!strings.Contains(err.Error(), "is no member of this cluster") {
+		!strings.Contains(err.Error(), "is not a member of this cluster") {
 		t.Fatal(err)
 	}
 	cfg := quietConfig(t, t.TempDir())

@@ -188,7 +188,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		return err
 	} else if ok {
 		if err := n.refusals.Resume(b); err != nil {
-			component(n.log, "node").Warn("the record of refused messages cannot be read",
+			component(n.log, "node").Warn("cannot read the record of refused messages",
 				"error", err)
 		}
 	}
@@ -228,7 +228,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 func newBoot() (ring.BootID, error) {
 	var b [8]byte
 	if _, err := rand.Read(b[:]); err != nil {
-		return 0, fmt.Errorf("no randomness for a boot ID: %w", err)
+		return 0, fmt.Errorf("cannot generate a boot ID: %w", err)
 	}
 	return ring.BootID(binary.LittleEndian.Uint64(b[:]) | 1), nil
 }

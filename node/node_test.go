@@ -212,7 +212,7 @@ type deaf struct{}
 func (deaf) Frame(*tcp.Conn, transport.Header, []byte) {}
 func (deaf) Closed(*tcp.Conn, error)                   {}
 
-func question(t *testing.T, n *running, name string, body any, into any) error {
+func sendRequest(t *testing.T, n *running, name string, body any, into any) error {
 	t.Helper()
 	b, err := msgpack.Marshal(body)
 	if err != nil {
@@ -236,7 +236,7 @@ func question(t *testing.T, n *running, name string, body any, into any) error {
 
 func status(t *testing.T, n *running) (st Status) {
 	t.Helper()
-	if err := question(t, n, "status", nil, &st); err != nil {
+	if err := sendRequest(t, n, "status", nil, &st); err != nil {
 		t.Fatal(err)
 	}
 	return st
@@ -248,7 +248,7 @@ func TestWhereNamesTheOwner(t *testing.T) {
 	waitServing(t, nodes...)
 	increment(t, dialTo(t, nodes...), "a")
 	var w Where
-	if err := question(t, nodes[2], "where", WhereRequest{Class: "Counter", Key: "a"},
+	if err := sendRequest(t, nodes[2], "where", WhereRequest{Class: "Counter", Key: "a"},
 		&w); err != nil {
 		t.Fatal(err)
 	}
@@ -256,11 +256,11 @@ func TestWhereNamesTheOwner(t *testing.T) {
 		w.Epoch != 1 {
 		t.Fatalf("%+v", w)
 	}
-	if err := question(t, nodes[2], "where", WhereRequest{Class: "9bad", Key: "a"},
+	if err := sendRequest(t, nodes[2], "where", WhereRequest{Class: "9bad", Key: "a"},
 		&w); err == nil || !strings.Contains(err.Error(), "9bad") {
 		t.Fatal(err)
 	}
-	if err := question(t, nodes[2], "nonsense", nil, &w); err == nil ||
+	if err := sendRequest(t, nodes[2], "nonsense", nil, &w); err == nil ||
 		!strings.Contains(err.Error(), `"nonsense" is not known here`) {
 		t.Fatal(err)
 	}
@@ -335,7 +335,7 @@ func TestDirectoryOfAnotherClusterIsRefused(t *testing.T) {
 	defer cancel()
 	if err := n.Run(ctx); err == nil ||
 		!strings.Contains(err.Error(),
-			"makes this node a cluster of its own, and --join names another") ||
+			"makes this node a cluster of its own, but --join names another") ||
 		!strings.Contains(err.Error(), mine.String()) {
 		t.Fatal(err)
 	}
@@ -368,7 +368,7 @@ func TestConfigRefuses(t *testing.T) {
 			c.Machine, c.Switch = new(Machine), new(Switch)
 		}, "has no HTTP port and no Switch"},
 		{func(c *Config) { c.Join = []string{"host"} }, `--join "host"`},
-		{func(c *Config) { c.Join = []string{"host:0"} }, "a seed needs its port"},
+		{func(c *Config) { c.Join = []string{"host:0"} }, "the port is missing"},
 	} {
 		cfg := quietConfig(t, dir)
 		c.change(&cfg)
@@ -397,7 +397,7 @@ func TestDirectoryIsRefusedByName(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := New(quietConfig(t, foreign), stock.Counter()); err == nil ||
-		!strings.Contains(err.Error(), `holds no Ringfence data ("thesis.txt" is in it)`) {
+		!strings.Contains(err.Error(), `holds no Ringfence data (it contains "thesis.txt")`) {
 		t.Fatalf("a directory of something else: %v", err)
 	}
 	cfg := quietConfig(t, t.TempDir())
@@ -426,7 +426,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		{transport.Hello{Purpose: transport.PurposeCalls, Cluster: ring.ClusterID{9}},
 			"belongs to cluster " + n.known.Cluster().String()},
 		{transport.Hello{Purpose: transport.PurposeCalls, WantNode: 5},
-			"the address has changed hands"},
+			"the address now belongs to a different node"},
 		{transport.Hello{Purpose: transport.PurposeRaft}, "only members of cluster"},
 		{transport.Hello{Purpose: transport.PurposeBulk, Cluster: n.known.Cluster()},
 			"only members of cluster"},

@@ -171,14 +171,14 @@ func TestSlowOwnerIsHeard(t *testing.T) {
 			key = fmt.Sprint(i)
 		}
 		c.Network().Delay(c.Host(0), c.Host(1), 200*time.Millisecond, 200*time.Millisecond)
-		for name, question := range map[string]string{
+		for name, request := range map[string]string{
 			"inspect": `{"object":"Counter/` + key + `"}`,
 			"objects": `{"class":"Counter"}`,
 		} {
 			var err error
 			for range 3 { // a request has two seconds, and the connection is not there yet
 				if _, err = c.Client().Request(t.Context(), "10.0.0.1:7420", name,
-					[]byte(question)); err == nil {
+					[]byte(request)); err == nil {
 					break
 				}
 			}

@@ -266,8 +266,8 @@ func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	failed := n.failed() != nil
 	if !failed {
 		if err := h.Stop(ctx); err != nil {
-			component(n.log, "node").Warn("not everything was handed over",
-				"effect", "its callers wait for an election", "error", err)
+			component(n.log, "node").Warn("some shards were not handed over",
+				"effect", "their callers wait for an election", "error", err)
 		}
 	}
 	n.frontend.Stop()
@@ -288,6 +288,7 @@ func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	quiet, cancel := context.WithTimeout(ctx, quiesceTime)
 	defer cancel()
 	if err := n.server.Load().Quiesce(quiet); err != nil {
-		component(n.log, "node").Debug("some callers stayed", "error", err)
+		component(n.log, "node").Debug("some callers were still connected when the node stopped",
+			"error", err)
 	}
 }

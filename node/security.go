@@ -81,7 +81,7 @@ func (s *security) accept(raw net.Conn) (net.Conn, error) {
 	nc, who, err := s.files.Server(raw)
 	if err == nil && who.Role != tcp.RoleNode {
 		err = transport.Refuse(transport.CodeUntrusted,
-			"only nodes gossip, and %s/%s is none", who.Role, who.Name)
+			"only nodes may gossip, and %s/%s is not a node", who.Role, who.Name)
 	}
 	return nc, err
 }
@@ -114,9 +114,8 @@ func (s *security) dial(ctx context.Context, addr string) (net.Conn, error) {
 func (s *security) warnUnencrypted(addr string) {
 	if s.files == nil && !onLoopback(addr) {
 		s.log.Warn("traffic with other machines is not encrypted",
-			"advice", "anyone who reaches this node's ports may use them: start all nodes "+
-				"with --tls",
-			"addr", addr)
+			"advice", "anyone who reaches this node's ports may use them: "+
+				"start all nodes with --tls", "addr", addr)
 	}
 }
 

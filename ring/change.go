@@ -23,12 +23,9 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 		}
 	}
 	if stay > max(1, len(r.shards)/2) {
-		return nil, fmt.Errorf(
-			"node %s cannot be admitted: %d members are too many for %d shards, "+
-				"which take at most half as many; the number of shards is fixed when "+
-				"a cluster is created",
-			m.ID, stay, len(r.shards),
-		)
+		return nil, fmt.Errorf("node %s cannot be admitted: %d members are too many for %d "+
+			"shards, which take at most half as many; the number of shards is fixed when a "+
+			"cluster is created", m.ID, stay, len(r.shards))
 	}
 	n := r.clone()
 	m.State = Joining
@@ -42,18 +39,13 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 func (r *Ring) Update(m Member) (*Ring, error) {
 	i := slices.IndexFunc(r.members, func(o Member) bool { return o.ID == m.ID })
 	if i < 0 {
-		return nil, fmt.Errorf(
-			"node %s is no member of this cluster any more: "+
-				"give it another, empty --data to join as a new node",
-			m.ID,
-		)
+		return nil, fmt.Errorf("node %s is no member of this cluster any more: give it another, "+
+			"empty --data to join as a new node", m.ID)
 	}
 	m.State = r.members[i].State
 	if m.State == Lost {
 		return nil, fmt.Errorf(
-			"node %s was given up as lost: give it another, empty --data to join as a new node",
-			m.ID,
-		)
+			"node %s was declared lost: give it another, empty --data to join as a new node", m.ID)
 	}
 	if r.members[i] == m {
 		return r, nil
@@ -72,7 +64,7 @@ func (r *Ring) Leave(id NodeID) (*Ring, error) { return r.part(id, Leaving) }
 // voters.
 func (r *Ring) Lose(id NodeID, f *Facts) (*Ring, error) {
 	if _, ok := r.Member(id); !ok {
-		return nil, fmt.Errorf("node %s is no member of this cluster", id)
+		return nil, fmt.Errorf("node %s is not a member of this cluster", id)
 	}
 	if f.Nodes[id].Alive {
 		return nil, fmt.Errorf("node %s is alive: let it leave instead, or stop it first", id)
@@ -90,11 +82,9 @@ func (r *Ring) Lose(id NodeID, f *Facts) (*Ring, error) {
 			}
 		}
 		if !known || left < len(voters)/2+1 {
-			return nil, fmt.Errorf(
-				"node %s cannot be removed now: %s would keep %d of %d voters that answer, "+
-					"which is no majority; bring another of its nodes back first",
-				id, g, left, len(voters),
-			)
+			return nil, fmt.Errorf("node %s cannot be removed now: %s would keep %d of %d voters "+
+				"that answer, which is not a majority; bring another of its nodes back first", id,
+				g, left, len(voters))
 		}
 	}
 	return r.part(id, Lost)
@@ -111,11 +101,11 @@ func (r *Ring) part(id NodeID, state MemberState) (*Ring, error) {
 	}
 	switch {
 	case i < 0:
-		return nil, fmt.Errorf("node %s is no member of this cluster", id)
+		return nil, fmt.Errorf("node %s is not a member of this cluster", id)
 	case r.members[i].State == state, r.members[i].State == Lost: // a lost member stays lost
 		return r, nil
 	case others == 0:
-		return nil, fmt.Errorf("node %s is the last member that stays; a cluster needs one", id)
+		return nil, fmt.Errorf("node %s is the last remaining member; a cluster needs one", id)
 	}
 	n := r.clone()
 	n.members[i].State = state

@@ -68,13 +68,12 @@ func (r *Ring) Hash() uint64 { return xxhash.Sum64(r.Encode()) }
 // the length of b.
 func Decode(b []byte) (*Ring, error) {
 	if len(b) < 1+16+4 {
-		return nil, fmt.Errorf("ring: %d bytes are too few", len(b))
+		return nil, fmt.Errorf("ring: truncated to %d bytes", len(b))
 	}
 	if b[0] != codecFormat {
 		return nil, fmt.Errorf(
-			"ring: format %d; this version reads format %d: run the version that wrote it",
-			b[0], codecFormat,
-		)
+			"ring: format %d; this version reads format %d: run the version that wrote it", b[0],
+			codecFormat)
 	}
 	body, sum := b[:len(b)-4], binary.LittleEndian.Uint32(b[len(b)-4:])
 	if crc32.Checksum(body, castagnoli) != sum {

@@ -46,7 +46,7 @@ func diffMembers(a, b *Ring) (out []Change) {
 	for len(x) > 0 || len(y) > 0 {
 		switch {
 		case len(y) == 0 || len(x) > 0 && x[0].ID < y[0].ID:
-			did(x[0].ID, "is none any more")
+			did(x[0].ID, "is no longer a member")
 			x = x[1:]
 			continue
 		case len(x) == 0 || y[0].ID < x[0].ID:
@@ -62,7 +62,7 @@ func diffMembers(a, b *Ring) (out []Change) {
 				x[0].GossipAddr)
 		}
 		if x[0].Boot != y[0].Boot {
-			did(y[0].ID, "has started anew")
+			did(y[0].ID, "has restarted")
 		}
 		x, y = x[1:], y[1:]
 	}

@@ -26,9 +26,9 @@ func TestDiffTellsEveryKindOfChange(t *testing.T) {
 	out := a.shards[2].Replicas[1]
 	want := []string{
 		"member 0000000000000001 is leaving, not up",
-		"member 0000000000000001 has started anew",
+		"member 0000000000000001 has restarted",
 		"member 0000000000000002 is at h9:1 and , not h2:1 and ",
-		"member 0000000000000004 is none any more",
+		"member 0000000000000004 is no longer a member",
 		"member 0000000000000005 is new, joining",
 		"system: 0000000000000002 is preferred, not 0000000000000001",
 		fmt.Sprintf("system: replica %d on 0000000000000003 is gone, voter",

@@ -14,7 +14,7 @@ func (r *Ring) Foresees(e Epoch) bool { return e <= r.epoch+mostEpochs }
 func (r *Ring) Doubt(next *Ring) string {
 	switch {
 	case next.cluster != r.cluster:
-		return fmt.Sprintf("it is of cluster %s", next.cluster)
+		return fmt.Sprintf("it belongs to cluster %s", next.cluster)
 	case len(next.shards) != len(r.shards):
 		return fmt.Sprintf("it has %d shards, not %d", len(next.shards), len(r.shards))
 	case !r.Foresees(next.epoch):

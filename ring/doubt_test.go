@@ -22,7 +22,7 @@ func TestDoubt(t *testing.T) {
 		{r.After(1), ""},
 		{r.After(1 << 20), ""},
 		{r.After(^Epoch(0) - 1), "too far ahead"},
-		{first(ClusterID{2}, 8).After(1), "of cluster 02"},
+		{first(ClusterID{2}, 8).After(1), "to cluster 02"},
 		{first(ClusterID{1}, 16).After(1), "16 shards"},
 	} {
 		if got := r.Doubt(c.next); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {

@@ -100,9 +100,8 @@ func (p *Planner) Next(r *Ring, f *Facts) (*Ring, []Step, error) {
 	}
 	if err := n.check(); err != nil {
 		return nil, nil, fmt.Errorf(
-			"the ring after epoch %d would be wrong, so it stays: %w; its steps: %v",
-			r.epoch, err, st.steps,
-		)
+			"the ring after epoch %d would be invalid, so the current one stays: %w; its steps: %v",
+			r.epoch, err, st.steps)
 	}
 	return n, st.steps, nil
 }

@@ -21,7 +21,7 @@ type toy struct {
 	plan   *Planner
 	now    time.Duration
 	alive  map[NodeID]bool
-	gone   map[NodeID]bool // dead for ever
+	gone   map[NodeID]bool // dead forever
 	groups []*toyGroup
 	used   ReplicaID
 	joins  int
@@ -544,7 +544,7 @@ func TestRefusals(t *testing.T) {
 	for what, got := range map[string]func() (*Ring, error){
 		"4 members are too many for 6 shards":                                                        func() (*Ring, error) { return c.ring.Admit(Member{ID: 9, Addr: "a:1"}) },
 		"is alive: let it leave instead":                                                             func() (*Ring, error) { return c.ring.Lose(1, f) },
-		"node 0000000000000009 is no member of this cluster":                                         func() (*Ring, error) { return c.ring.Lose(9, f) },
+		"node 0000000000000009 is not a member of this cluster":                                      func() (*Ring, error) { return c.ring.Lose(9, f) },
 		"node 0000000000000009 is no member of this cluster any more: give it another, empty --data": func() (*Ring, error) { return c.ring.Update(Member{ID: 9, Addr: "a:1"}) },
 	} {
 		if _, err := got(); err == nil || !strings.Contains(err.Error(), what) {
@@ -554,7 +554,7 @@ func TestRefusals(t *testing.T) {
 	c.alive[1], c.alive[2] = false, false // a majority
 	if _, err := c.ring.Lose(1, c.facts()); err == nil ||
 		!strings.Contains(err.Error(),
-			"which is no majority; bring another of its nodes back first") {
+			"which is not a majority; bring another of its nodes back first") {
 		t.Error(err)
 	}
 	r := c.ring
@@ -570,7 +570,7 @@ func TestRefusals(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := r.Leave(3); err == nil ||
-		!strings.Contains(err.Error(), "is the last member that stays") {
+		!strings.Contains(err.Error(), "is the last remaining member") {
 		t.Error(err)
 	}
 	if again, err := r.Leave(2); err != nil || again != r {

@@ -70,12 +70,9 @@ func Place(members []NodeID, shards, replicas int) ([][]NodeID, error) {
 	case replicas < 1 || replicas > MaxReplicas:
 		return nil, fmt.Errorf("ring: %d replicas; 1 to %d are allowed", replicas, MaxReplicas)
 	case len(ids) > max(1, shards/2):
-		return nil, fmt.Errorf(
-			"ring: %d members are too many for %d shards: "+
-				"a cluster takes at most half as many members as shards; "+
-				"create it with at least %d shards",
-			len(ids), shards, 2*len(ids),
-		)
+		return nil, fmt.Errorf("ring: %d members are too many for %d shards: a cluster takes at "+
+			"most half as many members as shards; create it with at least %d shards", len(ids),
+			shards, 2*len(ids))
 	case ids[0] == 0 || len(slices.Compact(slices.Sorted(slices.Values(ids)))) != len(ids):
 		return nil, fmt.Errorf("ring: a member's ID is zero or appears twice")
 	}

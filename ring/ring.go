@@ -269,8 +269,8 @@ func (r *Ring) checkAssignment(what string, a Assignment) error {
 	}
 	for i, rep := range a.Replicas {
 		if _, ok := r.Member(rep.Node); !ok {
-			return fmt.Errorf("ring: %s: replica %d is on node %s, which is no member",
-				what, rep.ID, rep.Node)
+			return fmt.Errorf("ring: %s: replica %d is on node %s, which is not a member", what,
+				rep.ID, rep.Node)
 		}
 		if rep.ID == 0 || rep.ID >= r.nextReplica {
 			return fmt.Errorf("ring: %s: replica ID %d was never handed out", what, rep.ID)

@@ -30,8 +30,7 @@ const mostTerms = 1 << 48
 var (
 	ErrNoMember = errors.New("ring: the report comes from a node that is not in the ring")
 	ErrBehind   = errors.New(
-		"ring: the reporting node knows a newer ring, made by another sequencer",
-	)
+		"ring: the reporting node knows a newer ring, made by another sequencer")
 )
 
 // GroupReport is what the leader of a group reports about it, in its term.

@@ -121,7 +121,7 @@ func TestDeadLearnersTakeNoTurn(t *testing.T) {
 
 // TestLeaderThatLeavesCanHandOn: the preferred node is alive but cannot lead, for example because
 // it abstains. The leader must leave the group, and hand over first. Then a node that can lead must
-// be preferred. Otherwise the two would wait for each other for ever. The simulation found this.
+// be preferred. Otherwise the two would wait for each other forever. The simulation found this.
 func TestLeaderThatLeavesCanHandOn(t *testing.T) {
 	for _, g := range []GroupID{SystemGroup, 1, 5} {
 		c := newToy(t, 1, 4, 10, 3)

@@ -95,7 +95,7 @@ func (s *stepper) cancel(g GroupID, a *Assignment, want []NodeID) {
 }
 
 // revoke takes back a promotion if the replica died before its group carried it out. Otherwise the
-// group would wait for the replica for ever. Replicas that were to leave in the same change stay.
+// group would wait for the replica forever. Replicas that were to leave in the same change stay.
 func (s *stepper) revoke(g GroupID, a *Assignment, gf *GroupFacts) (some bool) {
 	for i := range a.Replicas {
 		rep := &a.Replicas[i]

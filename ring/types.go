@@ -8,7 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// NodeID identifies one data directory for ever. It is 64 random bits, never reused and never zero.
+// NodeID identifies one data directory forever. It is 64 random bits, never reused and never zero.
 // A node with a new, empty disk is a new node.
 type NodeID uint64
 

@@ -109,7 +109,7 @@ func (b *Batch) Commit(sync bool) error {
 
 func (b *Batch) room(n int) bool {
 	if b.err == nil && b.Len()+n > maxCommitBytes {
-		b.err = fmt.Errorf("store: a batch of more than %d bytes", maxCommitBytes)
+		b.err = fmt.Errorf("store: the batch is larger than %d bytes", maxCommitBytes)
 	}
 	return b.err == nil
 }

@@ -70,7 +70,7 @@ func openLater(opts Options) (opened chan *Engine, failed chan string) {
 }
 
 // TestStartWithoutRoom: if a node cannot write a table at its start, it ends and says what is
-// missing. Pebble alone would try for ever.
+// missing. Pebble alone would try forever.
 func TestStartWithoutRoom(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct {
@@ -280,7 +280,7 @@ func TestSystemErrorsAreNoDamage(t *testing.T) {
 }
 
 // Pebble calls SyncTo for large tables on real files. If its errors went unnoticed, the flush would
-// be repeated for ever.
+// be repeated forever.
 func TestFailedWriteBackIsNoticed(t *testing.T) {
 	g := &diskGuard{}
 	if _, err := (flushFile{fullFile{}, g}).SyncTo(1); err == nil || g.flush.Load() == nil {

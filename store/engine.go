@@ -130,7 +130,7 @@ func newEngine(dir string, opts Options) *Engine {
 		if hook != nil {
 			hook(msg)
 		}
-		e.log.Error("the node cannot go on with its data directory; the process ends", "error", msg)
+		e.log.Error("the data directory is unusable; the process ends", "error", msg)
 		os.Exit(1)
 	}
 	return e
@@ -361,11 +361,8 @@ func (e *Engine) readFormat() (ring.NodeID, error) {
 	case err != nil:
 		return 0, e.Damaged(fmt.Errorf("%s: %w", fileFormat, err))
 	case format != dataFormat:
-		return 0, fmt.Errorf(
-			"data directory %s has format %d, and this version reads format %d: "+
-				"run the version that wrote it",
-			e.dir, format, dataFormat,
-		)
+		return 0, fmt.Errorf("data directory %s has format %d, and this version reads format %d: "+
+			"run the version that wrote it", e.dir, format, dataFormat)
 	}
 	return n, nil
 }

@@ -91,7 +91,7 @@ func TestIdentityLastsAndIsFixed(t *testing.T) {
 	wantError(t, e.SetCluster(c, 32, 3, "lan"), "64 shards", "not 32", "--shards")
 	wantError(t, e.SetCluster(c, 64, 5, "lan"), "3 replicas", "not 5")
 	wantError(t, e.SetCluster(c, 64, 3, "slow"), `"lan"`, `"slow"`)
-	wantError(t, e.SetCluster(ring.ClusterID{}, 64, 3, "lan"), "not zero")
+	wantError(t, e.SetCluster(ring.ClusterID{}, 64, 3, "lan"), "not be zero")
 	wantError(t, e.PutRecord("", nil), "record")
 	if e2 := openTest(t, vfs.NewMem(), "/x"); e2.Identity().Node == node {
 		t.Fatal("two directories, one node ID")
@@ -331,9 +331,9 @@ func TestCloseWaits(t *testing.T) {
 func TestReplicaRecords(t *testing.T) {
 	fs := vfs.NewMem()
 	e := openTest(t, fs, "/d")
-	wantError(t, e.CreateReplica(7, 0, nil), "not zero")
+	wantError(t, e.CreateReplica(7, 0, nil), "not be zero")
 	must(t, e.CreateReplica(7, 4, func(b *Batch) { b.SetRecord(7, RecordFence, []byte("f4")) }))
-	wantError(t, e.CreateReplica(7, 9, nil), "shard-6", "replica 4 lives here")
+	wantError(t, e.CreateReplica(7, 9, nil), "shard-6", "replica 4 already exists here")
 	b := e.NewBatch()
 	b.ApplyWrites(7, []shard.Write{{Key: []byte("k"), Value: []byte("v")}})
 	b.SetEntry(7, 11, []byte("head"), []byte("data"))
@@ -436,7 +436,7 @@ func TestDirectoryCannotBeMade(t *testing.T) {
 		return nil
 	}))
 	_, err := Open("/proc/data", testOptions(fs))
-	wantError(t, err, "/proc/data", "cannot be made", "another --data")
+	wantError(t, err, "/proc/data", "cannot create data directory", "another --data")
 	if strings.Contains(err.Error(), "damaged") {
 		t.Error(err)
 	}

@@ -16,10 +16,9 @@ var ErrClosed = errors.New("store: the engine is closed")
 
 // keepRemedy says what to do with a data directory that cannot be used. It must never advise
 // emptying or removing it: if the other replicas are lost too, the directory holds the only copy.
-const keepRemedy = "keep it, as it may hold the only copy of something; " +
-	"if `ringfence status` shows that the other nodes serve all shards, " +
-	"start this node with another, empty --data and with --join: " +
-	"it comes back as a new node, and the others fill it"
+const keepRemedy = "keep it, as it may hold the only copy of some data; if `ringfence status` " +
+	"shows that the other nodes serve all shards, start this node with another, " +
+	"empty --data and with --join: it joins as a new node, and gets its data from the others"
 
 // shortages are the errors that say nothing about the data: the machine is out of a resource, or
 // denies access. The directory is undamaged, and the node can use it again once the cause is
@@ -29,51 +28,24 @@ var shortages = []struct {
 	what, remedy string
 }{
 	{syscall.ENOSPC, "is on a full disk", "free some space and start the node again"},
-	{
-		syscall.EDQUOT,
-		"has used up its disk quota",
-		"raise the quota or free some space, and start the node again",
-	},
-	{
-		syscall.EMFILE,
-		"needs more open files than this process may have",
-		"raise the limit (ulimit -n, or LimitNOFILE= of systemd) and start the node again",
-	},
-	{
-		syscall.ENFILE,
-		"needs more open files than this machine has left",
-		"raise the limit (sysctl fs.file-max) and start the node again",
-	},
-	{
-		syscall.ENOMEM,
-		"needs more memory than there is",
-		"give the node more memory and start it again",
-	},
-	{
-		syscall.ENOLCK,
-		"cannot be locked: its file system has no locks, or none left",
-		"use a local disk, or a file system with locks",
-	},
-	{
-		syscall.EROFS,
-		"is on a file system that is mounted for reading only",
-		"mount it for writing; if it changed by itself, check the disk (dmesg)",
-	},
-	{
-		os.ErrPermission,
-		"cannot be read and written by this user",
-		"give it to the user that runs the node (chown, mode 0700)",
-	},
-	{
-		syscall.EIO,
-		"is on a disk that reports errors",
-		"check the disk (dmesg, smartctl) and start the node again",
-	},
-	{
-		syscall.ENOTDIR,
-		"has a file where a directory should be",
-		"move that file away, or use another --data",
-	},
+	{syscall.EDQUOT, "has used up its disk quota",
+		"raise the quota or free some space, and start the node again"},
+	{syscall.EMFILE, "needs more open files than this process may have",
+		"raise the limit (ulimit -n, or LimitNOFILE= of systemd) and start the node again"},
+	{syscall.ENFILE, "needs more open files than this machine has left",
+		"raise the limit (sysctl fs.file-max) and start the node again"},
+	{syscall.ENOMEM, "needs more memory than is available",
+		"give the node more memory and start it again"},
+	{syscall.ENOLCK, "cannot be locked: its file system has no locks, or none left",
+		"use a local disk, or a file system with locks"},
+	{syscall.EROFS, "is on a read-only file system",
+		"mount it for writing; if it changed by itself, check the disk (dmesg)"},
+	{os.ErrPermission, "cannot be read and written by this user",
+		"make the user that runs the node its owner (chown, mode 0700)"},
+	{syscall.EIO, "is on a disk that reports errors",
+		"check the disk (dmesg, smartctl) and start the node again"},
+	{syscall.ENOTDIR, "has a file where a directory should be",
+		"move that file away, or use another --data"},
 }
 
 // shortageError is one of the shortages, with the directory and the remedy.
@@ -111,11 +83,8 @@ func (e *Engine) openError(err error) error {
 	case e.shortage(err) != nil:
 		return e.shortage(err)
 	case strings.Contains(err.Error(), "unknown format major version"): // no error value
-		return fmt.Errorf(
-			"data directory %s was written by a newer version: "+
-				"run that version, because an upgrade cannot be undone: %w",
-			e.dir, err,
-		)
+		return fmt.Errorf("data directory %s was written by a newer version: run that version, "+
+			"because an upgrade cannot be undone: %w", e.dir, err)
 	case pebble.IsCorruptionError(err),
 		errors.Is(err, pebble.ErrDBDoesNotExist),
 		errors.Is(err, os.ErrNotExist),

@@ -20,7 +20,7 @@ const maxFileBytes = 16 << 20
 // durable.
 func (e *Engine) prepareDir() error {
 	if e.dir == "" {
-		return errors.New("no data directory given: name one with --data")
+		return errors.New("no data directory given: pass --data")
 	}
 	var made []string
 	for d := e.dir; ; {
@@ -28,9 +28,7 @@ func (e *Engine) prepareDir() error {
 		if err == nil {
 			if !info.IsDir() {
 				return fmt.Errorf(
-					"data directory %s: %s is a file: move it away or use another --data",
-					e.dir, d,
-				)
+					"data directory %s: %s is a file: move it away or use another --data", e.dir, d)
 			}
 			if len(made) == 0 {
 				return e.checkForeign()
@@ -51,7 +49,7 @@ func (e *Engine) prepareDir() error {
 		if s := e.shortage(err); s != nil {
 			return s
 		}
-		return fmt.Errorf("data directory %s cannot be made: use another --data: %w", e.dir, err)
+		return fmt.Errorf("cannot create data directory %s: use another --data: %w", e.dir, err)
 	}
 	for _, d := range made {
 		if err := e.syncDir(e.fs.PathDir(d)); err != nil {
@@ -82,11 +80,8 @@ func (e *Engine) checkForeign() error {
 		}
 	}
 	if len(names) > 0 {
-		return fmt.Errorf(
-			"data directory %s is not empty and holds no Ringfence data (%q is in it): "+
-				"give an empty or a new one with --data",
-			e.dir, names[0],
-		)
+		return fmt.Errorf("data directory %s is not empty and holds no Ringfence data (it "+
+			"contains %q): pass an empty or a new one with --data", e.dir, names[0])
 	}
 	return nil
 }
@@ -122,9 +117,8 @@ func (e *Engine) lockError(err error) error {
 		who = fmt.Sprintf(" (pid %.20s)", strings.TrimSpace(string(b)))
 	}
 	return fmt.Errorf(
-		"data directory %s is in use by another process%s: stop it, or use another --data",
-		e.dir, who,
-	)
+		"data directory %s is in use by another process%s: stop it, or use another --data", e.dir,
+		who)
 }
 
 func (e *Engine) readFile(name string) ([]byte, error) {

@@ -44,7 +44,7 @@ func appendReplica(b []byte, r ReplicaRecord) []byte {
 func decodeReplica(g ring.GroupID, b []byte) (ReplicaRecord, error) {
 	d := decode.Reader{Rest: b}
 	if f := d.Byte(); d.Err == nil && f != replicaFormat {
-		d.Fail("replica record of format %d", f)
+		d.Fail("a replica record has unknown format %d", f)
 	}
 	r := ReplicaRecord{
 		Group:      g,
@@ -94,7 +94,7 @@ func (e *Engine) Replicas() ([]ReplicaRecord, error) {
 		g, isGroup := parseGroup(it.Key())
 		r, derr := decodeReplica(g, it.Value())
 		if !isGroup || derr != nil {
-			err = e.Damaged(errors.Join(errors.New("replica records cannot be read"), derr))
+			err = e.Damaged(errors.Join(errors.New("cannot read the replica records"), derr))
 		}
 		all = append(all, r)
 	}
@@ -113,18 +113,15 @@ func (e *Engine) CreateReplica(g ring.GroupID, id ring.ReplicaID, fill func(b *B
 	case e.watermark.lost:
 		return e.lostTail()
 	case id == 0:
-		return fmt.Errorf("store: %v: a replica's ID is not zero", g)
+		return fmt.Errorf("store: %v: a replica ID must not be zero", g)
 	case have.Replica != 0:
 		return fmt.Errorf(
-			"store: %v: replica %d lives here already; remove it before replica %d is made",
-			g, have.Replica, id,
-		)
+			"store: %v: replica %d already exists here; remove it before creating replica %d", g,
+			have.Replica, id)
 	case id < have.MinNext && !mutNoTombstone():
 		return fmt.Errorf(
-			"store: %v: replica %d has been here and is gone for ever; "+
-				"the next one must be %d or higher",
-			g, id, have.MinNext,
-		)
+			"store: %v: replica %d was here and is gone forever; the next one must be %d or higher",
+			g, id, have.MinNext)
 	}
 	return e.replaceReplica(
 		ReplicaRecord{Group: g, Replica: id, MinNext: id + 1, generation: have.generation + 1},

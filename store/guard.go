@@ -73,7 +73,7 @@ func (g *diskGuard) backgroundError(err error) {
 		return
 	}
 	g.reported.Store(clock())
-	g.log.Error("the database cannot write or merge its tables; it tries again",
+	g.log.Error("the database cannot write or compact its tables; retrying",
 		"error", err.Error()) // printing err itself would add a stack trace
 }
 

@@ -43,7 +43,7 @@ func appendIdentity(b []byte, id Identity) []byte {
 func decodeIdentity(b []byte) (Identity, error) {
 	var id Identity
 	if len(b) < 1+8+16 || b[0] != identityFormat {
-		return id, errors.New("the node's identity cannot be read")
+		return id, errors.New("cannot read the node's identity")
 	}
 	id.Node = ring.NodeID(binary.BigEndian.Uint64(b[1:]))
 	copy(id.Cluster[:], b[9:])
@@ -94,7 +94,7 @@ func newNodeID() (ring.NodeID, error) {
 	for {
 		var b [8]byte
 		if _, err := rand.Read(b[:]); err != nil {
-			return 0, fmt.Errorf("no random bytes for a node ID: %w", err)
+			return 0, fmt.Errorf("cannot generate a node ID: %w", err)
 		}
 		if n := ring.NodeID(binary.BigEndian.Uint64(b[:])); n != 0 {
 			return n, nil
@@ -109,7 +109,7 @@ func (e *Engine) Identity() Identity {
 	return e.identity
 }
 
-// SetCluster makes this node a member of a cluster, durably and for ever. A second call with the
+// SetCluster makes this node a member of a cluster, durably and forever. A second call with the
 // same values does nothing; with other values it fails and says which one differs.
 func (e *Engine) SetCluster(c ring.ClusterID, shards, replicas int, timing string) error {
 	e.admin.Lock()
@@ -124,7 +124,7 @@ func (e *Engine) SetCluster(c ring.ClusterID, shards, replicas int, timing strin
 	}
 	switch {
 	case c.IsZero():
-		return errors.New("store: a cluster's ID is not zero")
+		return errors.New("store: a cluster ID must not be zero")
 	case shards < 1 || shards > ring.MaxShards:
 		return fmt.Errorf("store: %d shards: want 1 to %d", shards, ring.MaxShards)
 	case replicas < 1 || replicas > ring.MaxReplicas:
@@ -138,22 +138,16 @@ func (e *Engine) SetCluster(c ring.ClusterID, shards, replicas int, timing strin
 		e.mu.Unlock()
 		return nil
 	case have.Cluster != c:
-		return fmt.Errorf(
-			"data directory %s belongs to cluster %v, not %v: "+
-				"use that cluster's addresses, or another, empty --data to join as a new node",
-			e.dir, have.Cluster, c,
-		)
+		return fmt.Errorf("data directory %s belongs to cluster %v, not %v: "+
+			"use that cluster's addresses, or another, empty --data to join as a new node", e.dir,
+			have.Cluster, c)
 	case have.Shards != shards:
-		return fmt.Errorf(
-			"cluster %v has %d shards, not %d: the number is fixed when a cluster forms; "+
-				"leave --shards out",
-			c, have.Shards, shards,
-		)
+		return fmt.Errorf("cluster %v has %d shards, not %d: the number is fixed when a cluster "+
+			"forms; leave --shards out", c, have.Shards, shards)
 	case have != want:
 		return fmt.Errorf(
 			"data directory %s keeps %d replicas and timing %q for cluster %v, not %d and %q",
-			e.dir, have.Replicas, have.Timing, c, replicas, timing,
-		)
+			e.dir, have.Replicas, have.Timing, c, replicas, timing)
 	}
 	return nil
 }
@@ -164,8 +158,7 @@ func (e *Engine) PutRecord(name string, value []byte) error {
 	if len(name) < 1 || len(name) > MaxRecordName || len(value) > MaxRecordBytes {
 		return fmt.Errorf(
 			"store: record %.40q of %d bytes: want a name of 1 to %d bytes and at most %d bytes",
-			name, len(value), MaxRecordName, MaxRecordBytes,
-		)
+			name, len(value), MaxRecordName, MaxRecordBytes)
 	}
 	return e.put(nodeRecordKey(name), value)
 }
@@ -176,11 +169,8 @@ func (e *Engine) PutRecords(records map[string][]byte) error {
 	defer b.Close()
 	for name, value := range records {
 		if len(name) < 1 || len(name) > MaxRecordName || len(value) > MaxRecordBytes {
-			return fmt.Errorf(
-				"store: record %.40q of %d bytes: want a name of 1 to %d bytes "+
-					"and at most %d bytes",
-				name, len(value), MaxRecordName, MaxRecordBytes,
-			)
+			return fmt.Errorf("store: record %.40q of %d bytes: want a name of 1 to %d bytes and "+
+				"at most %d bytes", name, len(value), MaxRecordName, MaxRecordBytes)
 		}
 		b.set(nodeRecordKey(name), value)
 	}

@@ -14,7 +14,7 @@ import (
 const installChunk = 1 << 20
 
 // ErrInstalling means that another installation into the group is under way.
-var ErrInstalling = errors.New("store: a snapshot is being installed into this group already")
+var ErrInstalling = errors.New("store: a snapshot is already being installed into this group")
 
 // Install loads a new state of a shard beside the current one. Stage makes it the current one,
 // atomically: after a crash there is either the old state or the new one. It needs little memory.
@@ -116,7 +116,7 @@ func (i *Install) Committed(bool) {
 	i.gs.generation.Store(i.rec.generation)
 	old := appendDataPrefix(nil, i.g, i.rec.generation-1)
 	if err := i.e.db.DeleteRange(old, shard.PrefixEnd(old), pebble.NoSync); err != nil {
-		i.e.log.Warn("the data that a snapshot replaced is not removed before the next start",
+		i.e.log.Warn("cannot remove the data that a snapshot replaced; the next start removes it",
 			"group", i.g, "error", err)
 	}
 	i.end()

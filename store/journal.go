@@ -16,7 +16,7 @@ import (
 // it by reading the journal in order.
 //
 // Records are removed from the front when nothing in them is needed. But an idle group may need an
-// old entry for ever, and would keep all records after it. So if most of the journal is unused, or
+// old entry forever, and would keep all records after it. So if most of the journal is unused, or
 // if it is too large, the entries and hard states still needed at the front move to keys of their
 // own. A log therefore consists of its own keys and, on top of them, the records. If both have the
 // same entry, that does no harm.
@@ -139,7 +139,7 @@ func (j *journal) setHard(p *places, rec uint64) {
 // setPlace notes that an entry is in record rec.
 func (j *journal) setPlace(p *places, index, rec uint64) error {
 	if index == endOfLog {
-		return errors.New("an entry at the end of all indices")
+		return errors.New("an entry has the highest possible index")
 	}
 	if len(p.at) == 0 {
 		p.first = index

@@ -125,7 +125,7 @@ func (e *Engine) commitLogs(b *Batch, opts *pebble.WriteOptions) error {
 		err = e.trim(move, len(b.record))
 	}
 	if err != nil {
-		e.Fatal(e.Damaged(fmt.Errorf("keeping the logs: %w", err))) // the batch is committed
+		e.Fatal(e.Damaged(fmt.Errorf("cannot trim the journal: %w", err))) // the batch is committed
 	}
 	return nil
 }
@@ -219,8 +219,7 @@ func (e *Engine) moveFront(chunk int) error {
 	}
 	for i, r := range j.recs[from:to] {
 		if r.live != 0 {
-			return recordError(first+uint64(from+i),
-				fmt.Errorf("it lacks %d live items", r.live))
+			return recordError(first+uint64(from+i), fmt.Errorf("it lacks %d live items", r.live))
 		}
 	}
 	return nil

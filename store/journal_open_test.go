@@ -69,7 +69,7 @@ func TestDamagedJournal(t *testing.T) {
 		}, "record 3 of the logs' journal: format 9"},
 		{"an unknown item", func(e *Engine, b *pebble.Batch) error {
 			return b.Set(appendRecordNumber(nil, 3), resealed(3, append(record(e, 3), 77, 1)), nil)
-		}, "record 3 of the logs' journal: an item of kind 77"},
+		}, "record 3 of the logs' journal: unknown item kind 77"},
 		{"an item that ends too soon", func(e *Engine, b *pebble.Batch) error {
 			return b.Set(appendRecordNumber(nil, 3),
 				resealed(3, append(record(e, 3), itemEntry, 1, 9, 100)), nil)
@@ -77,7 +77,7 @@ func TestDamagedJournal(t *testing.T) {
 		{"an item without a group", func(e *Engine, b *pebble.Batch) error {
 			return b.Set(appendRecordNumber(nil, 3), resealed(3, append(record(e, 3), itemClear)),
 				nil)
-		}, "ends within a number"},
+		}, "truncated within a number"},
 		{"an entry far away", func(e *Engine, b *pebble.Batch) error {
 			rec := binary.AppendUvarint(append(record(e, 3), itemEntry, 1), 1<<60)
 			return b.Set(appendRecordNumber(nil, 3), resealed(3, append(rec, 0)), nil)
@@ -304,7 +304,7 @@ func FuzzJournal(f *testing.F) {
 		j := newJournal(0)
 		if err := j.index(len(rec), rec[journalHead:]); err != nil &&
 			!strings.Contains(err.Error(), "far away") &&
-			!strings.Contains(err.Error(), "the end of all indices") {
+			!strings.Contains(err.Error(), "highest possible index") {
 			t.Fatal(err)
 		}
 	})

@@ -56,7 +56,7 @@ func (it *journalItem) cut(b []byte) (rest []byte, err error) {
 		it.value = d.Bytes()
 	case itemClear:
 	default:
-		d.Fail("an item of kind %d", it.kind)
+		d.Fail("unknown item kind %d", it.kind)
 	}
 	return d.Rest, d.Err
 }

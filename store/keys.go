@@ -7,7 +7,7 @@ import (
 )
 
 // The keys of the node's database. The first byte is the key space. New spaces get higher numbers,
-// and a number keeps its meaning for ever. Group IDs and indices are big endian, so each group, and
+// and a number keeps its meaning forever. Group IDs and indices are big endian, so each group, and
 // each log, is one range of keys.
 //
 //	1 ‖ kind ‖ …                       the node: identity, high-water mark, named records

@@ -22,7 +22,7 @@ func OpenReadOnly(dir string, opts Options) (*Engine, error) {
 	opts.FS = readOnlyFS{under, shared}
 	e := newEngine(dir, opts)
 	e.fatal = func(msg string) {
-		e.log.Error("data directory cannot be read", "dir", dir, "error", msg)
+		e.log.Error("cannot read the data directory", "dir", dir, "error", msg)
 	}
 	if info, err := e.fs.Stat(dir); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
@@ -34,11 +34,8 @@ func OpenReadOnly(dir string, opts Options) (*Engine, error) {
 		return nil, err
 	}
 	if known == 0 {
-		return nil, fmt.Errorf(
-			"data directory %s holds no Ringfence data, or its first start was interrupted: "+
-				"there is no file %s in it",
-			dir, fileFormat,
-		)
+		return nil, fmt.Errorf("data directory %s holds no Ringfence data, "+
+			"or its first start was interrupted: there is no file %s in it", dir, fileFormat)
 	}
 	if e.lock, err = e.fs.Lock(e.fs.PathJoin(dir, fileLock)); err != nil {
 		return nil, fmt.Errorf("%w; or ask the node with --server", e.lockError(err))
@@ -67,7 +64,7 @@ func OpenReadOnly(dir string, opts Options) (*Engine, error) {
 	return e, nil
 }
 
-var errReadOnly = errors.New("store: the data directory is open for reading only")
+var errReadOnly = errors.New("store: the data directory is open read-only")
 
 // readOnlyFS refuses all changes.
 type readOnlyFS struct {

@@ -110,7 +110,7 @@ func (e *Engine) loadWatermark() error {
 	var highWater uint64
 	if ok {
 		if len(v) != 8 {
-			return e.Damaged(errors.New("the high-water mark cannot be read"))
+			return e.Damaged(errors.New("cannot read the high-water mark"))
 		}
 		highWater = binary.BigEndian.Uint64(v)
 	}
@@ -127,7 +127,7 @@ func (e *Engine) loadWatermark() error {
 		return e.Damaged(fmt.Errorf("watermark file %s: %w", path, err))
 	default:
 		if e.watermark, err = decodeWatermark(b); err != nil {
-			return e.Damaged(fmt.Errorf("watermark file %s cannot be read: %w", path, err))
+			return e.Damaged(fmt.Errorf("cannot read watermark file %s: %w", path, err))
 		}
 	}
 	e.watermark.lost = e.watermark.lost || highWater < e.watermark.seq
@@ -175,11 +175,8 @@ func (e *Engine) Watermark() []Mark { return slices.Clone(e.watermark.marks) }
 
 // lostTail is the error for a directory in which any replica may have forgotten something.
 func (e *Engine) lostTail() error {
-	return fmt.Errorf(
-		"data directory %s has lost the end of its write-ahead log (watermark %d): "+
-			"none of its replicas may vote: %s",
-		e.dir, e.watermark.seq, keepRemedy,
-	)
+	return fmt.Errorf("data directory %s has lost the end of its write-ahead log (watermark %d): "+
+		"none of its replicas may vote: %s", e.dir, e.watermark.seq, keepRemedy)
 }
 
 // Regressed compares a replica, as Open found it, with the watermark. If the replica went
@@ -192,9 +189,8 @@ func (e *Engine) Regressed(now Mark) error {
 	}
 	bad := func(format string, args ...any) error {
 		return fmt.Errorf(
-			"data directory %s: replica %d of %v went backwards: %s; it must not vote: %s",
-			e.dir, now.Replica, now.Group, fmt.Sprintf(format, args...), keepRemedy,
-		)
+			"data directory %s: replica %d of %v went backwards: %s; it must not vote: %s", e.dir,
+			now.Replica, now.Group, fmt.Sprintf(format, args...), keepRemedy)
 	}
 	i, ok := slices.BinarySearchFunc(w.marks, now.Group,
 		func(m Mark, g ring.GroupID) int { return cmp.Compare(m.Group, g) })

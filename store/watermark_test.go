@@ -137,7 +137,7 @@ func TestLostWALTail(t *testing.T) {
 // WAL of a new directory.
 func TestFlippedWALBit(t *testing.T) {
 	wantError(t, openFlipped(t), "/d", "damaged", "another, empty --data",
-		"comes back as a new node")
+		"joins as a new node")
 }
 
 // openFlipped opens a directory with a flipped bit in the middle of its WAL.

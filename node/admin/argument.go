@@ -39,7 +39,7 @@ func CheckArgument(ctx context.Context, c *client.Client, class, method string, 
 func (a *Admin) answerArgument(_ context.Context, body []byte) ([]byte, error) {
 	var q argument
 	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, errors.New("the question has no argument")
+		return nil, errors.New("the request has no argument")
 	}
 	if why := a.checkArgument(&q); why != "" {
 		return []byte(why), nil

@@ -102,7 +102,7 @@ func (a *Admin) evict(ctx context.Context, at place, _ []byte) ([]byte, error) {
 			return encodeJSON(&Eviction{Evicted: true})
 		}
 		if ctx.Err() != nil || time.Since(began) > evictTime {
-			return nil, errors.New("the object is in use: events of it run or wait")
+			return nil, errors.New("cannot evict the object: it has running or queued events")
 		}
 		time.Sleep(evictPause)
 	}

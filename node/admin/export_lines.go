@@ -89,8 +89,8 @@ func resumeDatabase(id actor.ID, at DatabaseCursor, head []byte) (DatabaseCursor
 	case bytes.Equal(head, at.Head):
 		return at, nil
 	case at.Tries+1 >= exportTries:
-		return at, fmt.Errorf("the database of object %v changes too fast for this command: "+
-			"use that of version 0.2.0 or later", id)
+		return at, fmt.Errorf("the database of object %v changes too fast for this version of "+
+			"the command: use version 0.2.0 or later", id)
 	}
 	return DatabaseCursor{Head: head, Tries: at.Tries + 1}, nil
 }

@@ -204,19 +204,16 @@ func (a *Admin) trouble() string {
 			for _, x := range h {
 				names = append(names, x.Group)
 			}
-			all = append(all,
-				fmt.Sprintf("%d replicas here have halted (%s)", len(h),
-					strings.Join(names[:min(len(names), 5)], ", ")),
-			)
+			all = append(all, fmt.Sprintf("%d replicas here have halted (%s)", len(h),
+				strings.Join(names[:min(len(names), 5)], ", ")))
 		}
 		if c := countShards(a.cfg.Node, r, groups); c.known < c.replicas {
-			all = append(all, fmt.Sprintf(
-				"this node knows no owner of %d of the %d shards that have a replica here",
-				c.replicas-c.known, c.replicas))
+			all = append(all, fmt.Sprintf("this node knows no owner of %d of the %d shards that "+
+				"have a replica here", c.replicas-c.known, c.replicas))
 		}
 	}
 	if slices.ContainsFunc(a.refused(), func(m RefusedMessages) bool { return m.Refused > 0 }) {
-		all = append(all, "other members have sent what cannot be true")
+		all = append(all, "other members have sent invalid messages")
 	}
 	return strings.Join(all, "; ")
 }
@@ -232,9 +229,8 @@ func diskTrouble(d store.Disk) string {
 		return fmt.Sprintf("the disk has not finished a write for %v",
 			d.Stalled.Truncate(time.Second))
 	case d.Low():
-		return fmt.Sprintf(
-			"the disk is nearly full: %d MB of %d MB are free, and without any the node ends",
-			d.Free/1e6, d.Total/1e6)
+		return fmt.Sprintf("the disk is nearly full: %d MB of %d MB are free, "+
+			"and the node exits when none are left", d.Free/1e6, d.Total/1e6)
 	}
 	return ""
 }

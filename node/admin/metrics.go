@@ -34,30 +34,25 @@ type figure[T any] struct {
 }
 
 func gauge[T any](name, help string, read func(*T) float64) figure[T] {
-	return figure[T]{
-		prometheus.NewDesc("ringfence_"+name, help, nil, nil),
-		prometheus.GaugeValue,
-		read,
-	}
+	return figure[T]{prometheus.NewDesc("ringfence_"+name, help, nil, nil),
+		prometheus.GaugeValue, read}
 }
 
 func counter[T any](name, help string, read func(*T) float64) figure[T] {
-	return figure[T]{
-		prometheus.NewDesc("ringfence_"+name, help, nil, nil),
-		prometheus.CounterValue,
-		read,
-	}
+	return figure[T]{prometheus.NewDesc("ringfence_"+name, help, nil, nil),
+		prometheus.CounterValue, read}
 }
 
-var buildInfo = prometheus.NewDesc("ringfence_build_info", "Always 1; the labels say what runs.",
+var buildInfo = prometheus.NewDesc("ringfence_build_info",
+	"Always 1; the labels give the versions of Ringfence and Go.",
 	[]string{"version", "goversion"}, nil)
 
 // Refused and dropped messages are counted by sender, to show which member is faulty.
 var (
 	messagesRefused = prometheus.NewDesc("ringfence_member_messages_refused_total",
-		"Messages of a member that cannot be true.", []string{"from"}, nil)
+		"Invalid messages that a member sent to this node.", []string{"from"}, nil)
 	messagesDropped = prometheus.NewDesc("ringfence_member_messages_dropped_total",
-		"Raft frames of a member that came faster than they could be handled.",
+		"Raft frames from a member that were dropped because they arrived too fast.",
 		[]string{"from"}, nil)
 )
 
@@ -70,11 +65,11 @@ type facts struct {
 }
 
 var factFigures = []figure[facts]{
-	gauge("serving", "1 once the node knows an owner of each shard that it has a replica of.",
+	gauge("serving", "1 once the node knows the owner of each shard that has a replica here.",
 		func(f *facts) float64 { return bit(f.serving) }),
 	gauge("ring_epoch", "Epoch of the newest ring known, 0 before the first.",
 		func(f *facts) float64 { return float64(f.epoch) }),
-	gauge("ring_members", "Nodes in that ring.",
+	gauge("ring_members", "Nodes in the newest known ring.",
 		func(f *facts) float64 { return float64(f.members) }),
 	gauge("ring_shards", "Shards of the cluster.",
 		func(f *facts) float64 { return float64(f.shards) }),
@@ -82,44 +77,46 @@ var factFigures = []figure[facts]{
 		func(f *facts) float64 { return float64(f.owned) }),
 	gauge("shards_replicated", "Shards with a replica here.",
 		func(f *facts) float64 { return float64(f.replicas) }),
-	gauge("shards_unowned", "Shards with a replica here of which this node knows no owner.",
+	gauge("shards_unowned", "Shards with a replica here whose owner this node does not know.",
 		func(f *facts) float64 { return float64(f.replicas - f.known) }),
 	counter("snapshot_sent_bytes_total", "Bytes of snapshots sent to other nodes.",
 		func(f *facts) float64 { return float64(f.snapshots) }),
-	gauge("replicas_halted", "Replicas here that do not work any more.",
+	gauge("replicas_halted", "Replicas on this node that have halted.",
 		func(f *facts) float64 { return float64(f.halted) }),
-	gauge("raft_groups", "Raft groups that run here, the system shard's included.",
+	gauge("raft_groups", "Raft groups that run on this node, including the system shard.",
 		func(f *facts) float64 { return float64(f.groups) }),
 }
 
 var driverFigures = []figure[replica.Stats]{
-	counter("raft_rounds_total", "Turns of the driver's loop.",
+	counter("raft_rounds_total", "Iterations of the Raft driver's loop.",
 		func(s *replica.Stats) float64 { return float64(s.Rounds) }),
-	counter("raft_proposed_batches_total", "Owners' batches taken.",
+	counter("raft_proposed_batches_total", "Batches that shard owners proposed to Raft.",
 		func(s *replica.Stats) float64 { return float64(s.Batches) }),
-	counter("raft_applied_tasks_total", "Apply tasks stored.",
+	counter("raft_applied_tasks_total",
+		"Tasks of committed Raft entries that were applied and stored.",
 		func(s *replica.Stats) float64 { return float64(s.Applied) }),
 	counter("raft_sent_frames_total", "Raft frames sent to other nodes.",
 		func(s *replica.Stats) float64 { return float64(s.Frames) }),
-	counter("raft_dropped_frames_total", "Received Raft frames dropped for lack of room.",
+	counter("raft_dropped_frames_total",
+		"Received Raft frames that were dropped because the queue was full.",
 		func(s *replica.Stats) float64 { return float64(s.Dropped) }),
 	counter("raft_leaderships_total",
-		"Elections that replicas here won, and leaderships handed to them.",
+		"Times that a replica here became leader, by election or by transfer.",
 		func(s *replica.Stats) float64 { return float64(s.Led) }),
-	gauge("snapshots_sending", "Snapshots that are being sent, or wait for their turn.",
+	gauge("snapshots_sending", "Snapshots that are being sent, or are queued.",
 		func(s *replica.Stats) float64 { return float64(s.Sending) }),
-	counter("snapshots_sent_total", "Snapshots delivered whole.",
+	counter("snapshots_sent_total", "Snapshots delivered completely.",
 		func(s *replica.Stats) float64 { return float64(s.Sent) }),
 	counter("snapshots_given_up_total",
-		"Snapshots that were not delivered; Raft asks again while one is needed.",
+		"Snapshots that were not delivered; Raft retries while one is needed.",
 		func(s *replica.Stats) float64 { return float64(s.Unsent) }),
 	gauge("snapshots_receiving", "Snapshots that are being received or installed.",
 		func(s *replica.Stats) float64 { return float64(s.Receiving) }),
-	counter("snapshots_installed_total", "Snapshots received whole, and stored.",
+	counter("snapshots_installed_total", "Snapshots received completely and stored.",
 		func(s *replica.Stats) float64 { return float64(s.Installed) }),
 	counter("disk_writes_total", "Batches of log entries written.",
 		func(s *replica.Stats) float64 { return float64(s.Appends) }),
-	counter("disk_appends_total", "Groups' appends in those batches.",
+	counter("disk_appends_total", "Appends of Raft groups in the written batches of log entries.",
 		func(s *replica.Stats) float64 { return float64(s.Appended) }),
 	counter("disk_syncs_total", "Batches written with an fsync.",
 		func(s *replica.Stats) float64 { return float64(s.Syncs) }),
@@ -128,40 +125,40 @@ var driverFigures = []figure[replica.Stats]{
 }
 
 var hostFigures = []figure[host.Metrics]{
-	counter("events_started_total", "Events whose code was begun.",
+	counter("events_started_total", "Events that started to run.",
 		func(m *host.Metrics) float64 { return float64(m.Started) }),
-	counter("events_ended_total", "Events whose code has ended.",
+	counter("events_ended_total", "Events that finished running.",
 		func(m *host.Metrics) float64 { return float64(m.Ended) }),
-	counter("events_failed_total", "Events that answered with an error.",
+	counter("events_failed_total", "Events that returned an error.",
 		func(m *host.Metrics) float64 { return float64(m.Failed) }),
 	counter("events_lost_total",
-		"Events that ran and whose answer did not leave because the token was lost.",
+		"Events that ran, but whose reply was withheld because the token was lost.",
 		func(m *host.Metrics) float64 { return float64(m.Lost) }),
 	counter("calls_refused_total", "Calls that were not run.",
 		func(m *host.Metrics) float64 { return float64(m.Refused) }),
 	counter("activations_reset_total",
-		"Activations thrown away by a panic, an Abort or their constructor.",
+		"Activations discarded after a panic, an Abort or a failed constructor.",
 		func(m *host.Metrics) float64 { return float64(m.Resets) }),
 	counter("activations_evicted_total", "Activations dropped because they were idle.",
 		func(m *host.Metrics) float64 { return float64(m.Evicted) }),
-	counter("lease_confirms_total", "Rounds asked for to confirm a lease before replies leave.",
+	counter("lease_confirms_total", "Lease confirmations requested before replies could leave.",
 		func(m *host.Metrics) float64 { return float64(m.Confirms) }),
 	counter("write_batches_total", "Batches of writes that objects submitted.",
 		func(m *host.Metrics) float64 { return float64(m.Batches) }),
-	counter("alarms_fired_total", "Alarms whose handler was begun.",
+	counter("alarms_fired_total", "Alarms whose handler started to run.",
 		func(m *host.Metrics) float64 { return float64(m.AlarmsFired) }),
-	counter("alarms_failed_total", "Runs of alarms that failed.",
+	counter("alarms_failed_total", "Alarm runs that failed.",
 		func(m *host.Metrics) float64 { return float64(m.AlarmsFailed) }),
-	counter("alarms_retried_total", "Of those, how many are repeated.",
+	counter("alarms_retried_total", "Failed alarm runs that are retried.",
 		func(m *host.Metrics) float64 { return float64(m.AlarmsRetried) }),
 	counter("alarms_dropped_total",
-		"Alarms given up after their retries, or for want of a handler.",
+		"Alarms abandoned after their last retry, or because they have no handler.",
 		func(m *host.Metrics) float64 { return float64(m.AlarmsDropped) }),
-	gauge("alarms_waiting", "Alarms in memory that wait for their time: the nearest of each shard.",
+	gauge("alarms_waiting", "Pending alarms in memory: the earliest of each shard.",
 		func(m *host.Metrics) float64 { return float64(m.Alarms) }),
 	gauge("activations", "Objects in memory.",
 		func(m *host.Metrics) float64 { return float64(m.Activations) }),
-	gauge("events_running", "Events that run now.",
+	gauge("events_running", "Events that are running.",
 		func(m *host.Metrics) float64 { return float64(m.Running) }),
 	gauge("replies_held",
 		"Replies that wait until their writes are durable and the lease is confirmed.",
@@ -173,7 +170,8 @@ var hostFigures = []figure[host.Metrics]{
 var sqlFigures = []figure[resources.Usage]{
 	gauge("sql_memory_bytes", "Memory of the open SQL databases of the process, outside Go's heap.",
 		func(u *resources.Usage) float64 { return float64(u.Bytes) }),
-	gauge("sql_memory_budget_bytes", "Above this, idle SQL databases are closed.",
+	gauge("sql_memory_budget_bytes",
+		"Memory budget for SQL databases; above it, idle ones are closed.",
 		func(u *resources.Usage) float64 { return float64(u.Budget) }),
 	gauge("sql_open_databases", "SQL databases that are open.",
 		func(u *resources.Usage) float64 { return float64(u.Open) }),
@@ -183,25 +181,27 @@ var sqlFigures = []figure[resources.Usage]{
 }
 
 var storeFigures = []figure[store.Stats]{
-	gauge("store_files_bytes", "Size of the database's files.",
+	gauge("store_files_bytes", "Size of the files of the node's database.",
 		func(s *store.Stats) float64 { return float64(s.DiskBytes) }),
-	gauge("store_wal_bytes", "Live part of its write-ahead log.",
+	gauge("store_wal_bytes", "Size of the live part of the database's write-ahead log.",
 		func(s *store.Stats) float64 { return float64(s.WALBytes) }),
-	gauge("store_compaction_debt_bytes", "Estimated bytes that it has yet to rewrite.",
+	gauge("store_compaction_debt_bytes", "Estimated bytes that the database has yet to compact.",
 		func(s *store.Stats) float64 { return float64(s.CompactionDebt) }),
-	gauge("store_l0_sublevels", "Sublevels of its level 0; writes slow down when there are many.",
+	gauge("store_l0_sublevels",
+		"Sublevels in level 0 of the database; writes slow down when there are many.",
 		func(s *store.Stats) float64 { return float64(s.L0Sublevels) }),
-	counter("store_cache_hits_total", "Blocks found in its cache.",
+	counter("store_cache_hits_total", "Blocks found in the database's cache.",
 		func(s *store.Stats) float64 { return float64(s.CacheHits) }),
-	counter("store_cache_misses_total", "Blocks read from files.",
+	counter("store_cache_misses_total",
+		"Blocks that were not in the database's cache, and were read from files.",
 		func(s *store.Stats) float64 { return float64(s.CacheMisses) }),
 }
 
 var diskFigures = []figure[store.Disk]{
 	gauge("store_disk_free_bytes",
-		"Free bytes of the file system of the data directory, as far as the node may use them.",
+		"Bytes available to the node on the file system of the data directory.",
 		func(d *store.Disk) float64 { return float64(d.Free) }),
-	gauge("store_disk_size_bytes", "Size of that file system.",
+	gauge("store_disk_size_bytes", "Size of the file system of the data directory.",
 		func(d *store.Disk) float64 { return float64(d.Total) }),
 	gauge("store_disk_stalled_seconds",
 		"Age of the pending write to the write-ahead log; 0 if there is none.",
@@ -209,12 +209,12 @@ var diskFigures = []figure[store.Disk]{
 }
 
 var serverFigures = []figure[tcp.Stats]{
-	gauge("connections", "Connections now, those in the handshake included.",
+	gauge("connections", "Open connections, including those in the handshake.",
 		func(s *tcp.Stats) float64 { return float64(s.Open) }),
 	counter("connections_accepted_total", "Handshakes that succeeded.",
 		func(s *tcp.Stats) float64 { return float64(s.Accepted) }),
 	counter("connections_refused_total",
-		"Peers refused by name: another cluster, version or purpose.",
+		"Handshakes refused because of the peer's cluster, version or purpose.",
 		func(s *tcp.Stats) float64 { return float64(s.Refused) }),
 	counter("connections_garbage_total",
 		"Connections without a valid handshake: other protocols, broken frames, silence.",

@@ -28,13 +28,13 @@ func queryOf(q *ObjectsRequest) (s stored.Query, err error) {
 		q.Limit = ObjectsDefault
 	}
 	if q.Limit < 1 || q.Limit > ObjectsMax {
-		return s, fmt.Errorf("a limit of %d: want 1 to %d", q.Limit, ObjectsMax)
+		return s, fmt.Errorf("invalid limit %d: want 1 to %d", q.Limit, ObjectsMax)
 	}
 	s = stored.Query{Class: q.Class, Prefix: q.Prefix, Limit: q.Limit}
 	if q.Cursor != "" {
 		key, err := base64.RawURLEncoding.DecodeString(q.Cursor[1:])
 		if err != nil || q.Cursor[:1] != cursorMark || len(key) == 0 {
-			return s, fmt.Errorf("%.100q is no cursor: give one that an earlier list returned",
+			return s, fmt.Errorf("invalid cursor %.100q: pass one that an earlier list returned",
 				q.Cursor)
 		}
 		s.After = actor.ID{Class: q.Class, Key: string(key)}
@@ -84,7 +84,7 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 		return out, errForming
 	}
 	if q.Query.Limit < 1 || q.Query.Limit > ObjectsMax {
-		return out, fmt.Errorf("a limit of %d", q.Query.Limit)
+		return out, fmt.Errorf("invalid limit %d", q.Query.Limit)
 	}
 	wanted := make([]bool, r.Shards())
 	for _, s := range q.Copies {
@@ -162,7 +162,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 
 // gather asks all members until every shard is covered by its owner. If copied is set, a copy may
 // cover a shard that has had no owner for ownerTime.
-func (a *Admin) gather(ctx context.Context, question objectsHere, copied bool,
+func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
 	out *Objects) (parts []stored.Part, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -178,7 +178,7 @@ func (a *Admin) gather(ctx context.Context, question objectsHere, copied bool,
 		if r == nil || a.cfg.Peers() == nil {
 			return nil, errForming
 		}
-		q := question
+		q := request
 		if copied && time.Since(began) >= ownerTime {
 			for s := range ring.ShardID(r.Shards()) {
 				if !covered[s] {

@@ -55,7 +55,7 @@ func (a *Admin) here(ctx context.Context, q *hereRequest) (out hereAnswer, err e
 			out.Body, err = a.answer(ctx, o, q.Body)
 		}
 	default:
-		err = fmt.Errorf("the question %q is not known here: this node runs version %s", q.Name,
+		err = fmt.Errorf("the request %q is not known here: this node runs version %s", q.Name,
 			a.cfg.Version)
 	}
 	if errors.Is(err, errElsewhere) || errors.Is(err, store.ErrClosed) {
@@ -198,7 +198,7 @@ func (a *Admin) ownerFirst(r *ring.Ring, s ring.ShardID) (nodes []ring.NodeID) {
 }
 
 func noOwner(s ring.ShardID, why error) error {
-	text := fmt.Sprintf("nobody answers for shard %d", s)
+	text := fmt.Sprintf("no node answers for shard %d", s)
 	if why != nil {
 		text += ": " + why.Error()
 	}

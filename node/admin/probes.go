@@ -20,7 +20,7 @@ const (
 // nodes is healthy.
 func (a *Admin) sick(ctx context.Context) error {
 	if err := a.cfg.Failure(); err != nil {
-		return fmt.Errorf("the node ends: %w", err)
+		return fmt.Errorf("the node is exiting: %w", err)
 	}
 	groups := a.cfg.Groups()
 	if groups == nil {
@@ -29,8 +29,7 @@ func (a *Admin) sick(ctx context.Context) error {
 	if t := groups.DiskStall(); t > 0 {
 		return fmt.Errorf(
 			"the disk has not finished a write for %v: other nodes take over this node's shards",
-			t.Round(time.Second),
-		)
+			t.Round(time.Second))
 	}
 	return turns(ctx, func() uint64 { return groups.Stats().Rounds })
 }
@@ -48,9 +47,8 @@ func turns(ctx context.Context, count func() uint64) error {
 		case <-look.C:
 		case <-ctx.Done():
 			return fmt.Errorf(
-				"the driver's loop has not turned for %v: the disk or the processor is stuck",
-				time.Since(began).Round(10*time.Millisecond),
-			)
+				"the Raft driver has made no progress for %v: the disk or the CPU is stuck",
+				time.Since(began).Round(10*time.Millisecond))
 		}
 	}
 	return nil
@@ -89,8 +87,7 @@ func (a *Admin) unready(draining <-chan struct{}) error {
 		return fmt.Errorf("no cluster yet: waiting until %d nodes list each other", a.cfg.Expect)
 	case alone:
 		return errors.New(
-			"no cluster yet: waiting for one of the nodes of --join to take this node in",
-		)
+			"no cluster yet: waiting for one of the nodes of --join to admit this node")
 	case r == nil || groups == nil:
 		return errors.New("no ring yet: waiting for the system shard, or for a node that has one")
 	}

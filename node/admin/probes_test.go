@@ -99,7 +99,8 @@ func TestDiskTrouble(t *testing.T) {
 		{store.Disk{}, ""}, // it does not say
 		{store.Disk{Free: 50e6, Total: 100e6, Stalled: time.Second}, ""},
 		{store.Disk{Free: 4e6, Total: 100e6},
-			"the disk is nearly full: 4 MB of 100 MB are free, and without any the node ends"},
+			"the disk is nearly full: 4 MB of 100 MB are free, " +
+				"and the node exits when none are left"},
 		{store.Disk{Free: 4e6, Total: 100e6, Stalled: 7100 * time.Millisecond},
 			"the disk has not finished a write for 7s"},
 	} {

@@ -49,7 +49,7 @@ func DecodeWhere(b []byte) (Where, error) {
 func Placed(answer []byte, addr string) (placed int, err error) {
 	r, err := ring.Decode(answer)
 	if err != nil {
-		return 0, fmt.Errorf("the answer is not a ring: %w", err)
+		return 0, fmt.Errorf("the response is not a ring: %w", err)
 	}
 	var self ring.NodeID
 	var members []ring.NodeID

@@ -17,7 +17,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Bounds of one response. A view may compute for ever, and each request needs an SQL engine.
+// Bounds of one response. A view may compute forever, and each request needs an SQL engine.
 const (
 	tableRows  = 100
 	tableBytes = 1 << 20
@@ -41,7 +41,7 @@ func (a *Admin) tables(ctx context.Context, at place, body []byte) ([]byte, erro
 		defer func() { <-a.reading }()
 	case <-ctx.Done():
 		return nil, transport.Refuse(transport.CodeBusy,
-			"the tables of other objects are being read; ask again")
+			"the tables of other objects are being read; try again")
 	}
 	if err := checkFinished(at, id); err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func readTables(ctx context.Context, r shard.Reader, id actor.ID,
 	return out, err
 }
 
-var errEnough = errors.New("these are enough rows")
+var errEnough = errors.New("row limit reached")
 
 // cutCell shortens a long value.
 func cutCell(v any) (short any, cut bool) {

@@ -29,11 +29,10 @@ func NewTimes() *Times {
 	const sample = " Of a random sample of events."
 	return &Times{
 		queue: histogram("event_queue_seconds",
-			"How long events waited until their code began."+sample),
+			"How long events waited before they started to run."+sample),
 		run: histogram("event_run_seconds", "How long the code of events ran."+sample),
-		gate: histogram("event_gate_seconds",
-			"How long replies waited until their writes were durable and the lease was confirmed."+
-				sample),
+		gate: histogram("event_gate_seconds", "How long replies waited until their writes were "+
+			"durable and the lease was confirmed."+sample),
 		fsync: histogram("disk_fsync_seconds", "How long the writes with an fsync took."),
 	}
 }

@@ -83,7 +83,7 @@ const (
 )
 
 var errGone = transport.Refuse(transport.CodeGone, "the view of the object has ended: "+
-	"its node has failed, or it was not read in time; start the object over")
+	"its node has failed, or it was not read in time; read the object again from the start")
 
 // views are the views that this node keeps for later requests. The zero value is ready.
 type views struct {

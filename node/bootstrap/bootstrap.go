@@ -82,9 +82,7 @@ func decodeProposal(b []byte) (*founding.Proposal, error) {
 		return nil, err
 	}
 	if p.ID.IsZero() || p.Proposer == 0 || len(p.Members) == 0 || len(p.Members) > foundersMax {
-		return nil, errors.New(
-			"the proposal of a cluster lacks its ID, its proposer or its members",
-		)
+		return nil, errors.New("the cluster proposal has no ID, no proposer or no members")
 	}
 	return p, nil
 }
@@ -221,9 +219,9 @@ func (b *Bootstrap) answerFormed(name string, p *founding.Proposal) ([]byte, err
 	case id == p.ID:
 		return []byte{byte(founding.OutcomeCommitted)}, nil
 	case id.IsZero():
-		return nil, errors.New("this node is starting; ask again")
+		return nil, errors.New("this node is starting; try again")
 	case name == requestPromise:
-		b.log.Warn("a node proposes another cluster to a member of this one",
+		b.log.Warn("a node proposes a new cluster, but this node is already a member of one",
 			"proposer", p.Proposer)
 	}
 	return []byte{byte(founding.OutcomeAborted)}, nil

@@ -185,8 +185,8 @@ func (r *run) reason(seen []founding.Candidate, promised bool) string {
 	case err != nil && len(seen) == 0:
 		return "waiting: no seed answers"
 	case r.Self.Expect == 0:
-		return "waiting for the seeds' cluster to form; this node, started with --join and " +
-			"without --bootstrap-expect, forms none itself"
+		return "waiting for the seeds' cluster to form; this node has --join but no " +
+			"--bootstrap-expect, so it does not form one itself"
 	}
 	reason := fmt.Sprintf("waiting for %d nodes with the same --bootstrap-expect; %d are here",
 		r.Self.Expect, len(seen)+1)
@@ -222,11 +222,10 @@ func (r *run) exchange(ctx context.Context, a founding.Action, name string) {
 	}
 	answer, err := r.Ask(ctx, a.To.Addr, a.To.ID, name, body)
 	if err == nil && len(answer) != 1 {
-		err = errors.New("the answer is not an outcome")
+		err = errors.New("invalid response to a cluster proposal")
 	}
 	if err != nil {
-		r.log.Debug("a founder did not answer", "peer", a.To.ID, "request", name,
-			"error", err)
+		r.log.Debug("a founder did not answer", "peer", a.To.ID, "request", name, "error", err)
 		return
 	}
 	next, err := r.answered(a, founding.Outcome(answer[0]))

@@ -102,17 +102,17 @@ func (c *Control) systemVoters(r *ring.Ring) (out []ring.Member) {
 func (c *Control) ringOf(ctx context.Context, m ring.Member) *ring.Ring {
 	b, err := c.askMember(ctx, m, requestRing, nil)
 	if err != nil {
-		c.log.Debug("no ring from a member", "from", m.ID, "error", err)
+		c.log.Debug("cannot fetch the ring from a member", "from", m.ID, "error", err)
 		return nil
 	}
 	r, err := ring.Decode(b)
 	if err != nil {
-		c.cfg.Refuse(m.ID, fmt.Sprintf("a ring that cannot be read: %v", err))
+		c.cfg.Refuse(m.ID, fmt.Sprintf("an unreadable ring: %v", err))
 		return nil
 	}
 	known := c.known()
 	if why := known.Doubt(r); why != "" {
-		c.cfg.Refuse(m.ID, "a ring that cannot be true: "+why)
+		c.cfg.Refuse(m.ID, "an invalid ring: "+why)
 		return nil
 	}
 	if _, ok := r.Member(c.cfg.Self.ID); !ok {
@@ -134,7 +134,7 @@ func (c *Control) checkRemoved(ctx context.Context, m ring.Member, known *ring.R
 	case transport.CodeOf(err) == transport.CodeNoMember:
 		c.reporter.removed()
 	case err == nil:
-		c.cfg.Refuse(m.ID, "a ring without this node, which is a member")
+		c.cfg.Refuse(m.ID, "a ring that omits this node, although it is a member")
 	}
 }
 

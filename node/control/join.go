@@ -100,9 +100,8 @@ func MayServe(
 		return nil
 	}
 	if err := probe(ctx, m.Addr, id); transport.CodeOf(err) == transport.CodeInUse {
-		return fmt.Errorf(
-			"data directory %s is a copy: node %s, whose directory it is, runs at %s; give "+
-				"this process another, empty --data to join as a new node", e.Dir(), id, m.Addr)
+		return fmt.Errorf("data directory %s is a copy: its node %s already runs at %s; "+
+			"give this process another, empty --data to join as a new node", e.Dir(), id, m.Addr)
 	}
 	return nil
 }
@@ -112,7 +111,6 @@ func errLeft(e *store.Engine) error {
 }
 
 func errNoMember(id ring.NodeID) error {
-	return transport.Refuse(transport.CodeNoMember,
-		"node %s is no member of this cluster any more: give it another, empty --data to "+
-			"join as a new node", id)
+	return transport.Refuse(transport.CodeNoMember, "node %s is no member of this cluster any "+
+		"more: give it another, empty --data to join as a new node", id)
 }

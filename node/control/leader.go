@@ -106,7 +106,8 @@ func (l *leader) here(ctx context.Context, name string, body []byte) ([]byte, er
 		}
 		refused, err := l.sequencer.hear(&r)
 		if len(refused) > 0 {
-			l.cfg.Refuse(r.Node, fmt.Sprintf("a report of %s that it cannot know", refused[0]))
+			l.cfg.Refuse(r.Node, fmt.Sprintf("a report on %s, which the sender cannot know about",
+				refused[0]))
 		}
 		return nil, err
 	case requestAdmit:

@@ -20,7 +20,7 @@ func (staleHint) Hint(ring.GroupID) (replica.Hint, bool) { return replica.Hint{N
 
 func (staleHint) Ask(_ context.Context, id ring.NodeID, _ string, _ []byte) ([]byte, error) {
 	if id == 1 {
-		return nil, &transport.Refused{Text: "the address has changed hands", Handshake: true}
+		return nil, &transport.Refused{Text: "the address now belongs to a different node", Handshake: true}
 	}
 	return []byte("done"), nil
 }

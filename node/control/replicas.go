@@ -234,7 +234,7 @@ func (p *replicas) ask(ctx context.Context, g ring.GroupID,
 		err = transport.DecodeBody(b, &c)
 	}
 	if err != nil || c.Replica != rep.ID {
-		p.log.Debug("a replica does not say who belongs to its group", "group", g,
+		p.log.Debug("cannot get the members of a group from a replica", "group", g,
 			"peer", rep.Node, "error", err)
 		return nil
 	}
@@ -280,7 +280,7 @@ func (p *replicas) end(ctx context.Context, rec store.ReplicaRecord) (kept bool,
 		if err := p.put(g, &old); err != nil {
 			return false, err
 		}
-		log.Info("the group has removed its replica here; its data is kept aside",
+		log.Info("the group has removed its replica here; its data is set aside",
 			"for", p.cfg.Quarantine)
 	}
 	if !here && time.Since(time.UnixMilli(old.Since)) < p.cfg.Quarantine &&
@@ -290,7 +290,7 @@ func (p *replicas) end(ctx context.Context, rec store.ReplicaRecord) (kept bool,
 	if err := p.cfg.Groups.Remove(ctx, g); err != nil {
 		return false, err
 	}
-	log.Info("the data of a replica that its group had removed is deleted")
+	log.Info("the data of a removed replica was deleted")
 	if err := p.put(g, nil); err != nil {
 		return false, err
 	}

@@ -121,7 +121,8 @@ func (p *reporter) removed() {
 	if r := p.cfg.Newest.Load(); r != nil {
 		if me, ok := r.Member(p.cfg.Self.ID); ok && me.State == ring.Leaving {
 			if err := e.PutRecord(recordLeft, []byte{1}); err != nil {
-				log.Warn("the data directory does not say that this node has left", "error", err)
+				log.Warn("cannot record in the data directory that this node has left",
+					"error", err)
 			}
 			log.Info("this node has left the cluster")
 			p.cfg.End(nil)

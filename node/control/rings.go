@@ -146,7 +146,7 @@ func (c *Control) adopt(ctx context.Context, r *ring.Ring) error {
 	old := c.cfg.Newest.Load()
 	if old != nil && r.Epoch() <= old.Epoch() {
 		if r.Epoch() == old.Epoch() && r.Hash() != old.Hash() {
-			c.log.Error("there are two rings of one epoch; the sequencer makes a newer one",
+			c.log.Error("two different rings have the same epoch; the sequencer makes a newer one",
 				"epoch", uint64(r.Epoch()))
 		}
 		return nil
@@ -206,9 +206,8 @@ func (c *Control) wrongCluster() error {
 		return nil
 	}
 	if err := c.cfg.Gossip.Foreign(); err != nil {
-		return fmt.Errorf(
-			"data directory %s makes this node a cluster of its own, and --join names "+
-				"another: give another, empty --data to become part of that one (%w)",
+		return fmt.Errorf("data directory %s makes this node a cluster of its own, "+
+			"but --join names another cluster: pass another, empty --data to join that one (%w)",
 			c.cfg.Engine.Dir(), err)
 	}
 	return nil

@@ -49,10 +49,8 @@ type change struct {
 // changesMax bounds the changes that wait.
 const changesMax = 256
 
-var errNotSequencer = transport.Refuse(
-	transport.CodeNotSequencer,
-	"this node does not run the sequencer",
-)
+var errNotSequencer = transport.Refuse(transport.CodeNotSequencer,
+	"this node does not run the sequencer")
 
 func newSequencer(cfg *Config, publish func(context.Context, *ring.Ring)) *sequencer {
 	q := &sequencer{
@@ -179,7 +177,7 @@ func (q *sequencer) step(now time.Time) *ring.Ring {
 	if q.machine.Current() == nil {
 		if err := q.read(); err != nil {
 			if _, ended := errors.AsType[*shard.MovedError](err); !ended {
-				q.log.Error("the system shard's ring cannot be read", "error", err)
+				q.log.Error("cannot read the system shard's ring", "error", err)
 			}
 			return nil
 		}
@@ -238,7 +236,7 @@ func (q *sequencer) decide(at time.Time) {
 	}
 	if err != nil && err.Error() != q.failed {
 		q.failed = err.Error() // it is logged once, not at every step
-		q.log.Error("no next ring can be made", "error", err)
+		q.log.Error("cannot compute the next ring", "error", err)
 	}
 	if lost != 0 {
 		q.log.Warn("a member has been dead for too long",
@@ -337,7 +335,7 @@ func (q *sequencer) change(ctx context.Context,
 		return c.ring, err
 	case <-ctx.Done():
 		return nil, transport.Refuse(transport.CodeBusy,
-			"the change of the cluster was not committed in time; ask again")
+			"the change of the cluster was not committed in time; try again")
 	}
 }
 

@@ -138,16 +138,15 @@ func Handshake(me ring.Member, mine ring.ClusterID, h transport.Hello) transport
 			"node %s at %s belongs to cluster %s, not to %s: check the addresses in --join, "+
 				"--server or the client's seeds", me.ID, me.Addr, mine, h.Cluster)
 	case h.WantNode != 0 && h.WantNode != me.ID:
-		r.Error = fmt.Sprintf("node %s listens at %s, not node %s: the address has changed hands",
+		r.Error = fmt.Sprintf("node %s listens at %s, not node %s: the address now belongs to a different node",
 			me.ID, me.Addr, h.WantNode)
 	case h.Purpose != transport.PurposeCalls && h.Purpose != transport.PurposeSockets &&
 		(h.Node == 0 || mine.IsZero() || h.Cluster != mine):
-		r.Error = fmt.Sprintf("only members of cluster %s connect for that purpose", mine)
+		r.Error = fmt.Sprintf("only members of cluster %s may connect for that purpose", mine)
 	case h.Node == me.ID && h.Boot != me.Boot && h.Node != 0:
 		r.Error, r.Code = fmt.Sprintf(
 			"node %s is already running here: is a copy of its data directory in use?",
-			me.ID,
-		), transport.CodeInUse
+			me.ID), transport.CodeInUse
 	}
 	return r
 }

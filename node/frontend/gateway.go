@@ -204,7 +204,7 @@ func (g *gateway) write(q *queued) {
 		encode = func(b []byte) []byte { return transport.AppendEnd(b, &end) }
 	}
 	if err := g.c.Send(context.Background(), h, encode); err != nil && g.c.Err() == nil {
-		g.f.log.Warn("connection closed: a part for a gateway cannot be sent",
+		g.f.log.Warn("connection closed: cannot send WebSocket messages to a gateway",
 			"to", g.c.RemoteAddr().String(), "error", err)
 		g.c.Close()
 	}

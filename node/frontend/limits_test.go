@@ -20,9 +20,9 @@ type ignore struct{}
 func (ignore) Frame(*tcp.Conn, transport.Header, []byte) {}
 func (ignore) Closed(*tcp.Conn, error)                   {}
 
-// TestQuestionsAreBounded: beyond so many questions that wait for an answer, the next one is
+// TestRequestsAreBounded: beyond so many requests that wait for an answer, the next one is
 // refused at once.
-func TestQuestionsAreBounded(t *testing.T) {
+func TestRequestsAreBounded(t *testing.T) {
 	goOn, asked := make(chan struct{}), make(chan struct{}, requestsMax)
 	f := New(Config{Members: noMembers{}, Logger: slog.New(slog.DiscardHandler),
 		Request: func(context.Context, transport.Request) ([]byte, error) {
@@ -61,7 +61,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 	for range requestsMax {
 		first.Go(func() {
 			if code := ask(); code != 0 {
-				t.Errorf("an early question has the answer %d", code)
+				t.Errorf("an early request has the answer %d", code)
 			}
 		})
 	}
@@ -69,7 +69,7 @@ func TestQuestionsAreBounded(t *testing.T) {
 		<-asked
 	}
 	if code := ask(); code != transport.CodeBusy {
-		t.Errorf("one question too many has the answer %d", code)
+		t.Errorf("one request too many has the answer %d", code)
 	}
 	close(goOn)
 	first.Wait()

@@ -42,5 +42,5 @@ func (p *peerClock) delay(now time.Time) time.Duration {
 }
 
 // reset takes the last call for one without delay. Without it, all calls of a peer whose clock is
-// slow, or stood still while its machine slept, would seem late for ever.
+// slow, or stood still while its machine slept, would seem late forever.
 func (p *peerClock) reset() { p.doubted.Store(true) }

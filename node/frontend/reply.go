@@ -74,8 +74,8 @@ func (s *session) sendLate() {
 		err := s.c.Send(context.Background(), replyHeader(r.id),
 			func(b []byte) []byte { return transport.AppendReply(b, &r.reply) })
 		if err != nil && s.c.Err() == nil {
-			s.f.log.Warn("connection closed: a reply cannot be sent",
-				"to", s.c.RemoteAddr().String(), "error", err)
+			s.f.log.Warn("connection closed: cannot send a reply", "to", s.c.RemoteAddr().String(),
+				"error", err)
 			s.c.Close()
 		}
 		s.late.mu.Lock()

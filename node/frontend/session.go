@@ -46,8 +46,8 @@ func (s *session) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 		s.call(h, body)
 	case transport.KindRaft:
 		if err := members.Receive(c.Peer().Node, body); err != nil {
-			s.f.log.Warn("connection closed: a Raft frame cannot be read",
-				"from", c.Peer().Node, "error", err)
+			s.f.log.Warn("connection closed: cannot read a Raft frame", "from", c.Peer().Node,
+				"error", err)
 			c.Close()
 		}
 	case transport.KindChunk:

@@ -274,7 +274,7 @@ func (d *delivery) findRunner(err *actor.Error) {
 		defer cancel()
 		if f.cfg.FindRunner(ctx, d.shard, d.event.Object.Class, d.event.Method) {
 			err = notOwner(d.event.Object,
-				"the object has gone to a node whose program can run the call")
+				"the object has moved to a node whose program can run the call")
 		}
 		d.failWithHint(err)
 	})

@@ -70,7 +70,7 @@ func (r *waitRig) call(method string, done func(transport.Reply)) {
 }
 
 // An answer may make the client within the node send its next call, on the same goroutine and to
-// the same queue. Under the queue's lock the node would stand still for ever.
+// the same queue. Under the queue's lock the node would stand still forever.
 func TestWaitQueueAnswersWithoutItsLock(t *testing.T) {
 	for _, served := range []bool{true, false} {
 		t.Run(fmt.Sprintf("served=%v", served), func(t *testing.T) {

@@ -121,10 +121,9 @@ func (h *Handover) owns(g ring.GroupID) bool {
 }
 
 var (
-	errMoving = errors.New("it is being handed over already")
-	errKept   = errors.New(
-		"events that took long followed one another until the hand-over was given up, or no " +
-			"other node could take the shard")
+	errMoving = errors.New("a hand-over is already in progress")
+	errKept   = errors.New("the hand-over was abandoned: long events kept running, " +
+		"or no other node could take the shard")
 )
 
 // successorFunc returns the node that can take a shard now, 0 if there is none. hope says that
@@ -158,9 +157,8 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 			objects.Resume(s)
 			return errKept
 		case move.Cancel:
-			h.log.Warn("events of a shard are cancelled",
-				"reason", "they were still running at the end of --drain-timeout",
-				"shard", s)
+			h.log.Warn("cancelling the events of a shard",
+				"reason", "they were still running at the end of --drain-timeout", "shard", s)
 			objects.CutShard(s)
 			return h.pass(ctx, s, to)
 		case move.Pass:
@@ -205,7 +203,7 @@ func (h *Handover) passGroup(ctx context.Context, g ring.GroupID, to ring.NodeID
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("node %s did not take %s over in %v", to, g, takeoverTime)
+			return fmt.Errorf("node %s did not take over %s within %v", to, g, takeoverTime)
 		case <-t.C:
 		}
 	}
@@ -267,7 +265,7 @@ func (h *Handover) Move(ctx context.Context, s ring.ShardID, to ring.NodeID) (ri
 	}
 	if to == 0 || !h.able(ctx, s.Group(), to) {
 		return 0, fmt.Errorf(
-			"shard %d cannot be handed to node %s: want a replica that is filled and answers",
+			"cannot hand shard %d to node %s: it needs a replica that is up to date and reachable",
 			s, to)
 	}
 	err := h.move(ctx, s, move.Begin(h.now()), func() (ring.NodeID, bool) {

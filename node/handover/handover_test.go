@@ -98,7 +98,7 @@ func (w *world) CutShard(s ring.ShardID) { w.note(s, "cut") }
 
 func (w *world) StateVersions(ring.ShardID) map[string]int { return nil }
 
-// ask is a question to a node that does not say what it can do.
+// ask is a request to a node that does not say what it can do.
 func (w *world) ask(context.Context, ring.NodeID, string, []byte) ([]byte, error) {
 	return nil, errors.New("the question is not known here")
 }
@@ -137,9 +137,9 @@ func TestMove(t *testing.T) {
 	}{
 		{"taken", newWorld(true, 2, 3), "",
 			[]string{"pause", "callers go to 3", "hand over to 3", "callers go to 0"}},
-		{"not taken", newWorld(false, 2, 3), "node 0000000000000003 did not take shard-0 over",
+		{"not taken", newWorld(false, 2, 3), "node 0000000000000003 did not take over shard-0",
 			[]string{"pause", "callers go to 3", "hand over to 3", "resume", "callers go to 0"}},
-		{"not able", newWorld(true, 2), "want a replica that is filled and answers", nil},
+		{"not able", newWorld(true, 2), "needs a replica that is up to date", nil},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			_, err := c.world.handover(t).Move(t.Context(), 0, 3)

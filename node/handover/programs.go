@@ -128,8 +128,8 @@ func (h *Handover) GiveToRunner(ctx context.Context, s ring.ShardID, class, meth
 		case errors.Is(err, errKept):
 			return false
 		case !errors.Is(err, errMoving): // a node that has just started may need another try
-			h.log.Info("a call needs another program, and its shard has not gone there yet",
-				"shard", s, "class", class, "method", method, "error", err)
+			h.log.Info("a call needs a different program, but its shard has not moved to a node "+
+				"with it yet", "shard", s, "class", class, "method", method, "error", err)
 		}
 	}
 	return !h.owns(s.Group())

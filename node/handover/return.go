@@ -87,7 +87,7 @@ func (h *Handover) giveBack(ctx context.Context, s ring.ShardID) {
 	switch {
 	case err == nil || ctx.Err() != nil:
 	case errors.Is(err, errKept):
-		h.log.Info("a shard stays for now", "shard", s, "error", err)
+		h.log.Info("the hand-over of a shard is postponed", "shard", s, "error", err)
 	default:
 		h.log.Warn("a shard was not given back to its preferred node", "shard", s, "error", err)
 	}

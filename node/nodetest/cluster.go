@@ -132,7 +132,7 @@ func (c *Cluster) newMember() *member {
 	c.t.Helper()
 	i := len(c.members)
 	if i >= maxNodes {
-		c.t.Fatalf("nodetest: %d nodes are the most", maxNodes)
+		c.t.Fatalf("nodetest: cannot start more than %d nodes", maxNodes)
 	}
 	m := &member{machine: newMachine(c.newHost(fmt.Sprintf("10.0.0.%d", i+1)))}
 	m.cfg = node.Config{
@@ -177,7 +177,7 @@ func (c *Cluster) await(i int) {
 	case <-m.done:
 		c.t.Fatalf("nodetest: node %d ended: %v", i, m.err)
 	case <-time.After(serveTime):
-		c.t.Fatalf("nodetest: node %d does not serve after %v", i, serveTime)
+		c.t.Fatalf("nodetest: node %d is not serving after %v", i, serveTime)
 	}
 }
 
@@ -246,7 +246,7 @@ func (c *Cluster) waitEnded(i int, m *member) {
 	select {
 	case <-m.done:
 	case <-time.After(stopTime):
-		c.t.Errorf("nodetest: node %d does not end", i)
+		c.t.Errorf("nodetest: node %d does not stop", i)
 		return
 	}
 	m.cancel()
@@ -269,7 +269,7 @@ func (c *Cluster) running(i int) *member {
 	c.t.Helper()
 	m := c.member(i)
 	if m.n == nil || m.killed.Load() {
-		c.t.Fatalf("nodetest: node %d does not run: Restart it first", i)
+		c.t.Fatalf("nodetest: node %d is not running: Restart it first", i)
 	}
 	return m
 }
@@ -328,7 +328,7 @@ func (c *Cluster) restart(nodes []int, run func(*member)) {
 	for _, i := range nodes {
 		m := c.member(i)
 		if m.n != nil && !m.killed.Load() {
-			c.t.Fatalf("nodetest: node %d runs: Stop or Kill it first", i)
+			c.t.Fatalf("nodetest: node %d is running: Stop or Kill it first", i)
 		}
 		if m.left {
 			c.t.Fatalf("nodetest: node %d has left: Add another", i)
@@ -353,12 +353,12 @@ func (c *Cluster) Relocate(i int) {
 	c.t.Helper()
 	m := c.member(i)
 	if m.n != nil && !m.killed.Load() {
-		c.t.Fatalf("nodetest: node %d runs: Stop or Kill it first", i)
+		c.t.Fatalf("nodetest: node %d is running: Stop or Kill it first", i)
 	}
 	c.waitEnded(i, m)
 	c.moved++
 	if c.moved >= maxNodes {
-		c.t.Fatalf("nodetest: %d moves are the most", maxNodes)
+		c.t.Fatalf("nodetest: cannot move nodes more than %d times", maxNodes)
 	}
 	if m.killed.Load() {
 		m.restore()
@@ -414,7 +414,7 @@ func (c *Cluster) Leave(i int) {
 	select {
 	case <-m.done:
 	case <-time.After(settleTime):
-		c.t.Fatalf("nodetest: node %d still leaves after %v: %s", i, settleTime, c.unsettled())
+		c.t.Fatalf("nodetest: node %d is still leaving after %v: %s", i, settleTime, c.unsettled())
 	}
 	c.waitEnded(i, m)
 	m.left = true

@@ -16,7 +16,7 @@ import (
 func (c *Cluster) KillAt(i, n int) {
 	c.t.Helper()
 	if n < 1 {
-		c.t.Fatalf("nodetest: there is no change %d of a disk: want 1 or more", n)
+		c.t.Fatalf("nodetest: invalid number %d of a disk change: want 1 or more", n)
 	}
 	c.running(i).fuse.arm(n)
 }

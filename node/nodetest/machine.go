@@ -178,7 +178,7 @@ func (g *gossip) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	if a := net.ParseIP(ip); a != nil {
 		return a, port, nil
 	}
-	return nil, 0, fmt.Errorf("nodetest: %q is not an address to advertise", ip)
+	return nil, 0, fmt.Errorf("nodetest: cannot advertise %q: invalid address", ip)
 }
 
 func (g *gossip) WriteTo(b []byte, addr string) (time.Time, error) {

@@ -100,16 +100,16 @@ func TestMisuse(t *testing.T) {
 	for want, f := range map[string]func(t testing.TB){
 		"nodetest: 0 nodes: want 1 to 8": func(t testing.TB) { Start(t, 0) },
 		"nodetest: 9 nodes: want 1 to 8": func(t testing.TB) { Start(t, 9) },
-		"nodetest: there is no change 0 of a disk": func(t testing.TB) {
+		"nodetest: invalid number 0 of a disk change": func(t testing.TB) {
 			Start(t, 1).KillAt(0, 0)
 		},
 		"nodetest: node 1 of 1": func(t testing.TB) {
 			Start(t, 1).Kill(1)
 		},
-		"nodetest: node 0 runs: Stop or Kill it first": func(t testing.TB) {
+		"nodetest: node 0 is running: Stop or Kill it first": func(t testing.TB) {
 			Start(t, 1).Restart(0)
 		},
-		"nodetest: node 0 does not run: Restart it first": func(t testing.TB) {
+		"nodetest: node 0 is not running: Restart it first": func(t testing.TB) {
 			c := Start(t, 1)
 			c.Kill(0)
 			c.Stop(0)

@@ -56,7 +56,7 @@ func (c *Cluster) shard(class, key string) (s ring.ShardID) {
 	c.waitFor(serveTime, "there is no ring", func() string {
 		r := c.ring()
 		if r == nil {
-			return "no node that can be reached has one"
+			return "no reachable node has one"
 		}
 		s = r.ShardOf(class, key)
 		return ""
@@ -76,7 +76,7 @@ func (c *Cluster) Owner(class, key string) (owner int) {
 				return ""
 			}
 		}
-		return fmt.Sprintf("no node that can be reached serves shard %d", s)
+		return fmt.Sprintf("no reachable node serves shard %d", s)
 	})
 	return owner
 }
@@ -165,7 +165,7 @@ func unsettledShard(
 	var have []ring.NodeID
 	for _, rep := range r.Shard(s).Replicas {
 		if rep.Role != ring.Voter {
-			return fmt.Sprintf("a replica of shard %d on node %s is on its way", s, rep.Node)
+			return fmt.Sprintf("a replica of shard %d on node %s is still moving", s, rep.Node)
 		}
 		have = append(have, rep.Node)
 	}

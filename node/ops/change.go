@@ -60,7 +60,7 @@ func (q *ChangeRequest) Change() (*host.Change, error) {
 		return nil, err
 	}
 	if e.Object != q.Object {
-		return nil, fmt.Errorf("the line is of object %.100q, not %.100q", e.Object, q.Object)
+		return nil, fmt.Errorf("the line is for object %.100q, not %.100q", e.Object, q.Object)
 	}
 	if q.Alarm != nil {
 		if err := json.Unmarshal(q.Alarm, &e.Alarm); err != nil {
@@ -95,8 +95,8 @@ func (c *Client) Change(ctx context.Context, q ChangeRequest) error {
 }
 
 // errOldNode means that a node on the way is of version 0.1.0, which has no tickets.
-var errOldNode = errors.New("a node of version 0.1.0 is in the way; " +
-	"repeat the command when all nodes are updated")
+var errOldNode = errors.New(
+	"a node of version 0.1.0 prevents this; repeat the command when all nodes are updated")
 
 // change is Change. It reports whether it went to a node of 0.1.0, which mayBeOld must allow.
 func (c *Client) change(ctx context.Context, q ChangeRequest, mayBeOld bool) (old bool, _ error) {

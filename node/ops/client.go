@@ -87,7 +87,7 @@ func (c *Client) retry(ctx context.Context,
 		case <-time.After(roundPause):
 		case <-ctx.Done():
 			if refusal != nil {
-				return fmt.Errorf("%w; if that lasts, doctor says why", refusal)
+				return fmt.Errorf("%w; if this persists, run doctor", refusal)
 			}
 			return c.summary(errs, nil)
 		}
@@ -141,7 +141,7 @@ func (c *Client) summary(errs []error, decisive error) error {
 		return err.Error()
 	}
 	if slices.ContainsFunc(errs, func(err error) bool { return text(err) != text(errs[0]) }) {
-		return fmt.Errorf("no node could do it:\n%w", errors.Join(errs...))
+		return fmt.Errorf("the request failed on every node:\n%w", errors.Join(errs...))
 	}
 	if e, ok := errors.AsType[*transport.Refused](errs[0]); ok {
 		return e

@@ -61,7 +61,7 @@ func (c *Client) Export(ctx context.Context, o ExportOptions) iter.Seq2[Line, er
 	}
 }
 
-var errStopped = errors.New("the reader wants no more")
+var errStopped = errors.New("the reader has stopped")
 
 type exporter struct {
 	c     *Client

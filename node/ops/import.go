@@ -228,8 +228,7 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 }
 
 var errOldLeftover = errors.New("the object is not empty, and a node of version 0.1.0 cannot " +
-	"tell " +
-	"whether an interrupted import has left it incomplete; use --replace, or delete it")
+	"tell whether an interrupted import has left it incomplete; use --replace, or delete it")
 
 // fail reports an object that was refused, or else ends the import. Call it with the lock held.
 func (im *importer) fail(line int, object string, err error) {

@@ -60,7 +60,7 @@ func entriesOf(in []Entry, maxKey int) (out []actor.Entry, err error) {
 	seen := make(map[value.Text]bool, len(in))
 	for _, e := range in {
 		if seen[e.Key] {
-			return nil, transport.Refuse(transport.CodeOther, "the key %.40q is there twice",
+			return nil, transport.Refuse(transport.CodeOther, "the key %.40q appears twice",
 				string(e.Key))
 		}
 		seen[e.Key] = true
@@ -123,7 +123,7 @@ func DecodeExported(line []byte) (*Exported, error) {
 	d.DisallowUnknownFields()
 	e := new(Exported)
 	if err := d.Decode(e); err != nil {
-		return nil, fmt.Errorf("the object cannot be stored as it is: %w", err)
+		return nil, fmt.Errorf("cannot store the object: %w", err)
 	}
 	return e, nil
 }

@@ -33,7 +33,7 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 	parts, err := o.read(ctx, id)
 	if err != nil {
 		return &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun, Object: id,
-			Message: "the object cannot be copied from the cluster: " + err.Error()}
+			Message: "cannot copy the object from the cluster: " + err.Error()}
 	}
 	for _, c := range parts {
 		if c.Alarm != nil && !o.cfg.Alarms {
@@ -91,9 +91,8 @@ func (o *Overlay) readOnce(ctx context.Context, q ops.ExportRequest) (*objectCop
 				return nil, err
 			}
 			if object.add(c); object.size() > o.limit {
-				return nil, fmt.Errorf("it has stored more than %d MiB, and no more is "+
-					"copied: --live %s sends its calls to the cluster instead", o.limit>>20,
-					q.Class)
+				return nil, fmt.Errorf("it stores more than the limit of %d MiB: "+
+					"--live %s sends its calls to the cluster instead", o.limit>>20, q.Class)
 			}
 		}
 	}

@@ -43,9 +43,9 @@ func New(cfg Config, has func(class string) bool, opts *client.Options) (*Overla
 	defer cancel()
 	cl, err := client.Dial(ctx, cfg.Servers, opts)
 	if err != nil {
-		return nil, fmt.Errorf(
-			"the cluster at %s does not answer: give --from the --listen address "+
-				"of a node that runs:\n%w", strings.Join(cfg.Servers, ","), err)
+		return nil, fmt.Errorf("the cluster at %s does not answer: "+
+			"set --from to the --listen address of a running node:\n%w",
+			strings.Join(cfg.Servers, ","), err)
 	}
 	return newOverlay(cfg, has, cl), nil
 }

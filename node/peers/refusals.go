@@ -81,7 +81,7 @@ func (r *Refusals) keep() {
 		err = r.Keep(b)
 	}
 	if err != nil {
-		r.Logger.Warn("the record of refused messages cannot be stored", "error", err)
+		r.Logger.Warn("cannot store the record of refused messages", "error", err)
 	}
 }
 
@@ -109,7 +109,7 @@ func (r *Refusals) Refuse(from ring.NodeID, what string) {
 	}
 	r.mu.Unlock()
 	if log {
-		r.Logger.Error("a member sent what cannot be true; it is ignored", "from", from,
+		r.Logger.Error("a member sent an invalid message; it is ignored", "from", from,
 			"what", what)
 		if r.Keep != nil {
 			go r.keep() // the caller must not wait for the disk

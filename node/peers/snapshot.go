@@ -105,7 +105,7 @@ func connected(ctx context.Context, l *tcp.Link) (*tcp.Conn, error) {
 		l.Kick()
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("the peer cannot be reached: %w", ctx.Err())
+			return nil, fmt.Errorf("cannot reach the peer: %w", ctx.Err())
 		case <-t.C:
 		}
 	}

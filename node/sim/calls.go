@@ -4,7 +4,7 @@ package sim
 // turn, but its object starts no other event.
 
 // callAnother calls an object and then runs then, whatever the result. Calls lead only from lower
-// to higher objects: two objects that call each other would wait for ever.
+// to higher objects: two objects that call each other would wait forever.
 func (u *running) callAnother(then func()) {
 	w, group, object := u.s.r.n.w, u.q.group, u.q.object+1+u.s.r.n.w.pick(objects)
 	if object >= objects {

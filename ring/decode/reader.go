@@ -24,7 +24,7 @@ func (r *Reader) Fail(format string, args ...any) {
 // Take returns the next n bytes, or nil if there are fewer.
 func (r *Reader) Take(n uint64) []byte {
 	if n > uint64(len(r.Rest)) {
-		r.Fail("it ends too soon: %d bytes are expected, and %d are left", n, len(r.Rest))
+		r.Fail("it is truncated: %d bytes are expected, and %d are left", n, len(r.Rest))
 		return nil
 	}
 	v := r.Rest[:n:n]
@@ -52,7 +52,7 @@ func (r *Reader) Uint64() uint64 {
 func (r *Reader) Uvarint() uint64 {
 	v, n := binary.Uvarint(r.Rest)
 	if n <= 0 {
-		r.Fail("it ends within a number")
+		r.Fail("it is truncated within a number")
 		return 0
 	}
 	r.Rest = r.Rest[n:]

@@ -193,7 +193,7 @@ func (t *connected) WriteTo(b []byte, addr string) (time.Time, error) {
 // WriteToAddress never blocks.
 func (t *connected) WriteToAddress(b []byte, a memberlist.Address) (time.Time, error) {
 	if len(b) > 1<<16-1 {
-		return time.Time{}, fmt.Errorf("gossip: a packet of %d bytes", len(b))
+		return time.Time{}, fmt.Errorf("gossip: invalid packet size of %d bytes", len(b))
 	}
 	framed := binary.LittleEndian.AppendUint16(make([]byte, 0, 2+len(b)), uint16(len(b)))
 	framed = append(framed, b...)
@@ -296,7 +296,7 @@ func (t *connected) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error)
 	if a := net.ParseIP(ip); a != nil {
 		return a, port, nil
 	}
-	return nil, 0, fmt.Errorf("gossip: %q is not an address to advertise", ip)
+	return nil, 0, fmt.Errorf("gossip: cannot advertise %q: invalid address", ip)
 }
 
 // Shutdown may be called more than once.

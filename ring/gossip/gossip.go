@@ -248,7 +248,7 @@ func (g *Gossip) Leave(timeout time.Duration) error { return g.list.Leave(timeou
 func (g *Gossip) updateMember(n *memberlist.Node) {
 	m, err := member(n)
 	if err != nil {
-		g.log.Warn("a node's gossip cannot be read; it is ignored", "peer", n.Name, "error", err)
+		g.log.Warn("cannot read a node's gossip; it is ignored", "peer", n.Name, "error", err)
 		return
 	}
 	g.mu.Lock()
@@ -326,7 +326,7 @@ func (g *Gossip) conflict(existing, other *memberlist.Node) {
 		g.signal()
 	}
 	if warn {
-		g.log.Warn("a node is heard at two addresses; was its data directory copied?",
+		g.log.Warn("a node gossips from two addresses; was its data directory copied?",
 			"peer", existing.Name, "first", address(existing), "second", m.Gossip)
 	}
 }
@@ -371,20 +371,15 @@ func (g *Gossip) foreignTo(theirs Member) error {
 	if ours := g.meta.Cluster; ours == theirs.Meta.Cluster {
 		return nil
 	} else if !ours.IsZero() {
-		return fmt.Errorf(
-			"gossip: node %s at %s belongs to cluster %s, and this one to %s: "+
-				"take its address out of --join",
-			theirs.ID, theirs.Gossip, theirs.Meta.Cluster, ours,
-		)
+		return fmt.Errorf("gossip: node %s at %s belongs to cluster %s, and this one to %s: "+
+			"take its address out of --join", theirs.ID, theirs.Gossip, theirs.Meta.Cluster, ours)
 	}
 	for _, m := range g.members {
 		if ours := m.Meta.Cluster; m.ID != theirs.ID && !ours.IsZero() &&
 			ours != theirs.Meta.Cluster {
-			return fmt.Errorf(
-				"--join leads to two clusters: node %s at %s belongs to %s, "+
-					"and node %s at %s to %s: name nodes of one of them",
-				m.ID, m.Gossip, ours, theirs.ID, theirs.Gossip, theirs.Meta.Cluster,
-			)
+			return fmt.Errorf("--join leads to two clusters: node %s at %s belongs to %s, "+
+				"and node %s at %s to %s: list only nodes of one cluster", m.ID, m.Gossip, ours,
+				theirs.ID, theirs.Gossip, theirs.Meta.Cluster)
 		}
 	}
 	return nil

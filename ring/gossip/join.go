@@ -95,9 +95,8 @@ func (g *Gossip) warnAlone(err error) {
 	g.mu.Unlock()
 	switch {
 	case member:
-		g.log.Warn("no other member answers where it was",
-			"advice", "if they have new addresses, start this node with --join and the new "+
-				"--gossip address of one",
+		g.log.Warn("no other member answers where it was", "advice", "if they have new "+
+			"addresses, start this node with --join and the new --gossip address of one of them",
 			"error", lastLine(err))
 	case len(g.cfg.Seeds) > 0:
 		g.log.Warn("no seed answers; waiting, and trying again",

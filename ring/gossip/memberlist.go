@@ -21,11 +21,8 @@ func bindError(bind string, err error) error {
 	case strings.HasPrefix(err.Error(), "--"):
 		return err
 	case strings.Contains(err.Error(), "address already in use"):
-		return fmt.Errorf(
-			"--gossip %s: the port is in use by another process: "+
-				"stop it, or give another address with --gossip",
-			bind,
-		)
+		return fmt.Errorf("--gossip %s: the port is in use by another process: stop it, "+
+			"or give another address with --gossip", bind)
 	}
 	return fmt.Errorf("--gossip %s: %w", bind, err)
 }
@@ -56,7 +53,7 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	}
 	mc.Name = g.cfg.Node.String()
 	mc.Label = Label
-	// By default, a node that returns at a new address is ignored for ever if others remember the
+	// By default, a node that returns at a new address is ignored forever if others remember the
 	// old one.
 	mc.DeadNodeReclaimTime = time.Second
 	mc.Logger = log.New(quiet{g.log}, "", 0)

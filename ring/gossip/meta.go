@@ -27,7 +27,7 @@ type Meta struct {
 
 const metaFormat = 1
 
-var errMeta = errors.New("gossip: metadata cannot be read")
+var errMeta = errors.New("gossip: cannot read metadata")
 
 // encode returns the metadata in binary form: format, cluster, uvarints, strings with a length
 // byte, and Formats.
@@ -46,9 +46,8 @@ func (m Meta) encode() ([]byte, error) {
 	b = append(b, m.Formats)
 	if len(b) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf(
-			"gossip: metadata of %d bytes; at most %d fit: give a shorter --advertise-listen",
-			len(b), memberlist.MetaMaxSize,
-		)
+			"gossip: metadata of %d bytes; at most %d fit: pass a shorter --advertise-listen",
+			len(b), memberlist.MetaMaxSize)
 	}
 	return b, nil
 }

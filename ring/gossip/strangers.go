@@ -95,8 +95,8 @@ func ofNetwork(err error) bool {
 		errors.Is(err, context.Canceled) || errors.Is(err, net.ErrClosed)
 }
 
-var errTLS = errors.New("this is TLS, and this node gossips without: start all nodes with --tls, " +
-	"or all without")
+var errTLS = errors.New(
+	"this is TLS, but this node gossips in plain text: start all nodes with --tls, or all without")
 
 // noTLS is the TLS alert "protocol_version". It ends the other node's handshake at once.
 var noTLS = []byte{0x15, 0x03, 0x03, 0, 2, 2, 70}

@@ -130,17 +130,14 @@ func (a *auditor) alone(r *shard.ReplicaHistory) {
 		p := &all[i-1]
 		switch {
 		case t.Number != p.Number+1:
-			a.bad("%s: tenure %d follows tenure %d: rows are missing or of another history",
+			a.bad("%s: tenure %d follows tenure %d: rows are missing or belong to another history",
 				nameOf(r), t.Number, p.Number)
 		case t.Token <= p.Token:
 			a.bad("%s: token %d came after token %d: tokens never go back",
 				nameOf(r), t.Token, p.Token)
 		case t.Prev != p.Token:
-			a.bad(
-				"%s: token %d was acquired by a replica that took token %d for the current one, "+
-					"but that was %d",
-				nameOf(r), t.Token, t.Prev, p.Token,
-			)
+			a.bad("%s: token %d was acquired by a replica that took token %d for the current "+
+				"one, but that was %d", nameOf(r), t.Token, t.Prev, p.Token)
 		case t.Epoch < p.Epoch:
 			a.bad("%s: token %d has epoch %d and token %d after it epoch %d: epochs never go back",
 				nameOf(r), p.Token, p.Epoch, t.Token, t.Epoch)
@@ -168,11 +165,8 @@ func (a *auditor) alone(r *shard.ReplicaHistory) {
 func (a *auditor) tenure(r *shard.ReplicaHistory, t *shard.Tenure) {
 	switch {
 	case gap(t) != 0:
-		a.bad(
-			"%s: under token %d %d batches took effect, and they are numbered %d to %d: "+
-				"the sequence has a gap",
-			nameOf(r), t.Token, t.Batches, t.SeqFrom+1, t.Seq,
-		)
+		a.bad("%s: under token %d %d batches took effect, and they are numbered %d to %d: "+
+			"the sequence has a gap", nameOf(r), t.Token, t.Batches, t.SeqFrom+1, t.Seq)
 	case whole(t) && t.First != 0 && t.First <= uint64(t.Token):
 		a.bad("%s: a batch of token %d took effect at %d, before its acquire",
 			nameOf(r), t.Token, t.First)
@@ -215,12 +209,10 @@ func (a *auditor) merged(replicas []shard.ReplicaHistory) {
 			a.Since = s.When
 		}
 		if before.Tenure != nil && before.Token < s.Token && before.Last > uint64(s.Token) {
-			a.bad(
-				"the batches of tokens %d and %d interleave: "+
-					"%s saw one of token %d take effect at %d, and %s saw token %d acquired at %d",
+			a.bad("the batches of tokens %d and %d interleave: "+
+				"%s saw one of token %d take effect at %d, and %s saw token %d acquired at %d",
 				before.Token, s.Token, nameOf(before.by), before.Token, before.Last, nameOf(s.by),
-				s.Token, uint64(s.Token),
-			)
+				s.Token, uint64(s.Token))
 		}
 		if i == 0 || all[i-1].Token != s.Token {
 			a.Tenures++
@@ -266,19 +258,15 @@ func (a *auditor) missing(t *shard.Tenure, saw, other *shard.ReplicaHistory) {
 	switch at := uint64(t.Token); {
 	case at > other.Head.Index: // it has not got that far
 	case at > reachOf(other):
-		a.bad(
-			"%s saw token %d acquired by node %v, and %s, whose history goes from %d to %d, "+
-				"did not",
-			nameOf(saw), t.Token, t.Holder.Node, nameOf(other), reachOf(other), other.Head.Index,
-		)
+		a.bad("%s saw token %d acquired by node %v, and %s, whose history goes from %d to %d, "+
+			"did not", nameOf(saw), t.Token, t.Holder.Node, nameOf(other), reachOf(other),
+			other.Head.Index)
 	case t.Token > firstToken(other):
 		// A copy begins with the fence of a snapshot. If that fence is older than the snapshot's
 		// index, the copy would accept writes of a superseded owner.
-		a.bad(
-			"%s saw token %d acquired by node %v, "+
-				"and the copy of %s begins after entry %d with token %d: its fence went back",
-			nameOf(saw), t.Token, t.Holder.Node, nameOf(other), reachOf(other), firstToken(other),
-		)
+		a.bad("%s saw token %d acquired by node %v, and the copy of %s begins after entry %d "+
+			"with token %d: its fence went back", nameOf(saw), t.Token, t.Holder.Node,
+			nameOf(other), reachOf(other), firstToken(other))
 	}
 }
 
@@ -286,14 +274,11 @@ func (a *auditor) missing(t *shard.Tenure, saw, other *shard.ReplicaHistory) {
 func (a *auditor) same(s, t *shard.Tenure, x, y *shard.ReplicaHistory) {
 	if s.Holder != t.Holder || s.Term != t.Term ||
 		(whole(s) && whole(t) && (s.Epoch != t.Epoch || s.Prev != t.Prev)) {
-		a.bad(
-			"token %d has two holders: %s saw replica %d of node %v (boot %v) take it in term "+
-				"%d, epoch %d, after token %d; %s saw replica %d of node %v (boot %v), term %d, "+
-				"epoch %d, after token %d",
-			s.Token, nameOf(x), s.Holder.Replica, s.Holder.Node, s.Holder.Boot, s.Term, s.Epoch,
-			s.Prev, nameOf(y), t.Holder.Replica, t.Holder.Node, t.Holder.Boot, t.Term, t.Epoch,
-			t.Prev,
-		)
+		a.bad("token %d has two holders: %s saw replica %d of node %v (boot %v) take it in term "+
+			"%d, epoch %d, after token %d; %s saw replica %d of node %v (boot %v), term %d, "+
+			"epoch %d, after token %d", s.Token, nameOf(x), s.Holder.Replica, s.Holder.Node,
+			s.Holder.Boot, s.Term, s.Epoch, s.Prev, nameOf(y), t.Holder.Replica, t.Holder.Node,
+			t.Holder.Boot, t.Term, t.Epoch, t.Prev)
 		return
 	}
 	// An ended tenure is complete. A current one is known up to the head of its replica's history.
@@ -342,11 +327,9 @@ func (a *auditor) comparePrints(x, y *shard.ReplicaHistory) {
 		}
 		if at := min(p.Index, q.Index); wrong == 0 || at < wrong {
 			wrong = at
-			a.bad(
-				"%s and %s differ %s: at entry %d one has print %016x/%016x, "+
-					"at entry %d the other has %016x/%016x",
-				nameOf(x), nameOf(y), what, p.Index, p.Chain, p.Hash, q.Index, q.Chain, q.Hash,
-			)
+			a.bad("%s and %s differ %s: at entry %d one has fingerprint %016x/%016x, "+
+				"at entry %d the other has %016x/%016x", nameOf(x), nameOf(y), what, p.Index,
+				p.Chain, p.Hash, q.Index, q.Chain, q.Hash)
 		}
 	}
 	windows := make(map[uint64]*shard.Print, len(y.Checkpoints))

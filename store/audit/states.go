@@ -64,11 +64,9 @@ func States(g ring.GroupID, copies []State,
 		base := pairs(c.Scan)
 		if c.Applied < ahead.Applied {
 			if c.Applied+1 < ahead.First {
-				d.Notes = append(d.Notes, fmt.Sprintf(
-					"%v: the state of node %v is at %d and could not be brought to %d: "+
-						"the log of node %v begins at %d",
-					g, c.Node, c.Applied, ahead.Applied, ahead.Node, ahead.First,
-				))
+				d.Notes = append(d.Notes, fmt.Sprintf("%v: the state of node %v is at %d and "+
+					"could not be brought to %d: the log of node %v begins at %d", g, c.Node,
+					c.Applied, ahead.Applied, ahead.Node, ahead.First))
 				continue
 			}
 			o, err := newOverlay(c, ahead)
@@ -160,11 +158,9 @@ func (d *Diff) compare(g ring.GroupID, streams []*stream,
 			continue
 		}
 		if wrong++; wrong <= diffsMost {
-			d.Violations = append(
-				d.Violations,
+			d.Violations = append(d.Violations,
 				fmt.Sprintf("%v: at index %d the copies differ in %s: node %v has %d bytes %.40x%s",
-					g, d.Index, shard.DescribeKey(key), least.node, len(value), value, differ),
-			)
+					g, d.Index, shard.DescribeKey(key), least.node, len(value), value, differ))
 		}
 	}
 	if wrong > diffsMost {

@@ -425,7 +425,7 @@ func (f *faultWorld) writeUnder(n *faultNode, g int, l shard.Lease) (wrong strin
 	select {
 	case s := <-read:
 		i, err = s.i, s.err
-	// A read may wait for ever for a lock of the dead process, which ended in the middle of
+	// A read may wait forever for a lock of the dead process, which ended in the middle of
 	// something.
 	case <-n.dead:
 		return ""

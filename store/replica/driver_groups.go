@@ -303,18 +303,16 @@ func (d *Driver) open(spec *GroupSpec) (*opened, error) {
 	}
 	if log.Regressed() {
 		d.cfg.Logger.Error("a replica has lost what it had written",
-			"advice", "it neither votes nor campaigns; to replace it, start the node with a"+
-				" new, empty --data",
-			"group", g, "replica", r.self, "error", log.Regression())
+			"advice", "it neither votes nor campaigns; to replace it, start the node with a new, "+
+				"empty --data", "group", g, "replica", r.self, "error", log.Regression())
 	}
 	r.log, r.state = log, NewStateStore(e, g)
 	if r.applied, r.fence, err = r.state.Load(); err != nil {
 		return nil, err
 	}
 	if r.history, err = loadHistory(e, log, r.applied, r.fence); err != nil {
-		d.cfg.Logger.Warn("a replica's history cannot be read",
-			"effect", "it starts again, without earlier owners",
-			"group", g, "error", err)
+		d.cfg.Logger.Warn("cannot read a replica's history",
+			"effect", "the history starts again, without earlier owners", "group", g, "error", err)
 	}
 	return r, nil
 }

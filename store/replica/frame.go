@@ -98,8 +98,7 @@ func decodePing(b []byte) (p group.Ping, rest []byte, err error) {
 		n := 0
 		if v[i], n = binary.Uvarint(b); n <= 0 || v[i] == 0 {
 			return p, nil, errors.New(
-				"a request or promise is cut short, or one of its numbers is 0",
-			)
+				"a request or promise is cut short, or one of its numbers is 0")
 		}
 		b = b[n:]
 	}

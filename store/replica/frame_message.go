@@ -32,16 +32,16 @@ const (
 )
 
 // errEntryOrder rejects out-of-order entries in the codec, because Raft trusts the entries it gets.
-var errEntryOrder = errors.New("entries are not in order")
+var errEntryOrder = errors.New("entries are out of order")
 
 // appendRaft appends m. Its type must be one that nodes send to each other, and it must have
 // neither a snapshot nor responses.
 func appendRaft(b []byte, m *raftpb.Message) ([]byte, error) {
 	if !forWire(m.GetType()) {
-		return b, fmt.Errorf("type %v is not for the wire", m.GetType())
+		return b, fmt.Errorf("type %v must not be sent to other nodes", m.GetType())
 	}
 	if m.GetSnapshot() != nil || len(m.GetResponses()) > 0 {
-		return b, errors.New("a snapshot or responses where none belong")
+		return b, errors.New("the message has an unexpected snapshot or responses")
 	}
 	b = append(b, byte(m.GetType()), messageFlags(m))
 	for _, v := range [...]uint64{m.GetFrom(), m.GetTo(), m.GetTerm(), m.GetLogTerm(), m.GetIndex(),
@@ -115,7 +115,8 @@ func decodeRaft(b []byte) (*raftpb.Message, []byte, error) {
 	x := &messageBox{kind: raftpb.MessageType(b[0])}
 	flags := b[1]
 	if !forWire(x.kind) || flags > flagsKnown {
-		return nil, nil, fmt.Errorf("type %v (flags %x) is not for the wire", x.kind, flags)
+		return nil, nil, fmt.Errorf("type %v (flags %x) must not be sent to other nodes", x.kind,
+			flags)
 	}
 	d := decode.Reader{Rest: b[2:]}
 	for i := range 6 {

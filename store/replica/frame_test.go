@@ -118,15 +118,15 @@ func sameMessage(a, b *raftpb.Message) bool {
 // TestFrameRefuses: Raft trusts its local messages, so none may come from another node.
 func TestFrameRefuses(t *testing.T) {
 	for want, m := range map[string]*raftpb.Message{
-		"MsgStorageAppendResp is not": {Type: raftpb.MsgStorageAppendResp.Enum(),
+		"MsgStorageAppendResp must not": {Type: raftpb.MsgStorageAppendResp.Enum(),
 			From: proto.Uint64(1), To: proto.Uint64(2), Term: proto.Uint64(1)},
-		"type MsgHup is": {Type: raftpb.MsgHup.Enum(), From: proto.Uint64(1),
+		"type MsgHup must": {Type: raftpb.MsgHup.Enum(), From: proto.Uint64(1),
 			To: proto.Uint64(2), Term: proto.Uint64(1)},
-		"type MsgSnap is": {Type: raftpb.MsgSnap.Enum(), From: proto.Uint64(1),
+		"type MsgSnap must": {Type: raftpb.MsgSnap.Enum(), From: proto.Uint64(1),
 			To: proto.Uint64(2), Term: proto.Uint64(1)},
-		"a snapshot or": {Type: raftpb.MsgApp.Enum(), From: proto.Uint64(1),
+		"unexpected snapshot or": {Type: raftpb.MsgApp.Enum(), From: proto.Uint64(1),
 			To: proto.Uint64(2), Term: proto.Uint64(1), Snapshot: &raftpb.Snapshot{}},
-		"entries are not in order": {Type: raftpb.MsgApp.Enum(), From: proto.Uint64(1),
+		"entries are out of order": {Type: raftpb.MsgApp.Enum(), From: proto.Uint64(1),
 			To: proto.Uint64(2), Term: proto.Uint64(1),
 			Entries: []*raftpb.Entry{{Index: proto.Uint64(9), Term: proto.Uint64(1)}}},
 	} {

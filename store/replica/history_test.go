@@ -273,7 +273,7 @@ func TestDamageIsFound(t *testing.T) {
 		{"a key is new", "has none", func(b *store.Batch, _ *driverNode) {
 			b.ApplyWrites(g, []shard.Write{{Key: []byte("zz"), Value: []byte("x")}})
 		}},
-		{"another entry in the log", "do not fit together", func(b *store.Batch, n *driverNode) {
+		{"another entry in the log", "are inconsistent", func(b *store.Batch, n *driverNode) {
 			index, v := entry(n)
 			old, err := decodeEntry(g, index, v)
 			if err != nil {
@@ -292,7 +292,7 @@ func TestDamageIsFound(t *testing.T) {
 				old.Data[len(old.Data)-1]++
 				b.SetEntry(g, index, appendEntryHead(nil, g, old), old.Data)
 			}},
-		{"another fence", "do not fit together", func(b *store.Batch, _ *driverNode) {
+		{"another fence", "are inconsistent", func(b *store.Batch, _ *driverNode) {
 			b.SetRecord(g, store.RecordFence,
 				shard.AppendFence(nil, shard.Fence{Token: 99, Seq: 3}))
 		}},

@@ -55,9 +55,8 @@ func Inspect(e *store.Engine, g ring.GroupID) (i *Inspection, exists bool, err e
 	h, err := loadHistory(e, l, applied, fence)
 	switch {
 	case err != nil:
-		i.Violations = append(i.Violations, fmt.Sprintf(
-			"%v: node %v: history, log and state do not fit together: %v", g, i.Node, err,
-		))
+		i.Violations = append(i.Violations,
+			fmt.Sprintf("%v: node %v: history, log and state are inconsistent: %v", g, i.Node, err))
 	case !ok && first > bootIndex+1: // the history is always stored before the log is truncated
 		i.Violations = append(i.Violations,
 			fmt.Sprintf("%v: node %v: its history is missing", g, i.Node))
@@ -120,10 +119,8 @@ func (i *Inspection) retrace() error {
 	}
 	h, err := replay(i.l, head, i.Applied, i.fence)
 	if err != nil {
-		i.Violations = append(i.Violations, fmt.Sprintf(
-			"%v: node %v: the log, decided again from token %d on, does not lead to the state: %v",
-			i.g, i.Node, t.Token, err,
-		))
+		i.Violations = append(i.Violations, fmt.Sprintf("%v: node %v: replaying the log from "+
+			"token %d does not lead to the state: %v", i.g, i.Node, t.Token, err))
 		return nil
 	}
 	again := h.Head()
@@ -131,12 +128,11 @@ func (i *Inspection) retrace() error {
 	a, b := again.Tenure, i.Head.Tenure
 	a.When, b.When = 0, 0
 	if again.Now != i.Head.Now || a != b {
-		i.Violations = append(i.Violations, fmt.Sprintf(
-			"%v: node %v: entries %d to %d of its log give print %016x/%016x at %d under token "+
-				"%d, number %d; its history says %016x/%016x at %d, token %d, number %d",
-			i.g, i.Node, t.Token, i.Applied, again.Now.Chain, again.Now.Hash, again.Now.Index,
-			a.Token, a.Seq, i.Head.Now.Chain, i.Head.Now.Hash, i.Head.Now.Index, b.Token, b.Seq,
-		))
+		i.Violations = append(i.Violations, fmt.Sprintf("%v: node %v: entries %d to %d of its "+
+			"log give fingerprint %016x/%016x at %d under token %d, number %d; "+
+			"its history says %016x/%016x at %d, token %d, number %d", i.g, i.Node, t.Token,
+			i.Applied, again.Now.Chain, again.Now.Hash, again.Now.Index, a.Token, a.Seq,
+			i.Head.Now.Chain, i.Head.Now.Hash, i.Head.Now.Index, b.Token, b.Seq))
 	}
 	return nil
 }

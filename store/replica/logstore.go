@@ -161,8 +161,8 @@ func (l *LogStore) load() error {
 		return fmt.Errorf("%v: entries up to %d are committed or applied, but the log ends at %d",
 			l.g, commit, l.idx.last())
 	case l.idx.lastTerm() > term:
-		return fmt.Errorf("%v: the log ends in term %d, but the hard state is of term %d",
-			l.g, l.idx.lastTerm(), term)
+		return fmt.Errorf("%v: the log ends in term %d, but the hard state has term %d", l.g,
+			l.idx.lastTerm(), term)
 	}
 	l.hs = newHardState(term, vote, commit)
 	return nil

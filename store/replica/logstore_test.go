@@ -121,7 +121,7 @@ func TestNewGroupStartsAlike(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = CreateLog(e, 5, 3, []ring.ReplicaID{3, 1, 2})
-	errorHas(t, err, "replica 2 lives here")
+	errorHas(t, err, "replica 2 already exists here")
 	l := reopenLog(t, e, 5)
 	hs, conf, err := l.InitialState()
 	noErr(t, err)
@@ -571,7 +571,7 @@ func TestDamagedLogs(t *testing.T) {
 		{"hard state of an older term", func(e *store.Engine, b *store.Batch) {
 			b.SetRecord(3, store.RecordHardState,
 				appendRecord(nil, 3, uint64(store.RecordHardState), 1, 0, 3))
-		}, "hard state is of term 1"},
+		}, "hard state has term 1"},
 		{"newer record", func(e *store.Engine, b *store.Batch) {
 			v := appendRecord(nil, 3, uint64(store.RecordTruncated), 1, 1)
 			v[4] = 9

@@ -77,7 +77,7 @@ func (m *member) addToFrame(to ring.NodeID, msg *raftpb.Message) {
 	o := m.d.outgoing(to)
 	body, err := appendMessage(o.body, m.id, msg)
 	if err != nil {
-		m.halt(fmt.Errorf("a message cannot be encoded: %w", err))
+		m.halt(fmt.Errorf("cannot encode a message: %w", err))
 		return
 	}
 	if o.body = body; len(body) >= FrameBytes {

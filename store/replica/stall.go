@@ -18,8 +18,7 @@ const (
 )
 
 var errStalled = errors.New(
-	"the node stops before its disk has finished a write; all it has acknowledged is safe",
-)
+	"the node stops before its disk has finished a write; all acknowledged writes are safe")
 
 // DiskStall returns how long the current write has been blocked, or 0 if that is less than
 // stallTime. Safe from any goroutine.
@@ -37,9 +36,8 @@ func (d *Driver) checkDisk() {
 		return
 	}
 	if d.stalled = stall > 0; d.stalled {
-		d.cfg.Logger.Error("the disk does not finish a write",
-			"effect", "other nodes take over the shards until it does",
-			"for", stall.String())
+		d.cfg.Logger.Error("a write to the disk is stalled",
+			"effect", "other nodes take over the shards until it completes", "for", stall.String())
 	} else {
 		d.cfg.Logger.Info("the disk works again")
 	}

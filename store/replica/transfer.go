@@ -95,8 +95,7 @@ func (m *member) sendSnapshot(to ring.NodeID, msg *raftpb.Message) {
 	m.frozen = nil
 	m.sends = append(m.sends, src)
 	m.d.stats.sending.Add(1)
-	m.d.cfg.Logger.Info("sending a snapshot", "group", m.id, "to", to,
-		"index", src.state.Index)
+	m.d.cfg.Logger.Info("sending a snapshot", "group", m.id, "to", to, "index", src.state.Index)
 	m.d.cfg.Network.SendSnapshot(to, src, func(err error) {
 		m.d.stats.sending.Add(-1)
 		m.d.inbox.call(func() {
@@ -232,8 +231,7 @@ func (t *transfers) places() int {
 // ErrBusy means that a node is already receiving as many snapshots as it may. The sender waits, and
 // sends the first chunk again.
 var ErrBusy = errors.New(
-	"replica: as many snapshots are being received as may be at once; try again later",
-)
+	"replica: as many snapshots are being received as may be at once; try again later")
 
 func (t *transfers) next() uint64 { return t.seq.Add(1) }
 
@@ -290,7 +288,7 @@ func decodeChunk(b []byte) (c chunk, err error) {
 		b = b[n:]
 	}
 	if len(b) == 0 || v[0] > 1<<31 || b[0] < chunkBegin || b[0] > chunkEnd {
-		return c, errors.New("replica: a snapshot chunk of no known kind")
+		return c, errors.New("replica: a snapshot chunk of an unknown kind")
 	}
 	return chunk{ring.GroupID(v[0]), v[1], v[2], b[0], b[1:]}, nil
 }
@@ -303,7 +301,7 @@ func (d *Driver) begin(from ring.NodeID, c chunk) error {
 	}
 	if msg.GetType() != raftpb.MsgSnap || raft.IsEmptySnap(msg.GetSnapshot()) ||
 		len(msg.GetEntries()) > 0 || len(msg.GetResponses()) > 0 {
-		return errors.New("replica: a snapshot begins with something else")
+		return errors.New("replica: a snapshot does not begin with a snapshot message")
 	}
 	if _, err := group.SnapshotFence(msg.GetSnapshot()); err != nil {
 		return err

@@ -173,7 +173,7 @@ func TestUnflushedIsFreeDuringAScan(t *testing.T) {
 	r.v.add([]shard.Write{{Key: []byte("b"), Value: []byte("1")}})
 	n := 0
 	noErr(t, r.v.scan(r.stored, nil, nil, false, func(k, _ []byte) bool {
-		// With the lock held, this would wait for ever.
+		// With the lock held, this would wait forever.
 		r.v.add([]shard.Write{{Key: k, Value: []byte("2")}, {Key: []byte("c"), Value: []byte("2")}})
 		n++
 		return true

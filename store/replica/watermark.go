@@ -45,9 +45,8 @@ func (w *watermarkWriter) write(marks []store.Mark) {
 	err := w.engine.WriteWatermark(marks)
 	// Running out of file descriptors is not a disk failure, so the process continues.
 	if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
-		w.log.Warn("the watermark could not be written and is tried again",
-			"advice", "raise the limit on open files",
-			"error", err)
+		w.log.Warn("cannot write the watermark; retrying",
+			"advice", "raise the limit on open files", "error", err)
 		return
 	}
 	if err != nil {

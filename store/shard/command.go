@@ -173,7 +173,7 @@ func decodeBatch(d *decode.Reader, c *Command) {
 			w.End = d.Bytes()
 			w.Delete = true
 		default:
-			d.Fail("write of kind %d", op)
+			d.Fail("unknown write kind %d", op)
 		}
 		if d.Err == nil {
 			c.Writes = append(c.Writes, w)

@@ -146,11 +146,8 @@ func DecodeFence(b []byte) (Fence, error) {
 	var f Fence
 	d := decode.Reader{Rest: b}
 	if k := d.Byte(); d.Err == nil && k != fenceFormat {
-		return f, fmt.Errorf(
-			"store: fence of format %d; this version reads format %d: "+
-				"use the version that wrote it",
-			k, fenceFormat,
-		)
+		return f, fmt.Errorf("store: fence of format %d; this version reads format %d: "+
+			"use the version that wrote it", k, fenceFormat)
 	}
 	f.Token = Token(d.Uvarint())
 	f.Seq = d.Uvarint()

@@ -150,9 +150,8 @@ type Fault struct {
 
 func (f Fault) String() string {
 	return fmt.Sprintf(
-		"entry %d (token %d, number %d) %v: the current token was %d, its last number %d",
-		f.Index, f.Token, f.Seq, f.Kind, f.Current, f.Last,
-	)
+		"entry %d (token %d, number %d) %v: the current token was %d, its last number %d", f.Index,
+		f.Token, f.Seq, f.Kind, f.Current, f.Last)
 }
 
 // HistoryHead is the present state of a history.

@@ -143,7 +143,7 @@ var (
 )
 
 // The kinds of keys in a shard's state. New kinds get higher numbers, and a number keeps its
-// meaning for ever.
+// meaning forever.
 const (
 	kindObject byte = 1
 	kindSystem byte = 2 // the system shard's records
@@ -158,7 +158,7 @@ const (
 )
 
 // The host's records about an object. New records get higher numbers, and a number keeps its
-// meaning for ever.
+// meaning forever.
 const (
 	MetaAlarm byte = 1 // the object's alarm
 	MetaReply byte = 2 // result of a call with an idempotency key, which follows

@@ -47,7 +47,7 @@ func TestMostSockets(t *testing.T) {
 	}
 }
 
-// TestDeafGateway: an owner does not keep parts for ever. When it drops some, the gateway hears of
+// TestDeafGateway: an owner does not keep parts forever. When it drops some, the gateway hears of
 // the loss.
 func TestDeafGateway(t *testing.T) {
 	o, g := subscribed(t)

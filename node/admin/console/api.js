@@ -23,7 +23,7 @@ export async function problemOf(answer) {
     return new Problem(answer.status, JSON.parse(text).detail)
   } catch {
     const page = answer.headers.get('Content-Type')?.startsWith('text/html') // of a proxy
-    return new Problem(answer.status, !page && text || `the answer has status ${answer.status}`)
+    return new Problem(answer.status, !page && text || `the response has status ${answer.status}`)
   }
 }
 

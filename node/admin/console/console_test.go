@@ -124,7 +124,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.await("[name=method]", "Increment")
 	b.choose("[name=method]", "Increment")
 	b.do(chromedp.SendKeys(".argument input", "1x"), chromedp.Click(".call .main"))
-	b.await(".call .note", "1x is no integer")
+	b.await(".call .note", "1x is not a valid integer")
 	b.do(chromedp.SendKeys(".argument input", "\b2\r"))
 	b.await(".call .result", "12")
 	b.await(".storage", "12")
@@ -135,7 +135,7 @@ func TestConsoleInBrowser(t *testing.T) {
 		t.Errorf("the counter has %d, %v", n, err)
 	}
 	b.do(chromedp.Click(".head button"))
-	b.await(".page > .note", "has left memory")
+	b.await(".page > .note", "was evicted")
 	b.await(".facts", "not in memory")
 
 	const title = "<script>document.title='owned'</script>"
@@ -180,7 +180,7 @@ func TestTokenInBrowser(t *testing.T) {
 	b := startBrowser(t)
 	url := start(t, 1, "secret")[0].url
 	b.do(chromedp.Navigate(url), chromedp.SendKeys("#token", "wrong\r"))
-	b.await(".login", "This is not the token")
+	b.await(".login", "Wrong token")
 	b.do(chromedp.SendKeys("#token", "\b\b\b\b\bsecret\r"))
 	b.await(".nodes", "up")
 	b.do(chromedp.Reload())

@@ -93,11 +93,11 @@ export class Events {
     const words = [this.problem ?? 'Connecting…']
     if (!words[0]) words[0] = this.shown.length || this.news ? 'Live' : 'Live. Nothing has happened yet.'
     if (this.perSecond) words.push(`${this.perSecond.toLocaleString('en')} events/s`)
-    if (this.lost) words.push(`${this.lost.toLocaleString('en')} left out: too many to read`)
+    if (this.lost) words.push(`${this.lost.toLocaleString('en')} skipped: too many to show`)
     for (const node of this.gaps) words.push(`events of node ${node} may be missing`)
     set(this.said, words.join(' · '))
     set(this.button, !still ? 'Pause' : this.news ?
-      `Go on (${this.news.toLocaleString('en')} new)` : 'Go on')
+      `Resume (${this.news.toLocaleString('en')} new)` : 'Resume')
   }
 
   toggle() {

@@ -47,7 +47,7 @@ function number(type, label) {
   const input = plainInput({inputmode: type === 'integer' ? 'numeric' : 'decimal'})
   return {element: labelled(label, type, input), text: () => {
     const typed = input.value.trim()
-    if (typed && !numbers[type].test(typed)) throw new Error(`${label}: ${typed} is no ${type}`)
+    if (typed && !numbers[type].test(typed)) throw new Error(`${label}: ${typed} is not a valid ${type}`)
     return typed || undefined
   }}
 }
@@ -174,7 +174,7 @@ export function caller(cls, key, signal) {
       send.disabled = !methods.length
       if (chosen) choose()
       else if (methods.length) place.replaceChildren()
-      else place.replaceChildren(h('p', {class: 'dim'}, 'This node has no methods of the class.'))
+      else place.replaceChildren(h('p', {class: 'dim'}, 'This node knows no methods of this class.'))
     }, e => signal.aborted || tell(said, e.message, true))
   }
 

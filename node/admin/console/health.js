@@ -34,12 +34,12 @@ export function problems(s) {
   const all = []
   const add = (text, advice) => all.push({text, advice})
   if (s.unowned) {
-    add(`${plural(s.unowned, 'shard')} of ${s.shards} have no owner: calls of their objects wait.`,
-      'Start the nodes that are down, or mend the network between them.')
+    add(`${plural(s.unowned, 'shard')} of ${s.shards} have no owner: calls to their objects wait.`,
+      'Start the nodes that are down, or repair the network between them.')
   }
   for (const n of s.nodes.filter(silent)) {
     add(`Node ${n.addr || n.id} does not answer.`,
-      `Start it again. For good: ringfence remove ${n.id}`)
+      `Start it again. To remove it permanently: ringfence remove ${n.id}`)
   }
   for (const n of s.nodes) if (n.disk) add(`Node ${n.addr}: ${n.disk}.`, 'See what fills its disk.')
   for (const x of s.halted ?? []) {
@@ -48,16 +48,16 @@ export function problems(s) {
   }
   for (const x of s.refused ?? []) {
     if (x.refused) {
-      add(`Node ${x.from} sent ${x.refused} messages that cannot be true to node ${x.by}.`,
+      add(`Node ${x.from} sent ${x.refused} invalid messages to node ${x.by}.`,
         'Its program or its machine has a fault: stop it, and check both.')
     }
   }
   for (const x of s.quarantined ?? []) {
     add(`${x.object} does not run until ${date(x.until)}: nodes died while its method ` +
-      `${x.method} ran.`, 'Correct the method, and update the nodes.')
+      `${x.method} ran.`, 'Fix the method, and update the nodes.')
   }
   if (s.differences?.length) {
-    add(`The nodes run different code of ${s.differences.map(d => d.class).join(', ')}.`,
+    add(`The nodes run different code for ${s.differences.map(d => d.class).join(', ')}.`,
       'Finish the update.')
   }
   return all

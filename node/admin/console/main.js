@@ -54,7 +54,7 @@ function login() {
     } else if (answer && answer.status !== 401) {
       tell(said, (await problemOf(answer)).message, true)
     } else {
-      tell(said, answer ? 'This is not the token.' : 'The node does not answer.', true)
+      tell(said, answer ? 'Wrong token.' : 'The node does not answer.', true)
     }
   }}, h('h1', {}, 'Who are you?'), h('label', {}, 'Token of --admin-token-file', token),
   h('button', {class: 'main'}, 'Log in'), said))

@@ -39,7 +39,7 @@ export function page([cls, key], _, signal) {
   const evict = h('button', {onclick: async () => {
     try {
       const {evicted} = await ask('evict', {object}, signal)
-      tell(said, evicted ? 'The object has left memory. What it stored stays.' :
+      tell(said, evicted ? 'The object was evicted. Its stored data is kept.' :
         'The object was not in memory.')
       refresh()
     } catch (e) {
@@ -65,7 +65,7 @@ function factsOf(i) {
   const others = i.copies.filter(c => c.id !== i.owner?.id)
   const e = i.last_error
   return [
-    ['Owner', i.owner ? node(i.owner) : 'none: this is what a copy has', !i.owner],
+    ['Owner', i.owner ? node(i.owner) : 'none: showing the data of a copy', !i.owner],
     others.length > 0 && ['Other copies',
       others.map((c, n) => [n > 0 && h('br'), ...node(c)]).flat().filter(Boolean)],
     ['Shard', `${i.shard}, token ${i.token}`],
@@ -107,7 +107,7 @@ function storage(object, signal) {
     const all = JSON.stringify(now.storage)
     if (all === shown) return // what somebody has marked stays marked
     shown = all
-    tell(said, now.storage.length ? '' : prefix ? 'No key begins so.' : 'Nothing is stored.')
+    tell(said, now.storage.length ? '' : prefix ? 'No key has this prefix.' : 'Nothing is stored.')
     body.replaceChildren(...now.storage.map(row))
   }
   const go = move => {

@@ -25,8 +25,8 @@ export function page([cls], query, signal) {
       cursor = found.cursor ?? ''
       asking = null
       tell(said, (keys.length ? plural(keys.length, 'object') : 'No object is stored') +
-        (cursor ? ' so far, by key' : keys.length ? ', by key' : prefix ? ' whose key begins so' :
-          '') + (found.copied ? '. Some shards have no owner: their copies may be old' : ''))
+        (cursor ? ' so far, by key' : keys.length ? ', by key' : prefix ? ' with this key prefix' :
+          '') + (found.copied ? '. Some shards have no owner: their copies may be stale' : ''))
       list.show(keys.length)
     } catch (e) {
       if (mine !== asking || signal.aborted) return
@@ -61,7 +61,7 @@ export function page([cls], query, signal) {
         e.preventDefault()
         if (cls && prefix) location.hash = objectLink(cls, prefix)
       }},
-      h('label', {class: 'wide'}, `Key of ${cls ?? 'an object'}, or how it begins`,
+      h('label', {class: 'wide'}, `Key of ${cls ?? 'an object'}, or a prefix`,
         h('input', {name: 'prefix', value: prefix, autocomplete: 'off', spellcheck: 'false',
           oninput: e => {
             prefix = e.target.value

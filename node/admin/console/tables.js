@@ -43,7 +43,7 @@ export function tables(object, signal) {
     names.hidden = !now.tables.length
     tell(said, !now.tables.length ? 'There are no tables.' :
       !now.rows.length ? 'There are no rows.' :
-        now.cut ? 'Long values are cut. The command sql shows them whole.' : '')
+        now.cut ? 'Long values are truncated. The sql command shows them in full.' : '')
     head.replaceChildren(h('tr', {},
       now.columns.map(c => h('th', {scope: 'col'}, text(clip(c, long))))))
     body.replaceChildren(...now.rows.map(row => h('tr', {}, row.map(cell))))

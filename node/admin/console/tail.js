@@ -40,7 +40,7 @@ export function page(_, query, signal) {
   start()
   return h('section', {class: 'page'}, h('h1', {}, 'Tail'),
     h('div', {class: 'fields'},
-      field('object', 'Objects', 'Class, Class/key or Class/begin*'),
+      field('object', 'Objects', 'Class, Class/key or Class/prefix*'),
       field('method', 'Method', 'any'),
       h('label', {}, 'Outcome', h('select', {name: 'outcome', onchange: change,
         value: fields.outcome ?? ''}, h('option', {value: ''}, 'any'),

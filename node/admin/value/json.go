@@ -71,7 +71,7 @@ func isPlain(s string) bool {
 // maxNesting exceeds the deepest nesting that package actor writes.
 const maxNesting = 110
 
-var errMalformed = errors.New("it is not msgpack")
+var errMalformed = errors.New("invalid msgpack")
 
 // writer consumes msgpack from in and appends JSON to out.
 type writer struct{ in, out []byte }

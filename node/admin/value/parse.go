@@ -47,7 +47,7 @@ func Parse(b []byte) ([]byte, error) {
 		return nil, err
 	}
 	if _, err := p.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("something follows the value")
+		return nil, errors.New("unexpected data after the value")
 	}
 	return out, nil
 }
@@ -56,7 +56,7 @@ type parser struct{ *json.Decoder }
 
 func (p parser) value(out []byte, depth int) ([]byte, error) {
 	if depth > 3*maxNesting { // a map with $wide and $map takes three levels
-		return nil, errors.New("the value is nested too deep")
+		return nil, errors.New("the value is nested too deeply")
 	}
 	t, err := p.Token()
 	if err != nil {
@@ -117,7 +117,7 @@ func (p parser) dict(out []byte, depth int) ([]byte, error) {
 		if strings.HasPrefix(name, "$") {
 			if n > 0 {
 				return nil, fmt.Errorf(
-					`the name %q: write a map with such a key as {"$map":[[key,value],…]}`, name)
+					`invalid name %q: write a map with such a key as {"$map":[[key,value],…]}`, name)
 			}
 			if out, err = p.special(out, name, depth); err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
@@ -187,7 +187,7 @@ func (p parser) pairs(out []byte, depth int) ([]byte, error) {
 	open := func(want json.Delim) error {
 		t, err := p.Token()
 		if err == nil && t != want {
-			err = errors.New("want a list of lists with a key and a value")
+			err = errors.New("want a list of [key, value] pairs")
 		}
 		return err
 	}

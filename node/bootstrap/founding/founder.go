@@ -182,13 +182,12 @@ func (f *Founder) Promise(p *Proposal) (refusal string, actions []Action) {
 	case f.promise != nil && f.promise.ID == p.ID:
 		return "", nil
 	case f.decided || f.promise != nil:
-		return fmt.Sprintf("node %s has promised itself to the cluster that node %s proposes",
-			me.ID, f.promise.Proposer), nil
+		return fmt.Sprintf("node %s has already agreed to the cluster that node %s proposes", me.ID,
+			f.promise.Proposer), nil
 	case f.self.Expect != len(p.Members):
-		return fmt.Sprintf(
-			"node %s has --bootstrap-expect %d, and node %s proposes a cluster of %d: start "+
-				"all of them with the same value",
-			me.ID, f.self.Expect, p.Proposer, len(p.Members)), nil
+		return fmt.Sprintf("node %s has --bootstrap-expect %d, "+
+			"and node %s proposes a cluster of %d: start all of them with the same value", me.ID,
+			f.self.Expect, p.Proposer, len(p.Members)), nil
 	}
 	if i := slices.IndexFunc(p.Members, func(m ring.Member) bool { return m.ID == me.ID }); i < 0 {
 		return fmt.Sprintf("node %s is not among the members that node %s proposes", me.ID,

@@ -41,7 +41,7 @@ func (g *Group) impossible(m *raftpb.Message) string {
 	case m.GetTerm() == 0 && m.GetType() != raftpb.MsgProp && m.GetType() != raftpb.MsgReadIndex:
 		return "it has no term" // Raft would treat it as a local message
 	case m.GetLogTerm() > m.GetTerm():
-		return "its log is of a later term than its sender"
+		return "its log has a later term than its sender"
 	}
 	switch m.GetType() {
 	case raftpb.MsgHeartbeat:
@@ -51,7 +51,7 @@ func (g *Group) impossible(m *raftpb.Message) string {
 	case raftpb.MsgApp:
 		for i, e := range m.GetEntries() {
 			if e.GetIndex() != m.GetIndex()+1+uint64(i) || e.GetTerm() > m.GetTerm() {
-				return "its entries do not follow one another"
+				return "its entries are not consecutive"
 			}
 		}
 	case raftpb.MsgAppResp:

@@ -62,6 +62,6 @@ func (g *Group) stepAside() {
 	if len(fit) == 0 || g.rn.BasicStatus().LeadTransferee != raft.None {
 		return
 	}
-	g.endToken("the disk of its node does not answer")
+	g.endToken("the disk of its node is stalled")
 	g.TransferLeader(fit[g.ticks/g.cfg.Timing.ElectionTicks%len(fit)])
 }

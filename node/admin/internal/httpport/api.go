@@ -54,7 +54,7 @@ func (c *Config) api(g *guard) http.Handler {
 		op, known := c.Operations[name]
 		switch {
 		case !known:
-			answerProblem(w, http.StatusNotFound, errors.New("there is no such question"))
+			answerProblem(w, http.StatusNotFound, errors.New("unknown operation"))
 		case r.Method == http.MethodGet && name == "tail":
 			serveTail(w, r, c.Tails)
 		case r.Method == http.MethodPost, r.Method == http.MethodGet && !op.Changes:
@@ -107,10 +107,10 @@ func readBody(w http.ResponseWriter, r *http.Request) (body []byte, err error) {
 	switch {
 	case large:
 		answerProblem(w, http.StatusRequestEntityTooLarge,
-			fmt.Errorf("a question has %d MiB at most", adminBody>>20))
+			fmt.Errorf("the request is larger than %d MiB", adminBody>>20))
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		answerProblem(w, http.StatusRequestTimeout,
-			fmt.Errorf("the question was not complete after %v", httpHeaderTime))
+			fmt.Errorf("the request was not complete after %v", httpHeaderTime))
 	case err != nil:
 		answerProblem(w, http.StatusBadRequest, err)
 	}
@@ -145,8 +145,8 @@ func checkText(query url.Values) error {
 	for name, values := range query {
 		for _, v := range values {
 			if !utf8.ValidString(v) {
-				return fmt.Errorf("%.100q is not UTF-8: POST the question, which has a form for it",
-					name)
+				return fmt.Errorf("%.100q is not UTF-8: send the request with POST, "+
+					"whose JSON can encode such values", name)
 			}
 		}
 	}

@@ -18,10 +18,10 @@ type guard struct {
 }
 
 var (
-	errToken = errors.New("this needs the token of --admin-token-file, as a bearer token, or " +
-		"typed into the console")
-	errRemote = errors.New("without --admin-token-file only this machine may ask, and no proxy " +
-		"or client with HTTP/1.0")
+	errToken = errors.New("this needs the token of --admin-token-file: " +
+		"send it as a bearer token, or type it into the console")
+	errRemote = errors.New("without --admin-token-file only this machine has access, " +
+		"and not through a proxy or with HTTP/1.0")
 )
 
 func (g *guard) admit(r *http.Request) error {

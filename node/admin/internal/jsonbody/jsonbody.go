@@ -13,18 +13,18 @@ import (
 // Decode reads a request. Its errors say where the JSON is wrong.
 func Decode(body []byte, into any) error {
 	if len(body) == 0 {
-		return errors.New("the question is empty: want a JSON object")
+		return errors.New("the request is empty: want a JSON object")
 	}
 	body, err := saved.ReadJSON(body, false)
 	if err != nil {
-		return fmt.Errorf("the question %w", err)
+		return fmt.Errorf("the request %w", err)
 	}
 	err = actor.CheckText(body) // decoding invalid text would name another object
 	if err == nil {
 		err = json.Unmarshal(body, into)
 	}
 	if err != nil {
-		return fmt.Errorf("the question cannot be read: %w", err)
+		return fmt.Errorf("cannot read the request: %w", err)
 	}
 	return nil
 }

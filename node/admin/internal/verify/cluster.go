@@ -120,7 +120,7 @@ func (w *clusterAudit) askRings(ctx context.Context) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if err != nil {
-			w.silent[id] = fmt.Errorf("its rings cannot be read: %w", err)
+			w.silent[id] = fmt.Errorf("cannot read its rings: %w", err)
 			return
 		}
 		w.v.rings[id.String()] = seen

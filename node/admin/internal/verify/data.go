@@ -70,13 +70,12 @@ func (s *dataAudit) open(dir string, log *slog.Logger) error {
 	id := e.Identity()
 	if other := s.engines[id.Node]; other != nil {
 		return fmt.Errorf(
-			"data directories %s and %s are both of node %v: one is a copy; verify one of them",
+			"data directories %s and %s both belong to node %v: one is a copy; verify one of them",
 			other.Dir(), dir, id.Node)
 	}
 	if first := s.order[0].Identity(); id.Cluster != first.Cluster {
-		return fmt.Errorf(
-			"data directory %s is of cluster %v, and %s of cluster %v: verify one cluster at "+
-				"a time", dir, id.Cluster, s.order[0].Dir(), first.Cluster)
+		return fmt.Errorf("data directory %s belongs to cluster %v, and %s to cluster %v: "+
+			"verify one cluster at a time", dir, id.Cluster, s.order[0].Dir(), first.Cluster)
 	}
 	s.engines[id.Node] = e
 	s.v.Cluster = id.Cluster.String()
@@ -94,9 +93,7 @@ func (s *dataAudit) newestRing() error {
 		if ok {
 			r, err := ring.Decode(b)
 			if err != nil {
-				s.v.bad(
-					fmt.Sprintf("rings: node %s: the newest ring cannot be read: %v", node, err),
-				)
+				s.v.bad(fmt.Sprintf("rings: node %s: cannot read the newest ring: %v", node, err))
 				continue
 			}
 			if s.ring == nil || r.Epoch() > s.ring.Epoch() {
@@ -110,8 +107,7 @@ func (s *dataAudit) newestRing() error {
 			}
 		}
 		if err != nil {
-			s.v.bad(fmt.Sprintf("rings: node %s: what it remembers of rings cannot be read: %v",
-				node, err))
+			s.v.bad(fmt.Sprintf("rings: node %s: cannot read its history of rings: %v", node, err))
 		}
 		if b, ok, err = e.Record(peers.RecordRefused); err == nil && ok {
 			var wrong []peers.Wrong
@@ -172,7 +168,7 @@ func (s *dataAudit) verify(ctx context.Context, g ring.GroupID, said func(keys u
 		}
 		i, ok, err := replica.Inspect(e, g)
 		if err != nil {
-			bad(fmt.Sprintf("%v: node %v: its copy cannot be read: %v", g, e.Identity().Node, err))
+			bad(fmt.Sprintf("%v: node %v: cannot read its copy: %v", g, e.Identity().Node, err))
 			continue
 		}
 		if !ok {
@@ -200,7 +196,7 @@ func (s *dataAudit) verify(ctx context.Context, g ring.GroupID, said func(keys u
 	case errors.Is(err, store.ErrClosed):
 		return err
 	case err != nil:
-		bad(fmt.Sprintf("the states cannot be compared: %v", err))
+		bad(fmt.Sprintf("cannot compare the states: %v", err))
 	}
 	bad(d.Violations...)
 	s.v.Unchecked = append(s.v.Unchecked, d.Notes...)

@@ -37,8 +37,8 @@ func AnswerHistory(ctx context.Context, body []byte, replicas []store.ReplicaRec
 		return nil, err
 	}
 	if q.Count > historyGroups {
-		return nil, fmt.Errorf("the histories of %d groups; at most %d are told at once", q.Count,
-			historyGroups)
+		return nil, fmt.Errorf("cannot return the histories of %d groups at once: the limit is %d",
+			q.Count, historyGroups)
 	}
 	out := []historyAnswer{}
 	for _, rec := range replicas {
@@ -61,7 +61,7 @@ func AnswerHistory(ctx context.Context, body []byte, replicas []store.ReplicaRec
 func decodeHistories(b []byte) (map[ring.GroupID]shard.ReplicaHistory, error) {
 	var all []historyAnswer
 	if err := transport.DecodeBody(b, &all); err != nil {
-		return nil, fmt.Errorf("its histories cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read its histories: %w", err)
 	}
 	out := make(map[ring.GroupID]shard.ReplicaHistory, min(len(all), historyGroups))
 	for _, a := range all {
@@ -70,8 +70,7 @@ func decodeHistories(b []byte) (map[ring.GroupID]shard.ReplicaHistory, error) {
 		}
 		h, err := shard.DecodeReplicaHistory(a.History)
 		if err != nil {
-			return nil, fmt.Errorf("its history of %v cannot be read: %w",
-				ring.GroupID(a.Group), err)
+			return nil, fmt.Errorf("cannot read its history of %v: %w", ring.GroupID(a.Group), err)
 		}
 		out[ring.GroupID(a.Group)] = h
 	}

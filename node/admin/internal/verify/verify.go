@@ -73,7 +73,7 @@ func (v *verifier) add(a audit.Result, expected int, more ops.VerifiedGroup) {
 	case a.Replicas == 0:
 		v.skip("%s: none of its %d replicas could be read", g.Group, expected)
 	case a.Replicas < expected:
-		v.skip("%s: %d of its %d replicas could be read", g.Group, a.Replicas, expected)
+		v.skip("%s: only %d of its %d replicas could be read", g.Group, a.Replicas, expected)
 	}
 	if a.From > 1 {
 		v.truncated++
@@ -89,13 +89,11 @@ func (v *verifier) finish() *ops.Verification {
 	v.bad(bad...)
 	v.Rings = ops.VerifiedRings{From: from, To: to}
 	if v.departed > 0 {
-		v.skip("%d copies that their groups have removed, and that are kept for a while",
-			v.departed)
+		v.skip("%d copies that were removed from their groups and are kept for a while", v.departed)
 	}
 	if v.truncated > 0 {
-		v.skip(
-			"tenures up to the index under FROM, of %d shards: no replica remembers "+
-				"them (%d are kept, and one that was filled by a snapshot begins there)",
+		v.skip("tenures of %d shards up to the index in the column FROM: no replica remembers "+
+			"them (a history keeps %d, and starts at the snapshot that filled its replica)",
 			v.truncated, shard.HistoryTenures)
 	}
 	if n := len(v.behind); n > 0 {
@@ -103,8 +101,8 @@ func (v *verifier) finish() *ops.Verification {
 		if n > 3 {
 			some = append(some[:3], "…")
 		}
-		v.skip("whether copies agree on what took effect last, of %d shards (%s): they were "+
-			"not asked at one index", n, strings.Join(some, ", "))
+		v.skip("whether the copies of %d shards agree on their latest entries (%s): "+
+			"they were not read at one index", n, strings.Join(some, ", "))
 	}
 	v.OK = len(v.Violations) == 0
 	for _, s := range []*[]string{&v.Violations, &v.Unchecked} {
@@ -128,10 +126,8 @@ func ringViolations(by map[string][]control.Adopted) (bad []string, from, to uin
 	for _, name := range slices.Sorted(maps.Keys(by)) {
 		for i, s := range by[name] {
 			if i > 0 && s.Epoch < by[name][i-1].Epoch {
-				bad = append(bad,
-					fmt.Sprintf("rings: node %s went from epoch %d back to epoch %d", name,
-						by[name][i-1].Epoch, s.Epoch),
-				)
+				bad = append(bad, fmt.Sprintf("rings: node %s went from epoch %d back to epoch %d",
+					name, by[name][i-1].Epoch, s.Epoch))
 			}
 			if from == 0 || s.Epoch < from {
 				from = s.Epoch
@@ -140,11 +136,8 @@ func ringViolations(by map[string][]control.Adopted) (bad []string, from, to uin
 			if t, ok := tables[s.Epoch]; !ok {
 				tables[s.Epoch] = table{s.Hash, name}
 			} else if t.hash != s.Hash {
-				bad = append(bad,
-					fmt.Sprintf(
-						"rings: of epoch %d node %s has the table %016x and node %s the "+
-							"table %016x", s.Epoch, t.node, t.hash, name, s.Hash),
-				)
+				bad = append(bad, fmt.Sprintf("rings: for epoch %d, node %s has table %016x but "+
+					"node %s has table %016x", s.Epoch, t.node, t.hash, name, s.Hash))
 			}
 		}
 	}
