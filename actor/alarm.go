@@ -100,7 +100,7 @@ func newAlarm(class string, typ reflect.Type, rm reflect.Method) (*Method, error
 	}
 	if f.IsVariadic() || f.NumIn() != first+2 || f.In(first) != contextType ||
 		f.In(first+1) != alarmInfoType || f.NumOut() != 1 || f.Out(0) != errorType {
-		return nil, fmt.Errorf("class %s: the name Alarm is for the handler of alarms: want "+
+		return nil, fmt.Errorf("class %s: the name Alarm is reserved for the alarm handler: want "+
 			"Alarm(ctx context.Context, info actor.AlarmInfo) error, or another name",
 			class)
 	}

@@ -95,7 +95,7 @@ func TestAlarmHandler(t *testing.T) {
 	}
 	if err := c.NoMethod("Alarm"); !errors.Is(err, ErrUnknownMethod) ||
 		!strings.Contains(err.Error(), "Other") ||
-		!strings.Contains(err.Error(), "handler of alarms") {
+		!strings.Contains(err.Error(), "alarm handler") {
 		t.Error(err)
 	}
 	if Define("Good", newGood).HasAlarm() {

@@ -230,7 +230,7 @@ func (c Class) NoMethod(name string) *Error {
 		has = "has " + strings.Join(c.d.names, ", ")
 	}
 	if name == "Alarm" {
-		has = "reserves that name for the handler of alarms; it " + has
+		has = "reserves that name for the alarm handler; it " + has
 	}
 	return &Error{Code: CodeUnknownMethod, Outcome: DidNotRun,
 		Message: fmt.Sprintf("no method %.100q: class %s %s", name, c.d.name, has)}

@@ -104,7 +104,7 @@ func TestDefineRefuses(t *testing.T) {
 		"method Three takes 2 arguments", "Variadic is variadic",
 		"NoError does not return an error", "Nothing does not return",
 		"TwoResults returns 2 values", "TakesChan takes a chan int", "ReturnsFunc returns a func()",
-		"the name Alarm is for the handler of alarms",
+		"the name Alarm is reserved for the alarm handler",
 	} {
 		if !strings.Contains(c.Err().Error(), want) {
 			t.Errorf("the error does not say %q:\n%v", want, c.Err())

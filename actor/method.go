@@ -44,7 +44,7 @@ func newMethod(class string, typ reflect.Type, rm reflect.Method) (*Method, erro
 	}
 	bad := func(why string) (*Method, error) {
 		return nil, fmt.Errorf("class %s: method %s %s: want func(ctx context.Context [, arg "+
-			"A]) ([R,] error); to keep it from callers, take no context",
+			"A]) ([R,] error); to hide it from callers, remove the context parameter",
 			class, rm.Name, why)
 	}
 	m := &Method{Name: rm.Name, class: class, index: rm.Index, fn: rm.Func}

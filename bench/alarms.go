@@ -127,7 +127,7 @@ func (t *alarms) Verify(ctx context.Context, told *Tally) (*Check, error) {
 				return err
 			})
 		if err != nil {
-			return nil, fmt.Errorf("asking which alarms have run: %w", err)
+			return nil, fmt.Errorf("cannot read which alarms have run: %w", err)
 		}
 		missing = slices.DeleteFunc(missing, func(i int) bool {
 			return logs[i].Runs > 0 || told.Acked(i) == 0
@@ -165,7 +165,7 @@ func (t *alarms) judge(told *Tally, logs []alarmLog) *Check {
 		case acked+doubt == 0:
 			c.Fail("alarm %d ran although it was not set", i)
 		case l.Scheduled != t.due(i)*1000:
-			c.Fail("alarm %d ran for a time that is %d µs from the one it was set to", i,
+			c.Fail("alarm %d ran with a due time that is %d µs off the one it was set to", i,
 				l.Scheduled-t.due(i)*1000)
 		case late < 0:
 			c.Fail("alarm %d ran %d µs early", i, -late)

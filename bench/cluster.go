@@ -103,7 +103,7 @@ func (e *Env) statusOf(ctx context.Context, addr string) (*node.Status, error) {
 func (e *Env) where(ctx context.Context, class, key string) (*node.Where, error) {
 	w, err := ops.At(e.Cluster, e.Servers...).Where(ctx, actor.ID{Class: class, Key: key})
 	if err != nil {
-		return nil, fmt.Errorf("where is %s/%s: %w", class, key, err)
+		return nil, fmt.Errorf("cannot find the owner of %s/%s: %w", class, key, err)
 	}
 	return w, nil
 }
@@ -112,7 +112,7 @@ func (e *Env) where(ctx context.Context, class, key string) (*node.Where, error)
 // is set, it also waits until no shard moves and the shards are spread evenly.
 func (e *Env) whole(ctx context.Context, addrs []string, settled bool) error {
 	if len(addrs) == 0 {
-		return errors.New("no node runs")
+		return errors.New("no node is running")
 	}
 	limit := time.NewTimer(wholeTime)
 	defer limit.Stop()
@@ -127,7 +127,7 @@ func (e *Env) whole(ctx context.Context, addrs []string, settled bool) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-limit.C:
-			return fmt.Errorf("the cluster is not whole after %v: %w", wholeTime, err)
+			return fmt.Errorf("the cluster has not recovered after %v: %w", wholeTime, err)
 		case <-tick.C:
 		}
 	}
@@ -161,7 +161,7 @@ func (e *Env) lacks(ctx context.Context, addrs []string, settled bool) error {
 			return fmt.Errorf("as %s sees it, %d of %d shards have no owner", addr, s.Unowned,
 				s.Shards)
 		case settled && len(s.Moves) > 0:
-			return fmt.Errorf("as %s sees it, %d replicas move", addr, len(s.Moves))
+			return fmt.Errorf("as %s sees it, %d replicas are moving", addr, len(s.Moves))
 		}
 	}
 	return nil
@@ -192,13 +192,13 @@ func (e *Env) metric(ctx context.Context, addrs []string, name string) (sum floa
 // metrics returns the metrics of some nodes, in their order.
 func (e *Env) metrics(ctx context.Context, addrs []string) ([]map[string]float64, error) {
 	if e.Metrics == nil {
-		return nil, errors.New("the nodes' metrics are needed, and out of reach")
+		return nil, errors.New("cannot read the nodes' metrics, which this workload needs")
 	}
 	var all []map[string]float64
 	for _, addr := range addrs {
 		m, err := e.Metrics(ctx, addr)
 		if err != nil {
-			return nil, fmt.Errorf("the metrics of the node at %s: %w", addr, err)
+			return nil, fmt.Errorf("cannot read the metrics of the node at %s: %w", addr, err)
 		}
 		all = append(all, m)
 	}

@@ -68,7 +68,7 @@ func NewCounters(ctx context.Context, c Objects, class string, mode Mode,
 			return err
 		})
 		if err != nil {
-			return nil, fmt.Errorf("writing what is to be read: %w", err)
+			return nil, fmt.Errorf("cannot write the initial data: %w", err)
 		}
 	default:
 		return nil, fmt.Errorf("mode %q: want increment, get or echo", mode)
@@ -115,8 +115,8 @@ func (t *counters) Verify(ctx context.Context, told *Tally) (*Check, error) {
 	if t.mode != Increment {
 		c := &Check{
 			OK: true,
-			What: map[Mode]string{Get: "every read brought what was stored",
-				Echo: "every echo was what had been sent"}[t.mode],
+			What: map[Mode]string{Get: "every read returned what was stored",
+				Echo: "every echo matched what was sent"}[t.mode],
 		}
 		t.checkReplies(c)
 		return c, nil
@@ -125,7 +125,7 @@ func (t *counters) Verify(ctx context.Context, told *Tally) (*Check, error) {
 		return call[int64](ctx, t.ref(i), t.load, "Get", nil)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading the counters back: %w", err)
+		return nil, fmt.Errorf("cannot read the counters back: %w", err)
 	}
 	t.checkReplies(c)
 	return c, nil
@@ -133,7 +133,7 @@ func (t *counters) Verify(ctx context.Context, told *Tally) (*Check, error) {
 
 func (t *counters) checkReplies(c *Check) {
 	if n := t.other.Load(); n > 0 {
-		c.Fail("%d replies were not what they had to be", n)
+		c.Fail("%d replies were wrong", n)
 	}
 }
 

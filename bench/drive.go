@@ -122,7 +122,7 @@ func (d *driver) drive(ctx context.Context) (*Result, error) {
 	}
 	if v, ok := d.target.(Verifier); ok {
 		if res.Check, err = v.Verify(ctx, d.tally); err != nil {
-			return nil, fmt.Errorf("checking the result: %w", err)
+			return nil, fmt.Errorf("cannot check the result: %w", err)
 		}
 	}
 	return res, nil
@@ -253,7 +253,8 @@ func (d *driver) schedule(ctx context.Context, due chan<- time.Duration) {
 			left := int64(math.Ceil(float64(time.Duration(d.end.Load())-at)/every - 1e-6))
 			if ctx.Err() == nil {
 				d.failed.Add(left)
-				d.recorders[0].missed(left, fmt.Sprintf("due, and not begun %v after the end",
+				d.recorders[0].missed(left, fmt.Sprintf(
+					"the call was due, but had not started %v after the end of the run",
 					d.load.Timeout))
 			}
 			return
@@ -345,7 +346,7 @@ func (d *driver) cpu() (time.Duration, error) {
 	}
 	theirs, err := d.hooks.CPU()
 	if err != nil {
-		return 0, fmt.Errorf("the processor time of the system's processes: %w", err)
+		return 0, fmt.Errorf("cannot read the CPU time of the system's processes: %w", err)
 	}
 	return theirs + ownCPU(), nil
 }

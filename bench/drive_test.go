@@ -380,15 +380,15 @@ func TestDuring(t *testing.T) {
 
 func TestLoadRefused(t *testing.T) {
 	for want, l := range map[string]Load{
-		"-1 callers":              {Callers: -1},
-		"-2 objects":              {Objects: -2},
-		"none may be negative":    {Warmup: -1},
-		"payload of 9000000":      {Payload: 9000000},
-		"a rate of -1":            {Rate: -1},
-		"a rate of NaN":           {Rate: math.NaN()},
-		"a share of reads of 1.5": {Reads: 1.5},
-		"share of reads of NaN":   {Reads: math.NaN()},
-		"every operation has":     {Fresh: true, Pinned: true},
+		"-1 callers":           {Callers: -1},
+		"-2 objects":           {Objects: -2},
+		"none may be negative": {Warmup: -1},
+		"payload of 9000000":   {Payload: 9000000},
+		"a rate of -1":         {Rate: -1},
+		"a rate of NaN":        {Rate: math.NaN()},
+		"read fraction 1.5":    {Reads: 1.5},
+		"read fraction NaN":    {Reads: math.NaN()},
+		"every operation uses": {Fresh: true, Pinned: true},
 	} {
 		if err := l.Check(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", l, err, want)

@@ -29,9 +29,9 @@ func killWorkload() Workload {
 }
 
 func pauseWorkload() Workload {
-	return faulty("pause", "an owner is stopped (SIGSTOP) and goes on (SIGCONT) under load",
-		"Like kill, but the process is stopped for --pause and then goes on with "+
-			"its old state."+witnessText, Pause)
+	return faulty("pause", "an owner is paused (SIGSTOP) and resumed (SIGCONT) under load",
+		"Like kill, but the process is paused for --pause and then "+
+			"resumes with its old state."+witnessText, Pause)
 }
 
 func faulty(name, summary, text string, f Fault) Workload {
@@ -162,7 +162,7 @@ func (e *Env) busiest(ctx context.Context, w *witnesses) (string, []int, error) 
 		}
 	}
 	if victim == "" {
-		return "", nil, errors.New("none of the nodes within reach owns any of the objects")
+		return "", nil, errors.New("no node that the benchmark controls owns any of the objects")
 	}
 	return victim, of[victim], nil
 }

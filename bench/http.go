@@ -14,8 +14,8 @@ import (
 
 func httpWorkload() Workload {
 	w := steady("http", "durable increments of 1,000 objects over HTTP",
-		"As spread, but the callers post to the nodes' ports for applications, over one "+
-			"connection each, which stays open. "+addUp,
+		"As spread, but the callers post to the nodes' web ports, over one connection each, "+
+			"which stays open. "+addUp,
 		Load{Callers: 64, Objects: 1000}, nil)
 	w.Web = true
 	w.run = func(ctx context.Context, e *Env, o Options) (*Result, error) {
@@ -41,8 +41,8 @@ type httpCounters struct {
 // require no authentication.
 func NewHTTPCounters(addrs []string, class string, load Load) (Target, error) {
 	if len(addrs) == 0 {
-		return nil, errors.New("no port for applications is known: run it on nodes that are " +
-			"started for it")
+		return nil, errors.New(
+			"the nodes' web ports are unknown: run this workload on a cluster that bench starts")
 	}
 	if err := load.fill(); err != nil {
 		return nil, err

@@ -21,7 +21,7 @@ func idleWorkload() Workload {
 	short.Objects, short.Window = 100_000, briefly
 	return Workload{
 		Name:      "idle",
-		Summary:   "idle activations: memory of each, processor time of the nodes",
+		Summary:   "idle activations: memory of each, CPU time of the nodes",
 		Nodes:     3,
 		Alone:     true,
 		Metrics:   true,
@@ -29,12 +29,14 @@ func idleWorkload() Workload {
 		NodeFlags: []string{"--max-activations", idleMax},
 		Default:   long,
 		Short:     short,
-		Text: "--objects objects are activated by a call that does not use storage: this " +
-			"gives the rate and the latency. The memory of an activation is the growth of " +
-			"the nodes' heaps, and of their resident memory, divided by the number of " +
-			"activations; 8 bytes are the object's own. Then there are no calls for " +
-			"--duration, which gives the processor time of idle nodes. Nodes that are " +
-			"started for it run with GOGC=" + idleGC + " and --max-activations " + idleMax +
+		Text: "--objects objects are activated by a call that does not use storage: " +
+			"this gives the rate and the latency. " +
+			"The memory of an activation is the growth of the nodes' heaps, " +
+			"and of their resident memory, divided by the number of activations; " +
+			"8 bytes are the object's own. Then there are no calls for --duration, " +
+			"which gives the CPU time of idle nodes. " +
+			"Nodes that bench " +
+			"starts run with GOGC=" + idleGC + " and --max-activations " + idleMax +
 			". Afterwards the nodes must report that many activations.",
 		run: runIdle,
 	}
@@ -135,7 +137,7 @@ func (e *Env) collect(ctx context.Context, t *quiets) error {
 			func(ctx context.Context, i int) error { return some.Do(ctx, Op{Object: i % 300}) },
 		)
 		if err != nil {
-			return fmt.Errorf("making the nodes collect garbage: %w", err)
+			return fmt.Errorf("cannot make the nodes collect garbage: %w", err)
 		}
 		now, err := e.metrics(ctx, e.Servers)
 		if err != nil {

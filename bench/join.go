@@ -146,7 +146,7 @@ func (j *joining) places(ctx context.Context) (map[uint32]place, error) {
 	}
 	if len(all) < s.Shards {
 		return nil, fmt.Errorf(
-			"%d objects are on %d of %d shards only: want more objects", j.t.load.Objects, len(all),
+			"%d objects cover only %d of %d shards: want more objects", j.t.load.Objects, len(all),
 			s.Shards,
 		)
 	}

@@ -84,7 +84,7 @@ func TestAlarmsAreJudged(t *testing.T) {
 		}, "alarm 1 ran 1 µs early"},
 		{"wrong time", func(_ *Tally, logs []alarmLog) {
 			logs[2].Scheduled += 1000
-		}, "alarm 2 ran for a time that is 1000 µs from"},
+		}, "alarm 2 ran with a due time that is 1000 µs off"},
 		{"never set", func(told *Tally, _ []alarmLog) {
 			told.failed[3] = true
 		}, "alarm 3 ran although it was not set"},
@@ -199,7 +199,7 @@ func TestLacks(t *testing.T) {
 			false, "1 of 4 shards have no owner"},
 		{node.Status{Shards: 4, Moves: make([]node.Move, 2),
 			Nodes: []node.NodeStatus{{State: "up", Owned: 2}, {State: "up", Owned: 2}}}, true,
-			"2 replicas move"},
+			"2 replicas are moving"},
 		{node.Status{Shards: 8, Nodes: []node.NodeStatus{{State: "up", Owned: 1},
 			{State: "up", Owned: 7}}}, true, "owns 1 of 8"},
 		{node.Status{Shards: 8, Nodes: []node.NodeStatus{{State: "up", Owned: 1},

@@ -28,9 +28,10 @@ func listWorkload() Workload {
 		Default: Options{Load: l}, Short: Options{Load: short},
 		Text: "--objects objects are stored. Then one caller lists them all, " +
 			strconv.Itoa(listPage) + " at a time, each page from the cursor of the one before, " +
-			"while others are stored and deleted. The measurement ends soon after a whole list. " +
-			"The resident memory of the nodes before and after shows whether lists take room. " +
-			"Each object that stood still must be listed exactly once.",
+			"while others are stored and deleted. " +
+			"The measurement ends soon after a whole list. " +
+			"The resident memory of the nodes before and after shows whether listing uses " +
+			"memory. Each unchanged object must be listed exactly once.",
 		run: runList}
 }
 
@@ -39,7 +40,7 @@ func runList(ctx context.Context, e *Env, o Options) (*Result, error) {
 	if err := each(ctx, listStorers, o.Objects, func(ctx context.Context, i int) error {
 		return t.store(ctx, t.keys.of(i))
 	}); err != nil {
-		return nil, fmt.Errorf("storing what is to be listed: %w", err)
+		return nil, fmt.Errorf("cannot store the objects to list: %w", err)
 	}
 	before, measured := e.resident(ctx)
 	ctx, cancel := context.WithCancel(ctx)
@@ -141,13 +142,13 @@ func (t *lists) Do(ctx context.Context, _ Op) error {
 // Verify implements Verifier.
 func (t *lists) Verify(context.Context, *Tally) (*Check, error) {
 	c := &Check{OK: true,
-		What:         "each object that stood still was listed once, while others changed",
+		What:         "each unchanged object was listed once, while others changed",
 		Acknowledged: int64(len(t.seen)), Counted: int64(len(t.seen) - len(t.wrong))}
 	if t.whole == 0 {
-		c.Fail("no list came to its end")
+		c.Fail("no listing finished")
 	}
 	if t.changed.Load() == 0 {
-		c.Fail("nothing changed meanwhile")
+		c.Fail("no object changed during the listing")
 	}
 	for _, w := range t.wrong {
 		c.Fail("%s", w)

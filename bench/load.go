@@ -45,9 +45,9 @@ func (l *Load) fill() error {
 	case l.Objects < 1 || l.Objects > maxObjects:
 		return fmt.Errorf("%d objects: want 1 to %d", l.Objects, maxObjects)
 	case l.Fresh && l.Pinned:
-		return fmt.Errorf("callers cannot keep to their objects when every operation has a new one")
+		return fmt.Errorf("cannot bind callers to objects when every operation uses a new object")
 	case !(l.Reads >= 0 && l.Reads <= 1):
-		return fmt.Errorf("a share of reads of %v: want 0 to 1", l.Reads)
+		return fmt.Errorf("read fraction %v: want 0 to 1", l.Reads)
 	case l.Window < 0 || l.Warmup < 0 || l.Timeout < 0:
 		return fmt.Errorf("duration %v, warm-up %v, timeout %v: none may be negative", l.Window,
 			l.Warmup, l.Timeout)

@@ -52,7 +52,7 @@ func ThisMachine(dir string) (Machine, error) {
 	m.Commit, m.Modified = commit()
 	var err error
 	if m.Fsync, err = measureFsync(dir); err != nil {
-		return m, fmt.Errorf("measuring the disk: %w", err)
+		return m, fmt.Errorf("cannot measure the disk: %w", err)
 	}
 	return m, nil
 }

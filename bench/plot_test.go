@@ -123,7 +123,7 @@ func TestPlotRefuses(t *testing.T) {
 	r := plotted(t, "kill")
 	r.Latencies = "no histogram"
 	if err := WritePNG(io.Discard, []*Result{r}); err == nil ||
-		!strings.Contains(err.Error(), "latencies_hdr is no histogram") {
+		!strings.Contains(err.Error(), "latencies_hdr is not a histogram") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -199,7 +199,8 @@ func (r *Result) histogram() (*hdrhistogram.Histogram, error) {
 	}
 	h, err := hdrhistogram.Decode([]byte(r.Latencies))
 	if err != nil {
-		return nil, fmt.Errorf("workload %s, run %d: latencies_hdr is no histogram: %w", r.Workload,
+		return nil, fmt.Errorf("workload %s, run %d: latencies_hdr is not a histogram: %w",
+			r.Workload,
 			r.Run, err)
 	}
 	return h, nil

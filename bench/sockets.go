@@ -35,8 +35,8 @@ func (r *room) Present(ctx context.Context) (int64, error) {
 
 func roomWorkload() Workload {
 	w := steady("room", "messages to a room of 1,000 readers over WebSockets",
-		"--objects readers open a WebSocket each to one object, at the nodes' ports for "+
-			"applications. Callers have the object send --rate messages a second to all of them. "+
+		"--objects readers open a WebSocket each to one object, at the nodes' web ports. "+
+			"Callers have the object send --rate messages a second to all of them. "+
 			"A message has arrived when the last reader has it: this gives the latency.",
 		Load{Callers: 32, Objects: 1000, Rate: 20}, nil)
 	w.Web = true
@@ -61,14 +61,15 @@ func socketsWorkload() Workload {
 	long, short := Options{Load: l}, Options{Load: l}
 	short.Objects, short.Window = 2000, briefly
 	return Workload{Name: "sockets",
-		Summary: "idle WebSockets: memory of each, processor time of the nodes",
+		Summary: "idle WebSockets: memory of each, CPU time of the nodes",
 		Nodes:   3, Alone: true, Metrics: true, Web: true, NodeEnv: []string{"GOGC=" + idleGC},
 		Default: long, Short: short,
 		Text: "--objects WebSockets are opened to " + strconv.Itoa(rooms) +
-			" objects, at the nodes' ports for applications: this gives the rate and the " +
-			"latency. The memory of a socket is the growth of the nodes' resident memory, " +
-			"divided by the number of sockets. Then nothing is sent for --duration, which " +
-			"gives the processor time. Afterwards the objects must have all sockets.",
+			" objects, at the nodes' web ports: this gives the rate and the latency. " +
+			"The memory of a socket is the growth of the nodes' resident memory, " +
+			"divided by the number of sockets. " +
+			"Then nothing is sent for --duration, which gives the CPU time. " +
+			"Afterwards the objects must have all sockets.",
 		run: runSockets}
 }
 
@@ -144,8 +145,8 @@ type arrival struct {
 
 func newListeners(e *Env, l Load) (*listeners, error) {
 	if len(e.Web) == 0 {
-		return nil, errors.New("no port for applications is known: run it on nodes that are " +
-			"started for it")
+		return nil, errors.New(
+			"the nodes' web ports are unknown: run this workload on a cluster that bench starts")
 	}
 	t := &listeners{env: e, load: l, keys: newKeys(), missing: map[string]*arrival{}}
 	t.ctx, t.shut = context.WithCancel(context.Background())

@@ -47,7 +47,7 @@ func (r *Result) describe() string {
 	if r.Rate > 0 {
 		loop = fmt.Sprintf(", %s operations/s", number(r.Rate))
 	}
-	where := "a system that ran already"
+	where := "a system that was already running"
 	if r.Nodes > 0 {
 		where = plural(r.Nodes, "node") + " started on this host"
 	}

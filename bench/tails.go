@@ -47,7 +47,7 @@ func (e *Env) watch(ctx context.Context, t Tails) (stop func(), err error) {
 			q := node.TailQuestion{Reader: rand.Text()}
 			if err := e.askTail(ctx, addr, &q); err != nil {
 				stop()
-				return nil, fmt.Errorf("a tail of %s: %w", addr, err)
+				return nil, fmt.Errorf("cannot tail %s: %w", addr, err)
 			}
 			wg.Go(func() {
 				for ctx.Err() == nil {

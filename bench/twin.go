@@ -26,7 +26,7 @@ func newTwins(ctx context.Context, c Objects, load Load) (*twins, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("writing what is to be read: %w", err)
+		return nil, fmt.Errorf("cannot write the initial data: %w", err)
 	}
 	return t, nil
 }
@@ -74,11 +74,11 @@ func (t *twins) Verify(ctx context.Context, told *Tally) (*Check, error) {
 		return s.Version - 1, err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading the states back: %w", err)
+		return nil, fmt.Errorf("cannot read the states back: %w", err)
 	}
 	c.What = "each state has been written as often as was acknowledged"
 	if n := t.other.Load(); n > 0 {
-		c.Fail("%d replies were not what had been written", n)
+		c.Fail("%d replies did not match what was written", n)
 	}
 	return c, nil
 }

@@ -166,7 +166,7 @@ func (w *witnesses) Verify(ctx context.Context, told *Tally) (*Check, error) {
 		return s.N, err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("asking the witnesses: %w", err)
+		return nil, fmt.Errorf("cannot read the witnesses: %w", err)
 	}
 	c.What = "one activation at a time, and every acknowledged event counted"
 	if doubles, stale := w.unique(); doubles > 0 || stale > 0 {

@@ -70,7 +70,7 @@ func Lookup(name string) (Workload, error) {
 		}
 		names = append(names, w.Name)
 	}
-	return Workload{}, fmt.Errorf("there is no workload %q: want %s", name,
+	return Workload{}, fmt.Errorf("unknown workload %q: want %s", name,
 		strings.Join(names, ", "))
 }
 
@@ -78,11 +78,11 @@ func Lookup(name string) (Workload, error) {
 func (w Workload) Run(ctx context.Context, e *Env, o Options, number int) (*Result, error) {
 	if w.Faults && e.Nodes == nil {
 		return nil, fmt.Errorf(
-			"workload %s needs to end and to start nodes: their processes are out of reach", w.Name,
+			"workload %s stops and starts nodes, but cannot control their processes", w.Name,
 		)
 	}
 	if w.Metrics && e.Metrics == nil {
-		return nil, fmt.Errorf("workload %s reads the nodes' metrics: they are out of reach",
+		return nil, fmt.Errorf("workload %s needs the nodes' metrics, but cannot read them",
 			w.Name)
 	}
 	if err := o.fill(); err != nil {
@@ -255,7 +255,7 @@ func singleWorkload() Workload {
 			return nil, err
 		}
 		if len(s.Nodes) != 1 {
-			return nil, fmt.Errorf("it wants a cluster of one node, and this one has %d",
+			return nil, fmt.Errorf("it needs a cluster of one node, and this one has %d",
 				len(s.Nodes))
 		}
 		return run(ctx, e, o)

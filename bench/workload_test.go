@@ -257,7 +257,7 @@ func TestWorkloads(t *testing.T) {
 			continue
 		}
 		if _, err := w.Run(t.Context(), &Env{}, Options{}, 1); err == nil ||
-			!strings.Contains(err.Error(), "out of reach") {
+			!strings.Contains(err.Error(), "but cannot") {
 			t.Errorf("%s without processes: %v", w.Name, err)
 		}
 	}

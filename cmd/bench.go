@@ -20,13 +20,13 @@ func (a *app) benchCommand() *cobra.Command {
 		Long: `Put load on a cluster and measure it.
 
 A workload starts its own cluster: processes of this binary, with their data on disk. They share
-the processors with the callers. --server names a running cluster instead. Every workload compares
+the CPUs with the callers. --server names a running cluster instead. Every workload compares
 the stored data with the replies to its callers; the exit code is 1 if they differ.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				_, err := bench.Lookup(args[0])
-				return usagef(c, "there is no command %q: %v, counter or all", args[0], err)
+				return usagef(c, "unknown command %q: %v, counter or all", args[0], err)
 			}
 			return needCommand(c, args)
 		},
@@ -45,12 +45,12 @@ func (a *app) benchCounterCommand() *cobra.Command {
 	var mode string
 	c := &cobra.Command{
 		Use:   "counter",
-		Short: "Callers over objects of the stock class Counter: increments, reads or echoes",
+		Short: "Increments, reads or echoes on objects of the stock class Counter",
 		Long: `Callers call objects of the stock class Counter. In a closed loop, each waits for its reply before
 it calls again.
 
 --start N starts a cluster for the measurement: N processes on this host, on free ports and in a
-temporary directory. They share the processors with the callers. Otherwise, --server names the
+temporary directory. They share the CPUs with the callers. Otherwise, --server names the
 cluster. Afterwards the counters are compared with the acknowledged increments; the exit code is 1
 if they differ.`,
 		Args: exactly(0),
@@ -58,7 +58,7 @@ if they differ.`,
 	l := bench.Load{Callers: 256, Objects: 1000, Payload: 64, Window: 10 * time.Second,
 		Warmup: 2 * time.Second}
 	f.add(c, bench.Workload{Name: "counter", Default: bench.Options{Load: l}})
-	c.Flags().IntVar(&f.o.Payload, "payload", l.Payload, "bytes of an echo")
+	c.Flags().IntVar(&f.o.Payload, "payload", l.Payload, "size of an echo in bytes")
 	c.Flags().StringVar(
 		&mode, "mode", string(bench.Increment),
 		"increment (a durable write), get (a read) or echo (no storage)",
@@ -95,8 +95,8 @@ func (a *app) benchWorkloadCommand(w bench.Workload) *cobra.Command {
 		if w.Faults && !f.starts() && f.faultCmd == "" {
 			return usagef(
 				c,
-				"the processes of the cluster at --server are out of reach: "+
-					"give --start N for one of your own, or --fault-cmd",
+				"cannot control the processes of the cluster at --server: "+
+					"pass --start N to start a local cluster, or --fault-cmd",
 			)
 		}
 		return a.benchOne(c, &f, w)

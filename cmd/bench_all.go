@@ -17,7 +17,7 @@ func (a *app) benchAllCommand() *cobra.Command {
 	var only []string
 	c := &cobra.Command{
 		Use:   "all",
-		Short: "All workloads, in one table",
+		Short: "Run all workloads and print one table",
 		Long: `Run all workloads, each with its own load, and print one table.
 
 Each workload has its own cluster, unless --server names one. In that case, the command skips the
@@ -29,7 +29,7 @@ code is 1.`,
 	f.addRun(c, 3)
 	c.Flags().BoolVar(
 		&f.short, "short", false,
-		"fewer objects and less time: all in less than 5 minutes on two processors",
+		"use fewer objects and less time: under 5 minutes in total on two CPUs",
 	)
 	c.Flags().StringSliceVar(&only, "only", nil, "run only these `workloads`")
 	c.Flags().Lookup("timeout").Usage = "how long one call may take"
@@ -59,7 +59,7 @@ func (a *app) benchAll(ctx context.Context, f *benchFlags, only []string) error 
 			continue
 		}
 		if why := f.leftOut(w); why != "" {
-			fmt.Fprintf(a.err, "%-12s left out: %s\n", w.Name, why)
+			fmt.Fprintf(a.err, "%-12s skipped: %s\n", w.Name, why)
 			continue
 		}
 		began := time.Now()
@@ -84,7 +84,7 @@ func (f *benchFlags) leftOut(w bench.Workload) string {
 	case f.starts():
 		return ""
 	case w.Faults:
-		return "it ends nodes, and those of --server are out of reach"
+		return "it stops nodes, and cannot control those at --server"
 	case w.Name == "single":
 		return "it needs a cluster of one node"
 	}

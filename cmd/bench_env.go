@@ -113,7 +113,7 @@ func (e *benchEnv) meetNodes(ctx context.Context, servers []string) error {
 	return nil
 }
 
-// nodesCPU returns the processor time of all nodes, from their metrics.
+// nodesCPU returns the CPU time of all nodes, from their metrics.
 func (e *benchEnv) nodesCPU() (sum time.Duration, err error) {
 	for _, addr := range e.Servers {
 		ctx, cancel := context.WithTimeout(context.Background(), dialTimeout)
@@ -195,7 +195,7 @@ func (p *processNodes) Fault(ctx context.Context, f bench.Fault, addr string) er
 func (p *processNodes) fault(ctx context.Context, f bench.Fault, c *local.Node) error {
 	if f == bench.Start {
 		if c.Alive() {
-			return fmt.Errorf("node %d runs already", c.Number)
+			return fmt.Errorf("node %d is already running", c.Number)
 		}
 		return p.l.Start(c)
 	}
@@ -212,7 +212,7 @@ func (p *processNodes) fault(ctx context.Context, f bench.Fault, c *local.Node) 
 	case bench.Stop:
 		return c.Stop(ctx)
 	default:
-		return fmt.Errorf("%q is not a known fault", f)
+		return fmt.Errorf("unknown fault %q", f)
 	}
 	return nil
 }
@@ -279,7 +279,8 @@ func (n *commandNodes) run(ctx context.Context, fault, addr string) (string, err
 	c.Stderr = n.log
 	out, err := c.Output()
 	if err != nil {
-		return "", fmt.Errorf("--fault-cmd, %s of %s: %w", fault, addr, err)
+		return "", fmt.Errorf("--fault-cmd failed to %s: %w",
+			strings.TrimSpace(fault+" node "+addr), err)
 	}
 	return string(out), nil
 }

@@ -37,8 +37,8 @@ func (f *benchFlags) add(c *cobra.Command, w bench.Workload) {
 		"maximum number of calls in progress; in a closed loop, always that many",
 	)
 	fl.IntVar(&f.o.Objects, "objects", w.Default.Objects, "number of objects")
-	fl.DurationVar(&f.o.Window, "duration", w.Default.Window, "measured time")
-	fl.DurationVar(&f.o.Warmup, "warmup", w.Default.Warmup, "time before the measurement")
+	fl.DurationVar(&f.o.Window, "duration", w.Default.Window, "how long to measure")
+	fl.DurationVar(&f.o.Warmup, "warmup", w.Default.Warmup, "how long to run before measuring")
 	fl.Float64Var(
 		&f.o.Rate, "rate", w.Default.Rate,
 		"open loop: start this many calls a second, whether or not replies come; 0: closed loop",
@@ -83,7 +83,7 @@ func (f *benchFlags) addRun(c *cobra.Command, nodes int) {
 	fl.BoolVar(&f.asJSON, "json", false, "print the runs as a JSON array")
 	fl.StringVar(
 		&f.plot, "plot", "",
-		"draw the latencies, and the time line of workloads with events, "+
+		"draw the latencies, and the timeline of workloads with events, "+
 			"into this `file`.svg or .png",
 	)
 }
@@ -91,15 +91,15 @@ func (f *benchFlags) addRun(c *cobra.Command, nodes int) {
 // addOwn adds the flags that only some workloads have.
 func (f *benchFlags) addOwn(c *cobra.Command, w bench.Workload) {
 	fl := c.Flags()
-	fl.BoolVar(&f.short, "short", false, "fewer objects and less time, unless they are set")
+	fl.BoolVar(&f.short, "short", false, "use fewer objects and less time, unless flags set them")
 	if w.Default.Payload > 0 {
-		fl.IntVar(&f.o.Payload, "payload", w.Default.Payload, "bytes in a call")
+		fl.IntVar(&f.o.Payload, "payload", w.Default.Payload, "size of a call's payload in bytes")
 	}
 	if w.Default.Reads > 0 {
-		fl.Float64Var(&f.o.Reads, "reads", w.Default.Reads, "share of reads")
+		fl.Float64Var(&f.o.Reads, "reads", w.Default.Reads, "fraction of calls that are reads")
 	}
 	if w.Default.Pause > 0 && w.Name == "pause" {
-		fl.DurationVar(&f.o.Pause, "pause", w.Default.Pause, "how long the node is stopped")
+		fl.DurationVar(&f.o.Pause, "pause", w.Default.Pause, "how long the node is paused")
 	}
 	if w.Faults {
 		fl.StringVar(
@@ -167,7 +167,7 @@ func (f *benchFlags) check(c *cobra.Command) error {
 		return usagef(c, "--stalled-tails %d, --tails %d: want 0 to %d together",
 			f.o.Tails.Stalled, f.o.Tails.Reading, tailsMax)
 	case f.o.Pause < 0:
-		return usagef(c, "--pause %v: want a time above 0, such as 10s", f.o.Pause)
+		return usagef(c, "--pause %v: want a duration above 0, such as 10s", f.o.Pause)
 	}
 	if err := l.Check(); err != nil {
 		return usagef(c, "%v", err)
@@ -183,11 +183,14 @@ func (f *benchFlags) checkRun(c *cobra.Command) error {
 		return usagef(c, "--conns %d: want 1 to 64", f.conns)
 	case f.start > 0 && c.Flags().Changed("server"):
 		return usagef(c,
-			"--start and --server: a run measures its own cluster or another, not both")
+			"--start and --server: want only one of them")
 	case f.start > 0 && f.faultCmd != "":
-		return usagef(c, "--start and --fault-cmd: a cluster that is started needs no command")
+		return usagef(c,
+			"--start and --fault-cmd: want only one of them; a local cluster needs no command")
 	case f.shards != 0 && !f.starts():
-		return usagef(c, "--shards %d: only a cluster that is started can be given them", f.shards)
+		return usagef(c,
+			"--shards %d: cannot set the shards of a running cluster; use it with --start",
+			f.shards)
 	case f.shards < 0 || f.shards == 0 && c.Flags().Changed("shards"):
 		return usagef(c, "--shards %d: want a number above 0", f.shards)
 	}

@@ -133,7 +133,7 @@ func TestFaultCommand(t *testing.T) {
 		}
 	}
 	if err := n.Fault(t.Context(), bench.Stop, "h:3"); err == nil ||
-		!strings.Contains(err.Error(), "--fault-cmd, stop of h:3") {
+		!strings.Contains(err.Error(), "--fault-cmd failed to stop node h:3") {
 		t.Errorf("a command that fails: %v", err)
 	}
 	if addr, err := n.Add(t.Context()); err != nil || addr != "h:4" ||

@@ -27,11 +27,10 @@ func (a *app) callCommand() *cobra.Command {
 
 The argument is one JSON value; a method without an argument takes none. Strings need their
 double quotes, so quote them for the shell: '"text"'. @FILE reads the argument from a file, and -
-from standard input. Fields that the method does not know are refused, and so is null for a number
-or a text.
+from standard input. Unknown fields are refused, and so is null for a number or a string.
 
-Exit code 3 means that the call failed and may have run. With --idempotency-key, you can simply
-repeat it: it takes effect once, and returns its first result again.
+Exit code 3 means that the call failed and may have run. With --idempotency-key, you can safely
+repeat it: it takes effect once, and returns the first result again.
 
 With --as and --as-role, the method and Authorize see the caller that Authenticate would return for
 a user. With --tls, that needs the certificate of a gateway or a node.`,
@@ -44,10 +43,10 @@ a user. With --tls, that needs the certificate of a gateway or a node.`,
 		Args: between(2, 3),
 	}
 	f.add(c)
-	c.Flags().Bool("json", true, "print JSON, as always")
+	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	c.Flags().StringVar(
 		&key, "idempotency-key", "",
-		"`name` of this call: repeated with the same name and argument, it takes effect once",
+		"`name` of this call; calls with the same name and argument take effect only once",
 	)
 	c.Flags().StringVar(&user.Name, "as", "", "call as the user with this `name`")
 	c.Flags().StringVar(&user.Role, "as-role", "", "call as a user with this `role`")
@@ -92,7 +91,7 @@ a user. With --tls, that needs the certificate of a gateway or a node.`,
 		}
 		result, err := cl.CallJSON(ctx, id.Class, id.Key, args[1], arg, opts...)
 		if err != nil {
-			return err
+			return trimLease(err)
 		}
 		if len(result) == 0 {
 			result = []byte("null")
@@ -101,6 +100,19 @@ a user. With --tls, that needs the certificate of a gateway or a node.`,
 		return err
 	}
 	return c
+}
+
+// trimLease removes epoch and token from an error, unless they help: the object has moved, or the
+// outcome is unknown and the user must find the owner that had the call.
+func trimLease(err error) error {
+	e, ok := err.(*actor.Error)
+	if !ok || e.Code == actor.CodeMoved || e.Code == actor.CodeNotOwner ||
+		exitCode(e) == exitUnknown {
+		return err
+	}
+	short := *e
+	short.Epoch, short.Token = 0, 0
+	return &short
 }
 
 // checkUser returns an error if a call with --as or --as-role would run as somebody else. A node
@@ -120,8 +132,8 @@ func checkUser(c *cobra.Command, user actor.Principal, tls string) error {
 	}
 	holder, claim := files.Identity().Principal, (*transport.Principal)(&user)
 	if access.Caller(holder, claim) != claim {
-		return fmt.Errorf("cannot call as a user: a certificate with the role %s may not name "+
-			"one; give --tls the certificate of a gateway", holder.Role)
+		return fmt.Errorf("cannot call as a user: a certificate with the role %s may not act for "+
+			"users; pass a gateway's certificate with --tls", holder.Role)
 	}
 	return nil
 }

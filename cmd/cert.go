@@ -24,7 +24,7 @@ const (
 func (a *app) certCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "cert",
-		Short:   "Make the certificates that --tls needs",
+		Short:   "Create the certificates that --tls needs",
 		Example: fmt.Sprintf("  %s cert init shop\n  %s cert issue node n1", a.name, a.name),
 		Args:    cobra.ArbitraryArgs,
 		RunE:    needCommand,
@@ -38,8 +38,8 @@ func (a *app) certInitCommand() *cobra.Command {
 	var renew bool
 	c := &cobra.Command{
 		Use:   "init CLUSTER",
-		Short: "Make the authority that signs the certificates of a cluster",
-		Long: `Make the authority that signs the certificates of a cluster: ca.crt and ca.key in --ca.
+		Short: "Create the certificate authority of a cluster",
+		Long: `Create the certificate authority of a cluster: ca.crt and ca.key in --ca.
 
 Whoever has ca.key can join the cluster, so keep it away from the nodes: they do not need it.
 
@@ -49,15 +49,15 @@ Whoever has ca.key can join the cluster, so keep it away from the nodes: they do
 	}
 	addAuthority(c, &dir)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	c.Flags().BoolVar(&renew, "renew", false, "add a new authority to the one that is there")
+	c.Flags().BoolVar(&renew, "renew", false, "add a new authority to the existing one")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		old := filepath.Join(dir, "ca.crt")
 		_, err := os.Stat(old)
 		switch {
 		case err == nil && !renew:
-			return fmt.Errorf("%s is there already: --renew adds a new authority to it", old)
+			return fmt.Errorf("%s already exists: pass --renew to add a new authority to it", old)
 		case errors.Is(err, fs.ErrNotExist) && renew:
-			return fmt.Errorf("%s is not there, so there is nothing to renew", old)
+			return fmt.Errorf("cannot renew the authority: %s does not exist", old)
 		}
 		if err := secure.NewAuthority(dir, args[0], authorityTime); err != nil {
 			return err
@@ -92,8 +92,8 @@ func (a *app) certIssueCommand() *cobra.Command {
 		Long: fmt.Sprintf(`Write a directory with a new certificate, ready for --tls, and print its name.
 
 ROLE is one of %s. NAME is for people and logs; several nodes may share a
-certificate. Issued again, a certificate replaces the old one, and processes that use the directory
-notice within a second.`, strings.Join(secure.Roles, ", ")),
+certificate. Issuing a certificate again replaces the old one. Processes that use the directory load
+the new one within a second.`, strings.Join(secure.Roles, ", ")),
 		Example: fmt.Sprintf("  %s cert issue node n1\n  %s cert issue client shop --days 30",
 			a.name, a.name),
 		Args: exactly(2),
@@ -101,7 +101,7 @@ notice within a second.`, strings.Join(secure.Roles, ", ")),
 	addAuthority(c, &ca)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.Flags().StringVar(&out, "out", "", "`directory` to write (default: ROLE/NAME in --ca)")
-	c.Flags().IntVar(&days, "days", certDays, "how long the certificate is valid")
+	c.Flags().IntVar(&days, "days", certDays, "number of days for which the certificate is valid")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if days < 1 {
 			return usagef(c, "--days %d: want at least 1", days)

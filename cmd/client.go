@@ -45,7 +45,7 @@ func (f *clientFlags) add(c *cobra.Command) {
 // addForEach is add for a command that sends many requests.
 func (f *clientFlags) addForEach(c *cobra.Command) {
 	f.add(c)
-	c.Flag("timeout").Usage = "how long each answer may take; the command may take longer"
+	c.Flag("timeout").Usage = "how long each request may take; the whole command may take longer"
 }
 
 func (f *clientFlags) addServers(c *cobra.Command) {
@@ -70,7 +70,7 @@ func addTLS(c *cobra.Command, dir *string) {
 // check returns an error for values that would fail later, or never end.
 func (f *clientFlags) check(c *cobra.Command) error {
 	if f.timeout <= 0 {
-		return usagef(c, "--timeout %v: want a time above 0, such as 10s", f.timeout)
+		return usagef(c, "--timeout %v: want a duration above 0, such as 10s", f.timeout)
 	}
 	return f.checkServers(c)
 }
@@ -116,8 +116,8 @@ func dialServers(ctx context.Context, servers []string,
 	defer cancel()
 	cl, err := client.Dial(ctx, servers, &opts)
 	if err != nil {
-		return nil, fmt.Errorf("no cluster to ask; "+
-			"give --server the --listen addresses of nodes that run, all of one cluster:\n%w", err)
+		return nil, fmt.Errorf("cannot connect to the cluster; "+
+			"set --server to the --listen addresses of running nodes, all of one cluster:\n%w", err)
 	}
 	return cl, nil
 }

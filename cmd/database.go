@@ -94,8 +94,9 @@ func (a *app) readDatabase(ctx context.Context, cl *asker, object string,
 			return err
 		}
 		if try == databaseTries {
-			return fmt.Errorf("cannot read the database of %s as of one moment: its nodes keep "+
-				"failing, or are of version 0.1.0 while it changes", object)
+			return fmt.Errorf("cannot read a consistent snapshot of the database of %s: "+
+				"its nodes keep failing, or they run version 0.1.0 and the database keeps changing",
+				object)
 		}
 		select {
 		case <-time.After(databasePause):

@@ -19,24 +19,24 @@ func (a *app) deleteCommand() *cobra.Command {
 	var all, yes, asJSON bool
 	c := &cobra.Command{
 		Use:   "delete CLASS/KEY | CLASS --all",
-		Short: "Delete all that an object has stored, or a class that no node serves",
+		Short: "Delete an object's data, or all objects of a class that no node serves",
 		Long: `Delete everything that an object has stored: its storage, its alarm, and the
 idempotency keys that it remembers. The object must be idle, or become so within --timeout.
 
-With --all, all objects of a class are deleted. That is for classes that are gone: while any node
-serves the class it is refused.
+With --all, all objects of a class are deleted. Use it for classes that you have removed: it is
+refused while any node serves the class.
 
 A deletion takes effect at most once, and does not begin after the command has given up. If the
 command cannot tell whether it has taken effect, the exit code is 3.
 
-The command asks first. --yes skips the question; without a terminal it is needed.`,
+The command asks for confirmation. --yes skips that, and is required without a terminal.`,
 		Example: fmt.Sprintf("  %s delete Counter/hello\n  %s delete OldClass --all --yes",
 			a.name, a.name),
 		Args: exactly(1),
 	}
 	f.addForEach(c)
 	c.Flags().BoolVar(&all, "all", false, "delete all objects of a class that no node serves")
-	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		what := args[0]
@@ -49,7 +49,7 @@ The command asks first. --yes skips the question; without a terminal it is neede
 			return err
 		}
 		if !yes {
-			if err := confirm(c, "Delete "+cli.OnLine(what)+" for ever?",
+			if err := confirm(c, "Delete "+cli.OnLine(what)+" forever?",
 				"nothing was deleted"); err != nil {
 				return err
 			}
@@ -66,7 +66,7 @@ The command asks first. --yes skips the question; without a terminal it is neede
 			err = cl.Delete(c.Context(), ops.DeleteRequest{Object: args[0]})
 		}
 		if errors.Is(err, ops.ErrMayHaveRun) {
-			return fmt.Errorf("%w; inspect shows what is stored", err)
+			return fmt.Errorf("%w; run inspect to see what is stored", err)
 		} else if err != nil {
 			return err
 		}
@@ -88,13 +88,14 @@ func (a *app) deleteAll(c *cobra.Command, cl *asker, class string) (n int, err e
 			return n, err
 		}
 		if len(page.Serving) > 0 {
-			return n, fmt.Errorf("class %s is served by %s: --all is for classes that are gone",
+			return n, fmt.Errorf(
+				"class %s is served by %s: --all deletes only classes that no node serves",
 				class, strings.Join(page.Serving, ", "))
 		}
 		for _, o := range page.Objects {
 			if err := cl.Delete(c.Context(),
 				ops.DeleteRequest{Object: o.Object, Unserved: true}); err != nil {
-				return n, fmt.Errorf("%w; %s deleted before", err, plural(n, "object"))
+				return n, fmt.Errorf("%w; %s deleted before this error", err, plural(n, "object"))
 			}
 			n++
 			p.show("deleted %d objects", n)
@@ -111,7 +112,7 @@ func confirm(c *cobra.Command, question, declined string) error {
 	in := c.InOrStdin()
 	if f, ok := in.(*os.File); !ok || !isTerminal(f) {
 		return usagef(c,
-			"this cannot be taken back, and there is no terminal to ask at: give --yes")
+			"this cannot be undone, and there is no terminal to confirm it: pass --yes")
 	}
 	fmt.Fprintf(c.ErrOrStderr(), "%s [y/N] ", question)
 	answer, _ := bufio.NewReader(in).ReadString('\n') // EOF means no

@@ -14,16 +14,16 @@ func (a *app) demoCommand() *cobra.Command {
 	var keep, asJSON bool
 	c := &cobra.Command{
 		Use:   "demo",
-		Short: "Show in half a minute what a cluster survives, on this machine",
-		Long: `Show in half a minute what a cluster survives, on this machine: nodes are killed, cut off,
-added and taken away under load.
+		Short: "Show what a cluster survives, on this machine, in half a minute",
+		Long: `Show what a cluster survives: nodes are killed, cut off, added and removed under load.
+The demonstration runs on this machine and takes half a minute.
 
 Every node is a process of this binary. Each claim is checked as it is printed; one that does not
 hold ends the demonstration with exit code 1.`,
 		Args: exactly(0),
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per claim")
-	c.Flags().BoolVar(&keep, "keep", false, "keep the nodes' directory and say where it is")
+	c.Flags().BoolVar(&keep, "keep", false, "keep the nodes' directory and print its path")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if _, err := a.logger(c); err != nil {
 			return err

@@ -37,22 +37,22 @@ func (a *app) devCommand() *cobra.Command {
 	var o devOptions
 	c := &cobra.Command{
 		Use:   "dev",
-		Short: "Run the program of this directory, and again after each change",
+		Short: "Run the program in this directory, and restart it after each change",
 		Long: `Run one node with the classes of this directory's program, and show events as they end.
-When Go files change, the program is built and started again; what objects have stored stays. If it
-cannot be built, the old one goes on. Ctrl-C stops it.
+When Go files change, the program is rebuilt and restarted; stored data is kept. If the build
+fails, the old program keeps running. Ctrl-C stops it.
 
 Without a main package in this directory, the node has the stock classes.
 
 With --from, the node works on copies of a cluster's objects. An object is copied when it is first
-called. Nothing changes in the cluster, and the copies vanish at the end.`,
+called. Nothing changes in the cluster, and the copies are deleted at the end.`,
 		Args: exactly(0),
 	}
-	c.Flags().StringVar(&o.data, "data", devDir, "`directory` that keeps what objects store")
+	c.Flags().StringVar(&o.data, "data", devDir, "`directory` for the objects' data")
 	c.Flags().StringSliceVar(&o.watch, "watch", nil,
 		"also watch the Go files in these `directories` and below (default: those of the program)")
 	c.Flags().IntVar(&o.basePort, "base-port", local.BasePort,
-		"the node's first port; it uses the three after it, too; 0: any free ports")
+		"the node's first port; it also uses the next three; 0: any free ports")
 	c.Flags().BoolVar(&o.asJSON, "json", false,
 		"print events as JSON lines, and the rest on stderr")
 	o.web.addOrigins(c)
@@ -66,7 +66,7 @@ called. Nothing changes in the cluster, and the copies vanish at the end.`,
 		}
 		for _, dir := range o.watch {
 			if st, err := os.Stat(dir); err != nil || !st.IsDir() {
-				return usagef(c, "--watch %s: there is no such directory", cli.Shown(dir))
+				return usagef(c, "--watch %s: no such directory", cli.Shown(dir))
 			}
 		}
 		if err := o.checkFrom(c); err != nil {
@@ -150,8 +150,8 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 
 func unwatched(err error) error {
 	return fmt.Errorf(
-		"the files cannot be watched; on Linux, raise fs.inotify.max_user_watches and "+
-			"max_user_instances: %w", err)
+		"cannot watch the files: %w; on Linux, "+
+			"raise fs.inotify.max_user_watches and max_user_instances", err)
 }
 
 // lockDevDir makes the directory and locks it. If it is new, Git ignores it.
@@ -169,7 +169,7 @@ func lockDevDir(dir string) (io.Closer, error) {
 	lock, err := vfs.Default.Lock(filepath.Join(dir, "dev.lock"))
 	if err != nil {
 		return nil, fmt.Errorf(
-			"another `dev` uses directory %s: stop it, or give --data another one: %w",
+			"another `dev` uses directory %s: stop it, or choose another directory with --data: %w",
 			dir, err)
 	}
 	return lock, nil

@@ -19,13 +19,14 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.from.Servers, "from", nil,
 		"--listen `addresses` of a cluster: work on copies of its objects, "+
 			"and change nothing there")
-	c.Flags().BoolVar(&o.from.Alarms, "alarms", false, "with --from: alarms of copied objects fire")
+	c.Flags().BoolVar(&o.from.Alarms, "alarms", false,
+		"with --from: let the alarms of copied objects fire")
 	c.Flags().StringSliceVar(&o.from.Live, "live", nil,
 		"with --from: `classes` whose calls go to the cluster, where they take effect")
 	c.Flags().StringVar(&o.from.TLS, "tls", os.Getenv(tlsEnv),
-		"with --from: `directory` with the certificates that the cluster wants; "+tlsEnv+
+		"with --from: `directory` with the certificates for the cluster; "+tlsEnv+
 			" sets the default")
-	c.Flags().BoolVar(&o.yes, "yes", false, "with --live: do not ask")
+	c.Flags().BoolVar(&o.yes, "yes", false, "with --live: do not ask for confirmation")
 }
 
 // session reports whether the node works on the objects of a cluster.
@@ -61,7 +62,7 @@ func (o *devOptions) fromArgs() (args []string) {
 func (o *devOptions) checkFrom(c *cobra.Command) error {
 	if !o.session() {
 		if len(o.from.Live) > 0 || o.from.Alarms {
-			return usagef(c, "--live and --alarms need --from, the cluster that they are about")
+			return usagef(c, "--live and --alarms need --from")
 		}
 		return nil
 	}
@@ -77,8 +78,8 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 	defer cancel()
 	dialed, err := client.Dial(ctx, o.from.Servers, &client.Options{TLS: o.from.TLS})
 	if err != nil {
-		return fmt.Errorf("the cluster of --from does not answer; give the --listen address of a "+
-			"node that runs:\n%w", err)
+		return fmt.Errorf("cannot connect to the cluster; "+
+			"set --from to the --listen address of a running node:\n%w", err)
 	}
 	defer dialed.Close()
 	cl := ops.New(dialed, o.from.Servers, dialTimeout)
@@ -100,11 +101,12 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 	if len(o.from.Live) == 0 {
 		return nil
 	}
-	fmt.Fprintf(c.ErrOrStderr(), "Warning: calls of %s go to cluster %s at %s. The code that is "+
-		"deployed there runs, and what it writes stays.\n", strings.Join(o.from.Live, ", "),
+	fmt.Fprintf(c.ErrOrStderr(), "Warning: calls of %s go to cluster %s at %s. "+
+		"They run the code that is deployed there, and their writes are permanent.\n",
+		strings.Join(o.from.Live, ", "),
 		s.Cluster, strings.Join(o.from.Servers, ","))
 	if o.yes {
 		return nil
 	}
-	return confirm(c, "Go on?", "nothing was started")
+	return confirm(c, "Continue?", "nothing was started")
 }

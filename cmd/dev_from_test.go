@@ -257,7 +257,7 @@ func TestDevFromErrors(t *testing.T) {
 		"no node of cluster")
 	o := dev("--from", c.server(), "--live", "Counter")
 	if o.code != 2 || !strings.Contains(o.stderr, "calls of Counter go to cluster") ||
-		!strings.Contains(o.stderr, "give --yes") {
+		!strings.Contains(o.stderr, "pass --yes") {
 		t.Errorf("without a terminal: code %d, %s", o.code, o.stderr)
 	}
 }

@@ -63,9 +63,9 @@ func (d *developer) update(ctx context.Context) error {
 	case err != nil:
 		fmt.Fprintf(d.say, "%v\n", err)
 		if d.running != nil {
-			fmt.Fprintln(d.say, "It cannot be built: the old program goes on.")
+			fmt.Fprintln(d.say, "The build failed. The old program keeps running.")
 		} else {
-			fmt.Fprintln(d.say, "It cannot be built: correct it, and it will start.")
+			fmt.Fprintln(d.say, "The build failed. The program starts when you have fixed it.")
 		}
 		return nil
 	case exe == "":
@@ -223,7 +223,7 @@ func (d *developer) followEvents(ctx context.Context) {
 			continue
 		}
 		if answer.Lost > lost {
-			d.tail.say("%d events are left out: they came faster than they were read",
+			d.tail.say("%d events were dropped: they came faster than they were read",
 				answer.Lost-lost)
 			lost = answer.Lost
 		}
@@ -275,7 +275,7 @@ func (d *developer) introduce(ctx context.Context) {
 	}
 	if d.o.session() {
 		fmt.Fprintln(d.say, "Objects are copied from the cluster when they are first called. "+
-			"Ctrl-C ends the session, and its data goes.")
+			"Ctrl-C ends the session, and deletes its data.")
 		return
 	}
 	fmt.Fprintf(d.say, "Data: %s. Ctrl-C stops the node.\n", d.o.data)

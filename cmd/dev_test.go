@@ -189,7 +189,7 @@ func TestDevErrors(t *testing.T) {
 	}
 	app := t.TempDir()
 	visitors(t, app, "1")
-	dev(app, "", "--base-port", "0").want(t, 1, "the command go is not installed",
+	dev(app, "", "--base-port", "0").want(t, 1, "the go command is not installed",
 		"https://go.dev/dl")
 	dev(t.TempDir(), "", "--watch", "nowhere").want(t, 2, "--watch nowhere")
 	l, err := net.Listen("tcp", "127.0.0.1:0")

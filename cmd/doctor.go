@@ -37,12 +37,12 @@ func (a *app) doctorCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "doctor",
-		Short: "Say what is wrong with the cluster, and what to do",
-		Long: `Say what is wrong with the cluster, and what to do. The exit code is 0 if nothing
-is, and else 1.
+		Short: "Diagnose the cluster's problems, and suggest remedies",
+		Long: `Diagnose the cluster's problems, and suggest remedies. The exit code is 0 if there
+is no problem, and 1 otherwise.
 
-It asks every node for its disk, its clock, which members it reaches, and which objects refuse
-calls.`,
+The command checks each node's disk and clock, which members it reaches, and which objects refuse
+calls. See cmd/docs/troubleshooting.md for more.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.name),
 		Args:    exactly(0),
 	}
@@ -140,13 +140,13 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 	names := func(ids []string) string { return strings.Join(ids, ", ") }
 	if s.Unowned > 0 {
 		add("no-majority",
-			"start the nodes that are down, or mend the network between them: "+
+			"start the nodes that are down, or repair the network between them: "+
 				"a shard needs a majority",
-			"%d of %d shards have no owner, so calls of their objects wait%s",
+			"%d of %d shards have no owner, so calls to their objects wait%s",
 			s.Unowned, s.Shards, some(s.UnownedShards))
 	}
 	builds := map[string][]string{}
-	revive := "start it again, or let another node join: there are too few to replace it"
+	revive := "start it again, or let another node join: too few nodes are left to replace it"
 	alive := 0
 	for _, n := range s.Nodes {
 		if !silent(n.State) {
@@ -157,7 +157,8 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 		revive = "start it again; if the majority is lost for good, export --from-copies saves " +
 			"the data"
 	} else if alive >= s.Replicas {
-		revive = "start it again; or else the cluster replaces it, at once with the command remove"
+		revive = "start it again, or the cluster will replace it; " +
+			"the command remove does that at once"
 	}
 	for _, n := range s.Nodes {
 		if silent(n.State) {
@@ -168,31 +169,31 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 		}
 		if n.Disk != "" {
 			add("disk",
-				"see what fills or slows the disk of --data; a node on a full disk ends",
+				"check what fills or slows the disk of --data; a node exits when its disk is full",
 				"node %s: %s", n.ID, n.Disk)
 		}
 		if n.Certificate != "" {
-			add("certificate", "issue a new one into the directory of its --tls",
+			add("certificate", "issue a new certificate into its --tls directory",
 				"node %s: its certificate %s", n.ID, n.Certificate)
 		}
 	}
 	for _, h := range s.Halted {
 		add("halted",
-			"restart the node; if it halts again, let it join as a new one, with another, "+
-				"empty --data",
-			"node %s: its copy of %s does not work any more: %s", h.Node, h.Group, h.Cause)
+			"restart the node; if it halts again, let it join as a new node, with a new, "+
+				"empty --data directory",
+			"node %s: its copy of %s has halted: %s", h.Node, h.Group, h.Cause)
 	}
 	for _, r := range s.Refused {
 		if r.Refused > 0 {
 			add("impossible-messages",
-				"the sender has a faulty program or machine: stop it, and check both",
-				"node %s sent %d messages that cannot be true to node %s", r.From, r.Refused, r.By)
+				"the sender's software or hardware is faulty: stop it, and check both",
+				"node %s sent %d inconsistent messages to node %s", r.From, r.Refused, r.By)
 		}
 	}
 	all = append(all, diagnoseNodes(s, nodes)...)
 	for _, q := range s.Quarantined {
 		add("quarantined",
-			"if the logs of those nodes show a crash, correct the method and deploy it; else wait",
+			"if the logs of those nodes show a crash, fix the method and deploy it; otherwise wait",
 			"object %s does not run until %s: nodes stopped answering while its method %s ran, "+
 				"which may have crashed them",
 			q.Object, q.Until.Format(time.RFC3339), q.Method)
@@ -207,12 +208,13 @@ func diagnose(s *node.Status, nodes []examined) []finding {
 			text += ", which differ in class " + names(classes)
 		}
 		add("mixed-builds",
-			"finish the update: restart the nodes with the older program, which status shows",
+			"finish the update: restart the nodes that still run the older program; "+
+				"status shows them",
 			"%s", text)
 	}
 	if open := beyondLoopback(s); len(open) > 0 {
 		add("unencrypted",
-			"start all nodes with --tls; until then let nobody else reach these ports",
+			"start all nodes with --tls; until then, keep these ports private",
 			"traffic to %s is not encrypted", names(open))
 		all[len(all)-1].Note = true
 	}
@@ -252,7 +254,8 @@ func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 					Cause: "one-way",
 					Problem: fmt.Sprintf("node %s does not reach node %s, which others reach",
 						x.id, to),
-					Advice: "look for a firewall or route that works in one direction",
+					Advice: "look for a firewall or route that lets traffic pass " +
+						"in only one direction",
 				})
 			}
 		}
@@ -271,13 +274,13 @@ func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 			all = append(all, finding{
 				Cause:   "class",
 				Problem: fmt.Sprintf("node %s: %s", x.id, text),
-				Advice:  "correct the class, and deploy it",
+				Advice:  "fix the class and deploy it",
 			})
 		}
 		for _, h := range x.Hot {
 			all = append(all, finding{
 				Cause: "hot-object",
-				Problem: fmt.Sprintf("object %s refused %d calls lately: it cannot run so many",
+				Problem: fmt.Sprintf("object %s refused %d calls recently: it is overloaded",
 					h.Object, h.Refused),
 				Advice: "divide its work among several objects, or call it less often",
 			})
@@ -292,9 +295,10 @@ func diagnoseNodes(s *node.Status, nodes []examined) (all []finding) {
 	if slow != nil && fast.ahead-slow.ahead > clockDrift+fast.doubt {
 		all = append(all, finding{
 			Cause: "clocks",
-			Problem: fmt.Sprintf("the clock of node %s is %v ahead of that of node %s", fast.id,
+			Problem: fmt.Sprintf("the clock of node %s is %v ahead of the clock of node %s",
+				fast.id,
 				(fast.ahead - slow.ahead).Round(100*time.Millisecond), slow.id),
-			Advice: "let NTP set the clocks: alarms fire by the clock of their owner",
+			Advice: "synchronize the clocks with NTP: alarms fire by their owner's clock",
 		})
 	}
 	return all

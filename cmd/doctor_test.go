@@ -70,8 +70,8 @@ func TestDiagnose(t *testing.T) {
 
 // TestAdviceForADeadNode: nothing is promised that the cluster cannot do.
 func TestAdviceForADeadNode(t *testing.T) {
-	for nodes, want := range map[int]string{3: "too few to replace it",
-		4: "the cluster replaces it"} {
+	for nodes, want := range map[int]string{3: "too few nodes are left",
+		4: "the cluster will replace it"} {
 		s := node.Status{Shards: 8, Replicas: 3, Nodes: make([]node.NodeStatus, nodes)}
 		s.Nodes[1].State = "dead"
 		if got := diagnose(&s, nil); len(got) != 1 || !strings.Contains(got[0].Advice, want) {

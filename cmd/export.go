@@ -25,34 +25,36 @@ func (a *app) exportCommand() *cobra.Command {
 	var o ops.ExportOptions
 	c := &cobra.Command{
 		Use:   "export [CLASS[/KEY]]",
-		Short: "Write objects with all that they have stored, as JSON lines: a backup",
-		Long: `Write objects with all that they have stored, as JSON lines: one object, all of a
-class, or everything. No object wakes up. import stores them again.
+		Short: "Write objects and their data as JSON lines, for example as a backup",
+		Long: `Write objects and their data as JSON lines: one object, all objects of a class, or
+everything. No object wakes up. import restores them.
 
-For a backup, give --out. That file has a first line and a last one with counts and a checksum, so
-import can tell that it is whole. It replaces the old file only when it is whole. Without --out the
-lines go to standard output, and an export that was cut looks like a smaller one.
+For a backup, pass --out. That file has a header, and a last line with counts and a checksum, so
+import can tell whether it is complete. It replaces the old file only when it is complete. Without
+--out, the lines go to standard output, and a truncated export looks like a smaller one.
 
-Each object is as it was at one moment, however large and busy it is. An object or a shard that
-cannot be read is named, the others are exported, and the exit code is 1. With --out they are then
-in FILE.incomplete, and FILE stays as it was.
+Each object is a consistent snapshot, however large and busy it is. If an object or a shard cannot
+be read, the command names it, exports the others, and exits with code 1. With --out, they are then
+in FILE.incomplete, and FILE is unchanged.
 
 A line has the object, its alarm, the version of its state, the idempotency keys that it
 remembers, its storage, and the pages of its database. A large object has several lines.
 
-Values that JSON lacks have one name, which says what they are: {"$bytes":…} in base64,
+A value that JSON cannot express is wrapped in an object that names its type: {"$bytes":…} (base64),
 {"$time":…}, {"$float32":…}, {"$float":"NaN"}, {"$map":[[key,value],…]} for a map whose keys are
-no text, {"$wide":…} for a value with a mark of the codec, and {"$raw":…} for other msgpack.`,
+not strings, {"$wide":…} for a value that the codec has marked, and {"$raw":…} for other msgpack.
+
+See cmd/docs/backup.md for how to back up and restore a cluster.`,
 		Example: fmt.Sprintf("  %s export --out backup.jsonl\n  %s export Map/settings\n"+
 			"  %s export Notes/ada --db ada.db", a.name, a.name, a.name),
 		Args: between(0, 1),
 	}
 	f.addForEach(c)
-	c.Flags().Bool("json", true, "the lines are always JSON")
+	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	c.Flags().StringVar(&db, "db", "",
 		"write the database of CLASS/KEY to a new `file`, in SQLite's own format")
 	c.Flags().StringVar(&out, "out", "",
-		"write a backup that import can check to this `file`; a name with .gz compresses it")
+		"write a backup with a checksum to this `file`; compressed if the name ends in .gz")
 	c.Flags().BoolVar(&o.FromCopies, "from-copies", false,
 		"read shards that have no owner from any copy, which may lack the last writes")
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -70,7 +72,7 @@ no text, {"$wide":…} for a value with a mark of the codec, and {"$raw":…} fo
 			return usagef(c, "--db %s: want one object, and a file that does not exist yet", db)
 		}
 		if c.Flags().Changed("out") && (out == "" || c.Flags().Changed("db")) {
-			return usagef(c, "--out %s: want the name of a file, and no --db", out)
+			return usagef(c, "--out %s: want a file name, and no --db", out)
 		}
 		cl, err := f.asker(c)
 		if err != nil {
@@ -121,8 +123,8 @@ func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out st
 	case x.Missing > 0:
 		err = x.incomplete()
 	case x.objects == 0 && file.ReplacesObjects():
-		err = errors.New("an empty export would replace one that has objects; if that is right, " +
-			"remove the file first")
+		err = errors.New("an empty export would replace one that has objects; " +
+			"if you intend that, remove the file first")
 	default:
 		_, err = file.Keep("")
 	}
@@ -165,8 +167,8 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 			mib(p.Bytes))
 	}
 	o.Torn = func(object string) {
-		x.say("warning: a node of version 0.1.0 reads %s in parts, which may be of different "+
-			"moments",
+		x.say("warning: a node of version 0.1.0 reads %s in parts, "+
+			"which may not be consistent with each other",
 			object)
 	}
 	for l, err := range cl.Export(ctx, o) {
@@ -191,7 +193,7 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 		}
 	}
 	if x.Copied > 0 {
-		x.say("warning: %s had no owner: what was written there last may be missing",
+		x.say("warning: %s had no owner: the latest writes may be missing",
 			plural(x.Copied, "shard"))
 	}
 	switch {

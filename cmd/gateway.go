@@ -17,18 +17,18 @@ func (a *app) gatewayCommand() *cobra.Command {
 	var drain time.Duration
 	c := &cobra.Command{
 		Use:   "gateway --server HOST:PORT,… --web HOST:PORT",
-		Short: "Serve the port for applications without being a node",
-		Long: `Serve the port for applications without being a node: calls over HTTP and WebSockets
+		Short: "Serve the web port without being a node",
+		Long: `Serve the web port without being a node: calls over HTTP and WebSockets
 at /v1/, and the application's pages.
 
 It keeps no data. It needs the addresses of some nodes and finds the others by itself. WebSockets
-stay open while nodes come and go behind it. It waits for the cluster if that is not there yet.`,
+stay open while nodes come and go behind it. If the cluster is not up yet, it waits.`,
 		Args: exactly(0),
 	}
 	f.addServers(c)
 	web.add(c, local.Addr(local.BasePort+local.WebOffset))
 	c.Flags().DurationVar(&drain, "drain-timeout", node.DefaultDrainTimeout,
-		"how long requests under way may take when it stops")
+		"how long requests in progress may take when the gateway stops")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		outliveReaders()
 		a.err = newLogWriter(a.err)

@@ -12,14 +12,14 @@ func (a *app) genCommand() *cobra.Command {
 	var o gen.Options
 	c := &cobra.Command{
 		Use:   "gen",
-		Short: "Write typed stubs of the classes of a Go package",
+		Short: "Write typed stubs for the classes of a Go package",
 		Long: `Write typed stubs for the classes of a Go package. For class Counter, the stub has the type
 CounterRef, a reference with the callable methods of the class, each also as StartNAME, which does
 not wait for the reply. NewCounterRef makes a CounterRef from a client or an object's state.
 
 Without --type and --class, the command writes one file, such as counter_ref.go, for each class that
 the package defines with actor.Define. It prints the names of the files that it has changed. The
-package need not compile yet, but its imports must. If a class can have no stub, the command says
+package need not compile yet, but its imports must. If a class cannot have a stub, the command says
 why, writes the files of the others, and fails. If the package has several releases of a class, the
 stub is for the highest StateVersion, and then the highest Version. Put this line into the package:
 

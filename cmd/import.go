@@ -18,19 +18,22 @@ func (a *app) importCommand() *cobra.Command {
 	var asJSON, skip, replace bool
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Store the objects of an export",
-		Long: `Store the objects of an export again, with their alarms and the idempotency keys
-that they remember. - reads from standard input. The file may be compressed with gzip. The cluster
-may have another number of nodes and shards than the one that was exported.
+		Short: "Restore the objects of an export",
+		Long: `Restore the objects of an export, with their alarms and idempotency keys.
+If FILE is -, the command reads standard input. The file may be compressed with gzip. The numbers of
+nodes and shards may differ from those of the exported cluster.
 
-A file of export --out is checked first: if it is cut or damaged, nothing is stored.
+A file from export --out is checked first: if it is truncated or damaged, nothing is stored.
 
-An object that already equals the file counts as stored, so an import can be repeated. One that has
-other data is named and left alone, and the exit code is 1, unless a flag says otherwise.
+An object that already equals the file counts as stored, so an import can be repeated. An object
+with different data is reported and left alone, and the exit code is 1, unless you pass
+--skip-existing or --replace.
 
 No imported alarm fires before every object is stored or skipped. Keep callers away until the
-command has ended: an object that is called before it is stored begins from nothing.
---replace first holds the alarms that the file's objects have now. Those of other objects go on.`,
+command has ended: an object that is called before it is stored starts empty. --replace first holds
+the current alarms of the file's objects. Alarms of other objects still fire.
+
+See cmd/docs/backup.md for how to back up and restore a cluster.`,
 		Example: fmt.Sprintf("  %s import backup.jsonl\n  %s import backup.jsonl.gz "+
 			"--skip-existing",
 			a.name, a.name),
@@ -38,14 +41,15 @@ command has ended: an object that is called before it is stored begins from noth
 	}
 	f.addForEach(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.Flags().BoolVar(&skip, "skip-existing", false, "keep objects that have other data, and go on")
+	c.Flags().BoolVar(&skip, "skip-existing", false,
+		"keep objects that have different data, and continue")
 	c.Flags().BoolVar(&replace, "replace", false,
-		"delete what the objects of the file have stored now, and store the file's data")
+		"replace the current data of the file's objects with the file's data")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		existing := ops.Refuse
 		switch {
 		case skip && replace:
-			return usagef(c, "--skip-existing and --replace: want one of them")
+			return usagef(c, "--skip-existing and --replace: want only one of them")
 		case skip:
 			existing = ops.Skip
 		case replace:
@@ -134,8 +138,8 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 	if n.OldNode {
 		err = fmt.Errorf("%w; nodes of version 0.1.0 need --replace to repeat an import", err)
 	} else if notEmpty {
-		err = fmt.Errorf("%w; --skip-existing keeps an object that has other data, and --replace "+
-			"overwrites it", err)
+		err = fmt.Errorf("%w; --skip-existing keeps an object that has different data, "+
+			"and --replace overwrites it", err)
 	}
 	return n, err
 }
@@ -143,14 +147,14 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 // warnAbout says what an export may lack.
 func warnAbout(p *progress, s *exportfile.Summary) {
 	if s.Plain {
-		p.say("warning: the completeness of this export cannot be checked; export --out writes " +
-			"one whose completeness can")
+		p.say("warning: cannot check that this export is complete; " +
+			"use export --out for one that can be checked")
 	}
 	if s.Missing > 0 {
 		p.say("warning: the export lacks objects or shards that could not be read: %d", s.Missing)
 	}
 	if s.Copied > 0 {
-		p.say("warning: the export has read %s from a copy, which may lack the last writes",
+		p.say("warning: the export read %s from a copy, which may lack the last writes",
 			plural(s.Copied, "shard"))
 	}
 }
@@ -164,7 +168,7 @@ func importedText(n *ops.Imported) string {
 	case n.Held > 0 && n.Releasing:
 		text += "; some alarms are still held: repeat the import with --skip-existing"
 	case n.Held > 0:
-		text += "; the alarms that it has held do not fire until you repeat it and it succeeds"
+		text += "; the alarms that the import has held do not fire until you repeat it successfully"
 	}
 	return text
 }

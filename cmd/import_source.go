@@ -37,7 +37,7 @@ func openImport(name string, stdin io.Reader) (*importSource, error) {
 	switch {
 	case err != nil:
 	case st.IsDir():
-		err = fmt.Errorf("%s is a directory: want a file that export has written", name)
+		err = fmt.Errorf("%s is a directory: want a file written by export", name)
 	case st.Mode().IsRegular():
 		s.file = f
 		s.start, err = f.Seek(0, io.SeekCurrent)
@@ -113,8 +113,8 @@ func (s *importSource) copyToFile() error {
 		_, err = io.Copy(f, s.Reader)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot copy the input to a temporary file, to check it: %w; "+
-			"give a file instead of a pipe, or set TMPDIR", err)
+		return fmt.Errorf("cannot copy the input to a temporary file to check it: %w; "+
+			"pass a file instead of a pipe, or set TMPDIR", err)
 	}
 	s.Reader, s.file = f, f
 	_, err = f.Seek(0, io.SeekStart)

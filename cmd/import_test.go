@@ -107,7 +107,7 @@ func TestBackupFile(t *testing.T) {
 		return fmt.Sprintf(`{"object":"%s/%s","storage":[{"key":"k","value":%d}]}`+"\n",
 			class, key, value)
 	}
-	importPipe(t, line("a", 1)+line("b", 2)).want(t, 0, "completeness")
+	importPipe(t, line("a", 1)+line("b", 2)).want(t, 0, "export is complete")
 	importText(t, "").want(t, 1, "empty")
 
 	dir := t.TempDir()
@@ -137,7 +137,7 @@ func TestBackupFile(t *testing.T) {
 	}
 
 	lines := slices.Collect(strings.Lines(strings.ReplaceAll(string(whole), class, copied)))
-	importPipe(t, strings.Join(lines[:3], "")).want(t, 1, "cut after line 3", "0 objects stored")
+	importPipe(t, strings.Join(lines[:3], "")).want(t, 1, "truncated after line 3", "0 objects stored")
 	importText(t, strings.Join(lines, "")).want(t, 1, "checksum", "0 objects stored")
 	importText(t, strings.Join(lines[1:], "")).want(t, 1, "first line", "0 objects stored")
 	run("export", copied).want(t, 0, "no object")

@@ -61,7 +61,7 @@ func (l *logWriter) run() {
 	for line := range l.lines {
 		if n := l.lost.Swap(0); n > 0 {
 			fmt.Fprintf(l.w,
-				"ringfence: %d lines of the log were lost: they were not read in time\n", n)
+				"ringfence: %d log lines were lost: they were not read in time\n", n)
 		}
 		_, _ = l.w.Write(line.text)
 		l.stuck.Store(false)

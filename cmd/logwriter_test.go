@@ -38,7 +38,7 @@ func TestLogWithoutReader(t *testing.T) {
 		fmt.Fprintln(l, "the last word") // the reader is back, and has this line when Write returns
 		w.Close()
 		all := <-read
-		if want := fmt.Sprintf("%d lines of the log were lost",
+		if want := fmt.Sprintf("%d log lines were lost",
 			lost); !strings.Contains(all, want) || !strings.HasSuffix(all, "the last word\n") {
 			t.Errorf("want %q and the last word in %.200q … %q", want, all,
 				all[max(0, len(all)-100):])

@@ -96,13 +96,13 @@ func (a *app) root() *cobra.Command {
 // needCommand runs a command that only has subcommands: it prints the help and returns an error.
 func needCommand(c *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usagef(c, "there is no command %q", args[0])
+		return usagef(c, "unknown command %q", args[0])
 	}
 	c.SetOut(c.ErrOrStderr())
 	if err := c.Help(); err != nil {
 		return err
 	}
-	return usagef(c, "a command is missing")
+	return usagef(c, "missing command")
 }
 
 // usageError is a mistake on the command line.
@@ -120,7 +120,7 @@ func usagef(c *cobra.Command, format string, args ...any) error {
 func between(least, most int) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		if len(args) < least || len(args) > most {
-			return usagef(c, "%s: want %s", plural(len(args), "argument"), c.UseLine())
+			return usagef(c, "got %s: want %s", plural(len(args), "argument"), c.UseLine())
 		}
 		return nil
 	}

@@ -17,17 +17,18 @@ func (a *app) leaveCommand() *cobra.Command {
 	var f changeFlags
 	c := &cobra.Command{
 		Use:   "leave [NODE]",
-		Short: "Let a node leave the cluster: its replicas move elsewhere, then it ends",
-		Long: `Let a node leave the cluster: its replicas move elsewhere, then its process ends by itself.
+		Short: "Take a node out of the cluster: its replicas move elsewhere, then it exits",
+		Long: `Take a node out of the cluster: its replicas move elsewhere, then its process exits.
 
-NODE is an ID as status prints it. Without it, the node at the only --server leaves. The command
-waits until the node is gone, for at most --timeout. After that, the node goes on leaving.`,
+NODE is an ID as status prints it. Without it, --server must name one node, and that node leaves.
+The command waits up to --timeout until the node is gone. After that, the node continues to leave.`,
 		Args: between(0, 1),
 	}
 	f.add(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 && len(f.servers) != 1 {
-			return usagef(c, "which node is to leave? Give its ID, or exactly one --server")
+			return usagef(c,
+				"cannot tell which node should leave: pass its ID, or exactly one --server")
 		}
 		return a.change(c, &f, "leave", args, "leaves")
 	}
@@ -38,17 +39,18 @@ func (a *app) removeCommand() *cobra.Command {
 	var f changeFlags
 	c := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "Give up a dead node at once, and replace its replicas on other nodes",
-		Long: `Give up a dead node at once, without waiting for --replace-after. Other nodes replace its replicas.
+		Short: "Remove a dead node at once, and replace its replicas on other nodes",
+		Long: `Remove a dead node at once, without waiting for --replace-after.
+Other nodes replace its replicas.
 
 NODE is an ID as status prints it. The command refuses to remove a node that is alive, or one that
 some shard needs for its majority. If the removed node comes back, the cluster refuses it. It can
-join as a new node, with another, empty --data.`,
+join as a new node, with a new, empty --data directory.`,
 		Args: exactly(1),
 	}
 	f.add(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		return a.change(c, &f, "remove", args, "is removed")
+		return a.change(c, &f, "remove", args, "is being removed")
 	}
 	return c
 }
@@ -122,8 +124,8 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 	}
 	if id == "" {
 		return departure{}, fmt.Errorf(
-			"--server %s is no node's address as the cluster knows it: give the node's ID, "+
-				"as status prints it",
+			"--server %s is not the advertised address of any node: "+
+				"pass the node's ID, as status prints it",
 			servers[0],
 		)
 	}
@@ -159,7 +161,7 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 		case err != nil:
 			say("no other node answers; trying again")
 		case !asked:
-			say("the cluster has no leader that could be asked; trying again")
+			say("cannot reach the cluster's leader; trying again")
 		default:
 			say(underWay(&s, id))
 		}
@@ -167,12 +169,12 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 		case <-ctx.Done():
 			if !asked {
 				return departure{}, fmt.Errorf(
-					"no node has confirmed in time that node %s goes, but %w; repeat the "+
-						"command", id,
+					"no node confirmed in time that node %s is leaving, but %w; repeat the command",
+					id,
 					ops.ErrMayHaveRun)
 			}
 			return departure{}, fmt.Errorf(
-				"node %s is not gone yet: %s; it goes on: watch it with status", id, said)
+				"node %s is not gone yet: %s; the change continues: watch it with status", id, said)
 		case <-t.C:
 		}
 	}
@@ -180,7 +182,7 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 
 // underWay returns what still delays the departure of a node.
 func underWay(s *node.Status, id string) string {
-	text := plural(len(s.Moves), "move") + " under way"
+	text := plural(len(s.Moves), "move") + " in progress"
 	for _, n := range s.Nodes {
 		if n.ID != id && (n.State == "suspect" || n.State == "dead") {
 			text += fmt.Sprintf("; node %s does not answer", n.ID)

@@ -24,12 +24,14 @@ func (a *app) nodeCommand() *cobra.Command {
 	var f nodeFlags
 	c := &cobra.Command{
 		Use:   "node --data DIR",
-		Short: "Run one node of a cluster until it is told to stop",
+		Short: "Run one node of a cluster",
 		Long: `Run one node of a cluster until SIGTERM or SIGINT, which stop it cleanly.
 
 Without --join, a node with an empty directory forms a cluster of one. With --join, it joins the
 cluster of the listed nodes, and never forms one alone. To form a new cluster of several nodes,
-start all of them with --join and --bootstrap-expect.`,
+start all of them with --join and --bootstrap-expect.
+
+Read cmd/docs/security.md before you let other machines reach the node's ports.`,
 		Args: exactly(0),
 	}
 	f.add(c)
@@ -57,7 +59,7 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 		f.cfg.Quarantine = time.Nanosecond // 0 means the default
 	}
 	if f.cfg.AdminToken, err = readToken(f.tokenFile); err != nil {
-		return usagef(c, "the token for /v1/admin/: %v", err)
+		return usagef(c, "cannot read the token for /v1/admin/: %v", err)
 	}
 	f.cfg.HTTP = httpAddr(f.cfg.HTTP, f.cfg.Listen)
 	f.cfg.Logger, f.cfg.Authorize = log, a.front.Authorize
@@ -114,7 +116,7 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 		case <-stopped:
 		case <-time.After(cfg.DrainTimeout + local.StopLimit):
 			cfg.Logger.Error(
-				"the node has not stopped in time; the process ends",
+				"the node did not stop in time; exiting",
 				"component", "node", "limit", cfg.DrainTimeout+local.StopLimit, "data", cfg.Data,
 			)
 			os.Exit(exitError)
@@ -133,7 +135,7 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 		case <-n.Serving():
 			fmt.Fprintf(a.out, "serving at %s\n", n.Addr())
 			if err := notifyReady(); err != nil {
-				cfg.Logger.Warn("systemd does not know that the node serves",
+				cfg.Logger.Warn("cannot notify systemd that the node is ready",
 					"component", "node", "error", err)
 			}
 		case <-stopped:
@@ -150,7 +152,7 @@ func readToken(file string) (string, error) {
 	if file == "" {
 		token, given := os.LookupEnv(tokenEnv)
 		if token = strings.TrimSpace(token); given && token == "" {
-			return "", errors.New(tokenEnv + " is empty: give it the token, or unset it")
+			return "", errors.New(tokenEnv + " is empty: set it to the token, or unset it")
 		}
 		return token, nil
 	}

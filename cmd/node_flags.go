@@ -28,11 +28,11 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	)
 	fl.StringVar(
 		&f.cfg.AdvertiseListen, "advertise-listen", "",
-		"the `address` at which others reach --listen, if it is another one",
+		"the `address` at which others reach --listen, if it differs",
 	)
 	fl.StringVar(
 		&f.cfg.AdvertiseGossip, "advertise-gossip", "",
-		"the `address` at which others reach --gossip, if it is another one",
+		"the `address` at which others reach --gossip, if it differs",
 	)
 	fl.StringSliceVar(&f.cfg.Join, "join", nil, "other nodes' --gossip `addresses`")
 	fl.IntVar(
@@ -40,18 +40,21 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		"form a cluster with this many nodes that list each other in --join",
 	)
 	fl.IntVar(&f.cfg.Replicas, "replicas", 0,
-		"copies of each shard, when the cluster forms (default 3)")
-	fl.IntVar(&f.cfg.Shards, "shards", 0, "number of shards, when the cluster forms (default 64)")
+		"copies of each shard; fixed when the cluster forms (default 3)")
+	fl.IntVar(&f.cfg.Shards, "shards", 0,
+		"number of shards; fixed when the cluster forms (default 64)")
 	fl.StringVar(
 		&f.cfg.Lease, "lease", "",
-		"how an owner checks that it still is one: clock, or quorum for hosts whose "+
-			"clocks can stop (VM snapshots, live migration) (default clock)",
+		"how an owner checks its lease: clock, "+
+			"or quorum for hosts whose clocks can stop (VM snapshots, "+
+			"live migration) (default clock)",
 	)
-	fl.StringVar(&f.cfg.Timing, "timing", "", "lan or slow, when the cluster forms (default lan)")
+	fl.StringVar(&f.cfg.Timing, "timing", "",
+		"lan or slow; fixed when the cluster forms (default lan)")
 	fl.StringVar(
 		&f.tokenFile, "admin-token-file", "",
-		"`file` with the bearer token for /v1/admin/; without one, "+tokenEnv+
-			" has the token; without both, only this machine has access",
+		"`file` with the bearer token for /v1/admin/ (default: "+tokenEnv+
+			"); without a token, only this machine has access",
 	)
 	fl.IntVar(
 		&f.cfg.SnapshotRate, "snapshot-rate", node.DefaultSnapshotRate,
@@ -84,8 +87,9 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.StringVar(&f.from.TLS, "from-tls", "", "with --from: `directory` with certificates")
 	fl.StringSliceVar(&f.from.Live, "live", nil,
 		"with --from: classes whose calls go to the cluster")
-	fl.BoolVar(&f.from.Alarms, "alarms", false, "with --from: alarms of copied objects fire")
-	fl.BoolVar(&f.controlled, "control-stdin", false, "take orders of `demo` from stdin")
+	fl.BoolVar(&f.from.Alarms, "alarms", false,
+		"with --from: let the alarms of copied objects fire")
+	fl.BoolVar(&f.controlled, "control-stdin", false, "read the commands of `demo` from stdin")
 	for _, name := range []string{
 		"control-stdin", "web-loopback", "from", "from-tls", "live", "alarms",
 	} {

@@ -26,7 +26,7 @@ func (a *app) objectsCommand() *cobra.Command {
 		Long: `List the objects of a class that have something stored, in the order of their keys.
 No object wakes up.
 
-If there are more, the last line on stderr says how to go on. A cursor stays good while objects
+If there are more, the last line on stderr says how to continue. A cursor stays valid while objects
 come and go: an object that exists throughout is listed once.`,
 		Example: fmt.Sprintf("  %s objects Counter --prefix user/ --limit 100", a.name),
 		Args:    exactly(1),
@@ -36,7 +36,7 @@ come and go: an object that exists throughout is listed once.`,
 	c.Flags().IntVar(&q.Limit, "limit", node.ObjectsDefault,
 		fmt.Sprintf("how many to list, at most %d", node.ObjectsMax))
 	c.Flags().StringVar(&q.Cursor, "cursor", "",
-		"where to go on: the `cursor` that an earlier list returned")
+		"continue from this `cursor`, which an earlier list returned")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		q.Class = args[0]
@@ -69,7 +69,8 @@ come and go: an object that exists throughout is listed once.`,
 			return err
 		}
 		if len(found.Objects) == 0 && len(found.Serving) == 0 {
-			fmt.Fprintf(a.err, "no node serves a class %s, and nothing of it is stored\n", q.Class)
+			fmt.Fprintf(a.err, "no node serves class %s, and none of its objects is stored\n",
+				q.Class)
 		}
 		if found.Copied > 0 {
 			a.sayCopied()
@@ -86,14 +87,14 @@ come and go: an object that exists throughout is listed once.`,
 // other objects.
 func checkPrefix(c *cobra.Command, prefix string) error {
 	if !utf8.ValidString(prefix) {
-		return usagef(c, "--prefix %q: it is not UTF-8, as object keys must be", prefix)
+		return usagef(c, "--prefix %q: object keys must be valid UTF-8", prefix)
 	}
 	return nil
 }
 
 // sayCopied warns that the data came from a copy and not from the owner.
 func (a *app) sayCopied() {
-	fmt.Fprintln(a.err, "some shards have no owner: what was written to them last may be missing")
+	fmt.Fprintln(a.err, "some shards have no owner: their latest writes may be missing")
 }
 
 // objectArgument reads the only argument of a command about one object.
@@ -110,7 +111,7 @@ func (a *app) inspectCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:     "inspect CLASS/KEY",
-		Short:   "Show what the cluster knows of an object, without waking it",
+		Short:   "Show what the cluster knows about an object, without waking it",
 		Example: fmt.Sprintf("  %s inspect Counter/hello", a.name),
 		Args:    exactly(1),
 	}
@@ -146,7 +147,7 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	row("object", "%s", i.Object)
 	row("shard", "%d", i.Shard)
 	if i.Owner == nil {
-		row("owner", "none: this is what a copy has")
+		row("owner", "none: this data is from a copy")
 	} else {
 		row("owner", "%s  %s  token %d", i.Owner.ID, i.Owner.Addr, i.Token)
 	}
@@ -173,7 +174,7 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	if i.Alarm != nil {
 		text := i.Alarm.At.Format(time.RFC3339Nano)
 		if i.Alarm.Failures > 0 {
-			text += fmt.Sprintf(", failed %d times, again at %s", i.Alarm.Failures,
+			text += fmt.Sprintf(", failed %d times, next attempt at %s", i.Alarm.Failures,
 				i.Alarm.Due.Format(time.RFC3339Nano))
 		}
 		if i.AlarmHeld {
@@ -206,8 +207,9 @@ func (a *app) storageCommand() *cobra.Command {
 		Use:   "storage CLASS/KEY",
 		Short: "Show the keys and values that an object has stored, without waking it",
 		Long: `Show the keys and values that an object has stored, without waking it: one line for
-each key, with a tab before the value in JSON. What JSON lacks is written as in an export, for
-example {"$bytes":"aGk="}. Every 4 MiB are of one moment; export reads a whole object so.`,
+each key, with a tab before the value in JSON. Values that JSON cannot express are written as in an
+export, for example {"$bytes":"aGk="}. Each 4 MiB is a consistent snapshot; for a snapshot of a
+larger object, use export.`,
 		Example: fmt.Sprintf("  %s storage Map/settings --prefix user/", a.name),
 		Args:    exactly(1),
 	}

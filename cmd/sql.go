@@ -23,8 +23,8 @@ func (a *app) sqlCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "sql CLASS/KEY QUERY",
 		Short: "Read the database of an object with SQL, without waking it",
-		Long: `Read the database of an object with SQL, without waking it. The query sees the
-database as it is stored at one moment, and cannot change it.
+		Long: `Read the database of an object with SQL, without waking it. The query sees a
+consistent snapshot of the stored database, and cannot change it.
 
 SQLite runs in this command, and fetches only the parts of the database that the query needs.`,
 		Example: fmt.Sprintf("  %s sql Notes/ada 'SELECT title FROM note LIMIT 10'\n"+

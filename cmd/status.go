@@ -58,7 +58,7 @@ func writeStatus(w io.Writer, s *node.Status) error {
 	}
 	for _, r := range s.Refused {
 		if r.Refused > 0 {
-			fmt.Fprintf(w, "node %s: %d of its messages to node %s cannot be true\n", r.From,
+			fmt.Fprintf(w, "node %s: %d of its messages to node %s were inconsistent\n", r.From,
 				r.Refused, r.By)
 		}
 	}
@@ -149,7 +149,7 @@ func writeWhere(w io.Writer, where *node.Where) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "ROLE\tID\tADDR")
 	if where.Owner.ID == "" {
-		fmt.Fprintln(t, "owner\tnot known now\t")
+		fmt.Fprintln(t, "owner\tcurrently unknown\t")
 	} else {
 		fmt.Fprintf(t, "owner\t%s\t%s\n", where.Owner.ID, where.Owner.Addr)
 	}

@@ -31,9 +31,9 @@ func (a *app) tailCommand() *cobra.Command {
 		Long: `Show events as they end, on all nodes, with what the class logged, until Ctrl-C. It
 follows nodes that come and go.
 
-Objects do not notice. If the output is read too slowly, events are left out, and the command says
-how many. With --since it begins with what each node keeps: its last 1,000 errors, and events of
-more than a second.`,
+It never blocks objects. If the output is read too slowly, events are dropped, and the command says
+how many. With --since, it begins with what each node keeps: its last 1,000 errors, and events that
+took more than a second.`,
 		Example: fmt.Sprintf("  %s tail Stock --outcome error --since 5m", a.name),
 		Args:    cobra.ArbitraryArgs,
 	}
@@ -46,7 +46,7 @@ more than a second.`,
 	c.Flags().StringVar(&q.Filter.Search, "search", "",
 		"only events with this `text` in their error or logs")
 	c.Flags().DurationVar(&q.Since, "since", 0,
-		"begin with the errors and slow events of this time, such as 5m")
+		"begin with the errors and slow events of this past period, such as 5m")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON lines")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		for _, object := range args {
@@ -251,7 +251,7 @@ func (t *follower) follow(ctx context.Context, id string) {
 		}
 		known, silent = true, false
 		if n := answer.Skipped + answer.Lost - min(lost, answer.Lost); n > 0 {
-			t.say("%d events of node %s are left out: they came faster than they were read", n, id)
+			t.say("%d events of node %s were dropped: they came faster than they were read", n, id)
 			lost = answer.Lost
 		}
 		t.print(answer.Records)

@@ -179,9 +179,9 @@ func TestCommandsHearWhyTLSFails(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"--server", secret}, "takes only encrypted connections"},
-		{[]string{"--server", plain, "--tls", me}, "takes no encrypted connections"},
-		{[]string{"--server", secret, "--tls", stranger}, "comes from no authority"},
+		{[]string{"--server", secret}, "accepts only encrypted connections"},
+		{[]string{"--server", plain, "--tls", me}, "does not accept encrypted"},
+		{[]string{"--server", secret, "--tls", stranger}, "not signed by any authority"},
 		{[]string{"--server", secret, "--tls", t.TempDir()}, "cert issue"},
 	} {
 		o := runProgram(t, append([]string{"status"}, c.args...)...)

@@ -35,13 +35,13 @@ removed at the end.`,
 	}
 	c.Flags().IntVar(&o.Nodes, "nodes", 3, "number of nodes")
 	c.Flags().StringVar(&o.Dir, "data", "",
-		"`directory` that keeps the nodes' data (default: a temporary one)")
+		"`directory` for the nodes' data (default: a temporary one)")
 	c.Flags().IntVar(
 		&o.BasePort, "base-port", local.BasePort,
-		"first port of the first node; each other node's is 10 higher; 0: any free ports",
+		"first port of the first node; each further node adds 10; 0: any free ports",
 	)
 	c.Flags().BoolVar(&encrypt, "tls", false,
-		"encrypt all connections, with certificates of its own")
+		"encrypt all connections, with generated certificates")
 	c.Flags().StringVar(&timing, "timing", "",
 		"lan, or slow for a busy machine; fixed when the cluster forms (default lan)")
 	web.addOrigins(c)
@@ -114,7 +114,8 @@ func (a *app) runLocal(ctx context.Context, l *local.Cluster) error {
 		case c := <-l.Exits:
 			left--
 			l.Logf(
-				"ringfence: node %d (pid %d) ended: %s; %d of %d nodes go on", c.Number, c.PID(),
+				"ringfence: node %d (pid %d) ended: %s; %d of %d nodes are still running",
+				c.Number, c.PID(),
 				c.HowEnded(), left, l.Nodes,
 			)
 		}

@@ -20,8 +20,8 @@ func TestUsageErrors(t *testing.T) {
 		args string
 		want []string
 	}{
-		{"frobnicate", []string{`no command "frobnicate"`, "--help"}},
-		{"bench frobnicate", []string{`no command "frobnicate"`}},
+		{"frobnicate", []string{`unknown command "frobnicate"`, "--help"}},
+		{"bench frobnicate", []string{`unknown command "frobnicate"`}},
 		{"call", []string{"0 arguments", "CLASS/KEY METHOD [JSON]"}},
 		{"call Counter/a", []string{"1 argument:"}},
 		{"call Counter/a Increment 1 2", []string{"4 arguments"}},
@@ -34,7 +34,7 @@ func TestUsageErrors(t *testing.T) {
 		{"call Counter/a Get --timeout 0s", []string{"--timeout", "above 0"}},
 		{"call Counter/a Get --timeout soon", []string{"--timeout"}},
 		{"call Counter/a Get --colour red", []string{"--colour"}},
-		{"completion tcsh", []string{`no command "tcsh"`}},
+		{"completion tcsh", []string{`unknown command "tcsh"`}},
 		{"status --json=maybe", []string{"--json maybe", "want true or false"}},
 		{"gen now", []string{"1 argument:"}},
 		{"gen --type", []string{"--type"}},
@@ -57,7 +57,7 @@ func TestUsageErrors(t *testing.T) {
 		{"bench counter --mode write", []string{"increment, get or echo"}},
 		{"bench counter --callers 0", []string{"--callers 0"}},
 		{"bench counter --runs 0", []string{"--runs 0"}},
-		{"bench counter --start 3 --server 127.0.0.1:1", []string{"not both"}},
+		{"bench counter --start 3 --server 127.0.0.1:1", []string{"only one of them"}},
 		{"bench counter --start 0", []string{"0 nodes"}},
 		{"bench counter --rate=-1", []string{"a rate of -1"}},
 		{"bench frobnicate", []string{"hot, spread", "counter or all"}},
@@ -68,8 +68,8 @@ func TestUsageErrors(t *testing.T) {
 		{"bench hot --conns 65", []string{"--conns 65"}},
 		{"bench hot --pause 1s", []string{"--pause"}},
 		{"bench pause --pause=-1s", []string{"--pause -1s"}},
-		{"bench twin --reads 2", []string{"a share of reads of 2"}},
-		{"bench kill --server 127.0.0.1:1", []string{"out of reach", "--fault-cmd"}},
+		{"bench twin --reads 2", []string{"read fraction 2"}},
+		{"bench kill --server 127.0.0.1:1", []string{"cannot control the processes", "--fault-cmd"}},
 		{"bench kill --fault-cmd true", []string{"--start and --fault-cmd"}},
 		{"bench all --only hot,cold", []string{"--only", `"cold"`}},
 		{"bench all --start 99", []string{"99 nodes"}},
@@ -84,7 +84,7 @@ func TestNoCommand(t *testing.T) {
 	for _, args := range [][]string{nil, {"bench"}, {"completion"}} {
 		o := runProgram(t, args...)
 		if o.code != 2 || o.stdout != "" || !strings.Contains(o.stderr, "Available Commands:") ||
-			!strings.Contains(o.stderr, "\nringfence: a command is missing") {
+			!strings.Contains(o.stderr, "\nringfence: missing command") {
 			t.Errorf("%q: exit code %d, stdout %q, stderr\n%s", args, o.code, o.stdout, o.stderr)
 		}
 	}
@@ -193,6 +193,28 @@ func TestExitCodes(t *testing.T) {
 	} {
 		if got := exitCode(c.err); got != c.want {
 			t.Errorf("%v: %d, want %d", c.err, got, c.want)
+		}
+	}
+}
+
+func TestEpochAndTokenOnlyWhereTheyHelp(t *testing.T) {
+	const short, long = "x [A/b]", "x [A/b, epoch 3, token 17]"
+	for _, c := range []struct {
+		code    actor.Code
+		outcome actor.Outcome
+		want    string
+	}{
+		{actor.CodeApp, actor.Ran, short},
+		{actor.CodeUnknownMethod, actor.DidNotRun, short},
+		{actor.CodeMoved, actor.DidNotRun, long},
+		{actor.CodeNotOwner, actor.DidNotRun, long},
+		{actor.CodeDeadline, actor.MayHaveRun, long},
+		{actor.CodeInternal, 0, long},
+	} {
+		e := &actor.Error{Code: c.code, Outcome: c.outcome, Message: "x",
+			Object: actor.ID{Class: "A", Key: "b"}, Epoch: 3, Token: 17}
+		if got := trimLease(e); got.Error() != c.want || exitCode(got) != exitCode(e) {
+			t.Errorf("%v, %v: got %q, want %q", c.code, c.outcome, got, c.want)
 		}
 	}
 }

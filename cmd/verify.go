@@ -30,18 +30,18 @@ func (a *app) verifyCommand() *cobra.Command {
   - epochs never went back, and there was one ring for each epoch
   - the same batches took effect on all copies
 
-Without --data, the command checks the running cluster, which goes on serving. With --data, it
+Without --data, the command checks the running cluster, which keeps serving. With --data, it
 reads the directories of stopped nodes without changing them. Then it also replays what is left of
 the logs, and compares the copies key by key.
 
-The exit code is 1 if something is wrong. The command lists what it could not check; that is no
-error.`,
+The exit code is 1 if something is wrong. The command lists what it could not check; that is not
+an error.`,
 		Args: exactly(0),
 	}
 	f.add(c)
 	c.Flags().StringSliceVar(
 		&dirs, "data", nil,
-		"data `directories` of nodes that do not run, of one cluster, instead of --server",
+		"data `directories` of stopped nodes of one cluster, to check instead of --server",
 	)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -66,11 +66,11 @@ func (a *app) verify(c *cobra.Command, f *clientFlags, dirs []string) (*node.Ver
 	said := progressTo(a.err)
 	if c.Flags().Changed("data") {
 		if c.Flags().Changed("server") {
-			return nil, usagef(c, "--data and --server: want one of them")
+			return nil, usagef(c, "--data and --server: want only one of them")
 		}
 		for i, d := range dirs {
 			if dirs[i] = strings.TrimSpace(d); dirs[i] == "" {
-				return nil, usagef(c, "--data: want at least one directory, and none that is empty")
+				return nil, usagef(c, "--data: want at least one directory, and no empty name")
 			}
 		}
 		if len(dirs) == 0 {
@@ -163,10 +163,10 @@ func writeVerification(w io.Writer, v *node.Verification) error {
 	var wrong []string
 	for _, n := range v.Wrong {
 		wrong = append(wrong,
-			fmt.Sprintf("node %s sent %d to node %s: its program or machine has a fault", n.Node,
+			fmt.Sprintf("node %s sent %d to node %s: its software or hardware is faulty", n.Node,
 				n.Refused, strings.Join(n.By, ", ")))
 	}
-	list("messages that cannot be true, and were ignored", wrong)
+	list("inconsistent messages, which were ignored", wrong)
 	list("not checked", v.Unchecked)
 	list("violations", v.Violations)
 	if v.OK {

@@ -34,12 +34,12 @@ type webFlags struct {
 }
 
 func (f *webFlags) add(c *cobra.Command, addr string) {
-	usage := "`address` for applications: calls over HTTP at /v1/, and the application's pages"
+	usage := "`address` of the web port: calls over HTTP at /v1/, and the application's pages"
 	if addr == "" {
 		usage += " (default: off)"
 	}
 	c.Flags().StringVar(&f.addr, "web", addr, usage)
-	c.Flags().BoolVar(&f.open, "web-open", false, "let everybody who reaches --web call objects")
+	c.Flags().BoolVar(&f.open, "web-open", false, "let anyone who can reach --web call objects")
 	c.Flags().BoolVar(&f.bench, "web-bench", false,
 		"also serve the classes of the benchmarks at --web")
 	c.Flags().StringVar(&f.secure, "web-tls", "",
@@ -222,7 +222,7 @@ func awaitCluster(ctx context.Context, servers []string, o client.Options) (*cli
 		if err == nil {
 			return cl, nil
 		}
-		o.Logger.Warn("the web port waits for the cluster", "error", err)
+		o.Logger.Warn("the web port is waiting for the cluster", "error", err)
 		select {
 		case <-ctx.Done():
 			return nil, ctx.Err()

@@ -24,8 +24,8 @@ type figures struct {
 
 func main() {
 	n := flag.Int("n", 10, "number of pairs")
-	together := flag.Bool("together", false, "run both commands at once, for a machine whose "+
-		"speed changes within seconds; then only the processor time can be compared")
+	together := flag.Bool("together", false, "run both commands at once, "+
+		"for a machine whose speed changes within seconds; then only the CPU time can be compared")
 	flag.Parse()
 	log.SetFlags(0)
 	if flag.NArg() != 2 || *n < 1 {
@@ -53,7 +53,7 @@ func main() {
 		p50 = append(p50, b.P50/a.P50)
 		cpu = append(cpu, b.CPU/a.CPU)
 	}
-	fmt.Printf("ops/s %s, p50 %s, processor time %s\n", summary(rate), summary(p50), summary(cpu))
+	fmt.Printf("ops/s %s, p50 %s, CPU time %s\n", summary(rate), summary(p50), summary(cpu))
 }
 
 // measure runs a command, and returns the figures of its last run.

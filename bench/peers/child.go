@@ -164,7 +164,7 @@ func (p *process) howEnded() error {
 	if err == nil {
 		err = errors.New("exit code 0")
 	}
-	return fmt.Errorf("%w; it said last: %q", err, p.said.get())
+	return fmt.Errorf("%w; its last output: %q", err, p.said.get())
 }
 
 // lastLine copies what is written, and keeps the last line that is not empty.
@@ -200,7 +200,7 @@ func (p *process) write(v any) error {
 		_, err = p.stdin.Write(append(b, '\n'))
 	}
 	if err != nil {
-		return fmt.Errorf("telling %s: %w", p.name, err)
+		return fmt.Errorf("cannot write to %s: %w", p.name, err)
 	}
 	return nil
 }
@@ -254,7 +254,7 @@ func startNodes(
 ) (ps processes, details []string, err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, nil, fmt.Errorf("this program's own file is not known: %w", err)
+		return nil, nil, fmt.Errorf("cannot find this program's executable: %w", err)
 	}
 	defer func() {
 		if err != nil {

@@ -44,7 +44,7 @@ func checkCounts(
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading back: %w", err)
+		return nil, fmt.Errorf("cannot read the counters back: %w", err)
 	}
 	for i, n := range counted {
 		acked, doubt := told.Acked(i), told.InDoubt(i)
@@ -69,7 +69,7 @@ func (r *replies) expect(right bool) {
 func (r *replies) check(what string) *bench.Check {
 	c := &bench.Check{OK: true, What: what}
 	if n := r.wrong.Load(); n > 0 {
-		c.Fail("%d replies were not what they had to be", n)
+		c.Fail("%d replies were wrong", n)
 	}
 	return c
 }
@@ -111,7 +111,7 @@ type store interface {
 	get(ctx context.Context, worker, object int) (value, rev int64, err error)
 }
 
-var errConflict = errors.New("somebody else has written the key")
+var errConflict = errors.New("another caller has written the key")
 
 // increment adds one.
 func (c *cells) increment(ctx context.Context, s store, op bench.Op) error {

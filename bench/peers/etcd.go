@@ -144,13 +144,13 @@ func etcdLeader(ctx context.Context, ns []etcdNode) (string, error) {
 		st, err := c.Status(ctx, n.Client)
 		c.Close()
 		if err != nil {
-			return "", fmt.Errorf("asking %s who leads: %w", n.Client, err)
+			return "", fmt.Errorf("cannot ask %s for the leader: %w", n.Client, err)
 		}
 		if st.Leader == st.Header.MemberId {
 			return n.Client, nil
 		}
 	}
-	return "", errors.New("no member of etcd leads")
+	return "", errors.New("etcd has no leader")
 }
 
 func (s *etcd) close() error {
@@ -176,7 +176,7 @@ func (s *etcd) open(ctx context.Context, w *workload, way string) (bench.Target,
 			return err
 		})
 		if err != nil {
-			return nil, fmt.Errorf("writing what is to be read: %w", err)
+			return nil, fmt.Errorf("cannot write the initial data: %w", err)
 		}
 	}
 	return t, nil
@@ -236,7 +236,7 @@ func (t *etcdTarget) get(ctx context.Context, worker, object int) (value, rev in
 // Verify reads the counters, or the number of puts of each key.
 func (t *etcdTarget) Verify(ctx context.Context, told *bench.Tally) (*bench.Check, error) {
 	if t.op == read {
-		return t.check("every read brought what was stored"), nil
+		return t.check("every read returned what was stored"), nil
 	}
 	if t.way != asPut {
 		return checkCounts(ctx, told, "the counters add up",

@@ -75,9 +75,9 @@ func parse(args []string) (*options, error) {
 	f.StringSliceVar(&loads, "workloads", nil,
 		"only these: "+strings.Join(namesOfWorkloads(workloads()), ", "))
 	f.IntVar(&o.runs, "runs", 3,
-		"rounds, in each of which every system is started anew and does every workload")
-	f.DurationVar(&duration, "duration", 3*time.Second, "measured time of one workload")
-	f.DurationVar(&warmup, "warmup", time.Second, "time before it that does not count")
+		"number of rounds; each restarts every system and runs every workload")
+	f.DurationVar(&duration, "duration", 3*time.Second, "how long to measure each workload")
+	f.DurationVar(&warmup, "warmup", time.Second, "how long to run before measuring")
 	f.BoolVar(&short, "short", false, "one round of 1 s each, with 0.5 s of warm-up")
 	f.IntVar(
 		&o.shards, "shards", defaultShards,
@@ -88,11 +88,11 @@ func parse(args []string) (*options, error) {
 		"where the systems keep their data while they run (default: the directory for temporary files)",
 	)
 	f.StringVar(&o.cache, "cache", "",
-		"where what is installed from npm stays (default: the user's cache directory)")
+		"where to keep packages installed from npm (default: the user's cache directory)")
 	f.BoolVar(&noInstall, "no-install", false, "install nothing")
-	f.StringVar(&o.logFile, "log", "", "a file for what the systems' processes say")
+	f.StringVar(&o.logFile, "log", "", "a file for the output of the systems' processes")
 	f.BoolVar(&o.asJSON, "json", false, "print everything as one JSON object")
-	f.BoolVar(&o.quiet, "quiet", false, "do not say on stderr what is going on")
+	f.BoolVar(&o.quiet, "quiet", false, "do not print progress on stderr")
 	if err := f.Parse(args); err != nil {
 		if errors.Is(err, pflag.ErrHelp) {
 			return nil, err
@@ -151,14 +151,14 @@ func (o *options) choose(names, loads []string, duration, warmup time.Duration) 
 	}
 	for _, n := range names {
 		if !slices.Contains(namesOf(o.systems), n) {
-			return usageError{fmt.Errorf("no system %q; there are %s", n,
+			return usageError{fmt.Errorf("unknown system %q: want one of %s", n,
 				strings.Join(namesOf(systems()), ", "))}
 		}
 	}
 	for _, n := range loads {
 		if !slices.Contains(namesOfWorkloads(o.workloads), n) {
 			return usageError{
-				fmt.Errorf("no workload %q; there are %s", n,
+				fmt.Errorf("unknown workload %q: want one of %s", n,
 					strings.Join(namesOfWorkloads(workloads()), ", ")),
 			}
 		}

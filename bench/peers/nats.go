@@ -210,7 +210,7 @@ func (s *natsCluster) open(ctx context.Context, w *workload,
 			return err
 		})
 		if err != nil {
-			return nil, fmt.Errorf("writing what is to be read: %w", err)
+			return nil, fmt.Errorf("cannot write the initial data: %w", err)
 		}
 	}
 	return t, nil
@@ -348,7 +348,7 @@ func (t *natsTarget) Verify(ctx context.Context, told *bench.Tally) (*bench.Chec
 	acked, doubt := told.Total()
 	switch {
 	case t.op == read:
-		return t.check("every read brought what was stored"), nil
+		return t.check("every read returned what was stored"), nil
 	case t.way == asPut:
 		st, err := t.s.js.Stream(ctx, "KV_"+t.name)
 		if err != nil {
@@ -409,7 +409,7 @@ func (t *natsTarget) last(ctx context.Context, i int, stream, subject string) ([
 		Error *jetstream.APIError `json:"error"`
 	}
 	if err := json.Unmarshal(m.Data, &r); err != nil {
-		return nil, fmt.Errorf("the answer about %s: %w", subject, err)
+		return nil, fmt.Errorf("invalid reply about %s: %w", subject, err)
 	}
 	if r.Error != nil {
 		if r.Error.ErrorCode == jetstream.JSErrCodeMessageNotFound {

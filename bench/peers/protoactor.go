@@ -90,7 +90,7 @@ func runProtoActor(in *bufio.Scanner) error {
 	sayReady(c.ActorSystem.ID)
 	var all []paMember
 	if !in.Scan() {
-		return errors.New("nobody told who the members are")
+		return errors.New("the list of members is missing")
 	}
 	if err := json.Unmarshal(in.Bytes(), &all); err != nil {
 		return err
@@ -204,7 +204,7 @@ func (t *paTarget) Do(_ context.Context, op bench.Op) error {
 }
 
 func (t *paTarget) Verify(context.Context, *bench.Tally) (*bench.Check, error) {
-	return t.check("every echo was what had been sent"), nil
+	return t.check("every echo matched what was sent"), nil
 }
 
 func (t *paTarget) Close() error { return nil }

@@ -54,7 +54,7 @@ type ringfence struct {
 func startRingfence(ctx context.Context, e env) (_ cluster, err error) {
 	self, err := os.Executable()
 	if err != nil {
-		return nil, fmt.Errorf("this program's own file is not known: %w", err)
+		return nil, fmt.Errorf("cannot find this program's executable: %w", err)
 	}
 	const n = 3
 	var listen, gossip, http, web [n]string

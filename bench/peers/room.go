@@ -43,7 +43,7 @@ func openRoom(ctx context.Context, readers int, tell func(context.Context, strin
 	})
 	if err != nil {
 		r.leave()
-		return nil, fmt.Errorf("letting readers in: %w", err)
+		return nil, fmt.Errorf("cannot connect the readers: %w", err)
 	}
 	return r, nil
 }

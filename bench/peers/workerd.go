@@ -55,13 +55,13 @@ func workerdBinary(ctx context.Context, e env) (string, error) {
 	}
 	if !e.install {
 		return "", missingf(
-			"workerd %s is not in %s, and --no-install forbids to put it there", workerdVersion,
+			"workerd %s is not in %s, and --no-install forbids installing it", workerdVersion,
 			e.cache,
 		)
 	}
 	npm, err := exec.LookPath("npm")
 	if err != nil {
-		return "", missingf("workerd comes from npm, and there is no npm here")
+		return "", missingf("cannot install workerd: npm is not installed")
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
@@ -210,7 +210,7 @@ func (w *workerd) open(ctx context.Context, wl *workload, _ string) (bench.Targe
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("making the objects: %w", err)
+		return nil, fmt.Errorf("cannot create the objects: %w", err)
 	}
 	return t, nil
 }
@@ -252,7 +252,7 @@ func (t *workerdTarget) at(object int) int64 {
 
 func (t *workerdTarget) Verify(ctx context.Context, told *bench.Tally) (*bench.Check, error) {
 	if t.op != increment {
-		return t.check("every reply was what it had to be"), nil
+		return t.check("every reply was correct"), nil
 	}
 	return checkCounts(ctx, told, "the counters add up",
 		func(ctx context.Context, i int) (int64, error) {

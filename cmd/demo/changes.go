@@ -46,7 +46,7 @@ func (s *story) cutOff(ctx context.Context) error {
 	}
 	if err := s.out.check(3,
 		fmt.Sprintf("node %d is cut off: the majority serves its objects", n.Number), err,
-		"%d objects; next success of the first after %v, of the last after %v", len(counters),
+		"%d objects; the first answered again after %v, the last after %v", len(counters),
 		ms(w.first), ms(w.all)); err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (s *story) stale(ctx context.Context, n *member, storing, computing string,
 		text, err = n.await(ctx, witnessClass+"/"+storing+": then ")
 	}
 	if err == nil && !strings.Contains(text, actor.MovedText) {
-		err = fmt.Errorf("the old owner's event ended otherwise: %s", text)
+		err = fmt.Errorf("the old owner's event ended with an unexpected result: %s", text)
 	}
 	if err := s.out.check(3, "the old owner's event touches storage and is refused", err,
 		"as node %d shows it: %s", n.Number, text); err != nil {
@@ -140,12 +140,13 @@ func (s *story) withheld(ctx context.Context, store, compute *actor.Pending) err
 				fmt.Errorf("%s's caller was told %d", name, n), "")
 		case !ok || e.Outcome != actor.MayHaveRun:
 			return s.out.check(3, "no answer of the old owner reaches a caller",
-				fmt.Errorf("%s's caller heard neither silence nor doubt: %w", name, err), "")
+				fmt.Errorf("%s's caller got an error that does not say it may have run: %w",
+					name, err), "")
 		}
 		seen = append(seen, err.Error())
 	}
 	return s.out.check(3, "no answer of the old owner reaches a caller", nil,
-		"both callers hear that it may have run, the second: %s", seen[1])
+		"both callers are told that the call may have run; the second error: %s", seen[1])
 }
 
 // through calls an object through one node only. The object was touched once before.
@@ -211,7 +212,7 @@ func (s *story) share(ctx context.Context, n *member) (int, error) {
 			return owned, nil
 		}
 		if err := pauseFor(ctx, readyPause); err != nil {
-			return owned, fmt.Errorf("node %d owns %d of %d shards; %d moves are under way: %w",
+			return owned, fmt.Errorf("node %d owns %d of %d shards; %d moves are in progress: %w",
 				n.Number, owned, st.Shards, len(st.Moves), err)
 		}
 	}

@@ -42,7 +42,7 @@ func (c *Control) Run(in io.Reader) {
 		case "go":
 			once.Do(func() { close(c.open) })
 		default:
-			c.say("control: %q is no command: want cut, heal or go", line)
+			c.say("control: unknown command %q: want cut, heal or go", line)
 			continue
 		}
 		c.say("control: %s", lines.Text())
@@ -117,6 +117,6 @@ func (w *witness) hold() error {
 	case <-w.c.open:
 		return nil
 	case <-t.C:
-		return actor.Fail("held", "nobody said go within %v", holdTime)
+		return actor.Fail("held", "the command go did not arrive within %v", holdTime)
 	}
 }

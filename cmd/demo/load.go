@@ -130,7 +130,7 @@ func (l *callers) await(ctx context.Context, w *watch) error {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		return fmt.Errorf(
-			"%d of the objects answered nobody within %v; the last error of a call: %v",
+			"%d objects did not answer within %v; last error: %v",
 			len(w.left), time.Since(w.since).Round(time.Millisecond), l.lastErr,
 		)
 	}

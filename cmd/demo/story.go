@@ -93,7 +93,7 @@ func (s *story) whole(ctx context.Context, n int) error {
 			return nil
 		}
 		if err := pauseFor(ctx, readyPause); err != nil {
-			return fmt.Errorf("the nodes know rings of %d epochs: %w", len(epochs), err)
+			return fmt.Errorf("the nodes still report %d different epochs: %w", len(epochs), err)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func (s *story) owner(ctx context.Context, class, key string,
 			}
 		}
 		if err := pauseFor(ctx, readyPause); err != nil {
-			return nil, 0, fmt.Errorf("nobody knows the owner of %s/%s: %w", class, key, err)
+			return nil, 0, fmt.Errorf("cannot find the owner of %s/%s: %w", class, key, err)
 		}
 	}
 }
@@ -218,7 +218,7 @@ func (s *story) killed(ctx context.Context) error {
 	step, cancel := context.WithTimeout(ctx, stepTime)
 	defer cancel()
 	if err := s.load.await(step, all); err != nil {
-		return s.out.check(2, "callers count on objects", err, "")
+		return s.out.check(2, "callers increment counters", err, "")
 	}
 	n, counters, err := s.victim(step, nil)
 	if err != nil {
@@ -230,7 +230,7 @@ func (s *story) killed(ctx context.Context) error {
 	}
 	if err := s.out.check(2,
 		fmt.Sprintf("node %d is killed under load: others serve its objects", n.Number), err,
-		"%d objects; next success of the first after %v, of the last after %v", len(counters),
+		"%d objects; the first answered again after %v, the last after %v", len(counters),
 		ms(w.first), ms(w.all)); err != nil {
 		return err
 	}
@@ -256,7 +256,7 @@ func (s *story) countNow(ctx context.Context, step int, text string) error {
 	acked, unknown, err := s.load.check(limited)
 	s.load.begin(ctx)
 	return s.out.check(step, text, err,
-		"%d increments acknowledged and there, %d of unknown outcome, each there at most once",
+		"%d increments acknowledged and stored, %d of unknown outcome, each stored at most once",
 		acked, unknown)
 }
 
@@ -265,7 +265,8 @@ func (s *story) counted(ctx context.Context) error {
 		"at the end every counter is what its callers were told"); err != nil {
 		return err
 	}
-	return s.out.check(7, "the story is over", nil, "%d claims held in %.1f s", s.out.held,
+	return s.out.check(7, "the demonstration is complete",
+		nil, "%d claims held in %.1f s", s.out.held,
 		time.Since(s.out.began).Seconds())
 }
 

@@ -71,8 +71,9 @@ func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 			return nil, nil // package stock has their stubs
 		}
 		return nil, fmt.Errorf(
-			"package %s calls actor.Define nowhere%s: name the Go type of the class with --type, "+
-				"and the class with --class if it has another name",
+			"package %s never calls actor.Define%s: "+
+				"name the Go type of the class with --type, "+
+				"and the class with --class if its name differs",
 			p.types.Name(), p.because(),
 		)
 	}
@@ -83,13 +84,13 @@ func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 			continue
 		case c.name == "":
 			c.err = fmt.Errorf(
-				"%v: the name that actor.Define is given is not a constant%s: make it one, "+
-					"or give --type and --class",
+				"%v: the name passed to actor.Define is not a constant%s: "+
+					"make it one, or pass --type and --class",
 				p.position(c.pos), p.because(),
 			)
 		case c.typ == nil:
 			c.err = fmt.Errorf(
-				"%v: what the constructor of class %s returns cannot be found out%s",
+				"%v: cannot determine what the constructor of class %s returns%s",
 				p.position(c.pos), c.name, p.because(),
 			)
 		}
@@ -97,7 +98,8 @@ func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 	}
 	if len(chosen) == 0 {
 		return nil, fmt.Errorf(
-			"package %s defines no class %s, but %s: give one of these, or the Go type with --type",
+			"package %s defines no class %s, only %s: "+
+				"pass one of these, or the Go type with --type",
 			p.types.Name(), name, names(defined),
 		)
 	}
@@ -138,7 +140,7 @@ func (p *pkg) ofType(defined []*class, name, as string) ([]*class, error) {
 		}
 		if as == "" && c.name == "" {
 			return nil, fmt.Errorf(
-				"%v: the name that actor.Define is given is not a constant: "+
+				"%v: the name passed to actor.Define is not a constant: "+
 					"name the class with --class",
 				p.position(c.pos),
 			)

@@ -32,7 +32,7 @@ func TestOneBadClassHidesNoOther(t *testing.T) {
 		"unknown":  {`var C = actor.Define("C", newMissing)`, "newMissing"},
 		"twice":    {constructor + `var E = actor.Define("C", newU)`, "defined twice"},
 		"case":     {constructor + `var E = actor.Define("c", newT)`, "stubs of the same name"},
-		"taken":    {constructor + "type CRef int", "CRef is what the stub"},
+		"taken":    {constructor + "type CRef int", "CRef is also declared"},
 		"mine":     {constructor, "not written by ringfence gen"},
 	}
 	files := map[string]string{"mine/c_ref.go": "package p\n", "out/a.go": source(second + shape)}

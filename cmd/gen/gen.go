@@ -129,8 +129,8 @@ func (p *pkg) plan(dir, out string, classes []*class) ([]*file, error) {
 	}
 	// A file with only some classes would lose the earlier stubs of the others, which code uses.
 	return nil, errors.Join(append(errs, fmt.Errorf(
-		"cannot write the stubs of %s: %s is for all classes; correct the others, "+
-			"or choose classes with --type", names(good), out))...)
+		"cannot write the stubs of %s: %s must hold all classes; "+
+			"fix the others, or choose classes with --type", names(good), out))...)
 }
 
 // refuseNamesakes gives an error to classes whose names differ only in case.
@@ -143,8 +143,9 @@ func refuseNamesakes(classes []*class) {
 		name := strings.ToLower(c.name)
 		if other := seen[name]; other != nil {
 			c.err = fmt.Errorf(
-				"the classes %s and %s would have stubs of the same name: make one at a time, "+
-					"with --class and --out, in different packages, or rename one",
+				"the classes %s and %s would have stubs of the same name: "+
+					"generate one at a time, with --class and --out, in different packages, "+
+					"or rename one",
 				other.name, c.name,
 			)
 			other.err = fmt.Errorf("class %s gets no stub, because of class %s", other.name, c.name)
@@ -160,11 +161,11 @@ func (f *file) mayReplace() error {
 	case errors.Is(err, os.ErrNotExist):
 		return nil
 	case err != nil:
-		return fmt.Errorf("the stub cannot be written: %w", err)
+		return fmt.Errorf("cannot write the stub: %w", err)
 	case !bytes.HasPrefix(old, []byte(Header)):
 		return fmt.Errorf(
-			"%s is there and was not written by ringfence gen: remove it, "+
-				"or give another file with --out",
+			"%s exists and was not written by ringfence gen: "+
+				"remove it, or choose another file with --out",
 			f.name,
 		)
 	}
@@ -177,7 +178,7 @@ func (p *pkg) checkNames(f *file, files []*file) error {
 		for _, name := range []string{c.stub(), "New" + c.stub()} {
 			if obj := p.types.Scope().Lookup(name); obj != nil {
 				return fmt.Errorf(
-					"%v: %s is what the stub of class %s declares: rename this one",
+					"%v: %s is also declared by the stub of class %s: rename this declaration",
 					p.position(obj.Pos()), name, c.name,
 				)
 			}
@@ -187,8 +188,8 @@ func (p *pkg) checkNames(f *file, files []*file) error {
 				})
 				if !ours && slices.Contains(names, name) {
 					return fmt.Errorf(
-						"%s declares %s already, as an earlier stub: remove that file, "+
-							"or give its name with --out",
+						"the earlier stub %s already declares %s: "+
+							"remove that file, or pass its name with --out",
 						filepath.Join(p.dir, stub), name,
 					)
 				}
@@ -228,7 +229,7 @@ func (f *file) write() (changed bool, err error) {
 		return false, nil
 	}
 	fail := func(err error) (bool, error) {
-		return false, fmt.Errorf("the stub %s cannot be written: %w", f.name, err)
+		return false, fmt.Errorf("cannot write the stub %s: %w", f.name, err)
 	}
 	t, err := os.CreateTemp(filepath.Dir(f.name), ".ringfence-gen-*")
 	if err != nil {

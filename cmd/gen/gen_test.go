@@ -102,11 +102,11 @@ func TestRefuses(t *testing.T) {
 		o         Options
 		want      []string
 	}{
-		{"noclass", source(""), Options{}, []string{"package p calls actor.Define nowhere",
+		{"noclass", source(""), Options{}, []string{"package p never calls actor.Define",
 			"--type"}},
 		{"notype", source(constructor), Options{Types: []string{"X"}},
 			[]string{"package p has no type X"}},
-		{"noname", source(constructor), Options{Class: "X"}, []string{"defines no class X, but C"}},
+		{"noname", source(constructor), Options{Class: "X"}, []string{"defines no class X, only C"}},
 		{"badname", source(constructor), Options{Class: "9x"}, []string{"--class", `"9x"`}},
 		{
 			"twotypes",
@@ -174,14 +174,14 @@ func TestRefuses(t *testing.T) {
 			Options{},
 			[]string{
 				"class C: method Two takes 2 arguments (make them one struct)",
-				"method None does not return an error last", "take no context",
+				"method None does not return an error last", "remove the context parameter",
 			},
 		},
 		{
 			"alarm",
 			source(constructor + "func (*T) Alarm(context.Context) error { return nil }"),
 			Options{},
-			[]string{"the name Alarm is for the handler", "another name"},
+			[]string{"the name Alarm is reserved", "another name"},
 		},
 		{
 			"ref",
@@ -202,7 +202,7 @@ func TestRefuses(t *testing.T) {
 			"taken",
 			source(constructor + "type CRef int"),
 			Options{},
-			[]string{"a.go:20:", "CRef is what the stub of class C declares", "rename"},
+			[]string{"a.go:20:", "CRef is also declared by the stub of class C", "rename"},
 		},
 		{"taken2", source(constructor + "func NewCRef() {}"), Options{}, []string{"NewCRef"}},
 		{
@@ -239,12 +239,12 @@ func TestRefuses(t *testing.T) {
 			"noimport",
 			"package p\n\nimport \"example.com/app/missing\"\n\nvar C = missing.Define()\n",
 			Options{},
-			[]string{"calls actor.Define nowhere", "example.com/app/missing"},
+			[]string{"never calls actor.Define", "example.com/app/missing"},
 		},
-		{"syntax", "package p\n\nfunc {\n", Options{}, []string{"cannot be read", "a.go:3:6"}},
+		{"syntax", "package p\n\nfunc {\n", Options{}, []string{"cannot read", "a.go:3:6"}},
 		{"clause", "pakage p\n", Options{}, []string{"a.go:1:1", "expected 'package'"}},
 		{"empty", "", Options{}, []string{"a.go:1:1", "expected 'package'"}},
-		{"tests", "", Options{}, []string{"--package", "no Go files but tests"}},
+		{"tests", "", Options{}, []string{"--package", "only test files"}},
 		{"nofiles", "", Options{}, []string{"--package", "no Go files"}},
 		{
 			"outdir",
@@ -255,10 +255,10 @@ func TestRefuses(t *testing.T) {
 		{"outname", source(constructor), Options{Out: "refs"},
 			[]string{"--out refs", "want the name of a Go file"}},
 		{"mine", source(constructor), Options{},
-			[]string{"c_ref.go is there and was not written by ringfence gen"}},
-		{"isdir", source(constructor), Options{}, []string{"the stub cannot be written",
+			[]string{"c_ref.go exists and was not written by ringfence gen"}},
+		{"isdir", source(constructor), Options{}, []string{"cannot write the stub",
 			"c_ref.go"}},
-		{"moved", source(constructor), Options{}, []string{"old.go declares CRef already",
+		{"moved", source(constructor), Options{}, []string{"old.go already declares CRef",
 			"remove that file"}},
 	}
 	files := map[string]string{

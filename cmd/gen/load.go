@@ -66,7 +66,7 @@ func load(ctx context.Context, list lister, dir string) (*pkg, error) {
 		return nil, fmt.Errorf("--package %s: %s", dir,
 			strings.TrimSpace(found[0].Error.Pos+" "+found[0].Error.Err))
 	default:
-		return nil, fmt.Errorf("--package %s: it has no Go files but tests", dir)
+		return nil, fmt.Errorf("--package %s: it has only test files", dir)
 	}
 	if err := p.parse(slices.Concat(found[0].GoFiles, found[0].CgoFiles)); err != nil {
 		return nil, err
@@ -89,14 +89,14 @@ func (p *pkg) parse(names []string) error {
 		f, err := parser.ParseFile(p.fset, full, src,
 			parser.ParseComments|parser.SkipObjectResolution)
 		if list := (scanner.ErrorList)(nil); errors.As(err, &list) {
-			return fmt.Errorf("the package cannot be read: %w", list[0])
+			return fmt.Errorf("cannot read the package: %w", list[0])
 		} else if err != nil {
 			return err
 		}
 		p.files = append(p.files, f)
 	}
 	if len(p.files) == 0 {
-		return fmt.Errorf("--package %s: it has no Go file but stubs", p.dir)
+		return fmt.Errorf("--package %s: it has only generated stubs", p.dir)
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ type method struct {
 // what Define accepts but no stub can express.
 func (p *pkg) callable(c *class) ([]method, error) {
 	if why := p.hidden(c.typ); why != "" {
-		return nil, fmt.Errorf("class %s: its methods cannot be found out: %s", c.name, why)
+		return nil, fmt.Errorf("class %s: cannot determine its methods: %s", c.name, why)
 	}
 	var methods []method
 	var errs []error
@@ -86,7 +86,7 @@ func (p *pkg) method(c *class, fn *types.Func) (*method, error) {
 			return nil, nil
 		}
 		return nil, fmt.Errorf(
-			"class %s: the name Alarm is for the handler of alarms: "+
+			"class %s: the name Alarm is reserved for the alarm handler: "+
 				"want Alarm(ctx context.Context, info actor.AlarmInfo) error, or another name",
 			c.name,
 		)
@@ -97,7 +97,7 @@ func (p *pkg) method(c *class, fn *types.Func) (*method, error) {
 	bad := func(why string) (*method, error) {
 		return nil, fmt.Errorf(
 			"class %s: method %s %s: want func(ctx context.Context [, arg A]) ([R,] error); "+
-				"to keep it from callers, take no context",
+				"to hide it from callers, remove the context parameter",
 			c.name, fn.Name(), why,
 		)
 	}
@@ -161,15 +161,14 @@ func (p *pkg) clashes(c *class, methods []method) error {
 	for _, m := range methods {
 		if m.name == "Ref" {
 			errs = append(errs, fmt.Errorf(
-				"class %s: method Ref has the name of what its stub holds, the actor.Ref: "+
-					"rename it",
+				"class %s: method Ref conflicts with the actor.Ref that its stub embeds: rename it",
 				c.name))
 		}
 		started := "Start" + m.name
 		if slices.ContainsFunc(methods, func(o method) bool { return o.name == started }) {
 			errs = append(errs, fmt.Errorf(
-				"class %s: method %s has the name by which the stub starts %s "+
-					"without waiting: rename one of them",
+				"class %s: method %s conflicts with the stub's method that starts %s without "+
+					"waiting: rename one of them",
 				c.name, started, m.name))
 		}
 	}

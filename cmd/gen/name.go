@@ -16,7 +16,8 @@ func (p *pkg) canName(c *class, m *method) error {
 		}
 		if why := p.unnamable(part.typ); why != "" {
 			return fmt.Errorf(
-				"class %s: method %s %s a %s: %s; to keep the method from callers, take no context",
+				"class %s: method %s %s a %s: %s; "+
+					"to hide the method from callers, remove the context parameter",
 				c.name, m.name, part.verb, short(part.typ), why,
 			)
 		}

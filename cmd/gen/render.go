@@ -30,7 +30,7 @@ func (p *pkg) render(classes []*class) ([]byte, error) {
 	out, err := format.Source([]byte(src))
 	if err != nil {
 		return nil, fmt.Errorf(
-			"the stub that was made of package %s is not Go, which is a mistake of ringfence gen: %w",
+			"the stub for package %s is not valid Go; this is a bug in ringfence gen: %w",
 			p.types.Name(), err,
 		)
 	}

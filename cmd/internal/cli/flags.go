@@ -28,7 +28,7 @@ const bytesKind = "bytes"
 // forms shows a valid value for each kind of flag.
 var forms = map[string]string{
 	"bool":     "true or false, or nothing for true",
-	"duration": "a time, such as 10s, 5m or 1h30m",
+	"duration": "a duration, such as 10s, 5m or 1h30m",
 	"int":      "a whole number, such as 3",
 	"float64":  "a number, such as 0.5",
 	bytesKind:  "a number of bytes, such as 67108864, 64MB or 64MiB",
@@ -115,10 +115,10 @@ func cleanBytes(s string) (string, error) {
 	case unit == "":
 		power = 0
 	case power == 0 || len(unit) > 1:
-		return "", errors.New("no unit")
+		return "", errors.New("unknown unit")
 	}
 	if n *= math.Pow(base, float64(power)); n != math.Trunc(n) || n > math.MaxInt {
-		return "", errors.New("no whole number of bytes")
+		return "", errors.New("not a whole number of bytes")
 	}
 	return strconv.FormatInt(int64(n), 10), nil
 }
@@ -128,7 +128,7 @@ func cleanList(s string) (string, error) {
 	all := strings.Split(s, ",")
 	for i, v := range all {
 		if all[i] = strings.TrimSpace(v); all[i] == "" {
-			return "", errors.New("a value of the list is empty")
+			return "", errors.New("the list has an empty value")
 		}
 	}
 	return strings.Join(all, ","), nil

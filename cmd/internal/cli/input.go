@@ -38,13 +38,13 @@ func ReadArgument(arg string, stdin io.Reader) ([]byte, error) {
 			return nil, fmt.Errorf("%s: %w", from, err)
 		}
 		if len(text) > transport.MaxCallBody {
-			return nil, fmt.Errorf("%s is too large: an argument has %d MiB at most", from,
+			return nil, fmt.Errorf("%s is too large: the limit for an argument is %d MiB", from,
 				transport.MaxCallBody>>20)
 		}
 	}
 	text, err := saved.ReadJSON(withoutPlus(text), r == nil)
 	if errors.Is(err, saved.ErrEmpty) {
-		return nil, fmt.Errorf("%s %w: leave it out for a method without one", from, err)
+		return nil, fmt.Errorf("%s %w: leave it out if the method takes no argument", from, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", from, err)

@@ -65,7 +65,7 @@ func TestSavedFiles(t *testing.T) {
 		"no number":           {change("12.50", "NaN"), "JSON has no such number: write null"},
 		"an infinite number":  {change("12.50", "-Infinity"), "JSON has no such number"},
 		"quotes of print": {change(`"2026-03-01"`, "\u201e2026-03-01\u201c"),
-			"quotation mark of print"},
+			"typographic quotation mark"},
 		"UTF-16 with half of a character": {inUTF16("\ufeff{\"a\":\"b", little) + "\x00\xd8" +
 			inUTF16("c\"}", little), "has a damaged character: character 8; save it as UTF-8"},
 		"UTF-16 with half of its last character": {inUTF16("\ufeff"+sample, little) + " ",
@@ -100,7 +100,7 @@ func TestArgumentsAsTyped(t *testing.T) {
 		"{a:1}":                          {"character 2", "double quotes", "@FILE"},
 		`{"a":1,}`:                       {"character 8"},
 		"{\n  \"a\": 1,\n  'b': 2\n}":    {"line 3, character 3", "double quotes"},
-		"{“a”:1}":                        {"character 2", "quotation mark of print"},
+		"{“a”:1}":                        {"character 2", "typographic quotation mark"},
 		"{\"a\":\n\"caf\xe9\"}":          {"line 2, character 5", "0xe9", "save it as UTF-8"},
 		"1 2":                            {"character 3"},
 		"@":                              {"@ needs the name of a file"},

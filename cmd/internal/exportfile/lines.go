@@ -44,7 +44,7 @@ func newLineReader(r io.Reader, depth int) (*lineReader, error) {
 	head, _ := in.Peek(4) // the next read returns the error
 	for _, kind := range otherKinds {
 		if bytes.HasPrefix(head, []byte(kind.magic)) {
-			return nil, fmt.Errorf("line 1 is not one of an export: the file is %s", kind.advice)
+			return nil, fmt.Errorf("line 1 is not part of an export: the file is %s", kind.advice)
 		}
 	}
 	if bytes.HasPrefix(head, []byte{0x1f, 0x8b}) && depth < zipDepth {
@@ -116,14 +116,15 @@ func readError(line int, err error) error {
 	_, corrupt := errors.AsType[flate.CorruptInputError](err)
 	switch {
 	case errors.Is(err, bufio.ErrTooLong):
-		return fmt.Errorf("line %d is not one of an export: it has %d MiB or more", line,
+		return fmt.Errorf("line %d is not part of an export: it has %d MiB or more", line,
 			transport.MaxCallBody>>20)
 	case errors.Is(err, saved.ErrDamaged):
-		return fmt.Errorf("line %d %w: the file, in UTF-16 or UTF-32, is cut or damaged%s", line,
+		return fmt.Errorf("line %d %w: the file, in UTF-16 or UTF-32, is truncated or damaged%s",
+			line,
 			err,
 			useAnother)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return fmt.Errorf("the gzip file is cut at line %d%s", line, useAnother)
+		return fmt.Errorf("the gzip file is truncated at line %d%s", line, useAnother)
 	case corrupt, errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader):
 		return fmt.Errorf("the gzip file is damaged at line %d or before: %w%s", line, err,
 			useAnother)

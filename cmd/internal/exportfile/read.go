@@ -95,9 +95,9 @@ func (r *Reader) add(l *ops.Line) error {
 			return err
 		}
 		if l.Part {
-			return fmt.Errorf("line %d continues object %.200q, but the line before it is not "+
-				"of that "+
-				"object: lines are missing, or in another order%s", l.Number, l.Object, useAnother)
+			return fmt.Errorf("line %d continues object %.200q, "+
+				"but the line before it belongs to a different object: "+
+				"lines are missing or out of order%s", l.Number, l.Object, useAnother)
 		}
 		r.Objects++
 	}
@@ -107,7 +107,7 @@ func (r *Reader) add(l *ops.Line) error {
 			_, err = e.Content()
 		}
 		if err != nil {
-			return fmt.Errorf("line %d is not one of an export: %w", l.Number, err)
+			return fmt.Errorf("line %d is not part of an export: %w", l.Number, err)
 		}
 	}
 	if r.seal != nil {
@@ -124,8 +124,8 @@ func (r *Reader) checkObjectEnded() error {
 	if !r.last.Continues {
 		return nil
 	}
-	return fmt.Errorf("object %.200q is not complete after line %d: the file is cut, or lines are "+
-		"missing%s", r.last.Object, r.last.Number, useAnother)
+	return fmt.Errorf("object %.200q is not complete after line %d: "+
+		"the file is truncated, or lines are missing%s", r.last.Object, r.last.Number, useAnother)
 }
 
 func (r *Reader) begin(text []byte) error {
@@ -151,7 +151,7 @@ const toEdit = "; if you have edited it, also remove its first and last line"
 func (r *Reader) end(text []byte) error {
 	n := r.lines.number
 	if r.seal == nil {
-		return fmt.Errorf("line %d is the last of an export whose first line is missing%s%s", n,
+		return fmt.Errorf("line %d ends an export whose first line is missing%s%s", n,
 			useAnother, toEdit)
 	}
 	var want end
@@ -165,16 +165,17 @@ func (r *Reader) end(text []byte) error {
 			"%d: the file is damaged%s%s", n, want.Objects, want.Lines, got.Objects, got.Lines,
 			useAnother, toEdit)
 	case got != want:
-		return fmt.Errorf("the checksum in line %d is not that of lines %d to %d: the file is "+
-			"damaged%s%s", n, r.began, n-1, useAnother, toEdit)
+		return fmt.Errorf(
+			"the checksum in line %d does not match lines %d to %d: the file is damaged%s%s",
+			n, r.began, n-1, useAnother, toEdit)
 	}
 	r.seal, r.Missing, r.Copied = nil, r.Missing+want.Missing, r.Copied+want.Copied
 	return nil
 }
 
 func (r *Reader) noEnd(line int) error {
-	return fmt.Errorf("the export is cut after line %d: its last line, with the counts and the "+
-		"checksum, is missing%s", line, useAnother)
+	return fmt.Errorf("the export is truncated after line %d: "+
+		"its last line, with the counts and the checksum, is missing%s", line, useAnother)
 }
 
 func (r *Reader) checkEnd() error {
@@ -182,9 +183,8 @@ func (r *Reader) checkEnd() error {
 	case r.seal != nil:
 		return r.noEnd(r.lines.number)
 	case !r.Sealed && !r.Plain:
-		return errors.New("the file is empty, without even a line 1: the export that wrote it " +
-			"has " +
-			"failed, or found nothing")
+		return errors.New("the file is empty, so line 1 is missing: " +
+			"the export that wrote it failed, or found nothing")
 	}
 	return r.checkObjectEnded()
 }
@@ -201,15 +201,15 @@ func (r *Reader) explain(text []byte, err error) error {
 	case len(text) > 262 && string(text[257:262]) == "ustar":
 		why = "the file is a tar archive; unpack it first"
 	case bytes.IndexByte(text, 0) >= 0:
-		why = "it has zero bytes, so the file is damaged or is no text" + useAnother
+		why = "it contains NUL bytes, so the file is damaged or is not text" + useAnother
 	case text[0] == '[':
 		why = "want one object on each line, not a list; jq -c '.[]' converts it" + jqRounds
 	case string(text) == "{" && !r.lines.open:
 		why = "want one whole object on each line; jq -c . converts it" + jqRounds
 	case text[0] == '{' && unfinished && r.lines.open:
-		return fmt.Errorf("the file is cut in line %d%s", n, useAnother)
+		return fmt.Errorf("the file is truncated in line %d%s", n, useAnother)
 	case text[0] == '{' && unfinished:
-		return fmt.Errorf("line %d is cut: it ends within its object%s", n, useAnother)
+		return fmt.Errorf("line %d is truncated: it ends within its object%s", n, useAnother)
 	case !utf8.Valid(text):
 		return fmt.Errorf("line %d %w", n, saved.CheckUTF8(text))
 	case text[0] != '{':
@@ -221,5 +221,5 @@ func (r *Reader) explain(text []byte, err error) error {
 	default:
 		why = err.Error()
 	}
-	return fmt.Errorf("line %d is not one of an export: %s", n, why)
+	return fmt.Errorf("line %d is not part of an export: %s", n, why)
 }

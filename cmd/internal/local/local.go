@@ -91,7 +91,8 @@ func New(o Options) (*Cluster, error) {
 	}
 	if len(there) > 0 && len(there) != l.Nodes {
 		return nil, fmt.Errorf(
-			"directory %s holds a cluster of %d nodes: give --nodes %d, or another directory",
+			"directory %s holds a cluster of %d nodes: "+
+				"pass --nodes %d, or choose another directory",
 			l.Dir, len(there), len(there))
 	}
 	if l.Issue != nil {

@@ -76,8 +76,9 @@ func tryPorts(number int, a Addrs) error {
 		{"--gossip", a.Gossip, tryTCP}, {"--gossip", a.Gossip, tryUDP},
 	} {
 		if err := p.try(p.addr); err != nil {
-			return fmt.Errorf("node %d cannot have %s as its %s: stop what uses that port, "+
-				"or give --base-port another number: %w", number, p.addr, p.flag, err)
+			return fmt.Errorf(
+				"node %d cannot use %s for %s: %w; free that port, or choose another --base-port",
+				number, p.addr, p.flag, err)
 		}
 	}
 	return nil

@@ -12,5 +12,5 @@ import (
 func childAttr() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
 func processCPU(int) (time.Duration, error) {
-	return 0, errors.New("the CPU time of another process is not known here")
+	return 0, errors.New("cannot read the CPU time of another process on this system")
 }

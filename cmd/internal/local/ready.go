@@ -27,7 +27,7 @@ func (l *Cluster) WaitServing(ctx context.Context) (*node.Status, error) {
 		defer close(watching)
 		select {
 		case n := <-l.Exits:
-			ended <- fmt.Errorf("node %d (pid %d) ended before the cluster served: %s", n.Number,
+			ended <- fmt.Errorf("node %d (pid %d) ended before the cluster was ready: %s", n.Number,
 				n.PID(), n.HowEnded())
 			cancel()
 		case <-ctx.Done():
@@ -54,7 +54,7 @@ func (l *Cluster) WaitServing(ctx context.Context) (*node.Status, error) {
 func (n *Node) WaitServing(ctx context.Context, nodes int) (*node.Status, error) {
 	cl, err := client.Dial(ctx, []string{n.Listen}, &client.Options{TLS: n.TLS})
 	if err != nil {
-		return nil, fmt.Errorf("node %d does not serve: %w", n.Number, err)
+		return nil, fmt.Errorf("node %d is not serving: %w", n.Number, err)
 	}
 	defer cl.Close()
 	pause := time.NewTicker(readyPause)
@@ -68,7 +68,7 @@ func (n *Node) WaitServing(ctx context.Context, nodes int) (*node.Status, error)
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("node %d does not serve: %w", n.Number, err)
+			return nil, fmt.Errorf("node %d is not serving: %w", n.Number, err)
 		case <-pause.C:
 		}
 	}
@@ -88,7 +88,7 @@ func lacking(s *node.Status, nodes int) error {
 	case s.Unowned > 0:
 		return fmt.Errorf("%d of %d shards have no owner yet", s.Unowned, s.Shards)
 	case len(s.Nodes) == 0:
-		return errors.New("the status names no node")
+		return errors.New("the status lists no nodes")
 	}
 	return nil
 }
