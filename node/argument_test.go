@@ -21,7 +21,7 @@ func TestCheckArgument(t *testing.T) {
 			{"Lock", "Release", `{"holder":"w1","tokn":999}`,
 				`method Release of class Lock cannot read its argument of type stock.LockRequest: there is no field "tokn"`},
 			{"Lock", "Release", `{"holder":"w1","token":999}`, ""}, {"Counter", "Increment", "null",
-				"null is no int64"}, {"Map", "Put", `{"a":null}`, ""},
+				"cannot use null as int64"}, {"Map", "Put", `{"a":null}`, ""},
 			{"Counter", "Nope", "null", ""}, {"Nope", "Get", "null", ""},
 		} {
 			err := node.CheckArgument(t.Context(), c, x.class, x.method, []byte(x.arg))

@@ -50,7 +50,7 @@ func (r *reader) cluster() (c ring.ClusterID) {
 	}
 	v := r.bytes("cluster", len(c))
 	if len(v) != len(c) {
-		r.fail("a cluster ID of %d bytes", len(v))
+		r.fail("invalid cluster ID of %d bytes", len(v))
 	}
 	copy(c[:], v)
 	return c

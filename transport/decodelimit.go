@@ -69,7 +69,7 @@ func validateFor(t reflect.Type, isJSON bool, b []byte, base uint64) error {
 	}
 	if e.cost > budget {
 		return fmt.Errorf(
-			"transport: %d bytes would take more than %d as a %v: "+
+			"transport: decoding %d bytes would take more than %d bytes of memory as a %v: "+
 				"send fewer items at once, or []byte",
 			len(b), budget, t,
 		)

@@ -79,7 +79,7 @@ func (r *reader) uint(name string, limit uint64) uint64 {
 	}
 	v := msgpack.ReadUint(r.b[:h.End])
 	if v > limit {
-		r.fail("%s is %d; at most %d is possible", name, v, limit)
+		r.fail("%s is %d; at most %d is allowed", name, v, limit)
 		return 0
 	}
 	r.b = r.b[h.End:]

@@ -31,7 +31,7 @@ func AwaitWithdrawal(ctx context.Context) error {
 		}
 	}
 	if ctx.Err() != nil {
-		return Refuse(CodeBusy, "the request has arrived too late; ask again")
+		return Refuse(CodeBusy, "the request arrived too late; send it again")
 	}
 	return nil
 }

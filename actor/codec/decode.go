@@ -33,7 +33,7 @@ func wrongKind(c byte, t reflect.Type, err error) error {
 	if err != nil {
 		return err
 	}
-	what := "a value that msgpack does not know"
+	what := "an invalid msgpack value"
 	switch {
 	case c == 0xc0:
 		what = "nil"

@@ -149,4 +149,5 @@ func (c *codec) encodeList(e *encoder, v reflect.Value) error {
 	return nil
 }
 
-var errHollow = errors.New("none of its fields is exported, and it has no encoding of its own: nothing of it would be stored")
+var errHollow = errors.New("none of its fields is exported, and it has no encoding of its own: " +
+	"nothing of it would be stored")

@@ -86,7 +86,8 @@ func encodeInterface(e *encoder, v reflect.Value) error {
 		e.b = msgpack.AppendString(e.b, v.Interface().(error).Error())
 		return nil
 	}
-	return fmt.Errorf("it is a %v in a variable of type %v: it could not be decoded, because nothing says that it was a %v; give the variable a concrete type",
+	return fmt.Errorf("cannot encode a %v in a variable of type %v: "+
+		"the decoder would not know that it was a %v; give the variable a concrete type",
 		v.Elem().Type(), v.Type(), v.Elem().Type())
 }
 
@@ -110,7 +111,8 @@ func decodeInterface(d *decoder, v reflect.Value) error {
 		x = errors.New(s)
 	}
 	if !reflect.TypeOf(x).AssignableTo(v.Type()) {
-		return fmt.Errorf("nothing says which type a variable of type %v is to hold", v.Type())
+		return fmt.Errorf("cannot decode into the interface type %v: "+
+			"give the variable a concrete type", v.Type())
 	}
 	v.Set(reflect.ValueOf(x))
 	return nil
@@ -214,7 +216,7 @@ func (d *decoder) ext() (any, error) {
 	}
 	if i, ok := referredText(raw); ok {
 		if i >= len(d.texts) {
-			return nil, fmt.Errorf("it refers to text number %d of %d", i, len(d.texts))
+			return nil, fmt.Errorf("invalid reference to interned string %d of %d", i, len(d.texts))
 		}
 		return d.texts[i], nil
 	}

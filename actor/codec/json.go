@@ -97,7 +97,7 @@ func readJSON(b []byte, into any) error {
 		return err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return errors.New("there is more after the JSON value")
+		return errors.New("unexpected data after the JSON value")
 	}
 	return setNumbers(v)
 }
@@ -200,14 +200,15 @@ func number(n json.Number) (any, error) {
 		// The second format is the one in which floats are written.
 		if err != nil || strconv.FormatFloat(f, 'f', 0, 64) != s &&
 			strconv.FormatFloat(f, 'f', -1, 64) != s {
-			return nil, fmt.Errorf("%.50s is too large to be kept exactly: send it as text, or give the variable a type such as big.Int",
+			return nil, fmt.Errorf("%.50s is too large to be kept exactly: "+
+				"send it as text, or give the variable a type such as big.Int",
 				s)
 		}
 		return f, nil
 	}
 	f, err := strconv.ParseFloat(s, 64)
 	if err != nil {
-		return nil, fmt.Errorf("%.50s is no number that can be kept", s)
+		return nil, fmt.Errorf("the number %.50s is invalid or out of range", s)
 	}
 	return f, nil
 }

@@ -63,7 +63,7 @@ func checkLeaf(t reflect.Type, b []byte, want string) error {
 	if string(b) != "null" && UnmarshalJSON(b, reflect.New(t).Interface()) == nil {
 		return nil
 	}
-	return fmt.Errorf("%.60s is no %v: %s", b, t, want)
+	return fmt.Errorf("cannot use %.60s as %v: %s", b, t, want)
 }
 
 func checkObject(t reflect.Type, d *json.Decoder) error {
@@ -88,7 +88,7 @@ func checkObject(t reflect.Type, d *json.Decoder) error {
 			return fmt.Errorf("there is no field %.100q%s", name, known(fields))
 		}
 		if seen[name] {
-			return fmt.Errorf("%.100q comes twice", name)
+			return fmt.Errorf("duplicate name %.100q", name)
 		}
 		seen[name] = true
 		if err := CheckJSON(typ, value); err != nil {

@@ -53,13 +53,14 @@ func (s *search) explain(t reflect.Type, b []byte, err error) error {
 		}
 	}
 	if t == timeType {
-		return fmt.Errorf("%.60s is no %v: %s", b, t, wantTime)
+		return fmt.Errorf("cannot use %.60s as %v: %s", b, t, wantTime)
 	}
 	if _, ok := errors.AsType[base64.CorruptInputError](err); ok && t.Kind() == reflect.Slice {
-		return fmt.Errorf("%.60s is no %v: %s", b, t, wantedJSON(t))
+		return fmt.Errorf("cannot use %.60s as %v: %s", b, t, wantedJSON(t))
 	}
 	if bad, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("a JSON %.60s is no %v: %s", bad.Value, bad.Type, wantedJSON(bad.Type))
+		return fmt.Errorf("cannot use a JSON "+
+			"%.60s as %v: %s", bad.Value, bad.Type, wantedJSON(bad.Type))
 	}
 	return err
 }
@@ -104,7 +105,7 @@ func (s *search) member(t reflect.Type, name string, value []byte) error {
 		if err := s.try(t.Elem(), value); err != nil {
 			return at(place, s.explain(t.Elem(), value, err))
 		}
-		return fmt.Errorf("the name %q is no %v", place, t.Key())
+		return fmt.Errorf("cannot use the name %q as %v", place, t.Key())
 	}
 	addJSONFields(fields, t, 0)
 	if f, ok := fields[strings.ToLower(name)]; ok && f.quoted {

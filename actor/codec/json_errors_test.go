@@ -20,14 +20,14 @@ func TestErrorInJSONNamesItsField(t *testing.T) {
 		N     int
 	}
 	for text, want := range map[string]string{
-		`{"n":5.0,"at":"31.5.2026"}`: `[1].at: "31.5.2026" is no time.Time: want a time such as "2026-`,
-		`{"at":5}`:                   `[1].at: 5 is no time.Time: want a time such as`,
-		`{"data":"ü"}`:               `[1].data: "ü" is no []uint8: want base64`,
+		`{"n":5.0,"at":"31.5.2026"}`: `[1].at: cannot use "31.5.2026" as time.Time: want a time such as "2026-`,
+		`{"at":5}`:                   `[1].at: cannot use 5 as time.Time: want a time such as`,
+		`{"data":"ü"}`:               `[1].data: cannot use "ü" as []uint8: want base64`,
 		`{"addr":"nowhere"}`:         `[1].addr: ParseAddr("nowhere")`,
 		`{"addr":5}`:                 `netip.Addr: want text in double quotes`,
 		`{"sum":"x"}`:                `[1].sum: math/big`,
 		`{"id":5}`:                   `[1].id: 5 does not fit: want the value within double quotes`,
-		`{"byID":{"x":"a"}}`:         `the name "x" is no int (at [1].byID)`,
+		`{"byID":{"x":"a"}}`:         `cannot use the name "x" as int (at [1].byID)`,
 		`{"price":{"tea":"1"}}`:      `[1].price.tea`,
 	} {
 		err := UnmarshalJSON([]byte(`[{"other":1},`+text+`]`), new([]part))

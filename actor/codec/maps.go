@@ -51,8 +51,8 @@ func (m *mapCodec) encode(e *encoder, v reflect.Value) error {
 	e.b = msgpack.AppendHeader(e.b, msgpack.Map, n)
 	for i, x := range entries {
 		if e.loose && i > 0 && entries[i-1].text == x.text {
-			return fmt.Errorf("two keys are both %q once they are text, as the keys of maps "+
-				"in an any are", x.text)
+			return fmt.Errorf("two keys are both %q after conversion to text, which a map in an "+
+				"any requires", x.text)
 		}
 		key := len(e.b)
 		if m.text {

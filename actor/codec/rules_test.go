@@ -32,7 +32,7 @@ func (s square) Area() int { return s.Side * s.Side }
 // A value that could not be decoded again is refused, and the error says where it is.
 func TestMarshalRefuses(t *testing.T) {
 	for want, v := range map[string]any{
-		"plans[1].Part: it is a codec.square": map[string][]plan{"plans": {{},
+		"plans[1].Part: cannot encode a codec.square": map[string][]plan{"plans": {{},
 			{square{2}}}},
 		"owner: it is embedded as a pointer": private{&owner{"ann"}, 1},
 		"Hits: none of its fields is exported": func() any {

@@ -213,6 +213,7 @@ func (s *shape) addListed(own *field, within *shape, isPointer, inline bool) {
 
 // encodeLost refuses an embedded pointer to an unexported struct type, which could not be decoded.
 func encodeLost(e *encoder, v reflect.Value) error {
-	return fmt.Errorf("it is embedded as a pointer, and %v is not exported: it could not be decoded; embed the struct itself",
+	return fmt.Errorf("it is embedded as a pointer to the unexported type %v, which cannot be "+
+		"decoded; embed the struct itself",
 		v.Type().Elem())
 }

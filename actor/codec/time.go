@@ -53,7 +53,7 @@ func (e *encoder) offsetEntry(t time.Time, key []byte) {
 func (e *encoder) time(t time.Time) error {
 	if !e.offset && offsetOf(t) != 0 {
 		if y := t.Year(); y < 0 || y > 9999 {
-			return errors.New("a time outside of the years 0 to 9999 is kept in UTC only")
+			return errors.New("a time outside of the years 0 to 9999 must be in UTC")
 		}
 		layout := timeLayout
 		if offsetOf(t)%60 != 0 {
@@ -121,7 +121,7 @@ func (d *decoder) time(raw []byte) (t time.Time, err error) {
 	return t.In(time.FixedZone("", o)), nil
 }
 
-var errNoTime = errors.New("it is no timestamp")
+var errNoTime = errors.New("it is not a timestamp")
 
 func decodeTime(d *decoder, v reflect.Value) error {
 	v.SetZero()

@@ -120,7 +120,7 @@ func match(parameters []parameter, args []any) ([]int, error) {
 			open = append(open, i)
 			continue
 		case p.number == 0 || p.number > len(args) || isNamed(args[p.number-1]):
-			return nil, fmt.Errorf("no argument is there for the parameter %s", p.name)
+			return nil, fmt.Errorf("missing argument for the parameter %s", p.name)
 		default:
 			n = p.number - 1
 		}
@@ -138,7 +138,7 @@ func match(parameters []parameter, args []any) ([]int, error) {
 		}
 	}
 	if len(open) > 0 {
-		return nil, fmt.Errorf("no argument is there for the parameter %s",
+		return nil, fmt.Errorf("missing argument for the parameter %s",
 			cmp.Or(parameters[open[0]].name, fmt.Sprint(open[0]+1)))
 	}
 	return from, nil

@@ -48,7 +48,7 @@ type DB struct {
 func Open(ctx context.Context, s *actor.State, steps ...string) (*DB, error) {
 	pages := actor.Pages(s)
 	if pages == nil {
-		return nil, errors.New("sqlite: this host keeps no databases of objects")
+		return nil, errors.New("sqlite: this host does not support SQL databases")
 	}
 	db := &DB{state: s, host: hostOf(pages), steps: steps}
 	db.store.host = db.host
@@ -163,7 +163,8 @@ func (db *DB) currentHead(u *use) (head []byte, err error) {
 	return head, err
 }
 
-var errDropped = errors.New("sqlite: the object's activation has ended, and its database with it")
+var errDropped = errors.New("sqlite: the database is closed, because the object's " +
+	"activation has ended")
 
 // Result says what the last statement has changed.
 type Result struct {

@@ -69,9 +69,8 @@ func (e *engine) explain(err error) error {
 	out := &Error{Code: Code(code), Message: strings.TrimPrefix(err.Error(), "sqlite3: ")}
 	switch out.Code & 0xff {
 	case Full:
-		out.Message = fmt.Sprintf("a temporary file of the statement has no room: the node's "+
-			"disk is "+
-			"full, or a sort or a subquery has more than %d MiB", spillMost>>20)
+		out.Message = fmt.Sprintf("no space for a temporary file of the statement: "+
+			"the node's disk is full, or a sort or a subquery has more than %d MiB", spillMost>>20)
 	case NotAuthorized:
 		if e.rules.denied != "" {
 			out.Message = e.rules.denied
@@ -93,10 +92,8 @@ func (e *engine) explainPanic(p any) error {
 	// The library's stack is small, and lies at the start of its memory.
 	if r, ok := p.(runtime.Error); ok && strings.Contains(r.Error(), "out of range") {
 		return &Error{Code: TooBig, Message: fmt.Sprintf("the statement %s: it is nested too "+
-			"deeply "+
-			"for SQLite's stack, which has room for about 200 levels or terms; split it, or "+
-			"pass a "+
-			"list with json_each", effect)}
+			"deeply for SQLite's stack, which has room for about 200 levels or terms; "+
+			"split it, or pass a list with json_each", effect)}
 	}
 	return &Error{Code: NoMemory, Message: fmt.Sprintf("the statement %s: %v", effect, p)}
 }

@@ -58,5 +58,5 @@ func (p pagesOnly) WritePagesOver(ctx context.Context, entries []actor.Entry, _ 
 }
 
 func (pagesOnly) Begin(context.Context) (actor.Savepoint, error) {
-	return nil, errors.New("sqlite: this host has no BEGIN: use Storage.Transaction")
+	return nil, errors.New("sqlite: this host does not support BEGIN: use Storage.Transaction")
 }

@@ -35,8 +35,8 @@ const (
 	aheadBytes = 64 << 20
 )
 
-var errAhead = errors.New("sqlite: a loop over Rows ran another statement, and what was left of " +
-	"its rows has more than 64 MiB: read them in parts, with LIMIT")
+var errAhead = errors.New("sqlite: a loop over Rows ran another statement, and its remaining " +
+	"rows exceed 64 MiB: read them in parts, with LIMIT")
 
 // query runs a query. It reads all rows if r.all is set, or if the statement writes: its changes
 // take effect after the last row.

@@ -40,13 +40,14 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 	case sqlite3.AUTH_TRANSACTION, sqlite3.AUTH_SAVEPOINT:
 		// Files of migrations often have BEGIN and COMMIT. A draft has no journal for a rollback.
 		if r.purpose == forSteps && (action == sqlite3.AUTH_SAVEPOINT || name == "ROLLBACK") {
-			deny = "a step has no ROLLBACK and no SAVEPOINT: if it fails, nothing of it is kept"
+			deny = "a step cannot use ROLLBACK or SAVEPOINT: if it fails, nothing of it is kept"
 		} else if r.purpose != forSteps {
-			deny = "BEGIN, COMMIT, ROLLBACK and SAVEPOINT are not for objects: use " +
-				"Storage.Transaction, which takes back keys and values too"
+			deny = "BEGIN, COMMIT, ROLLBACK and SAVEPOINT are not allowed in objects: " +
+				"use Storage.Transaction, which rolls back keys and values too"
 		}
 	case sqlite3.AUTH_ATTACH, sqlite3.AUTH_DETACH:
-		deny = "ATTACH and VACUUM INTO are not for objects: each has one database, and no files"
+		deny = "ATTACH and VACUUM INTO are not allowed in objects: " +
+			"each has one database, and no files"
 	case sqlite3.AUTH_CREATE_TEMP_TABLE, sqlite3.AUTH_CREATE_TEMP_VIEW,
 		sqlite3.AUTH_CREATE_TEMP_INDEX, sqlite3.AUTH_CREATE_TEMP_TRIGGER:
 		deny = noTemp
@@ -70,7 +71,8 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 	return sqlite3.AUTH_DENY
 }
 
-const noTemp = "what is temporary would vanish with the object's memory: use WITH, or a table"
+const noTemp = "temporary tables, views, indexes and triggers would be lost with the object's " +
+	"memory: use WITH, or a table"
 
 // pragma returns why a pragma is refused, or "". One that would have no effect is refused too.
 func (r *rules) pragma(name, value string) string {
@@ -84,7 +86,7 @@ func (r *rules) pragma(name, value string) string {
 	case name == "foreign_keys":
 		r.setsKeys = true
 	case !pragmas[name] || name == "page_size" && value != "":
-		return "PRAGMA " + name + " is not for objects"
+		return "PRAGMA " + name + " is not allowed in objects"
 	}
 	return ""
 }

@@ -92,15 +92,14 @@ func fieldsFor(t reflect.Type, columns []string) ([][]int, error) {
 		case 1:
 			out[i] = found[0].index
 		default:
-			return nil, fmt.Errorf("sqlite: column %q fits the fields %s and %s of %v: give them "+
-				"different json tags", c, t.FieldByIndex(found[0].index).Name,
+			return nil, fmt.Errorf("sqlite: column %q matches the fields %s and %s of %v: "+
+				"give them different json tags", c, t.FieldByIndex(found[0].index).Name,
 				t.FieldByIndex(found[1].index).Name, t)
 		}
 		for j := range i {
 			if slices.Equal(out[j], out[i]) {
 				return nil, fmt.Errorf("sqlite: the columns %q and %q both fill the field %s of "+
-					"%v: "+
-					"rename one with AS", columns[j], c, t.FieldByIndex(out[i]).Name, t)
+					"%v: rename one with AS", columns[j], c, t.FieldByIndex(out[i]).Name, t)
 			}
 		}
 	}

@@ -311,7 +311,7 @@ func TestSchemaSteps(t *testing.T) {
 
 		old := actortest.Update[*box](o, first)
 		err = old.Inside(t.Context(), func(context.Context, *box) error { return nil })
-		if err == nil || !strings.Contains(err.Error(), "had 3 schema steps, and this build") {
+		if err == nil || !strings.Contains(err.Error(), "run 3 schema steps, but this build") {
 			t.Errorf("old code meets a new schema: %v", err)
 		}
 	})

@@ -34,9 +34,7 @@ func (e *engine) step(ctx context.Context, steps []string, i int) error {
 				return &Error{Code: ConstraintForeignKey,
 					Message: fmt.Sprintf("with foreign keys turned off by it or an earlier step, "+
 						"it leaves %d rows that refer to nothing; rebuild a table within one "+
-						"step, "+
-						"and "+
-						"keep or delete all that refers to it", after-before)}
+						"step, and keep or delete all that refers to it", after-before)}
 			}
 		}
 		return e.internal(fmt.Sprintf("PRAGMA user_version = %d", i+1))

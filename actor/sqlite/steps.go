@@ -41,7 +41,7 @@ func (db *DB) migrate(ctx context.Context) error {
 		return err
 	}
 	if had > len(db.steps) {
-		return fmt.Errorf("sqlite: %v has had %d schema steps, and this build knows %d: "+
+		return fmt.Errorf("sqlite: %v has run %d schema steps, but this build knows %d: "+
 			"update the node", db.state.ID(), had, len(db.steps))
 	}
 	var record []byte
@@ -190,7 +190,7 @@ func (db *DB) compareSteps(record []byte, had int) error {
 			return errors.New("sqlite: " + text)
 		}
 		db.host.Notice(fmt.Sprintf("schema step %d of class %s differs from the one that its "+
-			"objects have had, and does not run again for them: undo the change, and add a step",
+			"objects already ran, and does not run again for them: undo the change, and add a step",
 			i+1, class))
 	}
 	return nil

@@ -19,8 +19,7 @@ const (
 func timeText(t time.Time, short bool) (string, error) {
 	if t = t.UTC(); t.Year() < 0 || t.Year() > 9999 {
 		return "", fmt.Errorf("the time %v is not in the years 0 to 9999 in UTC, so its text "+
-			"would "+
-			"sort wrongly", t)
+			"would sort wrongly", t)
 	}
 	if short {
 		return t.Format(shortTime), nil
@@ -42,12 +41,10 @@ func toTime(v any) (time.Time, error) {
 		switch {
 		case v >= firstDay && v <= lastDay:
 			return time.Time{}, fmt.Errorf("%d may be seconds since 1970 or a Julian day: "+
-				"select it "+
-				"with datetime()", v)
+				"select it with datetime()", v)
 		case v < firstSecond || v > lastSecond:
-			return time.Time{}, fmt.Errorf("%d is no time in seconds since 1970: for "+
-				"milliseconds, "+
-				"read a number and use time.UnixMilli", v)
+			return time.Time{}, fmt.Errorf("cannot use %d as a time in seconds since 1970: "+
+				"for milliseconds, read a number and use time.UnixMilli", v)
 		}
 		return time.Unix(v, 0).UTC(), nil
 	case float64: // SQLite's functions are exact to the millisecond
@@ -66,5 +63,5 @@ func toTime(v any) (time.Time, error) {
 			}
 		}
 	}
-	return time.Time{}, fmt.Errorf("%.40s (%T) is no time", fmt.Sprint(v), v)
+	return time.Time{}, fmt.Errorf("cannot use %.40s (%T) as a time", fmt.Sprint(v), v)
 }

@@ -63,7 +63,7 @@ func TestValues(t *testing.T) {
 				{as[string](ctx, db, `SELECT datetime(?)`, at), "2026-12-01 14:04:05"},
 				{as[time.Time](ctx, db, `SELECT unixepoch(?)`, at), "2026-12-01 14:04:05 +0000"},
 				{as[time.Time](ctx, db, `SELECT date(?)`, at), "2026-12-01 00:00:00 +0000 UTC"},
-				{as[time.Time](ctx, db, `SELECT 'soon'`), "is no time"},
+				{as[time.Time](ctx, db, `SELECT 'soon'`), "as a time"},
 				{as[int](ctx, db, `SELECT :a - @b`, sql.Named("b", 1), sql.Named("a", 3)), "2"},
 				{as[int](ctx, db, `SELECT :a`, sql.Named("c", 1)), `no parameter "c"`},
 				{as[int](ctx, db, `SELECT ?`, 1, 2), "2 arguments"},

@@ -22,7 +22,7 @@ func (c *Client) Request(ctx context.Context, to, name string, body []byte) ([]b
 		var all []error
 		addrs, _ := c.ringAddrs()
 		if len(addrs) == 0 { // the client of a node that belongs to no cluster yet
-			return nil, fmt.Errorf("client: no node is known yet that could answer %q", name)
+			return nil, fmt.Errorf("client: cannot send %q: no node is known yet", name)
 		}
 		for _, addr := range addrs {
 			b, err := c.askWithTimeout(ctx, addr, q)

@@ -78,7 +78,7 @@ func (c *call) Wait(ctx context.Context, into any) error {
 	case <-ctx.Done():
 		e := &actor.Error{Code: codeOf(ctx), Outcome: actor.MayHaveRun, Retryable: true,
 			Object:  c.ref.id,
-			Message: "waiting for the answer ended before it came; the call goes on"}
+			Message: "the wait ended before the reply arrived; the call continues"}
 		return e.WithCause(context.Cause(ctx))
 	}
 }
@@ -106,7 +106,7 @@ func (c *call) result(into any) error {
 			err = json.Unmarshal(c.reply.Result, into)
 		}
 	default:
-		err = fmt.Errorf("encoding %d, which this version does not know", c.reply.Encoding)
+		err = fmt.Errorf("unknown encoding %d", c.reply.Encoding)
 	}
 	if err != nil {
 		e := &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Object: c.ref.id,

@@ -99,7 +99,7 @@ func TestCallAndResults(t *testing.T) {
 	}
 	wantError(
 		t, r.Call(ctx, "Riddle", nil, nil), actor.ErrInternal, actor.DidNotRun,
-		"did not understand the call", "what is this",
+		"cannot decode the call", "what is this",
 	)
 	wantError(t, r.Call(ctx, "Echo", "text", &n), actor.ErrBadArgument, actor.Ran, "Echo ran",
 		"*int")
@@ -335,7 +335,7 @@ func TestDeadlines(t *testing.T) {
 		(<-f.parked)()
 		// The caller may stop waiting before the call is complete.
 		p := r.Start(t.Context(), "Park", nil)
-		wantError(t, p.Wait(short(), nil), actor.ErrDeadline, actor.MayHaveRun, "goes on")
+		wantError(t, p.Wait(short(), nil), actor.ErrDeadline, actor.MayHaveRun, "continues")
 		(<-f.parked)()
 		if err := p.Wait(t.Context(), nil); err != nil {
 			t.Fatal(err)

@@ -113,8 +113,8 @@ func (c *call) lastError(how completion, a *answer) *actor.Error {
 			break
 		}
 		e.Code = actor.CodeInternal
-		e.Message = "the call was refused although a later call of the same Ref ran; " +
-			"it is not run after that"
+		e.Message = "the call was refused and is not sent again, because a later call of the " +
+			"same Ref already ran"
 	case completionNotRun:
 		e.Code = c.giveUpCode
 		e.Message = c.giveUpText() + " before the call could run"

@@ -114,14 +114,14 @@ func TestSilentNode(t *testing.T) {
 	slow := <-f.parked
 	ctx, cancel := context.WithTimeout(t.Context(), 900*time.Millisecond)
 	defer cancel()
-	wantError(t, p.Wait(ctx, nil), actor.ErrDeadline, actor.MayHaveRun, "goes on")
+	wantError(t, p.Wait(ctx, nil), actor.ErrDeadline, actor.MayHaveRun, "continues")
 	slow()
 	if err := p.Wait(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	f.nodes[owner].setDeaf(true)
 	wantError(t, r.Call(t.Context(), "Echo", nil, nil), actor.ErrUnreachable, actor.MayHaveRun,
-		"no sign of life")
+		"stopped responding")
 	f.move(s, owner%3+1)
 	if err := r.Call(t.Context(), "Echo", nil, nil); err != nil {
 		t.Fatal(err)
@@ -450,7 +450,7 @@ func TestGarbageFromANode(t *testing.T) {
 			func(b []byte) []byte { return append(b, 0xdd, 0xff, 0xff, 0xff, 0xff) },
 		)
 	}
-	wantError(t, p.Wait(t.Context(), nil), actor.ErrUnreachable, actor.MayHaveRun, "no reply")
+	wantError(t, p.Wait(t.Context(), nil), actor.ErrUnreachable, actor.MayHaveRun, "invalid reply")
 	if err := r.Call(t.Context(), "Echo", nil, nil); err != nil {
 		t.Fatal(err)
 	}

@@ -100,9 +100,9 @@ func TestSilentOwnerIsLeft(t *testing.T) {
 		p, other := r.Start(t.Context(), "Add", 99), c.Object("T", keys[1]).Start(t.Context(),
 			"Add", 99)
 		wantError(t, p.Wait(t.Context(), nil), actor.ErrUnreachable, actor.MayHaveRun,
-			"no sign of life")
+			"stopped responding")
 		wantError(t, other.Wait(t.Context(), nil), actor.ErrUnreachable, actor.MayHaveRun,
-			"no sign of life")
+			"stopped responding")
 		if took := time.Since(start); took < time.Second || took > 1300*time.Millisecond {
 			t.Errorf("the silence was noticed after %v", took)
 		}

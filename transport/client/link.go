@@ -24,13 +24,13 @@ const (
 )
 
 var (
-	errSilent = errors.New("the node sent no sign of life")
+	errSilent = errors.New("the node stopped responding")
 	errClosed = errors.New("the client was closed")
 	errGoAway = errors.New("the node is stopping")
 	errIdle   = errors.New("the connection was idle")
 	errSlow   = errors.New("still connecting")
 	errLeft   = errors.New("the node has left the cluster")
-	errMoved  = errors.New("the node has another address now")
+	errMoved  = errors.New("the node's address has changed")
 )
 
 // redialPause is the minimum time between two dials of a node. Without it, many streams that have
@@ -116,7 +116,7 @@ func (l *link) dial(ctx context.Context) {
 }
 
 func (l *link) unreachable(err error, start time.Time) {
-	l.client.log.Debug("a node could not be reached", "peer", l.node, "addr", l.addr, "error", err)
+	l.client.log.Debug("cannot reach a node", "peer", l.node, "addr", l.addr, "error", err)
 	now := time.Now()
 	l.client.health.dialFailed(l.node, now)
 	if refused := (*tcp.RefusedError)(nil); errors.As(err, &refused) {
@@ -192,7 +192,7 @@ func (l *link) send(c *call) (answer, bool) {
 	case len(l.pending)+len(l.backlog) >= l.client.opts.MaxInflight:
 		return answer{
 			kind: answerFull,
-			text: fmt.Sprintf("%d calls wait for their answers (Options.MaxInflight)",
+			text: fmt.Sprintf("%d calls are waiting for replies (Options.MaxInflight)",
 				l.client.opts.MaxInflight),
 		}, false
 	case l.state == linkDialing || l.draining:
@@ -297,7 +297,7 @@ func (l *link) Frame(conn *tcp.Conn, h transport.Header, body []byte) {
 		var r reply
 		if err := transport.DecodeReply(body, &r.Reply); err != nil {
 			// Do not trust this node's other frames either. All calls in flight here may have run.
-			l.end(fmt.Errorf("%s answered what is no reply: %w", l.addr, err), time.Time{})
+			l.end(fmt.Errorf("invalid reply from %s: %w", l.addr, err), time.Time{})
 			return
 		}
 		if c := l.finishPending(conn, h.ID); c != nil {
@@ -320,10 +320,10 @@ func (l *link) Frame(conn *tcp.Conn, h transport.Header, body []byte) {
 		// The rule: answer only if no call waits to be sent. The node takes the answer as proof
 		// that all earlier calls have arrived. A call that still waited here would break that.
 		if !l.hasUnsent() {
-			conn.Refuse(h.ID, "this is a client: it answers no requests")
+			conn.Refuse(h.ID, "a client does not serve requests")
 		}
 	default: // a kind of a later version: keep the connection
-		conn.Refuse(h.ID, fmt.Sprintf("a frame of kind %d, which this client does not know",
+		conn.Refuse(h.ID, fmt.Sprintf("unknown frame kind %d",
 			h.Kind))
 	}
 }

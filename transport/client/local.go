@@ -51,5 +51,5 @@ func (s localSender) usable() bool        { return true }
 // sending it again would not help.
 func notUnderstood(text string) *reply {
 	return &reply{transport.Reply{Code: uint16(actor.CodeInternal), Outcome: uint8(actor.DidNotRun),
-		Message: "the node did not understand the call: " + text}}
+		Message: "the node cannot decode the call: " + text}}
 }

@@ -96,7 +96,8 @@ func (o *Options) withDefaults() (Options, error) {
 	} {
 		if *f.value < 0 {
 			return d, fmt.Errorf(
-				"client: Options.%s is %v: want a positive time, or 0 for the default %v", f.name,
+				"client: Options.%s is %v: "+
+					"want a positive duration, or 0 for the default %v", f.name,
 				*f.value, f.def,
 			)
 		}

@@ -349,7 +349,7 @@ func (r *ref) callJSON(ctx context.Context, method string, arg []byte,
 		Code:    actor.CodeInternal,
 		Outcome: actor.Ran,
 		Object:  r.id,
-		Message: "the call in JSON ran, but was not answered in JSON",
+		Message: "the JSON call ran, but its reply is not JSON",
 	}
 	return nil, e.WithCause(errors.ErrUnsupported)
 }

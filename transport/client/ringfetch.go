@@ -107,7 +107,7 @@ func (c *Client) checkSameCluster(ctx context.Context, first *ring.Ring) (err er
 			}
 			rings <- fmt.Errorf(
 				"client: the servers belong to two clusters: %s to %s, others to %s: "+
-					"give those of one",
+					"pass the servers of one cluster only",
 				seed, r.Cluster(), first.Cluster())
 		}()
 	}
@@ -133,7 +133,7 @@ func untrusted(failures map[string]error) (yes bool) {
 
 func (c *Client) noRingError(failures map[string]error) error {
 	var b strings.Builder
-	b.WriteString("client: no seed gave the cluster's ring in time:")
+	b.WriteString("client: no seed returned the cluster's ring in time:")
 	for _, s := range c.seeds {
 		fmt.Fprintf(&b, "\n  %s: %v", s, failures[s])
 	}
@@ -198,7 +198,8 @@ func (c *Client) replaceRing(r *ring.Ring) (old *table, err error) {
 	defer c.setRing.Unlock()
 	cluster := r.Cluster()
 	if mine := c.cluster.Load(); mine != nil && *mine != cluster {
-		return nil, fmt.Errorf("client: a ring of cluster %s; this client belongs to cluster %s",
+		return nil, fmt.Errorf("client: received a ring of cluster %s; "+
+			"this client belongs to cluster %s",
 			cluster, *mine)
 	}
 	old = c.table.Load()
@@ -331,7 +332,7 @@ func (c *Client) adopt(r *ring.Ring, err error) bool {
 		err = c.SetRing(r)
 	}
 	if err != nil {
-		c.log.Debug("the ring could not be fetched", "error", err)
+		c.log.Debug("cannot fetch the ring", "error", err)
 	}
 	return err == nil
 }

@@ -35,7 +35,7 @@ var mine struct {
 // safe for concurrent use.
 func Run(n int) (int, error) {
 	if n < 1 || n > MaxRun {
-		return 0, fmt.Errorf("%d ports in a row: want 1 to %d", n, MaxRun)
+		return 0, fmt.Errorf("cannot reserve %d consecutive ports: want 1 to %d", n, MaxRun)
 	}
 	mine.Lock()
 	defer mine.Unlock()
@@ -58,7 +58,7 @@ func Run(n int) (int, error) {
 		tried += busy + 1
 		mine.next += busy + 1
 	}
-	return 0, fmt.Errorf("no %d ports in a row are free from %d to %d: %w", n, mine.base+1,
+	return 0, fmt.Errorf("no %d consecutive ports are free from %d to %d: %w", n, mine.base+1,
 		mine.base+MaxRun, last)
 }
 

@@ -165,7 +165,7 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	case e.Outcome == actor.Ran: // an error of the object's code does not close the socket
 		return 0, ""
 	case e.Outcome == actor.MayHaveRun:
-		return codeRestart, "nobody knows whether the last message has arrived"
+		return codeRestart, "the last message may not have arrived"
 	case errors.Is(err, errCutOff):
 		return codeRestart, errCutOff.Error()
 	case e.Retryable || e.Overloaded:

@@ -63,7 +63,7 @@ func (n *Network) Host(ip string) (*Host, error) {
 	defer n.mu.Unlock()
 	if n.hosts[a] != nil {
 		return nil, fmt.Errorf(
-			"inmem: there is a host %s already: give each an address of its own", a)
+			"inmem: host %s already exists: give each host its own address", a)
 	}
 	h := &Host{
 		n:         n,

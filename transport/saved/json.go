@@ -83,7 +83,7 @@ func advice(text []byte, at int, typed bool) string {
 	case cut && (nested || value[0] == '"'):
 		return "; it is cut off, or a closing bracket or quote is missing"
 	case strings.ContainsRune("“”„‟‘’«»", r):
-		return "; this is a quotation mark of print, and JSON wants \""
+		return "; this is a typographic quotation mark, and JSON needs \""
 	case r == '\'':
 		return "; JSON wants double quotes"
 	case (!typed || nested) && (r == '/' || r == '#'):
@@ -100,8 +100,8 @@ func advice(text []byte, at int, typed bool) string {
 	case foreignWord.MatchString(rest):
 		return "; JSON has only the words true, false and null"
 	case nested && typed && bytes.IndexByte(text, '"') < 0:
-		return "; names and strings need double quotes. Some shells take them away: " +
-			"write the JSON into a file, and give @FILE"
+		return "; names and strings need double quotes. Some shells remove them: " +
+			"write the JSON to a file, and pass @FILE"
 	case nested:
 		if bareWord.Match(text[max(0, at-100) : at+1]) {
 			return "; names and strings need double quotes"
@@ -109,7 +109,8 @@ func advice(text []byte, at int, typed bool) string {
 	case len(value) == 0 || value[0] == '"' || unicode.IsDigit(rune(value[0])) || value[0] == '-':
 	case typed:
 		quoted, _ := json.Marshal(string(value)) // a string always has a JSON form
-		return "; a string needs double quotes within the shell's: " + ShellQuote(string(quoted))
+		return "; a string needs double quotes inside the " +
+			"shell's quotes: " + ShellQuote(string(quoted))
 	case formField.Match(value):
 		return "; this is a form, and JSON looks like {\"name\": \"value\"}"
 	case unicode.IsLetter(rune(value[0])):

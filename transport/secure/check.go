@@ -25,7 +25,7 @@ func refuse(format string, args ...any) error {
 
 func (c *credentials) peer(chain []*x509.Certificate, use x509.ExtKeyUsage) (Identity, error) {
 	if len(chain) == 0 {
-		return Identity{}, errors.New("no certificate came: connect with --tls DIR")
+		return Identity{}, errors.New("no certificate was presented: connect with --tls DIR")
 	}
 	id, err := identityOf(chain[0])
 	if err != nil {
@@ -36,8 +36,8 @@ func (c *credentials) peer(chain []*x509.Certificate, use x509.ExtKeyUsage) (Ide
 	}
 	if id.Cluster != c.id.Cluster {
 		return id, fmt.Errorf(
-			"the certificate %s is for another cluster than %s: check the address "+
-				"and the directory of --tls", id, c.id)
+			"the certificate %s is not for the cluster %s: "+
+				"check the address and the directory of --tls", id, c.id)
 	}
 	return id, nil
 }
@@ -70,8 +70,8 @@ func (c *credentials) verify(chain []*x509.Certificate,
 		return expires, fmt.Errorf("the authority of the certificate %s has expired: make a new "+
 			"one with `cert init --renew` (%w)", name(leaf), err)
 	default:
-		return expires, fmt.Errorf("the certificate %s comes from no authority in the %s of %s: "+
-			"issue it with the cluster's authority, or add its own to that file (%w)",
+		return expires, fmt.Errorf("the certificate %s is not signed by any authority in the %s "+
+			"of %s: issue it with the cluster's authority, or add its own to that file (%w)",
 			name(leaf), authorityFile, c.id, err)
 	}
 	for _, path := range valid {

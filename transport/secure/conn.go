@@ -28,8 +28,8 @@ func (f *Files) Client(nc net.Conn) (net.Conn, tcp.Principal, error) {
 			id, refused = with.check(s.PeerCertificates, x509.ExtKeyUsageServerAuth)
 			if refused == nil && id.Role != tcp.RoleNode {
 				refused = refuse(
-					"the certificate %s is no node's: start nodes with one that has the "+
-						"role %s", id, tcp.RoleNode)
+					"the certificate %s is not a node certificate: "+
+						"start nodes with one that has the role %s", id, tcp.RoleNode)
 			}
 			return refused
 		},
@@ -46,8 +46,8 @@ func (f *Files) Client(nc net.Conn) (net.Conn, tcp.Principal, error) {
 
 // explain adds the probable cause to the error of a failed handshake with a node.
 func explain(err error) error {
-	const plain = "it takes no encrypted connections: leave out --tls and RINGFENCE_TLS, " +
-		"or start the node with --tls"
+	const plain = "it does not accept encrypted connections: " +
+		"leave out --tls and RINGFENCE_TLS, or start the node with --tls"
 	_, garbage := errors.AsType[tls.RecordHeaderError](err)
 	op, remote := errors.AsType[*net.OpError](err)
 	switch {
@@ -55,7 +55,7 @@ func explain(err error) error {
 		return refuse(plain+" (%v)", err)
 	case errors.Is(err, io.EOF):
 		return fmt.Errorf("it closed the connection in the TLS handshake (%w): "+
-			"it has too many, or %s", err, plain)
+			"it has too many connections, or %s", err, plain)
 	}
 	return fmt.Errorf("TLS handshake: %w", err)
 }
@@ -73,8 +73,8 @@ func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	}
 	begun := &begunConn{nc, first[:]}
 	if !isTLS(first) {
-		return begun, tcp.Principal{}, refuse("this node takes only encrypted connections: give " +
-			"--tls DIR or RINGFENCE_TLS, and in Go client.Options.TLS")
+		return begun, tcp.Principal{}, refuse("this node accepts only encrypted connections: " +
+			"pass --tls DIR or RINGFENCE_TLS, and in Go client.Options.TLS")
 	}
 	with := f.current()
 	below := tcp.NewRecords(begun)

@@ -49,7 +49,7 @@ type credentials struct {
 func parse(dir string, files [][]byte) (*credentials, error) {
 	c := &credentials{authorities: x509.NewCertPool()}
 	if !c.authorities.AppendCertsFromPEM(files[0]) {
-		return nil, fmt.Errorf("%s has no certificate of an authority",
+		return nil, fmt.Errorf("%s contains no CA certificate",
 			filepath.Join(dir, authorityFile))
 	}
 	var err error
@@ -81,7 +81,7 @@ func concat(all [][]byte) (out []byte) {
 func parsePair(dir string, files [][]byte) (tls.Certificate, error) {
 	c, err := tls.X509KeyPair(files[0], files[1])
 	if err != nil {
-		err = fmt.Errorf("%s does not fit %s: replace both together: %w",
+		err = fmt.Errorf("%s does not match %s: replace both together: %w",
 			filepath.Join(dir, keyFile), certificateFile, err)
 	}
 	return c, err

@@ -40,7 +40,8 @@ func NewAuthority(dir, cluster string, valid time.Duration) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	case lost == nil:
-		return fmt.Errorf("%s has %s without %s: put that back, or use another directory", dir,
+		return fmt.Errorf("%s has %s without %s: "+
+			"restore the missing file, or use another directory", dir,
 			authorityKeyFile, authorityFile)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -176,19 +176,19 @@ func TestRefusals(t *testing.T) {
 		hello          transport.Hello
 		caller, log    string
 	}{
-		{"plain client", open(t, node), nil, calls, "give --tls DIR", "takes only encrypted"},
+		{"plain client", open(t, node), nil, calls, "pass --tls DIR", "accepts only encrypted"},
 		{"plain server", nil, client, calls, "leave out --tls", "this is TLS"},
 		{"another authority", open(t, node), open(t, issue(t, bank, tcp.RoleClient, time.Hour)),
 			calls,
-			"comes from no authority", "does not accept this node's certificate"},
+			"not signed by any authority", "does not accept this node's certificate"},
 		{"another cluster", named("shop", tcp.RoleNode), named("bank", tcp.RoleClient), calls,
-			"for another cluster", "does not accept this node's certificate"},
-		{"no node's certificate", client, client, calls, "is no node's",
+			"is not for the cluster", "does not accept this node's certificate"},
+		{"no node's certificate", client, client, calls, "is not a node certificate",
 			"does not accept this node's certificate"},
 		{"client as member", open(t, node), client, transport.Hello{Purpose: transport.PurposeRaft,
-			Node: 3}, "is no member's", "is no member's"},
+			Node: 3}, "cannot join the cluster", "cannot join the cluster"},
 		{"client as node", open(t, node), client, transport.Hello{Purpose: transport.PurposeCalls,
-			Node: 3}, "is no member's", "is no member's"},
+			Node: 3}, "cannot join the cluster", "cannot join the cluster"},
 		{"expired", open(t, node), short, calls, "expired on", "expired on"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -235,7 +235,7 @@ func TestStrangersGetNothing(t *testing.T) {
 		!strings.Contains(err.Error(), "reset") {
 		t.Fatal(err)
 	}
-	if !strings.Contains(string(all), "no certificate came") ||
+	if !strings.Contains(string(all), "no certificate was presented") ||
 		strings.Contains(string(all), "/one") {
 		t.Errorf("the answer is %q", all)
 	}
@@ -255,10 +255,10 @@ func TestWrongFiles(t *testing.T) {
 	other := issue(t, authority(t, "bank"), tcp.RoleNode, time.Hour)
 	for _, c := range []struct{ name, file, from, want string }{
 		{"a key that does not fit", "tls.key", issue(t, ca, tcp.RoleNode, time.Hour),
-			"does not fit"},
-		{"another authority", "ca.crt", other, "comes from no authority"},
-		{"no authority", "ca.crt", "", "no certificate of an authority"},
-		{"no certificate", "tls.crt", "", "does not fit"},
+			"does not match"},
+		{"another authority", "ca.crt", other, "not signed by any authority"},
+		{"no authority", "ca.crt", "", "no CA certificate"},
+		{"no certificate", "tls.crt", "", "does not match"},
 	} {
 		dir := issue(t, ca, tcp.RoleNode, time.Hour)
 		var b []byte

@@ -44,7 +44,7 @@ const keepBuffer = 512 << 10
 var ErrClosed = errors.New("tcp: connection closed")
 
 // ErrIdle is the error of a connection on which no frame came for ServerConfig.IdleTimeout.
-var ErrIdle = errors.New("tcp: no frame came for the idle timeout")
+var ErrIdle = errors.New("tcp: no frame arrived within the idle timeout")
 
 // errFull means that there is no room for a frame.
 var errFull = errors.New("tcp: send buffer is full")

@@ -122,12 +122,13 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 func notWanted(want *transport.Hello, got *transport.HelloReply) string {
 	switch {
 	case want.WantNode != 0 && got.Node != want.WantNode:
-		return fmt.Sprintf("node %s answers, not node %s: the address has changed hands", got.Node,
+		return fmt.Sprintf("node %s answers, not node %s: "+
+			"the address now belongs to a different node", got.Node,
 			want.WantNode)
 	case want.Cluster.IsZero() || got.Cluster == want.Cluster ||
 		got.Cluster.IsZero() && want.Purpose == transport.PurposeCalls:
 		return ""
 	}
-	return fmt.Sprintf("node %s answers, which belongs to cluster %s, not to %s", got.Node,
+	return fmt.Sprintf("node %s belongs to cluster %s, not to %s", got.Node,
 		got.Cluster, want.Cluster)
 }

@@ -52,7 +52,7 @@ func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 		if what == strangerTLS {
 			_, _ = nc.Write(noTLS)
 		}
-		return nil, &strangerError{"a connection speaks another protocol; it is closed", what}
+		return nil, &strangerError{"closing a connection that speaks another protocol", what}
 	}
 	h, body, err := transport.ReadFrame(br, helloOnly(transport.KindHello), nil)
 	if err != nil {
@@ -74,10 +74,11 @@ func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 	}
 	calls := reply.Error == "" && hello.Purpose == transport.PurposeCalls
 	if calls && !s.arrive() {
-		reply.Error, calls = "this node is stopping: ask another", false
+		reply.Error, calls = "this node is stopping: try another node", false
 	}
 	if calls && hello.Node == 0 && !s.replace(hello.Boot, number) {
-		reply.Error, calls = "calls of this client's last connection still arrive: try again", false
+		reply.Error, calls = "calls from this client's previous connection are still "+
+			"arriving: try again", false
 		s.depart(nil)
 	}
 	if _, err := nc.Write(helloReply(h.ID, reply)); err != nil {
@@ -132,7 +133,7 @@ func (s *Server) decide(h transport.Hello, who Principal) transport.HelloReply {
 		)
 	case h.Purpose < transport.PurposeCalls || h.Purpose > transport.PurposeSockets:
 		reply.Error = fmt.Sprintf(
-			"a connection for purpose %d, which this node does not know: run versions that overlap",
+			"unknown connection purpose %d: run versions that overlap",
 			h.Purpose,
 		)
 	case forbidden != "":
@@ -163,8 +164,8 @@ func foreign(br *bufio.Reader) string {
 	return ""
 }
 
-const strangerTLS = "this is TLS, and the port takes plain Ringfence frames: start the node with " +
-	"--tls, or connect without"
+const strangerTLS = "this is TLS, and the port expects plain Ringfence frames: " +
+	"start the node with --tls, or connect without TLS"
 
 // noTLS is the TLS alert "protocol_version". It ends the caller's handshake at once.
 var noTLS = []byte{0x15, 0x03, 0x03, 0, 2, 2, 70}

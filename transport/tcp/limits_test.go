@@ -196,8 +196,8 @@ func TestConnectionLimits(t *testing.T) {
 		text string
 	}{
 		"from one address": {ServerConfig{MaxConnsPerIP: 2},
-			"2 connections from 127.0.0.1, as many as it takes from one address"},
-		"in all": {ServerConfig{MaxConns: 2}, "2 connections, as many as it takes"},
+			"2 connections from 127.0.0.1, the limit for one address"},
+		"in all": {ServerConfig{MaxConns: 2}, "its limit of 2 connections"},
 	} {
 		t.Run(what, func(t *testing.T) {
 			addr, _, s := serveWith(t, c.cfg)

@@ -43,11 +43,11 @@ func (p Principal) mayConnect(h transport.Hello) string {
 	case p.Role == "", p.Role == RoleNode:
 		return ""
 	case member:
-		return "a certificate with the role " + p.Role + " is no member's: start nodes with one " +
-			"that has the role " + RoleNode
+		return "a certificate with the role " + p.Role + " cannot join the cluster: " +
+			"start nodes with one that has the role " + RoleNode
 	case h.Purpose == transport.PurposeSockets && p.Role != RoleGateway:
-		return "a certificate with the role " + p.Role + " holds no WebSockets: start gateways " +
-			"with one that has the role " + RoleGateway
+		return "a certificate with the role " + p.Role + " cannot hold WebSockets: " +
+			"start gateways with one that has the role " + RoleGateway
 	}
 	return ""
 }

@@ -153,7 +153,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 		if ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 			break
 		}
-		s.cfg.Logger.Warn("a connection could not be accepted", "error", err)
+		s.cfg.Logger.Warn("cannot accept a connection", "error", err)
 		select { // probably there are no file descriptors left
 		case <-ctx.Done():
 		case <-time.After(50 * time.Millisecond):
@@ -175,7 +175,7 @@ func (s *Server) accept(nc net.Conn) {
 	ip := ipOf(nc)
 	full, ok := s.admit(nc, ip)
 	if !ok {
-		s.warnOf("too many connections; one is refused", nc, full)
+		s.warnOf("too many connections; refusing one", nc, full)
 		// Nothing was read yet, and the reply fits into the empty socket buffer, so this does not
 		// block.
 		if s.cfg.Security == nil {
@@ -200,12 +200,12 @@ func (s *Server) admit(nc net.Conn, ip netip.Addr) (full string, ok bool) {
 	switch {
 	case all >= 0:
 		full = fmt.Sprintf(
-			"this node has %d connections, as many as it takes: close some, or ask another node",
+			"this node is at its limit of %d connections: close some, or try another node",
 			s.cfg.MaxConns,
 		)
 	case here >= 0:
 		full = fmt.Sprintf(
-			"this node has %d connections from %s, as many as it takes from one address: "+
+			"this node has %d connections from %s, the limit for one address: "+
 				"share them within a process",
 			s.cfg.MaxConnsPerIP, ip,
 		)
@@ -260,7 +260,7 @@ func (s *Server) serve(nc net.Conn, full string) {
 	switch {
 	case err == nil:
 	case errors.Is(err, errNoRoom):
-		s.warnOf("too many connections; one is refused", nc, full)
+		s.warnOf("too many connections; refusing one", nc, full)
 		return
 	case errors.As(err, &refused) && refused.code == transport.CodeUntrusted:
 		s.warnOf("a connection was refused", nc, err.Error())
@@ -273,7 +273,7 @@ func (s *Server) serve(nc net.Conn, full string) {
 		s.warnOf(stranger.msg, nc, stranger.text)
 		return
 	default:
-		s.cfg.Logger.Debug("a connection sent no handshake; it is closed",
+		s.cfg.Logger.Debug("closing a connection that sent no handshake",
 			"from", nc.RemoteAddr().String(), "error", err)
 		return
 	}

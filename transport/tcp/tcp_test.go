@@ -246,7 +246,7 @@ func TestDialComparesWhoAnswers(t *testing.T) {
 		{transport.Hello{Purpose: transport.PurposeRaft, Cluster: mine, WantNode: 1},
 			transport.HelloReply{Cluster: mine, Node: 1}, ""},
 		{transport.Hello{Purpose: transport.PurposeRaft, Cluster: mine, WantNode: 1},
-			transport.HelloReply{Cluster: mine, Node: 2}, "changed hands"},
+			transport.HelloReply{Cluster: mine, Node: 2}, "belongs to a different node"},
 		{transport.Hello{Purpose: transport.PurposeRaft, Cluster: mine, WantNode: 1},
 			transport.HelloReply{Cluster: other, Node: 1}, "belongs to cluster 08"},
 		{transport.Hello{Purpose: transport.PurposeRaft, Cluster: mine, WantNode: 1},

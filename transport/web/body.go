@@ -48,7 +48,7 @@ func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte,
 	}
 	if e := r.Header.Get("Content-Encoding"); e != "" && e != "identity" {
 		writeError(w, refusal(actor.CodeBadArgument,
-			"the body has the Content-Encoding %.40q: send it as it is", e))
+			"unsupported Content-Encoding %.40q: send the body uncompressed", e))
 		return nil, false
 	}
 	if r.ContentLength > maxBody {
@@ -102,10 +102,10 @@ func unread(w http.ResponseWriter, err error) {
 	w.Header().Set("Connection", "close")
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		writeProblem(w, http.StatusRequestTimeout,
-			refusal(actor.CodeDeadline, "the body of the request came too slowly"))
+			refusal(actor.CodeDeadline, "the request body arrived too slowly"))
 		return
 	}
-	writeError(w, refusal(actor.CodeBadArgument, "the body of the request cannot be read: %v", err))
+	writeError(w, refusal(actor.CodeBadArgument, "cannot read the request body: %v", err))
 }
 
 // tooLarge responds with 413 at once, and then discards up to maxDrained bytes of the body.

@@ -60,8 +60,8 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 	}
 	if !h.budget.reserve(len(result)) {
 		e := &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.Ran, Object: id,
-			Message: "the method ran, but too many large results wait for slow readers, so this " +
-				"one was dropped"}
+			Message: "the method ran, but too many large results are waiting for slow readers, " +
+				"so this one was dropped"}
 		writeError(w, e)
 		return
 	}
@@ -128,7 +128,7 @@ func callOptions(r *http.Request) (ctx context.Context, cancel context.CancelFun
 	if keys, ok := r.Header["Idempotency-Key"]; ok {
 		if len(keys) > 1 {
 			return nil, nil, nil, refusal(actor.CodeBadArgument,
-				"the request has %d headers Idempotency-Key: want one", len(keys))
+				"the request has %d Idempotency-Key headers: want one", len(keys))
 		}
 		opts = append(opts, actor.Idempotent(unquoteKey(keys[0])))
 	}
@@ -136,7 +136,7 @@ func callOptions(r *http.Request) (ctx context.Context, cancel context.CancelFun
 		d, err := time.ParseDuration(text)
 		if err != nil || d <= 0 {
 			return nil, nil, nil, refusal(actor.CodeBadArgument,
-				"Ringfence-Timeout %.40q: want a time above 0, such as 250ms or 10s", text)
+				"Ringfence-Timeout %.40q: want a positive duration, such as 250ms or 10s", text)
 		}
 		ctx, cancel = context.WithTimeout(ctx, d)
 	}

@@ -28,8 +28,8 @@ func Connect(w http.ResponseWriter, r *http.Request, ref actor.Ref) {
 	h, ok := r.Context().Value(portKey{}).(*handler)
 	if !ok {
 		writeError(w, &actor.Error{Code: actor.CodeInternal, Outcome: actor.MayHaveRun,
-			Message: "web.Connect works in Config.Pages of web.NewHandler, and this request did " +
-				"not come through it"})
+			Message: "web.Connect works only in Config.Pages of web.NewHandler, and this request " +
+				"did not come through it"})
 		return
 	}
 	if bad := h.gate.checkOrigin(r); bad != nil {

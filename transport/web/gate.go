@@ -72,12 +72,12 @@ func (g *gate) checkOrigin(r *http.Request) *actor.Error {
 func (g *gate) noWay() *actor.Error {
 	if g.Loopback {
 		return g.logRefusal(refusal(actor.CodeForbidden,
-			"this port serves calls from its own machine alone, and none that a proxy passes on "+
-				"or that use HTTP/1.0; behind a proxy, give the program an Authenticate"))
+			"this port serves only calls from its own machine that use neither a proxy nor "+
+				"HTTP/1.0; behind a proxy, give the program an Authenticate"))
 	}
 	return refusal(actor.CodeUnauthenticated,
-		"this port lets nobody call objects: its program has no Authenticate, and was not "+
-			"started with --web-open")
+		"this port refuses all calls to objects: "+
+			"its program has no Authenticate, and was not started with --web-open")
 }
 
 // refusalPause is the least time between two lines about refusals, which any stranger can cause.

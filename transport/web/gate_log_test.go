@@ -19,7 +19,7 @@ func TestRefusedSocketsAreLoggedWithinBounds(t *testing.T) {
 		want   []string
 	}{
 		{"a proxy has changed Host", Config{Open: true}, "Origin", "https://shop.example",
-			[]string{"https://shop.example", "127.0.0.1:7423", "header Host", "--web-origin"}},
+			[]string{"https://shop.example", "127.0.0.1:7423", "Host header", "--web-origin"}},
 		{"a proxy before up or dev", Config{Loopback: true}, "Via", "1.1 proxy",
 			[]string{"proxy", "Authenticate"}},
 	} {

@@ -134,7 +134,7 @@ func allow(w http.ResponseWriter, r *http.Request, methods ...string) bool {
 	}
 	w.Header().Set("Allow", strings.Join(methods, ", "))
 	writeProblem(w, http.StatusMethodNotAllowed,
-		refusal(actor.CodeBadArgument, "the HTTP method %.20q does not work here: want %s",
+		refusal(actor.CodeBadArgument, "the HTTP method %.20q is not allowed here: want %s",
 			r.Method, strings.Join(methods, " or ")))
 	return false
 }

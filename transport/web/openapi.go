@@ -65,8 +65,8 @@ func describe(classes []actor.Class, additions ...func(*huma.OpenAPI)) ([]byte, 
 func addLogin(doc *huma.OpenAPI) {
 	doc.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"bearer": {
 		Type: "http", Scheme: "bearer",
-		Description: "The program's Authenticate decides who may call. It may want this token, " +
-			"or else a cookie or another header."}}
+		Description: "The program's Authenticate decides who may call. It may require this " +
+			"token, or else a cookie or another header."}}
 	doc.Security = []map[string][]string{{"bearer": {}}, {}}
 }
 

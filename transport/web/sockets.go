@@ -45,7 +45,7 @@ func (p *sockets) enter(r *http.Request) (s *socket, done func(), bad *actor.Err
 		return nil, nil, refusal(actor.CodeStopping, "this gateway is stopping: connect to another")
 	case len(p.open) >= p.most:
 		return nil, nil, refusal(actor.CodeOverloaded,
-			"this gateway has %d WebSockets, as many as it takes: connect to another", p.most)
+			"this gateway is at its limit of %d WebSockets: connect to another", p.most)
 	}
 	s = newSocket(p)
 	p.open[s] = struct{}{}

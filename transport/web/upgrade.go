@@ -23,20 +23,20 @@ func isUpgrade(r *http.Request) bool {
 func checkUpgrade(r *http.Request) *actor.Error {
 	switch {
 	case !isUpgrade(r) || !hasToken(r.Header["Connection"], "upgrade"):
-		return refusal(actor.CodeBadArgument, "this is for WebSockets: a proxy in front must pass "+
-			"on the headers Connection and Upgrade")
+		return refusal(actor.CodeBadArgument, "this path is for WebSockets: "+
+			"a proxy in front must forward the headers Connection and Upgrade")
 	case r.Method != http.MethodGet:
-		return refusal(actor.CodeBadArgument, "a WebSocket begins with GET, and this is %.20q",
+		return refusal(actor.CodeBadArgument, "a WebSocket handshake must use GET, not %.20q",
 			r.Method)
 	case r.ProtoMajor != 1 || r.ProtoMinor < 1:
-		return refusal(actor.CodeBadArgument, "WebSockets need HTTP/1.1, and this is %.10q: a "+
-			"proxy in front must use that version", r.Proto)
+		return refusal(actor.CodeBadArgument, "WebSockets need HTTP/1.1, not %.10q: "+
+			"a proxy in front must use that version", r.Proto)
 	case r.Header.Get("Sec-Websocket-Version") != socketVersion:
-		return refusal(actor.CodeBadArgument, "the version of WebSockets is %.10q: want %s",
+		return refusal(actor.CodeBadArgument, "unsupported WebSocket version %.10q: want %s",
 			r.Header.Get("Sec-Websocket-Version"), socketVersion)
 	case len(r.Header["Sec-Websocket-Key"]) > 1:
-		return refusal(actor.CodeBadArgument, "the request has %d headers Sec-WebSocket-Key: "+
-			"want one", len(r.Header["Sec-Websocket-Key"]))
+		return refusal(actor.CodeBadArgument, "the request has %d Sec-WebSocket-Key "+
+			"headers: want one", len(r.Header["Sec-Websocket-Key"]))
 	}
 	key := r.Header.Get("Sec-Websocket-Key")
 	if b, err := base64.StdEncoding.DecodeString(key); err != nil || len(b) != 16 {

@@ -40,7 +40,7 @@ func difference(base, next []byte, limit int) (d []byte, ok bool) {
 	}
 }
 
-var errDifference = errors.New("the difference of a page is damaged")
+var errDifference = errors.New("a page diff is damaged")
 
 // apply changes page by a difference.
 func apply(page, d []byte) error {

@@ -18,8 +18,8 @@ var reader atomic.Pointer[Reader]
 func SetReader(r Reader) { reader.Store(&r) }
 
 // ErrNoReader says that the program has no SQL engine.
-var ErrNoReader = errors.New("this program has no SQL: a program has it that imports " +
-	"actor/sqlite, as the ringfence command does")
+var ErrNoReader = errors.New("this program has no SQL: " +
+	"import actor/sqlite, as the ringfence command does")
 
 // Read runs a query on the file in s.
 func Read(ctx context.Context, s Store, query string,

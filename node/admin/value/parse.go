@@ -56,7 +56,7 @@ type parser struct{ *json.Decoder }
 
 func (p parser) value(out []byte, depth int) ([]byte, error) {
 	if depth > 3*maxNesting { // a map with $wide and $map takes three levels
-		return nil, errors.New("the value is nested too deeply")
+		return nil, errors.New("the value is nested too deeplyly")
 	}
 	t, err := p.Token()
 	if err != nil {

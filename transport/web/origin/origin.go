@@ -43,14 +43,15 @@ func (p *Rules) Check(r *http.Request) error {
 	if p.cross.Check(r) == nil {
 		return nil
 	}
-	const remedy = "--web-origin names pages of other origins that may"
+	const remedy = "allow its origin with --web-origin"
 	page := r.Header.Get("Origin")
 	if r.Header.Get("Sec-Fetch-Site") != "" {
 		return fmt.Errorf("the page at %.200q may not call this port: %s", page, remedy)
 	}
 	// Browsers omit that header for WebSockets and without TLS. Then Origin is compared with Host.
 	return fmt.Errorf("the page at %.200q may not call this port: the request is for %.200q; a "+
-		"proxy must pass on the header Host with its port, and %s", page, r.Host, remedy)
+		"proxy must forward the Host header with its port; "+
+		"for a page of another origin, %s", page, r.Host, remedy)
 }
 
 // showsProxy reports whether a request has a sign of a proxy. nginx adds no header unless it is
