@@ -92,7 +92,7 @@ func withApp(t *testing.T, p App, flags webFlags,
 func TestAuthorizeOfTheManual(t *testing.T) {
 	t.Parallel()
 	source, _ := os.ReadFile("authorize_test.go")
-	_, code, _ := strings.Cut(manual(t), "```go\n// authenticate")
+	_, code, _ := strings.Cut(page(t, "docs/security.md"), "```go\n// authenticate")
 	code, _, _ = strings.Cut(code, "```")
 	if code == "" || !strings.Contains(string(source), code) {
 		t.Fatalf("the manual has other code than this test:\n%s", code)

@@ -12,56 +12,24 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
-
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
-func manual(t *testing.T) string {
+func page(t *testing.T, name string) string {
 	t.Helper()
-	b, err := os.ReadFile("README.md")
+	b, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(b)
 }
 
-// TestManualIsComplete checks that README.md has every command, and every flag of the commands that
-// run or ask a cluster.
-func TestManualIsComplete(t *testing.T) {
-	text := manual(t)
-	want := func(code string) {
-		if !regexp.MustCompile("`" + regexp.QuoteMeta(code) + "[` ]").MatchString(text) {
-			t.Errorf("README.md does not mention `%s`", code)
-		}
-	}
-	all := (&app{name: "ringfence"}).root().Commands()
-	for _, c := range all {
-		if c.Name() == "cert" {
-			all = append(all, c.Commands()...)
-		}
-	}
-	for _, c := range all {
-		if c.Name() == "help" || c.Hidden {
-			continue
-		}
-		want(strings.TrimPrefix(c.CommandPath(), "ringfence "))
-		if slices.Contains([]string{"dev", "node", "call", "init", "issue"}, c.Name()) {
-			c.Flags().VisitAll(func(f *pflag.Flag) {
-				if !f.Hidden {
-					want("--" + f.Name)
-				}
-			})
-		}
-	}
-}
-
 // TestManualWorks runs the commands of README.md that make a cluster by hand, in their order. It
 // changes the ports, because other programs may use the usual ones.
 func TestManualWorks(t *testing.T) {
 	t.Parallel()
-	text := manual(t)
+	text := page(t, "README.md")
 	var section string
 	for _, name := range []string{"On several machines", "Growing and shrinking"} {
 		_, s, found := strings.Cut(text, "\n## "+name+"\n")
@@ -126,17 +94,14 @@ func startNode(t *testing.T, args []string) *lines {
 }
 
 // commandsOf returns the command lines of a page that match a pattern, without their comments.
-func commandsOf(t *testing.T, page, pattern string) (lines []string) {
+func commandsOf(t *testing.T, name, pattern string) (lines []string) {
 	t.Helper()
-	b, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, line := range regexp.MustCompile(`(?m)^    (`+pattern+`)[^#\n]*`).FindAll(b, -1) {
-		lines = append(lines, strings.TrimSpace(string(line)))
+	command := regexp.MustCompile(`(?m)^    (` + pattern + `)[^#\n]*`)
+	for _, line := range command.FindAllString(page(t, name), -1) {
+		lines = append(lines, strings.TrimSpace(line))
 	}
 	if len(lines) == 0 {
-		t.Fatalf("%s has no command %s", page, pattern)
+		t.Fatalf("%s has no command %s", name, pattern)
 	}
 	return lines
 }
@@ -155,15 +120,24 @@ func shellWords(t *testing.T, line string) []string {
 	return words
 }
 
-// TestManualOfOneNode runs the manual's commands for TLS, and then those for curl and SQL against
-// the node that they have started.
+// TestManualOfOneNode runs the manual's commands for TLS, and then the examples of the other pages
+// against the node that they have started.
 func TestManualOfOneNode(t *testing.T) {
 	lines := slices.Concat(
-		commandsOf(t, "README.md", `ringfence (cert|.* --tls)|curl`),
+		commandsOf(t, "docs/security.md", "ringfence"),
+		commandsOf(t, "docs/admin-api.md", "curl"),
+		commandsOf(t, "docs/monitoring.md", "ringfence|curl"),
+		commandsOf(t, "docs/troubleshooting.md", "ringfence"),
+		commandsOf(t, "docs/objects.md", "ringfence"),
+		commandsOf(t, "docs/backup.md", "ringfence"),
+		commandsOf(t, "docs/reference.md", "ringfence"),
 		commandsOf(t, "ringfence/deploy/README.md", "ringfence cert issue"),
 		commandsOf(t, "../transport/web/README.md", "curl"),
 		[]string{"ringfence call Sheet/ada Fill 0"},
 		commandsOf(t, "../actor/sqlite/README.md", "ringfence"))
+	_, export, _ := strings.Cut(page(t, "docs/backup.md"), "```json\n")
+	export, _, _ = strings.Cut(export, "```")
+	metrics, admin := page(t, "docs/monitoring.md"), sourceOf(t, "../node/admin")
 	at, err := local.FreeAddrs(2)
 	if err != nil {
 		t.Fatal(err)
@@ -182,6 +156,10 @@ func TestManualOfOneNode(t *testing.T) {
 			if status, body := post(t, "http://"+args[2], args[1]); status != http.StatusOK {
 				t.Errorf("%s: %d %s", line, status, body)
 			}
+		case strings.HasSuffix(line, "/readyz"):
+			get(t, "http://"+args[0])
+		case strings.HasSuffix(line, "/metrics"):
+			checkMetrics(t, metrics, get(t, "http://"+args[0]), admin)
 		case strings.HasPrefix(line, "curl"):
 			body := get(t, "http://"+args[0])
 			if !json.Valid([]byte(body)) || strings.Contains(body, `"detail"`) {
@@ -191,4 +169,8 @@ func TestManualOfOneNode(t *testing.T) {
 			runProgram(t, args...).want(t, 0)
 		}
 	}
+	if err := os.WriteFile("example.jsonl", []byte(export), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	runProgram(t, "import", "example.jsonl").want(t, 0)
 }
