@@ -13,22 +13,24 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-type Cart struct{ db *sqlite.DB }
-
 type Item struct {
 	SKU string
 	N   int
 }
 
+type Cart struct{ db *sqlite.DB }
+
 func NewCart(ctx context.Context, s *actor.State) (*Cart, error) {
-	db, err := sqlite.Open(ctx, s, `CREATE TABLE item (sku TEXT PRIMARY KEY, n INTEGER NOT NULL)`)
+	db, err := sqlite.Open(ctx, s, // steps that this object has not had yet run now, in order
+		`CREATE TABLE item (sku TEXT PRIMARY KEY, n INTEGER NOT NULL CHECK (n > 0))`,
+		`ALTER TABLE item ADD COLUMN note TEXT`)
 	return &Cart{db}, err
 }
 
-func (c *Cart) Add(ctx context.Context, sku string) error {
-	_, err := c.db.Exec(ctx, `INSERT INTO item VALUES (?, 1)
-		ON CONFLICT DO UPDATE SET n = n + 1`, sku)
-	return err
+func (c *Cart) Add(ctx context.Context, i Item) error {
+	_, err := c.db.Exec(ctx, `INSERT INTO item (sku, n) VALUES (?, ?)
+		ON CONFLICT DO UPDATE SET n = n + excluded.n`, i.SKU, i.N)
+	return err // the reply leaves when this is durable
 }
 
 func (c *Cart) Items(ctx context.Context) ([]Item, error) {
@@ -48,7 +50,7 @@ func Example() {
 	use := func(ctx context.Context, c *client.Client) error {
 		cart := c.Object("Cart", "ada")
 		for _, sku := range []string{"tea", "milk", "tea"} {
-			if err := cart.Call(ctx, "Add", sku, nil); err != nil {
+			if err := cart.Call(ctx, "Add", Item{sku, 1}, nil); err != nil {
 				return err
 			}
 		}

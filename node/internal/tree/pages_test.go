@@ -109,7 +109,10 @@ func TestPageCode(t *testing.T) {
 		page, folder string
 		blocks       int
 	}{
+		{"actor/README.md", "actor/docs", 1},
 		{"actor/docs/outside.md", "actor/docs", 1},
+		{"actor/docs/websockets.md", "actor/docs", 1},
+		{"actor/sqlite/README.md", "actor/sqlite", 1},
 		{"transport/client/README.md", "transport/client", 4},
 	} {
 		blocks := goBlock.FindAllStringSubmatch(pages[p.page], p.blocks)
