@@ -142,14 +142,12 @@ func rewrite(path string, replace func(path string, src []byte) error) error {
 		return nil
 	}
 	for _, i := range f.Imports {
-		if i.Path.Value == `"sync"` {
-			text := fmt.Sprintf("\"sync\"; lockorder %q", module+"/"+target)
-			if left == 0 {
-				text = "_ " + text
-			}
-			add(i, text)
+		if i.Path.Value == `"sync"` && left == 0 {
+			add(i, `_ "sync"`)
 		}
 	}
+	// After the package's name, this works with any form of the other imports.
+	add(f.Name, fmt.Sprintf("%s; import lockorder %q", f.Name.Name, module+"/"+target))
 	slices.SortFunc(edits, func(a, b edit) int { return b.from - a.from })
 	for _, e := range edits {
 		src = slices.Concat(src[:e.from], []byte(e.text), src[e.to:])
