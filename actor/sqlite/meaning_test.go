@@ -360,8 +360,7 @@ func TestStdServesLibraries(t *testing.T) {
 // all together stay within the budget.
 func TestMemoryBudget(t *testing.T) {
 	defer sqlite.SetMaxMemory(0)
-	sqlite.SetMaxMemory(1) // closes those of other tests
-	sqlite.SetMaxMemory(0)
+	awaitClosed(t)
 	in(t, boxes(`CREATE TABLE t (x)`), func(t *testing.T, o *object) {
 		exec(t, o, `SELECT 1`)
 		idle := resources.Now()

@@ -531,7 +531,18 @@ func TestMovedWithinStatement(t *testing.T) {
 	}
 }
 
+// awaitClosed waits for the databases of earlier tests. They close in the background.
+func awaitClosed(t *testing.T) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); sqlite.Opened() > 0; time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("%d databases of earlier tests stay open", sqlite.Opened())
+		}
+	}
+}
+
 func TestMaxOpen(t *testing.T) {
+	awaitClosed(t)
 	defer sqlite.SetMaxOpen(sqlite.DefaultMaxOpen)
 	sqlite.SetMaxOpen(2)
 	synctest.Test(t, func(t *testing.T) {
@@ -560,6 +571,7 @@ func TestMaxOpen(t *testing.T) {
 // TestForgottenRows: rows that nobody has read to the end do not keep a database open after their
 // event.
 func TestForgottenRows(t *testing.T) {
+	awaitClosed(t)
 	defer sqlite.SetMaxOpen(sqlite.DefaultMaxOpen)
 	sqlite.SetMaxOpen(1)
 	in(t, boxes(itemTable), func(t *testing.T, o *object) {
