@@ -126,6 +126,9 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 	if err != nil {
 		return err
 	}
+	if port != nil {
+		cfg.Certificates = port.site.States
+	}
 	n, err := node.New(cfg, a.classes...)
 	if err != nil {
 		return errors.Join(err, port.close())

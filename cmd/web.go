@@ -2,13 +2,13 @@ package cmd
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -74,9 +74,11 @@ func (f *webFlags) checkOrigins(c *cobra.Command) error {
 type webPort struct {
 	a     *app
 	flags webFlags
-	tls   *tls.Config // nil: HTTP
+	site  *secure.Site // nil: HTTP
 	ln    net.Listener
 	log   *slog.Logger
+
+	files atomic.Pointer[secure.Files] // of --tls, for certificates; nil until they can be read
 }
 
 // openWeb opens the port at once, so that the command fails at its start if the address is in use.
@@ -85,10 +87,10 @@ func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
 		return nil, nil
 	}
 	log = log.With("component", "web")
-	var config *tls.Config
+	var site *secure.Site
 	if f.secure != "" {
 		var err error
-		if config, err = secure.ForBrowsers(f.secure, log); err != nil {
+		if site, err = secure.OpenSite(secure.KindWeb, f.secure, log); err != nil {
 			return nil, fmt.Errorf("--web-tls: %w", err)
 		}
 	}
@@ -96,7 +98,21 @@ func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--web %s: %w", cli.Shown(f.addr), err)
 	}
-	return &webPort{a, f, config, ln, log}, nil
+	return &webPort{a: a, flags: f, site: site, ln: ln, log: log}, nil
+}
+
+// certificates returns the states of all certificates of a gateway.
+func (p *webPort) certificates() []secure.State {
+	if p.flags.tls != "" && p.files.Load() == nil {
+		// The client reads the same files, and logs what is wrong with them.
+		files, err := secure.Open(p.flags.tls, slog.New(slog.DiscardHandler))
+		if err != nil {
+			return append(p.site.States(),
+				secure.State{Kind: secure.KindOwn, Path: p.flags.tls, Failed: err.Error()})
+		}
+		p.files.CompareAndSwap(nil, files)
+	}
+	return append(p.files.Load().States(), p.site.States()...)
 }
 
 func (p *webPort) close() error {
@@ -135,8 +151,9 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 	ended := make(chan error, 1)
 	go func() {
 		defer cancel()
-		ended <- web.Serve(ctx, p.ln, p.tls, &h, grace, p.log)
+		ended <- web.Serve(ctx, p.ln, p.site.Config(), &h, grace, p.log)
 	}()
+	p.certificates() // reads the files that the client starts with
 	cl, err := awaitCluster(ctx, servers, client.Options{TLS: p.flags.tls, Logger: p.log})
 	if err != nil { // ctx has ended
 		return <-ended

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/replica/group"
+	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // Version of this build, as `ringfence version` and `ringfence status` print it. Between releases
@@ -33,6 +34,9 @@ type Config struct {
 	// of the same cluster. The files are read again when they change. Default: nothing is
 	// encrypted.
 	TLS string
+	// Certificates, if not nil, returns the states of other certificates that the process holds,
+	// which the node reports with its own: for package cmd, which serves the web port.
+	Certificates func() []secure.State
 	// AdminToken is the bearer token that /v1/admin/ requires. Without one, only requests from this
 	// machine are served.
 	AdminToken string

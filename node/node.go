@@ -278,8 +278,9 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 			}
 			return nil
 		},
-		Network: func() tcp.Stats { return n.server.Load().Stats() },
-		Expires: n.security.expires(),
+		Network:      func() tcp.Stats { return n.server.Load().Stats() },
+		Expires:      n.security.expires(),
+		Certificates: n.security.states,
 	}), nil
 }
 

@@ -59,6 +59,15 @@ func (s *security) expires() func() time.Time {
 	return s.files.Expires
 }
 
+// states returns the states of all certificates and tokens of the process.
+func (s *security) states() []secure.State {
+	all := s.files.States()
+	if s.cfg.Certificates != nil {
+		all = append(all, s.cfg.Certificates()...)
+	}
+	return all
+}
+
 // gossip returns the gossip transport, or nil for TCP and UDP.
 func (s *security) gossip() (memberlist.NodeAwareTransport, error) {
 	if s.files == nil {

@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
@@ -115,6 +116,9 @@ type Config struct {
 	Notices func() []string  // mistakes in the classes; nil: none
 	Failure func() error     // why the node ends; nil if it does not
 	Logger  *slog.Logger
+
+	// Certificates returns the states of all certificates and tokens of the process; nil: none.
+	Certificates func() []secure.State
 }
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.

@@ -4,6 +4,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/transport"
@@ -42,16 +43,16 @@ func (c *credentials) peer(chain []*x509.Certificate, use x509.ExtKeyUsage) (Ide
 	return id, nil
 }
 
-// verify checks dates and signatures. It returns the earliest expiry time in the chain.
+// verify checks dates and signatures. It returns the path to an authority that lasts longest.
 func (c *credentials) verify(chain []*x509.Certificate,
-	use x509.ExtKeyUsage) (expires time.Time, err error) {
+	use x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	leaf, now := chain[0], time.Now()
 	switch {
 	case now.After(leaf.NotAfter):
-		return expires, fmt.Errorf("the certificate %s expired on %s: issue a new one", name(leaf),
+		return nil, fmt.Errorf("the certificate %s expired on %s: issue a new one", name(leaf),
 			leaf.NotAfter.Format(time.DateTime))
 	case now.Before(leaf.NotBefore):
-		return expires, fmt.Errorf("the certificate %s is valid only from %s: check the clocks",
+		return nil, fmt.Errorf("the certificate %s is valid only from %s: check the clocks",
 			name(leaf), leaf.NotBefore.Format(time.DateTime))
 	}
 	o := x509.VerifyOptions{Roots: c.authorities, Intermediates: x509.NewCertPool(),
@@ -64,28 +65,19 @@ func (c *credentials) verify(chain []*x509.Certificate,
 	switch {
 	case err == nil:
 	case invalid.Cert != nil && invalid.Reason == x509.IncompatibleUsage:
-		return expires, fmt.Errorf("the certificate %s lacks a usage: issue it for both "+
+		return nil, fmt.Errorf("the certificate %s lacks a usage: issue it for both "+
 			"`server auth` and `client auth` (%w)", name(leaf), err)
 	case invalid.Cert != nil && invalid.Reason == x509.Expired:
-		return expires, fmt.Errorf("the authority of the certificate %s has expired: make a new "+
+		return nil, fmt.Errorf("the authority of the certificate %s has expired: make a new "+
 			"one with `cert init --renew` (%w)", name(leaf), err)
 	default:
-		return expires, fmt.Errorf("the certificate %s is not signed by any authority in the %s "+
+		return nil, fmt.Errorf("the certificate %s is not signed by any authority in the %s "+
 			"of %s: issue it with the cluster's authority, or add its own to that file (%w)",
 			name(leaf), authorityFile, c.id, err)
 	}
-	for _, path := range valid {
-		first := path[0].NotAfter
-		for _, one := range path {
-			if one.NotAfter.Before(first) {
-				first = one.NotAfter
-			}
-		}
-		if first.After(expires) {
-			expires = first
-		}
-	}
-	return expires, nil
+	return slices.MaxFunc(valid, func(a, b []*x509.Certificate) int {
+		return firstToExpire(a).NotAfter.Compare(firstToExpire(b).NotAfter)
+	}), nil
 }
 
 func name(c *x509.Certificate) string {

@@ -36,14 +36,32 @@ func Open(dir string, log *slog.Logger) (*Files, error) {
 func (f *Files) Identity() Identity { return f.current().id }
 
 // Expires returns the time at which the certificate or its authority expires, whichever is first.
-func (f *Files) Expires() time.Time { return f.current().expires }
+func (f *Files) Expires() time.Time {
+	c := f.current()
+	if c.authority.NotAfter.Before(c.own.NotAfter) {
+		return c.authority.NotAfter
+	}
+	return c.own.NotAfter
+}
+
+// States looks for changed files, and returns the states of the certificate and of its authority.
+// Only the first can have failed. Nil Files have none.
+func (f *Files) States() []State {
+	if f == nil {
+		return nil
+	}
+	c, failed := f.status()
+	own := c.own
+	own.Failed = failed
+	return []State{own, c.authority}
+}
 
 // credentials are the parsed files.
 type credentials struct {
-	id          Identity
-	certificate tls.Certificate
-	authorities *x509.CertPool
-	expires     time.Time
+	id             Identity
+	certificate    tls.Certificate
+	authorities    *x509.CertPool
+	own, authority State
 }
 
 func parse(dir string, files [][]byte) (*credentials, error) {
@@ -57,9 +75,10 @@ func parse(dir string, files [][]byte) (*credentials, error) {
 		return nil, err
 	}
 	chain, err := x509.ParseCertificates(concat(c.certificate.Certificate))
+	var path []*x509.Certificate
 	if err == nil {
 		if c.id, err = identityOf(chain[0]); err == nil {
-			c.expires, err = c.verify(chain, x509.ExtKeyUsageClientAuth)
+			path, err = c.verify(chain, x509.ExtKeyUsageClientAuth)
 		}
 		if err == nil && c.id.Role == tcp.RoleNode { // a node is also a TLS server
 			_, err = c.verify(chain, x509.ExtKeyUsageServerAuth)
@@ -68,7 +87,20 @@ func parse(dir string, files [][]byte) (*credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, certificateFile), err)
 	}
+	c.describe(dir, path)
 	return c, nil
+}
+
+// describe sets the states from the path that leads from the certificate to an authority of ca.crt.
+// An intermediate counts for both: behind a short-lived certificate its end would come unannounced.
+func (c *credentials) describe(dir string, path []*x509.Certificate) {
+	root := len(path) - 1
+	c.own = stateOf(KindOwn, filepath.Join(dir, certificateFile), path[:max(1, root)])
+	signers, file := path[min(1, root):], certificateFile
+	if firstToExpire(signers) == path[root] {
+		file = authorityFile
+	}
+	c.authority = stateOf(KindAuthority, filepath.Join(dir, file), signers)
 }
 
 func concat(all [][]byte) (out []byte) {
@@ -85,21 +117,4 @@ func parsePair(dir string, files [][]byte) (tls.Certificate, error) {
 			filepath.Join(dir, keyFile), certificateFile, err)
 	}
 	return c, err
-}
-
-// ForBrowsers returns the configuration of a server for browsers, which have no certificates of
-// their own. The directory has tls.crt and tls.key, from an authority that browsers know.
-func ForBrowsers(dir string, log *slog.Logger) (*tls.Config, error) {
-	w, err := watch(dir, []string{certificateFile, keyFile}, parsePair, log)
-	if err != nil {
-		return nil, err
-	}
-	return &tls.Config{
-		MinVersion: tls.VersionTLS12,
-		NextProtos: []string{"http/1.1"}, // WebSockets need it
-		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			c := w.current()
-			return &c, nil
-		},
-	}, nil
 }

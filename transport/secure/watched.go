@@ -25,6 +25,7 @@ type watched[T any] struct {
 	looked time.Time
 	seen   [][]byte // the newest contents, even if they cannot be used
 	failed int      // checks in a row at which seen could not be used
+	why    string   // seen cannot be used
 	now    T
 }
 
@@ -51,8 +52,19 @@ func (w *watched[T]) read() (files [][]byte, err error) {
 // current returns the newest valid contents. It checks for changes itself, at most once per
 // lookPause, so no goroutine has to watch the files.
 func (w *watched[T]) current() T {
+	now, _ := w.status()
+	return now
+}
+
+// status is current, and also says why the files on disk are not in use.
+func (w *watched[T]) status() (now T, failed string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	now = w.look()
+	return now, w.why
+}
+
+func (w *watched[T]) look() T {
 	if time.Since(w.looked) < lookPause {
 		return w.now
 	}
@@ -72,6 +84,9 @@ func (w *watched[T]) current() T {
 		w.seen, w.failed = seen, 0
 	}
 	w.failed++
+	if w.why = ""; err != nil {
+		w.why = err.Error()
+	}
 	switch {
 	case err == nil:
 		w.now, w.failed = next, 0
