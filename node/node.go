@@ -281,6 +281,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Network:      func() tcp.Stats { return n.server.Load().Stats() },
 		Expires:      n.security.expires(),
 		Certificates: n.security.states,
+
+		DroppedAlarms: n.host.DroppedAlarms,
 	}), nil
 }
 

@@ -178,7 +178,7 @@ func (al *alarmEvent) submitted(r *run) {
 		al.result = alarm.Settled
 	}
 	if al.orphan {
-		r.s.h.counts.alarmsDropped.Add(1)
+		r.s.h.dropAlarm(r.Object)
 	} else if al.begun && r.res.Err != nil {
 		al.failed(r.s.h, r.res.Err)
 	}
@@ -241,10 +241,8 @@ func (al *alarmEvent) failed(h *Host, err *actor.Error) {
 		h.counts.alarmsRetried.Add(1)
 		next = "it is repeated"
 	case al.givenUp:
-		h.counts.alarmsDropped.Add(1)
+		h.dropAlarm(al.call.Object)
 		next = "it is given up"
-		h.notices.add(al.call.Object, "an alarm of class "+al.call.Object.Class+
-			" was given up because it kept failing: the log has its errors")
 	}
 	h.log.Warn("an alarm failed", "effect", next, "object", al.call.Object,
 		"retries", al.rec.Failures, "error", err.Message)

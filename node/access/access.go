@@ -76,6 +76,7 @@ var Requests = map[string]Right{
 	"history": See,
 	"rings":   See,
 	"checkup": See,
+	"health":  See,
 	"classes": See,
 	"objects": See,
 	"inspect": See,

@@ -118,7 +118,8 @@ type Config struct {
 	Logger  *slog.Logger
 
 	// Certificates returns the states of all certificates and tokens of the process; nil: none.
-	Certificates func() []secure.State
+	Certificates  func() []secure.State
+	DroppedAlarms func(since time.Time) []host.DroppedAlarm // nil: none
 }
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.
@@ -129,13 +130,16 @@ type Admin struct {
 	reading    chan struct{}          // semaphore: one "tables" request at a time
 	operations map[string]*operation
 	views      views
+	began      time.Time
+	surveys    surveys
+	reached    sync.Map // when each member last answered a ping: ring.NodeID → time.Time
 }
 
 // New returns the Admin of a node.
 func New(cfg Config) *Admin {
 	t := cfg.Host.Tail()
 	t.Node, t.Build = cfg.Node.String(), cfg.Version
-	a := &Admin{cfg: cfg, log: cfg.Logger, reading: make(chan struct{}, 1)}
+	a := &Admin{cfg: cfg, log: cfg.Logger, reading: make(chan struct{}, 1), began: time.Now()}
 	a.describe = sync.OnceValues(a.describeClasses)
 	a.operations = a.allOperations()
 	return a

@@ -3,12 +3,14 @@ package admin
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -16,40 +18,75 @@ const (
 	reachTime = time.Second // timeout of a ping
 	hotTime   = 5 * time.Minute
 	hotCalls  = 10 // refused calls that make an object hot
+
+	// reachLife is how long surveys trust a ping that was answered. Without it, a scrape of each of
+	// n nodes would cause n³ pings.
+	reachLife = 10 * time.Second
+	// droppedTime is how long a dropped alarm is a problem: it must outlast a night.
+	droppedTime = 24 * time.Hour
 )
 
-func (a *Admin) answerCheckup(ctx context.Context, _ []byte) ([]byte, error) {
-	r, peers := a.cfg.Ring(), a.cfg.Peers()
-	if r == nil || peers == nil {
+func (a *Admin) answerCheckup(ctx context.Context, body []byte) ([]byte, error) {
+	if a.members() == nil {
 		return nil, errForming
 	}
-	out := Checkup{Unreached: []string{},
-		Hot: hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime)))}
-	if out.AwaitsImport = a.awaitsImport(); a.cfg.Notices != nil {
+	var q struct {
+		Often bool `json:"often"` // the sender is a node that surveys the cluster
+	}
+	var trust time.Duration
+	if json.Unmarshal(body, &q) == nil && q.Often {
+		trust = reachLife
+	}
+	return encodeJSON(a.checkup(ctx, trust))
+}
+
+// checkup returns this node's own view. It does not ping members that answered within trust.
+func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
+	out := Checkup{
+		Hot:          hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime))),
+		AwaitsImport: a.awaitsImport(),
+	}
+	if a.cfg.Notices != nil {
 		out.Notices = a.cfg.Notices()
 	}
+	if a.cfg.DroppedAlarms != nil {
+		for _, d := range a.cfg.DroppedAlarms(time.Now().Add(-droppedTime)) {
+			out.DroppedAlarms = append(out.DroppedAlarms,
+				ops.DroppedAlarm{Object: d.Object.String(), At: d.At.UTC()})
+		}
+	}
+	out.Unreached = a.unreached(ctx, trust)
+	out.Uptime, out.Now = max(time.Since(a.began), 1), time.Now().UTC()
+	return out
+}
+
+// unreached pings the other members, and returns those that do not answer.
+func (a *Admin) unreached(ctx context.Context, trust time.Duration) []string {
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
-	for _, m := range r.Members() {
-		if m.ID == a.cfg.Node {
+	out := []string{}
+	for _, m := range a.members() {
+		if at, ok := a.reached.Load(m.ID); m.ID == a.cfg.Node ||
+			ok && time.Since(at.(time.Time)) < trust {
 			continue
 		}
 		wg.Go(func() {
-			_, err := peers.Ask(ctx, m.ID, "ping", nil)
+			_, err := a.cfg.Peers().Ask(ctx, m.ID, "ping", nil)
 			if _, answered := transport.Answer(err); err == nil || answered {
-				return // any response shows that it is reachable
+				a.reached.Store(m.ID, time.Now()) // any response shows that it is reachable
+				return
 			}
+			a.reached.Delete(m.ID)
 			mu.Lock()
 			defer mu.Unlock()
-			out.Unreached = append(out.Unreached, m.ID.String())
+			out = append(out, m.ID.String())
 		})
 	}
 	wg.Wait()
-	slices.Sort(out.Unreached)
-	out.Now = time.Now().UTC()
-	return encodeJSON(&out)
+	slices.Sort(out)
+	return out
 }
 
 // awaitsImport returns an object of this node that waits for the end of an import, or "".

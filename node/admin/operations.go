@@ -47,6 +47,7 @@ func (a *Admin) allOperations() map[string]*operation {
 		{name: "objects", answer: a.answerObjects},
 		{name: "tail", answer: a.answerTail},
 		{name: "checkup", answer: a.answerCheckup},
+		{name: "health", answer: a.answerHealth},
 		{name: "inspect", target: ofObject(actor.ActionInspect), run: a.inspect},
 		{name: "storage", target: ofObject(actor.ActionStorage), run: a.storage},
 		{name: "pages", target: ofObject(actor.ActionStorage), run: a.pages},

@@ -122,6 +122,15 @@ type Checkup struct {
 	AwaitsImport string `json:"awaits_import,omitempty"`
 	// Notices are mistakes in the classes, such as a schema step that fails.
 	Notices []string `json:"notices,omitempty"`
+	// DroppedAlarms are the last alarms that this node has dropped within a day, the newest first.
+	DroppedAlarms []DroppedAlarm `json:"dropped_alarms,omitempty"`
+	Uptime        time.Duration  `json:"uptime_ns,omitempty"`
+}
+
+// DroppedAlarm is an alarm that failed its last retry, or whose class has no handler.
+type DroppedAlarm struct {
+	Object string    `json:"object"`
+	At     time.Time `json:"at"`
 }
 
 // Hot is an object that refused calls because too many waited.

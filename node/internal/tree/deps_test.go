@@ -91,6 +91,7 @@ var mayImport = []struct {
 	{[]string{"node/admin/console"}, nil},
 	{[]string{"node/ops"}, []string{"actor", "actor/host", "actor/host/alarm", "actor/host/tail",
 		"actor/sqlite/pagefile", "node/admin/value", "node/handover/build", "ring", "transport"}},
+	{[]string{"node/health"}, []string{"node/ops"}},
 	{[]string{"node/admin/internal/jsonbody"}, []string{"actor", "transport/saved"}},
 	{[]string{"node/admin/internal/httpport"}, []string{"actor", "actor/host/tail",
 		"node/admin/console", "node/admin/internal/jsonbody", "node/ops", "ring", "transport",
@@ -98,7 +99,7 @@ var mayImport = []struct {
 	{[]string{"node/admin/internal/verify"}, []string{"node/control", "node/ops", "node/peers",
 		"ring", "store", "store/audit", "store/replica", "store/shard", "transport",
 		"transport/client"}},
-	{[]string{"node/admin"}, []string{"actor/sqlite/resources", "node/ops", "actor",
+	{[]string{"node/admin"}, []string{"actor/sqlite/resources", "node/ops", "actor", "node/health",
 		"actor/host", "actor/host/alarm",
 		"actor/host/stored", "actor/host/tail", "actor/sqlite/pagefile",
 		"node/admin/internal/...", "node/admin/value", "node/handover/build",
@@ -130,7 +131,7 @@ var mayImport = []struct {
 		"node/ops", "cmd/internal/exportfile", "transport/saved", "bench", "transport",
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
 		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen",
-		"cmd/internal/cli", "cmd/internal/local"}},
+		"cmd/internal/cli", "cmd/internal/local", "node/health"}},
 }
 
 var belowNode = []string{"ring", "ring/gossip", "actor", "actor/host", "actor/host/alarm",
@@ -164,7 +165,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/alarm", "actor/host/list", "actor/host/tenure", "actor/host/quarantine",
 	"actor/host/internal/batch",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
-	"node/handover/build",
+	"node/handover/build", "node/health",
 	"node/bootstrap/founding",
 	"transport/subscription"}
 

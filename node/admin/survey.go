@@ -1,0 +1,124 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
+)
+
+const (
+	// surveyTime is how long members have to answer. It must exceed reachTime, which a checkup
+	// takes while a member is cut off.
+	surveyTime = reachTime + 500*time.Millisecond
+	// surveyWait is how long a caller waits for a survey. It must stay below the request timeout.
+	surveyWait = surveyTime + 300*time.Millisecond
+	surveyLife = time.Second // how long its result is used again
+)
+
+// survey is one gathering of the facts that package health judges.
+type survey struct {
+	done  chan struct{} // closed once the other fields are set
+	facts *health.Facts
+	ended time.Time
+}
+
+// surveys lets callers share a survey. Only one runs at a time, so scrapes cannot pile up work on
+// a node that is stuck. None runs unless somebody asks.
+type surveys struct {
+	mu   sync.Mutex
+	last *survey
+}
+
+// get returns fresh facts, which the caller must not change. If there are none in time, the facts
+// say so: older ones might say that all is well.
+func (s *surveys) get(ctx context.Context, gather func() *health.Facts) *health.Facts {
+	v := s.current(gather)
+	ctx, cancel := context.WithTimeout(ctx, surveyWait)
+	defer cancel()
+	select {
+	case <-v.done:
+		return v.facts
+	case <-ctx.Done():
+		return &health.Facts{Unchecked: "the node that was asked is stuck or overloaded"}
+	}
+}
+
+func (s *surveys) current(gather func() *health.Facts) *survey {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if v := s.last; v != nil {
+		select {
+		case <-v.done:
+			if time.Since(v.ended) < surveyLife {
+				return v
+			}
+		default:
+			return v
+		}
+	}
+	v := &survey{done: make(chan struct{})}
+	s.last = v
+	go func() {
+		defer close(v.done)
+		v.facts = gather()
+		v.ended = time.Now()
+	}()
+	return v
+}
+
+func (a *Admin) answerHealth(ctx context.Context, _ []byte) ([]byte, error) {
+	return encodeJSON(health.Diagnose(a.surveys.get(ctx, a.survey)))
+}
+
+// survey asks all members for their status and their checkup, as the command doctor does. A node
+// without a ring knows only of itself.
+func (a *Admin) survey() *health.Facts {
+	ctx, cancel := context.WithTimeout(context.Background(), surveyTime)
+	defer cancel()
+	members := a.members()
+	if members == nil {
+		return &health.Facts{
+			Status:    Status{Nodes: []NodeStatus{a.self(ctx).NodeStatus}},
+			Checkups:  []health.Checkup{a.askCheckup(ctx, a.cfg.Node)},
+			Unchecked: fmt.Sprintf("node %s has no ring yet", a.cfg.Node),
+		}
+	}
+	f := &health.Facts{Checkups: make([]health.Checkup, len(members))}
+	var wg sync.WaitGroup
+	for i, m := range members {
+		wg.Go(func() { f.Checkups[i] = a.askCheckup(ctx, m.ID) })
+	}
+	if s, err := a.status(ctx); err != nil {
+		f.Unchecked = err.Error()
+	} else {
+		f.Status = *s
+	}
+	wg.Wait()
+	return f
+}
+
+func (a *Admin) askCheckup(ctx context.Context, id ring.NodeID) health.Checkup {
+	c := health.Checkup{Node: id.String()}
+	if id == a.cfg.Node {
+		c.Checkup = a.checkup(ctx, reachLife)
+		return c
+	}
+	b, err := a.cfg.Peers().Ask(ctx, id, "checkup", []byte(`{"often":true}`))
+	if _, refused := transport.Answer(err); refused { // it is starting, or too old
+		return c
+	}
+	if err == nil {
+		err = json.Unmarshal(b, &c.Checkup)
+	}
+	if err != nil {
+		return health.Checkup{Node: c.Node, Failure: err.Error()}
+	}
+	c.Ahead = time.Until(c.Now) // a node reads its clock last
+	return c
+}

@@ -1,0 +1,44 @@
+package health
+
+// checks is the list, the most serious first. Each check reports equal problems as one finding.
+var checks = []check{
+	{cause: "unchecked", find: unchecked,
+		advice: "see /readyz and the log of that node, and ask another one"},
+	{cause: "no-majority", find: noMajority,
+		advice: "start the nodes that are down, or repair the network between them: " +
+			"a shard needs a majority"},
+	{cause: "node-down", find: nodesDown}, // the advice depends on how many are left
+	{cause: "disk", find: disks,
+		advice: "check what fills or slows the disk of --data; a node exits when its disk is full"},
+	{cause: "certificate", find: certificates,
+		advice: "issue a new certificate into its --tls directory"},
+	{cause: "halted", find: halted,
+		advice: "restart the node; if it halts again, let it join as a new node, with a new, " +
+			"empty --data directory"},
+	{cause: "impossible-messages", find: impossibleMessages,
+		advice: "the sender's software or hardware is faulty: stop it, and check both"},
+	{cause: "silent", find: unanswered,
+		advice: "programs on this machine may not reach it either: " +
+			"look for a firewall, or a wrong --advertise-listen"},
+	{cause: "one-way", find: oneWay,
+		advice: "look for a firewall or route that lets traffic pass in only one direction"},
+	{cause: "import", find: imports,
+		advice: "unless it is still running, repeat it; add --skip-existing if objects " +
+			"have run since"},
+	{cause: "class", find: notices, advice: "fix the class and deploy it"},
+	{cause: "dropped-alarm", find: droppedAlarms,
+		advice: "find the error in the node's log or with inspect, fix it, and set the alarm " +
+			"again: it does not fire by itself"},
+	{cause: "hot-object", find: hotObjects,
+		advice: "divide its work among several objects, or call it less often"},
+	{cause: "clocks", find: clocks,
+		advice: "synchronize the clocks with NTP: alarms fire by their owner's clock"},
+	{cause: "quarantined", find: quarantined,
+		advice: "if the logs of those nodes show a crash, fix the method and deploy it; " +
+			"otherwise wait"},
+	// No note: a script may wait for the exit code 0 of doctor to learn that an update is over.
+	{cause: "mixed-builds", find: mixedBuilds,
+		advice: "finish the update: restart the nodes that still run the older program"},
+	{cause: "unencrypted", note: true, find: unencrypted,
+		advice: "start all nodes with --tls; until then, keep these ports private"},
+}

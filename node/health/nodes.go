@@ -1,0 +1,213 @@
+package health
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+func unchecked(f *Facts) []ops.Finding {
+	if f.Unchecked == "" {
+		return nil
+	}
+	return []ops.Finding{{Problem: "cannot check the cluster: " + f.Unchecked}}
+}
+
+func noMajority(f *Facts) []ops.Finding {
+	s := &f.Status
+	if s.Unowned == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("%d of %d shards have no owner, so calls to their objects wait",
+		s.Unowned, s.Shards)
+	var shards []string
+	for _, id := range s.UnownedShards {
+		shards = append(shards, strconv.Itoa(id))
+	}
+	if len(shards) > 0 {
+		text += ": " + list(shards)
+	}
+	return []ops.Finding{{Problem: text}}
+}
+
+func nodesDown(f *Facts) []ops.Finding {
+	var ids, places []string
+	for _, n := range f.Status.Nodes {
+		if silent(n) {
+			ids, places = append(ids, n.ID), append(places, n.ID+" at "+n.Addr)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	it := pick(ids, "it", "them")
+	advice := "start " + it + " again"
+	switch all := len(f.Status.Nodes); {
+	case 2*(all-len(ids)) <= all: // no node can join without a majority
+		advice += "; if the majority is lost for good, export --from-copies saves the data"
+	case all-len(ids) >= f.Status.Replicas:
+		advice += ", or the cluster will replace " + it + "; the command remove does that at once"
+	default:
+		advice += ", or let another node join: too few nodes are left to replace " + it
+	}
+	return []ops.Finding{{Problem: nodes(places) + pick(ids, " does", " do") + " not answer",
+		Advice: advice, Nodes: ids}}
+}
+
+func disks(f *Facts) []ops.Finding {
+	var g groups
+	for _, n := range f.Status.Nodes {
+		if n.Disk != "" {
+			g.add(n.Disk, n.ID)
+		}
+	}
+	return g.byNodes()
+}
+
+func certificates(f *Facts) []ops.Finding {
+	var g groups
+	for _, n := range f.Status.Nodes {
+		if n.Certificate != "" {
+			g.add("its certificate "+n.Certificate, n.ID)
+		}
+	}
+	return g.byNodes()
+}
+
+// halted has one finding for each node: a broken disk halts all its replicas, each with a text of
+// its own.
+func halted(f *Facts) (all []ops.Finding) {
+	var g groups
+	first := map[string]string{}
+	for _, h := range f.Status.Halted {
+		if g.add(h.Node, h.Group); first[h.Node] == "" {
+			first[h.Node] = h.Cause
+		}
+	}
+	for _, id := range g.keys {
+		format := pick(g.values[id], "node %s: its copy of %s has halted: %s",
+			"node %s: its copies of %s have halted; the first: %s")
+		all = append(all, ops.Finding{Nodes: []string{id},
+			Problem: fmt.Sprintf(format, id, list(g.values[id]), first[id])})
+	}
+	return all
+}
+
+func impossibleMessages(f *Facts) (all []ops.Finding) {
+	var g groups
+	count := map[string]uint64{}
+	for _, r := range f.Status.Refused {
+		if r.Refused > 0 {
+			g.add(r.From, r.By)
+			count[r.From] += r.Refused
+		}
+	}
+	for _, from := range g.keys {
+		all = append(all, ops.Finding{Nodes: []string{from},
+			Problem: fmt.Sprintf("node %s sent %d inconsistent messages to %s", from, count[from],
+				nodes(g.values[from]))})
+	}
+	return all
+}
+
+// unanswered finds the nodes that answer the node that gave the status, but not the observer.
+func unanswered(f *Facts) []ops.Finding {
+	var ids []string
+	why, down := "", f.Silent()
+	for _, c := range f.Checkups {
+		if c.Failure != "" && !slices.Contains(down, c.Node) {
+			if ids = append(ids, c.Node); why == "" {
+				why = c.Failure
+			}
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []ops.Finding{{Nodes: ids, Problem: nodes(ids) + pick(ids, " serves", " serve") +
+		" others, but did not answer this check: " + why}}
+}
+
+func oneWay(f *Facts) (all []ops.Finding) {
+	var g groups
+	down := f.Silent()
+	for _, c := range f.Checkups {
+		for _, to := range c.Unreached {
+			if !slices.Contains(down, to) {
+				g.add(to, c.Node)
+			}
+		}
+	}
+	for _, to := range g.keys {
+		from := g.values[to]
+		all = append(all, ops.Finding{Nodes: append(slices.Clip(from), to),
+			Problem: fmt.Sprintf("%s %s not reach node %s, which others reach", nodes(from),
+				pick(from, "does", "do"), to)})
+	}
+	return all
+}
+
+// Clocks that differ by more than clockDrift are wrong. An answer may take clockDoubt to arrive.
+const (
+	clockDrift = time.Second
+	clockDoubt = time.Second
+)
+
+// extremes returns the checkups with the slowest and the fastest clock; nil if none has the time.
+func (f *Facts) extremes() (slow, fast *Checkup) {
+	for i := range f.Checkups {
+		c := &f.Checkups[i]
+		if c.Now.IsZero() {
+			continue
+		}
+		if slow == nil || c.Ahead < slow.Ahead {
+			slow = c
+		}
+		if fast == nil || c.Ahead > fast.Ahead {
+			fast = c
+		}
+	}
+	return slow, fast
+}
+
+// ClockOffset returns how far the fastest clock of a node is ahead of the slowest.
+func (f *Facts) ClockOffset() time.Duration {
+	if slow, fast := f.extremes(); slow != nil {
+		return fast.Ahead - slow.Ahead
+	}
+	return 0
+}
+
+func clocks(f *Facts) []ops.Finding {
+	offset := f.ClockOffset()
+	if offset <= clockDrift+clockDoubt {
+		return nil
+	}
+	slow, fast := f.extremes()
+	return []ops.Finding{{Nodes: []string{fast.Node, slow.Node},
+		Problem: fmt.Sprintf("the clock of node %s is %v ahead of the clock of node %s",
+			fast.Node, offset.Round(100*time.Millisecond), slow.Node)}}
+}
+
+// unencrypted finds the nodes that other machines can reach without TLS.
+func unencrypted(f *Facts) []ops.Finding {
+	var ids, addrs []string
+	for _, n := range f.Status.Nodes {
+		// Encrypted is unknown for a silent node.
+		if n.Encrypted || silent(n) || n.Addr == "" || strings.HasPrefix(n.Addr, "localhost:") {
+			continue
+		}
+		if at, err := netip.ParseAddrPort(n.Addr); err != nil || !at.Addr().IsLoopback() {
+			ids, addrs = append(ids, n.ID), append(addrs, n.Addr)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []ops.Finding{{Problem: "traffic to " + list(addrs) + " is not encrypted", Nodes: ids}}
+}

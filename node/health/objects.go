@@ -1,0 +1,110 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+func imports(f *Facts) []ops.Finding {
+	var objects []string
+	for _, c := range f.Checkups {
+		if c.AwaitsImport != "" {
+			objects = with(objects, c.AwaitsImport)
+		}
+	}
+	if len(objects) == 0 {
+		return nil
+	}
+	return []ops.Finding{{Objects: objects, Problem: "an import has not finished: objects such as " +
+		objects[0] + " are half stored, or their alarms are held"}}
+}
+
+// notices groups the mistakes in classes, which each node has met in another object first.
+func notices(f *Facts) []ops.Finding {
+	const seen = " (first seen in "
+	var by, in groups
+	for _, c := range f.Checkups {
+		for _, text := range c.Notices {
+			if mistake, object, ok := strings.Cut(text, seen); ok {
+				text = mistake
+				in.add(text, strings.TrimSuffix(object, ")"))
+			}
+			by.add(text, c.Node)
+		}
+	}
+	all := by.byNodes()
+	for i, text := range by.keys {
+		if all[i].Objects = in.values[text]; len(all[i].Objects) > 0 {
+			all[i].Problem += seen + list(all[i].Objects) + ")"
+		}
+	}
+	return all
+}
+
+// droppedAlarms has one finding for each class.
+func droppedAlarms(f *Facts) (all []ops.Finding) {
+	var by, in groups
+	last := map[string]time.Time{}
+	for _, c := range f.Checkups {
+		for _, d := range c.DroppedAlarms {
+			class, _, _ := strings.Cut(d.Object, "/")
+			by.add(class, c.Node)
+			in.add(class, d.Object)
+			if d.At.After(last[class]) {
+				last[class] = d.At
+			}
+		}
+	}
+	for _, class := range by.keys {
+		objects := in.values[class]
+		all = append(all, ops.Finding{Nodes: by.values[class], Objects: objects,
+			Problem: fmt.Sprintf(pick(objects, "the alarm of %s was dropped at %s: it kept failing",
+				"alarms of %s were dropped, the last at %s: they kept failing")+
+				", or the class has no handler", list(objects), stamp(last[class]))})
+	}
+	return all
+}
+
+func hotObjects(f *Facts) []ops.Finding {
+	var x ops.Finding
+	refused := 0
+	for _, c := range f.Checkups {
+		for _, h := range c.Hot {
+			x.Nodes, x.Objects = with(x.Nodes, c.Node), with(x.Objects, h.Object)
+			refused += h.Refused
+		}
+	}
+	if len(x.Objects) == 0 {
+		return nil
+	}
+	x.Problem = fmt.Sprintf(pick(x.Objects, "object %s refused %d calls recently: it is overloaded",
+		"objects %s refused %d calls recently: they are overloaded"), list(x.Objects), refused)
+	return []ops.Finding{x}
+}
+
+// quarantined has one finding for each method.
+func quarantined(f *Facts) (all []ops.Finding) {
+	var g groups
+	last := map[string]ops.Quarantined{}
+	for _, q := range f.Status.Quarantined {
+		class, _, _ := strings.Cut(q.Object, "/")
+		key := class + "." + q.Method
+		if g.add(key, q.Object); !q.Until.Before(last[key].Until) {
+			last[key] = q
+		}
+	}
+	for _, key := range g.keys {
+		objects := g.values[key]
+		all = append(all, ops.Finding{Objects: objects, Problem: fmt.Sprintf(pick(objects,
+			"object %s does not run until %s: nodes stopped answering while its",
+			"objects %s do not run, the last until %s: nodes stopped answering while their")+
+			" method %s ran, which may have crashed them",
+			list(objects), stamp(last[key].Until), last[key].Method)})
+	}
+	return all
+}
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -1,0 +1,99 @@
+package health
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// mixedBuilds finds an update in progress. Its nodes are those that the update has yet to reach.
+//
+// Versions cannot tell which these are: most programs have none, and a rollback is an update too.
+// So the new program is the one that came into the cluster last.
+func mixedBuilds(f *Facts) []ops.Finding {
+	var g groups
+	for _, n := range f.Status.Nodes {
+		if !silent(n) {
+			g.add(f.program(n), n.ID)
+		}
+	}
+	if len(g.keys) < 2 && len(f.Status.Differences) == 0 {
+		return nil
+	}
+	x := ops.Finding{Problem: "the nodes run different programs"}
+	var classes []string
+	for _, d := range f.Status.Differences {
+		classes = append(classes, d.Class)
+	}
+	if len(classes) > 0 {
+		x.Problem += ", which differ in class " + list(classes)
+	}
+	if newest, ok := f.newest(&g); ok {
+		for _, n := range f.Status.Nodes {
+			if !silent(n) && !slices.Contains(newest, n.ID) {
+				x.Nodes = append(x.Nodes, n.ID)
+			}
+		}
+	}
+	if len(x.Nodes) > 0 {
+		x.Problem += "; " + nodes(x.Nodes) + " still " + pick(x.Nodes, "runs", "run") +
+			" the older one"
+	}
+	return []ops.Finding{x}
+}
+
+// program returns a text that is equal for the nodes that run one program.
+func (f *Facts) program(n ops.NodeStatus) string {
+	text := n.Version + " " + n.Build
+	for _, d := range f.Status.Differences {
+		for _, c := range d.Nodes {
+			if c.Node == n.ID {
+				text += fmt.Sprint(" ", d.Class, c.Missing, c.State, c.Lacks)
+			}
+		}
+	}
+	return text
+}
+
+// newest returns the nodes of the program that has run for the shortest time. A program that only
+// nodes of 0.1.0 run does not say how long; then the one that lacks nothing is the newest.
+func (f *Facts) newest(programs *groups) (ids []string, ok bool) {
+	shortest := time.Duration(math.MaxInt64)
+	for _, p := range programs.keys {
+		var longest time.Duration
+		for _, c := range f.Checkups {
+			if slices.Contains(programs.values[p], c.Node) {
+				longest = max(longest, c.Uptime)
+			}
+		}
+		if longest > 0 && longest < shortest {
+			shortest, ids = longest, programs.values[p]
+		}
+	}
+	for _, p := range programs.keys {
+		if ids == nil && len(f.Status.Differences) > 0 && !f.lacks(programs.values[p][0]) {
+			ids = programs.values[p]
+		}
+	}
+	return ids, ids != nil
+}
+
+// lacks reports whether another node's program has a class, a method or a state version that this
+// node's has not.
+func (f *Facts) lacks(id string) bool {
+	for _, d := range f.Status.Differences {
+		own, highest := -1, 0
+		for _, c := range d.Nodes {
+			if highest = max(highest, c.State); c.Node == id && !c.Missing && len(c.Lacks) == 0 {
+				own = c.State
+			}
+		}
+		if own < highest {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,26 @@
+package ops
+
+import "context"
+
+// Health is the answer to the request "health", and what the command doctor prints as JSON.
+type Health struct {
+	OK       bool      `json:"ok"`       // all findings are notes
+	Findings []Finding `json:"findings"` // the most serious first
+}
+
+// Finding describes a problem and its remedy.
+type Finding struct {
+	Cause   string `json:"cause"` // a short name that does not change
+	Problem string `json:"problem"`
+	Advice  string `json:"advice"`
+	Note    bool   `json:"note,omitempty"` // worth knowing; nothing is broken
+	// Nodes are the IDs of the nodes concerned. For the cause "mixed-builds", which is an update in
+	// progress, they are those that run the older program.
+	Nodes   []string `json:"nodes,omitempty"`
+	Objects []string `json:"objects,omitempty"` // each Class/key
+}
+
+// Health returns the problems of the cluster, as a node sees them. Nodes of 0.1.0 refuse it.
+func (c *Client) Health(ctx context.Context) (*Health, error) {
+	return askJSON[Health](ctx, c, "health", struct{}{})
+}
