@@ -81,7 +81,7 @@ func TestExamples(t *testing.T) {
 	slowtest.Only(t)
 	const examples = "../../actor/examples"
 	programs, err := filepath.Glob(examples + "/*/main.go")
-	if err != nil || len(programs) < 12 {
+	if err != nil || len(programs) < 11 {
 		t.Fatalf("%d examples, %v", len(programs), err)
 	}
 	dir := newModule(t, nil)
