@@ -132,7 +132,7 @@ func TestDev(t *testing.T) {
 	d.wait("debug: the door")
 
 	visitors(t, dir, "+")
-	d.wait("the old program goes on")
+	d.wait("The old program keeps running")
 	if d.call("Visitors/a", "Come").result(t, &n); n != 2 {
 		t.Errorf("with a program that cannot be built: %d, want 2", n)
 	}

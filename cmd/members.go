@@ -30,7 +30,7 @@ The command waits up to --timeout until the node is gone. After that, the node c
 			return usagef(c,
 				"cannot tell which node should leave: pass its ID, or exactly one --server")
 		}
-		return a.change(c, &f, "leave", args, "leaves")
+		return a.change(c, &f, "leave", args, "is leaving")
 	}
 	return c
 }

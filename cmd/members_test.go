@@ -53,7 +53,7 @@ func TestLeaveWhileNetworkFlaps(t *testing.T) {
 			calm := time.Now()
 			err := <-done
 			if took := time.Since(calm); err != nil || took > 10*time.Second ||
-				!strings.Contains(said.String(), "under way") {
+				!strings.Contains(said.String(), "in progress") {
 				t.Errorf("seed %d: %v, %v after the network was calm:\n%s", seed, err, took,
 					said.String())
 			}
