@@ -1,6 +1,7 @@
 package secure
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -28,14 +29,19 @@ func (c *credentials) peer(chain []*x509.Certificate, use x509.ExtKeyUsage) (Ide
 	if len(chain) == 0 {
 		return Identity{}, errors.New("no certificate was presented: connect with --tls DIR")
 	}
-	id, err := identityOf(chain[0])
+	id, err := c.roles.identify(chain[0])
 	if err != nil {
 		return id, err
 	}
 	if _, err := c.verify(chain, use); err != nil {
 		return id, err
 	}
-	if id.Cluster != c.id.Cluster {
+	switch {
+	case id.Cluster == "": // it is listed
+	case c.id.Cluster == "":
+		// Others name this process, so the form of a name does not tell who belongs to the cluster.
+		return id, fmt.Errorf("the certificate %s is not listed: %s", id, howToList(chain[0]))
+	case id.Cluster != c.id.Cluster:
 		return id, fmt.Errorf(
 			"the certificate %s is not for the cluster %s: "+
 				"check the address and the directory of --tls", id, c.id)
@@ -47,13 +53,8 @@ func (c *credentials) peer(chain []*x509.Certificate, use x509.ExtKeyUsage) (Ide
 func (c *credentials) verify(chain []*x509.Certificate,
 	use x509.ExtKeyUsage) ([]*x509.Certificate, error) {
 	leaf, now := chain[0], time.Now()
-	switch {
-	case now.After(leaf.NotAfter):
-		return nil, fmt.Errorf("the certificate %s expired on %s: issue a new one", name(leaf),
-			leaf.NotAfter.Format(time.DateTime))
-	case now.Before(leaf.NotBefore):
-		return nil, fmt.Errorf("the certificate %s is valid only from %s: check the clocks",
-			name(leaf), leaf.NotBefore.Format(time.DateTime))
+	if err := checkDates("certificate", leaf, now); err != nil {
+		return nil, err
 	}
 	o := x509.VerifyOptions{Roots: c.authorities, Intermediates: x509.NewCertPool(),
 		CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{use}}
@@ -61,28 +62,72 @@ func (c *credentials) verify(chain []*x509.Certificate,
 		o.Intermediates.AddCert(one)
 	}
 	valid, err := leaf.Verify(o)
-	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
-	switch {
-	case err == nil:
-	case invalid.Cert != nil && invalid.Reason == x509.IncompatibleUsage:
-		return nil, fmt.Errorf("the certificate %s lacks a usage: issue it for both "+
-			"`server auth` and `client auth` (%w)", name(leaf), err)
-	case invalid.Cert != nil && invalid.Reason == x509.Expired:
-		return nil, fmt.Errorf("the authority of the certificate %s has expired: make a new "+
-			"one with `cert init --renew` (%w)", name(leaf), err)
-	default:
-		return nil, fmt.Errorf("the certificate %s is not signed by any authority in the %s "+
-			"of %s: issue it with the cluster's authority, or add its own to that file (%w)",
-			name(leaf), authorityFile, c.id, err)
+	if err != nil {
+		return nil, c.blame(chain, use, now, err)
 	}
 	return slices.MaxFunc(valid, func(a, b []*x509.Certificate) int {
 		return firstToExpire(a).NotAfter.Compare(firstToExpire(b).NotAfter)
 	}), nil
 }
 
+// blame turns an error of x509 into one that names the certificate at fault, and the remedy.
+func (c *credentials) blame(chain []*x509.Certificate, use x509.ExtKeyUsage, now time.Time,
+	err error) error {
+	leaf := chain[0]
+	invalid, _ := errors.AsType[x509.CertificateInvalidError](err)
+	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
+	switch {
+	case unknown:
+		return fmt.Errorf("the certificate %s is not signed by any authority in the %s of %s; its "+
+			"issuer is %s: issue it with the cluster's authority, add its own to that file, or "+
+			"append missing intermediates to %s (%w)",
+			name(leaf), authorityFile, c.id, leaf.Issuer, certificateFile, err)
+	case invalid.Cert != nil && invalid.Reason == x509.IncompatibleUsage:
+		who := "an authority in " + authorityFile
+		switch i := slices.IndexFunc(chain, lacks(use)); {
+		case i == 0:
+			who = "the certificate " + name(leaf)
+		case i > 0:
+			who = "the authority " + name(chain[i])
+		}
+		return fmt.Errorf("%s lacks a usage: issue it for both `server auth` and `client auth`", who)
+	case invalid.Cert != nil && invalid.Reason == x509.Expired:
+		return cmp.Or(checkDates("authority", invalid.Cert, now), err)
+	}
+	return fmt.Errorf("the chain of the certificate %s is invalid: %w", name(leaf), err)
+}
+
+// lacks returns a test for certificates that list their usages, and not this one.
+func lacks(use x509.ExtKeyUsage) func(*x509.Certificate) bool {
+	return func(c *x509.Certificate) bool {
+		return len(c.ExtKeyUsage)+len(c.UnknownExtKeyUsage) > 0 &&
+			!slices.Contains(c.ExtKeyUsage, use) && !slices.Contains(c.ExtKeyUsage, x509.ExtKeyUsageAny)
+	}
+}
+
+// checkDates returns an error unless c is valid now. what is "certificate" or "authority".
+func checkDates(what string, c *x509.Certificate, now time.Time) error {
+	switch {
+	case now.After(c.NotAfter):
+		remedy := "issue a new one"
+		if what == "authority" {
+			remedy = "make a new one, with `cert init --renew` if that made it"
+		}
+		return fmt.Errorf("the %s %s expired on %s: %s", what, name(c),
+			c.NotAfter.Format(time.DateTime), remedy)
+	case now.Before(c.NotBefore):
+		return fmt.Errorf("the %s %s is valid only from %s: check the clocks", what, name(c),
+			c.NotBefore.Format(time.DateTime))
+	}
+	return nil
+}
+
 func name(c *x509.Certificate) string {
 	if len(c.URIs) > 0 {
 		return c.URIs[0].String()
+	}
+	if len(c.DNSNames) > 0 {
+		return c.DNSNames[0]
 	}
 	return c.Subject.String()
 }

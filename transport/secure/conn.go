@@ -20,7 +20,7 @@ func (f *Files) Client(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	c := tls.Client(below, &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return &with.certificate, nil
+			return &with.Certificate, nil
 		},
 		// The standard check needs a host name. VerifyConnection replaces it.
 		InsecureSkipVerify: true,
@@ -80,7 +80,7 @@ func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	below := tcp.NewRecords(begun)
 	c := tls.Server(below, &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
-		Certificates:                []tls.Certificate{with.certificate},
+		Certificates:                []tls.Certificate{with.Certificate},
 		ClientAuth:                  tls.RequestClientCert,
 		SessionTicketsDisabled:      true, // a resumed session would send no certificate
 		DynamicRecordSizingDisabled: true,

@@ -1,9 +1,11 @@
 package secure
 
 import (
-	"crypto/tls"
+	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"time"
@@ -16,6 +18,7 @@ const (
 	authorityFile   = "ca.crt"
 	certificateFile = "tls.crt"
 	keyFile         = "tls.key"
+	rolesFile       = "roles.txt" // optional
 )
 
 // Files are the certificates of a directory. They implement tcp.Security. All methods are safe for
@@ -24,10 +27,17 @@ type Files struct{ *watched[*credentials] }
 
 // Open reads a directory. The error says which file is wrong, and what to do.
 func Open(dir string, log *slog.Logger) (*Files, error) {
-	w, err := watch(dir, []string{authorityFile, certificateFile, keyFile}, parse, log)
-	if err != nil {
-		return nil, fmt.Errorf("%w (`cert issue` writes a directory with %s, %s and %s)", err,
+	w, err := watch(source[*credentials]{
+		paths:    in(dir, authorityFile, certificateFile, keyFile, rolesFile),
+		optional: filepath.Join(dir, rolesFile),
+		parse:    parse,
+	}, log)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w (`cert issue` writes a directory with %s, %s and %s)", err,
 			authorityFile, certificateFile, keyFile)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return &Files{w}, nil
 }
@@ -50,45 +60,67 @@ func (f *Files) States() []State {
 	if f == nil {
 		return nil
 	}
-	c, failed := f.status()
-	own := c.own
-	own.Failed = failed
-	return []State{own, c.authority}
+	return f.states()
+}
+
+// Watch looks for changed files until ctx ends. It logs a failed renewal and a certificate that is
+// expiring, at once and then every hour. For nil Files it returns at once.
+func (f *Files) Watch(ctx context.Context) {
+	if f != nil {
+		f.run(ctx)
+	}
 }
 
 // credentials are the parsed files.
 type credentials struct {
+	pair
 	id             Identity
-	certificate    tls.Certificate
 	authorities    *x509.CertPool
+	roles          roles
 	own, authority State
 }
 
-func parse(dir string, files [][]byte) (*credentials, error) {
+func parse(files []file) (*credentials, error) {
+	ca, certificate, key, listed := files[0], files[1], files[2], files[3]
 	c := &credentials{authorities: x509.NewCertPool()}
-	if !c.authorities.AppendCertsFromPEM(files[0]) {
-		return nil, fmt.Errorf("%s contains no CA certificate",
-			filepath.Join(dir, authorityFile))
-	}
-	var err error
-	if c.certificate, err = parsePair(dir, files[1:]); err != nil {
+	authorities, err := ca.certificates()
+	if len(authorities) == 0 { // a bundle may have some that Go cannot read
 		return nil, err
 	}
-	chain, err := x509.ParseCertificates(concat(c.certificate.Certificate))
+	for _, one := range authorities {
+		c.authorities.AddCert(one)
+	}
+	if c.pair, err = parsePair(certificate, key); err != nil {
+		return nil, err
+	}
+	if c.roles, err = parseRoles(listed); err != nil {
+		return nil, err
+	}
 	var path []*x509.Certificate
-	if err == nil {
-		if c.id, err = identityOf(chain[0]); err == nil {
-			path, err = c.verify(chain, x509.ExtKeyUsageClientAuth)
-		}
-		if err == nil && c.id.Role == tcp.RoleNode { // a node is also a TLS server
-			_, err = c.verify(chain, x509.ExtKeyUsageServerAuth)
-		}
+	if c.id, err = c.roles.identify(c.Leaf); err == nil {
+		path, err = c.verify(c.chain, x509.ExtKeyUsageClientAuth)
+	}
+	if err == nil && c.id.Role == tcp.RoleNode { // a node is also a TLS server
+		_, err = c.verify(c.chain, x509.ExtKeyUsageServerAuth)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, certificateFile), err)
+		return nil, certificate.defect("%w", err)
 	}
-	c.describe(dir, path)
+	c.describe(filepath.Dir(ca.path), path)
 	return c, nil
+}
+
+func (c *credentials) states() []State { return []State{c.own, c.authority} }
+
+// replaces keeps a node or a gateway in its role and cluster. With the certificate of a client, a
+// node would be shut out, and a gateway's calls would run as that client instead of as their users.
+func (c *credentials) replaces(old *credentials) error {
+	if role := old.id.Role; (role == tcp.RoleNode || role == tcp.RoleGateway) &&
+		(c.id.Role != role || c.id.Cluster != old.id.Cluster) {
+		return fmt.Errorf("cannot use %s: it is for %s, and this process runs as %s; issue one "+
+			"for the same role and cluster", c.own.Path, c.id, old.id)
+	}
+	return nil
 }
 
 // describe sets the states from the path that leads from the certificate to an authority of ca.crt.
@@ -101,20 +133,4 @@ func (c *credentials) describe(dir string, path []*x509.Certificate) {
 		file = authorityFile
 	}
 	c.authority = stateOf(KindAuthority, filepath.Join(dir, file), signers)
-}
-
-func concat(all [][]byte) (out []byte) {
-	for _, b := range all {
-		out = append(out, b...)
-	}
-	return out
-}
-
-func parsePair(dir string, files [][]byte) (tls.Certificate, error) {
-	c, err := tls.X509KeyPair(files[0], files[1])
-	if err != nil {
-		err = fmt.Errorf("%s does not match %s: replace both together: %w",
-			filepath.Join(dir, keyFile), certificateFile, err)
-	}
-	return c, err
 }

@@ -12,14 +12,17 @@ import (
 
 // Identity names the holder of a certificate.
 type Identity struct {
-	Cluster string // as `cert init` names it
+	Cluster string // as `cert init` names it; "" for a holder that roles.txt lists
 	tcp.Principal
 }
 
 const scheme = "spiffe"
 
-// String returns the identity as the URI in the certificate.
+// String returns the identity as the URI in the certificate, or as ROLE/NAME without a cluster.
 func (i Identity) String() string {
+	if i.Cluster == "" {
+		return i.Role + "/" + i.Name
+	}
 	return fmt.Sprintf("%s://%s/%s/%s", scheme, i.Cluster, i.Role, i.Name)
 }
 
@@ -34,11 +37,21 @@ var (
 
 // Check returns an error that says which part of the identity is invalid.
 func (i Identity) Check() error {
-	if !clusterForm.MatchString(i.Cluster) {
-		return fmt.Errorf("cluster %q: want up to 63 lower-case letters, digits, dots and hyphens",
-			i.Cluster)
+	if err := checkCluster(i.Cluster); err != nil {
+		return err
 	}
 	return i.CheckPrincipal()
+}
+
+func checkCluster(name string) error {
+	switch {
+	case !clusterForm.MatchString(name):
+		return fmt.Errorf("cluster %q: want up to 63 lower-case letters, digits, dots and hyphens",
+			name)
+	case slices.Contains(strings.Split(name, "."), ""): // crypto/x509 could not read the URI
+		return fmt.Errorf("cluster %q: want no dot at the end, and no two dots in a row", name)
+	}
+	return nil
 }
 
 // CheckPrincipal checks role and name.

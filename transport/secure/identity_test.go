@@ -25,3 +25,20 @@ func FuzzIdentity(f *testing.F) {
 		}
 	})
 }
+
+// FuzzFiles: no contents make a parser panic, and a token is never empty.
+func FuzzFiles(f *testing.F) {
+	for _, s := range []string{"", "\ufeff", "0\x82", "node a spiffe://b/c # d\n",
+		"-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE----------BEGIN PRIVATE KEY-----\n" +
+			"MAA=\n-----END PRIVATE KEY-----"} {
+		f.Add([]byte(s))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		one := file{"f", b}
+		_, _ = parsePair(one, one)
+		_, _ = parseRoles(one)
+		if got, err := parseToken([]file{one}); err == nil && got.secret == "" {
+			t.Errorf("%q is an empty token", b)
+		}
+	})
+}

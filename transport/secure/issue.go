@@ -5,7 +5,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -27,10 +26,11 @@ const (
 // NewAuthority writes a new authority for a cluster to dir: ca.crt and ca.key. If dir has one
 // already, ca.crt keeps it as well, so that certificates of both are accepted.
 func NewAuthority(dir, cluster string, valid time.Duration) error {
-	if !clusterForm.MatchString(cluster) {
-		return Identity{Cluster: cluster}.Check()
+	if err := checkCluster(cluster); err != nil {
+		return err
 	}
 	old, err := os.ReadFile(filepath.Join(dir, authorityFile))
+	old = file{data: old}.text()
 	switch _, lost := os.Stat(filepath.Join(dir, authorityKeyFile)); {
 	case err == nil:
 		if there := clusterOf(old); there != "" && there != cluster {
@@ -84,7 +84,11 @@ func Issue(dir, out string, id Identity, valid time.Duration) error {
 		return err
 	}
 	issuer := ca.Leaf
-	if id.Cluster == "" && len(issuer.URIs) == 1 {
+	if id.Cluster == "" {
+		if len(issuer.URIs) != 1 || issuer.URIs[0].Scheme != scheme {
+			return fmt.Errorf("cannot issue a certificate: the authority in %s names no cluster; "+
+				"pass --cluster NAME, the same for all certificates", dir)
+		}
 		id.Cluster = issuer.URIs[0].Host
 	}
 	if err := id.Check(); err != nil {
@@ -110,8 +114,8 @@ func Issue(dir, out string, id Identity, valid time.Duration) error {
 	})
 }
 
-// openAuthority reads ca.crt, whose first certificate is the newest, and ca.key.
-func openAuthority(dir string) (ca tls.Certificate, authorities []byte, err error) {
+// openAuthority reads ca.crt and ca.key. The authority that matches the key comes first.
+func openAuthority(dir string) (ca pair, authorities []byte, err error) {
 	authorities, err = os.ReadFile(filepath.Join(dir, authorityFile))
 	if err != nil {
 		return ca, nil, fmt.Errorf("no authority: `cert init` makes one: %w", err)
@@ -120,10 +124,19 @@ func openAuthority(dir string) (ca tls.Certificate, authorities []byte, err erro
 	if err != nil {
 		return ca, nil, fmt.Errorf("the authority's key is needed to issue certificates: %w", err)
 	}
-	if ca, err = tls.X509KeyPair(authorities, key); err != nil {
-		return ca, nil, fmt.Errorf("%s: %w", filepath.Join(dir, authorityKeyFile), err)
+	crt := file{filepath.Join(dir, authorityFile), authorities}
+	if ca, err = parsePair(crt, file{filepath.Join(dir, authorityKeyFile), key}); err != nil {
+		return ca, nil, err
 	}
-	return ca, authorities, nil
+	// Such an authority can sign, but nobody would accept the result.
+	switch c := ca.Leaf; {
+	case c.Version == 3 && !c.IsCA, c.KeyUsage != 0 && c.KeyUsage&x509.KeyUsageCertSign == 0:
+		return ca, nil, crt.defect("the certificate %s may not sign others; use one with CA:TRUE "+
+			"and keyCertSign, or make one with `cert init`", name(c))
+	case time.Now().After(c.NotAfter):
+		return ca, nil, crt.defect("%w", checkDates("authority", c, time.Now()))
+	}
+	return ca, crt.text(), nil
 }
 
 // sign returns a certificate for key. If issuer is nil, the certificate is self-signed.
@@ -138,39 +151,5 @@ func sign(c, issuer *x509.Certificate, key *ecdsa.PrivateKey, with crypto.Privat
 }
 
 func encode(der []byte) []byte {
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-}
-
-// write writes a key and certificates. Only their owner may read any of them.
-func write(dir string, key *ecdsa.PrivateKey, keyFile string, files map[string][]byte) error {
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-	files[keyFile] = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	for name, b := range files {
-		if err := replace(filepath.Join(dir, name), b); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// replace writes a file so that a reader sees either the old or the new one.
-func replace(path string, b []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*") // with mode 0600
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return nil
+	return pem.EncodeToMemory(&pem.Block{Type: certificateBlock, Bytes: der})
 }

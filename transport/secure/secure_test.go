@@ -257,8 +257,8 @@ func TestWrongFiles(t *testing.T) {
 		{"a key that does not fit", "tls.key", issue(t, ca, tcp.RoleNode, time.Hour),
 			"does not match"},
 		{"another authority", "ca.crt", other, "not signed by any authority"},
-		{"no authority", "ca.crt", "", "no CA certificate"},
-		{"no certificate", "tls.crt", "", "does not match"},
+		{"no authority", "ca.crt", "", "ca.crt: it is empty"},
+		{"no certificate", "tls.crt", "", "tls.crt: it is empty"},
 	} {
 		dir := issue(t, ca, tcp.RoleNode, time.Hour)
 		var b []byte

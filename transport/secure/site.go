@@ -1,10 +1,11 @@
 package secure
 
 import (
+	"context"
 	"crypto/tls"
-	"crypto/x509"
+	"fmt"
 	"log/slog"
-	"path/filepath"
+	"time"
 )
 
 // Site is the certificate of a server for browsers, which have no certificates of their own. Its
@@ -13,24 +14,32 @@ type Site struct{ *watched[*site] }
 
 // site is the parsed files.
 type site struct {
-	certificate tls.Certificate
-	state       State
+	pair
+	state State
 }
 
-// OpenSite reads tls.crt and tls.key of a directory. kind is KindWeb or KindHTTP.
-func OpenSite(kind, dir string, log *slog.Logger) (*Site, error) {
-	parse := func(dir string, files [][]byte) (*site, error) {
-		c, err := parsePair(dir, files)
-		if err != nil {
-			return nil, err
-		}
-		chain, err := x509.ParseCertificates(concat(c.Certificate))
-		if err != nil {
-			return nil, err
-		}
-		return &site{c, stateOf(kind, filepath.Join(dir, certificateFile), chain)}, nil
+func (s *site) states() []State { return []State{s.state} }
+
+// replaces checks the dates of the certificate. An intermediate that has expired only gets a
+// warning: browsers may know another path, and without the renewal the site would surely fail.
+func (s *site) replaces(*site) error {
+	if err := checkDates("certificate", s.Leaf, time.Now()); err != nil {
+		return fmt.Errorf("cannot use %s: %w", s.state.Path, err)
 	}
-	w, err := watch(dir, []string{certificateFile, keyFile}, parse, log)
+	return nil
+}
+
+// OpenSite reads tls.crt and tls.key of a directory. kind is KindWeb or KindHTTP. It accepts a
+// certificate that has expired, so that this does not keep a node from starting.
+func OpenSite(kind, dir string, log *slog.Logger) (*Site, error) {
+	parse := func(files []file) (*site, error) {
+		p, err := parsePair(files[0], files[1])
+		if err != nil {
+			return nil, err
+		}
+		return &site{p, stateOf(kind, files[0].path, p.chain)}, nil
+	}
+	w, err := watch(source[*site]{paths: in(dir, certificateFile, keyFile), parse: parse}, log)
 	if err != nil {
 		return nil, err
 	}
@@ -46,7 +55,7 @@ func (s *Site) Config() *tls.Config {
 		MinVersion: tls.VersionTLS12,
 		NextProtos: []string{"http/1.1"}, // WebSockets need it
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-			return &s.current().certificate, nil
+			return &s.current().Certificate, nil
 		},
 	}
 }
@@ -56,10 +65,14 @@ func (s *Site) States() []State {
 	if s == nil {
 		return nil
 	}
-	c, failed := s.status()
-	state := c.state
-	state.Failed = failed
-	return []State{state}
+	return s.states()
+}
+
+// Watch is like [Files.Watch].
+func (s *Site) Watch(ctx context.Context) {
+	if s != nil {
+		s.run(ctx)
+	}
 }
 
 // ForBrowsers returns the configuration of a server for browsers: see [OpenSite].
