@@ -29,6 +29,14 @@ func TestSystemdUnit(t *testing.T) {
 	}
 	checkGrace(t, "ringfence.service", grace)
 
+	// A target waits for the services that it wants, unless they have no default dependencies.
+	if unit["TimeoutStartSec"] == "infinity" && unit["DefaultDependencies"] != "no" {
+		t.Errorf("a host whose cluster is down never reaches %s", unit["WantedBy"])
+	}
+	if unit["Conflicts"] != "shutdown.target" || unit["Before"] != "shutdown.target" {
+		t.Error("a host that shuts down does not stop the node first")
+	}
+
 	// The program need not be installed on this machine.
 	file := filepath.Join(t.TempDir(), "ringfence.service")
 	if err := os.WriteFile(file, []byte(strings.Replace(text, command[0], program, 1)),
