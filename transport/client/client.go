@@ -76,10 +76,16 @@ func New(opts *Options) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{opts: o, log: o.Logger, links: make(map[linkKey]*link), live: make(map[*link]bool)}
+	var files *secure.Files
 	if o.TLS != "" {
-		if c.security, err = secure.Open(o.TLS, o.Logger); err != nil {
+		log := o.Logger
+		if o.Local != nil {
+			log = nil // the node has the same files, and warns of them
+		}
+		if files, err = secure.Open(o.TLS, log); err != nil {
 			return nil, fmt.Errorf("client: Options.TLS: %w", err)
 		}
+		c.security = files
 	}
 	if !o.Cluster.IsZero() {
 		c.cluster.Store(&o.Cluster)
@@ -89,6 +95,7 @@ func New(opts *Options) (*Client, error) {
 	c.streams.Store(rand.Uint64() >> 16)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.wg.Go(c.monitor)
+	c.wg.Go(func() { files.Watch(c.ctx) })
 	return c, nil
 }
 

@@ -45,8 +45,9 @@ type Options struct {
 	// encrypts all connections. It reads the files again when they change. By default nothing is
 	// encrypted, which nodes with --tls refuse.
 	TLS string
-	// Logger gets connection events at debug level and new rings at info level. By default, nothing
-	// is logged.
+	// Logger gets connection events at debug level and new rings at info level. It gets a warning
+	// every hour while the certificate is about to expire, or new files cannot be used. By default,
+	// nothing is logged.
 	Logger *slog.Logger
 	// Local, if set, is the node in this process. Calls to it use no socket.
 	Local Local
