@@ -40,6 +40,12 @@ type Config struct {
 	// AdminToken is the bearer token that /v1/admin/ requires. Without one, only requests from this
 	// machine are served.
 	AdminToken string
+	// AdminTokenFile is a regular file with the token, in place of AdminToken. It is read again when
+	// it changes. While it is empty or missing, the last token stays in use.
+	AdminTokenFile string
+	// HTTPTLS is a directory with tls.crt and tls.key, with which HTTP speaks HTTPS. They are read
+	// again when they change.
+	HTTPTLS string
 	// Origins lists other web sites whose pages may use /v1/admin/, such as
 	// https://ops.example.com.
 	Origins []string
@@ -140,6 +146,9 @@ func (c *Config) fill() error {
 		if _, _, err := splitAddr("--http", c.HTTP); err != nil {
 			return err
 		}
+	}
+	if c.HTTP == "" && c.HTTPTLS != "" {
+		return errors.New("--http-tls needs --http: give that an address, or leave both out")
 	}
 	if c.Machine != nil && (c.HTTP != "" || c.Switch != nil) {
 		return errors.New("a node on a Machine has no HTTP port and no Switch: leave them out")

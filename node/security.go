@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -21,11 +23,23 @@ type security struct {
 	cfg   *Config
 	log   *slog.Logger
 	files *secure.Files // nil without --tls
+	site  *secure.Site  // nil without --http-tls
+	token *secure.Token // nil without Config.AdminTokenFile
 }
 
-// openSecurity opens the directory of --tls, if there is one.
-func openSecurity(c *Config) (security, error) {
-	s := security{cfg: c, log: component(c.Logger, "security")}
+// openSecurity reads the certificates and the token that c names.
+func openSecurity(c *Config) (s security, err error) {
+	s = security{cfg: c, log: component(c.Logger, "security")}
+	if c.HTTPTLS != "" {
+		if s.site, err = secure.OpenSite(secure.KindHTTP, c.HTTPTLS, s.log); err != nil {
+			return s, fmt.Errorf("--http-tls: %w", err)
+		}
+	}
+	if c.AdminTokenFile != "" {
+		if s.token, err = secure.OpenToken(c.AdminTokenFile, s.log); err != nil {
+			return s, fmt.Errorf("--admin-token-file: %w", err)
+		}
+	}
 	if c.TLS == "" {
 		return s, nil
 	}
@@ -61,11 +75,28 @@ func (s *security) expires() func() time.Time {
 
 // states returns the states of all certificates and tokens of the process.
 func (s *security) states() []secure.State {
-	all := s.files.States()
+	all := slices.Concat(s.files.States(), s.site.States(), s.token.States())
 	if s.cfg.Certificates != nil {
 		all = append(all, s.cfg.Certificates()...)
 	}
 	return all
+}
+
+// watch follows the files, and warns of them, until ctx ends.
+func (s *security) watch(ctx context.Context) {
+	var wg sync.WaitGroup
+	wg.Go(func() { s.files.Watch(ctx) })
+	wg.Go(func() { s.site.Watch(ctx) })
+	wg.Go(func() { s.token.Watch(ctx) })
+	wg.Wait()
+}
+
+// adminToken returns a function for the newest token, or nil if the token cannot change.
+func (s *security) adminToken() func() string {
+	if s.token == nil {
+		return nil
+	}
+	return s.token.Secret
 }
 
 // gossip returns the gossip transport, or nil for TCP and UDP.

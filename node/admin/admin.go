@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"log/slog"
 	"maps"
@@ -91,19 +92,21 @@ type Config struct {
 	Addr     string // where the node listens, as others reach it
 	HTTPAddr string // "" if it serves no HTTP
 	// AdminToken is the bearer token for /v1/admin/. If it is "", only this machine has access.
-	AdminToken string
-	Origins    *origin.Rules // web origins that may send requests
-	Version    string
-	Build      *build.Build // of the node's program
-	Expect     int          // --bootstrap-expect
-	Classes    []actor.Class
-	Described  []actor.Class // the subset that operators see
-	Data       DataDir
-	Host       Host
-	Changes    Changes
-	Refusals   *peers.Refusals
-	Times      *Times
-	Serving    <-chan struct{} // closed once the node serves
+	AdminToken  string
+	NewestToken func() string // if not nil, it replaces AdminToken
+	HTTPTLS     *tls.Config   // nil: the port speaks HTTP
+	Origins     *origin.Rules // web origins that may send requests
+	Version     string
+	Build       *build.Build // of the node's program
+	Expect      int          // --bootstrap-expect
+	Classes     []actor.Class
+	Described   []actor.Class // the subset that operators see
+	Data        DataDir
+	Host        Host
+	Changes     Changes
+	Refusals    *peers.Refusals
+	Times       *Times
+	Serving     <-chan struct{} // closed once the node serves
 
 	Client  func() *client.Client           // calls objects
 	Ring    func() *ring.Ring               // nil before the first one

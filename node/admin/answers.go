@@ -37,6 +37,7 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 			State:   "up",
 			Version: a.cfg.Version,
 			HTTP:    a.cfg.HTTPAddr,
+			HTTPURL: a.httpURL(),
 			Disk:    diskTrouble(a.cfg.Data.Disk()),
 			Build:   a.cfg.Build.Program,
 		},

@@ -36,12 +36,31 @@ func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 		}
 	}
 	return &httpport.Config{
-		Token: a.cfg.AdminToken, Origins: a.cfg.Origins, Logger: a.log, Metrics: a.metrics(),
+		Token: a.token, TLS: a.cfg.HTTPTLS,
+		Origins: a.cfg.Origins, Logger: a.log, Metrics: a.metrics(),
 		Healthy:    func(ctx context.Context) (string, error) { return "ok", a.sick(ctx) },
 		Ready:      func(context.Context) (string, error) { return a.ready(), a.unready(draining) },
 		Operations: served,
 		Tails:      httpport.Tails{Authorize: a.authorizeTail, Members: a.members, Read: a.askTail},
 	}
+}
+
+func (a *Admin) token() string {
+	if a.cfg.NewestToken != nil {
+		return a.cfg.NewestToken()
+	}
+	return a.cfg.AdminToken
+}
+
+// httpURL returns the address of the port with its scheme, or "" if there is none.
+func (a *Admin) httpURL() string {
+	switch {
+	case a.cfg.HTTPAddr == "":
+		return ""
+	case a.cfg.HTTPTLS != nil:
+		return "https://" + a.cfg.HTTPAddr
+	}
+	return "http://" + a.cfg.HTTPAddr
 }
 
 func (a *Admin) overHTTP(o *operation) httpport.Operation {

@@ -47,6 +47,8 @@ type NodeStatus struct {
 	Disk string `json:"disk,omitempty" msgpack:"disk,omitempty"`
 	// HTTP is where it serves its metrics; empty if it serves none or does not say.
 	HTTP string `json:"http,omitempty" msgpack:"http,omitempty"`
+	// HTTPURL is HTTP with http:// or https:// before it; empty if the node does not say.
+	HTTPURL string `json:"http_url,omitempty" msgpack:"http_url,omitempty"`
 	// Build is the version of the node's program; empty if the node does not say.
 	Build string `json:"build,omitempty" msgpack:"build,omitempty"`
 	// Encrypted says that the node accepts only encrypted connections.

@@ -18,7 +18,8 @@ export function page(_, __, signal) {
   return element
 }
 
-const console_ = n => n.http && h('a', {href: `${location.protocol}//${n.http}/ui/`}, n.http)
+const console_ = n => n.http && h('a',
+  {href: `${n.http_url ?? `${location.protocol}//${n.http}`}/ui/`}, n.http)
 
 // elsewhere names the consoles of the other nodes when this one is gone.
 function elsewhere(status) {

@@ -1,11 +1,13 @@
 package httpport
 
 import (
+	"context"
 	"crypto/subtle"
 	"errors"
 	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
@@ -24,6 +26,32 @@ var (
 		"and not through a proxy or with HTTP/1.0")
 )
 
+// tokenPause is the time between two checks whether the token of a running request is still valid.
+const tokenPause = time.Second
+
+// guarded gives each request a guard with the token of that moment. A tail runs for as long as its
+// client likes, so it ends with its token: otherwise a leaked one would go on reading events.
+func (c *Config) guarded(handler func(*guard) http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		g := &guard{c.Token(), c.Origins}
+		if r.PathValue("name") == "tail" {
+			ctx, cancel := context.WithCancel(r.Context())
+			defer cancel()
+			r = r.WithContext(ctx)
+			go func() {
+				defer cancel()
+				for tick := time.Tick(tokenPause); ctx.Err() == nil && c.Token() == g.token; {
+					select {
+					case <-tick:
+					case <-ctx.Done():
+					}
+				}
+			}()
+		}
+		handler(g).ServeHTTP(w, r)
+	})
+}
+
 func (g *guard) admit(r *http.Request) error {
 	if err := g.pages.Check(r); err != nil {
 		return err
@@ -32,7 +60,8 @@ func (g *guard) admit(r *http.Request) error {
 		return g.admitLocal(r)
 	}
 	if given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
-		if !g.isToken(given) {
+		// A script may send the token's file as it is, with its byte-order mark.
+		if !g.isToken(given) && !g.isToken(strings.TrimPrefix(given, "\ufeff")) {
 			return errToken
 		}
 		return nil

@@ -2,6 +2,7 @@ package httpport
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -34,7 +35,9 @@ const (
 
 // Config is the node behind the port.
 type Config struct {
-	Token   string // "": only this machine has access to the API and the console
+	// Token returns the newest token. With "", only this machine has access to API and console.
+	Token   func() string
+	TLS     *tls.Config // nil: HTTP
 	Origins *origin.Rules
 	Logger  *slog.Logger
 	Metrics prometheus.Gatherer
@@ -57,9 +60,9 @@ func (c *Config) Handler() http.Handler {
 	mux.Handle("GET /readyz", probe(c.Ready))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(c.Metrics,
 		promhttp.HandlerOpts{ErrorLog: c.quietLog(), MaxRequestsInFlight: scrapes}))
-	g := &guard{c.Token, c.Origins}
-	mux.Handle("/v1/admin/{name}", c.api(g))
-	mux.Handle("GET "+console.Path, g.protect(console.Handler()))
+	pages := console.Handler()
+	mux.Handle("/v1/admin/{name}", c.guarded(c.api))
+	mux.Handle("GET "+console.Path, c.guarded(func(g *guard) http.Handler { return g.protect(pages) }))
 	mux.HandleFunc("GET /{$}", toConsole)
 	mux.HandleFunc("GET "+strings.TrimSuffix(console.Path, "/"), toConsole)
 	return mux
@@ -96,7 +99,10 @@ func (c *Config) Serve(ctx context.Context, ln net.Listener) error {
 			_ = srv.Close() // aborts the remaining requests
 		}
 	}()
-	c.Logger.Info("serving HTTP", "addr", ln.Addr().String())
+	c.Logger.Info("serving HTTP", "addr", ln.Addr().String(), "tls", c.TLS != nil)
+	if c.TLS != nil {
+		ln = tls.NewListener(ln, c.TLS)
+	}
 	err := srv.Serve(ln)
 	cancel()
 	<-stopped
@@ -129,6 +135,9 @@ type limited struct {
 }
 
 func (l *connLimit) watch(c net.Conn, s http.ConnState) {
+	if t, ok := c.(*tls.Conn); ok {
+		c = t.NetConn() // closing t would send an alert, which can hold the lock for seconds
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	i := slices.IndexFunc(l.open, func(o *limited) bool { return o.conn == c })

@@ -76,11 +76,11 @@ func (g *guard) logout(w http.ResponseWriter, r *http.Request) {
 }
 
 // cookie returns the session's cookie. It has no path, so the browser takes the directory of the
-// request as it knows it, with the prefix of a proxy. Behind a proxy with TLS the cookie is Secure;
+// request as it knows it, with the prefix of a proxy. With TLS, also that of a proxy, it is Secure;
 // otherwise one http:// link to the site would send it in plain text.
 func (g *guard) cookie(r *http.Request, value string, age int) *http.Cookie {
 	return &http.Cookie{Name: g.cookieName(), Value: value, MaxAge: age, HttpOnly: true,
 		SameSite: http.SameSiteStrictMode,
-		Secure: strings.HasPrefix(r.Header.Get("Origin"), "https:") ||
+		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:") ||
 			strings.HasPrefix(r.Header.Get("X-Forwarded-Proto"), "https")}
 }
