@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -147,11 +148,12 @@ func (e *benchEnv) nodeMetrics(ctx context.Context, listen string) (map[string]f
 	if self.HTTP == "" { // Older nodes do not report it.
 		self.HTTP = httpAddr("", listen)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+self.HTTP+"/metrics", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
+		cmp.Or(self.HTTPURL, "http://"+self.HTTP)+"/metrics", nil)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := anyCertificate().Do(req)
 	if err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ const (
 	day           = 24 * time.Hour
 	authorityTime = 3650 * day
 	certDays      = 365
+	mostDays      = 100_000 // a time.Duration holds little more
 )
 
 func (a *app) certCommand() *cobra.Command {
@@ -84,7 +85,7 @@ func ignoreKeys(dir string) error {
 }
 
 func (a *app) certIssueCommand() *cobra.Command {
-	var ca, out string
+	var ca, out, cluster string
 	var days int
 	c := &cobra.Command{
 		Use:   "issue ROLE NAME",
@@ -92,8 +93,8 @@ func (a *app) certIssueCommand() *cobra.Command {
 		Long: fmt.Sprintf(`Write a directory with a new certificate, ready for --tls, and print its name.
 
 ROLE is one of %s. NAME is for people and logs; several nodes may share a
-certificate. Issuing a certificate again replaces the old one. Processes that use the directory load
-the new one within a second.`, strings.Join(secure.Roles, ", ")),
+certificate. Issuing a certificate again replaces the old one, and keeps the owner and mode of the
+files. Processes that use the directory load the new one within a second.`, strings.Join(secure.Roles, ", ")),
 		Example: fmt.Sprintf("  %s cert issue node n1\n  %s cert issue client shop --days 30",
 			a.name, a.name),
 		Args: exactly(2),
@@ -101,14 +102,20 @@ the new one within a second.`, strings.Join(secure.Roles, ", ")),
 	addAuthority(c, &ca)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.Flags().StringVar(&out, "out", "", "`directory` to write (default: ROLE/NAME in --ca)")
+	c.Flags().StringVar(&cluster, "cluster", "",
+		"`name` of the cluster, for an authority that another program has made")
 	c.Flags().IntVar(&days, "days", certDays, "number of days for which the certificate is valid")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if days < 1 {
-			return usagef(c, "--days %d: want at least 1", days)
+		if days < 1 || days > mostDays {
+			return usagef(c, "--days %d: want at least 1, and at most %d", days, mostDays)
 		}
 		var id secure.Identity
 		id.Role, id.Name = args[0], args[1]
-		if err := id.CheckPrincipal(); err != nil {
+		check := id.CheckPrincipal
+		if id.Cluster = cluster; cluster != "" {
+			check = id.Check
+		}
+		if err := check(); err != nil {
 			return usagef(c, "%v", err)
 		}
 		if out == "" {

@@ -7,14 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -23,7 +21,11 @@ const defaultServers = "127.0.0.1:7420,127.0.0.1:7430,127.0.0.1:7440"
 
 // knownServers returns the servers for a command without --server.
 func knownServers() []string {
-	return strings.Split(cmp.Or(os.Getenv("RINGFENCE_SERVER"), defaultServers), ",")
+	all := strings.Split(cmp.Or(setting(serverEnv), defaultServers), ",")
+	for i, s := range all {
+		all[i] = strings.TrimSpace(s)
+	}
+	return all
 }
 
 // dialTimeout bounds the search for a node that answers. If there is no cluster, the command fails
@@ -56,12 +58,9 @@ func (f *clientFlags) addServers(c *cobra.Command) {
 	addTLS(c, &f.tls)
 }
 
-// tlsEnv sets the default of --tls. Commands that start nodes clear it for them.
-const tlsEnv = local.TLSEnv
-
 func addTLS(c *cobra.Command, dir *string) {
 	c.Flags().StringVar(
-		dir, "tls", os.Getenv(tlsEnv),
+		dir, "tls", setting(tlsEnv),
 		"`directory` with ca.crt, tls.crt and tls.key, to encrypt all connections; "+tlsEnv+
 			" sets the default",
 	)

@@ -3,7 +3,6 @@ package cmd
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -23,7 +22,7 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 		"with --from: let the alarms of copied objects fire")
 	c.Flags().StringSliceVar(&o.from.Live, "live", nil,
 		"with --from: `classes` whose calls go to the cluster, where they take effect")
-	c.Flags().StringVar(&o.from.TLS, "tls", os.Getenv(tlsEnv),
+	c.Flags().StringVar(&o.from.TLS, "tls", setting(tlsEnv),
 		"with --from: `directory` with the certificates for the cluster; "+tlsEnv+
 			" sets the default")
 	c.Flags().BoolVar(&o.yes, "yes", false, "with --live: do not ask for confirmation")

@@ -279,7 +279,7 @@ func TestDevFromEncrypted(t *testing.T) {
 		tls).want(t, 0)
 	t.Setenv(tlsEnv, tls)
 	d := startDev(t, t.TempDir(), "--from", c.server())
-	t.Setenv(tlsEnv, "")
+	unsetenv(t, tlsEnv)
 	if o := d.call("Diary/a", "Read"); strings.TrimSpace(o.stdout) != `["real"]` {
 		t.Errorf("got %s%s", o.stdout, o.stderr)
 	}

@@ -73,6 +73,8 @@ func (a *app) root() *cobra.Command {
 		SilenceUsage:  true,
 		Args:          cobra.ArbitraryArgs,
 		RunE:          needCommand,
+
+		PersistentPreRunE: a.checkEnvironment,
 	}
 	root.PersistentFlags().StringVar(
 		&a.level, "log-level", "warn", "what to log on stderr: debug, info, warn or error",

@@ -95,7 +95,11 @@ func TestWhoMayRunWhat(t *testing.T) {
 	columns := append(slices.Clone(secure.Roles), "none", "expired", "foreign")
 	try := func(name, text string, args func() []string) {
 		for _, who := range columns {
-			allowed, output := getsThrough(t, args(), text, tlsEnv+"="+dirs[who])
+			var env []string
+			if dir := dirs[who]; dir != "" {
+				env = append(env, tlsEnv+"="+dir)
+			}
+			allowed, output := getsThrough(t, args(), text, env...)
 			m.add(name, who, allowed, access.Commands[name].Allows(who), output)
 		}
 	}

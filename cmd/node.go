@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/demo"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/transport/secure"
 )
 
 func (a *app) nodeCommand() *cobra.Command {
@@ -60,6 +61,12 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 	}
 	if f.cfg.AdminToken, err = readToken(f.tokenFile); err != nil {
 		return usagef(c, "cannot read the token for /v1/admin/: %v", err)
+	}
+	if i, err := os.Stat(f.tokenFile); err == nil && i.Mode().IsRegular() {
+		f.cfg.AdminTokenFile = f.tokenFile // a pipe can be read only once
+	}
+	if f.cfg.HTTP == "off" && f.cfg.HTTPTLS != "" {
+		return usagef(c, "--http-tls needs --http")
 	}
 	f.cfg.HTTP = httpAddr(f.cfg.HTTP, f.cfg.Listen)
 	f.cfg.Logger, f.cfg.Authorize = log, a.front.Authorize
@@ -147,9 +154,6 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 	return port.beside(c.Context(), []string{n.Addr()}, cfg.DrainTimeout, n.Run)
 }
 
-// tokenEnv is the environment variable that holds the operators' token if no file is given.
-const tokenEnv = "RINGFENCE_TOKEN"
-
 // readToken reads the operators' token from a file, or else from the environment; "" without one.
 func readToken(file string) (string, error) {
 	if file == "" {
@@ -159,13 +163,5 @@ func readToken(file string) (string, error) {
 		}
 		return token, nil
 	}
-	b, err := os.ReadFile(file)
-	if err != nil {
-		return "", err
-	}
-	token := strings.TrimSpace(string(b))
-	if token == "" {
-		return "", fmt.Errorf("%s is empty", file)
-	}
-	return token, nil
+	return secure.ReadToken(file)
 }

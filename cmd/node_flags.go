@@ -26,6 +26,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.HTTP, "http", "",
 		"`address` for /healthz, /readyz and /metrics, or off (default: two ports after --listen)",
 	)
+	fl.StringVar(&f.cfg.HTTPTLS, "http-tls", "",
+		"`directory` with tls.crt and tls.key; without it, --http speaks HTTP")
 	fl.StringVar(
 		&f.cfg.AdvertiseListen, "advertise-listen", "",
 		"the `address` at which others reach --listen, if it differs",
@@ -53,8 +55,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		"lan or slow; fixed when the cluster forms (default lan)")
 	fl.StringVar(
 		&f.tokenFile, "admin-token-file", "",
-		"`file` with the bearer token for /v1/admin/ (default: "+tokenEnv+
-			"); without a token, only this machine has access",
+		"`file` with the bearer token for /v1/admin/, read again when it changes (default: "+
+			tokenEnv+"); without a token, only this machine has access",
 	)
 	fl.IntVar(
 		&f.cfg.SnapshotRate, "snapshot-rate", node.DefaultSnapshotRate,

@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
 const (
@@ -32,7 +35,7 @@ func (a *app) probeCommand() *cobra.Command {
 			if err != nil {
 				return usagef(c, "%v", err)
 			}
-			resp, err := http.DefaultClient.Do(r)
+			resp, err := probe(r)
 			if err != nil {
 				return err
 			}
@@ -46,4 +49,30 @@ func (a *app) probeCommand() *cobra.Command {
 			return errors.Join(err, printErr)
 		},
 	}
+}
+
+// probe sends r. On this machine, one command works with and without --http-tls: an image's health
+// check is written before anybody knows the flags.
+func probe(r *http.Request) (*http.Response, error) {
+	if !origin.IsLocal(r.URL.Hostname()) {
+		return http.DefaultClient.Do(r)
+	}
+	resp, err := anyCertificate().Do(r)
+	if err != nil || resp.StatusCode != http.StatusBadRequest || r.URL.Scheme != "http" {
+		return resp, err
+	}
+	again := r.Clone(r.Context()) // a port with TLS answers plain requests with 400
+	again.URL.Scheme = "https"
+	if encrypted, err := anyCertificate().Do(again); err == nil {
+		_ = resp.Body.Close()
+		return encrypted, nil
+	}
+	return resp, nil
+}
+
+// anyCertificate returns a client for probes and metrics, which need no secret. It does not check
+// the certificate of --http-tls: that has a name for browsers, not the address that commands use.
+func anyCertificate() *http.Client {
+	return &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment,
+		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 }

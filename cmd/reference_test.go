@@ -80,8 +80,8 @@ func sameSet(t *testing.T, what string, documented, actual []string) {
 // userCommands returns the commands that the help shows, by name. One workload stands for bench,
 // and one shell for completion.
 func userCommands(t *testing.T) map[string]*cobra.Command {
-	t.Setenv("RINGFENCE_SERVER", "")
-	t.Setenv("RINGFENCE_TLS", "")
+	unsetenv(t, serverEnv)
+	unsetenv(t, tlsEnv)
 	all := map[string]*cobra.Command{}
 	for _, c := range (&app{name: "ringfence"}).root().Commands() {
 		switch {

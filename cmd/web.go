@@ -153,12 +153,14 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 		defer cancel()
 		ended <- web.Serve(ctx, p.ln, p.site.Config(), &h, grace, p.log)
 	}()
-	p.certificates() // reads the files that the client starts with
+	go p.site.Watch(ctx)
 	cl, err := awaitCluster(ctx, servers, client.Options{TLS: p.flags.tls, Logger: p.log})
 	if err != nil { // ctx has ended
 		return <-ended
 	}
 	defer cl.Close()
+	p.certificates()             // opens p.files
+	go p.files.Load().Watch(ctx) // so that it takes each renewal that the client takes
 	handler, err := p.handler(cl)
 	if err != nil {
 		cancel()

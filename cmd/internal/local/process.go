@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -20,7 +22,8 @@ const TLSEnv = "RINGFENCE_TLS"
 // the user's certificate for another cluster.
 func Command(exe string, args ...string) *exec.Cmd {
 	c := exec.Command(exe, args...)
-	c.Env = append(os.Environ(), TLSEnv+"=")
+	c.Env = slices.DeleteFunc(os.Environ(),
+		func(s string) bool { return strings.HasPrefix(s, TLSEnv+"=") })
 	BindToParent(c)
 	return c
 }

@@ -1,0 +1,67 @@
+package cmd
+
+import (
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/local"
+)
+
+// The environment variables that users set.
+const (
+	serverEnv = "RINGFENCE_SERVER" // the default of --server
+	tlsEnv    = local.TLSEnv       // the default of --tls
+	tokenEnv  = "RINGFENCE_TOKEN"  // the operators' token, if no file is given
+)
+
+// setting returns a variable without the spaces around it, such as the CR of a file from Windows.
+func setting(name string) string { return strings.TrimSpace(os.Getenv(name)) }
+
+// checkEnvironment runs before every command.
+func (a *app) checkEnvironment(c *cobra.Command, _ []string) error {
+	// `up` and `dev` have checked the environment of the node that they start with --web-loopback.
+	// The `dev` of 0.1.0 gives it an empty tlsEnv, also when it is built with this version.
+	if c.Name() == cobra.ShellCompRequestCmd || c.Flags().Changed("web-loopback") {
+		return nil
+	}
+	if log, err := a.logger(c); err == nil {
+		for _, s := range strays(c, os.Environ()) {
+			log.Warn("an environment variable has no effect", "variable", s.Name, "advice", s.Advice)
+		}
+	}
+	// An empty variable usually comes from a template whose value was missing. Taken as absent, it
+	// would turn encryption off, or send a command to another cluster.
+	for _, v := range [][2]string{{"tls", tlsEnv}, {"server", serverEnv}} {
+		f := c.Flag(v[0])
+		used := f != nil && !f.Changed && f.Value.Type() != "bool" && // up has a switch --tls
+			(c.Name() != "dev" || c.Flags().Changed("from"))
+		if _, given := os.LookupEnv(v[1]); used && given && setting(v[1]) == "" {
+			return usagef(c, "%s is empty: set it to a value for --%s, or unset it", v[1], v[0])
+		}
+	}
+	return nil
+}
+
+// strays returns the variables that mean nothing. Its advice prefers the flags of c.
+func strays(c *cobra.Command, environ []string) []cli.Stray {
+	var flags []string
+	var add func(*cobra.Command)
+	add = func(c *cobra.Command) {
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden {
+				flags = append(flags, f.Name)
+			}
+		})
+		for _, sub := range c.Commands() {
+			add(sub)
+		}
+	}
+	add(c)
+	add(c.Root())
+	return cli.Strays(environ, []string{serverEnv, tlsEnv, tokenEnv},
+		[]string{local.ParentEnv, "RINGFENCE_FAULT", "RINGFENCE_NODE"}, flags)
+}

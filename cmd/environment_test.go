@@ -1,0 +1,102 @@
+package cmd
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
+)
+
+// unsetenv removes a variable until the test ends.
+func unsetenv(t *testing.T, name string) {
+	t.Setenv(name, "")
+	if err := os.Unsetenv(name); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// runHere runs a command in this process.
+func runHere(t *testing.T, args ...string) outcome {
+	var stdout, stderr strings.Builder
+	code := (&app{name: "ringfence", out: &stdout, err: &stderr}).run(t.Context(), args)
+	return outcome{code, stdout.String(), stderr.String(), strings.Join(args, " ")}
+}
+
+func TestEmptyVariablesAreRefused(t *testing.T) {
+	// Each command has another mistake, so that it would not get far without the check.
+	for _, c := range []struct{ variable, command, want string }{
+		{tlsEnv, "node", "RINGFENCE_TLS is empty"},
+		{tlsEnv, "gateway --server x", "RINGFENCE_TLS is empty"},
+		{tlsEnv, "status --server x", "RINGFENCE_TLS is empty"},
+		{tlsEnv, "dev --from x", "RINGFENCE_TLS is empty"},
+		{serverEnv, "status --timeout 0", "RINGFENCE_SERVER is empty"},
+		{serverEnv, "status --server x", "want HOST:PORT"},
+		{tlsEnv, "node --tls dir", "--data is missing"},
+		{tlsEnv, "node --web-loopback", "--data is missing"}, // as `dev` of 0.1.0 starts it
+		{tlsEnv, "up --nodes 0", "0 nodes"},
+		{tlsEnv, "dev --watch no-such-directory", "--watch"},
+	} {
+		for _, empty := range []string{"", " \r"} {
+			t.Setenv(c.variable, empty)
+			runHere(t, strings.Fields(c.command)...).want(t, exitUsage, c.want)
+		}
+		unsetenv(t, c.variable)
+	}
+	t.Setenv(tlsEnv, "dir")
+	if slices.ContainsFunc(local.Command("node").Env,
+		func(s string) bool { return strings.HasPrefix(s, tlsEnv+"=") }) {
+		t.Errorf("a local node inherits %s", tlsEnv)
+	}
+	t.Setenv(serverEnv, "a:1, b:2\r")
+	if got := knownServers(); !slices.Equal(got, []string{"a:1", "b:2"}) {
+		t.Errorf("the servers are %q", got)
+	}
+}
+
+func TestStrayVariablesGetAWarning(t *testing.T) {
+	node, _, err := (&app{name: "ringfence"}).root().Find([]string{"node"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	quiet := []string{"SERVER=a", "TLS=a", "TOKEN=a", "PARENT=1", "FAULT=kill", "NODE=a",
+		"TEST_AS_PROGRAM=1", "SERVICE_HOST=10.0.0.1", "SERVICE_PORT=7420", "SERVICE_PORT_HTTP=7422",
+		"PORT=tcp://10.0.0.1:7420", "PORT_7420_TCP=tcp://10.0.0.1:7420", "PORT_7421_UDP_ADDR=a",
+		"WEB_SERVICE_HOST=10.0.0.1", "WEB_PORT=tcp://10.0.0.1:80", "WEB_PORT_80_TCP_PROTO=tcp"}
+	for _, v := range quiet {
+		if got := strays(node, []string{"RINGFENCE_" + v, "OTHER_" + v}); got != nil {
+			t.Errorf("%s: %v", v, got)
+		}
+	}
+	for v, want := range map[string]string{
+		"DATA=a": "--data?", "DATA_DIR=a": "--data?", "JOIN=a": "--join?", "WEB_TLS=a": "--web-tls?",
+		"BOOTSTRAPEXPECT=3": "--bootstrap-expect?", "TOKEN_FILE=a": "--admin-token-file?",
+		"SERVERS=a": "RINGFENCE_SERVER?", "TSL=a": "RINGFENCE_TLS?", "TLS_DIR=a": "RINGFENCE_TLS?",
+		"tls=a": "RINGFENCE_TLS?", "TIMEOUT=1": "--timeout?", "COLOUR=a": "read only", "=": "read only",
+	} {
+		if got := strays(node, []string{"RINGFENCE_" + v}); len(got) != 1 ||
+			!strings.Contains(got[0].Advice, want) {
+			t.Errorf("%s: %v, want %q", v, got, want)
+		}
+	}
+	t.Setenv("RINGFENCE_TOKN", "sesame")
+	o := runHere(t, "version")
+	if o.want(t, 0, "RINGFENCE_TOKN", "RINGFENCE_TOKEN?"); strings.Contains(o.stderr, "sesame") {
+		t.Errorf("the warning has the value: %s", o.stderr)
+	}
+	if o := runHere(t, "__complete", "ver"); strings.Contains(o.stderr, "TOKN") {
+		t.Errorf("completion warns: %s", o.stderr)
+	}
+}
+
+func TestIssueForACluster(t *testing.T) {
+	ca := filepath.Join(t.TempDir(), "certs")
+	runHere(t, "cert", "init", "shop.", "--ca", ca).want(t, exitError, "no dot at the end")
+	runHere(t, "cert", "init", "shop", "--ca", ca).want(t, 0)
+	issue := []string{"cert", "issue", "node", "n1", "--ca", ca}
+	runHere(t, append(issue, "--cluster", "bank")...).want(t, 0)
+	runHere(t, append(issue, "--cluster", "Bank")...).want(t, exitUsage, `"Bank"`)
+	runHere(t, append(issue, "--days", "999999")...).want(t, exitUsage, "--days")
+}

@@ -1,0 +1,60 @@
+package cmd
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/freeport"
+)
+
+// TestCommandsReachAPortWithTLS: the health check of the Dockerfile and `bench` work with
+// --http-tls, though the certificate does not name the address.
+func TestCommandsReachAPortWithTLS(t *testing.T) {
+	t.Parallel()
+	dir, err := issueLocal(filepath.Join(t.TempDir(), "certs"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	port, err := freeport.Run(3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	listen, http := local.Addr(port), local.Addr(port+2)
+	n, err := node.New(node.Config{Data: t.TempDir(), Listen: listen, HTTP: http, HTTPTLS: dir,
+		Shards: 1, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(ctx) }()
+	defer func() { stop(); <-ended }()
+	select {
+	case <-n.Serving():
+	case err := <-ended:
+		ended <- err
+		t.Fatal(err)
+	}
+	for _, scheme := range []string{"http://", "https://"} {
+		runHere(t, "probe", scheme+http+"/healthz").want(t, 0)
+		runHere(t, "probe", scheme+http+"/nothing").want(t, exitError, "404")
+	}
+	if o := runHere(t, "status", "--json", "--server", listen); !strings.Contains(o.stdout,
+		`"http_url": "https://`+http+`"`) {
+		t.Errorf("status: %s%s", o.stdout, o.stderr)
+	}
+	cl, err := client.Dial(ctx, []string{listen}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if m, err := (&benchEnv{cl: cl}).nodeMetrics(ctx, listen); err != nil || len(m) == 0 {
+		t.Errorf("bench reads %d metrics: %v", len(m), err)
+	}
+}
