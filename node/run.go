@@ -83,6 +83,8 @@ func (n *Node) Run(ctx context.Context) error {
 	err = n.join(ctx)
 	if err == nil && ctx.Err() == nil {
 		err = n.serve(ctx)
+	} else {
+		_ = n.host.Close(ctx) // no event has run; serve would have ended its goroutines
 	}
 	stopServing()
 	n.stop(err)
