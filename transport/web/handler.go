@@ -33,6 +33,8 @@ type Config struct {
 	Origins []string
 	// Logger gets failed calls at info level. Default: nothing is logged.
 	Logger *slog.Logger
+	// Meter counts requests and WebSockets. Default: nothing is counted.
+	Meter Meter
 }
 
 // maxBody is the maximum size of a call's JSON argument.
@@ -77,11 +79,15 @@ func NewHandler(c Config) (http.Handler, error) {
 		}
 		return sockets.Open(ctx, id, r, deliver)
 	}
-	return &handler{Config: c, gate: g, budget: budget{most: maxHeld}, sockets: newSockets(),
-		open: open, openAPI: openAPI}, nil
+	h := &handler{Config: c, gate: g, budget: budget{most: maxHeld}, sockets: newSockets(),
+		open: open, openAPI: openAPI}
+	if c.Meter != nil {
+		h.sockets.meter = c.Meter
+	}
+	return h, nil
 }
 
-func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 	original, path := r, r.URL.EscapedPath()
 	isPage := !strings.HasPrefix(path, "/v1/")
 	if isPage { // its calls are a visitor's: see gate.admit

@@ -46,6 +46,7 @@ func newSocket(p *sockets) *socket {
 // serve passes the browser's messages on until the socket ends.
 func (s *socket) serve(conn *websocket.Conn, to events) {
 	s.to, s.beats = to, conn.Subprotocol() == heartbeats
+	s.port.meter.SocketOpened()
 	s.conn.Store(conn)
 	if early := s.why.Load(); early != nil { // end may have run before conn was stored
 		s.end(*early)
@@ -67,6 +68,7 @@ func (s *socket) serve(conn *websocket.Conn, to events) {
 	if t := s.ending.Load(); t != nil {
 		t.Stop()
 	}
+	s.port.meter.SocketClosed(int(why.Code))
 	s.to.Closed(int(why.Code), why.Reason)
 	_ = conn.CloseNow()
 }
@@ -99,6 +101,7 @@ func (s *socket) read(conn *websocket.Conn) websocket.CloseError {
 		case kind == websocket.MessageText && !utf8.Valid(data):
 			return notText
 		}
+		s.port.meter.MessageReceived()
 		if s.in.push(&s.port.ahead, incoming{kind == websocket.MessageBinary, data}) {
 			go s.deliver()
 		}
@@ -191,5 +194,6 @@ func (s *socket) writeOne(m *subscription.Action) error {
 	case s.beats && len(data) > 0 && data[0] == heartbeat[0]:
 		data = append([]byte(heartbeat), data...)
 	}
+	s.port.meter.MessageSent()
 	return s.conn.Load().Write(context.Background(), kind, data)
 }

@@ -19,6 +19,7 @@ type sockets struct {
 	ahead   budget        // see inbox
 	every   time.Duration // see pingEvery
 	most    int
+	meter   Meter
 
 	mu      sync.Mutex
 	open    map[*socket]struct{}
@@ -28,7 +29,8 @@ type sockets struct {
 
 func newSockets() *sockets {
 	return &sockets{backlog: newBacklog(), ahead: budget{most: maxAllAhead}, every: pingEvery,
-		most: maxSockets, open: map[*socket]struct{}{}, servers: map[*http.Server]bool{}}
+		most: maxSockets, open: map[*socket]struct{}{}, servers: map[*http.Server]bool{},
+		meter: noMeter{}}
 }
 
 // enter makes a socket for a request. The caller must call done when the socket has ended and its
