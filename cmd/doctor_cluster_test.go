@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/nodetest"
 )
 
@@ -21,7 +22,7 @@ func (*narrow) Nap(context.Context) error {
 }
 
 // TestDoctorFinds harms a cluster, and asks its nodes what is wrong. Causes that need another
-// machine, disk or clock are only in TestDiagnose.
+// machine, disk or clock are only in TestEachCauseChangesAMetric.
 func TestDoctorFinds(t *testing.T) {
 	class := actor.Define("Narrow", func(context.Context, *actor.State) (*narrow, error) {
 		return &narrow{}, nil
@@ -56,7 +57,7 @@ func TestDoctorFinds(t *testing.T) {
 					t.Fatal(err)
 				}
 				var causes []string
-				for _, f := range diagnose(&s, examine(t.Context(), cl, &s)) {
+				for _, f := range health.Diagnose(examine(t.Context(), cl, &s)).Findings {
 					if !f.Note {
 						causes = append(causes, f.Cause)
 					}

@@ -14,6 +14,7 @@ import (
 func (a *app) gatewayCommand() *cobra.Command {
 	var f clientFlags
 	var web webFlags
+	var probes probeFlags
 	var drain time.Duration
 	c := &cobra.Command{
 		Use:   "gateway --server HOST:PORT,… --web HOST:PORT",
@@ -22,11 +23,14 @@ func (a *app) gatewayCommand() *cobra.Command {
 at /v1/, and the application's pages.
 
 It keeps no data. It needs the addresses of some nodes and finds the others by itself. WebSockets
-stay open while nodes come and go behind it. If the cluster is not up yet, it waits.`,
+stay open while nodes come and go behind it. If the cluster is not up yet, it waits.
+
+With --http it serves probes and metrics: see cmd/docs/monitoring.md.`,
 		Args: exactly(0),
 	}
 	f.addServers(c)
 	web.add(c, local.Addr(local.BasePort+local.WebOffset))
+	probes.add(c)
 	c.Flags().DurationVar(&drain, "drain-timeout", node.DefaultDrainTimeout,
 		"how long requests in progress may take when the gateway stops")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -42,6 +46,9 @@ stay open while nodes come and go behind it. If the cluster is not up yet, it wa
 		if err := web.check(c); err != nil {
 			return err
 		}
+		if err := probes.check(c); err != nil {
+			return err
+		}
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(gcPercent)
 		}
@@ -50,7 +57,7 @@ stay open while nodes come and go behind it. If the cluster is not up yet, it wa
 		if err != nil {
 			return err
 		}
-		return port.serve(c.Context(), f.servers, drain)
+		return port.serveWithProbes(c.Context(), probes, f.servers, drain, log)
 	}
 	return c
 }

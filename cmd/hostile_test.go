@@ -147,7 +147,7 @@ func TestHostileTextStaysText(t *testing.T) {
 func TestNameIsShownInItsCell(t *testing.T) {
 	s := node.Status{Quarantined: []node.Quarantined{{Object: "Job/a\nJob/b\tx", Method: "Do\nIt"}}}
 	var b strings.Builder
-	if err := writeStatus(&b, &s); err != nil || strings.Contains(b.String(), "\nJob/b") ||
+	if err := writeStatus(&b, &s, nil); err != nil || strings.Contains(b.String(), "\nJob/b") ||
 		strings.Contains(b.String(), "\nIt") {
 		t.Errorf("%v\n%s", err, b.String())
 	}

@@ -134,7 +134,7 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 		return err
 	}
 	if port != nil {
-		cfg.Certificates = port.site.States
+		cfg.Certificates, cfg.WebMetrics = port.site.States, port.metrics
 	}
 	n, err := node.New(cfg, a.classes...)
 	if err != nil {

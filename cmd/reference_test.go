@@ -214,6 +214,9 @@ func checkMetrics(t *testing.T, text, served, source string) {
 	for _, name := range spans(`"(ringfence_\w+_total)"`, source) {
 		actual = append(actual, name+" counter")
 	}
+	for _, name := range spans(`gauge\("(gateway_\w+)"`, source) { // see TestGatewayProbes
+		actual = append(actual, "ringfence_"+name+" gauge")
+	}
 	var documented []string
 	for _, table := range tablesOf(t, text, "All metrics") {
 		for _, row := range table[1:] {

@@ -3,7 +3,6 @@ package cmd
 import (
 	"fmt"
 	"io"
-	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -32,48 +32,35 @@ func (a *app) statusCommand() *cobra.Command {
 			return err
 		}
 		defer done()
-		s, err := statusFrom(ctx, cl, f.servers)
+		nodes := ops.At(cl, f.servers...)
+		s, err := nodes.Status(ctx)
 		if err != nil {
 			return err
 		}
 		if asJSON {
 			return writeJSON(a.out, s)
 		}
-		return writeStatus(a.out, &s)
+		// The status alone shows only some problems. A node of 0.1.0 cannot name the others.
+		h, _ := nodes.Health(ctx)
+		return writeStatus(a.out, s, h)
 	}
 	return c
 }
 
-func writeStatus(w io.Writer, s *node.Status) error {
+// writeStatus prints a status. If h is nil, it prints the problems that the status itself shows.
+func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 	fmt.Fprintf(
 		w, "cluster %s  epoch %d  shards %d  replicas %d  tolerates %d\n", s.Cluster, s.Epoch,
 		s.Shards, s.Replicas, s.Tolerates,
 	)
-	if s.Unowned > 0 {
-		fmt.Fprintf(w, "%d shards have no owner that answers%s\n", s.Unowned, some(s.UnownedShards))
+	if h == nil {
+		h = new(health.Diagnose(&health.Facts{Status: *s}))
 	}
-	for _, h := range s.Halted {
-		fmt.Fprintf(w, "node %s: its replica of %s has halted: %s\n", h.Node, h.Group,
-			cli.OnLine(h.Cause))
+	for _, x := range h.Findings {
+		fmt.Fprintln(w, cli.OnLine(x.Problem))
 	}
-	for _, r := range s.Refused {
-		if r.Refused > 0 {
-			fmt.Fprintf(w, "node %s: %d of its messages to node %s were inconsistent\n", r.From,
-				r.Refused, r.By)
-		}
-	}
-	for _, n := range s.Nodes {
-		if n.Disk != "" {
-			fmt.Fprintf(w, "node %s: %s\n", n.ID, cli.OnLine(n.Disk))
-		}
-		if n.Certificate != "" {
-			fmt.Fprintf(w, "node %s: its certificate %s; issue a new one\n", n.ID,
-				cli.OnLine(n.Certificate))
-		}
-	}
-	if open := beyondLoopback(s); len(open) > 0 {
-		fmt.Fprintf(w, "traffic to %s is not encrypted; start the nodes with --tls\n",
-			cli.OnLine(strings.Join(open, ", ")))
+	if !h.OK {
+		fmt.Fprintln(w, "the command doctor suggests remedies")
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "ID\tADDR\tSTATE\tVERSION\tOWNED\tBUILD")
@@ -96,19 +83,6 @@ func writeStatus(w io.Writer, s *node.Status) error {
 		}
 	}
 	return t.Flush()
-}
-
-// some returns the first shards of a list as text.
-func some(shards []int) string {
-	const most = 10
-	if len(shards) == 0 {
-		return ""
-	}
-	list, more := fmt.Sprint(shards[:min(len(shards), most)]), ""
-	if len(shards) > most {
-		more = ", …"
-	}
-	return ": " + strings.ReplaceAll(strings.Trim(list, "[]"), " ", ", ") + more
 }
 
 func (a *app) whereCommand() *cobra.Command {

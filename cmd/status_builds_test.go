@@ -18,7 +18,7 @@ func TestStatusShowsBuildsThatDiffer(t *testing.T) {
 		},
 	}
 	var out strings.Builder
-	if err := writeStatus(&out, &s); err != nil {
+	if err := writeStatus(&out, &s, nil); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"OWNED  BUILD\n", "0      v1.1.0\n", `

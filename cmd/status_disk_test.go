@@ -11,7 +11,7 @@ func TestStatusNamesFullDisks(t *testing.T) {
 	var out strings.Builder
 	s := node.Status{Nodes: []node.NodeStatus{{ID: "1f", Disk: "the disk is nearly full"},
 		{ID: "2e"}}}
-	if err := writeStatus(&out, &s); err != nil {
+	if err := writeStatus(&out, &s, nil); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(out.String(), "node 1f: the disk is nearly full\n") ||

@@ -15,7 +15,7 @@ func TestStatusNamesQuarantinedObjects(t *testing.T) {
 		{Object: "Order/17", Method: "Pay", Until: until},
 	}}
 	var out strings.Builder
-	if err := writeStatus(&out, &s); err != nil {
+	if err := writeStatus(&out, &s, nil); err != nil {
 		t.Fatal(err)
 	}
 	_, got, _ := strings.Cut(out.String(), "\n\n")

@@ -231,21 +231,14 @@ func TestStatusWarnsOfCertificates(t *testing.T) {
 		{ID: "d", Addr: "10.0.0.4:7420", State: "dead"},
 	}}
 	var b strings.Builder
-	if err := writeStatus(&b, s); err != nil {
+	if err := writeStatus(&b, s, nil); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"node a: its certificate expires in 13 days; issue a new one\n",
-		"traffic to 10.0.0.2:7420 is not encrypted; start the nodes with --tls\n"} {
+	for _, want := range []string{"node a: its certificate expires in 13 days\n",
+		"traffic to 10.0.0.2:7420 is not encrypted\n"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("the status lacks %q:\n%s", want, b.String())
 		}
-	}
-	causes := ""
-	for _, f := range diagnose(s, nil) {
-		causes += f.Cause + " "
-	}
-	if !strings.Contains(causes, "certificate") || !strings.Contains(causes, "unencrypted") {
-		t.Errorf("the doctor finds %s", causes)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/web"
@@ -78,7 +79,9 @@ type webPort struct {
 	ln    net.Listener
 	log   *slog.Logger
 
-	files atomic.Pointer[secure.Files] // of --tls, for certificates; nil until they can be read
+	metrics *admin.WebMetrics
+	client  atomic.Pointer[client.Client] // nil until a node has answered
+	files   atomic.Pointer[secure.Files]  // of --tls, for certificates; nil until they can be read
 }
 
 // openWeb opens the port at once, so that the command fails at its start if the address is in use.
@@ -98,7 +101,8 @@ func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--web %s: %w", cli.Shown(f.addr), err)
 	}
-	return &webPort{a: a, flags: f, site: site, ln: ln, log: log}, nil
+	return &webPort{a: a, flags: f, site: site, ln: ln, log: log,
+		metrics: admin.NewWebMetrics()}, nil
 }
 
 // certificates returns the states of all certificates of a gateway.
@@ -147,7 +151,7 @@ func (p *webPort) beside(ctx context.Context, servers []string, grace time.Durat
 func (p *webPort) serve(ctx context.Context, servers []string, grace time.Duration) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	h := lateHandler{given: make(chan struct{})}
+	h := lateHandler{given: make(chan struct{}), meter: p.metrics}
 	ended := make(chan error, 1)
 	go func() {
 		defer cancel()
@@ -168,13 +172,15 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 	}
 	h.is = handler
 	close(h.given)
+	p.client.Store(cl)
 	fmt.Fprintf(p.a.out, "web port at %s\n", p.ln.Addr())
 	return <-ended
 }
 
 func (p *webPort) handler(cl *client.Client) (http.Handler, error) {
 	c := web.Config{Client: cl, Classes: p.a.described(), Authenticate: p.a.front.Authenticate,
-		Open: p.flags.open, Loopback: p.flags.loopback, Origins: p.flags.origins, Logger: p.log}
+		Open: p.flags.open, Loopback: p.flags.loopback, Origins: p.flags.origins, Logger: p.log,
+		Meter: p.metrics}
 	if !p.flags.bench {
 		c.Hidden = p.a.benchNames()
 	}
@@ -206,6 +212,7 @@ func (a *app) described() []actor.Class {
 type lateHandler struct {
 	given chan struct{}
 	is    http.Handler // set before given is closed
+	meter web.Meter
 }
 
 const lateTime = 5 * time.Second
@@ -224,6 +231,7 @@ func (l *lateHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		l.is.ServeHTTP(w, r)
 	case <-r.Context().Done():
 	case <-late.C:
+		l.meter.Request("other", http.StatusServiceUnavailable, lateTime)
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, "no node of the cluster answers yet", http.StatusServiceUnavailable)
 	}

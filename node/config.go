@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
@@ -37,6 +38,8 @@ type Config struct {
 	// Certificates, if not nil, returns the states of other certificates that the process holds,
 	// which the node reports with its own: for package cmd, which serves the web port.
 	Certificates func() []secure.State
+	// WebMetrics, if not nil, are served with the node's own: for package cmd, too.
+	WebMetrics *admin.WebMetrics
 	// AdminToken is the bearer token that /v1/admin/ requires. Without one, only requests from this
 	// machine are served.
 	AdminToken string
@@ -150,8 +153,8 @@ func (c *Config) fill() error {
 	if c.HTTP == "" && c.HTTPTLS != "" {
 		return errors.New("--http-tls needs --http: give that an address, or leave both out")
 	}
-	if c.Machine != nil && (c.HTTP != "" || c.Switch != nil) {
-		return errors.New("a node on a Machine has no HTTP port and no Switch: leave them out")
+	if c.Machine != nil && c.Switch != nil {
+		return errors.New("a node on a Machine has no Switch: leave it out")
 	}
 	for _, s := range c.Join {
 		if _, p, err := splitAddr("--join", s); err != nil {

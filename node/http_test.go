@@ -227,7 +227,7 @@ func TestMetricsNames(t *testing.T) {
 	}
 	m := p.metrics(t)
 	for name, f := range m {
-		if !strings.HasPrefix(name, "ringfence_") {
+		if !strings.HasPrefix(name, "ringfence_") || name == "ringfence_problems" { // by cause
 			continue
 		}
 		if labels := len(f.GetMetric()[0].GetLabel()); len(f.GetMetric()) != 1 || labels != 0 &&

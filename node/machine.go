@@ -14,8 +14,7 @@ import (
 )
 
 // Machine replaces the system's sockets, disk and clock. So whole clusters run in one process, also
-// in the virtual time of testing/synctest: see package nodetest. All fields but Off are required. A
-// node on a Machine serves no HTTP.
+// in the virtual time of testing/synctest: see package nodetest. All fields but Off are required.
 type Machine struct {
 	Listen func(addr string) (net.Listener, error)
 	Dial   func(ctx context.Context, addr string) (net.Conn, error)

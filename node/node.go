@@ -147,6 +147,9 @@ func listenHTTP(cfg Config) (net.Listener, error) {
 	if cfg.HTTP == "" {
 		return nil, nil
 	}
+	if cfg.Machine != nil {
+		return cfg.Machine.Listen(cfg.HTTP)
+	}
 	return tcp.Listen(context.Background(), "--http", cfg.HTTP)
 }
 
@@ -285,6 +288,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Certificates: n.security.states,
 
 		DroppedAlarms: n.host.DroppedAlarms,
+		Web:           n.cfg.WebMetrics,
 	}), nil
 }
 

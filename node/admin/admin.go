@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
@@ -123,6 +124,7 @@ type Config struct {
 	// Certificates returns the states of all certificates and tokens of the process; nil: none.
 	Certificates  func() []secure.State
 	DroppedAlarms func(since time.Time) []host.DroppedAlarm // nil: none
+	Web           *WebMetrics                               // nil without a web port
 }
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.
@@ -134,7 +136,7 @@ type Admin struct {
 	operations map[string]*operation
 	views      views
 	began      time.Time
-	surveys    surveys
+	surveys    surveys[*health.Facts]
 	reached    sync.Map // when each member last answered a ping: ring.NodeID → time.Time
 }
 

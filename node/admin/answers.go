@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -44,7 +43,7 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 		Classes: a.cfg.Build,
 	}
 	if a.cfg.Expires != nil {
-		s.Encrypted, s.Certificate = true, expiry(a.cfg.Expires(), time.Now())
+		s.Encrypted, s.Certificate = true, certificates(a.cfg.Certificates).expiry()
 	}
 	r, groups := a.cfg.Ring(), a.cfg.Groups()
 	if r == nil || groups == nil {

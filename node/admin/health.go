@@ -194,7 +194,7 @@ func countShards(id ring.NodeID, r *ring.Ring, groups Groups) (c shardCounts) {
 
 // trouble says what is broken on a node that serves, "" if nothing is.
 func (a *Admin) trouble() string {
-	var all []string
+	all := certificates(a.cfg.Certificates).trouble()
 	if s := diskTrouble(a.cfg.Data.Disk()); s != "" {
 		all = append(all, s)
 	}
@@ -231,21 +231,6 @@ func diskTrouble(d store.Disk) string {
 	case d.Low():
 		return fmt.Sprintf("the disk is nearly full: %d MB of %d MB are free, "+
 			"and the node exits when none are left", d.Free/1e6, d.Total/1e6)
-	}
-	return ""
-}
-
-// expiryWarning is how long before a certificate expires the status warns.
-const expiryWarning = 14 * 24 * time.Hour
-
-// expiry says when a certificate expires, "" if that is not soon.
-func expiry(at, now time.Time) string {
-	left, when := at.Sub(now), at.UTC().Format(time.DateTime)
-	switch {
-	case left <= 0:
-		return "expired on " + when
-	case left <= expiryWarning:
-		return fmt.Sprintf("expires in %d days, on %s", int(left/(24*time.Hour)), when)
 	}
 	return ""
 }

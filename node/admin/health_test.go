@@ -3,7 +3,6 @@ package admin
 import (
 	"reflect"
 	"testing"
-	"time"
 
 	"github.com/ringfence/ringfence/ring"
 )
@@ -43,20 +42,6 @@ func TestStatusJudgesByLiveVoters(t *testing.T) {
 			s.Unowned != len(c.unowned) {
 			t.Errorf("%s: tolerates %d, without owners %v; want %d and %v", c.name, s.Tolerates,
 				s.UnownedShards, c.tolerates, c.unowned)
-		}
-	}
-}
-
-func TestExpiry(t *testing.T) {
-	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	for left, want := range map[time.Duration]string{
-		15 * 24 * time.Hour: "",
-		14 * 24 * time.Hour: "expires in 14 days, on 2026-01-15 00:00:00",
-		time.Hour:           "expires in 0 days, on 2026-01-01 01:00:00",
-		-time.Hour:          "expired on 2025-12-31 23:00:00",
-	} {
-		if got := expiry(now.Add(left), now); got != want {
-			t.Errorf("%v before the end: %q, want %q", left, got, want)
 		}
 	}
 }

@@ -13,12 +13,21 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// metrics returns a registry for this node alone: several nodes may live in one process.
 func (a *Admin) metrics() *prometheus.Registry {
-	reg := prometheus.NewRegistry()
 	t := a.cfg.Times
-	reg.MustRegister(t.queue, t.run, t.gate, t.fsync, collector{a}, collectors.NewGoCollector(),
+	return registry(a.cfg.Certificates, a.cfg.Web, t.queue, t.run, t.gate, t.fsync, collector{a},
+		healthCollector(a.healthFacts))
+}
+
+// registry returns a registry for one node or gateway alone: several may live in one process.
+func registry(c certificates, web *WebMetrics, own ...prometheus.Collector) *prometheus.Registry {
+	reg := prometheus.NewRegistry()
+	reg.MustRegister(c, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	reg.MustRegister(own...)
+	if web != nil {
+		reg.MustRegister(web.all...)
+	}
 	return reg
 }
 

@@ -21,48 +21,49 @@ const (
 	surveyLife = time.Second // how long its result is used again
 )
 
-// survey is one gathering of the facts that package health judges.
-type survey struct {
+// survey is one gathering of facts from the members.
+type survey[T any] struct {
 	done  chan struct{} // closed once the other fields are set
-	facts *health.Facts
+	facts T
+	began time.Time
 	ended time.Time
 }
 
-// surveys lets callers share a survey. Only one runs at a time, so scrapes cannot pile up work on
-// a node that is stuck. None runs unless somebody asks.
-type surveys struct {
+// surveys lets callers share a survey. Only one runs at a time, so scrapes cannot pile up work in
+// a process that is stuck. None runs unless somebody asks.
+type surveys[T any] struct {
 	mu   sync.Mutex
-	last *survey
+	last *survey[T]
 }
 
-// get returns fresh facts, which the caller must not change. If there are none in time, the facts
-// say so: older ones might say that all is well.
-func (s *surveys) get(ctx context.Context, gather func() *health.Facts) *health.Facts {
+// get returns fresh facts, which the caller must not change. If there are none in time, it does not
+// fall back on older ones: those might say that all is well.
+func (s *surveys[T]) get(ctx context.Context, gather func() T) (facts T, ok bool) {
 	v := s.current(gather)
 	ctx, cancel := context.WithTimeout(ctx, surveyWait)
 	defer cancel()
 	select {
 	case <-v.done:
-		return v.facts
+		return v.facts, true
 	case <-ctx.Done():
-		return &health.Facts{Unchecked: "the node that was asked is stuck or overloaded"}
+		return facts, false
 	}
 }
 
-func (s *surveys) current(gather func() *health.Facts) *survey {
+func (s *surveys[T]) current(gather func() T) *survey[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if v := s.last; v != nil {
 		select {
 		case <-v.done:
-			if time.Since(v.ended) < surveyLife {
+			if time.Since(v.ended) < surveyLife && time.Since(v.began) < surveyWait+surveyLife {
 				return v
 			}
 		default:
 			return v
 		}
 	}
-	v := &survey{done: make(chan struct{})}
+	v := &survey[T]{done: make(chan struct{}), began: time.Now()}
 	s.last = v
 	go func() {
 		defer close(v.done)
@@ -73,7 +74,14 @@ func (s *surveys) current(gather func() *health.Facts) *survey {
 }
 
 func (a *Admin) answerHealth(ctx context.Context, _ []byte) ([]byte, error) {
-	return encodeJSON(health.Diagnose(a.surveys.get(ctx, a.survey)))
+	return encodeJSON(health.Diagnose(a.healthFacts(ctx)))
+}
+
+func (a *Admin) healthFacts(ctx context.Context) *health.Facts {
+	if f, ok := a.surveys.get(ctx, a.survey); ok {
+		return f
+	}
+	return &health.Facts{Unchecked: fmt.Sprintf("node %s is stuck or overloaded", a.cfg.Node)}
 }
 
 // survey asks all members for their status and their checkup, as the command doctor does. A node

@@ -14,17 +14,21 @@ var timeBuckets = []float64{
 	10e-6, 30e-6, 100e-6, 300e-6, 1e-3, 3e-3, 10e-3, 30e-3, .1, .3, 1, 3, 10,
 }
 
+func timeHistogram(name, help string) prometheus.HistogramOpts {
+	return prometheus.HistogramOpts{
+		Name:                            "ringfence_" + name,
+		Help:                            help,
+		Buckets:                         timeBuckets,
+		NativeHistogramBucketFactor:     1.1,
+		NativeHistogramMaxBucketNumber:  160,
+		NativeHistogramMinResetDuration: time.Hour,
+	}
+}
+
 // NewTimes returns empty histograms.
 func NewTimes() *Times {
 	histogram := func(name, help string) prometheus.Histogram {
-		return prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name:                            "ringfence_" + name,
-			Help:                            help,
-			Buckets:                         timeBuckets,
-			NativeHistogramBucketFactor:     1.1,
-			NativeHistogramMaxBucketNumber:  160,
-			NativeHistogramMinResetDuration: time.Hour,
-		})
+		return prometheus.NewHistogram(timeHistogram(name, help))
 	}
 	const sample = " Of a random sample of events."
 	return &Times{

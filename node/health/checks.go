@@ -12,6 +12,8 @@ var checks = []check{
 		advice: "check what fills or slows the disk of --data; a node exits when its disk is full"},
 	{cause: "certificate", find: certificates,
 		advice: "issue a new certificate into its --tls directory"},
+	{cause: "renewal", find: renewals,
+		advice: "repair the files: the node goes on with the earlier ones, but not after a restart"},
 	{cause: "halted", find: halted,
 		advice: "restart the node; if it halts again, let it join as a new node, with a new, " +
 			"empty --data directory"},

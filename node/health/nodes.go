@@ -69,16 +69,6 @@ func disks(f *Facts) []ops.Finding {
 	return g.byNodes()
 }
 
-func certificates(f *Facts) []ops.Finding {
-	var g groups
-	for _, n := range f.Status.Nodes {
-		if n.Certificate != "" {
-			g.add("its certificate "+n.Certificate, n.ID)
-		}
-	}
-	return g.byNodes()
-}
-
 // halted has one finding for each node: a broken disk halts all its replicas, each with a text of
 // its own.
 func halted(f *Facts) (all []ops.Finding) {

@@ -127,6 +127,17 @@ type Checkup struct {
 	// DroppedAlarms are the last alarms that this node has dropped within a day, the newest first.
 	DroppedAlarms []DroppedAlarm `json:"dropped_alarms,omitempty"`
 	Uptime        time.Duration  `json:"uptime_ns,omitempty"`
+	Certificates  []Certificate  `json:"certificates,omitempty"`
+}
+
+// Certificate describes a certificate or a token that a node uses; see secure.State.
+type Certificate struct {
+	Kind      string    `json:"kind"`
+	NotBefore time.Time `json:"not_before,omitzero"`
+	NotAfter  time.Time `json:"not_after,omitzero"`
+	// Expiring says when it expires, if that is soon or past.
+	Expiring string `json:"expiring,omitempty"`
+	Failed   string `json:"failed,omitempty"` // why the files now on disk are not in use
 }
 
 // DroppedAlarm is an alarm that failed its last retry, or whose class has no handler.

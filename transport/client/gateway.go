@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/ringfence/ringfence/actor"
@@ -71,4 +72,37 @@ type socketsHandler struct {
 func (s *socketsHandler) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 	s.client.noteEpoch(h.Epoch)
 	s.Handler.Frame(c, h, body)
+}
+
+// Reach counts the members of the ring, and those that accept a new connection. The error is that
+// of one that does not. Open connections prove nothing: they outlive an expired certificate. For
+// the probes of gateways.
+func (c *Client) Reach(ctx context.Context) (reached, members int, err error) {
+	t := c.table.Load().get()
+	if t == nil || len(t.addrs) == 0 {
+		return 0, 0, errors.New("client: no node is known yet")
+	}
+	results := make(chan error)
+	for node, addr := range t.addrs {
+		go func() {
+			conn, err := tcp.Dial(ctx, addr, c.hello(node), c.dialOptions(requestHandler{c}))
+			if err == nil {
+				// A refusal is an answer too, and has the node's epoch.
+				_, err = conn.Roundtrip(ctx, transport.Request{Name: "ping"})
+				conn.Close()
+			}
+			results <- err
+		}()
+	}
+	for range t.addrs {
+		if failure := <-results; failure != nil {
+			err = failure
+		} else {
+			reached++
+		}
+	}
+	if err != nil {
+		c.fetchRing() // the node may have moved or left, and an idle client would not learn that
+	}
+	return reached, len(t.addrs), err
 }

@@ -60,6 +60,9 @@ func (c *Config) Handler() http.Handler {
 	mux.Handle("GET /readyz", probe(c.Ready))
 	mux.Handle("GET /metrics", promhttp.HandlerFor(c.Metrics,
 		promhttp.HandlerOpts{ErrorLog: c.quietLog(), MaxRequestsInFlight: scrapes}))
+	if c.Operations == nil { // a gateway has neither API nor console
+		return mux
+	}
 	pages := console.Handler()
 	mux.Handle("/v1/admin/{name}", c.guarded(c.api))
 	mux.Handle("GET "+console.Path, c.guarded(func(g *guard) http.Handler { return g.protect(pages) }))

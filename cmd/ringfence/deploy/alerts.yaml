@@ -1,0 +1,162 @@
+# Alert rules for Prometheus. cmd/docs/monitoring.md describes the metrics, and
+# cmd/docs/troubleshooting.md the remedies. After a change: promtool test rules alerts_test.yaml
+#
+# Each node reports the health of the whole cluster. The rules merge these reports by job and
+# namespace, so give each cluster its own job, or its own namespace.
+groups:
+  - name: ringfence-cluster
+    rules:
+      - alert: RingfenceShardsWithoutOwner
+        expr: max by (job, namespace) (ringfence_problems{cause="no-majority"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Shards have no owner, so calls to their objects wait.
+          description: Start the nodes that are down, or repair the network between them.
+      - alert: RingfenceMemberDown
+        expr: max by (job, namespace) (ringfence_members_silent) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Members that do not answer: {{ $value }}."
+          description: ringfence status names them. Start them again, or replace them.
+      # One or two nodes, or a single replica, never tolerate a failure.
+      - alert: RingfenceNoFailureTolerated
+        expr: >-
+          max by (job, namespace) (ringfence_tolerates) == 0
+          and max by (job, namespace) (max_over_time(ringfence_tolerates[7d])) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: If one more node fails, shards stop.
+          description: Start the nodes that are down, or let a new one join.
+      - alert: RingfenceAlarmDropped
+        expr: max by (job, namespace) (ringfence_problems{cause="dropped-alarm"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: An object's alarm was dropped, and does not fire again.
+          description: ringfence doctor names the object. Fix the error, and set the alarm again.
+      - alert: RingfenceUpdateUnfinished
+        expr: max by (job, namespace) (ringfence_problems{cause="mixed-builds"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The nodes have run different programs for an hour.
+          description: ringfence doctor names the nodes that still run the older one.
+      # All causes without a rule of their own, also those of later versions. "unencrypted" is only
+      # a note.
+      - alert: RingfenceProblem
+        expr: >-
+          max by (job, namespace, cause) (ringfence_problems{
+            cause!~"no-majority|node-down|dropped-alarm|mixed-builds|unencrypted"}) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: The cluster has a problem with the cause {{ $labels.cause }}.
+          description: ringfence doctor says what it is, and what to do.
+
+  - name: ringfence-processes
+    rules:
+      # A job is Ringfence's if one of its targets has said so within a day.
+      - alert: RingfenceScrapeFails
+        expr: up == 0 and on (job, namespace) last_over_time(ringfence_build_info[1d])
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes."
+          description: Start the process, or repair the way to its --http port.
+      - alert: RingfenceAllScrapesFail
+        expr: >-
+          max by (job, namespace) (up) == 0
+          and on (job, namespace) last_over_time(ringfence_build_info[1d])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: No process answers scrapes, so no other rule can fire.
+          description: Start the nodes, or repair the way to their --http ports.
+      - alert: RingfenceNotServing
+        expr: ringfence_serving == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has started, but does not serve."
+          description: Its /readyz says what it waits for.
+      - alert: RingfenceDiskNearlyFull
+        expr: ringfence_store_disk_free_bytes / ringfence_store_disk_size_bytes < 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Less than a tenth of the disk of {{ $labels.instance }} is free.
+          description: Free some space, or enlarge the disk.
+      # The node's own limit: a twentieth of a large disk lasts for weeks.
+      - alert: RingfenceDiskFull
+        expr: >-
+          ringfence_store_disk_free_bytes / ringfence_store_disk_size_bytes < 0.05
+          and ringfence_store_disk_free_bytes < 10 * 2^30
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is about to be full.
+          description: Free some space now. A node exits when none is left.
+      - alert: RingfenceDiskStalled
+        expr: ringfence_store_disk_stalled_seconds > 2
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} does not finish a write.
+          description: Other nodes take over its shards. Check the disk.
+      - alert: RingfenceCertificateExpiring
+        expr: ringfence_certificate_expiring == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate "{{ $labels.kind }}" of {{ $labels.instance }} is running out.
+          description: Its /readyz says when. Renew it; the process needs no restart.
+      # It must fire before the expiry, which stops the cluster.
+      - alert: RingfenceCertificateAtItsEnd
+        expr: >-
+          ringfence_certificate_expiry_timestamp_seconds - time() < clamp_max(
+            (ringfence_certificate_expiry_timestamp_seconds
+             - ringfence_certificate_start_timestamp_seconds) / 20, 2 * 86400)
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The certificate "{{ $labels.kind }}" of {{ $labels.instance }} is about to expire,
+            or has expired.
+          description: Renew it now. With an expired certificate, nobody can connect.
+      - alert: RingfenceRenewalFailed
+        expr: ringfence_certificate_renewal_failed == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot use the new files of "{{ $labels.kind }}".'
+          description: Its log says why. Repair them before the process restarts.
+      # Restarts move leaderships too, but not for this long.
+      - alert: RingfenceLeadersChange
+        expr: increase(ringfence_raft_leaderships_total[5m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps winning elections."
+          description: Unless nodes are being restarted, the network or the CPUs are overloaded.
+      - alert: RingfenceObjectsCrash
+        expr: sum by (job, namespace) (increase(ringfence_activations_reset_total[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Objects keep panicking, aborting, or failing in their constructors.
+          description: ringfence tail --since 10m shows the errors.
+      - alert: RingfenceGatewayNotReady
+        expr: ringfence_gateway_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The gateway {{ $labels.instance }} does not reach the cluster.
+          description: Its /readyz says why.
+      - alert: RingfenceWebErrors
+        expr: >-
+          sum by (job, namespace, instance) (rate(ringfence_web_requests_total{status="5xx"}[5m]))
+          / sum by (job, namespace, instance) (rate(ringfence_web_requests_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 5% of the requests to the web port of {{ $labels.instance }} fail.
+          description: Run ringfence doctor, and ringfence tail --since 10m.

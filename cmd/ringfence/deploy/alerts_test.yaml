@@ -1,0 +1,164 @@
+# Tests of alerts.yaml: promtool test rules alerts_test.yaml
+#
+# A series has one value for each minute. Each test lists all alerts that fire at some times.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a restart and an update are no alert
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_members_silent{job="shop",instance="a"}', values: 0 1 0 1 0x30}
+      - {series: 'ringfence_tolerates{job="shop",instance="a"}', values: 1 0 1 0 1x30}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="mixed-builds"}', values: 0 1x20 0x13}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="unencrypted"}', values: 1x34}
+      - {series: 'ringfence_raft_leaderships_total{job="shop",instance="a"}', values: 0+20x4 80x29}
+      - {series: 'ringfence_build_info{job="shop",instance="a"}', values: 1x34}
+      - {series: 'up{job="shop",instance="a"}', values: 1 0 1x32}
+    promql_expr_test:
+      - expr: &firing count by (alertname, cause) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 3m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 34m
+        exp_samples: []
+  - name: a dead member is one alert, whoever reports it
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_members_silent{job="shop",instance="a"}', values: 0 1x20}
+      - {series: 'ringfence_members_silent{job="shop",instance="b"}', values: 0 1x20}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="node-down"}', values: 0 1x20}
+      - {series: 'ringfence_tolerates{job="shop",instance="a"}', values: 1 0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="RingfenceMemberDown"}', value: 1}
+      - expr: *firing
+        eval_time: 17m
+        exp_samples:
+          - {labels: '{alertname="RingfenceMemberDown"}', value: 1}
+          - {labels: '{alertname="RingfenceNoFailureTolerated"}', value: 1}
+  - name: a single node never tolerated a failure
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_tolerates{job="shop",instance="a"}', values: 0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+  - name: causes of doctor
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="no-majority"}', values: 1x62}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="dropped-alarm"}', values: 1x62}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="mixed-builds"}', values: 1x62}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="clocks"}', values: 1x62}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 0m
+        exp_samples:
+          - {labels: '{alertname="RingfenceAlarmDropped"}', value: 1}
+      - expr: *firing
+        eval_time: 61m
+        exp_samples:
+          - {labels: '{alertname="RingfenceAlarmDropped"}', value: 1}
+          - {labels: '{alertname="RingfenceShardsWithoutOwner"}', value: 1}
+          - {labels: '{alertname="RingfenceUpdateUnfinished"}', value: 1}
+          - {labels: '{alertname="RingfenceProblem",cause="clocks"}', value: 1}
+  - name: scrapes fail, also in a job of another product
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_build_info{job="shop",instance="a"}', values: 1 stale}
+      - {series: 'up{job="shop",instance="a"}', values: 1 0x20}
+      - {series: 'up{job="shop",instance="b"}', values: 1x9 0x11}
+      - {series: 'up{job="other",instance="c"}', values: 0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="RingfenceScrapeFails"}', value: 1}
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="RingfenceScrapeFails"}', value: 1}
+          - {labels: '{alertname="RingfenceAllScrapesFail"}', value: 1}
+  - name: a disk fills up
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_store_disk_size_bytes{job="shop",instance="a"}', values: 1000x20}
+      - {series: 'ringfence_store_disk_free_bytes{job="shop",instance="a"}', values: 500 90x9 40x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 0m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="RingfenceDiskNearlyFull"}', value: 1}
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="RingfenceDiskNearlyFull"}', value: 1}
+          - {labels: '{alertname="RingfenceDiskFull"}', value: 1}
+  - name: a certificate of 100 minutes runs out
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_certificate_start_timestamp_seconds{job="shop",instance="a",kind="own"}', values: 0x110}
+      - {series: 'ringfence_certificate_expiry_timestamp_seconds{job="shop",instance="a",kind="own"}', values: 6000x110}
+      - {series: 'ringfence_certificate_expiring{job="shop",instance="a",kind="own"}', values: 0x79 1x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 70m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 85m
+        exp_samples:
+          - {labels: '{alertname="RingfenceCertificateExpiring"}', value: 1}
+      - expr: *firing
+        eval_time: 96m
+        exp_samples:
+          - {labels: '{alertname="RingfenceCertificateExpiring"}', value: 1}
+          - {labels: '{alertname="RingfenceCertificateAtItsEnd"}', value: 1}
+      - expr: *firing
+        eval_time: 105m
+        exp_samples:
+          - {labels: '{alertname="RingfenceCertificateExpiring"}', value: 1}
+          - {labels: '{alertname="RingfenceCertificateAtItsEnd"}', value: 1}
+  - name: a node in trouble
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_serving{job="shop",instance="a"}', values: 0x40}
+      - {series: 'ringfence_store_disk_stalled_seconds{job="shop",instance="a"}', values: 3x40}
+      - {series: 'ringfence_certificate_renewal_failed{job="shop",instance="a",kind="web"}', values: 1x40}
+      - {series: 'ringfence_raft_leaderships_total{job="shop",instance="a"}', values: 0+1x40}
+      - {series: 'ringfence_activations_reset_total{job="shop",instance="a"}', values: 0+1x40}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="RingfenceNotServing"}', value: 1}
+          - {labels: '{alertname="RingfenceDiskStalled"}', value: 1}
+          - {labels: '{alertname="RingfenceRenewalFailed"}', value: 1}
+          - {labels: '{alertname="RingfenceLeadersChange"}', value: 1}
+          - {labels: '{alertname="RingfenceObjectsCrash"}', value: 1}
+  - name: a gateway loses its cluster
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_gateway_ready{job="shop",instance="a"}', values: 1x19 0x20}
+      - {series: 'ringfence_web_requests_total{job="shop",instance="a",kind="call",status="2xx"}', values: 0+100x19 1900x20}
+      - {series: 'ringfence_web_requests_total{job="shop",instance="a",kind="call",status="5xx"}', values: 0+1x19 100+100x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 19m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="RingfenceGatewayNotReady"}', value: 1}
+          - {labels: '{alertname="RingfenceWebErrors"}', value: 1}

@@ -1,0 +1,188 @@
+package admin
+
+import (
+	"context"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport/secure"
+)
+
+// gauges returns the values of a collector, by name and the value of the first label.
+func gauges(t *testing.T, c prometheus.Collector) map[string]float64 {
+	t.Helper()
+	reg := prometheus.NewPedanticRegistry()
+	reg.MustRegister(c)
+	families, err := reg.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := map[string]float64{}
+	for _, f := range families {
+		for _, m := range f.Metric {
+			name := strings.TrimPrefix(f.GetName(), "ringfence_")
+			if len(m.Label) > 0 {
+				name += " " + m.Label[0].GetValue()
+			}
+			all[name] = m.Gauge.GetValue()
+		}
+	}
+	return all
+}
+
+// TestEachCauseChangesAMetric has a cluster for each cause of doctor. Package nodetest harms real
+// nodes in TestMonitorSeesWhatDoctorSees.
+func TestEachCauseChangesAMetric(t *testing.T) {
+	type facts = *health.Facts
+	harms := map[string]func(facts){
+		"unchecked":   func(f facts) { f.Unchecked = "no ring" },
+		"no-majority": func(f facts) { f.Status.Unowned = 1 },
+		"node-down": func(f facts) {
+			f.Status.Nodes[1].State, f.Checkups[1].Failure = "dead", "silent"
+			f.Checkups[0].Unreached = []string{"b"}
+		},
+		"disk": func(f facts) { f.Status.Nodes[1].Disk = "the disk is nearly full" },
+		"certificate": func(f facts) {
+			f.Checkups[1].Certificates = []ops.Certificate{{Kind: "web", Expiring: "expired"}}
+		},
+		"renewal": func(f facts) {
+			f.Checkups[1].Certificates = []ops.Certificate{{Kind: "token", Failed: "it is empty"}}
+		},
+		"halted": func(f facts) { f.Status.Halted = []HaltedReplica{{Group: "system", Node: "a"}} },
+		"impossible-messages": func(f facts) {
+			f.Status.Refused = []RefusedMessages{{From: "a", By: "b", Refused: 1}}
+		},
+		"silent":  func(f facts) { f.Checkups[1].Failure = "no route to host" },
+		"one-way": func(f facts) { f.Checkups[0].Unreached = []string{"b"} },
+		"import":  func(f facts) { f.Checkups[0].AwaitsImport = "Cart/a" },
+		"class":   func(f facts) { f.Checkups[0].Notices = []string{"a step differs"} },
+		"dropped-alarm": func(f facts) {
+			f.Checkups[0].DroppedAlarms = []ops.DroppedAlarm{{Object: "Job/x"}}
+		},
+		"hot-object":   func(f facts) { f.Checkups[1].Hot = []Hot{{Object: "Job/x", Refused: 50}} },
+		"clocks":       func(f facts) { f.Checkups[1].Ahead = -time.Minute },
+		"quarantined":  func(f facts) { f.Status.Quarantined = []Quarantined{{Object: "Job/x"}} },
+		"mixed-builds": func(f facts) { f.Status.Nodes[2].Version = "2" },
+		"unencrypted":  func(f facts) { f.Status.Nodes[2].Addr = "10.0.0.1:7420" },
+	}
+	plain := map[string]map[string]float64{
+		"node-down":     {"members_silent": 1},
+		"clocks":        {"clock_offset_seconds": 60},
+		"dropped-alarm": {"alarms_dropped_recently": 1},
+	}
+	manual, err := os.ReadFile("../../cmd/docs/troubleshooting.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, cause := range append(health.Causes(), "") {
+		f := &health.Facts{Status: Status{Shards: 8, Tolerates: 1}}
+		for _, id := range []string{"a", "b", "c"} {
+			f.Status.Nodes = append(f.Status.Nodes, NodeStatus{ID: id, Addr: "[::1]:1", State: "up"})
+			f.Checkups = append(f.Checkups,
+				health.Checkup{Node: id, Checkup: Checkup{Now: time.Now()}})
+		}
+		want := map[string]float64{}
+		if cause != "unchecked" {
+			want = map[string]float64{"members_silent": 0, "tolerates": 1, "clock_offset_seconds": 0,
+				"alarms_dropped_recently": 0}
+		}
+		maps.Copy(want, plain[cause])
+		for _, other := range health.Causes() {
+			want["problems "+other] = bit(other == cause)
+		}
+		if cause != "" {
+			if harms[cause] == nil || !strings.Contains(string(manual), "\n| `"+cause+"` |") {
+				t.Fatalf("add the cause %s to this test, and to troubleshooting.md", cause)
+			}
+			harms[cause](f)
+		}
+		got := gauges(t, healthCollector(func(context.Context) facts { return f }))
+		if !maps.Equal(got, want) {
+			t.Errorf("%q: the metrics are\n%v, want\n%v", cause, got, want)
+		}
+		if h := health.Diagnose(f); h.Findings == nil ||
+			h.OK != (cause == "" || cause == "unencrypted") ||
+			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
+			t.Errorf("%q: %+v", cause, h)
+		}
+	}
+}
+
+// TestSurveysNeitherPileUpNorGoStale scrapes a node that gets stuck.
+func TestSurveysNeitherPileUpNorGoStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s surveys[int32]
+		var runs atomic.Int32
+		unstuck := make(chan struct{})
+		gather := func() int32 {
+			n := runs.Add(1)
+			if n == 2 {
+				<-unstuck
+			}
+			return n
+		}
+		scrapes := func(want int32) {
+			t.Helper()
+			began := time.Now()
+			var wg sync.WaitGroup
+			for range 10 {
+				wg.Go(func() {
+					if got, ok := s.get(t.Context(), gather); got != want || ok != (want > 0) {
+						t.Errorf("the result of survey %d, want %d", got, want)
+					}
+				})
+			}
+			if wg.Wait(); time.Since(began) > surveyWait {
+				t.Errorf("a scrape took %v", time.Since(began))
+			}
+		}
+		scrapes(1)
+		time.Sleep(time.Hour)
+		scrapes(0)
+		scrapes(0)
+		close(unstuck)
+		synctest.Wait()
+		scrapes(3) // what the second one found is old by now
+	})
+}
+
+func TestCertificatesShow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now()
+		c := certificates(func() []secure.State {
+			return []secure.State{
+				{Kind: secure.KindOwn, NotBefore: now, NotAfter: now.Add(10 * time.Hour)},
+				{Kind: secure.KindToken, Failed: "/etc/token is empty"},
+			}
+		})
+		want := map[string]float64{
+			"certificate_start_timestamp_seconds own":  float64(now.Unix()),
+			"certificate_expiry_timestamp_seconds own": float64(now.Unix() + 36000),
+			"certificate_renewal_failed own":           0,
+			"certificate_renewal_failed token":         1,
+		}
+		for _, expiry := range []string{"", "expires in 60 minutes", "expired on"} {
+			want["certificate_expiring own"] = bit(expiry != "")
+			if got := gauges(t, c); !maps.Equal(got, want) {
+				t.Errorf("the metrics are\n%v, want\n%v", got, want)
+			}
+			text := strings.Join(c.trouble(), "; ")
+			if !strings.Contains(text, expiry) || !strings.HasPrefix(c.expiry(), expiry) ||
+				!strings.Contains(text, "cannot renew the token") || strings.Contains(text, "/etc") {
+				t.Errorf("/readyz says %q and the status %q, want %q", text, c.expiry(), expiry)
+			}
+			time.Sleep(9 * time.Hour)
+		}
+	})
+}
