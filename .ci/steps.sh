@@ -255,7 +255,26 @@ step_shells() {
   slow_test ./cmd -run ShellsComplete -v
 }
 
+# need_promtool unpacks promtool into the cache, unless it is on the PATH. Before Debian 13 it is
+# part of the package prometheus, whose installation would start a server.
+need_promtool() {
+  local dir=$cache/promtool
+  PATH=$PATH:$dir/usr/bin
+  command -v promtool >/dev/null && return
+  mkdir -p "$dir"
+  (
+    cd "$dir" || exit
+    apt-get update -q || true # only root may
+    { apt-get download promtool || apt-get download prometheus; } && dpkg-deb -x ./*.deb .
+    rm -f ./*.deb
+  ) >/dev/null 2>&1 || true
+  command -v promtool >/dev/null && return
+  echo 'cannot fetch promtool: put it on the PATH'
+  exit "$unavailable"
+}
+
 step_deploy() {
+  need_promtool
   need 'command -v systemd-analyze' systemd
   go test -C .ci/deploy -count=1 -v -timeout 20m ./...
 }
