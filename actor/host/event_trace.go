@@ -148,7 +148,7 @@ func (r *run) report(err *actor.Error) {
 	default:
 		return
 	}
-	rec.Outcome, rec.Error = outcomeOf(err)
+	setOutcome(rec, err)
 	r.s.h.tail.Add(rec, keep)
 }
 
@@ -231,7 +231,7 @@ func (h *Host) reportUnrun(c *Call, err *actor.Error) {
 		Kind:   "call",
 		Method: c.Method, Token: err.Token, Chain: chainOf(c), Caller: nameOf(c.Caller),
 		Logs: []tail.Log{}}
-	rec.Outcome, rec.Error = outcomeOf(err)
+	setOutcome(rec, err)
 	h.tail.Add(rec, true)
 }
 
@@ -251,6 +251,12 @@ func nameOf(p *actor.Principal) string {
 func isDetour(err *actor.Error) bool {
 	return err != nil && err.Outcome == actor.DidNotRun && (err.Code == actor.CodeNotOwner ||
 		err.Code == actor.CodeStopping || err.Code == actor.CodeMoved)
+}
+
+func setOutcome(rec *tail.Record, err *actor.Error) {
+	if rec.Outcome, rec.Error = outcomeOf(err); err != nil {
+		rec.Code = err.Code.String()
+	}
 }
 
 func outcomeOf(err *actor.Error) (outcome string, text *string) {

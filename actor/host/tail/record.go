@@ -28,6 +28,9 @@ type Record struct {
 	Caller  string    `json:"caller"`
 	Chain   []string  `json:"chain"`
 	Logs    []Log     `json:"logs"`
+	// Code names the actor.Code of the error: "application" for one that the method has returned.
+	// Nodes of 0.1.0 do not send it.
+	Code string `json:"code,omitempty"`
 }
 
 // Log is one line that the class logged.
