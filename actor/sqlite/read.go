@@ -2,6 +2,9 @@ package sqlite
 
 import (
 	"context"
+	"fmt"
+
+	"github.com/ncruces/go-sqlite3"
 
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
@@ -27,6 +30,9 @@ func read(ctx context.Context, s pagefile.Store, query string,
 		r := &result{st: st, columns: st.columns}
 		none := true
 		for ; st.Step(); none = false {
+			if err := checkRow(st); err != nil {
+				return err
+			}
 			if err := row(r.columns, r.row()); err != nil {
 				return err
 			}
@@ -36,4 +42,20 @@ func read(ctx context.Context, s pagefile.Store, query string,
 		}
 		return row(r.columns, nil)
 	})
+}
+
+// checkRow refuses a row that is too large to copy. SQLite's bound on its own memory does not see
+// to that: a thousand columns may share one value, and their copies would take gigabytes.
+func checkRow(st *statement) error {
+	size := 0
+	for i := range st.columns {
+		if t := st.ColumnType(i); t == sqlite3.TEXT || t == sqlite3.BLOB {
+			size += len(st.ColumnRawBlob(i))
+		}
+		if size > maxMemory {
+			return &Error{Code: TooBig, Message: fmt.Sprintf(
+				"a row has more than %d MiB; select fewer or shorter values", maxMemory>>20)}
+		}
+	}
+	return nil
 }
