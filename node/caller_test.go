@@ -99,6 +99,7 @@ func TestCaller(t *testing.T) {
 		{"storage", `{"object":"Witness/secret"}`},
 		{"pages", `{"object":"Witness/secret"}`},
 		{"tables", `{"object":"Witness/secret"}`},
+		{"sql", `{"object":"Witness/secret","query":"SELECT 1"}`},
 		{"delete", `{"object":"Witness/secret"}`},
 		{"import", `{"object":"Witness/secret","storage":[]}`},
 		{"export", fmt.Sprintf(`{"shard":%d,"class":"Witness","key":"secret"}`,

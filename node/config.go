@@ -54,11 +54,13 @@ type Config struct {
 	Origins []string
 	// Described are the classes that /v1/admin/classes and the console show. Default: all.
 	Described []actor.Class
-	HTTP      string // address for /healthz, /readyz and /metrics. Default: none.
-	Lease     string // how an owner knows that it is one: LeaseClock (default) or LeaseQuorum
-	Timing    string // "lan" (default) or "slow"; counts only when the cluster forms
-	Replicas  int    // copies of each shard; counts only when the cluster forms. Default 3.
-	Shards    int    // counts only when the cluster forms. Default 64.
+	// Stock names classes that the console sets aside while they have no objects.
+	Stock    []string
+	HTTP     string // address for /healthz, /readyz and /metrics. Default: none.
+	Lease    string // how an owner knows that it is one: LeaseClock (default) or LeaseQuorum
+	Timing   string // "lan" (default) or "slow"; counts only when the cluster forms
+	Replicas int    // copies of each shard; counts only when the cluster forms. Default 3.
+	Shards   int    // counts only when the cluster forms. Default 64.
 	// AdvertiseListen and AdvertiseGossip are how others reach Listen and Gossip. Default: as
 	// bound.
 	AdvertiseListen string

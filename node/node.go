@@ -258,6 +258,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Expect:      n.cfg.BootstrapExpect,
 		Classes:     classes,
 		Described:   described,
+		Stock:       n.cfg.Stock,
 		Client:      func() *client.Client { return n.client },
 		Data:        n.engine,
 		Host:        n.host,

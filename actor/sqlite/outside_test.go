@@ -3,12 +3,15 @@ package sqlite_test
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // TestTables reads the tables of a database through a node, as the console does. The object does
@@ -78,4 +81,72 @@ func TestTables(t *testing.T) {
 			t.Errorf("after that: %+v, %v", i, err)
 		}
 	})
+}
+
+// TestQueryThroughANode runs operators' queries as the console does, through owner and others.
+func TestQueryThroughANode(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "copy.db")
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 2, boxes(itemTable))
+		if err := c.Client().Object("Box", "k").Call(t.Context(), "Add", nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		asked := 0
+		ask := func(name string, q, into any) error {
+			body, _ := json.Marshal(q)
+			asked++
+			b, err := c.Client().Request(t.Context(), c.Node(asked%2).Addr(), name, body)
+			if err != nil {
+				return err
+			}
+			return json.Unmarshal(b, into)
+		}
+		if err := ask("evict", node.ObjectRequest{Object: "Box/k"}, &struct{}{}); err != nil {
+			t.Fatal(err)
+		}
+		const endless = `WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) `
+		for _, q := range [][2]string{
+			{"DELETE FROM item", "readonly"},
+			{"DELETE FROM item RETURNING *", "readonly"},
+			{"DROP TABLE item; SELECT 1", "readonly"},
+			{"VACUUM; SELECT 1", "readonly"},
+			{"PRAGMA query_only = OFF; DELETE FROM item", "not allowed"},
+			{"BEGIN", "not allowed"},
+			{"ATTACH '" + file + "' AS other", "not allowed"},
+			{"VACUUM INTO '" + file + "'; SELECT 1", "cannot run the query"},
+			{"SELECT load_extension('" + file + "')", "no such function"},
+			{"SELECT length(randomblob(200e6))", "memory"},
+			{"WITH b(x) AS MATERIALIZED (SELECT hex(zeroblob(1e6))) SELECT " +
+				strings.Repeat("x, ", 70) + "1 FROM b", "a row has more than 128 MiB"},
+			{"SELEC 1", "syntax error"},
+			{" -- nothing", "no statement"},
+			{strings.Repeat(" ", 64<<10) + "SELECT 1", "longer than 64 KiB"},
+			{"\ufeffSELECT *\r\nFROM item;\r\n", `[sku n] 1 [["a" 1]]`},
+			{"SELECT n FROM item WHERE 0", `[n] 0 []`},
+			{"SELECT '<b>' a, NULL a, x'ff' b, 9007199254740993 c",
+				`[a a b c] 1 [["<b>" null {"$bytes":"/w=="} 9007199254740993]]`},
+			{"SELECT CAST(x'ff' AS TEXT) a, 1e999 b", `[a b] 1 [[`},
+			{endless + "SELECT i FROM c", "more true, cut false: [i] 1000 "},
+			{endless + "SELECT zeroblob(9000) z FROM c", "more true, cut true: [z] 192 "},
+		} {
+			var r ops.Rows
+			err := ask("sql", ops.SQLRequest{Object: "Box/k", Query: q[0]}, &r)
+			got := fmt.Sprintf("%v; more %v, cut %v: %s %d %s", err, r.More, r.Cut, r.Columns,
+				len(r.Rows), r.Rows)
+			if !strings.Contains(got, q[1]) {
+				t.Errorf("%.100q:\ngot  %.300s\nwant %s", q[0], got, q[1])
+			}
+		}
+		err := ask("sql", ops.SQLRequest{Object: "Box/none", Query: "SELECT 1"}, &struct{}{})
+		if err == nil || !strings.Contains(err.Error(), "has no database") {
+			t.Errorf("without a database: %v", err)
+		}
+		var i node.Inspection
+		if err := ask("inspect", node.ObjectRequest{Object: "Box/k"}, &i); err != nil || i.Active {
+			t.Errorf("after that: %+v, %v", i, err)
+		}
+	})
+	if _, err := os.Stat(file); err == nil {
+		t.Error("a query has made a file")
+	}
 }

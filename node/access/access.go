@@ -86,6 +86,10 @@ var Requests = map[string]Right{
 	"export":  See,
 	"tail":    See,
 
+	"sql":       See,
+	"summaries": See,
+	"failing":   See,
+
 	"import": Change,
 	"delete": Change,
 	"ticket": Change,
@@ -104,6 +108,9 @@ var Requests = map[string]Right{
 	"form.promise":  Member,
 	"form.abort":    Member,
 	"form.outcome":  Member,
+
+	"summaries.here": Member,
+	"failing.here":   Member,
 }
 
 // Request returns the right that a request requires, or Member if it is not in Requests.

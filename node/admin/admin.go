@@ -102,6 +102,7 @@ type Config struct {
 	Expect      int          // --bootstrap-expect
 	Classes     []actor.Class
 	Described   []actor.Class // the subset that operators see
+	Stock       []string      // names of the classes that the program has without asking for them
 	Data        DataDir
 	Host        Host
 	Changes     Changes
@@ -133,6 +134,7 @@ type Admin struct {
 	log        *slog.Logger
 	describe   func() ([]byte, error) // describes the classes; computed on first use
 	reading    chan struct{}          // semaphore: one "tables" request at a time
+	querying   chan struct{}          // semaphore: one "sql" request at a time
 	operations map[string]*operation
 	views      views
 	began      time.Time
@@ -144,7 +146,8 @@ type Admin struct {
 func New(cfg Config) *Admin {
 	t := cfg.Host.Tail()
 	t.Node, t.Build = cfg.Node.String(), cfg.Version
-	a := &Admin{cfg: cfg, log: cfg.Logger, reading: make(chan struct{}, 1), began: time.Now()}
+	a := &Admin{cfg: cfg, log: cfg.Logger, reading: make(chan struct{}, 1), began: time.Now(),
+		querying: make(chan struct{}, 1)}
 	a.describe = sync.OnceValues(a.describeClasses)
 	a.operations = a.allOperations()
 	return a
@@ -170,6 +173,8 @@ func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, err
 		verify.RequestHistory: a.answerHistory,
 		requestHere:           a.answerHere,
 		requestObjectsHere:    a.answerObjectsHere,
+		requestSummariesHere:  a.answerSummariesHere,
+		requestFailingHere:    a.answerFailingHere,
 	})
 	return all
 }

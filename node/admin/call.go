@@ -74,7 +74,7 @@ func (a *Admin) call(ctx context.Context, q *CallRequest) ([]byte, error) {
 	if err != nil {
 		out.Outcome, out.Error = outcomeName(actor.MayHaveRun), err.Error()
 		if e, ok := errors.AsType[*actor.Error](err); ok {
-			out.Outcome, out.App = outcomeName(e.Outcome), e.App
+			out.Outcome, out.App, out.Code = outcomeName(e.Outcome), e.App, e.Code.String()
 		}
 	} else if len(result) > 0 {
 		out.Result = result

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -23,6 +24,7 @@ type classInfo struct {
 	Version      int          `json:"version,omitempty"`
 	StateVersion int          `json:"state_version,omitempty"`
 	Methods      []methodInfo `json:"methods"`
+	Stock        bool         `json:"stock,omitempty"` // every program has it
 }
 
 // methodInfo has the JSON Schemas of a method's argument and result, each nil if there is none.
@@ -38,7 +40,8 @@ func (a *Admin) describeClasses() ([]byte, error) {
 	s := schema.New(a.cfg.Described, schemasPath)
 	out := classes{Classes: []classInfo{}}
 	for _, c := range a.cfg.Described {
-		info := classInfo{c.Name(), c.Version(), c.Options().StateVersion, []methodInfo{}}
+		info := classInfo{c.Name(), c.Version(), c.Options().StateVersion, []methodInfo{},
+			slices.Contains(a.cfg.Stock, c.Name())}
 		for _, name := range c.Methods() {
 			m, _ := c.Method(name)
 			argument, result := s.OfMethod(c, m)

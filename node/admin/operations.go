@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
@@ -35,6 +36,7 @@ type target struct {
 	copy    bool           // a copy will do if the shard has no owner
 	unowned bool           // the sender knows that it has none
 	view    string         // the request goes on reading this view of the object
+	takes   time.Duration  // how long the owner may need, if that is more than usual
 }
 
 // allOperations returns the operations, by name. They are served both as named requests and over
@@ -52,6 +54,9 @@ func (a *Admin) allOperations() map[string]*operation {
 		{name: "storage", target: ofObject(actor.ActionStorage), run: a.storage},
 		{name: "pages", target: ofObject(actor.ActionStorage), run: a.pages},
 		{name: "tables", target: ofObject(actor.ActionStorage), run: a.tables},
+		{name: "sql", target: ofQuery, run: a.sql},
+		{name: "summaries", answer: a.answerSummaries},
+		{name: "failing", answer: a.answerFailing},
 		{name: "export", target: ofExport, run: a.export},
 		{name: "call", changes: true, answer: a.answerCall},
 		{name: "evict", changes: true, target: ofObject(actor.ActionEvict), run: a.evict},

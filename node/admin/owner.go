@@ -112,7 +112,7 @@ func (a *Admin) atOwner(ctx context.Context, request hereRequest, t *target) ([]
 	ask := func(nodes []ring.NodeID) {
 		q := request
 		q.Copy = t.copy && !changes && (t.unowned || time.Since(began) >= ownerTime)
-		ctx := transport.WithAttemptTimeout(ctx, time.Since(began))
+		ctx := transport.WithAttemptTimeout(ctx, max(t.takes, time.Since(began)))
 		for _, id := range nodes {
 			if _, answered := heard[id]; answered || asked[id] {
 				continue

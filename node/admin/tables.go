@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -82,20 +83,32 @@ func readTables(ctx context.Context, r shard.Reader, id actor.ID,
 		return nil, transport.Refuse(transport.CodeOther,
 			"the database of object %v has no table %q", id, out.Table)
 	}
-	size := 0
 	query := fmt.Sprintf(`SELECT * FROM "%s" LIMIT %d OFFSET %d`,
 		strings.ReplaceAll(out.Table, `"`, `""`), q.Limit+1, max(q.Offset, 0))
-	err = pagefile.Read(ctx, db, query, func(columns []string, row []any) error {
-		if out.Columns = columns; row == nil {
+	rows, err := readRows(ctx, db, query, q.Limit)
+	out.Columns, out.Rows, out.More, out.Cut = rows.Columns, rows.Rows, rows.More, rows.Cut
+	return out, err
+}
+
+// readRows reads the rows of a query until there are limit of them, or they have tableBytes.
+func readRows(ctx context.Context, db pagefile.Store, query string, limit int) (*ops.Rows, error) {
+	out := &ops.Rows{Columns: []string{}, Rows: [][]json.RawMessage{}}
+	size := 0
+	err := pagefile.Read(ctx, db, query, func(columns []string, row []any) error {
+		most := min(cellBytes, tableBytes/max(len(columns), 1)) // a row may have 2,000 columns
+		for _, name := range columns[len(out.Columns):] {
+			out.Columns = append(out.Columns, cutText(name, most))
+		}
+		if row == nil {
 			return nil
 		}
-		if len(out.Rows) == q.Limit || size > tableBytes {
+		if len(out.Rows) == limit || size > tableBytes {
 			out.More = true
 			return errEnough
 		}
 		cells := make([]json.RawMessage, len(row))
 		for i, v := range row {
-			v, cut := cutCell(v)
+			v, cut := cutCell(v, most)
 			raw, err := actor.Marshal(v)
 			if err != nil {
 				return err
@@ -114,19 +127,23 @@ func readTables(ctx context.Context, r shard.Reader, id actor.ID,
 
 var errEnough = errors.New("row limit reached")
 
-// cutCell shortens a long value.
-func cutCell(v any) (short any, cut bool) {
+// cutCell shortens a value that has more than most bytes.
+func cutCell(v any, most int) (short any, cut bool) {
 	switch v := v.(type) {
 	case string:
-		if len(v) > cellBytes {
-			return strings.ToValidUTF8(v[:cellBytes], "") + "…", true
-		}
+		return cutText(v, most), len(v) > most
 	case []byte:
-		if len(v) > cellBytes {
-			return v[:cellBytes], true
-		}
+		return v[:min(len(v), most)], len(v) > most
 	}
 	return v, false
+}
+
+// cutText shortens a text that has more than most bytes.
+func cutText(s string, most int) string {
+	if len(s) <= most {
+		return s
+	}
+	return strings.ToValidUTF8(s[:most], "") + "…"
 }
 
 // databaseReader is the database of an object in a view. It implements pagefile.Store.

@@ -47,6 +47,8 @@ type Objects struct {
 type Object struct {
 	Object string `json:"object"` // Class/Key
 	Key    string `json:"key"`
+	// Summary is set only in the output of "objects --long".
+	Summary *Summary `json:"summary,omitempty"`
 }
 
 // ObjectRequest asks about one object.
@@ -173,7 +175,8 @@ type CallAnswer struct {
 	// Outcome is ran, may-have-run or did-not-run.
 	Outcome string `json:"outcome"`
 	Error   string `json:"error,omitempty"`
-	App     string `json:"app,omitempty"` // the class's own code of the error
+	App     string `json:"app,omitempty"`  // the class's own code of the error
+	Code    string `json:"code,omitempty"` // names the actor.Code of the error
 }
 
 // Eviction says whether an object was in memory, and has been evicted.
