@@ -87,6 +87,7 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 		return err
 	}
 	f.cfg.Origins, f.cfg.Described = f.web.origins, a.described()
+	f.cfg.Stock = stockNames(a.front.Classes)
 	f.web.tls = f.cfg.TLS
 	return nil
 }

@@ -19,7 +19,7 @@ import (
 func (a *app) objectsCommand() *cobra.Command {
 	var f clientFlags
 	var q node.ObjectsRequest
-	var asJSON bool
+	var asJSON, long bool
 	c := &cobra.Command{
 		Use:   "objects CLASS",
 		Short: "List the objects of a class that have something stored, in the order of their keys",
@@ -37,6 +37,7 @@ come and go: an object that exists throughout is listed once.`,
 		fmt.Sprintf("how many to list, at most %d", node.ObjectsMax))
 	c.Flags().StringVar(&q.Cursor, "cursor", "",
 		"continue from this `cursor`, which an earlier list returned")
+	c.Flags().BoolVar(&long, "long", false, "also show size, alarm and last error")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		q.Class = args[0]
@@ -58,12 +59,21 @@ come and go: an object that exists throughout is listed once.`,
 		if err != nil {
 			return err
 		}
+		if long {
+			if err := a.summarize(c.Context(), cl, found.Objects); err != nil {
+				return err
+			}
+		}
 		if asJSON {
 			return writeJSON(a.out, found)
 		}
 		var lines strings.Builder
-		for _, o := range found.Objects {
-			lines.WriteString(cli.OnLine(o.Object) + "\n")
+		if long {
+			writeSummaries(&lines, found.Objects)
+		} else {
+			for _, o := range found.Objects {
+				lines.WriteString(cli.OnLine(o.Object) + "\n")
+			}
 		}
 		if _, err := io.WriteString(a.out, lines.String()); err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -36,6 +37,12 @@ func TestObjectsFromOutside(t *testing.T) {
 	if o := run("objects", "Map", "--prefix",
 		"see/"); o.stdout != "Map/see/\\u001b[31m\\nred\\u202e\nMap/see/a\nMap/see/b\n" {
 		t.Errorf("%q", o.stdout)
+	}
+
+	long := regexp.MustCompile(`^OBJECT +BYTES +ALARM +LAST ERROR\n` +
+		`Map/see/\\u001b\S+ +\d\d +- +-\nMap/see/a +\d\d +- +.*\nMap/see/b +\d\d +- +-\n$`)
+	if o := run("objects", "Map", "--prefix", "see/", "--long"); !long.MatchString(o.stdout) {
+		t.Errorf("--long: %+v", o)
 	}
 
 	backup := filepath.Join(t.TempDir(), "backup.jsonl")
