@@ -1,13 +1,15 @@
-import {cluster, problems, silent, watch} from './health.js'
-import {date, h, plural, text} from './dom.js'
+import {cluster, silent, watch} from './health.js'
+import {failingTable} from './failing.js'
+import {drawFindings, isUpdate} from './findings.js'
+import {h, plural, text} from './dom.js'
 
 // page shows the nodes, and what is wrong.
 export function page(_, __, signal) {
-  const element = h('section', {class: 'page'})
+  const element = h('div', {class: 'cluster'})
   let shown
   watch(() => {
     const {status, error} = cluster
-    const now = JSON.stringify([status, error?.message])
+    const now = JSON.stringify([status, error?.message, cluster.findings, cluster.unchecked])
     if (now === shown) return // what somebody has marked stays marked
     shown = now
     element.replaceChildren(h('h1', {}, 'Cluster'), ...[
@@ -15,7 +17,7 @@ export function page(_, __, signal) {
       ...(status ? draw(status) : [!error && h('p', {class: 'dim'}, 'Asking the nodes…')]),
     ].filter(Boolean))
   }, signal)
-  return element
+  return h('section', {class: 'page'}, element, failingTable(signal))
 }
 
 const console_ = n => n.http && h('a',
@@ -29,14 +31,15 @@ function elsewhere(status) {
 }
 
 function draw(s) {
-  const wrong = problems(s)
+  const {findings, unchecked, error} = cluster
+  const old = findings?.find(isUpdate)?.nodes ?? []
   return [
     h('p', {class: 'sum'},
       h('b', {}, s.tolerates ? `${plural(s.tolerates, 'more node')} may fail` :
         'No more node may fail'), ` · ${plural(s.shards, 'shard')}, each on ` +
       `${plural(s.replicas, 'node')} · `, h('span', {class: 'dim'}, 'cluster ', text(s.cluster))),
-    wrong.length > 0 && h('ul', {class: 'problems'}, wrong.map(p => h('li', {},
-      h('b', {}, text(p.text, '')), ' ', h('span', {}, text(p.advice, ''))))),
+    unchecked && !error && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),
+    drawFindings(findings ?? []),
     h('table', {class: 'nodes'},
       h('thead', {}, h('tr', {}, ['Node', 'State', 'Shards it serves', 'Console', 'Build']
         .map(t => h('th', {}, t)))),
@@ -47,12 +50,10 @@ function draw(s) {
           h('meter', {min: 0, max: s.shards, value: n.owned, 'aria-label': 'Shards'}),
           ' ', n.owned),
         h('td', {}, silent(n) ? '' : console_(n) || '–'),
-        h('td', {class: 'dim'}, text([n.version, n.build].filter(Boolean).join(' '), '')))))),
+        h('td', {class: 'dim'}, text([n.version, n.build].filter(Boolean).join(' '), ''),
+          old.includes(n.id) && [' ', h('span', {class: 'badge own'}, 'older program')]))))),
     s.moves?.length > 0 && [h('h2', {}, 'Moving'), h('table', {}, h('tbody', {},
       s.moves.slice(0, 50).map(m => h('tr', {}, h('td', {}, m.group), h('td', {}, m.step),
         h('td', {}, text(m.node)))))), s.moves.length > 50 && `and ${s.moves.length - 50} more`],
-    s.quarantined?.length > 0 && [h('h2', {}, 'Quarantined objects'), h('table', {},
-      h('tbody', {}, s.quarantined.map(q => h('tr', {}, h('td', {}, text(q.object)),
-        h('td', {}, text(q.method)), h('td', {}, 'until ' + date(q.until))))))],
   ].flat().filter(Boolean)
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,7 +27,28 @@ import (
 type member struct {
 	*node.Node
 	url  string // of its console
+	cfg  node.Config
 	stop func()
+}
+
+// run starts the node, with the tests' classes and more.
+func (m *member) run(t *testing.T, more ...actor.Class) {
+	t.Helper()
+	n, err := node.New(m.cfg, append(more, actor.Define("Lot", newLot),
+		actor.Define("Shelf", newShelf), stock.Counter(), stock.Map(), stock.Queue())...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go func() { ended <- n.Run(ctx) }()
+	m.Node, m.stop = n, sync.OnceFunc(func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Errorf("node %s: %v", n.Addr(), err)
+		}
+	})
+	t.Cleanup(m.stop)
 }
 
 // shelf is an object with an SQL database.
@@ -54,32 +76,16 @@ func start(t *testing.T, n int, token string) (all []*member) {
 	for i := range n {
 		cfg := node.Config{Data: t.TempDir(), Listen: addr(3 * i), Gossip: addr(3*i + 1),
 			HTTP: addr(3*i + 2), BootstrapExpect: n, AdminToken: token, Shards: 8,
+			Stock:  []string{"Map", "Queue"},
 			Logger: slog.New(slog.DiscardHandler)}
 		for j := range n {
 			if j != i {
 				cfg.Join = append(cfg.Join, addr(3*j+1))
 			}
 		}
-		m, err := node.New(cfg, stock.Counter(), stock.Map(), actor.Define("Shelf", newShelf))
-		if err != nil {
-			t.Fatal(err)
-		}
-		ctx, cancel := context.WithCancel(context.Background())
-		ended := make(chan error, 1)
-		go func() { ended <- m.Run(ctx) }()
-		stopped := false
-		stop := func() {
-			if stopped {
-				return
-			}
-			stopped = true
-			cancel()
-			if err := <-ended; err != nil {
-				t.Errorf("node %d: %v", i+1, err)
-			}
-		}
-		t.Cleanup(stop)
-		all = append(all, &member{m, "http://" + cfg.HTTP + "/ui/", stop})
+		m := &member{url: "http://" + cfg.HTTP + "/ui/", cfg: cfg}
+		m.run(t)
+		all = append(all, m)
 	}
 	for _, m := range all {
 		select {
@@ -153,7 +159,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	nodes[2].stop()
 	b.await("#health", nodes[2].Addr()+" does not answer")
 	b.do(chromedp.Click("#health"))
-	b.await(".problems", "Node "+nodes[2].Addr()+" does not answer")
+	b.await(".problems", nodes[2].Addr()+" does not answer")
 	b.do(chromedp.Click(`header [data-page=tail]`),
 		chromedp.SendKeys("[name=object]", "Counter/n*"))
 	b.await(".events .bar", "Live")

@@ -46,9 +46,17 @@ export function clock(at) {
     String(d.getMilliseconds()).padStart(3, '0')
 }
 
+// zone names the browser's time zone at a time, such as UTC+5:30.
+export function zone(at) {
+  const east = -new Date(at).getTimezoneOffset(), minutes = Math.abs(east)
+  return !east ? 'UTC' : `UTC${east < 0 ? '-' : '+'}${Math.floor(minutes / 60)}` +
+    (minutes % 60 ? ':' + two(minutes % 60) : '')
+}
+
 export function date(at) {
   const d = new Date(at)
-  return `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())} ${clock(at).slice(0, 8)}`
+  return `${d.getFullYear()}-${two(d.getMonth() + 1)}-${two(d.getDate())} ` +
+    `${clock(at).slice(0, 8)} ${zone(at)}`
 }
 
 export const pause = ms => new Promise(done => setTimeout(done, ms))

@@ -1,6 +1,7 @@
 import {follow, parse} from './api.js'
 import {List} from './list.js'
-import {clip, clock, date, h, objectLink, plural, text, took, visible} from './dom.js'
+import {clip, clock, date, h, objectLink, plural, text, took, visible, zone} from './dom.js'
+import {badge, brief, sortOf} from './outcome.js'
 
 const most = 5000 // records that are kept
 const mostText = 32 << 20 // characters of them
@@ -14,7 +15,8 @@ const byTime = (a, b) => {
   return x < y ? -1 : x > y ? 1 : 0
 }
 
-const message = r => r.error ?? r.logs?.at(-1)?.msg ?? ''
+const message = r => r.error !== null ? brief(r.error, `${r.class}/${r.key}`) :
+  r.logs?.at(-1)?.msg ?? ''
 
 const sum = r => r.wait_us + r.run_us + r.gate_us
 
@@ -34,7 +36,8 @@ export class Events {
     this.button = h('button', {onclick: () => this.toggle()}, 'Pause')
     this.detail = h('div', {class: 'detail', hidden: true})
     this.element = h('div', {class: ofOne ? 'events one' : 'events'},
-      h('div', {class: 'bar'}, this.said, this.button), this.list.element, this.detail)
+      h('div', {class: 'bar'}, this.said, this.button),
+      h('div', {class: 'listing'}, headings(ofOne), this.list.element), this.detail)
     follow(filter, {
       records: lines => {
         this.add(lines)
@@ -114,13 +117,15 @@ export class Events {
 
   row(line, i) {
     const r = JSON.parse(line)
-    return h('div', {class: 'event ' + (r.outcome === 'ok' ? '' : 'bad'),
+    return h('div', {class: 'event is-' + sortOf(r),
       onclick: () => this.list.choose(i)},
     h('time', {datetime: r.at}, clock(r.at)),
     !this.ofOne && h('span', {class: 'object'}, text(`${r.class}/${clip(r.key, listed)}`)),
     h('span', {class: 'method'}, r.method ? visible(r.method) : r.kind),
-    h('span', {class: 'outcome'}, r.outcome),
-    h('span', {class: 'took'}, sum(r) > 0 && took(sum(r))),
+    h('span', {class: 'caller'}, text(clip(r.caller ?? '', listed), '')),
+    h('span', {class: 'outcome'}, badge(r)),
+    h('span', {class: 'took'}, sum(r) > 0 && took(r.run_us)),
+    h('span', {class: 'took total'}, sum(r) > 0 && took(sum(r))),
     h('span', {class: 'message'}, text(clip(message(r), listed), '')))
   }
 
@@ -130,7 +135,7 @@ export class Events {
     const rows = [
       ['Object', h('a', {href: objectLink(r.class, r.key)}, text(`${r.class}/${r.key}`))],
       ['At', date(r.at)],
-      ['Event', `${r.kind === 'call' ? visible(r.method) : r.kind}: ${r.outcome}`],
+      ['Event', [`${r.kind === 'call' ? visible(r.method) : r.kind}: `, badge(r)]],
       r.error !== null && ['Error', text(r.error)],
       ['Times', `waited ${took(r.wait_us)}, ran ${took(r.run_us)}, reply left after ` +
         took(r.gate_us)],
@@ -147,6 +152,17 @@ export class Events {
         l.attrs && Object.keys(l.attrs).length > 0 && text(JSON.stringify(l.attrs))))) || '')
   }
 }
+
+const headings = ofOne => h('div', {class: 'event headings'},
+  h('span', {}, 'At ' + zone(Date.now())),
+  !ofOne && h('span', {}, 'Object'),
+  h('span', {}, 'Method'),
+  h('span', {class: 'caller'}, 'Caller'),
+  h('span', {}, 'Outcome'),
+  h('span', {class: 'took', title: 'How long the code ran, as the tail command shows it'}, 'Ran'),
+  h('span', {class: 'took total', title: 'With the waits for its turn and for durable writes'},
+    'In all'),
+  h('span', {class: 'message'}, 'Error or last log line'))
 
 function set(e, words) {
   if (e.textContent !== words) e.textContent = words

@@ -1,5 +1,6 @@
 import {ask} from './api.js'
 import {clip, h, note, tell, visible} from './dom.js'
+import {badge, brief} from './outcome.js'
 
 // An editor has an element, and text returns what it holds as JSON, or undefined for nothing.
 // Numbers stay as they were typed: JavaScript would round large ones.
@@ -155,8 +156,11 @@ export function caller(cls, key, signal) {
   }
   // Nothing is chosen at first, so that nobody calls by mistake what happens to be the first one.
   const none = h('option', {value: '', disabled: true, selected: true}, 'Choose…')
-  const select = h('select', {name: 'method', required: true, onchange: choose, onfocus: load},
-    none)
+  const select = h('select', {name: 'method', required: true, onfocus: load, onchange: () => {
+    tell(said, '')
+    result.hidden = true
+    choose()
+  }}, none)
   let described
   load()
 
@@ -181,21 +185,28 @@ export function caller(cls, key, signal) {
   async function call(e) {
     e.preventDefault()
     result.hidden = true
+    const method = select.value
     try {
       const typed = argument?.text()
       tell(said, 'Calling…')
       send.disabled = true
       const as = user.value || role.value ? {name: user.value, role: role.value} : undefined
-      const question = JSON.stringify({object: `${cls}/${key}`, method: select.value, as})
+      const question = JSON.stringify({object: `${cls}/${key}`, method, as})
       const began = performance.now()
       const answer = await ask(as ? 'call-as' : 'call',
         typed === undefined ? question : `${question.slice(0, -1)},"argument":${typed}}`, signal)
       const ms = Math.round(performance.now() - began)
+      // The form may show another method by now.
+      const of = method === select.value ? '' : visible(method) + ': '
       if (answer.error) {
-        tell(said, `${visible(answer.error)} (${answer.outcome.replaceAll('-', ' ')})`, true)
+        const code = answer.code ?? (answer.outcome === 'did-not-run' ? 'refused' : undefined)
+        tell(said, '')
+        said.append(of, badge({outcome: 'error', code}), ' ',
+          visible(brief(answer.error, `${cls}/${key}`)),
+          ` (${answer.outcome.replaceAll('-', ' ')})`)
         return
       }
-      tell(said, `Done in ${ms} ms${as ? ', as ' + visible(as.name || as.role) : ''}.`)
+      tell(said, `${of}Done in ${ms} ms${as ? ', as ' + visible(as.name || as.role) : ''}.`)
       result.hidden = answer.result === null
       result.textContent = clip(JSON.stringify(answer.result, null, 2), shown)
         .split('\n').map(visible).join('\n')

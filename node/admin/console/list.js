@@ -71,7 +71,7 @@ export class List {
     } else {
       this.element.removeAttribute('aria-activedescendant')
     }
-    this.onseen?.(last)
+    this.onseen?.(last, first)
   }
 
   key(e) {

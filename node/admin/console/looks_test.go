@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var pictures = flag.String("console.pictures", "", "`directory` for a picture of each narrow page")
+var pictures = flag.String("console.pictures", "", "`directory` for a picture of each page")
 
 // TestNarrowInBrowser opens each page on a phone's screen, light and dark, with a long key and one
 // of three nodes dead. No page may scroll sideways.
@@ -25,21 +25,21 @@ func TestNarrowInBrowser(t *testing.T) {
 	if _, err := nodes[0].Client().CallJSON(t.Context(), "Map", key, "Put", values); err != nil {
 		t.Fatal(err)
 	}
+	_ = nodes[0].Client().Object("Lot", key).Call(t.Context(), "Open", key, nil)
+	_ = nodes[0].Client().Object("Lot", key).Call(t.Context(), "Crash", key, nil)
 	nodes[2].stop()
 	b.do(chromedp.EmulateViewport(380, 900), chromedp.Navigate(nodes[0].url))
 	b.await("#health", "does not answer")
 	backgrounds := map[string]bool{}
 	for _, scheme := range []string{"light", "dark"} {
-		_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
-			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		b.scheme(scheme)
 		for i, page := range []struct{ hash, selector, text string }{
 			{"#/", ".problems", "does not answer"},
 			{"#/objects/Map", ".list .row", key},
 			{"#/object/Map/" + key, ".storage", key},
 			{"#/tail", "main", "Outcome"},
+			{"#/objects/Lot", ".list .row", "kB"},
+			{"#/object/Lot/" + key, ".sheet tbody tr", "ann"},
 		} {
 			b.eval("location.hash = " + strconv.Quote(page.hash))
 			b.await(page.selector, page.text)
@@ -53,6 +53,15 @@ func TestNarrowInBrowser(t *testing.T) {
 	}
 	if len(backgrounds) != 2 {
 		t.Errorf("light and dark have the backgrounds %v", backgrounds)
+	}
+}
+
+func (b browser) scheme(name string) {
+	b.t.Helper()
+	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: name}}})
+	if err != nil {
+		b.t.Fatal(err)
 	}
 }
 

@@ -1,6 +1,7 @@
 import {ask, problemOf, refused} from './api.js'
-import {cluster, poll, problems, silent, watch} from './health.js'
-import {h, note, tell, visible} from './dom.js'
+import {cluster, poll, silent, watch} from './health.js'
+import {isFault, isUpdate} from './findings.js'
+import {h, note, plural, tell, visible} from './dom.js'
 
 // A page's code is loaded when it is first shown, so that the first one is there at once.
 const pages = {
@@ -72,14 +73,18 @@ logout.addEventListener('click', async () => {
 
 const health = document.querySelector('#health')
 watch(() => {
-  const {status: s, error} = cluster
+  const {status: s, error, findings, unchecked} = cluster
   if (!s && !error) return
   const gone = s?.nodes.filter(silent).map(n => n.addr || n.id) ?? []
-  const wrong = error || problems(s).length > 0
-  const words = error ? error.message : gone.length ? `${gone.join(', ')} does not answer` :
-    wrong ? 'something is wrong' : `${s.nodes.length} of ${s.nodes.length} nodes answer`
+  const faults = findings?.filter(isFault).length, updates = findings?.some(isUpdate)
+  const wrong = error || unchecked || faults || gone.length
+  const words = error ? error.message : gone.length ?
+    `${gone.join(', ')} ${gone.length > 1 ? 'do' : 'does'} not answer` :
+    faults ? plural(faults, 'problem') : unchecked ? 'health is not known' :
+      updates ? 'update in progress' : `${s.nodes.length} of ${s.nodes.length} nodes answer`
   if (health.textContent !== words) health.textContent = health.title = words
   health.classList.toggle('bad', Boolean(wrong))
+  health.classList.toggle('updating', Boolean(updates && !wrong))
 }, new AbortController().signal)
 
 // The digits choose a page, and / goes to the first field.

@@ -1,6 +1,8 @@
 import {ask} from './api.js'
 import {caller} from './form.js'
 import {Events} from './events.js'
+import {badge, brief} from './outcome.js'
+import {sqlBox} from './sql.js'
 import {tables} from './tables.js'
 import {clip, date, h, later, note, pause, plural, size, tell, text, visible} from './dom.js'
 
@@ -11,6 +13,7 @@ export function page([cls, key], _, signal) {
   const said = note()
   const stored = storage(object, signal)
   const database = tables(object, signal)
+  const sql = sqlBox(object, signal)
   let news = true
 
   const refresh = async () => {
@@ -18,6 +21,7 @@ export function page([cls, key], _, signal) {
       const [i] = await Promise.all([ask('inspect', {object, copy: true}, signal), stored.load()])
       facts.replaceChildren(...factsOf(i).map(([k, v, bad]) =>
         [h('dt', {}, k), h('dd', {class: bad ? 'bad' : ''}, v)]).flat())
+      sql.show(i)
       await database.load(i.database > 0)
       if (said.textContent && said.classList.contains('bad')) tell(said, '')
     } catch (e) {
@@ -53,7 +57,7 @@ export function page([cls, key], _, signal) {
       h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ', text(key)),
     evict), said,
     h('div', {class: 'columns'},
-      h('div', {}, h('h2', {}, 'State'), facts, database.element, stored.element),
+      h('div', {}, h('h2', {}, 'State'), facts, stored.element, sql.element, database.element),
       h('div', {}, caller(cls, key, signal), h('h2', {}, 'Events'), events.element)))
 }
 
@@ -78,8 +82,8 @@ function factsOf(i) {
     sockets > 0 && ['Sockets', plural(sockets, 'open socket')],
     i.state_version > 0 && ['State version', i.state_version],
     i.idempotent > 0 && ['Remembers', plural(i.idempotent, 'idempotency key')],
-    e && ['Last error', [date(e.at), ' ', visible(e.method), ': ', text(clip(e.error, 500), '')],
-      true],
+    e && ['Last error', [badge(e), ' ', visible(e.method), ': ',
+      text(clip(brief(e.error, i.object), 500), ''), ' ', h('small', {}, date(e.at))]],
   ].filter(Boolean).map(([k, v, bad]) => [k, [v].flat().filter(Boolean), bad])
 }
 
@@ -120,7 +124,7 @@ function storage(object, signal) {
 
   function row({key, value}) {
     const name = typeof key === 'string' ? key : JSON.stringify(key)
-    const json = JSON.stringify(value)
+    const json = spaced(value)
     const cell = h('td')
     const draw = () => cell.replaceChildren(open.has(name) ?
       h('pre', {}, visibleLines(clip(JSON.stringify(value, null, 2), longest))) :
@@ -138,7 +142,12 @@ function storage(object, signal) {
         prefix = e.target.value
         search()
       }})),
-  said, h('table', {class: 'storage'}, body), h('div', {class: 'bar'}, back, next))}
+  said, h('div', {class: 'stored'}, h('table', {class: 'storage'}, body)),
+  h('div', {class: 'bar'}, back, next))}
 }
+
+// spaced is JSON on one line, with spaces at which the browser can break it.
+const spaced = value => JSON.stringify(value, null, 1).replace(/([[{])\n *|\n *([\]}])/g, '$1$2')
+  .replace(/\n */g, ' ')
 
 const visibleLines = s => s.split('\n').map(visible).join('\n')

@@ -1,5 +1,8 @@
 import {ask} from './api.js'
+import {listClasses} from './classes.js'
+import {failingLine} from './failing.js'
 import {List} from './list.js'
+import {Summaries} from './summaries.js'
 import {clip, h, later, note, objectLink, plural, tell, text} from './dom.js'
 
 const most = 500 // objects asked for at a time
@@ -10,9 +13,17 @@ export function page([cls], query, signal) {
   const keys = []
   let cursor, asking, prefix = query.get('prefix') ?? ''
   const said = note()
-  const list = new List('Objects', i => h('a', {href: objectLink(cls, keys[i]), tabindex: -1},
-    text(clip(keys[i], longest))))
-  list.onseen = last => last > keys.length - most / 2 && more()
+  const list = new List('Objects', i =>
+    h('a', {class: 'summary', href: objectLink(cls, keys[i]), tabindex: -1},
+      h('span', {}, text(clip(keys[i], longest))), summaries.cells(`${cls}/${keys[i]}`)))
+  const summaries = new Summaries(() => list.update(), signal)
+  list.onseen = (last, first) => {
+    summaries.inSight = keys.slice(first, last).map(key => `${cls}/${key}`)
+    if (last > keys.length - most / 2) more()
+  }
+  const headings = h('div', {class: 'summary headings'}, h('span', {}, 'Key'),
+    h('span', {class: 'size'}, 'Size'), h('span', {class: 'alarm'}, 'Alarm'),
+    h('span', {}, 'Last error'))
 
   async function more() {
     if (asking || cursor === '' || !cls) return
@@ -47,13 +58,7 @@ export function page([cls], query, signal) {
   const search = later(150, restart)
 
   const classes = h('nav', {class: 'classes', 'aria-label': 'Classes'})
-  ask('classes', {}, signal).then(d => {
-    const names = d.classes.map(c => c.class)
-    if (cls && !names.includes(cls)) names.push(cls)
-    if (!cls && names.length) location.replace('#/objects/' + encodeURIComponent(names[0]))
-    classes.append(...names.map(name => h('a', {href: '#/objects/' + encodeURIComponent(name),
-      'aria-current': name === cls ? 'page' : null}, name)))
-  }, e => signal.aborted || tell(said, e.message, true))
+  listClasses(classes, cls, signal).catch(e => signal.aborted || tell(said, e.message, true))
   restart()
   return h('section', {class: 'page'}, h('h1', {}, 'Objects'), h('div', {class: 'split'}, classes,
     h('div', {class: 'fill'},
@@ -70,5 +75,6 @@ export function page([cls], query, signal) {
             search()
           }})),
       h('button', {}, 'Open this key')),
-      said, list.element)))
+      cls && failingLine(cls, signal), said,
+      h('div', {class: 'listing'}, headings, list.element))))
 }

@@ -49,7 +49,7 @@ func TestPagesInBrowser(t *testing.T) {
 				return stream('event: missed\nid: r/n:7:2\ndata: {"events":2}\n\n', o.signal)
 			}
 			location.hash = '#/tail'`)
-		b.await(".events .bar", "2 left out")
+		b.await(".events .bar", "2 skipped")
 		b.eval(`hide(true), ''`)
 		b.await("#seen", "ended")
 		b.eval(`hide(false), ''`)
@@ -62,6 +62,32 @@ func TestPagesInBrowser(t *testing.T) {
 				Response.json({classes: [{class: 'Counter', methods: [{method: 'Double'}]}]})
 			document.querySelector('[name=method]').dispatchEvent(new Event('focus')), ''`)
 		b.await("[name=method]", "Double")
+	})
+	run("equal problems", func(b browser) {
+		b.eval(`const objects = Array.from({length: 15}, (_, i) => 'Lot/<b>' + (i + 1))
+			answers.health = () => Response.json({findings: [{cause: 'quarantined', objects,
+				problem: 'objects ' + objects.slice(0, 10).join(', ') + ' and 5 more do not run',
+				advice: 'wait'}, {cause: 'other', note: true, problem: 'by the way', advice: ''}]})
+			answers.failing = () => Response.json({objects: ['Lot/<b>3', 'Lot/other'].map(object =>
+				({object, errors: 1, gravest: {at: 0, method: 'M', outcome: 'panic', error: 'e'}}))})
+			''`)
+		b.await("#health", "1 problem")
+		b.await(".notes", "By the way.")
+		b.await(".failing tbody tr", "Lot/other")
+		if got := b.eval(`(all => all.length + ' ' + new Set(all).size)(
+			[...document.querySelectorAll('main a[href*=Lot]')].map(a => a.href))`); got != "16 16" {
+			b.t.Errorf("links, and different ones: %s", got)
+		}
+		b.picture("findings")
+	})
+	run("owner of 0.1.0", func(b browser) {
+		b.eval(`answers.objects = () => Response.json({objects: [{key: 'old'}, {key: 'new'}]})
+			answers.summaries = () => Response.json({summaries: {'Lot/new': {keys: 1, bytes: 7}}})
+			location.hash = '#/objects/Lot'`)
+		b.await(".list .row:last-child", "7 bytes")
+		if got := b.eval(`document.querySelector('.list .row').textContent`); got != "old" {
+			b.t.Errorf("the row without a summary: %q", got)
+		}
 	})
 	run("search in a scrolled list", func(b browser) {
 		b.eval(`answers.objects = () => Response.json({objects: Array(200).fill({key: 'k'})})

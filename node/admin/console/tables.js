@@ -55,5 +55,5 @@ export function tables(object, signal) {
   return {load, element}
 }
 
-const cell = v => h('td', {}, v === null ? h('small', {}, 'NULL') :
+export const cell = v => h('td', {}, v === null ? h('small', {}, 'NULL') :
   text(clip(typeof v === 'string' ? v : JSON.stringify(v), long)))

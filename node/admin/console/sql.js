@@ -1,0 +1,78 @@
+// The box for read-only SQL on the page of an object.
+import {ask} from './api.js'
+import {clip, h, note, plural, tell, text, visible} from './dom.js'
+import {cell} from './tables.js'
+
+/**
+ * @typedef {object} Rows
+ * @property {string[]} columns
+ * @property {unknown[][]} rows
+ * @property {boolean} [more]
+ * @property {boolean} [cut]
+ * @property {boolean} [copied]
+ */
+
+const cells = 20_000 // more would freeze the page for seconds
+
+/**
+ * sqlBox returns the box. It is hidden until show says that the object has a database.
+ * @param {string} object Class/key
+ * @param {AbortSignal} signal
+ */
+export function sqlBox(object, signal) {
+  let copy = false
+  const said = note()
+  const result = h('div', {class: 'sheet', tabindex: 0, hidden: true})
+  const button = h('button', {}, 'Run')
+  const query = h('textarea', {rows: 2, spellcheck: 'false', 'aria-label': 'SQL query',
+    placeholder: 'SELECT name, sql FROM sqlite_schema',
+    onkeydown: (/** @type {KeyboardEvent} */ e) => {
+      if (e.key === 'Enter' && (e.ctrlKey || e.metaKey)) button.click()
+    }})
+
+  /** @param {Event} e */
+  async function run(e) {
+    e.preventDefault()
+    result.hidden = button.disabled = true
+    tell(said, 'Running…')
+    try {
+      const began = performance.now()
+      /** @type {Rows} */
+      const found = await ask('sql',
+        {object, query: query.value || query.placeholder, copy}, signal)
+      const rows = found.rows.slice(0, Math.ceil(cells / found.columns.length))
+      const more = found.more || rows.length < found.rows.length
+      tell(said, [
+        `${plural(rows.length, 'row')} in ${Math.round(performance.now() - began)} ms.`,
+        more && 'Further rows are left out: use LIMIT and OFFSET, or the sql command.',
+        found.cut && 'Long values are truncated. The sql command shows them in full.',
+        found.copied && 'The shard has no owner: its latest writes may be missing.',
+      ].filter(Boolean).join(' '))
+      result.replaceChildren(h('table', {},
+        h('thead', {}, h('tr', {},
+          found.columns.map(c => h('th', {scope: 'col'}, text(clip(c, 300)))))),
+        h('tbody', {}, rows.map(row => h('tr', {}, row.map(cell))))))
+      result.hidden = false
+    } catch (e) {
+      const {message} = /** @type {Error} */ (e)
+      const lead = message.startsWith('cannot ') ? '' : 'cannot run the query on the owner: '
+      if (!signal.aborted) tell(said, lead + visible(clip(message, 1000)), true)
+    } finally {
+      button.disabled = false
+    }
+  }
+
+  const element = h('form', {class: 'sql', hidden: true, onsubmit: run},
+    h('h2', {}, 'SQL ', h('small', {}, 'read-only, does not wake the object; Ctrl+Enter runs')),
+    h('div', {class: 'item'}, query, button), said, result)
+  /**
+   * A copy is read only if the shard has no owner. Otherwise a slow query would run on all copies,
+   * and a stale one might answer first.
+   * @param {{database?: number, owner: unknown}} inspection
+   */
+  const show = ({database, owner}) => {
+    element.hidden = !database
+    copy = !owner
+  }
+  return {element, show}
+}
