@@ -21,7 +21,7 @@ import (
 	"time"
 )
 
-func must(t *testing.T, err error) {
+func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -42,9 +42,9 @@ func promtool(t *testing.T, args ...string) {
 func writeJSON(t *testing.T, v any) (name string) {
 	t.Helper()
 	b, err := json.Marshal(v)
-	must(t, err)
+	check(t, err)
 	name = filepath.Join(t.TempDir(), "file.yaml")
-	must(t, os.WriteFile(name, b, 0o600))
+	check(t, os.WriteFile(name, b, 0o600))
 	return name
 }
 
@@ -60,7 +60,7 @@ func TestDashboardQueries(t *testing.T) {
 	var d struct {
 		Panels []struct{ Targets []struct{ Expr string } }
 	}
-	must(t, json.Unmarshal([]byte(read(t, files+"dashboard.json")), &d))
+	check(t, json.Unmarshal([]byte(read(t, files+"dashboard.json")), &d))
 	var rules []object
 	for _, p := range d.Panels {
 		for _, q := range p.Targets {
@@ -81,16 +81,16 @@ func TestAlertsFireForRealNodes(t *testing.T) {
 	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=400m"); err != nil {
 		t.Skipf("a full disk needs a file system of its own, and only root may mount one: %v", err)
 	}
-	t.Cleanup(func() { must(t, syscall.Unmount(disk, syscall.MNT_DETACH)) })
+	t.Cleanup(func() { check(t, syscall.Unmount(disk, syscall.MNT_DETACH)) })
 	ca := filepath.Join(dir, "ca")
-	must(t, exec.Command(program, "cert", "init", "shop", "--ca", ca).Run())
+	check(t, exec.Command(program, "cert", "init", "shop", "--ca", ca).Run())
 	ports := freeAddrs(t, 10) // --listen, --gossip and --http of each node; --http of a gateway
 	start := func(role, name string, args ...string) *exec.Cmd {
-		must(t, exec.Command(program, "cert", "issue", role, name, "--ca", ca).Run())
+		check(t, exec.Command(program, "cert", "issue", role, name, "--ca", ca).Run())
 		c := exec.Command(program, append([]string{role, "--tls", filepath.Join(ca, role, name)},
 			args...)...)
 		c.Stderr = t.Output()
-		must(t, c.Start())
+		check(t, c.Start())
 		t.Cleanup(func() {
 			_ = c.Process.Kill()
 			_ = c.Wait()
@@ -128,18 +128,18 @@ func TestAlertsFireForRealNodes(t *testing.T) {
 	redate(t, ca, own, -day, 90*day)
 
 	var fs syscall.Statfs_t
-	must(t, syscall.Statfs(disk, &fs))
+	check(t, syscall.Statfs(disk, &fs))
 	ballast, err := os.Create(filepath.Join(disk, "ballast"))
-	must(t, err)
-	must(t, syscall.Fallocate(int(ballast.Fd()), 0, 0, int64(fs.Bavail)*fs.Bsize-16<<20))
-	must(t, ballast.Close())
+	check(t, err)
+	check(t, syscall.Fallocate(int(ballast.Fd()), 0, 0, int64(fs.Bavail)*fs.Bsize-16<<20))
+	check(t, ballast.Close())
 	for _, target := range targets {
 		awaitLine(t, target, `ringfence_problems{cause="certificate"} 0`)
 	}
 	fire(`ringfence_problems{cause="disk"} 1`, targets, "DiskFull", "DiskNearlyFull", "Problem")
-	must(t, os.Remove(ballast.Name()))
+	check(t, os.Remove(ballast.Name()))
 
-	must(t, nodes[2].Process.Kill())
+	check(t, nodes[2].Process.Kill())
 	for _, target := range targets[:2] {
 		awaitLine(t, target, "ringfence_members_silent 1")
 		awaitLine(t, target, `ringfence_problems{cause="disk"} 0`)
@@ -156,7 +156,7 @@ func freeAddrs(t *testing.T, n int) (addrs []string) {
 	t.Helper()
 	for range n {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
+		check(t, err)
 		defer ln.Close()
 		addrs = append(addrs, ln.Addr().String())
 	}
@@ -169,16 +169,16 @@ const day = 24 * time.Hour
 func redate(t *testing.T, ca, dir string, from, until time.Duration) {
 	t.Helper()
 	signer, err := tls.LoadX509KeyPair(ca+"/ca.crt", ca+"/ca.key")
-	must(t, err)
+	check(t, err)
 	own, err := tls.LoadX509KeyPair(dir+"/tls.crt", dir+"/tls.key")
-	must(t, err)
+	check(t, err)
 	c := own.Leaf
 	c.NotBefore, c.NotAfter = time.Now().Add(from), time.Now().Add(until)
 	der, err := x509.CreateCertificate(rand.Reader, c, signer.Leaf, c.PublicKey, signer.PrivateKey)
-	must(t, err)
-	must(t, os.WriteFile(dir+"/new", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
+	check(t, err)
+	check(t, os.WriteFile(dir+"/new", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
 		0o600))
-	must(t, os.Rename(dir+"/new", dir+"/tls.crt"))
+	check(t, os.Rename(dir+"/new", dir+"/tls.crt"))
 }
 
 // scrape returns "" if the target does not answer.
@@ -217,7 +217,7 @@ func checkAlerts(t *testing.T, targets, alerts []string) {
 		up := 0.0
 		for _, m := range sample.FindAllStringSubmatch(scrape(target), -1) {
 			v, err := strconv.ParseFloat(m[3], 64)
-			must(t, err)
+			check(t, err)
 			if strings.HasSuffix(m[1], "_timestamp_seconds") { // promtool's clock starts at 0
 				v -= float64(time.Now().Unix())
 			}
@@ -231,7 +231,7 @@ func checkAlerts(t *testing.T, targets, alerts []string) {
 		want = append(want, object{"labels": `{alertname="Ringfence` + a + `"}`, "value": 1})
 	}
 	rules, err := filepath.Abs(files + "alerts.yaml")
-	must(t, err)
+	check(t, err)
 	promtool(t, "test", "rules", writeJSON(t, object{"rule_files": []string{rules}, "tests": []object{{
 		"interval": "1m", "input_series": series,
 		"promql_expr_test": []object{{"eval_time": "10m", "exp_samples": want,
