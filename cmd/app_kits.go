@@ -22,7 +22,7 @@ func (p App) Hosted() ([]actor.Class, func(context.Context, actor.Access) error)
 // It closes ln. For test kits.
 func (p App) ServeWeb(ctx context.Context, ln net.Listener, c *client.Client,
 	log *slog.Logger) error {
-	h, err := (&webPort{a: &app{front: p, classes: p.classes()}, log: log}).handler(c)
+	h, err := newWebPort(&app{front: p, classes: p.classes()}, webFlags{}, log).handler(c)
 	if err != nil {
 		return errors.Join(err, ln.Close())
 	}

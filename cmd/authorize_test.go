@@ -68,7 +68,7 @@ func withApp(t *testing.T, p App, flags webFlags,
 		if err != nil {
 			return err
 		}
-		h, err := (&webPort{a: a, flags: flags, log: log}).handler(c)
+		h, err := newWebPort(a, flags, log).handler(c)
 		if err != nil {
 			return err
 		}

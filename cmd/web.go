@@ -84,6 +84,10 @@ type webPort struct {
 	files   atomic.Pointer[secure.Files]  // of --tls, for certificates; nil until they can be read
 }
 
+func newWebPort(a *app, f webFlags, log *slog.Logger) *webPort {
+	return &webPort{a: a, flags: f, log: log, metrics: admin.NewWebMetrics()}
+}
+
 // openWeb opens the port at once, so that the command fails at its start if the address is in use.
 func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
 	if f.addr == "" {
@@ -101,8 +105,9 @@ func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--web %s: %w", cli.Shown(f.addr), err)
 	}
-	return &webPort{a: a, flags: f, site: site, ln: ln, log: log,
-		metrics: admin.NewWebMetrics()}, nil
+	p := newWebPort(a, f, log)
+	p.site, p.ln = site, ln
+	return p, nil
 }
 
 // certificates returns the states of all certificates of a gateway.
