@@ -32,7 +32,7 @@ func TestLeaveWhileNetworkFlaps(t *testing.T) {
 			done := make(chan error, 1)
 			go func() {
 				a := &app{out: &said, err: &said}
-				_, err := a.letGo(ctx, c.Client(), servers, "leave", leaver, "leaves")
+				_, err := a.letGo(ctx, c.Client(), servers, "leave", leaver, "is leaving")
 				done <- err
 			}()
 			rnd := rand.New(rand.NewPCG(seed, 0))

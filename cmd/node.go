@@ -145,6 +145,11 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 		select {
 		case <-n.Serving():
 			fmt.Fprintf(a.out, "serving at %s\n", n.Addr())
+		case <-stopped:
+			return
+		}
+		select {
+		case <-n.Ready():
 			if err := notifyReady(); err != nil {
 				cfg.Logger.Warn("cannot notify systemd that the node is ready",
 					"component", "node", "error", err)

@@ -7,9 +7,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,6 +83,11 @@ func (h *history) replace(t *testing.T, nodes []*nodeProcess, binary string) (re
 			n.start(t)
 			n.waitServing(t)
 		}
+		// The first new node learns from old leaders whether it has caught up.
+		eventually(t, "the node is ready", func() bool {
+			resp, err := http.Get("http://" + n.args[slices.Index(n.args, "--http")+1] + "/readyz")
+			return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
+		})
 		h.waitForMore(t, killCounters, "with two versions side by side")
 		t.Logf("node %d: the longest that a caller waited: %v", n.number,
 			h.longest(stopped).Round(time.Millisecond))

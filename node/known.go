@@ -38,6 +38,13 @@ func (k *known) View() gossip.View {
 	return gossip.View{}
 }
 
+func (k *known) alive() (ids []ring.NodeID) {
+	for _, m := range k.View().Members {
+		ids = append(ids, m.ID)
+	}
+	return ids
+}
+
 func (k *known) Hint(g ring.GroupID) (h replica.Hint, ok bool) {
 	if d := k.driver.Load(); d != nil {
 		return d.Hint(g)

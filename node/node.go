@@ -284,6 +284,9 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 			}
 			return nil
 		},
+		Applied: func(ctx context.Context) (map[ring.GroupID]uint64, error) {
+			return n.known.driver.Load().Applied(ctx)
+		},
 		Network:      func() tcp.Stats { return n.server.Load().Stats() },
 		Expires:      n.security.expires(),
 		Certificates: n.security.states,
@@ -378,3 +381,7 @@ func (n *Node) failed() error {
 	defer n.mu.Unlock()
 	return n.failure
 }
+
+// Ready is closed once the node serves, and its replicas have caught up with their leaders. In a
+// rolling update, the next node may stop then.
+func (n *Node) Ready() <-chan struct{} { return n.admin.Ready() }

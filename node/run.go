@@ -181,6 +181,7 @@ func (n *Node) serve(ctx context.Context) error {
 		Logger:  component(n.log, "replica"),
 		Refused: n.refusals.Refuse,
 		Synced:  n.times.Fsync,
+		Alive:   n.known.alive,
 	})
 	h := handover.New(handover.Config{
 		Node:         n.self.ID,
@@ -210,6 +211,8 @@ func (n *Node) serve(ctx context.Context) error {
 	n.inbound.control.Store(c)
 	wg.Go(func() { c.Run(ctx) })
 	wg.Go(func() { h.Run(ctx) })
+	wg.Go(func() { n.admin.CatchUp(ctx) })
+	wg.Go(func() { n.engine.Reclaim(ctx) })
 	<-ctx.Done()
 	n.leave(context.WithoutCancel(ctx), h)
 	stopDriver()

@@ -199,6 +199,7 @@ func (e *Engine) pebbleOptions(opts Options, mustExist bool) *pebble.Options {
 			},
 		},
 	}
+	o.Experimental.SpanPolicyFunc = splitSpaces()
 	if o.CacheSize <= 0 {
 		o.CacheSize = defaultCacheBytes
 	}
@@ -297,8 +298,9 @@ func (e *Engine) Stats() Stats {
 	}
 	defer e.gate.leave()
 	m := e.db.Metrics()
+	tables := m.DiskSpaceUsage() - m.WAL.PhysicalSize - m.WAL.ObsoletePhysicalSize
 	return Stats{
-		DiskBytes:      m.DiskSpaceUsage(),
+		DiskBytes:      tables + e.walBytes(),
 		WALBytes:       m.WAL.Size,
 		CompactionDebt: m.Compact.EstimatedDebt,
 		L0Sublevels:    int(m.Levels[0].Sublevels),

@@ -31,6 +31,7 @@ type diskGuard struct {
 	log      *slog.Logger
 	patience time.Duration // see flushPatience
 	armed    atomic.Bool   // the database is open; before that, the caller handles errors of the WAL
+	noReuse  atomic.Bool   // see replaceWALs
 
 	failed   atomic.Int64            // when a flush or compaction last failed
 	reported atomic.Int64            // when a failure was last logged
@@ -195,13 +196,6 @@ func (g *diskGuard) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 	}
 	f, err := g.FS.Create(name, category)
 	return g.guard("making", name, f, err)
-}
-
-// ReuseForWrite implements vfs.FS.
-func (g *diskGuard) ReuseForWrite(old, name string,
-	category vfs.DiskWriteCategory) (vfs.File, error) {
-	f, err := g.FS.ReuseForWrite(old, name, category)
-	return g.guard("reusing", name, f, err)
 }
 
 func (g *diskGuard) guard(what, name string, f vfs.File, err error) (vfs.File, error) {

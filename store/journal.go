@@ -110,6 +110,12 @@ func (p *places) overlap(from, to uint64) (uint64, uint64) {
 // next returns the number of the next record.
 func (j *journal) next() uint64 { return j.first + uint64(len(j.recs)) }
 
+func (j *journal) span() journalSpan {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	return journalSpan{j.first, j.next()}
+}
+
 func (j *journal) log(g ring.GroupID) *places {
 	p := j.logs[g]
 	if p == nil {

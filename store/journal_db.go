@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -156,7 +157,7 @@ func (e *Engine) removeMoved(b *Batch) error {
 func (e *Engine) trim(move bool, added int) error {
 	j := &e.journal
 	if move {
-		if err := e.moveFront(max(e.journal.chunk, added)); err != nil {
+		if err := e.moveFront(max(e.journal.chunk, added), math.MaxUint64); err != nil {
 			return err
 		}
 		j.due()
@@ -182,14 +183,34 @@ func (e *Engine) trim(move bool, added int) error {
 	return nil
 }
 
-// moveFront moves the needed items of the first records to keys of their own. Readers find each
-// item there before its record is removed.
-func (e *Engine) moveFront(chunk int) error {
+// retire removes some of the records before end, and reports whether more of them are left. One
+// hard state of an idle group would otherwise keep all later records, with deleted values in them.
+func (e *Engine) retire(end uint64) (more bool) {
+	j := &e.journal
+	j.order.Lock()
+	defer j.order.Unlock()
+	if j.span().first >= end {
+		return false
+	}
+	j.due()
+	err := e.moveFront(j.chunk, end)
+	if j.due(); err == nil {
+		err = e.trim(false, 0)
+	}
+	if err != nil {
+		e.Fatal(e.Damaged(fmt.Errorf("cannot trim the journal: %w", err)))
+	}
+	return j.span().first < end
+}
+
+// moveFront moves the needed items of the first records, as far as they are before end, to keys of
+// their own. Readers find each item there before its record is removed.
+func (e *Engine) moveFront(chunk int, end uint64) error {
 	j := &e.journal
 	j.mu.RLock()
 	from := j.dead
 	to, size := from, 0
-	for ; to < len(j.recs) && size < chunk; to++ {
+	for ; to < len(j.recs) && size < chunk && j.first+uint64(to) < end; to++ {
 		size += int(j.recs[to].bytes)
 	}
 	first := j.first

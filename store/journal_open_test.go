@@ -316,7 +316,7 @@ func TestCrashBetweenMoveAndTrim(t *testing.T) {
 	fs := vfs.NewMem()
 	e := openTest(t, fs, "/d")
 	must(t, e.CreateReplica(1, 1, func(b *Batch) { b.SetEntry(1, 5, []byte("h"), []byte("d")) }))
-	must(t, e.moveFront(1<<20))
+	must(t, e.moveFront(1<<20, endOfLog))
 	must(t, e.Close())
 	e = openTest(t, fs, "/d")
 	b := e.NewBatch()

@@ -329,6 +329,9 @@ func TestJournalAgainstModel(t *testing.T) {
 						m.batch(t, e, b, n)
 						must(t, b.Commit(m.rng.IntN(3) == 0))
 					}
+					// Every second time, the journal is left empty.
+					for end := e.journal.next() - uint64(n%2); n%37 == 36 && e.retire(end); {
+					}
 					m.check(t, e, fmt.Sprint("step ", n))
 					for _, p := range e.journal.logs {
 						moved += int(p.to - p.from)

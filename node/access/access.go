@@ -99,6 +99,7 @@ var Requests = map[string]Right{
 	"remove": Change,
 
 	"owner":         Member,
+	"applied":       Member,
 	"build":         Member,
 	"here":          Member,
 	"objects.here":  Member,

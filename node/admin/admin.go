@@ -117,6 +117,8 @@ type Config struct {
 	Peers   func() Peers                    // nil before the node runs
 	View    func() gossip.View              // of the other nodes
 	Network func() tcp.Stats
+	// Applied returns how far each replica here has applied its log. It needs Groups.
+	Applied func(context.Context) (map[ring.GroupID]uint64, error)
 	Expires func() time.Time // of the node's certificate; nil if it encrypts nothing
 	Notices func() []string  // mistakes in the classes; nil: none
 	Failure func() error     // why the node ends; nil if it does not
@@ -137,6 +139,7 @@ type Admin struct {
 	querying   chan struct{}          // semaphore: one "sql" request at a time
 	operations map[string]*operation
 	views      views
+	catchUp    catchUp
 	began      time.Time
 	surveys    surveys[*health.Facts]
 	reached    sync.Map // when each member last answered a ping: ring.NodeID → time.Time
@@ -150,6 +153,7 @@ func New(cfg Config) *Admin {
 		querying: make(chan struct{}, 1)}
 	a.describe = sync.OnceValues(a.describeClasses)
 	a.operations = a.allOperations()
+	a.catchUp.done = make(chan struct{})
 	return a
 }
 
@@ -168,6 +172,7 @@ func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, err
 		requestWhere:    a.answerWhere,
 		requestOwner:    a.answerOwner,
 		requestArgument: a.answerArgument,
+		requestApplied:  a.answerApplied,
 		build.Request:   a.answerBuild,
 
 		verify.RequestHistory: a.answerHistory,

@@ -80,7 +80,7 @@ func (a *Admin) unready(draining <-chan struct{}) error {
 		}
 	}
 	if a.serving() {
-		return nil
+		return a.catchingUp(groups)
 	}
 	switch {
 	case alone && a.cfg.Expect > 0:
@@ -94,6 +94,24 @@ func (a *Admin) unready(draining <-chan struct{}) error {
 	c := countShards(a.cfg.Node, r, groups)
 	return fmt.Errorf("waiting for the owners of %d of the %d shards that have a replica here",
 		c.replicas-c.known, c.replicas)
+}
+
+// catchUpWait is how long a probe waits for replicas to catch up. After a short stop that is enough,
+// and saves the time until the next probe.
+const catchUpWait = 500 * time.Millisecond
+
+// catchingUp returns an error until the node's replicas have caught up for the first time.
+func (a *Admin) catchingUp(groups Groups) error {
+	if groups == nil {
+		return nil // no replica runs
+	}
+	select {
+	case <-a.Ready():
+		return nil
+	case <-time.After(catchUpWait):
+		return fmt.Errorf("catching up: %d replicas here are behind their leaders",
+			max(a.catchUp.behind.Load(), 1))
+	}
 }
 
 func (a *Admin) serving() bool {

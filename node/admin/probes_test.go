@@ -79,7 +79,13 @@ func TestLeavingNodeIsNotReady(t *testing.T) {
 	close(serving)
 	a := &Admin{cfg: Config{Node: 4, Data: fakeDisk{}, Serving: serving, Ring: func() *ring.Ring {
 		return r
-	}, Groups: func() Groups { return nil }}}
+	}, Groups: func() Groups { return &fakeGroups{} }}}
+	a.catchUp.done = make(chan struct{})
+	a.catchUp.behind.Store(7)
+	if err := a.unready(nil); err == nil || !strings.Contains(err.Error(), "catching up: 7") {
+		t.Errorf("of a node that is behind: %v", err)
+	}
+	close(a.catchUp.done)
 	if err := a.unready(nil); err != nil {
 		t.Errorf("of a node that serves: %v", err)
 	}

@@ -1,7 +1,44 @@
 package replica
 
+import (
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+)
+
 // compactTicks is how many ticks pass between checks for logs that are too long.
 const compactTicks = 10
+
+// logAge is how long an entry stays in a log at least after all replicas have it. It stays twice as
+// long at most. Entries hold the values that were written, also those that are deleted by now.
+const logAge = 30 * time.Second
+
+// age lets the entries expire that had spread at the last call. While the node of a replica is
+// away, none expire: a node that comes back from a reboot would need a snapshot of every shard.
+func (m *member) age(alive []ring.NodeID) {
+	away := func(a address) bool { return !slices.Contains(alive, a.node) }
+	if m.halted || slices.ContainsFunc(m.nodes, away) {
+		m.spread, m.expired = 0, 0
+		return
+	}
+	m.expired, m.spread = m.spread, m.g.LogSpread()
+}
+
+// compactAll checks the logs of all groups.
+func (d *Driver) compactAll(now time.Duration) {
+	if now-d.aged >= logAge && d.cfg.Alive != nil {
+		d.aged = now
+		alive := d.cfg.Alive()
+		for _, m := range d.order {
+			m.age(alive)
+		}
+	}
+	for _, m := range d.order {
+		d.compact(m)
+	}
+	d.disk.submit()
+}
 
 // logBytes returns the size above which a log is truncated at present.
 func (d *Driver) logBytes() int {
@@ -9,9 +46,9 @@ func (d *Driver) logBytes() int {
 	return min(max(share, d.cfg.LogBytes/8), d.cfg.LogBytes)
 }
 
-// compact truncates a log that has grown too long. The log is still needed to rebuild state and
-// history after a crash. So both must be handed to the appender first, and the truncation covers
-// only what they include.
+// compact truncates a log that is too long, or has expired entries. The log is still needed to
+// rebuild state and history after a crash. So both must be handed to the appender first, and the
+// truncation covers only what they include.
 func (d *Driver) compact(m *member) {
 	if m.compacting || m.installing || m.halted {
 		return
@@ -21,8 +58,8 @@ func (d *Driver) compact(m *member) {
 		return
 	}
 	size := int(m.log.Bytes())
-	upTo, ok := m.g.LogKeep(first, size, d.logBytes())
-	if !ok {
+	upTo, _ := m.g.LogKeep(first, size, d.logBytes())
+	if upTo = max(upTo, m.expired); upTo < first {
 		return
 	}
 	hasHistory := m.g.History() != nil
@@ -32,11 +69,11 @@ func (d *Driver) compact(m *member) {
 			m.due() // the rest stays in the log until next time
 		}
 	}
-	upTo = min(m.keepForSends(upTo, size), m.log.Mark().Commit, m.handed)
+	upTo = min(m.keepForSends(upTo, size), m.log.committed(), m.handed)
 	if hasHistory {
 		upTo = min(upTo, m.saved)
 	}
-	if upTo > first {
+	if upTo >= first {
 		m.compacting = true
 		d.disk.add(appendJob{m: m, compactTo: upTo})
 	}

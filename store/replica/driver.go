@@ -44,6 +44,9 @@ type DriverConfig struct {
 	// LogBytes is the size above which a group's log is truncated. If many groups share the
 	// journal, the limit is lower, but not below an eighth of this. Default 8 MiB.
 	LogBytes int
+	// Alive returns the nodes that seem alive, with this one. It must not block. Without it, logs
+	// are truncated by their size only.
+	Alive func() []ring.NodeID
 }
 
 // Driver runs all groups of a node. One goroutine steps and applies them. Another writes to disk,
@@ -66,6 +69,7 @@ type Driver struct {
 	out      []outgoing
 	epoch    ring.Epoch
 	at       time.Duration // when this round began
+	aged     time.Duration // when the logs last aged: see logAge
 	ticks    int
 	busy     int  // the last tick in which something was written
 	led      bool // whether all groups had leaders at the last tick
@@ -340,10 +344,7 @@ func (d *Driver) tick(now time.Duration) {
 	d.flush()
 	d.apply()
 	if compact {
-		for _, m := range d.order {
-			d.compact(m)
-		}
-		d.disk.submit()
+		d.compactAll(now)
 	}
 	if d.ticks%20 == 0 {
 		d.marks.begin(d.watermarks())

@@ -174,6 +174,25 @@ func (d *Driver) Facts(ctx context.Context) ([]group.Facts, error) {
 	}
 }
 
+// Applied returns, for each group, the index up to which entries are applied or about to be stored.
+// Safe from any goroutine.
+func (d *Driver) Applied(ctx context.Context) (map[ring.GroupID]uint64, error) {
+	all := map[ring.GroupID]uint64{}
+	err := d.on(ctx, func() error {
+		for _, m := range d.order {
+			all[m.id] = m.g.Applied()
+			if n := len(m.tasks); n > 0 {
+				all[m.id] = m.tasks[n-1].Index
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err // the driver may still write to all
+	}
+	return all, nil
+}
+
 // opened is the stored log and state of a replica that is about to run.
 type opened struct {
 	self    ring.ReplicaID

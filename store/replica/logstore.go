@@ -295,6 +295,14 @@ func (l *LogStore) Mark() store.Mark {
 	return l.mark
 }
 
+// committed returns the commit index that is written, synced or not. A truncation that relies on it
+// comes later in the same WAL.
+func (l *LogStore) committed() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.hs.GetCommit()
+}
+
 func (l *LogStore) currentMark() store.Mark {
 	return store.Mark{
 		Group:     l.g,

@@ -46,6 +46,8 @@ type member struct {
 
 	unflushedTasks // see apply.go
 
+	spread, expired uint64 // indices of the log: see age
+
 	compacting   bool
 	installing   bool // a snapshot is on its way to disk
 	halted       bool

@@ -47,8 +47,8 @@ spec:
   serviceName: ringfence-nodes
   replicas: 3
   podManagementPolicy: Parallel # the first node is ready when all have found each other
-  # A node that is back catches up before the next one stops. Code that crashes at its first calls
-  # stops the roll-out.
+  # A node is ready when it has caught up. This wait is for code that crashes at its first calls:
+  # it stops the roll-out. Before Kubernetes 1.34 it has no effect together with Parallel.
   minReadySeconds: 30
   updateStrategy:
     type: RollingUpdate

@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -475,6 +476,18 @@ func (g *Group) LogKeep(first uint64, size, limit int) (upTo uint64, ok bool) {
 	}
 	upTo = first + (g.applied-first)/2
 	return upTo, upTo > first
+}
+
+// LogSpread returns the index up to which the log is applied here and, if this replica leads, stored
+// on every other replica. A follower does not know what the others have.
+func (g *Group) LogSpread() uint64 {
+	upTo := g.applied
+	if g.lead != nil {
+		g.rn.WithProgress(func(_ uint64, _ raft.ProgressType, pr tracker.Progress) {
+			upTo = min(upTo, pr.Match)
+		})
+	}
+	return upTo
 }
 
 // LeaseUntil returns the open token and when its lease ends, by the node's clock, if no further

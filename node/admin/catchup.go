@@ -1,0 +1,131 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/node/admin/internal/verify"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// A node is first ready when its replicas have what their leaders had applied. If it were ready
+// earlier, a rolling update would stop the next node, and writes would wait for this one.
+//
+// A follower cannot tell by itself: while its snapshot waits in the leader's queue, it gets the
+// same heartbeats as one that lacks nothing. So it asks. It needs only the leaders, which it needs
+// for serving anyway, so a cluster forms and recovers as it would without this rule.
+
+const (
+	requestApplied = "applied"
+	catchUpPoll    = 100 * time.Millisecond
+	// catchUpPasses: the second pass covers what was written during the first. More would keep a
+	// node that is slower than its leaders from ever being ready.
+	catchUpPasses = 2
+)
+
+// indices has a log index for each group.
+type indices = map[ring.GroupID]uint64
+
+// catchUp is the progress of a node toward its first readiness.
+type catchUp struct {
+	behind atomic.Int64 // replicas
+	done   chan struct{}
+}
+
+// Ready is closed once the node serves and its replicas have caught up.
+func (a *Admin) Ready() <-chan struct{} { return a.catchUp.done }
+
+// CatchUp closes Ready when it is time, unless ctx ends before.
+func (a *Admin) CatchUp(ctx context.Context) {
+	select {
+	case <-a.cfg.Serving:
+	case <-ctx.Done():
+		return
+	}
+	for range catchUpPasses {
+		for want := (indices{}); ; {
+			n, err := a.behind(ctx, want)
+			if err == nil && n == 0 {
+				break
+			}
+			a.catchUp.behind.Store(int64(n))
+			select {
+			case <-time.After(catchUpPoll):
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+	close(a.catchUp.done)
+}
+
+// behind counts the voters on this node that have not reached their index in want. It asks the
+// leaders for the indices that are missing there.
+func (a *Admin) behind(ctx context.Context, want indices) (n int, err error) {
+	r, groups := a.cfg.Ring(), a.cfg.Groups()
+	var follows []ring.GroupID
+	ask := map[ring.NodeID][]ring.GroupID{}
+	for g := range ring.GroupID(r.Shards() + 1) {
+		placed, _ := r.Group(g)
+		rep, here := placed.On(a.cfg.Node)
+		h, _ := groups.Hint(g)
+		// Calls need no system shard, and a halted replica would never arrive.
+		if !here || rep.Role != ring.Voter || h.Self || h.Halted != "" ||
+			g == ring.SystemGroup && h.Node == 0 {
+			continue
+		}
+		follows = append(follows, g)
+		if _, known := want[g]; !known && h.Node != 0 {
+			ask[h.Node] = append(ask[h.Node], g)
+		}
+	}
+	for leader, led := range ask {
+		a.askApplied(ctx, leader, led, want)
+	}
+	have, err := a.cfg.Applied(ctx)
+	for _, g := range follows {
+		if index, known := want[g]; !known || have[g] < index {
+			n++
+		}
+	}
+	return n, err
+}
+
+// askApplied adds to want how far a node has applied some groups. After a failure they stay
+// missing, and the next poll asks again.
+func (a *Admin) askApplied(ctx context.Context, id ring.NodeID, groups []ring.GroupID,
+	want indices) {
+	var all indices
+	b, err := a.cfg.Peers().Ask(ctx, id, requestApplied, nil)
+	_, old := errors.AsType[*transport.Refused](err)
+	if !old && (err != nil || transport.DecodeBody(b, &all) != nil) {
+		return
+	}
+	for _, g := range groups {
+		index, ok := all[g]
+		if old { // 0.1.0 says it only together with the group's history
+			index, ok = verify.Applied(g, func(name string, body []byte) ([]byte, error) {
+				return a.cfg.Peers().AskOften(ctx, id, name, body)
+			})
+		}
+		if ok {
+			want[g] = index
+		}
+	}
+}
+
+func (a *Admin) answerApplied(ctx context.Context, _ []byte) ([]byte, error) {
+	if a.cfg.Groups() == nil {
+		return nil, errForming
+	}
+	all, err := a.cfg.Applied(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return msgpack.Marshal(all)
+}

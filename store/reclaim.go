@@ -1,0 +1,159 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// pieceBytes is about how much data one compaction rewrites. It needs that much free space.
+const pieceBytes = 256 << 20
+
+// Reclaim gives the space of deleted data back to the file system, until ctx ends. Pebble cleans up
+// only when later writes push it to. Without Reclaim, an operator who deletes because the disk is
+// filling would get nothing back. Close waits for a round, so end ctx first.
+func (e *Engine) Reclaim(ctx context.Context) {
+	p := newReclaimPlan()
+	t := time.NewTicker(reclaimRound)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-t.C:
+		}
+		err := e.reclaim(ctx, p)
+		if ctx.Err() != nil || errors.Is(err, ErrClosed) {
+			return
+		}
+		if err != nil {
+			p.flushed = journalSpan{}
+			e.log.Warn("cannot give back the space of deleted data; retrying", "dir", e.dir,
+				"error", err.Error())
+		}
+	}
+}
+
+// reclaim does one round.
+func (e *Engine) reclaim(ctx context.Context, p *reclaimPlan) error {
+	if !e.gate.enter() {
+		return ErrClosed
+	}
+	defer e.gate.leave()
+	old, idle := p.begin(e.journal.span().next)
+	for ctx.Err() == nil && e.retire(old) {
+	}
+	now := e.journal.span()
+	flush := p.flush(now, idle)
+	if flush {
+		if err := e.compactLogs(ctx, now.first); err != nil {
+			return err
+		}
+	}
+	before, cuts, err := e.dataTables()
+	if err != nil {
+		return err
+	}
+	after := before
+	if p.rewrite(before, flush || idle) {
+		if err := e.compactData(ctx, cuts); err != nil {
+			return err
+		}
+		if after, _, err = e.dataTables(); err != nil {
+			return err
+		}
+	}
+	// An fsync of a new WAL costs more than one of a reused WAL. So a node that is being written to
+	// keeps its WALs, unless much was deleted.
+	if flush && (idle || after.bytes+defaultMemTableBytes <= before.bytes) {
+		return e.replaceWALs(ctx)
+	}
+	return nil
+}
+
+// flush writes the memtable to tables, and begins the next WAL.
+func (e *Engine) flush(ctx context.Context) error {
+	done, err := e.db.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// compactLogs frees truncated entries, and the journal's records before first.
+func (e *Engine) compactLogs(ctx context.Context, first uint64) error {
+	if err := e.flush(ctx); err != nil {
+		return err
+	}
+	// Compact includes its end, so the first key space after the logs must not be named.
+	if err := e.db.Compact(ctx, []byte{spaceLog}, lastKeyOf(spaceLog), false); err != nil {
+		return err
+	}
+	return e.db.Compact(ctx, []byte{spaceJournal}, appendRecordNumber(nil, first-1), false)
+}
+
+// lastKeyOf returns a key after all keys of a space with groups, and before the next space.
+func lastKeyOf(space byte) []byte { return []byte{space, 0xff, 0xff, 0xff, 0xff, 0xff} }
+
+// compactData compacts the shards' state, piece by piece. It leaves out a piece whose output might
+// fill the disk, because that would end the process.
+func (e *Engine) compactData(ctx context.Context, cuts [][]byte) (skipped error) {
+	from := []byte{spaceState}
+	for _, to := range append(cuts, lastKeyOf(spaceState)) {
+		size, err := e.db.EstimateDiskUsage(from, to)
+		if err != nil {
+			return err
+		}
+		if d := e.Disk(); d.Total > 0 && d.Free < size {
+			skipped = fmt.Errorf("a compaction may need %d MB, and %d MB are free", size/1e6,
+				d.Free/1e6)
+		} else if err := e.db.Compact(ctx, from, to, false); err != nil {
+			return err
+		}
+		from = to
+	}
+	return skipped
+}
+
+// dataTables describes the tables of the shards' state. cuts are keys that divide it into pieces.
+func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
+	levels, err := e.db.SSTables()
+	from, to := []byte{spaceState}, lastKeyOf(spaceState)
+	var piece uint64
+	for level, tables := range levels {
+		for _, t := range tables {
+			if bytes.Compare(t.Largest.UserKey, from) <= 0 ||
+				bytes.Compare(t.Smallest.UserKey, to) > 0 {
+				continue
+			}
+			d.bytes += t.Size
+			if level < len(levels)-1 {
+				d.layered = true
+				d.garbage += t.TableStats.PointDeletionsBytesEstimate +
+					t.TableStats.RangeDeletionsBytesEstimate
+				continue
+			}
+			if piece >= pieceBytes {
+				cuts, piece = append(cuts, t.Smallest.UserKey), 0
+			}
+			piece += t.Size
+		}
+	}
+	return d, cuts, err
+}
+
+// splitSpaces makes Pebble keep the shards' state in tables of its own. Otherwise a compaction of
+// the logs, which always have garbage, would rewrite the large tables at both ends of the state.
+func splitSpaces() pebble.SpanPolicyFunc {
+	state := pebble.KeyRange{Start: []byte{spaceState}, End: []byte{spaceState + 1}}
+	return pebble.MakeStaticSpanPolicyFunc(bytes.Compare, state, pebble.SpanPolicy{})
+}

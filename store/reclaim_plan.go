@@ -1,0 +1,79 @@
+package store
+
+import "time"
+
+// The schedule of Reclaim. With the time for which logs are kept, it must stay well below the ten
+// minutes that the manual promises.
+const (
+	reclaimRound = 30 * time.Second
+	// retireRounds is the age of a journal record at which its live items move out of it. Entries
+	// are normally truncated before that, so only hard states move.
+	retireRounds = 3
+	// busyRounds is the time between two flushes of a node that is being written to.
+	busyRounds = 6
+
+	// garbageShare: data is rewritten at once if deletions cover one part in this many.
+	garbageShare = 10
+	// Pebble's estimate misses overwritten values, and large values among many small ones. So data
+	// is also rewritten without such evidence, as far as a budget of 1 GiB an hour allows.
+	budgetPerRound = (1 << 30) / uint64(time.Hour/reclaimRound)
+	budgetSaved    = 2 << 30 // at the start; more is saved only for data that is larger
+)
+
+// journalSpan is the numbers of the journal's records: from first, up to but without next.
+type journalSpan struct{ first, next uint64 }
+
+// dataTables describes the tables that hold the shards' state.
+type dataTables struct {
+	bytes   uint64
+	garbage uint64 // what deletions above the last level cover, by Pebble's estimate
+	layered bool   // some table is above the last level, so it may hide older values
+}
+
+// reclaimPlan decides what Reclaim does in each round. It does no I/O.
+type reclaimPlan struct {
+	next    [retireRounds]uint64 // the journal's next number in the last rounds, the oldest first
+	flushed journalSpan          // the journal at the last flush
+	waited  int                  // rounds in which a flush was put off
+	budget  uint64
+}
+
+func newReclaimPlan() *reclaimPlan { return &reclaimPlan{budget: budgetSaved} }
+
+// begin starts a round. Records before retire are old. idle is true if no log has changed since the
+// last round.
+func (p *reclaimPlan) begin(next uint64) (retire uint64, idle bool) {
+	retire, idle = p.next[0], next == p.next[retireRounds-1]
+	copy(p.next[:], p.next[1:])
+	p.next[retireRounds-1] = next
+	return retire, idle
+}
+
+// flush reports whether the memtable must be flushed. Every deletion comes with a change of the
+// journal, and frees nothing until it is in a table.
+func (p *reclaimPlan) flush(now journalSpan, idle bool) bool {
+	if now == p.flushed {
+		return false
+	}
+	if p.waited++; !idle && p.waited < busyRounds {
+		return false
+	}
+	p.flushed, p.waited = now, 0
+	return true
+}
+
+// rewrite reports whether the data must be compacted. Call it once in each round; may says whether
+// the round is one for compactions.
+func (p *reclaimPlan) rewrite(d dataTables, may bool) bool {
+	p.budget = min(p.budget+budgetPerRound, max(budgetSaved, d.bytes))
+	switch {
+	case !may || !d.layered:
+		return false
+	case d.garbage >= d.bytes/garbageShare:
+		return true
+	case d.bytes <= p.budget:
+		p.budget -= d.bytes
+		return true
+	}
+	return false
+}
