@@ -3,6 +3,7 @@ package web
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -71,10 +72,12 @@ func TestMeter(t *testing.T) {
 		res.Body.Close()
 	}
 	m.want(t, "page 500")
-	impatient := http.Client{Timeout: 200 * time.Millisecond}
-	if res, err := impatient.Post(s.URL+"/v1/objects/Desk/b/Wait", "", nil); err == nil {
-		res.Body.Close()
+	impatient, err := net.Dial("tcp", s.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
 	}
+	fmt.Fprint(impatient, "POST /v1/objects/Desk/b/Wait HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	impatient.Close()
 	m.want(t, "call 499")
 
 	conn, _, err := websocket.Dial(t.Context(), s.URL+"/v1/objects/Hall/a/", nil)
