@@ -131,5 +131,6 @@ func TestGatewayProbesOverTLS(t *testing.T) {
 
 func TestGatewayHTTPFlags(t *testing.T) {
 	runProgram(t, "gateway", "--http-tls", t.TempDir()).want(t, 2, "--http-tls needs --http")
-	runProgram(t, "gateway", "--web", "127.0.0.1:0", "--http", "nowhere").want(t, 1, "--http nowhere")
+	runProgram(t, "gateway", "--web", "127.0.0.1:0",
+		"--http", "nowhere").want(t, 1, "--http nowhere")
 }

@@ -71,7 +71,8 @@ func TestDashboardQueries(t *testing.T) {
 	if len(rules) == 0 {
 		t.Fatal("the dashboard has no query")
 	}
-	promtool(t, "check", "rules", writeJSON(t, object{"groups": []object{{"name": "d", "rules": rules}}}))
+	promtool(t, "check", "rules",
+		writeJSON(t, object{"groups": []object{{"name": "d", "rules": rules}}}))
 }
 
 // TestAlertsFireForRealNodes harms a cluster, and gives promtool what its nodes then serve.
@@ -100,15 +101,17 @@ func TestAlertsFireForRealNodes(t *testing.T) {
 	var nodes []*exec.Cmd
 	var targets []string
 	for i, data := range []string{disk, t.TempDir(), t.TempDir()} {
-		nodes = append(nodes, start("node", fmt.Sprint("n", i), "--data", filepath.Join(data, "data"),
+		nodes = append(nodes, start("node", fmt.Sprint("n", i),
+			"--data", filepath.Join(data, "data"),
 			"--listen", ports[3*i], "--gossip", ports[3*i+1], "--http", ports[3*i+2],
-			"--join", ports[1]+","+ports[4]+","+ports[7], "--bootstrap-expect", "3", "--shards", "8",
+			"--join", ports[1]+","+ports[4]+","+ports[7], "--bootstrap-expect", "3",
+			"--shards", "8",
 			"--timing", "slow"))
 		targets = append(targets, ports[3*i+2])
 	}
 	gateway := ports[9]
 	start("gateway", "g", "--server", ports[0], "--web", "127.0.0.1:0", "--http", gateway)
-	// fire waits until each of some nodes serves a line. If that lasts, just these alerts must fire.
+	// fire waits until some targets serve a line. If that lasts, just these alerts must fire.
 	fire := func(line string, at []string, alerts ...string) {
 		t.Helper()
 		for _, target := range at {
@@ -176,7 +179,8 @@ func redate(t *testing.T, ca, dir string, from, until time.Duration) {
 	c.NotBefore, c.NotAfter = time.Now().Add(from), time.Now().Add(until)
 	der, err := x509.CreateCertificate(rand.Reader, c, signer.Leaf, c.PublicKey, signer.PrivateKey)
 	check(t, err)
-	check(t, os.WriteFile(dir+"/new", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
+	check(t, os.WriteFile(dir+"/new",
+		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
 		0o600))
 	check(t, os.Rename(dir+"/new", dir+"/tls.crt"))
 }
@@ -232,9 +236,10 @@ func checkAlerts(t *testing.T, targets, alerts []string) {
 	}
 	rules, err := filepath.Abs(files + "alerts.yaml")
 	check(t, err)
-	promtool(t, "test", "rules", writeJSON(t, object{"rule_files": []string{rules}, "tests": []object{{
-		"interval": "1m", "input_series": series,
-		"promql_expr_test": []object{{"eval_time": "10m", "exp_samples": want,
-			"expr": `group by (alertname) (ALERTS{alertstate="firing"})`}},
-	}}}))
+	promtool(t, "test", "rules",
+		writeJSON(t, object{"rule_files": []string{rules}, "tests": []object{{
+			"interval": "1m", "input_series": series,
+			"promql_expr_test": []object{{"eval_time": "10m", "exp_samples": want,
+				"expr": `group by (alertname) (ALERTS{alertstate="firing"})`}},
+		}}}))
 }

@@ -55,7 +55,8 @@ func NewWebMetrics() *WebMetrics {
 	}
 	m.open = prometheus.NewGauge(prometheus.GaugeOpts{Name: "ringfence_web_sockets",
 		Help: "WebSockets that are open."})
-	m.opened = counters("ringfence_web_sockets_opened_total", "WebSockets opened.").WithLabelValues()
+	m.opened = counters("ringfence_web_sockets_opened_total",
+		"WebSockets opened.").WithLabelValues()
 	closed := counters("ringfence_web_sockets_closed_total", "WebSockets closed, by reason.",
 		"reason")
 	m.closed[otherReason] = closed.WithLabelValues(otherReason)

@@ -88,13 +88,15 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 	for _, cause := range append(health.Causes(), "") {
 		f := &health.Facts{Status: Status{Shards: 8, Tolerates: 1}}
 		for _, id := range []string{"a", "b", "c"} {
-			f.Status.Nodes = append(f.Status.Nodes, NodeStatus{ID: id, Addr: "[::1]:1", State: "up"})
+			f.Status.Nodes = append(f.Status.Nodes,
+				NodeStatus{ID: id, Addr: "[::1]:1", State: "up"})
 			f.Checkups = append(f.Checkups,
 				health.Checkup{Node: id, Checkup: Checkup{Now: time.Now()}})
 		}
 		want := map[string]float64{}
 		if cause != "unchecked" {
-			want = map[string]float64{"members_silent": 0, "tolerates": 1, "clock_offset_seconds": 0,
+			want = map[string]float64{"members_silent": 0, "tolerates": 1,
+				"clock_offset_seconds":    0,
 				"alarms_dropped_recently": 0}
 		}
 		maps.Copy(want, plain[cause])
@@ -179,7 +181,8 @@ func TestCertificatesShow(t *testing.T) {
 			}
 			text := strings.Join(c.trouble(), "; ")
 			if !strings.Contains(text, expiry) || !strings.HasPrefix(c.expiry(), expiry) ||
-				!strings.Contains(text, "cannot renew the token") || strings.Contains(text, "/etc") {
+				!strings.Contains(text, "cannot renew the token") ||
+				strings.Contains(text, "/etc") {
 				t.Errorf("/readyz says %q and the status %q, want %q", text, c.expiry(), expiry)
 			}
 			time.Sleep(9 * time.Hour)

@@ -13,7 +13,7 @@ var checks = []check{
 	{cause: "certificate", find: certificates,
 		advice: "issue a new certificate into its --tls directory"},
 	{cause: "renewal", find: renewals,
-		advice: "repair the files: the node goes on with the earlier ones, but not after a restart"},
+		advice: "repair the files: the node has the earlier ones only until it restarts"},
 	{cause: "halted", find: halted,
 		advice: "restart the node; if it halts again, let it join as a new node, with a new, " +
 			"empty --data directory"},

@@ -18,8 +18,9 @@ func imports(f *Facts) []ops.Finding {
 	if len(objects) == 0 {
 		return nil
 	}
-	return []ops.Finding{{Objects: objects, Problem: "an import has not finished: objects such as " +
-		objects[0] + " are half stored, or their alarms are held"}}
+	return []ops.Finding{{Objects: objects,
+		Problem: "an import has not finished: objects such as " +
+			objects[0] + " are half stored, or their alarms are held"}}
 }
 
 // notices groups the mistakes in classes, which each node has met in another object first.

@@ -15,11 +15,14 @@ import (
 // tape is a Meter that passes on what it counts.
 type tape chan string
 
-func (m tape) Request(kind string, status int, _ time.Duration) { m <- fmt.Sprint(kind, " ", status) }
-func (m tape) SocketOpened()                                    { m <- "opened" }
-func (m tape) SocketClosed(code int)                            { m <- fmt.Sprint("closed ", code) }
-func (m tape) MessageReceived()                                 { m <- "received" }
-func (m tape) MessageSent()                                     { m <- "sent" }
+func (m tape) Request(kind string, status int, _ time.Duration) {
+	m <- fmt.Sprint(kind, " ", status)
+}
+
+func (m tape) SocketOpened()         { m <- "opened" }
+func (m tape) SocketClosed(code int) { m <- fmt.Sprint("closed ", code) }
+func (m tape) MessageReceived()      { m <- "received" }
+func (m tape) MessageSent()          { m <- "sent" }
 
 // want waits for counts, in any order.
 func (m tape) want(t *testing.T, counts ...string) {
