@@ -184,8 +184,10 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 
 func (p *webPort) handler(cl *client.Client) (http.Handler, error) {
 	c := web.Config{Client: cl, Classes: p.a.described(), Authenticate: p.a.front.Authenticate,
-		Open: p.flags.open, Loopback: p.flags.loopback, Origins: p.flags.origins, Logger: p.log,
-		Meter: p.metrics}
+		Open: p.flags.open, Loopback: p.flags.loopback, Origins: p.flags.origins, Logger: p.log}
+	if p.metrics != nil { // a nil pointer would not be a nil Meter
+		c.Meter = p.metrics
+	}
 	if !p.flags.bench {
 		c.Hidden = p.a.benchNames()
 	}
