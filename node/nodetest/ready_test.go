@@ -1,11 +1,13 @@
 package nodetest
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 func awaitReady(t *testing.T, c *Cluster, nodes ...int) {
@@ -49,6 +51,49 @@ func TestReadyMeansCaughtUp(t *testing.T) {
 		callMaps(t, c, 1, "Put", map[string]any{"k": 1})
 		if took := time.Since(began); took > 500*time.Millisecond {
 			t.Errorf("a write waited for %v", took)
+		}
+	})
+}
+
+// TestQuickRestartIsReadyWhenItCounts: a node that has missed nothing is still of no use while it
+// waits out the promises of its last process.
+func TestQuickRestartIsReadyWhenItCounts(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := Start(t, 3, stock.Map())
+		c.Stop(2)
+		c.Restart(2)
+		awaitReady(t, c, 2)
+		synctest.Wait()
+		if s, err := ops.At(c.Client(), c.Node(0).Addr()).Status(t.Context()); err != nil ||
+			s.Tolerates != 1 {
+			t.Errorf("%+v, %v", s, err)
+		}
+	})
+}
+
+// TestFailoversAreLogged, by the node that loses and by those that take over. A restart is none.
+func TestFailoversAreLogged(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := Start(t, 3, stock.Map())
+		logged := func(i int, text string) bool {
+			return strings.Contains(c.members[i].log.String(), text)
+		}
+		c.Stop(2)
+		c.Restart(2)
+		c.Settle()
+		time.Sleep(2 * time.Second)
+		for i := range 3 {
+			if logged(i, "has lost shards") || logged(i, "has taken over") {
+				t.Errorf("node %d takes a restart for a failover", i)
+			}
+		}
+		c.Cut(2)
+		time.Sleep(4 * time.Second)
+		if !logged(2, "has lost shards") ||
+			!logged(0, "has taken over") && !logged(1, "has taken over") {
+			t.Error("a node was cut off in silence")
 		}
 	})
 }

@@ -75,7 +75,8 @@ type Driver struct {
 	led      bool // whether all groups had leaders at the last tick
 	declines bool // see DeclineLeadership
 
-	stalled bool // the disk status last passed to the groups: see checkDisk
+	failovers failovers
+	stalled   bool // the disk status last passed to the groups: see checkDisk
 
 	starting  chan struct{} // semaphore: groups start one at a time
 	hints     sync.Map      // GroupID → *atomic.Pointer[Hint]
@@ -348,6 +349,7 @@ func (d *Driver) tick(now time.Duration) {
 	}
 	if d.ticks%20 == 0 {
 		d.marks.begin(d.watermarks())
+		d.failovers.log(d.cfg.Logger)
 	}
 }
 

@@ -175,11 +175,14 @@ func (d *Driver) Facts(ctx context.Context) ([]group.Facts, error) {
 }
 
 // Applied returns, for each group, the index up to which entries are applied or about to be stored.
-// Safe from any goroutine.
+// It leaves out a follower that its leader does not count on yet. Safe from any goroutine.
 func (d *Driver) Applied(ctx context.Context) (map[ring.GroupID]uint64, error) {
 	all := map[ring.GroupID]uint64{}
 	err := d.on(ctx, func() error {
 		for _, m := range d.order {
+			if !m.g.Counts() {
+				continue
+			}
 			all[m.id] = m.g.Applied()
 			if n := len(m.tasks); n > 0 {
 				all[m.id] = m.tasks[n-1].Index

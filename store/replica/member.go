@@ -39,6 +39,8 @@ type member struct {
 	lease   *lease
 	isReady bool // in d.ready
 
+	followed ring.NodeID // the last other owner that this process has seen, or 0
+
 	writtenTerm, writtenVote uint64 // the hard state last written; for the appender only
 
 	queued atomic.Int64 // bytes that wait in the Group
@@ -82,6 +84,9 @@ func (m *member) speaks(r ring.ReplicaID, through ring.NodeID) bool {
 func (m *member) act(o *group.Output) {
 	m.d.stats.entries.Add(uint64(o.Proposed))
 	for _, e := range o.Lost {
+		if e.Reason != group.HandedOver && !m.d.declines {
+			m.d.failovers.lost, m.d.failovers.reason = m.d.failovers.lost+1, e.Reason
+		}
 		m.lost(e.Token, e.Reason)
 	}
 	for _, msg := range o.Send {
@@ -133,6 +138,10 @@ func (m *member) handle(e group.Event) {
 			orphan: e.Orphaned,
 			over:   make(chan struct{}),
 		}
+		if e.Orphaned && m.followed != 0 { // else the whole cluster has just started
+			m.d.failovers.taken, m.d.failovers.from = m.d.failovers.taken+1, m.followed
+		}
+		m.followed = 0
 		m.publish()
 		m.owner.Opened(m.lease)
 	case group.EventApplied:
@@ -175,6 +184,9 @@ func (m *member) publish() {
 	h, old := m.hintNow(), m.hint.Load()
 	if old != nil && *old == h {
 		return
+	}
+	if !h.Self && h.Token != 0 {
+		m.followed = h.Node
 	}
 	news := h // only a changed hint is allocated on the heap
 	m.hint.Store(&news)

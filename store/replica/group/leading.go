@@ -328,6 +328,9 @@ func (g *Group) confirmed(ctx []byte) {
 	g.events = append(g.events, Event{Kind: EventConfirmed, Token: l.token, Pos: n})
 }
 
+// HandedOver is the reason with which HandOver ends a token.
+const HandedOver = "handed over"
+
 // HandOver releases the token and then passes leadership to another voter, in this order: propose
 // the release, apply it, transfer. It returns false if there is no open token. For two election
 // timeouts this replica does not acquire again.
@@ -345,7 +348,7 @@ func (g *Group) HandOver(to ring.ReplicaID) bool {
 	token, seq := l.token, l.next
 	l.holdUntil = g.ticks + 2*g.cfg.Timing.ElectionTicks
 	l.transferTo = to
-	g.endToken("handed over")
+	g.endToken(HandedOver)
 	_ = g.rn.Propose(shard.AppendRelease(nil, token, seq))
 	return true
 }

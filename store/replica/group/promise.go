@@ -99,6 +99,10 @@ func (g *Group) promised() bool {
 	return g.now < g.promise.quiet || g.now < g.promise.until
 }
 
+// Counts reports whether this replica leads, or has made a promise since it started. Before that,
+// its leader does not count on it.
+func (g *Group) Counts() bool { return g.lead != nil || g.promise.number > 0 }
+
 // forbids reports whether a promise forbids a vote in a term. It compares with the term of the
 // promise and not with the replica's present term. A replica may learn of a later term while its
 // promise holds. A vote in that term could elect a second owner, while the first still relies on
