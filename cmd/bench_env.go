@@ -67,6 +67,9 @@ func (a *app) openBench(ctx context.Context, f *benchFlags, w bench.Workload) (*
 func (e *benchEnv) startNodes(ctx context.Context, a *app, f *benchFlags, w bench.Workload) error {
 	o := local.Options{Nodes: f.start, TLS: f.tls, Level: a.level, Log: a.err, Env: w.NodeEnv,
 		Flags: slices.Clone(w.NodeFlags), Web: w.Web}
+	if w.Web {
+		o.Flags = append(o.Flags, "--web-bench")
+	}
 	if w.Faults && a.level == "warn" {
 		o.Level = "error" // The faults make the nodes warn, as expected.
 	}

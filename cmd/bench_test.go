@@ -80,6 +80,22 @@ func TestBenchWorkloads(t *testing.T) {
 	}
 }
 
+// The workloads that use the web port reach their classes, which it hides by default.
+func TestBenchAtTheWebPort(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	for _, w := range bench.Workloads() {
+		if !w.Web {
+			continue
+		}
+		r := measure(t, "bench", w.Name, "--start", "1", "--objects", "10", "--duration", "300ms",
+			"--json")[0]
+		if r.Check == nil || !r.Check.OK {
+			t.Errorf("%s: %v", w.Name, r.Check)
+		}
+	}
+}
+
 // A workload kills a node of its own cluster. The table and the plot show it.
 func TestBenchKill(t *testing.T) {
 	slowtest.Only(t)
