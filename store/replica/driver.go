@@ -82,6 +82,7 @@ type Driver struct {
 	hints     sync.Map      // GroupID → *atomic.Pointer[Hint]
 	marks     watermarkWriter
 	transfers transfers
+	filters   filters
 	stats     driverStats
 }
 
@@ -106,6 +107,7 @@ func NewDriver(cfg DriverConfig) *Driver {
 		groups:   make(map[ring.GroupID]*member),
 	}
 	d.disk = newAppender(cfg.Engine, d.inbox, cfg.Synced)
+	d.filters.turn = make(chan struct{}, 1)
 	d.marks.engine, d.marks.log = cfg.Engine, cfg.Logger
 	d.transfers.groups = make(map[ring.GroupID]*incoming)
 	return d
@@ -335,6 +337,7 @@ func (d *Driver) tick(now time.Duration) {
 		m.guard(func() { m.g.Tick(now) })
 		d.led = d.led && (m.halted || m.g.Leader() != 0)
 		m.sendNotices()
+		m.writeCommit()
 		if flush {
 			m.flush()
 		}

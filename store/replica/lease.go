@@ -19,6 +19,7 @@ import (
 type lease struct {
 	stored    *store.StateReader
 	unflushed unflushedWrites // overlays stored
+	keys      leaseKeys
 	d         *Driver
 	group     *member
 	shard     ring.ShardID
@@ -32,7 +33,8 @@ type lease struct {
 
 	mu      sync.Mutex // keeps batches in the order of their numbers until the inbox has them
 	pos     uint64
-	waiting atomic.Int64 // bytes that have not reached the Group yet
+	applied atomic.Uint64 // the lease reads the batches up to this one
+	waiting atomic.Int64  // bytes that have not reached the Group yet
 }
 
 func (l *lease) Shard() ring.ShardID { return l.shard }
@@ -53,9 +55,15 @@ func (l *lease) ended() error {
 }
 
 func (l *lease) Get(key []byte) ([]byte, bool, error) {
+	if l.lacks(key) {
+		return nil, false, l.ended()
+	}
 	value, ok, err := l.unflushed.get(l.stored, key)
 	if why := l.ended(); why != nil {
 		return nil, false, why
+	}
+	if !ok && err == nil {
+		l.missed()
 	}
 	return value, ok, err
 }
@@ -127,6 +135,7 @@ func (l *lease) Commit(writes []shard.Write) (uint64, error) {
 		w+size > int64(l.d.cfg.Limits.Queue) {
 		return 0, shard.ErrBusy
 	}
+	l.noteKeys(writes)
 	l.waiting.Add(size)
 	l.pos++
 	l.d.inbox.commit(submission{l: l, writes: writes, bytes: size})
@@ -140,4 +149,5 @@ func (l *lease) end(why *shard.MovedError) {
 	l.why.Store(why)
 	l.until.Store(math.MinInt64)
 	close(l.over)
+	l.dropFilter()
 }

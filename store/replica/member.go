@@ -35,6 +35,7 @@ type member struct {
 	nodes   addresses
 	epoch   ring.Epoch // of the ring that nodes comes from
 	notices []notice
+	commit  heldCommit
 	owner   shard.Owner
 	lease   *lease
 	isReady bool // in d.ready
@@ -105,6 +106,9 @@ func (m *member) act(o *group.Output) {
 		m.flush()
 	}
 	for _, msg := range o.Append {
+		if m.holdCommit(msg) {
+			continue
+		}
 		if !raft.IsEmptySnap(msg.GetSnapshot()) {
 			m.store() // tasks older than the snapshot go first
 		}
@@ -138,6 +142,8 @@ func (m *member) handle(e group.Event) {
 			orphan: e.Orphaned,
 			over:   make(chan struct{}),
 		}
+		m.lease.keys.paid = firstMisses
+		m.lease.keys.misses.Store(firstMisses)
 		if e.Orphaned && m.followed != 0 { // else the whole cluster has just started
 			m.d.failovers.taken, m.d.failovers.from = m.d.failovers.taken+1, m.followed
 		}
@@ -146,6 +152,7 @@ func (m *member) handle(e group.Event) {
 		m.owner.Opened(m.lease)
 	case group.EventApplied:
 		if m.lease != nil && m.lease.token == e.Token {
+			m.lease.applied.Store(e.Pos)
 			m.owner.Applied(m.lease.shard, e.Token, e.Pos)
 		}
 	case group.EventConfirmed:

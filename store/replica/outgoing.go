@@ -31,16 +31,17 @@ func (m *member) send(msg *raftpb.Message) {
 	m.addToFrame(to, msg)
 }
 
-// notice is an append without entries that waits for the next tick.
+// notice is an append without entries that waits for the tick after the next.
 type notice struct {
-	to  ring.NodeID
-	msg *raftpb.Message
+	to   ring.NodeID
+	msg  *raftpb.Message
+	aged bool // it has waited through one tick
 }
 
 // holdNotice holds back an append without entries. Usually it only tells a follower the new commit
 // index, right after the follower has acknowledged the entries. Sent at once, it would cost both
 // sides a message, a write and a response. The next append with entries carries the same index and
-// replaces it; otherwise it leaves at the next tick. To Raft this looks like a slow network.
+// replaces it; otherwise it leaves at the second tick. To Raft this looks like a slow network.
 func (m *member) holdNotice(to ring.NodeID, msg *raftpb.Message) bool {
 	i := 0
 	for i < len(m.notices) && m.notices[i].to != to {
@@ -50,7 +51,7 @@ func (m *member) holdNotice(to ring.NodeID, msg *raftpb.Message) bool {
 	case empty && i < len(m.notices):
 		m.notices[i].msg = msg
 	case empty:
-		m.notices = append(m.notices, notice{to, msg})
+		m.notices = append(m.notices, notice{to: to, msg: msg})
 	case i < len(m.notices):
 		m.notices = append(m.notices[:i], m.notices[i+1:]...)
 		return false
@@ -61,11 +62,16 @@ func (m *member) holdNotice(to ring.NodeID, msg *raftpb.Message) bool {
 }
 
 func (m *member) sendNotices() {
-	for i := range m.notices {
-		m.addToFrame(m.notices[i].to, m.notices[i].msg)
-		m.notices[i].msg = nil
+	kept := m.notices[:0]
+	for _, n := range m.notices {
+		if n.aged {
+			m.addToFrame(n.to, n.msg)
+		} else {
+			kept = append(kept, notice{n.to, n.msg, true})
+		}
 	}
-	m.notices = m.notices[:0]
+	clear(m.notices[len(kept):])
+	m.notices = kept
 }
 
 // addToFrame adds a message to the frame for a node.

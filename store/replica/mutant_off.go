@@ -1,0 +1,6 @@
+//go:build !mutant
+
+package replica
+
+func mutFilterMissesNewKeys() bool { return false }
+func mutFilterDoesNotWait() bool   { return false }
