@@ -68,6 +68,7 @@ var Requests = map[string]Right{
 	"ring":     Connect,
 	"withdraw": Connect,
 	"argument": Call,
+	"owners":   Call,
 	"call":     Call,
 
 	"status":  See,

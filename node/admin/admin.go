@@ -22,6 +22,7 @@ import (
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -175,11 +176,12 @@ func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, err
 		requestApplied:  a.answerApplied,
 		build.Request:   a.answerBuild,
 
-		verify.RequestHistory: a.answerHistory,
-		requestHere:           a.answerHere,
-		requestObjectsHere:    a.answerObjectsHere,
-		requestSummariesHere:  a.answerSummariesHere,
-		requestFailingHere:    a.answerFailingHere,
+		transport.RequestOwners: a.answerOwners,
+		verify.RequestHistory:   a.answerHistory,
+		requestHere:             a.answerHere,
+		requestObjectsHere:      a.answerObjectsHere,
+		requestSummariesHere:    a.answerSummariesHere,
+		requestFailingHere:      a.answerFailingHere,
 	})
 	return all
 }

@@ -141,13 +141,6 @@ func (a *Admin) askSelf(ctx context.Context, id ring.NodeID, inView bool) selfSt
 	return s
 }
 
-// ownerAnswer is what a node knows about a shard's owner.
-type ownerAnswer struct {
-	Node  uint64 `msgpack:"node"`
-	Token uint64 `msgpack:"token"`
-	Epoch uint64 `msgpack:"epoch"`
-}
-
 func (a *Admin) answerOwner(_ context.Context, body []byte) ([]byte, error) {
 	var s uint32
 	if err := transport.DecodeBody(body, &s); err != nil {
@@ -159,7 +152,26 @@ func (a *Admin) answerOwner(_ context.Context, body []byte) ([]byte, error) {
 	return msgpack.Marshal(a.owner(ring.ShardID(s)))
 }
 
-func (a *Admin) owner(s ring.ShardID) ownerAnswer {
+func (a *Admin) answerOwners(_ context.Context, body []byte) ([]byte, error) {
+	var shards []ring.ShardID
+	if err := transport.DecodeBody(body, &shards); err != nil {
+		return nil, err
+	}
+	if len(shards) > ring.MaxShards {
+		return nil, fmt.Errorf("cannot name the owners of %d shards: the limit is %d", len(shards),
+			ring.MaxShards)
+	}
+	owners := make([]transport.Owner, len(shards))
+	for i, s := range shards {
+		if err := checkShard(a.cfg.Ring(), int(s)); err != nil {
+			return nil, err
+		}
+		owners[i] = a.owner(s)
+	}
+	return msgpack.Marshal(owners)
+}
+
+func (a *Admin) owner(s ring.ShardID) transport.Owner {
 	var h replica.Hint
 	ok := false
 	if groups := a.cfg.Groups(); groups != nil {
@@ -168,7 +180,7 @@ func (a *Admin) owner(s ring.ShardID) ownerAnswer {
 	if !ok {
 		h.Node = a.cfg.Ring().Owner(s)
 	}
-	return ownerAnswer{uint64(h.Node), uint64(h.Token), uint64(h.Epoch)}
+	return transport.Owner{Node: uint64(h.Node), Token: uint64(h.Token), Epoch: uint64(h.Epoch)}
 }
 
 // answerWhere says where an object is: its shard, the shard's replicas, and its owner as the
@@ -188,7 +200,7 @@ func (a *Admin) answerWhere(ctx context.Context, body []byte) ([]byte, error) {
 	}
 	s := r.ShardOf(q.Class, q.Key)
 	w := Where{Object: object.String(), Shard: uint32(s), Epoch: uint64(r.Epoch())}
-	var best ownerAnswer
+	var best transport.Owner
 	for _, rep := range r.Shard(s).Replicas {
 		w.Replicas = append(w.Replicas, a.info(rep.Node))
 		if o, err := a.ownerFrom(ctx, rep.Node, s); err == nil && o.Node != 0 &&
@@ -207,7 +219,7 @@ func (a *Admin) info(id ring.NodeID) NodeInfo {
 }
 
 func (a *Admin) ownerFrom(ctx context.Context, id ring.NodeID,
-	s ring.ShardID) (o ownerAnswer, err error) {
+	s ring.ShardID) (o transport.Owner, err error) {
 	if id == a.cfg.Node {
 		return a.owner(s), nil
 	}

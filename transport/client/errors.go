@@ -96,6 +96,9 @@ func (c *call) lastError(how completion, a *answer) *actor.Error {
 		}
 		e.Message = fmt.Sprintf("the connection to %s was lost before the answer: %s",
 			c.ref.target(), a.text)
+		if a.hint.node != 0 {
+			e.Message = fmt.Sprintf("no answer from %s: %s", c.ref.target(), a.text)
+		}
 	case completionFull:
 		e.Code, e.Overloaded, e.Retryable = actor.CodeOverloaded, true, false
 		e.Message = fmt.Sprintf("the connection to %s is full: %s", c.ref.target(), a.text)

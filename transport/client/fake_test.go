@@ -44,6 +44,8 @@ type fakeCluster struct {
 	owners   map[ring.ShardID]ring.NodeID // absent: no owner
 	tokens   map[ring.ShardID]uint64
 	silent   bool // refusals have no hint
+	tells    bool // nodes answer the request for owners; those of 0.1.0 do not
+	told     int  // how often they did
 	logs     map[string][]int
 	unmarked int // those that are not marked as repeated
 	// generations of the calls of Flaky and Unsure, by idempotency key
@@ -332,6 +334,8 @@ func (s *fakeSession) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 		var q transport.Request
 		if err := transport.DecodeRequest(body, &q); err != nil {
 			c.Refuse(h.ID, err.Error())
+		} else if body := s.node.c.tellOwners(&q); body != nil {
+			c.Respond(h.ID, transport.Response{Body: body})
 		} else if q.Name == "ring" {
 			s.node.c.asked.Add(1)
 			c.Respond(h.ID, transport.Response{Body: s.node.c.ring().Encode()})

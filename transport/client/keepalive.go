@@ -33,6 +33,7 @@ type keepalive struct {
 	received uint64
 	waited   bool // calls waited at the last check
 	checks   int  // checks in a row at which calls waited and no byte had come
+	overdue  bool // even a slow network would have delivered the calls by now
 }
 
 // check is called at a fixed interval. received is the number of bytes received so far, waits tells
@@ -49,6 +50,7 @@ func (s *keepalive) check(
 	}
 	s.checks++
 	patience := time.Duration(min(sent, maxBytesUnderway)) * time.Second / slowestBytesPerSecond
+	s.overdue = s.checks > int(patience/every)
 	most := 2*checksPerKeepAlive + int(patience/every)
 	switch {
 	case s.checks >= 2*most || s.checks >= most && !acked():

@@ -61,6 +61,7 @@ type link struct {
 	sentMillis      uint64           // of the last call
 	keepalive       keepalive
 	received        atomic.Uint64 // bytes received
+	watching        atomic.Bool   // watchTakeovers runs
 
 	wire   transport.Call // the call that encode appends
 	encode func([]byte) []byte
@@ -452,6 +453,13 @@ func (l *link) checkAlive(every time.Duration) (idle bool) {
 	)
 	if what == keepalivePing {
 		l.ping()
+	}
+	if l.keepalive.overdue && what != keepaliveGiveUp && l.watching.CompareAndSwap(false, true) {
+		heard := l.keepalive.received
+		if what != keepalivePing {
+			l.ping()
+		}
+		l.client.wg.Go(func() { l.watchTakeovers(heard) })
 	}
 	idle = l.idle()
 	l.mu.Unlock()

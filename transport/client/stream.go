@@ -225,6 +225,10 @@ func (s *stream) endGeneration(a answer, news bool, v *routeRow) {
 			return
 		}
 	default:
+		if a.hint.node != 0 { // another node has taken over from a silent one
+			s.redirect, s.turn, s.backOff = v.hint.node, 0, false
+			return
+		}
 		s.nodeUnreached(v)
 		return
 	}

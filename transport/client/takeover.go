@@ -1,0 +1,163 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// A node that is halted or cut off loses its shards after half a second, but the keepalive gives up
+// its connection only after one or two. So while a link is silent, the client asks other nodes who
+// owns the silent node's shards.
+//
+// The rule: only calls of a shard that has another owner are given up, and the link stays. A node
+// that is merely slow still answers the calls of all shards that it has kept. Ending the link would
+// turn those into "may have run".
+const (
+	takeoverPause = 40 * time.Millisecond
+	// takeoverPolls bounds one watch. It goes on when no call waits any more, so that later calls
+	// are not sent to the silent node at all.
+	takeoverPolls = 50
+)
+
+// watchTakeovers runs while the link is silent, which it has been since it had received heard bytes.
+func (l *link) watchTakeovers(heard uint64) {
+	defer l.watching.Store(false)
+	c := l.client
+	for turn := range takeoverPolls {
+		select {
+		case <-c.ctx.Done():
+			return
+		case <-time.After(takeoverPause): // a healthy node answers the ping meanwhile
+		}
+		shards := l.shardsAtStake()
+		if len(shards) == 0 || l.received.Load() != heard {
+			return
+		}
+		taken := c.takenOver(l.node, shards, turn)
+		if l.received.Load() != heard {
+			return // it is back, and its own answers say more
+		}
+		l.giveUp(taken)
+	}
+}
+
+// shardsAtStake returns the shards whose calls wait on this link, or would be sent to its node.
+func (l *link) shardsAtStake() map[ring.ShardID]bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	t := l.client.table.Load()
+	if l.state != linkOpen || t == nil {
+		return nil
+	}
+	shards := map[ring.ShardID]bool{}
+	for _, c := range l.pending {
+		shards[c.ref.shard] = true // it is set before the first call is sent, and never changes
+	}
+	for _, c := range l.backlog {
+		shards[c.ref.shard] = true
+	}
+	for i := range t.hints {
+		s := ring.ShardID(i)
+		h, voters := t.hints[s].Load(), t.of(s)
+		if h != nil && h.node == l.node || h == nil && len(voters) > 0 && voters[0] == l.node {
+			shards[s] = true
+		}
+	}
+	return shards
+}
+
+// takenOver asks one other voter of each shard for its owner, and returns the shards that have
+// another one than the silent node. Each turn asks the next voter.
+func (c *Client) takenOver(silent ring.NodeID, shards map[ring.ShardID]bool,
+	turn int) map[ring.ShardID]hint {
+	t := c.table.Load()
+	ask := map[ring.NodeID][]ring.ShardID{}
+	for s := range shards {
+		others := slices.DeleteFunc(slices.Clone(t.of(s)),
+			func(n ring.NodeID) bool { return n == silent })
+		if len(others) > 0 {
+			n := others[turn%len(others)]
+			ask[n] = append(ask[n], s)
+		}
+	}
+	nodes := slices.Collect(maps.Keys(ask))
+	answers := make([][]transport.Owner, len(nodes))
+	var wg sync.WaitGroup
+	for i, n := range nodes {
+		wg.Go(func() { answers[i] = c.askOwners(t.addrs[n], n, ask[n]) })
+	}
+	wg.Wait()
+	taken := map[ring.ShardID]hint{}
+	for i, n := range nodes {
+		for k, o := range answers[i] {
+			s, h := ask[n][k], hint{ring.NodeID(o.Node), o.Token, ring.Epoch(o.Epoch)}
+			// A voter that is behind may name an owner from before the silent node's time.
+			known := t.hints[s].Load()
+			if h.token == 0 || h.node == silent || known != nil && known.token > h.token {
+				continue
+			}
+			c.learnHint(s, h)
+			taken[s] = h
+		}
+	}
+	return taken
+}
+
+// askOwners returns what a node knows of the owners of some shards, in their order. It returns
+// nothing if the node does not say, as one of 0.1.0 does: then the keepalive decides.
+func (c *Client) askOwners(addr string, n ring.NodeID, shards []ring.ShardID) []transport.Owner {
+	ctx, cancel := context.WithTimeout(c.ctx, hangTime)
+	defer cancel()
+	var owners []transport.Owner
+	body, err := msgpack.Marshal(shards)
+	if err == nil {
+		body, err = c.askOften(ctx, addr, n,
+			transport.Request{Name: transport.RequestOwners, Body: body})
+	}
+	if err != nil || transport.DecodeBody(body, &owners) != nil || len(owners) != len(shards) {
+		return nil
+	}
+	return owners
+}
+
+// giveUp answers the calls of shards that have other owners. Those in flight may have run, and a
+// late reply is ignored. Unsent ones go to the new owner.
+func (l *link) giveUp(taken map[ring.ShardID]hint) {
+	gone := func(c *call) bool { return taken[c.ref.shard].node != 0 }
+	var lost, unsent []*call
+	l.mu.Lock()
+	for _, id := range slices.Sorted(maps.Keys(l.pending)) {
+		if gone(l.pending[id]) {
+			lost = append(lost, l.deletePending(id))
+		}
+	}
+	l.backlog = slices.DeleteFunc(l.backlog, func(c *call) bool {
+		if gone(c) {
+			unsent = append(unsent, c)
+		}
+		return gone(c)
+	})
+	conn, last := l.conn, l.leaving != nil && l.idle()
+	l.mu.Unlock()
+	tell := func(calls []*call, kind answerKind) {
+		for _, c := range calls {
+			h := taken[c.ref.shard]
+			c.ref.answered(c, answer{kind: kind, hint: h,
+				text: fmt.Sprintf("%v, and node %s has taken over", errSilent, h.node)})
+		}
+	}
+	tell(lost, answerLost)
+	tell(unsent, answerUnsent)
+	if last {
+		conn.Close()
+	}
+}

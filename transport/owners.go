@@ -1,0 +1,12 @@
+package transport
+
+// RequestOwners is the name of the request with which a client asks who owns some shards. Its body
+// is a list of shards. The response is a list with an [Owner] for each.
+const RequestOwners = "owners"
+
+// Owner is what a node knows of the owner of a shard. Token is 0 if it knows of none.
+type Owner struct {
+	Node  uint64 `msgpack:"node"`
+	Token uint64 `msgpack:"token"`
+	Epoch uint64 `msgpack:"epoch"`
+}
