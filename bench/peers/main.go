@@ -22,6 +22,9 @@ import (
 )
 
 func main() {
+	if os.Getenv(ownEnv) != "" {
+		cmd.Main()
+	}
 	if len(os.Args) > 1 {
 		switch os.Args[1] {
 		case ringfenceCommand:
@@ -63,6 +66,7 @@ type options struct {
 	asJSON    bool
 	quiet     bool
 	shards    int
+	page      string // the page whose tables are written; empty: none
 }
 
 func parse(args []string) (*options, error) {
@@ -92,6 +96,8 @@ func parse(args []string) (*options, error) {
 	f.BoolVar(&noInstall, "no-install", false, "install nothing")
 	f.StringVar(&o.logFile, "log", "", "a file for the output of the systems' processes")
 	f.BoolVar(&o.asJSON, "json", false, "print everything as one JSON object")
+	f.StringVar(&o.page, "write", "",
+		"also measure Ringfence alone, and write the tables and the plot of this `page`")
 	f.BoolVar(&o.quiet, "quiet", false, "do not print progress on stderr")
 	if err := f.Parse(args); err != nil {
 		if errors.Is(err, pflag.ErrHelp) {
@@ -200,7 +206,17 @@ func compare(ctx context.Context, args []string) error {
 		return err
 	}
 	bench.EaseGC()
+	if o.page != "" { // a wrong name must not show only after a quarter of an hour
+		if _, err := fillPage(o.page, &report{}); err != nil {
+			return err
+		}
+	}
 	r, err := run(ctx, o)
+	if err == nil && o.page != "" {
+		if r.Own, err = measureOwn(ctx, o); err == nil {
+			err = writePage(o.page, r)
+		}
+	}
 	if r != nil && len(r.Results) > 0 {
 		if o.asJSON {
 			enc := json.NewEncoder(os.Stdout)

@@ -22,9 +22,9 @@ func TestMain(m *testing.M) {
 
 func TestUsage(t *testing.T) {
 	for want, args := range map[string][]string{
-		`no system "redis"; there are ringfence, etcd, nats, protoactor, workerd`: {"--systems",
+		`unknown system "redis": want one of ringfence, etcd, nats, protoactor, workerd`: {"--systems",
 			"etcd,redis"},
-		`no workload "cold"`: {"--workloads", "cold"}, `unknown argument "etcd"`: {"etcd"},
+		`unknown workload "cold"`: {"--workloads", "cold"}, `unknown argument "etcd"`: {"etcd"},
 		"--runs 0": {"--runs", "0"}, "want a duration above 0": {"--duration", "0s"},
 		"--shards 5: want 6": {"--shards", "5"}, "unknown flag": {"--what"},
 	} {

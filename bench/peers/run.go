@@ -18,6 +18,7 @@ type report struct {
 	Systems []about         `json:"systems"`
 	Rows    []row           `json:"rows"`
 	Results []*bench.Result `json:"results"`
+	Own     own             `json:"own,omitzero"` // only with --write
 
 	workloads []*workload
 }

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+
+	"github.com/ringfence/ringfence/bench"
+)
+
+// ownEnv makes this program the Ringfence command line. It is a variable and not an argument,
+// because bench starts its nodes with the same program.
+const ownEnv = "PEERS_AS_RINGFENCE"
+
+// own has the measurements that have no peer.
+type own struct {
+	Costs  []measured `json:"costs"` // the first is spread itself; one run for each round
+	Growth []measured `json:"growth"`
+	Events []measured `json:"events"`
+}
+
+// measured is the runs of one bench command.
+type measured struct {
+	Args string          `json:"args"`
+	What string          `json:"what"`
+	Runs []*bench.Result `json:"runs"`
+}
+
+const certificate = "certs/node/n"
+
+func ownPlan() own {
+	return own{
+		Costs: []measured{
+			{Args: "spread"},
+			{Args: "spread --objects 10000", What: "ten times the objects"},
+			{Args: "spread --shards 16", What: "a quarter of the shards"},
+			{Args: "spread --shards 256", What: "four times the shards"},
+			{Args: "spread --shards 1024", What: "sixteen times the shards"},
+			{Args: "spread --start 5", What: "five nodes, on the same CPUs"},
+			{Args: "single", What: "one node with one copy"},
+			{Args: "spread --tls " + certificate, What: "TLS"},
+			{Args: "spread --tails 1", What: "a tail that reads everything"},
+			{Args: "spread --stalled-tails 10", What: "ten tails that read nothing"},
+		},
+		Growth: []measured{
+			{Args: "twin --duration 5s", What: "1,000 states of 550 B, 75 % reads"},
+			{Args: "twin --duration 5s --objects 10000", What: "ten times the objects"},
+			{Args: "twin --duration 5s --objects 100000", What: "a hundred times"},
+			{Args: "twin --duration 10s --objects 1000000",
+				What: "550 MB: more than the cache holds, and objects are evicted"},
+			{Args: "storm --duration 60s",
+				What: "a new object for each call, until objects are evicted"},
+		},
+		Events: []measured{
+			{Args: "kill --short --runs 3"}, {Args: "pause --short --runs 3"},
+			{Args: "rolling --short"}, {Args: "join --short"}, {Args: "alarms --short"},
+			{Args: "idle --short"}, {Args: "sockets --short"}, {Args: "list --short"},
+		},
+	}
+}
+
+// measureOwn runs the plan. The costs are ratios, so they are measured in rounds, as the peers are.
+func measureOwn(ctx context.Context, o *options) (p own, err error) {
+	dir, err := os.MkdirTemp(o.dir, "ringfence-peers-")
+	if err != nil {
+		return p, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	for _, args := range []string{"cert init bench", "cert issue node n"} {
+		if _, err := ringfenceIn(ctx, dir, args); err != nil {
+			return p, err
+		}
+	}
+	measure := func(list []measured, flags string) error {
+		for i := range list {
+			m := &list[i]
+			o.say("bench %s", m.Args)
+			var runs []*bench.Result
+			out, err := ringfenceIn(ctx, dir, "bench "+m.Args+flags+" --json")
+			if err == nil {
+				err = json.Unmarshal(out, &runs)
+			}
+			if err != nil {
+				return err
+			}
+			if strings.Contains(m.Args, "tails") { // the run without tails comes with it
+				runs = runs[len(runs)-1:]
+			}
+			m.Runs = append(m.Runs, runs...)
+		}
+		return nil
+	}
+	p = ownPlan()
+	load := o.workloads[0].load
+	for range o.runs {
+		if err := measure(p.Costs,
+			fmt.Sprintf(" --duration %v --warmup %v", load.Window, load.Warmup)); err != nil {
+			return p, err
+		}
+	}
+	if err := measure(p.Growth, ""); err != nil {
+		return p, err
+	}
+	return p, measure(p.Events, "")
+}
+
+// ringfenceIn runs a command of Ringfence in a directory, which also gets the nodes' data.
+func ringfenceIn(ctx context.Context, dir, args string) ([]byte, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	c := exec.CommandContext(ctx, self, strings.Fields(args)...)
+	c.Dir, c.Env = dir, append(os.Environ(), ownEnv+"=1", "TMPDIR="+dir)
+	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // it stops its nodes
+	out, err := c.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		err = fmt.Errorf("ringfence %s: %w: %s", args, err, exit.Stderr)
+	}
+	return out, err
+}
