@@ -61,6 +61,7 @@ type link struct {
 	sentMillis      uint64           // of the last call
 	keepalive       keepalive
 	received        atomic.Uint64 // bytes received
+	doubted         uint64        // received when the silent node was last seen to lose a shard; 0: never
 	watching        atomic.Bool   // watchTakeovers runs
 
 	wire   transport.Call // the call that encode appends
@@ -188,6 +189,8 @@ func (l *link) send(c *call) (answer, bool) {
 		return answer{kind: answerUnsent, text: l.err.Error()}, false
 	case l.leaving != nil:
 		return answer{kind: answerUnsent, text: l.leaving.Error()}, false
+	case l.doubted != 0 && l.doubted == l.received.Load():
+		return answer{kind: answerUnsent, text: errSilent.Error()}, false
 	case l.state == linkDialing && l.slow:
 		return answer{kind: answerUnsent, text: errSlow.Error()}, false
 	case len(l.pending)+len(l.backlog) >= l.client.opts.MaxInflight:

@@ -20,11 +20,11 @@ import (
 //
 // The rule: only calls of a shard that has another owner are given up, and the link stays. A node
 // that is merely slow still answers the calls of all shards that it has kept. Ending the link would
-// turn those into "may have run".
+// turn those into "may have run". But it takes no new calls until the node is heard again, and it
+// ends once no call waits on it.
 const (
 	takeoverPause = 40 * time.Millisecond
-	// takeoverPolls bounds one watch. It goes on when no call waits any more, so that later calls
-	// are not sent to the silent node at all.
+	// takeoverPolls bounds one watch. The keepalive begins another one if calls still wait.
 	takeoverPolls = 50
 )
 
@@ -46,7 +46,9 @@ func (l *link) watchTakeovers(heard uint64) {
 		if l.received.Load() != heard {
 			return // it is back, and its own answers say more
 		}
-		l.giveUp(taken)
+		if len(taken) > 0 {
+			l.giveUp(taken, heard)
+		}
 	}
 }
 
@@ -131,7 +133,7 @@ func (c *Client) askOwners(addr string, n ring.NodeID, shards []ring.ShardID) []
 
 // giveUp answers the calls of shards that have other owners. Those in flight may have run, and a
 // late reply is ignored. Unsent ones go to the new owner.
-func (l *link) giveUp(taken map[ring.ShardID]hint) {
+func (l *link) giveUp(taken map[ring.ShardID]hint, heard uint64) {
 	gone := func(c *call) bool { return taken[c.ref.shard].node != 0 }
 	var lost, unsent []*call
 	l.mu.Lock()
@@ -146,8 +148,13 @@ func (l *link) giveUp(taken map[ring.ShardID]hint) {
 		}
 		return gone(c)
 	})
-	conn, last := l.conn, l.leaving != nil && l.idle()
+	l.doubted = heard
+	last := l.state == linkOpen && len(l.pending)+len(l.backlog) == 0
 	l.mu.Unlock()
+	if last {
+		l.client.health.wentSilent(l.node, time.Now())
+		l.end(errSilent, time.Time{})
+	}
 	tell := func(calls []*call, kind answerKind) {
 		for _, c := range calls {
 			h := taken[c.ref.shard]
@@ -157,7 +164,4 @@ func (l *link) giveUp(taken map[ring.ShardID]hint) {
 	}
 	tell(lost, answerLost)
 	tell(unsent, answerUnsent)
-	if last {
-		conn.Close()
-	}
 }

@@ -90,6 +90,27 @@ func TestSlowOwnerLosesNoCall(t *testing.T) {
 	})
 }
 
+// Once a silent node has lost a shard, no further call is sent to it, to be given up later.
+func TestNoCallFollowsATakeover(t *testing.T) {
+	bubble(t, 3, func(t *testing.T, f *fakeCluster, c *Client) {
+		f.tell()
+		dead, keys := f.busiest()
+		first, waits := c.Object("T", keys[0]), c.Object("T", keys[1])
+		adds(t, first, 0, 1)()
+		defer f.fallSilent(dead)()
+		p, q := first.Start(t.Context(), "Add", 99), waits.Start(t.Context(), "Add", 99)
+		f.move(f.shard("T", keys[0]), dead.id%3+1)
+		wantError(t, p.Wait(t.Context(), nil), actor.ErrUnreachable, actor.MayHaveRun)
+		wait := adds(t, c.Object("T", keys[2]), 0, 3) // its shard has not moved yet
+		time.Sleep(100 * time.Millisecond)
+		for _, key := range keys[1:] {
+			f.move(f.shard("T", key), dead.id%3+1)
+		}
+		wait()
+		wantError(t, q.Wait(t.Context(), nil), actor.ErrUnreachable, actor.MayHaveRun)
+	})
+}
+
 // A long event on a healthy node makes the client ask nobody.
 func TestLongEventRaisesNoDoubt(t *testing.T) {
 	bubble(t, 3, func(t *testing.T, f *fakeCluster, c *Client) {
