@@ -10,9 +10,9 @@ import (
 // Sizes of the plot, in pixels.
 const (
 	plotColumns = 3
-	panelWidth  = 330
+	panelWidth  = 350
 	panelHeight = 176
-	labelWidth  = 130
+	labelWidth  = 145
 	barWidth    = 135 // of the quickest system of a workload
 	barPitch    = 19
 )
