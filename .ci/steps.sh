@@ -279,6 +279,8 @@ step_deploy() {
   go test -C .ci/deploy -count=1 -v -timeout 20m ./...
 }
 
+step_space() { slow_test ./cmd -run 'TestSpace$' -v -space.mb 200 -space.overwrite 200; }
+
 step_peers() { go test -C bench/peers -count=1 -timeout 10m ./...; }
 
 # GORM's dialect imports a driver in C, which nothing here uses.

@@ -18,8 +18,8 @@ const (
 
 // Raw is a value that is already encoded: exactly one msgpack value, nested at most 100 deep.
 // Anything else fails with [ErrBadArgument]. [Marshal] and Put store its bytes as they are, and a
-// Get into a *Raw copies what is stored. An empty Raw stands for nil, in both directions. In JSON a
-// Raw is base64, like any []byte.
+// Get into a *Raw copies the stored value. An empty Raw stands for nil, in both directions. In JSON
+// a Raw is base64, like any []byte.
 type Raw = codec.Raw
 
 // Raw returns a copy of the encoded value.

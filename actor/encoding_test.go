@@ -75,7 +75,7 @@ type counting struct{}
 func (counting) Add(context.Context, int64) error { return nil }
 func (counting) Get(context.Context) error        { return nil }
 
-// CheckJSON leaves to Decode what is not JSON, and the argument of a method that takes none.
+// CheckJSON leaves to Decode other encodings, and the argument of a method that takes none.
 func TestCheckJSON(t *testing.T) {
 	c := Define("Counting", func(context.Context, *State) (counting, error) {
 		return counting{}, nil

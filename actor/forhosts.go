@@ -67,7 +67,7 @@ type AlarmBackend interface {
 type Savepoint interface {
 	// Open reports whether the savepoint was neither committed nor rolled back.
 	Open() bool
-	// Commit closes the savepoint and keeps what was written since. It does nothing and returns
+	// Commit closes the savepoint and keeps the writes made since. It does nothing and returns
 	// false if the savepoint is not open, or if one inside it is.
 	Commit() bool
 	// Rollback closes the savepoint and undoes the writes made since. If savepoints inside it are

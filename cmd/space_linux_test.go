@@ -40,7 +40,7 @@ func diskMiB(nodes []*nodeProcess) (most int) {
 // nodetest has the same in virtual time.
 func TestSpace(t *testing.T) {
 	if slowtest.Only(t); *spaceMB == 0 {
-		t.Skip("needs -space.mb")
+		t.Skip("it takes minutes, so it needs -space.mb: .ci/run space runs it")
 	}
 	nodes := startNodes(t, 3)
 	cl, err := client.Dial(t.Context(), []string{nodes[0].listen}, nil)

@@ -113,7 +113,7 @@ func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
 // certificates returns the states of all certificates of a gateway.
 func (p *webPort) certificates() []secure.State {
 	if p.flags.tls != "" && p.files.Load() == nil {
-		// The client reads the same files, and logs what is wrong with them.
+		// The client reads the same files, and logs their defects.
 		files, err := secure.Open(p.flags.tls, slog.New(slog.DiscardHandler))
 		if err != nil {
 			return append(p.site.States(),

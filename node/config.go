@@ -43,8 +43,8 @@ type Config struct {
 	// AdminToken is the bearer token that /v1/admin/ requires. Without one, only requests from this
 	// machine are served.
 	AdminToken string
-	// AdminTokenFile is a regular file with the token, in place of AdminToken. It is read again when
-	// it changes. While it is empty or missing, the last token stays in use.
+	// AdminTokenFile is a regular file with the token, in place of AdminToken. It is read again
+	// when it changes. While it is empty or missing, the last token stays in use.
 	AdminTokenFile string
 	// HTTPTLS is a directory with tls.crt and tls.key, with which HTTP speaks HTTPS. They are read
 	// again when they change.

@@ -59,8 +59,8 @@ func decodeAs(t reflect.Type, isJSON bool, b []byte) error {
 	return d.Decode(into)
 }
 
-// allowedBytes is the most that a decoder may allocate for a value that ValidateFor has accepted. The
-// JSON decoder grows lists by doubling.
+// allowedBytes is the most that a decoder may allocate for a value that ValidateFor has accepted.
+// The JSON decoder grows lists by doubling.
 func allowedBytes(n int) uint64 { return 3*(limitBase+limitPerByte*uint64(n)) + 1<<20 }
 
 func TestValidateForRefusesBombs(t *testing.T) {

@@ -100,8 +100,8 @@ func TestNoNarrowing(t *testing.T) {
 	}
 }
 
-// TestValidateAgainstTheLibrary: Validate accepts every value that the library writes, and refuses every
-// shorter beginning of it.
+// TestValidateAgainstTheLibrary: Validate accepts every value that the library writes, and refuses
+// every shorter beginning of it.
 func TestValidateAgainstTheLibrary(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	var value func(depth int) any

@@ -26,7 +26,7 @@ func exactJSON(v any, marshal func(any) ([]byte, error)) ([]byte, error) {
 	copied := copyOf(reflect.ValueOf(v))
 	bad := m.mend(copied, 0)
 	if b, err = marshal(copied.Interface()); err != nil || !mayHaveChanged(b) {
-		return b, err // what was bad is in a field that JSON leaves out
+		return b, err // the invalid text is in a field that JSON leaves out
 	}
 	if bad == nil && !utf8.Valid(b) {
 		bad = notUTF8(string(b))

@@ -27,7 +27,7 @@ type Charge struct {
 	State string // open, paid or declined
 }
 
-// Pay only stores what is to be done. The alarm does it.
+// Pay only stores the payment. The alarm sends it.
 func (v *Invoice) Pay(ctx context.Context, cents int) error {
 	_, known, err := actor.Get[Charge](ctx, v.s.Storage(), "charge")
 	if err != nil || known {

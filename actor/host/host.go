@@ -462,7 +462,7 @@ func (h *Host) worker(j job) {
 
 // janitor drops activations that have been idle for long, or that are too many.
 //
-// It rests while no object is in memory. Ticks only measure the age of what is there, so none is
+// It rests while no object is in memory. Ticks only measure the age of activations, so none is
 // missed. Without the rest, each second of virtual time would cost a test a wake-up.
 func (h *Host) janitor() {
 	defer close(h.done)

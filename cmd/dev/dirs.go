@@ -55,7 +55,7 @@ func (w *Watcher) renew() (added []string, err error) {
 	for _, root := range w.roots(f) {
 		_ = filepath.WalkDir(root, func(dir string, d fs.DirEntry, err error) error {
 			switch {
-			case err != nil || !d.IsDir(): // it has gone, or the compiler says what is wrong
+			case err != nil || !d.IsDir(): // it has gone, or the compiler names the error
 			case dir != root && !w.enters(dir):
 				return fs.SkipDir
 			default:

@@ -128,7 +128,7 @@ func (w *Watcher) run(lost <-chan struct{}) {
 			quiet = time.After(quietTime)
 		case <-quiet:
 			quiet = nil
-			// Before the signal: the build sees what is there by now, and the watches what follows.
+			// Before the signal: the build sees the files of now, and the watches see later ones.
 			_, _ = w.renew() // the next Follow reports the error
 			w.signal()
 		}

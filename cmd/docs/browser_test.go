@@ -27,7 +27,7 @@ func startBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		t.Skip("Chromium is not installed")
+		t.Skip("Chromium is not installed: .ci/run nginx installs it")
 	}
 	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path),
 		chromedp.WindowSize(1100, 1000), chromedp.WSURLReadTimeout(5*time.Minute),

@@ -162,7 +162,7 @@ func startNginx(t *testing.T, web1, web2, console string) proxy {
 	program, err := exec.LookPath("nginx")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/nginx"); err != nil {
-			t.Skip("nginx is not installed")
+			t.Skip("nginx is not installed: .ci/run nginx installs it")
 		}
 	}
 	_, config, _ := strings.Cut(string(must(os.ReadFile("nginx.md"))), "```nginx\n")

@@ -28,7 +28,7 @@ type class struct {
 func (c *class) stub() string { return strings.ToUpper(c.name[:1]) + c.name[1:] + "Ref" }
 
 // choose returns the classes that o asks for, sorted by name, with their methods. The error
-// is about o. What is wrong with one class is in its err, so that the others get their stubs.
+// is about o. A mistake in one class goes into its err, so that the others get their stubs.
 func (p *pkg) choose(o Options) ([]*class, error) {
 	if o.Class != "" {
 		if err := actor.ValidateClass(o.Class); err != nil {

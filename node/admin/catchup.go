@@ -23,7 +23,7 @@ import (
 const (
 	requestApplied = "applied"
 	catchUpPoll    = 100 * time.Millisecond
-	// catchUpPasses: the second pass covers what was written during the first. More would keep a
+	// catchUpPasses: the second pass covers the entries added during the first. More would keep a
 	// node that is slower than its leaders from ever being ready.
 	catchUpPasses = 2
 )

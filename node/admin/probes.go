@@ -96,8 +96,8 @@ func (a *Admin) unready(draining <-chan struct{}) error {
 		c.replicas-c.known, c.replicas)
 }
 
-// catchUpWait is how long a probe waits for replicas to catch up. After a short stop that is enough,
-// and saves the time until the next probe.
+// catchUpWait is how long a probe waits for replicas to catch up. After a short stop that is
+// enough, and saves the time until the next probe.
 const catchUpWait = 500 * time.Millisecond
 
 // catchingUp returns an error until the node's replicas have caught up for the first time.

@@ -107,7 +107,7 @@ func (a *Admin) answerSummariesHere(ctx context.Context, body []byte) ([]byte, e
 	return encodeJSON(&out)
 }
 
-// summaryOf reads what is stored of a summary.
+// summaryOf reads the stored part of a summary.
 func summaryOf(r shard.Reader, id actor.ID) (*ops.Summary, error) {
 	out := new(ops.Summary)
 	b, _, err := r.Get(alarm.RecordKey(id))

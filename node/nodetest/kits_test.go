@@ -230,7 +230,7 @@ func TestKitsKnowTheUser(t *testing.T) {
 	})
 }
 
-// Users cannot reach what is internal. The test itself can, as an operator.
+// Users cannot reach internal methods. The test itself can, as an operator.
 func TestKitsKnowInternal(t *testing.T) {
 	inBothKits(t, "unknown-class/did-not-run ok true", func(k *kit) string {
 		k.rig.do = doNothing

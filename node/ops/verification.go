@@ -3,7 +3,7 @@ package ops
 // Verification is what node.VerifyCluster and node.VerifyData found.
 type Verification struct {
 	Cluster    string          `json:"cluster"`
-	OK         bool            `json:"ok"` // no violation among what was checked
+	OK         bool            `json:"ok"` // the checks found no violation
 	Groups     []VerifiedGroup `json:"groups"`
 	Rings      VerifiedRings   `json:"rings"`
 	Violations []string        `json:"violations"` // each names shard, tokens, indices and nodes

@@ -11,21 +11,21 @@ import (
 // such reads.
 //
 // The rule: the filter has every key that the lease can read. A key that it lacks reads as absent,
-// which is lost data. Under a lease, only Commit brings new keys. So a filter is built from the keys
-// of all batches from some position on, and from a scan that begins after the batches before that
-// position are applied.
+// which is lost data. Under a lease, only Commit brings new keys. So a filter is built from the
+// keys of all batches from some position on, and from a scan that begins after the batches before
+// that position are applied.
 //
 // A lease begins without a filter, so a new owner waits for nothing. Reads that find nothing in
 // Pebble pay for the scans: after enough of them a filter is built. The same rule replaces a filter
 // that has become too full, or that still has keys which were deleted.
 const (
 	firstMisses = 64 // misses before the first scan
-	// The cost of a scan is counted in bytes. A key costs keyCost besides its size, and a miss takes
-	// about as long as scanning missCost.
+	// The cost of a scan is counted in bytes. A key costs keyCost besides its size, and a miss
+	// takes about as long as scanning missCost.
 	keyCost  = 200
 	missCost = 2 << 10
-	// A scan gives up when it has cost this many times as much as the misses before it. The next one
-	// then waits for as many times the misses.
+	// A scan gives up when it has cost this many times as much as the misses before it. The next
+	// one then waits for as many times the misses.
 	scanReach = 4
 
 	filterKeys  = 4 << 20  // of one shard; a scan holds 8 bytes for each

@@ -153,8 +153,8 @@ func TestFiltersAcrossOwners(t *testing.T) {
 	write(nodes...)
 }
 
-// TestFilterIsBounded: a scan costs a small multiple of the misses, the node's filters have a limit,
-// and a lease that ends gives its part back.
+// TestFilterIsBounded: a scan costs a small multiple of the misses, the node's filters have a
+// limit, and a lease that ends gives its part back.
 func TestFilterIsBounded(t *testing.T) {
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	l, all := r.m.lease, &r.d.filters.bytes

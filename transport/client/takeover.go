@@ -28,7 +28,7 @@ const (
 	takeoverPolls = 50
 )
 
-// watchTakeovers runs while the link is silent, which it has been since it had received heard bytes.
+// watchTakeovers runs while the link is silent: while its count of received bytes stays heard.
 func (l *link) watchTakeovers(heard uint64) {
 	defer l.watching.Store(false)
 	c := l.client

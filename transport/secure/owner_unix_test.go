@@ -23,7 +23,7 @@ func TestRenewalKeepsOwnerAndMode(t *testing.T) {
 	names := []string{"ca.crt", "tls.crt", "tls.key"}
 	for _, name := range names {
 		if err := os.Chown(filepath.Join(dir, name), user, group); err != nil {
-			t.Skip(err) // root of a namespace with one user
+			t.Skipf("this root cannot give a file to another user: %v", err)
 		}
 		check(t, os.Chmod(filepath.Join(dir, name), 0o640))
 	}

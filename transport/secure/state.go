@@ -18,7 +18,7 @@ const (
 // State describes a certificate or a token that a process uses.
 type State struct {
 	Kind, Path string
-	// The dates of what is in use. Of a chain, they are those of the certificate that expires
+	// The dates of the files in use. Of a chain, they are those of the certificate that expires
 	// first. They are zero for a token, and while no certificate could be read at all.
 	NotBefore, NotAfter time.Time
 	// Failed says why the files now on disk are not in use. It is "" if they are.

@@ -34,7 +34,8 @@ func (c *Config) visibleClasses() []actor.Class {
 }
 
 // withoutNames returns e, without the list of classes or methods that a node adds to an error about
-// an unknown one. A node answers so before Authorize has seen the call, and lists internal ones too.
+// an unknown one. A node answers so before Authorize has seen the call, and lists internal ones
+// too.
 func withoutNames(e *actor.Error, t target) *actor.Error {
 	if e.Code != actor.CodeUnknownClass && e.Code != actor.CodeUnknownMethod {
 		return e

@@ -121,7 +121,7 @@ func (w *wire) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// lag returns for how many whole seconds the peer may still be reading what was written.
+// lag returns for how many whole seconds the peer may still be reading the bytes sent.
 func (w *wire) lag() time.Duration {
 	return max(0, time.Until(time.Unix(0, w.readBy.Load()))).Truncate(time.Second)
 }

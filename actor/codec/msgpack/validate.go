@@ -15,7 +15,7 @@ func (e DepthError) Error() string {
 // Rules say which values Skip and Validate accept. Neither allocates.
 type Rules struct {
 	Depth int // how deep arrays and maps may be nested; at most MaxDepth
-	// Strict refuses what is unsafe for the msgpack library: extensions other than timestamps, and
+	// Strict refuses values unsafe for the msgpack library: extensions other than timestamps, and
 	// keys of maps that may not be hashable: bytes, arrays, maps and extensions.
 	Strict bool
 }

@@ -134,7 +134,7 @@ func cleanList(s string) (string, error) {
 	return strings.Join(all, ","), nil
 }
 
-// FlagError says what is wrong with a flag, and what would be right.
+// FlagError names the mistake in a flag, and the remedy.
 func FlagError(err error) error {
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		why := e.Unwrap()

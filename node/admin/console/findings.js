@@ -1,4 +1,4 @@
-// Shows the findings of the operation "health". The node decides what is wrong; no rule is here.
+// Shows the findings of the operation "health". The node finds the problems; no rule is here.
 import {h, plural, text} from './dom.js'
 import {linkTo} from './failing.js'
 

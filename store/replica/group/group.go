@@ -478,8 +478,8 @@ func (g *Group) LogKeep(first uint64, size, limit int) (upTo uint64, ok bool) {
 	return upTo, upTo > first
 }
 
-// LogSpread returns the index up to which the log is applied here and, if this replica leads, stored
-// on every other replica. A follower does not know what the others have.
+// LogSpread returns the index up to which the log is applied here and, if this replica leads,
+// stored on every other replica. A follower does not know what the others have.
 func (g *Group) LogSpread() uint64 {
 	upTo := g.applied
 	if g.lead != nil {

@@ -164,7 +164,7 @@ func (p *Pending) Release() {
 	}
 }
 
-// Undo closes savepoint i and those within it, and undoes what was written since.
+// Undo closes savepoint i and those within it, and undoes the writes made since.
 func (p *Pending) Undo(i int) {
 	for j := len(p.Marks) - 1; j >= i; j-- {
 		for k, w := range p.Marks[j].saved {

@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Kind says who has made an idempotency key. A key pushes out only keys of its own kind.
+// Kind is the origin of an idempotency key. A key pushes out only keys of its own kind.
 // Otherwise an audience that leaves, or a page that polls, would make a buyer's retry run twice.
 type Kind uint8
 

@@ -15,7 +15,7 @@ type failing struct{ error }
 func (f failing) Read([]byte) (int, error) { return 0, f }
 func (f failing) Unwrap() error            { return f.error }
 
-// TestAdminBody: a request that is too large, too slow or cut off is refused by what is wrong.
+// TestAdminBody: a request that is too large, too slow or cut off is refused with its cause.
 func TestAdminBody(t *testing.T) {
 	for _, c := range []struct {
 		name string

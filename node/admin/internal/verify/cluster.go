@@ -3,9 +3,9 @@ package verify
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/audit"
 	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -33,7 +34,9 @@ func Cluster(ctx context.Context, cl *client.Client, server string,
 		r, err = ops.At(cl, server).Ring(ctx)
 	}
 	if err != nil {
-		if !strings.Contains(err.Error(), server) { // the caller may try several
+		// The caller may try several servers, and a node's own answer does not name it.
+		_, refused := errors.AsType[*transport.Refused](err)
+		if _, answered := transport.Answer(err); server != "" && (refused || answered) {
 			err = fmt.Errorf("%s: %w", server, err)
 		}
 		return nil, err
