@@ -567,8 +567,8 @@ func testAlarmRetries(w *alarmTest) {
 	})
 	start := time.Now().Add(time.Second)
 	w.set("k", start)
-	time.Sleep(3 * time.Second)
-	w.wantAlarm("k", start) // until the alarm is given up
+	time.Sleep(2 * time.Second) // after the first run; the second may come at 3 s exactly
+	w.wantAlarm("k", start)     // until the alarm is given up
 	w.send("k", "Read", nil).want(1)
 	time.Sleep(time.Hour)
 	runs := w.wantRuns(7, time.Time{})
