@@ -27,6 +27,13 @@ type Fence struct {
 	Released bool // the holder has released the token: no more of its commands take effect
 }
 
+// Position is a place in a shard's log: an index that is committed, and the fence after it. The
+// fence lets a reader of later entries decide which of them took effect.
+type Position struct {
+	Index uint64
+	Fence Fence
+}
+
 // Orphaned reports whether the shard's last owner lost the shard without releasing it, and is not
 // the process me. Then it died or was cut off, and its events may have been interrupted.
 func (f Fence) Orphaned(me Holder) bool {

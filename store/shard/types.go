@@ -155,6 +155,9 @@ const (
 	kindFetched byte = 7
 	kindReceipt byte = 8 // the last changes by operators that took effect
 	kindImport  byte = 9 // objects of which an import has stored only a part
+	// objects that are closed, because they are being rewound
+	kindRewind   byte = 10
+	kindRestored byte = 11 // when a restore made this shard
 )
 
 // The host's records about an object. New records get higher numbers, and a number keeps its
@@ -166,6 +169,8 @@ const (
 	MetaState byte = 5 // version of the object's state, if it is not 0
 	// MetaSockets has the subscriptions with WebSockets of the object.
 	MetaSockets byte = 6
+	// MetaRestored has the time of the object's last rewind: see AppendRestored.
+	MetaRestored byte = 7
 	// MetaPages begins the keys of the object's pages, which are not records of the host: see
 	// PagePrefix. Records have lower numbers, so that they can be read without the pages.
 	MetaPages byte = 128
