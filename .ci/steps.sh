@@ -279,6 +279,22 @@ step_deploy() {
   go test -C .ci/deploy -count=1 -v -timeout 20m ./...
 }
 
+# need_weed installs SeaweedFS into the cache, unless it is on the PATH. Debian does not have it.
+need_weed() {
+  PATH=$PATH:$cache/seaweedfs/bin
+  command -v weed >/dev/null && return
+  micromamba create -y -q -p "$cache/seaweedfs" -c conda-forge seaweedfs >/dev/null 2>&1 && return
+  echo 'cannot install SeaweedFS: put weed or micromamba on the PATH'
+  exit "$unavailable"
+}
+
+step_s3() {
+  need 'command -v curl' curl
+  need_weed
+  .ci/with-s3 go test -tags slow -vet=off -count=1 -timeout 20m -p 1 -v ./store/backup/bucket \
+    -run '^TestConformance$'
+}
+
 step_space() { slow_test ./cmd -run 'TestSpace$' -v -space.mb 200 -space.overwrite 200; }
 
 step_peers() { go test -C bench/peers -count=1 -timeout 10m ./...; }

@@ -16,10 +16,6 @@ import (
 )
 
 const (
-	// maxCalls bounds the operations that are inside the file system. Nothing interrupts a system
-	// call on a mount that hangs, so each keeps its goroutine and thread until the mount is back.
-	maxCalls = 16
-
 	tempPrefix = ".tmp-"
 	// abandonedAfter is the age at which nobody is still filling a temporary file or a directory.
 	abandonedAfter = time.Hour
@@ -28,14 +24,14 @@ const (
 // directory is a bucket in a file system, which several machines may share. It is as private as a
 // data directory: it has the same data.
 type directory struct {
-	root  string        // absolute
-	calls chan struct{} // one element for each operation in the file system
-	wrote atomic.Bool   // only a bucket that has stored a file tidies up: readers change nothing
-	mkdir sync.Mutex    // held until a new directory is durable
+	root  string // absolute
+	calls calls
+	wrote atomic.Bool // only a bucket that has stored a file tidies up: readers change nothing
+	mkdir sync.Mutex  // held until a new directory is durable
 }
 
 func newDirectory(root string) *directory {
-	return &directory{root: root, calls: make(chan struct{}, maxCalls)}
+	return &directory{root: root, calls: newCalls(explainFileError)}
 }
 
 func (d *directory) String() string { return d.root }
@@ -44,40 +40,10 @@ func (d *directory) path(name string) string {
 	return filepath.Join(d.root, filepath.FromSlash(name))
 }
 
-// call runs f on a goroutine of its own, and waits for it no longer than ctx lasts.
-func call[T any](ctx context.Context, d *directory, f func() (T, error)) (T, error) {
-	var none T
-	if err := ctx.Err(); err != nil {
-		return none, err
-	}
-	type result struct {
-		value T
-		err   error
-	}
-	done := make(chan result, 1)
-	select {
-	case d.calls <- struct{}{}:
-		go func() {
-			defer func() { <-d.calls }()
-			value, err := f()
-			done <- result{value, err}
-		}()
-	case <-ctx.Done():
-	}
-	select {
-	case r := <-done:
-		return r.value, explainFileError(r.err)
-	case <-ctx.Done():
-		if errors.Is(ctx.Err(), context.Canceled) {
-			return none, ctx.Err()
-		}
-		return none, fmt.Errorf("the file system did not answer in time (%w); check its mount",
-			ctx.Err())
-	}
-}
-
 func explainFileError(err error) error {
 	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return fmt.Errorf("the file system did not answer in time (%w); check its mount", err)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w; all nodes and commands must run as the user who owns the directory",
 			err)
@@ -96,7 +62,7 @@ func (d *directory) Put(ctx context.Context, name string, data []byte) error {
 	if err := checkName(name); err != nil {
 		return failed("store", d, name, err)
 	}
-	_, err := call(ctx, d, func() (_ struct{}, err error) {
+	_, err := call(ctx, d.calls, func() (_ struct{}, err error) {
 		// A Delete, also on another machine, may remove a directory that is still empty.
 		for range 100 {
 			if err = d.put(ctx, d.path(name), data); !errors.Is(err, fs.ErrNotExist) {
@@ -174,7 +140,9 @@ func (d *directory) Get(ctx context.Context, name string, offset, length int64) 
 	if err := checkRange(name, offset, length); err != nil {
 		return nil, failed("read", d, name, err)
 	}
-	data, err := call(ctx, d, func() ([]byte, error) { return read(d.path(name), offset, length) })
+	data, err := call(ctx, d.calls, func() ([]byte, error) {
+		return read(d.path(name), offset, length)
+	})
 	return data, failed("read", d, name, err)
 }
 
@@ -205,7 +173,7 @@ func (d *directory) List(ctx context.Context, dir string) ([]Entry, error) {
 	if err != nil {
 		return nil, failed("list", d, dir, err)
 	}
-	entries, err := call(ctx, d, func() ([]Entry, error) { return d.list(d.path(dir)) })
+	entries, err := call(ctx, d.calls, func() ([]Entry, error) { return d.list(d.path(dir)) })
 	return entries, failed("list", d, dir, err)
 }
 
@@ -247,7 +215,7 @@ func (d *directory) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return failed("delete", d, name, err)
 	}
-	_, err := call(ctx, d, func() (_ struct{}, err error) {
+	_, err := call(ctx, d.calls, func() (_ struct{}, err error) {
 		path := d.path(name)
 		if err = os.Remove(path); err == nil || errors.Is(err, fs.ErrNotExist) {
 			d.prune(filepath.Dir(path))
@@ -266,7 +234,7 @@ func (d *directory) Delete(ctx context.Context, name string) error {
 func (d *directory) prune(dir string) {
 	for ; dir != d.root; dir = filepath.Dir(dir) {
 		if f, err := os.Open(dir); err == nil {
-			some, _ := f.ReadDir(maxCalls)
+			some, _ := f.ReadDir(16) // with more entries it stays anyway
 			f.Close()
 			removeAbandoned(dir, some)
 		}

@@ -15,7 +15,7 @@ const forms = "give a directory, or s3://BUCKET/PREFIX?endpoint=HOST&region=REGI
 var schemeOf = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]*):(/?)`)
 
 // Open returns the bucket that a URL names: a directory, as a path or as file:///PATH, or
-// s3://BUCKET/PREFIX. It touches neither disk nor network. Its errors never quote the URL, which
+// s3://BUCKET/PREFIX. It does not touch the bucket. Its errors never quote the URL, which
 // may hold a secret by mistake.
 func Open(url string) (Bucket, error) {
 	b, err := open(strings.TrimSpace(url))
@@ -36,6 +36,8 @@ func open(text string) (Bucket, error) {
 		return nil, errors.New("it is empty; " + forms)
 	case text[0] == '"' || text[0] == '\'':
 		return nil, errors.New("it begins with a quotation mark; leave the marks out")
+	case scheme == "s3":
+		return openS3(text)
 	case scheme == "file":
 		return openFileURL(text)
 	case scheme == "http" || scheme == "https":
