@@ -1,0 +1,48 @@
+package shard
+
+import (
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/decode"
+)
+
+// Rewind is the record under a RewindKey: its object is closed, and is being put back. It has all
+// that a new owner needs to finish that, even in a cluster that was restored meanwhile.
+type Rewind struct {
+	Cluster ring.ClusterID // has begun the rewind; the source is in its backup
+	Moment  string         // the name of the source
+	From    string         // the key of the source, if that is another object of the class
+
+	// Token and Number are the ticket with which the operator has asked for the rewind.
+	Token  Token
+	Number uint64
+
+	// Undo is the name of a moment with all that the object had when it was closed. While it is
+	// empty, the object's data is untouched. Once it is set, the data may be half written.
+	Undo string
+}
+
+const rewindFormat = 1
+
+// AppendRewind appends the stored form of a record.
+func AppendRewind(b []byte, r Rewind) []byte {
+	b = append(append(b, rewindFormat), r.Cluster[:]...)
+	b = appendUvarints(b, uint64(r.Token), r.Number)
+	for _, s := range []string{r.Moment, r.From, r.Undo} {
+		b = appendBytes(b, []byte(s))
+	}
+	return b
+}
+
+// DecodeRewind decodes what AppendRewind made.
+func DecodeRewind(b []byte) (Rewind, error) {
+	var r Rewind
+	d := decode.Reader{Rest: b}
+	d.Format(rewindFormat)
+	copy(r.Cluster[:], d.Take(uint64(len(r.Cluster))))
+	r.Token, r.Number = Token(d.Uvarint()), d.Uvarint()
+	r.Moment, r.From, r.Undo = string(d.Bytes()), string(d.Bytes()), string(d.Bytes())
+	if err := d.End("the record of a rewind"); err != nil {
+		return Rewind{}, err
+	}
+	return r, nil
+}
