@@ -74,6 +74,7 @@ var mayImport = []struct {
 	{[]string{"actor/examples/..."}, []string{"actor", "actor/sqlite", "actor/stock", "cmd", "node",
 		"transport/client", "transport/web"}},
 	{[]string{"node/handover/move"}, []string{"ring"}},
+	{[]string{"node/backup/moment"}, []string{"ring", "store/shard"}},
 	{[]string{"node/handover/build"}, []string{"actor"}},
 	{[]string{"node/bootstrap/founding"}, []string{"ring"}},
 	{[]string{"node/bootstrap"}, []string{"node/bootstrap/founding", "ring", "ring/gossip", "store",
@@ -167,7 +168,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/internal/batch",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
 	"node/handover/build", "node/health",
-	"node/bootstrap/founding",
+	"node/bootstrap/founding", "node/backup/moment",
 	"transport/subscription"}
 
 // impure are the imports that no pure package has.

@@ -1,0 +1,5 @@
+//go:build !mutant
+
+package moment
+
+func mutLateMarkCounts() bool { return false }
