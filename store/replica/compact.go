@@ -34,6 +34,7 @@ func (d *Driver) compactAll(now time.Duration) {
 			m.age(alive)
 		}
 	}
+	d.keep()
 	for _, m := range d.order {
 		d.compact(m)
 	}
@@ -46,9 +47,9 @@ func (d *Driver) logBytes() int {
 	return min(max(share, d.cfg.LogBytes/8), d.cfg.LogBytes)
 }
 
-// compact truncates a log that is too long, or has expired entries. The log is still needed to
-// rebuild state and history after a crash. So both must be handed to the appender first, and the
-// truncation covers only what they include.
+// compact truncates a log that is too long, or has expired entries, as far as a backup lets it.
+// The log is still needed to rebuild state and history after a crash. So both must be handed to the
+// appender first, and the truncation covers only what they include.
 func (d *Driver) compact(m *member) {
 	if m.compacting || m.installing || m.halted {
 		return
@@ -59,7 +60,7 @@ func (d *Driver) compact(m *member) {
 	}
 	size := int(m.log.Bytes())
 	upTo, _ := m.g.LogKeep(first, size, d.logBytes())
-	if upTo = max(upTo, m.expired); upTo < first {
+	if upTo = min(max(upTo, m.expired), m.keepAfter); upTo < first {
 		return
 	}
 	hasHistory := m.g.History() != nil

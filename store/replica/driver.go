@@ -47,6 +47,9 @@ type DriverConfig struct {
 	// Alive returns the nodes that seem alive, with this one. It must not block. Without it, logs
 	// are truncated by their size only.
 	Alive func() []ring.NodeID
+	// KeepLogs keeps the entries that a backup's bucket lacks, within limits. Until the first call
+	// of Driver.KeepLogs, that is all of them.
+	KeepLogs bool
 }
 
 // Driver runs all groups of a node. One goroutine steps and applies them. Another writes to disk,
@@ -78,6 +81,10 @@ type Driver struct {
 	failovers failovers
 	stalled   bool // the disk status last passed to the groups: see checkDisk
 
+	holds      holds
+	inBucket   atomic.Pointer[[]uint64] // see KeepLogs
+	keepLimits keepLimits
+
 	starting  chan struct{} // semaphore: groups start one at a time
 	hints     sync.Map      // GroupID → *atomic.Pointer[Hint]
 	marks     watermarkWriter
@@ -107,6 +114,7 @@ func NewDriver(cfg DriverConfig) *Driver {
 		groups:   make(map[ring.GroupID]*member),
 	}
 	d.disk = newAppender(cfg.Engine, d.inbox, cfg.Synced)
+	d.keepLimits = keepLimits{keepShardBytes, keepNodeBytes}
 	d.filters.turn = make(chan struct{}, 1)
 	d.marks.engine, d.marks.log = cfg.Engine, cfg.Logger
 	d.transfers.groups = make(map[ring.GroupID]*incoming)
@@ -256,6 +264,9 @@ func (d *Driver) round(free work, ticks int) work {
 	for len(d.ready) > 0 {
 		d.process()
 	}
+	if len(d.holds.lifts) > 0 {
+		d.answerLifts(now)
+	}
 	return w
 }
 
@@ -331,6 +342,9 @@ func (d *Driver) tick(now time.Duration) {
 	d.ticks++
 	d.led = true
 	d.checkDisk()
+	if d.holds.holding {
+		d.expireHolds(now)
+	}
 	compact := d.ticks%compactTicks == 0
 	flush := compact || d.ticks%flushTicks == 0
 	for _, m := range d.order {

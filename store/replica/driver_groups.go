@@ -133,6 +133,7 @@ func (d *Driver) drop(g ring.GroupID, done func()) {
 		m.lost(m.lease.token, "the replica was removed")
 	}
 	m.halted = true // late events find the group halted
+	m.dropped.Store(true)
 	m.tasks, m.acked, m.saves = nil, 0, false
 	m.dropFrozen()
 	m.endSends(errors.New("the replica was removed"))
@@ -219,6 +220,7 @@ func (d *Driver) add(r *opened, spec *GroupSpec) error {
 		hint:  new(atomic.Pointer[Hint]),
 	}
 	m.handed = r.applied
+	m.kept.resume, m.keepAfter = m.log.truncated(), keepNothing
 	m.log.SetSnapshot(m.snapshot)
 	var err error
 	m.g, err = group.New(group.Config{

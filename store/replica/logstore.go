@@ -324,5 +324,19 @@ func (l *LogStore) Bytes() uint64 {
 	return l.idx.bytes
 }
 
+// truncated returns the last index before the log, or before what a staged truncation leaves.
+func (l *LogStore) truncated() uint64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.floor
+}
+
+// after returns the number and the size of the entries after an index.
+func (l *LogStore) after(index uint64) (entries, bytes uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.idx.after(index)
+}
+
 // SetSnapshot sets the function that Snapshot calls. Call it before Raft starts.
 func (l *LogStore) SetSnapshot(fn func() (*raftpb.Snapshot, error)) { l.snapshot = fn }

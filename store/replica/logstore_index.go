@@ -104,3 +104,21 @@ func (x *logIndex) fit(lo, hi, maxSize uint64) uint64 {
 	}
 	return hi
 }
+
+// after returns the number and the size of the entries after an index. It adds up the shorter part
+// of the log, because the driver asks for every group twice a second.
+func (x *logIndex) after(index uint64) (entries, bytes uint64) {
+	k := min(max(index, x.trunc), x.last()) - x.trunc
+	before, after := x.sizes[:k], x.sizes[k:]
+	if len(after) < len(before) {
+		return uint64(len(after)), sum(after)
+	}
+	return uint64(len(after)), x.bytes - sum(before)
+}
+
+func sum(sizes []uint32) (n uint64) {
+	for _, s := range sizes {
+		n += uint64(s)
+	}
+	return n
+}

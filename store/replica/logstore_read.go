@@ -56,6 +56,17 @@ func (l *LogStore) Snapshot() (*raftpb.Snapshot, error) {
 // in memory are read from disk. If that fails the process ends, because Raft cannot use a log with
 // holes.
 func (l *LogStore) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
+	out, err := l.entries(lo, hi, maxSize)
+	if err != nil && !errors.Is(err, raft.ErrCompacted) && !errors.Is(err, raft.ErrUnavailable) &&
+		!errors.Is(err, store.ErrClosed) {
+		l.e.Fatal(err)
+	}
+	return out, err
+}
+
+// entries is Entries for a reader that the removal of the replica does not wait for. It returns
+// every error.
+func (l *LogStore) entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	l.mu.Lock()
 	switch {
 	case lo < l.idx.first():
@@ -112,7 +123,5 @@ func (l *LogStore) readEntries(out []*raftpb.Entry, lo uint64) error {
 	if err == nil {
 		err = fmt.Errorf("%v: log entry %d is missing", l.g, lo+uint64(n))
 	}
-	err = l.e.Damaged(err)
-	l.e.Fatal(err)
-	return err
+	return l.e.Damaged(err)
 }

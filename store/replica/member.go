@@ -44,12 +44,16 @@ type member struct {
 
 	writtenTerm, writtenVote uint64 // the hard state last written; for the appender only
 
-	queued atomic.Int64 // bytes that wait in the Group
-	hint   *atomic.Pointer[Hint]
+	queued  atomic.Int64 // bytes that wait in the Group
+	hint    *atomic.Pointer[Hint]
+	dropped atomic.Bool // it no longer runs here, and its log and state may be gone
 
 	unflushedTasks // see apply.go
 
 	spread, expired uint64 // indices of the log: see age
+
+	kept      keptLog
+	keepAfter uint64 // a backup needs the entries after this one: see Driver.keep
 
 	compacting   bool
 	installing   bool // a snapshot is on its way to disk

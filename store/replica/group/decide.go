@@ -32,7 +32,7 @@ func (g *Group) decide(m *raftpb.Message) *ApplyTask {
 			break
 		}
 	}
-	t.Fence = g.fence
+	t.Fence, g.decided = g.fence, t.Index
 	t.History = g.cfg.History.Take(t.Index, g.fence)
 	return t
 }

@@ -78,6 +78,7 @@ type Group struct {
 	ticks int
 
 	fence    shard.Fence // decided: ahead of storage by the ApplyTasks that are not stored yet
+	decided  uint64      // index of the last entry that fence includes
 	applied  uint64      // index up to which ApplyDone was called
 	conf     *raftpb.ConfState
 	epoch    ring.Epoch
@@ -89,6 +90,7 @@ type Group struct {
 	declines bool    // see Decline
 	stalled  bool    // see SetStalled
 	matched  matched // see clampCommit
+	round    Round   // the latest that was marked or lifted
 
 	heardTick int // tick at which the leader was last heard
 
@@ -148,6 +150,7 @@ func New(cfg Config) (*Group, error) {
 		cfg:     cfg,
 		rn:      rn,
 		fence:   cfg.Fence,
+		decided: cfg.Applied,
 		applied: cfg.Applied,
 		conf:    conf,
 		epoch:   cfg.Epoch,
@@ -352,6 +355,7 @@ func (g *Group) installed(s *raftpb.Snapshot) {
 		g.fence = fence
 	}
 	g.applied = s.GetMetadata().GetIndex()
+	g.decided = g.applied
 	g.conf = s.GetMetadata().GetConfState()
 	if g.cfg.History != nil {
 		g.cfg.History = SnapshotHistory(s, fence)
@@ -376,7 +380,7 @@ func (g *Group) ApplyDone(now time.Duration, t *ApplyTask) {
 	}
 	if t.pos != 0 && l.token == t.token && l.state == open {
 		l.appliedUpTo(t.pos)
-		g.events = append(g.events, Event{Kind: EventApplied, Token: l.token, Pos: t.pos})
+		g.reportApplied(t.pos)
 	}
 }
 

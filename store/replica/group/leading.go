@@ -53,6 +53,8 @@ type leading struct {
 	round   confirmRound
 	attempt uint32
 
+	mark mark
+
 	heard map[ring.ReplicaID]time.Duration // when each replica last answered in this term
 	gone  map[ring.ReplicaID]time.Duration // when each replica was last found unreachable
 	asker
@@ -182,6 +184,7 @@ func (g *Group) dropEvents(t shard.Token) {
 }
 
 func (g *Group) tickLeading() {
+	g.ExpireHold(g.now)
 	l := g.lead
 	if len(l.flight) > 0 && g.ticks-l.flight[0].tick > g.cfg.Timing.CommitTicks {
 		g.endToken("a batch was not committed in time")

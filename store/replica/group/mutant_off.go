@@ -34,6 +34,12 @@ func mutCampaignWhilePromised() bool { return false }
 func mutLateAcksCount() bool         { return false }
 func mutLeaseSurvivesTransfer() bool { return false }
 
+func mutNoHold() bool              { return false }
+func mutExpiredHoldCounts() bool   { return false }
+func mutLiftWithoutPromises() bool { return false }
+func mutSecondMark() bool          { return false }
+func mutEndlessHold() bool         { return false }
+
 func mutKeepLease(*Group) bool                               { return false }
 func mutKeptLease(*Group) (shard.Token, time.Duration)       { return 0, 0 }
 func mutHighest(_ *Group, until time.Duration) time.Duration { return until }

@@ -38,6 +38,12 @@ var Mutant struct {
 	LeaseSurvivesTransfer bool // the lease is kept when leadership is transferred
 	LeaseKept             bool // the lease is used to its end even if leadership is lost
 	LeaseNotLowered       bool // a configuration change never shortens the lease
+
+	NoHold              bool // a marked group goes on reporting batches as applied
+	ExpiredHoldCounts   bool // a hold that ended by itself is confirmed
+	LiftWithoutPromises bool // a lift confirms at once
+	SecondMark          bool // a repeated mark begins a new hold
+	EndlessHold         bool // only a lift or a mark ends a hold
 }
 
 func mutServeEarly() bool           { return Mutant.ServeEarly }
@@ -67,6 +73,12 @@ func mutTransferWaives() bool        { return Mutant.TransferWaives }
 func mutCampaignWhilePromised() bool { return Mutant.CampaignWhilePromised }
 func mutLateAcksCount() bool         { return Mutant.LateAcksCount }
 func mutLeaseSurvivesTransfer() bool { return Mutant.LeaseSurvivesTransfer }
+
+func mutNoHold() bool              { return Mutant.NoHold }
+func mutExpiredHoldCounts() bool   { return Mutant.ExpiredHoldCounts }
+func mutLiftWithoutPromises() bool { return Mutant.LiftWithoutPromises }
+func mutSecondMark() bool          { return Mutant.SecondMark }
+func mutEndlessHold() bool         { return Mutant.EndlessHold }
 
 // kept is a lease that is used after its leadership has ended.
 type kept struct {

@@ -14,7 +14,7 @@ const (
 	EventLost   EventKind = iota + 1 // the token has ended
 	EventOpened                      // our acquire is applied
 	// EventApplied: our batches up to Pos are applied. The holder of the lease reads them, even if
-	// they are not stored yet.
+	// they are not stored yet. The event waits while the group holds: see Group.Mark.
 	EventApplied
 	EventConfirmed // a majority has answered confirming round Pos
 )

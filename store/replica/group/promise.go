@@ -364,10 +364,7 @@ func (g *Group) findPromisedUntil() time.Duration {
 		!slices.Contains(conf.GetVotersOutgoing(), self) {
 		return 0
 	}
-	number := l.ackedBy(conf.GetVoters(), self)
-	if out := conf.GetVotersOutgoing(); len(out) > 0 {
-		number = min(number, l.ackedBy(out, self))
-	}
+	number := g.answered()
 	switch {
 	case number == math.MaxUint64:
 		return math.MaxInt64
@@ -375,6 +372,17 @@ func (g *Group) findPromisedUntil() time.Duration {
 		return 0
 	}
 	return l.sent[number%askMemory] + g.cfg.Timing.Lease()
+}
+
+// answered returns the newest request that a majority has answered, of both halves while the
+// configuration is joint. It is MaxUint64 if this replica alone is the majority.
+func (g *Group) answered() uint64 {
+	l, self := g.lead, uint64(g.cfg.Holder.Replica)
+	number := l.ackedBy(g.conf.GetVoters(), self)
+	if out := g.conf.GetVotersOutgoing(); len(out) > 0 {
+		number = min(number, l.ackedBy(out, self))
+	}
+	return number
 }
 
 // ackedBy returns the highest request number that a majority of the voters has answered, counting

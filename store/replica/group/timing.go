@@ -48,3 +48,6 @@ func (t Timing) Lease() time.Duration {
 
 // Election is the shortest silence after which a follower considers its leader dead.
 func (t Timing) Election() time.Duration { return time.Duration(t.ElectionTicks) * t.Tick }
+
+// Hold is how long a mark holds replies back if no lift comes: see Group.Mark.
+func (t Timing) Hold() time.Duration { return 2 * t.Tick }
