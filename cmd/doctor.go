@@ -27,7 +27,8 @@ func (a *app) doctorCommand() *cobra.Command {
 is no problem, and 1 otherwise.
 
 The command checks each node's disk, certificates and clock, which members it reaches, which
-objects refuse calls, and which alarms were dropped. See cmd/docs/troubleshooting.md for more.`,
+objects refuse calls, which alarms were dropped, and whether the backup keeps up. See
+cmd/docs/troubleshooting.md for more.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.name),
 		Args:    exactly(0),
 	}

@@ -217,6 +217,11 @@ func checkMetrics(t *testing.T, text, served, source string) {
 	for _, name := range spans(`gauge\("(gateway_\w+)"`, source) { // see TestGatewayProbes
 		actual = append(actual, "ringfence_"+name+" gauge")
 	}
+	for _, kind := range []string{"gauge", "counter"} { // see TestBackupDrill
+		for _, name := range spans(kind+`\("(backup_\w+)"`, source) {
+			actual = append(actual, "ringfence_"+name+" "+kind)
+		}
+	}
 	var documented []string
 	for _, table := range tablesOf(t, text, "All metrics") {
 		for _, row := range table[1:] {

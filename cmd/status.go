@@ -53,6 +53,9 @@ func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 		w, "cluster %s  epoch %d  shards %d  replicas %d  tolerates %d\n", s.Cluster, s.Epoch,
 		s.Shards, s.Replicas, s.Tolerates,
 	)
+	if b := s.Backup; b != nil {
+		fmt.Fprintf(w, "backup %s  %s\n", cli.OnLine(b.URL), health.BackupAge(b))
+	}
 	if h == nil {
 		h = new(health.Diagnose(&health.Facts{Status: *s}))
 	}

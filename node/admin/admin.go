@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
@@ -129,6 +130,8 @@ type Config struct {
 	Certificates  func() []secure.State
 	DroppedAlarms func(since time.Time) []host.DroppedAlarm // nil: none
 	Web           *WebMetrics                               // nil without a web port
+	// Backup returns what this node knows of the backup. It or its result is nil without --backup.
+	Backup func() *ops.BackupStatus
 }
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.

@@ -41,6 +41,7 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 			Build:   a.cfg.Build.Program,
 		},
 		Classes: a.cfg.Build,
+		Backup:  a.backup(),
 	}
 	if a.cfg.Expires != nil {
 		s.Encrypted, s.Certificate = true, certificates(a.cfg.Certificates).expiry()

@@ -46,6 +46,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 		Hot:          hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime))),
 		AwaitsImport: a.awaitsImport(),
 		Certificates: certificates(a.cfg.Certificates).judged(),
+		Backup:       a.backup(),
 	}
 	if a.cfg.Notices != nil {
 		out.Notices = a.cfg.Notices()

@@ -48,6 +48,7 @@ func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 		Shards:   r.Shards(),
 		Replicas: r.Replicas(),
 		Moves:    movesOf(r),
+		Backup:   backupOf(answers),
 	}
 	s.Unowned = s.Shards
 	silent := make(map[ring.NodeID]bool)

@@ -249,6 +249,7 @@ func (collector) Describe(to chan<- *prometheus.Desc) {
 	describe(to, hostFigures)
 	describe(to, storeFigures)
 	describe(to, diskFigures)
+	describe(to, backupFigures)
 	describe(to, serverFigures)
 }
 
@@ -272,6 +273,9 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	collect(to, sqlFigures, resources.Now())
 	collect(to, storeFigures, a.cfg.Data.Stats())
 	collect(to, diskFigures, a.cfg.Data.Disk())
+	if b := a.backup(); b != nil {
+		collect(to, backupFigures, *b)
+	}
 	if groups := a.cfg.Groups(); groups != nil {
 		collect(to, driverFigures, groups.Stats())
 		collect(to, serverFigures, a.cfg.Network())

@@ -6,6 +6,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -19,6 +20,7 @@ type selfStatus struct {
 	Refused     []RefusedMessages `msgpack:"refused,omitempty"`
 	Groups      *groupsLed        `msgpack:"groups,omitempty"`
 	Classes     *build.Build      `msgpack:"classes,omitempty"`
+	Backup      *ops.BackupStatus `msgpack:"backup,omitempty"`
 }
 
 // NodeRequest encodes the body of the requests "leave" and "remove" for the node with the given ID.

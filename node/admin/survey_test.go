@@ -45,6 +45,12 @@ func gauges(t *testing.T, c prometheus.Collector) map[string]float64 {
 // nodes in TestMonitorSeesWhatDoctorSees.
 func TestEachCauseChangesAMetric(t *testing.T) {
 	type facts = *health.Facts
+	backUp := func(f facts, b ops.BackupStatus) {
+		f.Status.Backup = &b
+		for i := range f.Checkups {
+			f.Checkups[i].Backup = &b
+		}
+	}
 	harms := map[string]func(facts){
 		"unchecked":   func(f facts) { f.Unchecked = "no ring" },
 		"no-majority": func(f facts) { f.Status.Unowned = 1 },
@@ -70,11 +76,15 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"dropped-alarm": func(f facts) {
 			f.Checkups[0].DroppedAlarms = []ops.DroppedAlarm{{Object: "Job/x"}}
 		},
-		"hot-object":   func(f facts) { f.Checkups[1].Hot = []Hot{{Object: "Job/x", Refused: 50}} },
-		"clocks":       func(f facts) { f.Checkups[1].Ahead = -time.Minute },
-		"quarantined":  func(f facts) { f.Status.Quarantined = []Quarantined{{Object: "Job/x"}} },
-		"mixed-builds": func(f facts) { f.Status.Nodes[2].Version = "2" },
-		"unencrypted":  func(f facts) { f.Status.Nodes[2].Addr = "10.0.0.1:7420" },
+		"hot-object":     func(f facts) { f.Checkups[1].Hot = []Hot{{Object: "Job/x", Refused: 50}} },
+		"clocks":         func(f facts) { f.Checkups[1].Ahead = -time.Minute },
+		"backup-foreign": func(f facts) { backUp(f, ops.BackupStatus{Foreign: "x"}) },
+		"backup-age":     func(f facts) { backUp(f, ops.BackupStatus{AgeSeconds: 61}) },
+		"backup-flags":   func(f facts) { f.Checkups[0].Backup = &ops.BackupStatus{} },
+		"backup-unseen":  func(f facts) { backUp(f, ops.BackupStatus{Unseen: "x"}) },
+		"quarantined":    func(f facts) { f.Status.Quarantined = []Quarantined{{Object: "Job/x"}} },
+		"mixed-builds":   func(f facts) { f.Status.Nodes[2].Version = "2" },
+		"unencrypted":    func(f facts) { f.Status.Nodes[2].Addr = "10.0.0.1:7420" },
 	}
 	plain := map[string]map[string]float64{
 		"node-down":     {"members_silent": 1},

@@ -24,6 +24,17 @@ var checks = []check{
 			"look for a firewall, or a wrong --advertise-listen"},
 	{cause: "one-way", find: oneWay,
 		advice: "look for a firewall or route that lets traffic pass in only one direction"},
+	{cause: "backup-foreign", find: backupForeign,
+		advice: "if another cluster runs from copies of these nodes' directories, stop it; " +
+			"then restart all nodes with another prefix or directory in --backup"},
+	{cause: "backup-age", find: backupAge,
+		advice: "remove that cause, and the backup catches up by itself; until then a restore " +
+			"lacks all writes since that moment"},
+	{cause: "backup-flags", find: backupFlags,
+		advice: "restart the nodes with the same flags: any of them may become the writer"},
+	{cause: "backup-unseen", find: backupUnseen,
+		advice: "give all nodes the same mount, or keys for the same bucket: " +
+			"any of them may become the writer"},
 	{cause: "import", find: imports,
 		advice: "unless it is still running, repeat it; add --skip-existing if objects " +
 			"have run since"},

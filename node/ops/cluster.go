@@ -34,6 +34,8 @@ type Status struct {
 	Refused       []RefusedMessages `json:"refused,omitempty" msgpack:"refused,omitempty"`
 	// Differences are the classes in which the programs of the nodes differ, as during an update.
 	Differences []ClassDifference `json:"differences,omitempty" msgpack:"differences,omitempty"`
+	// Backup is the writer's report, or another node's if none writes; nil without --backup.
+	Backup *BackupStatus `json:"backup,omitempty" msgpack:"backup,omitempty"`
 }
 
 // NodeStatus is one node as the answering node sees it.
@@ -128,6 +130,7 @@ type Checkup struct {
 	DroppedAlarms []DroppedAlarm `json:"dropped_alarms,omitempty"`
 	Uptime        time.Duration  `json:"uptime_ns,omitempty"`
 	Certificates  []Certificate  `json:"certificates,omitempty"`
+	Backup        *BackupStatus  `json:"backup,omitempty"` // nil without --backup
 }
 
 // Certificate describes a certificate or a token that a node uses; see secure.State.

@@ -6,15 +6,18 @@ import {h, plural, text} from './dom.js'
 // page shows the nodes, and what is wrong.
 export function page(_, __, signal) {
   const element = h('div', {class: 'cluster'})
+  const backup = h('p', {class: 'dim backup'})
   let shown
   watch(() => {
     const {status, error} = cluster
-    const now = JSON.stringify([status, error?.message, cluster.findings, cluster.unchecked])
+    backup.textContent = backupLine(status?.backup) // its age changes with every answer
+    const now = JSON.stringify([status && {...status, backup: !!status.backup}, error?.message,
+      cluster.findings, cluster.unchecked])
     if (now === shown) return // what somebody has marked stays marked
     shown = now
     element.replaceChildren(h('h1', {}, 'Cluster'), ...[
       error && h('p', {class: 'note bad', role: 'alert'}, `${error.message}.`, elsewhere(status)),
-      ...(status ? draw(status) : [!error && h('p', {class: 'dim'}, 'Asking the nodes…')]),
+      ...(status ? draw(status, backup) : [!error && h('p', {class: 'dim'}, 'Asking the nodes…')]),
     ].filter(Boolean))
   }, signal)
   return h('section', {class: 'page'}, element, failingTable(signal))
@@ -30,7 +33,14 @@ function elsewhere(status) {
     others.map((n, i) => [i > 0 && ', ', console_(n)])].flat(2)
 }
 
-function draw(s) {
+function backupLine(b) {
+  if (!b) return ''
+  const age = plural(Math.round(b.age_seconds), 'second')
+  return `Backup in ${b.url}: ` +
+    (b.newest ? `the newest moment is ${age} old.` : `no moment is known after ${age}.`)
+}
+
+function draw(s, backup) {
   const {findings, unchecked, error} = cluster
   const old = findings?.find(isUpdate)?.nodes ?? []
   return [
@@ -38,6 +48,7 @@ function draw(s) {
       h('b', {}, s.tolerates ? `${plural(s.tolerates, 'more node')} may fail` :
         'No more node may fail'), ` · ${plural(s.shards, 'shard')}, each on ` +
       `${plural(s.replicas, 'node')} · `, h('span', {class: 'dim'}, 'cluster ', text(s.cluster))),
+    s.backup && backup,
     unchecked && !error && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),
     drawFindings(findings ?? []),
     h('table', {class: 'nodes'},

@@ -1,0 +1,36 @@
+package admin
+
+import "github.com/ringfence/ringfence/node/ops"
+
+// backup returns what this node knows of the backup; nil without --backup.
+func (a *Admin) backup() *ops.BackupStatus {
+	if a.cfg.Backup == nil {
+		return nil
+	}
+	return a.cfg.Backup()
+}
+
+// backupOf returns the members' report with the lowest age, or the writer's: the others hear of
+// each moment a round later. A writer that was replaced and does not know it yet has a higher age.
+func backupOf(answers []selfStatus) (best *ops.BackupStatus) {
+	for _, a := range answers {
+		switch b := a.Backup; {
+		case b == nil:
+		case best == nil, b.Writer && !best.Writer,
+			b.Writer == best.Writer && b.AgeSeconds < best.AgeSeconds:
+			best = b
+		}
+	}
+	return best
+}
+
+var backupFigures = []figure[ops.BackupStatus]{
+	gauge("backup_age_seconds", "Age of the newest moment that can be restored.",
+		func(b *ops.BackupStatus) float64 { return b.AgeSeconds }),
+	counter("backup_gaps_total", "Times that a shard's log was gone before the backup had it.",
+		func(b *ops.BackupStatus) float64 { return float64(b.Gaps) }),
+	counter("backup_errors_total", "Steps of the backup that failed on this node.",
+		func(b *ops.BackupStatus) float64 { return float64(b.Errors) }),
+	gauge("backup_hold_seconds", "How long the last moment held replies back.",
+		func(b *ops.BackupStatus) float64 { return b.HoldSeconds }),
+}

@@ -1,0 +1,25 @@
+package ops
+
+// BackupStatus is what one node with --backup knows of the backup.
+type BackupStatus struct {
+	URL          string  `json:"url" msgpack:"url"` // has no secret
+	EverySeconds float64 `json:"every_seconds" msgpack:"every_seconds"`
+	KeepSeconds  float64 `json:"keep_seconds" msgpack:"keep_seconds"` // 0: nothing is deleted
+	// AgeSeconds is the age of the newest moment that can be restored. While the node knows of
+	// none, it is the time since the node started.
+	AgeSeconds float64 `json:"age_seconds" msgpack:"age_seconds"`
+	Newest     string  `json:"newest,omitempty" msgpack:"newest,omitempty"` // that moment's name
+	Writer     bool    `json:"writer,omitempty" msgpack:"writer,omitempty"` // runs on this node
+
+	// These count since the node started.
+	Gaps        uint64  `json:"gaps" msgpack:"gaps"`
+	Errors      uint64  `json:"errors" msgpack:"errors"`
+	HoldSeconds float64 `json:"hold_seconds" msgpack:"hold_seconds"`
+
+	// Stuck says why the writer's last round gave no moment that can be restored.
+	Stuck string `json:"stuck,omitempty" msgpack:"stuck,omitempty"`
+	// Foreign says that the bucket has files of another writer, so this one stores nothing.
+	Foreign string `json:"foreign,omitempty" msgpack:"foreign,omitempty"`
+	// Unseen says why this node could not read the newest file when it last looked.
+	Unseen string `json:"unseen,omitempty" msgpack:"unseen,omitempty"`
+}
