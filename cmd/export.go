@@ -44,7 +44,7 @@ A value that JSON cannot express is wrapped in an object that names its type: {"
 {"$time":…}, {"$float32":…}, {"$float":"NaN"}, {"$map":[[key,value],…]} for a map whose keys are
 not strings, {"$wide":…} for a value that the codec has marked, and {"$raw":…} for other msgpack.
 
-See cmd/docs/backup.md for how to back up and restore a cluster.`,
+See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backup.`,
 		Example: fmt.Sprintf("  %s export --out backup.jsonl\n  %s export Map/settings\n"+
 			"  %s export Notes/ada --db ada.db", a.name, a.name, a.name),
 		Args: between(0, 1),

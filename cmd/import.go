@@ -33,7 +33,7 @@ No imported alarm fires before every object is stored or skipped. Keep callers a
 command has ended: an object that is called before it is stored starts empty. --replace first holds
 the current alarms of the file's objects. Alarms of other objects still fire.
 
-See cmd/docs/backup.md for how to back up and restore a cluster.`,
+See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backup.`,
 		Example: fmt.Sprintf("  %s import backup.jsonl\n  %s import backup.jsonl.gz "+
 			"--skip-existing",
 			a.name, a.name),

@@ -129,13 +129,13 @@ func TestManualOfOneNode(t *testing.T) {
 		commandsOf(t, "docs/monitoring.md", "ringfence|curl"),
 		commandsOf(t, "docs/troubleshooting.md", "ringfence"),
 		commandsOf(t, "docs/objects.md", "ringfence"),
-		commandsOf(t, "docs/backup.md", "ringfence"),
+		commandsOf(t, "docs/export.md", "ringfence"),
 		commandsOf(t, "docs/reference.md", "ringfence"),
 		commandsOf(t, "ringfence/deploy/README.md", "ringfence cert issue"),
 		commandsOf(t, "../transport/web/README.md", "curl"),
 		[]string{"ringfence call Sheet/ada Fill 0"},
 		commandsOf(t, "../actor/sqlite/README.md", "ringfence"))
-	_, export, _ := strings.Cut(page(t, "docs/backup.md"), "```json\n")
+	_, export, _ := strings.Cut(page(t, "docs/export.md"), "```json\n")
 	export, _, _ = strings.Cut(export, "```")
 	metrics, admin := page(t, "docs/monitoring.md"), sourceOf(t, "../node/admin")
 	at, err := local.FreeAddrs(2)

@@ -129,19 +129,33 @@ func TestKubernetes(t *testing.T) {
 	}
 }
 
-// TestKubernetesWithTLS runs the command that README.md has for TLS.
-func TestKubernetesWithTLS(t *testing.T) {
-	script := regexp.MustCompile("sed -i ('[^']+') kubernetes.yaml").FindStringSubmatch(
-		read(t, files+"README.md"))
+// podWith runs the command of README.md that turns on the lines with a mark.
+func podWith(t *testing.T, mark string) corev1.PodSpec {
+	t.Helper()
+	script := regexp.MustCompile("sed -i ('/# " + mark + "[^']+') kubernetes.yaml").
+		FindStringSubmatch(read(t, files+"README.md"))
 	if script == nil {
-		t.Fatal("README.md has no command for TLS")
+		t.Fatalf("README.md has no command for %s", mark)
 	}
 	out, err := exec.Command("sed", strings.Trim(script[1], "'"), files+"kubernetes.yaml").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 	set, _, _ := decode(t, string(out))
-	pod := set.Spec.Template.Spec
+	return set.Spec.Template.Spec
+}
+
+func TestKubernetesWithBackup(t *testing.T) {
+	node := podWith(t, "BACKUP").Containers[0]
+	if !slices.Contains(node.Args, "--backup=$(BACKUP_URL)") || len(node.EnvFrom) != 1 ||
+		node.EnvFrom[0].SecretRef.Name != "ringfence-backup" {
+		t.Errorf("the node has %q and %v", node.Args, node.EnvFrom)
+	}
+	checkArgs(t, node.Args)
+}
+
+func TestKubernetesWithTLS(t *testing.T) {
+	pod := podWith(t, "TLS")
 	node := pod.Containers[0]
 	mount := node.VolumeMounts[len(node.VolumeMounts)-1]
 	if !slices.Contains(node.Env, corev1.EnvVar{Name: "RINGFENCE_TLS", Value: mount.MountPath}) ||

@@ -17,8 +17,8 @@ func TestSystemdUnit(t *testing.T) {
 			unit[key] = value
 		}
 	}
-	command := strings.Fields(strings.ReplaceAll(unit["ExecStart"], "${JOIN}",
-		"10.0.0.5:7421,10.0.0.6:7421"))
+	command := strings.Fields(strings.NewReplacer("${JOIN}", "10.0.0.5:7421,10.0.0.6:7421",
+		"$BACKUP", "--backup=/mnt/ringfence-backup").Replace(unit["ExecStart"]))
 	if len(command) == 0 {
 		t.Fatal("ExecStart is missing")
 	}

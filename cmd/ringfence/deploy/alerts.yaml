@@ -43,12 +43,27 @@ groups:
         annotations:
           summary: The nodes have run different programs for an hour.
           description: ringfence doctor names the nodes that still run the older one.
+      # The lowest age counts: a node that is cut off hears of no moment. If --backup-every is above
+      # 30 s, raise the limit to twice that.
+      - alert: RingfenceBackupBehind
+        expr: min by (job, namespace) (ringfence_backup_age_seconds) > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The newest moment of the backup is {{ $value | humanizeDuration }} old.
+          description: A restore would lack all writes since. ringfence doctor says why.
+      - alert: RingfenceBackupGap
+        expr: sum by (job, namespace) (increase(ringfence_backup_gaps_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The backup fell so far behind that a span of time cannot be restored.
+          description: ringfence backup list shows the spans. Check the bucket's speed.
       # All causes without a rule of their own, also those of later versions. "unencrypted" is only
       # a note.
       - alert: RingfenceProblem
         expr: >-
           max by (job, namespace, cause) (ringfence_problems{
-            cause!~"no-majority|node-down|dropped-alarm|mixed-builds|unencrypted"}) > 0
+            cause!~"no-majority|node-down|backup-age|dropped-alarm|mixed-builds|unencrypted"}) > 0
         for: 3m
         labels: {severity: warning}
         annotations:

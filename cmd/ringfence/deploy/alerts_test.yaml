@@ -162,3 +162,25 @@ tests:
         exp_samples:
           - {labels: '{alertname="RingfenceGatewayNotReady"}', value: 1}
           - {labels: '{alertname="RingfenceWebErrors"}', value: 1}
+  - name: the bucket is away for ten minutes, and one node is cut off all the time
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_backup_age_seconds{job="shop",instance="a"}', values: 2x9 62+60x9 2x20}
+      - {series: 'ringfence_backup_age_seconds{job="shop",instance="b"}', values: 2+60x40}
+      - {series: 'ringfence_backup_gaps_total{job="shop",instance="a"}', values: 0x19 1x20}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="backup-age"}', values: 0x9 1x9 0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="RingfenceBackupBehind"}', value: 1}
+      - expr: *firing
+        eval_time: 22m
+        exp_samples:
+          - {labels: '{alertname="RingfenceBackupGap"}', value: 1}
+      - expr: *firing
+        eval_time: 40m
+        exp_samples: []

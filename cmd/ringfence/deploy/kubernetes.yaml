@@ -89,6 +89,8 @@ spec:
             - --advertise-listen=$(POD_IP)
             - --join=ringfence-nodes:7421
             - --bootstrap-expect=3 # stays when you add nodes
+            # - --backup=$(BACKUP_URL) # BACKUP
+          # envFrom: [{secretRef: {name: ringfence-backup}}] # BACKUP
           env:
             - name: POD_IP
               valueFrom:
