@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"math/bits"
 
 	"github.com/ringfence/ringfence/ring"
@@ -159,7 +160,19 @@ func decodeBatch(d *decode.Reader, c *Command) {
 		d.Fail("%d batches from number %d", n, c.Seq)
 	}
 	c.Count = uint32(n)
-	for d.Err == nil && len(d.Rest) > 0 {
+	c.Writes = decodeWrites(d, c.Writes, math.MaxInt)
+}
+
+// DecodeWrites decodes what AppendWrite made. It appends to ws until that has limit writes, and
+// returns the bytes that are left. Keys and values alias b.
+func DecodeWrites(b []byte, ws []Write, limit int) (_ []Write, rest []byte, err error) {
+	d := decode.Reader{Rest: b}
+	ws = decodeWrites(&d, ws, limit)
+	return ws, d.Rest, d.Err
+}
+
+func decodeWrites(d *decode.Reader, ws []Write, limit int) []Write {
+	for d.Err == nil && len(d.Rest) > 0 && len(ws) < limit {
 		var w Write
 		switch op := d.Byte(); op {
 		case writePut:
@@ -176,7 +189,8 @@ func decodeBatch(d *decode.Reader, c *Command) {
 			d.Fail("unknown write kind %d", op)
 		}
 		if d.Err == nil {
-			c.Writes = append(c.Writes, w)
+			ws = append(ws, w)
 		}
 	}
+	return ws
 }

@@ -44,6 +44,7 @@ var mayImport = []struct {
 	{[]string{"store/replica"}, []string{"ring", "ring/decode", "store", "store/audit",
 		"store/replica/group", "store/shard"}},
 	{[]string{"transport/web/origin"}, nil},
+	{[]string{"store/backup"}, []string{"ring", "store/backup/bucket", "store/shard", "transport"}},
 	{[]string{"store/backup/bucket"}, nil},
 	{[]string{"transport/web/schema"}, []string{"actor", "actor/codec/fieldtag"}},
 	{[]string{"transport/gateway"}, []string{"actor", "ring", "transport", "transport/client",

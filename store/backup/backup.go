@@ -1,0 +1,86 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+)
+
+// Backup is what a bucket had of one cluster when it was opened. One goroutine uses it.
+type Backup struct {
+	*chain
+	bases [][]*base       // by shard; nil until they are listed
+	whole map[string]bool // files that were read in full, and are intact
+}
+
+// Clusters returns the clusters that have a directory in a bucket.
+func Clusters(ctx context.Context, b bucket.Bucket) (found []ring.ClusterID, _ error) {
+	entries, err := files{bucket: b}.list(ctx, "")
+	for _, e := range entries {
+		if c, err := ring.ParseClusterID(e.Name); err == nil && e.Dir && c.String() == e.Name {
+			found = append(found, c)
+		}
+	}
+	return found, err
+}
+
+// Open finds the newest file of a cluster.
+func Open(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID) (*Backup, error) {
+	k, err := open(ctx, files{b, cluster})
+	switch {
+	case err != nil:
+		return nil, err
+	case k.head == nil && len(k.beyond) > 0:
+		return nil, fmt.Errorf("no log file of cluster %v in %v can be read: %w", cluster, b,
+			k.beyond[0])
+	case k.head == nil:
+		return nil, fmt.Errorf("%v has no log file of cluster %v: check the URL", b, cluster)
+	}
+	return k, nil
+}
+
+// open is Open, but the head may be nil.
+func open(ctx context.Context, f files) (*Backup, error) {
+	b := &Backup{chain: newChain(f), whole: map[string]bool{}}
+	if err := b.findHead(ctx); err != nil {
+		return nil, err
+	}
+	if b.head != nil {
+		b.bases = make([][]*base, b.head.Settings.Shards)
+	}
+	return b, nil
+}
+
+// Choose opens the cluster whose ID begins as given. If that is empty, there must be only one.
+func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, error) {
+	all, err := Clusters(ctx, b)
+	if err != nil {
+		return nil, err
+	}
+	cluster = strings.ToLower(strings.TrimSpace(cluster))
+	match := slices.DeleteFunc(slices.Clone(all),
+		func(c ring.ClusterID) bool { return !strings.HasPrefix(c.String(), cluster) })
+	var text string
+	switch {
+	case len(match) == 1:
+		return Open(ctx, b, match[0])
+	case len(all) == 0:
+		return nil, fmt.Errorf("%v has no backup: use the URL that the nodes have in --backup", b)
+	case len(match) == 0:
+		text = fmt.Sprintf("%v has no backup of cluster %.40q: choose one with --cluster", b, cluster)
+	default:
+		text = fmt.Sprintf("%v has backups of %d clusters: choose one with --cluster", b, len(all))
+	}
+	for _, c := range all {
+		text += "\n  " + c.String()
+		if k, err := Open(ctx, b, c); err == nil {
+			text += ", last written " + k.head.Log.File.time().Format(timeShown)
+		}
+	}
+	return nil, errors.New(text)
+}

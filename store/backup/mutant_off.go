@@ -1,0 +1,14 @@
+//go:build !mutant
+
+package backup
+
+// Mutants weaken a rule on purpose, to prove that the tests notice. They exist only with the build
+// tag "mutant" (mutant_on.go). Here they are constants, which the compiler removes.
+
+func mutGapIgnored() bool  { return false }
+func mutBaseEarly() bool   { return false }
+func mutOldPage() bool     { return false }
+func mutChainByName() bool { return false }
+func mutLogByAge() bool    { return false }
+func mutLastBase() bool    { return false }
+func mutOneClock() bool    { return false }

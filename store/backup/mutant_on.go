@@ -1,0 +1,22 @@
+//go:build mutant
+
+package backup
+
+// mutant weakens one rule. Only tests set a field, before a run.
+var mutant struct {
+	gapIgnored  bool // a base from before a gap counts after it
+	baseEarly   bool // a base counts before the log has reached its newest page
+	oldPage     bool // a page may be older than the file at which its base began
+	chainByName bool // the oldest token that has a number gives the file
+	logByAge    bool // old log files go although a base needs them
+	lastBase    bool // old bases go although a moment needs them
+	oneClock    bool // a file is old if one of the two clocks says so
+}
+
+func mutGapIgnored() bool  { return mutant.gapIgnored }
+func mutBaseEarly() bool   { return mutant.baseEarly }
+func mutOldPage() bool     { return mutant.oldPage }
+func mutChainByName() bool { return mutant.chainByName }
+func mutLogByAge() bool    { return mutant.logByAge }
+func mutLastBase() bool    { return mutant.lastBase }
+func mutOneClock() bool    { return mutant.oneClock }

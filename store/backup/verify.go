@@ -1,0 +1,237 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Report is what Verify has found.
+type Report struct {
+	Files    int
+	Bytes    int64
+	Compared int      // shards that have two bases to compare
+	Faults   []string // empty if the backup is sound
+	Notes    []string
+}
+
+func (r *Report) fault(err error) {
+	if !slices.Contains(r.Faults, err.Error()) {
+		r.Faults = append(r.Faults, err.Error())
+	}
+}
+
+// Verify reads all files, and checks that the last two bases of each shard lead to the same state.
+// For that it needs room for two copies of the data in tempDir. progress may be nil.
+func (b *Backup) Verify(ctx context.Context, tempDir string,
+	progress func(done, total int64)) (r Report, _ error) {
+	all, err := b.inventory(ctx)
+	if err != nil {
+		return r, err
+	}
+	for _, why := range all.faults {
+		r.fault(why)
+	}
+	if err := b.readAll(ctx, all.files, &r, progress); err != nil {
+		return r, err
+	}
+	p, err := b.newestWorking(ctx, b.head.Log.File.Number, false)
+	switch {
+	case err != nil:
+		return r, err
+	case p == nil:
+		r.fault(errors.New("no moment can be restored"))
+		return r, nil
+	case p.Name != b.head.Log.Last.name():
+		r.Notes = append(r.Notes, fmt.Sprintf("no moment after %v can be restored", p.Moment))
+	}
+	err = b.compareBases(ctx, p, tempDir, &r)
+	if isFault(err) {
+		r.fault(err)
+		return r, nil
+	}
+	return r, err
+}
+
+func (b *Backup) readAll(ctx context.Context, all []listed, r *Report,
+	progress func(done, total int64)) error {
+	var total int64
+	leftovers := 0
+	all = slices.DeleteFunc(all, func(f listed) bool {
+		if !f.counts {
+			leftovers++
+		} else {
+			total += f.size
+		}
+		return !f.counts
+	})
+	if leftovers > 0 {
+		r.Notes = append(r.Notes, fmt.Sprintf("files that no restore needs, and that were not "+
+			"read: %d. They are leftovers, or are newer than this check", leftovers))
+	}
+	run := &replay{Point: &Point{b: b}, dry: true}
+	hashes := map[uint64]hash{}
+	size := func(i int) int64 { return all[i].size }
+	return inOrder(ctx, len(all), size, func(ctx context.Context, i int) (func() error, error) {
+		f := all[i]
+		var use func() error
+		o, err := b.open(ctx, f.path, f.size)
+		if err == nil {
+			err = f.check(o.header)
+		}
+		if err == nil {
+			use, err = run.sections(ctx, o, func(ring.ShardID) bool { return true })
+		}
+		return func() error {
+			if err == nil && o.Log != nil {
+				err = link(hashes, o.header)
+			}
+			if err == nil {
+				err = use()
+			}
+			if r.Files, r.Bytes = r.Files+1, r.Bytes+f.size; progress != nil {
+				progress(r.Bytes, total)
+			}
+			if _, ok := errors.AsType[*fileError](err); !ok {
+				return err
+			}
+			if errors.Is(err, errMissing) { // it was listed
+				r.Notes = append(r.Notes, fmt.Sprintf("file %s was deleted meanwhile", f.path))
+			} else {
+				r.fault(err)
+			}
+			if why := (&fileError{f.path, errDamaged}); f.base != nil {
+				f.base.fault = why
+			} else {
+				b.bad[f.log.name()] = why
+			}
+			return nil
+		}, nil
+	})
+}
+
+func (f *listed) check(h *header) error {
+	switch {
+	case f.size > h.size():
+		return &fileError{f.path, damaged("it has %d bytes too many", f.size-h.size())}
+	case f.hash != nil && *f.hash != h.hash:
+		return &fileError{f.path, damaged("it is not the part that the index names")}
+	case (f.base == nil) != (h.Log != nil):
+		return &fileError{f.path, damaged("it is of the wrong kind")}
+	}
+	return nil
+}
+
+// compareBases replays p from the newest bases and from those before, and compares the states. The
+// second way goes through more of the log, so a write that the log lacks shows.
+func (b *Backup) compareBases(ctx context.Context, p *Point, tempDir string, r *Report) error {
+	older := *p
+	older.needs = slices.Clone(p.needs)
+	shards := []ring.ShardID{}
+	for s := range ring.ShardID(len(p.needs)) {
+		d := &older.needs[s]
+		x, _, err := b.baseFor(ctx, d.end.Log, s, d.base.start.Number)
+		if err == nil && x != nil {
+			_, err = b.between(ctx, x.start.Number, d.base.start.Number)
+		}
+		if err != nil && !isFault(err) {
+			return err
+		}
+		if err == nil && x != nil {
+			d.base, shards = x, append(shards, s)
+		}
+	}
+	if len(shards) == 0 {
+		return nil
+	}
+	dir, err := os.MkdirTemp(tempDir, "ringfence-verify-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, Logger: quiet{pebble.DefaultLogger}})
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	for way, from := range []*Point{p, &older} {
+		run := &replay{Point: from, sel: Selection{Shards: shards},
+			apply: func(s ring.ShardID, ws []shard.Write) error {
+				return store(db, statePrefix(way, s), ws)
+			}}
+		if err := run.run(ctx); err != nil {
+			return err
+		}
+	}
+	for _, s := range shards {
+		key, differ, err := firstDifference(db, statePrefix(0, s), statePrefix(1, s))
+		if err != nil {
+			return err
+		}
+		if r.Compared++; differ {
+			r.fault(fmt.Errorf("bases %s and %s lead to different states, first at %s",
+				older.needs[s].base.dir, p.needs[s].base.dir, shard.DescribeKey(key)))
+		}
+	}
+	return nil
+}
+
+type quiet struct{ pebble.Logger }
+
+func (quiet) Infof(string, ...any) {}
+
+func statePrefix(way int, s ring.ShardID) []byte {
+	return binary.BigEndian.AppendUint16([]byte{byte(way)}, uint16(s))
+}
+
+func store(db *pebble.DB, prefix []byte, ws []shard.Write) (err error) {
+	b := db.NewBatch()
+	defer b.Close()
+	for _, w := range ws {
+		switch key := slices.Concat(prefix, w.Key); {
+		case !w.Delete:
+			err = b.Set(key, w.Value, nil)
+		case !w.IsRange():
+			err = b.Delete(key, nil)
+		case below(w.Key, w.End):
+			err = b.DeleteRange(key, slices.Concat(prefix, w.End), nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return b.Commit(pebble.NoSync)
+}
+
+// firstDifference compares the keys under two prefixes of the same length.
+func firstDifference(db *pebble.DB, p, q []byte) (key []byte, differ bool, err error) {
+	var its [2]*pebble.Iterator
+	for i, prefix := range [][]byte{p, q} {
+		o := &pebble.IterOptions{LowerBound: prefix, UpperBound: shard.PrefixEnd(prefix)}
+		if its[i], err = db.NewIter(o); err != nil {
+			return nil, false, err
+		}
+		defer func() { err = errors.Join(err, its[i].Close()) }()
+		its[i].First()
+	}
+	for a, b := its[0], its[1]; a.Valid() || b.Valid(); a.Next() {
+		if !a.Valid() || b.Valid() && bytes.Compare(b.Key()[len(p):], a.Key()[len(p):]) < 0 {
+			return bytes.Clone(b.Key()[len(p):]), true, nil
+		}
+		if !b.Valid() || !bytes.Equal(a.Key()[len(p):], b.Key()[len(p):]) ||
+			!bytes.Equal(a.Value(), b.Value()) {
+			return bytes.Clone(a.Key()[len(p):]), true, nil
+		}
+		b.Next()
+	}
+	return nil, false, nil
+}

@@ -1,0 +1,189 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Source reads the shards of a cluster, from any of their replicas. Its methods are called by
+// several goroutines at once.
+type Source interface {
+	// ReadLog returns the writes that took effect after a position, up to the index `to` or to an
+	// earlier one, and where they end. It returns ErrGap if no replica has the entries.
+	ReadLog(ctx context.Context, s ring.ShardID, from shard.Position,
+		to uint64) (Packed, shard.Position, error)
+	// ReadPage returns the next keys after one, of a state that has reached the index atLeast.
+	ReadPage(ctx context.Context, s ring.ShardID, after []byte, atLeast uint64) (Page, error)
+}
+
+// Page is some keys of a shard, as they were at one index.
+type Page struct {
+	Packed Packed `msgpack:"packed"`
+	First  []byte `msgpack:"first"`
+	Last   []byte `msgpack:"last"`
+	Index  uint64 `msgpack:"index"`
+	More   bool   `msgpack:"more"`
+}
+
+var (
+	// ErrGap means that a part of a shard's log is gone.
+	ErrGap = errors.New("no replica has the entries")
+	// ErrTaken means that a copy of this cluster writes to the bucket, or has done so.
+	ErrTaken = errors.New("another copy of this cluster has written there")
+)
+
+// WriterConfig configures a Writer.
+type WriterConfig struct {
+	Bucket   bucket.Bucket
+	Settings Settings
+	Token    shard.Token // of the system shard
+	Boot     ring.BootID
+	Source   Source
+	Keep     time.Duration // how far back moments reach; 0: nothing is deleted
+	// Failed is told of each error that the writer gets over by itself.
+	Failed func(error)
+	// Gap is told of each gap, once it is stored.
+	Gap func(s ring.ShardID, why error)
+}
+
+// Writer stores the files of one tenure of the system shard. It needs no state but the bucket. One
+// goroutine calls Append, one Tidy, and any StoreBase, each for another shard.
+type Writer struct {
+	cfg WriterConfig
+	files
+
+	mu      sync.Mutex
+	head    *header    // the newest file; nil before the first
+	stored  time.Time  // when this writer stored it
+	moment  *header    // the newest file that ends at a moment; may be nil
+	bases   [][]*index // by shard: the last ones that are whole, oldest first
+	begun   []uint64   // by shard: the file at which this writer began its last base
+	running []bool     // by shard: a base is being stored
+	taken   error      // see ErrTaken
+}
+
+// NewWriter finds the end of the chain, and the bases that lead there.
+func NewWriter(ctx context.Context, cfg WriterConfig) (*Writer, error) {
+	n := cfg.Settings.Shards
+	w := &Writer{cfg: cfg, files: files{cfg.Bucket, cfg.Settings.Cluster},
+		bases: make([][]*index, n), begun: make([]uint64, n), running: make([]bool, n)}
+	b, err := open(ctx, w.files)
+	if err != nil {
+		return nil, err
+	}
+	if b.top.Token >= cfg.Token {
+		return nil, w.errTaken(b.top)
+	}
+	if b.head == nil {
+		return w, nil
+	}
+	if b.head.Settings != cfg.Settings {
+		return nil, w.errTaken(b.top)
+	}
+	w.head = b.head
+	if w.moment, err = b.lastMoment(ctx, b.head); err != nil {
+		w.moment = nil // the next moment takes its place
+	}
+	found, _, err := b.soundBases(ctx)
+	for s, x := range found {
+		if x != nil {
+			w.bases[s] = []*index{x}
+		}
+	}
+	return w, err
+}
+
+func (w *Writer) errTaken(r ref) error {
+	return fmt.Errorf("cannot write to %v: %w, such as the file %s; give --backup another prefix",
+		w.bucket, ErrTaken, logPath(w.cluster, r))
+}
+
+// State is what the bucket has, as far as the writer knows.
+type State struct {
+	Stored []uint64 // by shard: up to which index it has the log. nil before the first file
+	File   string   // path of the newest log file
+	Moment Moment   // the newest one; may be zero
+	// Lacking is how many shards have no base that leads to Moment. It can be restored if none has.
+	Lacking int
+}
+
+// State returns what the bucket has.
+func (w *Writer) State() (st State) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	st.Lacking = len(w.bases)
+	if w.head == nil {
+		return st
+	}
+	st.File = w.head.Path
+	for i := range w.head.Log.Shards {
+		st.Stored = append(st.Stored, w.head.Log.Shards[i].Index)
+	}
+	if w.moment != nil {
+		st.Moment = w.moment.Log.File.moment()
+		for s := range ring.ShardID(len(w.bases)) {
+			if w.baseOf(w.moment.Log, s) != 0 {
+				st.Lacking--
+			}
+		}
+	}
+	return st
+}
+
+// baseOf returns the number at which the newest base began that leads to the end of l, or 0. The
+// caller holds the lock.
+func (w *Writer) baseOf(l *log, s ring.ShardID) uint64 {
+	for _, x := range slices.Backward(w.bases[s]) {
+		if x.leadsTo(l, s) {
+			return x.Start.Number
+		}
+	}
+	return 0
+}
+
+// The pauses between two tries to store a file.
+const minPause, maxPause = 200 * time.Millisecond, 5 * time.Second
+
+// store stores a file, however long that takes. It must not give up: a request that has failed may
+// still take effect, so the name can never have other bytes.
+func (w *Writer) store(ctx context.Context, h *header, pieces []piece) error {
+	h.Settings = w.cfg.Settings
+	data, err := h.encode(pieces)
+	if err != nil {
+		return err
+	}
+	clear(pieces) // the wait may be long
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		w.mu.Lock()
+		err := w.taken
+		w.mu.Unlock()
+		if err != nil {
+			return err
+		}
+		if err = w.put(ctx, h.Path, data); err == nil {
+			return nil
+		}
+		if ctx.Err() == nil {
+			w.cfg.Failed(err)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// Sees reports whether a bucket has a file.
+func Sees(ctx context.Context, b bucket.Bucket, path string) error {
+	_, err := files{bucket: b}.get(ctx, path, 0, 1)
+	return err
+}
