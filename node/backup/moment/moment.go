@@ -77,8 +77,10 @@ func (t *Try) Marked(from ring.NodeID, marks Answer) (lift bool) {
 		}
 		n.marks[s] = false
 		if !t.marked[s] {
-			t.marked[s], t.at[s] = true, p
 			t.missing--
+		}
+		if !t.marked[s] || p.Fence.Token > t.at[s].Fence.Token {
+			t.marked[s], t.at[s] = true, p
 		}
 	}
 	for _, n := range t.nodes {

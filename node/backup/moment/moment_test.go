@@ -37,7 +37,7 @@ func TestTry(t *testing.T) {
 		counts bool
 		pause  time.Duration
 	}{
-		"answers come twice, and from strangers": {counts: true, play: func(x *Try, want func(_, _ bool)) {
+		"twice, and from strangers": {counts: true, play: func(x *Try, want func(_, _ bool)) {
 			want(x.Marked(2, b), false)
 			want(x.Marked(2, Answer{1: at(3, 99), 5: at(1, 1)}), false)
 			want(x.Marked(9, a), false)
@@ -66,13 +66,15 @@ func TestTry(t *testing.T) {
 			x.Marked(2, b)
 			x.Lifted(1, shards(0, 1), 0) // a node confirms only its own marks
 		}},
-		"a stale owner marks too": {play: func(x *Try, _ func(_, _ bool)) {
+		"a stale owner marks too": {play: func(x *Try, want func(_, _ bool)) {
 			x.Marked(1, Answer{1: at(2, 2)})
 			x.Marked(2, Answer{0: a[0], 1: b[1]})
+			got, _ := x.Positions()
+			want(got[1] == b[1], true)
 			x.Lifted(1, nil, 0)
 			x.Lifted(2, shards(0, 1), 0)
 		}},
-		"a stale owner marks after the lift": {counts: true, play: func(x *Try, want func(_, _ bool)) {
+		"a stale owner marks too late": {counts: true, play: func(x *Try, want func(_, _ bool)) {
 			want(x.Marked(2, Answer{0: a[0], 1: b[1]}), true)
 			x.Marked(1, Answer{1: at(2, 2)})
 			x.Lifted(2, shards(0, 1), 0)
