@@ -19,7 +19,7 @@ import (
 // it, and the replica may be removed. So each read ends with a check that the replica still runs.
 
 var (
-	// ErrBehind means that this node has no replica of the shard, or one that has not come that far.
+	// ErrBehind means that this node has no replica of the shard, or one that is not that far.
 	ErrBehind = errors.New("replica: this node has no copy of the shard that has come that far")
 	// ErrTruncated means that this node's log no longer has the entries.
 	ErrTruncated = errors.New("replica: the log no longer has these entries")
@@ -37,9 +37,9 @@ func (d *Driver) reached(s ring.ShardID, index uint64) (*member, error) {
 }
 
 // ReadLog returns what took effect in the entries after from, up to the index to: each key's last
-// write, and the removals of ranges. Applied in order, they lead from one state to the other. If the
-// entries have more than maxBytes, it reads fewer, but one at least; reached says how far it came.
-// The writes alias the log's entries and must not be changed. Safe from any goroutine.
+// write, and the removals of ranges. Applied in order, they lead from one state to the other. If
+// the entries have more than maxBytes, it reads fewer, but one at least; reached says how far it
+// came. The writes alias the log's entries and must not be changed. Safe from any goroutine.
 func (d *Driver) ReadLog(ctx context.Context, s ring.ShardID, from shard.Position, to uint64,
 	maxBytes int) (ws []shard.Write, reached shard.Position, err error) {
 	if to < from.Index {

@@ -126,8 +126,8 @@ func TestReadsOfWhatIsNotHere(t *testing.T) {
 		to := c.position(0)
 		want := func(what string, s ring.ShardID, index uint64, logErr, pageErr error) {
 			c.t.Helper()
-			_, _, err := c.ReadLog(ctx, s, shard.Position{Index: min(from.Index, index)}, index, 1<<20)
-			if !errors.Is(err, logErr) {
+			at := shard.Position{Index: min(from.Index, index)}
+			if _, _, err := c.ReadLog(ctx, s, at, index, 1<<20); !errors.Is(err, logErr) {
 				c.t.Errorf("the log, %s: %v", what, err)
 			}
 			if _, _, _, err := c.ReadPage(ctx, s, nil, index, 1<<20); !errors.Is(err, pageErr) {
@@ -137,8 +137,30 @@ func TestReadsOfWhatIsNotHere(t *testing.T) {
 		want("truncated", 0, to.Index, ErrTruncated, nil)
 		want("not decided", 0, to.Index+1, ErrBehind, ErrBehind)
 		want("no replica", 7, 0, ErrBehind, ErrBehind)
-		noErr(c.t, c.Start(ctx, GroupSpec{Group: ring.ShardID(7).Group(), Replicas: firstReplicas(0)}))
+		noErr(c.t, c.Start(ctx, GroupSpec{Group: ring.ShardID(7).Group(),
+			Replicas: firstReplicas(0)}))
 		want("before the first snapshot", 7, 0, ErrBehind, ErrBehind)
+	})
+}
+
+// TestReadsAfterASnapshot: the replica has the state, and none of the entries before it.
+func TestReadsAfterASnapshot(t *testing.T) {
+	withTrio(t, func(cfg *DriverConfig) { cfg.LogBytes = 1000 }, func(c *trio) {
+		c.cut(3, true)
+		from := c.position(0)
+		for i := range 20 {
+			c.write(0, kv(fmt.Sprint(i), strings.Repeat("x", 200)))
+		}
+		time.Sleep(time.Second)
+		d, to := c.nodes[2].d, c.position(0)
+		c.reads(0, from, ErrBehind, c.nodes[2])
+		c.cut(3, false)
+		time.Sleep(5 * time.Second)
+		c.reads(0, from, ErrTruncated, c.nodes[2])
+		ws, _, _, err := d.ReadPage(c.t.Context(), 0, nil, to.Index, 1<<20)
+		if len(ws) != 20 || d.Stats().Installed == 0 {
+			c.t.Errorf("%d keys after %d snapshots: %v", len(ws), d.Stats().Installed, err)
+		}
 	})
 }
 
@@ -177,7 +199,8 @@ func TestRemovalDuringReads(t *testing.T) {
 			}
 		}
 		// A reader that found the replica just before.
-		if _, err := m.log.entries(from.Index+1, to.Index+1, 1<<30); err == nil || !m.dropped.Load() {
+		_, err := m.log.entries(from.Index+1, to.Index+1, 1<<30)
+		if err == nil || !m.dropped.Load() {
 			c.t.Errorf("the entries of a removed replica: %v", err)
 		}
 	})

@@ -6,13 +6,16 @@ import (
 	"slices"
 )
 
-// Replicas keep the log that a backup's bucket lacks. A dead bucket must not fill the disk, so there
-// are limits. A log that gives way is truncated as without a backup, which then has a gap.
+// Replicas keep the log that a backup's bucket lacks. A dead bucket must not fill the disk, so
+// there are limits. A log that gives way is truncated as usual, and the backup has a gap.
 const (
 	keepShardBytes = 64 << 20
 	keepNodeBytes  = 512 << 20
 	// keepEntryBytes is what an entry costs besides its size: its place in the journal, or its key.
 	keepEntryBytes = 32
+	// keepCacheBytes is the memory in which a node's owners keep what the backup reads next. All
+	// groups share the journal's records, so on disk each group's read would read them all again.
+	keepCacheBytes = 32 << 20
 )
 
 // keepNothing is the index after which a log is kept that the backup has no use for.
@@ -94,7 +97,11 @@ func (d *Driver) keep() {
 	}
 	var members []*member
 	var sizes []uint64
+	owned := 0
 	for s, m := range d.shards {
+		if m.lease != nil {
+			owned++
+		}
 		trunc := m.log.truncated()
 		if int(s) < len(stored) {
 			m.kept.tell(stored[s], trunc)
@@ -105,5 +112,12 @@ func (d *Driver) keep() {
 	}
 	for _, i := range d.keepLimits.giveWay(sizes) {
 		members[i].keepAfter = keepNothing
+	}
+	for _, m := range members {
+		spare := 0
+		if m.lease != nil {
+			spare = keepCacheBytes / owned
+		}
+		m.log.cacheAfter(m.keepAfter, spare)
 	}
 }

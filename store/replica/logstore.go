@@ -39,6 +39,8 @@ type LogStore struct {
 	idx      logIndex
 	tail     []*raftpb.Entry // the newest entries, up to the end of idx
 	tailSize int
+	unread   uint64 // see cacheAfter
+	spare    int
 	hs       *raftpb.HardState // replaced as a whole, never changed
 	mark     store.Mark        // what is synced
 	snapshot func() (*raftpb.Snapshot, error)
@@ -257,8 +259,28 @@ func (l *LogStore) push(e *raftpb.Entry) {
 	l.idx.push(e.GetTerm(), size)
 	l.tail = append(l.tail, e)
 	l.tailSize += int(size)
+	l.trimTail()
+}
+
+// cachedEntryBytes is the memory of an entry besides its data.
+const cachedEntryBytes = 160
+
+// cacheAfter lets the tail grow to spare bytes of memory for the entries after an index.
+func (l *LogStore) cacheAfter(index uint64, spare int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unread, l.spare = index, spare
+	l.trimTail()
+}
+
+// trimTail drops the oldest entries of a tail that is too long. The caller must hold l.mu.
+func (l *LogStore) trimTail() {
 	drop := 0
 	for l.tailSize > tailBytes && drop < len(l.tail)-1 {
+		if l.tailSize+(len(l.tail)-drop)*cachedEntryBytes <= l.spare &&
+			l.tail[drop].GetIndex() > l.unread {
+			break
+		}
 		l.tailSize -= int(entrySize(l.tail[drop]))
 		l.tail[drop] = nil // let the entry be collected before the array is
 		drop++

@@ -138,7 +138,9 @@ func (c *trio) lift(number uint64, want ...ring.ShardID) (held time.Duration) {
 	return held
 }
 
-func kv(key, value string) shard.Write { return shard.Write{Key: []byte(key), Value: []byte(value)} }
+func kv(key, value string) shard.Write {
+	return shard.Write{Key: []byte(key), Value: []byte(value)}
+}
 
 // TestMarkHoldsUntilLift: a moment confirms without waiting for a tick, also when the driver rests.
 func TestMarkHoldsUntilLift(t *testing.T) {
@@ -160,8 +162,8 @@ func TestMarkHoldsUntilLift(t *testing.T) {
 				c.t.Errorf("held for %v, told: %v, after %v", held, told(), time.Since(began))
 			}
 			c.lift(1, 0, 1) // a lift may come twice
-			if marks, err := c.nodes[1].d.Mark(c.t.Context(), Round{Token: 1, Number: 1}); err != nil ||
-				len(marks) > 0 {
+			marks, err := c.nodes[1].d.Mark(c.t.Context(), Round{Token: 1, Number: 1})
+			if err != nil || len(marks) > 0 {
 				c.t.Errorf("a follower has marked %v: %v", marks, err)
 			}
 		})
@@ -198,7 +200,8 @@ func TestOldRoundsHoldNothing(t *testing.T) {
 			}
 		}
 		c.write(0, kv("a", "1"))
-		if marks, err := c.Mark(c.t.Context(), Round{Token: 2, Number: 1}); len(marks) != trioShards {
+		marks, err := c.Mark(c.t.Context(), Round{Token: 2, Number: 1})
+		if len(marks) != trioShards {
 			c.t.Errorf("a new writer has marked %v: %v", marks, err)
 		}
 	})

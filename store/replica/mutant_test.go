@@ -17,3 +17,11 @@ func TestMutants(t *testing.T) {
 		}
 	}
 }
+
+func TestKeptLogMutants(t *testing.T) {
+	mutant.keepsWithoutLimit = true
+	defer func() { mutant.keepsWithoutLimit = false }()
+	if longest := keepForDeadBucket(t); longest <= testKeep.shard+keepStep {
+		t.Errorf("not found: no limit on the kept log, which had %d bytes", longest)
+	}
+}

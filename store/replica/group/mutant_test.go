@@ -51,6 +51,11 @@ func TestScriptsNeedTheirRules(t *testing.T) {
 		{"hand-over-lost", []*bool{&Mutant.LeaseSurvivesTransfer}},
 		{"hand-over-lost", []*bool{&Mutant.DropIsIgnored}},
 		{"snapshot", []*bool{&Mutant.SnapshotWithoutFence}},
+		{"moment", []*bool{&Mutant.NoHold}},
+		{"moment-void", []*bool{&Mutant.ExpiredHoldCounts}},
+		{"moment-void", []*bool{&Mutant.SecondMark}},
+		{"moment-void", []*bool{&Mutant.EndlessHold}},
+		{"moment-stale", []*bool{&Mutant.LiftWithoutPromises}},
 		{"voters-older-ring", []*bool{&Mutant.StaleTarget, &Mutant.ConfWithoutEpoch}},
 	} {
 		text, err := os.ReadFile("testdata/" + m.script + ".txt")

@@ -27,6 +27,8 @@ import (
 //	successors 1        who could take over from 1 now, and who may lead after the next ring
 //	confirm 1           the owner at 1 asks a majority whether it still leads
 //	commit 1 k=v        the owner at 1 submits a batch
+//	mark 1 7, lift 1 7  a backup's writer marks 1 in its round 7, or lifts that mark
+//	marked 1 7          what has become of that mark
 //	read k              what the replicas have stored under a key
 //	hand-over 1 2       1 releases its token and passes leadership to 2
 //	transfer 1 2        1 passes leadership to 2 without a release
@@ -121,6 +123,8 @@ func (p *player) command(name string, args []string) {
 		token, _ := p.g[ids[0]].LeaseUntil()
 		p.round++
 		p.g[ids[0]].Confirm(token, p.round)
+	case "mark", "lift", "marked":
+		p.moment(name, ids[0], Round{Token: 1, Number: ids[1]})
 	case "stall", "go-on":
 		p.g[ids[0]].SetStalled(name == "stall")
 	case "tick":
@@ -181,6 +185,24 @@ func (p *player) way(name string, ids []uint64) {
 		}
 	default:
 		p.t.Fatalf("no command is called %q", name)
+	}
+}
+
+func (p *player) moment(command string, id uint64, r Round) {
+	switch g := p.g[id]; command {
+	case "mark":
+		if at, ok := g.Mark(p.now, r); ok {
+			p.say("%d holds at entry %d, after batch %d of token %d", id, at.Index, at.Fence.Seq,
+				at.Fence.Token)
+		} else {
+			p.say("%d takes no mark", id)
+		}
+	case "lift":
+		g.Lift(p.now, r)
+	default:
+		p.say("the mark is %s", [...]string{MarkVoid: "void", MarkHeld: "held",
+			MarkConfirmed: "confirmed",
+			MarkLifted:    "lifted, and waits for a majority"}[g.MarkState(r)])
 	}
 }
 
