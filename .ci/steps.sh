@@ -130,7 +130,7 @@ step_race_more() {
 
 step_simulation() {
   local first=$((16#$(git rev-parse HEAD | cut -c1-6)))
-  seeds 40 "$first" 'Corpus'
+  seeds 40 "$first" 'Corpus|Moments'
 }
 
 step_seeds() { seeds 300 1 'SameSeed|Sockets|PorcupineAgrees'; }

@@ -184,6 +184,9 @@ func (w *world) checkGate(r *rep, token shard.Token, pos uint64, op uint64) {
 			r.n.id, index, r.group,
 		)
 	}
+	if b := w.backup; b != nil && index > w.gates[r.group] {
+		b.told[r.group] = append(b.told[r.group], telling{index, w.now})
+	}
 	w.gates[r.group] = max(w.gates[r.group], index)
 }
 

@@ -10,7 +10,9 @@ import (
 	"text/tabwriter"
 
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/node/backup/moment"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport/subscription"
@@ -34,7 +36,10 @@ type mutantCase struct {
 	profile  Profile
 	survives string // the reason why it must not be caught, or ""
 	skip     uint64 // seeds that are known to miss it; skipping them only saves time
+	by       string // the invariant that must catch it, or "" for any
 }
+
+func rule(weakened *bool) func(bool) { return func(on bool) { *weakened = on } }
 
 func noSeqCheck(on bool)    { shard.Mutant.NoSeqCheck = on }
 func dropIsIgnored(on bool) { group.Mutant.DropIsIgnored = on }
@@ -176,6 +181,19 @@ var mutantCases = []mutantCase{
 		set:     func(on bool) { subscription.Mutant.NoReplay = on },
 		profile: sockets,
 	},
+	{name: "moments: no hold", set: rule(&group.Mutant.NoHold), profile: busyMoments, by: "I22"},
+	{name: "moments: a hold that timed out counts", set: rule(&group.Mutant.ExpiredHoldCounts),
+		profile: busyMoments, by: "I22"},
+	{name: "moments: no request for promises", set: rule(&group.Mutant.LiftWithoutPromises),
+		profile: staleMarks, by: "I22"},
+	{name: "moments: a second mark replaces the first", set: rule(&group.Mutant.SecondMark),
+		profile: busyMoments, by: "I22"},
+	{name: "moments: a late mark counts", set: rule(&moment.Mutant.LateMarkCounts),
+		profile: busyMoments, by: "I22"},
+	{name: "moments: a refused batch is copied", set: rule(&replica.Mutant.CopiesRefused),
+		profile: busyMoments, by: "I23"},
+	{name: "moments: no end of a hold", set: rule(&group.Mutant.EndlessHold), profile: busyMoments,
+		by: "I24"},
 }
 
 var mutFlag = flag.String("sim.mutant", "", "only mutants whose name contains this")
@@ -219,6 +237,10 @@ func huntMutant(t *testing.T, m mutantCase) string {
 	for seed := m.skip + 1; seed <= mutantSeeds; seed++ {
 		if res := run(t, Config{Seed: seed, Profile: m.profile}); res.Violation != nil {
 			needed, by = int(seed), res.Violation.Invariant
+			if !strings.HasPrefix(by, m.by) {
+				t.Errorf("mutant %q must break %s, but seed %d: %v", m.name, m.by, seed,
+					res.Violation)
+			}
 			break
 		}
 	}

@@ -200,6 +200,9 @@ func (s *serving) submit(pos uint64, writes []shard.Write) {
 		w.count(lateProposal)
 		s.lateTil = max(s.lateTil, w.now+w.between(0, 8*timing.Election()))
 	}
+	if w.backup != nil {
+		w.backup.submitted[s.r.group][batchID{s.token, pos}] = w.now
+	}
 	s.noteAlarms(pos, writes)
 	s.waiting = append(s.waiting, writes)
 	if s.lateTil <= w.now && len(s.waiting) == 1 {

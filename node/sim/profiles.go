@@ -31,6 +31,7 @@ type Profile struct {
 	// share of events with a pause of up to several election timeouts. Default 0.08
 	LongEvents float64
 	Sockets    bool // a gateway holds a WebSocket of each object
+	Moments    bool // a backup takes one moment after another
 	Fading     bool // the links of a leader fail while it changes its group
 }
 
@@ -60,7 +61,7 @@ func (p *Profile) fill() {
 var Profiles = byName(
 	lateAnswers, lateCalls, lateReads, quickRestarts, lateRequests, lateMessages, slowNetworks,
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
-	fadingLeaders,
+	fadingLeaders, moments, busyMoments, staleMarks,
 )
 
 func byName(ps ...Profile) map[string]Profile {
@@ -158,6 +159,36 @@ var (
 
 	// sockets is the general mix, with a gateway that has a WebSocket of each object.
 	sockets = Profile{Name: "sockets", Sockets: true}
+
+	// moments is the general mix, with a backup.
+	moments = Profile{Name: "moments", Moments: true}
+
+	// busyMoments has many writes between any two marks, and batches that the fence refuses.
+	busyMoments = Profile{
+		Name:       "busy-moments",
+		Moments:    true,
+		Nodes:      3,
+		Only:       set(strayProposal, handOver, rawTransfer, slowApply),
+		Think:      20 * time.Millisecond,
+		Clients:    6,
+		LongEvents: 0.001,
+	}
+
+	// staleMarks lets owners be marked that are replaced and do not know it: their followers'
+	// answers come late, and then they are cut off.
+	staleMarks = Profile{
+		Name:       "stale-marks",
+		Moments:    true,
+		Lease:      "quorum",
+		Nodes:      5,
+		Copies:     3,
+		Only:       set(cutEcho, wrongHint),
+		FaultEvery: 2 * time.Second,
+		Think:      20 * time.Millisecond,
+		Clients:    10,
+		Timeout:    200 * time.Millisecond,
+		LongEvents: 0.001,
+	}
 
 	// wrongOne is the general mix, with one node that has a bug. It has no planned moves, because
 	// their duration is only checked in a healthy cluster.

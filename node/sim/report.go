@@ -20,6 +20,8 @@ type Stats struct {
 	TimedOut   int          // calls that timed out
 	Heard      int          // messages that have reached a WebSocket
 	Resumed    int          // WebSockets that may have missed messages
+	Moments    int          // that have counted
+	Void       int          // tries to take one that have not
 	Long       int          // events with a pause
 	// storage accesses that failed because the object had moved
 	Moved      int
@@ -78,7 +80,8 @@ func (s *Stats) Add(o *Stats) {
 		{&s.Epochs, &o.Epochs}, {&s.Restarts, &o.Restarts},
 		{&s.Dropped, &o.Dropped}, {&s.Syncs, &o.Syncs}, {&s.Calls, &o.Calls},
 		{&s.Panics, &o.Panics},
-		{&s.Heard, &o.Heard}, {&s.Resumed, &o.Resumed}} {
+		{&s.Heard, &o.Heard}, {&s.Resumed, &o.Resumed}, {&s.Moments, &o.Moments},
+		{&s.Void, &o.Void}} {
 		*p.to += *p.from
 	}
 	for i := range s.Kinds {
@@ -159,6 +162,9 @@ func (s *Stats) lines() []line {
 		line{"tasks told before they were stored", s.Told},
 		line{"ring epochs", s.Epochs},
 	)
+	if s.Moments+s.Void > 0 {
+		out = append(out, line{"moments", s.Moments}, line{"void tries to take one", s.Void})
+	}
 	for k := ring.StepJoin; k <= ring.StepOrder; k++ {
 		out = append(out, line{"step: " + k.String(), s.Steps[k]})
 	}

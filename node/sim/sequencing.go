@@ -69,6 +69,9 @@ func (n *node) sequence(r *rep, e *group.Event) {
 		n.seq = &sequencing{r: r, token: e.Token, q: ring.NewSequencer(sequencerConfig)}
 		n.seq.read()
 		n.seq.decideLater()
+		if w.backup != nil {
+			(&writer{s: n.seq, w: w, inc: n.inc}).rest(0)
+		}
 	case s == nil || s.token != e.Token:
 	case e.Kind == group.EventLost:
 		n.seq = nil

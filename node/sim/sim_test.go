@@ -245,10 +245,33 @@ func TestSockets(t *testing.T) {
 	}
 }
 
+// TestMoments checks the moments of a backup while owners die and shards move.
+func TestMoments(t *testing.T) {
+	var sum Stats
+	for _, c := range []struct {
+		profile Profile
+		seeds   uint64
+	}{{moments, slowtest.Pick[uint64](1, 6)}, {busyMoments, slowtest.Pick[uint64](0, 1)},
+		{staleMarks, slowtest.Pick[uint64](0, 1)}} {
+		for seed := range c.seeds {
+			cfg := Config{Seed: seed + 1, Virtual: 40 * time.Second, Profile: c.profile}
+			res := run(t, cfg)
+			if res.Violation != nil {
+				report(t, cfg, res)
+			}
+			sum.Add(&res.Stats)
+		}
+	}
+	if sum.Moments < 100 || sum.Void == 0 {
+		t.Errorf("%d moments, and %d void tries: this test holds nothing", sum.Moments, sum.Void)
+	}
+}
+
 func TestSameSeedSameEvents(t *testing.T) {
 	var before uint64
 	for seed := range uint64(min(*seedsFlag, 20)) {
 		cfg := Config{Seed: seed + 1, Virtual: 21 * time.Second}
+		cfg.Profile.Moments = seed%2 == 1
 		a, b := run(t, cfg), run(t, cfg)
 		if a.Hash != b.Hash {
 			t.Fatalf("seed %d: events hash to %016x and to %016x", cfg.Seed, a.Hash, b.Hash)

@@ -103,6 +103,7 @@ type world struct {
 
 	audiences []*audience // by object; nil without Profile.Sockets
 	socketRng *rand.Rand
+	backup    *backup // nil without Profile.Moments
 
 	fired   map[uint64]int64 // due time of the alarm that an operation ran
 	ops     []Op
@@ -170,6 +171,9 @@ func (w *world) build() {
 	w.slots, w.lost, w.going, w.ghosts = map[ring.NodeID]int{}, map[uint64]bool{},
 		map[ring.NodeID]bool{}, map[int]int{}
 	w.gates = make([]uint64, w.groups)
+	if w.cfg.Profile.Moments {
+		w.backup = newBackup(w.groups)
+	}
 	for id := range w.members + 1 {
 		w.nodes = append(w.nodes, newNode(w, id))
 	}
@@ -297,6 +301,7 @@ func (w *world) finish() {
 	w.checkRung()
 	w.checkSockets()
 	w.checkSettled()
+	w.checkMoments()
 	byObject := make([][]Op, (w.groups-1)*objects)
 	for i := range w.ops {
 		if o := &w.ops[i]; !o.Echo {
