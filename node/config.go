@@ -91,6 +91,14 @@ type Config struct {
 	// SQLMemory is the budget in bytes for all SQL databases of the process: see
 	// sqlite.SetMaxMemory. 0 leaves it as it is.
 	SQLMemory int
+	// Backup is where the cluster keeps its continuous backup: a directory that all nodes share, or
+	// s3://BUCKET/PREFIX?endpoint=…&region=…. Give all nodes the same. Default: none.
+	Backup string
+	// BackupEvery is the time between two moments of the backup. Default 2 seconds.
+	BackupEvery time.Duration
+	// BackupKeep is how far back the moments reach. If it is negative, nothing is deleted. Default 7
+	// days.
+	BackupKeep time.Duration
 	// Authorize may refuse requests that are about objects: see cmd.App. Default: none is refused.
 	Authorize func(context.Context, actor.Access) error
 	Logger    *slog.Logger
@@ -116,6 +124,8 @@ const (
 	DefaultReplaceAfter = 5 * time.Minute
 	DefaultDrainTimeout = 25 * time.Second
 	DefaultQuarantine   = time.Hour
+	DefaultBackupEvery  = 2 * time.Second
+	DefaultBackupKeep   = 7 * 24 * time.Hour
 	DefaultSnapshotRate = peers.DefaultSnapshotRate
 	// DefaultMaxActivations takes some 100 MB with objects that keep a few hundred bytes in memory.
 	DefaultMaxActivations = 200_000

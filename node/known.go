@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -138,9 +139,8 @@ func (i *inbound) unreachable(to ring.NodeID) {
 // are available once the node belongs to a cluster.
 func (n *Node) requests() func(context.Context, transport.Request) ([]byte, error) {
 	answers := n.bootstrap.Requests()
-	for name, answer := range n.admin.Requests() {
-		answers[name] = answer
-	}
+	maps.Copy(answers, n.admin.Requests())
+	maps.Copy(answers, n.backup.Requests())
 	return func(ctx context.Context, q transport.Request) ([]byte, error) {
 		if answer := answers[q.Name]; answer != nil {
 			return answer(ctx, q.Body)

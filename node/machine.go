@@ -10,17 +10,21 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // Machine replaces the system's sockets, disk and clock. So whole clusters run in one process, also
-// in the virtual time of testing/synctest: see package nodetest. All fields but Off are required.
+// in the virtual time of testing/synctest: see package nodetest. All fields but Off and Bucket are
+// required.
 type Machine struct {
 	Listen func(addr string) (net.Listener, error)
 	Dial   func(ctx context.Context, addr string) (net.Conn, error)
 	Gossip func(addr string) (memberlist.NodeAwareTransport, error)
 	Store  store.Options        // with the file system; the Logger is the node's
 	Now    func() time.Duration // a clock that never goes back, for leases
+	// Bucket, if not nil, turns the backup on, in place of Config.Backup.
+	Bucket bucket.Bucket
 	// Off is closed when the machine loses its power. The node ends without notifying other nodes,
 	// and Run returns ErrPowerLoss. Cut the network first.
 	Off <-chan struct{}

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/node/admin"
+	"github.com/ringfence/ringfence/node/backup"
 	"github.com/ringfence/ringfence/node/bootstrap"
 	"github.com/ringfence/ringfence/node/frontend"
 	"github.com/ringfence/ringfence/node/handover"
@@ -46,6 +47,7 @@ type Node struct {
 	frontend  *frontend.Frontend
 	bootstrap *bootstrap.Bootstrap
 	admin     *admin.Admin
+	backup    *backup.Service
 	refusals  *peers.Refusals
 	times     *admin.Times
 	build     *build.Build
@@ -163,6 +165,10 @@ func (n *Node) closeListeners() error {
 // open opens the data directory, checks it against the flags, and creates the components that exist
 // before Run.
 func (n *Node) open(classes []actor.Class) (err error) {
+	b, err := n.cfg.backup()
+	if err != nil {
+		return err
+	}
 	if n.engine, err = store.Open(n.cfg.Data, n.cfg.store(component(n.log, "store"))); err != nil {
 		return err
 	}
@@ -197,6 +203,8 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	}
 	n.known = &known{engine: n.engine, bootstrap: n.bootstrap}
 	n.inbound = &inbound{known: n.known, refusals: n.refusals}
+	b.Node, b.Boot, b.Ring, b.Logger = n.self.ID, n.self.Boot, n.known.Ring, component(n.log, "backup")
+	n.backup = backup.New(b)
 	n.build = build.New(program(), classes)
 	if n.admin, err = n.newAdmin(classes); err != nil {
 		return err
@@ -291,6 +299,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Expires:      n.security.expires(),
 		Certificates: n.security.states,
 
+		Backup:        n.backup.Status,
 		DroppedAlarms: n.host.DroppedAlarms,
 		Web:           n.cfg.WebMetrics,
 	}), nil

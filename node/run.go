@@ -182,6 +182,8 @@ func (n *Node) serve(ctx context.Context) error {
 		Refused: n.refusals.Refuse,
 		Synced:  n.times.Fsync,
 		Alive:   n.known.alive,
+
+		KeepLogs: n.backup.Bucket() != nil,
 	})
 	h := handover.New(handover.Config{
 		Node:         n.self.ID,
@@ -213,6 +215,7 @@ func (n *Node) serve(ctx context.Context) error {
 	wg.Go(func() { h.Run(ctx) })
 	wg.Go(func() { n.admin.CatchUp(ctx) })
 	wg.Go(func() { n.engine.Reclaim(ctx) })
+	wg.Go(func() { n.runBackup(driving, d) })
 	<-ctx.Done()
 	n.leave(context.WithoutCancel(ctx), h)
 	stopDriver()
@@ -236,6 +239,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 		First:        first,
 		Newest:       &n.known.ring,
 		Serving:      n.serving,
+		Leads:        n.backup.Lead,
 		Seeds:        len(n.cfg.Join) > 0,
 		Moving:       h.Groups,
 		Refuse:       n.refusals.Refuse,

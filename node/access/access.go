@@ -98,6 +98,7 @@ var Requests = map[string]Right{
 	"evict":  Change,
 	"leave":  Change,
 	"remove": Change,
+	"moment": Change,
 
 	"owner":         Member,
 	"applied":       Member,
@@ -113,6 +114,13 @@ var Requests = map[string]Right{
 
 	"summaries.here": Member,
 	"failing.here":   Member,
+
+	"backup.now":  Member,
+	"backup.look": Member,
+	"backup.mark": Member,
+	"backup.lift": Member,
+	"backup.log":  Member,
+	"backup.page": Member,
 }
 
 // Request returns the right that a request requires, or Member if it is not in Requests.

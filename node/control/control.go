@@ -63,6 +63,9 @@ type Config struct {
 	Followers []func(old, r *ring.Ring)
 	// Serving is closed once this node knows an owner of each shard that it has a replica of.
 	Serving chan struct{}
+	// Leads is told the lease of the system shard when this node gets it, and nil when it has
+	// ended. It must not block, and may be nil.
+	Leads func(shard.Lease)
 
 	Seeds        bool                  // the node was told to join a cluster
 	Moving       func() []ring.GroupID // groups that are being handed over

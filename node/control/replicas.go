@@ -56,7 +56,7 @@ func newReplicas(cfg *Config, s *sequencer) (*replicas, error) {
 	p := &replicas{
 		cfg:    cfg,
 		log:    cfg.Logger,
-		system: s,
+		system: systemOwner{s, cfg.Leads},
 		news:   make(chan struct{}, 1),
 		aside:  make(map[ring.GroupID]keptAside),
 	}
@@ -310,4 +310,22 @@ func (p *replicas) put(g ring.GroupID, k *keptAside) error {
 		return err
 	}
 	return p.cfg.Engine.PutRecord(recordAside, b)
+}
+
+// systemOwner is the sequencer, and tells Config.Leads of its tenures.
+type systemOwner struct {
+	*sequencer
+	leads func(shard.Lease)
+}
+
+func (o systemOwner) Opened(l shard.Lease) {
+	if o.sequencer.Opened(l); o.leads != nil {
+		o.leads(l)
+	}
+}
+
+func (o systemOwner) Lost(s ring.ShardID, t shard.Token, why *shard.MovedError) {
+	if o.sequencer.Lost(s, t, why); o.leads != nil {
+		o.leads(nil)
+	}
 }

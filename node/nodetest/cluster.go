@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/inmem"
@@ -48,6 +49,8 @@ type Cluster struct {
 	client  *client.Client
 	gateway *gateway.Gateway // holds the sockets of Connect
 
+	bucket bucket.Bucket // nil without a backup
+
 	// Only with StartApp.
 	appClasses []actor.Class
 	authorize  func(context.Context, actor.Access) error
@@ -76,6 +79,15 @@ type member struct {
 func Start(t testing.TB, n int, c ...actor.Class) *Cluster {
 	t.Helper()
 	return start(t, n, shards, c...)
+}
+
+// StartWithBackup is [Start] for a cluster that has a continuous backup, in memory. So its client
+// can take moments and rewind objects.
+func StartWithBackup(t testing.TB, n int, c ...actor.Class) *Cluster {
+	t.Helper()
+	cl := &Cluster{t: t, classes: c, bucket: bucket.NewMemory()}
+	cl.form(n, shards)
+	return cl
 }
 
 func start(t testing.TB, n, shards int, c ...actor.Class) *Cluster {
@@ -156,6 +168,7 @@ func (c *Cluster) run(m *member) {
 func (c *Cluster) runWith(m *member, classes []actor.Class) {
 	c.t.Helper()
 	m.cfg.Machine, m.classes = m.nodeMachine(), classes
+	m.cfg.Machine.Bucket = c.bucket
 	n, err := node.New(m.cfg, classes...)
 	if err != nil {
 		c.t.Fatalf("nodetest: %v", err)

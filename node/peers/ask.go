@@ -31,6 +31,13 @@ func (p *Peers) AskOften(ctx context.Context, id ring.NodeID, name string,
 	return p.ask(ctx, p.addresses(id), id, name, body, p.often.Get)
 }
 
+// AskUrgently is AskOften on a connection of its own, so that small requests wait for no large
+// responses.
+func (p *Peers) AskUrgently(ctx context.Context, id ring.NodeID, name string,
+	body []byte) ([]byte, error) {
+	return p.ask(ctx, p.addresses(id), id, name, body, p.urgent.Get)
+}
+
 // Boot returns the boot ID with which a node answers a new connection, or 0 if it does not. Gossip
 // cannot tell: it holds a node to be alive for seconds after a crash.
 func (p *Peers) Boot(ctx context.Context, id ring.NodeID) ring.BootID {

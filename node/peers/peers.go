@@ -54,6 +54,7 @@ type Peers struct {
 
 	often     tcp.Pool      // for AskOften
 	snapshots chan struct{} // semaphore for outgoing snapshots
+	urgent    tcp.Pool      // for AskUrgently
 	rate      *throttle     // of all snapshots together
 	sent      atomic.Uint64 // bytes of snapshots
 
@@ -92,6 +93,7 @@ func (p *Peers) Close() {
 		l.Close()
 	}
 	p.often.Close()
+	p.urgent.Close()
 	p.wg.Wait()
 }
 

@@ -57,3 +57,6 @@ func (t *throttle) wait(ctx context.Context, n int) error {
 		return context.Cause(ctx)
 	}
 }
+
+// Throttle counts bytes against the rate of this node's snapshots, and waits until they may pass.
+func (p *Peers) Throttle(ctx context.Context, bytes int) error { return p.rate.wait(ctx, bytes) }

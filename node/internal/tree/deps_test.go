@@ -75,6 +75,8 @@ var mayImport = []struct {
 	{[]string{"actor/examples/..."}, []string{"actor", "actor/sqlite", "actor/stock", "cmd", "node",
 		"transport/client", "transport/web"}},
 	{[]string{"node/handover/move"}, []string{"ring"}},
+	{[]string{"node/backup"}, []string{"node/backup/moment", "node/ops", "ring", "store/backup",
+		"store/backup/bucket", "store/replica", "store/shard", "transport"}},
 	{[]string{"node/backup/moment"}, []string{"ring", "store/shard"}},
 	{[]string{"node/handover/build"}, []string{"actor"}},
 	{[]string{"node/bootstrap/founding"}, []string{"ring"}},
@@ -113,7 +115,7 @@ var mayImport = []struct {
 	{[]string{"node"}, append([]string{"actor/sqlite/resources", "node/access", "node/overlay",
 		"transport/web/origin",
 		"node/admin",
-		"node/admin/value", "node/bootstrap", "node/bootstrap/founding",
+		"node/backup", "node/admin/value", "node/bootstrap", "node/bootstrap/founding",
 		"node/control", "node/frontend", "node/handover", "node/handover/build",
 		"node/handover/move", "node/peers"},
 		belowNode...)},
@@ -139,7 +141,7 @@ var mayImport = []struct {
 
 var belowNode = []string{"ring", "ring/gossip", "actor", "actor/host", "actor/host/alarm",
 	"actor/host/tail", "actor/host/tenure", "actor/actortest", "actor/stock", "store",
-	"store/audit", "store/shard",
+	"store/audit", "store/shard", "store/backup", "store/backup/bucket",
 	"store/replica", "store/replica/group",
 	"transport", "transport/tcp", "transport/inmem", "transport/client", "transport/outage",
 	"transport/secure", "transport/subscription"}

@@ -1,0 +1,42 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ringfence/ringfence/node/backup"
+	files "github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/replica"
+)
+
+// minBackupEvery keeps the holds of moments a small part of the time.
+const minBackupEvery = 50 * time.Millisecond
+
+// backup checks the settings of the backup, and returns them. It does not ask the bucket: a node
+// must start while that is down.
+func (c *Config) backup() (b backup.Config, err error) {
+	b.Every = cmp.Or(c.BackupEvery, DefaultBackupEvery)
+	b.Keep = max(cmp.Or(c.BackupKeep, DefaultBackupKeep), 0)
+	switch {
+	case b.Every < minBackupEvery:
+		err = fmt.Errorf("--backup-every %v: want at least %v", b.Every, minBackupEvery)
+	case c.Machine != nil && c.Machine.Bucket != nil:
+		b.Bucket = c.Machine.Bucket
+	case c.Backup != "":
+		if b.Bucket, err = bucket.Open(c.Backup); err != nil {
+			err = fmt.Errorf("--backup: %w", err)
+		}
+	}
+	return b, err
+}
+
+// runBackup does this node's part in the backup until ctx ends.
+func (n *Node) runBackup(ctx context.Context, d *replica.Driver) {
+	id := n.engine.Identity()
+	n.backup.Run(ctx, backup.Cluster{Groups: d, Peers: n.inbound.peers.Load(),
+		Settings: files.Settings{Cluster: id.Cluster, Shards: id.Shards, Replicas: id.Replicas,
+			Timing: id.Timing}})
+}

@@ -1,0 +1,129 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
+)
+
+var (
+	errNoBackup = errors.New("cannot take a moment: this node has no backup; " +
+		"start all nodes with --backup URL")
+	errNoWriter = transport.Refuse(transport.CodeNotSequencer,
+		"no node writes the backup: the leader of the system shard is not known, or has no --backup")
+)
+
+const (
+	// The first request to the writer ends early, because that node may be cut off. Each further one
+	// has twice the time, because the bucket may be slow.
+	firstPatience = 4 * time.Second
+	askAgain      = 100 * time.Millisecond
+	// A wait ends this long before its deadline, so that the caller hears why.
+	answerTime = 200 * time.Millisecond
+)
+
+// Now takes a moment, waits until it can be restored, and returns its name. The moment has all that
+// was acknowledged before the call.
+func (b *Service) Now(ctx context.Context) (name string, err error) {
+	if b.cfg.Bucket == nil {
+		return "", errNoBackup
+	}
+	ctx, cancel := beforeDeadline(ctx)
+	defer cancel()
+	why := error(errNoWriter)
+	for patience := firstPatience; ; {
+		b.mu.Lock()
+		c := b.cluster
+		b.mu.Unlock()
+		for _, id := range b.candidates(c) {
+			if d, ok := ctx.Deadline(); ok {
+				patience = min(patience, time.Until(d))
+			}
+			began := time.Now()
+			a, err := ask[momentResponse](transport.WithAttemptTimeout(ctx, patience), b, c.Peers, id,
+				requestNow, struct{}{})
+			code := transport.CodeOf(err)
+			switch {
+			case err == nil:
+				return a.Name, nil
+			case code == transport.CodeMismatch:
+				return "", fmt.Errorf("cannot take a moment: %v", err)
+			case code == transport.CodeBusy:
+				why = err
+			case code == transport.CodeOther && why == errNoWriter && ctx.Err() == nil:
+				why = fmt.Errorf("the writer on node %v: %w", id, err)
+			}
+			if time.Since(began) > patience/2 {
+				patience = min(2*patience, transport.MaxAttemptTimeout)
+				break // another node may lead by now
+			}
+		}
+		if !sleep(ctx, askAgain) {
+			return "", transport.Refuse(transport.CodeBusy, "no moment can be restored yet: %v", why)
+		}
+	}
+}
+
+func beforeDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if d, ok := ctx.Deadline(); ok {
+		return context.WithDeadline(ctx, d.Add(-min(answerTime, time.Until(d)/10)))
+	}
+	return context.WithCancel(ctx)
+}
+
+// candidates returns the nodes that may run the writer.
+func (b *Service) candidates(c *Cluster) (ids []ring.NodeID) {
+	r := b.cfg.Ring()
+	if c == nil || r == nil {
+		return nil
+	}
+	if h, ok := c.Groups.Hint(ring.SystemGroup); ok && h.Node != 0 {
+		return []ring.NodeID{h.Node}
+	}
+	a, _ := r.Group(ring.SystemGroup)
+	for _, rep := range a.Replicas {
+		ids = append(ids, rep.Node)
+	}
+	return ids
+}
+
+// wish is a request for a moment.
+type wish struct {
+	gone <-chan struct{} // closed when nobody waits any more
+	name chan string     // has room for the answer
+}
+
+// answerNow waits for a moment of this node's writer.
+func (b *Service) answerNow(ctx context.Context, _ Groups, _ struct{}) (momentResponse, error) {
+	b.mu.Lock()
+	w, foreign := b.writer, b.status.Foreign
+	b.mu.Unlock()
+	if w == nil {
+		return momentResponse{}, errNoWriter
+	} else if foreign != "" {
+		return momentResponse{}, transport.Refuse(transport.CodeMismatch, "%s", foreign)
+	}
+	ctx, cancel := beforeDeadline(ctx)
+	defer cancel()
+	mine := wish{ctx.Done(), make(chan string, 1)}
+	for wishes := w.wishes; ; {
+		select {
+		case wishes <- mine:
+			wishes = nil
+		case name := <-mine.name:
+			return momentResponse{name}, nil
+		case <-w.ended:
+			return momentResponse{}, errNoWriter
+		case <-ctx.Done():
+			why := b.Status().Stuck
+			if why == "" {
+				why = "the writer has not finished its round; the bucket may be slow"
+			}
+			return momentResponse{}, transport.Refuse(transport.CodeBusy, "%s", why)
+		}
+	}
+}

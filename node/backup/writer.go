@@ -1,0 +1,251 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+const (
+	// retryEvery is the longest time between rounds while no new moment can be restored.
+	retryEvery = 2 * time.Second
+	tidyEvery  = 10 * time.Minute
+	warnEvery  = time.Minute
+	baseCopies = 4 // bases that are stored at once
+)
+
+// writer takes moments and stores them, for one tenure of the system shard.
+type writer struct {
+	*Cluster
+	service *Service
+	lease   shard.Lease
+	log     *slog.Logger
+
+	wishes chan wish
+	due    chan struct{} // a base may be due
+	based  chan struct{} // a base is done
+	ended  chan struct{}
+	wg     sync.WaitGroup
+	survey atomic.Pointer[survey] // of the last look
+	warned atomic.Int64           // when, in seconds since 1970
+
+	// Only the goroutine of run changes these.
+	files   *backup.Writer
+	tries   uint64
+	taken   time.Time // the last time at which the cluster was as the newest moment has it
+	early   []wish    // that need a new moment
+	waiting []wish    // that the newest moment fulfils, once it can be restored
+}
+
+func newWriter(b *Service, c *Cluster, l shard.Lease) *writer {
+	return &writer{Cluster: c, service: b, lease: l, log: b.cfg.Logger, wishes: make(chan wish),
+		due: make(chan struct{}, baseCopies), based: make(chan struct{}, 1),
+		ended: make(chan struct{})}
+}
+
+func (w *writer) run(ctx context.Context) {
+	defer close(w.ended)
+	defer w.wg.Wait()
+	if !w.open(ctx) {
+		return
+	}
+	for range baseCopies {
+		w.wg.Go(func() { w.storeBases(ctx) })
+	}
+	w.wg.Go(func() {
+		for sleep(ctx, tidyEvery) {
+			if err := w.files.Tidy(ctx); err != nil && ctx.Err() == nil {
+				w.failed(fmt.Errorf("cannot tidy the backup: %w", err))
+			}
+		}
+	})
+	for ctx.Err() == nil {
+		began, every := time.Now(), w.service.cfg.Every
+		pause, ok := w.round(ctx)
+		if !ok {
+			every, pause = min(every, retryEvery), max(pause, askAgain)
+		}
+		if sleep(ctx, pause) {
+			w.rest(ctx, began.Add(every))
+		}
+	}
+}
+
+// open reads the bucket, and reports whether it could before ctx ended.
+func (w *writer) open(ctx context.Context) bool {
+	cfg := &w.service.cfg
+	for {
+		files, err := backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
+			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w, Keep: cfg.Keep,
+			Failed: w.failed, Gap: w.gap})
+		if ctx.Err() != nil {
+			return false
+		}
+		if err == nil {
+			w.files = files
+			break
+		}
+		pause := retryEvery
+		if w.failed(err); errors.Is(err, backup.ErrTaken) {
+			pause = time.Minute
+		}
+		sleep(ctx, pause)
+	}
+	w.service.update(func(st *ops.BackupStatus) { st.Stuck, st.Foreign = "", "" })
+	if st := w.files.State(); st.Lacking == 0 && w.service.Status().Newest == "" {
+		w.service.restorable(st.Moment.Name.String(), time.Now().Add(-max(time.Since(st.Moment.Time), 0)))
+	}
+	w.log.Info("this node writes the backup", "url", cfg.Bucket.String(), "token", w.lease.Token())
+	return true
+}
+
+// round takes a moment if it can, and copies the logs. ok says that the moment can be restored. No
+// round may begin during pause.
+func (w *writer) round(ctx context.Context) (pause time.Duration, ok bool) {
+	s := w.look(ctx)
+	w.survey.Store(s)
+	c := w.take(ctx, s)
+	r := backup.Round{Positions: map[ring.ShardID]shard.Position{}, IsMoment: c.void == nil,
+		Time: c.taken.Add(s.ahead), Force: c.void == nil && len(w.early) > 0}
+	for i, p := range c.at {
+		if p.Index != 0 {
+			r.Positions[ring.ShardID(i)] = p
+		}
+	}
+	reached, err := w.files.Append(ctx, r)
+	switch {
+	case ctx.Err() != nil:
+		return 0, false
+	case err != nil:
+		w.failed(err)
+		return time.Minute, false
+	case c.void != nil:
+		w.stuck(c.void.Error())
+	case reached:
+		w.taken, w.waiting, w.early = c.taken, append(w.waiting, w.early...), nil
+	}
+	for range baseCopies {
+		signal(w.due)
+	}
+	if reached {
+		ok = w.publish(ctx)
+	}
+	w.tell(ctx) // so that no member's age lags by a round
+	return c.pause, ok
+}
+
+// publish announces the newest moment, and reports whether it can be restored.
+func (w *writer) publish(ctx context.Context) bool {
+	st := w.files.State()
+	if st.Lacking > 0 {
+		w.stuck(fmt.Sprintf("%d of %d shards have no base yet", st.Lacking, w.Settings.Shards))
+		return false
+	}
+	// The file is stored. If the lease still holds, every later writer finds it. Else it may be a
+	// leftover, which is deleted after a day.
+	if w.lease.Check(ctx) != nil {
+		return false
+	}
+	name := st.Moment.Name.String()
+	w.service.restorable(name, w.taken)
+	w.stuck("")
+	for _, x := range w.waiting {
+		x.name <- name
+	}
+	w.waiting = nil
+	return true
+}
+
+// rest waits until the next round is due, or somebody wishes for a moment.
+func (w *writer) rest(ctx context.Context, end time.Time) {
+	isGone := func(x wish) bool {
+		select {
+		case <-x.gone:
+			return true
+		default:
+			return false
+		}
+	}
+	w.early, w.waiting = slices.DeleteFunc(w.early, isGone), slices.DeleteFunc(w.waiting, isGone)
+	for {
+		var timeout <-chan time.Time
+		select {
+		case x := <-w.wishes: // all that wait share one round
+			w.early = append(w.early, x)
+			continue
+		default:
+			if len(w.early) > 0 {
+				return
+			}
+			timeout = time.After(time.Until(end))
+		}
+		select {
+		case x := <-w.wishes:
+			w.early = append(w.early, x)
+		case <-w.based:
+			if !w.taken.IsZero() && w.files.State().Lacking == 0 && w.publish(ctx) {
+				w.tell(ctx)
+			}
+		case <-timeout:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (w *writer) storeBases(ctx context.Context) {
+	for {
+		select {
+		case <-w.due:
+		case <-ctx.Done():
+			return
+		}
+		for due := w.files.Due(); len(due) > 0 && ctx.Err() == nil; due = w.files.Due() {
+			if err := w.files.StoreBase(ctx, due[0]); err != nil && ctx.Err() == nil {
+				w.failed(err)
+			}
+			signal(w.based)
+		}
+	}
+}
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (w *writer) stuck(why string) {
+	w.service.update(func(st *ops.BackupStatus) { st.Stuck = why })
+}
+
+// failed counts an error. A bucket that is down would fill the log, so few are logged.
+func (w *writer) failed(err error) {
+	w.service.update(func(st *ops.BackupStatus) {
+		if st.Errors, st.Stuck = st.Errors+1, err.Error(); errors.Is(err, backup.ErrTaken) {
+			st.Foreign = err.Error()
+		}
+	})
+	now, last := time.Now().Unix(), w.warned.Load()
+	if (time.Duration(now-last)*time.Second).Abs() >= warnEvery && w.warned.CompareAndSwap(last, now) {
+		w.log.Warn("the backup has met an error", "effect", "it tries again", "error", err)
+	}
+}
+
+func (w *writer) gap(s ring.ShardID, why error) {
+	w.service.update(func(st *ops.BackupStatus) { st.Gaps++ })
+	w.log.Warn("the backup has a gap", "shard", s, "cause", why,
+		"effect", "earlier moments stay; later ones count once the shard has a new base")
+}
