@@ -3,6 +3,7 @@ package actor
 import (
 	"context"
 	"log/slog"
+	"time"
 )
 
 // State connects an activation with its host: it has the object's ID and storage, and makes
@@ -35,6 +36,23 @@ func (s *State) Logger() *slog.Logger {
 		return r.Logger()
 	}
 	return slog.Default()
+}
+
+// Restored returns when the object was last put back to an earlier state, by a restore of the
+// cluster or by a rewind. It returns the zero time if that has never happened. The time is in UTC,
+// in whole microseconds, by the clock of the machine that did it.
+//
+// An object that was put back gives out numbers again that it has given out before. If others
+// remember them, as with fencing tokens and invoice numbers, derive the next one from this time.
+// Like storage, Restored needs the context of a running event.
+func (s *State) Restored(ctx context.Context) (time.Time, error) {
+	// Not a method of Backend, which programs may implement.
+	if b, ok := s.storage.b.(interface {
+		Restored(context.Context) (time.Time, error)
+	}); ok {
+		return b.Restored(ctx)
+	}
+	return time.Time{}, nil
 }
 
 // Object returns a reference to another object, or to this one, for calls that this object makes.

@@ -146,6 +146,18 @@ func (o *Object[T]) Move() {
 	o.waitIdle()
 }
 
+// SetRestored sets what State.Restored returns for all objects of the test, as a restore of the
+// cluster at that time does. It also moves them. What they have stored stays.
+func (o *Object[T]) SetRestored(at time.Time) {
+	s, key := o.w.s, string(shard.RestoredKey())
+	s.mu.Lock()
+	if delete(s.data, key); !at.IsZero() {
+		s.data[key] = shard.AppendRestored(nil, at)
+	}
+	s.mu.Unlock()
+	o.Move()
+}
+
 // MoveAt calls Move just before the n-th access to storage from now, by any object. MoveAt(0)
 // cancels that.
 func (o *Object[T]) MoveAt(n int) {

@@ -23,6 +23,11 @@ import (
 // Grants expire by the owner's clock. If that jumps forward, grants end early. If it jumps back, or
 // the object moves to a node whose clock is behind, they last longer. Tokens do not depend on the
 // clock.
+//
+// A restore or a rewind forgets the grants since its moment, but other systems remember their
+// tokens. So afterwards a grant or a renewal gets at least [actor.State.Restored] as its token, in
+// microseconds since 1970. A holder must therefore use the token of its latest renewal. Such tokens
+// have 16 digits: they need 64 bits, and are exact as numbers of JavaScript.
 func Lock() actor.Class { return actor.Define("Lock", newLock) }
 
 // LockRequest is the argument of Acquire and Release.
@@ -49,13 +54,13 @@ const (
 	lockMaxHolder = 256
 )
 
-type lock struct{ s *actor.Storage }
+type lock struct{ s *actor.State }
 
-func newLock(_ context.Context, s *actor.State) (*lock, error) { return &lock{s.Storage()}, nil }
+func newLock(_ context.Context, s *actor.State) (*lock, error) { return &lock{s}, nil }
 
 // load returns the last grant, and whether it is still valid.
 func (l *lock) load(ctx context.Context) (g LockGrant, held bool, err error) {
-	g, _, err = actor.Get[LockGrant](ctx, l.s, "grant")
+	g, _, err = actor.Get[LockGrant](ctx, l.s.Storage(), "grant")
 	return g, g.Holder != "" && time.Now().UnixMilli() < g.Expires, err
 }
 
@@ -72,8 +77,8 @@ func (r *LockRequest) check() error {
 }
 
 // Acquire grants the lock if it is free or has expired, with a higher token than ever before. If
-// the holder already has it, the grant is renewed and keeps its token. If somebody else has it,
-// Granted is false, and the other fields describe that grant.
+// the holder already has it, the grant is renewed and keeps its token, except once after a restore
+// or a rewind. If somebody else has it, Granted is false, and the other fields describe that grant.
 func (l *lock) Acquire(ctx context.Context, r LockRequest) (LockGrant, error) {
 	if err := r.check(); err != nil {
 		return LockGrant{}, err
@@ -89,11 +94,18 @@ func (l *lock) Acquire(ctx context.Context, r LockRequest) (LockGrant, error) {
 	if !held {
 		g.Token++
 	}
+	restored, err := l.s.Restored(ctx)
+	if err != nil {
+		return LockGrant{}, err
+	}
+	if !restored.IsZero() {
+		g.Token = max(g.Token, uint64(restored.UnixMicro()))
+	}
 	if r.Millis == 0 {
 		r.Millis = lockDefault
 	}
 	g.Granted, g.Holder, g.Expires = true, r.Holder, time.Now().UnixMilli()+r.Millis
-	return g, l.s.Put(ctx, "grant", g)
+	return g, l.s.Storage().Put(ctx, "grant", g)
 }
 
 // Release frees the lock, and reports whether the holder had it. If the request has a token, the
@@ -106,7 +118,7 @@ func (l *lock) Release(ctx context.Context, r LockRequest) (bool, error) {
 	if err != nil || !held || g.Holder != r.Holder || r.Token != 0 && r.Token != g.Token {
 		return false, err
 	}
-	return true, l.s.Put(ctx, "grant", LockGrant{Token: g.Token})
+	return true, l.s.Storage().Put(ctx, "grant", LockGrant{Token: g.Token})
 }
 
 // Check reports whether token is that of the current grant.

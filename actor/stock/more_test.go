@@ -82,6 +82,39 @@ func TestLock(t *testing.T) {
 	})
 }
 
+func TestLockTokensGrowAfterARestore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := actortest.New[*lock](t, Lock(), "l")
+		acquire := func(holder string) LockGrant {
+			return call[LockGrant](t, o, "Acquire", LockRequest{Holder: holder, Millis: 1000})
+		}
+		acquire("a")
+		at := time.Date(2200, 1, 2, 3, 4, 5, 6000, time.UTC)
+		first := uint64(at.UnixMicro())
+		o.SetRestored(at)
+		if b := acquire("b"); b.Granted || b.Token != 1 || !call[bool](t, o, "Check", 1) {
+			t.Fatalf("one who waits changes the grant: %+v", b)
+		}
+		for range 2 {
+			if a := acquire("a"); !a.Granted || a.Token != first {
+				t.Fatalf("a renewal: %+v, want token %d", a, first)
+			}
+		}
+		if call[bool](t, o, "Check", 1) || !call[bool](t, o, "Check", first) {
+			t.Fatal("the renewal has not replaced the token")
+		}
+		o.Advance(time.Second)
+		if b := acquire("b"); b.Token != first+1 || uint64(float64(b.Token)) != b.Token {
+			t.Fatalf("the next grant: %+v, want token %d, exact in JavaScript", b, first+1)
+		}
+		o.Advance(time.Second)
+		o.SetRestored(at.Add(-time.Hour))
+		if a := acquire("a"); a.Token != first+2 {
+			t.Fatalf("after a restore by a clock that is behind: %+v", a)
+		}
+	})
+}
+
 // No two clients hold the lock at once, and tokens grow, although the owner dies again and again.
 func TestLockUnderLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
