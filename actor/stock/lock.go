@@ -77,8 +77,10 @@ func (r *LockRequest) check() error {
 }
 
 // Acquire grants the lock if it is free or has expired, with a higher token than ever before. If
-// the holder already has it, the grant is renewed and keeps its token, except once after a restore
-// or a rewind. If somebody else has it, Granted is false, and the other fields describe that grant.
+// the holder already has it, the grant is renewed and keeps its token. If somebody else has it,
+// Granted is false, and the other fields describe that grant.
+//
+// The first renewal after a restore or a rewind gets a higher token.
 func (l *lock) Acquire(ctx context.Context, r LockRequest) (LockGrant, error) {
 	if err := r.check(); err != nil {
 		return LockGrant{}, err

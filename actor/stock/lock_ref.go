@@ -20,6 +20,8 @@ func NewLockRef(from actor.Objects, key string) LockRef {
 // Acquire grants the lock if it is free or has expired, with a higher token than ever before. If
 // the holder already has it, the grant is renewed and keeps its token. If somebody else has it,
 // Granted is false, and the other fields describe that grant.
+//
+// The first renewal after a restore or a rewind gets a higher token.
 func (ref LockRef) Acquire(ctx context.Context, r LockRequest, opts ...actor.CallOption) (LockGrant, error) {
 	return actor.Call[LockGrant](ctx, ref.Ref, "Acquire", r, opts...)
 }
