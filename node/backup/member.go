@@ -73,7 +73,7 @@ func encodeOwned(all moment.Answer, err error) (owned, error) {
 
 func (b *Service) answerLift(ctx context.Context, g Groups, r round) (lifted, error) {
 	confirmed, held, err := g.Lift(ctx, replica.Round(r))
-	b.update(func(st *ops.BackupStatus) { st.HoldSeconds += held.Seconds() })
+	b.update(func(st *ops.BackupStatus) { st.HoldSeconds = held.Seconds() })
 	return lifted{confirmed, held.Microseconds()}, err
 }
 

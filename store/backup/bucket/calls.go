@@ -4,7 +4,7 @@ import "context"
 
 // maxCalls bounds the operations of one bucket that are under way. Nothing interrupts a system call
 // on a mount that hangs, so each keeps its goroutine and its thread until the mount is back.
-const maxCalls = 16
+const maxCalls = 32
 
 // calls runs operations that may hang.
 type calls struct {
