@@ -88,7 +88,7 @@ func (a *app) root() *cobra.Command {
 		a.objectsCommand(), a.inspectCommand(), a.storageCommand(), a.sqlCommand(),
 		a.exportCommand(), a.importCommand(), a.deleteCommand(), a.verifyCommand(),
 		a.leaveCommand(), a.removeCommand(), a.benchCommand(), a.demoCommand(), a.genCommand(),
-		a.certCommand(), a.probeCommand(), a.versionCommand())
+		a.backupCommand(), a.certCommand(), a.probeCommand(), a.versionCommand())
 	a.addCompletion(root)
 	a.addExamples(root)
 	cli.LenientFlags(root)

@@ -76,6 +76,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 	}
 	// A command got through if it succeeds, or prints the text.
 	commands := map[string]struct{ args, text string }{
+		"backup":  {"now", "--backup"},
 		"bench":   {"echo --callers 1 --objects 1 --warmup 0s --duration 500ms", ""},
 		"call":    {"Counter/a Increment 1", ""},
 		"delete":  {"Map/b --yes", ""},

@@ -56,6 +56,10 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 	if f.cfg.Data == "" {
 		return usagef(c, "--data is missing: a node needs a directory of its own")
 	}
+	if err := f.backup.check(c); err != nil {
+		return err
+	}
+	f.backup.configure(&f.cfg)
 	if f.cfg.Quarantine == 0 {
 		f.cfg.Quarantine = time.Nanosecond // 0 means the default
 	}

@@ -10,6 +10,7 @@ import (
 type nodeFlags struct {
 	cfg        node.Config
 	web        webFlags
+	backup     backupFlags
 	from       node.From
 	tokenFile  string
 	controlled bool
@@ -81,6 +82,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.Quarantine, "quarantine", node.DefaultQuarantine,
 		"how long the data of a replica is kept after its group has removed it",
 	)
+	f.backup.add(c)
 	addTLS(c, &f.cfg.TLS)
 	f.web.add(c, "")
 	fl.BoolVar(&f.web.loopback, "web-loopback", false, "serve callers from this machine, for `up`")

@@ -56,3 +56,23 @@ func (p *progress) clear() {
 }
 
 func mib(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
+
+// showWaiting says at intervals for how long the command has waited, until stop is called.
+func (a *app) showWaiting(what string) (stop func()) {
+	p, began := a.newProgress(), time.Now()
+	stopped, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		defer p.clear()
+		for tick := time.Tick(progressPause); ; {
+			select {
+			case <-tick:
+				p.next = time.Time{}
+				p.show("%s: %v", what, time.Since(began).Round(time.Second))
+			case <-stopped:
+				return
+			}
+		}
+	}()
+	return func() { close(stopped); <-ended }
+}

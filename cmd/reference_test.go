@@ -86,9 +86,9 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 	for _, c := range (&app{name: "ringfence"}).root().Commands() {
 		switch {
 		case c.Hidden || c.Name() == "help":
-		case c.Name() == "cert":
+		case c.Name() == "cert" || c.Name() == "backup":
 			for _, sub := range c.Commands() {
-				all["cert "+sub.Name()] = sub
+				all[c.Name()+" "+sub.Name()] = sub
 			}
 		case c.HasSubCommands():
 			all[c.Name()] = c.Commands()[0]

@@ -22,6 +22,7 @@ import (
 func (a *app) upCommand() *cobra.Command {
 	o := local.Options{Web: true}
 	var web webFlags
+	var backup backupFlags
 	var encrypt bool
 	var timing string
 	c := &cobra.Command{
@@ -45,9 +46,10 @@ removed at the end.`,
 	c.Flags().StringVar(&timing, "timing", "",
 		"lan, or slow for a busy machine; fixed when the cluster forms (default lan)")
 	web.addOrigins(c)
+	backup.add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(checkLocal(c, o.Nodes, o.BasePort),
-			web.checkOrigins(c)); err != nil {
+			web.checkOrigins(c), backup.check(c)); err != nil {
 			return err
 		}
 		if _, err := a.logger(c); err != nil {
@@ -60,6 +62,7 @@ removed at the end.`,
 		default:
 			return usagef(c, "--timing %s: want lan or slow", timing)
 		}
+		o.Flags = append(o.Flags, backup.args()...)
 		outliveReaders()
 		o.Level, o.Log, o.Origins = a.level, a.err, web.origins
 		if encrypt {

@@ -153,6 +153,7 @@ var Commands = map[string]Right{
 	"delete":  Change,
 	"leave":   Change,
 	"remove":  Change,
+	"backup":  Change, // now; list and verify need no cluster
 	"bench":   Change, // it reads the status and calls objects, which only these roles may
 	"node":    Member,
 

@@ -1,5 +1,7 @@
 package ops
 
+import "context"
+
 // BackupStatus is what one node with --backup knows of the backup.
 type BackupStatus struct {
 	URL          string  `json:"url" msgpack:"url"` // has no secret
@@ -12,8 +14,9 @@ type BackupStatus struct {
 	Writer     bool    `json:"writer,omitempty" msgpack:"writer,omitempty"` // runs on this node
 
 	// These count since the node started.
-	Gaps        uint64  `json:"gaps" msgpack:"gaps"`
-	Errors      uint64  `json:"errors" msgpack:"errors"`
+	Gaps   uint64 `json:"gaps" msgpack:"gaps"`
+	Errors uint64 `json:"errors" msgpack:"errors"`
+	// HoldSeconds is how long the last moment held this node's replies back.
 	HoldSeconds float64 `json:"hold_seconds" msgpack:"hold_seconds"`
 
 	// Stuck says why the writer's last round gave no moment that can be restored.
@@ -22,4 +25,15 @@ type BackupStatus struct {
 	Foreign string `json:"foreign,omitempty" msgpack:"foreign,omitempty"`
 	// Unseen says why this node could not read the newest file when it last looked.
 	Unseen string `json:"unseen,omitempty" msgpack:"unseen,omitempty"`
+}
+
+// Moment takes a moment of the backup, waits until it can be restored, and returns its name.
+func (c *Client) Moment(ctx context.Context) (string, error) {
+	a, err := askMsgpack[struct {
+		Name string `msgpack:"name"`
+	}](ctx, c, "moment", nil)
+	if err != nil {
+		return "", err
+	}
+	return a.Name, nil
 }

@@ -136,7 +136,8 @@ var mayImport = []struct {
 		"node/ops", "cmd/internal/exportfile", "transport/saved", "bench", "transport",
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
 		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen",
-		"cmd/internal/cli", "cmd/internal/local", "node/health", "node/admin"}},
+		"cmd/internal/cli", "cmd/internal/local", "node/health", "node/admin",
+		"ring", "store/backup", "store/backup/bucket"}},
 }
 
 var belowNode = []string{"ring", "ring/gossip", "actor", "actor/host", "actor/host/alarm",

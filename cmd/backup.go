@@ -1,0 +1,66 @@
+package cmd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+func (a *app) backupCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "backup",
+		Short: "Take a moment of the continuous backup, list what can be restored, or check it",
+		Long: `Take a moment of the continuous backup, list what can be restored, or check it.
+
+Nodes that run with --backup URL copy their writes there all the time. A moment is the state of all
+objects at one instant. The commands restore and rewind go back to one. See cmd/docs/backup.md.`,
+		Example: fmt.Sprintf("  %[1]s backup now\n  %[1]s backup list /mnt/backup", a.name),
+		Args:    cobra.ArbitraryArgs,
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) > 0 && strings.Contains(args[0], "/") { // a URL may have a secret
+				return usagef(c, "want list or verify before the URL")
+			}
+			return needCommand(c, args)
+		},
+	}
+	c.AddCommand(a.backupNowCommand(), a.backupListCommand(), a.backupVerifyCommand())
+	return c
+}
+
+func (a *app) backupNowCommand() *cobra.Command {
+	var f clientFlags
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "now",
+		Short: "Take a moment, wait until it can be restored, and print its name",
+		Long: `Take a moment, wait until it can be restored, and print its name.
+
+The moment has every write that was acknowledged before the command began. Its name is a bookmark
+for --at of restore and rewind. It is kept as long as any other moment: see --backup-keep.`,
+		Example:           fmt.Sprintf("  before=$(%s backup now --server 10.0.0.1:7420)", a.name),
+		Args:              exactly(0),
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
+	f.add(c)
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		cl, err := f.asker(c)
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		stop := a.showWaiting("waiting until the moment can be restored")
+		name, err := cl.Moment(c.Context())
+		stop()
+		switch {
+		case err != nil:
+			return err
+		case asJSON:
+			return writeJSON(a.out, map[string]string{"name": name})
+		}
+		_, err = fmt.Fprintln(a.out, name)
+		return err
+	}
+	return c
+}

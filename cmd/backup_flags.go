@@ -1,0 +1,102 @@
+package cmd
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+)
+
+// backupFlags are the flags of `node` and `up` for the continuous backup.
+type backupFlags struct {
+	url   string
+	every time.Duration
+	keep  days
+}
+
+func (f *backupFlags) add(c *cobra.Command) {
+	f.keep = days(node.DefaultBackupKeep)
+	c.Flags().StringVar(&f.url, "backup", "", "`URL` of the continuous backup, the same on all "+
+		"nodes: a shared directory, or s3://BUCKET/PREFIX?endpoint=HOST&region=REGION")
+	c.Flags().DurationVar(&f.every, "backup-every", node.DefaultBackupEvery,
+		"time between the moments that can be restored")
+	c.Flags().Var(&f.keep, "backup-keep",
+		"`time` for which moments are kept, such as 36h or 30d; 0 deletes nothing")
+}
+
+func (f *backupFlags) check(c *cobra.Command) error {
+	if f.url == "" {
+		for _, name := range []string{"backup-every", "backup-keep"} {
+			if c.Flags().Changed(name) {
+				return usagef(c, "--%s needs --backup", name)
+			}
+		}
+		return nil
+	}
+	if f.every <= 0 {
+		return usagef(c, "--backup-every %v: want a duration above 0, such as 2s", f.every)
+	}
+	if _, err := bucket.Open(f.url); err != nil {
+		return usagef(c, "--backup: %v", err)
+	}
+	return nil
+}
+
+func (f *backupFlags) configure(cfg *node.Config) {
+	if f.url == "" {
+		return
+	}
+	cfg.Backup, cfg.BackupEvery, cfg.BackupKeep = f.url, f.every, time.Duration(f.keep)
+	if f.keep == 0 {
+		cfg.BackupKeep = -1 // 0 means the default
+	}
+}
+
+// args returns the flags for the nodes of `up`.
+func (f *backupFlags) args() []string {
+	if f.url == "" {
+		return nil
+	}
+	return []string{"--backup=" + f.url, "--backup-every=" + f.every.String(),
+		"--backup-keep=" + f.keep.String()}
+}
+
+// days is a duration that may have days and weeks. Unlike the other flags it refuses a number
+// without a unit: whoever writes 30 means days, and as seconds it would delete their backup.
+type days time.Duration
+
+var (
+	longUnit = regexp.MustCompile(`([\d.]+)(d(?:ays?)?|w(?:eeks?)?)`)
+	errDays  = errors.New("want a time with its unit, such as 36h or 30d, or 0 to delete nothing")
+)
+
+func (d *days) Set(s string) error {
+	s = strings.ToLower(strings.Join(strings.Fields(s), ""))
+	s = longUnit.ReplaceAllStringFunc(s, func(part string) string {
+		m := longUnit.FindStringSubmatch(part)
+		n, err := strconv.ParseFloat(m[1], 64)
+		if err != nil {
+			return part
+		} else if m[2][0] == 'w' {
+			n *= 7
+		}
+		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
+	})
+	v, err := time.ParseDuration(s)
+	if err != nil || v < 0 {
+		return errDays
+	}
+	*d = days(v)
+	return nil
+}
+
+func (d *days) String() string { return health.Days(time.Duration(*d)) }
+
+func (*days) Type() string { return "days" }

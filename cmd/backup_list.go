@@ -1,0 +1,132 @@
+package cmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+)
+
+// backupList is what `backup list` prints.
+type backupList struct {
+	URL      string         `json:"url"`
+	Clusters []listedBackup `json:"clusters"`
+}
+
+type listedBackup struct {
+	Cluster  string       `json:"cluster"`
+	Shards   int          `json:"shards"`
+	Replicas int          `json:"replicas"`
+	Timing   string       `json:"timing"`
+	Files    int          `json:"files"`
+	Bytes    int64        `json:"bytes"`
+	Spans    []listedSpan `json:"spans"` // in which every moment can be restored
+	Notes    []string     `json:"notes,omitempty"`
+	Error    string       `json:"error,omitempty"` // why this backup cannot be read
+}
+
+type listedSpan struct {
+	First listedMoment `json:"first"`
+	Last  listedMoment `json:"last"`
+}
+
+type listedMoment struct {
+	Name string    `json:"name"`
+	Time time.Time `json:"time"`
+}
+
+func (a *app) backupListCommand() *cobra.Command {
+	var r backupReader
+	c := &cobra.Command{
+		Use:   "list URL",
+		Short: "Show the clusters in a backup, their size, and the times that can be restored",
+		Long: `Show the clusters in a backup, their size, and the spans of time that can be restored.
+
+URL is that of the nodes' --backup. The command needs no cluster, and changes nothing. It does not
+read the data: backup verify does.`,
+		Example: fmt.Sprintf("  %s backup list 's3://shop-backup/prod?region=eu-central-1'", a.name),
+	}
+	r.add(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		stop := a.showWaiting("reading the list of files")
+		b, ids, err := r.open(c, args[0])
+		if err != nil {
+			stop()
+			return err
+		}
+		list, unread := backupList{URL: b.String()}, 0
+		for _, id := range ids {
+			l, err := listBackup(c.Context(), b, id)
+			if err != nil {
+				l.Error = err.Error()
+				unread++
+			}
+			list.Clusters = append(list.Clusters, l)
+		}
+		stop()
+		if err := c.Context().Err(); err != nil {
+			return err
+		}
+		if err := r.print(a, list); err != nil || unread == 0 {
+			return err
+		}
+		return fmt.Errorf("cannot read the backup of %s", plural(unread, "cluster"))
+	}
+	return c
+}
+
+func listBackup(ctx context.Context, b bucket.Bucket, id ring.ClusterID) (listedBackup, error) {
+	l := listedBackup{Cluster: id.String(), Spans: []listedSpan{}}
+	opened, err := backup.Open(ctx, b, id)
+	if err != nil {
+		return l, err
+	}
+	s, err := opened.Summary(ctx)
+	if err != nil {
+		return l, err
+	}
+	l.Shards, l.Replicas, l.Timing = s.Shards, s.Replicas, s.Timing
+	l.Files, l.Bytes, l.Notes = s.Files, s.Bytes, s.Notes
+	for _, span := range s.Spans {
+		l.Spans = append(l.Spans, listedSpan{
+			listedMoment{span.First.Name.String(), span.First.Time.UTC()},
+			listedMoment{span.Last.Name.String(), span.Last.Time.UTC()}})
+	}
+	return l, nil
+}
+
+func (list backupList) String() string {
+	var b strings.Builder
+	for i, l := range list.Clusters {
+		if i > 0 {
+			b.WriteString("\n")
+		}
+		if l.Error != "" {
+			writeLines(&b, "cluster "+l.Cluster, l.Error)
+			continue
+		}
+		fmt.Fprintf(&b, "cluster %s  shards %d  replicas %d  %s  %s\n", l.Cluster, l.Shards,
+			l.Replicas, plural(l.Files, "file"), mib(l.Bytes))
+		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+		if len(l.Spans) == 0 {
+			fmt.Fprintln(t, "no moment can be restored")
+		} else {
+			fmt.Fprintln(t, "FROM\tTO\tFIRST MOMENT\tLAST MOMENT")
+		}
+		for _, s := range l.Spans {
+			// The times are exact. Cut to seconds, the first would be too early for --at.
+			fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", s.First.Time.Format(time.RFC3339Nano),
+				s.Last.Time.Format(time.RFC3339Nano), s.First.Name, s.Last.Name)
+		}
+		_ = t.Flush() // a Builder does not fail
+		writeLines(&b, "note", l.Notes...)
+	}
+	return b.String()
+}

@@ -1,0 +1,105 @@
+package cmd
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+)
+
+// backupVerdict is what `backup verify` prints.
+type backupVerdict struct {
+	OK       bool             `json:"ok"`
+	URL      string           `json:"url"`
+	Clusters []verifiedBackup `json:"clusters"`
+}
+
+type verifiedBackup struct {
+	Cluster  string   `json:"cluster"`
+	Files    int      `json:"files"`
+	Bytes    int64    `json:"bytes"`
+	Compared int      `json:"compared"` // shards whose last two bases were compared
+	Faults   []string `json:"faults"`
+	Notes    []string `json:"notes,omitempty"`
+}
+
+func (a *app) backupVerifyCommand() *cobra.Command {
+	var r backupReader
+	c := &cobra.Command{
+		Use:   "verify URL",
+		Short: "Read all files of a backup, and check that they are whole and agree",
+		Long: `Read all files of a backup, and check that they are whole and agree: for each shard, the last
+two bases must lead to the same state. That needs room for two copies of the data in TMPDIR.
+
+URL is that of the nodes' --backup. The command needs no cluster, and changes nothing. The exit code
+is 1 if a file is damaged, foreign or missing, or if the check could not be finished.`,
+		Example: fmt.Sprintf("  %s backup verify /mnt/backup", a.name),
+	}
+	r.add(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		b, ids, err := r.open(c, args[0])
+		if err != nil {
+			return err
+		}
+		v, faults := backupVerdict{URL: b.String()}, 0
+		for _, id := range ids {
+			report, err := a.verifyBackup(c.Context(), b, id)
+			if err := c.Context().Err(); err != nil {
+				return err
+			}
+			one := verifiedBackup{id.String(), report.Files, report.Bytes, report.Compared,
+				append([]string{}, report.Faults...), report.Notes}
+			if err != nil { // the other clusters may be sound
+				one.Faults = append(one.Faults, err.Error())
+			}
+			faults += len(one.Faults)
+			v.Clusters = append(v.Clusters, one)
+		}
+		v.OK = faults == 0
+		if err := r.print(a, v); err != nil || v.OK {
+			return err
+		}
+		for _, one := range v.Clusters {
+			if len(one.Faults) > 0 {
+				err = fmt.Errorf("%s found; the first: %s", plural(faults, "fault"), one.Faults[0])
+				break
+			}
+		}
+		return err
+	}
+	return c
+}
+
+func (a *app) verifyBackup(ctx context.Context, b bucket.Bucket,
+	id ring.ClusterID) (backup.Report, error) {
+	stop := a.showWaiting("reading the list of files")
+	opened, err := backup.Open(ctx, b, id)
+	if stop(); err != nil {
+		return backup.Report{}, err
+	}
+	p := a.newProgress()
+	defer p.clear()
+	return opened.Verify(ctx, os.TempDir(), func(done, total int64) {
+		p.show("cluster %s: verified %s of %s", id, mib(done), mib(total))
+	})
+}
+
+func (v backupVerdict) String() string {
+	var b strings.Builder
+	for _, one := range v.Clusters {
+		fmt.Fprintf(&b, "cluster %s  %s  %s  bases of %s compared\n", one.Cluster,
+			plural(one.Files, "file"), mib(one.Bytes), plural(one.Compared, "shard"))
+		writeLines(&b, "note", one.Notes...)
+		writeLines(&b, "fault", one.Faults...)
+	}
+	if v.OK {
+		b.WriteString("the backup is sound\n")
+	}
+	return b.String()
+}
