@@ -40,12 +40,8 @@ func (b *Service) Now(ctx context.Context) (name string, err error) {
 		c := b.cluster
 		b.mu.Unlock()
 		for _, id := range b.candidates(c) {
-			if d, ok := ctx.Deadline(); ok {
-				patience = min(patience, time.Until(d))
-			}
 			began := time.Now()
-			a, err := ask[momentResponse](transport.WithAttemptTimeout(ctx, patience), b, c.Peers, id,
-				requestNow, struct{}{})
+			a, err := b.askWriter(ctx, c.Peers, id, patience)
 			code := transport.CodeOf(err)
 			switch {
 			case err == nil:
@@ -68,12 +64,22 @@ func (b *Service) Now(ctx context.Context) (name string, err error) {
 	}
 }
 
+func (b *Service) askWriter(ctx context.Context, p Peers, id ring.NodeID,
+	patience time.Duration) (momentResponse, error) {
+	ctx, cancel := context.WithTimeout(transport.WithAttemptTimeout(ctx, patience), patience)
+	defer cancel()
+	end, _ := ctx.Deadline()
+	return ask[momentResponse](ctx, b, p, id, requestNow, nowRequest{time.Until(end).Milliseconds()})
+}
+
 func beforeDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if d, ok := ctx.Deadline(); ok {
-		return context.WithDeadline(ctx, d.Add(-min(answerTime, time.Until(d)/10)))
+		return context.WithTimeout(ctx, lessAnswerTime(time.Until(d)))
 	}
 	return context.WithCancel(ctx)
 }
+
+func lessAnswerTime(d time.Duration) time.Duration { return d - min(answerTime, d/10) }
 
 // candidates returns the nodes that may run the writer.
 func (b *Service) candidates(c *Cluster) (ids []ring.NodeID) {
@@ -98,7 +104,7 @@ type wish struct {
 }
 
 // answerNow waits for a moment of this node's writer.
-func (b *Service) answerNow(ctx context.Context, _ Groups, _ struct{}) (momentResponse, error) {
+func (b *Service) answerNow(ctx context.Context, _ Groups, q nowRequest) (momentResponse, error) {
 	b.mu.Lock()
 	w, foreign := b.writer, b.status.Foreign
 	b.mu.Unlock()
@@ -107,7 +113,7 @@ func (b *Service) answerNow(ctx context.Context, _ Groups, _ struct{}) (momentRe
 	} else if foreign != "" {
 		return momentResponse{}, transport.Refuse(transport.CodeMismatch, "%s", foreign)
 	}
-	ctx, cancel := beforeDeadline(ctx)
+	ctx, cancel := context.WithTimeout(ctx, lessAnswerTime(time.Duration(q.Wait)*time.Millisecond))
 	defer cancel()
 	mine := wish{ctx.Done(), make(chan string, 1)}
 	for wishes := w.wishes; ; {

@@ -93,6 +93,10 @@ type pageRequest struct {
 	AtLeast uint64       `msgpack:"at_least"`
 }
 
+type nowRequest struct {
+	Wait int64 `msgpack:"wait"` // how long the sender waits, in milliseconds
+}
+
 type momentResponse struct {
 	Name string `msgpack:"name"`
 }
