@@ -243,3 +243,44 @@ func TestCallsGoOnWhileTheBucketHangs(t *testing.T) {
 		chain.check(t, b, after)
 	})
 }
+
+// TestGapEndsWithANewBase: the backup is switched off for so long that entries expire.
+func TestGapEndsWithANewBase(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := bucket.NewMemory()
+		c := &Cluster{t: t, classes: []actor.Class{relayClass}, bucket: m}
+		c.form(1, 2)
+		chain := runRelays(c, time.Second)
+		restart := func(b bucket.Bucket) {
+			c.Stop(0)
+			c.bucket = b
+			c.Restart(0)
+		}
+		before, err := c.bookmark(0, 10*time.Second)
+		if err != nil {
+			t.Fatal(err)
+		}
+		restart(nil)
+		if _, err := c.bookmark(0, 10*time.Second); err == nil ||
+			!strings.Contains(err.Error(), "--backup") {
+			t.Errorf("a moment without a backup: %v", err)
+		}
+		time.Sleep(2 * time.Minute)
+		restart(m)
+		after, err := c.bookmark(0, 10*time.Second)
+		if st := c.backupStatus(0); err != nil || st.Gaps != 2 {
+			t.Fatalf("%+v, %v", st, err)
+		}
+		chain.stop.Store(true)
+		chain.done.Wait()
+		b, err := backup.Choose(t.Context(), m, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if sum, err := b.Summary(t.Context()); err != nil || len(sum.Spans) != 2 {
+			t.Errorf("%+v, %v", sum, err)
+		}
+		chain.check(t, b, before)
+		chain.check(t, b, after)
+	})
+}
