@@ -162,6 +162,9 @@ func (a *app) benchRuns(
 			if r != nil {
 				results = append(results, r)
 			}
+			if err == nil && f.backup && !w.Faults {
+				err = e.checkBackup(ctx)
+			}
 			if err != nil {
 				return results, err
 			}

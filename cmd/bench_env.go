@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -66,7 +67,7 @@ func (a *app) openBench(ctx context.Context, f *benchFlags, w bench.Workload) (*
 // startNodes starts a cluster and waits until it serves.
 func (e *benchEnv) startNodes(ctx context.Context, a *app, f *benchFlags, w bench.Workload) error {
 	o := local.Options{Nodes: f.start, TLS: f.tls, Level: a.level, Log: a.err, Env: w.NodeEnv,
-		Flags: slices.Clone(w.NodeFlags), Web: w.Web}
+		Flags: slices.Clone(w.NodeFlags), Web: w.Web, Backup: f.backup}
 	if w.Web {
 		o.Flags = append(o.Flags, "--web-bench")
 	}
@@ -129,6 +130,19 @@ func (e *benchEnv) nodesCPU() (sum time.Duration, err error) {
 		sum += time.Duration(m["process_cpu_seconds_total"] * float64(time.Second))
 	}
 	return sum, nil
+}
+
+// checkBackup fails if the backup has not kept up. Its cost would look smaller than it is.
+func (e *benchEnv) checkBackup(ctx context.Context) error {
+	s, err := statusFrom(ctx, e.cl, e.Servers)
+	if err != nil {
+		return err
+	}
+	if b := s.Backup; b != nil && (b.Gaps > 0 || b.AgeSeconds > 5*b.EverySeconds) {
+		return fmt.Errorf("the backup has not kept up: it has %d gaps, and %s", b.Gaps,
+			health.BackupAge(b))
+	}
+	return nil
 }
 
 func (e *benchEnv) close() error {

@@ -19,6 +19,7 @@ type benchFlags struct {
 	conns    int
 	runs     int
 	short    bool
+	backup   bool
 	asJSON   bool
 	plot     string
 	faultCmd string
@@ -79,6 +80,8 @@ func (f *benchFlags) addRun(c *cobra.Command, nodes int) {
 		"start a cluster of this many local processes; 0: use the cluster at --server",
 	)
 	fl.IntVar(&f.shards, "shards", 0, "number of shards of the started cluster (default 64)")
+	fl.BoolVar(&f.backup, "backup", false,
+		"give the started cluster a continuous backup, in a directory beside its data")
 	fl.IntVar(&f.runs, "runs", 1, "number of runs")
 	fl.BoolVar(&f.asJSON, "json", false, "print the runs as a JSON array")
 	fl.StringVar(
@@ -191,6 +194,8 @@ func (f *benchFlags) checkRun(c *cobra.Command) error {
 		return usagef(c,
 			"--shards %d: cannot set the shards of a running cluster; use it with --start",
 			f.shards)
+	case f.backup && !f.starts():
+		return usagef(c, "--backup: cannot give a running cluster a backup; use it with --start")
 	case f.shards < 0 || f.shards == 0 && c.Flags().Changed("shards"):
 		return usagef(c, "--shards %d: want a number above 0", f.shards)
 	}

@@ -37,6 +37,7 @@ type Options struct {
 	Flags   []string  // further flags of every node
 	Env     []string  // added to this process's environment
 	Web     bool      // open the web ports
+	Backup  bool      // back up into Dir
 	Origins []string  // --web-origin
 	Log     io.Writer // receives the nodes' stderr, each line with the node's number
 }
@@ -147,6 +148,9 @@ func (l *Cluster) Command(n *Node) *exec.Cmd {
 	}
 	if l.TLS != "" {
 		args = append(args, "--tls", l.TLS)
+	}
+	if l.Backup {
+		args = append(args, "--backup", filepath.Join(l.Dir, "backup"))
 	}
 	c := Command(l.exe, append(args, l.Flags...)...)
 	c.Env = append(c.Env, l.Env...)
