@@ -9,4 +9,6 @@ func mutArrivalOrder() bool { return false }
 func mutPlainNames() bool   { return false }
 func mutReusedID() bool     { return false }
 
+func mutSystemIgnoresZones() bool { return false }
+
 func (*Ring) has(ReplicaID) bool { return true }

@@ -91,3 +91,15 @@ func TestMutants(t *testing.T) {
 		t.Error("no ID is used again with the mutant")
 	}
 }
+
+func TestZoneMutants(t *testing.T) {
+	Mutant.SystemIgnoresZones = true
+	defer func() { Mutant.SystemIgnoresZones = false }()
+	for seed := range uint64(20) {
+		if why := zonesTrial(t, seed); why != "" {
+			t.Logf("seed %d: %s", seed, why)
+			return
+		}
+	}
+	t.Error("no seed notices that the system shard ignores zones")
+}

@@ -11,6 +11,7 @@ type Facts struct {
 	Now    time.Duration
 	Nodes  map[NodeID]NodeFacts   // by member; a missing one counts as dead
 	Groups map[GroupID]GroupFacts // newest report of each group's leader; missing if there is none
+	Zones  Zones
 }
 
 // NodeFacts is what is known about a member.
@@ -89,7 +90,8 @@ func (p *Planner) Next(r *Ring, f *Facts) (*Ring, []Step, error) {
 	}
 	p.watch(r)
 	n := r.clone()
-	st := &stepper{p: p, n: n, f: f, filling: map[NodeID]int{}}
+	st := &stepper{p: p, n: n, f: f, filling: map[NodeID]int{},
+		zones: f.Zones.spreading(r.staying()) != nil}
 	st.count()
 	for g := range want {
 		st.group(GroupID(g), want[g])

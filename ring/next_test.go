@@ -22,6 +22,7 @@ type toy struct {
 	now    time.Duration
 	alive  map[NodeID]bool
 	gone   map[NodeID]bool // dead forever
+	zones  Zones
 	groups []*toyGroup
 	used   ReplicaID
 	joins  int
@@ -234,7 +235,8 @@ func sortedIDs(m map[ReplicaID]NodeID) []ReplicaID {
 }
 
 func (c *toy) facts() *Facts {
-	f := &Facts{Now: c.now, Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{}}
+	f := &Facts{Now: c.now, Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{},
+		Zones: c.zones}
 	for id, ok := range c.alive {
 		f.Nodes[id] = NodeFacts{Alive: ok}
 	}

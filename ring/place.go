@@ -31,9 +31,17 @@ func earlierPoints(members int) int {
 // PlaceFor is Place for the members of the next ring. An earlier version may have placed r with
 // fewer points. PlaceFor computes both placements and returns the one that moves fewer replicas.
 func PlaceFor(r *Ring, members []NodeID) ([][]NodeID, error) {
-	placed, err := Place(members, len(r.shards), r.replicas)
+	return PlaceInZones(r, members, nil)
+}
+
+// PlaceInZones is PlaceFor for members in zones. Replica 1 stays where it is. Each further one goes
+// to a zone that has the fewest copies of the shard, among those with a free node. Zones count only
+// if every member has one.
+func PlaceInZones(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error) {
+	zones = zones.spreading(members)
+	placed, err := placeChecked(members, zones, len(r.shards), r.replicas)
 	if n := earlierPoints(len(members)); err == nil && n != points {
-		if earlier := place(sorted(members), len(r.shards), r.replicas,
+		if earlier := place(zones, sorted(members), len(r.shards), r.replicas,
 			n); r.moves(earlier) < r.moves(placed) {
 			return earlier, nil
 		}
@@ -61,6 +69,10 @@ func (r *Ring) moves(placed [][]NodeID) (n int) {
 //
 // Place never panics. The library does for some arguments, but Place refuses those.
 func Place(members []NodeID, shards, replicas int) ([][]NodeID, error) {
+	return placeChecked(members, nil, shards, replicas)
+}
+
+func placeChecked(members []NodeID, zones Zones, shards, replicas int) ([][]NodeID, error) {
 	ids := sorted(members)
 	switch {
 	case len(ids) == 0:
@@ -76,7 +88,7 @@ func Place(members []NodeID, shards, replicas int) ([][]NodeID, error) {
 	case ids[0] == 0 || len(slices.Compact(slices.Sorted(slices.Values(ids)))) != len(ids):
 		return nil, fmt.Errorf("ring: a member's ID is zero or appears twice")
 	}
-	return place(ids, shards, replicas, points), nil
+	return place(zones, ids, shards, replicas, points), nil
 }
 
 func sorted(members []NodeID) []NodeID {
@@ -88,7 +100,7 @@ func sorted(members []NodeID) []NodeID {
 }
 
 // place finds replica 1 of all shards with the library, and the others on a copy of its hash ring.
-func place(ids []NodeID, shards, replicas, points int) [][]NodeID {
+func place(zones Zones, ids []NodeID, shards, replicas, points int) [][]NodeID {
 	members := make([]consistent.Member, len(ids))
 	for i, id := range ids {
 		members[i] = point(id)
@@ -115,7 +127,7 @@ func place(ids []NodeID, shards, replicas, points int) [][]NodeID {
 			tables[gone] = append(tables[gone], s)
 		}
 		for _, same := range tables {
-			owners := w.without(indices(ids, out[same[0]]))
+			owners := w.without(zones.barred(ids, out[same[0]]))
 			for _, s := range same {
 				out[s] = append(out[s], ids[owners[s]])
 			}
@@ -138,12 +150,3 @@ func (p point) String() string {
 type hasher struct{}
 
 func (hasher) Sum64(b []byte) uint64 { return xxhash.Sum64(b) }
-
-// indices returns the positions of some members in the list of all.
-func indices(all, some []NodeID) []int {
-	out := make([]int, len(some))
-	for i, id := range some {
-		out[i] = slices.Index(all, id)
-	}
-	return out
-}

@@ -199,7 +199,7 @@ func TestPlaceGolden(t *testing.T) {
 		writePlacement(&b, placed)
 		if n := earlierPoints(len(ids)); n != points {
 			fmt.Fprintf(&b, "the same in a cluster of an earlier version, points=%d\n", n)
-			writePlacement(&b, place(ids, c[1], c[2], n))
+			writePlacement(&b, place(nil, ids, c[1], c[2], n))
 		}
 	}
 	for _, id := range [][2]string{{"Counter", "a"}, {"Counter", "b"}, {"Map", "a/b"}, {"A", "é"},
@@ -247,7 +247,7 @@ func TestEarlierPlacementStays(t *testing.T) {
 	for _, m := range []int{3, 16, 17, 40} {
 		ids := randomIDs(rng, m)
 		r := placedRing(t, ids, 256, func(ids []NodeID, shards, replicas int) ([][]NodeID, error) {
-			return place(sorted(ids), shards, replicas, earlierPoints(len(ids))), nil
+			return place(nil, sorted(ids), shards, replicas, earlierPoints(len(ids))), nil
 		})
 		next, err := PlaceFor(r, ids)
 		if err != nil {

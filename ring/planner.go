@@ -21,6 +21,9 @@ type PlanConfig struct {
 	// A replacement must return the same placements, for example from a cache. It may return an
 	// error until it has computed them.
 	Place func(r *Ring, members []NodeID) ([][]NodeID, error)
+	// PlaceInZones takes the place of Place if the members are in several zones. Default
+	// [PlaceInZones].
+	PlaceInZones func(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error)
 }
 
 // Planner finds the next safe ring. It is a state machine without goroutines, locks or clocks: the
@@ -69,6 +72,9 @@ func NewPlanner(cfg PlanConfig) *Planner {
 	if cfg.Place == nil {
 		cfg.Place = PlaceFor
 	}
+	if cfg.PlaceInZones == nil {
+		cfg.PlaceInZones = PlaceInZones
+	}
 	return &Planner{
 		cfg:   cfg,
 		memo:  map[string][][]NodeID{},
@@ -81,17 +87,18 @@ func NewPlanner(cfg PlanConfig) *Planner {
 // Wanted returns where the replicas of every group belong: the system group first, then the shards.
 // The first node of each is the preferred one. The error is that of PlanConfig.Place.
 func (p *Planner) Wanted(r *Ring, f *Facts) ([][]NodeID, error) {
-	var stay []NodeID
-	for _, m := range r.members {
-		if m.State.Stays() {
-			stay = append(stay, m.ID)
-		}
-	}
-	key := fmt.Sprint(stay)
+	stay := r.staying()
+	zones := f.Zones.spreading(stay)
+	key := fmt.Sprint(stay, zones)
 	shards, ok := p.memo[key]
 	if !ok {
 		var err error
-		if shards, err = p.cfg.Place(r, stay); err != nil {
+		if zones == nil {
+			shards, err = p.cfg.Place(r, stay)
+		} else {
+			shards, err = p.cfg.PlaceInZones(r, stay, zones)
+		}
+		if err != nil {
 			return nil, err
 		}
 		if len(p.memo) > 16 {
@@ -99,25 +106,46 @@ func (p *Planner) Wanted(r *Ring, f *Facts) ([][]NodeID, error) {
 		}
 		p.memo[key] = shards
 	}
-	return append([][]NodeID{wantedSystem(r.system, stay, f)}, shards...), nil
+	return append([][]NodeID{wantedSystem(r.system, stay, f, zones)}, shards...), nil
+}
+
+// staying returns the members on which shards are placed.
+func (r *Ring) staying() (stay []NodeID) {
+	for _, m := range r.members {
+		if m.State.Stays() {
+			stay = append(stay, m.ID)
+		}
+	}
+	return stay
 }
 
 // wantedSystem keeps the present nodes, live ones first, and adds the lowest IDs until there are
 // enough.
-func wantedSystem(a Assignment, stay []NodeID, f *Facts) []NodeID {
-	n := SystemVoters(len(stay))
-	var out []NodeID
-	for _, alive := range [...]bool{true, false} {
-		for _, rep := range a.Replicas {
-			if rep.Role != Outgoing && slices.Contains(stay, rep.Node) &&
-				f.Nodes[rep.Node].Alive == alive && len(out) < n {
-				out = append(out, rep.Node)
-			}
-		}
+func wantedSystem(a Assignment, stay []NodeID, f *Facts, zones Zones) []NodeID {
+	// The system shard must survive the loss of a zone like any shard. Without it no node could
+	// join, and no dead one could be replaced.
+	if zones != nil && !mutSystemIgnoresZones() {
+		return spreadSystem(a, stay, f, zones)
 	}
+	n := SystemVoters(len(stay))
+	out := presentSystem(a, stay, f)
+	out = out[:min(n, len(out))]
 	for _, id := range stay {
 		if len(out) < n && !slices.Contains(out, id) {
 			out = append(out, id)
+		}
+	}
+	return out
+}
+
+// presentSystem returns the staying nodes that have a replica of the system shard, live ones first.
+func presentSystem(a Assignment, stay []NodeID, f *Facts) (out []NodeID) {
+	for _, alive := range [...]bool{true, false} {
+		for _, rep := range a.Replicas {
+			if rep.Role != Outgoing && slices.Contains(stay, rep.Node) &&
+				f.Nodes[rep.Node].Alive == alive {
+				out = append(out, rep.Node)
+			}
 		}
 	}
 	return out

@@ -17,6 +17,7 @@ type SequencerConfig struct {
 type Report struct {
 	Member Member // its State is ignored
 	Epoch  Epoch  // of the newest ring that it knows
+	Zone   string // "" if it names none
 	Groups []GroupReport
 	// Refused is set by Hear. It lists the groups whose reports were rejected as impossible.
 	Refused []GroupID
@@ -53,6 +54,7 @@ type Sequencer struct {
 	// added, or when this tenure began.
 	heard   map[NodeID]time.Duration
 	leaders map[GroupID]leaderReport
+	zones   Zones // replaced, never changed
 }
 
 type leaderReport struct {
@@ -75,6 +77,7 @@ func NewSequencer(cfg SequencerConfig) *Sequencer {
 // all members get when a tenure begins.
 func (q *Sequencer) Committed(now time.Duration, r *Ring) {
 	q.current = r
+	q.forgetZones()
 	for _, m := range r.Members() {
 		if _, known := q.heard[m.ID]; !known {
 			q.heard[m.ID] = now
@@ -99,6 +102,7 @@ func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err erro
 		return nil, ErrNoMember
 	}
 	q.heard[m.ID] = now
+	q.setZone(m.ID, rep.Zone)
 	led := map[GroupID]bool{}
 	for _, g := range rep.Groups {
 		// Only a replica of the group can hold its token, and only one of them in each term. A
@@ -128,7 +132,8 @@ func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err erro
 
 // Facts returns what members have reported recently.
 func (q *Sequencer) Facts(now time.Duration) *Facts {
-	f := &Facts{Now: now, Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{}}
+	f := &Facts{Now: now, Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{},
+		Zones: q.zones}
 	for _, m := range q.current.Members() {
 		f.Nodes[m.ID] = NodeFacts{Alive: now-q.heard[m.ID] < q.cfg.Alive}
 	}

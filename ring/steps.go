@@ -14,6 +14,7 @@ type stepper struct {
 	groups  int            // number of groups with a live learner
 	filling map[NodeID]int // number of learners on each node
 	prefers int
+	zones   bool // zones affect placement
 }
 
 // prefersMax limits how many shards change their preferred owner in one ring.
@@ -130,23 +131,20 @@ func (s *stepper) drop(g GroupID, a *Assignment, gf *GroupFacts) (some bool) {
 // promote gives filled learners a vote. In the same change of the group, up to the same number of
 // unwanted voters leave.
 func (s *stepper) promote(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts) bool {
-	trial, some := slices.Clone(a.Replicas), 0
+	trial := slices.Clone(a.Replicas)
+	var promoted []NodeID
 	for i := range trial {
 		if trial[i].Role == Learner && slices.Contains(gf.Filled, trial[i].ID) {
 			trial[i].Role = Voter
-			some++
+			promoted = append(promoted, trial[i].Node)
 		}
 	}
-	if some == 0 {
+	if len(promoted) == 0 {
 		return false
 	}
-	// The first replica never leaves here. It is the preferred owner, so another one must be
-	// preferred first.
-	for i := len(trial) - 1; i > 0 && some > 0; i-- {
-		if rep := &trial[i]; rep.Role == Voter && !slices.Contains(want, rep.Node) &&
-			rep.Node != gf.Leader {
-			rep.Role = Outgoing
-			some--
+	for _, node := range promoted {
+		if i := s.replaced(trial, node, want, gf.Leader); i > 0 {
+			trial[i].Role = Outgoing
 		}
 	}
 	if !s.safe(trial, a.Replicas, gf) {
@@ -164,6 +162,35 @@ func (s *stepper) promote(g GroupID, a *Assignment, want []NodeID, gf *GroupFact
 	a.Replicas = trial
 	s.order(a, want)
 	return true
+}
+
+// replaced returns the position of the unwanted voter that leaves for a new one, or 0 if none can.
+// The first replica never leaves here. It is the preferred owner, so another one must be preferred
+// first.
+//
+// With zones, it takes a voter of the new one's zone, or else of the fullest zone. Any other choice
+// could put a majority into one zone until the group's next replica is filled.
+func (s *stepper) replaced(reps []Replica, by NodeID, want []NodeID, leader NodeID) (at int) {
+	zone, best := s.f.Zones, -1
+	for i := len(reps) - 1; i > 0; i-- {
+		node := reps[i].Node
+		if reps[i].Role != Voter || slices.Contains(want, node) || node == leader {
+			continue
+		}
+		if !s.zones || zone[node] == zone[by] {
+			return i
+		}
+		voters := 0
+		for _, rep := range reps {
+			if rep.Role == Voter && zone[rep.Node] == zone[node] {
+				voters++
+			}
+		}
+		if voters > best {
+			at, best = i, voters
+		}
+	}
+	return at
 }
 
 // safe reports whether a majority of the voters answers, both before and after a change. A replica
