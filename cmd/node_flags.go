@@ -42,6 +42,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.BootstrapExpect, "bootstrap-expect", 0,
 		"form a cluster with this many nodes that list each other in --join",
 	)
+	fl.StringVar(&f.cfg.Zone, "zone", "",
+		"`name` of the nodes that may fail together; copies are spread over the zones")
 	fl.IntVar(&f.cfg.Replicas, "replicas", 0,
 		"copies of each shard; fixed when the cluster forms (default 3)")
 	fl.IntVar(&f.cfg.Shards, "shards", 0,

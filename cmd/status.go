@@ -1,8 +1,10 @@
 package cmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -50,9 +52,15 @@ func (a *app) statusCommand() *cobra.Command {
 // writeStatus prints a status. If h is nil, it prints the problems that the status itself shows.
 func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 	fmt.Fprintf(
-		w, "cluster %s  epoch %d  shards %d  replicas %d  tolerates %d\n", s.Cluster, s.Epoch,
+		w, "cluster %s  epoch %d  shards %d  replicas %d  tolerates %d", s.Cluster, s.Epoch,
 		s.Shards, s.Replicas, s.Tolerates,
 	)
+	zone := func(string) string { return "" } // a cluster without zones has no such column
+	if slices.ContainsFunc(s.Nodes, func(n ops.NodeStatus) bool { return n.Zone != "" }) {
+		fmt.Fprintf(w, "  tolerates_zones %d", s.ToleratesZones)
+		zone = func(name string) string { return cli.OnLine(cmp.Or(name, "-")) + "\t" }
+	}
+	fmt.Fprintln(w)
 	if b := s.Backup; b != nil {
 		fmt.Fprintf(w, "backup %s  %s\n", cli.OnLine(b.URL), health.BackupAge(b))
 	}
@@ -66,10 +74,10 @@ func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 		fmt.Fprintln(w, "the command doctor suggests remedies")
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "ID\tADDR\tSTATE\tVERSION\tOWNED\tBUILD")
+	fmt.Fprintln(t, "ID\tADDR\tSTATE\tVERSION\tOWNED\t"+zone("ZONE")+"BUILD")
 	for _, n := range s.Nodes {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\n", n.ID, n.Addr, n.State, n.Version, n.Owned,
-			cli.OnLine(n.Build))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s%s\n", n.ID, n.Addr, n.State, n.Version, n.Owned,
+			zone(n.Zone), cli.OnLine(n.Build))
 	}
 	writeDifferences(t, s.Differences)
 	if len(s.Quarantined) > 0 {

@@ -71,6 +71,11 @@ type Config struct {
 	// BootstrapExpect nodes that list each other form one cluster. Default: 1 without Join; with
 	// Join 0, which never forms a cluster.
 	BootstrapExpect int
+	// Zone names the nodes that may fail together, such as those of one data center: 1 to 63
+	// letters, digits, dots and dashes. Once all members have one, the copies of each shard are
+	// spread over the zones, and a node without one cannot join. Default: the node's last zone, or
+	// none.
+	Zone string
 	// ReplaceAfter is how long a member may be dead before its replicas are rebuilt on other nodes.
 	// The value of the node that runs the sequencer counts, so give all nodes the same. Default 5
 	// minutes.
@@ -174,6 +179,9 @@ func (c *Config) fill() error {
 		} else if p == 0 {
 			return fmt.Errorf("--join %s: the port is missing; use that of the seed's --gossip", s)
 		}
+	}
+	if err := ring.CheckZone(c.Zone); c.Zone != "" && err != nil {
+		return fmt.Errorf("--zone %q: %w", c.Zone, err)
 	}
 	return c.fillFormation()
 }

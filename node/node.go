@@ -292,6 +292,13 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 			}
 			return nil
 		},
+		Zone: n.cfg.Zone,
+		Zones: func() ring.Zones {
+			if c := n.inbound.control.Load(); c != nil {
+				return c.Zones()
+			}
+			return nil
+		},
 		Applied: func(ctx context.Context) (map[ring.GroupID]uint64, error) {
 			return n.known.driver.Load().Applied(ctx)
 		},

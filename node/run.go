@@ -130,7 +130,7 @@ func (n *Node) handshake(h transport.Hello) transport.HelloReply {
 func (n *Node) join(ctx context.Context) error {
 	p := n.inbound.peers.Load()
 	if n.engine.Identity().Cluster.IsZero() {
-		a := control.Admission{Member: n.self}
+		a := control.Admission{Member: n.self, Zone: n.cfg.Zone}
 		if n.cfg.ShardsSet {
 			a.Shards = n.cfg.Shards
 		}
@@ -231,6 +231,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 	g, p := n.known.gossip.Load(), n.inbound.peers.Load()
 	return control.New(control.Config{
 		Self:         n.self,
+		Zone:         n.cfg.Zone,
 		Engine:       n.engine,
 		Groups:       d,
 		Peers:        p,

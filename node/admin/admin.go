@@ -126,6 +126,9 @@ type Config struct {
 	Failure func() error     // why the node ends; nil if it does not
 	Logger  *slog.Logger
 
+	Zone  string            // --zone
+	Zones func() ring.Zones // of all members, as far as known; nil: none
+
 	// Certificates returns the states of all certificates and tokens of the process; nil: none.
 	Certificates  func() []secure.State
 	DroppedAlarms func(since time.Time) []host.DroppedAlarm // nil: none

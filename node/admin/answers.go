@@ -39,6 +39,7 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 			HTTPURL: a.httpURL(),
 			Disk:    diskTrouble(a.cfg.Data.Disk()),
 			Build:   a.cfg.Build.Program,
+			Zone:    a.zone(),
 		},
 		Classes: a.cfg.Build,
 		Backup:  a.backup(),
@@ -55,7 +56,8 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 		s.State = m.State.String()
 	}
 	owned := a.Owned()
-	s.Owned, s.Quarantined, s.Groups = len(owned), a.quarantined(), leads(ctx, groups, owned)
+	s.Owned, s.Quarantined = len(owned), a.quarantined()
+	s.Groups = leads(ctx, r, groups, owned, s.Zone != "")
 	s.Halted, s.Refused = halted(a.cfg.Node, r, groups), a.refused()
 	return s
 }
@@ -120,6 +122,12 @@ func (a *Admin) status(ctx context.Context) (*Status, error) {
 		wg.Go(func() { answers[i] = a.askSelf(ctx, m.ID, inView[m.ID]) })
 	}
 	wg.Wait()
+	zones := a.zones()
+	for i, m := range members {
+		if answers[i].Zone == "" { // the member is silent, or an older build
+			answers[i].Zone = zones[m.ID]
+		}
+	}
 	return statusOf(r, answers), nil
 }
 

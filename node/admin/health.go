@@ -19,11 +19,14 @@ type groupsLed struct {
 	System bool           `msgpack:"system"` // it leads the system shard, too
 	// Spare is how many more voters may fail in the weakest of these groups.
 	Spare int `msgpack:"spare"`
+	// Voters has an element for each of these groups, if the node has a zone.
+	Voters []liveVoters `msgpack:"voters,omitempty"`
 }
 
 // leads summarizes the groups that this node leads. If the driver does not answer, it reports the
 // owned shards, and that no voter may fail: nothing is known of them.
-func leads(ctx context.Context, groups Groups, owned []ring.ShardID) *groupsLed {
+func leads(ctx context.Context, r *ring.Ring, groups Groups, owned []ring.ShardID,
+	zoned bool) *groupsLed {
 	led, err := groups.Facts(ctx)
 	if err != nil {
 		return &groupsLed{Shards: owned}
@@ -36,6 +39,9 @@ func leads(ctx context.Context, groups Groups, owned []ring.ShardID) *groupsLed 
 			l.System = true
 		}
 		l.Spare = min(l.Spare, f.Spare)
+		if zoned {
+			l.Voters = append(l.Voters, liveVotersOf(r, f))
+		}
 	}
 	return l
 }
@@ -69,6 +75,7 @@ func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 	s.Unowned = max(s.Unowned, 0)
 	s.Tolerates = tolerates(r, silent)
 	judge(s, led)
+	s.ToleratesZones = toleratesZones(r, answers, s.Tolerates)
 	return s
 }
 

@@ -20,6 +20,8 @@ var healthFigures = []figure[health.Facts]{
 		func(f *health.Facts) float64 { return float64(len(f.Silent())) }),
 	gauge("tolerates", "How many more nodes may fail, whichever they are, before a shard stops.",
 		func(f *health.Facts) float64 { return float64(f.Status.Tolerates) }),
+	gauge("tolerates_zones", "How many zones may fail, whichever they are, before a shard stops.",
+		func(f *health.Facts) float64 { return float64(f.Status.ToleratesZones) }),
 	gauge("clock_offset_seconds", "How far the fastest clock of a member is ahead of the slowest.",
 		func(f *health.Facts) float64 { return f.ClockOffset().Seconds() }),
 	gauge("alarms_dropped_recently", "Objects that doctor names because their alarm was dropped.",

@@ -84,6 +84,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"backup-unseen":  func(f facts) { backUp(f, ops.BackupStatus{Unseen: "x"}) },
 		"quarantined":    func(f facts) { f.Status.Quarantined = []Quarantined{{Object: "Job/x"}} },
 		"mixed-builds":   func(f facts) { f.Status.Nodes[2].Version = "2" },
+		"zones":          func(f facts) { f.Status.Nodes[2].Zone = "a" },
 		"unencrypted":    func(f facts) { f.Status.Nodes[2].Addr = "10.0.0.1:7420" },
 	}
 	plain := map[string]map[string]float64{
@@ -105,7 +106,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 		want := map[string]float64{}
 		if cause != "unchecked" {
-			want = map[string]float64{"members_silent": 0, "tolerates": 1,
+			want = map[string]float64{"members_silent": 0, "tolerates": 1, "tolerates_zones": 0,
 				"clock_offset_seconds":    0,
 				"alarms_dropped_recently": 0}
 		}
@@ -124,7 +125,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			t.Errorf("%q: the metrics are\n%v, want\n%v", cause, got, want)
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
-			h.OK != (cause == "" || cause == "unencrypted") ||
+			h.OK != (cause == "" || cause == "zones" || cause == "unencrypted") ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

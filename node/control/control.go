@@ -50,6 +50,7 @@ type Gossip interface {
 // Config holds the dependencies and settings of a Control.
 type Config struct {
 	Self   ring.Member
+	Zone   string // "" if the node names none
 	Engine *store.Engine
 	Groups Groups
 	Peers  Peers

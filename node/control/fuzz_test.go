@@ -20,7 +20,8 @@ func FuzzBodies(f *testing.F) {
 	for _, v := range []any{
 		report{Node: 7, Addr: "a",
 			Groups: []group.Facts{{Group: 1, Voters: []ring.ReplicaID{1, 2, 3}}}},
-		Admission{Member: member, Shards: 64}, admitted{Ring: []byte{1, 2}, Timing: "lan"},
+		Admission{Member: member, Shards: 64, Zone: "a"}, newZoneTable(ring.Zones{7: "a"}),
+		admitted{Ring: []byte{1, 2}, Timing: "lan"},
 		[]Adopted{{Epoch: 1, Hash: 2, When: 3}, {Epoch: 2, Hash: 5}},
 		map[ring.GroupID]keptAside{3: {Replica: 1, Since: 5}}, uint64(7),
 	} {
@@ -35,7 +36,7 @@ func FuzzBodies(f *testing.F) {
 	into := []reflect.Type{reflect.TypeFor[report](), reflect.TypeFor[Admission](),
 		reflect.TypeFor[admitted](), reflect.TypeFor[[]Adopted](),
 		reflect.TypeFor[map[ring.GroupID]keptAside](), reflect.TypeFor[uint64](),
-		reflect.TypeFor[uint32]()}
+		reflect.TypeFor[uint32](), reflect.TypeFor[zoneTable]()}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		for _, typ := range into {
 			least := uint64(math.MaxUint64)

@@ -17,6 +17,7 @@ type Admission struct {
 	Member   ring.Member `msgpack:"member"`
 	Shards   int         `msgpack:"shards"`   // 0: not given
 	Replicas int         `msgpack:"replicas"` // 0: not given
+	Zone     string      `msgpack:"zone,omitempty"`
 }
 
 // admitted answers an Admission.

@@ -109,7 +109,10 @@ func (l *leader) here(ctx context.Context, name string, body []byte) ([]byte, er
 			l.cfg.Refuse(r.Node, fmt.Sprintf("a report on %s, which the sender cannot know about",
 				refused[0]))
 		}
-		return nil, err
+		if err != nil {
+			return nil, err
+		}
+		return l.sequencer.zonesFor(r.Zones), nil
 	case requestAdmit:
 		return l.admit(ctx, body)
 	}
@@ -142,7 +145,7 @@ func (l *leader) admit(ctx context.Context, body []byte) ([]byte, error) {
 				"--replicas %d: cluster %s keeps %d replicas: leave the flag out", a.Replicas,
 				r.Cluster(), r.Replicas())
 		}
-		next, err := r.Admit(a.Member)
+		next, err := l.sequencer.machine.Admit(a.Member, a.Zone) // changes run under its lock
 		if err != nil {
 			err = transport.Refuse(transport.CodeMismatch, "%v", err)
 		}

@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -30,12 +31,15 @@ type report struct {
 	Groups []group.Facts `msgpack:"groups"`
 	// Of the groups, those that are being handed over.
 	Moves []ring.GroupID `msgpack:"moves,omitempty"`
+	Zone  string         `msgpack:"zone,omitempty"`
+	Zones uint64         `msgpack:"zones,omitempty"` // the hash of the sender's zoneTable
 }
 
 // reporter tells the sequencer about this node.
 type reporter struct {
 	cfg    *Config
 	leader *leader
+	zones  atomic.Pointer[zoneTable]
 }
 
 // run reports at once if something has changed, and otherwise once a second.
@@ -66,11 +70,12 @@ func (p *reporter) run(ctx context.Context) error {
 			continue
 		}
 		asking, cancel := context.WithTimeout(ctx, leaderTime)
-		_, err = p.leader.ask(asking, requestReport, body)
+		answer, err := p.leader.ask(asking, requestReport, body)
 		cancel()
 		switch {
 		case err == nil:
 			last, at = body, time.Now()
+			p.learnZones(answer)
 		case transport.CodeOf(err) == transport.CodeNoMember:
 			p.removed()
 			return nil
@@ -111,6 +116,8 @@ func (p *reporter) report(ctx context.Context, r *ring.Ring) ([]byte, error) {
 		Hash:   r.Hash(),
 		Groups: groups,
 		Moves:  p.cfg.Moving(),
+		Zone:   p.cfg.Zone,
+		Zones:  p.knownZones().Hash,
 	})
 }
 

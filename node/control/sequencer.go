@@ -37,6 +37,7 @@ type sequencer struct {
 	asked   []*change // queued changes
 	serving *change   // the change that produced next
 	failed  string    // the planner's last error
+	zones   zoneTable // as this tenure has read or written them
 }
 
 // change makes the next ring from the present one.
@@ -60,11 +61,8 @@ func newSequencer(cfg *Config, publish func(context.Context, *ring.Ring)) *seque
 		publish: publish,
 		wake:    make(chan struct{}, 1),
 	}
-	plan := cfg.Plan
-	if plan.Place == nil {
-		plan.Place = ring.PlaceFor
-	}
-	plan.Place = (&placement{place: plan.Place, done: q.signal}).find
+	plan, p := cfg.Plan, &placement{plan: cfg.Plan, done: q.signal}
+	plan.Place, plan.PlaceInZones = p.find, p.findInZones
 	q.cfg = ring.SequencerConfig{Alive: AliveTime, ReplaceAfter: cfg.ReplaceAfter, Plan: plan}
 	return q
 }
@@ -93,6 +91,7 @@ func (q *sequencer) end() {
 		c.done <- errNotSequencer
 	}
 	q.lease, q.machine, q.next, q.commit, q.asked, q.serving = nil, nil, nil, 0, nil, nil
+	q.zones = zoneTable{}
 }
 
 // Confirmed implements shard.Owner.
@@ -195,13 +194,16 @@ func (q *sequencer) step(now time.Time) *ring.Ring {
 	return q.machine.Current()
 }
 
-// read reads the committed ring from the system shard.
+// read reads the committed ring and the zones from the system shard.
 func (q *sequencer) read() error {
 	b, ok, err := q.lease.Get(ringKey)
 	if err != nil || !ok {
 		return err
 	}
 	r, err := ring.Decode(b)
+	if err == nil {
+		err = q.readZones()
+	}
 	if err == nil {
 		q.machine.Committed(time.Since(q.start), r)
 	}
@@ -230,6 +232,10 @@ func (q *sequencer) decide(at time.Time) {
 			}
 		}
 	}
+	if q.zonesChanged() {
+		q.put(current)
+		return
+	}
 	next, steps, lost, err := q.machine.Next(now)
 	if errors.Is(err, errPlacing) {
 		return
@@ -251,12 +257,19 @@ func (q *sequencer) decide(at time.Time) {
 	}
 }
 
+// put begins to commit a ring. Zones that have changed go into the same batch: if a tenure ended
+// between a new member and its zone, zones would stop counting.
 func (q *sequencer) put(r *ring.Ring) {
-	pos, err := q.lease.Commit([]shard.Write{{Key: ringKey, Value: r.Encode()}})
+	writes, zones := []shard.Write{{Key: ringKey, Value: r.Encode()}}, q.zones
+	if q.zonesChanged() {
+		zones = newZoneTable(q.machine.Zones())
+		writes = append(writes, shard.Write{Key: zonesKey, Value: zones.encode()})
+	}
+	pos, err := q.lease.Commit(writes)
 	if err != nil {
 		return // the tenure is over; the next sequencer goes on
 	}
-	q.next, q.commit = r, pos
+	q.next, q.commit, q.zones = r, pos, zones
 }
 
 // hear handles a member's report. It returns the groups that the member cannot know about; its
@@ -270,6 +283,7 @@ func (q *sequencer) hear(rep *report) (refused []ring.GroupID, err error) {
 	}
 	heard := ring.Report{
 		Epoch:  rep.Epoch,
+		Zone:   rep.Zone,
 		Member: ring.Member{ID: rep.Node, Addr: rep.Addr, GossipAddr: rep.Gossip, Boot: rep.Boot},
 	}
 	for _, g := range rep.Groups {

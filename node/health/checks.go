@@ -52,6 +52,7 @@ var checks = []check{
 	// No note: a script may wait for the exit code 0 of doctor to learn that an update is over.
 	{cause: "mixed-builds", find: mixedBuilds,
 		advice: "finish the update: restart the nodes that still run the older program"},
+	{cause: "zones", note: true, find: zones}, // each finding has its own advice
 	{cause: "unencrypted", note: true, find: unencrypted,
 		advice: "start all nodes with --tls; until then, keep these ports private"},
 }

@@ -20,6 +20,8 @@ type Status struct {
 	Replicas int    `json:"replicas" msgpack:"replicas"`
 	// How many more nodes may fail, whichever they are, before a shard or the system shard stops.
 	Tolerates int `json:"tolerates" msgpack:"tolerates"`
+	// The same for whole zones. It is 0 in a cluster without zones.
+	ToleratesZones int `json:"tolerates_zones" msgpack:"tolerates_zones,omitempty"`
 	// Shards without an owner as far as known.
 	Unowned int          `json:"unowned" msgpack:"unowned"`
 	Nodes   []NodeStatus `json:"nodes" msgpack:"nodes"`
@@ -57,6 +59,8 @@ type NodeStatus struct {
 	Encrypted bool `json:"encrypted,omitempty" msgpack:"encrypted,omitempty"`
 	// Certificate says when the node's certificate expires, if that is soon.
 	Certificate string `json:"certificate,omitempty" msgpack:"certificate,omitempty"`
+	// Zone is empty if the node has none, or if it is silent and its zone is not known.
+	Zone string `json:"zone,omitempty" msgpack:"zone,omitempty"`
 }
 
 // NodeInfo names a node by its ID and its --listen address as others reach it.

@@ -46,7 +46,10 @@ function draw(s, backup) {
   return [
     h('p', {class: 'sum'},
       h('b', {}, s.tolerates ? `${plural(s.tolerates, 'more node')} may fail` :
-        'No more node may fail'), ` · ${plural(s.shards, 'shard')}, each on ` +
+        'No more node may fail'),
+      s.nodes.some(n => n.zone) &&
+        ` · ${s.tolerates_zones ? plural(s.tolerates_zones, 'zone') : 'no zone'} may fail`,
+      ` · ${plural(s.shards, 'shard')}, each on ` +
       `${plural(s.replicas, 'node')} · `, h('span', {class: 'dim'}, 'cluster ', text(s.cluster))),
     s.backup && backup,
     unchecked && !error && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),
@@ -55,7 +58,8 @@ function draw(s, backup) {
       h('thead', {}, h('tr', {}, ['Node', 'State', 'Shards it serves', 'Console', 'Build']
         .map(t => h('th', {}, t)))),
       h('tbody', {}, s.nodes.map(n => h('tr', {class: silent(n) ? 'bad' : ''},
-        h('td', {}, text(n.addr || '(no address known)'), ' ', h('small', {}, n.id)),
+        h('td', {}, text(n.addr || '(no address known)'), ' ', h('small', {}, n.id),
+          n.zone && [' ', h('small', {}, 'zone ', text(n.zone))]),
         h('td', {class: 'state'}, silent(n) ? `${n.state}: does not answer` : n.state),
         h('td', {'data-name': 'serves '},
           h('meter', {min: 0, max: s.shards, value: n.owned, 'aria-label': 'Shards'}),
