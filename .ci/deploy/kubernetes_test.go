@@ -154,6 +154,19 @@ func TestKubernetesWithBackup(t *testing.T) {
 	checkArgs(t, node.Args)
 }
 
+func TestKubernetesWithZones(t *testing.T) {
+	pod := podWith(t, "ZONES")
+	node, spread := pod.Containers[0], pod.TopologySpreadConstraints
+	label := slices.ContainsFunc(node.Env, func(v corev1.EnvVar) bool {
+		return v.Name == "ZONE" &&
+			v.ValueFrom.FieldRef.FieldPath == "metadata.labels['"+corev1.LabelTopologyZone+"']"
+	})
+	if !slices.Contains(node.Args, "--zone=$(ZONE)") || !label || len(spread) != 1 ||
+		spread[0].TopologyKey != corev1.LabelTopologyZone {
+		t.Errorf("%v, %v, %v", node.Args, node.Env, spread)
+	}
+}
+
 func TestKubernetesWithTLS(t *testing.T) {
 	pod := podWith(t, "TLS")
 	node := pod.Containers[0]

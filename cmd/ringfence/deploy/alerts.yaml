@@ -30,6 +30,16 @@ groups:
         annotations:
           summary: If one more node fails, shards stop.
           description: Start the nodes that are down, or let a new one join.
+      # After a dead zone was replaced in the other two, nothing else is wrong.
+      - alert: RingfenceNoZoneTolerated
+        expr: >-
+          max by (job, namespace) (ringfence_tolerates_zones) == 0
+          and max by (job, namespace) (max_over_time(ringfence_tolerates_zones[7d])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: If a zone fails, shards stop.
+          description: Start the nodes that are down, or let new ones join in a third zone.
       - alert: RingfenceAlarmDropped
         expr: max by (job, namespace) (ringfence_problems{cause="dropped-alarm"}) > 0
         labels: {severity: warning}
@@ -58,12 +68,13 @@ groups:
         annotations:
           summary: The backup fell so far behind that a span of time cannot be restored.
           description: ringfence backup list shows the spans. Check the bucket's speed.
-      # All causes without a rule of their own, also those of later versions. "unencrypted" is only
-      # a note.
+      # All causes without a rule of their own, also those of later versions. "zones" and
+      # "unencrypted" are only notes.
       - alert: RingfenceProblem
         expr: >-
           max by (job, namespace, cause) (ringfence_problems{
-            cause!~"no-majority|node-down|backup-age|dropped-alarm|mixed-builds|unencrypted"}) > 0
+            cause!~"no-majority|node-down|backup-age|dropped-alarm|mixed-builds|zones|unencrypted"
+          }) > 0
         for: 3m
         labels: {severity: warning}
         annotations:

@@ -52,6 +52,17 @@ tests:
       - expr: *firing
         eval_time: 20m
         exp_samples: []
+  - name: a zone is gone for good
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_tolerates_zones{job="shop",instance="a"}', values: 1 0x40}
+      - {series: 'ringfence_tolerates_zones{job="plain",instance="b"}', values: 0x41}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="zones"}', values: 1x41}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="RingfenceNoZoneTolerated"}', value: 1}
   - name: causes of doctor
     interval: 1m
     input_series:

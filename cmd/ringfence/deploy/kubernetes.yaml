@@ -79,6 +79,11 @@ spec:
               labelSelector:
                 matchLabels:
                   app.kubernetes.io/name: ringfence
+      # topologySpreadConstraints: # ZONES
+      #   - topologyKey: topology.kubernetes.io/zone # ZONES
+      #     maxSkew: 1 # ZONES
+      #     whenUnsatisfiable: DoNotSchedule # ZONES
+      #     labelSelector: {matchLabels: {app.kubernetes.io/name: ringfence}} # ZONES
       containers:
         - name: ringfence
           image: ringfence:latest
@@ -89,12 +94,16 @@ spec:
             - --advertise-listen=$(POD_IP)
             - --join=ringfence-nodes:7421
             - --bootstrap-expect=3 # stays when you add nodes
+            # - --zone=$(ZONE) # ZONES
             # - --backup=$(BACKUP_URL) # BACKUP
           # envFrom: [{secretRef: {name: ringfence-backup}}] # BACKUP
           env:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
+            # - name: ZONE # ZONES
+            #   valueFrom: # ZONES
+            #     fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"} # ZONES
             - name: RINGFENCE_TOKEN # for the console and /v1/admin/
               valueFrom:
                 secretKeyRef: {name: ringfence-token, key: token}
