@@ -45,6 +45,7 @@ const (
 	ActionExport        = "export"
 	ActionImport        = "import"
 	ActionDelete        = "delete"
-	ActionEvict         = "evict" // dropping an object from memory
-	ActionTail          = "tail"  // reading the records of events
+	ActionRewind        = "rewind" // putting an object back, or filling another one from its past
+	ActionEvict         = "evict"  // dropping an object from memory
+	ActionTail          = "tail"   // reading the records of events
 )

@@ -79,6 +79,11 @@ func (al *alarmEvent) execute(r *run) ending {
 	return al.fire(r)
 }
 
+// await makes the schedule try the alarm again after some milliseconds. It has not failed.
+func (al *alarmEvent) await(millis int64) {
+	al.result, al.until = alarm.Quarantined, nowMilli()+millis
+}
+
 // begin adds the alarm to ownedShard.firing, where a reset of its activation finds it.
 func (al *alarmEvent) begin(r *run) {
 	r.s.mu.Lock()

@@ -144,8 +144,8 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 }
 
 // noteShared notes what a batch does to the shard's own records: the versions of classes,
-// unfinished imports, and the index of alarms. The schedule learns of the index when the batch is
-// applied. pos is the batch, which was just submitted. Call noteShared with the lock held.
+// unfinished imports, closed objects, and the index of alarms. The schedule learns of the index
+// when the batch is applied. pos is the batch, just submitted. Call it with the lock held.
 func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 	for i := range writes {
 		if !shard.IsShared(writes[i].Key) {
@@ -155,6 +155,7 @@ func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 		if !ok {
 			s.noteVersion(&writes[i])
 			s.noteImport(&writes[i])
+			s.noteRewind(&writes[i])
 			continue
 		}
 		id := actor.ID{Class: class, Key: key}

@@ -140,14 +140,10 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 	if verdict != ticket.Valid && verdict != ticket.Used { // Used waits until the batch is applied
 		return e.ended(s, id, verdict)
 	}
-	cl := h.classes[id.Class]
-	if cl == nil { // objects of an unknown class can still be deleted
-		cl = &class{policy: h.policy(actor.ClassOptions{})}
-	}
 	done := make(chan *Result, 1)
 	e.Object, e.Respond = id, func(res *Result) { done <- res }
 	e.Deadline, _ = ctx.Deadline()
-	r := &run{call: &e.Call, kind: e, class: cl, s: s}
+	r := &run{call: &e.Call, kind: e, class: h.classOrNone(id.Class), s: s}
 	r.Event = tenure.Event{Object: id, Bytes: e.weight(), Data: r}
 	h.bytes.Add(int64(r.Bytes))
 	if a, next := s.deliver(r); next != nil {
@@ -170,6 +166,15 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 			return "", waited(id, ctx.Err(), actor.MayHaveRun, "waiting until the change is stored")
 		}
 	}
+}
+
+// classOrNone returns a class without methods if the name is unknown. Operators can still change
+// the data of its objects.
+func (h *Host) classOrNone(name string) *class {
+	if cl := h.classes[name]; cl != nil {
+		return cl
+	}
+	return &class{policy: h.policy(actor.ClassOptions{})}
 }
 
 // judge returns the state of the edit's ticket, and how long it stays valid.

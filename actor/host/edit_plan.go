@@ -65,6 +65,11 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 	if err != nil {
 		return p, b.failed("reading the shard's unfinished imports", err)
 	}
+	closed := b.s.knownClosed(b.id()) // the event has read the records
+	if closed && !ch.Delete {
+		return p, refused(actor.CodeBadArgument, b.id(), "cannot import %v: it is closed for a "+
+			"rewind; wait until that has ended, or delete the object", b.id())
+	}
 	begunBy, begun := unfinished[b.id()]
 	c := ch.Content
 	var old *alarm.Record
@@ -115,6 +120,10 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 	}
 	if begun || !mark.Delete {
 		p.writes = append(p.writes, mark)
+	}
+	if closed {
+		p.writes = append(p.writes,
+			shard.Write{Key: shard.RewindKey(b.id().Class, b.id().Key), Delete: true})
 	}
 	return p, nil
 }
@@ -243,13 +252,14 @@ func (b *instance) rangesOf(c *Content) (ranges [][2][]byte, _ error) {
 	return ranges, nil
 }
 
-// isData reports whether a key of the object is compared with an import. Its size, its sockets and
-// its automatic idempotency keys are in no export, and its alarm has rules of its own.
+// isData reports whether a key of the object is compared with an import. Its size, its sockets, the
+// time of its rewind and its automatic idempotency keys are in no export, and its alarm has rules
+// of its own.
 func (b *instance) isData(key string) bool {
 	record, ok := strings.CutPrefix(key, string(b.recordsStart()))
 	if ok && len(record) == 1 {
 		return record[0] != shard.MetaSize && record[0] != shard.MetaSockets &&
-			record[0] != shard.MetaAlarm
+			record[0] != shard.MetaAlarm && record[0] != shard.MetaRestored
 	}
 	return !ok || !shard.IsAutomaticRecord([]byte(record))
 }
@@ -269,7 +279,8 @@ func (b *instance) hasData() (bool, error) {
 // of the node until Pebble has compacted it, and a command may delete millions of small objects.
 const fewKeys = 16
 
-// deletion returns the writes that remove all data of the object.
+// deletion returns the writes that remove all data of the object. The time of its last rewind
+// stays: the next one must be later, whatever the clock says then.
 func (b *instance) deletion(r *run) ([]shard.Write, error) {
 	var ranges, keys []shard.Write
 	for _, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
@@ -294,7 +305,9 @@ func (b *instance) deletion(r *run) ([]shard.Write, error) {
 		return nil, err
 	}
 	for _, e := range records {
-		ws = append(ws, shard.Write{Key: []byte(e.Key), Delete: true})
+		if e.Key != string(b.restoredKey()) {
+			ws = append(ws, shard.Write{Key: []byte(e.Key), Delete: true})
+		}
 	}
 	for _, w := range indexed {
 		if findWrite(ws, w.Key) < 0 {

@@ -378,9 +378,13 @@ func (b *instance) abandon(f *fatal) {
 // in progress get err. If all is set, so do the callers of queued events.
 func (b *instance) timeUp(err *actor.Error, all bool) {
 	f := &fatal{err: err, all: all}
-	if !b.broken.CompareAndSwap(nil, f) {
-		return
+	if b.broken.CompareAndSwap(nil, f) {
+		b.interrupt(f)
 	}
+}
+
+// interrupt drops a broken activation without waiting for its events.
+func (b *instance) interrupt(f *fatal) {
 	var buf acts
 	var runs []*run
 	s := b.s
@@ -395,7 +399,7 @@ func (b *instance) timeUp(err *actor.Error, all bool) {
 	}
 	out := s.alarmReset(buf[:0], &b.act, running)
 	var queued any
-	if all {
+	if f.all {
 		queued = &Result{Err: f.of(actor.DidNotRun)}
 	}
 	out = s.t.Break(out, &b.act, &Result{Err: running}, queued)

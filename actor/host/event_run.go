@@ -129,6 +129,11 @@ func (r *run) body() ending {
 	if err := r.begin(); err != nil {
 		return r.fail(skipped, err)
 	}
+	if r.s.closed.Load() != noneClosed {
+		if err := r.checkOpen(); err != nil {
+			return r.fail(skipped, err)
+		}
+	}
 	return r.guardDeadline(r.kind.execute(r))
 }
 

@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"errors"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -128,7 +129,7 @@ func (r *run) report(err *actor.Error) {
 	if t == nil && !keep && r.interest == tail.Unwatched || isDetour(err) {
 		return
 	}
-	if _, byOperator := r.kind.(*edit); byOperator {
+	if r.byOperator() {
 		return
 	}
 	if t != nil && t.measured {
@@ -276,7 +277,9 @@ func outcomeOf(err *actor.Error) (outcome string, text *string) {
 	case actor.CodeDeadline, actor.CodeCanceled:
 		outcome = tail.Deadline
 	case actor.CodeOverloaded:
-		outcome = tail.Overloaded
+		if outcome = tail.Overloaded; errors.Is(err, errClosed) { // or doctor would call it hot
+			outcome = tail.Refused
+		}
 	case actor.CodeInternal:
 		outcome = tail.Internal
 	default:

@@ -118,6 +118,8 @@ type Host struct {
 	activated chan struct{} // capacity 1; wakes the janitor
 	ticked    atomic.Uint64 // number of the janitor's ticks
 
+	maybeClosed chan struct{} // capacity 1; see ClosedObjects
+
 	limiter limiter // limits events on probation
 
 	gateways gateways // tracks the gateways that hold WebSockets
@@ -180,7 +182,8 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 	h := &Host{began: time.Now(), opts: opts, log: opts.Logger, classes: map[string]*class{},
 		jobs: make(chan job), crowd: make(chan struct{}, 1), activated: make(chan struct{}, 1),
 		alarms: alarm.NewSchedule(alarm.DefaultLimits), alarmKick: make(chan struct{}, 1),
-		alarmsDone: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{})}
+		alarmsDone: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{}),
+		maybeClosed: make(chan struct{}, 1)}
 	h.watch.init()
 	var errs []error
 	for _, c := range classes {
@@ -283,6 +286,9 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	if inner && !cl.policy.Reentrant && !cl.policy.Interleaved {
 		return nil, c.cycle()
 	}
+	if !inner && sh.knownClosed(c.Object) { // it must not wait behind an event that does not end
+		return nil, closedError(c.Object)
+	}
 	r := &run{call: c, kind: k, class: cl, method: m, s: sh}
 	r.Event = tenure.Event{Object: c.Object, Bytes: c.weight(), Inner: inner,
 		Awaited: len(c.Chain) > 0, Data: r, Callers: c.callers()}
@@ -331,6 +337,7 @@ func (h *Host) Opened(l shard.Lease) {
 	}
 	if sh != nil {
 		h.openAlarms(sh)
+		h.signalClosed()
 	}
 }
 

@@ -2,11 +2,14 @@
 
 package host
 
-// Mutants break a rule of state versions on purpose, to show that the tests notice. They exist only
-// under the build tag "mutant" (mutant_on.go). Here the compiler removes them.
+// Mutants break a rule of state versions or rewinds on purpose, to show that the tests notice. They
+// exist only under the build tag "mutant" (mutant_on.go). Here the compiler removes them.
 
 func mutIgnoresVersions() bool { return false }
 func mutNoFirstVersion() bool  { return false }
 func mutNoClassVersion() bool  { return false }
 func mutForgetsUpgrade() bool  { return false }
 func mutKeepsVersion() bool    { return false }
+
+func mutIgnoresClosed(*ownedShard) bool { return false }
+func (*ownedShard) mutCloses()          {}

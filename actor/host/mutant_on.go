@@ -2,6 +2,8 @@
 
 package host
 
+import "sync"
+
 // Mutant switches mutants on. Only tests set it, before they make a host.
 var Mutant struct {
 	IgnoresVersions bool // code runs objects whose stored state is newer than the code
@@ -10,6 +12,8 @@ var Mutant struct {
 	NoClassVersion bool
 	ForgetsUpgrade bool // an upgrade does not store the new version
 	KeepsVersion   bool // DeleteAll does not delete the object's record
+
+	IgnoresClosed bool // only the owner that has closed an object heeds the record
 }
 
 func mutIgnoresVersions() bool { return Mutant.IgnoresVersions }
@@ -17,3 +21,12 @@ func mutNoFirstVersion() bool  { return Mutant.NoFirstVersion }
 func mutNoClassVersion() bool  { return Mutant.NoClassVersion }
 func mutForgetsUpgrade() bool  { return Mutant.ForgetsUpgrade }
 func mutKeepsVersion() bool    { return Mutant.KeepsVersion }
+
+var closers sync.Map // the tenures that have closed an object
+
+func (s *ownedShard) mutCloses() { closers.Store(s, true) }
+
+func mutIgnoresClosed(s *ownedShard) bool {
+	_, closer := closers.Load(s)
+	return Mutant.IgnoresClosed && !closer
+}

@@ -37,6 +37,7 @@ type ownedShard struct {
 	versions   atomic.Pointer[map[string]int]      // by class; nil until loaded
 	book       atomic.Pointer[ticket.Book]         // nil until loaded; its methods need the lock
 	unfinished atomic.Pointer[map[actor.ID]string] // see edit_unfinished.go; nil until loaded
+	closed     atomic.Pointer[closedSet]           // see rewind_closed.go; nil until loaded
 	sockets    map[actor.ID]*sockets               // WebSockets by object; allocated on first use
 	opened     time.Duration                       // by Host.clock
 	drained    Drained

@@ -46,3 +46,9 @@ func DecodeRewind(b []byte) (Rewind, error) {
 	}
 	return r, nil
 }
+
+// Same reports whether two records are of the same rewind. A restored cluster gives out the tickets
+// of the old one again.
+func (r Rewind) Same(o Rewind) bool {
+	return r.Cluster == o.Cluster && r.Token == o.Token && r.Number == o.Number
+}

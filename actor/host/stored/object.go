@@ -37,14 +37,20 @@ type Records struct {
 // ErrRecord says that a record has a form that this version does not know.
 var ErrRecord = errors.New("one of its records cannot be read: it may come from a newer version")
 
-// ReadRecords reads the records about an object, except for those of automatic idempotency keys.
+// isNoData reports whether a record is one that lists and exports ignore: that of an automatic
+// idempotency key, or the time of a rewind. An object that has only these does not exist.
+func isNoData(name []byte) bool {
+	return shard.IsAutomaticRecord(name) || len(name) == 1 && name[0] == shard.MetaRestored
+}
+
+// ReadRecords reads the records about an object, except for those that are no data.
 func ReadRecords(r shard.Reader, id actor.ID) (out Records, err error) {
 	head := shard.MetaKey(id.Class, id.Key, 0)
 	head = head[:len(head)-1]
 	unknown := false
 	err = r.Scan(head, shard.PagePrefix(id.Class, id.Key), false, func(k, v []byte) bool {
 		name := k[len(head):]
-		if shard.IsAutomaticRecord(name) {
+		if isNoData(name) {
 			return true
 		}
 		value := bytes.Clone(v)

@@ -28,11 +28,15 @@ func Objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	b, moreB, err := distinct(r, records, q.Limit, shard.IsAutomaticRecord)
+	b, moreB, err := distinct(r, records, q.Limit, isNoData)
 	if err != nil {
 		return nil, false, err
 	}
-	ids, more = Merge(q.Limit, Part{a, moreA}, Part{b, moreB})
+	c, err := closedIn(r, q)
+	if err != nil {
+		return nil, false, err
+	}
+	ids, more = Merge(q.Limit, Part{a, moreA}, Part{b, moreB}, c)
 	return ids, more, nil
 }
 

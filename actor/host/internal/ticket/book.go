@@ -1,6 +1,7 @@
 package ticket
 
 import (
+	"bytes"
 	"encoding/binary"
 	"maps"
 	"time"
@@ -110,9 +111,37 @@ func (b *Book) Receipt(t Ticket) []shard.Write {
 	if t.Number < b.receipts[t.slot()].Number {
 		return nil
 	}
+	return []shard.Write{{Key: shard.ReceiptKey(t.slot()), Value: t.encode()}}
+}
+
+// Extend lets an object's valid ticket live until a time, unless it lives longer anyway. A sender
+// that still waits for a long change keeps its ticket that way.
+func (b *Book) Extend(id actor.ID, until time.Duration) {
+	i := b.open[id]
+	b.open[id] = issued{i.number, max(i.until, until)}
+}
+
+// Amend returns the writes that add a result to the receipt of a used ticket. They join the last
+// batch of a change that takes several. There are none if the receipt is no longer kept.
+func (b *Book) Amend(t Ticket, result []byte) []shard.Write {
+	if len(result) == 0 || b.receipts[t.slot()] != t {
+		return nil
+	}
+	ws := b.Receipt(t)
+	ws[0].Value = append(ws[0].Value, result...)
+	return ws
+}
+
+// Result returns what Amend has added to a receipt. ok is false if r has no receipt of the ticket.
+func Result(r shard.Reader, t Ticket) (result []byte, ok bool, err error) {
+	value, _, err := r.Get(shard.ReceiptKey(t.slot()))
+	result, ok = bytes.CutPrefix(value, t.encode())
+	return result, ok, err
+}
+
+func (t Ticket) encode() []byte {
 	value := binary.BigEndian.AppendUint64(nil, uint64(t.Token))
-	return []shard.Write{{Key: shard.ReceiptKey(t.slot()),
-		Value: binary.BigEndian.AppendUint64(value, t.Number)}}
+	return binary.BigEndian.AppendUint64(value, t.Number)
 }
 
 // Use ends a ticket whose change has been submitted, with its receipt.

@@ -1,0 +1,313 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/ticket"
+	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Rewinding gives one rewind access to its object, under one token. The host knows no backup: the
+// caller brings the data, and takes the steps in order. Each step returns when it is durable.
+type Rewinding struct {
+	s    *ownedShard
+	book *ticket.Book
+	id   actor.ID
+	rec  shard.Rewind // its cluster and ticket name the rewind
+}
+
+// Errors of the steps of a rewind. After either, the step has not taken effect.
+var (
+	ErrVoid = errors.New("the ticket has ended")
+	// ErrReplaced means that the object's record is no longer that of this rewind.
+	ErrReplaced = errors.New("the object was deleted or rewound by another command meanwhile")
+)
+
+// Rewinding returns the access for the rewind that rec names.
+func (h *Host) Rewinding(s ring.ShardID, id actor.ID, rec shard.Rewind) (*Rewinding, *actor.Error) {
+	sh, book, failed := h.book(s, id)
+	if failed != nil {
+		return nil, failed
+	}
+	if _, err := sh.closedObjects(); leaseEnded(err) {
+		return nil, h.elsewhere(id, moving)
+	} else if err != nil {
+		return nil, refused(actor.CodeInternal, id, "cannot read the closed objects: %v", err)
+	}
+	return &Rewinding{sh, book, id, rec}, nil
+}
+
+// Token returns the owner's token.
+func (w *Rewinding) Token() shard.Token { return w.s.lease.Token() }
+
+// Lost reports whether the token has ended.
+func (w *Rewinding) Lost() bool { return w.s.over.Load() }
+
+// Stored returns a reader of what the shard has applied.
+func (w *Rewinding) Stored() shard.Reader { return w.s.lease }
+
+func (w *Rewinding) ticket() Ticket { return Ticket{Token: w.rec.Token, Number: w.rec.Number} }
+
+// Record returns the object's record, and whether it is that of this rewind.
+func (w *Rewinding) Record() (rec shard.Rewind, mine bool) {
+	rec, ok := (*w.s.closed.Load())[w.id]
+	return rec, ok && rec.Same(w.rec)
+}
+
+// Judge returns "" while the ticket is valid, and gives it at least life more. Otherwise it returns
+// Void, Unknown, or Done if the ticket has closed the object.
+func (w *Rewinding) Judge(life time.Duration) (Outcome, *actor.Error) {
+	w.s.mu.Lock()
+	defer w.s.mu.Unlock()
+	now := w.s.h.clock()
+	switch verdict := w.book.Judge(w.id, w.ticket(), now); verdict {
+	case ticket.Valid:
+		w.book.Extend(w.id, now+life)
+		return "", nil
+	case ticket.Ahead:
+		return "", w.s.h.elsewhere(w.id, moving)
+	default:
+		return outcomes[verdict], nil
+	}
+}
+
+// Cancel ends the ticket, if it is valid.
+func (w *Rewinding) Cancel() {
+	w.s.mu.Lock()
+	defer w.s.mu.Unlock()
+	w.book.Cancel(w.id, w.ticket())
+}
+
+// Result returns what Finish or Abandon has stored with the receipt. ok is false if the applied
+// state has no receipt of the ticket.
+func (w *Rewinding) Result() (result []byte, ok bool, err error) {
+	return ticket.Result(w.s.lease, w.ticket())
+}
+
+// Close closes the object, if the ticket is valid. record returns the record to store. It gets the
+// one that the object has, if any, and runs under the shard's lock.
+func (w *Rewinding) Close(record func(old *shard.Rewind) (shard.Rewind, error)) error {
+	return w.note(func() ([]shard.Write, error) {
+		if w.book.Judge(w.id, w.ticket(), w.s.h.clock()) != ticket.Valid {
+			return nil, ErrVoid
+		}
+		var old *shard.Rewind
+		if rec, ok := (*w.s.closed.Load())[w.id]; ok {
+			old = &rec
+		}
+		rec, err := record(old)
+		return append(w.book.Receipt(w.ticket()), w.recordWrite(&rec)), err
+	}, func() {
+		w.book.Use(w.id, w.ticket())
+		w.s.mutCloses()
+	})
+}
+
+// Settle waits until the events of the closed object have ended, or resets it after limit. It drops
+// the activation. When it returns, all that the object has ever submitted is applied.
+func (w *Rewinding) Settle(ctx context.Context, limit time.Duration) error {
+	s := w.s
+	for began := time.Now(); ; {
+		s.evictObject(w.id)
+		s.mu.Lock()
+		a := s.t.Find(w.id)
+		s.mu.Unlock()
+		if _, mine := w.Record(); a == nil || !mine {
+			break
+		}
+		if time.Since(began) >= limit {
+			f := &fatal{err: &actor.Error{Code: actor.CodeAborted, Outcome: actor.Ran, Remote: true,
+				Reset: true, Object: w.id, Message: "the object was reset for a rewind: its " +
+					"event did not end within " + limit.String()}}
+			instanceOf(a).broken.CompareAndSwap(nil, f)
+			instanceOf(a).interrupt(f)
+			break
+		}
+		select {
+		case <-time.After(evictPause):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	// After a reset, replies of earlier events still wait for their batches. This one follows them.
+	return w.note(func() ([]shard.Write, error) {
+		rec, mine := w.Record()
+		if !mine {
+			return nil, ErrReplaced
+		}
+		return []shard.Write{w.recordWrite(&rec)}, nil
+	}, nil)
+}
+
+// Abandon opens an object whose data is untouched, and stores result with the receipt.
+func (w *Rewinding) Abandon(result []byte) error {
+	return w.note(func() ([]shard.Write, error) {
+		if rec, mine := w.Record(); !mine || rec.Undo != "" {
+			return nil, ErrReplaced
+		}
+		return w.opening(result), nil
+	}, nil)
+}
+
+// Clear adds the undo to the record and deletes the object, in one batch. Its sockets stay open.
+func (w *Rewinding) Clear(undo string) error {
+	return w.step(func(r *run, b *instance) ([]shard.Write, error) {
+		unfinished, err := w.s.unfinishedImports()
+		if err != nil {
+			return nil, b.failed("reading the shard's unfinished imports", err)
+		}
+		ws, err := b.deletion(r)
+		sockets := shard.MetaKey(w.id.Class, w.id.Key, shard.MetaSockets)
+		ws = slices.DeleteFunc(ws, func(w shard.Write) bool { return bytes.Equal(w.Key, sockets) })
+		if _, ok := unfinished[w.id]; ok {
+			ws = append(ws, shard.Write{Key: shard.ImportKey(w.id.Class, w.id.Key), Delete: true})
+		}
+		rec := w.rec
+		rec.Undo = undo
+		return append(ws, w.recordWrite(&rec)), err
+	}, nil)
+}
+
+// Write stores one batch of the object's storage, pages and replies. It must have one write for
+// each key, and ranges before all others. The host owns ws afterwards.
+func (w *Rewinding) Write(ws []shard.Write) error {
+	return w.step(func(*run, *instance) ([]shard.Write, error) { return ws, nil }, nil)
+}
+
+// Finish stores the alarm, the state version and the time of the rewind, and opens the object, in
+// one batch. It stores result with the receipt.
+func (w *Rewinding) Finish(al *alarm.Record, version int, result []byte) error {
+	return w.step(func(_ *run, b *instance) ([]shard.Write, error) {
+		c := &Content{Alarm: al, Version: version}
+		ws, err := b.contentWrites(c)
+		if err != nil {
+			return nil, err
+		}
+		// The time must grow whatever this owner's clock says, because tokens of locks rest on it.
+		at, own := time.Now(), b.restoredKey()
+		for _, key := range [][]byte{own, shard.RestoredKey()} {
+			raw, _, err := w.s.lease.Get(key)
+			if err != nil {
+				return nil, b.failed("reading when the object was put back", err)
+			}
+			if last, ok := shard.DecodeRestored(raw); ok && at.UnixMicro() <= last.UnixMicro() {
+				at = last.Add(time.Microsecond)
+			}
+		}
+		ws = append(ws, shard.Write{Key: own, Value: shard.AppendRestored(nil, at)})
+		return append(ws, c.alarmWrites(w.id, nil)...), nil
+	}, func() []shard.Write { return w.opening(result) })
+}
+
+// restoredKey returns the key of the time of the object's last rewind.
+func (b *instance) restoredKey() []byte {
+	return shard.MetaKey(b.id().Class, b.id().Key, shard.MetaRestored)
+}
+
+// opening returns the writes that open the object. Call it with the lock held.
+func (w *Rewinding) opening(result []byte) []shard.Write {
+	return append(w.book.Amend(w.ticket(), result), w.recordWrite(nil))
+}
+
+// recordWrite returns the write that stores the object's record, or deletes it if rec is nil.
+func (w *Rewinding) recordWrite(rec *shard.Rewind) shard.Write {
+	write := shard.Write{Key: shard.RewindKey(w.id.Class, w.id.Key), Delete: rec == nil}
+	if rec != nil {
+		write.Value = shard.AppendRewind(nil, *rec)
+	}
+	return write
+}
+
+// note submits writes that no object reads, and waits until they are applied. They do not pass the
+// mailbox, where a long event would hold them up. plan and submitted run under the lock.
+func (w *Rewinding) note(plan func() ([]shard.Write, error), submitted func()) error {
+	s, wait := w.s, make(chan tenure.Why, 1)
+	for full := new(spaceWait); ; {
+		var buf acts
+		s.mu.Lock()
+		ws, err := plan()
+		if err != nil {
+			s.mu.Unlock()
+			return err
+		}
+		out, err := s.note(buf[:0], wait, ws...)
+		if err == nil {
+			if submitted != nil && !s.t.IsLost() {
+				submitted()
+			}
+			s.applyLocked(out)
+			s.do(out)
+			break
+		}
+		space := s.awaitSpace()
+		s.mu.Unlock()
+		if err := full.wait(nil, s.h.opts.CommitTimeout, space); err != nil {
+			return err
+		}
+	}
+	if why := <-wait; why != 0 { // a batch is always applied, or its token lost
+		return s.h.elsewhere(w.id, moving)
+	}
+	return nil
+}
+
+// rewindStep is the event that writes one batch of a rewind. It passes the mailbox, so that the
+// object's cached values stay right. It runs no code of the class.
+type rewindStep struct {
+	Call
+	w      *Rewinding
+	plan   func(*run, *instance) ([]shard.Write, error)
+	last   func() []shard.Write // if not nil, it adds writes under the shard's lock
+	writes []shard.Write
+	mine   bool
+}
+
+func (w *Rewinding) step(plan func(*run, *instance) ([]shard.Write, error),
+	last func() []shard.Write) error {
+	s, done := w.s, make(chan *Result, 1)
+	e := &rewindStep{w: w, plan: plan, last: last}
+	e.Object, e.Respond = w.id, func(res *Result) { done <- res }
+	r := &run{call: &e.Call, kind: e, class: s.h.classOrNone(w.id.Class), s: s}
+	r.Event = tenure.Event{Object: w.id, Free: true, Data: r}
+	if _, mine := w.Record(); !mine { // the object may be open, and busy for long
+		return ErrReplaced
+	}
+	if a, next := s.deliver(r); next != nil {
+		s.h.spawn(a, next)
+	}
+	if res := <-done; res.Err != nil {
+		return res.Err
+	} else if !e.mine {
+		return ErrReplaced
+	}
+	return nil
+}
+
+func (e *rewindStep) execute(r *run) ending {
+	var err error
+	if e.writes, err = e.plan(r, instanceOf(r.a)); err != nil {
+		return r.fail(skipped, notRun(err))
+	}
+	return returned
+}
+
+// lastBatch looks at the record under the lock that submits the batch. Otherwise a batch could go
+// into an object that another command has opened.
+func (e *rewindStep) lastBatch(r *run, writes []shard.Write) []shard.Write {
+	r.unconfirmed = false
+	if _, e.mine = e.w.Record(); !e.mine {
+		return writes
+	}
+	if e.last != nil {
+		return slices.Concat(e.writes, e.last())
+	}
+	return e.writes
+}

@@ -1,0 +1,154 @@
+package host
+
+import (
+	"errors"
+	"maps"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// A rewind replaces an object's data in many batches. From before the first of them until the last,
+// a record says that the object is closed, and no event of it begins, on this owner or a later one.
+// Its code would see a state that it never had, and would acknowledge writes that the undo lacks.
+
+// closedSet has the records of a shard's closed objects. A set never changes.
+type closedSet map[actor.ID]shard.Rewind
+
+// noneClosed stands for all empty sets, so that an event has to compare only a pointer.
+var noneClosed = new(closedSet)
+
+// errClosed is the cause of the error of an event whose object is closed.
+var errClosed = errors.New("the object is closed for a rewind")
+
+// closedObjects reads the records once under each token, because only the owner writes them.
+func (s *ownedShard) closedObjects() (closedSet, error) {
+	if set := s.closed.Load(); set != nil {
+		return *set, nil
+	}
+	found := closedSet{}
+	start, end := shard.RewindRange()
+	err := s.lease.Scan(start, end, false, func(key, value []byte) bool {
+		if class, k, ok := shard.ParseRewindKey(key); ok {
+			found[actor.ID{Class: class, Key: k}] = decodeRewind(value)
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	if s.closed.CompareAndSwap(nil, found.shared()) && len(found) > 0 {
+		s.h.signalClosed()
+	}
+	return *s.closed.Load(), nil
+}
+
+func (c closedSet) shared() *closedSet {
+	if len(c) == 0 {
+		return noneClosed
+	}
+	return &c
+}
+
+// decodeRewind takes a record that this build cannot read for one of a half-written object.
+func decodeRewind(value []byte) shard.Rewind {
+	rec, err := shard.DecodeRewind(value)
+	if err != nil {
+		rec.Undo = "unknown"
+	}
+	return rec
+}
+
+// noteRewind remembers a record that has just been submitted. Call it with the lock held.
+func (s *ownedShard) noteRewind(w *shard.Write) {
+	class, key, ok := shard.ParseRewindKey(w.Key)
+	if !ok {
+		return
+	}
+	next := closedSet{}
+	maps.Copy(next, *s.closed.Load()) // the writer has read it
+	if id := (actor.ID{Class: class, Key: key}); w.Delete {
+		delete(next, id)
+	} else {
+		next[id] = decodeRewind(w.Value)
+	}
+	s.closed.Store(next.shared())
+}
+
+// knownClosed reports whether an object is closed, if that needs no read.
+func (s *ownedShard) knownClosed(id actor.ID) bool {
+	set := s.closed.Load()
+	if set == nil || set == noneClosed || mutIgnoresClosed(s) {
+		return false
+	}
+	_, closed := (*set)[id]
+	return closed
+}
+
+// checkOpen refuses an event of a closed object. Tasks and calls that come back belong to an event
+// that began before, so they run until that activation is dropped.
+func (r *run) checkOpen() *actor.Error {
+	b := instanceOf(r.a)
+	if _, err := r.s.closedObjects(); err != nil {
+		return notRun(b.failed("reading the shard's closed objects", err))
+	}
+	_, isTask := r.kind.(task)
+	if !r.s.knownClosed(r.Object) || r.byOperator() ||
+		(isTask || r.Inner) && b.stage.Load() != isNew {
+		return nil
+	}
+	if al, ok := r.kind.(*alarmEvent); ok {
+		al.await(closedPause)
+	}
+	return closedError(r.Object)
+}
+
+// closedPause is how many milliseconds the alarm of a closed object waits between two attempts.
+const closedPause = 1000
+
+func closedError(id actor.ID) *actor.Error {
+	return overloaded(id, errClosed.Error()+"; try again, and if this persists, run doctor").
+		WithCause(errClosed)
+}
+
+// byOperator reports whether r changes the stored data, and runs no code of the class.
+func (r *run) byOperator() bool {
+	switch r.kind.(type) {
+	case *edit, *rewindStep:
+		return true
+	}
+	return false
+}
+
+// Closed is an object that is closed for a rewind.
+type Closed struct {
+	Shard  ring.ShardID
+	Object actor.ID
+	Record shard.Rewind
+}
+
+// ClosedObjects lists the closed objects of this node's shards, in no order. The channel receives
+// when a new tenure may have brought more.
+func (h *Host) ClosedObjects() (all []Closed, more <-chan struct{}) {
+	h.each(func(s *ownedShard) {
+		set, err := s.closedObjects()
+		if err != nil && !leaseEnded(err) {
+			h.log.Error("cannot read the closed objects of a shard", "shard", s.lease.Shard(),
+				"error", err)
+		}
+		for id, rec := range set {
+			if !mutIgnoresClosed(s) {
+				all = append(all, Closed{s.lease.Shard(), id, rec})
+			}
+		}
+	})
+	return all, h.maybeClosed
+}
+
+func (h *Host) signalClosed() {
+	select {
+	case h.maybeClosed <- struct{}{}:
+	default:
+	}
+}

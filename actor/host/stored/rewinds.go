@@ -1,0 +1,61 @@
+package stored
+
+import (
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Closed returns the record of an object that is closed for a rewind, or nil. A record that this
+// build cannot read is empty.
+func Closed(r shard.Reader, id actor.ID) (*shard.Rewind, error) {
+	b, ok, err := r.Get(shard.RewindKey(id.Class, id.Key))
+	if !ok || err != nil {
+		return nil, err
+	}
+	rec, _ := shard.DecodeRewind(b)
+	return &rec, nil
+}
+
+// Rewound returns the time of an object's last rewind, or zero.
+func Rewound(r shard.Reader, id actor.ID) (time.Time, error) {
+	b, _, err := r.Get(shard.MetaKey(id.Class, id.Key, shard.MetaRestored))
+	if at, ok := shard.DecodeRestored(b); ok {
+		return at.UTC(), err
+	}
+	return time.Time{}, err
+}
+
+// IsEmpty reports whether an object has no storage, pages, alarm or idempotency keys.
+func IsEmpty(r shard.Reader, id actor.ID) (bool, error) {
+	records, err := ReadRecords(r, id)
+	empty := records.Alarm == nil && len(records.Replies) == 0
+	for _, prefix := range [][]byte{shard.ObjectPrefix(id.Class, id.Key),
+		shard.PagePrefix(id.Class, id.Key)} {
+		if err == nil && empty {
+			err = r.Scan(prefix, shard.PrefixEnd(prefix), false, func(_, _ []byte) bool {
+				empty = false
+				return false
+			})
+		}
+	}
+	return empty, err
+}
+
+// closedIn returns the closed objects that a query selects. A rewind may just have deleted all of
+// an object's keys. If lists left it out then, an export would silently lack it.
+func closedIn(r shard.Reader, q Query) (p Part, err error) {
+	start, end := shard.RewindRange()
+	err = r.Scan(start, end, false, func(k, _ []byte) bool {
+		class, key, ok := shard.ParseRewindKey(k)
+		id := actor.ID{Class: class, Key: key}
+		if ok && less(q.After, id) &&
+			(q.Class == "" || class == q.Class && strings.HasPrefix(key, q.Prefix)) {
+			p.IDs = append(p.IDs, id)
+		}
+		return true
+	})
+	return p, err
+}
