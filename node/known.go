@@ -53,15 +53,22 @@ func (k *known) Hint(g ring.GroupID) (h replica.Hint, ok bool) {
 	return h, false
 }
 
-// formats is this build's gossip.Meta.Formats. 1: databases with times as SQLite writes them.
-const formats = 1
+// The additions to stored data, as gossip.Meta.Formats counts them.
+const (
+	formatTimes  = 1 // databases with times as SQLite writes them
+	formatClosed = 2 // records of objects that are closed for a rewind
 
-// newFormats reports whether every member is known to read what this build may store. A member that
-// this process has never heard may be of 0.1.0.
-func (k *known) newFormats() bool {
+	formats = formatClosed // of this build
+)
+
+func (k *known) newFormats() bool { return k.allRead(formatTimes) }
+
+// allRead reports whether every member is known to read a format. A member that this process has
+// never heard may be of 0.1.0.
+func (k *known) allRead(format uint8) bool {
 	r, g := k.Ring(), k.gossip.Load()
 	return r != nil && g != nil && !slices.ContainsFunc(r.Members(), func(m ring.Member) bool {
-		return g.Formats(m.ID) < formats
+		return g.Formats(m.ID) < format
 	})
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/ringfence/ringfence/node/frontend"
 	"github.com/ringfence/ringfence/node/handover"
 	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/internal/rewind"
 	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
@@ -48,6 +49,7 @@ type Node struct {
 	bootstrap *bootstrap.Bootstrap
 	admin     *admin.Admin
 	backup    *backup.Service
+	rewinds   *rewind.Service
 	refusals  *peers.Refusals
 	times     *admin.Times
 	build     *build.Build
@@ -205,6 +207,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.inbound = &inbound{known: n.known, refusals: n.refusals}
 	b.Node, b.Boot, b.Ring, b.Logger = n.self.ID, n.self.Boot, n.known.Ring, component(n.log, "backup")
 	n.backup = backup.New(b)
+	n.rewinds = n.newRewinds()
 	n.build = build.New(program(), classes)
 	if n.admin, err = n.newAdmin(classes); err != nil {
 		return err
@@ -271,6 +274,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Data:        n.engine,
 		Host:        n.host,
 		Changes:     n.host,
+		Rewinds:     n.rewinds,
 		Notices:     n.host.Notices,
 		Refusals:    n.refusals,
 		Times:       n.times,

@@ -215,6 +215,7 @@ func (n *Node) serve(ctx context.Context) error {
 	wg.Go(func() { h.Run(ctx) })
 	wg.Go(func() { n.admin.CatchUp(ctx) })
 	wg.Go(func() { n.engine.Reclaim(ctx) })
+	wg.Go(func() { n.rewinds.Run(driving) })
 	wg.Go(func() { n.runBackup(driving, d) })
 	<-ctx.Done()
 	n.leave(context.WithoutCancel(ctx), h)

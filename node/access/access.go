@@ -93,6 +93,7 @@ var Requests = map[string]Right{
 
 	"import": Change,
 	"delete": Change,
+	"rewind": Change,
 	"ticket": Change,
 	"change": Change,
 	"evict":  Change,
@@ -151,6 +152,7 @@ var Commands = map[string]Right{
 	"verify":  See,
 	"import":  Change,
 	"delete":  Change,
+	"rewind":  Change,
 	"leave":   Change,
 	"remove":  Change,
 	"backup":  Change, // now; list and verify need no cluster

@@ -108,6 +108,7 @@ type Config struct {
 	Data        DataDir
 	Host        Host
 	Changes     Changes
+	Rewinds     Rewinds
 	Refusals    *peers.Refusals
 	Times       *Times
 	Serving     <-chan struct{} // closed once the node serves

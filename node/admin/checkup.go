@@ -45,6 +45,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 	out := Checkup{
 		Hot:          hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime))),
 		AwaitsImport: a.awaitsImport(),
+		Closed:       a.closedObjects(),
 		Certificates: certificates(a.cfg.Certificates).judged(),
 		Backup:       a.backup(),
 	}

@@ -55,6 +55,9 @@ func (a *Admin) inspect(_ context.Context, at place, _ []byte) ([]byte, error) {
 	if out.Unfinished, err = stored.Unfinished(at, id); err != nil {
 		return nil, err
 	}
+	if err := a.inspectRewind(at, &out); err != nil {
+		return nil, err
+	}
 	out.Idempotent = len(records.Replies)
 	head, err := stored.Page(at, id, pagefile.HeadKey)
 	if err != nil {
@@ -83,6 +86,9 @@ func (a *Admin) storage(_ context.Context, at place, body []byte) ([]byte, error
 		return nil, err
 	}
 	id := at.object
+	if err := checkOpen(at, id); err != nil {
+		return nil, err
+	}
 	entries, next, err := readEntries(at, id, string(q.Prefix), string(q.From), q.Limit,
 		storageBytes)
 	if err != nil {

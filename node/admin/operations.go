@@ -20,6 +20,8 @@ type operation struct {
 	// msgpack: it is a step of a change with a ticket, and not served over HTTP. All others have
 	// JSON in and out.
 	msgpack bool
+	// repeatable: it changes something only with a ticket, so it may be sent again like a read.
+	repeatable bool
 
 	// answer runs on the node that gets the request. If it is nil, the request goes to the shard
 	// that target finds in it. There the application authorizes the target, and then run runs.
@@ -62,6 +64,7 @@ func (a *Admin) allOperations() map[string]*operation {
 		{name: "evict", changes: true, target: ofObject(actor.ActionEvict), run: a.evict},
 		{name: "import", changes: true, answer: a.answerImport},
 		{name: "delete", changes: true, answer: a.answerDelete},
+		{name: "rewind", changes: true, repeatable: true, target: ofRewind, run: a.rewind},
 		{name: "ticket", msgpack: true, target: ofTicket, run: a.ticket},
 		{name: "change", msgpack: true, changes: true, target: ofChange, run: a.change},
 	} {
@@ -72,7 +75,7 @@ func (a *Admin) allOperations() map[string]*operation {
 
 // answer runs an operation here, or at the shard that it is about.
 func (a *Admin) answer(ctx context.Context, o *operation, body []byte) ([]byte, error) {
-	if o.changes && !o.msgpack {
+	if o.changes && !o.msgpack && !o.repeatable {
 		if err := transport.AwaitWithdrawal(ctx); err != nil {
 			return nil, err
 		}

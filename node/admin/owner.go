@@ -106,7 +106,8 @@ const (
 func (a *Admin) atOwner(ctx context.Context, request hereRequest, t *target) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	began, s, changes := time.Now(), request.Shard, a.operations[request.Name].changes
+	o := a.operations[request.Name]
+	began, s, changes := time.Now(), request.Shard, o.changes && !o.repeatable
 	answers := make(chan result)
 	asked, heard := map[ring.NodeID]bool{}, map[ring.NodeID]error{}
 	ask := func(nodes []ring.NodeID) {

@@ -55,8 +55,11 @@ func readPages(r shard.Reader, id actor.ID, from string, size int) (*Pages, erro
 	})
 }
 
-// checkFinished returns an error if an import has stored only a part of an object.
+// checkFinished returns an error if an import or a rewind may have stored only a part of an object.
 func checkFinished(r shard.Reader, id actor.ID) error {
+	if err := checkOpen(r, id); err != nil {
+		return err
+	}
 	unfinished, err := stored.Unfinished(r, id)
 	if unfinished {
 		err = fmt.Errorf("an import has stored only a part of %v; "+

@@ -72,6 +72,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"silent":  func(f facts) { f.Checkups[1].Failure = "no route to host" },
 		"one-way": func(f facts) { f.Checkups[0].Unreached = []string{"b"} },
 		"import":  func(f facts) { f.Checkups[0].AwaitsImport = "Cart/a" },
+		"rewind":  func(f facts) { f.Checkups[0].Closed = []ops.Closed{{Object: "Cart/a"}} },
 		"class":   func(f facts) { f.Checkups[0].Notices = []string{"a step differs"} },
 		"dropped-alarm": func(f facts) {
 			f.Checkups[0].DroppedAlarms = []ops.DroppedAlarm{{Object: "Job/x"}}

@@ -38,6 +38,9 @@ var checks = []check{
 	{cause: "import", find: imports,
 		advice: "unless it is still running, repeat it; add --skip-existing if objects " +
 			"have run since"},
+	{cause: "rewind", find: closedObjects,
+		advice: "wait if it makes progress; otherwise repair the backup, rewind the object to " +
+			"another moment, or delete it"},
 	{cause: "class", find: notices, advice: "fix the class and deploy it"},
 	{cause: "dropped-alarm", find: droppedAlarms,
 		advice: "find the error in the node's log or with inspect, fix it, and set the alarm " +

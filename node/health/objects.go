@@ -23,6 +23,27 @@ func imports(f *Facts) []ops.Finding {
 			objects[0] + " are half stored, or their alarms are held"}}
 }
 
+// closedObjects has one finding for each reason why rewinds have not ended.
+func closedObjects(f *Facts) (all []ops.Finding) {
+	var by, in groups
+	for _, c := range f.Checkups {
+		for _, o := range c.Closed {
+			by.add(o.Error, c.Node)
+			in.add(o.Error, o.Object)
+		}
+	}
+	for _, why := range in.keys {
+		objects := in.values[why]
+		text := fmt.Sprintf(pick(objects, "object %s is closed for a rewind",
+			"objects %s are closed for a rewind"), list(objects))
+		if why != "" {
+			text += " that is stuck: " + why
+		}
+		all = append(all, ops.Finding{Nodes: by.values[why], Objects: objects, Problem: text})
+	}
+	return all
+}
+
 // notices groups the mistakes in classes, which each node has met in another object first.
 func notices(f *Facts) []ops.Finding {
 	const seen = " (first seen in "

@@ -128,6 +128,8 @@ type Checkup struct {
 	Hot       []Hot    `json:"hot"`
 	// AwaitsImport names one object of this node that is half imported, or whose alarm is held.
 	AwaitsImport string `json:"awaits_import,omitempty"`
+	// Closed are objects of this node whose rewind has not ended.
+	Closed []Closed `json:"closed,omitempty"`
 	// Notices are mistakes in the classes, such as a schema step that fails.
 	Notices []string `json:"notices,omitempty"`
 	// DroppedAlarms are the last alarms that this node has dropped within a day, the newest first.

@@ -80,6 +80,17 @@ type Inspection struct {
 	Sockets      int    `json:"sockets"`
 	// LastError is the newest event that failed, if its owner remembers one.
 	LastError *tail.Record `json:"last_error"`
+
+	Rewound time.Time `json:"rewound,omitzero"` // when its last rewind has ended
+	Closed  *Closed   `json:"closed,omitempty"`
+}
+
+// Closed is an object whose rewind has not ended. It does not run, and cannot be read.
+type Closed struct {
+	Object string `json:"object"`
+	Moment string `json:"moment"`          // the source
+	Undo   string `json:"undo,omitempty"`  // empty while its data is untouched
+	Error  string `json:"error,omitempty"` // why the owner cannot finish
 }
 
 // Alarm is an object's alarm.

@@ -96,6 +96,10 @@ var mayImport = []struct {
 	{[]string{"node/admin/console"}, nil},
 	{[]string{"node/ops"}, []string{"actor", "actor/host", "actor/host/alarm", "actor/host/tail",
 		"actor/sqlite/pagefile", "node/admin/value", "node/handover/build", "ring", "transport"}},
+	{[]string{"node/internal/rewind/plan"}, []string{"actor", "actor/host/alarm", "store/shard"}},
+	{[]string{"node/internal/rewind"}, []string{"actor", "actor/host", "actor/host/stored",
+		"actor/host/tail", "node/internal/rewind/plan", "ring", "store/backup",
+		"store/backup/bucket", "store/shard", "transport"}},
 	{[]string{"node/health"}, []string{"node/ops"}},
 	{[]string{"node/admin/internal/jsonbody"}, []string{"actor", "transport/saved"}},
 	{[]string{"node/admin/internal/httpport"}, []string{"actor", "actor/host/tail",
@@ -113,7 +117,7 @@ var mayImport = []struct {
 		"transport", "transport/client", "transport/saved", "transport/tcp", "transport/web/origin",
 		"transport/secure", "transport/web/schema"}},
 	{[]string{"node"}, append([]string{"actor/sqlite/resources", "node/access", "node/overlay",
-		"transport/web/origin",
+		"transport/web/origin", "node/internal/rewind",
 		"node/admin",
 		"node/backup", "node/admin/value", "node/bootstrap", "node/bootstrap/founding",
 		"node/control", "node/frontend", "node/handover", "node/handover/build",
@@ -173,7 +177,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
 	"node/handover/build", "node/health",
 	"node/bootstrap/founding", "node/backup/moment",
-	"transport/subscription"}
+	"transport/subscription", "node/internal/rewind/plan"}
 
 // impure are the imports that no pure package has.
 var impure = []string{"context", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "net",

@@ -1,0 +1,113 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// Rewinds puts back objects of shards that this node owns.
+type Rewinds interface {
+	Answer(context.Context, ring.ShardID, actor.ID,
+		*transport.RewindRequest) (transport.RewindResponse, error)
+	Closed() []transport.RewindResponse // one for each closed object
+}
+
+// findTime is how long an owner may need to find a moment in the bucket.
+const findTime = 8 * time.Second
+
+// ofRewind is the target function of "rewind". With As, the owner of that object does the work, and
+// the application must allow both: the caller gets the data of one into the other.
+func ofRewind(body []byte) (t target, err error) {
+	var q transport.RewindRequest
+	if err := decodeJSON(body, &q); err != nil {
+		return t, err
+	}
+	if t.object, err = actor.ParseID(q.Object); err != nil {
+		return t, err
+	}
+	t.access = []actor.Access{{Object: t.object, Action: actor.ActionRewind}}
+	if q.Ticket == "" {
+		t.takes = findTime
+	}
+	if q.As == "" {
+		return t, nil
+	}
+	if q.As == t.object.Key {
+		return t, fmt.Errorf("cannot fill %v from itself: name another key, or none", t.object)
+	}
+	t.object, err = actor.ParseID(t.object.Class + "/" + q.As)
+	t.access = append(t.access, actor.Access{Object: t.object, Action: actor.ActionRewind})
+	return t, err
+}
+
+func (a *Admin) rewind(ctx context.Context, at place, body []byte) ([]byte, error) {
+	var q transport.RewindRequest
+	if err := decodeJSON(body, &q); err != nil {
+		return nil, err
+	}
+	out, err := a.cfg.Rewinds.Answer(ctx, at.shard, at.object, &q)
+	if _, moved := errors.AsType[*shard.MovedError](err); moved {
+		return nil, errElsewhere
+	} else if e, ofHost := err.(*actor.Error); ofHost {
+		return nil, refusal(e)
+	} else if err != nil {
+		return nil, err
+	}
+	return encodeJSON(&out)
+}
+
+// closedMost bounds the closed objects in a checkup.
+const closedMost = 100
+
+// closedObjects returns the objects of this node that are closed for a rewind.
+func (a *Admin) closedObjects() (all []ops.Closed) {
+	if a.cfg.Rewinds == nil {
+		return nil
+	}
+	for _, r := range a.cfg.Rewinds.Closed() {
+		all = append(all,
+			ops.Closed{Object: r.Object, Moment: r.Moment, Undo: r.Undo, Error: r.Error})
+	}
+	return all[:min(len(all), closedMost)]
+}
+
+// inspectRewind adds an object's last rewind, and one that has not ended, to its inspection.
+func (a *Admin) inspectRewind(at place, out *Inspection) (err error) {
+	if out.Rewound, err = stored.Rewound(at, at.object); err != nil {
+		return err
+	}
+	rec, err := stored.Closed(at, at.object)
+	if rec == nil {
+		return err
+	}
+	out.Closed = &ops.Closed{Object: out.Object, Moment: rec.Moment, Undo: rec.Undo}
+	for _, c := range a.closedObjects() {
+		if c.Object != out.Object {
+			continue
+		}
+		// The owner's memory is ahead of the view: its undo may not be durable yet.
+		if out.Closed.Error = c.Error; rec.Undo != "" && c.Moment == rec.Moment {
+			out.Closed.Undo = c.Undo
+		}
+	}
+	return nil
+}
+
+// checkOpen returns an error if an object is closed for a rewind. It may be half written.
+func checkOpen(r shard.Reader, id actor.ID) error {
+	rec, err := stored.Closed(r, id)
+	if rec != nil {
+		err = fmt.Errorf("cannot read %v: it is closed for a rewind; try again, and if this "+
+			"persists, run doctor", id)
+	}
+	return err
+}

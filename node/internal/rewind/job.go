@@ -1,0 +1,294 @@
+package rewind
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/internal/rewind/plan"
+	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
+)
+
+const (
+	settleTime = 30 * time.Second // for running events, before the object is reset
+	undoTime   = 30 * time.Second // for a moment, before the object is opened again
+	watchPause = 250 * time.Millisecond
+
+	firstPause = time.Second // between the attempts to finish a half-written object
+	lastPause  = 30 * time.Second
+
+	// Replicas keep 64 MiB of a shard's log for the backup. So a rewind lets the backup catch up
+	// after catchUpBytes. Otherwise a large object would tear a gap into it.
+	catchUpBytes = 24 << 20
+	catchUpTime  = 5 * time.Second
+)
+
+// job is one rewind on this node, under one token.
+type job struct {
+	s      *Service
+	id     actor.ID // the object to change
+	w      *host.Rewinding
+	rec    shard.Rewind
+	caller string
+	began  time.Time
+	done   chan struct{}
+
+	// Under the service's lock.
+	report transport.RewindResponse
+	ended  time.Time
+}
+
+func (j *job) status() transport.RewindResponse {
+	j.s.mu.Lock()
+	defer j.s.mu.Unlock()
+	return j.report
+}
+
+func (j *job) update(change func(*transport.RewindResponse)) {
+	j.s.mu.Lock()
+	defer j.s.mu.Unlock()
+	change(&j.report)
+}
+
+// progress notes a step. A job stays stuck until it writes again, so that its error stays in sight.
+func (j *job) progress(state transport.RewindState, done, total int64) {
+	j.update(func(r *transport.RewindResponse) {
+		if r.State != transport.RewindStuck || state == transport.RewindWriting {
+			r.State, r.Done, r.Total, r.Error = state, done, total, ""
+		}
+	})
+}
+
+func (j *job) run() {
+	ctx, cancel := context.WithCancelCause(j.s.ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { cancel(j.watch(ctx)) })
+	result, known := j.work(ctx)
+	cancel(nil)
+	watching.Wait()
+	if known {
+		j.w.Cancel() // a failure is final: a late request must not begin anew
+		j.announce(result)
+	}
+	j.s.mu.Lock()
+	if known {
+		result.Notes = j.report.Notes
+		j.report, j.ended = result, time.Now()
+	} else {
+		delete(j.s.jobs, keyOf(j.id, j.w, j.rec))
+	}
+	j.s.mu.Unlock()
+	close(j.done)
+}
+
+var errMoved = errors.New("the object has moved to another node")
+
+// watch returns when the job need not go on: its token or its ticket has ended, or another command
+// has taken the object.
+func (j *job) watch(ctx context.Context) error {
+	for ctx.Err() == nil {
+		valid := j.valid() // before the record: the ticket ends when it closes the object
+		if j.w.Lost() {
+			return errMoved
+		} else if _, mine := j.w.Record(); !mine && !valid {
+			return host.ErrVoid
+		}
+		pause(ctx, watchPause)
+	}
+	return nil
+}
+
+// own reports whether this cluster has begun the rewind. If it was restored from the one that has,
+// the ticket means nothing here, or is that of another change.
+func (j *job) own() bool { return j.rec.Cluster == j.s.cfg.Cluster() }
+
+// valid reports whether the job's ticket may still close the object.
+func (j *job) valid() bool {
+	outcome, err := j.w.Judge(0)
+	return j.own() && err == nil && outcome == ""
+}
+
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+}
+
+// work tries until the rewind has ended. known is false if the ticket or the shard must tell how.
+func (j *job) work(ctx context.Context) (result transport.RewindResponse, known bool) {
+	for wait := firstPause; ; wait = min(2*wait, lastPause) {
+		result, err := j.attempt(ctx)
+		if err == nil {
+			return result, true
+		}
+		_, moved := errors.AsType[*shard.MovedError](err)
+		if moved || j.w.Lost() || ctx.Err() != nil {
+			return result, false
+		}
+		result = transport.RewindResponse{State: transport.RewindFailed,
+			Error: fmt.Sprintf("%.2000s", err)}
+		switch rec, mine := j.w.Record(); {
+		case !mine:
+			return result, j.valid()
+		case rec.Undo == "" && j.w.Abandon(j.encode(result)) == nil:
+			return result, true
+		case j.status().Error != result.Error:
+			j.s.cfg.Logger.Error("cannot finish a rewind", "effect", "the object stays closed",
+				"object", j.id, "moment", j.rec.Moment, "error", err)
+		}
+		j.update(func(r *transport.RewindResponse) {
+			r.State, r.Error = transport.RewindStuck, result.Error
+		})
+		pause(ctx, wait)
+	}
+}
+
+// attempt takes the steps that the package comment lists.
+func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err error) {
+	select {
+	case j.s.slot <- struct{}{}:
+		defer func() { <-j.s.slot }()
+	case <-ctx.Done():
+		return result, context.Cause(ctx)
+	}
+	if err := j.checkEmpty(); err != nil { // here too, so that a mistake closes no busy object
+		return result, err
+	}
+	file, last, err := j.read(ctx)
+	if err != nil {
+		return result, err
+	}
+	defer file.close()
+	j.progress(transport.RewindClosing, 0, 0)
+	undo, err := j.close(ctx)
+	if err != nil {
+		return result, err
+	}
+	if err := j.w.Clear(undo); err != nil {
+		return result, err
+	}
+	rec, _ := j.w.Record()
+	result = transport.RewindResponse{State: transport.RewindDone, Undo: j.s.undoOf(rec)}
+	j.update(func(r *transport.RewindResponse) { r.Undo = result.Undo })
+	if err := j.write(ctx, file); err != nil {
+		return result, err
+	}
+	if result.Empty, err = stored.IsEmpty(j.w.Stored(), j.id); err != nil {
+		return result, err
+	}
+	result.Empty = result.Empty && last.Alarm == nil
+	return result, j.w.Finish(last.Alarm, last.Version, j.encode(result))
+}
+
+// checkEmpty returns an error if the rewind should fill an object that has data of its own.
+func (j *job) checkEmpty() error {
+	if rec, mine := j.w.Record(); j.rec.From == "" || mine && rec.Undo != "" {
+		return nil
+	}
+	empty, err := stored.IsEmpty(j.w.Stored(), j.id)
+	if err == nil && !empty {
+		err = plan.ErrNotEmpty
+	}
+	return err
+}
+
+// close closes the object, unless the rewind has done so, and returns the undo.
+func (j *job) close(ctx context.Context) (undo string, err error) {
+	if mutUndoBeforeClosing() {
+		undo, _ = j.s.takeMoment(ctx)
+	}
+	if _, mine := j.w.Record(); !mine {
+		if !j.s.cfg.Understood() {
+			return "", errOlderBuild
+		}
+		if err := j.w.Close(func(old *shard.Rewind) (shard.Rewind, error) {
+			return plan.Close(j.rec, old)
+		}); err != nil {
+			return "", err
+		}
+	}
+	if err := j.w.Settle(ctx, settleTime); err != nil {
+		return "", err
+	}
+	if rec, _ := j.w.Record(); rec.Undo != "" {
+		return rec.Undo, nil
+	}
+	if err := j.checkEmpty(); err != nil || undo != "" {
+		return undo, err
+	}
+	// The moment must begin after Settle. An earlier one would lack what the object's last events
+	// have acknowledged, and that would be lost forever.
+	return j.s.takeMoment(ctx)
+}
+
+func (s *Service) takeMoment(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, undoTime)
+	defer cancel()
+	name, err := s.cfg.Backup.Now(ctx)
+	if err != nil {
+		err = fmt.Errorf("the backup has no moment for the undo (%v); run doctor", err)
+	}
+	return name, err
+}
+
+// undoOf returns the undo of a record, as this cluster must name it.
+func (s *Service) undoOf(rec shard.Rewind) string {
+	return plan.UndoIn(shard.Rewind{Cluster: s.cfg.Cluster()}, rec)
+}
+
+// write replays the file into the object.
+func (j *job) write(ctx context.Context, file *spool) error {
+	j.progress(transport.RewindWriting, 0, file.size)
+	caughtUp, waits := int64(0), true
+	return file.each(func(ws []shard.Write, done int64) error {
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		if waits && done-caughtUp > catchUpBytes {
+			ctx, cancel := context.WithTimeout(ctx, catchUpTime)
+			_, err := j.s.cfg.Backup.Now(ctx)
+			cancel()
+			caughtUp, waits = done, err == nil // a dead bucket must not keep the object closed
+		}
+		j.progress(transport.RewindWriting, done, file.size)
+		return j.w.Write(ws)
+	})
+}
+
+// encode returns a result for the receipt of the job's ticket, or nil if there is no receipt.
+func (j *job) encode(result transport.RewindResponse) []byte {
+	if !j.own() {
+		return nil
+	}
+	b, _ := json.Marshal(result) // it has no value that could fail
+	return b
+}
+
+// announce tells the log and tails how the rewind has ended. The undo must not be lost with a
+// command that was interrupted.
+func (j *job) announce(result transport.RewindResponse) {
+	rec := &tail.Record{At: j.began.UTC(), Class: j.id.Class, Key: j.id.Key, Kind: "rewind",
+		Method: "Rewind", Outcome: tail.OK, Run: time.Since(j.began).Microseconds(),
+		Token: uint64(j.w.Token()), Caller: j.caller, Chain: []string{}, Logs: []tail.Log{}}
+	if result.State == transport.RewindDone {
+		const text = "an object was rewound"
+		j.s.cfg.Logger.Warn(text, "object", j.id, "moment", j.rec.Moment, "undo", result.Undo,
+			"caller", j.caller)
+		rec.Logs = append(rec.Logs, tail.Log{At: time.Now().UTC(), Level: "INFO", Msg: text,
+			Attrs: map[string]any{"moment": j.rec.Moment, "undo": result.Undo}})
+	} else {
+		j.s.cfg.Logger.Warn("a rewind has failed", "effect", "the object is unchanged",
+			"object", j.id, "moment", j.rec.Moment, "error", result.Error)
+		rec.Outcome, rec.Error = tail.Refused, &result.Error
+	}
+	j.s.cfg.Host.Tail().Add(rec, true)
+}

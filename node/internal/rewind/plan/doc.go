@@ -1,0 +1,2 @@
+// Package plan decides what a rewind writes. It has no clock, lock or I/O.
+package plan

@@ -1,0 +1,150 @@
+package rewind
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// Backup is the node's part of the backup.
+type Backup interface {
+	Bucket() bucket.Bucket // nil if there is no backup
+	// Now takes a moment that begins after the call, and waits until it can be restored. It tries
+	// until the context ends.
+	Now(context.Context) (name string, err error)
+}
+
+// Config connects a Service to its node.
+type Config struct {
+	Host    *host.Host
+	Backup  Backup
+	Cluster func() ring.ClusterID
+	// Understood reports whether every member heeds the record of a closed object.
+	Understood func() bool
+	TempDir    string      // "": the system's
+	DiskLow    func() bool // the disk of TempDir will soon be full
+	Logger     *slog.Logger
+}
+
+// Service runs the rewinds of one node. Its methods are safe for concurrent use.
+type Service struct {
+	cfg  Config
+	slot chan struct{} // semaphore: one rewind at a time
+
+	ctx  context.Context // of the jobs; ends with Run
+	stop context.CancelFunc
+	wg   sync.WaitGroup
+
+	mu   sync.Mutex // also guards what a job reports; no other lock is taken under it
+	jobs map[jobKey]*job
+}
+
+// jobKey names one rewind under one token of its shard.
+type jobKey struct {
+	object  actor.ID
+	owner   shard.Token
+	cluster ring.ClusterID
+	ticket  host.Ticket
+}
+
+func keyOf(id actor.ID, w *host.Rewinding, rec shard.Rewind) jobKey {
+	return jobKey{id, w.Token(), rec.Cluster, host.Ticket{Token: rec.Token, Number: rec.Number}}
+}
+
+// New returns the service of a node.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, slot: make(chan struct{}, 1), jobs: map[jobKey]*job{}}
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	return s
+}
+
+// Run finishes the rewinds that earlier owners have begun. When ctx ends, it ends all rewinds of
+// this node and waits for them. Close the host before.
+func (s *Service) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		closed, more := s.cfg.Host.ClosedObjects()
+		for _, c := range closed {
+			// After an error the shard is elsewhere, or its disk fails, which ends the node.
+			if w, err := s.cfg.Host.Rewinding(c.Shard, c.Object, c.Record); err == nil {
+				s.start(c.Object, w, c.Record, "")
+			}
+		}
+		select {
+		case <-more:
+		case <-ctx.Done():
+		}
+	}
+	s.mu.Lock()
+	s.stop()
+	s.mu.Unlock()
+	s.wg.Wait()
+}
+
+// keptTime is how long the result of a job stays in memory. It outlasts the job's ticket.
+const keptTime = time.Minute
+
+// start returns the job of a rewind, which it starts if there is none.
+func (s *Service) start(id actor.ID, w *host.Rewinding, rec shard.Rewind, caller string) *job {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.jobs, func(_ jobKey, j *job) bool {
+		return !j.ended.IsZero() && time.Since(j.ended) > keptTime
+	})
+	key := keyOf(id, w, rec)
+	j := s.jobs[key]
+	if j == nil {
+		j = &job{s: s, id: id, w: w, rec: rec, caller: caller, began: time.Now(),
+			done: make(chan struct{}), report: transport.RewindResponse{
+				State: transport.RewindWaiting, Object: id.String(), Moment: rec.Moment}}
+		if s.ctx.Err() == nil {
+			s.jobs[key] = j
+			s.wg.Go(j.run)
+		}
+	}
+	return j
+}
+
+func (s *Service) find(key jobKey) *job {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.jobs[key]
+}
+
+// preparing reports whether a rewind of the object has a ticket that a new one would end.
+func (s *Service) preparing(id actor.ID) bool {
+	s.mu.Lock()
+	jobs := slices.Collect(maps.Values(s.jobs))
+	s.mu.Unlock()
+	return slices.ContainsFunc(jobs,
+		func(j *job) bool { return j.id == id && !j.w.Lost() && j.valid() })
+}
+
+// Closed returns how far the rewinds of this node's closed objects are, by the objects' names.
+func (s *Service) Closed() (all []transport.RewindResponse) {
+	closed, _ := s.cfg.Host.ClosedObjects()
+	for _, c := range closed {
+		out := transport.RewindResponse{State: transport.RewindWaiting, Object: c.Object.String()}
+		if w, err := s.cfg.Host.Rewinding(c.Shard, c.Object, c.Record); err == nil {
+			if j := s.find(keyOf(c.Object, w, c.Record)); j != nil {
+				out = j.status()
+			}
+		}
+		out.Moment, out.Undo = c.Record.Moment, s.undoOf(c.Record)
+		all = append(all, out)
+	}
+	slices.SortFunc(all, func(a, b transport.RewindResponse) int {
+		return strings.Compare(a.Object, b.Object)
+	})
+	return all
+}

@@ -1,0 +1,106 @@
+package rewind
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/internal/rewind/plan"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
+)
+
+var (
+	errNoBackup = errors.New("the object's owner has no backup; start all nodes with --backup")
+	errNoMoment = errors.New("a rewind needs a moment; give its name, a time, or a duration " +
+		"such as 10m")
+)
+
+// point returns a moment in the backup of a cluster. A relative time counts from now.
+func point(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, at string,
+	now time.Time) (*backup.Point, error) {
+	if at = strings.TrimSpace(at); at == "" || at == "end" {
+		return nil, errNoMoment
+	}
+	when, err := backup.ParseWhen(at, now)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := backup.Open(ctx, b, cluster)
+	if err != nil {
+		return nil, err
+	}
+	p, err := opened.Find(ctx, when)
+	if err == nil && !p.IsMoment {
+		err = errNoMoment
+	}
+	return p, err
+}
+
+// findMoment ends before ctx does, so that the sender learns that the bucket is to blame.
+func (s *Service) findMoment(ctx context.Context, at string, now time.Time) (backup.Moment, error) {
+	b := s.cfg.Backup.Bucket()
+	if b == nil {
+		return backup.Moment{}, errNoBackup
+	}
+	if end, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(end)*3/4)
+		defer cancel()
+	}
+	p, err := point(ctx, b, s.cfg.Cluster(), at, now)
+	switch {
+	case err == nil:
+		return p.Moment, nil
+	case ctx.Err() != nil:
+		err = transport.Refuse(transport.CodeBusy, "the bucket does not answer; run doctor")
+	}
+	return backup.Moment{}, err
+}
+
+// read copies the source into a temporary file, which the caller must close.
+func (j *job) read(ctx context.Context) (_ *spool, last plan.Last, err error) {
+	j.progress(transport.RewindReading, 0, 0)
+	b := j.s.cfg.Backup.Bucket()
+	switch {
+	case j.rec.Moment == "":
+		return nil, last, errors.New("its record cannot be read: it may come from a newer version")
+	case b == nil:
+		return nil, last, errNoBackup
+	}
+	file := &spool{dir: j.s.cfg.TempDir, diskLow: j.s.cfg.DiskLow}
+	defer func() {
+		if err != nil {
+			file.close()
+		}
+	}()
+	p, err := point(ctx, b, j.rec.Cluster, j.rec.Moment, time.Now())
+	if err != nil {
+		if j.rec.Cluster != j.s.cfg.Cluster() {
+			err = fmt.Errorf("its source is in the backup of cluster %v: %w", j.rec.Cluster, err)
+		}
+		return nil, last, err
+	}
+	from := actor.ID{Class: j.id.Class, Key: cmp.Or(j.rec.From, j.id.Key)}
+	c := plan.NewCopy(from, j.id, file.add)
+	// A cluster that was restored meanwhile may have another number of shards.
+	in := ring.ShardOf(from.Class, from.Key, p.Settings.Shards)
+	err = p.Replay(ctx, backup.Selection{Shards: []ring.ShardID{in}, Keys: c.Keys(),
+		Progress: func(done, total int64) { j.progress(transport.RewindReading, done, total) }},
+		func(_ ring.ShardID, ws []shard.Write) error { return c.Add(ws) })
+	if err != nil {
+		return nil, last, err
+	}
+	j.update(func(r *transport.RewindResponse) { r.Notes = p.Notes })
+	if last, err = c.End(); err != nil {
+		return nil, last, err
+	}
+	return file, last, nil
+}

@@ -1,0 +1,19 @@
+package node
+
+import "github.com/ringfence/ringfence/node/internal/rewind"
+
+// newRewinds returns the service that rewinds this node's objects.
+func (n *Node) newRewinds() *rewind.Service {
+	cfg := rewind.Config{
+		Host:       n.host,
+		Backup:     n.backup,
+		Cluster:    n.known.Cluster,
+		Understood: func() bool { return n.known.allRead(formatClosed) },
+		DiskLow:    func() bool { return n.engine.Disk().Low() },
+		Logger:     component(n.log, "rewind"),
+	}
+	if n.cfg.Machine == nil { // a Machine's data directory is not on the system's disk
+		cfg.TempDir = n.cfg.Data
+	}
+	return rewind.New(cfg)
+}
