@@ -66,7 +66,7 @@ func (s *shelf) Add(ctx context.Context, title string) error {
 }
 
 // start starts nodes that form one cluster, and waits until they serve.
-func start(t *testing.T, n int, token string) (all []*member) {
+func start(t *testing.T, n int, token string, options ...func(*node.Config)) (all []*member) {
 	t.Helper()
 	port, err := freeport.Run(3 * n)
 	if err != nil {
@@ -82,6 +82,9 @@ func start(t *testing.T, n int, token string) (all []*member) {
 			if j != i {
 				cfg.Join = append(cfg.Join, addr(3*j+1))
 			}
+		}
+		for _, option := range options {
+			option(&cfg)
 		}
 		m := &member{url: "http://" + cfg.HTTP + "/ui/", cfg: cfg}
 		m.run(t)

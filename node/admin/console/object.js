@@ -2,6 +2,7 @@ import {ask} from './api.js'
 import {caller} from './form.js'
 import {Events} from './events.js'
 import {badge, brief} from './outcome.js'
+import {rewindForm} from './rewind.js'
 import {sqlBox} from './sql.js'
 import {tables} from './tables.js'
 import {clip, date, h, later, note, pause, plural, size, tell, text, visible} from './dom.js'
@@ -18,9 +19,11 @@ export function page([cls, key], _, signal) {
 
   const refresh = async () => {
     try {
-      const [i] = await Promise.all([ask('inspect', {object, copy: true}, signal), stored.load()])
+      const [i, unread] = await Promise.all([ask('inspect', {object, copy: true}, signal),
+        stored.load().catch(e => e)]) // a closed object can only be inspected
       facts.replaceChildren(...factsOf(i).map(([k, v, bad]) =>
         [h('dt', {}, k), h('dd', {class: bad ? 'bad' : ''}, v)]).flat())
+      if (unread) throw unread
       sql.show(i)
       await database.load(i.database > 0)
       if (said.textContent && said.classList.contains('bad')) tell(said, '')
@@ -58,7 +61,8 @@ export function page([cls, key], _, signal) {
     evict), said,
     h('div', {class: 'columns'},
       h('div', {}, h('h2', {}, 'State'), facts, stored.element, sql.element, database.element),
-      h('div', {}, caller(cls, key, signal), h('h2', {}, 'Events'), events.element)))
+      h('div', {}, caller(cls, key, signal), rewindForm(cls, key, () => { news = true }, signal),
+        h('h2', {}, 'Events'), events.element)))
 }
 
 const node = n => [text(n.addr || n.id), n.addr && [' ', h('small', {}, n.id)]].flat()
@@ -82,6 +86,10 @@ function factsOf(i) {
     sockets > 0 && ['Sockets', plural(sockets, 'open socket')],
     i.state_version > 0 && ['State version', i.state_version],
     i.idempotent > 0 && ['Remembers', plural(i.idempotent, 'idempotency key')],
+    i.rewound && ['Rewound', date(i.rewound)],
+    i.closed && ['Closed', visible(`for a rewind to ${i.closed.moment}` +
+      (i.closed.undo ? `; the undo is ${i.closed.undo}` : '') +
+      (i.closed.error ? `; it is stuck: ${i.closed.error}` : '')), true],
     e && ['Last error', [badge(e), ' ', visible(e.method), ': ',
       text(clip(brief(e.error, i.object), 500), ''), ' ', h('small', {}, date(e.at))]],
   ].filter(Boolean).map(([k, v, bad]) => [k, [v].flat().filter(Boolean), bad])
