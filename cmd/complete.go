@@ -48,7 +48,8 @@ func (a *app) addCompletion(root *cobra.Command) {
 		}),
 		"leave": first(completeNode), "remove": first(completeNode),
 	}
-	for _, name := range []string{"where", "inspect", "storage", "sql", "export", "delete"} {
+	for _, name := range []string{"where", "inspect", "storage", "sql", "export", "delete",
+		"rewind"} {
 		by[name] = first(a.completeObject)
 	}
 	root.InitDefaultCompletionCmd()

@@ -87,6 +87,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 		"leave":   {"", "last remaining member"},
 		"objects": {"Counter", ""},
 		"remove":  {"0000000000000001", "not a member"},
+		"rewind":  {"Map/b --at 1s --yes", "has no backup"},
 		"sql":     {"Sheet/none VALUES(1)", "has no database"},
 		"storage": {"Counter/a", ""},
 		"tail":    {"", "following node"},

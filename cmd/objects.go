@@ -195,6 +195,18 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	if i.Unfinished {
 		row("import", "unfinished: the object does not run until it is imported again or deleted")
 	}
+	if !i.Rewound.IsZero() {
+		row("rewound", "%s", i.Rewound.Format(time.RFC3339))
+	}
+	if c := i.Closed; c != nil {
+		row("closed", "for a rewind to the moment %s: the object does not run", c.Moment)
+		if c.Undo != "" {
+			row("undo", "%s", c.Undo)
+		}
+		if c.Error != "" {
+			row("stuck", "%s", c.Error)
+		}
+	}
 	switch {
 	case len(i.Running) > 0:
 		row("running", "%s", strings.Join(i.Running, ", "))

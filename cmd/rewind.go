@@ -1,0 +1,148 @@
+package cmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+func (a *app) rewindCommand() *cobra.Command {
+	var f clientFlags
+	var at, as string
+	var yes, asJSON bool
+	c := &cobra.Command{
+		Use:   "rewind CLASS/KEY --at WHEN",
+		Short: "Put one object back to a moment of the backup",
+		Long: `Put one object back to a moment of the backup: its storage, its database, its alarm
+and its idempotency keys. The nodes must run with --backup. Other objects stay as they are, and
+calls of this one fail as not run while it is written.
+
+WHEN is the name of a moment, a time in RFC 3339, or a duration such as 10m for ten minutes ago. A
+time means the last moment not after it. The command prints that moment, and the one that undoes
+the rewind. If the object did not exist then, it is empty afterwards.
+
+With --as, the object stays as it is, and an empty object of its class gets its past, without the
+alarm. Use that to look before you rewind.
+
+A rewind takes effect at most once. Once the object is closed, its owner finishes the rewind also
+without the command. If the command cannot tell how it ends, the exit code is 3.
+
+The command asks for confirmation, unless it has --as. --yes skips that, and is required without a
+terminal.`,
+		Example: fmt.Sprintf("  %s rewind Cart/ann --at 10m --as ann-before\n"+
+			"  %[1]s rewind Cart/ann --at 2026-03-01T09:30:00Z --yes", a.name),
+		Args: exactly(1),
+	}
+	f.addForEach(c)
+	c.Flags().StringVar(&at, "at", "", "`when`: a moment's name, a time, or a duration ago")
+	c.Flags().StringVar(&as, "as", "", "fill the empty object with this `key` instead")
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		id, err := checkRewind(c, args, at, as)
+		if err != nil {
+			return err
+		}
+		asks := !yes && as == ""
+		if in, ok := c.InOrStdin().(*os.File); asks && (!ok || !isTerminal(in)) {
+			return usagef(c, "this replaces the object's data, and there is no terminal to "+
+				"confirm it: pass --yes")
+		}
+		if err := f.check(c); err != nil {
+			return err
+		}
+		cl, err := dialServers(c.Context(), f.servers,
+			client.Options{TLS: f.tls, Timeout: f.timeout})
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		if asks {
+			if at, err = confirmRewind(c, cl, id, at); err != nil {
+				return err
+			}
+		}
+		p := a.newProgress()
+		r, err := cl.Rewind(c.Context(), id.Class, id.Key, at,
+			&client.RewindOptions{As: as, Progress: p.showRewind})
+		if p.clear(); err != nil {
+			return err
+		}
+		for _, note := range r.Notes {
+			p.say("%s", note)
+		}
+		return writeRewound(a.out, id, as, &r, asJSON)
+	}
+	return c
+}
+
+func checkRewind(c *cobra.Command, args []string, at, as string) (actor.ID, error) {
+	if _, err := objectArgument(c, args); err != nil {
+		return actor.ID{}, err
+	}
+	id, err := actor.ParseID(args[0])
+	switch {
+	case err != nil:
+	case strings.TrimSpace(at) == "":
+		err = usagef(c, "missing --at: want a moment's name, a time, or a duration such as 10m")
+	case as == id.Key:
+		err = usagef(c, "--as: want another key than the object's own")
+	case c.Flags().Changed("as"): // an empty variable must not rewind the object itself
+		if invalid := (actor.ID{Class: id.Class, Key: as}).Validate(); invalid != nil {
+			err = usagef(c, "--as: %v", invalid)
+		}
+	}
+	return id, err
+}
+
+// confirmRewind shows the user the moment, and returns its name. So the time that the user takes
+// does not change which one it is.
+func confirmRewind(c *cobra.Command, cl *client.Client, id actor.ID, at string) (string, error) {
+	r, err := cl.Rewind(c.Context(), id.Class, id.Key, at, &client.RewindOptions{DryRun: true})
+	if err != nil {
+		return "", err
+	}
+	return r.Moment, confirm(c, fmt.Sprintf("Put %s back to the moment %s of %s?",
+		cli.OnLine(id.String()), r.Moment, r.Time.Format(time.RFC3339)), "nothing was changed")
+}
+
+func (p *progress) showRewind(step string, done, total int64) {
+	text := cmp.Or(map[string]string{
+		"waiting": "waiting for the owner, or for another rewind",
+		"reading": "reading the backup",
+		"closing": "waiting for the object's events to end, and for a moment as the undo",
+		"writing": "writing the object",
+		"stuck":   "the owner has failed to write the object, and tries again",
+	}[step], cli.OnLine(step))
+	if total > 0 {
+		text += fmt.Sprintf(": %d %%", 100*done/total)
+	}
+	p.show("%s", text)
+}
+
+func writeRewound(w io.Writer, id actor.ID, as string, r *client.Rewound, asJSON bool) error {
+	changed := actor.ID{Class: id.Class, Key: cmp.Or(as, id.Key)}
+	if asJSON {
+		return writeJSON(w, map[string]any{"object": changed.String(), "moment": r.Moment,
+			"time": r.Time, "undo": r.Undo, "empty": r.Empty})
+	}
+	text := fmt.Sprintf("%v is back at the moment", id)
+	if as != "" {
+		text = fmt.Sprintf("%v has what %v had at the moment", changed, id)
+	}
+	text += fmt.Sprintf(" %s of %s", r.Moment, r.Time.Format(time.RFC3339))
+	if r.Empty {
+		text += "; it had no data then"
+	}
+	_, err := fmt.Fprintf(w, "%s\nundo: %s\n", cli.OnLine(text), r.Undo)
+	return err
+}

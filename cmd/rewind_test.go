@@ -1,0 +1,157 @@
+package cmd
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+func TestRewindUsage(t *testing.T) {
+	t.Parallel()
+	for args, text := range map[string]string{
+		"Map/a --yes":             "missing --at",
+		"Map --at 1m --yes":       "Map",
+		"Map/a --at 1m":           "pass --yes",
+		"Map/a --at 1m --as a":    "another key",
+		"Map/a --at 1m --as= ":    "--as",
+		"Map/a --at 1m --as \xff": "--as",
+	} {
+		runProgram(t, strings.Fields("rewind "+args)...).want(t, 2, text)
+	}
+}
+
+// backedUpNodes starts a cluster with a backup, and returns its processes and their addresses.
+func backedUpNodes(t *testing.T, n int) (nodes []*os.Process, servers []string) {
+	at, err := local.FreeAddrs(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var outs []*lines
+	backup := t.TempDir()
+	for _, a := range at {
+		args := []string{"node", "--data", t.TempDir(), "--listen", a.Listen, "--gossip", a.Gossip,
+			"--http", "off", "--shards", "8", "--timing", "slow", "--backup", backup}
+		if n > 1 {
+			args = append(args, "--bootstrap-expect", fmt.Sprint(n), "--join", at[0].Gossip)
+		}
+		c, out := program(t.Context(), args...), newLines()
+		c.Stdout, c.Stderr = out, t.Output()
+		if err := c.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = c.Wait() }) // the end of the test's context has killed it
+		nodes, servers, outs = append(nodes, c.Process), append(servers, a.Listen), append(outs, out)
+	}
+	for _, out := range outs {
+		if !out.wait(time.After(time.Minute), nil, "serving at") {
+			t.Fatal("a node does not serve")
+		}
+	}
+	return nodes, servers
+}
+
+func TestRewindManual(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	_, servers := backedUpNodes(t, 1)
+	lines := regexp.MustCompile(`(?m)^    (GOOD=\$\()?ringfence ([^#)\n]*)\)?(?:# prints (\S+))?`).
+		FindAllStringSubmatch(page(t, "docs/rewind.md"), -1)
+	if len(lines) < 7 {
+		t.Fatalf("only %d commands found", len(lines))
+	}
+	good := ""
+	for _, l := range lines {
+		args := strings.Fields(strings.ReplaceAll(l[2], "$GOOD", good))
+		o := runProgram(t, append(args, "--server", servers[0])...)
+		o.want(t, 0)
+		if out := strings.TrimSpace(o.stdout); l[1] != "" {
+			good = out
+		} else if l[3] != "" && out != l[3] {
+			t.Errorf("%s printed %q, want %q", l[2], out, l[3])
+		}
+	}
+}
+
+var rewindMB = flag.Int("rewind.mb", 5, "size of the database of TestRewindOfDatabase")
+
+// TestRewindOfDatabase puts a database back on real processes, and undoes that after a kill. With
+// -v it prints how long each rewind takes.
+func TestRewindOfDatabase(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	nodes, servers := backedUpNodes(t, 3)
+	run := func(args ...string) outcome {
+		return runProgram(t, append(args, "--server", strings.Join(servers, ","), "--timeout",
+			"55s")...)
+	}
+	cl, err := client.Dial(t.Context(), servers, &client.Options{Timeout: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	rows := 0
+	fill := func() {
+		if err := cl.Object("Sheet", "a").Call(t.Context(), "Fill", rows, nil); err != nil {
+			t.Fatal(err)
+		}
+		rows += 500
+	}
+	for range 2 * *rewindMB {
+		fill()
+	}
+	const query = `SELECT count(*), sum(unicode(hex(data)) * x),
+		(SELECT * FROM pragma_integrity_check) FROM cell`
+	contents := func(object string) string {
+		o := run("sql", object, query)
+		o.want(t, 0)
+		return o.stdout
+	}
+	rewind := func(at, object, want string, more ...string) (undo string) {
+		t.Helper()
+		var r struct{ Object, Moment, Undo string }
+		began := time.Now()
+		run(append([]string{"rewind", "Sheet/a", "--yes", "--json", "--at", at}, more...)...).
+			result(t, &r)
+		t.Logf("%s, %d MB: %v", object, *rewindMB, time.Since(began).Round(time.Millisecond))
+		if got := contents(object); r.Object != object || got != want {
+			t.Fatalf("%+v has %s, want %s", r, got, want)
+		}
+		return r.Undo
+	}
+	before := contents("Sheet/a")
+	good, err := cl.Moment(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	fill()
+	after := contents("Sheet/a")
+	rewind(good, "Sheet/b", before, "--as", "b")
+	undo := rewind(good, "Sheet/a", before)
+	rows -= 500
+	fill() // these rows are free again
+	run("inspect", "Sheet/a").want(t, 0)
+
+	var where struct{ Owner struct{ Addr string } }
+	run("where", "Sheet/a", "--json").result(t, &where)
+	for i, addr := range servers {
+		if addr == where.Owner.Addr {
+			if err := nodes[i].Kill(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	rewind(undo, "Sheet/a", after)
+	run("rewind", "Sheet/a", "--at", "24h", "--yes").want(t, 1, "cannot rewind Sheet/a", "too old")
+	o := run("rewind", "Sheet/none", "--at", good, "--yes")
+	if o.want(t, 0); !strings.Contains(o.stdout, "it had no data then\nundo: ") {
+		t.Errorf("it prints %q", o.stdout)
+	}
+}
