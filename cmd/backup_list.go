@@ -113,7 +113,7 @@ func (list backupList) String() string {
 			continue
 		}
 		fmt.Fprintf(&b, "cluster %s  shards %d  replicas %d  %s  %s\n", l.Cluster, l.Shards,
-			l.Replicas, plural(l.Files, "file"), mib(l.Bytes))
+			l.Replicas, plural(l.Files, "file"), size(l.Bytes))
 		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		if len(l.Spans) == 0 {
 			fmt.Fprintln(t, "no moment can be restored")

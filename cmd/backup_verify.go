@@ -94,7 +94,7 @@ func (v backupVerdict) String() string {
 	var b strings.Builder
 	for _, one := range v.Clusters {
 		fmt.Fprintf(&b, "cluster %s  %s  %s  bases of %s compared\n", one.Cluster,
-			plural(one.Files, "file"), mib(one.Bytes), plural(one.Compared, "shard"))
+			plural(one.Files, "file"), size(one.Bytes), plural(one.Compared, "shard"))
 		writeLines(&b, "note", one.Notes...)
 		writeLines(&b, "fault", one.Faults...)
 	}

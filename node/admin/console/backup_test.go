@@ -1,0 +1,18 @@
+//go:build slow
+
+package console_test
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/ringfence/ringfence/node"
+)
+
+func TestBackupAgeInBrowser(t *testing.T) {
+	b, dir := startBrowser(t), t.TempDir()
+	nodes := start(t, 1, "", func(c *node.Config) { c.Backup = dir })
+	b.do(chromedp.Navigate(nodes[0].url))
+	b.await(".cluster .backup", dir, "the newest moment is ", " old.")
+}
