@@ -77,6 +77,7 @@ type Engine struct {
 	journal journal
 
 	admin sync.Mutex // held for one change of the identity or the replicas; locked before mu
+	stage string     // stageRestoring or stageRestored, if FORMAT says so; guarded by admin
 
 	mu       sync.Mutex // guards the fields below; held briefly
 	identity Identity
@@ -141,9 +142,14 @@ func (e *Engine) openLocked(opts Options) error {
 	if err != nil {
 		return err
 	}
+	return e.openKnown(opts, known)
+}
+
+// openKnown opens the database of the node that FORMAT names, or creates one if known is 0.
+func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 	// A directory with a FORMAT file once had a complete database. If its MANIFEST is missing,
 	// Pebble would silently create an empty database in its place.
-	err = e.openDatabase(e.pebbleOptions(opts, known != 0))
+	err := e.openDatabase(e.pebbleOptions(opts, known != 0))
 	if err != nil && known == 0 && e.shortage(err) == nil && e.unfinished() {
 		// Keep it: it may also be a database that was restored without the files beside it.
 		db := e.fs.PathJoin(e.dir, dirDatabase)
@@ -357,6 +363,10 @@ func (e *Engine) readFormat() (ring.NodeID, error) {
 	}
 	if err != nil {
 		return 0, e.openError(err)
+	}
+	if e.stage, b = cutStage(b); e.stage == stageRestoring {
+		return 0, fmt.Errorf("data directory %s holds a restore that has not finished: "+
+			"run the command restore again", e.dir)
 	}
 	n, format, err := parseFormat(b)
 	switch {

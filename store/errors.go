@@ -14,6 +14,33 @@ import (
 // ErrClosed is returned by every method of a closed engine.
 var ErrClosed = errors.New("store: the engine is closed")
 
+// ErrInUse means that another process has locked a data directory.
+var ErrInUse = errors.New("in use by another process")
+
+// unusableError says that the contents of a data directory cannot be used.
+type unusableError struct {
+	dir, state string
+	cause      error
+}
+
+func (u *unusableError) Error() string {
+	return fmt.Sprintf("data directory %s %s: %s: %v", u.dir, u.state, keepRemedy, u.cause)
+}
+
+func (u *unusableError) Unwrap() error { return u.cause }
+
+// Damage returns what is wrong, without advice, if err says that a data directory is damaged or on
+// a failing disk. Otherwise it returns nil.
+func Damage(err error) error {
+	if u, ok := errors.AsType[*unusableError](err); ok {
+		return u.cause
+	}
+	if s, ok := errors.AsType[*shortageError](err); ok && errors.Is(s, syscall.EIO) {
+		return s.err
+	}
+	return nil
+}
+
 // keepRemedy says what to do with a data directory that cannot be used. It must never advise
 // emptying or removing it: if the other replicas are lost too, the directory holds the only copy.
 const keepRemedy = "keep it, as it may hold the only copy of some data; if `ringfence status` " +
@@ -93,7 +120,7 @@ func (e *Engine) openError(err error) error {
 		errors.Is(err, record.ErrUnexpectedEOF):
 		return e.Damaged(err)
 	}
-	return fmt.Errorf("data directory %s cannot be opened: %s: %w", e.dir, keepRemedy, err)
+	return &unusableError{e.dir, "cannot be opened", err}
 }
 
 // Damaged explains err, which came up when stored data was read or decoded: what is stored differs
@@ -106,7 +133,7 @@ func (e *Engine) Damaged(err error) error {
 		return s
 	}
 	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != syscall.ENOENT {
-		return fmt.Errorf("data directory %s cannot be read: %s: %w", e.dir, keepRemedy, err)
+		return &unusableError{e.dir, "cannot be read", err}
 	}
-	return fmt.Errorf("data directory %s is damaged: %s: %w", e.dir, keepRemedy, err)
+	return &unusableError{e.dir, "is damaged", err}
 }

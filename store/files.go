@@ -16,6 +16,9 @@ import (
 // maxFileBytes limits how much is read of the small files beside the database.
 const maxFileBytes = 16 << 20
 
+// dirLostFound is a directory that the file system creates on a new volume.
+const dirLostFound = "lost+found"
+
 // prepareDir creates the data directory with any missing parents, and makes the name of each
 // durable.
 func (e *Engine) prepareDir() error {
@@ -71,8 +74,7 @@ func (e *Engine) checkForeign() error {
 			return nil
 		}
 	}
-	// The file system creates this directory on a new volume.
-	names = slices.DeleteFunc(names, func(name string) bool { return name == "lost+found" })
+	names = slices.DeleteFunc(names, func(name string) bool { return name == dirLostFound })
 	// Other programs have a directory named db too. CURRENT is a file of LevelDB and RocksDB.
 	if slices.Equal(names, []string{dirDatabase}) {
 		if _, err := e.fs.Stat(e.fs.PathJoin(e.dir, dirDatabase, "CURRENT")); err != nil {
@@ -116,9 +118,8 @@ func (e *Engine) lockError(err error) error {
 	if b, err := e.readFile(filePID); err == nil {
 		who = fmt.Sprintf(" (pid %.20s)", strings.TrimSpace(string(b)))
 	}
-	return fmt.Errorf(
-		"data directory %s is in use by another process%s: stop it, or use another --data", e.dir,
-		who)
+	return fmt.Errorf("data directory %s is %w%s: stop it, or use another --data", e.dir,
+		ErrInUse, who)
 }
 
 func (e *Engine) readFile(name string) ([]byte, error) {

@@ -13,7 +13,7 @@ import (
 )
 
 // Identity identifies a data directory. Node is chosen at the first open. The other fields are zero
-// until SetCluster sets them, once.
+// until SetCluster sets them, once. After a restore only Cluster is zero.
 type Identity struct {
 	Node     ring.NodeID
 	Cluster  ring.ClusterID
@@ -86,6 +86,9 @@ func (e *Engine) loadIdentity(known ring.NodeID) error {
 	// keeps the old format, which hides damage. A flush begins a new WAL.
 	if err := e.db.Flush(); err != nil {
 		return e.openError(err)
+	}
+	if e.stage == stageRestoring {
+		return nil
 	}
 	return e.writeFormat(e.identity.Node)
 }
