@@ -271,8 +271,13 @@ func (c *Config) fillFormation() error {
 // settings that are fixed for the cluster's life.
 func (c *Config) check(id store.Identity) error {
 	switch {
-	case id.Cluster.IsZero():
+	case id.Shards == 0:
 		return nil
+	case id.Cluster.IsZero() &&
+		(c.ShardsSet && c.Shards != id.Shards || c.ReplicasSet && c.Replicas != id.Replicas):
+		return fmt.Errorf("data directory %s was restored with %d shards and %d replicas: leave "+
+			"--shards and --replicas out, or give them to the command restore", c.Data, id.Shards,
+			id.Replicas)
 	case c.ShardsSet && c.Shards != id.Shards:
 		return fmt.Errorf("--shards %d: data directory %s belongs to cluster %s, "+
 			"which has %d shards; the number is fixed for a cluster's life: leave the flag out",

@@ -189,6 +189,9 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.self.ID = id.Node
 	n.log = n.log.With("node", n.self.ID)
 	n.security.log = component(n.log, "security")
+	if err := bootstrap.NameRestored(n.engine); err != nil {
+		return err
+	}
 	if n.bootstrap, err = bootstrap.Open(n.engine, component(n.log, "bootstrap")); err != nil {
 		return err
 	}

@@ -129,6 +129,9 @@ func (n *Node) handshake(h transport.Hello) transport.HelloReply {
 // join returns when this node belongs to a cluster and may serve it, or ctx ends.
 func (n *Node) join(ctx context.Context) error {
 	p := n.inbound.peers.Load()
+	if err := n.bootstrap.FoundRestored(n.engine, n.self); err != nil {
+		return err
+	}
 	if n.engine.Identity().Cluster.IsZero() {
 		a := control.Admission{Member: n.self, Zone: n.cfg.Zone}
 		if n.cfg.ShardsSet {
@@ -229,6 +232,11 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 	if err != nil {
 		return nil, err
 	}
+	// A restored node is a cluster of its own on purpose, even if --join names the old one.
+	restored, err := bootstrap.WasRestored(n.engine)
+	if err != nil {
+		return nil, err
+	}
 	g, p := n.known.gossip.Load(), n.inbound.peers.Load()
 	return control.New(control.Config{
 		Self:         n.self,
@@ -242,7 +250,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 		Newest:       &n.known.ring,
 		Serving:      n.serving,
 		Leads:        n.backup.Lead,
-		Seeds:        len(n.cfg.Join) > 0,
+		Seeds:        len(n.cfg.Join) > 0 && !restored,
 		Moving:       h.Groups,
 		Refuse:       n.refusals.Refuse,
 		End:          n.end,
