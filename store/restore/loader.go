@@ -1,0 +1,119 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/store/replica"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// batchBytes is how much the loader collects before it commits.
+const batchBytes = 2 << 20
+
+// loader puts writes of old shards into the groups of a new directory. Writes of one old shard must
+// come in order.
+type loader struct {
+	Settings
+	noAlarms bool
+	e        *store.Engine // nil in a dry run, which only checks the writes
+	b        *store.Batch
+}
+
+// open creates the directory and its groups, as the first ring of one node has them. Their data is
+// then part of the state at the first index, which a new replica can only get as a snapshot.
+func (l *loader) open(dir string, opts store.Options) (err error) {
+	if l.e, err = store.BeginRestore(dir, opts); err != nil {
+		return err
+	}
+	l.b = l.e.NewBatch()
+	// The IDs of replicas depend neither on the cluster's ID nor on the address.
+	self := ring.Member{ID: l.e.Identity().Node, Addr: "unknown"}
+	first, err := ring.First(ring.ClusterID{1}, []ring.Member{self}, l.Shards, l.Replicas)
+	if err != nil {
+		return err
+	}
+	for s := range ring.ShardID(l.Shards) {
+		id := first.Shard(s).Replicas[0].ID
+		if _, err := replica.CreateLog(l.e, s.Group(), id, []ring.ReplicaID{id}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *loader) close() error {
+	if l.e == nil {
+		return nil
+	}
+	return errors.Join(l.b.Close(), l.e.Close())
+}
+
+func (l *loader) apply(ctx context.Context, old ring.ShardID, ws []shard.Write) error {
+	for _, w := range ws {
+		w, class, key, err := route(w, l.noAlarms)
+		if err != nil {
+			return fmt.Errorf("cannot restore shard %d: %w", old, err)
+		}
+		if class != "" && l.e != nil {
+			if err := l.write(ring.ShardOf(class, key, l.Shards), w); err != nil {
+				return err
+			}
+		}
+	}
+	return context.Cause(ctx)
+}
+
+func (l *loader) write(s ring.ShardID, ws ...shard.Write) error {
+	if l.b.ApplyWrites(s.Group(), ws); l.b.Len() < batchBytes {
+		return nil
+	}
+	return l.b.Commit(false)
+}
+
+// finish reads what the shards hold now, adds the records that are made anew, and completes the
+// directory.
+func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) error {
+	if err := l.b.Commit(false); err != nil {
+		return err
+	}
+	r.Restored = time.UnixMicro(time.Now().UnixMicro()).UTC()
+	for s := range ring.ShardID(l.Shards) {
+		progress("finishing", int64(s), int64(l.Shards))
+		versions := map[string]int{}
+		err := l.e.StateReader(s.Group()).Scan(nil, nil, false, func(key, value []byte) bool {
+			r.count(key, value)
+			if class, _, rest, ok := shard.ParseObject(key); ok && !shard.IsObjectKey(key) &&
+				rest[0] == shard.MetaState {
+				// A class without a record is not looked at, so an unreadable version needs one
+				// too.
+				v, readable := shard.DecodeVersion(value)
+				if !readable {
+					v = 1
+				}
+				versions[string(class)] = max(versions[string(class)], v)
+			}
+			return ctx.Err() == nil
+		})
+		if err := errors.Join(err, context.Cause(ctx)); err != nil {
+			return err
+		}
+		ws := []shard.Write{
+			{Key: shard.RestoredKey(), Value: shard.AppendRestored(nil, r.Restored)}}
+		for class, v := range versions {
+			ws = append(ws,
+				shard.Write{Key: shard.StateKey(class), Value: shard.AppendVersion(nil, v)})
+		}
+		if err := l.write(s, ws...); err != nil {
+			return err
+		}
+	}
+	if err := l.b.Commit(false); err != nil {
+		return err
+	}
+	return l.e.FinishRestore(l.Shards, l.Replicas, l.Timing)
+}

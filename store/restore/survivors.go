@@ -1,0 +1,106 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/store/replica"
+)
+
+// survivorCache is the block cache of a survivor's directory, whose blocks are read in order.
+const survivorCache = 8 << 20
+
+// openSurvivors opens the directories for reading. It leaves a damaged one out, with a note.
+func (r *run) openSurvivors(ctx context.Context) error {
+	opts := r.Store
+	opts.CacheBytes = survivorCache
+	for i, dir := range r.Survivors {
+		if err := context.Cause(ctx); err != nil {
+			return err
+		}
+		r.Progress("opening the survivors", int64(i), int64(len(r.Survivors)))
+		e, err := store.OpenReadOnly(dir, opts)
+		switch damage := store.Damage(err); {
+		case damage != nil:
+			r.note("%s is damaged, and is left out: %v", dir, damage)
+			continue
+		case errors.Is(err, store.ErrInUse):
+			return fmt.Errorf("cannot restore from %s: it is %w; stop its node first", dir,
+				store.ErrInUse)
+		case err != nil:
+			return fmt.Errorf("cannot restore from %s: %w", dir, err)
+		}
+		r.engines = append(r.engines, e)
+		if err := fits(e, r.engines[:len(r.engines)-1]); err != nil {
+			return err
+		}
+	}
+	if len(r.engines) == 0 {
+		return fmt.Errorf("cannot restore: no survivor can be read, so all shards are missing: "+
+			"%s; restore from a backup with --from alone", strings.Join(r.report.Notes, "; "))
+	}
+	return nil
+}
+
+// fits returns an error if a directory cannot be a survivor beside the others.
+func fits(e *store.Engine, others []*store.Engine) error {
+	id := e.Identity()
+	if id.Cluster.IsZero() {
+		return fmt.Errorf("cannot restore from %s: its node has never belonged to a cluster; "+
+			"leave it out", e.Dir())
+	}
+	for _, o := range others {
+		switch other := o.Identity(); {
+		case other.Cluster != id.Cluster:
+			return fmt.Errorf("cannot restore from two clusters: %s belongs to %v, and %s to %v; "+
+				"leave one out", o.Dir(), other.Cluster, e.Dir(), id.Cluster)
+		case other.Node == id.Node:
+			return fmt.Errorf("cannot restore from the same node twice: %s and %s both belong to "+
+				"node %v; leave the older one out", o.Dir(), e.Dir(), id.Node)
+		}
+	}
+	return nil
+}
+
+// chooseCopy returns the best intact copy of a shard, or nil, and fills in the shard's result. It
+// reads each copy in full: damage that turned up during the load would leave half a shard behind.
+func (r *run) chooseCopy(ctx context.Context, s ring.ShardID) (*replica.Survivor, error) {
+	var copies []*replica.Survivor
+	var dirs []string
+	for _, e := range r.engines {
+		c, err := replica.OpenSurvivor(e, s.Group())
+		if c != nil {
+			err = c.Check(ctx)
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil, context.Cause(ctx)
+		case err != nil:
+			if damage := store.Damage(err); damage != nil {
+				err = damage
+			}
+			r.note("the copy of shard %d in %s is damaged, and is left out: %v", s, e.Dir(), err)
+		case c != nil:
+			if c.Regressed {
+				r.note("the copy of shard %d in %s has lost the end of its log, and does not "+
+					"count for a majority", s, e.Dir())
+			}
+			copies, dirs = append(copies, c), append(dirs, e.Dir())
+		}
+	}
+	if len(copies) == 0 {
+		return nil, nil
+	}
+	c := replica.ChooseSurvivor(copies)
+	result := Shard{Shard: int(s), State: MayLack, Source: dirs[c.Best], Present: c.Present,
+		Voters: c.Voters}
+	if c.Complete {
+		result.State = Complete
+	}
+	r.report.Shards[s] = result
+	return copies[c.Best], nil
+}
