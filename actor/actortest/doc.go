@@ -39,6 +39,7 @@
 // [Object.Move] and [Object.MoveAt] move the object to another machine, [Object.FailCommit] loses a
 // batch, and [Object.Hold] delays all writes until [Object.Release]. So a test can show what
 // callers see, and what is stored, when an owner is lost at the worst moment.
+// [Object.SetRestored] stands for a restore of the cluster.
 //
 // # WebSockets
 //

@@ -159,6 +159,7 @@ var Commands = map[string]Right{
 	"bench":   Change, // it reads the status and calls objects, which only these roles may
 	"node":    Member,
 
+	"restore": Local,
 	"up":      Local,
 	"dev":     Local, // with --from it reads objects of a cluster: See
 	"demo":    Local,

@@ -49,7 +49,8 @@ func nodesDown(f *Facts) []ops.Finding {
 	advice := "start " + it + " again"
 	switch all := len(f.Status.Nodes); {
 	case 2*(all-len(ids)) <= all: // no node can join without a majority
-		advice += "; if the majority is lost for good, export --from-copies saves the data"
+		advice += "; if the majority is lost for good, restore --survivors makes a new cluster " +
+			"from the directories that are left"
 	case all-len(ids) >= f.Status.Replicas:
 		advice += ", or the cluster will replace " + it + "; the command remove does that at once"
 	default:

@@ -1,0 +1,104 @@
+package cmd
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/store/restore"
+)
+
+// writeRestored prints what a restore has found and done, and what to do next.
+func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
+	var b strings.Builder
+	if len(cfg.Survivors) > 0 {
+		writeRestoredShards(&b, r)
+	}
+	for _, note := range r.Notes {
+		fmt.Fprintf(&b, "note: %s\n", cli.OnLine(note))
+	}
+	fmt.Fprintf(&b, "old cluster %s, %s\n", r.Cluster, plural(len(r.Shards), "shard"))
+	if r.Moment != nil {
+		fmt.Fprintf(&b, "moment %s\n", momentText(r.Moment))
+	} else if len(cfg.Survivors) == 0 {
+		fmt.Fprintln(&b, "the end of the backup: this is no moment")
+	}
+	writeRestoredLosses(&b, r)
+	s := r.Settings
+	settings := fmt.Sprintf("%s, %s, timing %s", plural(s.Shards, "shard"),
+		plural(s.Replicas, "replica"), s.Timing)
+	if r.DryRun {
+		fmt.Fprintf(&b, "\ndry run: nothing was written; %s would have %s\n", r.Data, settings)
+	} else {
+		fmt.Fprintf(&b, "\nrestored %s (%s) into %s: %s\n", plural(int(r.Keys), "key"),
+			mib(r.Bytes), r.Data, settings)
+		a.writeRestoredNext(&b, r, cfg.NoAlarms)
+	}
+	_, err := io.WriteString(a.out, b.String())
+	return err
+}
+
+func momentText(m *restore.Moment) string {
+	return fmt.Sprintf("%s of %s", m.Name, m.Time.Format("2006-01-02T15:04:05.000Z07:00"))
+}
+
+func writeRestoredShards(b *strings.Builder, r *restore.Report) {
+	t := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "SHARD\tSTATE\tVOTERS\tFROM")
+	for _, s := range r.Shards {
+		voters, from := "-", "-"
+		if s.Voters > 0 {
+			voters = fmt.Sprintf("%d of %d", s.Present, s.Voters)
+		}
+		if s.Source != "" {
+			from = cli.OnLine(s.Source)
+		}
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\n", s.Shard, s.State, voters, from)
+	}
+	_ = t.Flush() // a Builder does not fail
+	b.WriteByte('\n')
+}
+
+func writeRestoredLosses(b *strings.Builder, r *restore.Report) {
+	line := func(state restore.State, meaning string) {
+		if n, list := r.In(state); n > 0 {
+			fmt.Fprintf(b, "%s: %s (%s)\n  %s\n", state, plural(n, "shard"), list, meaning)
+		}
+	}
+	line(restore.Complete, "No acknowledged write is lost there.")
+	line(restore.MayLack, "Usually those of the last milliseconds, but of hours if the source was "+
+		"behind.\n  Other shards may then have effects without their causes.")
+	line(restore.Missing, "There is no copy, so their objects are empty.")
+	if r.Newest != nil {
+		fmt.Fprintf(b, "The newest moment is %s. For all shards as they were then,\n"+
+			"restore into another directory with --from and --at %s alone.\n", momentText(r.Newest),
+			r.Newest.Name)
+	}
+}
+
+func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms bool) {
+	if noAlarms {
+		fmt.Fprintln(b, "All alarms were dropped.")
+	} else if r.Alarms > 0 {
+		fmt.Fprintf(b, "It has %s. Overdue ones fire as soon as a node starts.\n",
+			plural(int(r.Alarms), "alarm"))
+	}
+	if r.Imports > 0 {
+		fmt.Fprintf(b, "Half imported, and closed until you repeat the import: %s.\n",
+			plural(int(r.Imports), "object"))
+	}
+	if r.Rewinds > 0 {
+		fmt.Fprintf(b, "Half rewound, and closed until a node with the old --backup finishes "+
+			"that: %s.\n", plural(int(r.Rewinds), "object"))
+	}
+	fmt.Fprintf(b, "\nNext:\n  1. Start one node on it: %s node --data %s\n", a.name, r.Data)
+	if spare := (r.Settings.Replicas - 1) / 2; spare > 0 {
+		fmt.Fprintf(b, "  2. Start the other nodes on empty directories, with --join.\n"+
+			"  3. Wait until status says \"tolerates %d\". Then restart the clients.\n", spare)
+	} else {
+		fmt.Fprintln(b, "  2. Start any other nodes on empty directories, with --join. "+
+			"Then restart the clients.")
+	}
+}
