@@ -289,7 +289,7 @@ func TestTurningZonesOn(t *testing.T) {
 		moved += r.moves(placed)
 	}
 	share := 100 * moved / (clusters * 64 * 3)
-	if t.Logf("%d %% of the replicas move", share); share > 30 {
-		t.Error("want about a quarter")
+	if t.Logf("%d %% of the replicas move", share); share > 25 {
+		t.Error("want a quarter or less")
 	}
 }
