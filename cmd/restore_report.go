@@ -29,6 +29,10 @@ func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
 	s := r.Settings
 	settings := fmt.Sprintf("%s, %s, timing %s", plural(s.Shards, "shard"),
 		plural(s.Replicas, "replica"), s.Timing)
+	if nodes := nodesFor(s); nodes < s.Replicas {
+		fmt.Fprintf(&b, "warning: a cluster of %s has at most %s; %d replicas need --shards %d\n",
+			plural(s.Shards, "shard"), plural(nodes, "node"), s.Replicas, 2*s.Replicas)
+	}
 	if r.DryRun {
 		fmt.Fprintf(&b, "\ndry run: nothing was written; %s would have %s\n", r.Data, settings)
 	} else {
@@ -94,11 +98,17 @@ func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms 
 			"that: %s.\n", plural(int(r.Rewinds), "object"))
 	}
 	fmt.Fprintf(b, "\nNext:\n  1. Start one node on it: %s node --data %s\n", a.name, r.Data)
-	if spare := (r.Settings.Replicas - 1) / 2; spare > 0 {
-		fmt.Fprintf(b, "  2. Start the other nodes on empty directories, with --join.\n"+
-			"  3. Wait until status says \"tolerates %d\". Then restart the clients.\n", spare)
-	} else {
-		fmt.Fprintln(b, "  2. Start any other nodes on empty directories, with --join. "+
-			"Then restart the clients.")
+	switch nodes := nodesFor(r.Settings); {
+	case min(nodes, r.Settings.Replicas) >= 3:
+		fmt.Fprintln(b, "  2. Start the other nodes on empty directories, with --join.\n"+
+			"  3. Wait until status says \"tolerates 1\". Then restart the clients.")
+	case nodes > 1:
+		fmt.Fprintln(b, "  2. Start any other nodes on empty directories, with --join.\n"+
+			"  3. Restart the clients. This cluster will not tolerate the loss of a node.")
+	default:
+		fmt.Fprintln(b, "  2. Restart the clients.")
 	}
 }
+
+// nodesFor returns how many nodes a cluster can have: see ring.Place.
+func nodesFor(s restore.Settings) int { return max(1, s.Shards/2) }
