@@ -193,7 +193,9 @@ func (r *replay) log(ctx context.Context, shards []ring.ShardID) error {
 		}
 		return entries[i].size
 	}
-	return inOrder(ctx, len(entries), size, func(ctx context.Context, i int) (func() error, error) {
+	// What is read ahead counts in full: one shard may have all of a file.
+	whole := func(i int) int64 { return entries[i].size }
+	return inOrder(ctx, len(entries), whole, func(ctx context.Context, i int) (func() error, error) {
 		e := entries[i]
 		var use func() error
 		o, err := r.b.openLog(ctx, e.ref, size(i))
