@@ -146,7 +146,8 @@ func (r *rewinder) giveUp(ctx context.Context, cause error) *actor.Error {
 }
 
 func (r *rewinder) failed(cause error) *actor.Error {
-	return failure(operatorCode(cause), actor.DidNotRun, fmt.Errorf("cannot rewind %v: %w", r.id, cause))
+	return failure(operatorCode(cause), actor.DidNotRun,
+		fmt.Errorf("cannot rewind %v: %w", r.id, cause))
 }
 
 func (r *rewinder) inDoubt(cause error) *actor.Error {

@@ -6,7 +6,7 @@
 //  2. It closes the object with a record, and waits until its events have ended.
 //  3. It waits for a moment, the undo. No event runs any more, so the undo has every write that the
 //     object has acknowledged.
-//  4. It adds the undo to the record and deletes the object, replays the file, and opens the object.
+//  4. It adds the undo to the record, deletes the object, replays the file, and opens the object.
 //
 // Until step 4, a failure opens the object as it was. After that there is only the way forward: the
 // owner keeps trying, and a new owner finishes what the record says.

@@ -60,12 +60,15 @@ func (s *Service) Answer(ctx context.Context, at ring.ShardID, id actor.ID,
 func (s *Service) prepare(ctx context.Context, at ring.ShardID, id actor.ID,
 	q *transport.RewindRequest) (out transport.RewindResponse, _ error) {
 	asked := time.Now().Add(-time.Duration(max(q.WaitedMillis, 0)) * time.Millisecond)
+	switch {
+	case s.cfg.Backup.Bucket() == nil:
+		return out, errNoBackup
+	case !s.cfg.Understood(): // before the search: such a cluster has no moments either
+		return out, errOlderBuild
+	}
 	moment, err := s.findMoment(ctx, q.At, asked)
 	if err != nil {
 		return out, err
-	}
-	if !s.cfg.Understood() {
-		return out, errOlderBuild
 	}
 	out = transport.RewindResponse{State: transport.RewindFound, Object: id.String(),
 		Moment: moment.Name.String(), Time: moment.Time.UTC()}

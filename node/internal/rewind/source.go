@@ -46,16 +46,12 @@ func point(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, at stri
 
 // findMoment ends before ctx does, so that the sender learns that the bucket is to blame.
 func (s *Service) findMoment(ctx context.Context, at string, now time.Time) (backup.Moment, error) {
-	b := s.cfg.Backup.Bucket()
-	if b == nil {
-		return backup.Moment{}, errNoBackup
-	}
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(end)*3/4)
 		defer cancel()
 	}
-	p, err := point(ctx, b, s.cfg.Cluster(), at, now)
+	p, err := point(ctx, s.cfg.Backup.Bucket(), s.cfg.Cluster(), at, now)
 	switch {
 	case err == nil:
 		return p.Moment, nil

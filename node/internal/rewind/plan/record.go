@@ -33,7 +33,8 @@ func ParseTicket(s string) (shard.Rewind, error) {
 // ErrNotEmpty means that the object which a rewind should fill has data.
 var ErrNotEmpty = errors.New("the object to fill is not empty; choose another key, or delete it")
 
-// Close returns the record with which a rewind closes an object. old is the one that it has, if any.
+// Close returns the record with which a rewind closes an object. old is the one that it has, or
+// nil.
 //
 // The undo of a half-written object stays. A new moment would have only the half, and nobody could
 // get back what the object had. An undo in the backup of another cluster gets that cluster's ID,
