@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -29,7 +30,8 @@ func TestRewindUsage(t *testing.T) {
 }
 
 // backedUpNodes starts a cluster with a backup, and returns its processes and their addresses.
-func backedUpNodes(t *testing.T, n int) (nodes []*os.Process, servers []string) {
+// flags replace the usual ones.
+func backedUpNodes(t *testing.T, n int, flags ...string) (nodes []*os.Process, servers []string) {
 	at, err := local.FreeAddrs(n)
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +44,7 @@ func backedUpNodes(t *testing.T, n int) (nodes []*os.Process, servers []string) 
 		if n > 1 {
 			args = append(args, "--bootstrap-expect", fmt.Sprint(n), "--join", at[0].Gossip)
 		}
-		c, out := program(t.Context(), args...), newLines()
+		c, out := program(t.Context(), append(args, flags...)...), newLines()
 		c.Stdout, c.Stderr = out, t.Output()
 		if err := c.Start(); err != nil {
 			t.Fatal(err)
@@ -154,4 +156,47 @@ func TestRewindOfDatabase(t *testing.T) {
 	if o.want(t, 0); !strings.Contains(o.stdout, "it had no data then\nundo: ") {
 		t.Errorf("it prints %q", o.stdout)
 	}
+}
+
+// TestRestoreFinishesRewind restores a moment in which an object was half written, into a cluster
+// with other shards. There is one, because a large rewind lets the backup catch up.
+func TestRestoreFinishesRewind(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	backup := t.TempDir()
+	_, servers := backedUpNodes(t, 1, "--backup", backup, "--backup-every", "1h")
+	cl, err := client.Dial(t.Context(), servers, &client.Options{Timeout: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	const fills = 56
+	good := ""
+	for i := range fills + 1 {
+		if i == fills {
+			if good, err = cl.Moment(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := cl.Object("Sheet", "a").Call(t.Context(), "Fill", 500*i, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := cl.Rewind(t.Context(), "Sheet", "a", good, nil); err != nil {
+		t.Fatal(err)
+	}
+	data := filepath.Join(t.TempDir(), "new")
+	var report struct {
+		Rewinds int `json:"unfinished_rewinds"`
+	}
+	runProgram(t, "restore", "--data", data, "--from", backup, "--shards", "3", "--json").
+		result(t, &report)
+	if report.Rewinds != 1 {
+		t.Fatalf("the newest moment has %d unfinished rewinds", report.Rewinds)
+	}
+	_, servers = backedUpNodes(t, 1, "--backup", backup, "--data", data, "--shards", "3")
+	eventually(t, "the new cluster finishes the rewind", func() bool {
+		o := runProgram(t, "sql", "Sheet/a", "SELECT count(*) FROM cell", "--server", servers[0])
+		return strings.Contains(o.stdout, fmt.Sprint(500*fills))
+	})
 }

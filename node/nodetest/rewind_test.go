@@ -388,7 +388,7 @@ func TestRewindWithBucketThatHangs(t *testing.T) {
 	})
 }
 
-// TestStuckRewind kills the owner of a half-written object, and the next one cannot read the bucket.
+// TestStuckRewind kills the owner of a half-written object, and the next cannot read the bucket.
 func TestStuckRewind(t *testing.T) {
 	slowtest.Only(t)
 	for _, remedy := range []string{"repair", "rewind", "delete"} {
@@ -492,5 +492,43 @@ func TestRewoundLockKeepsItsTokens(t *testing.T) {
 			last = g.Token
 			mustRewind(t, c, "Lock", "l", unborn, "")
 		}
+	})
+}
+
+// TestRewindAndStateVersions: an old state is upgraded again, and a new one is not, even in a shard
+// that has never had its version.
+func TestRewindAndStateVersions(t *testing.T) {
+	t.Parallel()
+	virtual(t, func(t *testing.T) {
+		c, _ := startRewindable(t, 1, memos(nil))
+		mustCall[string](t, c.Client().Object("Memo", "m"), "Append", "a")
+		old := mustMoment(t, c)
+		c.Update(0, memos(nil, actor.StateVersion(1,
+			func(ctx context.Context, s *actor.State, _ int) error {
+				_, err := (&memo{s: s}).Append(ctx, "+")
+				return err
+			})))
+		wantMemo(t, c, "m", "a+")
+		r := mustRewind(t, c, "Memo", "m", old, "")
+		wantMemo(t, c, "m", "a+")
+		for _, key := range []string{"x", "y", "z"} {
+			mustRewind(t, c, "Memo", "m", r.Undo, key)
+			wantMemo(t, c, key, "a+")
+		}
+	})
+}
+
+// TestRewindNeedsAllMembersKnown: a member that the owner has never heard may be an older build.
+func TestRewindNeedsAllMembersKnown(t *testing.T) {
+	t.Parallel()
+	virtual(t, func(t *testing.T) {
+		c, _ := startRewindable(t, 3, memos(nil))
+		good := mustMoment(t, c)
+		for i := range 3 {
+			c.Kill(i)
+		}
+		c.Restart(0, 1)
+		wantFailure(t, startRewind(t.Context(), c, "Memo", "m", good).wait(), actor.DidNotRun,
+			"older version")
 	})
 }

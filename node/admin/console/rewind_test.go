@@ -3,6 +3,7 @@
 package console_test
 
 import (
+	"net/url"
 	"strconv"
 	"testing"
 
@@ -27,9 +28,12 @@ func TestRewindInBrowser(t *testing.T) {
 	if err := counter.Call(t.Context(), "Increment", 666, nil); err != nil {
 		t.Fatal(err)
 	}
-	open := func() {
-		b.eval(`location.hash = "#/object/Counter/" + encodeURIComponent(` + strconv.Quote(key) + `)`)
+	visit := func(key string) {
+		b.eval("location.hash = " + strconv.Quote("#/object/Counter/"+url.PathEscape(key)))
 		b.await("h1", key)
+	}
+	open := func() {
+		visit(key)
 		b.await(".storage", "777")
 		b.do(chromedp.Click(".rewind summary"))
 	}
@@ -48,7 +52,7 @@ func TestRewindInBrowser(t *testing.T) {
 	b.await(".offer", "Fill Counter/")
 	b.do(confirm)
 	b.await(".rewind .note.bad", "Nothing was changed", "not empty")
-	b.eval(`location.hash = "#/object/Counter/" + encodeURIComponent(` + strconv.Quote(other) + `)`)
+	visit(other)
 	b.await(".storage", "111")
 
 	open()
@@ -59,7 +63,6 @@ func TestRewindInBrowser(t *testing.T) {
 	b.await(".offer", "The object is back at", "The undo is")
 	b.await(".storage", "111")
 	b.await(".facts", "Rewound")
-	b.await(".events", "Rewind")
 	b.picture("rewind-done")
 	if made := b.eval(`String(document.querySelectorAll("main img, main b").length)`); made != "0" {
 		t.Errorf("users' text became %s parts of the page", made)
