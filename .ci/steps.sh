@@ -294,7 +294,7 @@ step_s3() {
   need 'command -v curl' curl
   need_weed
   .ci/with-s3 go test -tags slow -vet=off -count=1 -timeout 20m -p 1 -v ./store/backup/bucket \
-    -run '^TestConformance$'
+    ./actor/examples/bank -run '^Test(Conformance|MomentsAddUp)$'
 }
 
 step_space() { slow_test ./cmd -run 'TestSpace$' -v -space.mb 200 -space.overwrite 200; }
