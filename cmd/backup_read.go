@@ -61,8 +61,7 @@ func (r *backupReader) open(c *cobra.Command, url string) (bucket.Bucket, []ring
 	case err != nil:
 		return nil, nil, err
 	case len(ids) == 0:
-		return nil, nil, fmt.Errorf("there is no backup in %s; give the URL that the nodes have "+
-			"in --backup", b)
+		return nil, nil, backup.ErrNone(c.Context(), b)
 	}
 	var names []string
 	var wanted []ring.ClusterID
@@ -90,7 +89,12 @@ func (r *backupReader) print(a *app, result fmt.Stringer) error {
 
 // writeLines writes each text on a line of its own, after a word.
 func writeLines(b *strings.Builder, word string, texts ...string) {
-	for _, text := range texts {
+	const shown = 20
+	for i, text := range texts {
+		if i == shown {
+			fmt.Fprintf(b, "and %d more; --json has all\n", len(texts)-i)
+			return
+		}
 		if text != "" {
 			fmt.Fprintf(b, "%s: %s\n", word, cli.OnLine(oneLine(text)))
 		}

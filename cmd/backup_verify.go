@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -50,8 +51,8 @@ is 1 if a file is damaged, foreign or missing, or if the check could not be fini
 		v, faults := backupVerdict{URL: b.String()}, 0
 		for _, id := range ids {
 			report, err := a.verifyBackup(c.Context(), b, id)
-			if err := c.Context().Err(); err != nil {
-				return err
+			if c.Context().Err() != nil {
+				return errors.New("interrupted: the backup is not verified")
 			}
 			one := verifiedBackup{id.String(), report.Files, report.Bytes, report.Compared,
 				append([]string{}, report.Faults...), report.Notes}

@@ -44,8 +44,11 @@ func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
 	return err
 }
 
+// momentTime is exact. Cut to seconds, a moment's time would select the one before with --at.
+const momentTime = "2006-01-02T15:04:05.000Z07:00"
+
 func momentText(m *restore.Moment) string {
-	return fmt.Sprintf("%s of %s", m.Name, m.Time.Format("2006-01-02T15:04:05.000Z07:00"))
+	return fmt.Sprintf("%s of %s", m.Name, m.Time.Format(momentTime))
 }
 
 func writeRestoredShards(b *strings.Builder, r *restore.Report) {

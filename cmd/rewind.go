@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -48,8 +47,12 @@ terminal.`,
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		id, err := checkRewind(c, args, at, as)
+		id, err := checkRewind(c, args, at)
 		if err != nil {
+			return err
+		}
+		as = strings.TrimPrefix(as, id.Class+"/") // people write the whole name
+		if err := checkAs(c, id, as); err != nil {
 			return err
 		}
 		asks := !yes && as == ""
@@ -85,23 +88,26 @@ terminal.`,
 	return c
 }
 
-func checkRewind(c *cobra.Command, args []string, at, as string) (actor.ID, error) {
+func checkRewind(c *cobra.Command, args []string, at string) (actor.ID, error) {
 	if _, err := objectArgument(c, args); err != nil {
 		return actor.ID{}, err
 	}
 	id, err := actor.ParseID(args[0])
-	switch {
-	case err != nil:
-	case strings.TrimSpace(at) == "":
+	if err == nil && strings.TrimSpace(at) == "" {
 		err = usagef(c, "missing --at: want a moment's name, a time, or a duration such as 10m")
-	case as == id.Key:
-		err = usagef(c, "--as: want another key than the object's own")
-	case c.Flags().Changed("as"): // an empty variable must not rewind the object itself
-		if invalid := (actor.ID{Class: id.Class, Key: as}).Validate(); invalid != nil {
-			err = usagef(c, "--as: %v", invalid)
-		}
 	}
 	return id, err
+}
+
+func checkAs(c *cobra.Command, id actor.ID, as string) error {
+	if as == id.Key {
+		return usagef(c, "--as: want another key than the object's own")
+	}
+	// An empty variable must not rewind the object itself.
+	if err := (actor.ID{Class: id.Class, Key: as}).Validate(); err != nil && c.Flags().Changed("as") {
+		return usagef(c, "--as: %v", err)
+	}
+	return nil
 }
 
 // confirmRewind shows the user the moment, and returns its name. So the time that the user takes
@@ -112,7 +118,7 @@ func confirmRewind(c *cobra.Command, cl *client.Client, id actor.ID, at string) 
 		return "", err
 	}
 	return r.Moment, confirm(c, fmt.Sprintf("Put %s back to the moment %s of %s?",
-		cli.OnLine(id.String()), r.Moment, r.Time.Format(time.RFC3339)), "nothing was changed")
+		cli.OnLine(id.String()), r.Moment, r.Time.Format(momentTime)), "nothing was changed")
 }
 
 func (p *progress) showRewind(step string, done, total int64) {
@@ -139,7 +145,7 @@ func writeRewound(w io.Writer, id actor.ID, as string, r *client.Rewound, asJSON
 	if as != "" {
 		text = fmt.Sprintf("%v has what %v had at the moment", changed, id)
 	}
-	text += fmt.Sprintf(" %s of %s", r.Moment, r.Time.Format(time.RFC3339))
+	text += fmt.Sprintf(" %s of %s", r.Moment, r.Time.Format(momentTime))
 	if r.Empty {
 		text += "; it had no data then"
 	}

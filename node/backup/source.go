@@ -16,6 +16,9 @@ import (
 // readTime is the timeout of one read from a replica.
 const readTime = 15 * time.Second
 
+// catchUpHolds is how long after a look all followers should know its positions, in holds.
+const catchUpHolds = 15
+
 var errNoReplica = errors.New("no node that answers has a replica that has come that far")
 
 // readers returns the nodes that may have a replica of a shard, and answered the last look. The
@@ -36,27 +39,38 @@ func (w *writer) readers(s ring.ShardID) (ids []ring.NodeID) {
 }
 
 // ReadLog implements backup.Source.
+//
+// An owner that was filled by a snapshot lacks older entries. A follower may have them, but learns
+// a little later that the newest are committed. So a gap waits for the replicas that are behind.
 func (w *writer) ReadLog(ctx context.Context, s ring.ShardID, from shard.Position,
 	to uint64) (backup.Packed, shard.Position, error) {
 	ctx = transport.WithAttemptTimeout(ctx, readTime)
-	var failed error
-	lacks := errNoReplica
-	for _, id := range w.readers(s) {
-		a, err := read[logResponse](ctx, w, id, requestLog, logRequest{encodePosition(s, from), to})
-		switch {
-		case err != nil:
-			failed = err // it may have the entries: that is no gap yet
-		case a.Truncated:
-			lacks = backup.ErrGap
-		case !a.Behind:
-			reached, err := a.Reached.decode()
-			return a.Packed, reached, err
+	hold := w.Groups.HoldLimit()
+	for end := w.survey.Load().ended.Add(catchUpHolds * hold); ; {
+		late := time.Now().After(end)
+		var failed error
+		behind, truncated := false, false
+		for _, id := range w.readers(s) {
+			a, err := read[logResponse](ctx, w, id, requestLog, logRequest{encodePosition(s, from), to})
+			if err != nil {
+				failed = err // it may have the entries: that is no gap yet
+			} else if !a.Behind && !a.Truncated {
+				reached, err := a.Reached.decode()
+				return a.Packed, reached, err
+			}
+			behind, truncated = behind || a.Behind, truncated || a.Truncated
 		}
-	}
-	if failed != nil {
+		switch {
+		case failed != nil:
+		case behind && !late && sleep(ctx, hold/2):
+			continue
+		case truncated:
+			failed = backup.ErrGap
+		default:
+			failed = errNoReplica
+		}
 		return backup.Packed{}, from, failed
 	}
-	return backup.Packed{}, from, lacks
 }
 
 // ReadPage implements backup.Source.

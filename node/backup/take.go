@@ -60,7 +60,8 @@ type survey struct {
 	looks  map[ring.NodeID]moment.Answer // of the nodes that have answered
 	ahead  time.Duration                 // of the median of the nodes' clocks, against this node's
 	err    error                         // of a node that has not answered
-	silent sync.Map                      // NodeID → error: nodes that have failed to answer since
+	ended  time.Time
+	silent sync.Map // NodeID → error: nodes that have failed to answer since
 }
 
 // tell sends the notice to all members.
@@ -98,7 +99,7 @@ func (w *writer) look(ctx context.Context) *survey {
 			end = time.After(w.Groups.HoldLimit())
 		}
 	}
-	s.ahead = median(clocks)
+	s.ahead, s.ended = median(clocks), time.Now()
 	return s
 }
 

@@ -198,6 +198,8 @@ func TestRewindPutsBack(t *testing.T) {
 		if i, err := operator(c).Inspect(ctx, "Memo/m"); err != nil || i.Rewound.IsZero() {
 			t.Errorf("a deletion has removed the time of the rewind: %+v, %v", i, err)
 		}
+		_, err = c.Client().Rewind(ctx, "Memmo", "m", good, nil)
+		wantFailure(t, err, actor.DidNotRun, `no class "Memmo"`)
 		for at, text := range map[string]string{"": "needs a moment", "end": "needs a moment",
 			"soon": "soon", "1h": "too old", "2100-01-01T00:00:00Z": "future"} {
 			_, err := c.Client().Rewind(ctx, "Memo", "m", at, nil)

@@ -70,7 +70,7 @@ func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, erro
 	case len(match) == 1:
 		return Open(ctx, b, match[0])
 	case len(all) == 0:
-		return nil, fmt.Errorf("%v has no backup: use the URL that the nodes have in --backup", b)
+		return nil, ErrNone(ctx, b)
 	case len(match) == 0:
 		text = fmt.Sprintf("%v has no backup of cluster %.40q: choose one with --cluster", b, cluster)
 	default:
@@ -83,4 +83,26 @@ func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, erro
 		}
 	}
 	return nil, errors.New(text)
+}
+
+// ErrNone returns the error for a bucket without clusters. It looks for the usual mistakes.
+func ErrNone(ctx context.Context, b bucket.Bucket) error {
+	const looks = 20
+	f := files{bucket: b}
+	hasLog := func(dir string) bool {
+		entries, _ := f.list(ctx, dir) // after an error, there is no hint
+		return slices.ContainsFunc(entries, func(e bucket.Entry) bool { return e.Dir && e.Name == "log" })
+	}
+	hint := "give the URL that the nodes have in --backup"
+	if hasLog("") {
+		hint = "if that is the directory of one cluster, leave out the last part of the URL"
+	} else if entries, err := f.list(ctx, ""); err == nil {
+		for _, e := range entries[:min(len(entries), looks)] {
+			if e.Dir && hasLog(e.Name) {
+				hint += fmt.Sprintf("; if %q is a backup, its name must be its cluster's ID", e.Name)
+				break
+			}
+		}
+	}
+	return fmt.Errorf("there is no backup in %v; %s", b, hint)
 }

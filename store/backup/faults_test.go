@@ -166,7 +166,7 @@ func TestWhen(t *testing.T) {
 	m.storeBases(m.w)
 	m.round(m.w, time.Hour, false)
 	for when, number := range map[string]uint64{"": 14, "0s": 14, "1h": 14, "1-3": 3, "0.5d": 3,
-		m.moments[4].Name.String() + "\r\n": 5, "2026-01-01T05:59:59Z": 5, "-12h": 3, "3h ago": 12,
+		m.moments[4].Name.String() + "\r\n": 5, "2026-01-01T05:59:59Z": 5, "-12h": 3, "3h ago": 12, "4 H": 11,
 		"2026-01-01 07:00:00+01:00": 6, "2026-01-01t01:00:00z": 1} {
 		if p, err := find(when); err != nil || p.Name.Number != number {
 			t.Errorf("%q: %+v, %v; want number %d", when, p, err, number)
@@ -355,4 +355,62 @@ func TestLargeRoundTakesSeveralFiles(t *testing.T) {
 	if m.differs(p, got) != nil {
 		t.Error("the state differs")
 	}
+}
+
+// TestWriterNoticesAnotherDirectory: a mount goes, and comes back.
+func TestWriterNoticesAnotherDirectory(t *testing.T) {
+	m := twoBases(t)
+	away := map[string][]byte{}
+	for range 2 {
+		back := away
+		away = map[string][]byte{}
+		for _, path := range m.paths("", "") {
+			m.change(path, func(b []byte) []byte { away[path] = b; return nil })
+		}
+		for path, b := range back {
+			m.must(m.bucket.Put(t.Context(), path, b))
+		}
+		m.write(9)
+		if m.round(m.w, time.Second, true); m.w.State().Lacking != modelShards {
+			t.Fatalf("the writer holds the moment to be restorable: %+v", m.w.State())
+		}
+		wantText(t, m.errors[len(m.errors)-1], "is missing", "new base")
+		m.storeBases(m.w)
+		p, got, err := restore(t.Context(), m.open(), When{name: m.w.State().Moment.Name})
+		m.must(err)
+		m.must(m.differs(p, got))
+	}
+}
+
+func TestBaseThatBeganBeforeALossDoesNotCount(t *testing.T) {
+	m := newModel(t, 1, 0)
+	m.round(m.w, 0, true)
+	m.onPage = func() {
+		m.round(m.w, time.Second, true)
+		m.change(m.logFile(2), remove)
+		m.round(m.w, time.Second, true)
+	}
+	if m.must(m.w.StoreBase(t.Context(), 0)); m.w.State().Lacking != modelShards {
+		t.Errorf("%+v", m.w.State())
+	}
+}
+
+func TestTimeWithoutMomentsGetsANote(t *testing.T) {
+	m := twoBases(t)
+	for after, notes := range map[time.Duration]int{70 * time.Second: 0, 30 * time.Minute: 1} {
+		p, err := m.open().Find(t.Context(), When{time: m.moments[3].Time.Add(after)})
+		if m.must(err); len(p.Notes) != notes {
+			t.Errorf("%v after a moment: %q", after, p.Notes)
+		}
+	}
+}
+
+func TestURLOfOneCluster(t *testing.T) {
+	m := newModel(t, 1, 0)
+	m.must(m.bucket.Put(t.Context(), "renamed/log/x", nil))
+	_, err := Choose(t.Context(), m.bucket, "")
+	wantText(t, err, `"renamed"`, "its cluster's ID")
+	m.must(m.bucket.Put(t.Context(), "log/x", nil))
+	_, err = Choose(t.Context(), m.bucket, "")
+	wantText(t, err, "leave out the last part")
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -90,6 +91,10 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 			upTo = h.Log.File.Number
 		}
 		return nil, b.explain(ctx, err, upTo)
+	}
+	if after := w.time.Sub(p.Time); !w.time.IsZero() && after > idleEvery*3/2 {
+		p.Notes = append(p.Notes, fmt.Sprintf("moment %v is %v before the time that was asked for: "+
+			"the backup took none in between", p.Moment, after.Round(time.Second)))
 	}
 	if w.end {
 		for _, why := range b.beyond {

@@ -43,7 +43,8 @@ func ParseWhen(s string, now time.Time) (When, error) {
 // parseAgo parses a duration that may begin with days.
 func parseAgo(s string) (d time.Duration, ok bool) {
 	const day = 24 * time.Hour
-	s = strings.TrimSuffix(strings.TrimPrefix(s, "-"), " ago")
+	s = strings.ToLower(strings.ReplaceAll(s, " ", ""))
+	s = strings.TrimSuffix(strings.TrimPrefix(s, "-"), "ago")
 	if days, rest, found := strings.Cut(s, "d"); found {
 		n, err := strconv.ParseFloat(days, 64)
 		if err != nil || !(n >= 0 && n < math.MaxInt64/float64(day)) {

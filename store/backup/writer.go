@@ -67,6 +67,7 @@ type Writer struct {
 	bases   [][]*index // by shard: the last ones that are whole, oldest first
 	begun   []uint64   // by shard: the file at which this writer began its last base
 	running []bool     // by shard: a base is being stored
+	lost    uint64     // no base counts that began before this file: see checkLink
 	taken   error      // see ErrTaken
 }
 

@@ -88,6 +88,9 @@ func (w *Writer) StoreBase(ctx context.Context, s ring.ShardID) error {
 	if w.running[s] = false; err != nil {
 		return fmt.Errorf("cannot store a base of shard %d: %w", s, err)
 	}
+	if x.Start.Number < w.lost {
+		return nil
+	}
 	// The one before it leads to the moments until the log has reached its newest page.
 	w.bases[s] = append(w.bases[s][max(len(w.bases[s])-1, 0):], x)
 	return nil

@@ -76,6 +76,7 @@ func (w *Writer) Append(ctx context.Context, r Round) (reached bool, _ error) {
 		if err := w.store(ctx, head, pieces); err != nil {
 			return false, err
 		}
+		w.checkLink(ctx, head)
 		w.mu.Lock()
 		if w.head, w.stored = head, time.Now(); reached {
 			w.moment = head
@@ -91,6 +92,26 @@ func (w *Writer) Append(ctx context.Context, r Round) (reached bool, _ error) {
 			return reached, nil
 		}
 	}
+}
+
+// checkLink looks for the file before one that was just stored. If it is gone, no base leads here.
+//
+// A directory whose mount has gone, or come back, takes files as if nothing had happened. Without
+// this look, the writer would announce moments that cannot be restored until Tidy finds out.
+func (w *Writer) checkLink(ctx context.Context, h *header) {
+	if h.Log.Prev.Number == 0 {
+		return
+	}
+	_, err := w.get(ctx, logPath(w.cluster, h.Log.Prev), 0, 1)
+	if !errors.Is(err, errMissing) {
+		return // the bucket has just taken a file; any other error says nothing of the chain
+	}
+	w.mu.Lock()
+	w.lost = h.Log.File.Number
+	clear(w.bases)
+	w.mu.Unlock()
+	w.cfg.Failed(fmt.Errorf("all shards need a new base, because %w from %v: check its mount, and "+
+		"let nothing but the cluster delete there", err, w.bucket))
 }
 
 // logCopy is one shard's part of a round.

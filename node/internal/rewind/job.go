@@ -168,6 +168,13 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 		return result, err
 	}
 	defer file.close()
+	// A class that the code no longer has may still get its data back. With neither, the name is
+	// probably mistyped, and success would tell the operator that the real object is back.
+	if _, closed := j.w.Record(); !closed && file.size == 0 && last == (plan.Last{}) &&
+		!j.s.cfg.Host.HasClass(j.id.Class) {
+		return result, fmt.Errorf("its owner has no class %q, and the object had no data then",
+			j.id.Class)
+	}
 	j.progress(transport.RewindClosing, 0, 0)
 	undo, err := j.close(ctx)
 	if err != nil {
