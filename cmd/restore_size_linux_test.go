@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -60,6 +61,7 @@ func (n *noise) ReadPage(_ context.Context, s ring.ShardID, after []byte,
 }
 
 // TestRestoreSize prints the time and the peak memory of a restore into another number of shards.
+// Then it runs the new cluster, and does the same for its first moment and for one rewind.
 func TestRestoreSize(t *testing.T) {
 	slowtest.Only(t)
 	must := func(err error) {
@@ -95,8 +97,9 @@ func TestRestoreSize(t *testing.T) {
 		}
 	}
 
-	c := program(t.Context(), "restore", "--json", "--from", url, "--shards", "48", "--data",
-		filepath.Join(t.TempDir(), "new"))
+	dir := filepath.Join(t.TempDir(), "new")
+	c := program(t.Context(), "restore", "--json", "--from", url, "--shards", "48", "--timing", "slow",
+		"--data", dir)
 	c.Stderr = t.Output()
 	began := time.Now()
 	out, err := c.Output()
@@ -113,5 +116,28 @@ func TestRestoreSize(t *testing.T) {
 		mib(peak))
 	if peak > 768<<20 {
 		t.Error("the memory grows with the backup")
+	}
+	measureRewind(t, dir, fmt.Sprintf("Map/%09d", objects/2))
+}
+
+func measureRewind(t *testing.T, dir, object string) {
+	began := time.Now()
+	nodes, servers := backedUpNodes(t, 1, "--data", dir, "--shards", "48")
+	run := func(args ...string) string {
+		o := runProgram(t, append(args, "--server", servers[0], "--timeout", "55s")...)
+		o.want(t, 0)
+		return strings.TrimSpace(o.stdout)
+	}
+	moment := run("backup", "now")
+	before := peakOf(nodes[0]) >> 10
+	t.Logf("first moment %v after the node's start; its peak memory %d MiB",
+		time.Since(began).Round(10*time.Millisecond), before)
+	run("delete", object, "--yes")
+	began = time.Now()
+	said := run("rewind", object, "--at", moment, "--yes")
+	t.Logf("rewind in %v; the node's peak memory %d MiB", time.Since(began).Round(time.Millisecond),
+		peakOf(nodes[0])>>10)
+	if strings.Contains(said, "no data") || !strings.Contains(run("inspect", object), "10 keys") {
+		t.Errorf("after %q: %s", said, run("inspect", object))
 	}
 }

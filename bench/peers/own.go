@@ -43,7 +43,6 @@ func ownPlan() own {
 			{Args: "spread --start 5", What: "five nodes, on the same CPUs"},
 			{Args: "single", What: "one node with one copy"},
 			{Args: "spread --tls " + certificate, What: "TLS"},
-			{Args: "spread --backup", What: "a continuous backup, to the same disk"},
 			{Args: "spread --tails 1", What: "a tail that reads everything"},
 			{Args: "spread --stalled-tails 10", What: "ten tails that read nothing"},
 		},
