@@ -52,13 +52,15 @@ func TestBackupDrill(t *testing.T) {
 
 	var s node.Status
 	runProgram(t, "status", "--json").result(t, &s)
-	if b := s.Backup; b == nil || b.Newest == "" || b.EverySeconds != 2 || b.KeepSeconds != 7*86400 {
+	if b := s.Backup; b == nil || b.Newest == "" || b.EverySeconds != 2 ||
+		b.KeepSeconds != 7*86400 {
 		t.Fatalf("the status has the backup %+v", b)
 	}
 	if o := runProgram(t, "status"); !strings.Contains(o.stdout, "backups  the newest moment is ") {
 		t.Errorf("status prints\n%s", o.stdout)
 	}
-	served, without := get(t, "http://"+at[0].HTTP+"/metrics"), get(t, "http://"+at[1].HTTP+"/metrics")
+	served, without := get(t, "http://"+at[0].HTTP+"/metrics"),
+		get(t, "http://"+at[1].HTTP+"/metrics")
 	for _, name := range spans("(?m)^\\| `(ringfence_backup_\\w+)", metrics) {
 		if !strings.Contains(served, "\n"+name+" ") || strings.Contains(without, name) {
 			t.Errorf("a node must have the metric %s if, and only if, it has --backup", name)

@@ -47,11 +47,12 @@ func (a *app) backupListCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list URL",
 		Short: "Show the clusters in a backup, their size, and the times that can be restored",
-		Long: `Show the clusters in a backup, their size, and the spans of time that can be restored.
+		Long: `Show the clusters in a backup, their size, and the times that can be restored.
 
 URL is that of the nodes' --backup. The command needs no cluster, and changes nothing. It does not
 read the data: backup verify does.`,
-		Example: fmt.Sprintf("  %s backup list 's3://shop-backup/prod?region=eu-central-1'", a.name),
+		Example: fmt.Sprintf("  %s backup list 's3://shop-backup/prod?region=eu-central-1'",
+			a.name),
 	}
 	r.add(c)
 	c.RunE = func(c *cobra.Command, args []string) error {

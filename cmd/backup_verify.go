@@ -35,8 +35,10 @@ func (a *app) backupVerifyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify URL",
 		Short: "Read all files of a backup, and check that they are whole and agree",
-		Long: `Read all files of a backup, and check that they are whole and agree: for each shard, the last
-two bases must lead to the same state. That needs room for two copies of the data in TMPDIR.
+		Long: `Read all files of a backup, and check that they are whole and agree.
+
+For each shard, the last two bases must lead to the same state.
+That needs room for two copies of the data in TMPDIR.
 
 URL is that of the nodes' --backup. The command needs no cluster, and changes nothing. The exit code
 is 1 if a file is damaged, foreign or missing, or if the check could not be finished.`,

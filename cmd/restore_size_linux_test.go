@@ -98,7 +98,8 @@ func TestRestoreSize(t *testing.T) {
 	}
 
 	dir := filepath.Join(t.TempDir(), "new")
-	c := program(t.Context(), "restore", "--json", "--from", url, "--shards", "48", "--timing", "slow",
+	c := program(t.Context(), "restore", "--json", "--from", url, "--shards", "48", "--timing",
+		"slow",
 		"--data", dir)
 	c.Stderr = t.Output()
 	began := time.Now()

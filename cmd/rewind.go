@@ -104,7 +104,8 @@ func checkAs(c *cobra.Command, id actor.ID, as string) error {
 		return usagef(c, "--as: want another key than the object's own")
 	}
 	// An empty variable must not rewind the object itself.
-	if err := (actor.ID{Class: id.Class, Key: as}).Validate(); err != nil && c.Flags().Changed("as") {
+	if err := (actor.ID{Class: id.Class, Key: as}).Validate(); err != nil &&
+		c.Flags().Changed("as") {
 		return usagef(c, "--as: %v", err)
 	}
 	return nil

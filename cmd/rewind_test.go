@@ -50,7 +50,8 @@ func backedUpNodes(t *testing.T, n int, flags ...string) (nodes []*os.Process, s
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = c.Wait() }) // the end of the test's context has killed it
-		nodes, servers, outs = append(nodes, c.Process), append(servers, a.Listen), append(outs, out)
+		nodes, servers, outs = append(nodes, c.Process), append(servers, a.Listen),
+			append(outs, out)
 	}
 	for _, out := range outs {
 		if !out.wait(time.After(time.Minute), nil, "serving at") {

@@ -101,8 +101,8 @@ type Config struct {
 	Backup string
 	// BackupEvery is the time between two moments of the backup. Default 2 seconds.
 	BackupEvery time.Duration
-	// BackupKeep is how far back the moments reach. If it is negative, nothing is deleted. Default 7
-	// days.
+	// BackupKeep is how far back the moments reach. If it is negative, nothing is deleted. Default
+	// 7 days.
 	BackupKeep time.Duration
 	// Authorize may refuse requests that are about objects: see cmd.App. Default: none is refused.
 	Authorize func(context.Context, actor.Access) error

@@ -14,12 +14,13 @@ var (
 	errNoBackup = errors.New("cannot take a moment: this node has no backup; " +
 		"start all nodes with --backup URL")
 	errNoWriter = transport.Refuse(transport.CodeNotSequencer,
-		"no node writes the backup: the leader of the system shard is not known, or has no --backup")
+		"no node writes the backup: the leader of the system shard is not known, "+
+			"or has no --backup")
 )
 
 const (
-	// The first request to the writer ends early, because that node may be cut off. Each further one
-	// has twice the time, because the bucket may be slow.
+	// The first request to the writer ends early, because that node may be cut off. Each further
+	// one has twice the time, because the bucket may be slow.
 	firstPatience = 4 * time.Second
 	askAgain      = 100 * time.Millisecond
 	// A wait ends this long before its deadline, so that the caller hears why.
@@ -59,7 +60,8 @@ func (b *Service) Now(ctx context.Context) (name string, err error) {
 			}
 		}
 		if !sleep(ctx, askAgain) {
-			return "", transport.Refuse(transport.CodeBusy, "no moment can be restored yet: %v", why)
+			return "", transport.Refuse(transport.CodeBusy, "no moment can be restored yet: %v",
+				why)
 		}
 	}
 }
@@ -69,7 +71,8 @@ func (b *Service) askWriter(ctx context.Context, p Peers, id ring.NodeID,
 	ctx, cancel := context.WithTimeout(transport.WithAttemptTimeout(ctx, patience), patience)
 	defer cancel()
 	end, _ := ctx.Deadline()
-	return ask[momentResponse](ctx, b, p, id, requestNow, nowRequest{time.Until(end).Milliseconds()})
+	return ask[momentResponse](ctx, b, p, id, requestNow,
+		nowRequest{time.Until(end).Milliseconds()})
 }
 
 func beforeDeadline(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -51,7 +51,8 @@ func (w *writer) ReadLog(ctx context.Context, s ring.ShardID, from shard.Positio
 		var failed error
 		behind, truncated := false, false
 		for _, id := range w.readers(s) {
-			a, err := read[logResponse](ctx, w, id, requestLog, logRequest{encodePosition(s, from), to})
+			a, err := read[logResponse](ctx, w, id, requestLog,
+				logRequest{encodePosition(s, from), to})
 			if err != nil {
 				failed = err // it may have the entries: that is no gap yet
 			} else if !a.Behind && !a.Truncated {
@@ -79,7 +80,8 @@ func (w *writer) ReadPage(ctx context.Context, s ring.ShardID, after []byte,
 	ctx = transport.WithAttemptTimeout(ctx, readTime)
 	err = errNoReplica
 	for _, id := range w.readers(s) {
-		if p, err = read[backup.Page](ctx, w, id, requestPage, pageRequest{s, after, atLeast}); err == nil {
+		if p, err = read[backup.Page](ctx, w, id, requestPage,
+			pageRequest{s, after, atLeast}); err == nil {
 			return p, w.Peers.Throttle(ctx, p.Packed.Raw)
 		}
 	}
@@ -88,7 +90,8 @@ func (w *writer) ReadPage(ctx context.Context, s ring.ShardID, after []byte,
 
 // read asks one replica. A node that is cut off would cost readTime for each of its shards. So
 // after one timeout it is left out until the next look.
-func read[A any](ctx context.Context, w *writer, id ring.NodeID, name string, q any) (a A, _ error) {
+func read[A any](ctx context.Context, w *writer, id ring.NodeID, name string, q any) (a A,
+	_ error) {
 	silent := &w.survey.Load().silent
 	if why, ok := silent.Load(id); ok {
 		return a, why.(error)

@@ -103,7 +103,8 @@ func (w *writer) open(ctx context.Context) bool {
 	}
 	w.service.update(func(st *ops.BackupStatus) { st.Stuck, st.Foreign = "", "" })
 	if st := w.files.State(); st.Lacking == 0 && w.service.Status().Newest == "" {
-		w.service.restorable(st.Moment.Name.String(), time.Now().Add(-max(time.Since(st.Moment.Time), 0)))
+		w.service.restorable(st.Moment.Name.String(),
+			time.Now().Add(-max(time.Since(st.Moment.Time), 0)))
 	}
 	w.log.Info("this node writes the backup", "url", cfg.Bucket.String(), "token", w.lease.Token())
 	return true
@@ -239,7 +240,8 @@ func (w *writer) failed(err error) {
 		}
 	})
 	now, last := time.Now().Unix(), w.warned.Load()
-	if (time.Duration(now-last)*time.Second).Abs() >= warnEvery && w.warned.CompareAndSwap(last, now) {
+	if (time.Duration(now-last)*time.Second).Abs() >= warnEvery &&
+		w.warned.CompareAndSwap(last, now) {
 		w.log.Warn("the backup has met an error", "effect", "it tries again", "error", err)
 	}
 }

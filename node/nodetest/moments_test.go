@@ -57,7 +57,8 @@ func runRelays(c *Cluster, pause time.Duration) *chainOfRelays {
 			if len(r.sent) < n {
 				r.sent = append(r.sent, time.Now())
 			}
-			if c.client.Object("Relay", fmt.Sprint(n%relays)).Call(c.t.Context(), "Set", n, nil) == nil {
+			if c.client.Object("Relay", fmt.Sprint(n%relays)).Call(c.t.Context(), "Set", n,
+				nil) == nil {
 				r.acked, n = append(r.acked, time.Now()), n+1
 			}
 		}

@@ -72,7 +72,8 @@ func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, erro
 	case len(all) == 0:
 		return nil, ErrNone(ctx, b)
 	case len(match) == 0:
-		text = fmt.Sprintf("%v has no backup of cluster %.40q: choose one with --cluster", b, cluster)
+		text = fmt.Sprintf("%v has no backup of cluster %.40q: choose one with --cluster", b,
+			cluster)
 	default:
 		text = fmt.Sprintf("%v has backups of %d clusters: choose one with --cluster", b, len(all))
 	}
@@ -91,7 +92,8 @@ func ErrNone(ctx context.Context, b bucket.Bucket) error {
 	f := files{bucket: b}
 	hasLog := func(dir string) bool {
 		entries, _ := f.list(ctx, dir) // after an error, there is no hint
-		return slices.ContainsFunc(entries, func(e bucket.Entry) bool { return e.Dir && e.Name == "log" })
+		return slices.ContainsFunc(entries,
+			func(e bucket.Entry) bool { return e.Dir && e.Name == "log" })
 	}
 	hint := "give the URL that the nodes have in --backup"
 	if hasLog("") {
@@ -99,7 +101,8 @@ func ErrNone(ctx context.Context, b bucket.Bucket) error {
 	} else if entries, err := f.list(ctx, ""); err == nil {
 		for _, e := range entries[:min(len(entries), looks)] {
 			if e.Dir && hasLog(e.Name) {
-				hint += fmt.Sprintf("; if %q is a backup, its name must be its cluster's ID", e.Name)
+				hint += fmt.Sprintf("; if %q is a backup, its name must be its cluster's ID",
+					e.Name)
 				break
 			}
 		}

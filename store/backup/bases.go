@@ -92,7 +92,8 @@ func (b *Backup) baseFor(ctx context.Context, l *log, s ring.ShardID,
 	known := b.nameOf(l.Shards[s].Base) // the writer had finished this one
 	if known.Number != 0 && known.Number < before &&
 		!slices.ContainsFunc(all, func(x *base) bool { return x.start == known }) {
-		faults = append(faults, &fileError{baseDir(b.cluster, s, known) + "/" + indexName, errMissing})
+		faults = append(faults, &fileError{baseDir(b.cluster, s, known) + "/" + indexName,
+			errMissing})
 	}
 	for _, x := range slices.Backward(all) {
 		n := x.start.Number

@@ -166,7 +166,8 @@ func TestWhen(t *testing.T) {
 	m.storeBases(m.w)
 	m.round(m.w, time.Hour, false)
 	for when, number := range map[string]uint64{"": 14, "0s": 14, "1h": 14, "1-3": 3, "0.5d": 3,
-		m.moments[4].Name.String() + "\r\n": 5, "2026-01-01T05:59:59Z": 5, "-12h": 3, "3h ago": 12, "4 H": 11,
+		m.moments[4].Name.String() + "\r\n": 5, "2026-01-01T05:59:59Z": 5, "-12h": 3,
+		"3h ago": 12, "4 H": 11,
 		"2026-01-01 07:00:00+01:00": 6, "2026-01-01t01:00:00z": 1} {
 		if p, err := find(when); err != nil || p.Name.Number != number {
 			t.Errorf("%q: %+v, %v; want number %d", when, p, err, number)
@@ -260,7 +261,8 @@ func TestRetentionDeletes(t *testing.T) {
 }
 
 func TestWriterMendsLostFiles(t *testing.T) {
-	for _, lost := range []string{"/log/0000000001/0000000/0000000009", "/base/0002/", "/000000", ""} {
+	for _, lost := range []string{"/log/0000000001/0000000/0000000009", "/base/0002/", "/000000",
+		""} {
 		m := twoBases(t)
 		for _, path := range m.paths("", lost) {
 			m.change(path, remove)
@@ -413,4 +415,30 @@ func TestURLOfOneCluster(t *testing.T) {
 	m.must(m.bucket.Put(t.Context(), "log/x", nil))
 	_, err = Choose(t.Context(), m.bucket, "")
 	wantText(t, err, "leave out the last part")
+}
+
+func TestVerifyNamesHolesThatMatter(t *testing.T) {
+	verify := func(m *model) []string {
+		r, err := m.open().Verify(t.Context(), t.TempDir(), nil)
+		m.must(err)
+		return r.Faults
+	}
+	m := twoBases(t)
+	logs := m.paths("", "/log/")
+	for _, path := range logs[:3] {
+		m.change(path, remove)
+	}
+	if faults := verify(m); len(faults) != 1 {
+		t.Errorf("without the first three files: %q", faults)
+	} else {
+		wantText(t, faults, logs[2], "the 2 before it")
+	}
+
+	m = twoBases(t) // retention was interrupted
+	for _, path := range append(m.paths("", "-0000000001/"), logs[3]) {
+		m.change(path, remove)
+	}
+	if faults := verify(m); len(faults) > 0 {
+		t.Errorf("with a hole that no base leads over: %q", faults)
+	}
 }

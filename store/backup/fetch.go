@@ -26,7 +26,8 @@ func (f files) within(ctx context.Context, size int64, do func(context.Context) 
 	defer cancel()
 	err := do(timed)
 	if err != nil && timed.Err() != nil && ctx.Err() == nil {
-		return fmt.Errorf("%v has not answered in %v: check the bucket and the network", f.bucket, limit)
+		return fmt.Errorf("%v has not answered in %v: check the bucket and the network", f.bucket,
+			limit)
 	}
 	return err
 }

@@ -177,7 +177,8 @@ func decodeHeader(b []byte, c ring.ClusterID, path string) (*header, error) {
 // check refuses a header that no writer makes, so that readers can trust its numbers.
 func (h *header) check() error {
 	s := h.Settings
-	if s.Shards < 1 || s.Shards > ring.MaxShards || s.Replicas < 1 || s.Replicas > ring.MaxReplicas {
+	if s.Shards < 1 || s.Shards > ring.MaxShards || s.Replicas < 1 ||
+		s.Replicas > ring.MaxReplicas {
 		return damaged("it has %d shards and %d replicas", s.Shards, s.Replicas)
 	}
 	var offset int64

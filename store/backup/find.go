@@ -78,7 +78,7 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 	}
 	if w == (When{}) && errors.Is(err, errNoBase) {
 		// The newest moment is the newest that has its bases. No file is at fault.
-		if p, failed := b.newestWorking(ctx, b.head.Log.File.Number, false); failed != nil {
+		if p, failed := b.newestWorking(ctx, b.head.Log.File.Number, nil); failed != nil {
 			return nil, failed
 		} else if p != nil {
 			p.Notes = append(p.Notes, fmt.Sprintf("later moments cannot be restored: %v", err))
@@ -90,11 +90,11 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 		if h != nil {
 			upTo = h.Log.File.Number
 		}
-		return nil, b.explain(ctx, err, upTo)
+		return nil, b.explain(ctx, err, upTo, Selection{})
 	}
 	if after := w.time.Sub(p.Time); !w.time.IsZero() && after > idleEvery*3/2 {
-		p.Notes = append(p.Notes, fmt.Sprintf("moment %v is %v before the time that was asked for: "+
-			"the backup took none in between", p.Moment, after.Round(time.Second)))
+		p.Notes = append(p.Notes, fmt.Sprintf("moment %v is %v before the time that was "+
+			"asked for: the backup took none in between", p.Moment, after.Round(time.Second)))
 	}
 	if w.end {
 		for _, why := range b.beyond {
@@ -270,9 +270,9 @@ func (p *Point) noteOlder(why error) {
 const spansShown = 10
 
 // explain adds to an error what the operator can restore instead.
-func (b *Backup) explain(ctx context.Context, cause error, upTo uint64) error {
+func (b *Backup) explain(ctx context.Context, cause error, upTo uint64, sel Selection) error {
 	if isFault(cause) {
-		p, err := b.newestWorking(ctx, upTo, true)
+		p, err := b.newestWorking(ctx, upTo, &Selection{Shards: sel.Shards, Keys: sel.Keys})
 		if err != nil {
 			return cause
 		}
@@ -301,8 +301,8 @@ func (b *Backup) explain(ctx context.Context, cause error, upTo uint64) error {
 }
 
 // newestWorking returns the newest moment up to a number that can be restored, or nil. With prove,
-// it reads all its files: else the operator would learn of one fault with each try.
-func (b *Backup) newestWorking(ctx context.Context, upTo uint64, prove bool) (*Point, error) {
+// it reads what that selects: else the operator would learn of one fault with each try.
+func (b *Backup) newestWorking(ctx context.Context, upTo uint64, prove *Selection) (*Point, error) {
 	for range maxFaults {
 		spans, err := b.spans(ctx, upTo, 1)
 		if err != nil || len(spans) == 0 {
@@ -313,8 +313,8 @@ func (b *Backup) newestWorking(ctx context.Context, upTo uint64, prove bool) (*P
 		if err == nil {
 			p, err = b.plan(ctx, h, false, false)
 		}
-		if err == nil && prove {
-			err = (&replay{Point: p, dry: true}).run(ctx)
+		if err == nil && prove != nil {
+			err = (&replay{Point: p, sel: *prove, dry: true}).run(ctx)
 		}
 		if !isFault(err) {
 			return p, err

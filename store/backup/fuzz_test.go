@@ -12,7 +12,8 @@ import (
 // FuzzHeader gives each input the right hash, or it would never reach the decoder.
 func FuzzHeader(f *testing.F) {
 	m := twoBases(f)
-	for _, path := range []string{m.logFile(2), m.baseFile(1, indexName), m.baseFile(1, partName(0))} {
+	for _, path := range []string{m.logFile(2), m.baseFile(1, indexName),
+		m.baseFile(1, partName(0))} {
 		o, err := files{m.bucket, modelCluster}.open(f.Context(), path, 0)
 		m.must(err)
 		f.Add(path, o.read[lead:o.body-sha256.Size])
@@ -23,14 +24,16 @@ func FuzzHeader(f *testing.F) {
 		b = append(b, head...)
 		sum := sha256.Sum256(b)
 		h, err := decodeHeader(append(b, sum[:]...), modelCluster, path)
-		if err == nil && (h.size() < h.body || h.Log != nil && h.Log.lastGap() > h.Log.File.Number) {
+		if err == nil && (h.size() < h.body || h.Log != nil &&
+			h.Log.lastGap() > h.Log.File.Number) {
 			t.Errorf("accepted: %+v", h)
 		}
 	})
 }
 
 func FuzzSection(f *testing.F) {
-	p, err := new(Packer).Pack([]shard.Write{{Key: []byte("k"), Value: slices.Repeat([]byte("v"), 99)},
+	p, err := new(Packer).Pack([]shard.Write{{Key: []byte("k"),
+		Value: slices.Repeat([]byte("v"), 99)},
 		{Key: []byte("a"), End: []byte("b"), Delete: true}})
 	if err != nil {
 		f.Fatal(err)

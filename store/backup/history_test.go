@@ -16,7 +16,8 @@ func history(t *testing.T, seed uint64) error {
 	const keep = 3 * time.Hour
 	m := newModel(t, seed, keep)
 	ctx, loses := t.Context(), seed%3 == 0
-	wrong := []*time.Duration{new(time.Duration), &m.nodesAhead, &m.bucketAhead, &m.nodesAhead}[seed%4]
+	wrong := []*time.Duration{new(time.Duration), &m.nodesAhead, &m.bucketAhead,
+		&m.nodesAhead}[seed%4]
 	m.onPage = func() {
 		if m.write(m.rand.IntN(3)); m.rand.IntN(6) == 0 {
 			m.round(m.w, time.Second, true)
@@ -66,7 +67,8 @@ func history(t *testing.T, seed uint64) error {
 		case err == nil:
 			for s, at := range p.Shards {
 				if at.Index != x.at[s] {
-					return fmt.Errorf("moment %v has shard %d at %d, want %d", x, s, at.Index, x.at[s])
+					return fmt.Errorf("moment %v has shard %d at %d, want %d", x, s, at.Index,
+						x.at[s])
 				}
 			}
 			if err := m.differs(p, got); err != nil {

@@ -71,7 +71,8 @@ func newModel(t testing.TB, seed uint64, keep time.Duration) *model {
 		lost: make([]uint64, modelShards)}
 	m.bucket.Now = func() time.Time { return epoch.Add(m.now + m.bucketAhead) }
 	for range modelShards {
-		m.logs, m.states = append(m.logs, make([][]shard.Write, 2)), append(m.states, []state{{}, {}})
+		m.logs, m.states = append(m.logs, make([][]shard.Write, 2)),
+			append(m.states, []state{{}, {}})
 	}
 	m.w = m.newWriter()
 	return m

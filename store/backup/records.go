@@ -13,7 +13,7 @@ type log struct {
 	Prev     ref         `msgpack:"prev"`
 	PrevHash hash        `msgpack:"prev_hash"`
 	Before   ref         `msgpack:"before"` // the last file of the chain that has another token
-	Last     ref         `msgpack:"moment"` // the newest file that ends at a moment, this one included
+	Last     ref         `msgpack:"moment"` // the newest file that ends at a moment; may be this
 	Shards   []shardLog  `msgpack:"shards"`
 }
 

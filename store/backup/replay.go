@@ -29,7 +29,7 @@ func (p *Point) Replay(ctx context.Context, sel Selection,
 	}
 	err := (&replay{Point: p, sel: sel, apply: apply}).run(ctx)
 	if isFault(err) {
-		return p.b.explain(ctx, err, p.Name.Number)
+		return p.b.explain(ctx, err, p.Name.Number, sel)
 	}
 	return err
 }
@@ -194,8 +194,8 @@ func (r *replay) log(ctx context.Context, shards []ring.ShardID) error {
 		return entries[i].size
 	}
 	// What is read ahead counts in full: one shard may have all of a file.
-	whole := func(i int) int64 { return entries[i].size }
-	return inOrder(ctx, len(entries), whole, func(ctx context.Context, i int) (func() error, error) {
+	all := func(i int) int64 { return entries[i].size }
+	return inOrder(ctx, len(entries), all, func(ctx context.Context, i int) (func() error, error) {
 		e := entries[i]
 		var use func() error
 		o, err := r.b.openLog(ctx, e.ref, size(i))

@@ -67,7 +67,8 @@ func (b *Backup) prune(ctx context.Context, keep time.Duration) error {
 }
 
 // oldestPromised returns the last moment that is older than age, or nil.
-func (b *Backup) oldestPromised(ctx context.Context, newest entry, age time.Duration) (*log, error) {
+func (b *Backup) oldestPromised(ctx context.Context, newest entry, age time.Duration) (*log,
+	error) {
 	low, err := b.lowest(ctx)
 	if err != nil {
 		return nil, err

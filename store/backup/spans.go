@@ -5,8 +5,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-
-	"github.com/ringfence/ringfence/ring"
 )
 
 // Span is a time in which every moment can be restored.
@@ -120,87 +118,4 @@ func (b *Backup) search(ctx context.Context, low, high uint64,
 		}
 	}
 	return low, nil
-}
-
-// inventory is all files of a backup, and the faults that show without reading the log files.
-type inventory struct {
-	files  []listed
-	faults []error
-}
-
-type listed struct {
-	path   string
-	size   int64
-	counts bool  // it is no leftover
-	log    ref   // zero for the files of bases
-	base   *base // nil for log files
-	hash   *hash // of a part, as its index has it
-}
-
-func (b *Backup) inventory(ctx context.Context) (all inventory, _ error) {
-	all.faults = slices.Clone(b.beyond)
-	for _, t := range b.tokens {
-		entries, err := b.ofToken(ctx, t, 0)
-		if err != nil {
-			return all, err
-		}
-		for _, e := range entries {
-			all.files = append(all.files, listed{path: logPath(b.cluster, e.ref), size: e.size,
-				counts: b.has(e.name()), log: e.ref})
-		}
-	}
-	low, err := b.lowest(ctx)
-	if err != nil {
-		return all, err
-	}
-	for n := low; n < b.head.Log.File.Number; n++ {
-		if _, err := b.entry(ctx, b.nameOf(n)); isFault(err) {
-			all.faults = append(all.faults, b.withTime(ctx, n, err))
-		} else if err != nil {
-			return all, err
-		}
-	}
-	shards := make([]inventory, len(b.bases))
-	err = forEach(ctx, len(shards), func(ctx context.Context, s int) error {
-		return b.listBases(ctx, ring.ShardID(s), &shards[s])
-	})
-	for _, s := range shards {
-		all.files, all.faults = append(all.files, s.files...), append(all.faults, s.faults...)
-	}
-	return all, err
-}
-
-func (b *Backup) listBases(ctx context.Context, s ring.ShardID, into *inventory) error {
-	bases, err := b.basesOf(ctx, s)
-	if err != nil {
-		return err
-	}
-	for _, x := range bases {
-		if err := b.readIndex(ctx, x); err != nil {
-			return err
-		}
-		entries, err := b.listParts(ctx, x)
-		if err != nil {
-			return err
-		}
-		counts := b.has(x.start) && !x.unfinished()
-		for _, e := range entries {
-			f := listed{path: x.dir + "/" + e.Name, size: e.Size, base: x}
-			if i, ok := parseNumber(e.Name); ok && x.index != nil && i < uint64(len(x.index.Parts)) {
-				f.hash = &x.index.Parts[i].Hash
-			}
-			f.counts = counts && (f.hash != nil || e.Name == indexName)
-			into.files = append(into.files, f)
-		}
-		if counts && x.fault != nil {
-			into.faults = append(into.faults, x.fault)
-		}
-	}
-	_, faults, err := b.baseFor(ctx, b.head.Log, s, math.MaxUint64)
-	for _, why := range faults {
-		if !slices.Contains(into.faults, why) {
-			into.faults = append(into.faults, why)
-		}
-	}
-	return err
 }

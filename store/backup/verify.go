@@ -44,7 +44,7 @@ func (b *Backup) Verify(ctx context.Context, tempDir string,
 	if err := b.readAll(ctx, all.files, &r, progress); err != nil {
 		return r, err
 	}
-	p, err := b.newestWorking(ctx, b.head.Log.File.Number, false)
+	p, err := b.newestWorking(ctx, b.head.Log.File.Number, nil)
 	switch {
 	case err != nil:
 		return r, err
@@ -158,7 +158,8 @@ func (b *Backup) compareBases(ctx context.Context, p *Point, tempDir string, r *
 		return err
 	}
 	defer os.RemoveAll(dir)
-	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true, Logger: quiet{pebble.DefaultLogger}})
+	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true,
+		Logger: quiet{pebble.DefaultLogger}})
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,8 @@ func ParseWhen(s string, now time.Time) (When, error) {
 		return When{name: n}, nil
 	}
 	// RFC 3339 allows a space and lower case, and `date --rfc-3339` prints the space.
-	if t, err := time.Parse(time.RFC3339, strings.ToUpper(strings.Replace(s, " ", "T", 1))); err == nil {
+	if t, err := time.Parse(time.RFC3339, strings.ToUpper(strings.Replace(s, " ", "T",
+		1))); err == nil {
 		return When{time: t, future: t.After(now.Add(skew))}, nil
 	}
 	if d, ok := parseAgo(s); ok {

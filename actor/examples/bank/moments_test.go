@@ -80,7 +80,8 @@ func (l *load) run(ctx context.Context, caller int64) {
 			err = l.cl.Object("Journal", fmt.Sprint(n%journals)).Call(once, "Append", n, nil)
 		} else {
 			to := fmt.Sprint((caller + 1 + n%(accounts-1)) % accounts)
-			err = l.cl.Object("Account", fmt.Sprint(caller)).Call(once, "Send", Transfer{to, n}, nil)
+			err = l.cl.Object("Account", fmt.Sprint(caller)).Call(once, "Send", Transfer{to, n},
+				nil)
 		}
 		cancel()
 		if took := int64(time.Since(began)); took > l.slowest.Load() {
@@ -248,10 +249,12 @@ func (l *load) restore(t *testing.T, url string, m moment, shards int) {
 	p := newProcess(t, data)
 	p.start(t)
 	cl := dial(t, p)
-	transfers, underWay := l.checkAccounts(t, m, command(t, "export", "Account", "--server", p.listen))
+	transfers, underWay := l.checkAccounts(t, m, command(t, "export", "Account", "--server",
+		p.listen))
 	var rows, last int64
 	for i := range journals {
-		audit, err := actor.Call[string](t.Context(), cl.Object("Journal", fmt.Sprint(i)), "Audit", nil)
+		audit, err := actor.Call[string](t.Context(), cl.Object("Journal", fmt.Sprint(i)),
+			"Audit", nil)
 		must(t, err)
 		var total, count, highest int64
 		if _, err := fmt.Sscanf(audit, "ok %d %d %d", &total, &count, &highest); err != nil ||

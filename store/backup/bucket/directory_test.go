@@ -41,7 +41,8 @@ func TestDirectoryIsPrivate(t *testing.T) {
 func TestDirectoryTidiesUp(t *testing.T) {
 	root, ctx := t.TempDir(), t.Context()
 	old := time.Now().Add(-2 * abandonedAfter)
-	for _, name := range []string{"a/.tmp-new", "a/.tmp-old", "a/.old", "b/c/.tmp-old", "d/.tmp-old"} {
+	for _, name := range []string{"a/.tmp-new", "a/.tmp-old", "a/.old", "b/c/.tmp-old",
+		"d/.tmp-old"} {
 		path := filepath.Join(root, name)
 		must(t, os.MkdirAll(filepath.Dir(path), 0o700))
 		must(t, os.WriteFile(path, nil, 0o600))

@@ -32,7 +32,8 @@ func explainS3Error(err error) error {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("the server did not answer in time (%w); check it, and the way to it", err)
+		return fmt.Errorf("the server did not answer in time (%w); check it, and the way to it",
+			err)
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return fmt.Errorf("%w; write the endpoint with http://", err)
 	case untrusted:

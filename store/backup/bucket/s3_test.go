@@ -54,7 +54,8 @@ func (m *mockS3) answer(f http.HandlerFunc) { m.instead.Store(&f) }
 
 func refuse(w http.ResponseWriter, status int, code string) {
 	w.WriteHeader(status)
-	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>No.</Message><Region>there</Region></Error>", code)
+	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>No.</Message><Region>there</Region></Error>",
+		code)
 }
 
 func (m *mockS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {

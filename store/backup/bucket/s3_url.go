@@ -92,7 +92,8 @@ func (s *s3URL) setParameters(query string) error {
 			return fmt.Errorf("it has the unknown parameter %s; there are endpoint, region and "+
 				"credentials", name)
 		}
-		// An empty endpoint usually comes from a variable that is not set. Taken as absent, it would
+		// An empty endpoint usually comes from a variable that is not set. Taken as absent,
+		// it would
 		// send the data to AWS.
 		if value == "" || len(all[name]) > 1 {
 			return fmt.Errorf("its parameter %s is empty or repeated; give it one value", name)

@@ -1,0 +1,115 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/ringfence/ringfence/ring"
+)
+
+// inventory is all files of a backup, and the faults that show without reading the log files.
+type inventory struct {
+	files  []listed
+	faults []error
+}
+
+type listed struct {
+	path   string
+	size   int64
+	counts bool  // it is no leftover
+	log    ref   // zero for the files of bases
+	base   *base // nil for log files
+	hash   *hash // of a part, as its index has it
+}
+
+func (b *Backup) inventory(ctx context.Context) (all inventory, _ error) {
+	all.faults = slices.Clone(b.beyond)
+	for _, t := range b.tokens {
+		entries, err := b.ofToken(ctx, t, 0)
+		if err != nil {
+			return all, err
+		}
+		for _, e := range entries {
+			all.files = append(all.files, listed{path: logPath(b.cluster, e.ref), size: e.size,
+				counts: b.has(e.name()), log: e.ref})
+		}
+	}
+	shards := make([]inventory, len(b.bases))
+	err := forEach(ctx, len(shards), func(ctx context.Context, s int) error {
+		return b.listBases(ctx, ring.ShardID(s), &shards[s])
+	})
+	if err != nil {
+		return all, err
+	}
+	first := b.head.Log.File.Number // before the oldest base, retention may be at work
+	for _, s := range shards {
+		all.files, all.faults = append(all.files, s.files...), append(all.faults, s.faults...)
+		for _, f := range s.files {
+			if f.counts {
+				first = min(first, f.base.start.Number)
+			}
+		}
+	}
+	holes, err := b.holes(ctx, first)
+	all.faults = append(holes, all.faults...)
+	return all, err
+}
+
+// holes returns one fault for each run of log files that the chain lacks, from a number on.
+func (c *chain) holes(ctx context.Context, first uint64) (faults []error, _ error) {
+	var last error
+	run := 0
+	for n := first; n <= c.head.Log.File.Number; n++ {
+		_, err := c.entry(ctx, c.nameOf(n))
+		switch {
+		case isFault(err):
+			last, run = err, run+1
+		case err != nil:
+			return nil, err
+		case run > 0:
+			if last = c.withTime(ctx, n-1, last); run > 1 {
+				last = fmt.Errorf("%w; the %d before it cannot be used either", last, run-1)
+			}
+			faults, run = append(faults, last), 0
+		}
+	}
+	return faults, nil
+}
+
+func (b *Backup) listBases(ctx context.Context, s ring.ShardID, into *inventory) error {
+	bases, err := b.basesOf(ctx, s)
+	if err != nil {
+		return err
+	}
+	for _, x := range bases {
+		if err := b.readIndex(ctx, x); err != nil {
+			return err
+		}
+		entries, err := b.listParts(ctx, x)
+		if err != nil {
+			return err
+		}
+		counts := b.has(x.start) && !x.unfinished()
+		for _, e := range entries {
+			f := listed{path: x.dir + "/" + e.Name, size: e.Size, base: x}
+			if i, ok := parseNumber(e.Name); ok && x.index != nil &&
+				i < uint64(len(x.index.Parts)) {
+				f.hash = &x.index.Parts[i].Hash
+			}
+			f.counts = counts && (f.hash != nil || e.Name == indexName)
+			into.files = append(into.files, f)
+		}
+		if counts && x.fault != nil {
+			into.faults = append(into.faults, x.fault)
+		}
+	}
+	_, faults, err := b.baseFor(ctx, b.head.Log, s, math.MaxUint64)
+	for _, why := range faults {
+		if !slices.Contains(into.faults, why) {
+			into.faults = append(into.faults, why)
+		}
+	}
+	return err
+}
