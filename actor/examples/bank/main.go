@@ -71,12 +71,20 @@ func (a *Account) Send(ctx context.Context, t Transfer) (int64, error) {
 		err = st.PutMany(ctx, map[string]any{"balance": n - t.Cents, "sent": p.Number, p.out(): p})
 	}
 	if err == nil {
-		err = st.SetAlarm(ctx, time.Now().Add(time.Second))
+		err = a.remind(ctx)
 	}
 	if err != nil {
 		return 0, err
 	}
 	return n - t.Cents, a.bring(ctx, p) // the writes above are durable before this call leaves
+}
+
+// remind sets the alarm. One that is set stays: a busy account would postpone it forever.
+func (a *Account) remind(ctx context.Context) error {
+	if _, set, err := a.s.Storage().Alarm(ctx); set || err != nil {
+		return err
+	}
+	return a.s.Storage().SetAlarm(ctx, time.Now().Add(time.Second))
 }
 
 // Payment is a transfer on its way. The sender numbers its payments, so From and Number identify
@@ -130,7 +138,7 @@ func (a *Account) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	return a.s.Storage().SetAlarm(ctx, time.Now().Add(time.Second))
+	return a.remind(ctx)
 }
 
 func main() {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/node/nodetest"
 )
 
@@ -97,4 +98,27 @@ func TestSendToNobody(t *testing.T) {
 				}
 			}
 		})
+}
+
+// Later transfers do not postpone the alarm of one that waits.
+func TestBusyAccountDeliversAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		ann := actortest.New[*Account](t, account(), "ann",
+			actortest.Authorize(func(_ context.Context, a actor.Access) error {
+				if a.Method == "Receive" && time.Since(began) < 100*time.Millisecond {
+					return errors.New("not now")
+				}
+				return nil
+			}))
+		err := ann.Call(t.Context(), "Deposit", int64(1000), nil)
+		for range 6 {
+			err = errors.Join(err, ann.Call(t.Context(), "Send", Transfer{To: "ben", Cents: 1}, nil))
+			time.Sleep(400 * time.Millisecond)
+		}
+		n, failed := actor.Call[int64](t.Context(), ann.Object("Account", "ben"), "Balance", nil)
+		if n != 6 || errors.Join(err, failed) != nil {
+			t.Errorf("ben has %d cents: %v", n, errors.Join(err, failed))
+		}
+	})
 }
