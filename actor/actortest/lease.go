@@ -213,14 +213,20 @@ func (l *lease) Confirm(n uint64) {
 func (l *lease) Get(key []byte) ([]byte, bool, error) {
 	l.s.mu.Lock()
 	defer l.s.mu.Unlock()
+	if l.why != nil {
+		return nil, false, l.why
+	}
 	v, ok := l.s.data[string(key)]
 	return bytes.Clone(v), ok, nil
 }
 
 func (l *lease) Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error {
 	l.s.mu.Lock()
-	data := maps.Clone(l.s.data)
+	data, why := maps.Clone(l.s.data), l.why
 	l.s.mu.Unlock()
+	if why != nil {
+		return why
+	}
 	keys := slices.Sorted(maps.Keys(data))
 	if reverse {
 		slices.Reverse(keys)
