@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
@@ -144,17 +146,22 @@ func TestRollingRestartsInterruptNothing(t *testing.T) {
 					return "Long", takes, takes
 				})
 		}
+		var stops []time.Duration
 		for range 3 {
 			for i := range c.Len() {
 				began := time.Now()
 				c.Stop(i)
-				if took := time.Since(began); took > 12*time.Second {
-					t.Errorf("the stop of node %d took %v", i, took)
-				}
+				stops = append(stops, time.Since(began))
 				c.Restart(i)
 				// virtual: some shards are on their way back when the next node stops
 				time.Sleep(5 * time.Second)
 			}
+		}
+		// A stop usually waits for one long event. But the next may begin before the shard pauses,
+		// until half of the time for the drain is over.
+		if slices.Sort(stops); stops[len(stops)/2] > 12*time.Second ||
+			slices.Max(stops) > node.DefaultDrainTimeout/2+12*time.Second {
+			t.Errorf("the stops took %v", stops)
 		}
 		close(short.stop)
 		close(long.stop)
