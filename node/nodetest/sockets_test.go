@@ -273,31 +273,40 @@ func otherGateway(t *testing.T, c *nodetest.Cluster) (*gateway.Gateway, *client.
 	return gateway.New(cl), cl
 }
 
-// TestFloodOfConnects: those who talk to an object hardly notice when many others connect to it. In
-// virtual time all others would be first.
+// slowSchool takes a millisecond for each new pupil. Else all would be in before any time passes.
+type slowSchool struct{ school }
+
+func (c *slowSchool) Accept(ctx context.Context, s *actor.Socket, r *actor.SocketRequest) error {
+	time.Sleep(time.Millisecond) // virtual
+	return c.school.Accept(ctx, s, r)
+}
+
+// TestFloodOfConnects: those who talk to an object hardly notice when many others connect to it.
 func TestFloodOfConnects(t *testing.T) {
 	t.Parallel()
-	c := nodetest.Start(t, 1, schools())
-	p := enrol(t, gateway.New(c.Client()), "s", "p")
-	crowd, _ := otherGateway(t, c)
-	const many = 2000
-	var wg sync.WaitGroup
-	for i := range many {
-		wg.Go(func() { enrol(t, crowd, "s", fmt.Sprint("q", i)) })
-	}
-	done := make(chan struct{})
-	go func() { wg.Wait(); close(done) }()
-	for open := true; open && p.speak(); {
-		select {
-		case <-done:
-			open = false
-		default:
+	virtual(t, func(t *testing.T) {
+		c := nodetest.Start(t, 1, actor.Define("School",
+			func(_ context.Context, s *actor.State) (*slowSchool, error) {
+				return &slowSchool{school{s}}, nil
+			}))
+		p := enrol(t, gateway.New(c.Client()), "s", "p")
+		crowd, _ := otherGateway(t, c)
+		const many = 2000
+		var in atomic.Int64
+		for i := range many {
+			go func() {
+				enrol(t, crowd, "s", fmt.Sprint("q", i))
+				in.Add(1)
+			}()
 		}
-	}
-	t.Logf("%d answers while %d sockets were opened", p.said, many)
-	if p.said < 10 {
-		t.Error("messages have waited for all who connect")
-	}
+		var longest time.Duration
+		for began := time.Now(); in.Load() < many && p.speak(); began = time.Now() {
+			longest = max(longest, time.Since(began))
+		}
+		if in.Load() < many || longest > many/4*time.Millisecond {
+			t.Errorf("a message has waited %v, while %d sockets were opened", longest, in.Load())
+		}
+	})
 }
 
 // TestDeathOfAGateway: within 4 s the objects know that its sockets are closed, also if their
