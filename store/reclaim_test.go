@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -77,13 +78,17 @@ func TestDeletedValuesLeaveTheDisk(t *testing.T) {
 			for range retireRounds + 1 {
 				must(t, e.reclaim(t.Context(), p))
 			}
-			e.db.TestOnlyWaitForCleaning()
-			if all := files(t, fs, "/d"); len(all) > 200<<10 ||
-				bytes.Contains(all, value[1000:1032]) {
-				t.Errorf("%d bytes are left, or the value is\n%s", len(all), e.db.Metrics())
-			}
-			if n := e.Stats().DiskBytes; n > 200<<10 {
-				t.Errorf("the statistics count %d bytes", n)
+			// Pebble removes a table only when its own readers have let go of it.
+			for end := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
+				all, counted := files(t, fs, "/d"), e.Stats().DiskBytes
+				if len(all) <= 200<<10 && counted <= 200<<10 &&
+					!bytes.Contains(all, value[1000:1032]) {
+					break
+				}
+				if time.Now().After(end) {
+					t.Fatalf("%d bytes are left, or the value is; the statistics count %d\n%s",
+						len(all), counted, e.db.Metrics())
+				}
 			}
 			must(t, e.Close())
 			e = openTest(t, fs, "/d")
