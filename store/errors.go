@@ -29,7 +29,7 @@ func (u *unusableError) Error() string {
 
 func (u *unusableError) Unwrap() error { return u.cause }
 
-// Damage returns what is wrong, without advice, if err says that a data directory is damaged or on
+// Damage returns the cause, without advice, if err says that a data directory is damaged or on
 // a failing disk. Otherwise it returns nil.
 func Damage(err error) error {
 	if u, ok := errors.AsType[*unusableError](err); ok {

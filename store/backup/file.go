@@ -28,7 +28,7 @@ const (
 
 type hash = [sha256.Size]byte
 
-// Settings are what is fixed for a cluster's life.
+// Settings are fixed for a cluster's life.
 type Settings struct {
 	Cluster  ring.ClusterID `msgpack:"cluster"`
 	Shards   int            `msgpack:"shards"`
@@ -101,7 +101,7 @@ func (h *header) encode(pieces []piece) ([]byte, error) {
 	return b, h.check()
 }
 
-// fileError says what is wrong with one file. Errors of the bucket itself are none of these.
+// fileError names the fault of one file. Errors of the bucket itself are none of these.
 type fileError struct {
 	path string
 	why  error

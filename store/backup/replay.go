@@ -193,7 +193,7 @@ func (r *replay) log(ctx context.Context, shards []ring.ShardID) error {
 		}
 		return entries[i].size
 	}
-	// What is read ahead counts in full: one shard may have all of a file.
+	// Each file counts in full for the read-ahead: one shard may have all of it.
 	all := func(i int) int64 { return entries[i].size }
 	return inOrder(ctx, len(entries), all, func(ctx context.Context, i int) (func() error, error) {
 		e := entries[i]

@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
-// Tidy compares the bucket with what the writer believes, and deletes what is too old. A shard gets
+// Tidy compares the bucket with the writer's list of bases, and deletes old files. A shard gets
 // a new base if a file is gone that its newest one needs. Without that, a backup that somebody has
 // deleted would go on looking sound.
 func (w *Writer) Tidy(ctx context.Context) error {

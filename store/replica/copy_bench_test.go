@@ -13,7 +13,7 @@ import (
 )
 
 // BenchmarkCopyLogs reads what a round of a backup reads, in the worst case: each record of the
-// journal has an entry of every group. So a read of what is not in memory visits all records.
+// journal has an entry of every group. So a read of uncached entries visits all records.
 func BenchmarkCopyLogs(b *testing.B) {
 	for _, c := range []struct{ groups, entries, size, memory int }{
 		{1, 100_000, 50, 0}, {64, 1000, 50, 0}, {64, 1000, 1000, 0},

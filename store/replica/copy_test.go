@@ -63,7 +63,7 @@ func TestReadLogLeadsToTheState(t *testing.T) {
 			if at != to || !maps.Equal(got, want) {
 				c.t.Errorf("node %d: another state, at %+v for %+v", i+1, at, to)
 			}
-			time.Sleep(time.Second) // followers learn what is committed
+			time.Sleep(time.Second) // followers learn the commit index
 		}
 	})
 }

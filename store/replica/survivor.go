@@ -139,7 +139,7 @@ func (s *Survivor) Check(ctx context.Context) error {
 // Replay yields the stored state, and then the writes of the rest of the log. They are valid only
 // during the call.
 //
-// All of the log counts, also what is not known to be committed: a follower learns only later that
+// All of the log counts, also entries not known to be committed: a follower learns only later that
 // an entry was acknowledged. An entry that never was is a call that "may have run".
 func (s *Survivor) Replay(apply func([]shard.Write) error) (err error) {
 	var ws []shard.Write

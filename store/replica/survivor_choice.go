@@ -7,7 +7,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Choice is the copy from which a shard is restored, and what is known about it.
+// Choice is the copy from which a shard is restored, and whether it is complete.
 type Choice struct {
 	Best int // its index among the copies
 	// Complete says that the copy has every write that was ever acknowledged.

@@ -117,7 +117,7 @@ func (s *Service) poll(ctx context.Context, id actor.ID, w *host.Rewinding,
 
 // storedResult returns how a rewind has ended that this node does not remember.
 //
-// It reads only what is applied, and the state moves on between the reads. So the receipt comes
+// It reads only applied writes, and the state moves on between the reads. So the receipt comes
 // first, which shows that the object was closed, and last, after the record is seen to be gone.
 func storedResult(id actor.ID, w *host.Rewinding, rec shard.Rewind,
 	outcome host.Outcome) (out transport.RewindResponse, _ error) {

@@ -17,7 +17,7 @@ type Bucket interface {
 	Put(ctx context.Context, name string, data []byte) error
 	// Get returns length bytes from offset on, or fewer if the file ends before.
 	Get(ctx context.Context, name string, offset, length int64) ([]byte, error)
-	// List returns what is directly in a directory, sorted by name. The top is "". A directory that
+	// List returns the entries of one directory, sorted by name. The top is "". A directory that
 	// does not exist is empty.
 	List(ctx context.Context, dir string) ([]Entry, error)
 	// Delete removes a file. It is no error if there is none.

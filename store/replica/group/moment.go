@@ -27,7 +27,7 @@ func (r Round) After(o Round) bool {
 	return cmp.Or(cmp.Compare(r.Token, o.Token), cmp.Compare(r.Number, o.Number)) > 0
 }
 
-// MarkState is what has become of a mark.
+// MarkState is the state of a mark.
 type MarkState uint8
 
 const (
@@ -117,7 +117,7 @@ func (g *Group) reportApplied(pos uint64) {
 	g.events = append(g.events, Event{Kind: EventApplied, Token: l.token, Pos: pos})
 }
 
-// MarkState returns what has become of the mark of a round.
+// MarkState returns the state of a round's mark.
 //
 // A mark is confirmed when a majority has answered a request for promises that was sent after the
 // lift. That majority was still in this term, so no later owner had been elected before the lift.

@@ -28,7 +28,7 @@ import (
 //	confirm 1           the owner at 1 asks a majority whether it still leads
 //	commit 1 k=v        the owner at 1 submits a batch
 //	mark 1 7, lift 1 7  a backup's writer marks 1 in its round 7, or lifts that mark
-//	marked 1 7          what has become of that mark
+//	marked 1 7          the state of that mark
 //	read k              what the replicas have stored under a key
 //	hand-over 1 2       1 releases its token and passes leadership to 2
 //	transfer 1 2        1 passes leadership to 2 without a release
