@@ -119,7 +119,8 @@ func ImportRange() (start, end []byte) { return []byte{kindImport}, []byte{kindI
 // it.
 func IsShared[T string | []byte](key T) bool {
 	return len(key) > 0 && (key[0] == kindAlarm || key[0] == kindState || key[0] == kindReceipt ||
-		key[0] == kindImport || key[0] == kindRewind)
+		key[0] == kindImport || key[0] == kindRewind ||
+		kindPost <= key[0] && key[0] <= kindStarted)
 }
 
 // AppendVersion appends the stored form of a version.
@@ -136,6 +137,9 @@ func DescribeKey(key []byte) string {
 	if at, class, k, ok := ParseAlarmKey(key); ok {
 		return fmt.Sprintf("the index of alarms, of %s/%s at %s",
 			class, k, time.UnixMilli(at).UTC().Format(time.RFC3339))
+	}
+	if text := describeWork(key); text != "" {
+		return text
 	}
 	if class, k, ok := ParseCrashKey(key); ok {
 		return fmt.Sprintf("the record of crashes of %s/%s", class, k)

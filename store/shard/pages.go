@@ -15,18 +15,24 @@ func AppendPageKey(b []byte, class, key, name string) []byte {
 
 // PageName returns the name in the key of a page. ok is false for any other key.
 func PageName[T string | []byte](key T) (name T, ok bool) {
+	record, name, ok := recordOf(key)
+	return name, ok && record == MetaPages
+}
+
+// recordOf returns the number in a key that begins with a MetaKey, and what follows it.
+func recordOf[T string | []byte](key T) (record byte, rest T, ok bool) {
 	if len(key) == 0 || key[0] != kindMeta {
-		return name, false
+		return 0, rest, false
 	}
 	for i, nuls := 1, 0; i < len(key)-1; i++ {
 		if key[i] != 0 {
 			continue
 		}
 		if nuls++; nuls == 2 {
-			return key[i+2:], key[i+1] == MetaPages
+			return key[i+1], key[i+2:], true
 		}
 	}
-	return name, false
+	return 0, rest, false
 }
 
 // IsLargePage reports whether key is that of a page with a name of more than one byte. The host

@@ -158,6 +158,10 @@ const (
 	// objects that are closed, because they are being rewound
 	kindRewind   byte = 10
 	kindRestored byte = 11 // when a restore made this shard
+	kindPost     byte = 12 // the messages that wait
+	kindIndex    byte = 13 // the entries of the classes' indexes
+	kindUses     byte = 14 // classes whose objects may have schedules, an expiry or index entries
+	kindStarted  byte = 15 // objects that Autostart has activated
 )
 
 // The host's records about an object. New records get higher numbers, and a number keeps its
@@ -171,6 +175,13 @@ const (
 	MetaSockets byte = 6
 	// MetaRestored has the time of the object's last rewind: see AppendRestored.
 	MetaRestored byte = 7
+	// Packages actor/host/work and actor/host/post define the next six. Version 0.1.0 knows none.
+	MetaExpiry    byte = 8  // when the object is deleted
+	MetaHold      byte = 9  // its schedules, messages and expiry are held back
+	MetaIndexes   byte = 10 // its entries in the indexes of its class
+	MetaSchedules byte = 11 // begins the keys of its schedules
+	MetaMessages  byte = 12 // begins the keys of the messages that it has sent, while they wait
+	MetaReceipts  byte = 13 // begins the keys that say which messages it has received
 	// MetaPages begins the keys of the object's pages, which are not records of the host: see
 	// PagePrefix. Records have lower numbers, so that they can be read without the pages.
 	MetaPages byte = 128

@@ -1,0 +1,133 @@
+package shard
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math"
+	"time"
+)
+
+// The keys of this file repeat what records of single objects say, so that an owner can read it for
+// a whole shard with one scan. A batch that writes such a record also writes these keys.
+
+// DueKey returns a key of the index of alarms for something else that falls due: AlarmKey ‖ 0 ‖
+// part. Version 0.1.0 skips these keys, and so never removes one with an alarm.
+func DueKey(at int64, class, key, part string) []byte {
+	return AlarmKey(at, class, key+"\x00"+part)
+}
+
+// ParseDueKey returns the parts of a key that DueKey or AlarmKey made. part is empty for an alarm.
+func ParseDueKey(b []byte) (at int64, class, key, part string, ok bool) {
+	if len(b) < alarmHead || b[0] != kindAlarm {
+		return 0, "", "", "", false
+	}
+	t := binary.BigEndian.Uint64(b[1:])
+	c, rest, _ := bytes.Cut(b[alarmHead:], []byte{0})
+	k, p, hasPart := bytes.Cut(rest, []byte{0})
+	if t == 0 || t > math.MaxInt64 || len(c) == 0 || len(k) == 0 || hasPart && len(p) == 0 {
+		return 0, "", "", "", false
+	}
+	return int64(t), string(c), string(k), string(p), true
+}
+
+// PostKey returns a key about the messages that an object has sent: kind ‖ class ‖ 0 ‖ key ‖ 0 ‖
+// name.
+func PostKey(class, key string, name []byte) []byte {
+	b := make([]byte, 0, len(class)+len(key)+3+len(name))
+	return append(appendObject(b, kindPost, class, key), name...)
+}
+
+// IsPostKey reports whether key is in PostRange.
+func IsPostKey(key []byte) bool { return len(key) > 0 && key[0] == kindPost }
+
+// ParsePostKey returns the parts of a key that PostKey made. name aliases b.
+func ParsePostKey(b []byte) (class, key string, name []byte, ok bool) {
+	if !IsPostKey(b) {
+		return "", "", nil, false
+	}
+	c, rest, _ := bytes.Cut(b[1:], []byte{0})
+	k, name, ok := bytes.Cut(rest, []byte{0})
+	return string(c), string(k), name, ok && len(c) > 0 && len(k) > 0
+}
+
+// PostRange returns the range of the keys that PostKey makes.
+func PostRange() (start, end []byte) { return []byte{kindPost}, []byte{kindPost + 1} }
+
+// IsMessage reports whether key is that of a record about a waiting message.
+func IsMessage[T string | []byte](key T) bool {
+	record, _, ok := recordOf(key)
+	return ok && record == MetaMessages
+}
+
+// IndexPrefix returns the prefix of an index's entries: kind ‖ class ‖ 0 ‖ index ‖ 0.
+func IndexPrefix(class, index string) []byte { return appendObject(nil, kindIndex, class, index) }
+
+// IndexKey returns the key of an object's entry in an index: IndexPrefix ‖ by ‖ 0 ‖ key. by may
+// contain NUL, but no by may begin with another one and a NUL.
+func IndexKey(class, index string, by []byte, key string) []byte {
+	b := make([]byte, 0, len(class)+len(index)+len(by)+len(key)+4)
+	b = append(appendObject(b, kindIndex, class, index), by...)
+	return append(append(b, 0), key...)
+}
+
+// ParseIndexKey returns the parts of a key that IndexKey made. by aliases b.
+func ParseIndexKey(b []byte) (class, index string, by []byte, key string, ok bool) {
+	if len(b) == 0 || b[0] != kindIndex {
+		return "", "", nil, "", false
+	}
+	c, rest, _ := bytes.Cut(b[1:], []byte{0})
+	name, rest, _ := bytes.Cut(rest, []byte{0})
+	last := bytes.LastIndexByte(rest, 0)
+	if len(c) == 0 || len(name) == 0 || last <= 0 || last == len(rest)-1 {
+		return "", "", nil, "", false
+	}
+	return string(c), string(name), rest[:last], string(rest[last+1:]), true
+}
+
+// UsesKey returns the key of the record that objects of a class in this shard may have schedules,
+// an expiry or index entries. Without it the host looks for none, so other classes pay nothing.
+func UsesKey(class string) []byte { return append([]byte{kindUses}, class...) }
+
+// ParseUsesKey returns the class in a key that UsesKey made.
+func ParseUsesKey(b []byte) (class string, ok bool) {
+	if len(b) < 2 || b[0] != kindUses {
+		return "", false
+	}
+	return string(b[1:]), true
+}
+
+// UsesRange returns the range of the keys that UsesKey makes.
+func UsesRange() (start, end []byte) { return []byte{kindUses}, []byte{kindUses + 1} }
+
+// StartedKey returns the key of the record that Autostart has activated an object: kind ‖ class ‖ 0
+// ‖ key. It is not a MetaKey: an object that was deleted must not start again.
+func StartedKey(class, key string) []byte {
+	b := make([]byte, 0, 2+len(class)+len(key))
+	b = append(append(append(b, kindStarted), class...), 0)
+	return append(b, key...)
+}
+
+// ParseStartedKey returns the parts of a key that StartedKey made.
+func ParseStartedKey(b []byte) (class, key string, ok bool) { return parseNamed(kindStarted, b) }
+
+// describeWork is DescribeKey for the keys of this file. It returns "" for others.
+func describeWork(key []byte) string {
+	if at, class, k, part, ok := ParseDueKey(key); ok {
+		return fmt.Sprintf("the index of what is due, %q of %s/%s at %s",
+			part, class, k, time.UnixMilli(at).UTC().Format(time.RFC3339))
+	}
+	if class, k, name, ok := ParsePostKey(key); ok {
+		return fmt.Sprintf("the list of waiting messages, %x of %s/%s", name, class, k)
+	}
+	if class, index, _, k, ok := ParseIndexKey(key); ok {
+		return fmt.Sprintf("the entry of %s/%s in the index %q", class, k, index)
+	}
+	if class, ok := ParseUsesKey(key); ok {
+		return fmt.Sprintf("the record that class %s uses schedules, expiry or indexes", class)
+	}
+	if class, k, ok := ParseStartedKey(key); ok {
+		return fmt.Sprintf("the record that Autostart has activated %s/%s", class, k)
+	}
+	return ""
+}
