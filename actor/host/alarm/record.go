@@ -26,13 +26,13 @@ const (
 
 func NewRecord(at int64) Record { return Record{Scheduled: at, Due: at} }
 
-// heldDue is the due time of an alarm that an import holds back: 9999-12-30T00:00:00Z.
-const heldDue = 253402128000000
+// HeldDue is the due time of an alarm that an import holds back: 9999-12-30T00:00:00Z.
+const HeldDue = 253402128000000
 
 // Hold returns the record of an alarm that is set, but does not fire. The object sees the time for
 // which it was set, and may move or delete it.
 func (r Record) Hold() Record {
-	r.Due = heldDue
+	r.Due = HeldDue
 	return r
 }
 
@@ -44,11 +44,11 @@ func (r Record) Release() Record {
 
 // HeldRange returns the range of the index that has the held alarms.
 func HeldRange() (start, end []byte) {
-	return shard.AlarmKey(heldDue, "", ""), shard.AlarmKey(heldDue+1, "", "")
+	return shard.AlarmKey(HeldDue, "", ""), shard.AlarmKey(HeldDue+1, "", "")
 }
 
 // IsHeld reports whether Hold made the record.
-func (r *Record) IsHeld() bool { return r.Due == heldDue && r.Scheduled != heldDue }
+func (r *Record) IsHeld() bool { return r.Due == HeldDue && r.Scheduled != HeldDue }
 
 func (r *Record) IsRetry() bool { return r.Failures > 0 || r.uncounted > 0 }
 

@@ -1,0 +1,213 @@
+package post
+
+import (
+	"slices"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Delivery is a message that is to leave now. End it with Office.Done or Office.Failed.
+type Delivery struct {
+	Ref
+	To     actor.ID
+	Record []byte // the message's record; nil: read it under Ref.Key
+	after  Seq
+	again  bool
+	item   *item
+}
+
+// Envelope returns what to send. record is the message's record.
+func (d *Delivery) Envelope(record []byte) (Envelope, error) {
+	m, err := DecodeMessage(record)
+	return Envelope{From: d.From, Seq: d.Seq, After: d.after, Again: d.again, Message: m}, err
+}
+
+// Pause stops or continues deliveries.
+func (o *Office) Pause(paused bool) { o.paused = paused }
+
+// head returns the message of a line that may leave now, or nil.
+func (o *Office) head(l *line) *item {
+	if l.flying || l.items.First == nil {
+		return nil
+	}
+	it := l.items.First.Value
+	if !it.applied || it.waits || it.leaving || o.senders[l.from].held {
+		return nil
+	}
+	return it
+}
+
+// consider queues a line that has become ready, and forgets one that has become empty.
+func (o *Office) consider(l *line) {
+	r := l.receiver
+	switch {
+	case l.queued || l.flying:
+	case l.items.First == nil && o.lines[l.pair] == l:
+		delete(o.lines, l.pair)
+		if r.lines--; r.lines == 0 {
+			delete(o.receivers, l.to)
+		}
+	case o.head(l) != nil:
+		l.queued = true
+		r.ready.Push(l)
+	}
+	o.offer(r)
+}
+
+func (o *Office) offer(r *receiver) {
+	if !r.queued && r.ready.Len() > 0 && r.flying < maxFlyingReceiver {
+		r.queued = true
+		o.ready.Push(r)
+	}
+}
+
+// Next returns the next message to deliver. Receivers take turns.
+func (o *Office) Next() (Delivery, bool) {
+	for !o.paused && o.flying < maxFlying && o.ready.Len() > 0 {
+		r := o.ready.Pop()
+		l := r.ready.Pop()
+		r.queued, l.queued = false, false
+		it := o.head(l)
+		if it == nil { // it was removed or held since
+			o.consider(l)
+			continue
+		}
+		l.flying = true
+		r.flying++
+		o.flying++
+		o.offer(r)
+		d := Delivery{Ref: it.Ref, To: l.to, Record: it.record, after: it.after(), again: it.again,
+			item: it}
+		it.again = true
+		o.uncache(it)
+		return d, true
+	}
+	return Delivery{}, false
+}
+
+// after returns Envelope.After. Other shards may have messages of another origin, so the delivery
+// of such a message says nothing about any other.
+func (it *item) after() Seq {
+	switch before := it.ofReceiver.Prev; {
+	case !it.own:
+		return Seq{it.Token, it.Count - 1}
+	case before != nil:
+		return before.Value.Seq
+	}
+	return Seq{}
+}
+
+// Done notes that the receiver has a receipt.
+func (o *Office) Done(d *Delivery) {
+	if it := d.item; !it.gone {
+		o.unsave(it)
+		o.remove(it)
+	}
+	o.landed(d.item.line)
+}
+
+// Failed notes that a delivery has no result. The line waits until Retry. Failed returns how often
+// the message has failed, or 0 if it was removed meanwhile.
+func (o *Office) Failed(d *Delivery, now int64, text string, jitter float64) (tries int) {
+	if it := d.item; !it.gone {
+		it.failure, it.waits = it.failure.After(now, text, jitter), true
+		o.failing[it] = struct{}{}
+		o.unsave(it)
+		tries = it.failure.Tries
+	}
+	o.landed(d.item.line)
+	return tries
+}
+
+func (o *Office) landed(l *line) {
+	l.flying = false
+	l.receiver.flying--
+	o.flying--
+	o.consider(l)
+}
+
+// Retry notes that a message's entry in the index of what is due, for the time at, has fallen due.
+func (o *Office) Retry(r Ref, at int64) {
+	if it := o.items[r]; it != nil && it.failure.Retry == at {
+		it.waits = false
+		o.consider(it.line)
+	}
+}
+
+func (o *Office) unsave(it *item) {
+	if !it.unsaved {
+		it.unsaved = true
+		o.unsaved = append(o.unsaved, it)
+	}
+}
+
+// maxSaved bounds the messages in one batch of Unsaved.
+const maxSaved = 512
+
+// HasUnsaved reports whether Unsaved has anything.
+func (o *Office) HasUnsaved() bool { return len(o.unsaved) > 0 }
+
+// Unsaved returns a batch that removes messages that are done, and stores failures. Call Saved if
+// the batch is submitted, before any other method but Stamp and Submitted. Nothing waits for these
+// writes but retries: if they are lost, the next owner delivers again.
+func (o *Office) Unsaved() (ws []shard.Write) {
+	for _, it := range o.unsaved[:min(len(o.unsaved), maxSaved)] {
+		switch {
+		case it.leaving: // a failure that is stored now would outlast its message
+		case it.gone:
+			ws = it.removal(ws, it.indexed)
+		default:
+			ws = it.failureWrites(ws, &it.failure, it.indexed)
+		}
+	}
+	return ws
+}
+
+// Saved notes that the batch of Unsaved was submitted.
+func (o *Office) Saved() {
+	n := min(len(o.unsaved), maxSaved)
+	for _, it := range o.unsaved[:n] {
+		it.unsaved, it.indexed = false, it.failure.Retry
+	}
+	o.unsaved = slices.Delete(o.unsaved, 0, n)
+}
+
+// Removal returns the writes that remove a message, or nil if it does not wait. Submit them before
+// any other batch.
+func (o *Office) Removal(r Ref) []shard.Write {
+	if it := o.items[r]; it != nil && !it.leaving {
+		return it.removal(nil, it.indexed)
+	}
+	return nil
+}
+
+// RemovalOfAll is Removal for all messages of a sender.
+func (o *Office) RemovalOfAll(from actor.ID) (ws []shard.Write) {
+	if s := o.senders[from]; s != nil {
+		for n := s.items.First; n != nil; n = n.Next {
+			ws = n.Value.removal(ws, n.Value.indexed)
+		}
+	}
+	return ws
+}
+
+// Failing is a message whose last try has failed.
+type Failing struct {
+	Ref
+	To actor.ID
+	retry.Failure
+}
+
+// Failing returns the messages whose last try has failed, the oldest first. Those that are held
+// back do not count.
+func (o *Office) Failing() (out []Failing) {
+	for it := range o.failing {
+		if !o.senders[it.From].held {
+			out = append(out, Failing{it.Ref, it.line.to, it.failure})
+		}
+	}
+	slices.SortFunc(out, func(a, b Failing) int { return a.Number.compare(b.Number) })
+	return out
+}

@@ -1,0 +1,103 @@
+package work
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	_ "time/tzdata" // a schedule must work on every node, also on one without files of zones
+
+	cron "github.com/netresearch/go-cron"
+)
+
+// When says when a schedule runs: once at At, or else by a cron line in a zone.
+type When struct {
+	At         int64
+	Spec, Zone string
+}
+
+// The options give the rules of Vixie cron. The 29th of February may be eight years away.
+var parser = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
+	cron.Descriptor | cron.DowOrDom | cron.StepWildcard | cron.LenientSteps | cron.StrictDays).
+	WithMaxSearchYears(40)
+
+// crontab is a parsed cron line. The library sees only readings of the zone's clock, written as
+// times in UTC. So the rules for changes of the clock are here, and no update changes them.
+type crontab struct {
+	line *cron.SpecSchedule
+	zone *time.Location
+}
+
+const maxSpec = 1 << 10
+
+func (w When) parse() (crontab, error) {
+	zone, err := time.LoadLocation(w.Zone)
+	if err != nil || w.Zone == "Local" { // Local may differ from node to node
+		return crontab{}, fmt.Errorf("the time zone %.60q is unknown; use a name such as "+
+			"Europe/Berlin, or none for UTC", w.Zone)
+	}
+	var line *cron.SpecSchedule
+	if len(w.Spec) > maxSpec || strings.Contains(w.Spec, "=") {
+		err = errors.New("it is too long, or names a zone")
+	} else {
+		var parsed cron.Schedule
+		if parsed, err = parser.Parse(strings.Join(strings.Fields(w.Spec), " ")); err == nil {
+			if line, _ = parsed.(*cron.SpecSchedule); line == nil {
+				err = errors.New("it names no times of day")
+			}
+		}
+	}
+	if err != nil {
+		return crontab{}, fmt.Errorf("the cron line %.60q is invalid: %.200v; want five fields: "+
+			"minute, hour, day, month and weekday, such as \"0 8 * * 1-5\"", w.Spec, err)
+	}
+	line.Location = time.UTC
+	return crontab{line, zone}, nil
+}
+
+// reading returns what the zone's clock shows at t.
+func (c crontab) reading(t time.Time) time.Time {
+	_, offset := t.In(c.zone).Zone()
+	return t.UTC().Add(time.Duration(offset) * time.Second)
+}
+
+// instant returns the first time at which the zone's clock shows a reading or a later one. So a
+// reading that is skipped runs at the end of the gap, and one that comes twice runs the first time.
+func (c crontab) instant(reading time.Time) time.Time {
+	// No zone is a day ahead of UTC. From here on, each period has one offset.
+	for t := reading.Add(-24 * time.Hour).In(c.zone); ; {
+		_, end := t.ZoneBounds()
+		at := t.Add(max(reading.Sub(c.reading(t)), 0))
+		if end.IsZero() || at.Before(end) || !end.After(t) {
+			return at
+		}
+		t = end
+	}
+}
+
+// after returns the first time of the line after ms, or 0 if there is none.
+func (c crontab) after(ms int64) int64 {
+	for r := c.reading(time.UnixMilli(ms)); ; {
+		if r = c.line.Next(r); r.IsZero() {
+			return 0
+		}
+		if at := c.instant(r).UnixMilli(); at > ms { // otherwise the clock was put back
+			return at
+		}
+	}
+}
+
+// latest returns the last time of the line up to now. first is one of its times, and not after now.
+func (c crontab) latest(first, now int64) int64 {
+	// Look back further and further, so that a long outage costs few steps.
+	for back := int64(60_000); ; back *= 8 {
+		from := max(now-back, first)
+		at := from
+		for next := c.after(at); next != 0 && next <= now; next = c.after(at) {
+			at = next
+		}
+		if at != from || from == first {
+			return at
+		}
+	}
+}

@@ -1,0 +1,42 @@
+package work
+
+import (
+	"encoding/binary"
+
+	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Expiry returns when the object expires, or 0.
+func (o Object) Expiry() (int64, error) {
+	b, ok, err := o.Get(o.key(shard.MetaExpiry))
+	if !ok {
+		return 0, err
+	}
+	d := decode.Reader{Rest: b}
+	d.Format(format)
+	return int64(d.Uvarint()), d.End("the record of an expiry")
+}
+
+// SetExpiry returns the writes that make the object expire at a time, or never if that is 0.
+func (o Object) SetExpiry(at int64) ([]shard.Write, error) {
+	old, err := o.Expiry()
+	if err != nil || old == at {
+		return nil, err
+	}
+	w := remove(o.key(shard.MetaExpiry))
+	if at != 0 {
+		w = put(w.Key, binary.AppendUvarint([]byte{format}, uint64(at)))
+	}
+	return o.moveEntry([]shard.Write{w}, PartExpiry, old, at), nil
+}
+
+// Expired reports whether the object must be deleted before its next event.
+func (o Object) Expired(now int64) (bool, error) {
+	at, err := o.Expiry()
+	if err != nil || at == 0 || at > now {
+		return false, err
+	}
+	held, err := o.Held()
+	return !held && err == nil, err
+}
