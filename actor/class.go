@@ -42,6 +42,8 @@ type ClassOptions struct {
 	upgrade *func(context.Context, *State, int) error
 	// internal has the names given to Internal, or wholeClass. It is nil without the option.
 	internal *[]string
+	// autostart has the keys given to Autostart. It is nil without the option.
+	autostart *[]string
 }
 
 // ClassOption configures a class.
@@ -146,7 +148,7 @@ func define[T any](name string, newT func(context.Context, *State) (T, error), m
 		d.names = append(d.names, m.Name)
 	}
 	slices.Sort(d.names)
-	errs = append(append(errs, bad), d.checkInternal()...)
+	errs = slices.Concat(errs, []error{bad}, d.checkInternal(), d.checkAutostart())
 	d.err = errors.Join(errs...)
 	return Class{d}
 }

@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// Internal makes methods callable only by objects and operators. The web port answers 404 for them,
-// and OpenAPI leaves them out. Without names, it covers the whole class, with its WebSockets.
+// Internal makes methods callable only by objects, schedules, messages and operators. The web port
+// answers 404 for them, and OpenAPI leaves them out. Without names, it covers the whole class, with
+// its WebSockets.
 //
 // A call on behalf of a user (see [WithCaller]) fails with [ErrUnknownMethod], unless an object
 // makes it. A program with the certificate of a client gets [ErrForbidden]. Without certificates,

@@ -176,9 +176,9 @@ func distinct(keys []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(keys)))
 }
 
-// DeleteAll removes everything that the object has stored, and its alarm. It is part of the event's
-// batch, however much data there is. The replies of [Idempotent] calls stay. It fails within a
-// transaction.
+// DeleteAll removes everything that the object has stored, with its alarm, its schedules and its
+// index entries. It is part of the event's batch, however much data there is. The replies of
+// [Idempotent] calls, the expiry and messages stay. It fails within a transaction.
 func (s *Storage) DeleteAll(ctx context.Context) error {
 	defer s.writes.Add(1)
 	return s.b.DeleteAll(ctx)

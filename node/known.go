@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/bootstrap"
 	"github.com/ringfence/ringfence/node/control"
@@ -57,11 +58,25 @@ func (k *known) Hint(g ring.GroupID) (h replica.Hint, ok bool) {
 const (
 	formatTimes  = 1 // databases with times as SQLite writes them
 	formatClosed = 2 // records of objects that are closed for a rewind
+	formatWork   = 3 // schedules, messages, expiry and index entries
 
-	formats = formatClosed // of this build
+	formats = formatWork // of this build
 )
 
 func (k *known) newFormats() bool { return k.allRead(formatTimes) }
+
+// allowWork implements host.Options.AllowWork.
+func (k *known) allowWork() error {
+	if k.allRead(formatWork) {
+		return nil
+	}
+	return errors.New("a member of the cluster is of version 0.1.0, or has not been heard since " +
+		"this node started, and could lose it; update or remove that member first")
+}
+
+func (k *known) shardOf(id actor.ID) ring.ShardID {
+	return ring.ShardOf(id.Class, id.Key, k.engine.Identity().Shards)
+}
 
 // allRead reports whether every member is known to read a format. A member that this process has
 // never heard may be of 0.1.0.

@@ -85,6 +85,9 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Processes:      processes{n},
 		Measured:       n.times.Event,
 		NewFormats:     func() bool { return n.known.newFormats() },
+		Cluster:        func() ring.ClusterID { return n.known.Cluster() },
+		ShardOf:        func(id actor.ID) ring.ShardID { return n.known.shardOf(id) },
+		AllowWork:      func() error { return n.known.allowWork() },
 	}
 	if cfg.SQLMemory > 0 {
 		resources.SetBudget(int64(cfg.SQLMemory))

@@ -102,12 +102,12 @@ func (al *alarmEvent) end(s *ownedShard) {
 	}
 }
 
-// cancelAlarms ends the contexts of the alarm handlers that run, because the next owner runs them
-// again. Call it with the lock held.
-func (s *ownedShard) cancelAlarms() {
+// cancelDue ends the contexts of the alarm handlers and scheduled methods that run, because the next
+// owner runs them again. Call it with the lock held.
+func (s *ownedShard) cancelDue() {
 	s.t.EachRunning(func(ev *tenure.Event) {
 		r := ev.Data.(*run)
-		if _, isAlarm := r.kind.(*alarmEvent); isAlarm {
+		if _, isDue := r.kind.(dueKind); isDue {
 			go r.cancel() // an event's lock comes before the shard's
 		}
 	})
@@ -140,12 +140,7 @@ func (al *alarmEvent) fire(r *run) ending {
 	al.begun, al.replaced = true, submitted
 	r.s.mu.Unlock()
 	h.counts.alarmsFired.Add(1)
-	timer := time.AfterFunc(h.opts.AlarmTimeout, func() {
-		b.timeUp(&actor.Error{Code: actor.CodeDeadline, Outcome: actor.Ran, Remote: true,
-			Reset: true, Object: b.id(),
-			Message: textAlarmTime + ": more than " + h.opts.AlarmTimeout.String()}, false)
-	})
-	defer timer.Stop()
+	defer b.limitTime(textAlarmTime).Stop()
 	err = r.class.Fire(r, b.object, actor.AlarmInfo{IsRetry: al.rec.IsRetry(),
 		RetryCount: int(al.rec.Failures),
 		Scheduled:  time.UnixMilli(al.rec.Scheduled)})
@@ -154,6 +149,16 @@ func (al *alarmEvent) fire(r *run) ending {
 		return r.fail(returned, actor.Returned(err))
 	}
 	return returned
+}
+
+// limitTime resets the activation after Options.AlarmTimeout, unless the timer is stopped. An event
+// without a caller has no deadline, and could block its object forever.
+func (b *instance) limitTime(text string) *time.Timer {
+	limit := b.s.h.opts.AlarmTimeout
+	return time.AfterFunc(limit, func() {
+		b.timeUp(&actor.Error{Code: actor.CodeDeadline, Outcome: actor.Ran, Remote: true,
+			Reset: true, Object: b.id(), Message: text + ": more than " + limit.String()}, false)
+	})
 }
 
 // lastBatch adds the alarm's removal or retry to the event's last batch. In a batch of its own it

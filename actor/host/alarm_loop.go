@@ -6,7 +6,9 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -75,29 +77,43 @@ func (h *Host) withAlarms(fn func(a *alarm.Schedule)) {
 	}
 }
 
-// deliverAlarm puts an alarm into the mailbox of its object.
+// deliverAlarm passes on what has fallen due.
 func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 	sh := h.shard(step.Shard, step.Token)
 	if sh == nil {
 		h.alarmDone(step.Shard, step.Token, step.ID, alarm.Refused, 0)
 		return
 	}
-	cl := h.classes[step.ID.Class]
-	if cl == nil {
-		if !warned[step.ID.Class] && len(warned) < maxWarned {
-			warned[step.ID.Class] = true
+	id, part := work.Split(step.ID)
+	cl, due := h.classes[id.Class], dueEvent{s: sh, slot: step.ID}
+	switch ref, isRetry := post.RefOf(id, part); {
+	case isRetry:
+		sh.retryMessage(ref, step.At)
+		due.done(alarm.Settled, 0)
+	case part == work.PartExpiry:
+		sh.expire(id, due)
+	case cl != nil && part == "":
+		al := &alarmEvent{call: Call{Object: id, Method: "Alarm"}}
+		sh.deliverOwn(cl, al, &al.call)
+	case cl != nil && part == work.PartSchedules:
+		e := &scheduleEvent{dueEvent: due, call: Call{Object: id}}
+		sh.deliverOwn(cl, e, &e.call)
+	default:
+		if !warned[id.Class] && len(warned) < maxWarned {
+			warned[id.Class] = true
 			h.log.Warn("an alarm is due for a class that this node does not know",
-				"effect", "the alarm is kept and retried",
-				"class", step.ID.Class, "object", step.ID)
+				"effect", "the alarm is kept and retried", "class", id.Class, "object", id)
 		}
-		h.alarmDone(step.Shard, step.Token, step.ID, alarm.Unknown, 0)
-		return
+		due.done(alarm.Unknown, 0)
 	}
-	al := &alarmEvent{call: Call{Object: step.ID, Method: "Alarm"}}
-	r := &run{class: cl, s: sh, kind: al, call: &al.call}
-	r.Event = tenure.Event{Object: step.ID, Free: true, Data: r}
-	if a, next := sh.deliver(r); next != nil {
-		h.spawn(a, next)
+}
+
+// deliverOwn puts an event of the host's own into the mailbox of its object, whatever its limits.
+func (s *ownedShard) deliverOwn(cl *class, k kind, c *Call) {
+	r := &run{class: cl, s: s, kind: k, call: c}
+	r.Event = tenure.Event{Object: c.Object, Free: true, Data: r}
+	if a, next := s.deliver(r); next != nil {
+		s.h.spawn(a, next)
 	}
 }
 
@@ -118,20 +134,12 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 		h.withAlarms(func(a *alarm.Schedule) { a.ScanFailed(step.Shard, step.Token, nowMilli()) })
 		return
 	}
-	_, end := shard.AlarmRange()
-	err := sh.lease.Scan(step.From, end, false, func(key, _ []byte) bool {
-		if len(found) == step.Limit {
-			next = append([]byte(nil), key...)
-			return false
-		}
-		if at, class, k, ok := shard.ParseAlarmKey(key); ok {
-			found = append(found, alarm.Entry{At: at, ID: actor.ID{Class: class, Key: k}})
-		} else {
-			h.log.Error("the alarm index has a malformed key", "shard", step.Shard,
-				"key", key)
-		}
-		return true
-	})
+	// Under a new token this is the first scan. The messages of earlier owners must leave even if no
+	// event comes.
+	err := sh.loadWork()
+	if err == nil {
+		found, next, err = sh.readDue(step)
+	}
 	if err != nil {
 		if !leaseEnded(err) {
 			h.log.Error("cannot read the alarm index; retrying",
@@ -143,6 +151,23 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 	h.withAlarms(func(a *alarm.Schedule) { a.Scanned(step.Shard, step.Token, found, next) })
 }
 
+func (s *ownedShard) readDue(step *alarm.Step) (found []alarm.Entry, next []byte, _ error) {
+	_, end := shard.AlarmRange()
+	err := s.lease.Scan(step.From, end, false, func(key, _ []byte) bool {
+		if len(found) == step.Limit {
+			next = append([]byte(nil), key...)
+			return false
+		}
+		if e, ok := work.ParseEntry(key); ok {
+			found = append(found, e)
+		} else {
+			s.h.log.Error("the alarm index has a malformed key", "shard", step.Shard, "key", key)
+		}
+		return true
+	})
+	return found, next, err
+}
+
 // noteShared notes what a batch does to the shard's own records: the versions of classes,
 // unfinished imports, closed objects, and the index of alarms. The schedule learns of the index
 // when the batch is applied. pos is the batch, just submitted. Call it with the lock held.
@@ -151,17 +176,16 @@ func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 		if !shard.IsShared(writes[i].Key) {
 			continue
 		}
-		at, class, key, ok := shard.ParseAlarmKey(writes[i].Key)
+		e, ok := work.ParseEntry(writes[i].Key)
 		if !ok {
 			s.noteVersion(&writes[i])
 			s.noteImport(&writes[i])
 			s.noteRewind(&writes[i])
+			s.noteUses(&writes[i])
 			continue
 		}
-		id := actor.ID{Class: class, Key: key}
-		s.index.Push(alarm.Change{Pos: pos, Gone: writes[i].Delete,
-			Entry: alarm.Entry{At: at, ID: id}})
-		if al := s.firing[id]; al != nil && al.begun {
+		s.index.Push(alarm.Change{Pos: pos, Gone: writes[i].Delete, Entry: e})
+		if al := s.firing[e.ID]; al != nil && al.begun {
 			al.replaced = true
 		}
 	}

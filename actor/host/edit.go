@@ -245,7 +245,11 @@ func (e *edit) lastBatch(r *run, writes []shard.Write) []shard.Write {
 		return writes
 	}
 	e.submits = true
-	return slices.Concat(writes, e.plan.writes, e.book.Receipt(e.Ticket))
+	var messages []shard.Write
+	if e.plan.dropsMessages { // they change outside of the mailbox, so the plan cannot name them
+		messages = r.s.work.office.RemovalOfAll(r.Object)
+	}
+	return slices.Concat(writes, e.plan.writes, messages, e.book.Receipt(e.Ticket))
 }
 
 func (e *edit) submitted(r *run) {

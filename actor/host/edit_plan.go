@@ -50,9 +50,10 @@ func (c *Content) onlyAlarm() bool {
 
 // plan is what a Change writes.
 type plan struct {
-	writes    []shard.Write
-	needsIdle bool // the writes change what an activation may have in memory
-	notEmpty  bool // the object has other data, so nothing is written
+	writes        []shard.Write
+	needsIdle     bool // the writes change what an activation may have in memory
+	dropsMessages bool // the batch also removes the object's waiting messages
+	notEmpty      bool // the object has other data, so nothing is written
 }
 
 // planChange decides what a change writes.
@@ -87,10 +88,10 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 	case ch.Pause || ch.Resume:
 		return p, nil
 	case ch.Delete || begun && !c.Follows:
-		if p.writes, err = b.deletion(r); err != nil {
+		if p.writes, err = b.erasure(r); err != nil {
 			return p, err
 		}
-		old = nil
+		old, p.dropsMessages = nil, true
 	case c.onlyAlarm():
 		return plan{writes: c.alarmWrites(b.id(), old)}, nil
 	case begun && begunBy != c.Import:
@@ -279,8 +280,9 @@ func (b *instance) hasData() (bool, error) {
 // of the node until Pebble has compacted it, and a command may delete millions of small objects.
 const fewKeys = 16
 
-// deletion returns the writes that remove all data of the object. The time of its last rewind
-// stays: the next one must be later, whatever the clock says then.
+// deletion returns the writes that remove all data of the object, except for its messages, their
+// receipts and the hold. The time of its last rewind stays: the next one must be later, whatever
+// the clock says then.
 func (b *instance) deletion(r *run) ([]shard.Write, error) {
 	var ranges, keys []shard.Write
 	for _, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
@@ -295,12 +297,19 @@ func (b *instance) deletion(r *run) ([]shard.Write, error) {
 			keys = append(keys, shard.Write{Key: []byte(e.Key), Delete: true})
 		}
 	}
-	ws := append(ranges, keys...)
+	var work []shard.Write
+	if r.usesWork() {
+		var err error
+		if work, err = r.work().Removal(); err != nil {
+			return nil, b.workFailed(err)
+		}
+	}
+	ws := slices.Concat(ranges, work, keys) // ranges come first
 	indexed, err := b.clearAlarm(r)
 	if err != nil {
 		return nil, err
 	}
-	records, err := b.stored(b.recordsStart(), b.pageKey(""), 0)
+	records, err := b.stored(b.recordsStart(), append(b.recordsStart(), shard.MetaExpiry), 0)
 	if err != nil {
 		return nil, err
 	}
@@ -315,6 +324,20 @@ func (b *instance) deletion(r *run) ([]shard.Write, error) {
 		}
 	}
 	return ws, nil
+}
+
+// erasure is deletion, with the receipts and the hold. Only the waiting messages stay.
+func (b *instance) erasure(r *run) ([]shard.Write, error) {
+	ws, err := b.deletion(r)
+	if err != nil {
+		return nil, err
+	}
+	receipts, err := r.work().RemovalOfReceipts()
+	if err != nil {
+		return nil, b.workFailed(err)
+	}
+	hold, err := r.work().DropHold()
+	return slices.Concat(ws, receipts, hold), b.workFailed(err)
 }
 
 // recordsStart returns where the host's records about the object begin. They end at its pages.

@@ -258,6 +258,10 @@ func (r *run) recordWrites(rec *ledger.Record, size int) []shard.Write {
 
 // room returns how many keys and bytes the class's code may write in one batch of r.
 func (r *run) room() (keys, size int) {
+	switch r.kind.(type) {
+	case *messageEvent, *scheduleEvent:
+		return actor.MaxBatchKeys, actor.MaxBatchBytes - lastRecordsBytes
+	}
 	if key := r.call.Idempotent; key != "" && ledger.KindOf(key) == ledger.Chosen {
 		return actor.IdempotentBatchKeys, actor.IdempotentBatchBytes
 	}

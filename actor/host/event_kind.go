@@ -8,8 +8,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// kind holds the behaviour that differs between calls, tasks and alarms. Everything else is the
-// same for all events.
+// kind holds the behaviour that differs between calls, tasks, messages and what falls due.
+// Everything else is the same for all events.
 type kind interface {
 	// execute runs the event's code, after its own checks and run.activate.
 	execute(r *run) ending
@@ -25,10 +25,21 @@ type kind interface {
 	refuse(r *run, why tenure.Why, o actor.Outcome, lost *shard.MovedError)
 }
 
+// dueKind is the kind of an event that the scheduler has delivered. The next owner delivers it again.
+type dueKind interface {
+	kind
+	// await makes the scheduler try again after some milliseconds. The event has not failed.
+	await(millis int64)
+}
+
 var (
 	_ kind = (*Call)(nil)
 	_ kind = task(nil)
-	_ kind = (*alarmEvent)(nil)
+	_ kind = (*messageEvent)(nil)
+
+	_ dueKind = (*alarmEvent)(nil)
+	_ dueKind = (*scheduleEvent)(nil)
+	_ dueKind = (*chore)(nil)
 )
 
 // task is the function given to State.WaitUntil. It has no caller.

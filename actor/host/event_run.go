@@ -66,6 +66,7 @@ const (
 	skipped                         // the code did not begin
 	constructorFailed               // the constructor failed or aborted
 	resetting                       // a panic, an Abort, or writes that could not be submitted
+	retired                         // the object has expired: the event needs a new activation
 )
 
 func (r *run) fail(e ending, err *actor.Error) ending {
@@ -120,7 +121,7 @@ func (r *run) exec() (e ending) {
 func (r *run) panicked(p any) *actor.Error {
 	stack := debug.Stack()
 	r.s.h.log.Error("the class's code panicked; the object is reset", "object", r.Object,
-		"method", r.call.Method, "panic", p, "stack", string(stack))
+		"method", r.calledName(), "panic", p, "stack", string(stack))
 	return &actor.Error{Code: actor.CodePanic, Outcome: actor.Ran, Remote: true, Reset: true,
 		Message: fmt.Sprintf("the object's code panicked: %v", p)}
 }
@@ -132,6 +133,11 @@ func (r *run) body() ending {
 	if r.s.closed.Load() != noneClosed {
 		if err := r.checkOpen(); err != nil {
 			return r.fail(skipped, err)
+		}
+	}
+	if r.s.work.using.Load() != noneUsing {
+		if e := r.checkExpiry(); e != notEnded {
+			return e
 		}
 	}
 	return r.guardDeadline(r.kind.execute(r))

@@ -55,6 +55,9 @@ func (r *run) watch() {
 	}
 	_, method := r.names()
 	r.interest = hub.Interest(r.Object.Class, r.Object.Key, method)
+	if _, late := r.kind.(*scheduleEvent); late { // its method is not known yet
+		r.interest = tail.Recorded
+	}
 	if r.interest == tail.Recorded {
 		r.trace = &trace{head: r.described(), came: time.Now()}
 	}
@@ -129,7 +132,7 @@ func (r *run) report(err *actor.Error) {
 	if t == nil && !keep && r.interest == tail.Unwatched || isDetour(err) {
 		return
 	}
-	if r.byOperator() {
+	if r.silent(err) {
 		return
 	}
 	if t != nil && t.measured {
@@ -139,6 +142,7 @@ func (r *run) report(err *actor.Error) {
 	switch {
 	case r.interest == tail.Recorded:
 		rec = t.record(time.Now())
+		_, rec.Method = r.names()
 	case keep:
 		rec = r.described()
 		rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
@@ -151,6 +155,20 @@ func (r *run) report(err *actor.Error) {
 	}
 	setOutcome(rec, err)
 	r.s.h.tail.Add(rec, keep)
+}
+
+// silent reports whether an event that has ended with err leaves no record, because it was not meant
+// to run code of the class.
+func (r *run) silent(err *actor.Error) bool {
+	switch k := r.kind.(type) {
+	case *edit, *rewindStep, *chore:
+		return true
+	case *scheduleEvent:
+		return k.picked.Load() == nil
+	case *messageEvent:
+		return err == nil && k.repeated.Load()
+	}
+	return false
 }
 
 // record returns the record of an event that is answered now, without its outcome.
@@ -175,8 +193,12 @@ func (t *trace) record(now time.Time) *tail.Record {
 // call, which may be reused once it is answered.
 func (r *run) described() *tail.Record {
 	kind, method := r.names()
+	chain := chainOf(r.call)
+	if e, ok := r.kind.(*messageEvent); ok {
+		chain = append(chain, e.env.From.String())
+	}
 	return &tail.Record{Class: r.Object.Class, Key: r.Object.Key, Kind: kind, Method: method,
-		Token: uint64(r.s.lease.Token()), Chain: chainOf(r.call), Caller: nameOf(r.call.Caller),
+		Token: uint64(r.s.lease.Token()), Chain: chain, Caller: nameOf(r.call.Caller),
 		Logs: []tail.Log{}}
 }
 
@@ -189,8 +211,23 @@ func (r *run) names() (kind, method string) {
 		return "task", r.call.Method
 	case *socketEvent:
 		return r.call.Method, k.handler
+	case *messageEvent:
+		return "message", r.call.Method
+	case *startEvent:
+		return "autostart", r.call.Method
+	case *scheduleEvent:
+		if s := k.picked.Load(); s != nil {
+			return "schedule", s.Method
+		}
+		return "schedule", "Schedule"
 	}
 	return "call", r.call.Method
+}
+
+// calledName returns the name under which the event was called, or else the method of its schedule.
+func (r *run) calledName() string {
+	_, method := r.names()
+	return cmp.Or(r.call.Method, method)
 }
 
 // reportLong shows events that have run for more than a second, once each, while a tail reads.
@@ -198,18 +235,19 @@ func (h *Host) reportLong() {
 	if !h.tail.On() {
 		return
 	}
-	var traces []*trace
+	var runs []*run
 	h.each(func(s *ownedShard) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.t.EachRunning(func(ev *tenure.Event) {
-			if t := ev.Data.(*run).trace; t != nil && t.head != nil {
-				traces = append(traces, t)
+			if r := ev.Data.(*run); r.trace != nil && r.trace.head != nil {
+				runs = append(runs, r)
 			}
 		})
 	})
 	now := time.Now()
-	for _, t := range traces {
+	for _, r := range runs {
+		t := r.trace
 		t.mu.Lock()
 		long := !t.shown && !t.began.IsZero() && t.ended.IsZero() && now.Sub(t.began) > slowTime
 		rec := *t.head
@@ -218,6 +256,9 @@ func (h *Host) reportLong() {
 		t.shown = t.shown || long
 		t.mu.Unlock()
 		if long {
+			if _, late := r.kind.(*scheduleEvent); late {
+				_, rec.Method = r.names()
+			}
 			h.tail.Add(&rec, false)
 		}
 	}

@@ -37,6 +37,14 @@ type Options struct {
 	// NewFormats reports whether every member of the cluster reads the formats that came after
 	// version 0.1.0. If it is nil, they do.
 	NewFormats func() bool
+	// Cluster returns the cluster's ID, which is part of each message's origin. It must be known
+	// before a shard is opened. If it is nil, the ID is zero.
+	Cluster func() ring.ClusterID
+	// ShardOf returns the shard of an object, for actor.Autostart. If it is nil, that is shard 0.
+	ShardOf func(actor.ID) ring.ShardID
+	// AllowWork says why no schedule, message, expiry or index entry may be stored now: a member
+	// could lose it. If it is nil, they may.
+	AllowWork func() error
 	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
 	// as dead.
 	Processes Processes
@@ -124,6 +132,10 @@ type Host struct {
 
 	gateways gateways // tracks the gateways that hold WebSockets
 
+	// posting is the context of the deliveries of messages. It ends with the host.
+	posting    context.Context
+	endPosting context.CancelFunc
+
 	alarmMu    sync.Mutex // taken after a shard's lock, never before
 	alarms     *alarm.Schedule
 	alarmKick  chan struct{}
@@ -202,6 +214,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
 	}
+	h.posting, h.endPosting = context.WithCancel(context.Background())
 	go h.janitor()
 	go h.watch.run(h.stop)
 	go h.alarmLoop()
@@ -265,6 +278,9 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	}
 	m, k := cl.method(c.Method), kind(c)
 	if m == nil && c.Visit == nil {
+		if isDelivery(c) {
+			return sh.messageRun(cl, c)
+		}
 		e := cl.socketEvent(c)
 		if e == nil {
 			return nil, h.noMethod(cl, c)
@@ -292,9 +308,14 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	r := &run{call: c, kind: k, class: cl, method: m, s: sh}
 	r.Event = tenure.Event{Object: c.Object, Bytes: c.weight(), Inner: inner,
 		Awaited: len(c.Chain) > 0, Data: r, Callers: c.callers()}
+	return h.charge(r)
+}
+
+// charge counts the bytes of a call until it is answered.
+func (h *Host) charge(r *run) (*run, *actor.Error) {
 	if n := h.bytes.Add(int64(r.Bytes)); n > h.opts.MaxBytes {
 		h.bytes.Add(-int64(r.Bytes))
-		return nil, overloaded(c.Object, textBytes)
+		return nil, overloaded(r.Object, textBytes)
 	}
 	return r, nil
 }
@@ -423,6 +444,7 @@ func (h *Host) Close(ctx context.Context) error {
 	h.each(func(sh *ownedShard) { sh.cut() })
 	if first {
 		close(h.stop)
+		h.endPosting()
 		h.tail.Close()
 	}
 	<-h.done
@@ -451,7 +473,7 @@ func (h *Host) spawn(a *tenure.Activation, r *run) {
 
 func (h *Host) worker(j job) {
 	for {
-		j.r.s.work(j.a, j.r)
+		j.r.s.serve(j.a, j.r)
 		j = job{} // an idle goroutine must not keep the last event in memory
 		if h.free.Add(1) > freeWorkers {
 			h.free.Add(-1)

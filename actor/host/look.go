@@ -40,7 +40,7 @@ func (h *Host) Look(s ring.ShardID, id actor.ID) (active bool, running []string)
 		return false, nil
 	}
 	a.EachInProgress(func(ev *tenure.Event) {
-		running = append(running, ev.Data.(*run).call.Method)
+		running = append(running, ev.Data.(*run).calledName())
 	})
 	return instanceOf(a).stage.Load() != isNew, running
 }

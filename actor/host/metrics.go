@@ -5,6 +5,8 @@ import "sync/atomic"
 type counters struct {
 	started, ended, failed, refused, lost, resets, evicted, confirms, batches atomic.Uint64
 	alarmsFired, alarmsFailed, alarmsRetried, alarmsDropped                   atomic.Uint64
+	schedulesRun, schedulesFailed, expired                                    atomic.Uint64
+	messagesDelivered, messagesFailed, messagesDropped, unheardErrors         atomic.Uint64
 }
 
 // Metrics holds counters since the host was created, and gauges of its current state.
@@ -24,6 +26,17 @@ type Metrics struct {
 	AlarmsRetried uint64 // failed alarms that are retried
 	AlarmsDropped uint64 // failed alarms that are given up, and alarms of classes without a handler
 
+	SchedulesRun      uint64 // scheduled methods that have begun
+	SchedulesFailed   uint64 // runs of schedules that failed and are retried
+	MessagesDelivered uint64 // messages of this node's objects that have got a result
+	MessagesFailed    uint64 // deliveries of these that failed and are retried
+	MessagesDropped   uint64 // messages that operators have dropped
+	// UnheardErrors counts the errors with a name that nobody gets: those of schedules, and of
+	// messages without ReplyTo.
+	UnheardErrors uint64
+	Expired       uint64 // objects that were deleted because they had expired
+
+	Messages    int   // that wait
 	Activations int64 // in memory
 	Bytes       int64 // of unanswered calls
 	Held        int   // replies at the output gate
@@ -40,6 +53,10 @@ func (h *Host) Metrics() Metrics {
 		Batches:     c.batches.Load(),
 		AlarmsFired: c.alarmsFired.Load(), AlarmsFailed: c.alarmsFailed.Load(),
 		AlarmsRetried: c.alarmsRetried.Load(), AlarmsDropped: c.alarmsDropped.Load(),
+		SchedulesRun: c.schedulesRun.Load(), SchedulesFailed: c.schedulesFailed.Load(),
+		MessagesDelivered: c.messagesDelivered.Load(), MessagesFailed: c.messagesFailed.Load(),
+		MessagesDropped: c.messagesDropped.Load(), UnheardErrors: c.unheardErrors.Load(),
+		Expired:     c.expired.Load(),
 		Activations: h.live.Load(), Bytes: h.bytes.Load()}
 	h.alarmMu.Lock()
 	m.Alarms = h.alarms.Pending()
@@ -48,6 +65,9 @@ func (h *Host) Metrics() Metrics {
 		s.mu.Lock()
 		m.Held += s.t.Held()
 		m.Running += s.t.Running()
+		if o := s.work.office; o != nil {
+			m.Messages += o.Len()
+		}
 		s.mu.Unlock()
 	})
 	return m

@@ -70,7 +70,7 @@ func (s *ownedShard) beginProbation(r *run) *actor.Error {
 			s.probation.records[r.Object] = x
 			s.probation.none.Store(false)
 		}
-		rec := x.Begin(s.lease.Token(), r.call.Method)
+		rec := x.Begin(s.lease.Token(), r.calledName())
 		if rec.Process = (quarantine.Process{}); s.h.opts.Processes != nil {
 			rec.Process = s.h.opts.Processes.Self()
 		}
@@ -166,7 +166,7 @@ func (s *ownedShard) noteOutside(out []tenure.Action, id actor.ID,
 	rec.Outside = true
 	for r, outside := range x.running {
 		if rec.Outside = rec.Outside && outside; len(x.running) == 1 {
-			rec.Method = r.call.Method // not that of a later event which has ended
+			rec.Method = r.calledName() // not that of a later event which has ended
 		}
 	}
 	if rec == x.Record || s.t.IsLost() {
@@ -186,25 +186,6 @@ func crashWrite(id actor.ID, rec *quarantine.Record) shard.Write {
 		w.Value = rec.Encode()
 	}
 	return w
-}
-
-// note submits writes that belong to no event. If waiter is not nil, it wakes when they are applied
-// or the token is lost. Call note with the lock held. The only error is ErrBusy.
-func (s *ownedShard) note(out []tenure.Action, waiter any,
-	writes ...shard.Write) ([]tenure.Action, error) {
-	if !s.t.IsLost() {
-		var err error
-		if out, err = s.commit(out, writes); err != nil {
-			return out, err
-		}
-	}
-	switch {
-	case !s.t.IsLost():
-		out = s.t.Note(out, waiter)
-	case waiter != nil:
-		out = append(out, tenure.Action{Kind: tenure.ActWake, Waiter: waiter, Why: tenure.WhyMoved})
-	}
-	return out, nil
 }
 
 // loadCrashes reads the shard's records once under each token. It also notes which objects may

@@ -95,7 +95,7 @@ func (w *Rewinding) Result() (result []byte, ok bool, err error) {
 // Close closes the object, if the ticket is valid. record returns the record to store. It gets the
 // one that the object has, if any, and runs under the shard's lock.
 func (w *Rewinding) Close(record func(old *shard.Rewind) (shard.Rewind, error)) error {
-	return w.note(func() ([]shard.Write, error) {
+	return w.s.noteDurably(w.id, func() ([]shard.Write, error) {
 		if w.book.Judge(w.id, w.ticket(), w.s.h.clock()) != ticket.Valid {
 			return nil, ErrVoid
 		}
@@ -138,7 +138,7 @@ func (w *Rewinding) Settle(ctx context.Context, limit time.Duration) error {
 		}
 	}
 	// After a reset, replies of earlier events still wait for their batches. This one follows them.
-	return w.note(func() ([]shard.Write, error) {
+	return w.s.noteDurably(w.id, func() ([]shard.Write, error) {
 		rec, mine := w.Record()
 		if !mine {
 			return nil, ErrReplaced
@@ -149,7 +149,7 @@ func (w *Rewinding) Settle(ctx context.Context, limit time.Duration) error {
 
 // Abandon opens an object whose data is untouched, and stores result with the receipt.
 func (w *Rewinding) Abandon(result []byte) error {
-	return w.note(func() ([]shard.Write, error) {
+	return w.s.noteDurably(w.id, func() ([]shard.Write, error) {
 		if rec, mine := w.Record(); !mine || rec.Undo != "" {
 			return nil, ErrReplaced
 		}
@@ -224,39 +224,6 @@ func (w *Rewinding) recordWrite(rec *shard.Rewind) shard.Write {
 		write.Value = shard.AppendRewind(nil, *rec)
 	}
 	return write
-}
-
-// note submits writes that no object reads, and waits until they are applied. They do not pass the
-// mailbox, where a long event would hold them up. plan and submitted run under the lock.
-func (w *Rewinding) note(plan func() ([]shard.Write, error), submitted func()) error {
-	s, wait := w.s, make(chan tenure.Why, 1)
-	for full := new(spaceWait); ; {
-		var buf acts
-		s.mu.Lock()
-		ws, err := plan()
-		if err != nil {
-			s.mu.Unlock()
-			return err
-		}
-		out, err := s.note(buf[:0], wait, ws...)
-		if err == nil {
-			if submitted != nil && !s.t.IsLost() {
-				submitted()
-			}
-			s.applyLocked(out)
-			s.do(out)
-			break
-		}
-		space := s.awaitSpace()
-		s.mu.Unlock()
-		if err := full.wait(nil, s.h.opts.CommitTimeout, space); err != nil {
-			return err
-		}
-	}
-	if why := <-wait; why != 0 { // a batch is always applied, or its token lost
-		return s.h.elsewhere(w.id, moving)
-	}
-	return nil
 }
 
 // rewindStep is the event that writes one batch of a rewind. It passes the mailbox, so that the

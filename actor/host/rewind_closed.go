@@ -98,13 +98,13 @@ func (r *run) checkOpen() *actor.Error {
 		(isTask || r.Inner) && b.stage.Load() != isNew {
 		return nil
 	}
-	if al, ok := r.kind.(*alarmEvent); ok {
-		al.await(closedPause)
+	if due, ok := r.kind.(dueKind); ok {
+		due.await(closedPause)
 	}
 	return closedError(r.Object)
 }
 
-// closedPause is how many milliseconds the alarm of a closed object waits between two attempts.
+// closedPause is how many milliseconds what is due of a closed object waits between two attempts.
 const closedPause = 1000
 
 func closedError(id actor.ID) *actor.Error {

@@ -34,6 +34,7 @@ type ownedShard struct {
 	index      list.Queue[alarm.Change] // changes to the alarm index in unapplied batches
 	firing     map[actor.ID]*alarmEvent // alarms whose delivery has begun
 	probation  probation
+	work       shardWork
 	versions   atomic.Pointer[map[string]int]      // by class; nil until loaded
 	book       atomic.Pointer[ticket.Book]         // nil until loaded; its methods need the lock
 	unfinished atomic.Pointer[map[actor.ID]string] // see edit_unfinished.go; nil until loaded
@@ -66,6 +67,7 @@ func (s *ownedShard) applied(pos uint64) {
 	s.mu.Lock()
 	out := s.t.Applied(buf[:0], pos)
 	s.indexApplied(pos)
+	s.postApplied(pos)
 	s.wakeSpace()
 	s.applyLocked(out)
 	s.do(out)
@@ -93,7 +95,7 @@ func (s *ownedShard) lost(out []tenure.Action, why *shard.MovedError) []tenure.A
 		s.why = why
 	}
 	if !s.over.Swap(true) {
-		s.cancelAlarms()
+		s.cancelDue()
 		s.closeAlarms()
 		s.notifyDrain()
 		s.closeSockets()
@@ -197,9 +199,9 @@ func (s *ownedShard) perform(out []tenure.Action) (next *tenure.Activation, next
 	return next, nextRun
 }
 
-// work runs the events of an activation until its mailbox is empty. Each activation that is not
+// serve runs the events of an activation until its mailbox is empty. Each activation that is not
 // idle has one goroutine, which runs this.
-func (s *ownedShard) work(a *tenure.Activation, r *run) {
+func (s *ownedShard) serve(a *tenure.Activation, r *run) {
 	for r != nil {
 		r.a = a
 		a, r = s.end(r, r.exec())
@@ -211,10 +213,14 @@ func (s *ownedShard) work(a *tenure.Activation, r *run) {
 // ended, the Tenure is lost when commit returns.
 func (s *ownedShard) commit(out []tenure.Action, writes []shard.Write) ([]tenure.Action, error) {
 	s.keepHighestVersions(writes)
+	posts := s.stamp(writes)
 	pos, err := s.lease.Commit(writes)
 	switch {
 	case err == nil && pos == s.t.Submitted()+1:
 		s.noteShared(writes, pos)
+		if posts {
+			s.work.office.Submitted(writes, pos)
+		}
 		s.h.counts.batches.Add(1)
 		return out, nil
 	case errors.Is(err, shard.ErrBusy), errors.Is(err, shard.ErrTooLarge):

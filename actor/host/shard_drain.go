@@ -86,6 +86,7 @@ func (s *ownedShard) resume() {
 	out := s.t.Resume(buf[:0])
 	if s.drained.Paused {
 		s.pauseAlarms(false)
+		s.pausePost(false)
 	}
 	s.drained = Drained{}
 	s.applyLocked(out)
@@ -98,6 +99,7 @@ func (s *ownedShard) noteDrain() {
 	if !s.drained.Paused {
 		s.drained.Paused = true
 		s.pauseAlarms(true)
+		s.pausePost(true)
 		s.notifyDrain()
 	}
 	if quiet := s.t.Quiet(); quiet != s.drained.Quiet {

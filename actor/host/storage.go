@@ -139,6 +139,15 @@ func (b *instance) DeleteAll(ctx context.Context) error {
 	} else if len(pages) > 0 {
 		ranges = append(ranges, b.removal(b.pageKey("")))
 	}
+	var records []shard.Write
+	if r.usesWork() {
+		if records, err = r.work().Clear(); err != nil {
+			return b.workFailed(err)
+		}
+	}
+	if len(records) > 0 && records[0].IsRange() {
+		ranges, records = append(ranges, records[0]), records[1:]
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.over {
@@ -149,7 +158,7 @@ func (b *instance) DeleteAll(ctx context.Context) error {
 	}
 	r.pending.Clear(ranges...)
 	// These are few, and the earlier writes are gone, so the batch has room for them.
-	for _, w := range slices.Concat(size, alarm, r.dropVersion()) {
+	for _, w := range slices.Concat(size, alarm, records, r.dropVersion()) {
 		r.pending.Add(w)
 	}
 	r.pending.Gates = true
@@ -169,6 +178,10 @@ func (b *instance) write(key string, value []byte, del bool) shard.Write {
 func (b *instance) add(r *run, ws []shard.Write, gates bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	return b.addLocked(r, ws, gates)
+}
+
+func (b *instance) addLocked(r *run, ws []shard.Write, gates bool) error {
 	if r.over {
 		return b.ended()
 	}

@@ -33,6 +33,16 @@ func (b *instance) listIn(r *run, prefix []byte, o actor.ListOptions,
 	if bytes.Compare(start, end) >= 0 {
 		return nil, false, nil
 	}
+	m := merger{prefix: len(prefix), limit: o.Limit, maxBytes: maxBytes}
+	if err := b.merge(r, &m, start, end, o.Reverse); err != nil {
+		return nil, false, err
+	}
+	r.noteReads(len(m.out))
+	return m.out, m.bytes > maxBytes, nil
+}
+
+// merge fills m with what r sees from start to end.
+func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) error {
 	b.s.mu.Lock()
 	mem, all := b.s.t.Unapplied(&b.act, start, end)
 	b.s.mu.Unlock()
@@ -41,21 +51,19 @@ func (b *instance) listIn(r *run, prefix []byte, o actor.ListOptions,
 	mem, all = r.pending.Over(mem, start, end), all || r.pending.Clears(start)
 	r.mu.Unlock()
 	if over {
-		return nil, false, b.ended()
+		return b.ended()
 	}
-	m := merger{mem: mem, prefix: len(prefix), limit: o.Limit, maxBytes: maxBytes, less: -1}
-	if o.Reverse {
+	if m.mem, m.less = mem, -1; reverse {
 		slices.Reverse(m.mem)
 		m.less = 1
 	}
 	if !all {
-		if err := b.s.lease.Scan(start, end, o.Reverse, m.next); err != nil {
-			return nil, false, b.failed("list", err)
+		if err := b.s.lease.Scan(start, end, reverse, m.next); err != nil {
+			return b.failed("list", err)
 		}
 	}
 	m.rest()
-	r.noteReads(len(m.out))
-	return m.out, m.bytes > maxBytes, nil
+	return nil
 }
 
 // merger merges unapplied writes into a scan of the shard's state. Both come in the order of the

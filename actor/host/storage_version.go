@@ -150,10 +150,18 @@ func (r *run) tooOld(stored int) *actor.Error {
 			"update the node", stored, r.Object.Class, has)
 }
 
-// hasState reports whether the object has stored anything: an alarm, values, or pages.
+// hasState reports whether the object has stored anything: an alarm, schedules, index entries,
+// values, or pages.
 func (b *instance) hasState(r *run) (bool, error) {
-	if _, ok, err := b.recall(alarm.RecordKey(b.id())); ok || err != nil {
-		return ok, err
+	records := [][]byte{alarm.RecordKey(b.id())}
+	if r.usesWork() {
+		records = append(records, r.work().SchedulesKey(),
+			shard.MetaKey(r.Object.Class, r.Object.Key, shard.MetaIndexes))
+	}
+	for _, key := range records {
+		if _, ok, err := b.recall(key); ok || err != nil {
+			return ok, err
+		}
 	}
 	if entries, _, err := b.list(r, actor.ListOptions{Limit: 1}, 0); len(entries) > 0 ||
 		err != nil {
@@ -222,7 +230,8 @@ func (r *run) keepVersion() {
 		_, present, _ = r.s.t.Lookup(&r.b.act, key)
 		r.s.mu.Unlock()
 	}
-	if !present && r.pending.Stores(alarm.RecordKey(r.Object)) {
+	if !present && r.pending.Stores(alarm.RecordKey(r.Object), r.work().SchedulesKey(),
+		shard.MetaKey(r.Object.Class, r.Object.Key, shard.MetaIndexes)) {
 		r.storeVersion()
 	}
 }

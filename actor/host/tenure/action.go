@@ -12,7 +12,7 @@ type ActionKind uint8
 
 const (
 	// ActStart: run Event on Activation, after the constructor if that has not run yet. Then call
-	// exactly one of Ended, Reset, Failed and Skip.
+	// exactly one of Ended, Reset, Failed, Skip and Retire.
 	ActStart ActionKind = iota + 1
 	// ActSubmit: commit Writes as batch Pos before the next call of a method. Otherwise batches
 	// could reach the log in another order than their numbers say.

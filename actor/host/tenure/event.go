@@ -52,6 +52,12 @@ func (q *eventQueue) push(ev *Event) {
 	q.last, ev.next = ev, nil
 }
 
+func (q *eventQueue) pushFront(ev *Event) {
+	if q.first, ev.next = ev, q.first; q.last == nil {
+		q.last = ev
+	}
+}
+
 func (q *eventQueue) pop() *Event {
 	ev := q.first
 	if q.first = ev.next; q.first == nil {

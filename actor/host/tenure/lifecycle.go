@@ -125,6 +125,40 @@ func (t *Tenure) Skip(out []Action, ev *Event, reply any) []Action {
 	return t.proceed(out, a)
 }
 
+// Retire puts ev back at the front of its mailbox, because it must not run on this activation. Its
+// code has not run, and it is neither a task nor inner. If no other event is in progress, the
+// activation is dropped, and ev begins on a new one. Otherwise ev begins again when they have ended.
+func (t *Tenure) Retire(out []Action, ev *Event) []Action {
+	a, o := ev.a, ev.a.o
+	if ev.answered || t.lost { // nothing could begin again
+		return t.endedUnrun(t.stop(out, ev), ev)
+	}
+	out = t.stop(out, ev)
+	ev.a, ev.seen = nil, 0
+	o.queue.pushFront(ev)
+	if len(ev.Callers) > 0 && !o.policy.Interleaved {
+		o.countCallers(ev)
+	}
+	if a.busy > 0 {
+		a.retiring = true
+		return t.advance(out, a)
+	}
+	return t.renew(t.drop(out, a), a)
+}
+
+// endedUnrun ends ev, which did not run, after a reset has answered it or the token was lost.
+func (t *Tenure) endedUnrun(out []Action, ev *Event) []Action {
+	a := ev.a
+	if !ev.answered {
+		out = append(out, Action{Kind: ActRefuse, Event: ev, Why: WhyMoved,
+			Outcome: actor.DidNotRun})
+	}
+	if t.lost && a.busy == 0 && !a.gone {
+		return t.drop(out, a)
+	}
+	return t.proceed(out, a)
+}
+
 // Discard drops a if none of its events is in progress. Otherwise it does nothing and returns
 // false.
 func (t *Tenure) Discard(out []Action, a *Activation) ([]Action, bool) {

@@ -27,6 +27,7 @@ type turns struct {
 	pinned   int32      // events in progress that are in a critical section
 	queued   int32      // length of tasks
 	tasked   bool       // the last event to begin was a task, so the next is a call if one waits
+	retiring bool       // no event begins until those in progress have ended: see Retire
 }
 
 var noTurns = new(turns)
@@ -107,8 +108,11 @@ func (t *Tenure) pick(o *object) *Event {
 		return o.inner.pop()
 	}
 	if a != nil {
-		if a.busy > 0 && (a.pinned > 0 || !o.policy.Interleaved) {
+		if a.busy > 0 && (a.pinned > 0 || !o.policy.Interleaved || a.retiring) {
 			return nil
+		}
+		if a.retiring { // never set in noTurns, which must not be written
+			a.retiring = false
 		}
 		if a.tasks.first != nil && !(a.tasked && o.queue.first != nil && !t.draining) {
 			a.tasked = true

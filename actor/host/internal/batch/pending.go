@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -14,6 +15,7 @@ type Pending struct {
 	index   map[string]int // index of each key in writes; nil while there are few
 	Bytes   int
 	records int32   // writes of the host's own records
+	Sent    uint16  // new messages
 	cleared uint8   // writes that remove ranges
 	Gates   bool    // some of the writes are confirmed, so replies wait for the batch
 	Marks   []*Mark // savepoints, outermost first
@@ -123,6 +125,9 @@ func (p *Pending) Add(w shard.Write) {
 	p.Writes = append(p.Writes, w)
 	if isRecord(&w) {
 		p.records++
+		if post.IsNew(&w) {
+			p.Sent++
+		}
 	}
 	switch {
 	case p.index != nil:
@@ -177,6 +182,9 @@ func (p *Pending) Undo(i int) {
 		if isRecord(&p.Writes[k]) {
 			p.records--
 		}
+		if post.IsNew(&p.Writes[k]) {
+			p.Sent--
+		}
 		delete(p.index, string(p.Writes[k].Key))
 	}
 	clear(p.Writes[m.n:])
@@ -190,11 +198,11 @@ func (p *Pending) Rollback() {
 	}
 }
 
-// Stores reports whether the event stores a value in the object's storage, or one under the key
-// record.
-func (p *Pending) Stores(record []byte) bool {
+// Stores reports whether the event stores a value in the object's storage, or one of the records.
+func (p *Pending) Stores(records ...[]byte) bool {
 	return slices.ContainsFunc(p.Writes, func(w shard.Write) bool {
-		return !w.Delete && (shard.IsObjectKey(w.Key) || bytes.Equal(w.Key, record))
+		return !w.Delete && (shard.IsObjectKey(w.Key) ||
+			slices.ContainsFunc(records, func(key []byte) bool { return bytes.Equal(w.Key, key) }))
 	})
 }
 

@@ -1,0 +1,254 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/post"
+	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// This file is the loop around a shard's post.Office. It does not use the sender's mailbox: a sender
+// that is busy, or waits for the effect of its own message, must not hold the message up.
+
+const (
+	// deliveryTime is how long a delivery waits for its answer. The method runs on, and the next
+	// delivery finds its receipt.
+	deliveryTime = 30 * time.Second
+	// saveEvery is the least time between two batches that remove delivered messages. A batch for
+	// each message would cost as much as the message.
+	saveEvery = 50 * time.Millisecond
+	// maxMessageMethod leaves room for post.MethodPrefix in the name of a call.
+	maxMessageMethod = 120
+)
+
+// SendMessage implements actor.State.Send.
+func (b *instance) SendMessage(ctx context.Context, to actor.ID, method string, arg []byte,
+	replyTo, tag string) error {
+	r, err := b.enter(ctx)
+	if err != nil {
+		return err
+	}
+	m := post.Message{To: to, Method: method, ReplyTo: replyTo, Tag: tag, Arg: arg}
+	if err := r.class.checkMessage(&m); err != nil {
+		return b.badWork("cannot send %.60q to %v: %v", method, to, err)
+	}
+	if err := b.allowWork("Send"); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b.s.mu.Lock()
+	office := b.s.work.office
+	waiting := office.Waiting(r.Object) + int(r.pending.Sent)
+	b.s.mu.Unlock()
+	if waiting >= post.MaxWaiting {
+		return b.overloaded("cannot send " + method + " to " + to.String() + ": 10,000 messages of " +
+			"this object wait; send less, or see with inspect what holds them up")
+	}
+	m.Origin = office.Origin()
+	return b.addLocked(r, m.Writes(r.Object, int(r.pending.Sent)), true)
+}
+
+// checkMessage says why an object of the class cannot send m.
+func (cl *class) checkMessage(m *post.Message) error {
+	switch {
+	case len(m.Arg) > post.MaxArg:
+		return errors.New("the argument has more than 64 KiB; store the data and send its key")
+	case len(m.Tag) > post.MaxTag:
+		return errors.New("the tag of ReplyTo has more than 1 KiB")
+	case max(len(m.Method), len(m.ReplyTo)) > maxMessageMethod:
+		return errors.New("the name of a method has more than 120 bytes")
+	case m.ReplyTo == "":
+		return nil
+	}
+	replyTo := cl.method(m.ReplyTo)
+	if replyTo == nil {
+		return errors.New("ReplyTo: " + cl.NoMethod(m.ReplyTo).Message)
+	}
+	if !slices.Contains(replyTypes, replyTo.Arg) {
+		return errors.New("ReplyTo: the method " + m.ReplyTo + " must take an actor.Reply")
+	}
+	return nil
+}
+
+var replyTypes = []reflect.Type{reflect.TypeFor[actor.Reply](), reflect.TypeFor[*actor.Reply](),
+	reflect.TypeFor[any]()}
+
+// stamp numbers the new messages of a batch, and reports whether it has any key of the office. Call
+// it with the lock held, just before the batch is submitted.
+func (s *ownedShard) stamp(writes []shard.Write) bool {
+	for i := range writes {
+		if shard.IsPostKey(writes[i].Key) {
+			s.work.office.Stamp(writes)
+			return true
+		}
+	}
+	return false
+}
+
+// postApplied lets the messages of batches up to pos leave. Call it with the lock held.
+func (s *ownedShard) postApplied(pos uint64) {
+	if o := s.work.office; o != nil {
+		o.Applied(pos)
+		s.dispatch()
+	}
+}
+
+// pausePost stops or continues deliveries. Call it with the lock held.
+func (s *ownedShard) pausePost(paused bool) {
+	if o := s.work.office; o != nil {
+		o.Pause(paused)
+		s.dispatch()
+	}
+}
+
+func (s *ownedShard) retryMessage(ref post.Ref, at int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.work.office.Retry(ref, at)
+	s.dispatch()
+}
+
+// dispatch begins the deliveries that may begin. Call it with the lock held.
+func (s *ownedShard) dispatch() {
+	for !s.over.Load() {
+		d, ok := s.work.office.Next()
+		if !ok {
+			return
+		}
+		go s.carry(d)
+	}
+}
+
+// carry delivers a message, and then others while there are some.
+func (s *ownedShard) carry(d post.Delivery) {
+	h, office := s.h, s.work.office
+	for more := true; more; {
+		err := s.deliverMessage(&d)
+		if s.over.Load() {
+			return
+		}
+		var buf acts
+		from, to, tries := d.From, d.To, 0
+		s.mu.Lock()
+		if err == nil {
+			office.Done(&d)
+			h.counts.messagesDelivered.Add(1)
+		} else {
+			tries = office.Failed(&d, afterMilli(), textOf(err), rand.Float64())
+			h.counts.messagesFailed.Add(1)
+		}
+		out := s.savePost(buf[:0], err != nil)
+		d, more = office.Next()
+		s.dispatch()
+		s.applyLocked(out)
+		s.do(out)
+		if tries == 1 { // doctor reports those that go on failing
+			h.log.Warn("a message failed", "effect", "it is retried", "object", from, "to", to,
+				"error", textOf(err))
+		}
+	}
+}
+
+// deliverMessage returns nil if the receiver has a receipt.
+func (s *ownedShard) deliverMessage(d *post.Delivery) (err error) {
+	record := d.Record
+	if record == nil {
+		if record, _, err = s.lease.Get(d.Key()); err != nil {
+			return err
+		}
+	}
+	env, err := d.Envelope(record)
+	if err != nil {
+		return err
+	}
+	if s.h.opts.Objects == nil {
+		return errors.New("this host cannot call other objects")
+	}
+	ctx, cancel := context.WithTimeout(s.h.posting, deliveryTime)
+	defer cancel()
+	return s.h.opts.Objects(d.To).Call(ctx, post.MethodPrefix+env.Method, env.Encode(), nil)
+}
+
+// savePost submits the office's writes, now or soon. Call it with the lock held.
+func (s *ownedShard) savePost(out []tenure.Action, now bool) []tenure.Action {
+	w := &s.work
+	wait := w.saved + saveEvery - s.h.clock()
+	for w.office.HasUnsaved() && (now || wait <= 0) && !s.t.IsLost() {
+		if ws := w.office.Unsaved(); len(ws) > 0 {
+			var busy error
+			if out, busy = s.note(out, nil, ws...); busy != nil {
+				wait = saveEvery
+				break
+			}
+		}
+		w.office.Saved()
+		w.saved = s.h.clock()
+	}
+	if w.office.HasUnsaved() && !w.saving && !s.t.IsLost() {
+		w.saving = true
+		time.AfterFunc(wait, func() {
+			var buf acts
+			s.mu.Lock()
+			w.saving = false
+			out := s.savePost(buf[:0], true)
+			s.applyLocked(out)
+			s.do(out)
+		})
+	}
+	return out
+}
+
+// DropMessage removes a waiting message, and reports whether it was waiting. If the sender has asked
+// for a reply, it gets the error "dropped". A delivery that is under way may still run.
+func (h *Host) DropMessage(s ring.ShardID, ref post.Ref) (found bool, _ *actor.Error) {
+	sh := h.open(s)
+	if sh == nil {
+		return false, h.elsewhere(ref.From, "this node does not own the object")
+	}
+	var record []byte
+	err := sh.loadWork()
+	if err == nil {
+		record, found, err = sh.lease.Get(ref.Key())
+	}
+	var m post.Message
+	if found {
+		m, err = post.DecodeMessage(record)
+	}
+	if leaseEnded(err) {
+		return false, h.elsewhere(ref.From, moving)
+	} else if err != nil {
+		return false, refused(actor.CodeInternal, ref.From, "cannot read the message: %v", err)
+	}
+	err = sh.noteDurably(ref.From, func() ([]shard.Write, error) {
+		ws := sh.work.office.Removal(ref)
+		if !found || ws == nil {
+			return nil, errNoMessage
+		}
+		if m.ReplyTo != "" {
+			dropped := &actor.Error{App: "dropped", Outcome: actor.MayHaveRun,
+				Message: "an operator has dropped the message"}
+			ws = append(ws, m.Reply(ref.From, sh.work.office.Origin(), nil, dropped).
+				Writes(ref.From, 0)...)
+		}
+		return ws, nil
+	}, nil)
+	switch {
+	case errors.Is(err, errNoMessage):
+		return false, nil
+	case err != nil:
+		return false, notRun(err)
+	}
+	h.counts.messagesDropped.Add(1)
+	return true, nil
+}
+
+var errNoMessage = errors.New("the message does not wait")

@@ -1,0 +1,74 @@
+package host
+
+import (
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// An expired object is deleted by the first event that finds it so, whatever its kind. Otherwise a
+// call that comes before the scheduler would see the data. The scheduler only makes sure that an
+// event comes.
+
+// checkExpiry deletes the object of r if it has expired. It returns notEnded if r may go on.
+func (r *run) checkExpiry() ending {
+	b := instanceOf(r.a)
+	if err := r.s.loadWork(); err != nil {
+		return r.fail(skipped, notRun(b.failed("reading the shard's waiting messages", err)))
+	}
+	if !(*r.s.work.using.Load())[r.Object.Class] || r.s.knownClosed(r.Object) {
+		return notEnded
+	}
+	expired, err := r.work().Expired(nowMilli())
+	_, isTask := r.kind.(task)
+	switch active := b.stage.Load() != isNew; {
+	case err != nil:
+		return r.fail(skipped, notRun(b.workFailed(err)))
+	case !expired, active && r.Inner: // a running event waits for an inner one
+		return notEnded
+	case isTask: // it belongs to the memory of the object that has expired
+		return skipped
+	case active:
+		return retired
+	}
+	r.waits()
+	ws, err := b.erasure(r)
+	if err == nil {
+		err = r.store(ws)
+	}
+	if err != nil {
+		return r.fail(skipped, notRun(err))
+	}
+	r.s.h.counts.expired.Add(1)
+	return notEnded
+}
+
+// retire lets r begin again on a new activation, because this one has the object's data in memory.
+func (s *ownedShard) retire(r *run) (*tenure.Activation, *run) {
+	var buf acts
+	r.waits()
+	s.mu.Lock()
+	out := s.t.Retire(buf[:0], &r.Event)
+	s.applyLocked(out)
+	return s.perform(out)
+}
+
+// expire delivers an event to an object whose expiry has fallen due.
+func (s *ownedShard) expire(id actor.ID, due dueEvent) {
+	var later postponed
+	s.deliverChore(id, &chore{
+		plan: func(r *run) ([]shard.Write, error) {
+			at, err := r.work().Expiry()
+			if held, _ := r.work().Held(); !held { // the expiry was moved, or the clock put back
+				later.until.Store(at)
+			}
+			return nil, err
+		},
+		ended: func(v alarm.Result, until int64) {
+			if v == alarm.Settled {
+				until = later.until.Load()
+			}
+			due.done(v, until)
+		}})
+}

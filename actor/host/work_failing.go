@@ -1,0 +1,120 @@
+package host
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/post"
+	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/host/work"
+)
+
+// Kinds of Failing.
+const (
+	KindSchedule  = "schedule"
+	KindMessage   = "message"
+	KindAutostart = "autostart"
+)
+
+// Failing is work that fails and is retried. No caller gets its error, so operators must.
+type Failing struct {
+	Object actor.ID // of a message: its sender
+	Kind   string
+	Name   string   // of the schedule, or the ID of the message
+	Method string   // empty if it is not known
+	To     actor.ID // the receiver of a message
+	retry.Failure
+}
+
+type failingKey struct {
+	id         actor.ID
+	kind, name string
+}
+
+type failing struct {
+	method string
+	retry.Failure
+	// still reports whether the work is still stored. It is nil if recovers is always called.
+	still func(work.Object) bool
+}
+
+// failingMost bounds what an owner remembers of a shard's failing work, messages apart.
+const failingMost = 1000
+
+// fails remembers a failure. Nothing is stored for that: a new owner learns of it at the next try.
+func (s *ownedShard) fails(key failingKey, f failing) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.work.failing == nil {
+		s.work.failing = map[failingKey]failing{}
+	}
+	if _, known := s.work.failing[key]; known || len(s.work.failing) < failingMost {
+		s.work.failing[key] = f
+	}
+}
+
+func (s *ownedShard) recovers(key failingKey) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.work.failing, key)
+}
+
+// Failing lists the work of this node's shards that has been failing for d or longer, the oldest
+// first.
+func (h *Host) Failing(d time.Duration) (all []Failing) {
+	since := afterMilli() - d.Milliseconds()
+	h.each(func(s *ownedShard) { all = s.appendFailing(all, since) })
+	slices.SortFunc(all, func(a, b Failing) int {
+		return cmp.Or(cmp.Compare(a.Since, b.Since), cmp.Compare(a.Object.Class, b.Object.Class),
+			cmp.Compare(a.Object.Key, b.Object.Key), cmp.Compare(a.Name, b.Name))
+	})
+	return all
+}
+
+// failingRead is for how many failing messages of a shard the method is read.
+const failingRead = 10
+
+func (s *ownedShard) appendFailing(all []Failing, since int64) []Failing {
+	var messages []post.Failing
+	s.mu.Lock()
+	others := maps.Clone(s.work.failing)
+	if s.work.office != nil {
+		messages = s.work.office.Failing()
+	}
+	s.mu.Unlock()
+	messages = slices.DeleteFunc(messages, func(m post.Failing) bool { return m.Since > since })
+	for i, m := range messages {
+		var stored post.Message
+		if i < failingRead {
+			record, _, _ := s.lease.Get(m.Key())
+			stored, _ = post.DecodeMessage(record)
+		}
+		all = append(all, Failing{m.From, KindMessage, m.Number.String(), stored.Method, m.To,
+			m.Failure})
+	}
+	for key, f := range others {
+		switch {
+		case f.Since > since:
+		case f.still != nil && !f.still(work.Stored(s.lease, key.id)):
+			s.recovers(key)
+		default:
+			all = append(all, Failing{Object: key.id, Kind: key.kind, Name: key.name,
+				Method: f.method, Failure: f.Failure})
+		}
+	}
+	return all
+}
+
+// textOf returns the text of an error without its lease, which says nothing after a move.
+func textOf(err error) string {
+	if e, ok := errors.AsType[*actor.Error](err); ok {
+		plain := *e
+		plain.Object = actor.ID{}
+		return plain.Error()
+	}
+	return err.Error()
+}

@@ -1,0 +1,225 @@
+package host
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/internal/event"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// scheduleEvent runs the first of an object's schedules that is due. A reset may answer it while its
+// code runs, so what respond reads is atomic.
+type scheduleEvent struct {
+	dueEvent
+	postponed
+	call Call
+
+	picked   atomic.Pointer[work.Schedule] // nil until one is found
+	next     atomic.Int64                  // if none is: work.Turn.Next
+	told     atomic.Bool                   // the scheduler has heard of the delivery's end
+	recorded atomic.Bool                   // the last batch says what has become of the schedule
+
+	tidy  []shard.Write  // work.Turn.Writes
+	ran   bool           // the event's writes say what has become of the schedule
+	after *work.Schedule // what they store
+}
+
+func (e *scheduleEvent) execute(r *run) ending {
+	b, s := instanceOf(r.a), r.s
+	s.mu.Lock()
+	running := slices.Clone(s.work.running[r.Object])
+	s.mu.Unlock()
+	turn, err := r.work().Turn(nowMilli(), running, r.class.policy.Interleaved)
+	if err != nil {
+		return r.fail(skipped, notRun(b.workFailed(err)))
+	}
+	if turn.Run == nil {
+		e.tidy = turn.Writes
+		e.next.Store(turn.Next)
+		return returned
+	}
+	if !e.begin(r, turn.Run) {
+		return skipped
+	}
+	if _, err := r.admit(turn.Run.Next() <= s.probation.orphan); err != nil {
+		return r.fail(skipped, err)
+	}
+	if end := r.activate(); end != notEnded {
+		return end
+	}
+	if r.class.policy.Interleaved && e.told.CompareAndSwap(false, true) {
+		e.done(alarm.Settled, turn.Next) // the next schedule need not wait for this one
+	}
+	return e.fire(r, turn.Run)
+}
+
+// begin notes that a schedule runs, unless a reset has answered the event already.
+func (e *scheduleEvent) begin(r *run, run *work.Schedule) bool {
+	s := r.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.t.Broken(&r.Event) != 0 {
+		return false
+	}
+	if s.work.running == nil {
+		s.work.running = map[actor.ID][]string{}
+	}
+	s.work.running[r.Object] = append(s.work.running[r.Object], run.Name)
+	e.picked.Store(run)
+	return true
+}
+
+// fire runs the method, unless the constructor has changed the schedule.
+func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
+	b, o := r.b, r.work()
+	now, err := o.Schedule(run.Name)
+	var raw []byte
+	if err == nil {
+		raw, err = o.Argument(run.Name)
+	}
+	if err != nil {
+		return r.fail(returned, actor.Returned(b.workFailed(err)))
+	}
+	if now == nil || now.Nonce != run.Nonce {
+		if now != nil && now.When.At > nowMilli() {
+			b.Notice("the constructor of " + r.Object.Class + " has postponed a schedule that was " +
+				"due, so its method " + run.Method + " may never run; declare it with the same " +
+				"time each time, or in a method")
+		}
+		e.ran = true
+		return returned
+	}
+	m, arg, failure := r.decode(run.Method, raw)
+	if failure == nil {
+		r.s.h.counts.schedulesRun.Add(1)
+		defer b.limitTime("the scheduled method ran for too long").Stop()
+		ctx := context.WithValue(r, event.DueKey{}, time.UnixMilli(run.For).UTC())
+		if _, _, err := m.Call(ctx, b.object, arg, encodingOf(raw)); err != nil {
+			failure = actor.Returned(err)
+		}
+	}
+	err = b.addLast(r, func() (ws []shard.Write, err error) {
+		ws, e.after, err = o.Ran(run, endOf(failure, failure != nil && !retry.IsResult(failure)))
+		return ws, err
+	})
+	if err != nil { // the method's writes must not stay without these
+		return r.fail(resetting, actor.Returned(err))
+	}
+	if e.ran = true; failure != nil {
+		return r.fail(returned, failure)
+	}
+	return returned
+}
+
+func endOf(err *actor.Error, again bool) work.End {
+	e := work.End{Retry: again, Now: afterMilli(), Jitter: rand.Float64()}
+	if err != nil {
+		e.Error = textOf(err)
+	}
+	return e
+}
+
+func (e *scheduleEvent) lastBatch(r *run, writes []shard.Write) []shard.Write {
+	r.unconfirmed = false
+	if e.tidy != nil { // no code has run, so there are no other writes
+		return e.tidy
+	}
+	return writes
+}
+
+func (e *scheduleEvent) submitted(*run) { e.recorded.Store(e.ran) }
+
+func (e *scheduleEvent) respond(r *run, res *Result) {
+	run := e.picked.Load()
+	switch until := e.until.Load(); {
+	case run == nil && res.Err == nil:
+		e.s.dropUnused(r.Object)
+		e.end(alarm.Settled, e.next.Load())
+	case until != 0:
+		e.end(alarm.Quarantined, until)
+	case run == nil:
+		e.end(alarm.Failed, 0)
+	case e.recorded.Load():
+		e.note(run, e.after, res.Err)
+		e.end(alarm.Settled, 0)
+	default:
+		e.recordFailure(run, res.Err)
+	}
+}
+
+// recordFailure stores the retry of a run whose own writes were dropped, or that did not begin.
+func (e *scheduleEvent) recordFailure(s *work.Schedule, failure *actor.Error) {
+	var after atomic.Pointer[work.Schedule]
+	e.s.deliverChore(e.call.Object, &chore{
+		plan: func(r *run) ([]shard.Write, error) {
+			ws, next, err := r.work().Ran(s, endOf(failure, true))
+			after.Store(next)
+			return ws, err
+		},
+		ended: func(v alarm.Result, until int64) {
+			if v == alarm.Settled {
+				e.note(s, after.Load(), failure)
+			}
+			e.end(v, until)
+		}})
+}
+
+// note counts and logs how a run has ended, because no caller gets its error. after is what is stored.
+func (e *scheduleEvent) note(run, after *work.Schedule, err *actor.Error) {
+	h, id := e.s.h, e.call.Object
+	key := failingKey{id, KindSchedule, run.Name}
+	if after != nil && after.Failure.Tries > 0 {
+		h.counts.schedulesFailed.Add(1)
+		h.log.Warn("a schedule failed", "effect", "it is retried", "object", id, "schedule", run.Name,
+			"tries", after.Failure.Tries, "error", after.Failure.Error)
+		e.s.fails(key, failing{method: run.Method, Failure: after.Failure,
+			still: func(o work.Object) bool {
+				s, _ := o.Schedule(run.Name)
+				return s != nil && s.Nonce == run.Nonce && s.Failure.Tries > 0
+			}})
+		return
+	}
+	if run.Failure.Tries > 0 {
+		e.s.recovers(key)
+	}
+	if err != nil {
+		h.counts.unheardErrors.Add(1)
+		h.log.Warn("a schedule ended with an error", "effect", "it is not retried", "object", id,
+			"schedule", run.Name, "error", textOf(err))
+	}
+}
+
+func (e *scheduleEvent) refuse(*run, tenure.Why, actor.Outcome, *shard.MovedError) {
+	e.end(alarm.Refused, 0)
+}
+
+// end lets the schedule run again, and tells the scheduler.
+func (e *scheduleEvent) end(v alarm.Result, at int64) {
+	s, id := e.s, e.call.Object
+	if run := e.picked.Load(); run != nil {
+		s.mu.Lock()
+		names := slices.DeleteFunc(s.work.running[id], func(n string) bool { return n == run.Name })
+		if s.work.running[id] = names; len(names) == 0 {
+			delete(s.work.running, id)
+		}
+		s.mu.Unlock()
+	}
+	if e.told.CompareAndSwap(false, true) {
+		e.done(v, at)
+		return
+	}
+	// A delivery may have come while the schedule counted as running, and have found nothing to do.
+	look := alarm.Change{Entry: alarm.Entry{At: e.picked.Load().Next(), ID: e.slot}}
+	s.h.withAlarms(func(a *alarm.Schedule) {
+		a.Change(s.lease.Shard(), s.lease.Token(), []alarm.Change{look})
+	})
+}

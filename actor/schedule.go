@@ -1,0 +1,126 @@
+package actor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/internal/event"
+)
+
+// When says when a schedule runs. [At] and [Cron] make one.
+type When struct {
+	at         time.Time
+	cron       bool
+	spec, zone string
+}
+
+// At runs a schedule once, at t. A time in the past means now.
+func At(t time.Time) When { return When{at: t} }
+
+// Cron runs a schedule again and again. spec has five fields: minute, hour, day, month and weekday.
+// zone is a name such as "Europe/Berlin", or "" for UTC.
+//
+// Runs of one cron never overlap. Missed times become one run, for the latest of them. A local time
+// that does not exist runs at the end of the gap; one that exists twice runs the first time.
+func Cron(spec, zone string) When { return When{cron: true, spec: spec, zone: zone} }
+
+// Scheduled describes a schedule.
+type Scheduled struct {
+	Name, Method string
+	LastError    string    // of the last run; empty if that has succeeded
+	Next         time.Time // the next run or retry, in UTC
+	Tries        int       // failed runs in a row that are retried
+}
+
+// Schedule runs a method of this object later, as an event of its own and never early. Like Put, it
+// is part of the event's batch. A schedule of the same name is replaced. If that has the same time,
+// method and argument, nothing changes, so a constructor may declare a cron.
+//
+// The schedule is removed, or moved to its next time, in the method's last batch. So a method that
+// writes in one batch and succeeds takes effect exactly once. Others run at least once. An error
+// from [Fail] ends the run. Any other failure is retried without limit, after 1, 2, 4 … seconds and
+// at most 5 minutes. If the schedule is changed while its method runs, the change wins.
+//
+// An unknown method, an argument that does not fit it, a bad cron line or zone, and the 10,001st
+// schedule fail with [ErrBadArgument]. The name has 1 to 256 bytes, the argument at most 64 KiB.
+func (s *State) Schedule(ctx context.Context, name string, w When, method string, arg any) error {
+	b, err := s.storage.work("Schedule")
+	if err != nil {
+		return err
+	}
+	var at int64
+	if !w.cron {
+		if at, err = alarmTime(w.at); err != nil {
+			return inEvent(CodeBadArgument, "cannot schedule %.60q for %v: want Cron, or At with a "+
+				"time between the years 1970 and 10000", name, w.at)
+		}
+	}
+	raw, err := encodeOptional(arg)
+	if err != nil {
+		return inEvent(CodeBadArgument, "cannot schedule %.60q: the argument cannot be encoded: %v",
+			name, err).WithCause(err)
+	}
+	return b.Schedule(ctx, name, at, w.spec, w.zone, method, raw)
+}
+
+// Unschedule removes a schedule, in the event's batch. If there is none of that name, it does
+// nothing. It does not stop a method that runs.
+func (s *State) Unschedule(ctx context.Context, name string) error {
+	b, err := s.storage.work("Unschedule")
+	if err != nil {
+		return err
+	}
+	return b.Unschedule(ctx, name)
+}
+
+// Schedules returns the object's schedules, the earliest first.
+func (s *State) Schedules(ctx context.Context) ([]Scheduled, error) {
+	b, err := s.storage.work("Schedules")
+	if err != nil {
+		return nil, err
+	}
+	return b.Schedules(ctx)
+}
+
+// Due returns the time that a scheduled method runs for, in UTC. A retry has the same time as the
+// run that has failed. In any other event, Due returns the zero time.
+func Due(ctx context.Context) time.Time {
+	t, _ := ctx.Value(event.DueKey{}).(time.Time)
+	return t
+}
+
+// Autostart activates the objects with these keys once, when a cluster first has the class or the
+// key is new. So their constructors can declare schedules without a first call. A constructor that
+// fails is retried as a schedule is.
+func Autostart(keys ...string) ClassOption {
+	keys = slices.Clone(keys)
+	return func(o *ClassOptions) {
+		all := keys
+		if o.autostart != nil {
+			all = slices.Concat(*o.autostart, keys)
+		}
+		o.autostart = &all
+	}
+}
+
+// Autostart returns the keys given to the option [Autostart]. For hosts.
+func (c Class) Autostart() []string {
+	if c.d.opts.autostart == nil {
+		return nil
+	}
+	return slices.Compact(slices.Sorted(slices.Values(*c.d.opts.autostart)))
+}
+
+func (d *definition) checkAutostart() (errs []error) {
+	if keys := d.opts.autostart; keys != nil && len(*keys) == 0 {
+		return []error{fmt.Errorf("class %s: Autostart needs the key of an object", d.name)}
+	}
+	for _, key := range (Class{d}).Autostart() {
+		if err := (ID{d.name, key}).Validate(); err != nil && ValidateClass(d.name) == nil {
+			errs = append(errs, fmt.Errorf("class %s: Autostart: %w", d.name, err))
+		}
+	}
+	return errs
+}
