@@ -9,7 +9,7 @@ import (
 )
 
 // held is a reply at the output gate. If waiter is set and ev is nil, it is a waiter of Await,
-// AwaitGate or Note.
+// AwaitGate, AwaitRead or Note.
 //
 // Tenure.held lists all of them in the order in which their events ended. Each one also waits in
 // one of two places: at the batch that must be applied first, and after that in Tenure.unproved, if

@@ -11,3 +11,5 @@ func mutNoConfirm() bool          { return false }
 func mutJoinEarlierRound() bool   { return false }
 func mutStaleRelease() bool       { return false }
 func mutRefusesAwaited() bool     { return false }
+func mutReadNotHeld() bool        { return false }
+func mutReadUnproved() bool       { return false }

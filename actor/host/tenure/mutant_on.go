@@ -12,6 +12,8 @@ var Mutant struct {
 	JoinEarlierRound bool
 	StaleRelease     bool // replies leave even if the token is lost
 	RefusesAwaited   bool // a drain starts no event, even if an event in progress waits for it
+	ReadNotHeld      bool // what Find has read waits for no batch
+	ReadUnproved     bool // what Find has read needs no proof that the token is current
 }
 
 func mutReplyAtPropose() bool     { return Mutant.ReplyAtPropose }
@@ -20,3 +22,5 @@ func mutNoConfirm() bool          { return Mutant.NoConfirm }
 func mutJoinEarlierRound() bool   { return Mutant.JoinEarlierRound }
 func mutStaleRelease() bool       { return Mutant.StaleRelease }
 func mutRefusesAwaited() bool     { return Mutant.RefusesAwaited }
+func mutReadNotHeld() bool        { return Mutant.ReadNotHeld }
+func mutReadUnproved() bool       { return Mutant.ReadUnproved }

@@ -2,7 +2,10 @@
 
 package tenure
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // TestOracleSeesMutants checks the oracle itself: it must notice each way of weakening the gate.
 func TestOracleSeesMutants(t *testing.T) {
@@ -23,5 +26,20 @@ func TestOracleSeesMutants(t *testing.T) {
 			t.Errorf("%s: not noticed in 100 histories", name)
 		}
 		t.Logf("%s: noticed in %d of 100 histories", name, caught)
+	}
+}
+
+func TestScriptSeesMutantsOfReads(t *testing.T) {
+	text, err := os.ReadFile("testdata/read.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, flag := range map[string]*bool{"read not held": &Mutant.ReadNotHeld,
+		"read unproved": &Mutant.ReadUnproved} {
+		*flag = true
+		if play(t, string(text)) == string(text) {
+			t.Errorf("%s: not noticed", name)
+		}
+		*flag = false
 	}
 }

@@ -107,6 +107,8 @@ func (s *player) command(f []string) []string {
 		acts = s.t.Submit(nil, s.ran[arg(1)], s.end(f[1:]).Writes)
 	case "await":
 		acts = s.t.Await(nil, s.ran[arg(1)], "waiter of "+arg(1))
+	case "read":
+		acts = s.t.AwaitRead(nil, arg(2) == "proved", arg(1))
 	case "applied":
 		acts = s.t.Applied(nil, n)
 	case "confirmed":
