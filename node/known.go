@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
@@ -27,6 +26,7 @@ type known struct {
 	gossip    atomic.Pointer[gossip.Gossip]  // nil before Run
 	ring      atomic.Pointer[ring.Ring]      // the newest one; package control sets it
 	driver    atomic.Pointer[replica.Driver] // nil before the node belongs to a cluster
+	stored    atomic.Uint32                  // gossip.Meta.AllRead, as this node has stored it
 }
 
 func (k *known) Ring() *ring.Ring        { return k.ring.Load() }
@@ -54,37 +54,8 @@ func (k *known) Hint(g ring.GroupID) (h replica.Hint, ok bool) {
 	return h, false
 }
 
-// The additions to stored data, as gossip.Meta.Formats counts them.
-const (
-	formatTimes  = 1 // databases with times as SQLite writes them
-	formatClosed = 2 // records of objects that are closed for a rewind
-	formatWork   = 3 // schedules, messages, expiry and index entries
-
-	formats = formatWork // of this build
-)
-
-func (k *known) newFormats() bool { return k.allRead(formatTimes) }
-
-// allowWork implements host.Options.AllowWork.
-func (k *known) allowWork() error {
-	if k.allRead(formatWork) {
-		return nil
-	}
-	return errors.New("a member of the cluster is of version 0.1.0, or has not been heard since " +
-		"this node started, and could lose it; update or remove that member first")
-}
-
 func (k *known) shardOf(id actor.ID) ring.ShardID {
 	return ring.ShardOf(id.Class, id.Key, k.engine.Identity().Shards)
-}
-
-// allRead reports whether every member is known to read a format. A member that this process has
-// never heard may be of 0.1.0.
-func (k *known) allRead(format uint8) bool {
-	r, g := k.Ring(), k.gossip.Load()
-	return r != nil && g != nil && !slices.ContainsFunc(r.Members(), func(m ring.Member) bool {
-		return g.Formats(m.ID) < format
-	})
 }
 
 func (k *known) epoch() ring.Epoch {

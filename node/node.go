@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/backup"
@@ -334,6 +335,7 @@ func program() string {
 // findRunner implements frontend.Config.FindRunner.
 func (n *Node) findRunner(ctx context.Context, s ring.ShardID, class, method string) bool {
 	h := n.handover.Load()
+	method, _ = post.Method(method)
 	return h != nil && h.GiveToRunner(ctx, s, class, method)
 }
 

@@ -79,6 +79,7 @@ func (n *Node) Run(ctx context.Context) error {
 	background(func() error { return n.server.Load().Serve(serving, n.ln) })
 	background(func() error { return n.admin.ServeHTTP(serving, n.httpLn, ctx.Done()) })
 	background(func() error { return n.cfg.Machine.awaitPowerLoss(ctx) })
+	background(func() error { return n.known.trackFormats(ctx) })
 	wg.Go(func() { n.security.watch(serving) })
 	err = n.join(ctx)
 	if err == nil && ctx.Err() == nil {

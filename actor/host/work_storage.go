@@ -73,7 +73,8 @@ func (b *instance) changeWork(ctx context.Context, what string,
 	if err != nil || len(ws) == 0 {
 		return b.workFailed(err)
 	}
-	if slices.ContainsFunc(ws, func(w shard.Write) bool { return !w.Delete }) {
+	// What only removes is always allowed.
+	if what != "Unschedule" && slices.ContainsFunc(ws, func(w shard.Write) bool { return !w.Delete }) {
 		if err := b.allowWork(what); err != nil {
 			return err
 		}

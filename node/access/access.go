@@ -128,10 +128,14 @@ var Requests = map[string]Right{
 func Request(name string) Right { return Requests[name] }
 
 // Method returns the right that a call of a method requires. Socket events arrive as calls of
-// reserved methods. They require Hold, because Authorize does not see all of them.
+// reserved methods. They require Hold, because Authorize does not see all of them. So do messages.
+// They require Member, because their receiver believes who has sent them.
 func Method(name string) Right {
-	if strings.HasPrefix(name, "socket.") {
+	switch {
+	case strings.HasPrefix(name, "socket."):
 		return Hold
+	case strings.HasPrefix(name, "message."):
+		return Member
 	}
 	return Call
 }

@@ -271,6 +271,19 @@ func (g *Gossip) Formats(id ring.NodeID) uint8 {
 	return max(g.members[id].Meta.Formats, g.formats[id])
 }
 
+// Heard reports whether Formats knows a node. allRead is its Meta.AllRead, or 0 if it is not in the
+// view.
+func (g *Gossip) Heard(id ring.NodeID) (heard bool, allRead uint8) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	m, inView := g.members[id]
+	_, heard = g.formats[id]
+	return heard || inView, m.Meta.AllRead
+}
+
+// SetAllRead announces Meta.AllRead.
+func (g *Gossip) SetAllRead(n uint8) { g.update(func(m *Meta) { m.AllRead = n }) }
+
 // everMax limits how many addresses are remembered.
 const everMax = 1024
 

@@ -23,6 +23,9 @@ type Meta struct {
 	Timing                   string
 	// Formats counts the additions to stored data that the build reads. Version 0.1.0 has 0.
 	Formats uint8
+	// AllRead is one more than the Formats that all members of its cluster read, as far as the node
+	// knows. It is 0 if the node cannot tell.
+	AllRead uint8
 }
 
 const metaFormat = 1
@@ -30,7 +33,7 @@ const metaFormat = 1
 var errMeta = errors.New("gossip: cannot read metadata")
 
 // encode returns the metadata in binary form: format, cluster, uvarints, strings with a length
-// byte, and Formats.
+// byte, Formats and AllRead.
 func (m Meta) encode() ([]byte, error) {
 	b := append([]byte{metaFormat}, m.Cluster[:]...)
 	for _, v := range [...]uint64{uint64(m.Boot), uint64(m.Epoch), uint64(m.Expect),
@@ -43,7 +46,7 @@ func (m Meta) encode() ([]byte, error) {
 		}
 		b = append(append(b, byte(len(s))), s...)
 	}
-	b = append(b, m.Formats)
+	b = append(b, m.Formats, m.AllRead)
 	if len(b) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf(
 			"gossip: metadata of %d bytes; at most %d fit: pass a shorter --advertise-listen",
@@ -82,6 +85,9 @@ func decodeMeta(b []byte) (m Meta, err error) {
 	}
 	if len(b) > 0 {
 		m.Formats = b[0]
+	}
+	if len(b) > 1 {
+		m.AllRead = b[1]
 	}
 	return m, nil
 }

@@ -58,7 +58,8 @@ func readTarget(r *http.Request) (target, *actor.Error) {
 			return t, refusal(actor.CodeBadArgument, "the path is not percent-encoded: %v", err)
 		}
 	}
-	if strings.HasPrefix(t.method, "socket.") { // reserved for the gateway
+	// These are reserved for gateways and for nodes.
+	if strings.HasPrefix(t.method, "socket.") || strings.HasPrefix(t.method, "message.") {
 		return t, noTarget(r)
 	}
 	return t, nil

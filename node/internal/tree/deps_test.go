@@ -155,6 +155,7 @@ var mayImport = []struct {
 }
 
 var belowNode = []string{"ring", "ring/gossip", "actor", "actor/host", "actor/host/alarm",
+	"actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/tail", "actor/host/tenure", "actor/actortest", "actor/stock", "store",
 	"store/audit", "store/shard", "store/backup", "store/backup/bucket",
 	"store/replica", "store/replica/group",
