@@ -6,7 +6,7 @@
 //			c := actortest.New[*Counter](t, actor.Define("Counter", NewCounter), "visits")
 //			n, err := actor.Call[int64](t.Context(), c, "Increment", 2)
 //			…
-//			c.Advance(time.Hour) // alarms that are due run
+//			c.Advance(time.Hour) // alarms, schedules and retries that are due run
 //			c.Evict()            // memory is gone, storage is not
 //			c.MoveAt(2)          // before the second access to storage from now, the object moves
 //		})
@@ -16,7 +16,8 @@
 //
 // Within synctest.Test time is virtual. Idle time costs nothing once the objects have left memory,
 // except that a set alarm takes a few milliseconds for each day. Outside, everything works except
-// [Object.Advance] and [Object.FireAlarm].
+// [Object.Advance] and [Object.FireAlarm]. Messages leave after the call that sent them has returned:
+// Advance(0) waits until they have arrived.
 //
 // # Applications and users
 //

@@ -199,7 +199,8 @@ func (o *Object[T]) Stored() map[string]actor.Value {
 	return out
 }
 
-// Advance lets d pass. Alarms that are due meanwhile fire. It needs virtual time.
+// Advance lets d pass. Alarms, schedules, messages and expiries that are due meanwhile take
+// effect. It needs virtual time.
 func (o *Object[T]) Advance(d time.Duration) {
 	o.w.t.Helper()
 	if !bubble() {

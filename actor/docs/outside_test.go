@@ -27,7 +27,7 @@ type Charge struct {
 	State string // open, paid or declined
 }
 
-// Pay only stores the payment. The alarm sends it.
+// Pay only stores the payment. The schedule sends it.
 func (v *Invoice) Pay(ctx context.Context, cents int) error {
 	_, known, err := actor.Get[Charge](ctx, v.s.Storage(), "charge")
 	if err != nil || known {
@@ -36,10 +36,10 @@ func (v *Invoice) Pay(ctx context.Context, cents int) error {
 	if err := v.s.Storage().Put(ctx, "charge", Charge{rand.Text(), cents, "open"}); err != nil {
 		return err
 	}
-	return v.s.Storage().SetAlarm(ctx, time.Now())
+	return v.s.Schedule(ctx, "submit", actor.At(time.Now()), "Submit", nil)
 }
 
-func (v *Invoice) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
+func (v *Invoice) Submit(ctx context.Context) error {
 	c, _, err := actor.Get[Charge](ctx, v.s.Storage(), "charge")
 	if err != nil || c.State != "open" {
 		return err
@@ -54,9 +54,8 @@ func (v *Invoice) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 		c.State = "paid"
 	case errors.Is(err, ErrDeclined):
 		c.State = "declined"
-	default: // the provider may have charged: send the same key again
-		v.s.Logger().Warn("cannot charge", "error", err)
-		return v.s.Storage().SetAlarm(ctx, time.Now().Add(time.Minute))
+	default: // the provider may have charged: the retry sends the same key
+		return err
 	}
 	return v.s.Storage().Put(ctx, "charge", c)
 }
@@ -84,8 +83,8 @@ func (p *lossyProvider) Charge(_ context.Context, key string, cents int) error {
 	return nil
 }
 
-// TestInvoice: the customer pays once, wherever the object moves, and though the provider's outage
-// outlasts the retries of an alarm.
+// TestInvoice: the customer pays once, wherever the object moves, and though the provider is down
+// for minutes.
 func TestInvoice(t *testing.T) {
 	for access := range 16 {
 		t.Run(fmt.Sprint("move at ", access), func(t *testing.T) {
