@@ -128,7 +128,11 @@ func (r *run) noteReads(n int) {
 // reply is sent: after that the call may be reused.
 func (r *run) report(err *actor.Error) {
 	took, t := time.Duration(r.took.Load()), r.trace
-	keep := err != nil || took > slowTime
+	part, keep := r.label(), err != nil || took > slowTime
+	if part != nil {
+		err = cmp.Or(err, part.failure)
+		keep = err != nil || took-part.offset > slowTime
+	}
 	if t == nil && !keep && r.interest == tail.Unwatched || isDetour(err) {
 		return
 	}
@@ -142,7 +146,7 @@ func (r *run) report(err *actor.Error) {
 	switch {
 	case r.interest == tail.Recorded:
 		rec = t.record(time.Now())
-		_, rec.Method = r.names()
+		rec.Kind, rec.Method = r.names()
 	case keep:
 		rec = r.described()
 		rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
@@ -153,6 +157,7 @@ func (r *run) report(err *actor.Error) {
 	default:
 		return
 	}
+	part.trim(rec)
 	setOutcome(rec, err)
 	r.s.h.tail.Add(rec, keep)
 }
@@ -204,6 +209,9 @@ func (r *run) described() *tail.Record {
 
 // names returns the event's kind and method as records show them.
 func (r *run) names() (kind, method string) {
+	if part := r.label(); part != nil {
+		return KindFlow, part.name
+	}
 	switch k := r.kind.(type) {
 	case *alarmEvent:
 		return "alarm", r.call.Method
@@ -249,15 +257,16 @@ func (h *Host) reportLong() {
 	for _, r := range runs {
 		t := r.trace
 		t.mu.Lock()
-		long := !t.shown && !t.began.IsZero() && t.ended.IsZero() && now.Sub(t.began) > slowTime
 		rec := *t.head
 		rec.At, rec.Outcome = t.came.UTC(), tail.Running
 		rec.Wait, rec.Run = t.began.Sub(t.came).Microseconds(), now.Sub(t.began).Microseconds()
+		r.label().trim(&rec)
+		long := !t.shown && !t.began.IsZero() && t.ended.IsZero() && rec.Run > slowTime.Microseconds()
 		t.shown = t.shown || long
 		t.mu.Unlock()
 		if long {
 			if _, late := r.kind.(*scheduleEvent); late {
-				_, rec.Method = r.names()
+				rec.Kind, rec.Method = r.names()
 			}
 			h.tail.Add(&rec, false)
 		}

@@ -18,6 +18,7 @@ type messageEvent struct {
 	*Call      // the delivery
 	call  Call // what the method sees
 	env   post.Envelope
+	labelled
 
 	receipt  bool        // the event's writes have the receipt
 	done     atomic.Bool // they were submitted

@@ -72,6 +72,7 @@ func (h *Host) Drain(ctx context.Context) error {
 func (s *ownedShard) drain(calls int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.leaving.CompareAndSwap(0, int64(s.h.clock())+1)
 	if calls == 0 {
 		s.t.Drain()
 	} else {
@@ -89,6 +90,7 @@ func (s *ownedShard) resume() {
 		s.pausePost(false)
 	}
 	s.drained = Drained{}
+	s.leaving.Store(0)
 	s.applyLocked(out)
 	s.do(out)
 }

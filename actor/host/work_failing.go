@@ -18,13 +18,14 @@ const (
 	KindSchedule  = "schedule"
 	KindMessage   = "message"
 	KindAutostart = "autostart"
+	KindFlow      = "flow"
 )
 
 // Failing is work that fails and is retried. No caller gets its error, so operators must.
 type Failing struct {
 	Object actor.ID // of a message: its sender
 	Kind   string
-	Name   string   // of the schedule, or the ID of the message
+	Name   string   // of the schedule or the flow's step, or the ID of the message
 	Method string   // empty if it is not known
 	To     actor.ID // the receiver of a message
 	retry.Failure
@@ -37,6 +38,7 @@ type failingKey struct {
 
 type failing struct {
 	method string
+	step   string // of a flow, whose key has no name
 	retry.Failure
 	// still reports whether the work is still stored. It is nil if recovers is always called.
 	still func(work.Object) bool
@@ -61,6 +63,20 @@ func (s *ownedShard) recovers(key failingKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.work.failing, key)
+}
+
+// FlowFails says that the object is a run which is stuck at a step, or whose step fails. The zero
+// Failure takes that back. Such a run has a schedule, unless an operator has deleted it.
+func (b *instance) FlowFails(step string, f retry.Failure) {
+	key := failingKey{id: b.id(), kind: KindFlow}
+	if f.Tries == 0 {
+		b.s.recovers(key)
+		return
+	}
+	b.s.fails(key, failing{step: step, Failure: f, still: func(o work.Object) bool {
+		_, scheduled, _ := o.Get(o.SchedulesKey())
+		return scheduled
+	}})
 }
 
 // Failing lists the work of this node's shards that has been failing for d or longer, the oldest
@@ -102,7 +118,7 @@ func (s *ownedShard) appendFailing(all []Failing, since int64) []Failing {
 		case f.still != nil && !f.still(work.Stored(s.lease, key.id)):
 			s.recovers(key)
 		default:
-			all = append(all, Failing{Object: key.id, Kind: key.kind, Name: key.name,
+			all = append(all, Failing{Object: key.id, Kind: key.kind, Name: cmp.Or(key.name, f.step),
 				Method: f.method, Failure: f.Failure})
 		}
 	}

@@ -21,7 +21,9 @@ import (
 type scheduleEvent struct {
 	dueEvent
 	postponed
-	call Call
+	labelled
+	call  Call
+	limit *time.Timer // of the method's time; nil until it begins
 
 	picked   atomic.Pointer[work.Schedule] // nil until one is found
 	next     atomic.Int64                  // if none is: work.Turn.Next
@@ -101,7 +103,8 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 	m, arg, failure := r.decode(run.Method, raw)
 	if failure == nil {
 		r.s.h.counts.schedulesRun.Add(1)
-		defer b.limitTime("the scheduled method ran for too long").Stop()
+		e.limit = b.limitTime("the scheduled method ran for too long")
+		defer e.limit.Stop()
 		ctx := context.WithValue(r, event.DueKey{}, time.UnixMilli(run.For).UTC())
 		if _, _, err := m.Call(ctx, b.object, arg, encodingOf(raw)); err != nil {
 			failure = actor.Returned(err)
