@@ -77,12 +77,14 @@ var mayImport = []struct {
 	{[]string{"actor/actortest"}, []string{"actor", "actor/host", "ring", "store/shard",
 		"transport", "transport/subscription"}},
 	{[]string{"actor/stock"}, []string{"actor"}},
+	{[]string{"actor/flow", "actor/flow/internal/journal"}, []string{"actor",
+		"actor/flow/internal/journal", "actor/host/retry"}},
 	{[]string{"actor/sqlite/pagefile"}, []string{"actor"}},
 	{[]string{"actor/sqlite"}, []string{"actor", "actor/codec/fieldtag", "actor/sqlite/pagefile",
 		"actor/sqlite/resources"}},
 	{[]string{"actor/sqlite/resources"}, nil},
 	{[]string{"actor/examples/..."}, []string{"actor", "actor/sqlite", "actor/stock", "cmd", "node",
-		"transport/client", "transport/web"}},
+		"actor/flow", "transport/client", "transport/web"}},
 	{[]string{"node/handover/move"}, []string{"ring"}},
 	{[]string{"node/backup"}, []string{"node/backup/moment", "node/ops", "ring", "store/backup",
 		"store/backup/bucket", "store/replica", "store/shard", "transport"}},
@@ -187,7 +189,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/internal/batch", "actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
 	"node/handover/build", "node/health",
-	"node/bootstrap/founding", "node/backup/moment",
+	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
 	"transport/subscription", "node/internal/rewind/plan"}
 
 // impure are the imports that no pure package has.
@@ -269,7 +271,7 @@ func TestPackageComments(t *testing.T) {
 
 // forApplications are the packages that users import.
 var forApplications = []string{"actor", "actor/actortest", "actor/sqlite", "actor/stock", "cmd",
-	"transport/client", "transport/web", "node", "node/nodetest", "bench"}
+	"transport/client", "transport/web", "node", "node/nodetest", "bench", "actor/flow"}
 
 // TestOtherPackagesSaySo: code that several top-level folders share cannot be internal.
 func TestOtherPackagesSaySo(t *testing.T) {

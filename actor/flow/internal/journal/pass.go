@@ -1,0 +1,124 @@
+package journal
+
+import (
+	"cmp"
+	"fmt"
+	"unicode/utf8"
+
+	"github.com/ringfence/ringfence/actor/host/retry"
+)
+
+// Steps are the stored steps of a run, by name.
+type Steps map[string]*Step
+
+// Pass compares one pass over a run's function with the stored steps. Its errors say why the run is
+// stuck.
+type Pass struct {
+	steps Steps
+	met   map[string]bool
+	unmet int    // stored steps that it has not met
+	last  string // the step that it has met last
+
+	undoing bool
+	failed  string // the last step before the undoing
+	cause   string // of the undoing
+}
+
+// Begin begins a pass. The caller adds each step to steps when it has stored it.
+func Begin(steps Steps) *Pass {
+	return &Pass{steps: steps, met: make(map[string]bool, len(steps)+1), unmet: len(steps)}
+}
+
+// CheckName returns an error if name cannot be that of a step or an event.
+func CheckName(name string) error {
+	if name == "" || len(name) > MaxName || !utf8.ValidString(name) {
+		return fmt.Errorf("cannot use the name %.60q: want 1 to %d bytes of UTF-8", name, MaxName)
+	}
+	return nil
+}
+
+// Last returns the name of the step that the pass has met last.
+func (p *Pass) Last() string { return p.last }
+
+// Meet returns a copy of the record of the step that the code has reached, or a new record.
+func (p *Pass) Meet(name, kind string, now int64) (Step, error) {
+	if err := CheckName(name); err != nil {
+		return Step{}, err
+	}
+	if p.last = name; p.met[name] {
+		return Step{}, fmt.Errorf("the name %q is used for two steps; in a loop, add the index", name)
+	}
+	p.met[name] = true
+	s, stored := p.steps[name]
+	switch {
+	case !stored && len(p.steps) >= MaxSteps:
+		return Step{}, fmt.Errorf("cannot begin step %q: the run has 1,000 steps, which is the "+
+			"limit; let another run do the rest", name)
+	case !stored:
+		return Step{Name: name, Number: len(p.steps) + 1, Kind: kind, Undo: p.undoing, Began: now},
+			p.matches()
+	case s.Undo != p.undoing:
+		return Step{}, changed("step %q has moved into or out of an Undo", name)
+	}
+	switch p.unmet--; {
+	case s.Finished():
+		return *s, nil
+	case s.Kind != kind:
+		return Step{}, changed("step %q began as a %s, and is now a %s", name, s.Kind, kind)
+	}
+	return *s, p.matches()
+}
+
+// matches returns an error unless the pass has met every stored step. Nothing may begin or end
+// before that. Otherwise a step that was renamed would run twice, and one that was removed would
+// not be undone.
+func (p *Pass) matches() error {
+	if p.unmet == 0 {
+		return nil
+	}
+	var first *Step
+	for name, s := range p.steps {
+		if !p.met[name] && (first == nil || s.Number < first.Number) {
+			first = s
+		}
+	}
+	return changed("the code does not reach the stored step %q", first.Name)
+}
+
+func changed(format string, args ...any) error {
+	return fmt.Errorf(format+"; deploy code that takes this run's old way, by Flow.Version", args...)
+}
+
+// Cancel finishes s if the run was canceled, and reports that. A Call that has left must end first,
+// or nobody would know whether to undo it.
+func (p *Pass) Cancel(r *Run, s *Step, now int64) bool {
+	if !r.Cancel || p.undoing || s.Tag != "" {
+		return false
+	}
+	r.Cancel = false
+	s.Fail(now, "canceled", fmt.Sprintf("the run was canceled at step %q", s.Name))
+	return true
+}
+
+// Undo notes that the run's function has returned an error.
+func (p *Pass) Undo(cause string) {
+	p.undoing, p.failed, p.cause = true, p.last, retry.Cut(cause)
+}
+
+// At returns the run while the pass works on s.
+func (p *Pass) At(r Run, s *Step) Run {
+	r.State, r.Step, r.Error = Running, s.Name, cmp.Or(p.cause, s.Failing().Error)
+	if r.Since, r.Looks = 0, 0; p.undoing {
+		r.State = Undoing
+	}
+	return r
+}
+
+// End returns the run after its function has returned, and all that was to be undone.
+func (p *Pass) End(r Run, now int64) (Run, error) {
+	r.State, r.Step, r.Error, r.Ended = Done, p.failed, p.cause, now
+	if r.Since, r.Looks, r.Cancel = 0, 0, false; p.undoing {
+		r.State = Failed
+	}
+	return r, p.matches()
+}

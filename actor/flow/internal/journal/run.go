@@ -1,0 +1,68 @@
+package journal
+
+import "github.com/ringfence/ringfence/actor/host/retry"
+
+// Keys of a run's storage. A step's name follows those that end with a slash.
+const (
+	RunKey      = "flow"
+	ArgumentKey = "argument"
+	StepKey     = "step/"
+	ResultKey   = "result/"
+	EventKey    = "event/"
+)
+
+// Limits of a run.
+const (
+	MaxSteps  = 1000
+	MaxEvents = 1000
+	MaxName   = 256      // bytes, of a step or an event
+	MaxEvent  = 64 << 10 // bytes of its value
+
+	KeptFor   = 30 * 24 * 60 * 60 * 1000 // after its end
+	lookEvery = 5 * 60 * 1000            // while it is stuck
+)
+
+// States of a run. Before its start it has none.
+const (
+	Running = "running"
+	Undoing = "undoing"
+	Stuck   = "stuck"
+	Done    = "done"
+	Failed  = "failed"
+)
+
+// Run is the record of a run as a whole.
+type Run struct {
+	State   string `json:"state"`
+	Step    string `json:"step,omitempty"`
+	Error   string `json:"error,omitempty"`
+	Version int    `json:"version,omitempty"`
+	// Nonce differs between two runs under one key, and so do their idempotency keys. Otherwise
+	// another system would take the second run's requests for repetitions.
+	Nonce   string `json:"nonce,omitempty"`
+	Started int64  `json:"started,omitempty"`
+	Ended   int64  `json:"ended,omitempty"`
+	Events  int    `json:"events,omitempty"` // how many are stored
+	Cancel  bool   `json:"cancel,omitempty"` // the next unfinished step is to fail
+	Since   int64  `json:"since,omitempty"`  // when it got stuck
+	Looks   int    `json:"looks,omitempty"`  // passes that have found it stuck since
+}
+
+// Active reports whether the run has started and not ended.
+func (r Run) Active() bool { return r.State != "" && !r.Over() }
+
+// Over reports whether the run has ended.
+func (r Run) Over() bool { return r.State == Done || r.State == Failed }
+
+// Cancelable reports whether Cancel would change the run.
+func (r Run) Cancelable() bool { return !r.Cancel && !r.Over() && r.State != Undoing }
+
+// Stick returns the run after a pass has found it stuck, and how it fails. Retry is its next look.
+func (r Run) Stick(step, why string, now int64) (Run, retry.Failure) {
+	if r.State != Stuck {
+		r.Since, r.Looks = now, 0
+	}
+	r.State, r.Step, r.Error = Stuck, step, retry.Cut(why)
+	r.Looks++
+	return r, retry.Failure{Tries: r.Looks, Since: r.Since, Retry: now + lookEvery, Error: r.Error}
+}

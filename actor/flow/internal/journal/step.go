@@ -1,0 +1,126 @@
+package journal
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/retry"
+)
+
+// Kinds of steps.
+const (
+	Work  = "step" // Step and Do
+	Call  = "call"
+	Sleep = "sleep"
+	Wait  = "wait"
+)
+
+// keptFailures is how many failed attempts a step remembers.
+const keptFailures = 5
+
+// Step is the record of a step. Its value is stored apart, so that all records fit into memory.
+type Step struct {
+	Name   string `json:"-"`
+	Number int    `json:"number"` // from 1, in the order in which the steps began
+	Kind   string `json:"kind"`
+	Undo   bool   `json:"undo,omitempty"` // it belongs to a function given to Undo
+	Began  int64  `json:"began"`
+	Due    int64  `json:"due,omitempty"` // the next attempt, or the end of a Sleep or a Wait
+
+	Tries    int       `json:"tries,omitempty"`    // attempts that have begun
+	Trying   bool      `json:"trying,omitempty"`   // the last of them has no recorded end
+	Since    int64     `json:"since,omitempty"`    // the first failure
+	Failures []Failure `json:"failures,omitempty"` // the last ones
+
+	To string `json:"to,omitempty"` // of a Call: object and method
+	// Tag is that of a Call's message. It is random, because a reply may be meant for an earlier run
+	// under the same key, or for this one before it was rewound.
+	Tag string `json:"tag,omitempty"`
+
+	Ended    int64  `json:"ended,omitempty"` // 0: the step is not finished
+	HasValue bool   `json:"has_value,omitempty"`
+	App      string `json:"app,omitempty"` // the name of the error that is its result
+	Error    string `json:"error,omitempty"`
+}
+
+// Failure is an attempt without a result.
+type Failure struct {
+	Try   int    `json:"try"`
+	At    int64  `json:"at"`
+	Error string `json:"error"`
+}
+
+// Finished reports whether the step has its result.
+func (s *Step) Finished() bool { return s.Ended != 0 }
+
+// Err returns the error that is the step's result, or nil. It is the same in each pass.
+func (s *Step) Err() error {
+	if s.App == "" {
+		return nil
+	}
+	return actor.Fail(s.App, "%s", s.Error)
+}
+
+// ValueKey returns the key of the step's value.
+func (s *Step) ValueKey() string {
+	if s.Kind == Wait {
+		return EventKey + s.Name
+	}
+	return ResultKey + s.Name
+}
+
+// Succeed finishes the step.
+func (s *Step) Succeed(now int64, hasValue bool) {
+	s.Ended, s.Trying, s.Due, s.HasValue = max(now, 1), false, 0, hasValue
+}
+
+// Fail finishes the step with an error that has a name.
+func (s *Step) Fail(now int64, app, text string) {
+	s.Succeed(now, false)
+	s.App, s.Error = retry.Cut(app), retry.Cut(text)
+}
+
+// Begin counts an attempt.
+func (s *Step) Begin() { s.Tries, s.Trying, s.Due = s.Tries+1, true, 0 }
+
+// Retry notes that an attempt has ended without a result. jitter is in [0, 1).
+func (s *Step) Retry(now int64, text string, jitter float64) {
+	s.note(now, text)
+	s.Due = now + retry.Delay(s.Tries, jitter)
+}
+
+// Recover notes an attempt whose end was never stored. The next one is due at once: the host
+// quarantines code that crashes nodes only if it was due when its owner died.
+func (s *Step) Recover(now int64) {
+	if s.Trying {
+		s.note(now, "the attempt was interrupted: its node stopped, or the run moved")
+	}
+}
+
+func (s *Step) note(now int64, text string) {
+	if s.Trying = false; s.Since == 0 {
+		s.Since = now
+	}
+	kept := s.Failures[max(0, len(s.Failures)-keptFailures+1):]
+	s.Failures = append(slices.Clip(kept), Failure{s.Tries, now, retry.Cut(text)})
+}
+
+// GiveUp finishes the step if it has used up its tries, and reports that. 0 is no limit.
+func (s *Step) GiveUp(now int64, tries int) bool {
+	if tries <= 0 || s.Tries < tries {
+		return false
+	}
+	s.Fail(now, "gave-up", fmt.Sprintf("step %q has no result after attempt %d: %s", s.Name, s.Tries,
+		s.Failing().Error))
+	return true
+}
+
+// Failing says how the step fails. It is zero if no attempt has failed, or the step is finished.
+func (s *Step) Failing() retry.Failure {
+	if len(s.Failures) == 0 || s.Finished() {
+		return retry.Failure{}
+	}
+	last := s.Failures[len(s.Failures)-1]
+	return retry.Failure{Tries: last.Try, Since: s.Since, Retry: s.Due, Error: last.Error}
+}

@@ -1,0 +1,132 @@
+package flow
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+)
+
+// run is the storage of a run, with a copy of its records in memory. A record changes there only
+// after it was written.
+type run struct {
+	s     *actor.State
+	host  host
+	head  journal.Run
+	steps journal.Steps // nil until load
+	// passing says that a pass is under way. It sees what other events store meanwhile, and sets
+	// the schedule at its end.
+	passing bool
+}
+
+// now rounds down, and after rounds up. So nothing is due early.
+func now() int64 { return time.Now().UnixMilli() }
+
+func after(d time.Duration) int64 {
+	if d <= 0 {
+		return now()
+	}
+	return time.Now().Add(d).Add(time.Millisecond - 1).UnixMilli()
+}
+
+// load reads the records of the steps, once for each activation.
+func (r *run) load(ctx context.Context) error {
+	if r.steps != nil {
+		return nil
+	}
+	entries, err := r.s.Storage().List(ctx, actor.ListOptions{Prefix: journal.StepKey})
+	if err != nil {
+		return err
+	}
+	steps := make(journal.Steps, len(entries))
+	for _, e := range entries {
+		s := new(journal.Step)
+		if err := e.Decode(s); err != nil {
+			return fmt.Errorf("cannot read the record %q: %w", e.Key, err)
+		}
+		s.Name = e.Key[len(journal.StepKey):]
+		steps[s.Name] = s
+	}
+	r.steps = steps
+	return nil
+}
+
+// save writes head, s and more: all or none. s and more may be nil.
+func (r *run) save(ctx context.Context, head journal.Run, s *journal.Step,
+	more map[string]any) error {
+	if more == nil {
+		more = make(map[string]any, 2)
+	}
+	if head != r.head {
+		more[journal.RunKey] = &head
+	}
+	if s != nil {
+		more[journal.StepKey+s.Name] = s
+	}
+	if err := r.s.Storage().PutMany(ctx, more); err != nil {
+		return err
+	}
+	if r.head = head; s != nil {
+		stored := *s
+		r.steps[s.Name] = &stored
+	}
+	return nil
+}
+
+// finish gives s its result, and writes the value if there is one. The caller saves s.
+func (r *run) finish(ctx context.Context, s *journal.Step, value actor.Raw,
+	failure *actor.Error) (err error) {
+	switch {
+	case failure != nil:
+		s.Fail(now(), failure.App, failure.Message)
+		return nil
+	case len(value) > actor.MaxStorageValue:
+		err = actor.ErrStorageFull
+	case len(value) > 0:
+		err = r.s.Storage().Put(ctx, s.ValueKey(), value)
+	}
+	// The step has had its effect. Another attempt would repeat that, and end the same way.
+	if errors.Is(err, actor.ErrStorageFull) {
+		s.Fail(now(), "result-too-large", fmt.Sprintf("cannot store the result of step %q: its %d "+
+			"bytes exceed 2 MiB or the StorageLimit; store it elsewhere, and return its key", s.Name,
+			len(value)))
+		return nil
+	}
+	if err == nil {
+		s.Succeed(now(), len(value) > 0)
+	}
+	return err
+}
+
+// wakeAt sets the time of the next pass. A schedule does that and not the alarm, which is dropped
+// after six failures.
+func (r *run) wakeAt(ctx context.Context, ms int64) error {
+	const name = "wake"
+	at := time.UnixMilli(ms)
+	// The same time would be no change, and the host would remove the schedule after this pass.
+	if at.Equal(actor.Due(ctx)) {
+		if err := r.s.Unschedule(ctx, name); err != nil {
+			return err
+		}
+	}
+	return r.s.Schedule(ctx, name, actor.At(at), wakeMethod, nil)
+}
+
+// notify prepares for something that another event is about to store. wake says that the run must
+// look at it. If the run never starts, it expires as one that has ended.
+func (r *run) notify(ctx context.Context, wake bool) error {
+	switch {
+	case r.head.State == "":
+		return r.expire(ctx)
+	case wake && !r.passing:
+		return r.wakeAt(ctx, now())
+	}
+	return nil
+}
+
+func (r *run) expire(ctx context.Context) error {
+	return r.s.Storage().SetExpiry(ctx, time.UnixMilli(now()+journal.KeptFor))
+}
