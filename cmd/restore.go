@@ -49,7 +49,8 @@ See cmd/docs/restore.md.`,
 	fl.IntVar(&f.cfg.Shards, "shards", 0, "shards of the new cluster (default: as in the old one)")
 	fl.IntVar(&f.cfg.Replicas, "replicas", 0, "copies of each shard (default: as in the old one)")
 	fl.StringVar(&f.cfg.Timing, "timing", "", "lan or slow (default: as in the old one)")
-	fl.BoolVar(&f.cfg.NoAlarms, "no-alarms", false, "drop all alarms, for a drill")
+	fl.BoolVar(&f.cfg.NoAlarms, "no-alarms", false,
+		"drop all alarms, schedules, waiting messages and expiries, for a drill")
 	fl.BoolVar(&f.cfg.AllowMissing, "allow-missing", false,
 		"go on if a shard has no copy; its objects are then empty")
 	fl.BoolVar(&f.cfg.DryRun, "dry-run", false, "read and report, but write nothing")

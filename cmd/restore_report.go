@@ -87,10 +87,14 @@ func writeRestoredLosses(b *strings.Builder, r *restore.Report) {
 
 func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms bool) {
 	if noAlarms {
-		fmt.Fprintln(b, "All alarms were dropped.")
+		fmt.Fprintln(b, "All alarms were dropped. So were schedules, messages and expiries.")
 	} else if r.Alarms > 0 {
 		fmt.Fprintf(b, "It has %s. Overdue ones fire as soon as a node starts.\n",
 			plural(int(r.Alarms), "alarm"))
+	}
+	if r.Working > 0 {
+		fmt.Fprintf(b, "It has %s with schedules, waiting messages or an expiry. What is due "+
+			"happens as soon as a node starts.\n", plural(int(r.Working), "object"))
 	}
 	if r.Imports > 0 {
 		fmt.Fprintf(b, "Half imported, and closed until you repeat the import: %s.\n",

@@ -23,10 +23,17 @@ func route(w shard.Write, noAlarms bool) (_ shard.Write, class, key string, _ er
 	if w.IsRange() {
 		return w, "", "", errRange(&w)
 	}
-	if _, class, key, ok := shard.ParseAlarmKey(w.Key); ok {
+	if class, key, ok := parseFiring(w.Key); ok {
 		if noAlarms {
 			return w, "", "", nil
 		}
+		return w, class, key, nil
+	}
+	if class, _, _, key, ok := shard.ParseIndexKey(w.Key); ok {
+		return w, class, key, nil
+	}
+	// It stays with noAlarms too. Otherwise Autostart would declare the dropped schedules again.
+	if class, key, ok := shard.ParseStartedKey(w.Key); ok {
 		return w, class, key, nil
 	}
 	// Without this record, an object that is half imported would run.
@@ -52,12 +59,22 @@ func route(w shard.Write, noAlarms bool) (_ shard.Write, class, key string, _ er
 	return w, "", "", errUnknown(&w)
 }
 
+// parseFiring returns the object of a key by which an owner finds alarms, schedules, expiries and
+// messages.
+func parseFiring(b []byte) (class, key string, ok bool) {
+	if _, class, key, _, ok = shard.ParseDueKey(b); !ok {
+		class, key, _, ok = shard.ParsePostKey(b)
+	}
+	return class, key, ok
+}
+
 // droppedKinds are the first bytes of the keys that say nothing in a new cluster, or are made anew.
 var droppedKinds = []byte{
 	shard.CrashKey("", "")[0],   // about processes of the old cluster
 	shard.FetchedKey("", "")[0], // about a session of dev --from
 	shard.ReceiptKey(0)[0],      // name old tokens, which the new cluster gives out again
 	shard.StateKey("")[0],       // made anew from the objects of each new shard
+	shard.UsesKey("")[0],        // likewise
 	shard.RestoredKey()[0],      // made anew
 }
 
@@ -78,7 +95,11 @@ func keepOfObject(w *shard.Write, rest []byte, noAlarms bool) (bool, error) {
 		switch rest[0] {
 		case shard.MetaReply, shard.MetaSize, shard.MetaState, shard.MetaRestored:
 			return true, nil
-		case shard.MetaAlarm:
+		case shard.MetaIndexes, shard.MetaReceipts:
+			return true, nil
+		// A message keeps its origin and number, by which its receiver knows whether it has run.
+		case shard.MetaAlarm, shard.MetaSchedules, shard.MetaMessages, shard.MetaExpiry,
+			shard.MetaHold:
 			return !noAlarms, nil
 		case shard.MetaSockets: // their gateways belong to the old cluster
 			return false, nil

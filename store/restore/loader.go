@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -84,11 +85,26 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 	r.Restored = time.UnixMicro(time.Now().UnixMicro()).UTC()
 	for s := range ring.ShardID(l.Shards) {
 		progress("finishing", int64(s), int64(l.Shards))
-		versions := map[string]int{}
+		versions, uses := map[string]int{}, map[string]bool{}
+		var working []byte // begins the records of the object that was counted last
 		err := l.e.StateReader(s.Group()).Scan(nil, nil, false, func(key, value []byte) bool {
 			r.count(key, value)
-			if class, _, rest, ok := shard.ParseObject(key); ok && !shard.IsObjectKey(key) &&
-				rest[0] == shard.MetaState {
+			class, _, rest, ok := shard.ParseObject(key)
+			if !ok || shard.IsObjectKey(key) {
+				return ctx.Err() == nil
+			}
+			switch record := rest[0]; record {
+			case shard.MetaIndexes:
+				uses[string(class)] = true
+			case shard.MetaSchedules, shard.MetaExpiry, shard.MetaMessages:
+				if record != shard.MetaMessages {
+					uses[string(class)] = true
+				}
+				if object := key[:len(key)-len(rest)]; !bytes.Equal(object, working) {
+					working = bytes.Clone(object)
+					r.Working++
+				}
+			case shard.MetaState:
 				// A class without a record is not looked at, so an unreadable version needs one
 				// too.
 				v, readable := shard.DecodeVersion(value)
@@ -107,6 +123,9 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 		for class, v := range versions {
 			ws = append(ws,
 				shard.Write{Key: shard.StateKey(class), Value: shard.AppendVersion(nil, v)})
+		}
+		for class := range uses {
+			ws = append(ws, shard.Write{Key: shard.UsesKey(class), Value: []byte{}})
 		}
 		if err := l.write(s, ws...); err != nil {
 			return err

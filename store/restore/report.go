@@ -62,6 +62,7 @@ type Report struct {
 	Keys     int64     `json:"keys"`
 	Bytes    int64     `json:"bytes"`
 	Alarms   int64     `json:"alarms"`
+	Working  int64     `json:"objects_with_work"`  // with schedules, messages or an expiry
 	Imports  int64     `json:"unfinished_imports"` // objects that are half imported
 	Rewinds  int64     `json:"unfinished_rewinds"` // objects that are half rewound
 }
@@ -69,7 +70,7 @@ type Report struct {
 func (r *Report) count(key, value []byte) {
 	r.Keys++
 	r.Bytes += int64(len(key) + len(value))
-	if shard.IsAlarmKey(key) {
+	if _, _, _, ok := shard.ParseAlarmKey(key); ok {
 		r.Alarms++
 	} else if _, _, ok := shard.ParseImportKey(key); ok {
 		r.Imports++

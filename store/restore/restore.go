@@ -28,7 +28,7 @@ type Config struct {
 	At        backup.When   // counts only without Survivors
 	Settings                // a zero field stays as in the old cluster
 
-	NoAlarms     bool // alarms are dropped
+	NoAlarms     bool // alarms, schedules, messages and expiries are dropped
 	AllowMissing bool // shards without a source stay empty, and are no error
 	DryRun       bool // all is read and checked, and nothing is written
 

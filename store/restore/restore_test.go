@@ -199,9 +199,9 @@ func TestRefusedWrites(t *testing.T) {
 		w    shard.Write
 		want string
 	}{
-		{put([]byte{12, 'x'}, ""), "unknown kind"},
+		{put([]byte{99, 'x'}, ""), "unknown kind"},
 		{put(shard.SystemKey("ring"), ""), "unknown kind"},
-		{put(shard.MetaKey("C", "a", 9), ""), "unknown kind"},
+		{put(shard.MetaKey("C", "a", 99), ""), "unknown kind"},
 		{put([]byte{1, 'C'}, ""), "unknown kind"},
 		{put(shard.RewindKey("C", "a"), "\xff"), "cannot read"},
 		{shard.Write{Key: prefix, End: shard.ObjectPrefix("C", "b"), Delete: true},
