@@ -15,6 +15,8 @@ const (
 	alarmClass   = "BenchAlarm"
 	quietClass   = "BenchQuiet"
 	roomClass    = "BenchRoom"
+	mailClass    = "BenchMail"
+	sleeperClass = "BenchSleeper"
 )
 
 // Classes returns the classes that the workloads call.
@@ -38,6 +40,12 @@ func Classes() []actor.Class {
 		actor.Define(roomClass, func(_ context.Context, s *actor.State) (*room, error) {
 			return &room{s}, nil
 		}),
+		actor.Define(mailClass, func(_ context.Context, s *actor.State) (*mail, error) {
+			return &mail{s, counter{s.Storage()}}, nil
+		}),
+		actor.Define(sleeperClass, func(_ context.Context, s *actor.State) (*sleeper, error) {
+			return &sleeper{s}, nil
+		}, actor.IdleTimeout(time.Second)),
 	}
 }
 

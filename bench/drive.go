@@ -25,6 +25,9 @@ type Hooks struct {
 	During func(ctx context.Context, s *Stage) error
 
 	pause func(context.Context, time.Duration) // nil means the system's most precise sleep
+	// settle waits, after the last operation, until all have taken effect. Its time and its CPU time
+	// count as the window's. Otherwise a system that only queues its work would look quick.
+	settle func(context.Context, *Tally) error
 }
 
 // Progress is the state of a running drive.
@@ -105,7 +108,7 @@ func (d *driver) drive(ctx context.Context) (*Result, error) {
 	}
 	var callers sync.WaitGroup
 	d.start(running, &callers)
-	used, err := d.watch(running)
+	before, after, err := d.watch(running)
 	if err != nil {
 		cancel()
 	}
@@ -117,7 +120,12 @@ func (d *driver) drive(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	res := d.result()
-	if used > 0 && res.Ops > 0 {
+	if d.hooks.settle != nil {
+		if after, err = d.settle(ctx, res); err != nil {
+			return nil, err
+		}
+	}
+	if used := after - before; used > 0 && res.Ops > 0 {
 		res.CPUPerOp = float64(used.Microseconds()) / float64(res.Ops)
 	}
 	if v, ok := d.target.(Verifier); ok {
@@ -126,6 +134,18 @@ func (d *driver) drive(ctx context.Context) (*Result, error) {
 		}
 	}
 	return res, nil
+}
+
+// settle extends a result by Hooks.settle, and returns the processor time of all processes then.
+func (d *driver) settle(ctx context.Context, res *Result) (time.Duration, error) {
+	if err := d.hooks.settle(ctx, d.tally); err != nil {
+		return 0, err
+	}
+	took := time.Since(d.from)
+	res.OpsPerSecond = float64(res.Ops) / took.Seconds()
+	res.Figures = []Figure{{"wait for the last effect",
+		1000 * (took - time.Duration(res.Duration)).Seconds(), "ms"}}
+	return d.cpu()
 }
 
 // fresh returns the object for the single operation at the beginning.
@@ -314,14 +334,13 @@ func (d *driver) step(ctx context.Context, c *caller, due time.Duration) {
 	}
 }
 
-// watch waits for the beginning and the end of the window, and returns the processor time that all
-// processes used in it.
-func (d *driver) watch(ctx context.Context) (used time.Duration, err error) {
+// watch waits for the beginning and the end of the window, and returns the processor time of all
+// processes at both.
+func (d *driver) watch(ctx context.Context) (before, after time.Duration, err error) {
 	defer close(d.over)
 	d.wait(ctx, d.from, nil)
-	before, err := d.cpu()
-	if err != nil {
-		return 0, err
+	if before, err = d.cpu(); err != nil {
+		return 0, 0, err
 	}
 	if d.hooks.During == nil {
 		d.wait(ctx, d.from.Add(d.load.Window), nil)
@@ -333,10 +352,10 @@ func (d *driver) watch(ctx context.Context) (used time.Duration, err error) {
 		d.end.Store(int64(time.Since(d.from)))
 	}
 	if err != nil || ctx.Err() != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	after, err := d.cpu()
-	return after - before, err
+	after, err = d.cpu()
+	return before, after, err
 }
 
 // cpu returns the processor time of all processes, or 0 if it is not known.

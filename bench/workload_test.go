@@ -87,7 +87,8 @@ func runVirtual(t *testing.T, name string, change func(*Options)) (r *Result) {
 			pause: virtualPause,
 			Metrics: func(context.Context, string) (map[string]float64, error) {
 				sent += 1000
-				return map[string]float64{"ringfence_snapshot_sent_bytes_total": sent}, nil
+				return map[string]float64{"ringfence_snapshot_sent_bytes_total": sent,
+					collections: sent, "go_memstats_next_gc_bytes": 1e6}, nil
 			}}
 		over := make(chan struct{})
 		go func() { defer close(over); r, err = w.Run(t.Context(), e, o, 7) }()

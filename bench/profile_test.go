@@ -1,0 +1,79 @@
+package bench
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/freeport"
+)
+
+// BenchmarkWorkload runs workloads on three nodes in this process, so that one profile has it all.
+// Give it a number of operations, such as -benchtime 60000x.
+func BenchmarkWorkload(b *testing.B) {
+	EaseGC()
+	e := inProcess(b)
+	for _, w := range []Workload{spreadWorkload(), messagesWorkload()} {
+		b.Run(w.Name, func(b *testing.B) {
+			o := w.Short
+			o.Limit, o.Window, o.Warmup = b.N+1, time.Hour, 0
+			r, err := w.Run(b.Context(), e, o, 1)
+			if err != nil || !r.Check.OK {
+				b.Fatal(r, err)
+			}
+			b.ReportMetric(r.CPUPerOp, "cpu-µs/op")
+		})
+	}
+}
+
+// inProcess starts three nodes with real disks and connections.
+func inProcess(b *testing.B) *Env {
+	gossips := make([]string, 3)
+	for i := range gossips {
+		var err error
+		if gossips[i], err = freeport.Addr(); err != nil {
+			b.Fatal(err)
+		}
+	}
+	var nodes []*node.Node
+	for _, gossip := range gossips {
+		n, err := node.New(node.Config{Data: b.TempDir(), Listen: "127.0.0.1:0", Gossip: gossip,
+			Join: gossips, BootstrapExpect: 3, Logger: slog.New(slog.DiscardHandler)}, Classes()...)
+		if err != nil {
+			b.Fatal(err)
+		}
+		nodes = append(nodes, n)
+	}
+	var running sync.WaitGroup
+	b.Cleanup(running.Wait)
+	ctx, cancel := context.WithCancel(b.Context())
+	b.Cleanup(cancel)
+	for _, n := range nodes {
+		running.Go(func() {
+			if err := n.Run(ctx); err != nil {
+				b.Error(err)
+				cancel()
+			}
+		})
+	}
+	e := &Env{CPU: func() (time.Duration, error) { return 0, nil }} // Drive adds this process
+	for _, n := range nodes {
+		select {
+		case <-n.Serving():
+			e.Servers = append(e.Servers, n.Addr())
+		case <-ctx.Done():
+			b.FailNow()
+		}
+	}
+	cl, err := client.Dial(ctx, e.Servers, nil)
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { cl.Close() })
+	e.Cluster = cl
+	return e
+}
