@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow"
 )
 
 // The classes of the workloads. Package cmd adds them to every binary.
@@ -17,6 +18,7 @@ const (
 	roomClass    = "BenchRoom"
 	mailClass    = "BenchMail"
 	sleeperClass = "BenchSleeper"
+	flowClass    = "BenchFlow"
 )
 
 // Classes returns the classes that the workloads call.
@@ -46,6 +48,7 @@ func Classes() []actor.Class {
 		actor.Define(sleeperClass, func(_ context.Context, s *actor.State) (*sleeper, error) {
 			return &sleeper{s}, nil
 		}, actor.IdleTimeout(time.Second)),
+		flow.Define(flowClass, 1, fiveSteps),
 	}
 }
 

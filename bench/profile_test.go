@@ -17,7 +17,7 @@ import (
 func BenchmarkWorkload(b *testing.B) {
 	EaseGC()
 	e := inProcess(b)
-	for _, w := range []Workload{spreadWorkload(), messagesWorkload()} {
+	for _, w := range []Workload{spreadWorkload(), messagesWorkload(), stepsWorkload()} {
 		b.Run(w.Name, func(b *testing.B) {
 			o := w.Short
 			o.Limit, o.Window, o.Warmup = b.N+1, time.Hour, 0

@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/node/nodetest"
 )
 
@@ -105,6 +107,40 @@ func TestWrongSchedules(t *testing.T) {
 		told.note(2, s.ref(2).Call(t.Context(), "Set", s.due(2)+1, nil))
 		c, err := s.Verify(t.Context(), told)
 		if err != nil || c.Acknowledged != 3 || c.Counted != 1 || len(c.Wrong) != 2 {
+			t.Errorf("%v, %v", c, err)
+		}
+	})
+}
+
+func TestSteps(t *testing.T) {
+	r := runVirtual(t, "steps", func(o *Options) { o.Window = 300 * time.Millisecond })
+	if c := r.Check; c.Counted < r.Ops || len(r.Errors) > 0 ||
+		r.figure(t, "steps in a second") != 5*r.OpsPerSecond {
+		t.Errorf("%d runs, %v, errors %v, figures %v", r.Ops, c, r.Errors, r.Figures)
+	}
+	if _, err := NewRuns(nil, Load{}); err == nil {
+		t.Error("it takes a load that would start a run twice")
+	}
+}
+
+// The check notices a run that fails or never ends, and accepts one that is only late.
+func TestWrongSteps(t *testing.T) {
+	class := flow.Define(flowClass, 1, func(f *flow.Flow, n int) error {
+		if n == 0 {
+			return actor.Fail("wrong", "it fails")
+		}
+		return f.Sleep("late", []time.Duration{1: 1500 * time.Millisecond, 2: time.Hour}[n])
+	})
+	synctest.Test(t, func(t *testing.T) {
+		l := Load{Callers: 1, Fresh: true, Timeout: 2 * time.Second}
+		target, told := newRuns(nodetest.Start(t, 1, class).Client(), l), newTally(l)
+		for i := range 3 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			told.note(i, target.Do(ctx, Op{Object: i}))
+			cancel()
+		}
+		c, err := target.Verify(t.Context(), told)
+		if err != nil || c.MayHaveRun != 3 || c.Counted != 1 || len(c.Wrong) != 2 {
 			t.Errorf("%v, %v", c, err)
 		}
 	})

@@ -51,6 +51,7 @@ func Workloads() []Workload {
 		singleWorkload(),
 		alarmsWorkload(),
 		messagesWorkload(),
+		stepsWorkload(),
 		killWorkload(),
 		pauseWorkload(),
 		rollingWorkload(),

@@ -62,7 +62,7 @@ func TestBenchWorkloads(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster.get(t)
 	for _, args := range []string{"twin --rate 500", "storm", "alarms --objects 200",
-		"read --objects 10", "messages --objects 10"} {
+		"read --objects 10", "messages --objects 10", "steps"} {
 		args := append([]string{"bench"}, strings.Fields(args)...)
 		args = append(args, "--callers", "8", "--duration", "300ms", "--json", "--server",
 			c.server())

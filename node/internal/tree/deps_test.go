@@ -137,7 +137,7 @@ var mayImport = []struct {
 	{[]string{"node/nodetest"}, append([]string{"node", "node/...", "transport/gateway"},
 		belowNode...)},
 	{[]string{"node/..."}, append([]string{"node", "node/..."}, belowNode...)},
-	{[]string{"bench"}, []string{"actor", "node", "node/ops", "transport/client"}},
+	{[]string{"bench"}, []string{"actor", "actor/flow", "node", "node/ops", "transport/client"}},
 	{[]string{"transport/saved"}, nil},
 	{[]string{"cmd/internal/exportfile"}, []string{"actor", "node/ops", "transport",
 		"transport/saved"}},
