@@ -50,7 +50,7 @@ func (o Object) Turn(now int64, running []string, overlap bool) (t Turn, _ error
 			s.For = c.latest(s.For, now)
 		}
 	}
-	if overlap && h.count > len(running)+1 {
+	if overlap && h.count > 1 { // those that run may be removed, so their number says nothing
 		running = append(slices.Clip(running), name)
 		_, t.Next, err = o.earliest(h, len(running)+1, skip)
 	}
