@@ -16,10 +16,11 @@ import (
 
 // class is a class that the package defines.
 type class struct {
-	name    string     // empty if it is not a constant
-	typ     types.Type // result type of its constructor; nil if unknown
-	pos     token.Pos  // position of the call of actor.Define
-	release [2]int64   // its StateVersion and Version, as far as they are constants
+	name    string         // empty if it is not a constant
+	typ     types.Type     // result type of its constructor, or argument of its flow; nil if unknown
+	flow    *types.Package // package flow, if the class is made by its Define
+	pos     token.Pos      // position of the call of Define
+	release [2]int64       // its StateVersion and Version, as far as they are constants
 	methods []method
 	err     error // why it gets no stub
 }
@@ -82,12 +83,18 @@ func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 		switch {
 		case name != "" && c.name != name:
 			continue
+		case c.name == "" && c.flow != nil:
+			c.err = fmt.Errorf("%v: the name passed to flow.Define is not a constant%s: make it one",
+				p.position(c.pos), p.because())
 		case c.name == "":
 			c.err = fmt.Errorf(
 				"%v: the name passed to actor.Define is not a constant%s: "+
 					"make it one, or pass --type and --class",
 				p.position(c.pos), p.because(),
 			)
+		case c.typ == nil && c.flow != nil:
+			c.err = fmt.Errorf("%v: cannot determine the argument of flow %s%s", p.position(c.pos),
+				c.name, p.because())
 		case c.typ == nil:
 			c.err = fmt.Errorf(
 				"%v: cannot determine what the constructor of class %s returns%s",
@@ -132,7 +139,7 @@ func (p *pkg) ofType(defined []*class, name, as string) ([]*class, error) {
 	name = strings.TrimPrefix(name, "*")
 	var chosen []*class
 	for _, c := range defined {
-		if typeName(c.typ) != name {
+		if c.flow != nil || typeName(c.typ) != name {
 			continue
 		}
 		if c.name == "" && as != "" {
@@ -226,13 +233,14 @@ func names(classes []*class) string {
 	return strings.Join(slices.Compact(all), ", ")
 }
 
-// defined returns the classes of all calls of actor.Define, in the order of the files.
+// defined returns the classes of all calls of actor.Define and flow.Define, in the order of the
+// files.
 func (p *pkg) defined() []*class {
 	var classes []*class
 	for _, f := range p.files {
 		ast.Inspect(f, func(n ast.Node) bool {
 			if call, ok := n.(*ast.CallExpr); ok {
-				if c := p.define(call); c != nil {
+				if c := cmp.Or(p.define(call), p.defineFlow(call)); c != nil {
 					classes = append(classes, c)
 				}
 			}
@@ -247,10 +255,7 @@ func (p *pkg) define(call *ast.CallExpr) *class {
 	if p.actorFunc(call) != "Define" || len(call.Args) < 2 {
 		return nil
 	}
-	c := &class{pos: call.Pos(), release: p.release(call.Args[2:])}
-	if v := p.info.Types[call.Args[0]].Value; v != nil && v.Kind() == constant.String {
-		c.name = constant.StringVal(v)
-	}
+	c := &class{pos: call.Pos(), name: p.text(call.Args[0]), release: p.release(call.Args[2:])}
 	if inst, ok := p.info.Instances[calledName(call.Fun)]; ok && inst.TypeArgs.Len() == 1 {
 		c.typ = inst.TypeArgs.At(0)
 	} else if sig, ok := p.info.Types[call.Args[1]].Type.(*types.Signature); ok &&
@@ -258,6 +263,14 @@ func (p *pkg) define(call *ast.CallExpr) *class {
 		c.typ = sig.Results().At(0).Type()
 	}
 	return c
+}
+
+// text returns the value of a constant string, or "".
+func (p *pkg) text(e ast.Expr) string {
+	if v := p.info.Types[e].Value; v != nil && v.Kind() == constant.String {
+		return constant.StringVal(v)
+	}
+	return ""
 }
 
 // release returns the numbers of the options StateVersion and Version. No other option matters: an

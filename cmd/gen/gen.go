@@ -23,7 +23,7 @@ const actorPath = "github.com/ringfence/ringfence/actor"
 // Options select the classes and the files.
 type Options struct {
 	Dir string // directory of the package; empty: the current one
-	// Go types of the classes; empty: every class that the package defines with actor.Define
+	// Go types of the classes; empty: every class that the package defines
 	Types []string
 	// only the class with this name. For a type without an actor.Define, it names the class; empty:
 	// the type's name.

@@ -23,6 +23,9 @@ type method struct {
 // of actor.Define, which sees the same types by reflection; a test compares both. It also refuses
 // what Define accepts but no stub can express.
 func (p *pkg) callable(c *class) ([]method, error) {
+	if c.flow != nil {
+		return p.flowMethods(c)
+	}
 	if why := p.hidden(c.typ); why != "" {
 		return nil, fmt.Errorf("class %s: cannot determine its methods: %s", c.name, why)
 	}
