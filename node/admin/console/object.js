@@ -1,4 +1,5 @@
 import {ask} from './api.js'
+import {flowView} from './flow.js'
 import {caller} from './form.js'
 import {Events} from './events.js'
 import {badge, brief} from './outcome.js'
@@ -12,6 +13,7 @@ export function page([cls, key], _, signal) {
   const object = `${cls}/${key}`
   const facts = h('dl', {class: 'facts'})
   const said = note()
+  const run = flowView(object, signal)
   const stored = storage(object, signal)
   const database = tables(object, signal)
   const sql = sqlBox(object, signal)
@@ -25,6 +27,7 @@ export function page([cls, key], _, signal) {
         [h('dt', {}, k), h('dd', {class: bad ? 'bad' : ''}, v)]).flat())
       if (unread) throw unread
       sql.show(i)
+      await run.load(i)
       await database.load(i.database > 0)
       if (said.textContent && said.classList.contains('bad')) tell(said, '')
     } catch (e) {
@@ -60,7 +63,8 @@ export function page([cls, key], _, signal) {
       h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ', text(key)),
     evict), said,
     h('div', {class: 'columns'},
-      h('div', {}, h('h2', {}, 'State'), facts, stored.element, sql.element, database.element),
+      h('div', {}, h('h2', {}, 'State'), facts, run.element,
+        stored.element, sql.element, database.element),
       h('div', {}, caller(cls, key, signal), rewindForm(cls, key, () => { news = true }, signal),
         h('h2', {}, 'Events'), events.element)))
 }

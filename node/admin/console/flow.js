@@ -1,0 +1,153 @@
+// A run of a flow, step by step. Package actor/flow/internal/journal describes the records.
+import {ask} from './api.js'
+import {clock, date, h, plural, text, took, visible} from './dom.js'
+
+/**
+ * @typedef {object} Run
+ * @property {string} state
+ * @property {string} nonce
+ * @property {number} version
+ * @property {number} started
+ * @property {number} [ended]
+ * @property {string} [step]
+ * @property {string} [error]
+ * @property {boolean} [cancel]
+ */
+
+/**
+ * @typedef {object} Step
+ * @property {string} name
+ * @property {number} number
+ * @property {string} kind
+ * @property {number} began
+ * @property {boolean} [undo]
+ * @property {number} [due]
+ * @property {number} [tries]
+ * @property {boolean} [trying]
+ * @property {{try: number, at: number, error: string}[]} [failures]
+ * @property {string} [to]
+ * @property {number} [ended]
+ * @property {string} [app]
+ * @property {string} [error]
+ */
+
+const stepKey = 'step/'
+const mostSteps = 1000
+
+/**
+ * flowView shows nothing unless the object is a run.
+ * @param {string} object
+ * @param {AbortSignal} signal
+ */
+export function flowView(object, signal) {
+  const element = h('div', {class: 'flow', hidden: true})
+  const head = h('div'), list = h('tbody')
+  element.append(h('h2', {}, 'Run'), head, h('div', {class: 'stored'}, h('table', {}, list)))
+  /** @type {Set<string>} */
+  const open = new Set() // the steps whose failed attempts are shown
+  let shown = ''
+
+  /** @param {{state_version?: number}} inspected */
+  async function load(inspected) {
+    const run = inspected.state_version ? await readRun(object, signal) : undefined
+    const steps = run ? await readSteps(object, signal) : []
+    const all = JSON.stringify([run, steps])
+    if (all === shown) return // what somebody has marked stays marked
+    shown = all
+    element.hidden = !run
+    if (!run) return
+    head.replaceChildren(...summary(run))
+    list.replaceChildren(...steps.flatMap((s, i) => [
+      ...s.undo && !steps[i - 1]?.undo ?
+        [h('tr', {class: 'undoing'}, h('th', {colspan: 3, scope: 'colgroup'}, 'Undo'))] : [],
+      row(s, open)]))
+  }
+  return {element, load}
+}
+
+/**
+ * @param {string} object
+ * @param {AbortSignal} signal
+ * @returns {Promise<Run | undefined>}
+ */
+async function readRun(object, signal) {
+  const {storage: [first]} = await ask('storage', {object, prefix: 'flow', limit: 1, copy: true},
+    signal)
+  const run = first?.key === 'flow' ? first.value : undefined
+  return typeof run?.nonce === 'string' && typeof run.state === 'string' &&
+    typeof run.started === 'number' ? run : undefined
+}
+
+/**
+ * @param {string} object
+ * @param {AbortSignal} signal
+ */
+async function readSteps(object, signal) {
+  /** @type {Step[]} */
+  const steps = []
+  let from
+  do {
+    /** @type {{storage: {key: string, value: Step}[], next?: string}} */
+    const page = await ask('storage', {object, prefix: stepKey, from, limit: mostSteps, copy: true},
+      signal)
+    steps.push(...page.storage.map(e => ({...e.value, name: String(e.key).slice(stepKey.length)})))
+    from = page.next
+  } while (from && steps.length < mostSteps)
+  return steps.sort((a, b) => a.number - b.number)
+}
+
+/** @param {Run} run */
+function summary(run) {
+  const bad = ['stuck', 'undoing', 'failed'].includes(run.state)
+  const lines = [h('p', {class: 'state'}, h('b', {class: bad ? 'bad' : ''}, visible(run.state)),
+    run.step && [' at ', text(run.step)], run.cancel && !bad && ', and about to be canceled', ' ',
+    h('small', {}, `version ${run.version}, started ${date(run.started)}`,
+      run.ended ? `, took ${lasted(run.started, run.ended)}` : null))]
+  if (bad && run.error) lines.push(h('p', {class: 'bad'}, text(run.error, '')))
+  return lines
+}
+
+/**
+ * @param {Step} s
+ * @param {Set<string>} open
+ */
+function row(s, open) {
+  const failures = s.failures ?? [], last = failures.at(-1)
+  const problem = s.app ? `${s.app}: ${s.error ?? ''}` : !s.ended && last?.error
+  return h('tr', {},
+    h('th', {scope: 'row'}, text(s.name)),
+    h('td', {},
+      h('span', {class: problem ? 'bad' : ''}, outcome(s)),
+      s.to && [' ', h('small', {}, text(s.to))],
+      problem ? h('div', {class: 'bad'}, text(problem, '')) : null,
+      last && h('details', {open: open.has(s.name), ontoggle: (/** @type {ToggleEvent} */ e) =>
+        e.newState === 'open' ? open.add(s.name) : open.delete(s.name)},
+      h('summary', {}, plural(last.try, 'failed attempt') +
+        (last.try > failures.length ? `, the last ${failures.length}` : '')),
+      failures.map(f => h('div', {}, h('small', {title: date(f.at)}, `${f.try}. ${clock(f.at)} `),
+        text(f.error, ''))))),
+    h('td', {title: 'began ' + date(s.began)}, h('small', {}, s.ended ? lasted(s.began, s.ended) : '')))
+}
+
+/** @param {Step} s */
+function outcome(s) {
+  const tries = (s.tries ?? 0) > 1 ? ` after ${s.tries} attempts` : ''
+  if (s.ended) return (s.app ? 'failed' : 'done') + tries
+  if (s.kind === 'call') return 'waits for the reply of'
+  if (s.kind === 'sleep') return `sleeps until ${date(s.due)}`
+  if (s.kind === 'wait') return `waits for its event until ${date(s.due)}`
+  if (s.trying) return `attempt ${s.tries} runs`
+  return s.due ? `is tried again at ${date(s.due)}` : 'is about to begin'
+}
+
+/**
+ * @param {number} from
+ * @param {number} to
+ */
+function lasted(from, to) {
+  const ms = Math.max(0, to - from)
+  for (const [unit, n] of /** @type {const} */ ([['days', 864e5], ['h', 36e5], ['min', 6e4]])) {
+    if (ms >= 2 * n) return `${Math.round(ms / n)} ${unit}`
+  }
+  return ms < 1000 ? `${ms} ms` : took(ms * 1000)
+}
