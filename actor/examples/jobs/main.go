@@ -1,6 +1,6 @@
 // Command jobs runs jobs at a given time, each at least once, even if the process that accepted
-// them is gone. A queue is an object. It stores its jobs under the time at which they are due, and
-// sets its alarm to the first one.
+// them is gone. A queue is an object with a schedule for each job. When one is due, a message starts
+// a flow. That retries the work, so a slow or failing job holds up no other, and reports back.
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -20,87 +21,68 @@ import (
 // Job is something to do.
 type Job struct {
 	Name  string
-	After int64 // milliseconds from now
-	Fails int   // how often the job fails before it succeeds, for the demonstration
-	Tries int   // attempts so far
+	At    time.Time
+	Queue string // set by the queue
 }
 
-const (
-	tries = 5                      // after this many attempts a job is given up
-	pause = 200 * time.Millisecond // between two attempts
-)
+// Report is how a job has ended.
+type Report struct{ Name, Outcome string }
 
-// Queue is the class. Jobs are stored under job/TIME/NAME, and results under done/NAME.
+// Queue is the class that accepts jobs. It stores their outcomes under done/NAME.
 type Queue struct{ s *actor.State }
 
 func NewQueue(_ context.Context, s *actor.State) (*Queue, error) { return &Queue{s}, nil }
 
-// Add stores a job and sets the alarm in one batch. A job with the same name and time is replaced.
+// Add schedules a job. It replaces one of the same name that has not begun.
 func (q *Queue) Add(ctx context.Context, j Job) error {
-	return q.schedule(ctx, j, time.Now().Add(time.Duration(j.After)*time.Millisecond))
+	j.Queue = q.s.ID().Key
+	return q.s.Schedule(ctx, j.Name, actor.At(j.At), "Begin", j)
 }
 
-func (q *Queue) schedule(ctx context.Context, j Job, at time.Time) error {
-	if err := q.s.Storage().Put(ctx,
-		fmt.Sprintf("job/%016x/%s", at.UnixMilli(), j.Name), j); err != nil {
-		return err
-	}
-	next, set, err := q.s.Storage().Alarm(ctx)
-	if err != nil || set && !at.Before(next) {
-		return err
-	}
-	return q.s.Storage().SetAlarm(ctx, at)
+// Begin hands a job to its flow. The message and the end of the schedule are one batch, so the job
+// is neither lost nor begun twice. The key has the time, because a run starts only once.
+func (q *Queue) Begin(ctx context.Context, j Job) error {
+	key := fmt.Sprintf("%s/%s/%d", j.Queue, j.Name, j.At.UnixMilli())
+	return q.s.Send(ctx, actor.ID{Class: "Job", Key: key}, "Start", j)
 }
 
-// Alarm runs the jobs that are due. Its writes and the end of the alarm are one batch. If that is
-// lost, the alarm runs again.
-func (q *Queue) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
-	due, err := q.s.Storage().List(ctx, actor.ListOptions{Prefix: "job/",
-		End: fmt.Sprintf("job/%016x", time.Now().UnixMilli()+1), Limit: 100})
-	if err != nil {
-		return err
-	}
-	for _, e := range due {
-		var j Job
-		_, err := q.s.Storage().Delete(ctx, e.Key)
-		if err := errors.Join(err, e.Decode(&j)); err != nil {
-			return err
-		}
-		if err := q.try(ctx, j); err != nil {
-			return err
-		}
-	}
-	return q.wake(ctx)
+// Finish stores the outcome of a job.
+func (q *Queue) Finish(ctx context.Context, r Report) error {
+	return q.s.Storage().Put(ctx, "done/"+r.Name, r.Outcome)
 }
 
-// try runs a job. If the job fails, it is stored again for a later time.
-func (q *Queue) try(ctx context.Context, j Job) error {
-	j.Tries++
-	switch {
-	case j.Tries > j.Fails:
-		return q.s.Storage().Put(ctx, "done/"+j.Name, fmt.Sprintf("done after %d tries", j.Tries))
-	case j.Tries == tries:
-		return q.s.Storage().Put(ctx, "done/"+j.Name,
-			fmt.Sprintf("given up after %d tries", j.Tries))
-	}
-	return q.schedule(ctx, j, time.Now().Add(pause))
-}
-
-// wake sets the alarm to the time of the first job.
-func (q *Queue) wake(ctx context.Context) error {
-	first, err := q.s.Storage().List(ctx, actor.ListOptions{Prefix: "job/", Limit: 1})
-	if err != nil || len(first) == 0 {
-		return err
-	}
-	var at int64
-	_, err = fmt.Sscanf(first[0].Key, "job/%16x/", &at)
-	return errors.Join(err, q.s.Storage().SetAlarm(ctx, time.UnixMilli(at)))
-}
-
-// Done returns the result of a job, or "" if there is none yet.
+// Done returns the outcome of a job, or "" if there is none yet.
 func (q *Queue) Done(ctx context.Context, name string) (string, error) {
 	s, _, err := actor.Get[string](ctx, q.s.Storage(), "done/"+name)
 	return s, err
+}
+
+// worker does the work of a job, for example by a request to another system.
+type worker func(ctx context.Context, name string) error
+
+// job is the flow. It tries three times.
+func (work worker) job(f *flow.Flow, j Job) error {
+	report := Report{j.Name, "done"}
+	err := f.Do("work", func(ctx context.Context) error { return work(ctx, j.Name) }, flow.Tries(3))
+	if errors.Is(err, flow.ErrSuspended) {
+		return err
+	} else if err != nil {
+		report.Outcome = err.Error()
+	}
+	return f.Call("report", actor.ID{Class: "Queue", Key: j.Queue}, "Finish", report, nil)
+}
+
+func classes(work worker) []actor.Class {
+	return []actor.Class{actor.Define("Queue", NewQueue, actor.Internal("Begin", "Finish")),
+		flow.Define("Job", 1, work.job, actor.Internal())}
+}
+
+// pretend is the worker of the demonstration.
+func pretend(_ context.Context, name string) error {
+	if name == "hopeless" {
+		return errors.New("the printer is on fire")
+	}
+	return nil
 }
 
 func main() {
@@ -116,8 +98,9 @@ func main() {
 
 // run gives jobs to a node and stops it. A new node then runs them.
 func run(ctx context.Context, dir string, out io.Writer) error {
-	jobs := []Job{{Name: "mail", After: 0}, {Name: "report", After: 300, Fails: 2},
-		{Name: "hopeless", After: 100, Fails: 100}}
+	now := time.Now()
+	jobs := []Job{{Name: "mail", At: now}, {Name: "report", At: now.Add(2 * time.Second)},
+		{Name: "hopeless", At: now.Add(time.Second)}}
 	err := with(ctx, dir, func(q actor.Ref) (err error) {
 		for _, j := range jobs {
 			err = errors.Join(err, q.Call(ctx, "Add", j, nil))
@@ -144,8 +127,7 @@ func run(ctx context.Context, dir string, out io.Writer) error {
 
 func with(ctx context.Context, dir string, fn func(q actor.Ref) error) error {
 	cfg := node.Config{Data: dir, Listen: "127.0.0.1:0"}
-	return node.With(ctx, cfg, []actor.Class{actor.Define("Queue", NewQueue)},
-		func(_ context.Context, c *client.Client) error {
-			return fn(c.Object("Queue", "nightly"))
-		})
+	return node.With(ctx, cfg, classes(pretend), func(_ context.Context, c *client.Client) error {
+		return fn(c.Object("Queue", "nightly"))
+	})
 }

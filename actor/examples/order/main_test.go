@@ -22,8 +22,8 @@ func TestRun(t *testing.T) {
 	if err := run(ctx, t.TempDir(), &out); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
 	}
-	for _, want := range []string{"tuesday: 3 steps taken",
-		"wednesday: 0 steps taken short: ann's wallet has 1000, 2000 are wanted",
+	for _, want := range []string{"tuesday: done",
+		"wednesday: failed short: ann's wallet has 1000, 2000 are wanted",
 		"8 umbrellas are left"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("want %s in\n%s", want, out.String())
@@ -44,8 +44,8 @@ func (o objects) fill(t *testing.T) {
 }
 
 func (o objects) place(t *testing.T, order string, van int64) {
-	steps := []Step{{From: "stock", N: 1}, {From: "wallet", N: 2}, {From: "van", N: van}}
-	if err := o("Order", order).Call(t.Context(), "Place", steps, nil); err != nil {
+	items := []Item{{From: "stock", N: 1}, {From: "wallet", N: 2}, {From: "van", N: van}}
+	if err := o("Order", order).Call(t.Context(), "Start", items, nil); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -63,9 +63,9 @@ func (o objects) left(t *testing.T, want ...int64) {
 // The objects lose their owner before each of their accesses to storage in turn. An order is done
 // completely, and one that is refused leaves nothing behind.
 func TestMovedAtEachStep(t *testing.T) {
-	for at := range 60 {
+	for at := range 200 {
 		synctest.Test(t, func(t *testing.T) {
-			first := actortest.New[*Order](t, classes()[1], "x", actortest.With(classes()[0]))
+			first := actortest.New[any](t, classes()[1], "x", actortest.With(classes()[0]))
 			o := objects(first.Object)
 			o.fill(t)
 			o.place(t, "good", 1)
@@ -109,13 +109,13 @@ func TestOwnersKilled(t *testing.T) {
 // Each step counts, even if another one names the same supply.
 func TestSameSupplyTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first := actortest.New[*Order](t, classes()[1], "x", actortest.With(classes()[0]))
+		first := actortest.New[any](t, classes()[1], "x", actortest.With(classes()[0]))
 		o := objects(first.Object)
 		o.fill(t)
 		for _, van := range []int64{1, 100} { // the second order is undone
-			steps := []Step{{From: "stock", N: 1}, {From: "stock", N: 2}, {From: "van", N: van}}
+			items := []Item{{From: "stock", N: 1}, {From: "stock", N: 2}, {From: "van", N: van}}
 			order := o("Order", fmt.Sprint(van))
-			if err := order.Call(t.Context(), "Place", steps, nil); err != nil {
+			if err := order.Call(t.Context(), "Start", items, nil); err != nil {
 				t.Fatal(err)
 			}
 			first.Advance(time.Minute)
