@@ -17,6 +17,7 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow"
 )
 
 // Odd has what Go types can do to a schema.
@@ -200,6 +201,21 @@ func TestOpenAPIOffersTokenIfThereIsALogin(t *testing.T) {
 		f, err := (&Config{Authenticate: login}).openAPIFile(classes())
 		if err != nil || bytes.Contains(f.body, []byte(`"securitySchemes"`)) != (login != nil) {
 			t.Errorf("with a login: %v; %v, %.500s", login != nil, err, f.body)
+		}
+	}
+}
+
+func TestOpenAPIOfAFlow(t *testing.T) {
+	text, err := describe([]actor.Class{flow.Define("Order", 1,
+		func(*flow.Flow, struct{ Umbrellas int }) error { return nil })}, addLogin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for word, want := range map[string]bool{"{key}/Start": true, "{key}/Status": true,
+		"{key}/Signal": true, "{key}/Cancel": true, "Umbrellas": true, `"Step"`: true,
+		"Wake": false, "Replied": false} {
+		if strings.Contains(string(text), word) != want {
+			t.Errorf("%s is there: %v\n%s", word, !want, text)
 		}
 	}
 }

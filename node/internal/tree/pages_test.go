@@ -110,6 +110,7 @@ func TestPageCode(t *testing.T) {
 		blocks       int
 	}{
 		{"actor/README.md", "actor/docs", 1},
+		{"actor/docs/flows.md", "actor/docs", 1},
 		{"actor/docs/messages.md", "actor/docs", 1},
 		{"actor/docs/schedules.md", "actor/docs", 1},
 		{"actor/docs/outside.md", "actor/docs", 1},
