@@ -9,7 +9,7 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need other programs or old commits.
-own_step='TestUpgrade($|Of|Drops|Keeps|WithZones)|KillZones|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ConsoleUnderLoad|ShellsCom'
+own_step='TestUpgrade($|Of|Drops|Keeps|WithZones)|KillZones|FlowsUnderFaults|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ConsoleUnderLoad|ShellsCom'
 
 slow_test() { go test -tags slow -vet=off -count=1 -timeout 30m "$@"; }
 
@@ -224,6 +224,8 @@ step_fuzz() {
 }
 
 step_upgrade() { slow_test ./cmd -run '^TestUpgrade' -v "-upgrade.from=$release"; }
+
+step_flows() { slow_test ./cmd -run '^TestFlowsUnderFaults$' -v; }
 
 step_zones() { slow_test ./cmd -run '^TestKillZones$' -v; }
 

@@ -25,9 +25,10 @@ const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		App{
-			Classes: []actor.Class{actor.Define("Stuck", newStuck), actor.Define("Relay", newRelay),
+			Classes: append(saleClasses(),
+				actor.Define("Stuck", newStuck), actor.Define("Relay", newRelay),
 				actor.Define("Diary", newDiary), actor.Define("Sheet", newSheet),
-				actor.Define("Several", newSeveral), actor.Define("Books", newBooks)},
+				actor.Define("Several", newSeveral), actor.Define("Books", newBooks)),
 			Web:          newFront,
 			Authenticate: knowUser,
 		}.Main()
