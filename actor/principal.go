@@ -46,6 +46,7 @@ const (
 	ActionImport        = "import"
 	ActionDelete        = "delete"
 	ActionRewind        = "rewind" // putting an object back, or filling another one from its past
+	ActionDrop          = "drop"   // giving up a message that the object has sent
 	ActionEvict         = "evict"  // dropping an object from memory
 	ActionTail          = "tail"   // reading the records of events
 )

@@ -101,8 +101,15 @@ func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 	default:
 		if !warned[id.Class] && len(warned) < maxWarned {
 			warned[id.Class] = true
-			h.log.Warn("an alarm is due for a class that this node does not know",
-				"effect", "the alarm is kept and retried", "class", id.Class, "object", id)
+			text, effect := "an alarm is due", "the alarm is kept and retried"
+			if part != "" {
+				text, effect = "a schedule is due", "the schedule is kept and retried"
+			}
+			h.log.Warn(text+" for a class that this node does not know", "effect", effect,
+				"class", id.Class, "object", id)
+		}
+		if cl == nil {
+			sh.noteUnserved(alarm.Entry{At: step.At, ID: step.ID})
 		}
 		due.done(alarm.Unknown, 0)
 	}

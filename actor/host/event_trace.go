@@ -158,6 +158,7 @@ func (r *run) report(err *actor.Error) {
 		return
 	}
 	part.trim(rec)
+	rec.Schedule = r.scheduleName()
 	setOutcome(rec, err)
 	r.s.h.tail.Add(rec, keep)
 }
@@ -268,6 +269,7 @@ func (h *Host) reportLong() {
 			if _, late := r.kind.(*scheduleEvent); late {
 				rec.Kind, rec.Method = r.names()
 			}
+			rec.Schedule = r.scheduleName()
 			h.tail.Add(&rec, false)
 		}
 	}
@@ -282,6 +284,9 @@ func (h *Host) reportUnrun(c *Call, err *actor.Error) {
 		Kind:   "call",
 		Method: c.Method, Token: err.Token, Chain: chainOf(c), Caller: nameOf(c.Caller),
 		Logs: []tail.Log{}}
+	if isDelivery(c) {
+		describeDelivery(rec, c)
+	}
 	setOutcome(rec, err)
 	h.tail.Add(rec, true)
 }
@@ -306,7 +311,7 @@ func isDetour(err *actor.Error) bool {
 
 func setOutcome(rec *tail.Record, err *actor.Error) {
 	if rec.Outcome, rec.Error = outcomeOf(err); err != nil {
-		rec.Code = err.Code.String()
+		rec.Code, rec.Retried = err.Code.String(), isRetried(rec.Kind, err)
 	}
 }
 

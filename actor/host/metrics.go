@@ -1,6 +1,11 @@
 package host
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/work"
+)
 
 type counters struct {
 	started, ended, failed, refused, lost, resets, evicted, confirms, batches atomic.Uint64
@@ -42,6 +47,7 @@ type Metrics struct {
 	Held        int   // replies at the output gate
 	Running     int   // events that run
 	Alarms      int   // alarms in memory: the nearest ones of each shard
+	Timers      int   // the same for the other entries of the scheduler: schedules, retries, expiries
 }
 
 // Metrics returns the counts. It takes each shard's lock for a moment.
@@ -59,7 +65,11 @@ func (h *Host) Metrics() Metrics {
 		Expired:     c.expired.Load(),
 		Activations: h.live.Load(), Bytes: h.bytes.Load()}
 	h.alarmMu.Lock()
-	m.Alarms = h.alarms.Pending()
+	m.Alarms = h.alarms.PendingIf(func(slot actor.ID) bool {
+		_, part := work.Split(slot)
+		return part == ""
+	})
+	m.Timers = h.alarms.Pending() - m.Alarms
 	h.alarmMu.Unlock()
 	h.each(func(s *ownedShard) {
 		s.mu.Lock()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -24,6 +25,8 @@ type shardWork struct {
 	saved   time.Duration         // when they were last saved, by Host.clock
 	running map[actor.ID][]string // the names of the schedules that run
 	failing map[failingKey]failing
+
+	unserved map[string]alarm.Entry // by class: see Host.Unserved
 }
 
 // classSet never changes.

@@ -462,3 +462,17 @@ func (a *Schedule) Pending() (n int) {
 	}
 	return n
 }
+
+// PendingIf is Pending for the entries whose names match.
+func (a *Schedule) PendingIf(match func(actor.ID) bool) (n int) {
+	for _, w := range a.windows {
+		for _, queue := range [...][]*item{w.waiting, w.late} {
+			for _, e := range queue {
+				if match(e.ID) {
+					n++
+				}
+			}
+		}
+	}
+	return n
+}

@@ -31,6 +31,11 @@ type Record struct {
 	// Code names the actor.Code of the error: "application" for one that the method has returned.
 	// Nodes of 0.1.0 do not send it.
 	Code string `json:"code,omitempty"`
+	// Schedule is the name of the schedule, if Kind is "schedule". The sender of a message is its
+	// Chain.
+	Schedule string `json:"schedule,omitempty"`
+	// Retried says that a schedule, a message or an autostart has failed without a result.
+	Retried bool `json:"retried,omitempty"`
 }
 
 // Log is one line that the class logged.
@@ -119,7 +124,7 @@ func (r *Record) contains(text string) bool {
 
 // size returns about how many bytes r takes.
 func (r *Record) size() int {
-	n := 512 + len(r.Class) + len(r.Key) + len(r.Method)
+	n := 512 + len(r.Class) + len(r.Key) + len(r.Method) + len(r.Schedule)
 	if r.Error != nil {
 		n += len(*r.Error)
 	}
