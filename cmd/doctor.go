@@ -27,8 +27,8 @@ func (a *app) doctorCommand() *cobra.Command {
 is no problem, and 1 otherwise.
 
 The command checks each node's disk, certificates and clock, which members it reaches, which
-objects refuse calls, which alarms were dropped, and whether the backup keeps up. See
-cmd/docs/troubleshooting.md for more.`,
+objects refuse calls, which alarms were dropped, which schedules, messages and flows have been
+failing for 10 minutes, and whether the backup keeps up. See cmd/docs/troubleshooting.md for more.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.name),
 		Args:    exactly(0),
 	}

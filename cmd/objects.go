@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 func (a *app) objectsCommand() *cobra.Command {
@@ -118,26 +119,34 @@ func objectArgument(c *cobra.Command, args []string) (string, error) {
 
 func (a *app) inspectCommand() *cobra.Command {
 	var f clientFlags
+	var q ops.InspectRequest
 	var asJSON bool
 	c := &cobra.Command{
-		Use:     "inspect CLASS/KEY",
-		Short:   "Show what the cluster knows about an object, without waking it",
+		Use:   "inspect CLASS/KEY",
+		Short: "Show what the cluster knows about an object, without waking it",
+		Long: `Show what the cluster knows about an object, without waking it: its owner, its size, its
+alarm, its expiry and index entries, its schedules, and the messages that it has sent and that still
+wait. Schedules and messages that fail come first, with their tries and last error.`,
 		Example: fmt.Sprintf("  %s inspect Counter/hello", a.name),
 		Args:    exactly(1),
 	}
 	f.add(c)
+	c.Flags().IntVar(&q.Limit, "limit", ops.InspectDefault,
+		fmt.Sprintf("how many schedules, and how many messages, to list; at most %d", ops.InspectMax))
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		object, err := objectArgument(c, args)
-		if err != nil {
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if q.Object, err = objectArgument(c, args); err != nil {
 			return err
+		}
+		if q.Limit < 1 || q.Limit > ops.InspectMax {
+			return usagef(c, "--limit %d: want 1 to %d", q.Limit, ops.InspectMax)
 		}
 		cl, err := f.asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		i, err := cl.Inspect(c.Context(), object)
+		i, err := cl.InspectWith(c.Context(), q)
 		if err != nil {
 			return err
 		}
@@ -218,6 +227,7 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	if e := i.LastError; e != nil {
 		row("last error", "%s  %s: %s", e.At.Format(time.RFC3339), e.Method, *e.Error)
 	}
+	writeWork(row, &i.InspectedWork)
 	return t.Flush()
 }
 

@@ -294,7 +294,7 @@ func writeRecord(b *strings.Builder, r *node.TailRecord) {
 	fmt.Fprintf(b, "%s %s %s %s %v", r.At.Local().Format("15:04:05.000"),
 		cli.OnLine(r.Class+"/"+r.Key), cli.OnLine(r.Method), r.Outcome, us(r.Run))
 	if r.Kind != "call" {
-		fmt.Fprintf(b, " (%s)", r.Kind)
+		fmt.Fprintf(b, " (%s)", cli.OnLine(kindOf(r)))
 	}
 	b.WriteByte('\n')
 	if r.Error != nil {
@@ -312,4 +312,19 @@ func writeRecord(b *strings.Builder, r *node.TailRecord) {
 		}
 		b.WriteByte('\n')
 	}
+}
+
+// kindOf says what has caused an event that is no call.
+func kindOf(r *node.TailRecord) string {
+	text := r.Kind
+	if r.Schedule != "" {
+		text += " " + r.Schedule
+	}
+	if r.Kind == "message" && len(r.Chain) > 0 {
+		text += " from " + r.Chain[len(r.Chain)-1]
+	}
+	if r.Retried {
+		text += ", is retried"
+	}
+	return text
 }

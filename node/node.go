@@ -283,6 +283,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Host:        n.host,
 		Changes:     n.host,
 		Rewinds:     n.rewinds,
+		Work:        n.host,
 		Notices:     n.host.Notices,
 		Refusals:    n.refusals,
 		Times:       n.times,

@@ -93,6 +93,7 @@ var Requests = map[string]Right{
 
 	"import": Change,
 	"delete": Change,
+	"drop":   Change,
 	"rewind": Change,
 	"ticket": Change,
 	"change": Change,
@@ -156,6 +157,7 @@ var Commands = map[string]Right{
 	"verify":  See,
 	"import":  Change,
 	"delete":  Change,
+	"drop":    Change,
 	"rewind":  Change,
 	"leave":   Change,
 	"remove":  Change,

@@ -109,6 +109,7 @@ type Config struct {
 	Host        Host
 	Changes     Changes
 	Rewinds     Rewinds
+	Work        Work
 	Refusals    *peers.Refusals
 	Times       *Times
 	Serving     <-chan struct{} // closed once the node serves

@@ -58,6 +58,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 				ops.DroppedAlarm{Object: d.Object.String(), At: d.At.UTC()})
 		}
 	}
+	a.checkWork(&out)
 	out.Unreached = a.unreached(ctx, trust)
 	out.Uptime, out.Now = max(time.Since(a.began), 1), time.Now().UTC()
 	return out
@@ -104,11 +105,12 @@ func (a *Admin) awaitsImport() string {
 	return ""
 }
 
-// hot returns up to ten hot objects, ordered by refused calls, highest first.
+// hot returns up to ten hot objects, ordered by refused calls, highest first. Events that the
+// host retries are no refused calls: a slow method refuses the repetitions of its own message.
 func hot(records []*tail.Record) []Hot {
 	refused := map[string]int{}
 	for _, r := range records {
-		if r.Outcome == tail.Overloaded {
+		if r.Outcome == tail.Overloaded && !r.Retried {
 			refused[r.Class+"/"+r.Key]++
 		}
 	}

@@ -71,7 +71,8 @@ func (a *Admin) answerFailingHere(ctx context.Context, body []byte) ([]byte, err
 
 func failureOf(r *tail.Record) ops.FailedEvent {
 	return ops.FailedEvent{At: r.At, Kind: r.Kind, Method: cutText(r.Method, failureBytes),
-		Outcome: r.Outcome, Code: r.Code, Error: cutText(*r.Error, failureBytes)}
+		Outcome: r.Outcome, Code: r.Code, Error: cutText(*r.Error, failureBytes),
+		Retried: r.Retried}
 }
 
 // gravestFirst sorts the objects, joins the entries of each, and keeps the first failingMost.
@@ -96,7 +97,8 @@ func gravestFirst(f ops.Failing) ops.Failing {
 }
 
 // gravity ranks a failure. An application may refuse calls all day, and callers make mistakes.
-// Neither must hide a crash, or the error of an alarm, which no caller hears.
+// Neither must hide a crash, or an error that no caller hears: that of an alarm, a schedule, a
+// flow, or a message that is retried. A message's error with a name is its result, as a call's is.
 func gravity(f ops.FailedEvent) int {
 	is := func(codes ...actor.Code) bool {
 		return slices.ContainsFunc(codes, func(c actor.Code) bool { return c.String() == f.Code })
@@ -104,7 +106,9 @@ func gravity(f ops.FailedEvent) int {
 	switch {
 	case is(actor.CodePanic, actor.CodeAborted, actor.CodeConstructor, actor.CodeQuarantined):
 		return 2
-	case f.Kind != "alarm" && f.Kind != "task" && is(actor.CodeApp, actor.CodeBadArgument,
+	case f.Retried, slices.Contains([]string{"alarm", "task", "schedule", "flow"}, f.Kind):
+		return 1
+	case is(actor.CodeApp, actor.CodeBadArgument,
 		actor.CodeUnknownClass, actor.CodeUnknownMethod, actor.CodeUnauthenticated,
 		actor.CodeForbidden, actor.CodeCanceled):
 		return 0

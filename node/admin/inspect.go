@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -26,7 +27,11 @@ func alarmOf(r *alarm.Record) *Alarm {
 // countTime is the timeout for counting an object's keys.
 const countTime = 800 * time.Millisecond
 
-func (a *Admin) inspect(_ context.Context, at place, _ []byte) ([]byte, error) {
+func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error) {
+	var q ops.InspectRequest
+	if err := decodeJSON(body, &q); err != nil {
+		return nil, err
+	}
 	id := at.object
 	out := Inspection{Object: id.String(), Shard: uint32(at.shard), Token: uint64(at.token),
 		Running: []string{}}
@@ -56,6 +61,9 @@ func (a *Admin) inspect(_ context.Context, at place, _ []byte) ([]byte, error) {
 		return nil, err
 	}
 	if err := a.inspectRewind(at, &out); err != nil {
+		return nil, err
+	}
+	if out.InspectedWork, err = inspectWork(at, id, q.Limit); err != nil {
 		return nil, err
 	}
 	out.Idempotent = len(records.Replies)

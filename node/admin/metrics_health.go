@@ -31,6 +31,9 @@ var healthFigures = []figure[health.Facts]{
 			}
 			return n
 		}),
+	gauge("work_failing",
+		"Schedules, messages, autostarts and flows that have been failing for 10 minutes.",
+		func(f *health.Facts) float64 { return float64(f.FailingWork()) }),
 }
 
 // Describe implements prometheus.Collector.

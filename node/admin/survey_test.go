@@ -77,6 +77,8 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"dropped-alarm": func(f facts) {
 			f.Checkups[0].DroppedAlarms = []ops.DroppedAlarm{{Object: "Job/x"}}
 		},
+		"failing-work":   func(f facts) { f.Checkups[0].FailingCount = 3 },
+		"unknown-class":  func(f facts) { f.Checkups[0].Unserved = []string{"Job/x"} },
 		"hot-object":     func(f facts) { f.Checkups[1].Hot = []Hot{{Object: "Job/x", Refused: 50}} },
 		"clocks":         func(f facts) { f.Checkups[1].Ahead = -time.Minute },
 		"backup-foreign": func(f facts) { backUp(f, ops.BackupStatus{Foreign: "x"}) },
@@ -91,6 +93,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 	plain := map[string]map[string]float64{
 		"node-down":     {"members_silent": 1},
 		"clocks":        {"clock_offset_seconds": 60},
+		"failing-work":  {"work_failing": 3},
 		"dropped-alarm": {"alarms_dropped_recently": 1},
 	}
 	manual, err := os.ReadFile("../../cmd/docs/troubleshooting.md")
@@ -108,6 +111,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		want := map[string]float64{}
 		if cause != "unchecked" {
 			want = map[string]float64{"members_silent": 0, "tolerates": 1, "tolerates_zones": 0,
+				"work_failing":            0,
 				"clock_offset_seconds":    0,
 				"alarms_dropped_recently": 0}
 		}

@@ -45,10 +45,17 @@ var checks = []check{
 	{cause: "dropped-alarm", find: droppedAlarms,
 		advice: "find the error in the node's log or with inspect, fix it, and set the alarm " +
 			"again: it does not fire by itself"},
+	{cause: "failing-work", find: failingWork,
+		advice: "find the error with inspect or tail, and remove its cause: the work is retried"},
+	{cause: "unknown-class", find: unknownClasses,
+		advice: "deploy a program that has the class; if it is gone for good, remove its objects " +
+			"with delete CLASS --all"},
 	{cause: "hot-object", find: hotObjects,
-		advice: "divide its work among several objects, or call it less often"},
+		advice: "divide its work among several objects, or call it less often; " +
+			"inspect shows whether its own messages pile up"},
 	{cause: "clocks", find: clocks,
-		advice: "synchronize the clocks with NTP: alarms fire by their owner's clock"},
+		advice: "synchronize the clocks with NTP: alarms, schedules and expiry go by their " +
+			"owner's clock"},
 	{cause: "quarantined", find: quarantined,
 		advice: "if the logs of those nodes show a crash, fix the method and deploy it; " +
 			"otherwise wait"},

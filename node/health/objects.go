@@ -20,7 +20,8 @@ func imports(f *Facts) []ops.Finding {
 	}
 	return []ops.Finding{{Objects: objects,
 		Problem: "an import has not finished: objects such as " +
-			objects[0] + " are half stored, or their alarms are held"}}
+			objects[0] + " are half stored, or their alarms are held, with their schedules, " +
+			"messages and expiry"}}
 }
 
 // closedObjects has one finding for each reason why rewinds have not ended.

@@ -43,11 +43,11 @@ type watched struct {
 	certificate atomic.Pointer[secure.State]
 }
 
-func watch(t *testing.T) *watched {
+func watch(t *testing.T, more ...actor.Class) *watched {
 	class := actor.Define("Patient",
 		func(_ context.Context, s *actor.State) (*patient, error) { return &patient{s}, nil },
 		actor.MailboxLimit(2))
-	w := &watched{Cluster: Start(t, 3, stock.Counter(), class), t: t}
+	w := &watched{Cluster: Start(t, 3, append(more, stock.Counter(), class)...), t: t}
 	w.certificate.Store(&secure.State{Kind: secure.KindWeb})
 	w.Stop(0)
 	cfg := &w.members[0].cfg

@@ -137,6 +137,14 @@ type Checkup struct {
 	Uptime        time.Duration  `json:"uptime_ns,omitempty"`
 	Certificates  []Certificate  `json:"certificates,omitempty"`
 	Backup        *BackupStatus  `json:"backup,omitempty"` // nil without --backup
+
+	// FailingCount is how much of this node's work has been failing for FailingTime. FailingWork has
+	// the sorts that began first.
+	FailingCount int           `json:"failing_count,omitempty"`
+	FailingWork  []FailingWork `json:"failing_work,omitempty"`
+	// Unserved names one object of each class that this node does not know, and whose alarms or
+	// schedules are due here.
+	Unserved []string `json:"unserved,omitempty"`
 }
 
 // Certificate describes a certificate or a token that a node uses; see secure.State.

@@ -83,6 +83,8 @@ type Inspection struct {
 
 	Rewound time.Time `json:"rewound,omitzero"` // when its last rewind has ended
 	Closed  *Closed   `json:"closed,omitempty"`
+
+	InspectedWork
 }
 
 // Closed is an object whose rewind has not ended. It does not run, and cannot be read.

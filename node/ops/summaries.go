@@ -39,7 +39,8 @@ type FailedEvent struct {
 	Method  string    `json:"method"`
 	Outcome string    `json:"outcome"`
 	Code    string    `json:"code"`
-	Error   string    `json:"error"` // truncated if it is long
+	Error   string    `json:"error"`             // truncated if it is long
+	Retried bool      `json:"retried,omitempty"` // see tail.Record
 }
 
 // FailingRequest asks for the objects of which the nodes remember errors of the last hour.

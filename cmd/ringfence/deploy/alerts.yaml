@@ -46,6 +46,14 @@ groups:
         annotations:
           summary: An object's alarm was dropped, and does not fire again.
           description: ringfence doctor names the object. Fix the error, and set the alarm again.
+      # The metric has waited for 10 minutes already. A new owner learns of a failing schedule at
+      # its next try, so the alert must outlast that gap.
+      - alert: RingfenceWorkFailing
+        expr: max by (job, namespace) (max_over_time(ringfence_work_failing[7m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Schedules, messages or flows have been failing for 10 minutes.
+          description: ringfence doctor names them, with their errors and the remedy.
       - alert: RingfenceUpdateUnfinished
         expr: max by (job, namespace) (ringfence_problems{cause="mixed-builds"}) > 0
         for: 1h
@@ -73,7 +81,8 @@ groups:
       - alert: RingfenceProblem
         expr: >-
           max by (job, namespace, cause) (ringfence_problems{
-            cause!~"no-majority|node-down|backup-age|dropped-alarm|mixed-builds|zones|unencrypted"
+            cause!~"no-majority|node-down|backup-age|dropped-alarm|failing-work",
+            cause!~"mixed-builds|zones|unencrypted"
           }) > 0
         for: 3m
         labels: {severity: warning}

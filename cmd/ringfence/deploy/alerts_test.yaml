@@ -82,6 +82,23 @@ tests:
           - {labels: '{alertname="RingfenceShardsWithoutOwner"}', value: 1}
           - {labels: '{alertname="RingfenceUpdateUnfinished"}', value: 1}
           - {labels: '{alertname="RingfenceProblem",cause="clocks"}', value: 1}
+  - name: work fails, its owner changes, and then it recovers
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_work_failing{job="shop",instance="a"}', values: 2x9 0x5 2x3 0x10}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="failing-work"}', values: 1x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RingfenceWorkFailing"}', value: 1}
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="RingfenceWorkFailing"}', value: 1}
+      - expr: *firing
+        eval_time: 28m
+        exp_samples: []
   - name: scrapes fail, also in a job of another product
     interval: 1m
     input_series:

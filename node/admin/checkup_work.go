@@ -1,0 +1,84 @@
+package admin
+
+import (
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/host/post"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
+)
+
+// Work is the schedules and messages of the shards that this node owns.
+type Work interface {
+	Failing(time.Duration) []host.Failing
+	Unserved() []actor.ID
+	DropMessage(ring.ShardID, post.Ref) (found bool, _ *actor.Error)
+}
+
+// Bounds of the work in a checkup, which every scrape of every node asks for.
+const (
+	workSorts = 20
+	workNamed = 10 // of each sort
+)
+
+// checkWork adds the work that fails or cannot run to a checkup.
+func (a *Admin) checkWork(out *Checkup) {
+	if a.cfg.Work == nil {
+		return
+	}
+	all := a.cfg.Work.Failing(ops.FailingTime)
+	out.FailingCount, out.FailingWork = len(all), sortFailing(all, a.methodOf)
+	unserved := a.cfg.Work.Unserved()
+	for _, id := range unserved[:min(len(unserved), workSorts)] {
+		out.Unserved = append(out.Unserved, id.String())
+	}
+}
+
+// sortFailing sums up a list that has the oldest first.
+func sortFailing(all []host.Failing, methodOf func(*host.Failing) string) (out []ops.FailingWork) {
+	place := map[[3]string]int{}
+	for i := range all {
+		f := &all[i]
+		key := [3]string{f.Kind, f.Object.Class, f.Method}
+		if f.Kind == host.KindMessage { // the methods of most are not known without a read
+			key[2] = f.To.Class
+		}
+		n, known := place[key]
+		if !known {
+			if n = len(out); n == workSorts {
+				continue
+			}
+			place[key] = n
+			out = append(out, ops.FailingWork{Kind: key[0], Class: key[1], Sort: key[2]})
+		}
+		w := &out[n]
+		if w.Count++; w.Count > workNamed {
+			continue
+		}
+		item := ops.FailingItem{Object: f.Object.String(), Name: f.Name, Method: methodOf(f),
+			Attempts: attemptsOf(f.Failure)}
+		item.LastError = cutText(f.Error, failureBytes)
+		if !f.To.IsZero() {
+			item.To = f.To.String()
+		}
+		w.Oldest = append(w.Oldest, item)
+	}
+	return out
+}
+
+// methodOf returns the method of failing work, or "" if it cannot be read.
+func (a *Admin) methodOf(f *host.Failing) string {
+	number, err := post.ParseNumber(f.Name)
+	r := a.cfg.Ring()
+	if f.Method != "" || f.Kind != host.KindMessage || err != nil || r == nil {
+		return f.Method
+	}
+	stored, _, owned := a.cfg.Host.Stored(r.ShardOf(f.Object.Class, f.Object.Key))
+	if !owned {
+		return ""
+	}
+	m, _, _ := readMessage(stored, post.Ref{From: f.Object, Number: number})
+	return m.Method
+}

@@ -1,0 +1,145 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// FailingWork returns how much work has been failing for ops.FailingTime in the whole cluster.
+func (f *Facts) FailingWork() (n int) {
+	for _, c := range f.Checkups {
+		n += c.FailingCount
+	}
+	return n
+}
+
+// remedies has the advice for each kind of failing work. Other kinds get that of the check.
+var remedies = map[string]string{
+	"schedule": "fix the method and deploy it, or let the object unschedule it: it is retried " +
+		"until it succeeds or returns an error of actor.Fail",
+	"message": "fix the receiver and deploy it, or give the message up with " +
+		"drop CLASS/KEY --message ID: until then it holds up the sender's later messages to " +
+		"that receiver",
+	"autostart": "fix the constructor and deploy it: until it succeeds, the object declares no " +
+		"schedules",
+	"flow": "remove the cause of the error, or deploy code that fits the run, and it goes on by " +
+		"itself; delete gives a run up without undoing it",
+}
+
+// failingSorts bounds the findings about failing work. One more counts the rest.
+const failingSorts = 20
+
+// failingSort is one sort of failing work on all nodes.
+type failingSort struct {
+	ops.FailingWork
+	nodes []string
+}
+
+// failingWork has one finding for each sort of work, the oldest first.
+func failingWork(f *Facts) (all []ops.Finding) {
+	sorts, rest := mergeFailing(f), f.FailingWork()
+	for _, s := range sorts[:min(len(sorts), failingSorts)] {
+		rest -= s.Count
+		all = append(all, s.finding())
+	}
+	if rest > 0 {
+		all = append(all, ops.Finding{Problem: fmt.Sprintf("more work of other classes or "+
+			"methods has been failing for %.0f minutes: %d in all", ops.FailingTime.Minutes(), rest)})
+	}
+	return all
+}
+
+func mergeFailing(f *Facts) (sorts []*failingSort) {
+	known := map[[3]string]*failingSort{}
+	for _, c := range f.Checkups {
+		for _, w := range c.FailingWork {
+			if len(w.Oldest) == 0 {
+				continue
+			}
+			key := [3]string{w.Kind, w.Class, w.Sort}
+			s := known[key]
+			if s == nil {
+				s = &failingSort{FailingWork: ops.FailingWork{Kind: w.Kind}}
+				known[key], sorts = s, append(sorts, s)
+			}
+			s.Count, s.Oldest = s.Count+w.Count, append(s.Oldest, w.Oldest...)
+			s.nodes = with(s.nodes, c.Node)
+		}
+	}
+	older := func(a, b ops.FailingItem) int { return a.Since.Compare(b.Since) }
+	for _, s := range sorts {
+		slices.SortStableFunc(s.Oldest, older)
+		s.Oldest = s.Oldest[:min(len(s.Oldest), named)]
+	}
+	slices.SortStableFunc(sorts,
+		func(a, b *failingSort) int { return older(a.Oldest[0], b.Oldest[0]) })
+	return sorts
+}
+
+// finding describes the oldest item in full, and the others by how they differ from it.
+func (s *failingSort) finding() ops.Finding {
+	first := s.Oldest[0]
+	x := ops.Finding{Nodes: s.nodes, Objects: []string{first.Object}, Advice: remedies[s.Kind],
+		Problem: fmt.Sprintf("%s %s has been failing since %s%s: %s", s.Kind,
+			workName(s.Kind, first), stamp(first.Since), triesOf(first), first.LastError)}
+	var others []string
+	for _, item := range s.Oldest[1:] {
+		if item.Method == first.Method {
+			item.Method = ""
+		}
+		text := workName(s.Kind, item) + triesOf(item)
+		if item.LastError != first.LastError {
+			text += fmt.Sprintf(": %.100s", item.LastError)
+		}
+		x.Objects, others = with(x.Objects, item.Object), append(others, text)
+	}
+	if s.Count > len(s.Oldest) {
+		others = append(others, "…")
+	}
+	if s.Count > 1 {
+		x.Problem += fmt.Sprintf("; %d more like it: %s", s.Count-1, strings.Join(others, "; "))
+	}
+	return x
+}
+
+func workName(kind string, item ops.FailingItem) string {
+	text := item.Object
+	if kind == "message" {
+		text = item.Name + " of " + text + " to " + item.To
+	} else if item.Name != "" {
+		text = fmt.Sprintf("%q of %s", item.Name, text)
+	}
+	if item.Method != "" {
+		text += " (method " + item.Method + ")"
+	}
+	return text
+}
+
+func triesOf(item ops.FailingItem) string {
+	if item.Tries == 1 {
+		return ", 1 try"
+	}
+	return fmt.Sprintf(", %d tries", item.Tries)
+}
+
+// unknownClasses has one finding for each class.
+func unknownClasses(f *Facts) (all []ops.Finding) {
+	var by, in groups
+	for _, c := range f.Checkups {
+		for _, object := range c.Unserved {
+			class, _, _ := strings.Cut(object, "/")
+			by.add(class, c.Node)
+			in.add(class, object)
+		}
+	}
+	for _, class := range by.keys {
+		ids, objects := by.values[class], in.values[class]
+		all = append(all, ops.Finding{Nodes: ids, Objects: objects, Problem: fmt.Sprintf(
+			"alarms or schedules of objects such as %s are due, and wait: %s %s not know the class",
+			objects[0], nodes(ids), pick(ids, "does", "do"))})
+	}
+	return all
+}
