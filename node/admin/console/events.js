@@ -1,7 +1,7 @@
 import {follow, parse} from './api.js'
 import {List} from './list.js'
 import {clip, clock, date, h, objectLink, plural, text, took, visible, zone} from './dom.js'
-import {badge, brief, sortOf} from './outcome.js'
+import {badge, brief, causeOf, sortOf} from './outcome.js'
 
 const most = 5000 // records that are kept
 const mostText = 32 << 20 // characters of them
@@ -122,7 +122,7 @@ export class Events {
     h('time', {datetime: r.at}, clock(r.at)),
     !this.ofOne && h('span', {class: 'object'}, text(`${r.class}/${clip(r.key, listed)}`)),
     h('span', {class: 'method'}, r.method ? visible(r.method) : r.kind),
-    h('span', {class: 'caller'}, text(clip(r.caller ?? '', listed), '')),
+    h('span', {class: 'caller'}, text(clip(r.caller || causeOf(r), listed), '')),
     h('span', {class: 'outcome'}, badge(r)),
     h('span', {class: 'took'}, sum(r) > 0 && took(r.run_us)),
     h('span', {class: 'took total'}, sum(r) > 0 && took(sum(r))),
@@ -135,14 +135,16 @@ export class Events {
     const rows = [
       ['Object', h('a', {href: objectLink(r.class, r.key)}, text(`${r.class}/${r.key}`))],
       ['At', date(r.at)],
-      ['Event', [`${r.kind === 'call' ? visible(r.method) : r.kind}: `, badge(r)]],
+      ['Event', [`${r.kind === 'call' || causeOf(r) ? visible(r.method) : r.kind}: `, badge(r),
+        r.retried && ', is retried']],
+      causeOf(r) && ['Cause', text(causeOf(r), '')],
       r.error !== null && ['Error', text(r.error)],
       ['Times', `waited ${took(r.wait_us)}, ran ${took(r.run_us)}, reply left after ` +
         took(r.gate_us)],
       ['Storage', `${plural(r.reads, 'read')}, ${plural(r.writes, 'write')}`],
       ['Node', `${r.node}, token ${r.token}`],
       r.caller && ['Caller', text(r.caller)],
-      r.chain?.length > 0 && ['Called by', text(r.chain.join(' → '))],
+      r.kind !== 'message' && r.chain?.length > 0 && ['Called by', text(r.chain.join(' → '))],
     ].filter(Boolean)
     this.detail.hidden = false
     this.detail.replaceChildren(

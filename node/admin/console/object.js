@@ -6,6 +6,7 @@ import {badge, brief} from './outcome.js'
 import {rewindForm} from './rewind.js'
 import {sqlBox} from './sql.js'
 import {tables} from './tables.js'
+import {workFacts, workView} from './work.js'
 import {clip, date, h, later, note, pause, plural, size, tell, text, visible} from './dom.js'
 
 // page shows one object. It asks again when the object has done something.
@@ -18,6 +19,7 @@ export function page([cls, key], _, signal) {
   const database = tables(object, signal)
   const sql = sqlBox(object, signal)
   let news = true
+  const work = workView(object, () => { news = true }, signal)
 
   const refresh = async () => {
     try {
@@ -25,6 +27,7 @@ export function page([cls, key], _, signal) {
         stored.load().catch(e => e)]) // a closed object can only be inspected
       facts.replaceChildren(...factsOf(i).map(([k, v, bad]) =>
         [h('dt', {}, k), h('dd', {class: bad ? 'bad' : ''}, v)]).flat())
+      work.show(i)
       if (unread) throw unread
       sql.show(i)
       await run.load(i)
@@ -63,7 +66,7 @@ export function page([cls, key], _, signal) {
       h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ', text(key)),
     evict), said,
     h('div', {class: 'columns'},
-      h('div', {}, h('h2', {}, 'State'), facts, run.element,
+      h('div', {}, h('h2', {}, 'State'), facts, run.element, work.element,
         stored.element, sql.element, database.element),
       h('div', {}, caller(cls, key, signal), rewindForm(cls, key, () => { news = true }, signal),
         h('h2', {}, 'Events'), events.element)))
@@ -87,6 +90,7 @@ function factsOf(i) {
     i.alarm && ['Alarm', date(i.alarm.at) + (i.alarm.failures ?
       `, failed ${plural(i.alarm.failures, 'time')}, again at ${date(i.alarm.due)}` : ''),
     i.alarm.failures > 0],
+    ...workFacts(i),
     sockets > 0 && ['Sockets', plural(sockets, 'open socket')],
     i.state_version > 0 && ['State version', i.state_version],
     i.idempotent > 0 && ['Remembers', plural(i.idempotent, 'idempotency key')],

@@ -54,3 +54,13 @@ export function brief(error, object) {
   const rest = error.slice(at + 2 + object.length)
   return at > 0 && /^(, epoch \d+, token \d+)?\]$/.test(rest) ? error.slice(0, at) : error
 }
+
+/**
+ * causeOf names the schedule, message, autostart or flow behind an event, or returns ''.
+ * @param {{kind: string, schedule?: string, chain?: string[]}} event
+ */
+export function causeOf({kind, schedule, chain}) {
+  if (kind === 'message') return `message from ${chain?.at(-1)}`
+  if (kind === 'schedule') return `schedule ${schedule ?? ''}`
+  return kind === 'autostart' || kind === 'flow' ? kind : ''
+}
