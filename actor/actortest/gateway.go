@@ -111,7 +111,13 @@ func (g *gateway) end(e *subscription.End) {
 		g.tell()
 		return
 	}
-	g.sub.End(e, 0)
+	// Only an expiry makes the subscription go on under a new number. The first close of a socket
+	// counts, and the object's comes before the end.
+	for _, n := range g.sub.End(e, g.sub.Number()+1) {
+		if s := g.sockets[n]; s != nil {
+			g.close(s, actor.CloseReason{Code: codeRestart, Text: "the gateway was cut off"})
+		}
+	}
 	g.w.s.do(g.subscribe)
 }
 

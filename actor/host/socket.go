@@ -299,9 +299,18 @@ func (b *instance) awaitGateways(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	absent, err := b.absentGateways(ctx, r)
+	if absent {
+		b.giveUp(r)
+	}
+	return err
+}
+
+// absentGateways does the waiting of awaitGateways, and reports whether a gateway has not come.
+func (b *instance) absentGateways(ctx context.Context, r *run) (bool, error) {
 	s := b.s
 	if err := s.needSockets(b.id()); err != nil {
-		return b.failed("reading the record of sockets", err)
+		return false, b.failed("reading the record of sockets", err)
 	}
 	for {
 		var woken chan struct{}
@@ -313,10 +322,7 @@ func (b *instance) awaitGateways(ctx context.Context) error {
 			}
 		})
 		if woken == nil {
-			if absent {
-				b.giveUp(r)
-			}
-			return nil
+			return absent, nil
 		}
 		r.waits()
 		t := time.NewTimer(left)
@@ -328,7 +334,7 @@ func (b *instance) awaitGateways(ctx context.Context) error {
 			e := waited(b.id(), context.Cause(ctx), actor.Ran,
 				"waiting for the gateways that have sockets of the object")
 			e.Remote = true
-			return e
+			return false, e
 		}
 		t.Stop()
 	}

@@ -21,6 +21,7 @@ type socketEvent struct {
 	accepted  bool   // Accept has succeeded
 	closed    bool   // the socket is closed
 	last      bool   // the gateway has no other socket of the object
+	dropped   bool   // the socket has outlived its object
 	silent    bool   // the gateway is gone
 }
 
@@ -204,6 +205,11 @@ func (e *socketEvent) close(r *run) ending {
 	if arg.Silent && r.s.subscribed(r.Object, e.number) {
 		return skipped
 	}
+	if outlived, err := e.outlived(r); err != nil {
+		return r.fail(skipped, notRun(err))
+	} else if e.dropped = outlived; outlived {
+		return skipped
+	}
 	if end := r.activate(); end != notEnded {
 		return end
 	}
@@ -260,6 +266,9 @@ func (e *socketEvent) lastBatch(r *run, writes []shard.Write) []shard.Write {
 func (e *socketEvent) respond(r *run, res *Result) {
 	if e.accepted && res.Err != nil {
 		r.s.closeSocket(r.Object, e.number, e.n)
+	}
+	if e.dropped {
+		r.s.dropUnused(r.Object)
 	}
 	e.Call.respond(r, res)
 }

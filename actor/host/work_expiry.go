@@ -33,6 +33,9 @@ func (r *run) checkExpiry() ending {
 		return retired
 	}
 	r.waits()
+	if err := r.gatherSockets(); err != nil {
+		return r.fail(skipped, notRun(err))
+	}
 	ws, err := b.erasure(r)
 	if err == nil {
 		err = r.store(ws)
@@ -40,6 +43,7 @@ func (r *run) checkExpiry() ending {
 	if err != nil {
 		return r.fail(skipped, notRun(err))
 	}
+	r.s.expireSockets(r.Object)
 	r.s.h.counts.expired.Add(1)
 	return notEnded
 }

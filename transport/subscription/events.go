@@ -79,7 +79,15 @@ type Closed struct {
 
 // Key returns the idempotency key of the call. So the event takes effect once, though both the
 // gateway and an owner may report it.
-func (c *Closed) Key() string { return "socket.close " + SocketID(c.Subscription, c.Socket) }
+func (c *Closed) Key() string { return ClosedKeys + SocketID(c.Subscription, c.Socket) }
+
+// ClosedKeys begins the idempotency keys of all closed sockets.
+const ClosedKeys = "socket.close "
+
+// ClosedKeysOf begins the idempotency keys of the closed sockets of a subscription.
+func ClosedKeysOf(subscription uint64) string {
+	return ClosedKeys + strconv.FormatUint(subscription, 36) + "-"
+}
 
 // SocketID returns the name of a socket for the object's code.
 func SocketID(subscription, socket uint64) string {
