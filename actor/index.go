@@ -5,7 +5,7 @@ import "context"
 // SetIndex sets this object's entry in an index of its class. Like Put, it is part of the event's
 // batch. by sorts the entry: a string of at most 1 KiB, an integer or a time.Time. nil removes the
 // entry. value, of at most 1 KiB, is returned with it. An object may be in 16 indexes. DeleteAll
-// removes its entries.
+// removes its entries. [State.Find] and a client's Find read them.
 func (s *Storage) SetIndex(ctx context.Context, index string, by, value any) error {
 	b, err := s.work("SetIndex")
 	if err != nil {

@@ -40,6 +40,7 @@ const (
 	ActionSocketOpen    = "socket.open" // a new WebSocket
 	ActionSocketMessage = "socket.message"
 	ActionObjects       = "objects" // listing a class's objects
+	ActionFind          = "find"    // reading an index of a class
 	ActionInspect       = "inspect" // inspecting an object without waking it
 	ActionStorage       = "storage" // reading what an object has stored
 	ActionExport        = "export"

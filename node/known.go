@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/bootstrap"
 	"github.com/ringfence/ringfence/node/control"
@@ -134,6 +135,7 @@ func (n *Node) requests() func(context.Context, transport.Request) ([]byte, erro
 	answers := n.bootstrap.Requests()
 	maps.Copy(answers, n.admin.Requests())
 	maps.Copy(answers, n.backup.Requests())
+	answers[index.RequestFind] = n.answerFind
 	return func(ctx context.Context, q transport.Request) ([]byte, error) {
 		if answer := answers[q.Name]; answer != nil {
 			return answer(ctx, q.Body)

@@ -90,6 +90,9 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		ShardOf:        func(id actor.ID) ring.ShardID { return n.known.shardOf(id) },
 		AllowWork:      func() error { return n.known.allowWork() },
 	}
+	opts.Find = func(ctx context.Context, q actor.Query) ([]actor.Found, error) {
+		return n.client.Find(ctx, q)
+	}
 	if cfg.SQLMemory > 0 {
 		resources.SetBudget(int64(cfg.SQLMemory))
 	}

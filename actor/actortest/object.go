@@ -66,6 +66,7 @@ func New[T any](t testing.TB, c actor.Class, key string, opts ...Option) *Object
 	o.apply(opts)
 	w := &world{t: t, s: newShard()}
 	o.host.Objects = func(id actor.ID) actor.Ref { return &ref{w, id} }
+	o.host.Find = w.find
 	h, err := host.New(o.classes, o.host)
 	if err != nil {
 		close(w.s.work)

@@ -20,6 +20,7 @@ const (
 	Connect              // needed by every connected program
 	Local                // none: the command uses no cluster, or starts its own
 	Hold                 // holding WebSockets: objects trust the holder's socket events
+	Find                 // reading indexes, as programs and operators do
 )
 
 var roles = map[Right][]string{
@@ -30,6 +31,7 @@ var roles = map[Right][]string{
 	Connect: {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
 	Local:   {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
 	Hold:    {tcp.RoleNode, tcp.RoleGateway},
+	Find:    {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
 }
 
 // Allows reports whether a role has the right. A peer without a role came without TLS.
@@ -39,7 +41,7 @@ func (r Right) Allows(role string) bool { return role == "" || slices.Contains(r
 func (r Right) Roles() []string { return roles[r] }
 
 func (r Right) String() string {
-	return [...]string{"member", "change", "see", "call", "connect", "local", "hold"}[r]
+	return [...]string{"member", "change", "see", "call", "connect", "local", "hold", "find"}[r]
 }
 
 // Frames maps each kind of frame that a node accepts to the right that it requires.
@@ -70,6 +72,7 @@ var Requests = map[string]Right{
 	"argument": Call,
 	"owners":   Call,
 	"call":     Call,
+	"find":     Find,
 
 	"status":  See,
 	"self":    See,
@@ -145,6 +148,7 @@ func Method(name string) Right {
 var Commands = map[string]Right{
 	"call":    Call,
 	"gateway": Call,
+	"find":    Find,
 	"status":  See,
 	"where":   See,
 	"tail":    See,

@@ -41,13 +41,22 @@ func (s *session) request(id uint64, body []byte) {
 	if p := access.Caller(s.who, q.Caller); p != nil {
 		ctx = actor.WithCaller(ctx, actor.Principal(*p))
 	}
-	ctx = s.running.begin(ctx, id)
+	ctx = s.running.begin(context.WithValue(ctx, peerRoleKey{}, s.who.Role), id)
 	s.f.background(func() {
 		defer func() { <-s.f.requests }()
 		defer s.running.withdraw(id)
 		b, err := s.f.cfg.Request(ctx, q)
 		s.respond(id, b, err)
 	})
+}
+
+type peerRoleKey struct{}
+
+// PeerRole returns the role in the certificate of the program that has sent the request of ctx. It
+// is empty without TLS, and for a request of this process.
+func PeerRole(ctx context.Context) string {
+	role, _ := ctx.Value(peerRoleKey{}).(string)
+	return role
 }
 
 // A request carries no time. If no request has arrived for quietTime, the next ones may have been

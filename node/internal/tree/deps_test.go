@@ -40,6 +40,7 @@ var mayImport = []struct {
 		[]string{"transport", "ring"}},
 	{[]string{"transport/secure"}, []string{"transport", "transport/saved", "transport/tcp"}},
 	{[]string{"transport/client"}, []string{"ring", "actor", "transport", "transport/secure",
+		"actor/host/index",
 		"transport/hedge", "transport/saved", "transport/subscription", "transport/tcp"}},
 	{[]string{"store/replica/group"}, []string{"ring", "store/shard"}},
 	{[]string{"store/replica"}, []string{"ring", "ring/decode", "store", "store/audit",
@@ -61,7 +62,8 @@ var mayImport = []struct {
 	{[]string{"actor/host/post"}, []string{"actor", "actor/host/list", "actor/host/retry", "ring",
 		"ring/decode", "store/shard"}},
 	{[]string{"actor/host/work"}, []string{"actor", "actor/host/alarm", "actor/host/post",
-		"actor/host/retry", "ring/decode", "store/shard"}},
+		"actor/host/index", "actor/host/retry", "ring/decode", "store/shard"}},
+	{[]string{"actor/host/index"}, []string{"actor"}},
 	{[]string{"actor/host/quarantine"}, []string{"ring", "store/shard"}},
 	{[]string{"actor/host/list", "actor/host/tail"}, nil},
 	{[]string{"actor/host/alarm"}, []string{"actor", "ring", "store/shard"}},
@@ -69,13 +71,13 @@ var mayImport = []struct {
 	{[]string{"actor/host/stored"}, []string{"actor", "actor/host/alarm", "store/shard"}},
 	{[]string{"actor/host/internal/ticket"}, []string{"actor", "store/shard"}},
 	{[]string{"actor/host"}, []string{"actor/host/internal/ticket", "actor/host/internal/batch",
-		"actor/host/internal/ledger", "actor", "actor/host/alarm",
+		"actor/host/internal/ledger", "actor", "actor/host/alarm", "actor/host/index",
 		"actor/host/list", "actor/host/post", "actor/host/retry", "actor/host/work",
 		"actor/internal/event",
 		"actor/host/quarantine", "actor/host/tail", "actor/host/tenure", "ring", "store/shard",
 		"transport/subscription"}},
 	{[]string{"actor/actortest"}, []string{"actor", "actor/host", "ring", "store/shard",
-		"transport", "transport/subscription"}},
+		"actor/host/index", "transport", "transport/subscription"}},
 	{[]string{"actor/stock"}, []string{"actor"}},
 	{[]string{"actor/flow", "actor/flow/internal/journal"}, []string{"actor",
 		"actor/flow/internal/journal", "actor/host/retry"}},
@@ -153,7 +155,7 @@ var mayImport = []struct {
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
 		"store/restore", "ring",
 		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen",
-		"cmd/internal/cli", "cmd/internal/local", "node/health", "node/admin",
+		"cmd/internal/cli", "cmd/internal/local", "node/health", "node/admin", "actor/host/index",
 		"ring", "store/backup", "store/backup/bucket"}},
 }
 
@@ -161,7 +163,7 @@ var belowNode = []string{"ring", "ring/gossip", "actor", "actor/host", "actor/ho
 	"actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/tail", "actor/host/tenure", "actor/actortest", "actor/stock", "store",
 	"store/audit", "store/shard", "store/backup", "store/backup/bucket",
-	"store/replica", "store/replica/group",
+	"store/replica", "store/replica/group", "actor/host/index",
 	"transport", "transport/tcp", "transport/inmem", "transport/client", "transport/outage",
 	"transport/secure", "transport/subscription"}
 
@@ -191,7 +193,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
 	"node/handover/build", "node/health",
 	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
-	"transport/subscription", "node/internal/rewind/plan"}
+	"actor/host/index", "transport/subscription", "node/internal/rewind/plan"}
 
 // impure are the imports that no pure package has.
 var impure = []string{"context", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "net",

@@ -113,6 +113,8 @@ func TestPageCode(t *testing.T) {
 		{"actor/docs/flows.md", "actor/docs", 1},
 		{"actor/docs/messages.md", "actor/docs", 1},
 		{"actor/docs/schedules.md", "actor/docs", 1},
+		{"actor/docs/expiry.md", "actor/docs", 1},
+		{"actor/docs/find.md", "actor/docs", 2},
 		{"actor/docs/outside.md", "actor/docs", 1},
 		{"actor/docs/websockets.md", "actor/docs", 1},
 		{"actor/sqlite/README.md", "actor/sqlite", 1},

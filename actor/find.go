@@ -1,0 +1,40 @@
+package actor
+
+import "context"
+
+// Query selects entries of an index: see [Storage.SetIndex]. Entries are sorted by their by, and
+// then by the object's key. Integers come before times, and times before strings.
+type Query struct {
+	Class, Index string
+	// From and To are strings, integers or times, and both are included. nil means the beginning
+	// or the end of the whole index, whatever kind the other one has.
+	From, To any
+	Reverse  bool   // in descending order; From and To keep their meaning
+	Limit    int    // 100 unless set; 1,000 at most
+	After    string // the Cursor of the last entry of the page before
+}
+
+// Found is an object's entry in an index.
+type Found struct {
+	Key    string // of the object
+	Cursor string // for Query.After; it stays valid when the entry is gone
+	Value         // as given to SetIndex
+}
+
+// Find returns the entries that q selects. No object wakes. If there are fewer than the limit, there
+// are no more.
+//
+// Find waits outside, like a call: the event's writes are made durable first, and in an
+// [Interleaved] class other events run meanwhile. It sees these writes, and all that were
+// acknowledged before. Shards are read at different moments, so an entry that changes between two
+// pages may be seen twice or not at all. If a shard does not answer in time, Find fails: it never
+// returns a part.
+func (s *State) Find(ctx context.Context, q Query) ([]Found, error) {
+	// Not a method of Runtime, which programs may implement.
+	if r, ok := s.runtime.(interface {
+		Find(context.Context, Query) ([]Found, error)
+	}); ok {
+		return r.Find(ctx, q)
+	}
+	return nil, inEvent(CodeBadArgument, "Find: this host does not support it")
+}

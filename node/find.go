@@ -1,0 +1,32 @@
+package node
+
+import (
+	"context"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/index"
+	"github.com/ringfence/ringfence/node/frontend"
+	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/tcp"
+)
+
+// answerFind answers index.RequestFind.
+func (n *Node) answerFind(ctx context.Context, body []byte) ([]byte, error) {
+	var q index.Request
+	if err := transport.DecodeBody(body, &q); err != nil {
+		return nil, err
+	}
+	role := frontend.PeerRole(ctx)
+	trusted := role == "" || role == tcp.RoleNode
+	if !trusted {
+		q.Via = "" // no object asks, whatever the sender says
+	}
+	if q.Anonymous && actor.CallerOf(ctx) == nil {
+		ctx = actor.WithCaller(ctx, actor.Principal{})
+	}
+	a, relayed := n.overlay.Find(ctx, &q, n.engine.Identity().Shards)
+	if !relayed {
+		a = n.host.Find(ctx, &q, !trusted && role != tcp.RoleGateway)
+	}
+	return actor.Marshal(&a)
+}
