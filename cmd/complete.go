@@ -48,6 +48,7 @@ func (a *app) addCompletion(root *cobra.Command) {
 		}),
 		"leave": first(completeNode), "remove": first(completeNode),
 	}
+	by["find"] = by["objects"]
 	for _, name := range []string{"where", "inspect", "storage", "sql", "export", "delete",
 		"rewind"} {
 		by[name] = first(a.completeObject)

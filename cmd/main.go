@@ -85,7 +85,7 @@ func (a *app) root() *cobra.Command {
 	root.AddCommand(
 		a.upCommand(), a.devCommand(), a.nodeCommand(), a.gatewayCommand(), a.callCommand(),
 		a.statusCommand(), a.whereCommand(), a.tailCommand(), a.doctorCommand(),
-		a.objectsCommand(), a.inspectCommand(), a.storageCommand(), a.sqlCommand(),
+		a.objectsCommand(), a.findCommand(), a.inspectCommand(), a.storageCommand(), a.sqlCommand(),
 		a.exportCommand(), a.importCommand(), a.deleteCommand(), a.verifyCommand(),
 		a.dropCommand(), a.rewindCommand(), a.restoreCommand(),
 		a.leaveCommand(), a.removeCommand(), a.benchCommand(), a.demoCommand(), a.genCommand(),

@@ -87,6 +87,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 		"inspect": {"Counter/a", ""},
 		"leave":   {"", "last remaining member"},
 		"objects": {"Counter", ""},
+		"find":    {"Counter by", ""},
 		"remove":  {"0000000000000001", "not a member"},
 		"rewind":  {"Map/b --at 1s --yes", "has no backup"},
 		"sql":     {"Sheet/none VALUES(1)", "has no database"},
