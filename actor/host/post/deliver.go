@@ -33,7 +33,10 @@ func (o *Office) head(l *line) *item {
 		return nil
 	}
 	it := l.items.First.Value
-	if !it.applied || it.waits || it.leaving || o.senders[l.from].held {
+	if mutOvertakes() && it.waits && it.inLine.Next != nil {
+		it = it.inLine.Next.Value
+	}
+	if !it.applied && !mutLeavesAtSubmit() || it.waits || it.leaving || o.senders[l.from].held {
 		return nil
 	}
 	return it
@@ -93,7 +96,7 @@ func (it *item) after() Seq {
 	switch before := it.ofReceiver.Prev; {
 	case !it.own:
 		return Seq{it.Token, it.Count - 1}
-	case before != nil:
+	case before != nil && !mutCoversWaiting():
 		return before.Value.Seq
 	}
 	return Seq{}

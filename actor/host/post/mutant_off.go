@@ -1,0 +1,12 @@
+//go:build !mutant
+
+package post
+
+// Mutants break a rule of messages on purpose, to show that the tests notice. They exist
+// only under the build tag "mutant" (mutant_on.go). Here the compiler removes them.
+
+func mutKeepsNumber() bool     { return false }
+func mutLeavesAtSubmit() bool  { return false }
+func mutOvertakes() bool       { return false }
+func mutCoversWaiting() bool   { return false }
+func mutRetryNotIndexed() bool { return false }
