@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -76,6 +77,11 @@ func (n *node) deliverAlarm(step *alarm.Step) {
 		done(false, 0)
 		return
 	}
+	if step.ID.Class == workerClass {
+		r.own.serve.deliverDue(*step)
+		n.drain(r)
+		return
+	}
 	object := int(step.ID.Key[0] - 'a')
 	q := request{op: uint64(len(w.ops)) + 1, kind: opFire, group: group, object: object}
 	w.ops = append(w.ops, Op{ID: q.op, Object: objectOf(group, object), Write: true, Call: w.now})
@@ -109,10 +115,8 @@ func (n *node) scanAlarms(step *alarm.Step) {
 	slices.Sort(keys)
 	var found []alarm.Entry
 	for _, k := range keys {
-		if at, class, key, ok := shard.ParseAlarmKey([]byte(k)); ok {
-			id := objectID(0)
-			id.Class, id.Key = class, key
-			found = append(found, alarm.Entry{At: at, ID: id})
+		if e, ok := work.ParseEntry([]byte(k)); ok {
+			found = append(found, e)
 		}
 	}
 	n.alarms.Scanned(step.Shard, step.Token, found, nil)
@@ -121,13 +125,8 @@ func (n *node) scanAlarms(step *alarm.Step) {
 // noteAlarms records the changes that a submitted batch makes to the alarm index.
 func (s *serving) noteAlarms(pos uint64, writes []shard.Write) {
 	for i := range writes {
-		if at, class, key, ok := shard.ParseAlarmKey(writes[i].Key); ok {
-			id := objectID(0)
-			id.Class, id.Key = class, key
-			s.index = append(
-				s.index,
-				alarm.Change{Pos: pos, Gone: writes[i].Delete, Entry: alarm.Entry{At: at, ID: id}},
-			)
+		if e, ok := work.ParseEntry(writes[i].Key); ok {
+			s.index = append(s.index, alarm.Change{Pos: pos, Gone: writes[i].Delete, Entry: e})
 		}
 	}
 }
@@ -249,10 +248,10 @@ func (w *world) checkAlarms(m *model, c *shard.Command) string {
 
 // checkRung checks that no overdue alarm is left (I11).
 func (w *world) checkRung() {
-	slowest := wallStart + int64(float64((w.now-rungWithin).Milliseconds())*(1-timing.Drift))
+	slowest := w.overdue()
 	for _, m := range w.models[1:] {
 		for key, value := range m.state {
-			if !strings.HasPrefix(key, string(alarmKey(0)[:1])) {
+			if !strings.HasPrefix(key, string(alarmKey(0)[:1])) || strings.Contains(key, workerClass) {
 				continue
 			}
 			if due, ok := alarmDue([]byte(value)); ok && due < slowest {
@@ -264,6 +263,11 @@ func (w *world) checkRung() {
 			}
 		}
 	}
+}
+
+// overdue returns the time of day before which all that was due must have run at the end of a run.
+func (w *world) overdue() int64 {
+	return wallStart + int64(float64((w.now-rungWithin).Milliseconds())*(1-timing.Drift))
 }
 
 // rungWithin is the time before the end of a run by which an alarm must run if it was due then. At

@@ -64,6 +64,7 @@ func (s *serving) stepMove() {
 		if s.t.Draining() != paused {
 			n.alarms.Pause(ring.ShardID(s.r.group-1), s.token, !paused)
 			n.wakeAlarms()
+			s.pausePost(!paused)
 			if s.move != nil {
 				continue
 			}
@@ -98,8 +99,9 @@ func (s *serving) pass(to uint64) {
 
 // cancelRunning cancels the events that still run when their node must stop.
 func (s *serving) cancelRunning() {
-	var late []*running
-	s.t.EachRunning(func(ev *tenure.Event) { late = append(late, ev.Data.(*running)) })
+	type code interface{ panics() }
+	var late []code
+	s.t.EachRunning(func(ev *tenure.Event) { late = append(late, ev.Data.(code)) })
 	for _, u := range late {
 		u.panics()
 	}

@@ -24,6 +24,12 @@ const (
 	earlyUnread
 	// the commit index is written only with a new term or vote, not with entries
 	commitApart
+	numberedAtSend // a message gets its number when the code sends it
+	receiptApart   // a receipt is in a later batch than the method's writes
+	receiptNotHeld // an answer from a receipt does not pass the output gate
+	scheduleApart  // a schedule is removed in a later batch than its method's writes
+	lazyExpiry     // only the scheduler's event looks whether an object has expired
+	expiryInMemory // the activation of an expired object is kept
 )
 
 func (m weakness) has(x weakness) bool { return m&x != 0 }

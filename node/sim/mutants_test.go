@@ -9,7 +9,9 @@ import (
 	"testing"
 	"text/tabwriter"
 
+	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/node/backup/moment"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica"
@@ -194,6 +196,35 @@ var mutantCases = []mutantCase{
 		profile: busyMoments, by: "I23"},
 	{name: "moments: no end of a hold", set: rule(&group.Mutant.EndlessHold), profile: busyMoments,
 		by: "I24"},
+
+	{name: "work: a delivery leaves before its batch is applied",
+		set: rule(&post.Mutant.LeavesAtSubmit), profile: workMoments, by: "I22"},
+	{name: "work: an answer from a receipt is not held", set: weak(receiptNotHeld),
+		profile: workMoments, by: "I22"},
+	{name: "work: an answer to Find is not held", set: rule(&tenure.Mutant.ReadNotHeld),
+		profile: workMoments, by: "I22"},
+	{name: "work: a message is numbered when it is sent",
+		set: both(weak(numberedAtSend), rule(&post.Mutant.KeepsNumber)), profile: working, by: "I25"},
+	{name: "work: a span covers a waiting message", set: rule(&post.Mutant.CoversWaiting),
+		profile: working, by: "I25"},
+	{name: "work: a receipt in a batch of its own", set: weak(receiptApart), profile: working,
+		by: "I25"},
+	{name: "work: a message leaves before the last has a result", set: rule(&post.Mutant.Overtakes),
+		profile: working, by: "I25"},
+	{name: "work: a retry without its entry", set: rule(&post.Mutant.RetryNotIndexed),
+		profile: working, by: "I25"},
+	{name: "work: a schedule removed in a batch of its own", set: weak(scheduleApart),
+		profile: working, by: "I26"},
+	{name: "work: a schedule without its entry", set: rule(&work.Mutant.NextNotIndexed),
+		profile: working, by: "I26"},
+	{name: "work: an entry that is too early runs a schedule", set: rule(&work.Mutant.RunsEarly),
+		profile: working, by: "I26"},
+	{name: "work: only the scheduler checks the expiry", set: weak(lazyExpiry), profile: working,
+		by: "I27"},
+	{name: "work: an expired object stays in memory", set: weak(expiryInMemory), profile: working,
+		by: "I27"},
+	{name: "work: the expiry leaves index entries", set: rule(&work.Mutant.KeepsEntries),
+		profile: working, by: "I27"},
 }
 
 var mutFlag = flag.String("sim.mutant", "", "only mutants whose name contains this")

@@ -33,6 +33,7 @@ type serving struct {
 	waiting [][]shard.Write     // these proposals, in order
 	rooms   map[*audience]*room // of objects with sockets
 	index   []alarm.Change      // changes of the alarm index by batches that are not applied yet
+	work    *workshop           // nil without Profile.Work
 }
 
 // events handles a group's events in order.
@@ -52,6 +53,7 @@ func (o *ownership) events(es []group.Event) {
 				t:     tenure.New(e.Token, nil),
 				mem:   map[*tenure.Activation]*memory{},
 			}
+			o.serve.openWork()
 			o.r.n.alarms.Open(ring.ShardID(o.r.group-1), e.Token, false)
 			o.r.n.wakeAlarms()
 			continue
@@ -68,6 +70,7 @@ func (o *ownership) events(es []group.Event) {
 			s.do(s.t.Lost(nil))
 		case group.EventApplied:
 			s.indexApplied(e.Pos)
+			s.postApplied(e.Pos)
 			s.do(s.t.Applied(nil, e.Pos))
 		case group.EventConfirmed:
 			s.do(s.t.Confirmed(nil, e.Pos))
@@ -157,6 +160,9 @@ func (s *serving) do(actions []tenure.Action) {
 			return
 		}
 		a := &actions[i]
+		if s.work != nil && s.doWork(a) {
+			continue
+		}
 		switch a.Kind {
 		case tenure.ActStart:
 			u := a.Event.Data.(*running)
@@ -204,6 +210,7 @@ func (s *serving) submit(pos uint64, writes []shard.Write) {
 		w.backup.submitted[s.r.group][batchID{s.token, pos}] = w.now
 	}
 	s.noteAlarms(pos, writes)
+	s.postSubmitted(pos, writes)
 	s.waiting = append(s.waiting, writes)
 	if s.lateTil <= w.now && len(s.waiting) == 1 {
 		s.propose()

@@ -32,6 +32,7 @@ type Profile struct {
 	LongEvents float64
 	Sockets    bool // a gateway holds a WebSocket of each object
 	Moments    bool // a backup takes one moment after another
+	Work       bool // more objects use messages, schedules, expiry and Find
 	Fading     bool // the links of a leader fail while it changes its group
 }
 
@@ -61,7 +62,7 @@ func (p *Profile) fill() {
 var Profiles = byName(
 	lateAnswers, lateCalls, lateReads, quickRestarts, lateRequests, lateMessages, slowNetworks,
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
-	fadingLeaders, moments, busyMoments, staleMarks,
+	fadingLeaders, moments, busyMoments, staleMarks, working, workMoments,
 )
 
 func byName(ps ...Profile) map[string]Profile {
@@ -188,6 +189,19 @@ var (
 		Clients:    10,
 		Timeout:    200 * time.Millisecond,
 		LongEvents: 0.001,
+	}
+
+	// working is the general mix, with objects that use messages, schedules, expiry and Find.
+	working = Profile{Name: "work", Work: true, Clients: 1}
+
+	// workMoments takes moments of such objects.
+	workMoments = Profile{
+		Name:    "work-moments",
+		Work:    true,
+		Moments: true,
+		Nodes:   3,
+		Only:    set(handOver, slowApply),
+		Clients: 1,
 	}
 
 	// wrongOne is the general mix, with one node that has a bug. It has no planned moves, because

@@ -22,7 +22,8 @@ type Stats struct {
 	Resumed    int          // WebSockets that may have missed messages
 	Moments    int          // that have counted
 	Void       int          // tries to take one that have not
-	Long       int          // events with a pause
+	Work       [workCounts]int
+	Long       int // events with a pause
 	// storage accesses that failed because the object had moved
 	Moved      int
 	Stale      int                     // replies held back because their activation was stale
@@ -86,6 +87,9 @@ func (s *Stats) Add(o *Stats) {
 	}
 	for i := range s.Kinds {
 		s.Kinds[i] += o.Kinds[i]
+	}
+	for i := range s.Work {
+		s.Work[i] += o.Work[i]
 	}
 	for i := range s.Steps {
 		s.Steps[i] += o.Steps[i]
@@ -164,6 +168,11 @@ func (s *Stats) lines() []line {
 	)
 	if s.Moments+s.Void > 0 {
 		out = append(out, line{"moments", s.Moments}, line{"void tries to take one", s.Void})
+	}
+	if s.Work != [workCounts]int{} {
+		for i, n := range s.Work {
+			out = append(out, line{workNames[i], n})
+		}
 	}
 	for k := ring.StepJoin; k <= ring.StepOrder; k++ {
 		out = append(out, line{"step: " + k.String(), s.Steps[k]})

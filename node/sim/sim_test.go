@@ -267,6 +267,26 @@ func TestMoments(t *testing.T) {
 	}
 }
 
+// TestWork checks messages, schedules, expiry and Find while owners die and shards move.
+func TestWork(t *testing.T) {
+	var sum Stats
+	for _, p := range slowtest.Pick([]Profile{working}, []Profile{working, working, workMoments}) {
+		cfg := Config{Seed: uint64(sum.Seeds + 1), Virtual: 30 * time.Second, Profile: p}
+		res := run(t, cfg)
+		if res.Violation != nil {
+			report(t, cfg, res)
+		} else if sum.Seeds == 1 && run(t, cfg).Hash != res.Hash {
+			t.Errorf("seed %d has other events the second time", cfg.Seed)
+		}
+		sum.Add(&res.Stats)
+	}
+	for i, n := range sum.Work {
+		if n == 0 {
+			t.Errorf("%s: never happened, hence not tested", workNames[i])
+		}
+	}
+}
+
 func TestSameSeedSameEvents(t *testing.T) {
 	var before uint64
 	for seed := range uint64(min(*seedsFlag, 20)) {

@@ -104,6 +104,7 @@ type world struct {
 	audiences []*audience // by object; nil without Profile.Sockets
 	socketRng *rand.Rand
 	backup    *backup // nil without Profile.Moments
+	diary     *diary  // nil without Profile.Work
 
 	fired   map[uint64]int64 // due time of the alarm that an operation ran
 	ops     []Op
@@ -273,6 +274,10 @@ func (w *world) run() {
 	if w.cfg.Profile.Sockets {
 		w.holdSockets()
 	}
+	if w.cfg.Profile.Work {
+		w.diary = new(diary)
+		w.callWorkers()
+	}
 	for i := range w.cfg.Profile.Clients {
 		w.clients = append(w.clients, newClient(w, i, 0))
 	}
@@ -302,6 +307,7 @@ func (w *world) finish() {
 	w.checkSockets()
 	w.checkSettled()
 	w.checkMoments()
+	w.checkWork()
 	byObject := make([][]Op, (w.groups-1)*objects)
 	for i := range w.ops {
 		if o := &w.ops[i]; !o.Echo {
