@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 	_ "time/tzdata" // a schedule must work on every node, also on one without files of zones
+	"unicode"
 
 	cron "github.com/netresearch/go-cron"
 )
@@ -30,9 +31,16 @@ type crontab struct {
 
 const maxSpec = 1 << 10
 
+// tidy drops what a file adds to a line: a byte order mark, and more white space.
+func tidy(s string) string {
+	return strings.Join(strings.Fields(strings.TrimPrefix(s, "\ufeff")), " ")
+}
+
 func (w When) parse() (crontab, error) {
-	zone, err := time.LoadLocation(w.Zone)
-	if err != nil || w.Zone == "Local" { // Local may differ from node to node
+	name := tidy(w.Zone)
+	zone, err := time.LoadLocation(name)
+	// Local may differ from node to node, and so may files such as localtime. Zones have a capital.
+	if err != nil || name == "Local" || name != "" && !unicode.IsUpper(rune(name[0])) {
 		return crontab{}, fmt.Errorf("the time zone %.60q is unknown; use a name such as "+
 			"Europe/Berlin, or none for UTC", w.Zone)
 	}
@@ -41,9 +49,12 @@ func (w When) parse() (crontab, error) {
 		err = errors.New("it is too long, or names a zone")
 	} else {
 		var parsed cron.Schedule
-		if parsed, err = parser.Parse(strings.Join(strings.Fields(w.Spec), " ")); err == nil {
+		if parsed, err = parser.Parse(tidy(w.Spec)); err == nil {
 			if line, _ = parsed.(*cron.SpecSchedule); line == nil {
 				err = errors.New("it names no times of day")
+			} else if min(line.Minute, line.Hour, line.Dom, line.Month, line.Dow) == 0 {
+				// The library would try each minute of forty years.
+				err = errors.New("a field has only commas")
 			}
 		}
 	}
