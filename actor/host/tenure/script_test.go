@@ -82,6 +82,8 @@ func (s *player) command(f []string) []string {
 		}
 	case "skip":
 		acts = s.t.Skip(nil, s.events[arg(1)], "expired")
+	case "retire":
+		acts = s.t.Retire(nil, s.events[arg(1)])
 	case "yield":
 		acts = s.t.Yield(nil, s.events[arg(1)])
 	case "regain":

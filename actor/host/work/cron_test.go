@@ -53,7 +53,8 @@ func TestCronTimes(t *testing.T) {
 		{"day or weekday", "0 0 5 * 1", "", friday,
 			"2027-01-04 00:00Z, 2027-01-05 00:00Z, 2027-01-11 00:00Z"},
 		{"30 February or a Monday", "0 0 30 2 1", "", friday, "2027-02-01 00:00Z"},
-		{"29 February", "0 0 29 2 *", "", "2095-01-01 00:00Z", "2096-02-29 00:00Z, 2104-02-29 00:00Z"},
+		{"29 February", "0 0 29 2 *", "", "2095-01-01 00:00Z",
+			"2096-02-29 00:00Z, 2104-02-29 00:00Z"},
 		{"the 31st", "0 0 31 * *", "UTC", friday, "2027-01-31 00:00Z, 2027-03-31 00:00Z"},
 		{"not now", "0 12 * * *", "", friday, "2027-01-02 12:00Z"},
 		{"tabs and a line's end", " 0\t8  * *\t*\r\n", "", friday, "2027-01-02 08:00Z"},
@@ -87,7 +88,8 @@ func TestBadCronsAreRefused(t *testing.T) {
 	bad := []When{{Spec: "0 8 * * *", Zone: "Mars/Olympus"}, {Spec: "0 8 * * *", Zone: "Local"},
 		{Spec: "0 8 * * *", Zone: "localtime"}, {Spec: "0 8 * * *", Zone: "+02:00"}}
 	for _, spec := range []string{"", " ", "0 0 30 2 *", "0 0 31 4,6 *", "* * * *", "0 0 8 * * *",
-		"60 * * * *", "0 24 * * *", "0 0 0 * *", "0 0 * 13 *", "0 0 * * 8", "*/0 * * * *", ", * * * *",
+		"60 * * * *", "0 24 * * *", "0 0 0 * *", "0 0 * 13 *", "0 0 * * 8", "*/0 * * * *",
+		", * * * *",
 		"0 0 , * 1", "0 8 * * * /bin/job", "@every 5m", "@reboot", "TZ=UTC 0 8 * * *", "daily",
 		strings.Repeat("1,", maxSpec) + "1 * * * *"} {
 		bad = append(bad, When{Spec: spec})
@@ -95,7 +97,7 @@ func TestBadCronsAreRefused(t *testing.T) {
 	for _, w := range bad {
 		_, err := state{}.object().SetSchedule(Schedule{Name: "job", When: w}, nil, 1000)
 		if !errors.Is(err, actor.ErrBadArgument) || !strings.Contains(err.Error(), `"job"`) {
-			t.Errorf("%.30q in %q: %v; want a bad argument that names the schedule", w.Spec, w.Zone, err)
+			t.Errorf("%.30q in %q: %v; want a bad argument with the name", w.Spec, w.Zone, err)
 		}
 	}
 }
@@ -116,7 +118,8 @@ func TestMissedTimesBecomeOneRun(t *testing.T) {
 		if err != nil || turn.Run == nil || turn.Run.For != milli(t, c.runs) {
 			t.Fatalf("%q at %s: %+v, %v; want a run for %s", c.spec, c.now, turn.Run, err, c.runs)
 		}
-		if _, next, err := o.Ran(turn.Run, End{Now: now}); err != nil || next.For != milli(t, c.next) {
+		_, next, err := o.Ran(turn.Run, End{Now: now})
+		if err != nil || next.For != milli(t, c.next) {
 			t.Errorf("%q at %s: next is %+v, %v; want %s", c.spec, c.now, next, err, c.next)
 		}
 	}
