@@ -314,7 +314,7 @@ func (b *instance) deletion(r *run) ([]shard.Write, error) {
 		return nil, err
 	}
 	for _, e := range records {
-		if e.Key != string(b.restoredKey()) {
+		if e.Key != string(b.restoredKey()) && !mutKeepsRecords() {
 			ws = append(ws, shard.Write{Key: []byte(e.Key), Delete: true})
 		}
 	}

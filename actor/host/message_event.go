@@ -61,7 +61,9 @@ func (e *messageEvent) execute(r *run) ending {
 	}
 	if receipts.Has(e.env.Seq) {
 		// The receipt may not be durable yet, so the answer must pass the output gate.
-		e.repeated.Store(true)
+		if e.repeated.Store(true); mutReceiptNotHeld() {
+			return skipped
+		}
 		return returned
 	}
 	m, arg, refusal := e.check(r)

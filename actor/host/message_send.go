@@ -54,7 +54,13 @@ func (b *instance) SendMessage(ctx context.Context, to actor.ID, method string, 
 			"this object wait; send less, or see with inspect what holds them up")
 	}
 	m.Origin = office.Origin()
-	return b.addLocked(r, m.Writes(r.Object, int(r.pending.Sent)), true)
+	ws := m.Writes(r.Object, int(r.pending.Sent))
+	if mutNumberedAtSend() {
+		b.s.mu.Lock()
+		office.Stamp(ws)
+		b.s.mu.Unlock()
+	}
+	return b.addLocked(r, ws, true)
 }
 
 // checkMessage says why an object of the class cannot send m.

@@ -14,6 +14,12 @@ var Mutant struct {
 	KeepsVersion   bool // DeleteAll does not delete the object's record
 
 	IgnoresClosed bool // only the owner that has closed an object heeds the record
+
+	NumberedAtSend bool // Send numbers the message; set post.Mutant.KeepsNumber too
+	RecordsApart   bool // a receipt, or the end of a schedule, is in a batch of its own
+	ReceiptNotHeld bool // an answer from a receipt does not pass the output gate
+	LazyExpiry     bool // only the scheduler's event looks whether an object has expired
+	KeepsRecords   bool // the deletion of an object leaves its idempotency keys
 }
 
 func mutIgnoresVersions() bool { return Mutant.IgnoresVersions }
@@ -21,6 +27,12 @@ func mutNoFirstVersion() bool  { return Mutant.NoFirstVersion }
 func mutNoClassVersion() bool  { return Mutant.NoClassVersion }
 func mutForgetsUpgrade() bool  { return Mutant.ForgetsUpgrade }
 func mutKeepsVersion() bool    { return Mutant.KeepsVersion }
+
+func mutNumberedAtSend() bool { return Mutant.NumberedAtSend }
+func mutRecordsApart() bool   { return Mutant.RecordsApart }
+func mutReceiptNotHeld() bool { return Mutant.ReceiptNotHeld }
+func mutLazyExpiry() bool     { return Mutant.LazyExpiry }
+func mutKeepsRecords() bool   { return Mutant.KeepsRecords }
 
 var closers sync.Map // the tenures that have closed an object
 

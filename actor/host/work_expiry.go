@@ -20,6 +20,9 @@ func (r *run) checkExpiry() ending {
 	if !(*r.s.work.using.Load())[r.Object.Class] || r.s.knownClosed(r.Object) {
 		return notEnded
 	}
+	if _, isChore := r.kind.(*chore); mutLazyExpiry() && !isChore {
+		return notEnded
+	}
 	expired, err := r.work().Expired(nowMilli())
 	_, isTask := r.kind.(task)
 	switch active := b.stage.Load() != isNew; {
