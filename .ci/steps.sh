@@ -130,10 +130,13 @@ step_race_more() {
 
 step_simulation() {
   local first=$((16#$(git rev-parse HEAD | cut -c1-6)))
-  seeds 40 "$first" 'Corpus|Moments'
+  seeds 40 "$first" 'Corpus|Moments|TestWork'
 }
 
-step_seeds() { seeds 300 1 'SameSeed|Sockets|PorcupineAgrees'; }
+step_seeds() {
+  seeds 300 1 'SameSeed|Sockets|PorcupineAgrees' &&
+    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work -sim.seeds=40 -sim.seconds=40
+}
 
 # seeds N FIRST OTHERS runs N seeds of the simulation and other tests of it. One simulation uses one
 # processor, so the other tests run beside it.
@@ -177,7 +180,7 @@ packages_importers() { packages_slow | with_imports; }
 step_importers() { step_slow "$@"; }
 
 packages_mutants() {
-  dirs_with '^func Test.*Mutants' '*_test.go' | timed mutants 20 node/sim=130 node/nodetest=30 |
+  dirs_with '^func Test.*Mutants' '*_test.go' | timed mutants 20 node/sim=145 node/nodetest=30 |
     with_imports
 }
 

@@ -87,11 +87,11 @@ func (s *serving) record(facts ...fact) {
 	}
 }
 
-// checkUnexpired checks the expiries that the data of a worker names, in memory and in storage (I27).
+// checkUnexpired checks the expiries that a worker's data names, in memory and in storage (I27).
 func (j *job) checkUnexpired(expiries ...int64) {
 	for _, at := range expiries {
 		if at != 0 && at <= j.began {
-			j.s.r.n.w.fail("I27 expiry", "an event of %v begins at %d, and sees data that expired at %d",
+			j.s.r.n.w.fail("I27 expiry", "an event of %v at %d sees data that expired at %d",
 				j.ev.Object, j.began, at)
 		}
 	}
@@ -192,7 +192,7 @@ func (w *world) checkMessages(facts []fact) {
 				w.fail("I25 messages", "message %d has run twice on %v", f.id, f.object)
 			}
 			if _, has := ranAfter[before[f.id]]; !has && before[f.id] != 0 {
-				w.fail("I25 messages", "message %d has run on %v before message %d of the same sender",
+				w.fail("I25 messages", "message %d has run on %v before the earlier %d",
 					f.id, f.object, before[f.id])
 			}
 			ranAfter[f.id] = expiries[f.object]

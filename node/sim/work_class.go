@@ -124,7 +124,9 @@ func (j *job) findOthers(back func()) {
 func (j *job) act(much bool) {
 	w, o, now := j.s.r.n.w, j.work(), j.s.r.n.wall()
 	does := func(p float64) bool { return w.chance(p) && (much || w.now < w.calm && w.chance(0.2)) }
-	soon := func() int64 { return now + w.mostlyShort(time.Millisecond, 3*time.Second).Milliseconds() }
+	soon := func() int64 {
+		return now + w.mostlyShort(time.Millisecond, 3*time.Second).Milliseconds()
+	}
 	name := string(rune('a' + w.pick(4)))
 	for i := 0; i < 3 && does(0.35); i++ {
 		m := &post.Message{Origin: j.s.work.office.Origin(), To: w.aWorker(), Method: "Do"}
@@ -134,7 +136,8 @@ func (j *job) act(much bool) {
 		j.send(m)
 	}
 	if does(0.3) {
-		s := work.Schedule{Name: name, Method: "Do", Nonce: w.diary.newID(), When: work.When{At: soon()}}
+		s := work.Schedule{Name: name, Method: "Do", Nonce: w.diary.newID(),
+			When: work.When{At: soon()}}
 		if w.chance(0.1) {
 			s.When = work.When{Spec: "* * * * *"}
 		}

@@ -13,8 +13,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// With Profile.Work, some shards also have workers: objects that use messages, schedules, expiry and
-// Find. This file plays the host's side of their events, and work_loop.go the rest of the host.
+// With Profile.Work, some shards also have workers: objects that use messages, schedules, expiry
+// and Find. This file plays the host's side of their events, and work_loop.go the rest of the host.
 // work_class.go is their class, and work_check.go has the invariants.
 
 // job is one event of a worker.
@@ -68,7 +68,7 @@ func (s *serving) doWork(a *tenure.Action) bool {
 
 // later goes on after d, once the lease is valid. It ends an event that can have no effect.
 func (j *job) later(d time.Duration, fn func()) {
-	s, n, inc := j.s, j.s.r.n, j.s.r.n.inc
+	s, n, inc := j.s, j.s.r.n, j.s.work.inc
 	n.w.after(d+n.w.between(5*time.Microsecond, 50*time.Microsecond), func() {
 		n.do(inc, func() {
 			switch ok, over := s.r.valid(s.token); {
@@ -112,7 +112,7 @@ func (j *job) begin() {
 
 // outside releases the turn until wait calls back. The event must have no writes.
 func (j *job) outside(wait func(back func()), then func()) {
-	s, n, inc := j.s, j.s.r.n, j.s.r.n.inc
+	s, n, inc := j.s, j.s.r.n, j.s.work.inc
 	s.do(s.t.Yield(nil, &j.ev))
 	returned := false
 	wait(func() {

@@ -17,6 +17,7 @@ import (
 
 // workshop is what an owner knows of a shard's workers.
 type workshop struct {
+	inc     int // of the process, which may end within any step
 	office  *post.Office
 	running map[actor.ID][]string        // names of schedules
 	memory  map[*tenure.Activation]int64 // of constructed workers: the expiry that they know
@@ -28,7 +29,7 @@ func (s *serving) openWork() {
 		return
 	}
 	origin := post.Origin{Shard: ring.ShardID(s.r.group - 1)}
-	s.work = &workshop{office: must(post.Open(origin, s.token, state(s.r.kv()))),
+	s.work = &workshop{inc: s.r.n.inc, office: must(post.Open(origin, s.token, state(s.r.kv()))),
 		running: map[actor.ID][]string{}, memory: map[*tenure.Activation]int64{}}
 	s.dispatch()
 }
@@ -56,7 +57,7 @@ func (s *serving) pausePost(paused bool) {
 
 // later runs fn after d, unless the tenure has ended.
 func (s *serving) later(d time.Duration, fn func()) {
-	n, inc := s.r.n, s.r.n.inc
+	n, inc := s.r.n, s.work.inc
 	n.w.after(d, func() {
 		n.do(inc, func() {
 			if s.r.own.serve == s && !s.r.gone {
@@ -234,7 +235,8 @@ func (s *serving) runSchedule(id actor.ID, step alarm.Step, done func(ok bool, a
 	told := false
 	j := &job{answer: func(ok bool) {
 		if run := turn.Run; run != nil {
-			running[id] = slices.DeleteFunc(running[id], func(n string) bool { return n == run.Name })
+			running[id] = slices.DeleteFunc(running[id],
+				func(n string) bool { return n == run.Name })
 		}
 		if !told {
 			done(ok, turn.Next)
