@@ -50,6 +50,7 @@ type Cluster struct {
 	gateway *gateway.Gateway // holds the sockets of Connect
 
 	bucket bucket.Bucket // nil without a backup
+	lease  string        // see node.Config
 
 	// Only with StartApp.
 	appClasses []actor.Class
@@ -149,6 +150,7 @@ func (c *Cluster) newMember() *member {
 	m := &member{machine: newMachine(c.newHost(fmt.Sprintf("10.0.0.%d", i+1)))}
 	m.cfg = node.Config{
 		Data:   "/data",
+		Lease:  c.lease,
 		Listen: m.listen(),
 		Gossip: m.gossip(),
 		Logger: slog.New(slog.NewTextHandler(m.log, nil)),

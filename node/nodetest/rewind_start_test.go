@@ -14,3 +14,11 @@ func StartWithBucket(t *testing.T, n int, b bucket.Bucket, classes ...actor.Clas
 	c.form(n, shards)
 	return c
 }
+
+// StartWithLease is Start for a kind of lease.
+func StartWithLease(t *testing.T, n int, lease string, classes ...actor.Class) *Cluster {
+	t.Helper()
+	c := &Cluster{t: t, classes: classes, lease: lease}
+	c.form(n, shards)
+	return c
+}
