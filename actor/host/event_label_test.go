@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/tail"
 )
 
@@ -213,6 +214,33 @@ func TestAStepCostsOneBatch(t *testing.T) {
 		w.pass(300 * time.Second)
 		if after, _, _ := w.l.count(); after-before != 102 {
 			t.Errorf("100 steps took %d batches; want 102", after-before)
+		}
+	})
+}
+
+// After an outage, all runs may be due at once. Each that runs takes memory.
+func TestFlowsThatRunAreBounded(t *testing.T) {
+	limits := alarm.DefaultLimits
+	defer func() { alarm.DefaultLimits = limits }()
+	alarm.DefaultLimits.Running = 10
+	var began atomic.Int32
+	inFlows(t, func(f *flow.Flow, _ int) error {
+		return f.Do("a", func(ctx context.Context) error {
+			began.Add(1)
+			return taking(10 * time.Second)(ctx)
+		})
+	}, func(w *world) {
+		for i := range 50 {
+			w.send(fmt.Sprint(i), "Start", 0)
+		}
+		for _, want := range []int32{20, 50} {
+			if w.pass(5 * time.Second); began.Load() != want {
+				t.Errorf("%d runs have begun; want %d", began.Load(), want)
+			}
+			w.pass(time.Minute)
+		}
+		if n := w.h.overlapping.Load(); n != 0 {
+			t.Errorf("%d schedules still count as running", n)
 		}
 	})
 }

@@ -139,10 +139,11 @@ type Host struct {
 	posting    context.Context
 	endPosting context.CancelFunc
 
-	alarmMu    sync.Mutex // taken after a shard's lock, never before
-	alarms     *alarm.Schedule
-	alarmKick  chan struct{}
-	alarmsDone chan struct{}
+	alarmMu     sync.Mutex // taken after a shard's lock, never before
+	alarms      *alarm.Schedule
+	overlapping atomic.Int32 // schedules that run, and that the scheduler no longer counts
+	alarmKick   chan struct{}
+	alarmsDone  chan struct{}
 
 	mu     sync.Mutex // orders Opened and Close
 	closed atomic.Bool

@@ -58,10 +58,22 @@ func (e *scheduleEvent) execute(r *run) ending {
 	if end := r.activate(); end != notEnded {
 		return end
 	}
-	if r.class.policy.Interleaved && e.told.CompareAndSwap(false, true) {
-		e.done(alarm.Settled, turn.Next) // the next schedule need not wait for this one
+	if r.class.policy.Interleaved {
+		e.overlap(turn.Next)
 	}
 	return e.fire(r, turn.Run)
+}
+
+// overlap tells the scheduler that the object's next schedule need not wait for this one. The
+// scheduler's limits then no longer count this one, so the host bounds such schedules. Otherwise
+// all that are due after an outage would be in memory at once.
+func (e *scheduleEvent) overlap(next int64) {
+	n := &e.s.h.overlapping
+	if int(n.Add(1)) <= alarm.DefaultLimits.Running && e.told.CompareAndSwap(false, true) {
+		e.done(alarm.Settled, next)
+		return
+	}
+	n.Add(-1)
 }
 
 // begin notes that a schedule runs, unless a reset has answered the event already.
@@ -220,6 +232,7 @@ func (e *scheduleEvent) end(v alarm.Result, at int64) {
 		e.done(v, at)
 		return
 	}
+	s.h.overlapping.Add(-1)
 	// A delivery may have come while the schedule counted as running, and have found nothing to do.
 	look := alarm.Change{Entry: alarm.Entry{At: e.picked.Load().Next(), ID: e.slot}}
 	s.h.withAlarms(func(a *alarm.Schedule) {

@@ -41,9 +41,11 @@ type Limits struct {
 	Rescan  int64 // time until a failed scan is tried again
 }
 
+const maxRunning = 4096
+
 // DefaultLimits are the limits of a node.
-var DefaultLimits = Limits{Window: 1024, Low: 256, Recent: 64, Running: 4096, Slow: 1000,
-	Unknown: 60_000, Rescan: 1000}
+var DefaultLimits = Limits{Window: 1024, Low: 256, Recent: 64, Running: maxRunning,
+	Slow: 1000, Unknown: 60_000, Rescan: 1000}
 
 // window holds a shard's nearest alarms under one token.
 type window struct {
