@@ -116,13 +116,13 @@ const (
 // GiveWay reports whether the event of ctx should end before its next step, and how long to pause
 // then. first says that it has not taken a step yet.
 //
-// An event on probation ends after one step. While it goes on, each death of a node that has nothing
-// to do with it would count towards its quarantine.
+// An event that a rewind waits for ends after one step. So does one on probation: while it goes on,
+// each death of its node would count towards its quarantine, whatever the cause.
 func (b *instance) GiveWay(ctx context.Context, first bool) (pause time.Duration, yes bool) {
 	since := b.s.leaving.Load()
 	if since != 0 && (b.s.h.clock()+1-time.Duration(since))%giveWayEvery < giveWayFor {
 		return giveWayPause, true
 	}
 	r, _ := ctx.Value(runKey{}).(*run)
-	return 0, !first && (since != 0 || r != nil && r.onProbation)
+	return 0, !first && (since != 0 || r != nil && r.onProbation || b.s.knownClosed(b.id()))
 }
