@@ -172,9 +172,9 @@ func untilNil(t *testing.T, fn func() error) {
 	}
 }
 
-// TestFlowsUnderFaults runs flows against a mock that fails, while their nodes are killed one by one
-// and all at once, and are updated. The books must be exact, and no step may run again after its
-// result was stored.
+// TestFlowsUnderFaults runs flows against a mock that fails, while their nodes are killed one by
+// one and all at once, and are updated. The books must be exact, and no step may run again after
+// its result was stored.
 func TestFlowsUnderFaults(t *testing.T) {
 	slowtest.Only(t)
 	t.Setenv(saleVersion, "1")
@@ -182,7 +182,8 @@ func TestFlowsUnderFaults(t *testing.T) {
 	server := httptest.NewServer(m)
 	defer server.Close()
 	nodes := startNodes(t, 3, "--timing", "slow")
-	cl, err := client.Dial(t.Context(), []string{nodes[0].listen, nodes[1].listen, nodes[2].listen}, nil)
+	cl, err := client.Dial(t.Context(),
+		[]string{nodes[0].listen, nodes[1].listen, nodes[2].listen}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -218,7 +219,9 @@ func TestFlowsUnderFaults(t *testing.T) {
 		from, before := started, m.count()
 		for ; started < *flowCount*(i+1)/len(faults); started++ {
 			run := cl.Object("Sale", strconv.Itoa(started))
-			untilNil(t, func() error { return run.Call(t.Context(), "Start", sale{started, server.URL}, nil) })
+			untilNil(t, func() error {
+				return run.Call(t.Context(), "Start", sale{started, server.URL}, nil)
+			})
 		}
 		untilNil(t, func() error {
 			if m.count() < before+(started-from)*3/2 {
@@ -300,8 +303,8 @@ func (m *services) check(t *testing.T, cl *client.Client) {
 			t.Errorf("seller %d has %d; want %d", i, got, want)
 		}
 	}
-	// A result is stored before any later step begins. So the request that gave it is the last of its
-	// step, and no request of an earlier step begins after one of a later step.
+	// A result is stored before any later step begins. So the request that gave it is the last of
+	// its step, and no request of an earlier step begins after one of a later step.
 	order := map[string]int{"reserve": 1, "charge": 2, "ship": 3, "send": 3, "refund": 4, "release": 5}
 	bySale := map[int][]serviceRequest{}
 	for _, r := range m.requests {
@@ -309,7 +312,8 @@ func (m *services) check(t *testing.T, cl *client.Client) {
 			t.Errorf("sale %d: %s ran again after the request that gave its result", r.sale, r.step)
 		}
 		for _, o := range bySale[r.sale] {
-			if r.step != o.step && cmp.Compare(order[r.step], order[o.step]) != cmp.Compare(r.began, o.began) {
+			if r.step != o.step &&
+				cmp.Compare(order[r.step], order[o.step]) != cmp.Compare(r.began, o.began) {
 				t.Errorf("sale %d: %+v and %+v are out of order", r.sale, r, o)
 			}
 		}

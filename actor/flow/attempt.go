@@ -102,8 +102,8 @@ func (f *Flow) work(name string, into any, opts []Option, fn task) error {
 	})
 }
 
-// attempt runs fn once. Await commits the count of this attempt together with the result of the step
-// before, so a step costs one commit.
+// attempt runs fn once. Await commits the count of this attempt together with the result of the
+// step before, so a step costs one commit.
 func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 	f.attempts++
 	if s.Begin(); !f.save(s) {
@@ -163,8 +163,8 @@ type outcome struct {
 	left  bool   // the function has not returned
 }
 
-// try runs fn on a goroutine of its own. Otherwise a function that ignores its context would hold up
-// its run, and each hand-over of the shard, forever.
+// try runs fn on a goroutine of its own. Otherwise a function that ignores its context would hold
+// up its run, and each hand-over of the shard, forever.
 func try(ctx context.Context, timeout time.Duration, fn task) outcome {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

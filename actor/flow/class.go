@@ -39,8 +39,8 @@ type Status struct {
 // Cancel lets a running attempt or Call end first, and does not stop the undoing. A Signal or a
 // Cancel that comes before Start is kept. The class's other methods are [actor.Internal].
 //
-// version is positive. It is also the class's [actor.StateVersion], so older code leaves a run alone
-// once newer code has touched it.
+// version is positive. It is also the class's [actor.StateVersion], so older code leaves a run
+// alone once newer code has touched it.
 func Define[A any](name string, version int, fn func(*Flow, A) error,
 	opts ...actor.ClassOption) actor.Class {
 	newObject := func(ctx context.Context, s *actor.State) (*object[A], error) {

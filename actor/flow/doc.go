@@ -8,9 +8,9 @@
 // Names identify steps. In a loop, add the index. A step that must wait returns [ErrSuspended], and
 // so does every later one of the pass.
 //
-// A run is stuck if its code no longer fits what it has stored, uses a name twice, panics, or cannot
-// undo. Then nothing runs, [Status] says why, and the run looks again every 5 minutes. You may
-// change what a step does, and add steps that no run has passed. For anything else, raise the
+// A run is stuck if its code no longer fits what it has stored, uses a name twice, panics, or
+// cannot undo. Then nothing runs, [Status] says why, and the run looks again every 5 minutes. You
+// may change what a step does, and add steps that no run has passed. For anything else, raise the
 // version and branch on [Flow.Version].
 //
 // A run has at most 1,000 steps. It expires 30 days after its end; then its key is free again. The

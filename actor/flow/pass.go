@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"sync"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
@@ -27,9 +26,8 @@ type Flow struct {
 	keys    string // what the run's idempotency keys are made of
 	version int
 
-	// mu is held during a step, and forever after the pass. Steps only try to take it.
-	mu     sync.Mutex
-	nested atomic.Bool  // one has found it taken
+	turn   turn
+	nested atomic.Bool  // a step has found the turn taken
 	late   atomic.Int32 // steps that were refused
 
 	ctx      context.Context
@@ -38,6 +36,22 @@ type Flow struct {
 	undo     []func() error
 	attempts int
 	stop     *stop // nil while the pass goes on
+}
+
+// turn is the right to use a Flow. A step has it while it runs, and the pass keeps it at its end.
+// Steps never wait for it: one that finds it taken was begun within another, or on a goroutine.
+type turn chan struct{}
+
+func (t turn) take()    { t <- struct{}{} }
+func (t turn) release() { <-t }
+
+func (t turn) try() bool {
+	select {
+	case t <- struct{}{}:
+		return true
+	default:
+		return false
+	}
 }
 
 // stop says why a pass ends before its run does.
@@ -50,12 +64,12 @@ type stop struct {
 
 func (r *run) newPass(ctx context.Context) *Flow {
 	return &Flow{keys: r.s.ID().String() + "\x00" + r.head.Nonce + "\x00", version: r.head.Version,
-		ctx: ctx, r: r, pass: journal.Begin(r.steps)}
+		turn: make(turn, 1), ctx: ctx, r: r, pass: journal.Begin(r.steps)}
 }
 
 // execute makes the pass, and stores what comes next.
 func (f *Flow) execute(fn func(*Flow) error) error {
-	f.mu.Lock()
+	f.turn.take()
 	if cause := f.guard(func() error { return fn(f) }); cause != nil {
 		f.pass.Undo(cause.Error())
 		for i := len(f.undo) - 1; i >= 0 && f.stop == nil; i-- {
@@ -75,11 +89,11 @@ func (f *Flow) execute(fn func(*Flow) error) error {
 }
 
 // guard runs code of the flow, and returns its error unless the pass has stopped. It releases
-// f.mu only meanwhile, so that no goroutine which that code has left behind begins a step.
+// the turn only meanwhile, so that no goroutine which that code has left behind begins a step.
 func (f *Flow) guard(fn func() error) (err error) {
 	defer func() {
 		p := recover()
-		f.mu.Lock()
+		f.turn.take()
 		switch {
 		case f.stop != nil: // a panic may come from the zero result of a step that must wait
 		case p != nil:
@@ -95,7 +109,7 @@ func (f *Flow) guard(fn func() error) (err error) {
 			err = nil
 		}
 	}()
-	f.mu.Unlock()
+	f.turn.release()
 	return plain(fn())
 }
 
@@ -164,16 +178,16 @@ func (f *Flow) ok(err error) bool {
 // lateMost ends a loop that swallows ErrSuspended, and would otherwise spin forever.
 const lateMost = 100 * journal.MaxSteps
 
-// enter takes f.mu if the pass goes on.
+// enter takes the turn if the pass goes on.
 func (f *Flow) enter() bool {
-	if !f.mu.TryLock() {
+	if !f.turn.try() {
 		f.nested.Store(true)
 		return false
 	}
 	if f.stop == nil {
 		return true
 	}
-	f.mu.Unlock()
+	f.turn.release()
 	if f.late.Add(1) > lateMost {
 		panic(ErrSuspended) // guard ignores it
 	}
@@ -186,7 +200,7 @@ func (f *Flow) step(name, kind string, into any, work func(*journal.Step)) error
 	if !f.enter() {
 		return ErrSuspended
 	}
-	defer f.mu.Unlock()
+	defer f.turn.release()
 	s, err := f.pass.Meet(name, kind, now())
 	if err != nil {
 		f.stick(err)

@@ -14,9 +14,9 @@ import (
 )
 
 // Call runs a method of an object, and decodes its result into reply unless that is nil. It is
-// [actor.State.Send] with a reply: a method that writes in one batch takes effect exactly once. Call
-// ends only with the method's result, or with an error that has a name. So its outcome is never in
-// doubt. The argument has at most 64 KiB.
+// [actor.State.Send] with a reply: a method that writes in one batch takes effect exactly once.
+// Call ends only with the method's result, or with an error that has a name. So its outcome is
+// never in doubt. The argument has at most 64 KiB.
 func (f *Flow) Call(name string, to actor.ID, method string, arg, reply any) error {
 	return f.step(name, journal.Call, reply, func(s *journal.Step) {
 		if s.Tag != "" {
@@ -42,7 +42,8 @@ func (f *Flow) Call(name string, to actor.ID, method string, arg, reply any) err
 	})
 }
 
-// Sleep waits for d, counted from the pass that first reaches it. The run needs no memory meanwhile.
+// Sleep waits for d, counted from the pass that first reaches it. The run needs no memory
+// meanwhile.
 func (f *Flow) Sleep(name string, d time.Duration) error {
 	return f.step(name, journal.Sleep, nil, func(s *journal.Step) {
 		f.await(s, d, func() { s.Succeed(now(), false) })
@@ -84,14 +85,14 @@ func (f *Flow) await(s *journal.Step, d time.Duration, finish func()) {
 }
 
 // Undo registers fn to run if the flow's function returns an error. Such functions run in reverse
-// order. They are flow code, with steps of their own. If one fails, the run is stuck: it never skips
-// an undo.
+// order. They are flow code, with steps of their own. If one fails, the run is stuck: it never
+// skips an undo.
 //
 // Register one before a [Step], which may have had effect although it fails, and after a
 // [Flow.Call], which is never in doubt.
 func (f *Flow) Undo(fn func() error) {
 	if f.enter() {
-		defer f.mu.Unlock()
+		defer f.turn.release()
 		f.undo = append(f.undo, fn)
 	}
 }

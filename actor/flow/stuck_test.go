@@ -34,9 +34,11 @@ func TestCodeChanges(t *testing.T) {
 			f.Undo(func() error { return r.do(f, "refund") })
 			return cmp.Or(charge[int](r, f, "charge"), r.do(f, "log"), errDown)
 		},
-		"does not fit its type": func(r *run, f *flow.Flow) error { return charge[[]int](r, f, "charge") },
-		"without a result":      func(r *run, f *flow.Flow) error { return charge[int](r, f, "log") },
-		"began as a sleep":      func(r *run, f *flow.Flow) error { return r.do(f, "pause") },
+		"does not fit its type": func(r *run, f *flow.Flow) error {
+			return charge[[]int](r, f, "charge")
+		},
+		"without a result": func(r *run, f *flow.Flow) error { return charge[int](r, f, "log") },
+		"began as a sleep": func(r *run, f *flow.Flow) error { return r.do(f, "pause") },
 		"of an Undo": func(r *run, f *flow.Flow) error {
 			f.Undo(func() error { return firstRelease(r, f) })
 			return errDown

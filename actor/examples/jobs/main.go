@@ -1,6 +1,7 @@
 // Command jobs runs jobs at a given time, each at least once, even if the process that accepted
-// them is gone. A queue is an object with a schedule for each job. When one is due, a message starts
-// a flow. That retries the work, so a slow or failing job holds up no other, and reports back.
+// them is gone. A queue is an object with a schedule for each job. When one is due, a message
+// starts a flow. That retries the work, so a slow or failing job holds up no other, and reports
+// back.
 package main
 
 import (

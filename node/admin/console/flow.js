@@ -126,7 +126,8 @@ function row(s, open) {
         (last.try > failures.length ? `, the last ${failures.length}` : '')),
       failures.map(f => h('div', {}, h('small', {title: date(f.at)}, `${f.try}. ${clock(f.at)} `),
         text(f.error, ''))))),
-    h('td', {title: 'began ' + date(s.began)}, h('small', {}, s.ended ? lasted(s.began, s.ended) : '')))
+    h('td', {title: 'began ' + date(s.began)},
+      h('small', {}, s.ended ? lasted(s.began, s.ended) : '')))
 }
 
 /** @param {Step} s */

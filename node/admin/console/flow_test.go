@@ -53,8 +53,8 @@ func TestFlowInBrowser(t *testing.T) {
 	}
 	b.choose("[name=method]", "Start")
 	b.do(chromedp.SendKeys(".argument input", "12\r"))
-	b.await(".flow", "running at packed", name, "done after 3 attempts", "Counter/<b>till</b> Increment",
-		"waits for its event until")
+	b.await(".flow", "running at packed", name, "done after 3 attempts",
+		"Counter/<b>till</b> Increment", "waits for its event until")
 	b.do(chromedp.Click(".flow summary"))
 	b.await(".flow details[open]", "2 failed attempts", problem)
 	b.picture("flow-running")
@@ -65,11 +65,12 @@ func TestFlowInBrowser(t *testing.T) {
 	b.await(".flow", "canceled: the run was canceled")
 	b.await(".flow details[open]", problem)
 	b.await(".events", "revoke", "refund")
-	if got := b.eval(`[...document.querySelectorAll(".flow th")].map(e => e.textContent).join()`); got !=
-		name+",credit,packed,Undo,revoke,refund" {
+	got := b.eval(`[...document.querySelectorAll(".flow th")].map(e => e.textContent).join()`)
+	if got != name+",credit,packed,Undo,revoke,refund" {
 		t.Errorf("the steps are %s", got)
 	}
-	if made := b.eval(`String(document.querySelectorAll("main img, main bdi b").length)`); made != "0" {
+	made := b.eval(`String(document.querySelectorAll("main img, main bdi b").length)`)
+	if made != "0" {
 		t.Errorf("users' text became %s parts of the page", made)
 	}
 	b.picture("flow-failed")

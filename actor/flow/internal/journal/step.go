@@ -34,8 +34,8 @@ type Step struct {
 	Failures []Failure `json:"failures,omitempty"` // the last ones
 
 	To string `json:"to,omitempty"` // of a Call: object and method
-	// Tag is that of a Call's message. It is random, because a reply may be meant for an earlier run
-	// under the same key, or for this one before it was rewound.
+	// Tag is that of a Call's message. It is random, because a reply may be meant for an earlier
+	// run under the same key, or for this one before it was rewound.
 	Tag string `json:"tag,omitempty"`
 
 	Ended    int64  `json:"ended,omitempty"` // 0: the step is not finished
