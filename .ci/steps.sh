@@ -170,7 +170,7 @@ with_imports() {
 
 packages_slow() {
   dirs_with 'slowtest\.|^//go:build slow' '*_test.go' | grep -vxE 'cmd/ringfence|node/admin/console' |
-    timed slow 8 cmd=190 node/nodetest=130 node=50 node/sim=45 actor/host=25 store/replica=30
+    timed slow 8 cmd=190 node/nodetest=150 node=50 node/sim=45 actor/host=25 store/replica=30
 }
 
 step_slow() { slow_test -skip "$own_step" "$@"; }

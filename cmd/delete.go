@@ -20,7 +20,8 @@ func (a *app) deleteCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "delete CLASS/KEY | CLASS --all",
 		Short: "Delete an object's data, or all objects of a class that no node serves",
-		Long: `Delete everything that an object has stored: its storage, its alarm, and the
+		Long: `Delete everything that an object has stored: its storage, its alarm, its schedules,
+its expiry, its index entries, the messages that it has sent and that still wait, and the
 idempotency keys that it remembers. The object must be idle, or become so within --timeout.
 
 With --all, all objects of a class are deleted. Use it for classes that you have removed: it is

@@ -19,7 +19,7 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 		"--listen `addresses` of a cluster: work on copies of its objects, "+
 			"and change nothing there")
 	c.Flags().BoolVar(&o.from.Alarms, "alarms", false,
-		"with --from: let the alarms of copied objects fire")
+		"with --from: let alarms, schedules, messages and expiries of copied objects fire")
 	c.Flags().StringSliceVar(&o.from.Live, "live", nil,
 		"with --from: `classes` whose calls go to the cluster, where they take effect")
 	c.Flags().StringVar(&o.from.TLS, "tls", setting(tlsEnv),

@@ -38,7 +38,8 @@ be read, the command names it, exports the others, and exits with code 1. With -
 in FILE.incomplete, and FILE is unchanged.
 
 A line has the object, its alarm, the version of its state, the idempotency keys that it
-remembers, its storage, and the pages of its database. A large object has several lines.
+remembers, its storage, the pages of its database, and its schedules, waiting messages, expiry and
+index entries. A large object has several lines.
 
 A value that JSON cannot express is wrapped in an object that names its type: {"$bytes":…} (base64),
 {"$time":…}, {"$float32":…}, {"$float":"NaN"}, {"$map":[[key,value],…]} for a map whose keys are

@@ -31,7 +31,8 @@ with different data is reported and left alone, and the exit code is 1, unless y
 
 No imported alarm fires before every object is stored or skipped. Keep callers away until the
 command has ended: an object that is called before it is stored starts empty. --replace first holds
-the current alarms of the file's objects. Alarms of other objects still fire.
+the current alarms of the file's objects. Alarms of other objects still fire. Schedules, messages
+and expiries are held like alarms. An imported message takes effect at least once.
 
 See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backup.`,
 		Example: fmt.Sprintf("  %s import backup.jsonl\n  %s import backup.jsonl.gz "+

@@ -94,7 +94,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.StringSliceVar(&f.from.Live, "live", nil,
 		"with --from: classes whose calls go to the cluster")
 	fl.BoolVar(&f.from.Alarms, "alarms", false,
-		"with --from: let the alarms of copied objects fire")
+		"with --from: let alarms, schedules, messages and expiries of copied objects fire")
 	fl.BoolVar(&f.controlled, "control-stdin", false, "read the commands of `demo` from stdin")
 	for _, name := range []string{
 		"control-stdin", "web-loopback", "from", "from-tls", "live", "alarms",

@@ -21,16 +21,17 @@ func (a *app) rewindCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rewind CLASS/KEY --at WHEN",
 		Short: "Put one object back to a moment of the backup",
-		Long: `Put one object back to a moment of the backup: its storage, its database, its alarm
-and its idempotency keys. The nodes must run with --backup. Other objects stay as they are, and
-calls of this one fail as not run while it is written.
+		Long: `Put one object back to a moment of the backup: its storage, its database, its alarm,
+its schedules, expiry and index entries, and its idempotency keys. The nodes must run with --backup.
+Other objects stay as they are, and calls of this one fail as not run while it is written. An expiry
+that has passed is dropped. Messages are not rewound, and replies do not come again.
 
 WHEN is the name of a moment, a time in RFC 3339, or a duration such as 10m for ten minutes ago. A
 time means the last moment not after it. The command prints that moment, and the one that undoes
 the rewind. If the object did not exist then, it is empty afterwards.
 
 With --as, the object stays as it is, and an empty object of its class gets its past, without the
-alarm. Use that to look before you rewind.
+alarm, schedules, expiry and index entries. Use that to look before you rewind.
 
 A rewind takes effect at most once. Once the object is closed, its owner finishes the rewind also
 without the command. If the command cannot tell how it ends, the exit code is 3.

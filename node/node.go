@@ -110,7 +110,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 				n.overlay.Close()
 			}
 		}()
-		opts.Fetch = n.overlay.Fetch
+		opts.Fetch, opts.NoAutostart = n.overlay.Fetch, !n.overlay.Fires()
 	}
 	if n.host, err = host.New(classes, opts); err != nil {
 		return nil, err

@@ -20,8 +20,8 @@ type Change struct {
 	Ticket  Ticket
 	Delete  bool     // first remove all data, including the alarm and the idempotency keys
 	Content *Content // then store this; nil: nothing
-	// Pause holds the alarm that the object has, and Resume releases a held one. Either stands
-	// alone.
+	// Pause holds the alarm, schedules, messages and expiry that the object has, and Resume
+	// releases them. Either stands alone.
 	Pause, Resume bool
 }
 
@@ -209,7 +209,7 @@ func (e *edit) execute(r *run) ending {
 		}
 	}
 	r.s.mu.Lock()
-	firing := r.s.firing[r.Object] != nil
+	firing := r.s.firing[r.Object] != nil || len(r.s.work.running[r.Object]) > 0
 	r.s.mu.Unlock()
 	if active && (e.Delete || e.Pause && firing) {
 		return r.fail(skipped, overloaded(r.Object, textInUse))
@@ -227,6 +227,10 @@ func (e *edit) execute(r *run) ending {
 		return r.fail(skipped, notRun(err))
 	case active && e.plan.needsIdle:
 		return r.fail(skipped, overloaded(r.Object, textInUse))
+	case e.plan.dropsMessages:
+		if err := e.makeRoom(r); err != nil {
+			return r.fail(skipped, notRun(err))
+		}
 	}
 	return returned
 }

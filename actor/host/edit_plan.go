@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -22,9 +23,10 @@ type Content struct {
 	Alarm    *alarm.Record // nil: none
 	Version  int           // state version
 	Replies  []actor.Entry // stored replies, by idempotency key
-	// An object may come in parts: its storage in the order of the keys, then its pages. Follows:
-	// this is not the first part. Next is the key at which the next part of the storage begins,
-	// empty for the last. MorePages: a later part has pages.
+	Work     work.Contents // schedules, messages, expiry and index entries
+	// An object may come in parts: its storage in the order of the keys, then its pages, then its
+	// schedules and messages. Follows: this is not the first part. Next is the key at which the next
+	// part of the storage begins, empty for the last. MorePages: a later part has pages.
 	Follows   bool
 	Next      string
 	MorePages bool
@@ -35,17 +37,18 @@ type Content struct {
 	// imported was complete, and this part is only compared with it.
 	Announced bool
 	// Hold: Alarm is that of the whole object. The last part stores it so that it does not fire. A
-	// part that has only the alarm, without Hold, releases it.
+	// part that has only the alarm, without Hold, releases it. Work stays held until a Resume.
 	Hold bool
 	// OnlyHeld: a part that has only the alarm sets no other one than a held one.
 	OnlyHeld bool
 }
 
 // continues reports whether another part of the object follows.
-func (c *Content) continues() bool { return c.Next != "" || c.MorePages }
+func (c *Content) continues() bool { return c.Next != "" || c.MorePages || c.Work.More }
 
 func (c *Content) onlyAlarm() bool {
-	return c.Follows && c.Alarm != nil && !c.Hold && !c.NewPages && len(c.Items)+len(c.Pages) == 0
+	return c.Follows && c.Alarm != nil && !c.Hold && !c.NewPages && len(c.Items)+len(c.Pages) == 0 &&
+		!c.Work.Any()
 }
 
 // plan is what a Change writes.
@@ -73,6 +76,12 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 	}
 	begunBy, begun := unfinished[b.id()]
 	c := ch.Content
+	if c != nil && c.Work.Any() {
+		if err := b.allowWork("the schedules, messages, expiry or index entries of an " +
+			"export"); err != nil {
+			return p, err
+		}
+	}
 	var old *alarm.Record
 	if rec, ok, err := b.alarm(r); err != nil {
 		return p, err
@@ -81,12 +90,16 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 	}
 	var found match
 	switch {
-	case ch.Pause && old != nil:
-		return plan{writes: old.Hold().Set(b.id(), old.Due)}, nil
-	case ch.Resume && old != nil && old.IsHeld():
-		return plan{writes: old.Release().Set(b.id(), old.Due)}, nil
-	case ch.Pause || ch.Resume:
-		return p, nil
+	case ch.Pause:
+		if p.writes, err = b.pauseWork(r); old != nil {
+			p.writes = append(p.writes, old.Hold().Set(b.id(), old.Due)...)
+		}
+		return p, err
+	case ch.Resume:
+		if p.writes, err = r.work().Release(); old != nil && old.IsHeld() {
+			p.writes = append(p.writes, old.Release().Set(b.id(), old.Due)...)
+		}
+		return p, b.workFailed(err)
 	case ch.Delete || begun && !c.Follows:
 		if p.writes, err = b.erasure(r); err != nil {
 			return p, err
@@ -97,7 +110,7 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 	case begun && begunBy != c.Import:
 		found = differs
 	case !begun:
-		if found, err = b.compare(c, old); err != nil {
+		if found, err = b.compare(r, c, old); err != nil {
 			return p, err
 		}
 	}
@@ -105,7 +118,10 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 	case differs:
 		return plan{notEmpty: true}, nil
 	case equal:
-		return plan{writes: c.alarmWrites(b.id(), old)}, nil
+		if !c.Follows && !c.Work.Fires() { // no Resume will come for a hold that is left over
+			p.writes, err = r.work().DropHold()
+		}
+		return plan{writes: append(p.writes, c.alarmWrites(b.id(), old)...)}, b.workFailed(err)
 	}
 	p.needsIdle = true
 	mark := shard.Write{Key: shard.ImportKey(b.id().Class, b.id().Key), Delete: true}
@@ -114,7 +130,11 @@ func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
 		if err != nil {
 			return p, err
 		}
-		p.writes = overwrite(p.writes, append(ws, c.alarmWrites(b.id(), old)...))
+		work, err := b.workWrites(r, c, p.dropsMessages)
+		if err != nil {
+			return p, err
+		}
+		p.writes = overwrite(p.writes, slices.Concat(ws, work, c.alarmWrites(b.id(), old)))
 		if c.continues() {
 			mark.Value, mark.Delete = []byte(c.Import), false
 		}
@@ -167,7 +187,7 @@ const (
 )
 
 // compare compares c with what the object has where c belongs. old is the object's alarm.
-func (b *instance) compare(c *Content, old *alarm.Record) (match, error) {
+func (b *instance) compare(r *run, c *Content, old *alarm.Record) (match, error) {
 	want := map[string][]byte{}
 	for _, w := range b.dataWrites(c) {
 		want[string(w.Key)] = w.Value
@@ -196,8 +216,11 @@ func (b *instance) compare(c *Content, old *alarm.Record) (match, error) {
 			found++
 		}
 	}
+	sameWork, err := b.sameWork(r, &c.Work, !c.Follows)
 	switch {
-	case found != 0 && found != len(want):
+	case err != nil:
+		return 0, err
+	case found != 0 && found != len(want), c.Follows && !sameWork:
 		return differs, nil
 	case c.Follows && found == len(want):
 		return equal, nil
@@ -207,14 +230,14 @@ func (b *instance) compare(c *Content, old *alarm.Record) (match, error) {
 		return empty, nil
 	}
 	if found == 0 && old == nil {
-		if has, err := b.hasData(); err != nil || !has {
+		if has, err := b.hasData(r); err != nil || !has {
 			return empty, err
 		}
 	}
 	// Commands of 0.1.0 send the alarm of a large object after its last part.
 	sameAlarm := old == nil || c.Alarm == nil && c.continues() && !c.Hold ||
 		c.Alarm != nil && c.Alarm.Scheduled == old.Scheduled
-	if found != len(want) || !sameAlarm {
+	if found != len(want) || !sameAlarm || !sameWork {
 		return differs, nil
 	}
 	return equal, nil
@@ -238,7 +261,10 @@ func (b *instance) rangesOf(c *Content) (ranges [][2][]byte, _ error) {
 		ranges = append(ranges, [2][]byte{start, end})
 	}
 	if !c.Follows {
-		ranges = append(ranges, [2][]byte{b.recordsStart(), b.pageKey("")})
+		// The records of work lie between these two. sameWork compares them.
+		ranges = append(ranges,
+			[2][]byte{b.recordsStart(), append(b.recordsStart(), shard.MetaExpiry)},
+			[2][]byte{append(b.recordsStart(), shard.MetaReceipts+1), b.pageKey("")})
 	}
 	start, end := b.pageKey(""), shard.PrefixEnd(b.pageKey(""))
 	if len(c.Pages) > 0 && c.Follows && !c.NewPages {
@@ -265,15 +291,16 @@ func (b *instance) isData(key string) bool {
 	return !ok || !shard.IsAutomaticRecord([]byte(record))
 }
 
-// hasData reports whether the object has any storage or pages.
-func (b *instance) hasData() (bool, error) {
+// hasData reports whether the object has any storage, pages or work.
+func (b *instance) hasData(r *run) (bool, error) {
 	for _, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
 		if found, err := b.stored(prefix, shard.PrefixEnd(prefix), 1); err != nil ||
 			len(found) > 0 {
 			return true, err
 		}
 	}
-	return false, nil
+	none, err := b.sameWork(r, new(work.Contents), true)
+	return !none, err
 }
 
 // fewKeys is how many keys a deletion removes one by one. Each removal of a range slows all reads
@@ -297,14 +324,17 @@ func (b *instance) deletion(r *run) ([]shard.Write, error) {
 			keys = append(keys, shard.Write{Key: []byte(e.Key), Delete: true})
 		}
 	}
+	half, err := b.halfSchedules(r)
+	if err != nil {
+		return nil, err
+	}
 	var work []shard.Write
 	if r.usesWork() {
-		var err error
 		if work, err = r.work().Removal(); err != nil {
 			return nil, b.workFailed(err)
 		}
 	}
-	ws := slices.Concat(ranges, work, keys) // ranges come first
+	ws := slices.Concat(ranges, half, work, keys) // ranges come first
 	indexed, err := b.clearAlarm(r)
 	if err != nil {
 		return nil, err
@@ -380,7 +410,7 @@ func (b *instance) dataWrites(c *Content) (ws []shard.Write) {
 	return ws
 }
 
-// contentWrites returns the writes that store c, except for the alarm.
+// contentWrites returns the writes that store c, except for its alarm and its work.
 func (b *instance) contentWrites(c *Content) (ws []shard.Write, err error) {
 	for _, e := range c.Replies {
 		if err := new(ledger.Record).Decode(actor.SharedBytes(e.Value)); err != nil {

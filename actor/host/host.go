@@ -30,6 +30,8 @@ type Options struct {
 	// Fetch, if set, supplies an object's data before its first event here. The event waits for it,
 	// and fails if Fetch does.
 	Fetch Fetch
+	// NoAutostart makes the host ignore actor.Autostart.
+	NoAutostart bool
 	// Skim checks the bytes of an argument before they are decoded into a value of the type, and
 	// refuses input that is unsafe to decode. If it is nil, nothing is refused.
 	Skim func(actor.Encoding, reflect.Type, []byte) error

@@ -176,20 +176,29 @@ func (w *Rewinding) Clear(undo string) error {
 	}, nil)
 }
 
-// Write stores one batch of the object's storage, pages and replies. It must have one write for
-// each key, and ranges before all others. The host owns ws afterwards.
+// Write stores one batch of the object's storage, pages, schedules and replies. It must have one
+// write for each key, and ranges before all others. The host owns ws afterwards.
 func (w *Rewinding) Write(ws []shard.Write) error {
 	return w.step(func(*run, *instance) ([]shard.Write, error) { return ws, nil }, nil)
 }
 
 // Finish stores the alarm, the state version and the time of the rewind, and opens the object, in
-// one batch. It stores result with the receipt.
-func (w *Rewinding) Finish(al *alarm.Record, version int, result []byte) error {
-	return w.step(func(_ *run, b *instance) ([]shard.Write, error) {
+// one batch. work is what work.Object.Reinstate has returned. It stores result with the receipt.
+func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, result []byte) error {
+	return w.step(func(r *run, b *instance) ([]shard.Write, error) {
 		c := &Content{Alarm: al, Version: version}
 		ws, err := b.contentWrites(c)
 		if err != nil {
 			return nil, err
+		}
+		if ws = append(ws, work...); len(work) > 0 && !r.usesWork() {
+			ws = append(ws, shard.Write{Key: shard.UsesKey(w.id.Class), Value: []byte{}})
+		}
+		if b.waiting() == 0 { // nothing is left of what an import has held
+			hold, err := r.work().DropHold()
+			if ws = append(ws, hold...); err != nil {
+				return nil, err
+			}
 		}
 		// The time must grow whatever this owner's clock says, because tokens of locks rest on it.
 		at, own := time.Now(), b.restoredKey()

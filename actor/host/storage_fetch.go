@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
@@ -50,7 +51,11 @@ func (r *run) copyObject() error {
 		if err != nil {
 			return err
 		}
-		return r.store(append(ws, c.alarmWrites(r.Object, nil)...))
+		work, err := b.workWrites(r, c, false)
+		if err != nil {
+			return err
+		}
+		return r.store(slices.Concat(ws, work, c.alarmWrites(r.Object, nil)))
 	})
 }
 

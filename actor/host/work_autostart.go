@@ -14,6 +14,9 @@ import (
 // autostart activates the shard's objects that actor.Autostart names, unless an earlier owner has.
 // The classes say what is to do, so nothing is stored until it is done.
 func (s *ownedShard) autostart() {
+	if s.h.opts.NoAutostart {
+		return
+	}
 	for name, cl := range s.h.classes {
 		for _, key := range cl.Autostart() {
 			id, in := actor.ID{Class: name, Key: key}, ring.ShardID(0)

@@ -163,7 +163,8 @@ func (b *instance) Schedules(ctx context.Context) (list []actor.Scheduled, _ err
 	all, err := r.work().Schedules()
 	for _, s := range all {
 		list = append(list, actor.Scheduled{Name: s.Name, Method: s.Method,
-			LastError: s.Failure.Error, Next: time.UnixMilli(s.Next()).UTC(), Tries: s.Failure.Tries})
+			LastError: s.Failure.Error, Next: time.UnixMilli(s.Shown()).UTC(),
+			Tries: s.Failure.Tries})
 	}
 	return list, b.workFailed(err)
 }

@@ -90,7 +90,7 @@ func (x *exporter) resume() error {
 func (x *exporter) addObjects() error {
 	began := time.Now()
 	ids, more, err := stored.Objects(x.at, stored.Query{Class: x.q.Class, Limit: exportObjects,
-		After: actor.ID{Class: x.q.After.Class, Key: x.q.After.Key}})
+		After: actor.ID{Class: x.q.After.Class, Key: x.q.After.Key}, Now: began.UnixMilli()})
 	if err != nil {
 		return err
 	}
@@ -116,6 +116,9 @@ func (x *exporter) add(from *ExportCursor) error {
 		room = oldExportBytes
 	}
 	lines, next, err := exportLines(at, from, room)
+	if err == nil && next != nil && next.Work != nil && !x.q.KeepGoing {
+		err = errOldCommand(at.object)
+	}
 	if err != nil {
 		if !x.q.KeepGoing || errors.Is(err, store.ErrClosed) {
 			return err
@@ -135,6 +138,9 @@ func (x *exporter) add(from *ExportCursor) error {
 
 // positionOf returns a text that is equal for cursors at the same place within an object.
 func positionOf(c *ExportCursor) string {
+	if w := c.Work; w != nil {
+		return fmt.Sprintf("work %t %x", w.Messages, w.From)
+	}
 	if d := c.Database; d != nil {
 		return fmt.Sprintf("page %x of %x", d.From, d.Head)
 	}

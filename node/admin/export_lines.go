@@ -4,11 +4,14 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -23,6 +26,7 @@ type exportedJSON struct {
 	Storage      []entryJSON `json:"storage"`
 	Pages        []Page      `json:"pages,omitempty"`
 	MorePages    bool        `json:"more_pages,omitempty"`
+	ops.ExportedWork
 }
 
 type entryJSON struct {
@@ -37,14 +41,55 @@ const (
 	partBytes = 2 << 20 // not counting its last value
 )
 
-// exportLines returns the next lines of the cursor's object: first its storage, then its database.
-// They have about room bytes. next is nil after the last line. r must not change meanwhile.
+// exportLines returns the next lines of the cursor's object: first its storage, then its database,
+// then its schedules and messages. They have about room bytes. next is nil after the last line. r
+// must not change meanwhile.
 func exportLines(r shard.Reader, from *ExportCursor,
 	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
 	id := actor.ID{Class: from.Class, Key: from.Key}
 	if err := checkFinished(r, id); err != nil {
 		return nil, nil, err
 	}
+	if from.Work != nil {
+		return workLines(r, id, from.Work, room)
+	}
+	records, err := stored.ReadRecords(r, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	var w ops.ExportedWork
+	expired := false
+	if records.Work {
+		if !from.WithinObject() { // an export that has begun is of that moment
+			expired, err = work.Stored(r, id).Expired(time.Now().UnixMilli())
+		}
+		if err == nil {
+			w, err = firstWork(r, id, expired)
+		}
+	}
+	switch {
+	case err != nil:
+	case !expired:
+		lines, next, err = dataLines(r, from, &records, w, room)
+	case w.MoreWork || len(w.Messages) > 0:
+		lines = make([]json.RawMessage, 1)
+		lines[0], err = encodeJSON(&exportedJSON{Object: id.String(), Storage: []entryJSON{},
+			ExportedWork: w})
+	}
+	if err != nil || next != nil || !w.MoreWork {
+		return lines, next, err
+	}
+	for _, line := range lines {
+		room -= len(line)
+	}
+	more, next, err := workLines(r, id, &ops.WorkCursor{Messages: expired}, room)
+	return append(lines, more...), next, err
+}
+
+// dataLines is exportLines for the storage and the database. w goes into the object's first line.
+func dataLines(r shard.Reader, from *ExportCursor, records *stored.Records, w ops.ExportedWork,
+	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
+	id := actor.ID{Class: from.Class, Key: from.Key}
 	head, err := stored.Page(r, id, pagefile.HeadKey)
 	if err != nil {
 		return nil, nil, err
@@ -52,7 +97,8 @@ func exportLines(r shard.Reader, from *ExportCursor,
 	at := DatabaseCursor{Head: head}
 	if from.Database == nil {
 		var key *value.Text
-		if lines, key, err = storageLines(r, id, string(from.From), head != nil, room); key != nil {
+		lines, key, err = storageLines(r, id, string(from.From), records, w, head != nil, room)
+		if key != nil {
 			next = &ExportCursor{Class: id.Class, Key: id.Key, From: *key}
 		}
 		if err != nil || next != nil || head == nil {
@@ -71,7 +117,7 @@ func exportLines(r shard.Reader, from *ExportCursor,
 	if head == nil { // it was deleted: see resumeDatabase
 		p.Pages = []Page{{Name: []byte(pagefile.HeadKey)}}
 	}
-	more, err := pageLines(id, p.Pages, p.Next != nil)
+	more, err := pageLines(id, p.Pages, p.Next != nil, w.MoreWork)
 	if at.From = p.Next; p.Next != nil {
 		next = &ExportCursor{Class: id.Class, Key: id.Key, Database: &at}
 	}
@@ -97,18 +143,21 @@ func resumeDatabase(id actor.ID, at DatabaseCursor, head []byte) (DatabaseCursor
 
 // storageLines returns the lines with an object's records and storage, from the key from on. next
 // is the first key that they lack. database says that lines with pages follow.
-func storageLines(r shard.Reader, id actor.ID, from string, database bool,
+func storageLines(r shard.Reader, id actor.ID, from string, records *stored.Records,
+	w ops.ExportedWork, database bool,
 	room int) (lines []json.RawMessage, next *value.Text, err error) {
 	entries, next, err := readEntries(r, id, "", from, 0, room)
 	if err != nil {
 		return nil, nil, err
 	}
-	line := exportedJSON{Object: id.String(), Part: from != "", MorePages: database}
+	part := exportedJSON{Object: id.String(), Part: true, MorePages: database,
+		ExportedWork: ops.ExportedWork{MoreWork: w.MoreWork}}
+	line := part
 	if from == "" {
-		records, err := stored.ReadRecords(r, id)
-		if err != nil || len(entries) == 0 && records.None() && !database {
-			return nil, nil, err
+		if len(entries) == 0 && records.None() && !database {
+			return nil, nil, nil
 		}
+		line.Part, line.ExportedWork = false, w
 		line.StateVersion, line.Alarm = records.Version, alarmOf(records.Alarm)
 		for _, r := range records.Replies {
 			line.Idempotent = append(line.Idempotent, Entry{Key: value.Text(r.Key), Value: r.Value})
@@ -128,14 +177,14 @@ func storageLines(r shard.Reader, id actor.ID, from string, database bool,
 		if err != nil {
 			return nil, nil, err
 		}
-		lines = append(lines, b)
-		line = exportedJSON{Object: line.Object, Part: true, MorePages: database}
+		lines, line = append(lines, b), part
 	}
 	return lines, next, nil
 }
 
 // pageLines returns lines with pages. Each fits into a batch. more says that other pages follow.
-func pageLines(id actor.ID, pages []Page, more bool) (lines []json.RawMessage, err error) {
+func pageLines(id actor.ID, pages []Page,
+	more, moreWork bool) (lines []json.RawMessage, err error) {
 	for len(pages) > 0 {
 		n, size := 0, 0
 		for n < len(pages) && n < partKeys && size < partBytes {
@@ -143,7 +192,8 @@ func pageLines(id actor.ID, pages []Page, more bool) (lines []json.RawMessage, e
 			n++
 		}
 		b, err := encodeJSON(&exportedJSON{Object: id.String(), Part: true, Storage: []entryJSON{},
-			Pages: pages[:n], MorePages: more || n < len(pages)})
+			Pages: pages[:n], MorePages: more || n < len(pages),
+			ExportedWork: ops.ExportedWork{MoreWork: moreWork}})
 		if err != nil {
 			return nil, err
 		}

@@ -93,6 +93,7 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 		}
 	}
 	ofShard := q.Query
+	ofShard.Now = time.Now().UnixMilli()
 	if q.Share > 0 {
 		ofShard.Limit = min(q.Share, ofShard.Limit)
 	}

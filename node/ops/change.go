@@ -44,6 +44,9 @@ type ChangeRequest struct {
 	Hold      bool   `msgpack:"hold,omitempty"`
 	Alarm     []byte `msgpack:"alarm,omitempty"`
 	OnlyHeld  bool   `msgpack:"only_held,omitempty"`
+	// Schedules and Messages count those of the object's earlier lines.
+	Schedules int `msgpack:"schedules,omitempty"`
+	Messages  int `msgpack:"messages,omitempty"`
 }
 
 // Change returns what the request asks for.
@@ -72,6 +75,7 @@ func (q *ChangeRequest) Change() (*host.Change, error) {
 		return nil, err
 	}
 	c.Import, c.Announced, c.Hold, c.OnlyHeld = q.Import, q.Announced, q.Hold, q.OnlyHeld
+	c.Work.SchedulesBefore, c.Work.MessagesBefore = q.Schedules, q.Messages
 	change.Content = c
 	return change, nil
 }

@@ -31,6 +31,8 @@ type ExportCursor struct {
 	From  value.Text `json:"from,omitempty"` // storage key at which the object resumes
 	// Database is set if the object's storage is complete and its database is not.
 	Database *DatabaseCursor `json:"database,omitempty"`
+	// Work is set if only schedules or messages of the object are left.
+	Work *WorkCursor `json:"work,omitempty"`
 	// View names the state from which the object's first part was read. If it has ended, the
 	// request fails with transport.CodeGone.
 	View string `json:"view,omitempty"`
@@ -38,8 +40,13 @@ type ExportCursor struct {
 
 // WithinObject reports whether the export resumes in the middle of the cursor's object.
 func (c *ExportCursor) WithinObject() bool {
-	return c != nil && (c.From != "" ||
-		c.Database != nil)
+	return c != nil && (c.From != "" || c.Database != nil || c.Work != nil)
+}
+
+// WorkCursor is the position of an export in the schedules and messages of an object.
+type WorkCursor struct {
+	Messages bool   `json:"messages,omitempty"` // the schedules are complete
+	From     []byte `json:"from,omitempty"`     // the name of a schedule, or the ID of a message
 }
 
 // DatabaseCursor is the position of an export in the database of an object.

@@ -35,7 +35,7 @@ type Imported struct {
 	Skipped   int
 	Failed    int
 	Bytes     int64 // of the lines
-	Held      int   // alarms that may not fire yet
+	Held      int   // objects whose alarm, schedules, messages or expiry may not fire yet
 	Releasing bool  // all objects are stored, and the alarms are being released
 	OldNode   bool  // a node of 0.1.0 has stored something
 }
@@ -52,6 +52,7 @@ const (
 //
 // Alarms are held until every object is stored. Those of a backup are often overdue. If they fired
 // at once, they would call objects that are not stored yet, and these would begin from nothing.
+// The same goes for schedules, messages and expiries.
 func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 	o ImportOptions) (Imported, error) {
 	im := c.importer(o)
@@ -64,8 +65,8 @@ func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 	return im.count, err
 }
 
-// Pause holds the alarms that the objects of an export have in the cluster. Call it before an
-// Import that replaces them. Otherwise the alarm of an object that is not replaced yet could act on
+// Pause holds the alarms and the work that the objects of an export have in the cluster. Call it
+// before an Import that replaces them. Otherwise an object that is not replaced yet could act on
 // one that is, and would do so again once it is replaced itself. Nodes of 0.1.0 hold nothing.
 func (c *Client) Pause(ctx context.Context, lines iter.Seq2[Line, error],
 	progress func(Imported)) error {
@@ -109,19 +110,22 @@ type importer struct {
 
 // importedObject is the state of an object between its lines.
 type importedObject struct {
-	alarm     json.RawMessage
-	announced bool // the line before has said that another follows
-	old       bool // its first line went to a node of 0.1.0
-	counted   bool
-	over      bool // it was skipped or refused, so its other lines are left out
+	alarm               json.RawMessage
+	fires               bool // it has schedules, messages or an expiry
+	schedules, messages int  // in the lines before
+	announced           bool // the line before has said that another follows
+	old                 bool // its first line went to a node of 0.1.0
+	counted             bool
+	over                bool // it was skipped or refused, so its other lines are left out
 }
 
 // heldAlarm is an alarm that the end of the import releases.
 type heldAlarm struct {
 	Object string
 	Line   int
-	Alarm  json.RawMessage
-	Old    bool // it is not stored yet
+	Alarm  json.RawMessage `json:",omitempty"`
+	Old    bool            // it is not stored yet
+	Work   bool            // the object has schedules, messages or an expiry; then Alarm may be nil
 	// Skipped: the object has a held alarm only if an earlier import has stored or paused it.
 	Skipped bool
 }
@@ -193,9 +197,16 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 		o.alarm = l.alarm
 	}
 	// A node of 0.1.0 would finish an object without removing the record that it is unfinished.
+	// It would refuse work, but only after it has deleted the object that is to be replaced.
 	old, err := im.c.change(ctx, ChangeRequest{Object: l.Object, Line: l.JSON,
 		Delete: im.o.Existing == Replace && !l.Part, Import: im.name,
-		Announced: o.announced && !o.old, Hold: true, Alarm: o.alarm}, !o.announced || o.old)
+		Announced: o.announced && !o.old, Hold: true, Alarm: o.alarm,
+		Schedules: o.schedules, Messages: o.messages}, (!o.announced || o.old) && !l.work)
+	o.fires, o.schedules, o.messages = o.fires || l.fires, o.schedules+l.schedules,
+		o.messages+l.messages
+	if l.work && errors.Is(err, errOldNode) {
+		err = fmt.Errorf("it has schedules, messages, an expiry or index entries: %w", err)
+	}
 	o.announced, o.old = l.Continues, o.old || old
 	im.mu.Lock()
 	defer im.mu.Unlock()
@@ -218,10 +229,10 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 		im.fail(l.Number, l.Object, err)
 		return
 	}
-	if o.over && !o.old || o.alarm != nil && !o.over && !l.Continues {
-		b, err := json.Marshal(heldAlarm{l.Object, l.Number, o.alarm, o.old, o.over})
+	if o.over && !o.old || (o.alarm != nil || o.fires) && !o.over && !l.Continues {
+		b, err := json.Marshal(heldAlarm{l.Object, l.Number, o.alarm, o.old, o.fires, o.over})
 		im.err = cmp.Or(im.err, err, im.alarms.add(b))
-		if o.alarm = nil; !o.over {
+		if o.alarm, o.fires = nil, false; !o.over {
 			im.count.Held++
 		}
 	}
@@ -265,15 +276,17 @@ func (im *importer) release(ctx context.Context) error {
 
 func (im *importer) releaseAlarm(ctx context.Context, a *heldAlarm) {
 	line, err := json.Marshal(map[string]any{"object": a.Object, "part": true, "alarm": a.Alarm})
-	if err == nil {
-		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Line: line, OnlyHeld: !a.Old,
-			Resume: a.Skipped})
+	if err == nil && a.Alarm != nil && !a.Skipped {
+		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Line: line, OnlyHeld: !a.Old})
+	}
+	if err == nil && (a.Work || a.Skipped) {
+		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Resume: true})
 	}
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	switch {
 	case err != nil:
-		im.fail(a.Line, a.Object, fmt.Errorf("cannot release its alarm: %w", err))
+		im.fail(a.Line, a.Object, fmt.Errorf("cannot release its alarm or its work: %w", err))
 	case !a.Skipped:
 		im.count.Held--
 	}

@@ -29,6 +29,7 @@ type Exported struct {
 	// the database. Version 0.1.0 writes such lines if it changes during the export.
 	Pages     []Page `json:"pages,omitempty"`
 	MorePages bool   `json:"more_pages,omitempty"` // a later line has pages of this object
+	ExportedWork
 }
 
 // Content returns what the line stores.
@@ -48,6 +49,9 @@ func (e *Exported) Content() (_ *host.Content, err error) {
 	}
 	if c.Alarm, err = e.Alarm.record(); err != nil {
 		return nil, err
+	}
+	if c.Work, err = e.contents(e.Part); err != nil {
+		return nil, transport.Refuse(transport.CodeOther, "%v", err)
 	}
 	if c.Version < 0 || c.Version > math.MaxInt32 {
 		return nil, transport.Refuse(transport.CodeOther, "the state version %d is invalid",
@@ -138,6 +142,9 @@ type Line struct {
 	Number    int  // in its file
 	Continues bool // the next line belongs to the same object
 	alarm     json.RawMessage
+	// work: it has or announces what version 0.1.0 cannot store. fires: and an import holds that.
+	work, fires         bool
+	schedules, messages int
 }
 
 // ParseLine reads a line of an export. It checks the syntax and the object's name, not the data.
@@ -148,6 +155,10 @@ func ParseLine(number int, text []byte) (Line, error) {
 		Next      *json.RawMessage
 		MorePages bool `json:"more_pages"`
 		Alarm     *json.RawMessage
+
+		Expiry                       *json.RawMessage
+		Indexes, Schedules, Messages []struct{}
+		MoreWork                     bool `json:"more_work"`
 	}
 	if err := json.Unmarshal(text, &l); err != nil {
 		return Line{}, err
@@ -156,7 +167,10 @@ func ParseLine(number int, text []byte) (Line, error) {
 		return Line{}, errors.New(`it has no field "object"`)
 	}
 	out := Line{Object: *l.Object, Part: l.Part, JSON: text, Number: number,
-		Continues: l.Next != nil || l.MorePages}
+		Continues: l.Next != nil || l.MorePages || l.MoreWork,
+		schedules: len(l.Schedules), messages: len(l.Messages)}
+	out.fires = l.Expiry != nil || l.MoreWork || out.schedules+out.messages > 0
+	out.work = out.fires || len(l.Indexes) > 0
 	if l.Alarm != nil {
 		out.alarm = *l.Alarm
 	}

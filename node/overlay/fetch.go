@@ -39,6 +39,11 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 		if c.Alarm != nil && !o.cfg.Alarms {
 			c.Alarm.Due = never
 		}
+		// Messages that never leave would hold up those that the session sends after them. No code
+		// can see them, so they are left out.
+		if !o.cfg.Alarms {
+			c.Work.Dormant, c.Work.Messages = true, nil
+		}
 		if err := store(c); err != nil {
 			return err
 		}
@@ -117,6 +122,12 @@ func (o *objectCopy) add(c *host.Content) {
 	o.parts = append(o.parts, c)
 	o.itemBytes += sizeOf(c.Items)
 	o.pageBytes += sizeOf(c.Pages)
+	for _, s := range c.Work.Schedules {
+		o.itemBytes += len(s.Name) + len(s.Arg)
+	}
+	for _, m := range c.Work.Messages {
+		o.itemBytes += len(m.To.Key) + len(m.Tag) + len(m.Arg)
+	}
 }
 
 func (o *objectCopy) size() int { return o.itemBytes + o.pageBytes }

@@ -19,7 +19,7 @@ type Config struct {
 	Servers []string // --listen addresses of the cluster's nodes
 	TLS     string   // directory with certificates for the cluster; empty: nothing is encrypted
 	Live    []string // classes whose calls go to the cluster, where they take effect
-	Alarms  bool     // the alarms of copied objects fire here
+	Alarms  bool     // alarms, schedules, messages and expiries of copied objects fire here
 }
 
 // dialTime is how long the cluster may take to answer when the node starts.
@@ -73,3 +73,7 @@ func unknown(c *host.Call) *actor.Error {
 }
 
 func (o *Overlay) live(class string) bool { return slices.Contains(o.cfg.Live, class) }
+
+// Fires reports whether the user lets objects of the cluster run here without a call. If not,
+// Autostart must do nothing: its constructors may declare schedules, or call live classes.
+func (o *Overlay) Fires() bool { return o.cfg.Alarms }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/host/post"
 )
 
 // line keeps the order of the calls that one reference makes to one object.
@@ -24,7 +25,7 @@ type lineKey struct {
 }
 
 // Relay sends a call to the cluster if its class is live. It refuses calls of unknown classes, and
-// WebSockets of live ones. It reports whether it has done either. It does not block.
+// WebSockets and messages for live ones. It reports whether it has done either. It does not block.
 //
 // The chain of waiting objects is not sent. In the cluster, the same names belong to other objects,
 // which are not waiting.
@@ -38,6 +39,10 @@ func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 	}
 	if strings.HasPrefix(c.Method, "socket.") {
 		c.Respond(&host.Result{Err: noSockets(c)})
+		return true
+	}
+	if _, isMessage := post.Method(c.Method); isMessage {
+		c.Respond(&host.Result{Err: noMessages(c)})
 		return true
 	}
 	ctx, cancel := context.Background(), context.CancelFunc(func() {})
@@ -80,6 +85,15 @@ func noSockets(c *host.Call) *actor.Error {
 	return &actor.Error{Code: actor.CodeUnknownMethod, Outcome: actor.DidNotRun, Object: c.Object,
 		Message: fmt.Sprintf("--live %.100s sends calls to the cluster, but not WebSockets: "+
 			"connect to the cluster's web port, or take the class out of --live", c.Object.Class)}
+}
+
+// noMessages is the error for a message to a live class. It may be a copy of one that the cluster
+// delivers itself. And its reply would go to the cluster's object of the sender's name, which has
+// not asked for it.
+func noMessages(c *host.Call) *actor.Error {
+	return &actor.Error{Code: actor.CodeUnknownMethod, Outcome: actor.DidNotRun, Object: c.Object,
+		Message: fmt.Sprintf("--live %.100s sends calls to the cluster, but not messages: "+
+			"take the class out of --live", c.Object.Class)}
 }
 
 func (o *Overlay) start(ctx context.Context, k lineKey, method string, arg any,

@@ -31,11 +31,12 @@ type Rewound struct {
 	Time   time.Time // of that moment
 	Undo   string    // rewinding to this moment brings back all that the object had before
 	Empty  bool      // the object had no data at the moment, and has none now
-	Notes  []string  // about the backup, such as damaged files that were not needed
+	Notes  []string  // such as a dropped expiry, or damaged files that were not needed
 }
 
-// Rewind puts an object back to a moment of the cluster's backup: its storage, database, alarm and
-// idempotency keys. at is the name of a moment, a time in RFC 3339, or a duration such as "10m" for
+// Rewind puts an object back to a moment of the cluster's backup: its storage, database, alarm,
+// schedules, expiry, index entries and idempotency keys, but not its messages.
+// at is the name of a moment, a time in RFC 3339, or a duration such as "10m" for
 // ten minutes ago. A time means the last moment not after it. opts may be nil. With TLS, Rewind
 // needs the role admin.
 //

@@ -196,6 +196,16 @@ func (o *Office) RemovalOfAll(from actor.ID) (ws []shard.Write) {
 	return ws
 }
 
+// RemovalOfNewest is Removal for the last n messages of a sender.
+func (o *Office) RemovalOfNewest(from actor.ID, n int) (ws []shard.Write) {
+	if s := o.senders[from]; s != nil {
+		for at := s.items.Last; at != nil && n > 0; at, n = at.Prev, n-1 {
+			ws = at.Value.removal(ws, at.Value.indexed)
+		}
+	}
+	return ws
+}
+
 // Failing is a message whose last try has failed.
 type Failing struct {
 	Ref

@@ -12,8 +12,8 @@ func Unfinished(r shard.Reader, id actor.ID) (bool, error) {
 	return ok, err
 }
 
-// AwaitingImport returns an object that is half imported, or whose alarm an import holds. It
-// returns the zero ID if there is none.
+// AwaitingImport returns an object that is half imported, or whose alarm or work an import holds.
+// It returns the zero ID if there is none.
 func AwaitingImport(r shard.Reader) (id actor.ID, err error) {
 	start, end := shard.ImportRange()
 	err = r.Scan(start, end, false, func(key, _ []byte) bool {
@@ -22,7 +22,7 @@ func AwaitingImport(r shard.Reader) (id actor.ID, err error) {
 	})
 	if start, end = alarm.HeldRange(); err == nil && id.IsZero() {
 		err = r.Scan(start, end, false, func(key, _ []byte) bool {
-			_, id.Class, id.Key, _ = shard.ParseAlarmKey(key)
+			_, id.Class, id.Key, _, _ = shard.ParseDueKey(key)
 			return false
 		})
 	}

@@ -31,16 +31,21 @@ type Records struct {
 	Alarm   *alarm.Record // nil without one
 	Version int           // state version, or 0
 	Replies []Item        // of calls with an idempotency key, by that key
-	raw     []Item
+	// Work: it has schedules, waiting messages, an expiry or index entries. They may be many, so
+	// packages work and post read them.
+	Work bool
+	raw  []Item
 }
 
 // ErrRecord says that a record has a form that this version does not know.
 var ErrRecord = errors.New("one of its records cannot be read: it may come from a newer version")
 
 // isNoData reports whether a record is one that lists and exports ignore: that of an automatic
-// idempotency key, or the time of a rewind. An object that has only these does not exist.
+// idempotency key, the time of a rewind, a hold, or receipts. An object that has only these does
+// not exist.
 func isNoData(name []byte) bool {
-	return shard.IsAutomaticRecord(name) || len(name) == 1 && name[0] == shard.MetaRestored
+	return shard.IsAutomaticRecord(name) || len(name) > 0 && (name[0] == shard.MetaRestored ||
+		name[0] == shard.MetaHold || name[0] == shard.MetaReceipts)
 }
 
 // ReadRecords reads the records about an object, except for those that are no data.
@@ -52,6 +57,10 @@ func ReadRecords(r shard.Reader, id actor.ID) (out Records, err error) {
 		name := k[len(head):]
 		if isNoData(name) {
 			return true
+		}
+		if len(name) > 0 && shard.MetaExpiry <= name[0] && name[0] <= shard.MetaMessages {
+			out.Work = true
+			return false // this version knows no later record that is data
 		}
 		value := bytes.Clone(v)
 		out.raw = append(out.raw, Item{string(name), value})
@@ -79,7 +88,7 @@ func ReadRecords(r shard.Reader, id actor.ID) (out Records, err error) {
 	return out, err
 }
 
-// Same reports whether r and o are equal.
+// Same reports whether r and o are equal, apart from their work.
 func (r *Records) Same(o *Records) bool {
 	if len(r.raw) != len(o.raw) {
 		return false
@@ -93,4 +102,4 @@ func (r *Records) Same(o *Records) bool {
 }
 
 // None reports whether there are no records.
-func (r *Records) None() bool { return len(r.raw) == 0 }
+func (r *Records) None() bool { return len(r.raw) == 0 && !r.Work }

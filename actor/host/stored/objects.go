@@ -13,6 +13,9 @@ type Query struct {
 	Prefix string   // key prefix; requires Class
 	After  actor.ID // the objects that come after this one; zero: from the first
 	Limit  int      // maximum number of objects
+	// Now, in milliseconds since 1970, leaves out the objects that have expired by then. The node
+	// that reads a shard sets it.
+	Now int64 `json:"-"`
 }
 
 // pageBytes bounds the total size of the names in one result.
@@ -23,6 +26,19 @@ const sameObject = 32
 
 // Objects returns objects in the order of their classes and keys. more says that others follow.
 func Objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
+	for {
+		all, more, err := objects(r, q)
+		if err == nil {
+			ids, err = withoutExpired(r, all, q.Now)
+		}
+		if err != nil || len(ids) > 0 || !more || len(all) == 0 {
+			return ids, more, err
+		}
+		q.After = all[len(all)-1] // the caller could not go on from an empty list
+	}
+}
+
+func objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 	storage, records := shard.ObjectRanges(q.Class, q.Prefix, q.After.Class, q.After.Key)
 	a, moreA, err := distinct(r, storage, q.Limit, func([]byte) bool { return false })
 	if err != nil {

@@ -28,10 +28,18 @@ func Rewound(r shard.Reader, id actor.ID) (time.Time, error) {
 	return time.Time{}, err
 }
 
-// IsEmpty reports whether an object has no storage, pages, alarm or idempotency keys.
+// IsEmpty reports whether an object has no storage, pages, alarm, idempotency keys, schedules,
+// expiry or index entries. Waiting messages do not count: a rewind leaves them alone.
 func IsEmpty(r shard.Reader, id actor.ID) (bool, error) {
 	records, err := ReadRecords(r, id)
 	empty := records.Alarm == nil && len(records.Replies) == 0
+	for _, record := range []byte{shard.MetaExpiry, shard.MetaIndexes, shard.MetaSchedules} {
+		if err == nil && empty && records.Work {
+			var has bool
+			has, err = hasRecords(r, id, record, record)
+			empty = !has
+		}
+	}
 	for _, prefix := range [][]byte{shard.ObjectPrefix(id.Class, id.Key),
 		shard.PagePrefix(id.Class, id.Key)} {
 		if err == nil && empty {

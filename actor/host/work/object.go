@@ -149,7 +149,10 @@ func (o Object) Release() ([]shard.Write, error) {
 	if err != nil {
 		return nil, err
 	}
-	expiry, err := o.Expiry()
+	expiry, dormant, err := o.expiry()
+	if dormant {
+		expiry = 0
+	}
 	return o.moveEntry(o.moveEntry(ws, PartSchedules, 0, h.first), PartExpiry, 0, expiry), err
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/node/internal/rewind/plan"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -80,7 +82,7 @@ func (j *job) run() {
 	}
 	j.s.mu.Lock()
 	if known {
-		result.Notes = j.report.Notes
+		result.Notes = slices.Concat(j.report.Notes, result.Notes)
 		j.report, j.ended = result, time.Now()
 	} else {
 		delete(j.s.jobs, keyOf(j.id, j.w, j.rec))
@@ -192,8 +194,17 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	if result.Empty, err = stored.IsEmpty(j.w.Stored(), j.id); err != nil {
 		return result, err
 	}
-	result.Empty = result.Empty && last.Alarm == nil
-	return result, j.w.Finish(last.Alarm, last.Version, j.encode(result))
+	ws, passed, err := work.Object{ID: j.id}.Reinstate(last.Work, time.Now().UnixMilli())
+	if err != nil {
+		return result, err
+	}
+	posts, err := stored.UsesMessages(j.w.Stored(), j.id)
+	if err != nil {
+		return result, err
+	}
+	result.Empty = result.Empty && last.Alarm == nil && last.Work == work.Roots{}
+	result.Notes = last.Notes(passed, posts, j.rec.From != "")
+	return result, j.w.Finish(last.Alarm, last.Version, ws, j.encode(result))
 }
 
 // checkEmpty returns an error if the rewind should fill an object that has data of its own.

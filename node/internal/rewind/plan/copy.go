@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -19,17 +20,22 @@ const (
 )
 
 // Copy turns the writes that a backup has of one object into batches for that or another object.
-// Storage and pages pass through, so its memory does not grow with them. The host's records wait
-// for the end: the host bounds their number, and only their last values count.
+// Storage, pages and schedules pass through, so its memory does not grow with them. Other records
+// wait for the end: the host bounds their number, and only their last values count.
 type Copy struct {
 	from, to actor.ID
 	emit     func([]shard.Write) error
-	// spaces are the prefixes of the source that the host removes as a whole: storage, pages and
-	// scratch pages.
-	spaces  [3][]byte
+	// spaces are the prefixes of the source that the host removes as a whole: storage, pages,
+	// scratch pages and schedules.
+	spaces [4][]byte
+	head   []byte // the key of the schedules' head, which waits with the records
+	// post is the range of messages and receipts. They are of the present: an old message would
+	// have an effect again, and so would one whose receipt is taken back.
+	post    shard.ObjectRange
+	posted  bool              // the source had any
 	records map[string][]byte // by their keys in the source
 
-	removed [3]bool                // the batch begins by removing these spaces
+	removed [4]bool                // the batch begins by removing these spaces
 	writes  map[string]shard.Write // of the batch, by their keys in the source
 	size    int
 }
@@ -39,9 +45,13 @@ type Copy struct {
 func NewCopy(from, to actor.ID, emit func([]shard.Write) error) *Copy {
 	return &Copy{from: from, to: to, emit: emit, records: map[string][]byte{},
 		writes: map[string]shard.Write{},
-		spaces: [3][]byte{shard.ObjectPrefix(from.Class, from.Key),
+		head:   work.Object{ID: from}.SchedulesKey(),
+		post: shard.ObjectRange{Start: shard.MetaKey(from.Class, from.Key, shard.MetaMessages),
+			End: shard.MetaKey(from.Class, from.Key, shard.MetaReceipts+1)},
+		spaces: [4][]byte{shard.ObjectPrefix(from.Class, from.Key),
 			shard.PagePrefix(from.Class, from.Key),
-			shard.AppendPageKey(nil, from.Class, from.Key, shard.Scratch)}}
+			shard.AppendPageKey(nil, from.Class, from.Key, shard.Scratch),
+			shard.MetaKey(from.Class, from.Key, shard.MetaSchedules)}}
 }
 
 // Keys returns the ranges of the keys whose writes Add needs, in order.
@@ -71,6 +81,12 @@ func (c *Copy) Add(ws []shard.Write) error {
 			err = c.remove(w)
 		case bytes.HasPrefix(w.Key, c.spaces[0]), bytes.HasPrefix(w.Key, c.spaces[1]):
 			err = c.put(w)
+		case bytes.HasPrefix(w.Key, c.spaces[3]) && !bytes.Equal(w.Key, c.head):
+			if c.from == c.to {
+				err = c.put(w)
+			}
+		case bytes.Compare(c.post.Start, w.Key) <= 0 && bytes.Compare(w.Key, c.post.End) < 0:
+			c.posted = true
 		case w.Delete:
 			delete(c.records, string(w.Key))
 		default:
@@ -112,7 +128,7 @@ func (c *Copy) remove(w *shard.Write) error {
 		end := shard.PrefixEnd(start)
 		switch {
 		case bytes.Compare(w.Key, start) <= 0 && bytes.Compare(end, w.End) <= 0:
-			c.removed[i] = true
+			c.removed[i] = i != 3 || c.from == c.to
 		case scratch && i == 1:
 		case bytes.Compare(w.Key, end) < 0 && bytes.Compare(start, w.End) < 0:
 			return fmt.Errorf("the backup removes a range from %s that this version does not know",
@@ -147,7 +163,7 @@ func (c *Copy) flush() error {
 		batch = append(batch, c.writes[key])
 	}
 	clear(c.writes)
-	if c.removed, c.size = [3]bool{}, 0; len(batch) == 0 {
+	if c.removed, c.size = [4]bool{}, 0; len(batch) == 0 {
 		return nil
 	}
 	return c.emit(batch)
@@ -157,6 +173,9 @@ func (c *Copy) flush() error {
 type Last struct {
 	Alarm   *alarm.Record // nil: none
 	Version int           // of the state
+	Work    work.Roots
+	Posted  bool // the source had sent or received messages
+	LeftOut bool // it had schedules, an expiry or index entries, which a copy does not get
 }
 
 // ErrHalfWritten means that a moment is no source: the object never had that state.
@@ -192,14 +211,28 @@ func (c *Copy) End() (last Last, _ error) {
 			}
 		case name[0] == shard.MetaState:
 			last.Version, ok = shard.DecodeVersion(value)
+		case key == string(c.head):
+			last.Work.Schedules = string(value)
+		case name[0] == shard.MetaExpiry:
+			last.Work.Expiry = string(value)
+		case name[0] == shard.MetaIndexes:
+			last.Work.Indexes = string(value)
 		default: // the size is measured anew, and the others are about the present
 			ok = name[0] == shard.MetaSize || name[0] == shard.MetaSockets ||
-				name[0] == shard.MetaRestored
+				name[0] == shard.MetaRestored || name[0] == shard.MetaHold
 		}
 		if !ok {
 			return last, fmt.Errorf("%s cannot be read: it may come from a newer version",
 				shard.DescribeKey([]byte(key)))
 		}
+	}
+	// A copy is for looking. With index entries, Find would return it beside its source, and the
+	// application would take it for a second order or auction.
+	if last.Posted = c.posted; c.from != c.to {
+		last.Work, last.LeftOut = work.Roots{}, last.Work != work.Roots{}
+	}
+	if _, _, err := (work.Object{ID: c.to}).Reinstate(last.Work, 0); err != nil {
+		return last, err // now, while the object is untouched
 	}
 	return last, c.flush()
 }

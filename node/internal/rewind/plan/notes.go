@@ -1,0 +1,22 @@
+package plan
+
+import "time"
+
+// Notes tells the operator what a rewind has not put back. passed is the expiry that it has
+// dropped, or 0. posts says that the object has messages or receipts now, and isCopy that it is not
+// the source.
+func (l *Last) Notes(passed int64, posts, isCopy bool) (notes []string) {
+	if passed != 0 {
+		notes = append(notes, "the object's expiry of "+
+			time.UnixMilli(passed).UTC().Format(time.RFC3339)+" has passed, and was dropped: "+
+			"the object stays until it sets a new one")
+	}
+	if l.LeftOut {
+		notes = append(notes, "the copy has none of the schedules, expiry and index entries")
+	}
+	if !isCopy && (posts || l.Posted) {
+		notes = append(notes, "warning: messages are not rewound: those that wait are still "+
+			"delivered, and messages and replies that have arrived since do not come again")
+	}
+	return notes
+}
