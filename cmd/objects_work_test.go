@@ -33,10 +33,11 @@ func TestInspectShowsWhatWaits(t *testing.T) {
 		t.Errorf("the manual lacks\n%s", rows)
 	}
 
-	i.Held, i.Expiry, i.MessageCount, i.Schedules[0].Name = true, since, 10_000, "a\tb\nc"
+	i.Held, i.Expiry, i.MessageCount, i.Schedules[0].Name = true, since, 10_000, "a\tb\nc\f\xff"
 	i.Indexes = []ops.InspectedIndex{{Index: "size", By: []byte{7}, Value: []byte{0xc3}}}
 	for _, want := range []string{"\nheld ", "\nexpiry     2026-03-01T09:30:00Z\n",
-		"size  by 7, value true", `a\tb\nc  Summary`, "10000 waiting, 1 of them failing; the first 2"} {
+		"size  by 7, value true", `a\tb\nc\u000c\xff  Summary`,
+		"\nmessages   10000 waiting, 1 of them failing; the first 2"} {
 		if !strings.Contains(text(), want) {
 			t.Errorf("want %q in\n%s", want, text())
 		}

@@ -70,4 +70,8 @@ func Escape(b []byte) []byte {
 
 // OnLine escapes a text that is part of a line or a table, such as a key. Its line breaks and tabs
 // would otherwise begin a new line or column.
-func OnLine(s string) string { return strings.NewReplacer("\n", `\n`, "\t", `\t`).Replace(s) }
+// It also escapes the bytes that steer a tabwriter, as a Terminal would.
+func OnLine(s string) string { return lineEscapes.Replace(s) }
+
+var lineEscapes = strings.NewReplacer("\n", `\n`, "\t", `\t`, "\v", `\u000b`, "\f", `\u000c`,
+	"\xff", `\xff`)
