@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/ops"
@@ -87,13 +88,9 @@ func (b *bureau) Heard(ctx context.Context, r actor.Reply) error {
 }
 
 func (b *bureau) Note(ctx context.Context, text string) error {
-	notes, err := b.Notes(ctx)
+	var notes string
+	_, err := b.s.Storage().Get(ctx, "notes", &notes)
 	return errors.Join(err, b.s.Storage().Put(ctx, "notes", notes+text+" "))
-}
-
-func (b *bureau) Notes(ctx context.Context) (notes string, err error) {
-	_, err = b.s.Storage().Get(ctx, "notes", &notes)
-	return notes, err
 }
 
 // overseen is a cluster of bureaus with an operator.
@@ -129,8 +126,16 @@ func (o *overseen) call(key, method string, arg, reply any) {
 
 func (o *overseen) wantNotes(key, want string) {
 	o.t.Helper()
+	// Unlike a call, this request is repeated if it was sent to a node that has died.
+	s, err := o.operator().Storage(o.t.Context(), ops.StorageRequest{Object: "Bureau/" + key})
 	var notes string
-	if o.call(key, "Notes", nil, &notes); notes != want {
+	if err == nil && len(s.Storage) > 0 {
+		err = actor.Unmarshal(s.Storage[0].Value, &notes)
+	}
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	if notes != want {
 		o.t.Errorf("the notes of %s are %q, want %q", key, notes, want)
 	}
 }
@@ -357,6 +362,32 @@ func TestDoctorNamesFailingWork(t *testing.T) {
 			t.Errorf("after the repair: %q", all)
 		}
 		wantMetrics("work_failing 0", "messages_waiting 0")
+	})
+}
+
+func TestDoctorNamesFlowsAndAutostarts(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		run := flow.Define("Errand", 1, func(f *flow.Flow, _ int) error {
+			return f.Do("pay", func(context.Context) error { return errors.New("the bank is shut") })
+		})
+		daily := actor.Define("Daily", func(context.Context, *actor.State) (*bureau, error) {
+			return nil, errors.New("no settings")
+		}, actor.Autostart("job"))
+		o := &overseen{t: t, Cluster: start(t, 1, 2, run, daily)}
+		if err := o.Client().Object("Errand", "1").Call(t.Context(), "Start", 1, nil); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(ops.FailingTime)
+		o.wantFinding("failing-work", `flow "pay" of Errand/1`, "tries", "is shut", "delete")
+		o.wantFinding("failing-work", "autostart Daily/job", "no settings", "fix the constructor")
+		if err := o.operator().Delete(t.Context(), ops.DeleteRequest{Object: "Errand/1"}); err != nil {
+			t.Fatal(err)
+		}
+		if all := o.findings("failing-work"); len(all) != 1 {
+			t.Errorf("after the deletion of the run: %q", all)
+		}
 	})
 }
 
