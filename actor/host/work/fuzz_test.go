@@ -14,7 +14,7 @@ func full() state {
 	s.apply(o.SetSchedule(Schedule{Name: "a", Method: "M", When: When{At: 5}}, []byte{1}, 0))
 	s.apply(o.SetSchedule(Schedule{Name: "b", Method: "M", When: When{Spec: "0 8 * * *"}}, nil, 0))
 	s.apply(o.SetExpiry(9))
-	s.apply(o.SetIndex(IndexEntry{"i", []byte{byString, 'x'}, []byte{1}}))
+	s.apply(o.SetIndex(IndexEntry{"i", []byte{3, 'x'}, []byte{1}}))
 	return s
 }
 

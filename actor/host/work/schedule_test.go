@@ -240,7 +240,7 @@ func TestExpiry(t *testing.T) {
 	s.apply(o.Release())
 	s.apply(o.Clear())
 	expired(100, true)
-	s.apply(o.SetIndex(IndexEntry{Index: "i", By: []byte{byString}}))
+	s.apply(o.SetIndex(IndexEntry{Index: "i", By: []byte{3}}))
 	s.apply(o.SetSchedule(Schedule{Name: "s", When: When{At: 5}}, []byte{1}, 0))
 	if s.apply(o.Removal()); len(s) > 0 {
 		t.Errorf("the removal has left %q", slices.Sorted(maps.Keys(s)))
