@@ -21,8 +21,8 @@ type Found struct {
 	Value         // as given to SetIndex
 }
 
-// Find returns the entries that q selects. No object wakes. If there are fewer than the limit, there
-// are no more.
+// Find returns the entries that q selects. No object wakes. If there are fewer than the limit,
+// there are no more.
 //
 // Find waits outside, like a call: the event's writes are made durable first, and in an
 // [Interleaved] class other events run meanwhile. It sees these writes, and all that were

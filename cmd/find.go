@@ -24,8 +24,8 @@ func (a *app) findCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "find CLASS INDEX",
 		Short: "List the objects of a class in the order of one of its indexes",
-		Long: `List the objects of a class in the order of one of its indexes, with the values of their
-entries. No object wakes up.
+		Long: `List the objects of a class in the order of one of its indexes, with the values of
+their entries. No object wakes up.
 
 A bound is an integer, a time in RFC 3339, or else a string. In double quotes it is always a string.
 If there may be more, the last line on stderr says how to continue.`,
@@ -95,7 +95,8 @@ func (a *app) writeFound(q *actor.Query, found []actor.Found, asJSON bool) error
 		Cursor string  `json:"cursor,omitempty"` // of the next page
 	}{Found: []entry{}}
 	for _, f := range found {
-		out.Found = append(out.Found, entry{q.Class + "/" + f.Key, f.Key, actor.SharedBytes(f.Value)})
+		out.Found = append(out.Found, entry{q.Class + "/" + f.Key, f.Key,
+			actor.SharedBytes(f.Value)})
 	}
 	if len(found) == q.Limit {
 		out.Cursor = found[q.Limit-1].Cursor

@@ -68,8 +68,9 @@ func withBooth(t *testing.T, test func(boothTest), opts ...actor.ClassOption) {
 		later := time.Now().Add(9 * time.Hour)
 		b.do(func(ctx context.Context, s *actor.State) (err error) {
 			for i := range 100 {
-				err = errors.Join(err, s.Storage().Put(ctx, fmt.Sprint(i), i), actor.Pages(s).WritePages(
-					ctx, []actor.Entry{{Key: fmt.Sprint("p", i), Value: actor.NewValue([]byte{1})}}))
+				page := actor.Entry{Key: fmt.Sprint("p", i), Value: actor.NewValue([]byte{1})}
+				err = errors.Join(err, s.Storage().Put(ctx, fmt.Sprint(i), i),
+					actor.Pages(s).WritePages(ctx, []actor.Entry{page}))
 			}
 			return errors.Join(err, s.Storage().SetAlarm(ctx, later),
 				s.Schedule(ctx, "s", actor.At(later), "Count", 0), s.Send(ctx, s.ID(), "Count", 0),
@@ -84,7 +85,9 @@ func withBooth(t *testing.T, test func(boothTest), opts ...actor.ClassOption) {
 
 func (b boothTest) do(fn func(context.Context, *actor.State) error) {
 	b.t.Helper()
-	err := b.Inside(b.t.Context(), func(ctx context.Context, o *booth) error { return fn(ctx, o.s) })
+	err := b.Inside(b.t.Context(), func(ctx context.Context, o *booth) error {
+		return fn(ctx, o.s)
+	})
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -139,7 +142,9 @@ func TestExpiryLeavesNothing(t *testing.T) {
 			b.expires(time.Hour)
 		},
 		"DeleteAll": func(b boothTest) {
-			b.do(func(ctx context.Context, s *actor.State) error { return s.Storage().DeleteAll(ctx) })
+			b.do(func(ctx context.Context, s *actor.State) error {
+				return s.Storage().DeleteAll(ctx)
+			})
 			b.count(1)
 			b.expires(past)
 		},
@@ -179,7 +184,8 @@ func TestExpiryOfABusyObject(t *testing.T) {
 			b.count(1)
 			var n int
 			if err := long.Wait(b.t.Context(), &n); n != 3 || err != nil || len(b.Stored()) != 1 {
-				b.t.Errorf("the long event got %d, %v, and %d keys are stored", n, err, len(b.Stored()))
+				b.t.Errorf("the long event got %d, %v, and %d keys are stored", n, err,
+					len(b.Stored()))
 			}
 		}, opts...)
 	}
@@ -201,8 +207,10 @@ func TestExpiryClosesSockets(t *testing.T) {
 					b.t.Errorf("the socket is closed with %v, %v", why, ok)
 				}
 			}
-			if err := b.connect().Close(b.t.Context(), 1000, ""); err != nil || b.runs.closed.Load() != 2 {
-				b.t.Errorf("a new socket: %v, and Closed has run %d times", err, b.runs.closed.Load())
+			if err := b.connect().Close(b.t.Context(), 1000, ""); err != nil ||
+				b.runs.closed.Load() != 2 {
+				b.t.Errorf("a new socket: %v, and Closed has run %d times", err,
+					b.runs.closed.Load())
 			}
 		})
 	}
@@ -222,7 +230,8 @@ func TestSocketEventsThatMeetTheExpiry(t *testing.T) {
 					b.t.Error(err)
 				}
 				if m, err := s.Receive(ctx); m.Text != "hi" || len(b.Stored()) > 0 {
-					b.t.Errorf("the new socket gets %v, %v, and %d keys are left", m, err, len(b.Stored()))
+					b.t.Errorf("the new socket gets %v, %v, and %d keys are left", m, err,
+						len(b.Stored()))
 				}
 			case "message":
 				_ = old.Send(ctx, actor.Message{Text: "hi"}) // the socket may be closed by then
@@ -235,7 +244,8 @@ func TestSocketEventsThatMeetTheExpiry(t *testing.T) {
 			}
 			b.Advance(time.Second)
 			if why, _ := old.Closed(); why.Code != 1000 || b.runs.closed.Load() > 0 {
-				b.t.Errorf("%s: closed with %v; Closed has run %d times", event, why, b.runs.closed.Load())
+				b.t.Errorf("%s: closed with %v; Closed has run %d times", event, why,
+					b.runs.closed.Load())
 			}
 		})
 	}
@@ -269,7 +279,8 @@ func TestFindInActortest(t *testing.T) {
 		}
 		b.Release()
 		b.Move()
-		if found, err := b.Find(b.t.Context(), allBooths); len(found) != 1 || err != nil || b.Active() {
+		if found, err := b.Find(b.t.Context(), allBooths); len(found) != 1 || err != nil ||
+			b.Active() {
 			b.t.Errorf("found %v, %v; active: %v", found, err, b.Active())
 		}
 		_, err := b.Find(b.t.Context(), actor.Query{Class: "Boot", Index: "all"})

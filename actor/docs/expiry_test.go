@@ -23,7 +23,8 @@ func (b *Basket) Add(ctx context.Context, item string) error {
 func TestBasketExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		basket := actortest.New[*Basket](t, actor.Define("Basket",
-			func(_ context.Context, s *actor.State) (*Basket, error) { return &Basket{s}, nil }), "ann")
+			func(_ context.Context, s *actor.State) (*Basket, error) { return &Basket{s}, nil }),
+			"ann")
 		for i, item := range []string{"tea", "milk"} {
 			if err := basket.Call(t.Context(), "Add", item, nil); err != nil {
 				t.Fatal(err)

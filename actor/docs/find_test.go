@@ -59,7 +59,8 @@ func TestOverdueTickets(t *testing.T) {
 		first := actortest.New[*Ticket](t, class, "a")
 		for key, days := range map[string]int{"a": 1, "b": 3, "c": 2, "d": 9} {
 			issue := Issue{"fix " + key, time.Now().AddDate(0, 0, days)}
-			if err := first.Object("Ticket", key).Call(t.Context(), "Open", issue, nil); err != nil {
+			if err := first.Object("Ticket", key).Call(t.Context(), "Open", issue,
+				nil); err != nil {
 				t.Fatal(err)
 			}
 		}

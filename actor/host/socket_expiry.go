@@ -21,8 +21,8 @@ func (r *run) gatherSockets() error {
 	return err
 }
 
-// expireSockets closes the sockets of an object whose deletion is applied. So the closes have passed
-// the output gate, and so has all that the object has sent before.
+// expireSockets closes the sockets of an object whose deletion is applied. So the closes have
+// passed the output gate, and so has all that the object has sent before.
 func (s *ownedShard) expireSockets(id actor.ID) {
 	s.withSockets(id, func(o *sockets) {
 		send(o.Expire())
@@ -49,9 +49,9 @@ func (e *socketEvent) outlived(r *run) (bool, error) {
 		return false, nil
 	}
 	b := instanceOf(r.a)
-	all, own := b.recordKey(subscription.ClosedKeys), b.recordKey(subscription.ClosedKeysOf(e.number))
+	all := b.recordKey(subscription.ClosedKeys)
+	own := b.recordKey(subscription.ClosedKeysOf(e.number))
 	keys, err := b.stored(all, shard.PrefixEnd(all), fewCloses)
-	return err == nil && len(keys) < fewCloses && !slices.ContainsFunc(keys, func(k actor.Entry) bool {
-		return strings.HasPrefix(k.Key, string(own))
-	}), err
+	isOwn := func(k actor.Entry) bool { return strings.HasPrefix(k.Key, string(own)) }
+	return err == nil && len(keys) < fewCloses && !slices.ContainsFunc(keys, isOwn), err
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 type archive struct {
@@ -31,13 +32,15 @@ func (a *archive) Files(ctx context.Context) (int, error) {
 
 // TestAReadDoesNotBringAnExpiredDatabaseBack, which is larger than a batch.
 func TestAReadDoesNotBringAnExpiredDatabaseBack(t *testing.T) {
+	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, actor.Define("Archive",
 			func(ctx context.Context, s *actor.State) (*archive, error) {
 				db, err := sqlite.Open(ctx, s, `CREATE TABLE file (data BLOB)`)
 				return &archive{s, db}, err
 			}, actor.StateVersion(1, nil)))
-		ref, operator := c.Client().Object("Archive", "a"), ops.New(c.Client(), []string{""}, time.Minute)
+		ref := c.Client().Object("Archive", "a")
+		operator := ops.New(c.Client(), []string{""}, time.Minute)
 		check := func(files, objects int) {
 			t.Helper()
 			if n, err := actor.Call[int](t.Context(), ref, "Files", nil); n != files || err != nil {

@@ -109,7 +109,8 @@ func TestFindRidesOutChangesOfOwners(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		found, err := cl.Find(ctx, actor.Query{Class: "Stall", Index: "rank"})
-		if found != nil || !errors.Is(err, actor.ErrDeadline) || !strings.Contains(err.Error(), "shard") {
+		if found != nil || !errors.Is(err, actor.ErrDeadline) ||
+			!strings.Contains(err.Error(), "shard") {
 			t.Errorf("without a majority: %d entries, %v", len(found), err)
 		}
 	})
@@ -129,14 +130,16 @@ func TestExpiryWithGateways(t *testing.T) {
 			for i := range 24 {
 				id := actor.ID{Class: "Stall", Key: fmt.Sprint(i)}
 				at := change.Add(time.Duration(i/2-3) * time.Duration(1+i%2*100) * time.Millisecond)
-				if err := cl.Object(id.Class, id.Key).Call(t.Context(), "Expire", at, nil); err != nil {
+				if err := cl.Object(id.Class, id.Key).Call(t.Context(), "Expire", at,
+					nil); err != nil {
 					t.Fatal(err)
 				}
 				for _, g := range gateways {
 					code := new(atomic.Uint32)
-					s, err := g.Open(t.Context(), id, subscription.Open{}, func(a *subscription.Action) {
-						code.CompareAndSwap(0, uint32(a.Code))
-					})
+					s, err := g.Open(t.Context(), id, subscription.Open{},
+						func(a *subscription.Action) {
+							code.CompareAndSwap(0, uint32(a.Code))
+						})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -159,7 +162,8 @@ func TestExpiryWithGateways(t *testing.T) {
 			}
 			arg := &subscription.Closed{Subscription: 7, Socket: 1, Code: 1001}
 			for i := range 24 { // a gateway of 0.1.0 reports a close when the browser has left
-				if err := cl.Object("Stall", fmt.Sprint(i)).Call(t.Context(), subscription.MethodClosed,
+				if err := cl.Object("Stall", fmt.Sprint(i)).Call(t.Context(),
+					subscription.MethodClosed,
 					arg, nil, actor.Idempotent(arg.Key())); err != nil {
 					t.Error(err)
 				}

@@ -10,7 +10,8 @@ import (
 
 // Find sends a request to the cluster if its class is live, and reports whether it has. The answer
 // stands for all shards of this node. Find does nothing on a nil Overlay.
-func (o *Overlay) Find(ctx context.Context, q *index.Request, shards int) (a index.Answer, ok bool) {
+func (o *Overlay) Find(ctx context.Context, q *index.Request, shards int) (a index.Answer,
+	ok bool) {
 	if o == nil || !o.live(q.Class) {
 		return a, false
 	}

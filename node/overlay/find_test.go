@@ -18,7 +18,8 @@ func (r *reminder) List(ctx context.Context) error {
 func TestFindOfALiveClassReadsTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, actor.Define("Reminder", newReminder))
-		if err := c.Client().Object("Reminder", "a").Call(t.Context(), "List", nil, nil); err != nil {
+		if err := c.Client().Object("Reminder", "a").Call(t.Context(), "List", nil,
+			nil); err != nil {
 			t.Fatal(err)
 		}
 		q, _ := index.NewRequest(actor.Query{Class: "Reminder", Index: "all", From: 7, To: 7})

@@ -17,8 +17,8 @@ import (
 // Find returns the entries of an index that q selects: see actor.Storage.SetIndex. No object wakes.
 // If there are fewer entries than the limit, there are no more.
 //
-// Find sees every write that was acknowledged before it began. Shards are read at different moments,
-// so an entry that changes between two pages may be seen twice or not at all.
+// Find sees every write that was acknowledged before it began. Shards are read at different
+// moments, so an entry that changes between two pages may be seen twice or not at all.
 //
 // Find asks every node, and waits through changes of owners until the deadline of ctx, or else for
 // Options.Timeout. If a shard has not answered by then, Find fails: it never returns a part. The

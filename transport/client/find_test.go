@@ -27,7 +27,8 @@ func (n refusingNode) Request(context.Context, transport.Request) (transport.Res
 // TestFindNamesAnOlderMember, by what 0.1.0 answers without and with TLS.
 func TestFindNamesAnOlderMember(t *testing.T) {
 	r := newFakeCluster(t, 1).ring()
-	for _, text := range []string{`the request "find" is not known here: this node runs version 0.1.0`,
+	for _, text := range []string{
+		`the request "find" is not known here: this node runs version 0.1.0`,
 		"that takes a certificate with one of the roles node"} {
 		id := r.Members()[0].ID
 		c, err := New(&Options{Local: refusingNode{id: id, text: text}})

@@ -20,7 +20,8 @@ func (o *Owner) Expire() (out []Frame) {
 				a.Sockets = append(a.Sockets, k.Socket)
 			}
 			out = append(out, o.Emit(s.number, []Action{a})...)
-			out = append(out, Frame{To: s.number, Line: s.line, End: &End{Reason: transport.EndGone}})
+			out = append(out, Frame{To: s.number, Line: s.line,
+				End: &End{Reason: transport.EndGone}})
 		}
 		o.remove(s.number)
 	}

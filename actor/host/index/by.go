@@ -71,7 +71,8 @@ func DecodeBy(b []byte) any {
 func CheckName(name string) error {
 	if name == "" || len(name) > MaxName || !utf8.ValidString(name) ||
 		strings.ContainsRune(name, 0) {
-		return fmt.Errorf("%.80q cannot name an index; want 1 to %d bytes of UTF-8 without NUL", name,
+		return fmt.Errorf("%.80q cannot name an index; want 1 to %d bytes of UTF-8 without NUL",
+			name,
 			MaxName)
 	}
 	return nil

@@ -15,7 +15,8 @@ import (
 // ascending has values of all kinds, with the bytes that the encoding treats specially.
 var ascending = []any{int64(math.MinInt64), -1, 0, uint8(1), 256, int64(math.MaxInt64),
 	time.Time{}, time.Unix(-1, 0), time.Unix(0, 0), time.Unix(0, 1), time.Unix(1<<40, 0),
-	"", "\x00", "\x00\x00", "\x01", "\x02", "a", "a\x00", "a\x00b", "a\x01", "ab", "\xff", "\xff\xff"}
+	"", "\x00", "\x00\x00", "\x01", "\x02", "a", "a\x00", "a\x00b", "a\x01", "ab", "\xff",
+	"\xff\xff"}
 
 // TestPagesAgainstAModel pages through random indexes in several shards, as nodes and clients do.
 func TestPagesAgainstAModel(t *testing.T) {
@@ -37,7 +38,7 @@ func TestPagesAgainstAModel(t *testing.T) {
 			by, _ := EncodeBy(v)
 			for _, key := range []string{"%d", "%d\x01", "%dx"}[:rnd.IntN(4)] {
 				key, s := fmt.Sprintf(key, i), rnd.IntN(len(shards))
-				shards[s] = append(shards[s], Entry{Position: append(append(by[:len(by):len(by)], 0), key...)})
+				shards[s] = append(shards[s], Entry{Position: []byte(string(by) + "\x00" + key)})
 				if from <= i && i <= to {
 					want = append(want, key)
 				}
@@ -56,7 +57,8 @@ func TestPagesAgainstAModel(t *testing.T) {
 				start, end, _ := page.Range()
 				page.Add(Answer{Shards: []uint32{uint32(s)},
 					Entries: slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool {
-						return string(e.Position) < string(start) || string(e.Position) >= string(end)
+						return string(e.Position) < string(start) ||
+							string(e.Position) >= string(end)
 					})})
 			}
 			for _, f := range page.Found() {
@@ -92,7 +94,8 @@ func TestBadQueries(t *testing.T) {
 		{actor.Query{Class: "C"}, "Query.Index"},
 		{actor.Query{Class: "C", Index: "i", Limit: -1}, "Query.Limit"},
 		{actor.Query{Class: "C", Index: "i", Limit: 1001}, "Query.Limit"},
-		{actor.Query{Class: "C", Index: "i", From: 1.5}, "Query.From: an index cannot be sorted by the float64"},
+		{actor.Query{Class: "C", Index: "i", From: 1.5},
+			"Query.From: an index cannot be sorted by the float64"},
 		{actor.Query{Class: "C", Index: "i", To: strings.Repeat("x", 1025)}, "Query.To"},
 		{actor.Query{Class: "C", Index: "i", To: (*time.Time)(nil)}, "Query.To"},
 		{actor.Query{Class: "C", Index: "i", After: "key"}, "Query.After"},
@@ -100,7 +103,8 @@ func TestBadQueries(t *testing.T) {
 		{actor.Query{Class: "C", Index: "i", After: other}, "Query.After"},
 	} {
 		_, err := NewRequest(c.q)
-		if err == nil || err.Code != actor.CodeBadArgument || !strings.Contains(err.Message, c.want) {
+		if err == nil || err.Code != actor.CodeBadArgument ||
+			!strings.Contains(err.Message, c.want) {
 			t.Errorf("%+v: got %v, want %q", c.q, err, c.want)
 		}
 	}
@@ -110,9 +114,11 @@ func TestBadQueries(t *testing.T) {
 }
 
 func FuzzRequest(f *testing.F) {
-	f.Add([]byte("\x03a"), []byte{}, (&Request{Class: "C", Index: "i"}).cursor([]byte("\x03a\x00k")), true)
+	f.Add([]byte("\x03a"), []byte{}, (&Request{Class: "C",
+		Index: "i"}).cursor([]byte("\x03a\x00k")), true)
 	f.Fuzz(func(_ *testing.T, from, to []byte, after string, reverse bool) {
-		r := &Request{Class: "C", Index: "i", Limit: 1, From: from, To: to, After: after, Reverse: reverse}
+		r := &Request{Class: "C", Index: "i", Limit: 1, From: from, To: to, After: after,
+			Reverse: reverse}
 		if r.Check() == nil {
 			NewPage(r).Range()
 			r.Query()

@@ -68,8 +68,9 @@ func (p *Page) Has(shard uint32) bool {
 	return ok
 }
 
-// Add merges an answer into the page. It ignores all entries of one that has a shard again, as after
-// a hand-over. The two were read at different moments, so an object could be on the page twice.
+// Add merges an answer into the page. It ignores all entries of one that has a shard again, as
+// after a hand-over. The two were read at different moments, so an object could be on the page
+// twice.
 func (p *Page) Add(a Answer) {
 	p.Serves = p.Serves || a.Serves
 	if slices.ContainsFunc(a.Shards, p.Has) {

@@ -34,9 +34,6 @@ func EncodeBy(by any) ([]byte, error) { return index.EncodeBy(by) }
 // DecodeBy is index.DecodeBy.
 func DecodeBy(b []byte) any { return index.DecodeBy(b) }
 
-// CheckIndexName is index.CheckName.
-func CheckIndexName(name string) error { return index.CheckName(name) }
-
 // Indexes returns the object's entries, sorted by the name of the index.
 func (o Object) Indexes() (all []IndexEntry, _ error) {
 	b, ok, err := o.Get(o.key(shard.MetaIndexes))
@@ -56,7 +53,7 @@ func (o Object) indexKey(e *IndexEntry) []byte {
 
 // SetIndex returns the writes that set or remove the object's entry in an index.
 func (o Object) SetIndex(e IndexEntry) (ws []shard.Write, _ error) {
-	if err := CheckIndexName(e.Index); err != nil {
+	if err := index.CheckName(e.Index); err != nil {
 		return nil, o.refuse("cannot set an index entry: %v", err)
 	}
 	if len(e.Value) > MaxIndexValue && e.By != nil {
