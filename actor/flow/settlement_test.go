@@ -120,7 +120,7 @@ func (c settlementCase) settle(t *testing.T, what string, fault func(*run)) {
 }
 
 func TestSettlementMovedAtEachAccess(t *testing.T) {
-	stride := slowtest.Pick(7, 1)
+	stride := slowtest.Pick(17, 1)
 	for i, c := range settlementCases {
 		for at := 1 + i%stride; at < 400 && !t.Failed(); at += stride {
 			c.settle(t, fmt.Sprint("moved at access ", at), func(r *run) { r.MoveAt(at) })
