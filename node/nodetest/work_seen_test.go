@@ -319,6 +319,24 @@ func TestDoctorNamesAnUnknownClass(t *testing.T) {
 	})
 }
 
+func TestDoctorNamesHeldWork(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := oversee(t, 1)
+		line, err := ops.ParseLine(1, fmt.Appendf(nil, `{"object":"Bureau/a","expiry":%q}`,
+			time.Now().Add(time.Hour).Format(time.RFC3339)))
+		file := func(yield func(ops.Line, error) bool) { yield(line, err) }
+		_, failed := o.operator().Import(t.Context(), file, ops.ImportOptions{})
+		if err := errors.Join(failed, o.operator().Pause(t.Context(), file, nil)); err != nil {
+			t.Fatal(err)
+		}
+		o.wantFinding("import", "Bureau/a", "schedules, messages and expiry")
+		if i := o.inspect("a"); !i.Held || i.Expiry.IsZero() || i.Active {
+			t.Errorf("%+v", i)
+		}
+	})
+}
+
 func TestDoctorNamesFailingWork(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
