@@ -68,7 +68,7 @@ func TestSystemsAndWorkloads(t *testing.T) {
 }
 
 // TestRun starts every system, runs each workload for a moment and checks the counts. It installs
-// nothing: if workerd is not in the cache, it must be skipped with a reason.
+// nothing: if a system from npm is not in the cache, it must be skipped with a reason.
 func TestRun(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	o, err := parse(
@@ -94,7 +94,8 @@ func TestRun(t *testing.T) {
 	}
 	for i, s := range o.systems {
 		skipped := r.Systems[i].Skipped
-		if skipped != "" && (s.name != "workerd" || !strings.Contains(skipped, workerdVersion)) {
+		fromNPM := s.name == "workerd" || s.name == "restate"
+		if skipped != "" && (!fromNPM || !strings.Contains(skipped, s.version)) {
 			t.Errorf("%s was left out: %s", s.name, skipped)
 		}
 		if s.version == "" || s.settings == "" {

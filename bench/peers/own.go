@@ -28,6 +28,8 @@ type measured struct {
 	Args string          `json:"args"`
 	What string          `json:"what"`
 	Runs []*bench.Result `json:"runs"`
+	// Parts is the number of things in an operation, if the table of costs is to show one of them.
+	Parts int `json:"parts,omitempty"`
 }
 
 const certificate = "certs/node/n"
@@ -45,6 +47,8 @@ func ownPlan() own {
 			{Args: "spread --tls " + certificate, What: "TLS"},
 			{Args: "spread --tails 1", What: "a tail that reads everything"},
 			{Args: "spread --stalled-tails 10", What: "ten tails that read nothing"},
+			{Args: "messages", What: "a message, with the call that sends it"},
+			{Args: "steps", What: "a step, as a fifth of a run", Parts: stepsOfRun},
 		},
 		Growth: []measured{
 			{Args: "twin --duration 5s", What: "1,000 states of 550 B, 75 % reads"},
@@ -59,6 +63,7 @@ func ownPlan() own {
 			{Args: "kill --short --runs 3"}, {Args: "pause --short --runs 3"},
 			{Args: "rolling --short"}, {Args: "join --short"}, {Args: "alarms --short"},
 			{Args: "idle --short"}, {Args: "sockets --short"}, {Args: "list --short"},
+			{Args: "schedules --objects 100000"}, {Args: "schedules --objects 1000000"},
 		},
 	}
 }

@@ -90,15 +90,17 @@ func cpu(r *bench.Result) float64  { return r.CPUPerOp }
 func costsTable(all []measured) string {
 	t := markdown("`ringfence bench`|what differs|ops/s|CPU time", 2)
 	for _, m := range all[min(1, len(all)):] {
-		of := func(figure func(*bench.Result) float64) string {
+		of := func(figure func(*bench.Result) float64, scale float64) string {
 			round := -1
 			s := bench.Summary{Runs: m.Runs}.Of(func(r *bench.Result) float64 {
 				round++
-				return figure(r) / figure(all[0].Runs[round])
+				return scale * figure(r) / figure(all[0].Runs[round])
 			})
 			return fmt.Sprintf("%.2f (%.2f to %.2f)", s.Median, s.Min, s.Max)
 		}
-		t += line("`"+strings.Replace(m.Args, certificate, "DIR", 1)+"`", m.What, of(rate), of(cpu))
+		parts := float64(max(m.Parts, 1))
+		t += line("`"+strings.Replace(m.Args, certificate, "DIR", 1)+"`", m.What, of(rate, parts),
+			of(cpu, 1/parts))
 	}
 	return t
 }

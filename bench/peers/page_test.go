@@ -28,7 +28,8 @@ func TestWritePage(t *testing.T) {
 		Rows: []row{{Workload: "hot", System: "ringfence", OpsPerSecond: 1234567},
 			{Workload: "hot", System: "nats", Way: "a<b", OpsPerSecond: 5, Ratio: 2}},
 		Own: own{
-			Costs:  []measured{{Runs: runs(10, 100, 20)}, {Args: "x", Runs: runs(5, 60, 8)}},
+			Costs: []measured{{Runs: runs(10, 100, 20)}, {Args: "x", Runs: runs(5, 60, 8)},
+				{Args: "y", Runs: runs(1, 10, 2), Parts: 5}},
 			Growth: []measured{{Args: "g", Runs: runs(7)}},
 			Events: []measured{{Args: "e", Runs: runs(1, 2.5, 9)}}},
 	}
@@ -39,7 +40,8 @@ func TestWritePage(t *testing.T) {
 	}
 	page, _ := os.ReadFile(path)
 	for _, want := range []string{"| `hot` | ringfence | 1,234,567 |", "| 0.50 (0.40 to 0.60) |",
-		"| `g` |  | 7 |", "| `e` | outage | 2.5 ms |", "\n## Workloads\n"} {
+		"| `g` |  | 7 |", "| `e` | outage | 2.5 ms |", "\n## Workloads\n",
+		"| `y` |  | 0.50 (0.50 to 0.50) | 0.20 (0.20 to 0.20) |"} {
 		if n := strings.Count(string(page), want); n != 1 {
 			t.Errorf("the page has %q %d times", want, n)
 		}

@@ -39,7 +39,7 @@ func ringfenceSystem() *system {
 		does: map[string][]string{
 			"hot": {""}, "spread": {""}, "http": {""}, "lone": {""},
 			"lone-spread": {""}, "fresh": {""}, "read": {""}, "echo": {""},
-			"sql": {""}, "sql-read": {""}, "room": {""},
+			"sql": {""}, "sql-read": {""}, "room": {""}, "steps": {""},
 		},
 	}
 }
@@ -106,6 +106,8 @@ func (r *ringfence) open(ctx context.Context, w *workload, _ string) (bench.Targ
 			overWebSocket(func(i int) string {
 				return "ws://" + r.web[i%len(r.web)] + "/v1/objects/BenchRoom/" + key + "/"
 			}))
+	case w.op == steps:
+		return bench.NewRuns(r.cl, w.load)
 	case w.name == "http":
 		return bench.NewHTTPCounters(r.web, "Counter", w.load)
 	}

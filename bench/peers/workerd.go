@@ -10,12 +10,9 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/transport/freeport"
@@ -43,52 +40,6 @@ func workerdSystem() *system {
 	}
 }
 
-// installTime is how long npm may take.
-const installTime = 3 * time.Minute
-
-// workerdBinary returns the program. It installs it from npm into the cache if it is not there.
-func workerdBinary(ctx context.Context, e env) (string, error) {
-	dir := filepath.Join(e.cache, "workerd-"+workerdVersion)
-	pattern := filepath.Join(dir, "node_modules", "@cloudflare", "workerd-*", "bin", "workerd")
-	if found, _ := filepath.Glob(pattern); len(found) > 0 {
-		return found[0], nil
-	}
-	if !e.install {
-		return "", missingf(
-			"workerd %s is not in %s, and --no-install forbids installing it", workerdVersion,
-			e.cache,
-		)
-	}
-	npm, err := exec.LookPath("npm")
-	if err != nil {
-		return "", missingf("cannot install workerd: npm is not installed")
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", err
-	}
-	ctx, cancel := context.WithTimeout(ctx, installTime)
-	defer cancel()
-	// The binary is in a package that this one depends on, so no script need run.
-	c := exec.CommandContext(
-		ctx, npm, "install", "--prefix", dir, "--ignore-scripts", "--no-audit", "--no-fund",
-		"workerd@"+workerdVersion,
-	)
-	if out, err := c.CombinedOutput(); err != nil {
-		return "", missingf("npm cannot install workerd@%s: %v: %s", workerdVersion, err,
-			endOf(string(out)))
-	}
-	if found, _ := filepath.Glob(pattern); len(found) > 0 {
-		return found[0], nil
-	}
-	return "", missingf("npm has no workerd %s for %s/%s", workerdVersion, runtime.GOOS,
-		runtime.GOARCH)
-}
-
-func endOf(s string) string {
-	lines := strings.Split(strings.TrimSpace(s), "\n")
-	return lines[len(lines)-1]
-}
-
 type workerd struct {
 	processes
 	base   string
@@ -97,7 +48,8 @@ type workerd struct {
 }
 
 func startWorkerd(ctx context.Context, e env) (_ cluster, err error) {
-	binary, err := workerdBinary(ctx, e)
+	_, binary, err := fromNPM(ctx, e, "workerd", workerdVersion, "@cloudflare/workerd-*/bin/workerd",
+		"workerd@"+workerdVersion)
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,11 @@ const (
 	read                // return the value of a durable counter
 	echo                // return the payload without storing it
 	say                 // send a text to all readers of a room
+	steps               // start a run of stepsOfRun steps, and wait until it is done
 )
+
+// stepsOfRun is the number of steps in the flow of bench.NewRuns and in restate/service.mjs.
+const stepsOfRun = 5
 
 // workload is one row of the comparison.
 type workload struct {
@@ -62,6 +66,8 @@ func workloads() []*workload {
 		{"sql-read", "SELECT of such a row", read, many(bench.Load{Reads: 1})},
 		{"room", "20 messages a second to a room of 1,000 readers, until the last has it", say,
 			bench.Load{Callers: 32, Objects: 1000, Rate: 20}},
+		{"steps", "runs of five durable steps, each from its start until it is done", steps,
+			many(bench.Load{Fresh: true})},
 	}
 }
 
