@@ -1,0 +1,229 @@
+package engine
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"unsafe"
+
+	lib "modernc.org/libquickjs"
+)
+
+// Args are the arguments of a Func. Its methods return the zero value for one that is missing or of
+// another type.
+type Args []any
+
+func arg[T any](a Args, i int) (v T) {
+	if i < len(a) {
+		v, _ = a[i].(T)
+	}
+	return v
+}
+
+// Any returns an argument as it is.
+func (a Args) Any(i int) any { return arg[any](a, i) }
+
+// Text returns a string.
+func (a Args) Text(i int) string { return arg[string](a, i) }
+
+// Number returns a number.
+func (a Args) Number(i int) float64 { return arg[float64](a, i) }
+
+// Int returns a number without its fraction. It is 0 if a float64 cannot count that far.
+func (a Args) Int(i int) int {
+	if f := a.Number(i); math.Abs(f) <= 1<<53 {
+		return int(f)
+	}
+	return 0
+}
+
+// Bool returns a boolean.
+func (a Args) Bool(i int) bool { return arg[bool](a, i) }
+
+// Bytes returns the bytes of an ArrayBuffer or a typed array.
+func (a Args) Bytes(i int) []byte { return arg[[]byte](a, i) }
+
+// List returns an array.
+func (a Args) List(i int) Args { return arg[[]any](a, i) }
+
+type value = lib.TJSValue
+
+const valueSize = int(unsafe.Sizeof(value{}))
+
+var undefined = value{Ftag: lib.EJS_TAG_UNDEFINED}
+
+// pointer returns a function as the engine takes it. f must be declared at the top level.
+func pointer(f any) uintptr { return (*[2]uintptr)(unsafe.Pointer(&f))[1] }
+
+// at and bytesAt take addresses outside of Go's heap.
+func at[T any](p uintptr) *T { return *(**T)(unsafe.Pointer(&p)) }
+
+func bytesAt(p uintptr, n int) []byte { return unsafe.Slice(at[byte](p), n) }
+
+// copyIn copies b and a NUL to where the engine may read them: Go's stacks move. Call release.
+func (vm *VM) copyIn(b []byte) uintptr {
+	p, err := vm.mem.UintptrMalloc(len(b) + 1)
+	if err != nil {
+		panic(ErrMemory)
+	}
+	to := bytesAt(p, len(b)+1)
+	to[copy(to, b)] = 0
+	return p
+}
+
+func (vm *VM) release(p uintptr) { _ = vm.mem.UintptrFree(p) } // it fails only for foreign memory
+
+func (vm *VM) withText(s string, fn func(uintptr)) {
+	p := vm.copyIn(unsafe.Slice(unsafe.StringData(s), len(s)))
+	fn(p)
+	vm.release(p)
+}
+
+func (vm *VM) free(v value) {
+	if v.Ftag < 0 { // others are not counted
+		lib.XFreeValue(vm.tls, vm.cx, v)
+	}
+}
+
+func (vm *VM) property(of value, name string) (v value) {
+	vm.withText(name, func(p uintptr) { v = lib.XJS_GetPropertyStr(vm.tls, vm.cx, of, p) })
+	if v.Ftag == lib.EJS_TAG_EXCEPTION {
+		vm.ignoreException()
+		return undefined
+	}
+	return v
+}
+
+func (vm *VM) ignoreException() { vm.free(lib.XJS_GetException(vm.tls, vm.cx)) }
+
+func scalar(tag int64, bits uint64) value {
+	return value{Fu: lib.TJSValueUnion{Fuint641: bits}, Ftag: tag}
+}
+
+func number(f float64) value {
+	if i := int32(f); float64(i) == f && (i != 0 || !math.Signbit(f)) {
+		return scalar(lib.EJS_TAG_INT, uint64(uint32(i)))
+	}
+	return scalar(lib.EJS_TAG_FLOAT64, math.Float64bits(f))
+}
+
+func (vm *VM) toJS(v any) (out value) {
+	switch v := v.(type) {
+	case nil:
+		return value{Ftag: lib.EJS_TAG_NULL}
+	case bool:
+		if v {
+			return scalar(lib.EJS_TAG_BOOL, 1)
+		}
+		return scalar(lib.EJS_TAG_BOOL, 0)
+	case int:
+		return number(float64(v))
+	case int64:
+		return number(float64(v))
+	case float64:
+		return number(v)
+	case string:
+		vm.withText(v, func(p uintptr) {
+			out = lib.XJS_NewStringLen(vm.tls, vm.cx, p, lib.Tsize_t(len(v)))
+		})
+		return out
+	case []byte:
+		p := vm.copyIn(v)
+		out = lib.XJS_NewArrayBufferCopy(vm.tls, vm.cx, p, lib.Tsize_t(len(v)))
+		vm.release(p)
+		return out
+	case Args:
+		return vm.toJS([]any(v))
+	case []any:
+		out = lib.XJS_NewArray(vm.tls, vm.cx)
+		for i, e := range v {
+			lib.XJS_DefinePropertyValueUint32(vm.tls, vm.cx, out, uint32(i), vm.toJS(e),
+				lib.MJS_PROP_C_W_E)
+		}
+		return out
+	}
+	panic(fmt.Sprintf("a %T cannot cross into JavaScript", v))
+}
+
+// A list that is deeper or longer is cut, because it may be a cycle, or sparse. No value that fits the
+// engine's stack and memory comes near.
+const (
+	deepest = 10_000
+	longest = 1 << 26
+)
+
+func (vm *VM) toGo(v value, depth int) any {
+	switch v.Ftag {
+	case lib.EJS_TAG_BOOL:
+		return int32(v.Fu.Fuint641) != 0
+	case lib.EJS_TAG_INT:
+		return float64(int32(v.Fu.Fuint641))
+	case lib.EJS_TAG_FLOAT64:
+		return math.Float64frombits(v.Fu.Fuint641)
+	case lib.EJS_TAG_STRING, lib.EJS_TAG_STRING_ROPE:
+		return vm.text(v)
+	case lib.EJS_TAG_OBJECT:
+		switch class := lib.XJS_GetClassID(vm.tls, v); {
+		case class == lib.EJS_CLASS_ARRAY && depth < deepest:
+			return vm.list(v, depth)
+		case class == vm.arrayBuffer:
+			return bytes.Clone(vm.buffer(v))
+		case class >= lib.EJS_CLASS_UINT8C_ARRAY && class < lib.EJS_CLASS_DATAVIEW:
+			return bytes.Clone(vm.view(v))
+		}
+	}
+	return nil
+}
+
+func (vm *VM) list(v value, depth int) []any {
+	n, _ := vm.toGo(lib.XGetProperty(vm.tls, vm.cx, v, vm.length), 0).(float64)
+	out := make([]any, int(min(n, longest)))
+	for i := range out {
+		e := lib.XJS_GetPropertyUint32(vm.tls, vm.cx, v, uint32(i))
+		if e.Ftag == lib.EJS_TAG_EXCEPTION {
+			vm.ignoreException()
+		}
+		out[i] = vm.toGo(e, depth+1)
+		vm.free(e)
+	}
+	return out
+}
+
+// buffer returns the memory of an ArrayBuffer. It is empty if that is detached.
+func (vm *VM) buffer(v value) []byte {
+	size := vm.tls.Alloc(8)
+	defer vm.tls.Free(8)
+	p := lib.XJS_GetArrayBuffer(vm.tls, vm.cx, size, v)
+	if p == 0 {
+		vm.ignoreException()
+		return []byte{}
+	}
+	return bytesAt(p, int(*at[lib.Tsize_t](size)))
+}
+
+func (vm *VM) view(v value) []byte {
+	p := vm.tls.Alloc(16)
+	defer vm.tls.Free(16)
+	buffer := lib.XJS_GetTypedArrayBuffer(vm.tls, vm.cx, v, p, p+8, 0)
+	if buffer.Ftag == lib.EJS_TAG_EXCEPTION {
+		vm.ignoreException()
+		return []byte{}
+	}
+	defer vm.free(buffer) // the array keeps it
+	all := vm.buffer(buffer)
+	all = all[min(int(*at[lib.Tsize_t](p)), len(all)):]
+	return all[:min(int(*at[lib.Tsize_t](p + 8)), len(all))]
+}
+
+// text converts any value to a string, as String does.
+func (vm *VM) text(v value) string {
+	size := vm.tls.Alloc(8)
+	defer vm.tls.Free(8)
+	p := lib.XJS_ToCStringLen2(vm.tls, vm.cx, size, v, 0)
+	if p == 0 {
+		vm.ignoreException()
+		return "a value that has no text"
+	}
+	defer lib.XJS_FreeCString(vm.tls, vm.cx, p)
+	return string(bytesAt(p, int(*at[lib.Tsize_t](size))))
+}

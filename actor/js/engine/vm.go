@@ -1,0 +1,307 @@
+package engine
+
+import (
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"modernc.org/libc"
+	lib "modernc.org/libquickjs"
+	"modernc.org/memory"
+)
+
+// Func is a Go function that JavaScript calls. Its error is thrown.
+type Func func(Args) (any, error)
+
+// Config configures a VM.
+type Config struct {
+	Memory int // bytes
+	// Funcs become the properties of the global object __host.
+	Funcs map[string]Func
+	// Module finds the module that another one, named from, imports. It returns nil if there is
+	// none.
+	Module func(from, name string) *Module
+	// Failure returns the arguments of the export "failure", which makes the exception for the error
+	// of a Func.
+	Failure func(error) []any
+}
+
+// Errors after which a VM is broken. Every later call fails with the same.
+var (
+	ErrBroken = errors.New("the isolate is broken")
+	ErrMemory = fmt.Errorf("%w: it has exceeded its memory limit", ErrBroken)
+	ErrTime   = fmt.Errorf("%w: a step has exceeded its time limit", ErrBroken)
+	errClosed = fmt.Errorf("%w: it is closed", ErrBroken)
+)
+
+// Exception is what JavaScript has thrown and not caught.
+type Exception struct{ Text, Stack string }
+
+func (e *Exception) Error() string { return e.Text }
+
+// VM is one engine with its heap. It is not safe for concurrent use, but may change goroutines.
+type VM struct {
+	cfg    Config
+	tls    *libc.TLS
+	rt, cx uintptr
+	id     uintptr // its place in vms
+	broken error
+
+	mem   memory.Allocator
+	used  int
+	watch stopwatch
+
+	funcs    []Func
+	main     value            // the namespace of the module whose exports Call calls
+	exports  map[string]value // those that were called
+	modules  map[string]*Module
+	rejected []value // promises that nobody handles yet
+
+	length      lib.TJSAtom
+	arrayBuffer lib.TJSClassID
+}
+
+// vms lets a callback find its VM, because the engine must keep no pointer into Go's heap.
+var vms struct {
+	sync.Mutex
+	all [4096]*VM // an element changes only while its VM does not run
+}
+
+// New returns a VM that has run the module main. Its exports are what Call calls. It must export
+// failure (see Config.Failure), and unhandled, which gets a rejected promise and its reason.
+func New(cfg Config, main *Module) (*VM, error) {
+	vm := &VM{cfg: cfg, exports: map[string]value{}, modules: map[string]*Module{}}
+	if !vm.register() {
+		return nil, fmt.Errorf("cannot make an isolate: this process has %d already", len(vms.all))
+	}
+	vm.tls = libc.NewTLS()
+	err := vm.guard(func() (err error) {
+		vm.start()
+		vm.main, err = vm.evaluate(main)
+		return err
+	})
+	if err != nil {
+		vm.Close()
+		return nil, err
+	}
+	return vm, nil
+}
+
+func (vm *VM) register() bool {
+	vms.Lock()
+	defer vms.Unlock()
+	for i, other := range &vms.all {
+		if other == nil {
+			vms.all[i], vm.id = vm, uintptr(i)
+			return true
+		}
+	}
+	return false
+}
+
+func (vm *VM) start() {
+	tls := vm.tls
+	vm.rt = vm.newRuntime()
+	lib.XJS_SetInterruptHandler(tls, vm.rt, pointer(interrupt), vm.id)
+	lib.XJS_SetModuleLoaderFunc(tls, vm.rt, pointer(resolve), pointer(load), vm.id)
+	lib.XJS_SetHostPromiseRejectionTracker(tls, vm.rt, pointer(track), vm.id)
+	vm.cx = lib.XJS_NewContext(tls, vm.rt)
+	lib.XJS_SetContextOpaque(tls, vm.cx, vm.id)
+	vm.withText("length", func(p uintptr) { vm.length = lib.XJS_NewAtom(tls, vm.cx, p) })
+	vm.arrayBuffer = lib.XJS_GetClassID(tls, vm.toJS([]byte{}))
+	host := lib.XJS_NewObject(tls, vm.cx)
+	for name, f := range vm.cfg.Funcs {
+		vm.withText(name, func(p uintptr) {
+			lib.XJS_SetPropertyStr(tls, vm.cx, host, p, lib.XJS_NewCFunction2(tls, vm.cx,
+				pointer(callFunc), p, 0, lib.EJS_CFUNC_generic_magic, int32(len(vm.funcs))))
+		})
+		vm.funcs = append(vm.funcs, f)
+	}
+	vm.withText("__host", func(p uintptr) {
+		lib.XJS_SetPropertyStr(tls, vm.cx, lib.XJS_GetGlobalObject(tls, vm.cx), p, host)
+	})
+}
+
+// guard turns a panic or a fault within the engine into an error.
+func (vm *VM) guard(fn func() error) (err error) {
+	if vm.broken != nil {
+		return vm.broken
+	}
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		p := recover()
+		if p == nil {
+			return
+		}
+		if err, _ = p.(error); !errors.Is(err, ErrBroken) {
+			err = fmt.Errorf("%w: %v\n%s", ErrBroken, p, debug.Stack())
+		}
+		vm.broken = err
+	}()
+	return fn()
+}
+
+// Call calls an export of the main module. A Func may use it. The error is an *Exception, or the VM
+// is broken.
+func (vm *VM) Call(export string, args ...any) (result any, err error) {
+	err = vm.guard(func() error {
+		v := vm.call(export, args)
+		if v.Ftag == lib.EJS_TAG_EXCEPTION {
+			return vm.exception()
+		}
+		result = vm.toGo(v, 0)
+		vm.free(v)
+		return nil
+	})
+	return result, err
+}
+
+// Step is Call, followed by all promise jobs. If that takes longer than limit, the VM breaks.
+func (vm *VM) Step(limit time.Duration, export string, args ...any) error {
+	vm.watch = stopwatch{limit: limit}
+	return vm.guard(func() error {
+		var err error
+		if v := vm.call(export, args); v.Ftag == lib.EJS_TAG_EXCEPTION {
+			err = vm.exception()
+		} else {
+			vm.free(v)
+		}
+		return errors.Join(err, vm.runJobs())
+	})
+}
+
+func (vm *VM) call(export string, args []any) value {
+	var room [8]value
+	values := room[:0]
+	for _, a := range args {
+		values = append(values, vm.toJS(a))
+	}
+	return vm.callWith(export, values...)
+}
+
+// callWith frees args.
+func (vm *VM) callWith(export string, args ...value) value {
+	f, ok := vm.exports[export]
+	if !ok {
+		f = vm.property(vm.main, export)
+		vm.exports[export] = f
+	}
+	size := valueSize * max(len(args), 1)
+	argv := vm.tls.Alloc(size)
+	defer vm.tls.Free(size)
+	for i, a := range args {
+		*at[value](argv + uintptr(i*valueSize)) = a
+	}
+	v := lib.XJS_Call(vm.tls, vm.cx, f, undefined, int32(len(args)), argv)
+	for _, a := range args {
+		vm.free(a)
+	}
+	return v
+}
+
+// runJobs runs promise jobs until there are none, and reports the rejections that nobody has handled
+// by then. It returns the first exception that a job has let out.
+func (vm *VM) runJobs() (err error) {
+	for {
+		n := lib.XJS_ExecutePendingJob(vm.tls, vm.rt, 0)
+		if n == 0 && len(vm.rejected) == 0 {
+			return err
+		}
+		if n == 0 {
+			promise := vm.rejected[0]
+			vm.rejected = vm.rejected[1:]
+			v := vm.callWith("unhandled", promise, lib.XJS_PromiseResult(vm.tls, vm.cx, promise))
+			if vm.free(v); v.Ftag == lib.EJS_TAG_EXCEPTION {
+				n = -1
+			}
+		}
+		if n < 0 {
+			if e := vm.exception(); err == nil {
+				err = e
+			}
+		}
+	}
+}
+
+// track is the engine's callback for a promise that is rejected without a handler, or gets one later.
+func track(tls *libc.TLS, cx uintptr, promise, _ value, handled int32, id uintptr) {
+	vm := vms.all[id]
+	if handled == 0 {
+		vm.rejected = append(vm.rejected, lib.XDupValue(tls, cx, promise))
+		return
+	}
+	for i := len(vm.rejected) - 1; i >= 0; i-- {
+		if vm.rejected[i].Fu.Fuint641 == promise.Fu.Fuint641 {
+			vm.free(vm.rejected[i])
+			vm.rejected = append(vm.rejected[:i], vm.rejected[i+1:]...)
+			return
+		}
+	}
+}
+
+// callFunc is the engine's callback for a property of __host.
+func callFunc(tls *libc.TLS, cx uintptr, _ value, argc int32, argv uintptr, index int32) value {
+	vm := vms.all[lib.XJS_GetContextOpaque(tls, cx)]
+	args := make(Args, argc)
+	for i := range args {
+		args[i] = vm.toGo(*at[value](argv + uintptr(i*valueSize)), 0)
+	}
+	v, err := vm.funcs[index](args)
+	if vm.broken != nil { // within a Call of the function
+		panic(vm.broken)
+	}
+	if err == nil {
+		return vm.toJS(v)
+	}
+	e := vm.call("failure", vm.cfg.Failure(err))
+	if e.Ftag == lib.EJS_TAG_EXCEPTION { // the stack is full
+		return e
+	}
+	return lib.XJS_Throw(tls, cx, e)
+}
+
+// exception takes the engine's pending exception.
+func (vm *VM) exception() error {
+	e := lib.XJS_GetException(vm.tls, vm.cx)
+	defer vm.free(e)
+	return vm.describe(e)
+}
+
+func (vm *VM) describe(thrown value) *Exception {
+	e := &Exception{Text: vm.text(thrown)}
+	if thrown.Ftag == lib.EJS_TAG_OBJECT {
+		stack := vm.property(thrown, "stack")
+		e.Stack, _ = vm.toGo(stack, 0).(string)
+		vm.free(stack)
+	}
+	return e
+}
+
+// Used returns how many bytes the engine has allocated.
+func (vm *VM) Used() int { return vm.used }
+
+// Collect frees cycles of garbage.
+func (vm *VM) Collect() error {
+	return vm.guard(func() error {
+		lib.XJS_RunGC(vm.tls, vm.rt)
+		return nil
+	})
+}
+
+// Close frees all memory. It runs no code of the engine.
+func (vm *VM) Close() {
+	if vm.tls == nil {
+		return
+	}
+	if vm.broken == nil {
+		vm.broken = errClosed
+	}
+	_ = vm.mem.Close() // it only unmaps what it has mapped
+	vm.tls.Close()
+	vm.tls, vm.used = nil, 0
+	vms.Lock()
+	defer vms.Unlock()
+	vms.all[vm.id] = nil
+}

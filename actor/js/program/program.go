@@ -1,0 +1,69 @@
+package program
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+// Program is one version of a Worker, with all that an isolate needs to load it. It never changes:
+// other code or another secret make another Program.
+type Program struct {
+	Worker, Version string
+	// Code is one ES module. It imports only the modules that Builtin names.
+	Code []byte
+	Map  []byte // the source map of Code; nil: none
+
+	Vars     map[string]json.RawMessage
+	Secrets  map[string]string
+	Bindings map[string]string // the name of a class in the cluster, by its name in env
+	Classes  map[string]Class  // those that are bound or served, by their names in the cluster
+	Missing  map[string]string // the kind of each binding that is not supported, by its name in env
+	Assets   *Assets           // nil: none
+	CPU      time.Duration     // the limit of one step; 0: the default
+}
+
+// Class is a class of objects.
+type Class struct {
+	Export string // its name in Code; empty for a Go class
+	Secret []byte // makes the text of its IDs
+}
+
+// Assets are the static files of a Worker. The strings have the values of a Wrangler file.
+type Assets struct {
+	Binding          string // its name in env; empty: none
+	NotFoundHandling string
+	HTMLHandling     string
+	RunWorkerFirst   []string          // patterns of paths; true in the file is "/*"
+	Files            map[string]string // the SHA-256 in hexadecimal, by the path from "/" on
+}
+
+// Builtin are the modules that the runtime has, and so a bundle leaves out.
+var Builtin = []string{"cloudflare:email", "cloudflare:node", "cloudflare:pipelines",
+	"cloudflare:sockets", "cloudflare:workers", "cloudflare:workflows", "node:async_hooks",
+	"node:crypto", "node:process"}
+
+// Source says which Program runs an object. It is safe for concurrent use.
+type Source interface {
+	// Serves reports whether a Worker has a class. Until the first table is read, any class may be
+	// one. It does not block.
+	Serves(class string) bool
+	// Classes returns the names of those classes, sorted. It does not block.
+	Classes() []string
+	// Refresh reads the table anew. When it returns nil, ForObject answers from a table that is at
+	// least as new as any that existed when it was called.
+	Refresh(ctx context.Context) error
+	// ForObject returns the Program that an object must run now, or nil if no Worker has its class.
+	// It returns the same pointer until the Program changes. It does not block.
+	ForObject(id actor.ID) *Program
+	// File returns the content of an asset by its hash.
+	File(ctx context.Context, hash string) ([]byte, error)
+}
+
+// Exports is what a Program has shown when it was loaded.
+type Exports struct {
+	Classes  []string // the names of the exported functions and classes, sorted
+	Handlers []string // the handlers of the default export, such as fetch, sorted
+}
