@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
@@ -111,6 +112,10 @@ type Config struct {
 	// ReplicasSet and ShardsSet say that the values were set explicitly. Then the node refuses a
 	// cluster that differs.
 	ReplicasSet, ShardsSet bool
+
+	// Workers, if not nil, makes the node store deployments and follow them. The node runs it, and
+	// adds the classes of package deploy. For package cmd/workers, which also adds the engine's class.
+	Workers *deploy.Follower
 
 	// From, if not nil, makes this a session on another cluster's objects: see package overlay.
 	From *From

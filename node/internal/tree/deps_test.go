@@ -120,6 +120,9 @@ var mayImport = []struct {
 	{[]string{"node/internal/rewind"}, []string{"actor", "actor/host", "actor/host/stored",
 		"actor/host/tail", "actor/host/work", "node/internal/rewind/plan", "ring", "store/backup",
 		"store/backup/bucket", "store/shard", "transport"}},
+	{[]string{"node/deploy/plan"}, nil},
+	{[]string{"node/deploy"}, []string{"actor", "actor/js/program", "node/access",
+		"node/deploy/plan", "ring", "transport", "transport/client", "transport/tcp"}},
 	{[]string{"node/health"}, []string{"node/ops"}},
 	{[]string{"node/admin/internal/jsonbody"}, []string{"actor", "transport/saved"}},
 	{[]string{"node/admin/internal/httpport"}, []string{"actor", "actor/host/tail",
@@ -137,7 +140,7 @@ var mayImport = []struct {
 		"transport", "transport/client", "transport/saved", "transport/tcp", "transport/web/origin",
 		"transport/secure", "transport/web/schema"}},
 	{[]string{"node"}, append([]string{"actor/sqlite/resources", "node/access", "node/overlay",
-		"transport/web/origin", "node/internal/rewind",
+		"transport/web/origin", "node/internal/rewind", "node/deploy",
 		"node/admin",
 		"node/backup", "node/admin/value", "node/bootstrap", "node/bootstrap/founding",
 		"node/control", "node/frontend", "node/handover", "node/handover/build",
@@ -197,7 +200,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/alarm", "actor/host/list", "actor/host/tenure", "actor/host/quarantine",
 	"actor/host/internal/batch", "actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
-	"node/handover/build", "node/health",
+	"node/handover/build", "node/health", "node/deploy/plan",
 	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
 	"actor/host/index", "transport/subscription", "node/internal/rewind/plan"}
 

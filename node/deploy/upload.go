@@ -1,0 +1,71 @@
+package deploy
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// Upload is a bundled project with its files.
+type Upload struct {
+	Worker string
+	Code   []byte // one ES module
+	Map    []byte // its source map; nil: none
+
+	Vars     map[string]json.RawMessage
+	Required []string          // the secrets that must be set
+	Bindings map[string]string // class_name by the name in env
+	Missing  map[string]string // the kind of each binding that is not supported, by its name in env
+
+	// A project has Migrations or Declared, not both.
+	Migrations []plan.Migration
+	Declared   map[string]plan.Declared // `exports`, by class
+
+	Assets *Assets       // nil: none
+	CPU    time.Duration // limits.cpu_ms; 0: the default
+
+	// Exports is what the program has shown when it was loaded: see Trial.
+	Exports program.Exports
+	Sources *Sources // nil: the version cannot be edited
+}
+
+// Assets are the static files of a Worker. The strings are those of program.Assets.
+type Assets struct {
+	Binding          string
+	NotFoundHandling string
+	HTMLHandling     string
+	RunWorkerFirst   []string
+	Files            map[string][]byte // by the path from "/" on
+}
+
+// Sources is all that is needed to bundle a version again, without the project's directory.
+type Sources struct {
+	Entry    string           `json:"entry"`               // a key of Inputs
+	Inputs   map[string]Input `json:"inputs"`              // by the path from the project's directory, with "/"
+	ReadOnly bool             `json:"read_only,omitempty"` // the inputs are the output of a build
+	// Options belong to the bundler: define, tsconfig and the like.
+	Options json.RawMessage `json:"options,omitempty"`
+}
+
+// Input is a file that went into a bundle.
+type Input struct {
+	Content []byte            `json:"content"`
+	Loader  string            `json:"loader,omitempty"`  // js, ts, text, binary, …
+	Imports map[string]string `json:"imports,omitempty"` // a key of Inputs by the text of the import
+	Own     bool              `json:"own,omitempty"`     // of the project, not of a package
+}
+
+// Trial returns a Program that can be loaded, to learn u.Exports. It cannot serve objects.
+func (u *Upload) Trial() *program.Program {
+	p := &program.Program{Worker: u.Worker, Version: "trial", Code: u.Code, Map: u.Map, Vars: u.Vars,
+		Bindings: u.Bindings, Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU}
+	for _, class := range u.Bindings {
+		p.Classes[class] = program.Class{Secret: make([]byte, 32)}
+	}
+	if a := u.Assets; a != nil {
+		p.Assets = &program.Assets{Binding: a.Binding}
+	}
+	return p
+}
