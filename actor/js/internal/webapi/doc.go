@@ -1,0 +1,21 @@
+// Package webapi has the Go side of the Web APIs that need no I/O: text, URLs and forms.
+//
+// Input that the standards reject makes a function return null. Its caller in JavaScript throws.
+package webapi
+
+import "github.com/ringfence/ringfence/actor/js/engine"
+
+// Funcs are the functions that JavaScript calls.
+var Funcs = map[string]engine.Func{
+	"encodeText":    encodeText,
+	"encodePrefix":  encodePrefix,
+	"decodeText":    decodeText,
+	"openCharacter": openCharacter,
+	"isEncoding":    isEncoding,
+	"atob":          atob,
+	"btoa":          btoa,
+	"parseURL":      parseURL,
+	"changeURL":     changeURL,
+	"parseQuery":    parseQuery,
+	"formatQuery":   formatQuery,
+}

@@ -1,0 +1,114 @@
+package webapi
+
+import (
+	"bytes"
+	"encoding/base64"
+	"regexp"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+)
+
+// wellFormed replaces each half of a surrogate pair, which is three bytes of WTF-8, by one U+FFFD.
+func wellFormed(s string) string {
+	if strings.IndexByte(s, 0xed) < 0 {
+		return s
+	}
+	b := []byte(s)
+	for i := 0; i+2 < len(b); i++ {
+		if b[i] == 0xed && b[i+1] >= 0xa0 {
+			copy(b[i:], "\ufffd")
+		}
+	}
+	return string(b)
+}
+
+// textOf decodes UTF-8. What is invalid becomes as many U+FFFD as the Encoding Standard says, which
+// neither a conversion to runes nor strings.ToValidUTF8 gives.
+func textOf(b []byte) string {
+	if !utf8.Valid(b) {
+		b, _ = unicode.UTF8.NewDecoder().Bytes(b) // it replaces, and never fails
+	}
+	return string(b)
+}
+
+func encodeText(a engine.Args) (any, error) { return []byte(wellFormed(a.Text(0))), nil }
+
+// encodePrefix(text, size) returns the whole characters that fit size bytes, and their length in
+// UTF-16.
+func encodePrefix(a engine.Args) (any, error) {
+	text, size := wellFormed(a.Text(0)), a.Int(1)
+	end, units := 0, 0
+	for _, r := range text {
+		if end+utf8.RuneLen(r) > size {
+			break
+		}
+		end += utf8.RuneLen(r)
+		units += utf16.RuneLen(r)
+	}
+	return []any{[]byte(text[:end]), units}, nil
+}
+
+// decodeText(bytes, keepBOM, fatal) returns text.
+func decodeText(a engine.Args) (any, error) {
+	b := a.Bytes(0)
+	if !a.Bool(1) {
+		b = bytes.TrimPrefix(b, []byte("\ufeff"))
+	}
+	if a.Bool(2) && !utf8.Valid(b) {
+		return nil, nil
+	}
+	return textOf(b), nil
+}
+
+// openCharacter(bytes) returns how many of the last bytes begin a character that more can complete.
+func openCharacter(a engine.Args) (any, error) {
+	b := a.Bytes(0)
+	for n := 1; n <= min(len(b), utf8.UTFMax-1); n++ {
+		if !utf8.FullRune(b[len(b)-n:]) {
+			return n, nil
+		}
+	}
+	return 0, nil
+}
+
+// otherEncodings matches the usual labels of the Encoding Standard. It only chooses the text of an
+// error, which is not worth linking the tables of all encodings.
+var otherEncodings = regexp.MustCompile(`(?i)^\s*(utf-16|ucs-2|unicode|(us-)?ascii|l(atin)?\d|` +
+	`iso[-_]?\d|windows-\d|cp\d|ibm\d|koi8|mac|x-|gb|big5|euc-|shift[-_]jis|sjis)`)
+
+func isEncoding(a engine.Args) (any, error) { return otherEncodings.MatchString(a.Text(0)), nil }
+
+func btoa(a engine.Args) (any, error) {
+	b := make([]byte, 0, len(a.Text(0)))
+	for _, r := range a.Text(0) {
+		if r > 0xff {
+			return nil, nil
+		}
+		b = append(b, byte(r))
+	}
+	return base64.StdEncoding.EncodeToString(b), nil
+}
+
+var withoutSpace = strings.NewReplacer(" ", "", "\t", "", "\n", "", "\f", "", "\r", "")
+
+// atob is the "forgiving-base64 decode" of the Infra Standard.
+func atob(a engine.Args) (any, error) {
+	s := withoutSpace.Replace(a.Text(0))
+	if len(s)%4 == 0 {
+		s = strings.TrimSuffix(strings.TrimSuffix(s, "="), "=")
+	}
+	b, err := base64.RawStdEncoding.DecodeString(s)
+	if err != nil {
+		return nil, nil
+	}
+	text := make([]byte, 0, len(b))
+	for _, c := range b {
+		text = utf8.AppendRune(text, rune(c))
+	}
+	return string(text), nil
+}
