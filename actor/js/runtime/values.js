@@ -1,0 +1,389 @@
+// Structured clone. pack makes a tree that crosses into Go, and unpack makes the value again.
+// internal/value/README.md has the kinds of trees and their fields.
+import { DOMException } from "./exception.js"
+import { unsupported } from "./host.js"
+
+const LIST = 0, OBJECT = 1, BYTES = 2, DATE = 3, UNDEFINED = 4, BIGINT = 5, SHARED = 8
+const REFERENCE = 9, SPARSE = 10, MAP = 11, SET = 12, REGEXP = 13, BUFFER = 14, VIEW = 15
+const BOXED = 16, INVALID_DATE = 17, ERROR = 18, HEADERS = 19, INTEGER = -1
+
+const DEEPEST = 1000
+
+const { defineProperty, getOwnPropertyDescriptor, getPrototypeOf, hasOwn, keys } = Object
+const { isArray } = Array
+const objectPrototype = Object.prototype
+const typedName = /** @type {(this: unknown) => string | undefined} */ (
+  getOwnPropertyDescriptor(getPrototypeOf(Uint8Array.prototype), Symbol.toStringTag)?.get
+)
+
+/** @param {string[]} names @returns {Map<string, any>} */
+const classes = (...names) => new Map(names.map((name) => [name, Reflect.get(globalThis, name)]))
+
+const views = classes("Int8Array", "Uint8Array", "Uint8ClampedArray", "Int16Array", "Uint16Array",
+  "Int32Array", "Uint32Array", "Float16Array", "Float32Array", "Float64Array", "BigInt64Array",
+  "BigUint64Array", "DataView")
+const errors = classes("EvalError", "RangeError", "ReferenceError", "SyntaxError", "TypeError",
+  "URIError", "AggregateError", "Error")
+const boxes = [Number, String, Boolean, BigInt]
+
+/** @param {string} message */
+const cloneError = (message) => new DOMException(message, "DataCloneError")
+
+/** @param {string} type */
+const refusal = (type) => cloneError(
+  `Could not serialize object of type "${type}". This type does not support serialization.`)
+
+/**
+ * @typedef {object} Packing
+ * @property {boolean} plain
+ * @property {boolean} rpc
+ * @property {Map<object, any[]>} seen the tree of each object; if plain, only of those still open
+ * @property {Map<any[], number> | null} shared the trees that have references, with their numbers
+ * @property {Map<object, [Uint8Array, any[]] | null> | null} buffers see packView
+ */
+
+/**
+ * Returns the tree of a value, or throws a DataCloneError. The tree holds the value's buffers, not
+ * copies: pass it on before other code runs.
+ * @param {unknown} value
+ * @param {boolean} [plain] for readers in Go and of JSON: no undefined, no shared references
+ * @param {boolean} [rpc] refuses instances of classes, which else become ordinary objects
+ * @returns {any}
+ */
+export function pack(value, plain = false, rpc = false) {
+  const type = typeof value
+  if (type === "number" || type === "string" || type === "boolean" || value === null) return value
+  /** @type {Packing} */
+  const p = { plain, rpc, seen: new Map(), shared: null, buffers: null }
+  const tree = packAny(value, p, 0)
+  p.shared?.forEach((number, node) => node.push(SHARED, number, node.splice(0)))
+  return tree
+}
+
+/** @param {any} value @param {Packing} p @param {number} depth @returns {any} */
+function packAny(value, p, depth) {
+  if (typeof value !== "object") return packPrimitive(value, p)
+  if (value === null) return null
+  let node = p.seen.get(value)
+  if (node !== undefined) return refer(node, p)
+  if (++depth > DEEPEST) throw new RangeError("Maximum call stack size exceeded")
+  p.seen.set(value, (node = [OBJECT]))
+  if (isArray(value)) {
+    const { length } = value, names = keys(value)
+    if (p.plain || (names.length === length && (!length || +names[length - 1] === length - 1))) {
+      node[0] = LIST
+      for (let i = 0; i < length; i++) {
+        const item = value[i]
+        node[i + 1] =
+          typeof item === "string" || typeof item === "number" ? item : packAny(item, p, depth)
+      }
+    } else {
+      node[0] = SPARSE
+      node[1] = length
+      for (const name of names) node.push(name, packAny(value[name], p, depth))
+    }
+  } else if (getPrototypeOf(value) === objectPrototype || !packSpecial(value, node, p, depth)) {
+    const names = keys(value)
+    for (let i = 0; i < names.length; i++) {
+      const item = value[names[i]]
+      if (typeof item === "string" || typeof item === "number") node.push(names[i], item)
+      else if (item !== undefined || !p.plain) node.push(names[i], packAny(item, p, depth))
+    }
+  }
+  if (p.plain) p.seen.delete(value)
+  return node
+}
+
+/** @param {any} value @param {Packing} p */
+function packPrimitive(value, p) {
+  switch (typeof value) {
+    case "undefined":
+      return p.plain ? null : [UNDEFINED]
+    case "bigint":
+      return [p.plain ? INTEGER : BIGINT, `${value}`]
+    case "function":
+      if (p.rpc) throw unsupported("Passing a function in RPC")
+    // falls through
+    case "symbol":
+      throw cloneError(`${String(value)} could not be cloned.`)
+  }
+  return value
+}
+
+/** @param {any[]} node @param {Packing} p */
+function refer(node, p) {
+  if (p.plain) throw cloneError("A value that contains itself can only be passed to JavaScript.")
+  p.shared ??= new Map()
+  if (!p.shared.has(node)) p.shared.set(node, p.shared.size)
+  return [REFERENCE, p.shared.get(node)]
+}
+
+/**
+ * Fills the tree of an object of a built-in class. It returns false for an ordinary object.
+ * @param {any} value @param {any[]} node @param {Packing} p @param {number} depth
+ */
+function packSpecial(value, node, p, depth) {
+  node.length = 0
+  if (ArrayBuffer.isView(value)) {
+    packView(value, node, p, depth)
+  } else if (value instanceof Date) {
+    const time = Date.prototype.getTime.call(value)
+    if (Number.isNaN(time)) node.push(INVALID_DATE)
+    else node.push(DATE, time)
+  } else if (value instanceof Map) {
+    const entries = [...Map.prototype.entries.call(value)]
+    node.push(p.plain && entries.every(([key]) => isName(key)) ? OBJECT : MAP)
+    for (const [key, item] of entries) node.push(packAny(key, p, depth), packAny(item, p, depth))
+  } else if (value instanceof Set) {
+    node.push(p.plain ? LIST : SET)
+    for (const item of [...Set.prototype.values.call(value)]) node.push(packAny(item, p, depth))
+  } else if (value instanceof ArrayBuffer) {
+    node.push(p.plain ? BYTES : BUFFER, attached(value))
+    const earlier = p.buffers?.get(value)
+    p.buffers ??= new Map()
+    p.buffers.set(value, null)
+    if (earlier) shareBuffer(earlier[0], earlier[1], node, p)
+  } else if (value instanceof RegExp) {
+    node.push(REGEXP, value.source, value.flags)
+  } else if (value instanceof Error) {
+    packError(value, node, p, depth)
+  } else {
+    const box = boxes.find((type) => value instanceof type)
+    if (box) node.push(BOXED, packPrimitive(Reflect.apply(box.prototype.valueOf, value, []), p))
+    else return packInstance(value, node, p)
+  }
+  return true
+}
+
+/** @param {unknown} key */
+const isName = (key) =>
+  typeof key === "string" || typeof key === "bigint" || Number.isSafeInteger(key)
+
+/** @param {ArrayBufferLike} buffer */
+function attached(buffer) {
+  if (/** @type {any} */ (buffer).detached) {
+    throw cloneError("An ArrayBuffer is detached and could not be cloned.")
+  }
+  return buffer
+}
+
+/**
+ * A Uint8Array is only its bytes, so that Go reads it, unless something else in the value has the
+ * same buffer. So p.buffers keeps the first such array of each buffer, or null after anything else.
+ * @param {any} view @param {any[]} node @param {Packing} p @param {number} depth
+ */
+function packView(view, node, p, depth) {
+  const name = typedName.call(view) ?? "DataView", buffer = attached(view.buffer)
+  if (name === "Uint8Array" && (p.plain || !p.buffers?.has(buffer))) {
+    node.push(BYTES, view)
+    if (!p.plain) (p.buffers ??= new Map()).set(buffer, [view, node])
+  } else if (!p.plain) {
+    node.push(VIEW, name, view.byteOffset, view.length ?? view.byteLength, packAny(buffer, p, depth))
+  } else if (name === "DataView") {
+    node.push(BYTES, new Uint8Array(buffer, view.byteOffset, view.byteLength))
+  } else {
+    node.push(LIST)
+    for (const item of view) node.push(packPrimitive(item, p))
+  }
+}
+
+/**
+ * Makes an earlier Uint8Array a view of the buffer whose tree is later. The two trees change places,
+ * because a reference must follow what it refers to.
+ * @param {Uint8Array} view @param {any[]} earlier @param {any[]} later @param {Packing} p
+ */
+function shareBuffer(view, earlier, later, p) {
+  const buffer = later.splice(0)
+  earlier.splice(0, 2, VIEW, "Uint8Array", view.byteOffset, view.length, buffer)
+  p.seen.set(view.buffer, buffer)
+  later.push(...refer(buffer, p))
+}
+
+/** @param {any} error @param {any[]} node @param {Packing} p @param {number} depth */
+function packError(error, node, p, depth) {
+  const name = String(error.name)
+  const type = error instanceof DOMException ? "DOMException" : errors.has(name) ? name : "Error"
+  const own = Object.getOwnPropertyNames(error).filter((n) => n !== "name" && n !== "message")
+  const shown = own.filter((n) => getOwnPropertyDescriptor(error, n)?.enumerable)
+  const hidden = ["stack", "cause", "errors"].filter((n) => own.includes(n) && !shown.includes(n))
+  node.push(ERROR, type, name, String(error.message), hidden.length)
+  for (const n of [...hidden, ...shown]) node.push(n, packAny(error[n], p, depth))
+}
+
+/** The classes of the runtime that are no globals. */
+const internal = new Set(["DurableObjectId", "DurableObjectNamespace", "DurableObjectState",
+  "DurableObjectStorage", "DurableObjectTransaction", "SqlStorage"])
+/** What the original passes by reference or as a stream. */
+const remote = new Set(["DurableObjectStub", "Fetcher", "RpcTarget", "ReadableStream",
+  "WritableStream", "Request", "Response", "AbortSignal"])
+
+/**
+ * Refuses an object whose state is private, because its copy would be empty.
+ * @param {any} value @param {any[]} node @param {Packing} p
+ */
+function packInstance(value, node, p) {
+  const first = getPrototypeOf(value)
+  for (let at = first; at !== null && at !== objectPrototype; at = getPrototypeOf(at)) {
+    const type = hasOwn(at, "constructor") ? at.constructor : undefined, name = type?.name
+    const global = getOwnPropertyDescriptor(globalThis, name)
+    const ours = global && !global.enumerable && Reflect.get(globalThis, name) === type
+    if (ours && name === "Headers") {
+      node.push(p.plain ? OBJECT : HEADERS)
+      for (const entry of value) node.push(...entry)
+      return true
+    }
+    if (p.rpc && remote.has(name)) throw unsupported(`Passing a ${name} in RPC`)
+    if (ours || internal.has(name)) throw refusal(name)
+  }
+  if (p.rpc) throw refusal(first?.constructor?.name ?? "Object")
+  node.push(OBJECT)
+  return false
+}
+
+/**
+ * Returns the tree of anything that was thrown. It leaves out what cannot be cloned.
+ * @param {any} thrown
+ * @returns {any}
+ */
+export function packThrown(thrown) {
+  try {
+    return pack(thrown)
+  } catch {
+    try {
+      if (!(thrown instanceof Error)) return [ERROR, "Error", "Error", String(thrown), 0]
+      const copy = thrown instanceof DOMException
+        ? new DOMException(thrown.message, thrown.name) : new Error(thrown.message)
+      define(copy, "name", thrown.name, false)
+      for (const name of Object.getOwnPropertyNames(thrown)) {
+        const { value, enumerable = false } = getOwnPropertyDescriptor(thrown, name) ?? {}
+        if (clones(value)) define(copy, name, value, enumerable)
+      }
+      return pack(copy)
+    } catch {
+      return [ERROR, "Error", "Error", "A value was thrown that could not be cloned.", 0]
+    }
+  }
+}
+
+/** @param {unknown} value */
+function clones(value) {
+  try {
+    pack(value)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** @param {object} on @param {string} name @param {unknown} value @param {boolean} enumerable */
+function define(on, name, value, enumerable) {
+  defineProperty(on, name, { value, enumerable, writable: true, configurable: true })
+}
+
+/**
+ * Returns a new value for a tree.
+ * @param {any} tree
+ * @returns {any}
+ */
+export function unpack(tree) {
+  return typeof tree !== "object" || tree === null ? tree : unpackAny(tree, [], -1)
+}
+
+/**
+ * @param {any} tree
+ * @param {any[]} shared the values that have references, by number
+ * @param {number} number that of this value, or -1. It is noted first, as its parts may refer to it
+ * @returns {any}
+ */
+function unpackAny(tree, shared, number) {
+  if (typeof tree !== "object" || tree === null) return tree
+  if (tree[0] === SHARED) {
+    number = tree[1]
+    tree = tree[2]
+  }
+  const kind = tree[0], { length } = tree
+  const value = kind === OBJECT ? {} : kind === LIST ? [] : create(tree, shared)
+  if (number >= 0) shared[number] = value
+  if (kind === OBJECT) {
+    for (let i = 1; i < length; i += 2) {
+      let item = tree[i + 1]
+      if (typeof item === "object") item = unpackAny(item, shared, -1)
+      if (tree[i] === "__proto__") define(value, "__proto__", item, true)
+      else value[tree[i]] = item
+    }
+  } else if (kind === LIST) {
+    for (let i = 1; i < length; i++) {
+      value[i - 1] = typeof tree[i] === "object" ? unpackAny(tree[i], shared, -1) : tree[i]
+    }
+  } else if (kind === MAP) {
+    for (let i = 1; i < length; i += 2) {
+      value.set(unpackAny(tree[i], shared, -1), unpackAny(tree[i + 1], shared, -1))
+    }
+  } else if (kind === SET) {
+    for (let i = 1; i < length; i++) value.add(unpackAny(tree[i], shared, -1))
+  } else if (kind === SPARSE || kind === ERROR) {
+    const shownFrom = kind === ERROR ? 5 + 2 * tree[4] : 0
+    for (let i = kind === ERROR ? 5 : 2; i < length; i += 2) {
+      define(value, tree[i], unpackAny(tree[i + 1], shared, -1), i >= shownFrom)
+    }
+  }
+  return value
+}
+
+/** Returns the value of a tree, without its items. @param {any[]} tree @param {any[]} shared */
+function create(tree, shared) {
+  const [kind, first] = tree
+  switch (kind) {
+    case UNDEFINED: return undefined
+    case BYTES: return new Uint8Array(first)
+    case DATE: return new Date(first)
+    case INVALID_DATE: return new Date(NaN)
+    case BIGINT: case INTEGER: return BigInt(first)
+    case MAP: return new Map()
+    case SET: return new Set()
+    case SPARSE: return new Array(first)
+    case REGEXP: return new RegExp(first, tree[2])
+    case BUFFER: return first.slice(0)
+    case BOXED: return Object(unpackAny(first, shared, -1))
+    case ERROR: return createError(first, tree[2], tree[3])
+    case HEADERS: {
+      const headers = new Headers()
+      for (let i = 1; i < tree.length; i += 2) headers.append(tree[i], tree[i + 1])
+      return headers
+    }
+    case VIEW: {
+      const buffer = unpackAny(tree[4], shared, -1), View = views.get(first)
+      if (View && buffer instanceof ArrayBuffer) return new View(buffer, tree[2], tree[3])
+      break
+    }
+    case REFERENCE:
+      if (first in shared) return shared[first]
+  }
+  throw cloneError("Unable to deserialize cloned data.")
+}
+
+/** @param {string} type @param {string} name @param {string} message */
+function createError(type, name, message) {
+  if (type === "DOMException") return new DOMException(message, name)
+  const error = type === "AggregateError"
+    ? new AggregateError([], message) : new (errors.get(type) ?? Error)(message)
+  if (error.name !== name) define(error, "name", name, false)
+  return error
+}
+
+/**
+ * @template T
+ * @param {T} value
+ * @param {{transfer?: Iterable<any>}} [options]
+ * @returns {T}
+ */
+export function structuredClone(value, options = undefined) {
+  const moved = [...(options?.transfer ?? [])]
+  for (const buffer of moved) {
+    if (!(buffer instanceof ArrayBuffer)) throw cloneError("Object is not transferable")
+    attached(buffer)
+  }
+  const copy = unpack(pack(value))
+  for (const buffer of new Set(moved)) buffer.transfer?.(0)
+  return copy
+}
