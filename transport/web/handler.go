@@ -24,6 +24,9 @@ type Config struct {
 	Hidden []string
 	// Pages serves every path outside /v1/. If it is nil, these paths return 404.
 	Pages http.Handler
+	// IsPage reports whether Pages also serves a request below /v1/, without any check of its sender.
+	// It is never asked about /v1/objects/, /v1/openapi.json and /v1/ringfence.js. Default: no.
+	IsPage func(*http.Request) bool
 	// Authenticate identifies the sender of a request to /v1/. Its error text is sent to the
 	// caller.
 	Authenticate func(*http.Request) (actor.Principal, error)
@@ -89,7 +92,7 @@ func NewHandler(c Config) (http.Handler, error) {
 
 func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 	original, path := r, r.URL.EscapedPath()
-	isPage := !strings.HasPrefix(path, "/v1/")
+	isPage := h.isPage(r, path)
 	if isPage { // its calls are a visitor's: see gate.admit
 		r = WithCaller(r, Caller(r))
 	}
@@ -129,6 +132,18 @@ func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, http.StatusNotFound,
 			refusal(actor.CodeUnknownMethod, "there is nothing at %.200q", r.URL.Path))
 	}
+}
+
+// isPage reports whether Pages serves r, whose escaped path is path.
+func (h *handler) isPage(r *http.Request, path string) bool {
+	switch {
+	case !strings.HasPrefix(path, "/v1/"):
+		return true
+	case h.IsPage == nil, strings.HasPrefix(path, objectsPath), path == "/v1/openapi.json",
+		path == "/v1/ringfence.js":
+		return false
+	}
+	return h.IsPage(r)
 }
 
 // allow reports whether r uses one of the methods. If not, it responds with 405.

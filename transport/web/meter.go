@@ -40,7 +40,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.route(w, r)
 		return
 	}
-	kind, began, status := kindOf(r), time.Now(), http.StatusInternalServerError
+	kind, began, status := h.kindOf(r), time.Now(), http.StatusInternalServerError
 	defer func() {
 		if status >= http.StatusInternalServerError && r.Context().Err() != nil {
 			status = statusLeft
@@ -52,11 +52,11 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	status = cmp.Or(noted.status, http.StatusOK)
 }
 
-func kindOf(r *http.Request) string {
+func (h *handler) kindOf(r *http.Request) string {
 	switch {
 	case isUpgrade(r):
 		return "socket"
-	case !strings.HasPrefix(r.URL.Path, "/v1/"):
+	case h.isPage(r, r.URL.Path):
 		return "page"
 	case strings.HasPrefix(r.URL.Path, objectsPath) && r.Method == http.MethodPost:
 		return "call"
