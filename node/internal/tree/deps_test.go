@@ -156,6 +156,8 @@ var mayImport = []struct {
 	{[]string{"cmd/internal/cli"}, []string{"transport", "transport/saved"}},
 	{[]string{"cmd/internal/local"}, []string{"node", "node/ops", "transport/client",
 		"transport/freeport"}},
+	{[]string{"cmd/wrangler"}, []string{"actor/js/program", "node/deploy", "node/deploy/plan",
+		"transport/saved"}},
 	{[]string{"bench/pairs"}, nil},
 	{[]string{"bench/sql"}, []string{"actor", "actor/sqlite", "cmd"}},
 	{[]string{"cmd/ringfence"}, []string{"actor/sqlite", "actor/stock", "cmd"}},

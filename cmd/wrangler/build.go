@@ -1,0 +1,54 @@
+package wrangler
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy"
+)
+
+// Build runs build.command, and then Bundle.
+func (p *Project) Build(ctx context.Context) (*deploy.Upload, error) {
+	if err := p.RunCommand(ctx); err != nil {
+		return nil, err
+	}
+	return p.Bundle()
+}
+
+// onlyAssets is the code of a Worker without main.
+const onlyAssets = "export default { fetch: (request, env) => env[%s].fetch(request) }\n"
+
+// Bundle bundles the code and reads the assets. The caller loads the result to fill in its Exports,
+// and gives those to CheckExports. Call it once for a Project.
+func (p *Project) Bundle() (*deploy.Upload, error) {
+	u := p.upload
+	var codeErr, assetsErr error
+	if p.assets != nil {
+		a := *u.Assets
+		a.Files, assetsErr = p.readAssetFiles()
+		u.Assets = &a
+	}
+	if p.main.text() != "" {
+		codeErr = p.bundleCode(&u)
+	} else {
+		u.Assets.Binding = cmp.Or(u.Assets.Binding, "ASSETS")
+		u.Code = fmt.Appendf(nil, onlyAssets, quote(u.Assets.Binding))
+	}
+	if err := errors.Join(codeErr, assetsErr); err != nil {
+		return nil, err
+	}
+	return &u, nil
+}
+
+// CheckExports adds the handlers to Missing that Ringfence never calls.
+func (p *Project) CheckExports(e program.Exports) {
+	for _, name := range []string{"scheduled", "queue", "email"} {
+		if slices.Contains(e.Handlers, name) {
+			p.Missing = append(p.Missing, "the handler "+name)
+		}
+	}
+}

@@ -1,0 +1,291 @@
+package wrangler
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"unicode"
+
+	"github.com/evanw/esbuild/pkg/api"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/transport/saved"
+)
+
+// bundler bundles the files of a project. Its plugin runs on many goroutines.
+type bundler struct {
+	p     *Project
+	c     codeOptions
+	unenv string // its directory; empty: not installed
+
+	mu     sync.Mutex
+	inputs map[string]deploy.Input // all that was loaded, by name
+}
+
+func (p *Project) bundleCode(u *deploy.Upload) error {
+	entry := from(p.dir, p.main.text())
+	if !p.looksFor(entry) {
+		remedy := "correct main, or run the project's build"
+		if p.command.line != "" {
+			remedy = "build.command must write it"
+		}
+		return fmt.Errorf("%s: there is no file %s; %s", p.main.place(), shown(entry), remedy)
+	}
+	b := &bundler{p: p, c: p.code, unenv: findUnenv(p.home), inputs: map[string]deploy.Input{}}
+	if b.unenv != "" {
+		b.c.Unenv = b.name(b.unenv) + "/"
+	}
+	b.readTSConfig(entry)
+	defer b.noteFiles()
+	r := api.Build(b.options(entry))
+	if len(r.Errors) > 0 {
+		return failure(b.advise(r.Errors), b.shown)
+	}
+	p.Warnings = append(p.Warnings, describe(r.Warnings, b.shown)...)
+	out, err := newOutput(r)
+	if err != nil {
+		return err
+	}
+	if out, err = b.complete(out, entry); err != nil {
+		return err
+	}
+	if err := b.check(out); err != nil {
+		return err
+	}
+	u.Code, u.Map = out.code, out.sourceMap
+	u.Sources, err = b.sources(out, entry)
+	return err
+}
+
+func (b *bundler) options(entry string) api.BuildOptions {
+	o := b.c.buildOptions(b.p.dir, entry, func(build api.PluginBuild) {
+		build.OnResolve(api.OnResolveOptions{Filter: "."},
+			func(a api.OnResolveArgs) (api.OnResolveResult, error) { return b.resolve(build, a) })
+		build.OnLoad(api.OnLoadOptions{Filter: "."}, b.load)
+	})
+	o.Tsconfig = b.c.tsconfig
+	return o
+}
+
+var (
+	callsBuffer = regexp.MustCompile(`[^.\w$]Buffer\.\w+\(`)
+	// Code that tests for Buffer, or has its own, runs without the global one.
+	bringsBuffer = regexp.MustCompile(`(typeof|var|let|const|class|function) Buffer\b|\.Buffer\b`)
+)
+
+// complete bundles again if the code needs the global Buffer, or lowered `await`. Both cost time
+// in each isolate, so other code does not get them.
+func (b *bundler) complete(out *output, entry string) (*output, error) {
+	switch {
+	case !hasWord(out.code, "Buffer"):
+	case b.unenv != "":
+		b.c.Prelude = bufferShim
+	case callsBuffer.Match(out.code) && !bringsBuffer.Match(out.code):
+		b.c.Prelude = noBufferShim
+		b.p.Warnings = append(b.p.Warnings, "the code uses Buffer, which is not there: "+needsUnenv)
+	}
+	lower := out.usesAsyncHooks(b.c.Unenv)
+	if b.c.Prelude == "" && !lower {
+		return out, nil
+	}
+	return rebuild(b.options(entry), lower, b.shown)
+}
+
+// hasWord is far quicker than a regular expression, on megabytes.
+func hasWord(code []byte, word string) bool {
+	inWord := func(i int) bool {
+		return i >= 0 && i < len(code) && (code[i] == '_' || code[i] == '$' ||
+			unicode.IsLetter(rune(code[i])) || unicode.IsDigit(rune(code[i])))
+	}
+	for at := 0; ; at += len(word) {
+		i := bytes.Index(code[at:], []byte(word))
+		if at += i; i < 0 || !inWord(at-1) && !inWord(at+len(word)) {
+			return i >= 0
+		}
+	}
+}
+
+// check refuses a service worker, and warns of the modules whose functions only throw.
+func (b *bundler) check(out *output) error {
+	if len(out.meta.Outputs["worker.js"].Exports) == 0 &&
+		bytes.Contains(out.code, []byte("addEventListener(")) {
+		return fmt.Errorf("%s: the format of service workers is not supported by Ringfence; "+
+			"write `export default { fetch }`", b.p.main.place())
+	}
+	var found []string
+	for name, in := range out.meta.Inputs {
+		for _, i := range in.Imports {
+			if isOwn(name) && i.Path != "cloudflare:workers" && !strings.HasPrefix(i.Path, "node:") &&
+				slices.Contains(program.Builtin, i.Path) {
+				found = append(found, fmt.Sprintf(
+					"%s: %s is not supported by Ringfence; each use throws", b.shown(name), i.Path))
+			}
+		}
+	}
+	slices.Sort(found)
+	b.p.Warnings = append(b.p.Warnings, slices.Compact(found)...)
+	return nil
+}
+
+// aliased marks a path that an alias has given, so that no alias applies to it again.
+type aliased struct{}
+
+// resolve returns an empty result for what the bundler resolves by itself.
+func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnResolveResult, error) {
+	if path, ok := strings.CutPrefix(a.Path, shimPrefix); ok {
+		return api.OnResolveResult{Namespace: shimSpace, Path: path}, nil
+	}
+	if to, ok := b.c.alias[a.Path]; ok && a.PluginData != (aliased{}) && a.Namespace != shimSpace {
+		r := build.Resolve(to, api.ResolveOptions{ResolveDir: b.p.dir, Kind: a.Kind,
+			PluginData: aliased{}})
+		if len(r.Errors) > 0 {
+			return api.OnResolveResult{}, fmt.Errorf("cannot find %q, the alias of %q; "+
+				"correct the key alias, or install the package", to, a.Path)
+		}
+		return api.OnResolveResult{Path: r.Path, Namespace: r.Namespace, External: r.External}, nil
+	}
+	if r, ok, err := resolveOwn(a); ok {
+		return r, err
+	}
+	if module := platformModule(a.Path); module != "" {
+		file := unenvFile(b.unenv, module)
+		if file != "" && a.Kind == api.ResolveJSRequireCall {
+			return shim("require", module), nil
+		}
+		return api.OnResolveResult{Path: file, SideEffects: api.SideEffectsFalse}, nil
+	}
+	// Modules that are uploaded as they are name each other without "./".
+	if b.c.noBundle && a.Path[0] != '.' && isFile(filepath.Join(a.ResolveDir, a.Path)) {
+		return api.OnResolveResult{Path: filepath.Join(a.ResolveDir, a.Path)}, nil
+	}
+	return api.OnResolveResult{}, nil
+}
+
+// load reads each file once, so that Sources has what the bundle has, even if the file changes.
+func (b *bundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
+	name := shimPrefix + a.Path
+	if a.Namespace == "file" {
+		name = b.name(a.Path)
+	} else if a.Namespace != shimSpace {
+		return api.OnLoadResult{}, nil
+	}
+	b.mu.Lock()
+	in, known := b.inputs[name]
+	b.mu.Unlock()
+	var err error
+	if !known {
+		in, err = b.read(name, a)
+		b.mu.Lock()
+		b.inputs[name] = in
+		b.mu.Unlock()
+	}
+	if err != nil {
+		return api.OnLoadResult{}, err
+	}
+	r, err := loaded(b.shown(name), in.Loader, in.Content)
+	if a.Namespace == shimSpace {
+		r.ResolveDir = b.p.dir
+	}
+	return r, err
+}
+
+func (b *bundler) read(name string, a api.OnLoadArgs) (in deploy.Input, err error) {
+	if a.Namespace == shimSpace {
+		return deploy.Input{Loader: "js", Content: []byte(shimText(a.Path))}, nil
+	}
+	in = deploy.Input{Loader: b.c.loaderOf(name), Own: isOwn(name)}
+	if in.Content, err = os.ReadFile(a.Path); err != nil || in.Loader == "data" {
+		return in, err
+	}
+	if text, err := saved.ToUTF8(in.Content); err == nil && (in.Loader != "text" || hasMark(in)) {
+		in.Content = text
+	}
+	return in, nil
+}
+
+// hasMark reports whether a file begins with the byte-order mark of UTF-16.
+func hasMark(in deploy.Input) bool {
+	start := string(in.Content[:min(2, len(in.Content))])
+	return start == "\xff\xfe" || start == "\xfe\xff"
+}
+
+// name returns the name of an input.
+func (b *bundler) name(file string) string {
+	if rel, err := filepath.Rel(b.p.dir, file); err == nil {
+		return filepath.ToSlash(rel)
+	}
+	return file
+}
+
+// shown returns the file of an input for a message.
+func (b *bundler) shown(name string) string {
+	if !isOwn(name) || strings.HasPrefix(name, "<") {
+		return name
+	}
+	return shown(from(b.p.dir, name))
+}
+
+// isOwn reports whether an input is a file of the project, not of a package.
+func isOwn(name string) bool {
+	return !strings.HasPrefix(name, shimPrefix) && !strings.HasPrefix(name, disabledPrefix) &&
+		!strings.Contains("/"+name, "/node_modules/")
+}
+
+// noteFiles adds the inputs to the project's Files. Packages change with the files of their
+// manager, which are far fewer.
+func (b *bundler) noteFiles() {
+	for name := range b.inputs {
+		if isOwn(name) {
+			b.p.Files = append(b.p.Files, from(b.p.dir, name))
+		}
+	}
+	for _, name := range []string{"package.json", "package-lock.json", "pnpm-lock.yaml",
+		"yarn.lock", "bun.lock", "node_modules/.package-lock.json", "node_modules/.modules.yaml"} {
+		b.p.Files = append(b.p.Files, filepath.Join(b.p.home, name))
+		if file := findUp(b.p.home, name); file != "" {
+			b.p.Files = append(b.p.Files, file)
+		}
+	}
+}
+
+// advise says what to do about each import that was not found.
+func (b *bundler) advise(messages []api.Message) []api.Message {
+	for i, m := range messages {
+		quoted, ok := strings.CutPrefix(m.Text, "Could not resolve ")
+		path, err := strconv.Unquote(quoted)
+		if !ok || err != nil || path == "" {
+			continue
+		}
+		var why string
+		switch module := platformModule(path); {
+		case module != "" && b.unenv == "":
+			why = needsUnenv
+		case module != "":
+			why = "it is not supported by Ringfence"
+		case path[0] == '.' || path[0] == '/':
+			why = "there is no such file"
+		case findUp(b.p.home, "node_modules/"+packageOf(path)) != "":
+			why = "the package " + packageOf(path) + " has no such module for Workers"
+		default:
+			why = "the package is not installed; run `npm install`, or `npm install " +
+				packageOf(path) + "`"
+		}
+		messages[i].Text = fmt.Sprintf("cannot import %s: %s", quoted, why)
+	}
+	return messages
+}
+
+func packageOf(path string) string {
+	parts := strings.Split(path, "/")
+	if path[0] == '@' && len(parts) > 1 {
+		return parts[0] + "/" + parts[1]
+	}
+	return parts[0]
+}

@@ -1,0 +1,185 @@
+package wrangler
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/evanw/esbuild/pkg/api"
+)
+
+// codeOptions say how to bundle. The exported fields are the Options of deploy.Sources, so they are
+// a data format.
+type codeOptions struct {
+	Define      map[string]string `json:"define,omitempty"`
+	Rules       []rule            `json:"rules,omitempty"`
+	JSXFactory  string            `json:"jsx_factory,omitempty"`
+	JSXFragment string            `json:"jsx_fragment,omitempty"`
+
+	// The bundler takes these from files that are no inputs.
+	Compiler map[string]json.RawMessage `json:"compiler,omitempty"` // of tsconfig.json
+	Pure     []string                   `json:"pure,omitempty"`     // inputs without side effects
+	Modules  []string                   `json:"modules,omitempty"`  // those of "type": "module"
+
+	Prelude string `json:"prelude,omitempty"` // an input that runs first
+	Unenv   string `json:"unenv,omitempty"`   // what the names of unenv's inputs begin with
+
+	alias    map[string]string
+	tsconfig string
+	noBundle bool
+}
+
+func standardDefines(dev bool) map[string]string {
+	mode := "production"
+	if dev {
+		mode = "development"
+	}
+	mode = quote(cmp.Or(os.Getenv("NODE_ENV"), mode))
+	return map[string]string{"navigator.userAgent": `"Cloudflare-Workers"`,
+		"process.env.NODE_ENV": mode, "global.process.env.NODE_ENV": mode,
+		"globalThis.process.env.NODE_ENV": mode}
+}
+
+// buildOptions returns what a first bundle and a later one share. The target is Wrangler's, and
+// QuickJS has all of it: `using` and decorators are newer, and so are lowered.
+func (c *codeOptions) buildOptions(dir, entry string, plugin func(api.PluginBuild)) api.BuildOptions {
+	o := api.BuildOptions{AbsWorkingDir: dir, EntryPoints: []string{entry}, Outfile: "worker.js",
+		Bundle: true, Format: api.FormatESModule, Target: api.ES2024, Metafile: true,
+		KeepNames:  true, // libraries read constructor.name
+		Conditions: []string{"workerd", "worker", "browser"},
+		Sourcemap:  api.SourceMapExternal, SourcesContent: api.SourcesContentExclude,
+		Define: c.Define, JSXFactory: c.JSXFactory, JSXFragment: c.JSXFragment,
+		Plugins: []api.Plugin{{Name: "ringfence", Setup: plugin}}}
+	if c.Prelude != "" {
+		o.Inject = []string{c.Prelude}
+	}
+	return o
+}
+
+// output is the result of the bundler.
+type output struct {
+	code, sourceMap []byte
+	meta            metafile
+}
+
+type metafile struct {
+	Inputs  map[string]struct{ Imports []metaImport }
+	Outputs map[string]struct{ Exports []string }
+}
+
+type metaImport struct {
+	Path, Original string
+	External       bool
+}
+
+// maxBundle is the limit of a version's code.
+const maxBundle = 32 << 20
+
+func newOutput(r api.BuildResult) (*output, error) {
+	out := &output{}
+	for _, f := range r.OutputFiles {
+		switch path.Base(f.Path) {
+		case "worker.js":
+			out.code = f.Contents
+		case "worker.js.map":
+			out.sourceMap = f.Contents
+		}
+	}
+	if len(out.code) > maxBundle {
+		return nil, fmt.Errorf("cannot bundle the project: its code has more than %d MiB; "+
+			"make large files assets", maxBundle>>20)
+	}
+	return out, json.Unmarshal([]byte(r.Metafile), &out.meta)
+}
+
+// maxShown bounds the messages of one bundle.
+const maxShown = 20
+
+// describe returns messages as FILE:LINE:COLUMN: TEXT. name gives the file of an input.
+func describe(messages []api.Message, name func(string) string) (all []string) {
+	for _, m := range messages {
+		text := m.Text
+		if l := m.Location; l != nil {
+			column := utf8.RuneCountInString(l.LineText[:min(l.Column, len(l.LineText))]) + 1
+			text = fmt.Sprintf("%s:%d:%d: %s", name(l.File), l.Line, column, text)
+		}
+		if len(all) == maxShown {
+			return append(all, fmt.Sprintf("and %d more", len(messages)-maxShown))
+		}
+		all = append(all, text)
+	}
+	return all
+}
+
+func failure(messages []api.Message, name func(string) string) error {
+	return errors.New(strings.Join(describe(messages, name), "\n"))
+}
+
+// rule is a glob of the key rules.
+type rule struct {
+	Glob   string `json:"glob"`
+	Loader string `json:"loader"`
+}
+
+var (
+	ruleLoaders = map[string]string{"Text": "text", "Data": "data", "CompiledWasm": "wasm"}
+	// extensionLoaders has Wrangler's defaults, which allow JSX in all JavaScript.
+	extensionLoaders = map[string]string{".js": "jsx", ".mjs": "jsx", ".cjs": "jsx", ".jsx": "jsx",
+		".ts": "ts", ".mts": "ts", ".cts": "ts", ".tsx": "tsx", ".json": "json", ".css": "css",
+		".txt": "text", ".html": "text", ".sql": "text", ".bin": "data", ".wasm": "wasm"}
+	loaders = map[string]api.Loader{"js": api.LoaderJS, "jsx": api.LoaderJSX, "ts": api.LoaderTS,
+		"tsx": api.LoaderTSX, "json": api.LoaderJSON, "css": api.LoaderEmpty,
+		"text": api.LoaderText}
+)
+
+// loaderOf returns the loader of an input, or "". As in Wrangler, a * also matches slashes.
+func (c *codeOptions) loaderOf(name string) string {
+	for _, r := range c.Rules {
+		glob := strings.ReplaceAll(regexp.QuoteMeta(r.Glob), `\*`, ".*")
+		if ok, _ := regexp.MatchString(`^(\./)?`+glob+"$", "./"+name); ok {
+			return r.Loader
+		}
+	}
+	return extensionLoaders[path.Ext(name)]
+}
+
+// dataModule exports an ArrayBuffer. The bundler's own loader exports a Uint8Array.
+const dataModule = `const text = atob("%s"), bytes = new Uint8Array(text.length)
+for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i)
+export default bytes.buffer`
+
+// loaded returns an input as the bundler takes it.
+func loaded(name, loader string, content []byte) (api.OnLoadResult, error) {
+	text := string(content)
+	switch loader {
+	case "data":
+		text, loader = fmt.Sprintf(dataModule, base64.StdEncoding.EncodeToString(content)), "js"
+	case "wasm":
+		return api.OnLoadResult{}, fmt.Errorf(
+			"cannot import %s: WebAssembly is not supported by Ringfence", name)
+	}
+	if _, ok := loaders[loader]; !ok {
+		return api.OnLoadResult{}, fmt.Errorf(
+			"cannot import %s: its type is not known; add it to rules, as Text or Data", name)
+	}
+	return api.OnLoadResult{Contents: &text, Loader: loaders[loader]}, nil
+}
+
+// imports reports whether an input that is not unenv's imports a module of the runtime.
+func (m *metafile) imports(module, unenv string) bool {
+	for name, in := range m.Inputs {
+		if (unenv == "" || !strings.HasPrefix(inputName(name), unenv)) &&
+			slices.ContainsFunc(in.Imports, func(i metaImport) bool { return i.Path == module }) {
+			return true
+		}
+	}
+	return false
+}

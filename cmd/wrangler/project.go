@@ -1,0 +1,225 @@
+package wrangler
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/node/deploy"
+)
+
+// Options say which project to read, and for what.
+type Options struct {
+	Dir    string // empty: the working directory
+	Config string // the Wrangler file; empty: the one in Dir
+	Env    string // empty: that of CLOUDFLARE_ENV, or else the top level
+	Dev    bool   // the bundle is for `dev`, not for `deploy`
+	// Data is a directory that has no assets, wherever it is.
+	Data string
+	// Output gets what build.command prints. If it is nil, that is dropped.
+	Output io.Writer
+}
+
+// Project is the configuration of a Worker in one environment.
+type Project struct {
+	Name string
+	// Warnings are about the configuration, and after Build or Bundle also about the code.
+	Warnings []string
+	// Missing names each thing that the project asks for and Ringfence lacks. Build and Bundle add
+	// to it. Only those that are bindings are also in the Upload.
+	Missing []string
+	// Files and Trees are what was read, or looked for: files, and directories with all in them.
+	Files, Trees []string
+
+	o          Options
+	home       string // the user's directory of the project
+	dir        string // that of the file which counts; paths in it begin there
+	redirected bool   // a build wrote that file
+
+	upload  deploy.Upload // without code and files
+	main    *value
+	assets  *value
+	command command
+	code    codeOptions
+	// declaresSecrets says that only upload.Required are secrets in `dev`.
+	declaresSecrets bool
+}
+
+const (
+	redirectFile = ".wrangler/deploy/config.json"
+	newFormat    = "cloudflare.config.ts"
+)
+
+// configFiles are in the order in which Wrangler prefers them.
+var configFiles = []string{"wrangler.json", "wrangler.jsonc", "wrangler.toml"}
+
+// Read reads the configuration. It returns a Project also with an error, for its Files.
+func Read(o Options) (*Project, error) {
+	o.Env = cmp.Or(o.Env, os.Getenv("CLOUDFLARE_ENV"))
+	p := &Project{o: o}
+	file, err := p.find()
+	if err != nil {
+		return p, err
+	}
+	p.dir = filepath.Dir(file)
+	p.Files = append(p.Files, file)
+	d, err := readDocument(file)
+	if err != nil {
+		return p, err
+	}
+	if keys := p.environment(d.root); d.err == nil {
+		p.configure(keys)
+	}
+	return p, d.err
+}
+
+// find returns the file that counts.
+func (p *Project) find() (file string, err error) {
+	dir := cmp.Or(p.o.Dir, ".")
+	if p.o.Config != "" {
+		dir = filepath.Dir(p.o.Config)
+	}
+	// The bundler follows links, and names files from here on.
+	if p.home, err = realPath(dir); err != nil {
+		return "", fmt.Errorf("cannot read the project: %w", err)
+	}
+	if p.o.Config != "" {
+		file = filepath.Join(p.home, filepath.Base(p.o.Config))
+		if ext := filepath.Ext(file); ext == ".ts" || ext == ".js" {
+			return "", errNewFormat
+		}
+		return file, nil
+	}
+	if redirect := filepath.Join(p.home, redirectFile); p.looksFor(redirect) {
+		return p.follow(redirect)
+	}
+	for _, name := range configFiles {
+		if file = filepath.Join(p.home, name); p.looksFor(file) {
+			return file, nil
+		}
+	}
+	if exists(filepath.Join(p.home, newFormat)) {
+		return "", errNewFormat
+	}
+	return "", fmt.Errorf("cannot find %s in %s; change to the project's directory, or set --config",
+		strings.Join(configFiles, ", "), p.home)
+}
+
+var errNewFormat = errors.New(newFormat + " is not supported by Ringfence; " +
+	"describe the Worker in wrangler.jsonc")
+
+// follow returns the file that Vite's build has written.
+func (p *Project) follow(redirect string) (string, error) {
+	d, err := readDocument(redirect)
+	if err != nil {
+		return "", err
+	}
+	file := from(filepath.Dir(redirect), d.root.need("configPath"))
+	if d.err == nil && !p.looksFor(file) {
+		d.root.get("configPath").fail("%s does not exist; run the project's build", shown(file))
+	}
+	if others := d.root.get("auxiliaryWorkers"); !others.empty() {
+		p.warn(others, "auxiliaryWorkers are left out; deploy each with --config")
+	}
+	p.redirected = true
+	return file, d.err
+}
+
+// looksFor reports whether a file exists, and notes that the project depends on that.
+func (p *Project) looksFor(file string) bool {
+	p.Files = append(p.Files, file)
+	return exists(file)
+}
+
+func (p *Project) warn(v *value, format string, args ...any) {
+	p.Warnings = append(p.Warnings, v.place()+": "+fmt.Sprintf(format, args...))
+}
+
+// environment returns the keys that count in the chosen environment, and sets the Worker's name.
+func (p *Project) environment(top *value) *value {
+	name, all := p.o.Env, top.get("env")
+	p.Name = top.get("name").text()
+	if name == "" {
+		return top
+	}
+	if p.redirected { // the build has chosen
+		if built := top.get("targetEnvironment"); built != nil && built.text() != name {
+			built.fail("the project was built for the environment %q; "+
+				"build it again with CLOUDFLARE_ENV=%s", built.text(), name)
+		}
+		return top
+	}
+	if p.Name != "" {
+		p.Name += "-" + name
+	}
+	env := all.get(name)
+	if env == nil {
+		var known []string
+		for _, e := range all.table() {
+			known = append(known, e.key)
+		}
+		if len(known) > 0 {
+			all.fail("there is no environment %q; set --env to one of %s", name,
+				strings.Join(known, ", "))
+		} else {
+			p.warn(top, "there is no environment %q, so the top level is used", name)
+		}
+		return top
+	}
+	p.Name = cmp.Or(env.get("name").text(), p.Name)
+	keys := slices.DeleteFunc(slices.Clone(env.table()), func(v *value) bool { return v.is == nil })
+	for _, v := range top.table() {
+		switch {
+		case env.get(v.key) != nil:
+		case inherited(v.key):
+			keys = append(keys, v)
+		case !v.empty():
+			p.warn(v, "environments do not inherit %s; add it to env.%s", v.key, name)
+		}
+	}
+	return &value{doc: top.doc, at: top.at, is: keys}
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+func isFile(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && !info.IsDir()
+}
+
+func realPath(file string) (string, error) {
+	file, err := filepath.Abs(file)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(file)
+}
+
+// from returns the file that a path in a document means. A project from Windows has backslashes.
+func from(dir, path string) string {
+	if path = strings.ReplaceAll(path, `\`, "/"); filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(dir, path)
+}
+
+// findUp returns the first dir/name that exists, from dir upwards, or "".
+func findUp(dir, name string) string {
+	for {
+		if file := filepath.Join(dir, name); exists(file) {
+			return file
+		}
+		if dir == filepath.Dir(dir) {
+			return ""
+		}
+		dir = filepath.Dir(dir)
+	}
+}
