@@ -260,3 +260,19 @@ func TestExpiryWaitsForRunningEvents(t *testing.T) {
 		}
 	}, actor.Interleaved())
 }
+
+func TestExpiryEndsTheContextOfATask(t *testing.T) {
+	withClerk(t, func(c clerkTest) {
+		c.do(func(ctx context.Context, s *actor.State) error {
+			s.WaitUntil(func(ctx context.Context) error {
+				return s.Await(ctx, func(ctx context.Context) error { <-ctx.Done(); return nil })
+			})
+			return errors.Join(s.Storage().Put(ctx, "k", 1),
+				s.Storage().SetExpiry(ctx, time.Now().Add(time.Second)))
+		})
+		c.Advance(time.Minute)
+		if len(c.Stored()) > 0 {
+			t.Fatalf("the object has stored %v", c.Stored())
+		}
+	}, actor.Interleaved())
+}

@@ -56,6 +56,14 @@ func (s *ownedShard) retire(r *run) (*tenure.Activation, *run) {
 	var buf acts
 	r.waits()
 	s.mu.Lock()
+	r.a.EachInProgress(func(ev *tenure.Event) {
+		// A task has no deadline, and could keep all later events waiting forever.
+		if o := ev.Data.(*run); o != r {
+			if _, isTask := o.kind.(task); isTask {
+				go o.cancel() // an event's lock comes before the shard's
+			}
+		}
+	})
 	out := s.t.Retire(buf[:0], &r.Event)
 	s.applyLocked(out)
 	return s.perform(out)
