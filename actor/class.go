@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/internal/family"
 )
 
 // Class is a kind of object: a name, a constructor, and the methods that callers can call. [Define]
@@ -36,7 +38,8 @@ type ClassOptions struct {
 	MailboxLimit      int           // 0: the host's default
 	StorageLimit      int64         // bytes; 0: none
 	Version           int
-	StateVersion      int // 0: none
+	StateVersion      int            // 0: none
+	Family            *family.Family // nil: the class serves its own name
 
 	// upgrade is a pointer, because options must be comparable.
 	upgrade *func(context.Context, *State, int) error

@@ -85,7 +85,7 @@ func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 		return
 	}
 	id, part := work.Split(step.ID)
-	cl, due := h.classes[id.Class], dueEvent{s: sh, slot: step.ID}
+	cl, due := h.class(id.Class), dueEvent{s: sh, slot: step.ID}
 	switch ref, isRetry := post.RefOf(id, part); {
 	case isRetry:
 		sh.retryMessage(ref, step.At)

@@ -52,7 +52,7 @@ func (h *Host) guardInternal(cl *class, c *Call) *actor.Error {
 // Hides reports whether this program has the method of a call, and the caller is told otherwise.
 // Another node would answer the same, so the call must not move the shard there.
 func (h *Host) Hides(c *Call) bool {
-	cl := h.classes[c.Object.Class]
+	cl := h.class(c.Object.Class)
 	return cl != nil && (cl.method(c.Method) != nil || cl.socketEvent(c) != nil) &&
 		h.guardInternal(cl, c) != nil
 }
@@ -62,7 +62,13 @@ func (h *Host) Hides(c *Call) bool {
 
 func (h *Host) noClass(c *Call) *actor.Error {
 	names := slices.Sorted(maps.Keys(h.classes))
-	has := h.listFor(c, names, func(name string) bool { return h.classes[name].Internal("") })
+	if h.family != nil {
+		names = append(names, h.family.Options().Family.Names()...)
+	}
+	has := h.listFor(c, names, func(name string) bool {
+		cl := h.classes[name]
+		return cl != nil && cl.Internal("")
+	})
 	return refused(actor.CodeUnknownClass, c.Object,
 		"no class %.100q: this node does not know it%s",
 		c.Object.Class, prefixed(", it has ", has))

@@ -171,7 +171,7 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 // classOrNone returns a class without methods if the name is unknown. Operators can still change
 // the data of its objects.
 func (h *Host) classOrNone(name string) *class {
-	if cl := h.classes[name]; cl != nil {
+	if cl := h.class(name); cl != nil {
 		return cl
 	}
 	return &class{policy: h.policy(actor.ClassOptions{})}

@@ -3,6 +3,7 @@ package host
 import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -62,6 +63,9 @@ func (c *Call) respond(r *run, res *Result) {
 			r.s.h.counts.refused.Add(1)
 		} else {
 			r.s.h.counts.failed.Add(1)
+		}
+		if a, ok := res.Err.Unwrap().(*family.Answer); ok {
+			res = &Result{Encoding: uint8(actor.EncodingMsgpack), Value: a.Value}
 		}
 	}
 	c.reply(r, res)

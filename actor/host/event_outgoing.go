@@ -64,7 +64,7 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	c := &outCall{ref: o, method: method, left: make(chan struct{})}
 	c.to = tenure.Outgoing{To: o.id, Certain: waits}
 	// This is a guess: the owner of o.id may run another version of the class.
-	if cl := o.b.s.h.classes[o.id.Class]; cl != nil {
+	if cl := o.b.s.h.class(o.id.Class); cl != nil {
 		c.to.LetsIn = cl.policy.Interleaved || cl.policy.Reentrant && waits
 	}
 	if len(opts) > 0 { // apply them now: they are the class's code, which may run only in its event

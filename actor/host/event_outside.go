@@ -270,7 +270,7 @@ func (a away) Value(key any) any {
 
 // WaitUntil implements actor.Runtime.
 func (b *instance) WaitUntil(fn func(context.Context) error) {
-	r := &run{kind: task(fn), s: b.s, class: b.s.h.classes[b.id().Class],
+	r := &run{kind: task(fn), s: b.s, class: b.s.h.classOf(b),
 		call: &Call{Object: b.id(), Method: "WaitUntil"}}
 	r.Event = tenure.Event{Object: b.id(), Data: r}
 	r.watch()

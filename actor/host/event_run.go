@@ -247,6 +247,9 @@ func (r *run) construct(version int) *actor.Error {
 	if e := b.broken.Load(); err == nil && e != nil {
 		err = e
 	}
+	if r.class == h.family && errors.Is(err, actor.ErrUnknownClass) {
+		return h.noClass(r.call)
+	}
 	if err != nil {
 		e := &actor.Error{Code: actor.CodeConstructor, Outcome: actor.DidNotRun, Remote: true,
 			Reset: true, Object: r.Object}

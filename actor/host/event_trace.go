@@ -169,6 +169,8 @@ func (r *run) silent(err *actor.Error) bool {
 	switch k := r.kind.(type) {
 	case *edit, *rewindStep, *chore:
 		return true
+	case *Call:
+		return err == nil && r.class == r.s.h.family && r.class.Options().Family.Quiet(k.Method)
 	case *scheduleEvent:
 		return k.picked.Load() == nil
 	case *messageEvent:

@@ -114,6 +114,7 @@ type Host struct {
 	opts    Options
 	log     *slog.Logger
 	classes map[string]*class
+	family  *class // serves more names; nil: none
 	counts  counters
 	tail    tail.Hub
 	began   time.Time // see clock
@@ -209,6 +210,10 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 			errs = append(errs, err)
 			continue
 		}
+		if c.Options().Family != nil && h.family == nil {
+			h.family = newClass(c, h.policy(c.Options()))
+			continue
+		}
 		if h.classes[c.Name()] != nil {
 			errs = append(errs,
 				fmt.Errorf("class %s is given twice: each class needs a unique name",
@@ -275,7 +280,7 @@ func (h *Host) accept(s ring.ShardID, c *Call) (*tenure.Activation, *run) {
 
 // newRun makes the event for a call, after the checks that do not need the object.
 func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
-	cl := h.classes[c.Object.Class]
+	cl := h.class(c.Object.Class)
 	if cl == nil {
 		return nil, h.noClass(c)
 	}

@@ -91,6 +91,8 @@ var (
 type fatal struct {
 	err *actor.Error
 	all bool // queued events fail with it, too
+	// unsure: the event that was running is not to blame, and may have run like the others.
+	unsure bool
 }
 
 func (f *fatal) Error() string { return f.err.Error() }
@@ -99,7 +101,9 @@ func (f *fatal) Unwrap() error { return f.err }
 // of returns the error for one of the events that fail with f.
 func (f fatal) of(o actor.Outcome) *actor.Error {
 	e := *f.err
-	e.Outcome = o
+	if e.Outcome = o; f.unsure && o == actor.Ran {
+		e.Outcome = actor.MayHaveRun
+	}
 	return &e
 }
 

@@ -21,7 +21,7 @@ func (h *Host) Stored(s ring.ShardID) (r shard.Reader, t shard.Token, ok bool) {
 }
 
 // HasClass reports whether the host can run objects of a class.
-func (h *Host) HasClass(name string) bool { return h.classes[name] != nil }
+func (h *Host) HasClass(name string) bool { return h.class(name) != nil }
 
 // Look reports whether an object is in memory here, and which methods run on it. It does not wake
 // the object.

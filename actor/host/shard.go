@@ -42,6 +42,7 @@ type ownedShard struct {
 	sockets    map[actor.ID]*sockets               // WebSockets by object; allocated on first use
 	opened     time.Duration                       // by Host.clock
 	drained    Drained
+	moving     chan struct{}          // closed when a drain begins; nil if not needed
 	leaving    atomic.Int64           // 1 + when a drain was asked for, by Host.clock; 0: none was
 	onDrop     map[*instance][]func() // see actor.PageBackend; nil until one is needed
 	// changed has capacity 1. It signals that drained has changed or the Tenure is lost.

@@ -72,7 +72,10 @@ func (h *Host) Drain(ctx context.Context) error {
 func (s *ownedShard) drain(calls int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.leaving.CompareAndSwap(0, int64(s.h.clock())+1)
+	if s.leaving.CompareAndSwap(0, int64(s.h.clock())+1) && s.moving != nil {
+		close(s.moving)
+		s.moving = nil
+	}
 	if calls == 0 {
 		s.t.Drain()
 	} else {

@@ -124,7 +124,7 @@ func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscrib
 		l.Send(subscription.Frame{To: number, Line: l, End: end})
 		return true
 	}
-	cl := h.classes[m.Class]
+	cl := h.class(m.Class)
 	if cl == nil {
 		return refuse(h.noClass(&Call{Object: id, Method: subscription.MethodOpen}).Message)
 	}

@@ -94,7 +94,7 @@ func (h *Host) allowFind(ctx context.Context, q *index.Request, certified bool) 
 		return err
 	}
 	c := Call{Caller: actor.CallerOf(ctx), Certified: certified}
-	switch cl := h.classes[q.Class]; {
+	switch cl := h.class(q.Class); {
 	case cl == nil || !cl.Internal("") || q.Via != "":
 	case c.forUser():
 		return q.UnknownClass()

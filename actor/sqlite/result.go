@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -12,10 +13,11 @@ import (
 // statement first reads the rest into memory. So none runs in the middle of another, and a loop
 // never sees half of a change.
 type result struct {
-	db  *DB
-	ctx context.Context
-	all bool // read all rows at once
-	one bool // more than one row is an error
+	db   *DB
+	ctx  context.Context
+	all  bool // read all rows at once
+	one  bool // more than one row is an error
+	most int  // bytes of all rows; 0: no limit
 	// fits checks the rows of a statement that writes, before it commits. nil: any row fits.
 	fits func(columns []string) (func(row []any) error, error)
 
@@ -25,7 +27,8 @@ type result struct {
 	columns []string
 	types   []string // declared, of columns; only if the rows are read one after the other
 	ahead   [][]any
-	size    int   // bytes of ahead, about
+	size    int // bytes of ahead, about
+	changed Result
 	err     error // that comes after ahead
 }
 
@@ -62,11 +65,16 @@ func (r *result) query(text string, args []any) error {
 		switch e.begin(st); {
 		case !st.ReadOnly():
 			err := r.write(e)
-			e.finish(st, err == nil)
+			r.changed = e.finish(st, err == nil)
 			r.end(nil)
 			return err
 		case r.all:
-			return r.read(e, -1)
+			err := r.read(e, cmp.Or(r.most, -1))
+			if r.st != nil {
+				r.end(nil)
+				return ErrTooManyRows
+			}
+			return err
 		}
 		r.db.reading = r
 		return r.read(e, chunkBytes)
@@ -94,6 +102,8 @@ func (r *result) write(e *engine) (err error) {
 		r.ahead = append(r.ahead, r.row())
 		if err = fits(r.ahead[len(r.ahead)-1]); r.one && len(r.ahead) > 1 {
 			err = errSeveral
+		} else if r.most > 0 && r.size > r.most {
+			err = ErrTooManyRows
 		}
 		if err != nil {
 			return e.file.keep(err)

@@ -1,0 +1,77 @@
+package host
+
+import (
+	"context"
+	"runtime"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+// One class may serve many names: see package family. The methods of instance in this file are what
+// such a class must know beyond actor.State. Package actor/js declares their interface.
+
+// class returns the class that serves a name, or nil.
+func (h *Host) class(name string) *class {
+	cl := h.classes[name]
+	if cl == nil && h.family != nil && h.family.Options().Family.Serves(name) {
+		return h.family
+	}
+	return cl
+}
+
+// classOf returns the class of an activation, also if the family no longer serves its name.
+func (h *Host) classOf(b *instance) *class {
+	if cl := h.classes[b.id().Class]; cl != nil {
+		return cl
+	}
+	return h.family
+}
+
+// Tenure returns the shard of the activation, and its token.
+func (b *instance) Tenure() (shard int, token uint64) {
+	return int(b.s.lease.Shard()), uint64(b.s.lease.Token())
+}
+
+// Inner reports whether an event of this object waits for the event of ctx.
+func (b *instance) Inner(ctx context.Context) bool {
+	r, _ := ctx.Value(runKey{}).(*run)
+	return r != nil && r.Inner
+}
+
+// Check returns the error that an access to storage would get now.
+func (b *instance) Check(ctx context.Context) error {
+	_, err := b.enter(ctx)
+	return err
+}
+
+// Moving returns a channel that is closed once the shard is to be handed over. An event that may wait
+// forever must end then, or it would keep the shard here.
+func (b *instance) Moving() <-chan struct{} {
+	s := b.s
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.leaving.Load() != 0 {
+		return alwaysClosed
+	}
+	if s.moving == nil {
+		s.moving = make(chan struct{})
+	}
+	return s.moving
+}
+
+var alwaysClosed = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+// Break is Abort for a cause outside of the object. The callers of all events in progress hear that
+// these may have run.
+func (b *instance) Break(text string) {
+	f := &fatal{unsure: true, err: &actor.Error{Code: actor.CodeAborted, Remote: true, Reset: true,
+		Object: b.id(), Message: text}}
+	if b.broken.CompareAndSwap(nil, f) {
+		b.interrupt(f)
+	}
+	runtime.Goexit()
+}

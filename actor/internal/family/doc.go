@@ -1,0 +1,20 @@
+// Package family lets one class serve many names. The classes of Workers projects come and go with
+// deployments, while a host gets its classes once.
+package family
+
+// Family says which names a class serves. The class is not served under its own name, and a class
+// that a host was given by name goes first.
+type Family struct {
+	// Serves must not block. If it is not sure, it says yes, and the constructor may still fail with
+	// actor.CodeUnknownClass.
+	Serves func(class string) bool
+	Names  func() []string
+	// Quiet reports whether calls of a method are the family's own, which tails do not show.
+	Quiet func(method string) bool
+}
+
+// Answer is the cause of an error whose caller gets Value as a result, in msgpack. For tails and
+// metrics the call has failed all the same.
+type Answer struct{ Value []byte }
+
+func (*Answer) Error() string { return "the result says that the call has failed" }
