@@ -1,0 +1,58 @@
+package js
+
+import (
+	"maps"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/webapi"
+)
+
+// pureFuncs are the functions for JavaScript that need no isolate.
+var pureFuncs = []map[string]engine.Func{
+	{"now": func(engine.Args) (any, error) { return time.Now().UnixMilli(), nil }},
+	webapi.Funcs,
+}
+
+// stepFunc is a function for JavaScript that works only within a step, and so not while the version
+// loads. It runs under the isolate's lock, and must not wait for the network.
+type stepFunc func(*step, engine.Args) (any, error)
+
+// stepFuncs returns the lists of those.
+func stepFuncs() []map[string]stepFunc {
+	return []map[string]stepFunc{
+		timerFuncs,
+		sectionFuncs,
+		storageFuncs,
+		callFuncs,
+	}
+}
+
+var errGlobalScope = engine.Throw("Error", "Disallowed operation called within global scope. "+
+	"Asynchronous I/O (ex: fetch() or connect()), setting a timeout, and generating random values "+
+	"are not allowed within global scope. To fix this error, perform this operation within a handler.")
+
+// funcs returns the properties of host in runtime/host.js.
+func (iso *isolate) funcs() map[string]engine.Func {
+	all := map[string]engine.Func{"done": iso.done, "log": iso.log, "uncaught": iso.uncaught,
+		"mapStack": func(a engine.Args) (any, error) { return iso.version.stacks.mapped(a.Text(0)), nil }}
+	maps.Copy(all, iso.version.idFuncs())
+	for _, funcs := range pureFuncs {
+		maps.Copy(all, funcs)
+	}
+	for _, funcs := range stepFuncs() {
+		for name, f := range funcs {
+			all[name] = func(a engine.Args) (any, error) {
+				switch s := iso.step; {
+				case s == nil:
+					return nil, errGlobalScope
+				case s.abort != nil: // the rest of the step must have no effect
+					return nil, s.abort
+				default:
+					return f(s, a)
+				}
+			}
+		}
+	}
+	return all
+}

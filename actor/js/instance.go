@@ -1,0 +1,149 @@
+package js
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/order"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// instance is one JavaScript object, or one request to the stateless Worker. runtime/host.js calls it
+// a context.
+type instance struct {
+	iso    *isolate
+	number int
+	object *object      // nil for a request
+	logger *slog.Logger // nil until an object logs
+
+	// life ends with the instance or its isolate. Its cause says why.
+	life   context.Context
+	cancel context.CancelCauseFunc
+	ended  sync.Once
+
+	mu      sync.Mutex // taken under the isolate's lock, never before
+	loop    order.Loop[callback]
+	timer   *time.Timer // for the loop's first timer
+	born    time.Time   // timers count from it
+	keeping bool        // keepAlive has set a timer
+	refs    map[actor.ID]*sharedRef
+}
+
+// callback is what a step begins with: an export of runtime/main.js.
+type callback struct {
+	export string
+	args   []any
+}
+
+// newInstance returns an instance in an isolate that has loaded p. place is as for Runtime.acquire. The
+// caller must call end.
+func (rt *Runtime) newInstance(p *program.Program, place int, o *object) (*instance, error) {
+	iso, err := rt.acquire(p, place)
+	if err != nil {
+		return nil, err
+	}
+	if err := iso.load(); err != nil {
+		rt.release(iso, true)
+		return nil, err
+	}
+	in := &instance{iso: iso, number: int(iso.numbers.Add(1)), object: o, born: time.Now()}
+	in.life, in.cancel = context.WithCancelCause(iso.life)
+	return in, nil
+}
+
+// end ends the instance. Its events fail with why, and its timers and operations never complete.
+func (in *instance) end(why error) {
+	in.ended.Do(func() {
+		in.cancel(why)
+		in.mu.Lock()
+		if in.timer != nil {
+			in.timer.Stop()
+		}
+		in.mu.Unlock()
+		in.iso.leave(in.number)
+	})
+}
+
+// name names the instance in the process's log.
+func (in *instance) name() string {
+	if in.object == nil {
+		return "a request"
+	}
+	return in.object.id.String()
+}
+
+// pending returns how many timers and operations have begun and not ended.
+func (in *instance) pending() int {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.loop.Pending()
+}
+
+// wake tells the scopes that have got a callback, and unlocks. nil stands for the task.
+func (in *instance) wake(scopes ...*order.Scope[callback]) {
+	for _, s := range scopes {
+		if s != nil {
+			s.Data.(*scope).signal()
+		}
+	}
+	task := in.loop.NeedsTask()
+	in.mu.Unlock()
+	switch {
+	case !task || in.life.Err() != nil:
+	case in.object == nil:
+		go func() { _ = in.runTask(in.life) }() // it fails only if the request has ended
+	default:
+		in.object.state.WaitUntil(func(ctx context.Context) error { return in.object.task(ctx, in) })
+	}
+}
+
+// runTask runs the callbacks whose events have ended.
+func (in *instance) runTask(ctx context.Context) error {
+	sc := in.newScope(nil)
+	in.mu.Lock()
+	in.loop.BeginTask(&sc.Scope)
+	in.mu.Unlock()
+	defer func() {
+		in.mu.Lock()
+		in.loop.EndTask(&sc.Scope)
+		in.wake()
+	}()
+	return sc.loop(ctx, callback{}, nil, nil, nil)
+}
+
+// operation is something that JavaScript has begun with begin in runtime/host.js.
+type operation struct {
+	sc     *scope
+	number int
+}
+
+var errPending = engine.Throw("RangeError", "more than 10,000 timers and other operations are "+
+	"pending; wait for some of them first")
+
+// begin counts an operation. a are the arguments of its function, which begin with its number. The
+// caller must call complete once.
+func (s *step) begin(a engine.Args) (operation, error) {
+	s.in.mu.Lock()
+	defer s.in.mu.Unlock()
+	if !s.in.loop.Begin() {
+		return operation{}, errPending
+	}
+	s.in.iso.pending.Add(1)
+	return operation{s.sc, a.Int(0)}, nil
+}
+
+// complete settles the operation's promise in a later step. Any goroutine may call it.
+func (op operation) complete(result any, err error) {
+	in := op.sc.in
+	c := callback{"settle", []any{in.number, op.number, true, result}}
+	if err != nil {
+		c.args[2], c.args[3] = false, failureOf(err)
+	}
+	in.iso.pending.Add(-1)
+	in.mu.Lock()
+	in.wake(in.loop.Complete(&op.sc.Scope, c))
+}

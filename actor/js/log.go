@@ -1,0 +1,112 @@
+package js
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/go-sourcemap/sourcemap"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+)
+
+// log returns the instance's logger. For an object, only the event that has the turn may call it.
+func (in *instance) log() *slog.Logger {
+	switch {
+	case in.logger != nil:
+	case in.object == nil:
+		return in.iso.rt.cfg.Logger
+	default:
+		in.logger = in.object.state.Logger()
+	}
+	return in.logger
+}
+
+var levels = map[string]slog.Level{"debug": slog.LevelDebug, "warn": slog.LevelWarn,
+	"error": slog.LevelError}
+
+// log is host.log. Its arguments are the level and the text.
+func (iso *isolate) log(a engine.Args) (any, error) {
+	iso.write(levels[a.Text(0)], a.Text(1))
+	return nil, nil
+}
+
+func (iso *isolate) write(level slog.Level, text string) {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	if s := iso.step; s != nil {
+		s.in.log().Log(s.ctx, level, text)
+	} else {
+		iso.rt.cfg.Logger.Log(context.Background(), level, text, "worker", iso.version.Worker)
+	}
+}
+
+// uncaught is host.uncaught. Its arguments are the text of an exception and its stack.
+func (iso *isolate) uncaught(a engine.Args) (any, error) {
+	if s := iso.step; s == nil || s.abort == nil { // after ctx.abort() everything throws
+		iso.write(slog.LevelError, iso.version.stacks.after(a.Text(0), a.Text(1)))
+	}
+	return nil, nil
+}
+
+func (s *step) uncaught(text, stack string) {
+	s.in.log().ErrorContext(s.ctx, s.in.iso.version.stacks.after("Uncaught "+text, stack))
+}
+
+// stacks maps the stacks of a bundle to its source.
+type stacks struct {
+	source func() *sourcemap.Consumer // nil without a map that can be read
+}
+
+func newStacks(sourceMap []byte) *stacks {
+	return &stacks{sync.OnceValue(func() *sourcemap.Consumer {
+		c, _ := sourcemap.Parse("", sourceMap) // then stacks name the bundle
+		return c
+	})}
+}
+
+var position = regexp.MustCompile(`\b` + regexp.QuoteMeta(bundleName) + `:(\d+):(\d+)`)
+
+// maxFrames is how many lines of a stack are shown.
+const maxFrames = 30
+
+// mapped returns a stack with positions in the source, and without the frames of the runtime.
+func (s *stacks) mapped(stack string) string {
+	var lines []string
+	for line := range strings.Lines(stack) {
+		line = strings.TrimRight(line, "\n")
+		isFrame := strings.HasPrefix(line, "    at ")
+		if isFrame && (strings.Contains(line, runtimePrefix) || strings.HasSuffix(line, "(native)")) {
+			continue
+		}
+		if lines = append(lines, position.ReplaceAllStringFunc(line, s.place)); len(lines) == maxFrames {
+			break
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (s *stacks) place(inBundle string) string {
+	m := position.FindStringSubmatch(inBundle)
+	line, _ := strconv.Atoi(m[1])
+	column, _ := strconv.Atoi(m[2])
+	if c := s.source(); c != nil {
+		if file, _, line, column, ok := c.Source(line, max(column-1, 0)); ok {
+			return fmt.Sprintf("%s:%d:%d", path.Clean(file), line, column+1)
+		}
+	}
+	return inBundle
+}
+
+// after returns the text of an exception, followed by its mapped stack.
+func (s *stacks) after(text, stack string) string {
+	// A stack may begin with the text, if a library has made it look like one of V8.
+	if i := strings.Index(stack, "    at "); i >= 0 {
+		return strings.TrimRight(text+"\n"+s.mapped(stack[i:]), "\n")
+	}
+	return text
+}

@@ -1,0 +1,75 @@
+package js
+
+import (
+	"embed"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+//go:embed runtime/*.js runtime/modules/*.js
+var sources embed.FS
+
+// The names of modules, as stacks show them.
+const (
+	bundleName    = "worker.js"
+	runtimePrefix = "ringfence:"
+)
+
+var runtimeModules = sync.OnceValue(func() map[string]*engine.Module {
+	all := map[string]*engine.Module{}
+	_ = fs.WalkDir(sources, "runtime", func(file string, _ fs.DirEntry, _ error) error {
+		if source, err := sources.ReadFile(file); err == nil { // otherwise it is a directory
+			name := strings.TrimPrefix(file, "runtime/")
+			all[name] = &engine.Module{Name: runtimePrefix + name, Source: source}
+		}
+		return nil
+	})
+	return all
+})
+
+func runtimeModule(name string) *engine.Module { return runtimeModules()[name] }
+
+// findModule implements engine.Config.Module. A bundle can import only the built-in modules.
+func findModule(from, name string) *engine.Module {
+	if slices.Contains(program.Builtin, name) {
+		return runtimeModule("modules/" + strings.Replace(name, ":", "-", 1) + ".js")
+	}
+	if own, ok := strings.CutPrefix(from, runtimePrefix); ok {
+		return runtimeModule(path.Join(path.Dir(own), name))
+	}
+	return nil
+}
+
+// configuration returns the arguments of configure in runtime/env.js.
+func (v *version) configuration() []any {
+	var vars, secrets, bindings, missing []any
+	for _, name := range slices.Sorted(maps.Keys(v.Vars)) {
+		vars = append(vars, []any{name, string(v.Vars[name])})
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.Secrets)) {
+		secrets = append(secrets, []any{name, v.Secrets[name]})
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.Bindings)) {
+		class := v.Bindings[name]
+		bindings = append(bindings, []any{name, class, v.Classes[class].Export == ""})
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.Missing)) {
+		missing = append(missing, []any{name, v.Missing[name]})
+	}
+	return []any{vars, secrets, bindings, missing, timeIsVirtual()}
+}
+
+// timeIsVirtual reports whether Go's clock is not the engine's, as in a test with package synctest.
+func timeIsVirtual() bool {
+	var tv syscall.Timeval
+	return syscall.Gettimeofday(&tv) == nil && time.Since(time.Unix(0, tv.Nano())).Abs() > time.Hour
+}

@@ -1,0 +1,5 @@
+//go:build !mutant
+
+package js
+
+func mutNoTenureRead() bool { return false }

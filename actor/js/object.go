@@ -1,0 +1,265 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"log/slog"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/family"
+	"github.com/ringfence/ringfence/actor/js/internal/ids"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/sqlite"
+)
+
+// ClassName is the name of the class that Runtime.Class returns. No object has it.
+const ClassName = "RingfenceScript"
+
+// Class returns the class that serves all classes of the Source.
+func (rt *Runtime) Class() actor.Class {
+	source := rt.cfg.Source
+	return actor.DefineTable(ClassName, rt.newObject, map[string]actor.Handler[*object]{"": {Call: serve}},
+		actor.Interleaved(), func(o *actor.ClassOptions) {
+			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet}
+		})
+}
+
+// host is what an object asks its host beyond actor.State. Package actor/host describes the methods.
+type host interface {
+	Tenure() (shard int, token uint64)
+	Inner(context.Context) bool
+	Check(context.Context) error
+	Moving() <-chan struct{}
+	Break(text string)
+	OnDrop(func())
+}
+
+// object is an activation. New code replaces its instance, and the host does not notice. Only the event
+// that has the turn uses the fields.
+type object struct {
+	rt    *Runtime
+	id    actor.ID
+	state *actor.State
+	host  host
+	db    *sqlite.DB // nil until the first statement
+
+	in        *instance     // nil until the first event
+	busy      int           // events in progress on in
+	idle      chan struct{} // closed when busy is 0; nil if nobody waits for that
+	last      chan struct{} // closed when the last event that waits for a new instance has begun
+	lastEvent time.Time     // that was no task
+
+	life context.Context // ends with the activation
+}
+
+// tableTime is how long the first event under a token waits for the table of deployments.
+const tableTime = 20 * time.Second
+
+func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, error) {
+	h, ok := actor.Pages(s).(host)
+	if !ok {
+		return nil, errors.New("this host cannot run JavaScript")
+	}
+	o := &object{rt: rt, id: s.ID(), state: s, host: h}
+	if err := o.readTable(ctx); err != nil {
+		return nil, err
+	}
+	if rt.cfg.Source.ForObject(o.id) == nil {
+		return nil, o.unknown()
+	}
+	var end context.CancelFunc
+	o.life, end = context.WithCancel(context.Background())
+	h.OnDrop(end)
+	return o, nil
+}
+
+// readTable reads the table of deployments anew before the first event under a shard's token. Every
+// earlier owner has read its table before that. Otherwise an object whose owner heard of a deployment
+// and died could go back to the older code.
+func (o *object) readTable(ctx context.Context) error {
+	rt := o.rt
+	shard, token := o.host.Tenure()
+	rt.mu.Lock()
+	fresh := rt.fresh[shard] == token
+	rt.mu.Unlock()
+	if fresh || mutNoTenureRead() {
+		return nil
+	}
+	err := o.state.Await(ctx, func(ctx context.Context) error {
+		// Not the event's context: its caller has nothing to do with this request.
+		ctx, cancel := context.WithTimeout(context.Background(), tableTime)
+		defer cancel()
+		return rt.cfg.Source.Refresh(ctx)
+	})
+	if err != nil {
+		return fmt.Errorf("cannot read the table of deployments: %v", err)
+	}
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	rt.fresh[shard] = max(rt.fresh[shard], token)
+	return nil
+}
+
+func (o *object) unknown() error {
+	return &actor.Error{Code: actor.CodeUnknownClass, Outcome: actor.DidNotRun,
+		Message: fmt.Sprintf("no class %q: no Worker has it any more", o.id.Class)}
+}
+
+// alive returns the instance, or nil if there is none or it has ended.
+func (o *object) alive() *instance {
+	if o.in == nil || o.in.life.Err() != nil {
+		return nil
+	}
+	return o.in
+}
+
+// replaceTime is how long the events of an old version may go on once an event waits for the new one.
+const replaceTime = 5 * time.Second
+
+// enter returns the instance on which an event must run. It makes one if need be. Events that wait for
+// that keep their order.
+func (o *object) enter(ctx context.Context) (*instance, error) {
+	o.lastEvent = time.Now()
+	source := o.rt.cfg.Source
+	// A call that comes back stays with the version that waits for it.
+	if in := o.alive(); in != nil &&
+		(o.last == nil && in.iso.version.Program == source.ForObject(o.id) || o.host.Inner(ctx)) {
+		return in, nil
+	}
+	before, mine := o.last, make(chan struct{})
+	o.last = mine
+	defer func() {
+		if close(mine); o.last == mine {
+			o.last = nil
+		}
+	}()
+	if before != nil {
+		if err := o.awaitClosed(ctx, before, nil); err != nil {
+			return nil, err
+		}
+	}
+	if in := o.alive(); in != nil && o.busy > 0 && in.iso.version.Program != source.ForObject(o.id) {
+		o.idle = make(chan struct{})
+		limit := time.NewTimer(replaceTime)
+		defer limit.Stop()
+		if err := o.awaitClosed(ctx, o.idle, limit.C); err != nil {
+			return nil, err
+		}
+	}
+	p := source.ForObject(o.id)
+	if in := o.alive(); in != nil && in.iso.version.Program == p {
+		return in, nil
+	}
+	if o.in != nil {
+		o.in.end(errUpdated)
+	}
+	if p == nil {
+		return nil, o.unknown()
+	}
+	return o.construct(ctx, p)
+}
+
+func (o *object) awaitClosed(ctx context.Context, c <-chan struct{}, limit <-chan time.Time) error {
+	return o.state.Await(ctx, func(ctx context.Context) error {
+		select {
+		case <-c:
+		case <-limit:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		return nil
+	})
+}
+
+var placeSeed = maphash.MakeSeed()
+
+// construct runs the JavaScript constructor, in a critical section. If it throws, the activation is
+// reset.
+func (o *object) construct(ctx context.Context, p *program.Program) (*instance, error) {
+	in, err := o.rt.newInstance(p, int(maphash.Comparable(placeSeed, o.id)>>33), o)
+	if err != nil {
+		return nil, err
+	}
+	stop := context.AfterFunc(o.life, func() { in.end(errDropped) })
+	context.AfterFunc(in.life, func() { stop(); in.end(nil) }) // also if the isolate ends it
+	o.in, o.busy = in, 0
+	return in, o.state.BlockConcurrency(context.WithoutCancel(ctx), func(ctx context.Context) error {
+		var name any
+		if text, named := ids.Name(o.id.Key); named {
+			name = text
+		}
+		_, err := in.event(ctx, nil, "construct", p.Classes[o.id.Class].Export, o.id.Class, o.id.Key, name)
+		if t, ok := errors.AsType[*thrown](err); ok {
+			return in.resetBy(ctx, t)
+		}
+		return err
+	})
+}
+
+var errDropped = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Retryable: true,
+	Reset: true, Message: "Durable Object storage is no longer accessible."}
+
+// use counts an event as in progress on in. Call the result at its end.
+func (o *object) use(in *instance) func() {
+	if in == o.in {
+		o.busy++
+	}
+	return func() {
+		if in != o.in {
+			return
+		}
+		if o.busy--; o.busy == 0 && o.idle != nil {
+			close(o.idle)
+			o.idle = nil
+		}
+		in.keepAlive()
+	}
+}
+
+// event runs a handler of runtime/host.js as the event of ctx: see instance.event.
+func (o *object) event(ctx context.Context, name string, args ...any) (any, error) {
+	in, err := o.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer o.use(in)()
+	v, err := in.event(ctx, nil, name, args...)
+	if t, ok := errors.AsType[*thrown](err); ok {
+		level := slog.LevelInfo
+		if name == "alarm" { // it has no caller
+			level = slog.LevelError
+		}
+		in.logThrown(ctx, level, t)
+	}
+	return v, err
+}
+
+// task runs the callbacks of an instance whose events have ended. If nothing else runs there, it ends
+// an instance of an old version, and one that only its timers have kept for too long.
+func (o *object) task(ctx context.Context, in *instance) error {
+	if in != o.alive() {
+		return nil
+	}
+	if o.busy == 0 && (in.iso.version.Program != o.rt.cfg.Source.ForObject(o.id) ||
+		time.Since(o.lastEvent) > keptFor) {
+		in.end(errUpdated)
+		return nil
+	}
+	defer o.use(in)()
+	if err := in.runTask(ctx); in.life.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+// Alarm implements the alarm handler of package actor.
+func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
+	_, err := o.event(ctx, "alarm", info.RetryCount, info.IsRetry, info.Scheduled.UnixMilli())
+	if t, ok := errors.AsType[*thrown](err); ok {
+		return t.failure()
+	}
+	return err
+}

@@ -1,0 +1,66 @@
+// The bindings of a version, and what its bundle exports.
+import { current, report, unsupported } from "./host.js"
+import { DurableObjectNamespace } from "./namespace.js"
+import { useHostClock } from "./timers.js"
+
+/** @type {Record<string, any>} */
+export const env = {}
+
+/** The namespace of the bundle, once it has run. @type {Record<string, any>} */
+export let exported = {}
+
+/**
+ * Fills env before the bundle runs: see version.configuration.
+ * @param {[string, string][]} vars their values are JSON
+ * @param {[string, string][]} secrets
+ * @param {[string, string, boolean][]} bindings name, class, and whether that is a Go class
+ * @param {[string, string][]} missing name and kind
+ * @param {boolean} virtualTime
+ */
+export function configure(vars, secrets, bindings, missing, virtualTime) {
+  for (const [name, json] of vars) env[name] = JSON.parse(json)
+  for (const [name, text] of secrets) env[name] = text
+  for (const [name, cls, plain] of bindings) env[name] = new DurableObjectNamespace(cls, plain)
+  for (const [name, kind] of missing) env[name] = refused(`The binding ${name} (${kind})`)
+  if (virtualTime) useHostClock()
+}
+
+/**
+ * Returns an object whose methods all throw. Libraries look at every binding, and that must work.
+ * @param {string} name
+ */
+export function refused(name) {
+  const method = () => {
+    throw unsupported(name)
+  }
+  return new Proxy({}, {
+    get: (target, key) => typeof key === "symbol" || key === "then" || key === "toJSON" ||
+      key in target ? Reflect.get(target, key) : method,
+  })
+}
+
+const handlerNames = ["email", "fetch", "queue", "scheduled", "tail"]
+
+/**
+ * Returns the names of the exported classes, and those of the default export's handlers.
+ * @param {Record<string, any>} namespace
+ */
+export function loaded(namespace) {
+  exported = namespace
+  const main = namespace.default
+  const holder = typeof main === "function" && !main.fetch ? main.prototype : main
+  return [
+    Object.keys(namespace).filter((name) => typeof namespace[name] === "function").sort(),
+    handlerNames.filter((name) => typeof holder?.[name] === "function"),
+  ]
+}
+
+/**
+ * Lets a request go on until a promise is settled. An object goes on anyway.
+ * @param {any} promise
+ */
+export function waitUntil(promise) {
+  if (current.number === 0) throw new Error("waitUntil can only be called within a handler")
+  if (current.waitUntil) current.waitUntil(promise)
+  else Promise.resolve(promise).catch(report)
+}

@@ -1,0 +1,160 @@
+// The border to Go. Each step begins with an export of main.js, for one context: an object, or a
+// request to the Worker.
+import { DOMException } from "./exception.js"
+
+/** The functions of Go: see funcs.go. @type {Record<string, (...args: any[]) => any>} */
+export const host = /** @type {any} */ (globalThis).__host
+delete (/** @type {any} */ (globalThis)).__host
+
+/** @typedef {{ resolve: (value: any) => void, reject: (reason: any) => void }} Settlers */
+
+/** What JavaScript keeps of an instance. All of it goes when the instance ends. */
+export class Context {
+  /** The operations that Go will settle. @type {Map<number, Settlers> | undefined} */
+  operations
+  /** @type {Map<number, () => void> | undefined} */
+  timers
+  /** The object, once its constructor has returned. @type {any} */
+  self
+  /** Set for a request. @type {((promise: any) => void) | undefined} */
+  waitUntil
+
+  /** @param {number} number */
+  constructor(number) {
+    this.number = number
+  }
+}
+
+/** @type {Map<number, Context>} */
+export const contexts = new Map()
+
+/** The context of the step that runs. It has the number 0 while the version loads. */
+export let current = new Context(0)
+
+/**
+ * Begins a step.
+ * @param {number} number
+ */
+export function enter(number) {
+  let context = contexts.get(number)
+  if (context === undefined) contexts.set(number, (context = new Context(number)))
+  return (current = context)
+}
+
+/**
+ * The functions that Go starts as events. Each gets the context first, and returns what crosses, or
+ * a promise of that.
+ * @type {Record<string, (context: Context, ...args: any[]) => any>}
+ */
+export const handlers = {}
+
+let numbers = 0
+
+/** Returns a number that nothing else in the isolate has. */
+export const nextNumber = () => ++numbers
+
+/**
+ * Begins an operation that Go settles in a later step.
+ * @param {(...args: any[]) => any} start gets the operation's number, and then args
+ * @param {any[]} args
+ * @returns {Promise<any>}
+ */
+export function begin(start, ...args) {
+  return new Promise((resolve, reject) => {
+    const number = ++numbers
+    start(number, ...args)
+    expect(number, { resolve, reject })
+  })
+}
+
+/**
+ * @param {number} number of an operation that has begun
+ * @param {Settlers} settlers
+ */
+export function expect(number, settlers) {
+  (current.operations ??= new Map()).set(number, settlers)
+}
+
+/** @type {Record<string, ErrorConstructor>} */
+const errorClasses = { Error, TypeError, RangeError, SyntaxError, ReferenceError, URIError }
+
+/**
+ * Makes the exception for an error of Go: see failureOf.
+ * @param {string} name
+ * @param {string} message
+ * @param {[string, boolean, boolean, boolean, boolean]} [call] of an error of the cluster
+ */
+export function failure(name, message, call) {
+  if (call === undefined) {
+    return Object.hasOwn(errorClasses, name)
+      ? new errorClasses[name](message)
+      : new DOMException(message, name)
+  }
+  const [app, retryable, overloaded, remote, reset] = call
+  const known = Object.hasOwn(errorClasses, app)
+  /** @type {any} */
+  const error = new errorClasses[known ? app : "Error"](message)
+  if (app && !known) error.name = app
+  if (retryable) error.retryable = true
+  if (overloaded) error.overloaded = true
+  if (remote) error.remote = true
+  if (reset) error.durableObjectReset = true
+  return error
+}
+
+/**
+ * Returns the name, message and stack of whatever was thrown.
+ * @param {any} thrown
+ * @returns {[string, string, string]}
+ */
+export function describe(thrown) {
+  try {
+    if (thrown instanceof Error) {
+      return [String(thrown.name), String(thrown.message), String(thrown.stack ?? "")]
+    }
+    return ["Error", typeof thrown === "object" ? JSON.stringify(thrown) : String(thrown), ""]
+  } catch {
+    return ["Error", "an exception that has no text", ""]
+  }
+}
+
+/**
+ * Logs an error that nobody has caught.
+ * @param {any} thrown
+ * @param {string} [where]
+ */
+export function report(thrown, where = "") {
+  const [name, message, stack] = describe(thrown)
+  host.uncaught(`Uncaught ${where}${name}: ${message}`, stack)
+}
+
+/** @param {string} name */
+export const unsupported = (name) => new Error(`${name} is not supported by Ringfence`)
+
+/**
+ * The stores of AsyncLocalStorage. now is null while there are none.
+ * @type {{ used: boolean, now: Map<object, any> | null }}
+ */
+export const frame = { used: false, now: null }
+
+/**
+ * Returns a function that calls fn with the stores of now.
+ * @template T
+ * @param {T} fn
+ * @param {Map<object, any> | null} [stores]
+ * @returns {T}
+ */
+export function bound(fn, stores = frame.now) {
+  if (!frame.used || typeof fn !== "function") return fn
+  /** @this {any} */
+  function withStores(/** @type {any[]} */ ...args) {
+    const before = frame.now
+    frame.now = stores
+    try {
+      return /** @type {Function} */ (fn).apply(this, args)
+    } finally {
+      frame.now = before
+    }
+  }
+  return /** @type {any} */ (withStores)
+}

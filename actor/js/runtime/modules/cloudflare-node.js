@@ -1,0 +1,4 @@
+import { refusedFunction } from "./refused.js"
+
+export const httpServerHandler = refusedFunction("httpServerHandler")
+export const handleAsNodeRequest = refusedFunction("handleAsNodeRequest")

@@ -1,0 +1,3 @@
+import { refusedFunction } from "./refused.js"
+
+export const connect = refusedFunction("connect")

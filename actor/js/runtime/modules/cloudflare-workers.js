@@ -1,0 +1,25 @@
+import { env, refused, waitUntil } from "../env.js"
+import { DurableObject } from "../objects.js"
+import { refusedFunction } from "./refused.js"
+
+export { DurableObject, env, waitUntil }
+
+/** Libraries make instances for their own use. Only passing one in a call is refused. */
+export class RpcTarget {}
+
+export const WorkerEntrypoint = refusedFunction("WorkerEntrypoint")
+export const WorkflowEntrypoint = refusedFunction("WorkflowEntrypoint")
+export const RpcStub = refusedFunction("RpcStub")
+export const RpcPromise = refusedFunction("RpcPromise")
+export const RpcProperty = refusedFunction("RpcProperty")
+export const ServiceStub = refusedFunction("ServiceStub")
+export const withEnv = refusedFunction("withEnv")
+export const withExports = refusedFunction("withExports")
+export const withEnvAndExports = refusedFunction("withEnvAndExports")
+export const abortIsolate = refusedFunction("abortIsolate")
+export const restore = refusedFunction("restore")
+export const cache = refused("cache")
+export const exports = refused("exports")
+
+/** Libraries test whether it is there. */
+export const tracing = undefined

@@ -1,0 +1,186 @@
+// Namespaces, IDs and stubs.
+import { begin, host, unsupported } from "./host.js"
+import { pack, unpack } from "./values.js"
+
+/** @typedef {{ cls: string, key: string, plain: boolean }} Target plain: the class is a Go class */
+
+/** Returns what an ID names. @type {(id: any) => Target | undefined} */
+let targetOf
+
+export class DurableObjectId {
+  #target
+  #name
+  /** @type {string | undefined} */
+  #text
+
+  /**
+   * @param {Target} target
+   * @param {string} [name]
+   */
+  constructor(target, name) {
+    this.#target = target
+    this.#name = name
+  }
+
+  get name() {
+    return this.#name
+  }
+
+  get jurisdiction() {
+    return undefined
+  }
+
+  toString() {
+    return (this.#text ??= host.textOfKey(this.#target.cls, this.#target.key))
+  }
+
+  /** @param {DurableObjectId} other */
+  equals(other) {
+    const theirs = targetOf(other)
+    if (theirs === undefined) throw notAnId("equals", "DurableObjectId")
+    return theirs.cls === this.#target.cls && theirs.key === this.#target.key
+  }
+
+  get [Symbol.toStringTag]() {
+    return "DurableObjectId"
+  }
+
+  static {
+    targetOf = (id) => typeof id === "object" && id !== null && #target in id ? id.#target : undefined
+  }
+}
+
+/**
+ * @param {string} method
+ * @param {string} type
+ */
+const notAnId = (method, type) => new TypeError(
+  `Failed to execute '${method}' on '${type}': parameter 1 is not of type 'DurableObjectId'.`)
+
+export class DurableObjectNamespace {
+  #cls
+  #plain
+
+  /**
+   * @param {string} cls its name in the cluster
+   * @param {boolean} plain
+   */
+  constructor(cls, plain) {
+    this.#cls = cls
+    this.#plain = plain
+  }
+
+  /**
+   * @param {string} key
+   * @param {string} [name]
+   */
+  #id(key, name) {
+    return new DurableObjectId({ cls: this.#cls, key, plain: this.#plain }, name)
+  }
+
+  /** @param {string} name */
+  idFromName(name) {
+    name = `${name}`
+    return this.#id(host.keyOfName(this.#cls, name), name)
+  }
+
+  /** @param {string} text */
+  idFromString(text) {
+    return this.#id(host.keyOfText(this.#cls, `${text}`))
+  }
+
+  /** @param {{ jurisdiction?: string }} [options] */
+  newUniqueId(options) {
+    if (options?.jurisdiction != null) throw unsupported("A jurisdiction")
+    return this.#id(host.uniqueKey(this.#cls))
+  }
+
+  /** @param {DurableObjectId} id */
+  get(id) {
+    const target = targetOf(id)
+    if (target === undefined) throw notAnId("get", "DurableObjectNamespace")
+    if (target.cls !== this.#cls) {
+      throw new TypeError("Durable Object ID is not valid for this namespace.")
+    }
+    return new Proxy(new DurableObjectStub(id), stubTraps)
+  }
+
+  /** @param {string} name */
+  getByName(name) {
+    return this.get(this.idFromName(name))
+  }
+
+  /** @param {string} [name] */
+  jurisdiction(name) {
+    if (name != null) throw unsupported("A jurisdiction")
+    return this
+  }
+
+  get [Symbol.toStringTag]() {
+    return "DurableObjectNamespace"
+  }
+}
+
+export class DurableObjectStub {
+  /** @param {DurableObjectId} id */
+  constructor(id) {
+    this.id = id
+    this.name = id.name
+  }
+
+  connect() {
+    throw unsupported("connect")
+  }
+}
+
+/**
+ * Returns what a stub calls.
+ * @param {DurableObjectStub} stub
+ */
+export const targetOfStub = (stub) => /** @type {Target} */ (targetOf(stub.id))
+
+/** Every other name is a method of the object. @type {ProxyHandler<any>} */
+const stubTraps = {
+  get(stub, name) {
+    if (typeof name === "symbol" || name === "then" || name in stub) return stub[name]
+    return (/** @type {any[]} */ ...args) => callMethod(targetOfStub(stub), name, args)
+  },
+}
+
+/**
+ * Makes a call of a kind of wire.go, and returns the content of its result.
+ * @param {Target} target
+ * @param {string} method the name that Authorize and tail see
+ * @param {string} kind
+ * @param {any[]} content one, or none
+ */
+export function call(target, method, kind, ...content) {
+  return begin(host.call, target.cls, target.key, method, kind, ...content).then(resultOf)
+}
+
+/** @param {[boolean, any]} result */
+function resultOf([returned, content]) {
+  if (returned) return content
+  const thrown = unpack(content)
+  if (thrown instanceof Error) /** @type {any} */ (thrown).remote = true
+  throw thrown
+}
+
+/**
+ * @param {Target} target
+ * @param {string} name
+ * @param {any[]} args
+ */
+async function callMethod(target, name, args) {
+  if (!target.plain) {
+    return unpack(await (host.namesCall(name)
+      ? call(target, name, "m", pack(args, false, true))
+      : call(target, "call", "n", pack([name, ...args], false, true))))
+  }
+  if (args.length > 1) {
+    throw new TypeError(`${target.cls} is a Go class, whose methods take one argument; ` +
+      `${name} got ${args.length}`)
+  }
+  const arg = args[0] === undefined ? [] : [pack(args[0], true, true)]
+  return unpack(await call(target, name, "p", ...arg))
+}

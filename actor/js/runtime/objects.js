@@ -1,0 +1,130 @@
+// Durable Objects: their state, their constructor, their methods and their alarm.
+import { env, exported, refused, waitUntil } from "./env.js"
+import { handlers, host } from "./host.js"
+import { DurableObjectId } from "./namespace.js"
+import { DurableObjectStorage, section } from "./storage.js"
+import { pack, unpack } from "./values.js"
+
+/** @typedef {import("./host.js").Context} Context */
+
+export class DurableObject {
+  /**
+   * @param {DurableObjectState} ctx
+   * @param {any} env
+   */
+  constructor(ctx, env) {
+    this.ctx = ctx
+    this.env = env
+  }
+}
+
+/** Returns the context of a state. @type {(state: DurableObjectState) => Context} */
+export let contextOf
+
+export class DurableObjectState {
+  #context
+
+  /**
+   * @param {Context} context
+   * @param {DurableObjectId} id
+   */
+  constructor(context, id) {
+    this.#context = context
+    this.id = id
+    this.storage = new DurableObjectStorage(context)
+    this.props = {}
+  }
+
+  get exports() {
+    return refused("ctx.exports")
+  }
+
+  get facets() {
+    return refused("ctx.facets")
+  }
+
+  /** @param {any} promise */
+  waitUntil(promise) {
+    waitUntil(promise)
+  }
+
+  /** @param {() => any} callback */
+  blockConcurrencyWhile(callback) {
+    return section(host.block, this.#context, callback)
+  }
+
+  /**
+   * @param {any} [reason]
+   * @param {{ retryAlarm?: boolean }} [options]
+   */
+  abort(reason = "Application called abort() to reset Durable Object.", options) {
+    host.abort(this.#context.number, String(reason), options?.retryAlarm !== false)
+  }
+
+  static {
+    contextOf = (state) => state.#context
+  }
+}
+
+handlers.construct = (context, name, cls, key, idName) => {
+  const Class = exported[name]
+  if (typeof Class !== "function") throw new TypeError(`The Worker exports no class ${name}.`)
+  const id = new DurableObjectId({ cls, key, plain: false }, idName ?? undefined)
+  context.self = new Class(new DurableObjectState(context, id), env)
+}
+
+const reserved = new Set(["fetch", "connect", "alarm", "webSocketMessage", "webSocketClose",
+  "webSocketError", "dup", "constructor"])
+
+/**
+ * Returns why a name is no method that callers may call, or undefined.
+ * @param {any} self
+ * @param {string} name
+ */
+function refusal(self, name) {
+  if (!(self instanceof DurableObject)) {
+    return "The receiving Durable Object does not support RPC, because its class was not declared " +
+      "with `extends DurableObject`. In order to enable RPC, make sure your class extends the " +
+      "special class `DurableObject`, which can be imported from the module \"cloudflare:workers\"."
+  }
+  if (reserved.has(name)) return `'${name}' is a reserved method and cannot be called over RPC.`
+  // Only what the class declares is public, and not what a constructor assigns.
+  if (name in Object.prototype || !(name in Object.getPrototypeOf(self)) ||
+    typeof (/** @type {any} */ (self))[name] !== "function") {
+    return `The RPC receiver does not implement the method "${name}".`
+  }
+}
+
+/**
+ * Packs a result at once if it is there, which saves the engine a job.
+ * @param {any} result
+ * @param {(value: any) => any} packed
+ */
+const finish = (result, packed) =>
+  typeof result?.then === "function" ? Promise.resolve(result).then(packed) : packed(result)
+
+const packExact = (/** @type {any} */ value) => pack(value, false, true)
+const packPlain = (/** @type {any} */ value) => pack(value, true, true)
+
+handlers.method = ({ self }, name, tree) => {
+  const args = unpack(tree)
+  name ??= args.shift()
+  const why = refusal(self, name)
+  if (why !== undefined) throw new TypeError(why)
+  return finish(self[name](...args), packExact)
+}
+
+handlers.plain = ({ self }, name, ...trees) => {
+  const why = refusal(self, name)
+  if (why !== undefined) throw Object.assign(new TypeError(why), { name: "RingfenceNoMethod" })
+  return finish(self[name](...trees.map((tree) => unpack(tree))), packPlain)
+}
+
+handlers.alarm = ({ self }, retryCount, isRetry, scheduledTime) => {
+  if (typeof self.alarm !== "function") {
+    host.log("warn", "Attempted to run a scheduled alarm without a handler, did you remember to " +
+      "export an alarm() function?")
+    return null
+  }
+  return finish(self.alarm({ retryCount, isRetry, scheduledTime }), () => null)
+}

@@ -1,0 +1,306 @@
+// The storage of an object. Go answers within the step, so the promises are settled already, and no
+// other event comes between a read and a write.
+import { begin, bound, expect, handlers, host, nextNumber, unsupported } from "./host.js"
+import { SqlStorage } from "./sql.js"
+import { pack, unpack } from "./values.js"
+
+/**
+ * @typedef {import("./host.js").Context} Context
+ * @typedef {{ allowUnconfirmed?: boolean }} PutOptions
+ * @typedef {{ start?: string, startAfter?: string, end?: string, prefix?: string,
+ *   reverse?: boolean, limit?: number }} ListOptions
+ */
+
+/** The synchronous API, on which the other is built. */
+class SyncKvStorage {
+  #n
+
+  /** @param {number} context */
+  constructor(context) {
+    this.#n = context
+  }
+
+  /** @param {string} key */
+  get(key) {
+    const found = host.get(this.#n, `${key}`)
+    return found === null ? undefined : unpack(found[0])
+  }
+
+  /**
+   * @param {string} key
+   * @param {any} value
+   * @param {PutOptions} [options]
+   */
+  put(key, value, options) {
+    if (value === undefined) throw new TypeError("put() called with undefined value.")
+    host.put(this.#n, !!options?.allowUnconfirmed, [`${key}`, pack(value)])
+  }
+
+  /** @param {string} key */
+  delete(key) {
+    return host.delete(this.#n, [`${key}`]) > 0
+  }
+
+  /** @param {ListOptions} [options] */
+  list({ start, startAfter, end, prefix = "", reverse = false, limit } = {}) {
+    if (start !== undefined && startAfter !== undefined) {
+      throw new TypeError("list() cannot be called with both start and startAfter values.")
+    }
+    if (limit !== undefined && !(limit >= 1)) throw new TypeError("List limit must be positive.")
+    const from = startAfter === undefined ? `${start ?? ""}` : `${startAfter}\0`
+    const flat = end === "" ? []
+      : host.list(this.#n, from, `${end ?? ""}`, `${prefix}`, !!reverse, Number(limit ?? 0))
+    /** @type {[string, any][]} */
+    const entries = []
+    for (let i = 0; i < flat.length; i += 2) entries.push([flat[i], unpack(flat[i + 1])])
+    return entries.values()
+  }
+}
+
+/**
+ * Orders keys as their UTF-8 does.
+ * @param {string} a
+ * @param {string} b
+ */
+function byCodePoints(a, b) {
+  let i = 0
+  while (i < a.length && a[i] === b[i]) i++
+  return (a.codePointAt(i) ?? -1) - (b.codePointAt(i) ?? -1)
+}
+
+/** What storage and a transaction share. */
+class Operations {
+  #context
+  #kv
+  #check
+
+  /**
+   * @param {Context} context
+   * @param {SyncKvStorage} kv
+   * @param {(operation: string) => void} [check] throws if the operation is not allowed now
+   */
+  constructor(context, kv, check) {
+    this.#context = context
+    this.#kv = kv
+    this.#check = check
+  }
+
+  /** @param {string | string[]} keys */
+  async get(keys) {
+    this.#check?.("get()")
+    if (!Array.isArray(keys)) return this.#kv.get(keys)
+    const found = new Map()
+    for (const key of keys.map(String).sort(byCodePoints)) {
+      const value = this.#kv.get(key)
+      if (value !== undefined) found.set(key, value)
+    }
+    return found
+  }
+
+  /**
+   * @param {string | Record<string, any>} key
+   * @param {any} [value]
+   * @param {PutOptions} [options]
+   */
+  put(key, value, options) {
+    this.#check?.("put()")
+    if (typeof key !== "object" || key === null) {
+      this.#kv.put(key, value, options)
+      return Promise.resolve()
+    }
+    if (value !== undefined && typeof value !== "object") {
+      throw new TypeError("put() may only be called with a single key-value pair and optional " +
+        "options as put(key, value, options) or with multiple key-value pairs and optional options " +
+        "as put(entries, options)")
+    }
+    const pairs = Object.entries(key).flatMap(([k, v]) => v === undefined ? [] : [k, pack(v)])
+    host.put(this.#context.number, !!value?.allowUnconfirmed, pairs)
+    return Promise.resolve()
+  }
+
+  /** @param {string | string[]} keys */
+  async delete(keys) {
+    this.#check?.("delete()")
+    if (!Array.isArray(keys)) return this.#kv.delete(keys)
+    return host.delete(this.#context.number, keys.map(String))
+  }
+
+  /** @param {ListOptions} [options] */
+  async list(options) {
+    this.#check?.("list()")
+    return new Map(this.#kv.list(options ?? undefined))
+  }
+
+  async getAlarm() {
+    this.#check?.("getAlarm()")
+    return host.getAlarm(this.#context.number)
+  }
+
+  /** @param {number | Date} time */
+  async setAlarm(time) {
+    this.#check?.("setAlarm()")
+    const at = Number(time), { self, number } = this.#context
+    if (!Number.isFinite(at)) throw new TypeError("The value cannot be converted because it is not a valid Date.")
+    if (at <= 0) throw new TypeError("setAlarm() cannot be called with an alarm time <= 0")
+    if (self !== undefined && typeof self.alarm !== "function") {
+      throw new TypeError(
+        "Your Durable Object class must have an alarm() handler in order to call setAlarm()")
+    }
+    host.setAlarm(number, at)
+  }
+
+  async deleteAlarm() {
+    this.#check?.("deleteAlarm()")
+    host.deleteAlarm(this.#context.number)
+  }
+}
+
+class DurableObjectTransaction extends Operations {
+  #state
+
+  /**
+   * @param {Context} context
+   * @param {SyncKvStorage} kv
+   * @param {{ rolledBack: boolean, ended: boolean }} state
+   */
+  constructor(context, kv, state) {
+    super(context, kv, (operation) => {
+      if (state.rolledBack) throw new Error(`Cannot ${operation} on rolled back transaction`)
+      if (state.ended) {
+        throw new Error(`Cannot call ${operation} on transaction that has already committed: ` +
+          "did you move `txn` outside of the closure?")
+      }
+    })
+    this.#state = state
+  }
+
+  rollback() {
+    this.#state.rolledBack = true
+  }
+
+  async deleteAll() {
+    throw new Error("Cannot call deleteAll() within a transaction")
+  }
+}
+
+const rollback = Symbol("rollback")
+
+export class DurableObjectStorage extends Operations {
+  #context
+  #kv
+  /** @type {SqlStorage | undefined} */
+  #sql
+
+  /** @param {Context} context */
+  constructor(context) {
+    const kv = new SyncKvStorage(context.number)
+    super(context, kv)
+    this.#context = context
+    this.#kv = kv
+  }
+
+  get kv() {
+    return this.#kv
+  }
+
+  get sql() {
+    return (this.#sql ??= new SqlStorage(this.#context.number))
+  }
+
+  async deleteAll() {
+    host.deleteAll(this.#context.number)
+  }
+
+  async sync() {
+    await begin(host.sync, this.#context.number)
+  }
+
+  /** @param {(txn: DurableObjectTransaction) => any} callback */
+  async transaction(callback) {
+    const state = { rolledBack: false, ended: false }
+    const txn = new DurableObjectTransaction(this.#context, this.#kv, state)
+    const run = bound(callback)
+    let result
+    try {
+      await section(host.transaction, this.#context, async () => {
+        result = await run(txn)
+        if (state.rolledBack) throw rollback
+      })
+    } catch (e) {
+      state.rolledBack = true
+      if (e !== rollback) throw e
+    } finally {
+      state.ended = true
+    }
+    return result
+  }
+
+  /** @param {() => any} callback */
+  transactionSync(callback) {
+    /** @type {Work} */
+    const work = (synchronous = { callback })
+    host.transactionSync(this.#context.number)
+    if ("error" in work) throw work.error
+    return work.value
+  }
+
+  getCurrentBookmark() {
+    return Promise.reject(unsupported("getCurrentBookmark"))
+  }
+
+  getBookmarkForTime() {
+    return Promise.reject(unsupported("getBookmarkForTime"))
+  }
+
+  onNextSessionRestoreBookmark() {
+    return Promise.reject(unsupported("onNextSessionRestoreBookmark"))
+  }
+}
+
+/** @typedef {{ callback: () => any, value?: any, error?: any }} Work */
+
+/** What transactionSync has just asked Go to call. @type {Work | undefined} */
+let synchronous
+
+/** Go calls this within the transaction. It reports whether to commit. */
+export function inTransaction() {
+  const work = /** @type {Work} */ (synchronous)
+  synchronous = undefined
+  try {
+    work.value = work.callback.call(undefined)
+    return true
+  } catch (e) {
+    work.error = e
+    return false
+  }
+}
+
+/**
+ * Asks Go to run a callback after this step, while no other event runs.
+ * @param {(operation: number, context: number) => void} start host.block or host.transaction
+ * @param {Context} context
+ * @param {() => any} callback
+ */
+export function section(start, context, callback) {
+  const number = nextNumber()
+  start(number, context.number)
+  return new Promise((resolve, reject) => {
+    /** @type {Work & import("./host.js").Settlers} */
+    const work = {
+      callback: bound(callback),
+      resolve: () => "error" in work ? reject(work.error) : resolve(work.value),
+      reject,
+    }
+    expect(number, work)
+  })
+}
+
+handlers.section = async (context, number) => {
+  const work = /** @type {any} */ (context.operations?.get(number))
+  try {
+    work.value = await work.callback.call(undefined)
+  } catch (e) {
+    work.error = e
+    throw e
+  }
+}

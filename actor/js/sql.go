@@ -1,0 +1,69 @@
+package js
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/sqlite"
+)
+
+// maxRows bounds the bytes of a query's rows, which are all read at once.
+const maxRows = 32 << 20
+
+// sql takes a query and its arguments. It returns the columns, the rows, and how many it has changed.
+func (s *step) sql(a engine.Args) (any, error) {
+	o := s.in.object
+	if o.db == nil {
+		db, err := sqlite.Open(s.ctx, o.state)
+		if err != nil {
+			return nil, err
+		}
+		o.db = db
+	}
+	t, err := o.db.Table(s.ctx, maxRows, a.Text(0), a.List(1)...)
+	if err != nil {
+		return nil, sqlFailure(err)
+	}
+	columns, rows := make([]any, len(t.Columns)), make([]any, len(t.Rows))
+	for i, name := range t.Columns {
+		columns[i] = name
+	}
+	for i, row := range t.Rows {
+		rows[i] = row
+	}
+	return []any{columns, rows, t.RowsAffected}, nil
+}
+
+// codeNames are SQLite's names of the codes that a statement can cause.
+var codeNames = map[sqlite.Code]string{1: "ERROR", 6: "LOCKED", 7: "NOMEM", 8: "READONLY",
+	9: "INTERRUPT", 11: "CORRUPT", 13: "FULL", 18: "TOOBIG", 19: "CONSTRAINT", 20: "MISMATCH",
+	21: "MISUSE", 23: "AUTH", 25: "RANGE",
+	275: "CONSTRAINT_CHECK", 787: "CONSTRAINT_FOREIGNKEY", 1299: "CONSTRAINT_NOTNULL",
+	1555: "CONSTRAINT_PRIMARYKEY", 1811: "CONSTRAINT_TRIGGER", 2067: "CONSTRAINT_UNIQUE",
+	2579: "CONSTRAINT_ROWID", 3091: "CONSTRAINT_DATATYPE"}
+
+const textTransaction = "To execute a transaction, please use the state.storage.transaction() or " +
+	"state.storage.transactionSync() APIs instead of the SQL BEGIN TRANSACTION or SAVEPOINT " +
+	"statements. The JavaScript API is safer because it will automatically roll back on " +
+	"exceptions, and because it interacts correctly with Durable Objects' automatic atomic write " +
+	"coalescing."
+
+// sqlFailure returns err with the text that workerd has for it. Libraries look for the code in it.
+func sqlFailure(err error) error {
+	e, ok := errors.AsType[*sqlite.Error](err)
+	switch {
+	case errors.Is(err, sqlite.ErrTooManyRows):
+		return engine.Throw("RangeError", "the rows of the query have more than 32 MiB; use LIMIT")
+	case !ok:
+		return err
+	case strings.Contains(e.Message, "Storage.Transaction"): // the advice is for Go
+		return engine.Throw("Error", textTransaction)
+	}
+	text := e.Message + ": SQLITE_" + cmp.Or(codeNames[e.Code&0xff], "ERROR")
+	if name := codeNames[e.Code]; name != "" && e.Code > 0xff {
+		text += " (extended: SQLITE_" + name + ")"
+	}
+	return engine.Throw("Error", "%s", text)
+}

@@ -1,0 +1,155 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/value"
+)
+
+// The first argument of each is the number of the instance whose storage it is.
+var storageFuncs = map[string]stepFunc{
+	"get":             own((*step).get),
+	"put":             own((*step).put),
+	"delete":          own((*step).delete),
+	"list":            own((*step).list),
+	"deleteAll":       own(func(s *step, _ engine.Args) (any, error) { return nil, s.storage().DeleteAll(s.ctx) }),
+	"getAlarm":        own((*step).alarm),
+	"setAlarm":        own((*step).setAlarm),
+	"deleteAlarm":     own(func(s *step, _ engine.Args) (any, error) { return nil, s.storage().DeleteAlarm(s.ctx) }),
+	"transactionSync": own((*step).transactionSync),
+	"sql":             own((*step).sql),
+	"abort":           own((*step).abortObject),
+}
+
+var errOtherObject = engine.Throw("Error", "Cannot perform I/O on behalf of a different Durable Object. "+
+	"I/O objects (such as streams, request/response bodies, and others) created in the context of one "+
+	"Durable Object cannot be accessed from a different Durable Object in the same isolate.")
+
+// owns refuses what belongs to another instance than that of the step. Its event does not have the turn.
+func (s *step) owns(instance int) error {
+	if s.in.object == nil || s.in.number != instance {
+		return errOtherObject
+	}
+	return nil
+}
+
+func own(f stepFunc) stepFunc {
+	return func(s *step, a engine.Args) (any, error) {
+		if err := s.owns(a.Int(0)); err != nil {
+			return nil, err
+		}
+		return f(s, a[1:])
+	}
+}
+
+func (s *step) storage() *actor.Storage { return s.in.object.state.Storage() }
+
+// get returns null, or a list with the value.
+func (s *step) get(a engine.Args) (any, error) {
+	var raw actor.Raw
+	if ok, err := s.storage().Get(s.ctx, a.Text(0), &raw); !ok || err != nil {
+		return nil, err
+	}
+	tree, err := decodeStored(raw)
+	return []any{tree}, err
+}
+
+func decodeStored(raw actor.Raw) (any, error) {
+	if len(raw) == 0 { // stands for nil
+		return nil, nil
+	}
+	return value.Decode(raw)
+}
+
+// put takes whether replies need not wait, and then keys and values in turn.
+func (s *step) put(a engine.Args) (any, error) {
+	var opts []actor.PutOption
+	if a.Bool(0) {
+		opts = append(opts, actor.Unconfirmed())
+	}
+	pairs := a.List(1)
+	var entries map[string]any
+	for i := 0; i+1 < len(pairs); i += 2 {
+		b, err := value.Encode(pairs[i+1])
+		if err != nil {
+			return nil, err
+		}
+		if len(pairs) == 2 {
+			return nil, s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
+		}
+		if entries == nil {
+			entries = make(map[string]any, len(pairs)/2)
+		}
+		entries[pairs.Text(i)] = actor.Raw(b)
+	}
+	return nil, s.storage().PutMany(s.ctx, entries, opts...)
+}
+
+func (s *step) delete(a engine.Args) (any, error) {
+	existed := 0
+	for keys := texts(a.List(0)); len(keys) > 0; {
+		some := keys[:min(len(keys), actor.MaxKeysPerCall)]
+		n, err := s.storage().Delete(s.ctx, some...)
+		if err != nil {
+			return nil, err
+		}
+		existed, keys = existed+n, keys[len(some):]
+	}
+	return existed, nil
+}
+
+// list returns keys and values in turn.
+func (s *step) list(a engine.Args) (any, error) {
+	entries, err := s.storage().List(s.ctx, actor.ListOptions{Start: a.Text(0), End: a.Text(1),
+		Prefix: a.Text(2), Reverse: a.Bool(3), Limit: a.Int(4)})
+	pairs := make([]any, 0, 2*len(entries))
+	for i := 0; i < len(entries) && err == nil; i++ {
+		var tree any
+		tree, err = decodeStored(actor.SharedBytes(entries[i].Value))
+		pairs = append(pairs, entries[i].Key, tree)
+	}
+	return pairs, err
+}
+
+func (s *step) alarm(engine.Args) (any, error) {
+	at, ok, err := s.storage().Alarm(s.ctx)
+	if !ok {
+		return nil, err
+	}
+	return at.UnixMilli(), nil
+}
+
+func (s *step) setAlarm(a engine.Args) (any, error) {
+	// As in workerd, a time in the past is stored as now.
+	at := max(int64(a.Int(0)), time.Now().UnixMilli())
+	return nil, s.storage().SetAlarm(s.ctx, time.UnixMilli(at))
+}
+
+var errRollback = errors.New("the callback has thrown")
+
+// transactionSync calls back into the engine from within the transaction.
+func (s *step) transactionSync(engine.Args) (any, error) {
+	err := s.storage().Transaction(s.ctx, func(context.Context, *actor.Tx) error {
+		ok, err := s.in.iso.vm.Call("inTransaction")
+		if err == nil && (ok != true || s.abort != nil) {
+			return errRollback
+		}
+		return err
+	})
+	if errors.Is(err, errRollback) {
+		return nil, nil
+	}
+	return nil, err
+}
+
+// abortObject takes the reason, and whether a running alarm is retried.
+func (s *step) abortObject(a engine.Args) (any, error) {
+	if s.abort = errors.New(a.Text(0)); !a.Bool(1) {
+		s.abort = actor.NoAlarmRetry(s.abort)
+	}
+	return nil, s.abort
+}

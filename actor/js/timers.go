@@ -1,0 +1,83 @@
+package js
+
+import (
+	"math"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+)
+
+var timerFuncs = map[string]stepFunc{
+	"setTimer": func(s *step, a engine.Args) (any, error) {
+		in, id := s.in, a.Int(0)
+		delay := time.Duration(min(max(a.Int(1), 0), math.MaxInt32)) * time.Millisecond
+		// The timers of one step count from one time. Otherwise a slow step would reorder them.
+		if s.began == 0 {
+			s.began = time.Since(in.born) + 1
+		}
+		in.mu.Lock()
+		defer in.mu.Unlock()
+		if !in.loop.SetTimer(&s.sc.Scope, id, int64(s.began-1+delay),
+			callback{"timer", []any{in.number, id}}) {
+			return nil, errPending
+		}
+		return nil, nil
+	},
+	"clearTimer": func(s *step, a engine.Args) (any, error) {
+		s.in.mu.Lock()
+		defer s.in.mu.Unlock()
+		s.in.loop.ClearTimer(a.Int(0))
+		return nil, nil
+	},
+}
+
+// armTimers sets Go's timer for the first of the loop. A step that has set timers calls it at its end:
+// one that fired earlier could overtake a shorter one of the same step.
+func (in *instance) armTimers() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.arm()
+}
+
+func (in *instance) arm() {
+	at, ok := in.loop.NextTimer()
+	if !ok || in.life.Err() != nil {
+		return
+	}
+	if wait := time.Duration(at) - time.Since(in.born); in.timer == nil {
+		in.timer = time.AfterFunc(wait, in.fireTimers)
+	} else {
+		in.timer.Reset(wait)
+	}
+}
+
+func (in *instance) fireTimers() {
+	in.mu.Lock()
+	woken := in.loop.Fire(int64(time.Since(in.born)))
+	in.arm()
+	in.wake(woken...)
+}
+
+// The host drops an object after a minute without events. While timers or operations are pending, a
+// task comes more often than that, until keptFor after the last other event.
+const (
+	keepEvery = 20 * time.Second
+	keptFor   = 15 * time.Minute
+)
+
+// keepAlive is called when an event of an object has ended.
+func (in *instance) keepAlive() {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.keeping || in.loop.Pending() == 0 || in.life.Err() != nil {
+		return
+	}
+	in.keeping = true
+	time.AfterFunc(keepEvery, func() {
+		in.mu.Lock()
+		if in.keeping = false; in.loop.Pending() > 0 {
+			in.loop.Post(nil, callback{})
+		}
+		in.wake()
+	})
+}
