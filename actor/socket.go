@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/ringfence/ringfence/actor/internal/event"
 )
 
 // SocketHandler is implemented by the objects of a class that accepts WebSockets. Callers cannot
@@ -88,6 +90,8 @@ func Refuse(status int, text string) error {
 // Socket operations take effect when the event has ended and its writes are durable, or before it
 // waits outside. If the event panics, they are discarded.
 type Socket struct{ b SocketBackend }
+
+func init() { event.SocketBackend = func(s any) any { return s.(*Socket).b } }
 
 // ID returns the socket's name. It never changes, and no other socket has it.
 func (s *Socket) ID() string { return s.b.ID() }

@@ -16,7 +16,10 @@ const (
 	MaxSocketTag  = 256 // bytes
 	MaxAttachment = 2 << 10
 	MaxMessage    = 1 << 20 // bytes of one message of a WebSocket
-	maxActions    = math.MaxUint16
+	// MaxWideAttachment is for classes in JavaScript: 16 KiB, and what the runtime keeps beside it.
+	// Gateways and nodes of 0.1.0 refuse more than MaxAttachment.
+	MaxWideAttachment = 21 << 10
+	maxActions        = math.MaxUint16
 )
 
 // Subscribe starts or continues a subscription.
@@ -66,6 +69,7 @@ const (
 	SocketBinary SocketActionKind = 2 // send Data as a binary message
 	SocketClose  SocketActionKind = 3 // close with Code, and with Data as the reason
 	SocketKeep   SocketActionKind = 4 // keep State
+	SocketPiece  SocketActionKind = 5 // put Data in front of that of the next action
 )
 
 // SocketAction is an object's action on some of its sockets.
@@ -176,7 +180,7 @@ func (r *reader) socketState() (s SocketState) {
 	r.record(func() {
 		s.Socket, s.Version = r.uint("socket", math.MaxUint64), r.uint("version", math.MaxUint64)
 		s.Tags = r.strings("tags", MaxSocketTags, MaxSocketTag)
-		s.Attachment = bytes.Clone(r.bytes("attachment", MaxAttachment))
+		s.Attachment = bytes.Clone(r.bytes("attachment", MaxWideAttachment))
 	})
 	return s
 }

@@ -110,7 +110,7 @@ func TestSocketRecordsGrow(t *testing.T) {
 func TestSocketBodiesRefuse(t *testing.T) {
 	tags := Subscribe{Sockets: []SocketState{{Tags: make([]string, MaxSocketTags+1)}}}
 	tag := Subscribe{Sockets: []SocketState{{Tags: []string{strings.Repeat("x", MaxSocketTag+1)}}}}
-	big := Subscribe{Sockets: []SocketState{{Attachment: make([]byte, MaxAttachment+1)}}}
+	big := Subscribe{Sockets: []SocketState{{Attachment: make([]byte, MaxWideAttachment+1)}}}
 	for name, s := range map[string]*Subscribe{"tags": &tags, "tag": &tag, "attachment": &big} {
 		if err := DecodeSubscribe(AppendSubscribe(nil, s), new(Subscribe)); err == nil {
 			t.Errorf("%s above the limit: no error", name)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -51,7 +52,8 @@ func (o *Object[T]) Connect(ctx context.Context, r *actor.SocketRequest) (*Socke
 	defer cancel()
 	err := s.event(opening, subscription.MethodOpen, func(number uint64) any {
 		return &subscription.Open{Subscription: number, Socket: s.n, Path: r.Path, Query: r.Query,
-			Header: r.Header, Role: r.Caller.Role, Name: r.Caller.Name}
+			Header: r.Header, Role: r.Caller.Role, Name: r.Caller.Name,
+			URL: "http://localhost" + (&url.URL{Path: r.Path, RawQuery: r.Query}).RequestURI()}
 	}, &answer)
 	if err == nil && answer.Status != 0 {
 		err = actor.Refuse(answer.Status, answer.Text)

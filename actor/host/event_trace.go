@@ -175,6 +175,8 @@ func (r *run) silent(err *actor.Error) bool {
 		return k.picked.Load() == nil
 	case *messageEvent:
 		return err == nil && k.repeated.Load()
+	case *socketEvent:
+		return err == nil && k.touch.Load()
 	}
 	return false
 }

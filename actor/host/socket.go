@@ -1,6 +1,7 @@
 package host
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"time"
@@ -194,6 +195,21 @@ func (k *socketRef) Send(ctx context.Context, m actor.Message) error {
 	})
 }
 
+// Share is Send for actor/js, which sends one message to many sockets in a loop. Sockets that get
+// the same data one after the other share it, as in Broadcast. The caller must not change data.
+func (k *socketRef) Share(ctx context.Context, binary bool, data []byte) error {
+	a := subscription.Action{Kind: subscription.SendText, Data: data}
+	if binary {
+		a.Kind = subscription.SendBinary
+	}
+	return k.b.toSockets(ctx, func(o *sockets, box *outbox) {
+		if _, open := o.Socket(k.number, k.n); open && !box.join(k.number, k.n, &a) {
+			a.Sockets = []uint64{k.n}
+			box.add(k.number, a)
+		}
+	})
+}
+
 // Close implements actor.SocketBackend.
 func (k *socketRef) Close(ctx context.Context, code int, text string) error {
 	a := subscription.Action{Kind: subscription.CloseSocket, Sockets: []uint64{k.n},
@@ -217,6 +233,24 @@ func (x *outbox) add(number uint64, do ...subscription.Action) {
 		}
 	}
 	x.to = append(x.to, outgoing{number, do})
+}
+
+// join adds a socket to the last action for its subscription, if that does the same as a.
+func (x *outbox) join(number, n uint64, a *subscription.Action) bool {
+	for _, to := range x.to {
+		if to.number != number || len(to.actions) == 0 {
+			continue
+		}
+		last := &to.actions[len(to.actions)-1]
+		if last.Kind != a.Kind || len(last.Sockets) >= subscription.MaxSockets ||
+			last.Sockets[len(last.Sockets)-1] == n || !bytes.Equal(last.Data, a.Data) {
+			return false
+		}
+		last.Sockets = append(last.Sockets, n)
+		x.bytes += 8
+		return true
+	}
+	return false
 }
 
 func (b *instance) overloaded(why string) error {

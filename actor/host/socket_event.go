@@ -1,12 +1,15 @@
 package host
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/event"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
@@ -23,6 +26,8 @@ type socketEvent struct {
 	last      bool   // the gateway has no other socket of the object
 	dropped   bool   // the socket has outlived its object
 	silent    bool   // the gateway is gone
+
+	touch atomic.Bool // see subscription.Resumed; a reset reads it while the event runs
 }
 
 // socketHandlers maps each reserved method to the class's handler.
@@ -124,17 +129,19 @@ func (e *socketEvent) open(r *run) ending {
 	if e.Caller != nil { // overrides the caller in the gateway's argument
 		caller = *e.Caller
 	}
-	err := e.handlerOf(r).Accept(r, actor.NewSocket(s), &actor.SocketRequest{Path: arg.Path,
-		Query: arg.Query, Header: arg.Header, Caller: caller})
+	h := &event.Handshake{URL: arg.URL, Request: arg.Request}
+	err := e.handlerOf(r).Accept(context.WithValue(r, event.HandshakeKey{}, h), actor.NewSocket(s),
+		&actor.SocketRequest{Path: arg.Path, Query: arg.Query, Header: arg.Header, Caller: caller})
 	if err != nil {
 		status, text, ok := actor.Refusal(err)
 		if !ok {
 			return r.fail(returned, actor.Returned(err))
 		}
-		return r.setResult(&subscription.Opened{Status: status, Text: text})
+		return r.setResult(&subscription.Opened{Status: status, Text: text, Response: h.Response})
 	}
 	done, e.accepted = true, true
-	return r.setResult(&subscription.Opened{Changed: s.changed(0)})
+	return r.setResult(&subscription.Opened{Header: h.Header, Response: h.Response, Touch: h.Touch,
+		Changed: s.changed(0)})
 }
 
 func (e *socketEvent) message(r *run) ending {
@@ -154,11 +161,12 @@ func (e *socketEvent) message(r *run) ending {
 }
 
 func (e *socketEvent) resumed(r *run) ending {
-	_, bad := read(e, r, func(a *subscription.Resumed) uint64 { return a.Subscription },
+	arg, bad := read(e, r, func(a *subscription.Resumed) uint64 { return a.Subscription },
 		func(a *subscription.Resumed) uint64 { return a.Socket })
 	if bad != nil {
 		return r.fail(skipped, bad)
 	}
+	e.touch.Store(arg.Touch)
 	if _, resumes := r.class.Sockets(); !resumes {
 		return r.setResult(new(subscription.Changed))
 	}

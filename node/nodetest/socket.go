@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"sync"
 	"unicode/utf8"
 
@@ -57,7 +58,9 @@ func (c *Cluster) Connect(ctx context.Context, class, key string,
 	defer close(s.opened)
 	var err error
 	s.to, err = c.gateway.Open(ctx, id, subscription.Open{Path: r.Path, Query: r.Query,
-		Header: r.Header, Role: r.Caller.Role, Name: r.Caller.Name}, s.deliver)
+		Header: r.Header, Role: r.Caller.Role, Name: r.Caller.Name,
+		URL: "http://localhost" + (&url.URL{Path: r.Path, RawQuery: r.Query}).RequestURI()},
+		s.deliver)
 	if own, ok := errors.AsType[*gateway.Refused](err); ok {
 		err = actor.Refuse(own.Status, own.Text)
 	}

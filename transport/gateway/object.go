@@ -55,6 +55,7 @@ type object struct {
 
 	unseen     int // bytes that are not confirmed
 	confirming bool
+	touching   bool // the timer of touch is set
 }
 
 // tell wakes the goroutines that wait on o.news. The caller holds the lock.

@@ -49,6 +49,7 @@ type Socket struct {
 	opened  bool             // Open has succeeded; guarded by object.mu
 	gone    bool             // the object needs no MethodClosed any more; guarded by object.mu
 	ended   bool             // deliver has got the object's close; guarded by object.mu
+	touch   bool             // it keeps its object in memory; guarded by object.mu
 }
 
 // Refused is the error of a socket that its object has refused with an HTTP status.
@@ -64,22 +65,37 @@ func (e *Refused) Error() string { return e.Text }
 // *actor.Error. If Open succeeds, the caller must eventually call Closed.
 func (g *Gateway) Open(ctx context.Context, id actor.ID, r subscription.Open,
 	deliver func(*subscription.Action)) (*Socket, error) {
+	s, answer, err := g.Ask(ctx, id, r, deliver)
+	if err == nil && s == nil {
+		err = &Refused{answer.Status, answer.Text}
+	}
+	return s, err
+}
+
+// Ask is Open with the object's whole answer. If the object refuses, both socket and error are nil.
+func (g *Gateway) Ask(ctx context.Context, id actor.ID, r subscription.Open,
+	deliver func(*subscription.Action)) (*Socket, *subscription.Opened, error) {
+	limit := openTime
+	if r.Request != nil { // the code of Workers knows no shorter limit
+		limit = eventTime
+	}
 	s := g.add(id, deliver)
 	s.caller = actor.CallerOf(ctx)
 	o := s.object
-	turn, cancel := context.WithTimeout(ctx, openTime)
+	turn, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	select {
 	case o.slots <- struct{}{}:
 		defer func() { <-o.slots }()
 	case <-turn.Done():
 		g.forget(s)
-		return nil, &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.DidNotRun, Object: id,
-			Overloaded: true, Message: "too many WebSockets are being opened: connect again later"}
+		return nil, nil, &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.DidNotRun,
+			Object: id, Overloaded: true,
+			Message: "too many WebSockets are being opened: connect again later"}
 	}
 	// Wait for the answer even if the request is cancelled. Without it, Closed would have to run
 	// for a socket that the object may have refused.
-	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), openTime)
+	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	var answer subscription.Opened
 	err := s.event(ctx, subscription.MethodOpen, func(number uint64) any {
@@ -88,14 +104,11 @@ func (g *Gateway) Open(ctx context.Context, id actor.ID, r subscription.Open,
 	}, &answer)
 	if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome == actor.MayHaveRun {
 		go s.Closed(1006, "")
-		return nil, err
+		return nil, nil, err
 	}
-	if err == nil && answer.Status != 0 {
-		err = &Refused{answer.Status, answer.Text}
-	}
-	if err != nil {
+	if err != nil || answer.Status != 0 {
 		g.forget(s)
-		return nil, err
+		return nil, &answer, err
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -104,7 +117,11 @@ func (g *Gateway) Open(ctx context.Context, id actor.ID, r subscription.Open,
 	if o.sub.MustResume(s.number) {
 		go s.resume()
 	}
-	return s, nil
+	if s.touch = answer.Touch; s.touch && !o.touching {
+		o.touching = true
+		time.AfterFunc(touchTime, o.touch)
+	}
+	return s, &answer, nil
 }
 
 // apply delivers an action of the object. The caller holds the object's lock.

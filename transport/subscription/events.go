@@ -24,6 +24,11 @@ type Open struct {
 	Header       map[string][]string `msgpack:"h,omitempty"`
 	Role         string              `msgpack:"r,omitempty"` // of the caller
 	Name         string              `msgpack:"c,omitempty"` // of the caller
+	// URL is the whole address. A gateway that sets it also knows transport.SocketPiece,
+	// transport.MaxWideAttachment and all of Opened. Those of 0.1.0 do not.
+	URL string `msgpack:"u,omitempty"`
+	// Request is the request of a Worker, which only a class in JavaScript reads.
+	Request []byte `msgpack:"w,omitempty"`
 }
 
 // Opened answers MethodOpen. If Status is not 0, the object refuses the socket with that HTTP
@@ -31,6 +36,12 @@ type Open struct {
 type Opened struct {
 	Status int    `msgpack:"h,omitempty"`
 	Text   string `msgpack:"t,omitempty"`
+	// Header has the headers for the response that upgrades.
+	Header map[string][]string `msgpack:"e,omitempty"`
+	// Response answers Open.Request, whether the socket is accepted or not.
+	Response []byte `msgpack:"w,omitempty"`
+	// Touch asks the gateway to keep the object in memory: see Resumed.Touch.
+	Touch bool `msgpack:"k,omitempty"`
 	Changed
 }
 
@@ -60,6 +71,9 @@ type Message struct {
 type Resumed struct {
 	Subscription uint64 `msgpack:"n"`
 	Socket       uint64 `msgpack:"s"`
+	// Touch says that nothing is lost. The call only keeps the object in memory, or wakes it after a
+	// move, for sockets that cannot outlive an activation. Tail does not show it.
+	Touch bool `msgpack:"k,omitempty"`
 }
 
 // Closed is the argument of MethodClosed. It has the socket's last state, because the owner may not

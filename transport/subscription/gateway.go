@@ -24,6 +24,7 @@ type Gateway struct {
 	clean      bool // the ended stream lost no part, and no owner can have sent one since
 	sockets    []*held
 	last       uint64
+	pieces     [][]byte // the beginning of the next message
 }
 
 // held is a socket that the gateway holds.
@@ -144,6 +145,9 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 				k.resume, k.again = true, k.resuming
 			}
 		}
+		if p.Stream != g.stream { // their end is lost, and they would spoil the next message
+			g.pieces = nil
+		}
 		g.asked, g.on, g.ended, g.clean, g.stream = false, true, false, false, p.Stream
 		return nil, true
 	case !g.on || p.Number <= g.seen:
@@ -157,8 +161,15 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 			g.keep(p.Actions[i].State)
 			continue
 		}
+		if p.Actions[i].Kind == transport.SocketPiece {
+			g.pieces = append(g.pieces, p.Actions[i].Data)
+			continue
+		}
 		// Copy the action, so that a slow reader does not keep the whole part in memory.
 		a := &Action{Kind: p.Actions[i].Kind, Code: p.Actions[i].Code, Data: p.Actions[i].Data}
+		if g.pieces != nil {
+			a.Data, g.pieces = slices.Concat(append(g.pieces, a.Data)...), nil
+		}
 		for _, n := range p.Actions[i].Sockets {
 			k := g.find(n)
 			if k != nil && a.Kind == CloseSocket {

@@ -110,7 +110,7 @@ func (o *Owner) Emit(to uint64, actions []Action) (out []Frame) {
 		s.unseen, s.bytes = nil, 0
 		return []Frame{{To: to, Line: s.line, End: &End{Reason: transport.EndMoved}}}
 	}
-	for len(actions) > 0 {
+	for actions = inPieces(actions); len(actions) > 0; {
 		s.next++
 		n, bytes := 0, 0
 		for ; n < len(actions) && bytes < maxPart; n++ {
@@ -126,6 +126,23 @@ func (o *Owner) Emit(to uint64, actions []Action) (out []Frame) {
 		s.unseen = append(s.unseen, p)
 		s.bytes += bytes
 		out = append(out, Frame{To: to, Line: s.line, Part: p})
+	}
+	return out
+}
+
+// inPieces cuts the messages that are too large for one action. A frame of 16 MiB could take so
+// long that the gateway takes the node for dead, and again at each attempt.
+func inPieces(actions []Action) (out []Action) {
+	large := func(a Action) bool { return len(a.Data) > transport.MaxMessage }
+	if !slices.ContainsFunc(actions, large) {
+		return actions
+	}
+	for _, a := range actions {
+		for ; large(a); a.Data = a.Data[transport.MaxMessage:] {
+			out = append(out, Action{Kind: transport.SocketPiece,
+				Data: a.Data[:transport.MaxMessage]})
+		}
+		out = append(out, a)
 	}
 	return out
 }

@@ -9,10 +9,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
-
-// portKey is the context key of the port's *handler in upgrade requests to Config.Pages.
-type portKey struct{}
 
 // Connect upgrades the request to a WebSocket to an object whose class implements
 // actor.SocketHandler. It returns once the object has accepted or refused the socket. An
@@ -25,7 +23,7 @@ func Connect(w http.ResponseWriter, r *http.Request, ref actor.Ref) {
 		refuseUpgrade(w, bad)
 		return
 	}
-	h, ok := r.Context().Value(portKey{}).(*handler)
+	h, ok := handshake.PortOf(r.Context()).(*port)
 	if !ok {
 		writeError(w, &actor.Error{Code: actor.CodeInternal, Outcome: actor.MayHaveRun,
 			Message: "web.Connect works only in Config.Pages of web.NewHandler, and this request " +
@@ -62,13 +60,35 @@ func (h *handler) connect(w http.ResponseWriter, r *http.Request, id actor.ID) {
 	}
 	caller := Caller(r)
 	to, err := h.open(r.Context(), id, subscription.Open{Path: r.URL.Path, Query: r.URL.RawQuery,
-		Header: r.Header, Role: caller.Role, Name: caller.Name}, s.send)
+		Header: r.Header, Role: caller.Role, Name: caller.Name, URL: wholeURL(r)}, s.send)
 	if err != nil {
 		done()
 		h.refuseSocket(w, r, id, err)
 		return
 	}
-	conn, err := s.upgrade(w, r)
+	if a, ok := to.(accepted); ok {
+		addHeader(w, a.header)
+	}
+	s.begin(w, r, chooseProtocol(w, r), to, done)
+}
+
+// accepted is a socket of an object, with the headers that the object adds to the upgrade.
+type accepted struct {
+	*gateway.Socket
+	header http.Header
+}
+
+func wholeURL(r *http.Request) string {
+	if r.TLS != nil {
+		return "https://" + r.Host + r.URL.RequestURI()
+	}
+	return "http://" + r.Host + r.URL.RequestURI()
+}
+
+// begin upgrades the request, and serves the socket on another goroutine.
+func (s *socket) begin(w http.ResponseWriter, r *http.Request, protocols []string, to events,
+	done func()) {
+	conn, err := s.upgrade(w, r, protocols)
 	go func() { // net/http keeps more memory for a handler that has not returned
 		defer done()
 		if err != nil { // the browser disconnected, or its request was invalid

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // Config configures the port for applications.
@@ -53,6 +54,7 @@ type handler struct {
 	// open asks an object to accept a WebSocket, see gateway.Gateway.
 	open func(context.Context, actor.ID, subscription.Open,
 		func(*subscription.Action)) (events, error)
+	port    *port
 	openAPI func() (*file, error)
 }
 
@@ -80,10 +82,18 @@ func NewHandler(c Config) (http.Handler, error) {
 		if bad := c.refuseHidden(id, ""); bad != nil {
 			return nil, bad
 		}
-		return sockets.Open(ctx, id, r, deliver)
+		s, answer, err := sockets.Ask(ctx, id, r, deliver)
+		if err == nil && s == nil {
+			err = &gateway.Refused{Status: answer.Status, Text: answer.Text}
+		}
+		if err != nil {
+			return nil, err
+		}
+		return accepted{s, answer.Header}, nil
 	}
 	h := &handler{Config: c, gate: g, budget: budget{most: maxHeld}, sockets: newSockets(),
 		open: open, openAPI: openAPI}
+	h.port = &port{h, sockets}
 	if c.Meter != nil {
 		h.sockets.meter = c.Meter
 	}
@@ -94,7 +104,7 @@ func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 	original, path := r, r.URL.EscapedPath()
 	isPage := h.isPage(r, path)
 	if isPage { // its calls are a visitor's: see gate.admit
-		r = WithCaller(r, Caller(r))
+		r = r.WithContext(handshake.WithPort(actor.WithCaller(r.Context(), Caller(r)), h.port))
 	}
 	if r.ContentLength != 0 {
 		copied := steady(w, r)
@@ -103,9 +113,6 @@ func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 		r = copied
 	}
 	if isPage {
-		if isUpgrade(r) {
-			r = r.WithContext(context.WithValue(r.Context(), portKey{}, h)) // for Connect
-		}
 		h.Pages.ServeHTTP(w, r)
 		return
 	}

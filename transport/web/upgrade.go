@@ -75,16 +75,36 @@ func tokens(values []string) (all []string) {
 // heartbeats is the subprotocol of ringfence.js: see heartbeat.
 const heartbeats = "ringfence.v1"
 
-// upgrade upgrades the request to the WebSocket of s. On error it has already responded.
-func (s *socket) upgrade(w http.ResponseWriter, r *http.Request) (*websocket.Conn, error) {
-	// Browsers close the connection if the server selects none of their subprotocols. The page
-	// knows best which one the class speaks, so select its first.
+// chooseProtocol returns at most one subprotocol. Browsers close the connection if the server
+// selects none of theirs. Unless the response names one, the page knows best which one the class
+// speaks, so that is its first.
+func chooseProtocol(w http.ResponseWriter, r *http.Request) []string {
 	offered := tokens(r.Header["Sec-Websocket-Protocol"])
 	if slices.Contains(offered, heartbeats) {
-		offered = []string{heartbeats}
+		return []string{heartbeats}
 	}
+	if named := w.Header().Get("Sec-Websocket-Protocol"); slices.Contains(offered, named) {
+		return []string{named}
+	}
+	return offered[:min(1, len(offered))]
+}
+
+// addHeader adds headers to the response that upgrades, except those that would change the framing.
+func addHeader(w http.ResponseWriter, header http.Header) {
+	for name, values := range header {
+		switch name = http.CanonicalHeaderKey(name); name {
+		case "Content-Length", "Transfer-Encoding", "Sec-Websocket-Extensions":
+		default:
+			w.Header()[name] = append(w.Header()[name], values...)
+		}
+	}
+}
+
+// upgrade upgrades the request to the WebSocket of s. On error it has already responded.
+func (s *socket) upgrade(w http.ResponseWriter, r *http.Request,
+	protocols []string) (*websocket.Conn, error) {
 	conn, err := websocket.Accept(takeover{w, &s.wire}, r, &websocket.AcceptOptions{
-		Subprotocols:       offered[:min(1, len(offered))],
+		Subprotocols:       protocols,
 		InsecureSkipVerify: true, // the gate has checked the origin
 		OnPingReceived:     s.pinged,
 		OnPongReceived:     s.ponged,

@@ -1,0 +1,20 @@
+package event
+
+// HandshakeKey is the context key for the *Handshake of Accept.
+type HandshakeKey struct{}
+
+// Handshake is what a class in JavaScript and its gateway tell each other beyond
+// actor.SocketRequest. Open and Opened in package subscription describe the fields.
+type Handshake struct {
+	URL     string
+	Request []byte
+
+	// Accept sets these.
+	Header   map[string][]string
+	Response []byte
+	Touch    bool
+}
+
+// SocketBackend returns the actor.SocketBackend of an *actor.Socket. It checks no limits, because
+// classes in JavaScript have their own. Package actor sets it.
+var SocketBackend func(socket any) any
