@@ -1,6 +1,6 @@
 // Package webapi has the Go side of the Web APIs that need no I/O: text, URLs and forms.
 //
-// Input that the standards reject makes a function return null. Its caller in JavaScript throws.
+// A function returns no error for input that the standards reject. Its caller in JavaScript throws.
 package webapi
 
 import "github.com/ringfence/ringfence/actor/js/engine"
@@ -18,4 +18,6 @@ var Funcs = map[string]engine.Func{
 	"changeURL":     changeURL,
 	"parseQuery":    parseQuery,
 	"formatQuery":   formatQuery,
+	"parseForm":     parseForm,
+	"encodeForm":    encodeForm,
 }

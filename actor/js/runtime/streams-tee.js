@@ -1,0 +1,63 @@
+import { defer } from "./streams-promise.js"
+import { Reader, Source } from "./streams-source.js"
+
+/**
+ * Returns two streams that both get all chunks of source. The faster one sets the pace, and source
+ * is cancelled when both are.
+ * @param {Source} source
+ */
+export function tee(source) {
+  const reader = new Reader(source), cancelled = defer()
+  /** @type {unknown[]} */
+  const reasons = [undefined, undefined]
+  let left = 2, reading = false, readAgain = false
+
+  /** @type {import("./streams-source.js").Read} */
+  const read = {
+    // An error of source takes one job to reach the branches. The chunk must not overtake it.
+    chunk: (chunk) => void Promise.resolve().then(() => {
+      readAgain = false
+      const copy = source.bytes && left === 2 ? new Uint8Array(chunk) : chunk
+      branches[0].enqueue(chunk)
+      branches[1].enqueue(copy)
+      reading = false
+      if (readAgain) pull()
+    }),
+    close() {
+      reading = false
+      for (const branch of branches) branch.close()
+      if (left > 0) cancelled.resolve()
+    },
+    fail() {
+      reading = false
+    },
+  }
+
+  function pull() {
+    if (reading) {
+      readAgain = true
+    } else {
+      reading = true
+      reader.read(read)
+    }
+    return Promise.resolve()
+  }
+
+  const branches = reasons.map((_, i) => {
+    /** @param {unknown} reason */
+    function cancel(reason) {
+      reasons[i] = reason
+      if (--left === 0) cancelled.resolve(source.cancel(reasons))
+      return cancelled.promise
+    }
+    const branch = new Source({ pull, cancel }, { highWaterMark: source.bytes ? 0 : 1 })
+    branch.bytes = source.bytes
+    return branch.start()
+  })
+
+  reader.closed.promise.then(undefined, (error) => {
+    for (const branch of branches) branch.fail(error)
+    if (left > 0) cancelled.resolve()
+  })
+  return branches
+}
