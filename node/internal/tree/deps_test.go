@@ -159,6 +159,7 @@ var mayImport = []struct {
 	{[]string{"cmd/internal/cli"}, []string{"transport", "transport/saved"}},
 	{[]string{"cmd/internal/local"}, []string{"node", "node/ops", "transport/client",
 		"transport/freeport"}},
+	{[]string{"cmd/internal/hook"}, []string{"actor", "node/deploy", "transport/client"}},
 	{[]string{"cmd/wrangler"}, []string{"actor/js/program", "node/deploy", "node/deploy/plan",
 		"transport/saved"}},
 	{[]string{"bench/pairs"}, nil},

@@ -1,0 +1,74 @@
+// Package hook is the seam between the command line and package cmd/workers. Only a program that
+// imports that package links the JavaScript engine and the bundler.
+package hook
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+// Import is the package that sets Workers.
+const Import = "github.com/ringfence/ringfence/cmd/workers"
+
+// ErrNotLinked is the error for all that needs Workers, if it is nil.
+var ErrNotLinked = errors.New(`this program cannot run Workers; add import _ "` + Import +
+	`" to its main package`)
+
+// Workers is nil unless the program imports cmd/workers.
+var Workers interface {
+	// Name returns the name of a project's Worker.
+	Name(Project) (string, error)
+	// Build bundles a project, and loads the result once. It returns a Built also with an error.
+	// last is the Built before, or nil: work whose inputs are as they were then is not repeated.
+	Build(ctx context.Context, p Project, last *Built) (*Built, error)
+	// Start makes the engine of a node or gateway.
+	Start(Config) Process
+}
+
+// Project says which project to read, and for what. Its fields are those of wrangler.Options.
+type Project struct {
+	Dir, Config, Env string
+	Dev              bool
+	Data             string
+	Output           io.Writer
+}
+
+// Built is a project after a build.
+type Built struct {
+	Upload   *deploy.Upload    // with its Exports; nil after an error
+	Secrets  map[string]string // only for Project.Dev
+	Warnings []string
+	// Missing names all that the project asks for and Ringfence lacks: the bindings of
+	// Upload.Missing, and also triggers, handlers and files of the assets.
+	Missing []string
+	// Files and Trees are what the result depends on: files, and directories with all in them.
+	Files, Trees []string
+
+	// CommandState and CommandErr are those of the last run of build.command.
+	CommandState string
+	CommandErr   error
+}
+
+// Config is that of a process with --workers.
+type Config struct {
+	Memory     int  // of an isolate, in bytes; 0: the default
+	ShowErrors bool // in the pages, for `dev`
+	Logger     *slog.Logger
+}
+
+// Process is the engine of a node or gateway.
+type Process interface {
+	Follower() *deploy.Follower
+	// Class serves the classes of all Workers.
+	Class() actor.Class
+	// Web returns the handler for the Workers' requests. next gets those that are for none.
+	Web(cl *client.Client, next http.Handler) http.Handler
+	Close()
+}
