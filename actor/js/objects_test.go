@@ -316,8 +316,8 @@ func TestLoadNamesWhatIsWrong(t *testing.T) {
 	rt := js.New(js.Config{})
 	defer rt.Close()
 	for code, want := range map[string]string{
-		"\nsetTimeout(() => {}, 1)": "within global scope",
-		"\nnull.x":                  "worker.js:2:",
+		"\nsetTimeout(() => {}, 1)":  "within global scope",
+		"\nnull.x":                   "worker.js:2:",
 		`import "ringfence:host.js"`: "No such module",
 	} {
 		if _, err := rt.Load(t.Context(), jstest.NewProgram(code)); err == nil ||

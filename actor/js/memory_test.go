@@ -1,0 +1,37 @@
+package js_test
+
+import (
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+// TestCallsLeaveNoMemory makes calls that use storage, a timer, a call, an exception and a section.
+func TestCallsLeaveNoMemory(t *testing.T) {
+	t.Parallel()
+	calls := slowtest.Pick(500, 100_000)
+	w := jstest.New(t, `import { DurableObject } from "cloudflare:workers"
+	export class Busy extends DurableObject {
+	  async work(n) {
+	    await this.ctx.storage.put("k", { n, at: new Date() })
+	    clearTimeout(setTimeout(() => {}, 1000))
+	    await this.env.Busy.getByName("other").fail(await this.ctx.storage.get("k")).catch(() => {})
+	    return this.ctx.blockConcurrencyWhile(() => new URL("http://a/" + n).pathname.length > 0)
+	  }
+	  fail() { throw new Error("no") }
+	}`)
+	run := func(n int) int {
+		for i := range n {
+			if got := w.Call("Busy/a", "work", i); got != "true" {
+				t.Fatal(got)
+			}
+		}
+		return w.Runtime.Used()
+	}
+	before, after := run(100), run(calls)
+	t.Logf("%d bytes before %d calls, %d after", before, calls, after)
+	if after > before+16<<10 {
+		t.Errorf("the isolates have grown from %d to %d bytes", before, after)
+	}
+}
