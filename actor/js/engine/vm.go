@@ -76,6 +76,7 @@ func New(cfg Config, main *Module) (*VM, error) {
 	if !vm.register() {
 		return nil, fmt.Errorf("cannot make an isolate: this process has %d already", len(vms.all))
 	}
+	useUTC()
 	vm.tls = libc.NewTLS()
 	err := vm.guard(func() (err error) {
 		vm.start()

@@ -1,5 +1,6 @@
 import { Event, EventTarget, managesHandler, trusted } from "./events.js"
 import { DOMException } from "./exception.js"
+import { setTimeout } from "./timers.js"
 import { INTERNAL, badArgument, expose, internalOnly } from "./webidl.js"
 
 /**

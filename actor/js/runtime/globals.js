@@ -1,9 +1,16 @@
 // The global names of a Worker.
+import "./language.js"
 import { AbortController, AbortSignal } from "./abort.js"
+import { Blob, File } from "./blob.js"
 import { console } from "./console.js"
+import { AsyncDisposableStack, DisposableStack, SuppressedError } from "./disposable.js"
 import { atob, btoa, TextDecoder, TextEncoder } from "./encoding.js"
 import { CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent } from "./events.js"
 import { DOMException } from "./exception.js"
+import { FormData } from "./formdata.js"
+import { report } from "./host.js"
+import { refused } from "./refused.js"
+import * as streams from "./streams.js"
 import * as timers from "./timers.js"
 import { URL, URLSearchParams } from "./url.js"
 import { structuredClone } from "./values.js"
@@ -14,6 +21,9 @@ function install(values) {
     Object.defineProperty(globalThis, name, { value, writable: true, configurable: true })
   }
 }
+
+/** Libraries listen to the global scope. The runtime sends no events there. */
+const scope = new EventTarget()
 
 install({
   self: globalThis,
@@ -27,4 +37,12 @@ install({
   atob, btoa, TextDecoder, TextEncoder,
   CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent,
   URL, URLSearchParams,
+  Blob, File, FormData,
+  ...streams.globals,
+  AsyncDisposableStack, DisposableStack, SuppressedError,
+  reportError: (/** @type {unknown} */ error) => report(error),
+  addEventListener: scope.addEventListener.bind(scope),
+  removeEventListener: scope.removeEventListener.bind(scope),
+  dispatchEvent: scope.dispatchEvent.bind(scope),
+  ...refused,
 })

@@ -2,14 +2,25 @@
 // streams-sink.js; the classes that users see wrap them.
 //
 // These files use then, never await: only then carries the frame of an AsyncLocalStorage.
-export { ByteLengthQueuingStrategy, CountQueuingStrategy } from "./streams-strategy.js"
-export {
+import { ByteLengthQueuingStrategy, CountQueuingStrategy } from "./streams-strategy.js"
+import {
   ReadableByteStreamController, ReadableStreamBYOBRequest, ReadableStreamDefaultController,
 } from "./streams-controller.js"
-export { ReadableStream, ReadableStreamDefaultReader, isDisturbed } from "./streams-readable.js"
-export {
+import { ReadableStream, ReadableStreamDefaultReader, isDisturbed } from "./streams-readable.js"
+import {
   WritableStream, WritableStreamDefaultController, WritableStreamDefaultWriter,
 } from "./streams-writable.js"
-export { TransformStream, TransformStreamDefaultController } from "./streams-transform.js"
-export { TextDecoderStream, TextEncoderStream } from "./streams-text.js"
-export { FixedLengthStream, IdentityTransformStream } from "./streams-identity.js"
+import { TransformStream, TransformStreamDefaultController } from "./streams-transform.js"
+import { TextDecoderStream, TextEncoderStream } from "./streams-text.js"
+import { FixedLengthStream, IdentityTransformStream } from "./streams-identity.js"
+
+export { ReadableStream, TransformStream, WritableStream, isDisturbed }
+
+export const globals = {
+  ByteLengthQueuingStrategy, CountQueuingStrategy,
+  ReadableStream, ReadableStreamDefaultReader, ReadableStreamDefaultController,
+  ReadableByteStreamController, ReadableStreamBYOBRequest,
+  WritableStream, WritableStreamDefaultWriter, WritableStreamDefaultController,
+  TransformStream, TransformStreamDefaultController,
+  TextDecoderStream, TextEncoderStream, FixedLengthStream, IdentityTransformStream,
+}

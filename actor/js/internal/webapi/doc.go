@@ -12,6 +12,7 @@ var Funcs = map[string]engine.Func{
 	"decodeText":    decodeText,
 	"openCharacter": openCharacter,
 	"isEncoding":    isEncoding,
+	"collate":       compare,
 	"atob":          atob,
 	"btoa":          btoa,
 	"parseURL":      parseURL,

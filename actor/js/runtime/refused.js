@@ -1,0 +1,22 @@
+// The globals of workerd that Ringfence does not have. Libraries name and extend them while they
+// load, so they exist, and only their use throws. Intl, WebAssembly and URLPattern are undefined
+// instead, because libraries test for them.
+import { unsupported } from "./host.js"
+
+function useCaches() {
+  throw unsupported("caches")
+}
+
+/** @type {Record<string, unknown>} */
+export const refused = {
+  caches: { open: useCaches, default: { match: useCaches, put: useCaches, delete: useCaches } },
+}
+
+for (const name of ["Cache", "CacheStorage", "CompressionStream", "DecompressionStream",
+  "EventSource", "HTMLRewriter", "ReadableStreamBYOBReader"]) {
+  refused[name] = Object.defineProperty(class {
+    constructor() {
+      throw unsupported(name)
+    }
+  }, "name", { value: name })
+}

@@ -1,0 +1,54 @@
+/* global test, is, thrown */
+
+test("what libraries expect", () => {
+  for (const path of ["Promise.withResolvers", "Promise.try", "Object.groupBy", "Map.groupBy",
+    "Iterator.from", "Iterator.prototype.flatMap", "Set.prototype.union", "Uint8Array.fromBase64",
+    "Uint8Array.prototype.toHex", "WeakRef", "FinalizationRegistry", "Array.prototype.toSorted",
+    "Error.isError", "RegExp.escape", "ArrayBuffer.prototype.transfer", "reportError"]) {
+    is([path, typeof path.split(".").reduce((o, key) => o[key], globalThis)], [path, "function"])
+  }
+})
+
+test("captureStackTrace", () => {
+  class Mine extends Error {
+    constructor() {
+      super("text")
+      Error.captureStackTrace(this, Mine)
+    }
+  }
+  const lines = (function thrower() { return new Mine() })().stack.split("\n")
+  is([lines[0], lines[1].trim().split(" ")[1]], ["Error: text", "thrower"])
+})
+
+test("fromAsync", async () => {
+  is(await Array.fromAsync({ length: 1, 0: Promise.resolve(1) }, async (n, i) => [n, i]), [[1, 0]])
+})
+
+test("disposal", async () => {
+  const log = [], stack = new DisposableStack(), later = new AsyncDisposableStack()
+  stack.defer(() => { throw 1 })
+  stack.adopt(2, (n) => { throw n })
+  later.use(stack.move())
+  later.use({ [Symbol.asyncDispose]: async () => log.push("first") })
+  const error = await later.disposeAsync().catch((e) => e)
+  is([log, error.name, error.error, error.suppressed], [["first"], "SuppressedError", 1, 2])
+  is([stack.disposed, (await thrown(() => stack.move())).split(":")[0]], [true, "ReferenceError"])
+})
+
+test("order of texts", () => {
+  const sorted = (options) => ["b", "a10", "Z", "ä", "a2", "A", "a", "_"]
+    .sort((a, b) => a.localeCompare(b, "en", options)).join(" ")
+  is(sorted(), "_ a A ä a10 a2 b Z")
+  is(sorted({ numeric: true, sensitivity: "base" }), "_ ä A a a2 a10 b Z")
+  is(["A", "ä"].map((other) => "a".localeCompare(other, "en", { sensitivity: "accent" })), [0, -1])
+})
+
+test("dates and numbers as text", () => {
+  const date = new Date(2026, 0, 2, 3, 4, 5)
+  is([date, `${date}`, date.toLocaleString(), date.toLocaleTimeString()], ["2026-01-02T03:04:05.000Z",
+    "Fri Jan 02 2026 03:04:05 GMT+0000 (Coordinated Universal Time)", "1/2/2026, 3:04:05 AM",
+    "3:04:05 AM"])
+  is([-1234567.8915, 100, 1000n, NaN].map((n) => n.toLocaleString().slice(0, 13)),
+    ["-1,234,567.89", "100", "1,000", "NaN"])
+  is(1.5.toLocaleString("en-US", { minimumFractionDigits: 2 }), "1.50")
+})
