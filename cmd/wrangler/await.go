@@ -58,8 +58,10 @@ func (out *output) lowerBelowTop() (*output, error) {
 		}
 	}
 	o.Sourcemap, o.SourcesContent = api.SourceMapExternal, api.SourcesContentExclude
-	r := api.Transform(strings.Join(lines, "")+"//# sourceMappingURL=data:application/json;base64,"+
-		base64.StdEncoding.EncodeToString(out.sourceMap), o)
+	lines = append(lines, "export {}\n", // without an export, it could be taken for CommonJS
+		"//# sourceMappingURL=data:application/json;base64,",
+		base64.StdEncoding.EncodeToString(out.sourceMap))
+	r := api.Transform(strings.Join(lines, ""), o)
 	if len(r.Errors) > 0 || bytes.Contains(out.code, []byte(standIn)) {
 		return nil, errors.New("cannot bundle the project: `for await` at the top level is not " +
 			"supported by Ringfence together with node:async_hooks; move it into a function")

@@ -142,7 +142,7 @@ func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnRes
 	if path, ok := strings.CutPrefix(a.Path, shimPrefix); ok {
 		return api.OnResolveResult{Namespace: shimSpace, Path: path}, nil
 	}
-	if to, ok := b.c.alias[a.Path]; ok && a.PluginData != (aliased{}) && a.Namespace != shimSpace {
+	if to, ok := b.c.Alias[a.Path]; ok && a.PluginData != (aliased{}) && a.Namespace != shimSpace {
 		r := build.Resolve(to, api.ResolveOptions{ResolveDir: b.p.dir, Kind: a.Kind,
 			PluginData: aliased{}})
 		if len(r.Errors) > 0 {

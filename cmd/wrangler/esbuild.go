@@ -20,6 +20,7 @@ import (
 // a data format.
 type codeOptions struct {
 	Define      map[string]string `json:"define,omitempty"`
+	Alias       map[string]string `json:"alias,omitempty"`
 	Rules       []rule            `json:"rules,omitempty"`
 	JSXFactory  string            `json:"jsx_factory,omitempty"`
 	JSXFragment string            `json:"jsx_fragment,omitempty"`
@@ -32,7 +33,6 @@ type codeOptions struct {
 	Prelude string `json:"prelude,omitempty"` // an input that runs first
 	Unenv   string `json:"unenv,omitempty"`   // what the names of unenv's inputs begin with
 
-	alias    map[string]string
 	tsconfig string
 	noBundle bool
 }

@@ -257,11 +257,11 @@ func (p *Project) readCode(keys *value) {
 	if c.noBundle { // Wrangler uploads the code as it is
 		return
 	}
-	c.Define, c.alias = standardDefines(p.o.Dev), map[string]string{}
+	c.Define, c.Alias = standardDefines(p.o.Dev), map[string]string{}
 	for _, v := range keys.get("define").table() {
 		c.Define[v.key] = v.text()
 	}
 	for _, v := range keys.get("alias").table() {
-		c.alias[v.key] = v.text()
+		c.Alias[v.key] = v.text()
 	}
 }

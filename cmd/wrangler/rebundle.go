@@ -37,7 +37,8 @@ type rebundler struct {
 
 // Rebundle returns u with other Code, Map and Sources: those of its Sources with some files changed.
 // A name that is new adds a file, and nil removes one. It reads no file, so the code can import
-// only the modules of packages that it imported before. The result has no Exports.
+// only the modules of packages that it imported before, and none by a pattern, as
+// import(`./${name}.js`) does. The result has no Exports.
 func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, error) {
 	s := u.Sources
 	if s == nil || s.ReadOnly && len(changed) > 0 {
@@ -113,6 +114,9 @@ func (b *rebundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
 		name = b.inputs[inputName(a.Importer)].Imports[a.Path]
 	}
 	if !b.has(name) {
+		if to := b.c.Alias[a.Path]; platformModule(to) != "" {
+			a.Path = to
+		}
 		r, ok, err := resolveOwn(a)
 		if ok && r.Namespace != shimSpace {
 			return r, err

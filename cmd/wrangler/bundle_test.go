@@ -1,0 +1,207 @@
+package wrangler
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"os"
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy"
+)
+
+func tryLoad(t *testing.T, u *deploy.Upload) (program.Exports, error) {
+	rt := js.New(js.Config{})
+	defer rt.Close()
+	return rt.Load(t.Context(), u.Trial())
+}
+
+func load(t *testing.T, u *deploy.Upload) program.Exports {
+	t.Helper()
+	e, err := tryLoad(t, u)
+	if err != nil {
+		t.Fatalf("%v\n%s", err, u.Code)
+	}
+	return e
+}
+
+// stored returns an upload as a node has it: without its code, and without the project's files.
+func stored(t *testing.T, u *deploy.Upload) *deploy.Upload {
+	t.Helper()
+	text, err := json.Marshal(u.Sources)
+	next := &deploy.Upload{}
+	if err != nil || json.Unmarshal(text, &next.Sources) != nil {
+		t.Fatalf("the sources cannot be stored: %v", err)
+	}
+	return next
+}
+
+func rebundle(t *testing.T, u *deploy.Upload, changed map[string][]byte) *deploy.Upload {
+	t.Helper()
+	u, err := Rebundle(stored(t, u), changed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return u
+}
+
+// unenvIn returns a small unenv in a directory.
+func unenvIn(dir string, more files) files {
+	all := files{dir + "/package.json": `{"type": "module", "sideEffects": false}`,
+		dir + "/dist/runtime/node/path.mjs": `export const sep = "/"; export default { sep }`,
+		dir + "/dist/runtime/node/events.mjs": `import * as hooks from "node:async_hooks"
+			export default () => hooks`,
+		dir + "/dist/runtime/node/buffer.mjs": `export class Buffer { static from = () => "b" }`}
+	maps.Copy(all, more)
+	return all
+}
+
+// TestBundles runs code that throws its result, as it is bundled from files and from Sources.
+func TestBundles(t *testing.T) {
+	for name, c := range map[string]struct {
+		keys, code, want string
+		files            files
+	}{
+		"conditions and names": {code: `import { A } from "p"; import { A as B } from "./b.js"
+			result = [A.name, A.from, B.name]`, want: "A,workerd,A",
+			files: files{"src/b.ts": "export class A {}",
+				"node_modules/p/package.json": `{"exports": {"node": "./n.js", "workerd": "./w.js"}}`,
+				"node_modules/p/w.js":         `export class A { static from = "workerd" }`}},
+		"rules": {keys: `"rules": [{"type": "Text", "globs": ["**/*.md"]},
+				{"type": "Data", "globs": ["**/*.png"]}]`,
+			code: `import a from "./a.md"; import b from "../b.sql"; import c from "./c.png"
+				import d from "./d.json" with { type: "json" }
+				result = [a, b, c instanceof ArrayBuffer, ...new Uint8Array(c), d.n]`,
+			want: "# ä,select,true,255,254,0,4",
+			files: files{"src/a.md": "# ä", "b.sql": "select", "src/c.png": "\xff\xfe\x00",
+				"src/d.json": `{"n": 4}`}},
+		"define": {keys: `"define": {"LEVEL": "3"}`, want: "3,production,Cloudflare-Workers",
+			code: `result = [LEVEL, process.env.NODE_ENV, navigator.userAgent]`},
+		"alias": {keys: `"alias": {"gone": "./shim", "fs": "./shim.js", "h": "async_hooks"}`,
+			code: `import a from "gone"; import b from "fs"; import * as h from "h"
+				result = [a, b, typeof h.AsyncLocalStorage]`,
+			want: "1,1,function", files: files{"shim.js": "export default 1"}},
+		"tsconfig": {keys: `"tsconfig": "other.json"`, want: "7,f",
+			code: `import n from "@/n"; let seen
+				class A { @((_, key) => { seen = key }) f() {} }; result = [n, seen]`,
+			files: files{"src/n.ts": "export default 7",
+				"base.json": `{"compilerOptions": {"experimentalDecorators": true,},}`,
+				"other.json": `{"extends": "./base",
+					"compilerOptions": {"paths": {"@/*": ["./src/*"]}}}`}},
+		"newer syntax": {want: "method,in,out", code: `result = []
+			class A { @((_, c) => { result.push(c.kind) }) f() {} }
+			{ using r = { [Symbol.dispose]() { result.push("out") } }; result.push("in") }`},
+		"modules of the runtime": {want: "true,true,true,refused",
+			code: `import { DurableObject } from "cloudflare:workers"; import old from "./old.cjs"
+				import { AsyncLocalStorage as A } from "async_hooks"
+				const late = await import("cloudflare:workers")
+				result = [old.A === A, old.D === DurableObject, late.DurableObject === DurableObject,
+					await import("cloudflare:other").catch(() => "refused")]`,
+			files: files{"src/old.cjs": `exports.A = require("async_hooks").AsyncLocalStorage
+				exports.D = require("cloudflare:workers").DurableObject`}},
+		"a store across await": {want: "5,2", code: `import { AsyncLocalStorage } from "node:async_hooks"
+			const s = new AsyncLocalStorage(), one = 1
+			result = [await s.run(5, async () => { await 0; return s.getStore() }),
+				await (globalThis.x ? 0 : Promise.resolve(one)) + 1]`},
+		"unenv": {want: "/,/,b", code: `import { sep } from "node:path"; import p from "p"
+			result = [sep, p.sep, p.early]`,
+			files: unenvIn("node_modules/unenv", files{"node_modules/p/index.js": `
+				module.exports = { sep: require("path").sep, early: Buffer.from() }`})},
+		"unenv under pnpm": {want: "/", code: `import { sep } from "path"; result = sep`,
+			files: unenvIn("node_modules/.pnpm/unenv@2/node_modules/unenv", files{
+				"node_modules/.pnpm/w@4/node_modules/wrangler/package.json": "{}",
+				"node_modules/.pnpm/w@4/node_modules/unenv":                 "-> ../../unenv@2/node_modules/unenv",
+				"node_modules/wrangler":                                     "-> .pnpm/w@4/node_modules/wrangler"})},
+		"libraries that test for Node": {want: "undefined,none,object",
+			code: `import p from "p"; result = p`,
+			files: files{"node_modules/p/package.json": `{"browser": {"os": false}}`,
+				"node_modules/p/index.js": `let fs = "none"; try { fs = require("fs") } catch {}
+					module.exports = [typeof Buffer, fs, typeof require("os")]`}},
+		"Buffer without unenv": {want: "Buffer is not defined: it comes from the package unenv",
+			code: `try { Buffer.from("") } catch (e) { result = e.message }`},
+		"package.json": {want: "object,1,", code: `import old from "./old.cjs"; import { a } from "p"
+			result = [typeof old, a, globalThis.effect]`,
+			files: files{"package.json": `{"type": "module"}`,
+				"src/old.cjs":                 "exports.__esModule = true; exports.default = 1",
+				"node_modules/p/package.json": `{"sideEffects": false}`,
+				"node_modules/p/index.js":     `export const a = 1; export * from "./b.js"`,
+				"node_modules/p/b.js":         `globalThis.effect = 1; export const b = 2`}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enter(t, c.files)
+			write(t, files{"wrangler.jsonc": config(c.keys),
+				"src/index.ts": "let result\n" + c.code + "\nthrow new Error(`<${result}>`)"})
+			_, u := build(t, Options{})
+			t.Chdir(t.TempDir())
+			for _, u := range []*deploy.Upload{u, rebundle(t, u, nil)} {
+				_, err := tryLoad(t, u)
+				if says(t, err, "<"+c.want); !bytes.Contains(u.Code, []byte("not defined")) {
+					says(t, err, c.want+">")
+				}
+				says(t, err, "src/index.ts:")
+			}
+		})
+	}
+}
+
+func TestAwaitIsLoweredOnlyForAStore(t *testing.T) {
+	for module, kept := range map[string]bool{"node:events": true, "node:async_hooks": false} {
+		enter(t, unenvIn("node_modules/unenv", files{"src/index.ts": `import * as m from "` + module +
+			`"; export default { async fetch() { await m } }`}))
+		_, u := build(t, Options{})
+		for _, u := range []*deploy.Upload{u, rebundle(t, u, nil)} {
+			same(t, bytes.Contains(u.Code, []byte("await ")), kept)
+			same(t, bytes.Contains(u.Code, []byte("Buffer")), false)
+		}
+	}
+}
+
+func TestCodeThatIsRefused(t *testing.T) {
+	for code, want := range map[string]string{
+		"\nconst ä = ;":                     `src/index.ts:2:11: Unexpected ";"`,
+		`import "./gone"`:                   `src/index.ts:1:8: cannot import "./gone": there is no such`,
+		`import "@a/b/c"`:                   "not installed; run `npm install`, or `npm install @a/b`",
+		`import "node:path"`:                `1:8: cannot import "node:path": it comes from the package unenv`,
+		`import "cloudflare:test"`:          "1:8: cloudflare:test is not supported by Ringfence",
+		`import "./a.wasm?module"`:          "1:8: cannot import src/a.wasm: WebAssembly is not supported",
+		`import "./a.md"`:                   "add it to rules",
+		`addEventListener("fetch", f => f)`: "service workers is not supported by Ringfence",
+	} {
+		enter(t, files{"src/index.ts": code, "src/a.wasm": "", "src/a.md": ""})
+		_, _, err := tryBuild(t, Options{})
+		says(t, err, want)
+	}
+	enter(t, files{"src/index.ts": `export { connect } from "cloudflare:sockets"`})
+	p, _ := build(t, Options{})
+	says(t, p.Warnings, "src/index.ts: cloudflare:sockets is not supported by Ringfence")
+}
+
+func TestRebundleWithChanges(t *testing.T) {
+	enter(t, files{"src/index.ts": `export { A } from "./a"`, "src/a.ts": `export { A } from "p"`,
+		"node_modules/p/index.js": "export class A {}", "node_modules/q/index.js": ""})
+	_, u := build(t, Options{})
+	here, _ := os.Getwd()
+	type change = map[string][]byte
+	next := rebundle(t, u, change{"src/b/index.ts": []byte(`export { A as B } from "p"`),
+		"src/index.ts": []byte(`export { B } from "./b"
+			export const C = require("cloudflare:workers").DurableObject`)})
+	same(t, load(t, rebundle(t, next, change{"src/a.ts": nil})).Classes, []string{"B", "C"})
+	same(t, load(t, rebundle(t, u, nil)).Classes, []string{"A"})
+
+	for want, changed := range map[string]change{
+		`src/a.ts:1:8: cannot import "q": this version does not have it`: {"src/a.ts": []byte(`import "q"`)},
+		`src/index.ts:1:19: cannot import "./a": there is no such file`:  {"src/a.ts": nil},
+		"src/a.ts:1:5: ":          {"src/a.ts": []byte("let let")},
+		"it belongs to a package": {"node_modules/p/index.js": {}},
+		"does not have it":        {"src/a.ts": []byte(`import "` + here + `/wrangler.jsonc"`)},
+	} {
+		_, err := Rebundle(stored(t, u), changed)
+		says(t, err, want)
+	}
+	// A pattern in import() would list a directory without asking the plugin.
+	_, err := Rebundle(stored(t, u), change{
+		"src/a.ts": []byte("export const A = n => import(`." + here + "/${n}.jsonc`)")})
+	says(t, err, "Could not resolve import(")
+}
