@@ -141,7 +141,8 @@ type exportRun struct {
 	*progress
 	exportfile.Gaps
 	objects int
-	shards  int // that are missing
+	shards  int  // that are missing
+	noCode  bool // deployments were left out
 }
 
 // sealed writes a sealed export.
@@ -163,7 +164,7 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 			"writes")
 	}
 	o.Progress = func(p ops.ExportProgress) {
-		x.Copied = p.Copied
+		x.Copied, x.noCode = p.Copied, p.NoCode
 		x.show("exported %d objects; shard %d of %d; %s", x.objects, p.Shard, p.Shards,
 			mib(p.Bytes))
 	}
@@ -197,8 +198,12 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 		x.say("warning: %s had no owner: the latest writes may be missing",
 			plural(x.Copied, "shard"))
 	}
+	if x.noCode {
+		x.say("the code and secrets of Workers are left out, because reading them takes the role " +
+			"admin; after an import, deploy the Workers again")
+	}
 	switch {
-	case x.objects > 0 || x.Missing > 0:
+	case x.objects > 0 || x.Missing > 0 || x.noCode:
 	case o.Key != "":
 		return fmt.Errorf("object %s/%s has nothing stored", o.Class, o.Key)
 	case o.Class != "": // a misspelt class must not silently give an empty backup

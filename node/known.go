@@ -135,6 +135,7 @@ func (n *Node) requests() func(context.Context, transport.Request) ([]byte, erro
 	answers := n.bootstrap.Requests()
 	maps.Copy(answers, n.admin.Requests())
 	maps.Copy(answers, n.backup.Requests())
+	maps.Copy(answers, n.workers.Requests())
 	answers[index.RequestFind] = n.answerFind
 	return func(ctx context.Context, q transport.Request) ([]byte, error) {
 		if answer := answers[q.Name]; answer != nil {

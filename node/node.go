@@ -10,6 +10,7 @@ import (
 	"net"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -17,9 +18,11 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/backup"
 	"github.com/ringfence/ringfence/node/bootstrap"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/frontend"
 	"github.com/ringfence/ringfence/node/handover"
 	"github.com/ringfence/ringfence/node/handover/build"
@@ -51,6 +54,7 @@ type Node struct {
 	admin     *admin.Admin
 	backup    *backup.Service
 	rewinds   *rewind.Service
+	workers   *deploy.Service
 	refusals  *peers.Refusals
 	times     *admin.Times
 	build     *build.Build
@@ -81,6 +85,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Logger:         component(n.log, "host"),
 		Skim:           skim,
 		Authorize:      cfg.Authorize,
+		Reserved:       access.Reserved,
 		Objects:        objects,
 		MaxActivations: cfg.MaxActivations,
 		Processes:      processes{n},
@@ -112,7 +117,8 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		}()
 		opts.Fetch, opts.NoAutostart = n.overlay.Fetch, !n.overlay.Fires()
 	}
-	if n.host, err = host.New(classes, opts); err != nil {
+	n.workers = n.newWorkers(classes)
+	if n.host, err = host.New(slices.Concat(classes, n.workers.Classes()), opts); err != nil {
 		return nil, err
 	}
 	if n.security, err = openSecurity(&n.cfg); err != nil {
@@ -279,7 +285,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Build:       n.build,
 		Expect:      n.cfg.BootstrapExpect,
 		Classes:     classes,
-		Described:   described,
+		Described:   slices.DeleteFunc(slices.Clone(described), isFamily),
 		Stock:       n.cfg.Stock,
 		Client:      func() *client.Client { return n.client },
 		Data:        n.engine,
@@ -287,6 +293,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Changes:     n.host,
 		Rewinds:     n.rewinds,
 		Work:        n.host,
+		Workers:     n.workers,
 		Notices:     n.host.Notices,
 		Refusals:    n.refusals,
 		Times:       n.times,

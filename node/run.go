@@ -31,6 +31,7 @@ const gatewaysTime = 5 * time.Second
 // go on.
 func (n *Node) Run(ctx context.Context) error {
 	n.security.warnUnencrypted(n.self.Addr)
+	n.warnOfWorkers()
 	ctx, n.stop = context.WithCancelCause(ctx)
 	defer n.stop(nil)
 	defer n.engine.Close()
@@ -220,6 +221,7 @@ func (n *Node) serve(ctx context.Context) error {
 	wg.Go(func() { n.admin.CatchUp(ctx) })
 	wg.Go(func() { n.engine.Reclaim(ctx) })
 	wg.Go(func() { n.rewinds.Run(driving) })
+	wg.Go(func() { n.workers.Follow(driving) })
 	wg.Go(func() { n.runBackup(driving, d) })
 	<-ctx.Done()
 	n.leave(context.WithoutCancel(ctx), h)

@@ -49,6 +49,14 @@ func (h *Host) guardInternal(cl *class, c *Call) *actor.Error {
 	return nil
 }
 
+func (h *Host) reserved(class string) bool { return h.opts.Reserved != nil && h.opts.Reserved(class) }
+
+// noAccess is the error for a call or a message to a reserved class.
+func (h *Host) noAccess(c *Call) *actor.Error {
+	return refused(actor.CodeForbidden, c.Object, "cannot call class %s: it is the cluster's own, "+
+		"and takes no calls, messages or WebSockets", c.Object.Class)
+}
+
 // Hides reports whether this program has the method of a call, and the caller is told otherwise.
 // Another node would answer the same, so the call must not move the shard there.
 func (h *Host) Hides(c *Call) bool {
@@ -61,7 +69,7 @@ func (h *Host) Hides(c *Call) bool {
 // With Authorize a user sees none at all, because it has not been asked yet.
 
 func (h *Host) noClass(c *Call) *actor.Error {
-	names := slices.Sorted(maps.Keys(h.classes))
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(h.classes)), h.reserved)
 	if h.family != nil {
 		names = append(names, h.family.Options().Family.Names()...)
 	}

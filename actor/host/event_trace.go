@@ -166,6 +166,9 @@ func (r *run) report(err *actor.Error) {
 // silent reports whether an event that has ended with err leaves no record, because it was not meant
 // to run code of the class.
 func (r *run) silent(err *actor.Error) bool {
+	if r.class != nil && r.class.reserved {
+		return true // the senders of the requests get the errors
+	}
 	switch k := r.kind.(type) {
 	case *edit, *rewindStep, *chore:
 		return true

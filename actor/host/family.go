@@ -13,7 +13,8 @@ import (
 // class returns the class that serves a name, or nil.
 func (h *Host) class(name string) *class {
 	cl := h.classes[name]
-	if cl == nil && h.family != nil && h.family.Options().Family.Serves(name) {
+	if cl == nil && h.family != nil && h.family.Options().Family.Serves(name) &&
+		!h.reserved(name) {
 		return h.family
 	}
 	return cl

@@ -58,6 +58,10 @@ type Options struct {
 	// waited until its reply could leave. If it is nil, nothing is measured. It must not block.
 	Measured func(queue, run, gate time.Duration)
 
+	// Reserved reports whether a class is the node's own. Its objects take only Call.Visit, and tails
+	// and lists of classes leave it out. nil: none is.
+	Reserved func(class string) bool
+
 	IdleTimeout time.Duration // for classes that set none; default 1 min
 	// MailboxLimit is for classes that set none: how many calls of one object may wait besides the
 	// running one. Default 4,096.
@@ -161,6 +165,8 @@ type class struct {
 	policy  tenure.Policy
 	methods map[string]*method
 
+	reserved bool // see Options.Reserved
+
 	movesAlarm sync.Once // logs once that a constructor moves its alarm
 	tooOld     sync.Once // logs once that alarms wait because their objects have newer state
 }
@@ -221,6 +227,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 			continue
 		}
 		h.classes[c.Name()] = newClass(c, h.policy(c.Options()))
+		h.classes[c.Name()].reserved = h.reserved(c.Name())
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -281,6 +288,9 @@ func (h *Host) accept(s ring.ShardID, c *Call) (*tenure.Activation, *run) {
 // newRun makes the event for a call, after the checks that do not need the object.
 func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	cl := h.class(c.Object.Class)
+	if (cl == nil || cl.reserved) && c.Visit == nil && h.reserved(c.Object.Class) {
+		return nil, h.noAccess(c)
+	}
 	if cl == nil {
 		return nil, h.noClass(c)
 	}

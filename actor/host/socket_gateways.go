@@ -125,7 +125,7 @@ func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscrib
 		return true
 	}
 	cl := h.class(m.Class)
-	if cl == nil {
+	if cl == nil || cl.reserved {
 		return refuse(h.noClass(&Call{Object: id, Method: subscription.MethodOpen}).Message)
 	}
 	if accepts, _ := cl.Sockets(); !accepts {

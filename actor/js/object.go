@@ -64,7 +64,8 @@ func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, erro
 		return nil, errors.New("this host cannot run JavaScript")
 	}
 	o := &object{rt: rt, id: s.ID(), state: s, host: h}
-	if err := o.readTable(ctx); err != nil {
+	// Without a Program, the caller may know a deployment that this process has not heard of yet.
+	if err := o.readTable(ctx, rt.cfg.Source.ForObject(o.id) == nil); err != nil {
 		return nil, err
 	}
 	if rt.cfg.Source.ForObject(o.id) == nil {
@@ -79,13 +80,13 @@ func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, erro
 // readTable reads the table of deployments anew before the first event under a shard's token. Every
 // earlier owner has read its table before that. Otherwise an object whose owner heard of a deployment
 // and died could go back to the older code.
-func (o *object) readTable(ctx context.Context) error {
+func (o *object) readTable(ctx context.Context, again bool) error {
 	rt := o.rt
 	shard, token := o.host.Tenure()
 	rt.mu.Lock()
 	fresh := rt.fresh[shard] == token
 	rt.mu.Unlock()
-	if fresh || mutNoTenureRead() {
+	if !again && (fresh || mutNoTenureRead()) {
 		return nil
 	}
 	err := o.state.Await(ctx, func(ctx context.Context) error {

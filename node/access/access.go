@@ -21,6 +21,7 @@ const (
 	Local                // none: the command uses no cluster, or starts its own
 	Hold                 // holding WebSockets: objects trust the holder's socket events
 	Find                 // reading indexes, as programs and operators do
+	Code                 // reading the code and the secrets of Workers
 )
 
 var roles = map[Right][]string{
@@ -31,6 +32,7 @@ var roles = map[Right][]string{
 	Connect: {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
 	Local:   {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
 	Hold:    {tcp.RoleNode, tcp.RoleGateway},
+	Code:    {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleGateway},
 	Find:    {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
 }
 
@@ -41,7 +43,8 @@ func (r Right) Allows(role string) bool { return role == "" || slices.Contains(r
 func (r Right) Roles() []string { return roles[r] }
 
 func (r Right) String() string {
-	return [...]string{"member", "change", "see", "call", "connect", "local", "hold", "find"}[r]
+	return [...]string{"member", "change", "see", "call", "connect", "local", "hold", "find",
+		"code"}[r]
 }
 
 // Frames maps each kind of frame that a node accepts to the right that it requires.
@@ -126,7 +129,30 @@ var Requests = map[string]Right{
 	"backup.lift": Member,
 	"backup.log":  Member,
 	"backup.page": Member,
+
+	"workers.table":    Code,
+	"workers.file":     Code,
+	"workers.list":     See,
+	"workers.members":  Change,
+	"workers.put":      Change,
+	"workers.announce": Change,
+	"workers.progress": Change,
+	"workers.switch":   Change,
+	"workers.abort":    Change,
+	"workers.here":     Member,
+	"workers.owner":    Member,
 }
+
+// The classes that store deployments of Workers. Nobody may call, rewind, delete or replace their
+// objects, and only those with the right Code may read them. That holds on every node, also without
+// --workers.
+const (
+	ClassTable = "RingfenceWorkers"
+	ClassFile  = "RingfenceFile"
+)
+
+// Reserved reports whether a class is one of the two.
+func Reserved(class string) bool { return class == ClassTable || class == ClassFile }
 
 // Request returns the right that a request requires, or Member if it is not in Requests.
 func Request(name string) Right { return Requests[name] }

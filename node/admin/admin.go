@@ -110,6 +110,7 @@ type Config struct {
 	Changes     Changes
 	Rewinds     Rewinds
 	Work        Work
+	Workers     Workers // nil: the requests about deployments are refused
 	Refusals    *peers.Refusals
 	Times       *Times
 	Serving     <-chan struct{} // closed once the node serves
@@ -143,9 +144,9 @@ type Config struct {
 type Admin struct {
 	cfg        Config
 	log        *slog.Logger
-	describe   func() ([]byte, error) // describes the classes; computed on first use
-	reading    chan struct{}          // semaphore: one "tables" request at a time
-	querying   chan struct{}          // semaphore: one "sql" request at a time
+	describe   func() classes // describes the classes; computed on first use
+	reading    chan struct{}  // semaphore: one "tables" request at a time
+	querying   chan struct{}  // semaphore: one "sql" request at a time
 	operations map[string]*operation
 	views      views
 	catchUp    catchUp
@@ -160,7 +161,7 @@ func New(cfg Config) *Admin {
 	t.Node, t.Build = cfg.Node.String(), cfg.Version
 	a := &Admin{cfg: cfg, log: cfg.Logger, reading: make(chan struct{}, 1), began: time.Now(),
 		querying: make(chan struct{}, 1)}
-	a.describe = sync.OnceValues(a.describeClasses)
+	a.describe = sync.OnceValue(a.describeClasses)
 	a.operations = a.allOperations()
 	a.catchUp.done = make(chan struct{})
 	return a

@@ -10,6 +10,9 @@ import (
 
 // authorize asks the application whether the caller of ctx may do something with an object.
 func (a *Admin) authorize(ctx context.Context, action string, id actor.ID) error {
+	if err := guardReserved(ctx, action, id); err != nil {
+		return err
+	}
 	err := a.cfg.Host.Authorize(ctx,
 		actor.Access{Caller: actor.Caller(ctx), Object: id, Action: action})
 	if err == nil {

@@ -63,6 +63,9 @@ func (a *Admin) change(ctx context.Context, at place, body []byte) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
+	if outcome, is, err := a.importNames(ctx, at, change); is {
+		return []byte(outcome), err
+	}
 	outcome, failed := a.cfg.Changes.Change(ctx, at.shard, at.object, change)
 	if failed != nil {
 		return nil, refusal(failed)

@@ -25,6 +25,8 @@ type classInfo struct {
 	StateVersion int          `json:"state_version,omitempty"`
 	Methods      []methodInfo `json:"methods"`
 	Stock        bool         `json:"stock,omitempty"` // every program has it
+	// Script: a Worker has it. Its methods are not known, and take any argument.
+	Script bool `json:"script,omitempty"`
 }
 
 // methodInfo has the JSON Schemas of a method's argument and result, each nil if there is none.
@@ -34,14 +36,25 @@ type methodInfo struct {
 	Result   *huma.Schema `json:"result,omitempty"`
 }
 
-func (a *Admin) answerClasses(context.Context, []byte) ([]byte, error) { return a.describe() }
+func (a *Admin) answerClasses(context.Context, []byte) ([]byte, error) {
+	out := a.describe()
+	out.Classes = slices.Clip(out.Classes)
+	for _, name := range a.scriptClasses() {
+		if !slices.ContainsFunc(out.Classes, func(c classInfo) bool { return c.Class == name }) {
+			out.Classes = append(out.Classes,
+				classInfo{Class: name, Methods: []methodInfo{}, Script: true})
+		}
+	}
+	return encodeJSON(&out)
+}
 
-func (a *Admin) describeClasses() ([]byte, error) {
+// describeClasses describes those in Go, which never change.
+func (a *Admin) describeClasses() classes {
 	s := schema.New(a.cfg.Described, schemasPath)
 	out := classes{Classes: []classInfo{}}
 	for _, c := range a.cfg.Described {
 		info := classInfo{c.Name(), c.Version(), c.Options().StateVersion, []methodInfo{},
-			slices.Contains(a.cfg.Stock, c.Name())}
+			slices.Contains(a.cfg.Stock, c.Name()), false}
 		for _, name := range c.Methods() {
 			m, _ := c.Method(name)
 			argument, result := s.OfMethod(c, m)
@@ -50,5 +63,5 @@ func (a *Admin) describeClasses() ([]byte, error) {
 		out.Classes = append(out.Classes, info)
 	}
 	out.Schemas = s.Registry.Map()
-	return encodeJSON(&out)
+	return out
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store"
 )
@@ -42,9 +43,10 @@ func ofExport(body []byte) (t target, err error) {
 	return t, err
 }
 
-func (a *Admin) export(_ context.Context, at place, body []byte) ([]byte, error) {
+func (a *Admin) export(ctx context.Context, at place, body []byte) ([]byte, error) {
 	x := exporter{a: a, at: at, out: Export{Objects: []json.RawMessage{}, Copied: at.token == 0}}
 	err := decodeJSON(body, &x.q)
+	x.code = mayReadCode(ctx) && !x.q.NoCode
 	switch {
 	case err != nil:
 	case x.q.After.WithinObject():
@@ -66,7 +68,8 @@ type exporter struct {
 	at   place
 	q    ExportRequest
 	out  Export
-	size int // of the lines
+	size int  // of the lines
+	code bool // deployments are exported too
 }
 
 // resume adds the next lines of the cursor's object, and no other object: the view is old by now.
@@ -112,6 +115,9 @@ func (x *exporter) addObjects() error {
 func (x *exporter) add(from *ExportCursor) error {
 	at, room := x.at, exportBytes
 	at.object = actor.ID{Class: from.Class, Key: from.Key}
+	if access.Reserved(from.Class) && !x.code {
+		return x.addNames(at)
+	}
 	if !x.q.KeepGoing {
 		room = oldExportBytes
 	}

@@ -68,6 +68,8 @@ func (a *Admin) allOperations() map[string]*operation {
 		{name: "rewind", changes: true, repeatable: true, target: ofRewind, run: a.rewind},
 		{name: "ticket", msgpack: true, target: ofTicket, run: a.ticket},
 		{name: "change", msgpack: true, changes: true, target: ofChange, run: a.change},
+		{name: "workers.owner", msgpack: true, changes: true, repeatable: true, target: a.ofWorkers,
+			run: a.workers},
 	} {
 		all[o.name] = o
 	}

@@ -1,20 +1,34 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
 
-	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/transport/client"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
 )
 
-// Options are those of Deploy.
+// Options are those of a deployment. All but By and Message count only for Deploy.
 type Options struct {
-	Percent      *int // nil: 100
-	Message      string
+	By      string // who deploys; with certificates, the cluster takes the name in the sender's
+	Message string
+
+	Percent      *int     // nil: 100
 	Hosts        []string // nil: as before
 	AllowMissing bool
-	// Dev is for `dev`: missing bindings, missing secrets and classes that are gone give warnings.
+	// Dev is for `dev`: missing bindings, missing secrets and classes that are gone give warnings,
+	// and the Worker becomes the cluster's only one.
 	Dev bool
 	// Secrets, if not nil, replace all secrets of the Worker.
 	Secrets map[string]string
@@ -22,18 +36,324 @@ type Options struct {
 
 // Result describes a deployment that is complete.
 type Result struct {
-	Worker, Version string
-	Table           uint64            // its number
-	Classes         map[string]string // the names in the cluster, by the names in the code
-	Deleted         []string          // names in the cluster that are no longer served
-	Without         []string          // the processes that did not report in time
-	Warnings        []string
+	Worker  string
+	Version string // the next one in a split, and otherwise the stable one
+	Split   plan.Split
+	Table   uint64 // its number
+	Sent    int    // files that the cluster lacked
+
+	Classes  map[string]string // the names in the cluster, by the names in the code
+	Deleted  []string          // names in the cluster that are no longer served
+	Without  []string          // the processes that did not report in time
+	Warnings []string
 }
 
-// Classes returns the classes that store deployments.
-func Classes() []actor.Class { return nil }
+// ErrInDoubt is in the error of a deployment that may be complete. After any other error, nothing
+// has changed.
+var ErrInDoubt = errors.New("the switch may have happened; look at the deployments")
 
-// Deploy uploads what the cluster lacks, and switches to the new version.
-func Deploy(ctx context.Context, c *client.Client, u *Upload, o Options) (*Result, error) {
-	return nil, errors.ErrUnsupported
+const (
+	// WaitTime is how long a deployment waits for processes to load it, and again to switch.
+	WaitTime  = 30 * time.Second
+	abortTime = 5 * time.Second
+	uploaders = 16
+
+	lacksWorkers = "runs without --workers; start it with that flag, from a program that imports " +
+		"github.com/ringfence/ringfence/cmd/workers"
+)
+
+// Deploy uploads what the cluster lacks, and switches to the new version. Like the other deployments,
+// it returns when all processes that answer have switched.
+func Deploy(ctx context.Context, s Sender, u *Upload, o Options) (*Result, error) {
+	d := newDeployment(s, plan.KindDeploy, u.Worker, &o)
+	return d.run(ctx, "deploy "+u.Worker, func() error { return d.upload(ctx, u, &o) })
+}
+
+// Rollback sends all to the version that begins with the given digits. Without digits, that is the
+// one that had 100 % before. Storage and secrets stay as they are.
+func Rollback(ctx context.Context, s Sender, worker, version string, o Options) (*Result, error) {
+	d := newDeployment(s, plan.KindRollback, worker, &o)
+	d.change.Version = version
+	return d.run(ctx, "roll back "+worker, d.change.Check)
+}
+
+// PutSecret sets a secret of a Worker, which need not be deployed yet.
+func PutSecret(ctx context.Context, s Sender, worker, name, value string,
+	o Options) (*Result, error) {
+	d := newDeployment(s, plan.KindPutSecret, worker, &o)
+	d.change.Secret, d.change.Value = name, value
+	return d.run(ctx, "set the secret of "+worker, func() error {
+		if len(value) > plan.MaxVariables {
+			return fmt.Errorf("it has %d bytes, and at most %d KiB are allowed", len(value),
+				plan.MaxVariables>>10)
+		}
+		return d.change.Check()
+	})
+}
+
+// DeleteSecret removes a secret of a Worker.
+func DeleteSecret(ctx context.Context, s Sender, worker, name string, o Options) (*Result, error) {
+	d := newDeployment(s, plan.KindDeleteSecret, worker, &o)
+	d.change.Secret = name
+	return d.run(ctx, "delete the secret of "+worker, d.change.Check)
+}
+
+// List returns the table, in which all secrets are empty, and what each process runs.
+func List(ctx context.Context, s Sender) (*plan.Table, []plan.Report, error) {
+	r, err := (&asker{sender: s}).ask(ctx, requestList, &request{})
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot list the deployments: %w", explain(err))
+	}
+	return cmp.Or(r.Table, new(plan.Table)), r.Reports, nil
+}
+
+func explain(err error) error {
+	if isOld(err) {
+		return fmt.Errorf("a node runs a version without Workers; update all nodes: %w", err)
+	}
+	return err
+}
+
+// deployment is one on its way.
+type deployment struct {
+	asker
+	change  plan.Change
+	files   map[string][]byte
+	members []member
+	result  Result
+}
+
+func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
+	return &deployment{asker: asker{sender: s}, result: Result{Worker: worker},
+		change: plan.Change{ID: rand.Text(), Kind: kind, Worker: worker, By: o.By, Message: o.Message}}
+}
+
+func (d *deployment) run(ctx context.Context, what string, prepare func() error) (*Result, error) {
+	err := d.checkMembers(ctx)
+	if err == nil {
+		err = prepare()
+	}
+	if err == nil {
+		err = d.complete(ctx)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot %s: %w", what, explain(err))
+	}
+	// The deployment is complete, whatever happens from here on.
+	behind, err := d.await(ctx, func(r *response) ([]string, error) {
+		return plan.Behind(r.Reports, d.result.Table), nil
+	})
+	if err != nil {
+		d.result.Warnings = append(d.result.Warnings,
+			fmt.Sprintf("cannot tell whether all nodes have switched: %v", err))
+	}
+	d.result.Without = append(d.result.Without, behind...)
+	return &d.result, nil
+}
+
+// checkMembers refuses unless every member that answers can run Workers.
+func (d *deployment) checkMembers(ctx context.Context) error {
+	r, err := d.ask(ctx, requestMembers, &request{})
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, m := range r.Members {
+		switch {
+		case m.Old:
+			errs = append(errs, fmt.Errorf("node %s at %s runs a version without Workers; update it, "+
+				"and start it with --workers", m.Node, m.Addr))
+		case !m.Silent && !m.Workers:
+			errs = append(errs, fmt.Errorf("node %s at %s %s", m.Node, m.Addr, lacksWorkers))
+		}
+	}
+	d.members = r.Members
+	return errors.Join(errs...)
+}
+
+func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
+	var missing []string
+	for _, name := range slices.Sorted(maps.Keys(u.Missing)) {
+		missing = append(missing, fmt.Sprintf("%s (%s)", name, u.Missing[name]))
+	}
+	if list := strings.Join(missing, ", "); list != "" && !o.AllowMissing && !o.Dev {
+		return fmt.Errorf("it needs what Ringfence does not have: %s; remove that, or pass "+
+			"--allow-missing to let each use throw", list)
+	} else if list != "" {
+		d.result.Warnings = append(d.result.Warnings, "not supported, and each use throws: "+list)
+	}
+	p, err := u.pack()
+	if err != nil {
+		return err
+	}
+	d.files, d.result.Warnings = p.files, append(d.result.Warnings, p.warnings...)
+	code := &plan.Code{Manifest: p.manifest, Percent: *cmp.Or(o.Percent, new(100)), Dev: o.Dev,
+		Bindings: u.Bindings, Required: u.Required, VarBytes: u.varBytes(),
+		Exports: u.Exports.Classes, Migrations: u.Migrations, Declared: u.Declared}
+	if o.Hosts != nil {
+		code.Hosts = &o.Hosts
+	}
+	if o.Secrets != nil {
+		code.Secrets = &o.Secrets
+	}
+	for _, m := range d.members {
+		code.GoClasses = append(code.GoClasses, m.Classes...)
+		code.Reserved = append(code.Reserved, m.Reserved...)
+	}
+	code.GoClasses = slices.Compact(slices.Sorted(slices.Values(code.GoClasses)))
+	code.Reserved = slices.Compact(slices.Sorted(slices.Values(code.Reserved)))
+	d.change.Code = code
+	if err := d.change.Check(); err != nil {
+		return err
+	}
+	if err := d.sendFiles(ctx); err != nil {
+		return err
+	}
+	code.Empty, err = d.emptyClasses(ctx, u)
+	return err
+}
+
+func (d *deployment) sendFiles(ctx context.Context) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(uploaders)
+	var count atomic.Int64
+	for hash, content := range d.files {
+		if ctx.Err() != nil {
+			break
+		}
+		g.Go(func() error {
+			sent, err := d.putFile(ctx, hash, content)
+			if sent {
+				count.Add(1)
+			}
+			return err
+		})
+	}
+	stopped := context.Cause(ctx)
+	err := g.Wait()
+	d.result.Sent += int(count.Load())
+	return cmp.Or(err, stopped)
+}
+
+// emptyClasses returns the Worker's classes that u does not export, and that have no objects.
+func (d *deployment) emptyClasses(ctx context.Context, u *Upload) (empty []string, _ error) {
+	r, err := d.ask(ctx, requestList, &request{})
+	if err != nil || r.Table == nil {
+		return nil, err
+	}
+	operator := ops.New(d.sender, []string{r.Node, ""}, askTime)
+	for name, c := range r.Table.Names.Classes {
+		if c.Worker != u.Worker || c.Deleted || slices.Contains(u.Exports.Classes, c.Export) {
+			continue
+		}
+		page, err := operator.Objects(ctx, ops.ObjectsRequest{Class: name, Limit: 1})
+		if err != nil && transport.CodeOf(err) != transport.CodeForbidden {
+			return nil, err
+		}
+		if err == nil && len(page.Objects) == 0 {
+			empty = append(empty, name)
+		}
+	}
+	return empty, nil
+}
+
+// complete announces the change, waits until it is loaded, and switches.
+func (d *deployment) complete(ctx context.Context) error {
+	id := &request{ID: d.change.ID}
+	err := d.announce(ctx)
+	switching := err == nil
+	if switching {
+		var r *response
+		if r, err = d.ask(ctx, requestSwitch, id); err == nil {
+			d.result.Table = r.Number
+			return nil
+		}
+	}
+	// A switch may still be on its way. After the abort it has had its effect, or never will.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
+	defer cancel()
+	switch r, silent := d.ask(ctx, requestAbort, id); {
+	case silent != nil && switching:
+		return fmt.Errorf("%w; %w", err, ErrInDoubt)
+	case silent == nil && r.Number != 0:
+		d.result.Table = r.Number
+		return nil
+	}
+	return err
+}
+
+func (d *deployment) announce(ctx context.Context) error {
+	r, err := d.ask(ctx, requestAnnounce, &request{Change: &d.change})
+	if err != nil {
+		return err
+	}
+	if r.Pending == nil || r.Pending.Worker == nil {
+		return plan.ErrOvertaken
+	}
+	d.describe(r.Pending)
+	if err := d.sendFiles(ctx); err != nil { // once more: see fileObject.Alarm
+		return err
+	}
+	without, err := d.await(ctx, func(r *response) ([]string, error) {
+		if !r.Announced {
+			return nil, plan.ErrOvertaken
+		}
+		return plan.Await(r.Reports, d.change.ID)
+	})
+	d.result.Without = append(d.result.Without, without...)
+	return err
+}
+
+func (d *deployment) describe(p *plan.Pending) {
+	r, w := &d.result, p.Worker
+	r.Split, r.Version = w.Split, cmp.Or(w.Split.Next, w.Split.Stable)
+	r.Deleted, r.Warnings = p.Deleted, append(r.Warnings, p.Warnings...)
+	r.Classes = map[string]string{}
+	if v := w.Version(r.Version); v != nil {
+		for name, export := range v.Classes {
+			r.Classes[export] = name
+		}
+	}
+}
+
+// await waits until no process is missing, for WaitTime at most. It returns the processes that it has
+// given up on, and the members that are dead. It does not wait for those again.
+func (d *deployment) await(ctx context.Context,
+	missing func(*response) ([]string, error)) ([]string, error) {
+	began := time.Now()
+	for {
+		r, err := d.ask(ctx, requestProgress, &request{ID: d.change.ID})
+		if err != nil {
+			return nil, err
+		}
+		var dead []string
+		for _, m := range d.members {
+			if !slices.ContainsFunc(r.Reports, func(p plan.Report) bool { return p.Process == m.Node }) {
+				dead = append(dead, d.nameOf(m.Node))
+			}
+		}
+		for i := range r.Reports {
+			r.Reports[i].Process = d.nameOf(r.Reports[i].Process)
+		}
+		late, err := missing(r)
+		if err != nil {
+			return nil, err
+		}
+		known := func(name string) bool { return slices.Contains(d.result.Without, name) }
+		if late = slices.DeleteFunc(late, known); len(late) == 0 || time.Since(began) >= WaitTime {
+			return append(late, slices.DeleteFunc(dead, known)...), nil
+		}
+		if !sleep(ctx, min(2*time.Millisecond+time.Since(began)/8, 250*time.Millisecond)) {
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+func (d *deployment) nameOf(process string) string {
+	for _, m := range d.members {
+		if m.Node == process {
+			return fmt.Sprintf("node %s at %s", m.Node, m.Addr)
+		}
+	}
+	return process
 }

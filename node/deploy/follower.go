@@ -2,12 +2,28 @@ package deploy
 
 import (
 	"context"
+	"crypto/rand"
+	"fmt"
 	"log/slog"
-	"net/http"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/transport"
+)
+
+const (
+	pollTime = time.Second
+	// Until it has a table, and for WaitTime after an announcement, a process asks more often. Nobody
+	// can wake a gateway.
+	hurryTime = 100 * time.Millisecond
+	warnAfter = 30 * time.Second // of failures, which are normal while owners change
 )
 
 // Engine runs programs. *js.Runtime is one.
@@ -16,35 +32,295 @@ type Engine interface {
 	Keep([]*program.Program)
 }
 
-// Follower keeps a process on the newest table. It is a program.Source.
-type Follower struct{}
+// Follower keeps a process on the newest table. It is a program.Source, and safe for concurrent use.
+type Follower struct {
+	log    *slog.Logger
+	engine Engine
+	born   time.Time
+
+	asker   *asker        // set before started is closed
+	started chan struct{} // closed by run
+	first   chan struct{} // closed once there is a table
+	woken   chan struct{}
+	view    atomic.Pointer[view] // nil before the first table; written under mu
+
+	refreshing chan struct{} // holds a value while a goroutine reads the table for Refresh
+	refreshes  atomic.Uint64 // that have begun
+	refreshed  uint64        // the last of them that has succeeded; guarded by refreshing
+
+	mu       sync.Mutex
+	programs map[programKey]*program.Program // that run, or are announced
+	loaded   map[string]string               // as in plan.Report
+}
 
 var _ program.Source = (*Follower)(nil)
 
 // NewFollower returns a Follower that has no table until Run has read one.
-func NewFollower(log *slog.Logger) *Follower { return &Follower{} }
-
-// Run follows the table until ctx ends. A node is given the Follower as node.Config.Workers, and
-// runs it itself; a gateway calls Run.
-func (f *Follower) Run(ctx context.Context, c *client.Client) {}
+func NewFollower(log *slog.Logger) *Follower {
+	if log == nil {
+		log = slog.Default()
+	}
+	return &Follower{log: log, started: make(chan struct{}), first: make(chan struct{}),
+		born: time.Now(), woken: make(chan struct{}, 1),
+		refreshing: make(chan struct{}, 1), programs: map[programKey]*program.Program{},
+		loaded: map[string]string{}}
+}
 
 // SetEngine must be called once, before Run.
-func (f *Follower) SetEngine(e Engine) {}
+func (f *Follower) SetEngine(e Engine) { f.engine = e }
 
-// Pick returns the Program that serves a request of the web port, or nil if no Worker does.
-func (f *Follower) Pick(r *http.Request) *program.Program { return nil }
+// Run follows the table until ctx ends. Call it once, in a gateway. A node is given the Follower as
+// node.Config.Workers, and runs it itself.
+func (f *Follower) Run(ctx context.Context, s Sender) {
+	machine, _ := os.Hostname() // it is only for people
+	f.run(ctx, s, fmt.Sprintf("gateway %.6s on %.64s", strings.ToLower(rand.Text()), machine))
+}
 
-// Serves implements program.Source.
-func (f *Follower) Serves(class string) bool { return false }
+func (f *Follower) run(ctx context.Context, s Sender, process string) {
+	f.asker = &asker{sender: s}
+	close(f.started)
+	var loading sync.WaitGroup
+	defer loading.Wait()
+	begun := map[string]time.Time{} // when the loading of each announcement began
+	for good, warned := time.Now(), false; ctx.Err() == nil; {
+		before := f.view.Load()
+		switch err := f.poll(ctx, process, time.Since(good)); {
+		case err == nil:
+			good, warned = time.Now(), false
+		case time.Since(good) > warnAfter && !warned && ctx.Err() == nil:
+			warned = true
+			f.log.Warn("cannot follow the deployments of Workers", "error", err,
+				"effect", "this process runs what it has until it can")
+		}
+		v, pause := f.view.Load(), pollTime
+		if v == nil {
+			f.pause(ctx, hurryTime)
+			continue
+		}
+		maps.DeleteFunc(begun, func(id string, _ time.Time) bool { return v.table.Announced(id) == nil })
+		for _, p := range v.table.Pending {
+			if begun[p.ID].IsZero() {
+				begun[p.ID] = time.Now()
+				loading.Go(func() { f.load(ctx, p) })
+			}
+			if time.Since(begun[p.ID]) < WaitTime {
+				pause = hurryTime
+			}
+		}
+		if v == before { // otherwise the new number is reported at once
+			f.pause(ctx, pause)
+		}
+	}
+}
 
-// Classes implements program.Source.
-func (f *Follower) Classes() []string { return nil }
+func (f *Follower) pause(ctx context.Context, d time.Duration) {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-f.woken:
+	case <-ctx.Done():
+	}
+}
+
+// wake makes f ask for the table now. f may be nil.
+func (f *Follower) wake() {
+	if f != nil {
+		select {
+		case f.woken <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// poll reports, and takes a newer table if there is one.
+func (f *Follower) poll(ctx context.Context, process string, failing time.Duration) error {
+	q := request{Revision: anyRevision, Report: &plan.Report{Process: process}}
+	f.mu.Lock()
+	v := f.view.Load()
+	if q.Report.Loaded = maps.Clone(f.loaded); v != nil {
+		q.Revision, q.Report.Number = v.table.Head.Revision, v.table.Head.Number
+	}
+	f.mu.Unlock()
+	r, err := f.asker.once(transport.WithAttemptTimeout(ctx, min(failing/4, 10*time.Second)),
+		requestTable, &q)
+	if isOld(err) && (v == nil || v.table.Head.Number == 0) {
+		// Nothing is deployed to a cluster with such a node. Without a table, calls of unknown classes
+		// would wait for the end of a rolling update.
+		return f.adopt(ctx, new(plan.Table))
+	}
+	if err != nil {
+		return err
+	}
+	return f.adopt(ctx, r.Table)
+}
 
 // Refresh implements program.Source.
-func (f *Follower) Refresh(ctx context.Context) error { return nil }
+//
+// A new owner calls it before the first event. Without that, an object could go back to an older
+// table: its last owner may have been the only process that had heard of a deployment.
+func (f *Follower) Refresh(ctx context.Context) error {
+	if mutNoRefresh() && f.view.Load() != nil {
+		return nil
+	}
+	if err := f.awaitStart(ctx); err != nil {
+		return err
+	}
+	earlier := f.refreshes.Load()
+	select {
+	case f.refreshing <- struct{}{}:
+		defer func() { <-f.refreshing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if f.refreshed > earlier { // it began after this call: many shards arrive together
+		return nil
+	}
+	n := f.refreshes.Add(1)
+	ctx, cancel := detached(ctx)
+	defer cancel()
+	q := request{Revision: anyRevision, Fresh: true}
+	if v := f.view.Load(); v != nil {
+		q.Revision = v.table.Head.Revision
+	}
+	r, err := f.asker.ask(ctx, requestTable, &q)
+	if isOld(err) && (q.Revision == 0 || q.Revision == anyRevision) { // see poll
+		r, err = &response{Table: new(plan.Table)}, nil
+	}
+	if err == nil {
+		err = f.adopt(ctx, r.Table)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read the deployments of Workers: %w", err)
+	}
+	f.refreshed = n
+	return nil
+}
 
-// ForObject implements program.Source.
-func (f *Follower) ForObject(id actor.ID) *program.Program { return nil }
+// File implements program.Source. It keeps nothing.
+func (f *Follower) File(ctx context.Context, hash string) ([]byte, error) {
+	if err := f.awaitStart(ctx); err != nil {
+		return nil, err
+	}
+	ctx, cancel := detached(ctx)
+	defer cancel()
+	return f.asker.file(ctx, hash)
+}
 
-// File implements program.Source.
-func (f *Follower) File(ctx context.Context, hash string) ([]byte, error) { return nil, nil }
+func (f *Follower) awaitStart(ctx context.Context) error {
+	select {
+	case <-f.started:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// detached returns a context that ends with ctx, but has none of its values. A request is the
+// process's own, and not that of the event or user that waits for it.
+func detached(ctx context.Context) (context.Context, context.CancelFunc) {
+	own, cancel := context.WithCancelCause(context.Background())
+	stop := context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })
+	return own, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// adopt fetches what a table runs, and makes it the process's. It does nothing if t is nil.
+func (f *Follower) adopt(ctx context.Context, t *plan.Table) error {
+	if t == nil || !f.isNewer(t) {
+		return nil
+	}
+	built := map[programKey]*program.Program{}
+	for _, w := range t.Workers {
+		if err := f.build(ctx, w, t.Names, built); err != nil {
+			return err
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	// Responses overtake each other, and a node that has lost the shard may still answer. With their
+	// tables, objects would go back to older code.
+	if !f.isNewer(t) {
+		return nil
+	}
+	f.share(built)
+	old := f.view.Swap(newView(t, built))
+	f.prune()
+	if old == nil {
+		close(f.first)
+	}
+	if n := t.Head.Number; n != 0 && (old == nil || old.table.Head.Number != n) {
+		f.log.Debug("switched to a table of Workers", "number", n)
+	}
+	return nil
+}
+
+func (f *Follower) isNewer(t *plan.Table) bool {
+	v := f.view.Load()
+	return v == nil || t.Head.Revision > v.table.Head.Revision ||
+		mutTakesOlder() && t.Head.Revision != v.table.Head.Revision
+}
+
+// share adds programs to f.programs. Where that has one already, it replaces the caller's: another
+// pointer would reset all its objects. Call it with mu held.
+func (f *Follower) share(built map[programKey]*program.Program) {
+	for key, p := range built {
+		if known := f.programs[key]; known != nil {
+			built[key] = known
+		} else {
+			f.programs[key] = p
+		}
+	}
+}
+
+// prune forgets what the table neither runs nor announces. Call it with mu held, so that the engine
+// hears of the tables in their order.
+func (f *Follower) prune() {
+	v := f.view.Load()
+	maps.DeleteFunc(f.loaded, func(id, _ string) bool { return v.table.Announced(id) == nil })
+	maps.DeleteFunc(f.programs, func(key programKey, _ *program.Program) bool { return !v.keys[key] })
+	if f.engine != nil {
+		f.engine.Keep(slices.Collect(maps.Values(f.programs)))
+	}
+}
+
+// load loads an announcement, and reports at once.
+func (f *Follower) load(ctx context.Context, p *plan.Pending) {
+	built := map[programKey]*program.Program{}
+	err := f.build(ctx, p.Worker, p.Names, built)
+	f.mu.Lock()
+	f.share(built)
+	running := f.view.Load().programs
+	f.mu.Unlock()
+	for key, code := range built {
+		if err == nil && f.engine != nil && running[key] == nil {
+			_, err = f.engine.Load(ctx, code)
+		}
+	}
+	if ctx.Err() != nil { // a process that stops has no say
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.loaded[p.ID] = ""; err != nil {
+		f.loaded[p.ID] = transport.Clip(redact(err.Error(), p.Worker.Secrets))
+	}
+	f.prune()
+	f.wake()
+}
+
+// redact takes secrets out of an error that code has thrown. Shorter values are part of any text.
+func redact(text string, secrets map[string]string) string {
+	const shortest = 4
+	names := slices.SortedFunc(maps.Keys(secrets),
+		func(a, b string) int { return len(secrets[b]) - len(secrets[a]) })
+	var pairs []string
+	for _, name := range names {
+		if value := strings.TrimSpace(secrets[name]); len(value) >= shortest {
+			pairs = append(pairs, value, "[secret "+name+"]")
+		}
+	}
+	return strings.NewReplacer(pairs...).Replace(text)
+}

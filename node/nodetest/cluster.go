@@ -51,6 +51,8 @@ type Cluster struct {
 
 	bucket bucket.Bucket // nil without a backup
 	lease  string        // see node.Config
+	// prepare may change the configuration of a node before each start, and returns more classes.
+	prepare func(*member) []actor.Class
 
 	// Only with StartApp.
 	appClasses []actor.Class
@@ -171,6 +173,9 @@ func (c *Cluster) runWith(m *member, classes []actor.Class) {
 	c.t.Helper()
 	m.cfg.Machine, m.classes = m.nodeMachine(), classes
 	m.cfg.Machine.Bucket = c.bucket
+	if c.prepare != nil {
+		classes = append(c.prepare(m), classes...)
+	}
 	n, err := node.New(m.cfg, classes...)
 	if err != nil {
 		c.t.Fatalf("nodetest: %v", err)

@@ -27,6 +27,7 @@ type ExportProgress struct {
 	Shard, Shards int   // the one that is being read, from 1, and their number
 	Bytes         int64 // received so far
 	Copied        int   // shards of which a copy was read
+	NoCode        bool  // see Export.NoCode
 }
 
 // Missing is the error for an object or a shard that an export lacks.
@@ -145,7 +146,7 @@ func (x *exporter) shard(ctx context.Context, q ExportRequest) error {
 				return err
 			}
 		}
-		if x.o.Progress != nil {
+		if x.progress.NoCode = x.progress.NoCode || chunk.NoCode; x.o.Progress != nil {
 			x.o.Progress(x.progress)
 		}
 		if chunk.Whole {

@@ -22,6 +22,8 @@ type ExportRequest struct {
 	// wait for one.
 	Copy    bool `json:"copy,omitempty"`
 	Unowned bool `json:"unowned,omitempty"`
+	// NoCode asks for what a reader gets: see Export.NoCode.
+	NoCode bool `json:"no_code,omitempty"`
 }
 
 // ExportCursor is the position of an export in a shard.
@@ -63,6 +65,8 @@ type Export struct {
 	Failed  []Failure         `json:"failed,omitempty"` // earlier lines of these objects are void
 	View    string            `json:"view,omitempty"`   // of the cursor, if it was read
 	Copied  bool              `json:"copied,omitempty"` // the shard has no owner: a copy was read
+	// NoCode: deployments of Workers were left out, except for their classes' names and IDs.
+	NoCode bool `json:"no_code,omitempty"`
 }
 
 // Failure is an object that cannot be exported.
@@ -81,6 +85,7 @@ type Chunk struct {
 	Failed  []Failure // drop the lines of these objects
 	Whole   bool      // no object is left in the middle
 	Copied  bool      // a copy was read, not the owner
+	NoCode  bool      // see Export.NoCode
 	// Torn names an object whose parts may be of different moments: a node of 0.1.0 has read it.
 	Torn string
 }
@@ -132,7 +137,8 @@ func (c *Client) ExportShard(ctx context.Context, q ExportRequest) iter.Seq2[*Ch
 
 // chunkOf converts the response to a request with the cursor at.
 func chunkOf(page *Export, at *ExportCursor) (*Chunk, error) {
-	chunk := &Chunk{Failed: page.Failed, Whole: !page.Next.WithinObject(), Copied: page.Copied}
+	chunk := &Chunk{Failed: page.Failed, Whole: !page.Next.WithinObject(), Copied: page.Copied,
+		NoCode: page.NoCode}
 	if at.WithinObject() && at.View == "" {
 		chunk.Torn = at.Class + "/" + at.Key
 	}

@@ -8,7 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 	"sync"
+
+	"github.com/ringfence/ringfence/node/access"
 )
 
 // Existing says what an import does with an object that has other data than the export.
@@ -58,7 +61,7 @@ func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 	im := c.importer(o)
 	defer im.alarms.reset()
 	err := im.store(ctx, lines)
-	if err == nil && im.count.Failed == 0 {
+	if err == nil && im.count.Failed == im.kept {
 		im.count.Releasing = true
 		err = im.release(ctx)
 	}
@@ -75,7 +78,7 @@ func (c *Client) Pause(ctx context.Context, lines iter.Seq2[Line, error],
 		if err != nil {
 			return cmp.Or(im.wait(ctx), err)
 		}
-		if l.JSON = nil; !l.Part && !im.start(ctx, l.Object, 0, func() {
+		if l.JSON = nil; !l.Part && !isReserved(l.Object) && !im.start(ctx, l.Object, 0, func() {
 			err := c.Change(ctx, ChangeRequest{Object: l.Object, Pause: true})
 			im.mu.Lock()
 			defer im.mu.Unlock()
@@ -104,6 +107,7 @@ type importer struct {
 	mu     sync.Mutex
 	busy   map[string]chan struct{} // by object: closed when its line is stored
 	count  Imported
+	kept   int   // failures with errDeployed, which must not keep all alarms held
 	alarms spool // each a heldAlarm in JSON
 	err    error // what has ended the import
 }
@@ -199,7 +203,7 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	// A node of 0.1.0 would finish an object without removing the record that it is unfinished.
 	// It would refuse work, but only after it has deleted the object that is to be replaced.
 	old, err := im.c.change(ctx, ChangeRequest{Object: l.Object, Line: l.JSON,
-		Delete: im.o.Existing == Replace && !l.Part, Import: im.name,
+		Delete: im.o.Existing == Replace && !l.Part && !isReserved(l.Object), Import: im.name,
 		Announced: o.announced && !o.old, Hold: true, Alarm: o.alarm,
 		Schedules: o.schedules, Messages: o.messages}, (!o.announced || o.old) && !l.work)
 	o.fires, o.schedules, o.messages = o.fires || l.fires, o.schedules+l.schedules,
@@ -224,6 +228,14 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	case errors.Is(err, ErrNotEmpty) && im.o.Existing == Skip:
 		o.over = true
 		im.count.Skipped++
+	case errors.Is(err, ErrNotEmpty) && strings.HasPrefix(l.Object, access.ClassFile+"/"):
+		o.over = true // its key is its hash, so only the time of its next alarm differs
+		im.count.Objects++
+	case errors.Is(err, ErrNotEmpty) && isReserved(l.Object):
+		o.over = true
+		im.kept++
+		im.fail(l.Number, l.Object, errDeployed)
+		return
 	default:
 		o.over = true
 		im.fail(l.Number, l.Object, err)
@@ -238,6 +250,14 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	}
 }
 
+func isReserved(object string) bool {
+	class, _, _ := strings.Cut(object, "/")
+	return access.Reserved(class)
+}
+
+var errDeployed = errors.New("the cluster has other deployments of Workers, and an import never " +
+	"replaces them; pass --skip-existing to keep them, or import before the first deployment")
+
 var errOldLeftover = errors.New("the object is not empty, and a node of version 0.1.0 cannot " +
 	"tell whether an interrupted import has left it incomplete; use --replace, or delete it")
 
@@ -247,7 +267,7 @@ func (im *importer) fail(line int, object string, err error) {
 	case errors.Is(err, ErrMayHaveRun) && !errors.Is(im.err, ErrMayHaveRun):
 		im.err = fmt.Errorf("line %d: %w", line, err)
 	case errors.Is(err, ErrNotEmpty), errors.Is(err, ErrInUse), errors.Is(err, errOldNode),
-		errors.Is(err, errOldLeftover),
+		errors.Is(err, errOldLeftover), errors.Is(err, errDeployed),
 		!errors.Is(err, ErrMayHaveRun) && !Passes(err):
 		if im.count.Failed++; im.o.Failed != nil {
 			im.o.Failed(line, object, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -28,6 +29,9 @@ var never = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC).UnixMilli()
 // Fetch implements host.Fetch. It asks the cluster as `export` does, so nothing is activated or
 // written there.
 func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Content) error) error {
+	if id.Class == access.ClassFile { // a session deploys its own code
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTime)
 	defer cancel()
 	parts, err := o.read(ctx, id)
@@ -58,7 +62,8 @@ func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error
 	if err != nil {
 		return nil, err
 	}
-	q := ops.ExportRequest{Shard: int(r.ShardOf(id.Class, id.Key)), Class: id.Class, Key: id.Key}
+	q := ops.ExportRequest{Shard: int(r.ShardOf(id.Class, id.Key)), Class: id.Class, Key: id.Key,
+		NoCode: true} // of the deployments, only what stored IDs need
 	for last := []byte(nil); ; {
 		object, err := o.readOnce(ctx, q)
 		if err != nil {

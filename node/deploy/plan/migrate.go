@@ -1,5 +1,12 @@
 package plan
 
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+)
+
 // Migration is an entry of `migrations` in a Wrangler file.
 type Migration struct {
 	Tag         string            `json:"tag"`
@@ -14,4 +21,262 @@ type Declared struct {
 	// State is empty, created, deleted, renamed, transferred or expecting-transfer.
 	State     string `json:"state,omitempty"`
 	RenamedTo string `json:"renamed_to,omitempty"`
+}
+
+// migrator applies a project's migrations to the classes of its Worker.
+type migrator struct {
+	*draft
+	code *Code
+	// live has the names in the cluster by those in the code. A new class has none until all
+	// migrations are applied. So a new cluster gets no names for classes that are long gone.
+	live    map[string]string
+	deleted []string // names in the code
+	listed  []string // classes that a migration creates
+}
+
+// migrate sets the classes and bindings of v, and reports whether the Worker's classes change.
+func (d *draft) migrate(code *Code, v *Version) (changed bool, err error) {
+	d.takeOver(code)
+	name := d.Worker.Name
+	before, tag := d.Names.live(name), d.Names.Tags[name]
+	m := migrator{draft: d, code: code, live: clone(before)}
+	if len(code.Migrations) > 0 && len(code.Declared) > 0 {
+		return false, errors.New("it has both migrations and exports; keep one of the two")
+	}
+	for _, step := range []func() error{m.applyList, m.applyDeclared, m.addBound} {
+		if err := step(); err != nil {
+			return false, err
+		}
+	}
+	if v.Classes, err = m.served(); err != nil {
+		return false, err
+	}
+	if v.Bindings, err = m.bindings(v.Classes); err != nil {
+		return false, err
+	}
+	if len(d.Names.Classes) > MaxClasses {
+		return false, errClasses
+	}
+	return tag != d.Names.Tags[name] || !maps.Equal(before, d.Names.live(name)), nil
+}
+
+// applyList applies the migrations after the last one that the cluster has seen.
+func (m *migrator) applyList() error {
+	list, tag := m.code.Migrations, m.Names.Tags[m.Worker.Name]
+	tagged := func(tag string) int {
+		return slices.IndexFunc(list, func(e Migration) bool { return e.Tag == tag })
+	}
+	for i, e := range list {
+		if e.Tag == "" || len(e.Tag) > 255 || tagged(e.Tag) != i {
+			return fmt.Errorf("migration %d has the tag %.40q; give each a short tag of its own", i+1,
+				e.Tag)
+		}
+	}
+	if len(list) > 0 && tag != "" && tagged(tag) < 0 {
+		m.warn("the last migration that was applied, %q, is not in the project; applying all", tag)
+	}
+	for _, e := range list[tagged(tag)+1:] {
+		if err := m.apply(&e); err != nil {
+			return fmt.Errorf("migration %q: %w", e.Tag, err)
+		}
+		m.Names.Tags[m.Worker.Name] = e.Tag
+	}
+	return nil
+}
+
+func (m *migrator) apply(e *Migration) error {
+	var errs []error
+	for _, class := range e.Transferred {
+		errs = append(errs, m.transfer(class))
+	}
+	for _, class := range e.Deleted {
+		if !m.delete(class) {
+			errs = append(errs, m.refuse("there is no class %s to delete; take it out", class))
+		}
+	}
+	errs = append(errs, m.rename(e.Renamed))
+	for _, class := range e.New {
+		if name, exists := m.live[class]; !exists {
+			m.live[class] = ""
+		} else if !m.Names.Classes[name].Implicit && !m.dev {
+			errs = append(errs, fmt.Errorf("class %s exists already; take it out", class))
+		}
+		m.listed = append(m.listed, class)
+	}
+	return errors.Join(errs...)
+}
+
+func (m *migrator) transfer(class string) error {
+	return m.refuse("the transfer of class %s is not supported by Ringfence; declare it as a new "+
+		"class", class)
+}
+
+func (m *migrator) delete(class string) bool {
+	name, exists := m.live[class]
+	if name != "" {
+		c := m.Names.Classes[name]
+		c.Deleted = true
+		m.Names.Classes[name], m.Deleted = c, append(m.Deleted, name)
+	}
+	delete(m.live, class)
+	m.deleted = append(m.deleted, class)
+	return exists
+}
+
+// rename renames all classes at once, so two may swap their names.
+func (m *migrator) rename(renamed map[string]string) error {
+	next := clone(m.live)
+	maps.DeleteFunc(next, func(class, _ string) bool { return renamed[class] != "" })
+	for _, from := range keys(renamed) {
+		to := renamed[from]
+		name, exists := m.live[from]
+		switch _, taken := next[to]; {
+		case to == "":
+			return fmt.Errorf("class %s is renamed, but gets no name; give it one", from)
+		case !exists:
+			return m.refuse("there is no class %s to rename; take it out", from)
+		case taken:
+			return m.refuse("class %s cannot become %s, which exists; first delete that one", from, to)
+		}
+		if next[to] = name; mutRenamesAnew() {
+			next[to] = ""
+		}
+	}
+	m.live = next
+	return nil
+}
+
+// applyDeclared makes the classes what `exports` says. Entries that are fulfilled do nothing.
+func (m *migrator) applyDeclared() error {
+	var errs []error
+	var created []string
+	renamed := map[string]string{}
+	for _, class := range keys(m.code.Declared) {
+		switch e := m.code.Declared[class]; e.State {
+		case "", "created":
+			created = append(created, class)
+		case "deleted":
+			m.delete(class)
+		case "renamed":
+			if _, exists := m.live[class]; exists {
+				renamed[class] = e.RenamedTo
+			}
+		case "transferred", "expecting-transfer":
+			errs = append(errs, m.transfer(class))
+		default:
+			errs = append(errs, fmt.Errorf("class %s has the state %.40q in exports; use created, "+
+				"deleted or renamed", class, e.State))
+		}
+	}
+	errs = append(errs, m.rename(renamed))
+	for _, class := range created {
+		if _, exists := m.live[class]; !exists {
+			m.live[class] = ""
+		}
+	}
+	m.listed = append(m.listed, created...)
+	return errors.Join(errs...)
+}
+
+// addBound creates the classes that only a binding asks for.
+func (m *migrator) addBound() error {
+	for _, binding := range keys(m.code.Bindings) {
+		class := m.code.Bindings[binding]
+		if _, exists := m.live[class]; exists {
+			continue
+		}
+		toGo := !m.exports(class) && slices.Contains(m.code.GoClasses, class)
+		if slices.Contains(m.deleted, class) && !toGo {
+			if err := m.refuse("class %s is deleted, but the binding %s names it; remove the "+
+				"binding too", class, binding); err != nil {
+				return err
+			}
+		}
+		if m.exports(class) {
+			m.live[class] = ""
+		}
+	}
+	return nil
+}
+
+func (m *migrator) exports(class string) bool { return slices.Contains(m.code.Exports, class) }
+
+// served names the new classes, and returns those that the version runs.
+func (m *migrator) served() (map[string]string, error) {
+	served := map[string]string{}
+	var errs []error
+	for _, class := range keys(m.live) {
+		name := m.live[class]
+		if !m.exports(class) {
+			errs = append(errs, m.gone(class, name))
+			if name == "" {
+				continue
+			}
+		}
+		c := m.Names.Classes[name]
+		if name == "" {
+			name = m.freeName(class, m.code)
+			c = Class{Worker: m.Worker.Name, Secret: m.secret(name), Implicit: true}
+		}
+		c.Export, c.Implicit = class, c.Implicit && !slices.Contains(m.listed, class)
+		if m.Names.Classes[name] = c; m.exports(class) {
+			served[name] = class
+		}
+		if slices.Contains(m.code.GoClasses, name) {
+			m.warn("a node has a Go class %s, which runs in place of class %s; rename the Go class",
+				name, class)
+		}
+	}
+	return served, errors.Join(errs...)
+}
+
+// gone judges a class that the code does not export.
+func (m *migrator) gone(class, name string) error {
+	switch {
+	case name == "" || m.Names.Classes[name].Export != class:
+		return m.refuse("the code does not export class %s, which the Wrangler file declares; "+
+			"export it from the main module", class)
+	case slices.Contains(m.code.Empty, name) || mutAbandonsObjects():
+		return nil
+	case len(m.code.Declared) > 0:
+		return m.refuse(`class %s has objects, but the code does not export it; export it, or add `+
+			`%[1]q: {"type": "durable-object", "state": "deleted"} to exports, or the state `+
+			`"renamed" with "renamed_to"`, class)
+	}
+	return m.refuse(`class %s has objects, but the code does not export it; export it, or add the `+
+		`migration {"tag": %q, "deleted_classes": [%[1]q]}, or one with "renamed_classes": `+
+		`[{"from": %[1]q, "to": …}]`, class, m.freeTag())
+}
+
+func (m *migrator) freeTag() string {
+	for n := len(m.code.Migrations) + 1; ; n++ {
+		tag := fmt.Sprint("v", n)
+		if !slices.ContainsFunc(m.code.Migrations, func(e Migration) bool { return e.Tag == tag }) {
+			return tag
+		}
+	}
+}
+
+// bindings returns the name in the cluster for each binding.
+func (m *migrator) bindings(served map[string]string) (map[string]string, error) {
+	names := map[string]string{}
+	for name, class := range served {
+		names[class] = name
+	}
+	out := map[string]string{}
+	for _, binding := range keys(m.code.Bindings) {
+		class := m.code.Bindings[binding]
+		if out[binding] = names[class]; out[binding] != "" {
+			continue
+		}
+		if !slices.Contains(m.code.GoClasses, class) {
+			return nil, fmt.Errorf("the binding %s names class %s, which the code does not export and "+
+				"no node has; export it from the main module", binding, class)
+		}
+		if _, known := m.Names.Classes[class]; !known {
+			m.Names.Classes[class] = Class{Secret: m.secret(class)}
+		}
+		out[binding] = class
+	}
+	return out, nil
 }

@@ -1,0 +1,100 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// Sender sends a named request to the node with an ID, or to any node if that is empty. A
+// *client.Client is one. Any node takes every request, so a Sender may choose another.
+type Sender = ops.Sender
+
+const (
+	askTime  = 30 * time.Second // of all attempts of a request
+	askPause = 100 * time.Millisecond
+)
+
+// asker sends requests. It is safe for concurrent use.
+type asker struct {
+	sender Sender
+	// node has answered last. A request that names its node keeps its connection.
+	node atomic.Pointer[string]
+}
+
+// ask repeats a request while its failures may pass.
+func (a *asker) ask(ctx context.Context, name string, q *request) (*response, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	var before error // says more than that the time has run out
+	for began := time.Now(); ; {
+		r, err := a.once(transport.WithAttemptTimeout(ctx, time.Since(began)), name, q)
+		if err == nil || !ops.Passes(err) {
+			return r, err
+		}
+		if ctx.Err() == nil {
+			before = err
+		}
+		if !sleep(ctx, askPause) {
+			if errors.Is(ctx.Err(), context.Canceled) {
+				return nil, context.Cause(ctx)
+			}
+			return nil, fmt.Errorf("%w; if this persists, run doctor", cmp.Or(before, err))
+		}
+	}
+}
+
+func (a *asker) once(ctx context.Context, name string, q *request) (*response, error) {
+	body, err := actor.Marshal(q)
+	if err != nil {
+		return nil, transport.Refuse(transport.CodeOther, "cannot encode the request: %v", err)
+	}
+	to := ""
+	if node := a.node.Load(); node != nil {
+		var cancel context.CancelFunc // a silent node must not use up the time of the others
+		ctx, cancel = context.WithTimeout(ctx, transport.AttemptTimeout(ctx)+time.Second)
+		defer cancel()
+		to = *node
+	}
+	b, err := a.sender.Request(ctx, to, name, body)
+	if err != nil {
+		a.node.Store(nil)
+		if refusal, ok := transport.Answer(err); ok {
+			return nil, refusal // once, and not for each node that has said it
+		}
+		return nil, err
+	}
+	r, err := decode[response](b)
+	if err != nil {
+		return nil, transport.Refuse(transport.CodeOther, "cannot read the response: %v", err)
+	}
+	a.node.Store(&r.Node)
+	return r, nil
+}
+
+// isOld reports whether a node of 0.1.0 has refused a request. It has no code for that.
+func isOld(err error) bool {
+	e, ok := transport.Answer(err)
+	return ok && (strings.Contains(e.Text, "is not known here") ||
+		strings.HasSuffix(e.Text, "it takes one of the roles node"))
+}
+
+// sleep reports whether d has passed before the end of ctx.
+func sleep(ctx context.Context, d time.Duration) bool {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-t.C:
+		return ctx.Err() == nil
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,207 @@
+package deploy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// Limits of a version's assets.
+const (
+	MaxAssets      = 20_000
+	MaxAsset       = 25 << 20
+	MaxAssetsBytes = 256 << 20
+)
+
+// manifest is the file that describes a version, in JSON. Its hash names the version, so the same
+// project is the same version. Files are named by their hashes.
+type manifest struct {
+	Code    string `json:"code"`
+	Map     string `json:"map,omitempty"`
+	Sources string `json:"sources,omitempty"` // Sources, in JSON
+
+	Vars      map[string]json.RawMessage `json:"vars,omitempty"`
+	Required  []string                   `json:"required,omitempty"`
+	Bindings  map[string]string          `json:"bindings,omitempty"`
+	Missing   map[string]string          `json:"missing,omitempty"`
+	Assets    *manifestAssets            `json:"assets,omitempty"`
+	CPUMillis int64                      `json:"cpu_ms,omitempty"`
+
+	Migrations []plan.Migration         `json:"migrations,omitempty"`
+	Declared   map[string]plan.Declared `json:"declared,omitempty"`
+}
+
+type manifestAssets struct {
+	Binding          string            `json:"binding,omitempty"`
+	NotFoundHandling string            `json:"not_found_handling,omitempty"`
+	HTMLHandling     string            `json:"html_handling,omitempty"`
+	RunWorkerFirst   []string          `json:"run_worker_first,omitempty"`
+	Files            map[string]string `json:"files"`
+}
+
+// files returns all that the manifest names.
+func (m *manifest) files() []string {
+	all := []string{m.Code, m.Map, m.Sources}
+	if m.Assets != nil {
+		all = slices.AppendSeq(all, maps.Values(m.Assets.Files))
+	}
+	return all
+}
+
+func (a *asker) manifest(ctx context.Context, hash string) (*manifest, error) {
+	b, err := a.file(ctx, hash)
+	if err != nil {
+		return nil, err
+	}
+	m := new(manifest)
+	if err := json.Unmarshal(b, m); err != nil {
+		return nil, fmt.Errorf("cannot read version %s: %w", plan.VersionOf(hash), err)
+	}
+	return m, nil
+}
+
+// packed is an Upload as files.
+type packed struct {
+	manifest string
+	files    map[string][]byte // by hash
+	warnings []string
+}
+
+func (p *packed) add(content []byte) string {
+	hash := hashOf(content)
+	p.files[hash] = content
+	return hash
+}
+
+// addOptional leaves out a file that is too large.
+func (p *packed) addOptional(content []byte, what, effect string) string {
+	if len(content) > MaxFile {
+		p.warnings = append(p.warnings, fmt.Sprintf("%s over %d MiB, so %s", what, MaxFile>>20,
+			effect))
+	} else if len(content) > 0 {
+		return p.add(content)
+	}
+	return ""
+}
+
+// Check holds u against the limits. It needs no cluster.
+func (u *Upload) Check() error {
+	if len(u.Code) > MaxFile {
+		return fmt.Errorf("its bundle has %d bytes, and at most %d MiB are allowed; serve large "+
+			"files as assets", len(u.Code), MaxFile>>20)
+	}
+	if n := u.varBytes(); n > plan.MaxVariables {
+		return fmt.Errorf("its variables have %d bytes, and at most %d KiB are allowed", n,
+			plan.MaxVariables>>10)
+	}
+	if u.Assets == nil {
+		return nil
+	}
+	total := 0
+	for _, path := range slices.Sorted(maps.Keys(u.Assets.Files)) {
+		n := len(u.Assets.Files[path])
+		if total += n; n > MaxAsset {
+			return fmt.Errorf("the asset %s has %d bytes, and at most %d MiB are allowed; list it in "+
+				".assetsignore", path, n, MaxAsset>>20)
+		}
+	}
+	if n := len(u.Assets.Files); n > MaxAssets || total > MaxAssetsBytes {
+		return fmt.Errorf("it has %d assets with %d bytes, and at most %d with %d MiB are allowed; "+
+			"list some in .assetsignore", n, total, MaxAssets, MaxAssetsBytes>>20)
+	}
+	return nil
+}
+
+func (u *Upload) varBytes() (n int) {
+	for name, v := range u.Vars {
+		n += len(name) + len(v)
+	}
+	return n
+}
+
+func (u *Upload) pack() (*packed, error) {
+	if err := u.Check(); err != nil {
+		return nil, err
+	}
+	p := &packed{files: map[string][]byte{}}
+	m := manifest{Code: p.add(u.Code), Vars: u.Vars, Required: u.Required, Bindings: u.Bindings,
+		Missing: u.Missing, CPUMillis: u.CPU.Milliseconds(), Migrations: u.Migrations,
+		Declared: u.Declared}
+	m.Map = p.addOptional(u.Map, "the source map has", "stacks show the bundle's lines")
+	if u.Sources != nil {
+		b, err := json.Marshal(u.Sources)
+		if err != nil {
+			return nil, err
+		}
+		m.Sources = p.addOptional(b, "the sources have", "the console cannot edit this version")
+	}
+	if a := u.Assets; a != nil {
+		m.Assets = &manifestAssets{a.Binding, a.NotFoundHandling, a.HTMLHandling, a.RunWorkerFirst,
+			map[string]string{}}
+		for path, content := range a.Files {
+			m.Assets.Files[path] = p.add(content)
+		}
+	}
+	b, err := json.Marshal(&m)
+	if err != nil {
+		return nil, err
+	}
+	if len(b) > MaxFile {
+		return nil, errors.New("the list of its assets is too long; give them shorter paths")
+	}
+	p.manifest = p.add(b)
+	return p, nil
+}
+
+// code fetches the part of a Program that is the same under all tables.
+func (a *asker) code(ctx context.Context, hash string) (*program.Program, error) {
+	m, err := a.manifest(ctx, hash)
+	if err != nil {
+		return nil, err
+	}
+	p := &program.Program{Vars: m.Vars, Missing: m.Missing, Assets: (*program.Assets)(m.Assets),
+		CPU: time.Duration(m.CPUMillis) * time.Millisecond}
+	if p.Code, err = a.file(ctx, m.Code); err == nil && m.Map != "" {
+		p.Map, err = a.file(ctx, m.Map)
+	}
+	return p, err
+}
+
+// Download returns what was uploaded as a version that List names, without its Exports.
+func Download(ctx context.Context, s Sender, worker string, v *plan.Version) (*Upload, error) {
+	a := &asker{sender: s}
+	m, err := a.manifest(ctx, v.Manifest)
+	if err != nil {
+		return nil, err
+	}
+	get := func(hash string) (content []byte) {
+		if err == nil && hash != "" {
+			content, err = a.file(ctx, hash)
+		}
+		return content
+	}
+	u := &Upload{Worker: worker, Code: get(m.Code), Map: get(m.Map), Vars: m.Vars,
+		Required: m.Required, Bindings: m.Bindings, Missing: m.Missing, Migrations: m.Migrations,
+		Declared: m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond}
+	if b := get(m.Sources); b != nil {
+		err = json.Unmarshal(b, &u.Sources)
+	}
+	if a := m.Assets; a != nil {
+		u.Assets = &Assets{a.Binding, a.NotFoundHandling, a.HTMLHandling, a.RunWorkerFirst,
+			map[string][]byte{}}
+		for path, hash := range a.Files {
+			u.Assets.Files[path] = get(hash)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return u, nil
+}

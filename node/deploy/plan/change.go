@@ -1,0 +1,286 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Kind is what a deployment does.
+type Kind string
+
+// The kinds.
+const (
+	KindDeploy       Kind = "deploy"
+	KindRollback     Kind = "rollback"
+	KindPutSecret    Kind = "put-secret"
+	KindDeleteSecret Kind = "delete-secret"
+)
+
+// Change asks for a deployment.
+type Change struct {
+	ID      string `json:"id"` // random; the same in each attempt
+	Kind    Kind   `json:"kind"`
+	Worker  string `json:"worker"`
+	By      string `json:"by"`
+	Message string `json:"message"`
+
+	Code    *Code  `json:"code"`    // of KindDeploy
+	Version string `json:"version"` // of KindRollback: its first digits; empty: the one before
+	Secret  string `json:"secret"`
+	Value   string `json:"value"`
+
+	// The table's owner sets these.
+	At   int64  `json:"-"`
+	Seed []byte `json:"-"` // random, for the secrets of new classes
+}
+
+// Code describes a version whose files are uploaded.
+type Code struct {
+	Manifest string             `json:"manifest"`
+	Percent  int                `json:"percent"`
+	Hosts    *[]string          `json:"hosts"`    // nil: as before
+	Secrets  *map[string]string `json:"secrets"`  // nil: as before
+	Bindings map[string]string  `json:"bindings"` // names in the code, by those in env
+	Required []string           `json:"required"`
+	VarBytes int                `json:"var_bytes"`
+
+	Exports    []string            `json:"exports"`
+	Migrations []Migration         `json:"migrations"`
+	Declared   map[string]Declared `json:"declared"`
+	GoClasses  []string            `json:"go_classes"` // of all members
+	Reserved   []string            `json:"reserved"`   // other names that no class may get
+	Empty      []string            `json:"empty"`      // classes of the cluster without objects
+
+	// Dev makes warnings of the refusals that only protect a cluster's data, and the Worker becomes
+	// the only one. A developer renames things and changes branches all day.
+	Dev bool `json:"dev"`
+}
+
+const versionDigits = 12
+
+// VersionOf returns the ID of the version with a manifest.
+func VersionOf(manifest string) string { return manifest[:min(len(manifest), versionDigits)] }
+
+// draft is a deployment that is being computed.
+type draft struct {
+	*Pending
+	table *Table
+	c     *Change
+	dev   bool
+}
+
+func (t *Table) draft(c *Change) (*Pending, error) {
+	if err := c.Check(); err != nil {
+		return nil, err
+	}
+	d := draft{table: t, c: c, dev: c.Code != nil && c.Code.Dev}
+	w := cmp.Or(t.Workers[c.Worker], &Worker{Name: c.Worker}).clone()
+	d.Pending = &Pending{ID: c.ID, Expires: c.At + PendingTime.Milliseconds(), Worker: w,
+		Names: t.Names.clone(), Alone: d.dev}
+	var err error
+	switch c.Kind {
+	case KindDeploy:
+		err = d.deploy(c.Code)
+	case KindRollback:
+		err = d.rollback()
+	case KindPutSecret:
+		w.Secrets[c.Secret] = c.Value
+	case KindDeleteSecret:
+		if _, ok := w.Secrets[c.Secret]; !ok {
+			err = errors.New("it is not set; list the secrets to see their names")
+		}
+		delete(w.Secrets, c.Secret)
+	default:
+		err = fmt.Errorf("this node does not know changes of the kind %.40q; update it", c.Kind)
+	}
+	if err == nil && t.Workers[c.Worker] == nil && len(t.Workers) >= MaxWorkers && !d.Alone {
+		err = fmt.Errorf("a cluster has at most %d Workers", MaxWorkers)
+	}
+	if err == nil {
+		err = d.checkSecrets()
+	}
+	if err != nil {
+		return nil, err
+	}
+	w.History = last(append(w.History, Deployment{Number: t.Head.Number + 1, Kind: c.Kind,
+		Secret: c.Secret, By: c.By, At: c.At, Message: c.Message, Split: w.Split}), MaxVersions)
+	return d.Pending, nil
+}
+
+// Check refuses a change that no table would take.
+func (c *Change) Check() error {
+	secret := c.Kind == KindPutSecret || c.Kind == KindDeleteSecret
+	switch {
+	case c.ID == "" || len(c.ID) > 64 || (c.Code != nil) != (c.Kind == KindDeploy):
+		return errors.New("the request is incomplete")
+	case !isName(c.Worker):
+		return fmt.Errorf("%.100q cannot be the name of a Worker; use 1 to 255 letters, digits, "+
+			"dashes and underscores", c.Worker)
+	case len(c.Message) > MaxMessage || len(c.By) > MaxMessage:
+		return fmt.Errorf("the message or its author's name has over %d bytes; shorten it",
+			MaxMessage)
+	case secret && (c.Secret == "" || len(c.Secret) > 255 || !utf8.ValidString(c.Secret) ||
+		strings.ContainsFunc(c.Secret, func(r rune) bool { return r == '=' || unicode.IsControl(r) })):
+		// The text is not shown: it may be NAME=VALUE.
+		return errors.New("a secret's name has 1 to 255 bytes, without = and control characters")
+	case c.Code != nil && (c.Code.Percent < 0 || c.Code.Percent > 100):
+		return fmt.Errorf("%d is no percentage; use 0 to 100", c.Code.Percent)
+	case c.Code != nil && len(c.Code.Manifest) < versionDigits:
+		return errors.New("the request names no manifest")
+	}
+	return nil
+}
+
+func isName(s string) bool {
+	return s != "" && len(s) <= 255 &&
+		!strings.ContainsFunc(s, func(r rune) bool { return !isWord(r) && r != '-' })
+}
+
+// refuse returns an error, or in dev notes it as a warning.
+func (d *draft) refuse(format string, args ...any) error {
+	if d.dev {
+		d.warn(format, args...)
+		return nil
+	}
+	return fmt.Errorf(format, args...)
+}
+
+func (d *draft) warn(format string, args ...any) {
+	d.Warnings = append(d.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (d *draft) deploy(code *Code) error {
+	w := d.Worker
+	v := Version{ID: VersionOf(code.Manifest), Manifest: code.Manifest, By: d.c.By, At: d.c.At,
+		Message: d.c.Message, Required: code.Required, VarBytes: code.VarBytes}
+	if w.Split.Next != "" && v.ID != w.Split.Next && v.ID != w.Split.Stable && !d.dev {
+		return fmt.Errorf("versions %s and %s share its objects, and a third cannot join them; "+
+			"first send all to one of them with rollback VERSION", w.Split.Stable, w.Split.Next)
+	}
+	if code.Secrets != nil {
+		w.Secrets = clone(*code.Secrets)
+	}
+	if err := d.setHosts(code.Hosts); err != nil {
+		return err
+	}
+	migrated, err := d.migrate(code, &v)
+	if err != nil {
+		return err
+	}
+	if old := w.Version(w.Split.Stable); old == nil || migrated || !maps.Equal(old.Classes, v.Classes) {
+		w.Era++
+	}
+	v.Era = w.Era
+	switch stable := w.Version(w.Split.Stable); {
+	case code.Percent == 100:
+		w.sendAllTo(v.ID)
+	case stable == nil:
+		return errors.New("no other version could get the rest; deploy the first one at 100 %")
+	case stable.Era != v.Era && !mutSplitsMigrations():
+		// All objects of a class must have code for it, under the name that their callers use.
+		return errors.New("it changes the classes, and a migration cannot be split; deploy it at " +
+			"100 %")
+	case stable.ID == v.ID:
+		return fmt.Errorf("%s is the stable version, and gets what the other one does not; change "+
+			"the code, or deploy it at 100 %%", v.ID)
+	default:
+		w.Split.Next, w.Split.Percent = v.ID, code.Percent
+	}
+	w.keep(v)
+	return nil
+}
+
+func (w *Worker) sendAllTo(version string) {
+	if version != w.Split.Stable {
+		w.Previous = w.Split.Stable
+	}
+	w.Split = Split{Stable: version}
+}
+
+// keep adds a version, and lets the oldest go that neither runs nor is the one to roll back to.
+func (w *Worker) keep(v Version) {
+	if old := w.Version(v.ID); old != nil {
+		v.By, v.At, v.Message = old.By, old.At, cmp.Or(v.Message, old.Message)
+	}
+	w.Versions = append(slices.DeleteFunc(w.Versions, func(o Version) bool { return o.ID == v.ID }), v)
+	if len(w.Versions) > MaxVersions {
+		i := slices.IndexFunc(w.Versions, func(o Version) bool {
+			return o.ID != w.Split.Stable && o.ID != w.Split.Next && o.ID != w.Previous ||
+				mutDropsOldest()
+		})
+		w.Versions = slices.Delete(w.Versions, i, i+1)
+	}
+}
+
+func (d *draft) rollback() error {
+	w, want := d.Worker, strings.ToLower(d.c.Version)
+	switch {
+	case w.Split.Stable == "":
+		return errors.New("it is not deployed; check its name")
+	case want != "":
+	case w.Split.Next != "":
+		want = w.Split.Stable
+	case w.Previous == "":
+		return errors.New("no version had 100 % before this one")
+	default:
+		want = w.Previous
+	}
+	found := slices.DeleteFunc(slices.Clone(w.Versions),
+		func(v Version) bool { return !strings.HasPrefix(v.ID, want) })
+	switch {
+	case len(found) == 0:
+		return fmt.Errorf("it has no version %.64q; the deployments list the %d that are kept", want,
+			MaxVersions)
+	case len(found) > 1:
+		return fmt.Errorf("several versions begin with %s; give more digits", want)
+	case found[0].Era != w.Era && !mutRollsOverMigrations():
+		return fmt.Errorf("a migration has changed the classes since version %s; deploy its code "+
+			"with today's classes instead", found[0].ID)
+	}
+	w.sendAllTo(found[0].ID)
+	return nil
+}
+
+// checkSecrets holds the secrets against each version that is to run. No error shows a value.
+func (d *draft) checkSecrets() error {
+	w, size, vars := d.Worker, 0, 0
+	for name, value := range w.Secrets {
+		size += len(name) + len(value)
+	}
+	for _, v := range w.Running() {
+		vars = max(vars, v.VarBytes)
+		var errs []error
+		for _, name := range v.Required {
+			if _, set := w.Secrets[name]; set {
+				continue
+			}
+			remedy := "set it with secret put " + name
+			if d.dev {
+				remedy = "add it to .dev.vars"
+			} else if d.c.Kind == KindDeleteSecret {
+				remedy = "first deploy a version that does not"
+			}
+			errs = append(errs, d.refuse("version %s requires the secret %s; %s", v.ID, name, remedy))
+		}
+		for _, name := range keys(v.Bindings) {
+			if _, set := w.Secrets[name]; set {
+				errs = append(errs, d.refuse("%s is both a secret and a binding of version %s; "+
+					"rename one", name, v.ID))
+			}
+		}
+		if err := errors.Join(errs...); err != nil {
+			return err
+		}
+	}
+	if size+vars > MaxVariables {
+		return fmt.Errorf("its secrets and variables have %d bytes, and at most %d KiB are allowed",
+			size+vars, MaxVariables>>10)
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package plan
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const maxClassName = 64 // as actor.MaxClassBytes
+
+var errClasses = fmt.Errorf("a cluster has at most %d classes of Workers, with the deleted ones",
+	MaxClasses)
+
+// live returns the names in the cluster of a Worker's classes, by their names in the code.
+func (n Names) live(worker string) map[string]string {
+	all := map[string]string{}
+	for name, c := range n.Classes {
+		if c.Worker == worker && worker != "" && !c.Deleted {
+			all[c.Export] = name
+		}
+	}
+	return all
+}
+
+// freeName returns the name in the cluster for a new class: its own, or else WORKER_Class.
+//
+// No name is given twice, not even that of a deleted class. Its objects may still be stored, and the
+// new class would start with their data.
+func (d *draft) freeName(class string, code *Code) string {
+	free := func(name string) bool {
+		c, used := d.Names.Classes[name]
+		return (!used || c.Deleted && mutReusesNames()) && name == asClassName(name, "") &&
+			!slices.Contains(code.GoClasses, name) && !slices.Contains(code.Reserved, name)
+	}
+	name, long := class, d.Worker.Name+"_"+class
+	if !free(name) {
+		name = asClassName(long, "")
+	}
+	for n := 2; !free(name); n++ {
+		name = asClassName(long, fmt.Sprint("_", n))
+	}
+	return name
+}
+
+// asClassName makes a valid name of a class that ends in suffix.
+func asClassName(s, suffix string) string {
+	s = strings.Map(func(r rune) rune {
+		if isWord(r) {
+			return r
+		}
+		return '_'
+	}, s)
+	if s == "" || s[0] == '_' || s[0] <= '9' {
+		s = "W" + s
+	}
+	return s[:min(len(s), maxClassName-len(suffix))] + suffix
+}
+
+func isWord(r rune) bool {
+	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_'
+}
+
+func (d *draft) secret(class string) []byte {
+	mac := hmac.New(sha256.New, d.c.Seed)
+	mac.Write([]byte(class))
+	return mac.Sum(nil)
+}
+
+// takeOver gives the only Worker of dev the classes of others that it exports. So its objects stay
+// when the project gets another name, or when `dev --from` reads those of another environment.
+func (d *draft) takeOver(code *Code) {
+	if !d.Alone {
+		return
+	}
+	own := d.Names.live(d.Worker.Name)
+	for _, name := range keys(d.Names.Classes) {
+		c := d.Names.Classes[name]
+		if c.Worker != "" && !c.Deleted && own[c.Export] == "" &&
+			slices.Contains(code.Exports, c.Export) {
+			if tag := d.Names.Tags[c.Worker]; len(own) == 0 && tag != "" {
+				d.Names.Tags[d.Worker.Name] = tag
+			}
+			c.Worker, own[c.Export] = d.Worker.Name, name
+			d.Names.Classes[name] = c
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package plan
+
+import (
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"strings"
+)
+
+// Bucket returns a number from 0 to 99 for an object or a version key. What has a bucket below
+// Split.Percent gets Split.Next. So a higher percentage moves nothing back. All processes must agree
+// on the number, so the function never changes.
+func Bucket(parts ...string) int {
+	h := fnv.New64a()
+	for _, p := range parts {
+		_, _ = h.Write([]byte(p)) // a hash does not fail
+		_, _ = h.Write([]byte{0})
+	}
+	x := h.Sum64() // keys that differ only at the end need the mixing
+	x = (x ^ x>>33) * 0xff51afd7ed558ccd
+	return int((x ^ x>>33) % 100)
+}
+
+// TakesNext reports whether a bucket gets the next version.
+func (s Split) TakesNext(bucket int) bool { return s.Next != "" && bucket < s.Percent }
+
+// Host returns a host as tables have it: in lower case, without a port or a final dot.
+func Host(s string) string {
+	if i := strings.LastIndexByte(s, ':'); i > strings.LastIndexByte(s, ']') {
+		s = s[:i]
+	}
+	return strings.ToLower(strings.TrimSuffix(s, "."))
+}
+
+func isHost(s string) bool {
+	if inner, ok := strings.CutPrefix(s, "["); ok {
+		return strings.TrimLeft(inner, "0123456789abcdef:.") == "]"
+	}
+	return len(s) <= 253 &&
+		!slices.ContainsFunc(strings.Split(s, "."), func(l string) bool { return !isName(l) })
+}
+
+// setHosts holds that each request has at most one Worker.
+func (d *draft) setHosts(hosts *[]string) error {
+	w := d.Worker
+	if hosts != nil {
+		w.Hosts = nil
+		for _, given := range *hosts {
+			h := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(given), "."))
+			if !isHost(h) {
+				return fmt.Errorf("%.100q is no host; give a name such as chat.example.com, in ASCII, "+
+					"without scheme, port, path or *", given)
+			}
+			w.Hosts = append(w.Hosts, h)
+		}
+		slices.Sort(w.Hosts)
+		if w.Hosts = slices.Compact(w.Hosts); len(w.Hosts) > MaxHosts {
+			return fmt.Errorf("a Worker has at most %d hosts", MaxHosts)
+		}
+	}
+	for _, name := range keys(d.table.Workers) {
+		other := d.table.Workers[name]
+		if name == w.Name || other.Split.Stable == "" || d.Alone {
+			continue
+		}
+		if len(w.Hosts) == 0 && len(other.Hosts) == 0 {
+			return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one of the "+
+				"two a --host", name)
+		}
+		for _, h := range w.Hosts {
+			if slices.Contains(other.Hosts, h) {
+				return fmt.Errorf("the Worker %s has the host %s; first deploy that one with another "+
+					"--host", name, h)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,184 @@
+package plan
+
+import (
+	"maps"
+	"slices"
+)
+
+// Limits of a table.
+const (
+	MaxWorkers   = 32
+	MaxVersions  = 20        // of each Worker; also the length of its history
+	MaxVariables = 256 << 10 // bytes of a Worker's secrets and variables, with their names
+	MaxClasses   = 4096      // including deleted ones
+	MaxMessage   = 1024      // bytes
+	MaxHosts     = 100       // of each Worker
+)
+
+// Format is that of the tables that this version writes. It cannot read a higher one.
+const Format = 1
+
+// Table says what a cluster runs. It and its parts are stored and sent under the names in the tags,
+// so those never change. Times are Unix milliseconds.
+type Table struct {
+	Head    Head               `json:"head"`
+	Names   Names              `json:"names"`
+	Workers map[string]*Worker `json:"workers"`
+	// Pending are all computed from the table of this number. The oldest is first.
+	Pending []*Pending `json:"pending"`
+}
+
+// Head orders tables.
+type Head struct {
+	Format   int    `json:"format"`
+	Number   uint64 `json:"number"`   // counts deployments
+	Revision uint64 `json:"revision"` // counts all changes, also announcements
+	// Done are the IDs of the last deployments. The last is that of Number.
+	Done []string `json:"done"`
+}
+
+// Names is the part of a table that stored objects depend on. It has no code, and none of a Worker's
+// secrets, so an export has it for readers too.
+type Names struct {
+	Classes map[string]Class  `json:"classes"` // by their names in the cluster; none is removed
+	Tags    map[string]string `json:"tags"`    // of each Worker's last migration
+}
+
+// Class is a name in the cluster.
+type Class struct {
+	Worker   string `json:"worker"` // empty: a Go class that a binding names
+	Export   string `json:"export"` // its name in the Worker's code
+	Secret   []byte `json:"secret"` // makes the text of its IDs
+	Deleted  bool   `json:"deleted"`
+	Implicit bool   `json:"implicit"` // a binding has created it, and no migration yet
+}
+
+// Worker is a deployed project.
+type Worker struct {
+	Name  string   `json:"name"`
+	Hosts []string `json:"hosts"` // none: it gets all other requests
+	// Secrets belong to no version. So a rollback does not bring back one that has leaked.
+	Secrets  map[string]string `json:"secrets"`
+	Versions []Version         `json:"versions"` // the one that was deployed last is last
+	Split    Split             `json:"split"`
+	Previous string            `json:"previous"` // the version that had 100 % before Split.Stable
+	Era      int               `json:"era"`      // counts the deployments that had a migration
+	History  []Deployment      `json:"history"`  // the newest is last
+}
+
+// Split says which versions run.
+type Split struct {
+	Stable  string `json:"stable"` // empty: the Worker has only secrets so far
+	Next    string `json:"next"`   // empty: Stable has 100 %
+	Percent int    `json:"percent"`
+}
+
+// Version is a Worker's code with its configuration.
+type Version struct {
+	ID       string `json:"id"`       // the first digits of Manifest
+	Manifest string `json:"manifest"` // the hash of the file that names all its other files
+	By       string `json:"by"`
+	At       int64  `json:"at"`
+	Message  string `json:"message"`
+	Era      int    `json:"era"`
+
+	Classes  map[string]string `json:"classes"`  // their names in the code, by those in the cluster
+	Bindings map[string]string `json:"bindings"` // names in the cluster, by those in env
+	Required []string          `json:"required"` // secrets
+	VarBytes int               `json:"var_bytes"`
+}
+
+// Deployment is an entry of a Worker's history.
+type Deployment struct {
+	Number  uint64 `json:"number"`
+	Kind    Kind   `json:"kind"`
+	Secret  string `json:"secret"` // its name
+	By      string `json:"by"`
+	At      int64  `json:"at"`
+	Message string `json:"message"`
+	Split   Split  `json:"split"`
+}
+
+// Pending is a deployment that is announced.
+type Pending struct {
+	ID      string  `json:"id"`
+	Expires int64   `json:"expires"`
+	Worker  *Worker `json:"worker"`
+	Names   Names   `json:"names"`
+	Alone   bool    `json:"alone"` // all other Workers go
+
+	Deleted  []string `json:"deleted"` // classes, by their names in the cluster
+	Warnings []string `json:"warnings"`
+}
+
+// Version returns a version that is kept, or nil.
+func (w *Worker) Version(id string) *Version {
+	if i := slices.IndexFunc(w.Versions, func(v Version) bool { return v.ID == id }); i >= 0 {
+		return &w.Versions[i]
+	}
+	return nil
+}
+
+// Running returns the stable version, and then the next one if there is a split.
+func (w *Worker) Running() (all []*Version) {
+	for _, id := range []string{w.Split.Stable, w.Split.Next} {
+		if v := w.Version(id); v != nil {
+			all = append(all, v)
+		}
+	}
+	return all
+}
+
+// Manifests returns those of all versions that are kept or announced, sorted. No other file is
+// needed.
+func (t *Table) Manifests() (all []string) {
+	workers := slices.Collect(maps.Values(t.Workers))
+	for _, p := range t.Pending {
+		if !mutForgetsPending() {
+			workers = append(workers, p.Worker)
+		}
+	}
+	for _, w := range workers {
+		for _, v := range w.Versions {
+			all = append(all, v.Manifest)
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Redacted returns the table without secrets and announcements. The names of secrets stay.
+func (t *Table) Redacted() *Table {
+	out := &Table{Head: t.Head, Names: t.Names.clone(), Workers: map[string]*Worker{}}
+	for name, c := range out.Names.Classes {
+		c.Secret = nil
+		out.Names.Classes[name] = c
+	}
+	for name, w := range t.Workers {
+		out.Workers[name] = w.clone()
+		for secret := range w.Secrets {
+			out.Workers[name].Secrets[secret] = ""
+		}
+	}
+	return out
+}
+
+func (w *Worker) clone() *Worker {
+	c := *w
+	c.Secrets, c.Versions, c.History = clone(w.Secrets), slices.Clone(w.Versions),
+		slices.Clone(w.History)
+	return &c
+}
+
+func (n Names) clone() Names { return Names{clone(n.Classes), clone(n.Tags)} }
+
+// clone never returns nil.
+func clone[V any](m map[string]V) map[string]V {
+	c := make(map[string]V, len(m))
+	maps.Copy(c, m)
+	return c
+}
+
+func keys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+
+func last[T any](s []T, n int) []T { return s[max(0, len(s)-n):] }

@@ -1,0 +1,216 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// Node is what a Service needs of its node.
+type Node interface {
+	ID() ring.NodeID
+	Ring() *ring.Ring // nil before the first
+	Alive() []ring.NodeID
+	Ask(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error)
+	// AtOwner has the owner of the object that Service.Target finds in body run Service.Here.
+	AtOwner(ctx context.Context, body []byte) ([]byte, error)
+	Stored(ring.ShardID) (r shard.Reader, t shard.Token, ok bool)
+	Deliver(ring.ShardID, *host.Call)
+}
+
+// Service answers the requests about deployments on one node. A node without --workers has one too:
+// it may own the table or a file, and others must be able to read them. It is safe for concurrent
+// use.
+type Service struct {
+	node     Node
+	follower *Follower // nil without --workers
+	self     member
+	local    *asker
+	reports  reports
+	needed   needed
+}
+
+// NewService returns the Service of a node. f is nil without --workers. classes are the names of
+// those in Go, and reserved those that no binding may name.
+func NewService(n Node, f *Follower, classes, reserved []string) *Service {
+	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
+	s.self = member{Workers: f != nil, Classes: classes,
+		Reserved: append([]string{access.ClassTable, access.ClassFile}, reserved...)}
+	s.local = &asker{sender: s}
+	return s
+}
+
+// Classes returns the classes that the node must host: none without --workers.
+func (s *Service) Classes() []actor.Class {
+	if s.follower == nil {
+		return nil
+	}
+	newFile := func(_ context.Context, state *actor.State) (*fileObject, error) {
+		return &fileObject{state.ID().Key, state.Storage(), s.isNeeded}, nil
+	}
+	// Thousands of files may be touched at once, and none keeps anything in memory.
+	brief := actor.IdleTimeout(5 * time.Second)
+	return []actor.Class{actor.Define(access.ClassTable, newTableObject, brief),
+		actor.Define(access.ClassFile, newFile, brief)}
+}
+
+// Follow runs the node's Follower, if it has one, until ctx ends.
+func (s *Service) Follow(ctx context.Context) {
+	if s.follower != nil {
+		s.follower.run(ctx, s, s.node.ID().String())
+	}
+}
+
+// Requests returns the handlers of the requests, by name.
+func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
+	all := map[string]func(context.Context, []byte) ([]byte, error){}
+	for _, name := range []string{requestTable, requestFile, requestList, requestMembers, requestPut,
+		requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere} {
+		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
+			return s.answer(ctx, name, body)
+		}
+	}
+	return all
+}
+
+// Request implements Sender for this process.
+func (s *Service) Request(ctx context.Context, _, name string, body []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, transport.AttemptTimeout(ctx))
+	defer cancel()
+	return s.answer(ctx, name, body)
+}
+
+func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte, error) {
+	q, err := decode[request](body)
+	if err != nil {
+		return nil, transport.Refuse(transport.CodeOther, "cannot read the request %q", name)
+	}
+	r := response{Node: s.node.ID().String()}
+	switch {
+	case name == requestHere:
+		s.follower.wake()
+		r.Members = []member{s.self}
+		return actor.Marshal(&r)
+	case s.node.Ring() == nil:
+		return nil, transport.Refuse(transport.CodeBusy, "the cluster is forming")
+	case name == requestMembers:
+		r.Members = s.askMembers(ctx)
+		return actor.Marshal(&r)
+	}
+	// The sender's rights were checked for name. A Name in its body must not count.
+	q.Name = name
+	if body, err = actor.Marshal(q); err != nil {
+		return nil, err
+	}
+	b, err := s.node.AtOwner(ctx, body)
+	if err == nil && (name == requestAnnounce || name == requestSwitch) {
+		go s.askMembers(context.Background()) // it wakes them; who misses it asks within a second
+	}
+	return b, err
+}
+
+// membersTime leaves time for the response within transport.MinAttemptTimeout.
+const membersTime = 1500 * time.Millisecond
+
+// askMembers asks all members that may be alive what they can do.
+func (s *Service) askMembers(ctx context.Context) []member {
+	ctx, cancel := context.WithTimeout(ctx, membersTime)
+	defer cancel()
+	body, _ := actor.Marshal(&request{}) // it has no value that could fail
+	members, alive := s.node.Ring().Members(), s.node.Alive()
+	all := make([]member, len(members))
+	var wg sync.WaitGroup
+	for i, m := range members {
+		wg.Go(func() {
+			is := member{Silent: true}
+			if m.ID == s.node.ID() {
+				s.follower.wake()
+				is = s.self
+			} else if slices.Contains(alive, m.ID) {
+				is = memberOf(s.node.Ask(ctx, m.ID, requestHere, body))
+			}
+			is.Node, is.Addr = m.ID.String(), m.Addr
+			all[i] = is
+		})
+	}
+	wg.Wait()
+	return all
+}
+
+func memberOf(b []byte, err error) member {
+	if err == nil {
+		if r, err := decode[response](b); err == nil && len(r.Members) == 1 {
+			return r.Members[0]
+		}
+	}
+	return member{Old: isOld(err), Silent: !isOld(err)}
+}
+
+// needed remembers the files that the versions of a table need.
+type needed struct {
+	turn      chan struct{} // holds a value while a goroutine uses the fields below
+	revision  uint64
+	manifests []string
+	files     map[string]bool
+}
+
+// isNeeded reports whether a version in the newest table has a file.
+func (s *Service) isNeeded(ctx context.Context, hash string) (bool, error) {
+	// The requests are the node's own, not those of the event that waits for them.
+	own, cancel := context.WithTimeout(context.Background(), askTime)
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	n := &s.needed
+	select {
+	case n.turn <- struct{}{}:
+		defer func() { <-n.turn }()
+	case <-own.Done():
+		return false, own.Err()
+	}
+	r, err := s.local.ask(own, requestTable, &request{Revision: n.revision, Fresh: true})
+	if err != nil || r.Table == nil {
+		return n.files[hash], err
+	}
+	if manifests := r.Table.Manifests(); !slices.Equal(manifests, n.manifests) {
+		files := map[string]bool{}
+		for _, hash := range manifests {
+			m, err := s.local.manifest(own, hash)
+			if err != nil {
+				return false, err
+			}
+			for _, file := range append(m.files(), hash) {
+				files[file] = true
+			}
+		}
+		n.manifests, n.files = manifests, files
+	}
+	n.revision = r.Table.Head.Revision
+	return n.files[hash], nil
+}
+
+// Adopt stores the value of KeyNames from an export, in the table's shard, which this node owns.
+func (s *Service) Adopt(ctx context.Context, at ring.ShardID, value []byte) error {
+	names, err := decode[plan.Names](value)
+	if err != nil {
+		return fmt.Errorf("cannot read the names of the classes: %w", err)
+	}
+	return s.update(ctx, at, func(t *plan.Table) error { return t.Adopt(*names) })
+}
+
+// Served returns the classes of Workers that the node serves, sorted. ok is false without --workers.
+func (s *Service) Served() (classes []string, ok bool) {
+	if s.follower == nil {
+		return nil, false
+	}
+	return s.follower.Classes(), true
+}

@@ -1,0 +1,185 @@
+package deploy
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// view is a table with its programs. It never changes.
+type view struct {
+	table    *plan.Table
+	programs map[programKey]*program.Program // that run
+	keys     map[programKey]bool             // of those, and of the announced ones
+	classes  map[string]*route
+	hosts    map[string]*route // "" has the Worker without hosts
+	coming   map[string]bool   // classes of announcements
+}
+
+// route is what a Worker runs.
+type route struct {
+	split        plan.Split
+	stable, next *program.Program
+}
+
+func (r *route) pick(bucket func() int) *program.Program {
+	if r.next != nil && r.split.TakesNext(bucket()) {
+		return r.next
+	}
+	return r.stable
+}
+
+// programKey is equal for equal programs.
+type programKey struct {
+	manifest string
+	rest     [sha256.Size]byte
+}
+
+func keyOf(w *plan.Worker, v *plan.Version, n plan.Names) programKey {
+	sum := sha256.New() // %q prints maps sorted, and keeps bytes that are not UTF-8
+	fmt.Fprintf(sum, "%q %q %q %q", w.Name, w.Secrets, v.Bindings, classesOf(v, n))
+	return programKey{v.Manifest, [sha256.Size]byte(sum.Sum(nil))}
+}
+
+func classesOf(v *plan.Version, n plan.Names) map[string]program.Class {
+	all := map[string]program.Class{}
+	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(v.Classes)),
+		maps.Values(v.Bindings)) {
+		all[name] = program.Class{Export: v.Classes[name], Secret: n.Classes[name].Secret}
+	}
+	return all
+}
+
+// build adds the programs of a Worker to built. It fetches those that the process lacks.
+func (f *Follower) build(ctx context.Context, w *plan.Worker, n plan.Names,
+	built map[programKey]*program.Program) error {
+	for _, v := range w.Running() {
+		key := keyOf(w, v, n)
+		f.mu.Lock()
+		p := f.programs[key]
+		f.mu.Unlock()
+		if p == nil {
+			var err error
+			if p, err = f.asker.code(ctx, v.Manifest); err != nil {
+				return fmt.Errorf("version %s of %s: %w", v.ID, w.Name, err)
+			}
+			p.Worker, p.Version, p.Secrets = w.Name, v.ID, w.Secrets
+			p.Bindings, p.Classes = v.Bindings, classesOf(v, n)
+			maps.DeleteFunc(p.Vars, func(name string, _ json.RawMessage) bool {
+				_, hidden := w.Secrets[name]
+				return hidden
+			})
+		}
+		built[key] = p
+	}
+	return nil
+}
+
+func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
+	out := &view{table: t, programs: programs, keys: map[programKey]bool{},
+		classes: map[string]*route{}, hosts: map[string]*route{}, coming: map[string]bool{}}
+	for _, w := range t.Workers {
+		r := &route{split: w.Split}
+		for _, v := range w.Running() {
+			key := keyOf(w, v, t.Names)
+			if out.keys[key] = true; r.stable == nil {
+				r.stable = programs[key]
+			} else {
+				r.next = programs[key]
+			}
+			for name := range v.Classes {
+				out.classes[name] = r
+			}
+		}
+		for _, h := range w.Hosts {
+			out.hosts[h] = r
+		}
+		if len(w.Hosts) == 0 && r.stable != nil {
+			out.hosts[""] = r
+		}
+	}
+	for _, p := range t.Pending {
+		for _, v := range p.Worker.Running() {
+			out.keys[keyOf(p.Worker, v, p.Names)] = true
+			for name := range v.Classes {
+				out.coming[name] = true
+			}
+		}
+	}
+	return out
+}
+
+// Serves implements program.Source. An announced class counts: a process that has switched may call
+// it before this one has. The owner then finds no Program, and must Refresh.
+func (f *Follower) Serves(class string) bool {
+	v := f.view.Load()
+	return v == nil || v.classes[class] != nil || v.coming[class]
+}
+
+// Classes implements program.Source.
+func (f *Follower) Classes() []string {
+	if v := f.view.Load(); v != nil {
+		return slices.Sorted(maps.Keys(v.classes))
+	}
+	return nil
+}
+
+// ForObject implements program.Source.
+func (f *Follower) ForObject(id actor.ID) *program.Program {
+	if v := f.view.Load(); v != nil {
+		if r := v.classes[id.Class]; r != nil {
+			return r.pick(func() int { return plan.Bucket(id.Class, id.Key) })
+		}
+	}
+	return nil
+}
+
+// firstTime is how long after its start a process lets requests wait for the first table. They would
+// get a 404, or the pages of the program.
+const firstTime = 10 * time.Second
+
+// Pick returns the Program that serves a request of the web port, or nil if no Worker does.
+func (f *Follower) Pick(r *http.Request) *program.Program { return f.pick(r, true) }
+
+// PickByHost is Pick for a program with pages of its own: a Worker without hosts gets nothing.
+func (f *Follower) PickByHost(r *http.Request) *program.Program { return f.pick(r, false) }
+
+func (f *Follower) pick(r *http.Request, others bool) *program.Program {
+	if f.view.Load() == nil {
+		select {
+		case <-f.first:
+		case <-time.After(firstTime - time.Since(f.born)):
+		case <-r.Context().Done():
+		}
+	}
+	v := f.view.Load()
+	if v == nil {
+		return nil
+	}
+	var to *route
+	if host := plan.Host(r.Host); host != "" {
+		to = v.hosts[host]
+	}
+	if to == nil && others {
+		to = v.hosts[""]
+	}
+	if to == nil {
+		return nil
+	}
+	return to.pick(func() int {
+		if key := r.Header.Get("Cloudflare-Workers-Version-Key"); key != "" {
+			return plan.Bucket(key)
+		}
+		return rand.IntN(100)
+	})
+}

@@ -1,0 +1,82 @@
+package deploy
+
+import (
+	"reflect"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// The requests. Any node takes them, and package access says from whom. The body is a request, the
+// answer a response, both in msgpack under the names in the tags.
+const (
+	// For processes that run code.
+	requestTable = "workers.table" // Revision, Fresh, Report → Table, unless it has that Revision
+	requestFile  = "workers.file"  // Hash, Part → Data, Size
+	// For operators. Each may be repeated, and may arrive late.
+	requestList     = "workers.list"     // → Table without secrets, Reports without errors
+	requestMembers  = "workers.members"  // → Members
+	requestPut      = "workers.put"      // Hash, Size, Part, Data → Complete
+	requestAnnounce = "workers.announce" // Change → Pending without secrets
+	requestProgress = "workers.progress" // ID → Reports, Announced
+	requestSwitch   = "workers.switch"   // ID → Number
+	requestAbort    = "workers.abort"    // ID → Number, if it is too late
+	// Between nodes: → Members, with this one alone. It also makes the node ask for the table now.
+	requestHere = "workers.here"
+)
+
+type request struct {
+	// Name is set only between nodes, for the object's owner.
+	Name string `json:"name,omitempty"`
+
+	Revision uint64       `json:"revision,omitempty"`
+	Fresh    bool         `json:"fresh,omitempty"` // no newer table may exist when the request arrives
+	Report   *plan.Report `json:"report,omitempty"`
+
+	Hash string `json:"hash,omitempty"`
+	Size int    `json:"size,omitempty"`
+	Part int    `json:"part,omitempty"` // in a put, askOnly or the part's number
+	Data []byte `json:"data,omitempty"`
+
+	Change *plan.Change `json:"change,omitempty"`
+	ID     string       `json:"id,omitempty"`
+}
+
+// askOnly in place of a part only asks whether a file is complete.
+const askOnly = -1
+
+type response struct {
+	Node string `json:"node,omitempty"` // the ID of the node that has made the response
+
+	Table   *plan.Table   `json:"table,omitempty"`
+	Reports []plan.Report `json:"reports,omitempty"`
+	Members []member      `json:"members,omitempty"`
+
+	Data     []byte `json:"data,omitempty"`
+	Size     int    `json:"size,omitempty"`
+	Complete bool   `json:"complete,omitempty"`
+
+	Pending   *plan.Pending `json:"pending,omitempty"`
+	Announced bool          `json:"announced,omitempty"`
+	Number    uint64        `json:"number,omitempty"`
+}
+
+// member is what a node can do.
+type member struct {
+	Node     string   `json:"node"`
+	Addr     string   `json:"addr"`
+	Silent   bool     `json:"silent,omitempty"`
+	Old      bool     `json:"old,omitempty"` // it does not know the request
+	Workers  bool     `json:"workers,omitempty"`
+	Classes  []string `json:"classes,omitempty"`  // in Go
+	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
+}
+
+func decode[T any](b []byte) (*T, error) {
+	if err := transport.ValidateFor(reflect.TypeFor[T](), false, b); err != nil {
+		return nil, err
+	}
+	v := new(T)
+	return v, actor.Unmarshal(b, v)
+}

@@ -1,0 +1,60 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// isFamily reports whether a class serves those of Workers, and not its own name.
+func isFamily(c actor.Class) bool { return c.Err() == nil && c.Options().Family != nil }
+
+// newWorkers returns the service that stores deployments.
+func (n *Node) newWorkers(classes []actor.Class) *deploy.Service {
+	var inGo, reserved []string
+	for _, c := range classes {
+		if isFamily(c) {
+			reserved = append(reserved, c.Name())
+		} else {
+			inGo = append(inGo, c.Name())
+		}
+	}
+	return deploy.NewService(forWorkers{n}, n.cfg.Workers, inGo, reserved)
+}
+
+func (n *Node) warnOfWorkers() {
+	if n.cfg.Workers != nil && n.cfg.TLS == "" && !onLoopback(n.ln.Addr().String()) {
+		n.security.log.Warn("anyone who reaches this node can run code on it, and read the secrets "+
+			"of Workers", "advice", "start all nodes with --tls, or without --workers",
+			"addr", n.self.Addr)
+	}
+}
+
+// forWorkers implements deploy.Node.
+type forWorkers struct{ *Node }
+
+func (w forWorkers) Alive() []ring.NodeID { return w.known.alive() }
+
+func (w forWorkers) Ask(ctx context.Context, id ring.NodeID, name string,
+	body []byte) ([]byte, error) {
+	p := w.inbound.peers.Load()
+	if p == nil {
+		return nil, errors.New("the node does not run yet")
+	}
+	return p.AskOften(ctx, id, name, body)
+}
+
+func (w forWorkers) AtOwner(ctx context.Context, body []byte) ([]byte, error) {
+	return w.admin.AtWorkersOwner(ctx, body)
+}
+
+func (w forWorkers) Stored(s ring.ShardID) (shard.Reader, shard.Token, bool) {
+	return w.host.Stored(s)
+}
+
+func (w forWorkers) Deliver(s ring.ShardID, c *host.Call) { w.host.Deliver(s, c) }
