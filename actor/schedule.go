@@ -20,7 +20,7 @@ type When struct {
 func At(t time.Time) When { return When{at: t} }
 
 // Cron runs a schedule again and again. spec has five fields: minute, hour, day, month and weekday.
-// zone is a name such as "Europe/Berlin", or "" for UTC.
+// zone is a name such as "Europe/Berlin", or "" for UTC. The day L is the last of the month.
 //
 // Runs of one cron never overlap. Missed times become one run, for the latest of them. A local time
 // that does not exist runs at the end of the gap; one that exists twice runs the first time.

@@ -17,9 +17,11 @@ type When struct {
 	Spec, Zone string
 }
 
-// The options give the rules of Vixie cron. The 29th of February may be eight years away.
+// The options give the rules of Vixie cron, and L for the last day of the month. The 29th of
+// February may be eight years away.
 var parser = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
-	cron.Descriptor | cron.DowOrDom | cron.StepWildcard | cron.LenientSteps | cron.StrictDays).
+	cron.Descriptor | cron.DowOrDom | cron.StepWildcard | cron.LenientSteps | cron.StrictDays |
+	cron.DomL).
 	WithMaxSearchYears(40)
 
 // crontab is a parsed cron line. The library sees only readings of the zone's clock, written as
@@ -52,10 +54,13 @@ func (w When) parse() (crontab, error) {
 		if parsed, err = parser.Parse(tidy(w.Spec)); err == nil {
 			if line, _ = parsed.(*cron.SpecSchedule); line == nil {
 				err = errors.New("it names no times of day")
-			} else if min(line.Minute, line.Hour, line.Dom, line.Month, line.Dow) == 0 {
+			} else if min(line.Minute, line.Hour, line.Month, line.Dow) == 0 ||
+				line.Dom == 0 && len(line.DomConstraints) == 0 {
 				// The library would try each minute of forty years.
 				err = errors.New("a field has only commas")
 			}
+		} else if strings.Contains(err.Error(), " option") { // of the library, which users cannot set
+			err = errors.New("W and # are not supported")
 		}
 	}
 	if err != nil {

@@ -56,6 +56,14 @@ func TestCronTimes(t *testing.T) {
 		{"29 February", "0 0 29 2 *", "", "2095-01-01 00:00Z",
 			"2096-02-29 00:00Z, 2104-02-29 00:00Z"},
 		{"the 31st", "0 0 31 * *", "UTC", friday, "2027-01-31 00:00Z, 2027-03-31 00:00Z"},
+		{"the last day", "0 0 L * *", "Europe/Berlin", "2027-12-31 12:00Z",
+			"2028-01-31 00:00+01:00, 2028-02-29 00:00+01:00, 2028-03-31 00:00+02:00, " +
+				"2028-04-30 00:00+02:00"},
+		{"the end of February", "0 0 l 2 *", "", friday, "2027-02-28 00:00Z, 2028-02-29 00:00Z"},
+		{"the last day in a list", "0 0 15,L * *", "", friday, "2027-01-15 00:00Z, 2027-01-31 00:00Z"},
+		{"before the last day", "0 0 L-1 * *", "", friday, "2027-01-30 00:00Z, 2027-02-27 00:00Z"},
+		{"the last day or a Monday", "0 0 L * 1", "", "2027-01-20 00:00Z",
+			"2027-01-25 00:00Z, 2027-01-31 00:00Z, 2027-02-01 00:00Z"},
 		{"not now", "0 12 * * *", "", friday, "2027-01-02 12:00Z"},
 		{"tabs and a line's end", " 0\t8  * *\t*\r\n", "", friday, "2027-01-02 08:00Z"},
 		{"a byte order mark", "\ufeff0 8 * * *\n", "", friday, "2027-01-02 08:00Z"},
@@ -89,14 +97,15 @@ func TestBadCronsAreRefused(t *testing.T) {
 		{Spec: "0 8 * * *", Zone: "localtime"}, {Spec: "0 8 * * *", Zone: "+02:00"}}
 	for _, spec := range []string{"", " ", "0 0 30 2 *", "0 0 31 4,6 *", "* * * *", "0 0 8 * * *",
 		"60 * * * *", "0 24 * * *", "0 0 0 * *", "0 0 * 13 *", "0 0 * * 8", "*/0 * * * *",
-		", * * * *",
+		", * * * *", "0 0 LW * *", "0 0 15W * *", "0 0 * * 5#3", "0 0 * * 5L", "0 0 L-30 2 *",
 		"0 0 , * 1", "0 8 * * * /bin/job", "@every 5m", "@reboot", "TZ=UTC 0 8 * * *", "daily",
 		strings.Repeat("1,", maxSpec) + "1 * * * *"} {
 		bad = append(bad, When{Spec: spec})
 	}
 	for _, w := range bad {
 		_, err := state{}.object().SetSchedule(Schedule{Name: "job", When: w}, nil, 1000)
-		if !errors.Is(err, actor.ErrBadArgument) || !strings.Contains(err.Error(), `"job"`) {
+		if !errors.Is(err, actor.ErrBadArgument) || !strings.Contains(err.Error(), `"job"`) ||
+			strings.Contains(err.Error(), "option") {
 			t.Errorf("%.30q in %q: %v; want a bad argument with the name", w.Spec, w.Zone, err)
 		}
 	}
