@@ -18,13 +18,19 @@ var ReportClass = actor.Define("Report", NewReport, actor.Autostart("daily"), ac
 type Report struct{ s *actor.State }
 
 func NewReport(ctx context.Context, s *actor.State) (*Report, error) {
-	return &Report{s}, s.Schedule(ctx, "close", actor.Cron("0 8 * * *", "Europe/Berlin"), "Close", nil)
+	return &Report{s}, s.Schedule(ctx, "close", actor.Cron("0 0 * * *", "Europe/Berlin"), "Close", nil)
 }
 
 func (r *Report) Close(ctx context.Context) error {
-	return r.s.Storage().Put(ctx, "closed/"+actor.Due(ctx).Format(time.DateOnly), true)
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		return err
+	}
+	day := actor.Due(ctx).In(berlin).Format(time.DateOnly) // in UTC, it is still the day before
+	return r.s.Storage().Put(ctx, "closed/"+day, true)
 }
 
+// The test begins at 01:00 on 1 January in Berlin. Midnight there is 23:00 in UTC.
 func TestReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		report := actortest.New[*Report](t, ReportClass, "daily")
@@ -32,7 +38,7 @@ func TestReport(t *testing.T) {
 		report.Move()
 		report.Advance(24 * time.Hour)
 		got := slices.Sorted(maps.Keys(report.Stored()))
-		if want := []string{"closed/2000-01-01", "closed/2000-01-02"}; !slices.Equal(got, want) {
+		if want := []string{"closed/2000-01-02", "closed/2000-01-03"}; !slices.Equal(got, want) {
 			t.Errorf("stored %q, want %q", got, want)
 		}
 	})
