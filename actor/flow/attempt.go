@@ -129,7 +129,7 @@ func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 		f.retry(s, o.tries, out)
 	}
 	if f.stop == nil && len(s.Failures) > 0 {
-		f.r.host.FlowFails(s.Name, retry.Failure{})
+		f.r.host.FlowFails(s.Name, retry.Failure{}, false)
 	}
 }
 

@@ -109,6 +109,13 @@ func (o *object[A]) Signal(ctx context.Context, e Event) error {
 		head.Over() {
 		return err
 	}
+	if err := o.load(ctx); err != nil {
+		return err
+	}
+	// A run that is stuck or held makes its pass late. That would take the event as in time.
+	if s := o.steps[e.Name]; s != nil && s.TooLate(now()) {
+		return nil
+	}
 	awaited := head.Step == e.Name
 	if head.Events++; head.Events > journal.MaxEvents && !awaited {
 		return actor.Fail("too-many-events", "cannot store the event %q: the run has 1,000 events, "+

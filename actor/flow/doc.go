@@ -10,8 +10,8 @@
 //
 // A run is stuck if its code no longer fits what it has stored, uses a name twice, panics, or
 // cannot undo. Then nothing runs, [Status] says why, and the run looks again every 5 minutes. You
-// may change what a step does, and add steps that no run has passed. For anything else, raise the
-// version and branch on [Flow.Version].
+// may change what a step does, and add steps that no run has passed. [Flow.Renamed] renames a
+// step. For anything else, raise the version and branch on [Flow.Version].
 //
 // A run has at most 1,000 steps. It expires 30 days after its end; then its key is free again. The
 // manual is actor/docs/flows.md.

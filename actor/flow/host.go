@@ -13,7 +13,7 @@ type host interface {
 	Label(ctx context.Context, name string, failure error)
 	Extend(ctx context.Context, d time.Duration)
 	GiveWay(ctx context.Context, first bool) (pause time.Duration, yes bool)
-	FlowFails(step string, f retry.Failure)
+	FlowFails(step string, f retry.Failure, stuck bool)
 }
 
 func hostOf(s *actor.State) host {
@@ -29,4 +29,4 @@ type otherHost struct{}
 func (otherHost) Label(context.Context, string, error)                {}
 func (otherHost) Extend(context.Context, time.Duration)               {}
 func (otherHost) GiveWay(context.Context, bool) (time.Duration, bool) { return 0, false }
-func (otherHost) FlowFails(string, retry.Failure)                     {}
+func (otherHost) FlowFails(string, retry.Failure, bool)               {}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime/debug"
 	"sync/atomic"
 
@@ -18,13 +19,14 @@ import (
 var ErrSuspended = errors.New("the run goes on later")
 
 var errNested = errors.New("cannot use the Flow in a step's function or on another goroutine, " +
-	"except for Key and Version: later passes would not do the same")
+	"except for Key, Renamed and Version: later passes would not do the same")
 
-// Flow is one pass over a run's function. A step's function may use only [Flow.Key] and
-// [Flow.Version].
+// Flow is one pass over a run's function. A step's function may use only [Flow.Key],
+// [Flow.Renamed] and [Flow.Version].
 type Flow struct {
 	keys    string // what the run's idempotency keys are made of
 	version int
+	stored  journal.Steps // when the pass began; it never changes
 
 	turn   turn
 	nested atomic.Bool  // a step has found the turn taken
@@ -64,7 +66,7 @@ type stop struct {
 
 func (r *run) newPass(ctx context.Context) *Flow {
 	return &Flow{keys: r.s.ID().String() + "\x00" + r.head.Nonce + "\x00", version: r.head.Version,
-		turn: make(turn, 1), ctx: ctx, r: r, pass: journal.Begin(r.steps)}
+		stored: maps.Clone(r.steps), turn: make(turn, 1), ctx: ctx, r: r, pass: journal.Begin(r.steps)}
 }
 
 // execute makes the pass, and stores what comes next.
@@ -130,7 +132,7 @@ func (f *Flow) end(head journal.Run) error {
 		failure = errors.New(head.Error)
 	}
 	f.r.host.Label(f.ctx, head.State, failure)
-	f.r.host.FlowFails("", retry.Failure{})
+	f.r.host.FlowFails("", retry.Failure{}, false)
 	err := f.r.save(f.ctx, head, nil, nil)
 	f.r.steps = nil // no pass needs them again
 	return err
@@ -153,7 +155,7 @@ func (f *Flow) pause() error {
 			return err
 		}
 	}
-	f.r.host.FlowFails(step, stop.failing)
+	f.r.host.FlowFails(step, stop.failing, stop.stuck != nil)
 	if stop.wake == 0 {
 		return nil
 	}

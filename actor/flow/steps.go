@@ -106,3 +106,13 @@ func (f *Flow) Key(name string) string {
 
 // Version returns the version of the code that started this run.
 func (f *Flow) Version() int { return f.version }
+
+// Renamed returns former if this run has stored a step of that name, and otherwise name. Use the
+// result as the name of a step that releases have named differently. Each run then keeps its name,
+// so the step does not run again.
+func (f *Flow) Renamed(name, former string) string {
+	if f.stored[former] != nil {
+		return former
+	}
+	return name
+}

@@ -160,3 +160,51 @@ func TestBadDefinitions(t *testing.T) {
 		}
 	}
 }
+
+// Two releases of one version have named a step differently, and each has started runs.
+func TestRenamedFitsTheRunsOfBothNames(t *testing.T) {
+	release := func(name func(*flow.Flow) string, down bool) code {
+		return func(r *run, f *flow.Flow) error {
+			return cmp.Or(f.Do(name(f), func(context.Context) error {
+				if r.note(name(f)); down {
+					return errDown
+				}
+				return nil
+			}), f.Sleep("pause", time.Minute), r.do(f, "mail"))
+		}
+	}
+	fixed := func(name string) func(*flow.Flow) string {
+		return func(*flow.Flow) string { return name }
+	}
+	both := release(func(f *flow.Flow) string { return f.Renamed("pay", "charge") }, false)
+	for first, other := range map[string]string{"charge": "pay", "pay": "charge"} {
+		for down, ran := range map[bool]string{false: first, true: first + " " + first} {
+			started(t, release(fixed(first), down), func(r *run) {
+				r.release(1, release(fixed(other), false))
+				r.after(time.Minute, "stuck", other, "Flow.Renamed", first)
+				r.release(1, both)
+				r.after(7*time.Minute, "done", "", "", ran+" mail")
+			})
+		}
+	}
+	started(t, both, func(r *run) { r.after(2*time.Minute, "done", "", "", "pay mail") })
+}
+
+func TestStuckRunKeepsTheDeadlineOfItsWait(t *testing.T) {
+	wait := func(_ *run, f *flow.Flow) error { return f.Wait("packed", time.Hour, nil) }
+	for at, want := range map[time.Duration][2]string{59 * time.Minute: {"done", ""},
+		61 * time.Minute: {"failed", "timeout"}} {
+		started(t, wait, func(r *run) {
+			r.release(1, func(*run, *flow.Flow) error { panic("boom") })
+			r.call("Wake", nil)
+			r.Advance(at)
+			r.call("Signal", flow.Event{Name: "packed"})
+			r.Advance(time.Hour)
+			r.release(1, wait)
+			r.Advance(6 * time.Minute)
+			if s := r.status(); s.State != want[0] || !strings.Contains(s.Error, want[1]) {
+				t.Errorf("after a signal at %v: %+v, want %q", at, s, want)
+			}
+		})
+	}
+}

@@ -124,7 +124,7 @@ func TestFailingFlows(t *testing.T) {
 		w.send("a", "Start", 0)
 		w.send("b", "Start", 1)
 		w.pass(9 * time.Minute)
-		want("")
+		want(`b flow "" the flow panicked: boom;`) // no retry cures a stuck run
 		// The next owner learns of them at their next try, and knows since when they fail.
 		w.l.lose()
 		w.open(2, true)

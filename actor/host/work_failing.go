@@ -39,6 +39,7 @@ type failingKey struct {
 type failing struct {
 	method string
 	step   string // of a flow, whose key has no name
+	stuck  bool   // no retry cures it
 	retry.Failure
 	// still reports whether the work is still stored. It is nil if recovers is always called.
 	still func(work.Object) bool
@@ -67,20 +68,20 @@ func (s *ownedShard) recovers(key failingKey) {
 
 // FlowFails says that the object is a run which is stuck at a step, or whose step fails. The zero
 // Failure takes that back. Such a run has a schedule, unless an operator has deleted it.
-func (b *instance) FlowFails(step string, f retry.Failure) {
+func (b *instance) FlowFails(step string, f retry.Failure, stuck bool) {
 	key := failingKey{id: b.id(), kind: KindFlow}
 	if f.Tries == 0 {
 		b.s.recovers(key)
 		return
 	}
-	b.s.fails(key, failing{step: step, Failure: f, still: func(o work.Object) bool {
+	b.s.fails(key, failing{step: step, stuck: stuck, Failure: f, still: func(o work.Object) bool {
 		_, scheduled, _ := o.Get(o.SchedulesKey())
 		return scheduled
 	}})
 }
 
-// Failing lists the work of this node's shards that has been failing for d or longer, the oldest
-// first.
+// Failing lists the work of this node's shards that has been failing for d or longer, and the
+// runs that are stuck, the oldest first.
 func (h *Host) Failing(d time.Duration) (all []Failing) {
 	since := afterMilli() - d.Milliseconds()
 	h.each(func(s *ownedShard) { all = s.appendFailing(all, since) })
@@ -114,7 +115,7 @@ func (s *ownedShard) appendFailing(all []Failing, since int64) []Failing {
 	}
 	for key, f := range others {
 		switch {
-		case f.Since > since:
+		case f.Since > since && !f.stuck:
 		case f.still != nil && !f.still(work.Stored(s.lease, key.id)):
 			s.recovers(key)
 		default:

@@ -32,7 +32,8 @@ var healthFigures = []figure[health.Facts]{
 			return n
 		}),
 	gauge("work_failing",
-		"Schedules, messages, autostarts and flows that have been failing for 10 minutes.",
+		"Schedules, messages, autostarts and flows that have been failing for 10 minutes, "+
+			"and stuck runs.",
 		func(f *health.Facts) float64 { return float64(f.FailingWork()) }),
 }
 

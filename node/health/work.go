@@ -47,7 +47,8 @@ func failingWork(f *Facts) (all []ops.Finding) {
 	}
 	if rest > 0 {
 		all = append(all, ops.Finding{Problem: fmt.Sprintf("more work of other classes or "+
-			"methods has been failing for %.0f minutes: %d in all", ops.FailingTime.Minutes(), rest)})
+			"methods is stuck, or has been failing for %.0f minutes: %d in all",
+			ops.FailingTime.Minutes(), rest)})
 	}
 	return all
 }

@@ -82,7 +82,9 @@ func (p *Pass) matches() error {
 			first = s
 		}
 	}
-	return changed("the code does not reach the stored step %q", first.Name)
+	return fmt.Errorf("the code does not reach the stored step %q; if that was renamed, name it "+
+		"with Flow.Renamed; otherwise deploy code that takes this run's old way, by Flow.Version",
+		first.Name)
 }
 
 func changed(format string, args ...any) error {

@@ -54,6 +54,9 @@ type Failure struct {
 // Finished reports whether the step has its result.
 func (s *Step) Finished() bool { return s.Ended != 0 }
 
+// TooLate reports whether the step is a Wait whose time is up, and that no pass has ended yet.
+func (s *Step) TooLate(now int64) bool { return s.Kind == Wait && s.Due != 0 && s.Due < now }
+
 // Err returns the error that is the step's result, or nil. It is the same in each pass.
 func (s *Step) Err() error {
 	if s.App == "" {
