@@ -1,8 +1,10 @@
 package cmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -24,10 +26,11 @@ func (a *app) findCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "find CLASS INDEX",
 		Short: "List the objects of a class in the order of one of its indexes",
-		Long: `List the objects of a class in the order of one of its indexes, with the values of
-their entries. No object wakes up.
+		Long: `List the objects of a class in the order of one of its indexes, each with the value of
+its entry and what that is sorted by. No object wakes up.
 
 A bound is an integer, a time in RFC 3339, or else a string. In double quotes it is always a string.
+Other dates and times are refused: they lack a zone, or could be meant as strings.
 If there may be more, the last line on stderr says how to continue.`,
 		Example: fmt.Sprintf("  %s find Lot open --from 2030-01-01T00:00:00Z --limit 10", a.name),
 		Args:    exactly(2),
@@ -42,7 +45,14 @@ If there may be more, the last line on stderr says how to continue.`,
 		"continue from this `cursor`, which an earlier list returned")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		q.Class, q.Index, q.From, q.To = args[0], args[1], parseBound(from), parseBound(to)
+		q.Class, q.Index = args[0], args[1]
+		var err error
+		if q.From, err = parseBound(from); err != nil {
+			return usagef(c, "--from %s: %v", from, err)
+		}
+		if q.To, err = parseBound(to); err != nil {
+			return usagef(c, "--to %s: %v", to, err)
+		}
 		if q.Limit < 1 || q.Limit > index.MaxLimit {
 			return usagef(c, "--limit %d: want 1 to %d", q.Limit, index.MaxLimit)
 		}
@@ -55,7 +65,11 @@ If there may be more, the last line on stderr says how to continue.`,
 		}
 		defer done()
 		found, err := cl.Find(ctx, q)
-		if err != nil {
+		if e, ok := errors.AsType[*actor.Error](err); ok {
+			plain := *e
+			plain.Message = queryFlags.Replace(e.Message)
+			return &plain
+		} else if err != nil {
 			return err
 		}
 		return a.writeFound(&q, found, asJSON)
@@ -67,21 +81,43 @@ If there may be more, the last line on stderr says how to continue.`,
 var queryFlags = strings.NewReplacer("Query.Class", "CLASS", "Query.Index", "INDEX",
 	"Query.From", "--from", "Query.To", "--to", "Query.After", "--cursor")
 
-// parseBound reads --from or --to. The empty text is no bound.
-func parseBound(text string) any {
+// dateLike matches the beginning of a date or a time of day, as people type them.
+var dateLike = regexp.MustCompile(`^(\d{4}-\d\d?$|\d{1,4}[-./]\d\d?[-./]\d|\d\d?:\d\d)`)
+
+// parseBound reads --from or --to. The empty text is no bound. A date must not become a string:
+// strings sort after all times, so the list would silently have everything or nothing.
+func parseBound(text string) (any, error) {
 	if text == "" {
-		return nil
+		return nil, nil
 	}
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return n
+	bare := strings.TrimSpace(text)
+	if n, err := strconv.ParseInt(bare, 10, 64); err == nil {
+		return n, nil
 	}
-	if t, err := time.Parse(time.RFC3339, text); err == nil {
-		return t
+	strict := strings.ToUpper(strings.Replace(bare, " ", "T", 1))
+	if t, err := time.Parse(time.RFC3339, strict); err == nil {
+		return t, nil
 	}
 	if len(text) >= 2 && text[0] == '"' && text[len(text)-1] == '"' {
-		return text[1 : len(text)-1]
+		return text[1 : len(text)-1], nil
 	}
-	return text
+	if dateLike.MatchString(bare) {
+		return nil, fmt.Errorf("want a whole time with its zone, such as 2030-01-31T23:59:59Z or "+
+			"2030-01-31T00:00:00+01:00; if the index is sorted by strings, use double quotes: '\"%s\"'",
+			text)
+	}
+	return text, nil
+}
+
+// boundText writes what an entry is sorted by as a bound.
+func boundText(by any) string {
+	switch by := by.(type) {
+	case time.Time:
+		return by.Format(time.RFC3339Nano)
+	case string:
+		return `"` + by + `"`
+	}
+	return fmt.Sprint(by)
 }
 
 func (a *app) writeFound(q *actor.Query, found []actor.Found, asJSON bool) error {
@@ -89,14 +125,22 @@ func (a *app) writeFound(q *actor.Query, found []actor.Found, asJSON bool) error
 		Object string     `json:"object"`
 		Key    string     `json:"key"`
 		Value  node.Value `json:"value"`
+		By     node.Value `json:"by"`
+		bound  string
 	}
 	out := struct {
 		Found  []entry `json:"found"`
 		Cursor string  `json:"cursor,omitempty"` // of the next page
 	}{Found: []entry{}}
+	request := index.Request{Class: q.Class, Index: q.Index}
 	for _, f := range found {
+		by := request.By(f.Cursor)
+		encoded, err := actor.Marshal(by)
+		if err != nil {
+			return err
+		}
 		out.Found = append(out.Found, entry{q.Class + "/" + f.Key, f.Key,
-			actor.SharedBytes(f.Value)})
+			actor.SharedBytes(f.Value), encoded, boundText(by)})
 	}
 	if len(found) == q.Limit {
 		out.Cursor = found[q.Limit-1].Cursor
@@ -110,7 +154,8 @@ func (a *app) writeFound(q *actor.Query, found []actor.Found, asJSON bool) error
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(&lines, "%s\t%s\n", cli.OnLine(e.Object), cli.OnLine(string(value)))
+		fmt.Fprintf(&lines, "%s\t%s\t%s\n", cli.OnLine(e.Object), cli.OnLine(string(value)),
+			cli.OnLine(e.bound))
 	}
 	if _, err := io.WriteString(a.out, lines.String()); err != nil {
 		return err

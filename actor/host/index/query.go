@@ -125,6 +125,12 @@ func KeyAt(position []byte) string {
 	return string(position[bytes.LastIndexByte(position, 0)+1:])
 }
 
+// By returns what the entry with this cursor is sorted by, as DecodeBy does.
+func (r *Request) By(cursor string) any {
+	position := r.position(cursor)
+	return DecodeBy(position[:max(bytes.LastIndexByte(position, 0), 0)])
+}
+
 // cursorMark begins each cursor, so that none begins like a flag.
 const cursorMark = "f"
 
