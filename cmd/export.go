@@ -37,6 +37,9 @@ Each object is a consistent snapshot, however large and busy it is. If an object
 be read, the command names it, exports the others, and exits with code 1. With --out, they are then
 in FILE.incomplete, and FILE is unchanged.
 
+Two objects are not of the same moment, so a message between them may be in neither. The command
+warns if messages were under way. Then stop the callers first, or use the backup.
+
 A line has the object, its alarm, the version of its state, the idempotency keys that it
 remembers, its storage, the pages of its database, and its schedules, waiting messages, expiry and
 index entries. A large object has several lines.
@@ -173,6 +176,11 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 			"which may not be consistent with each other",
 			object)
 	}
+	several := o.Key == "" // one object is of one moment
+	var before *traffic
+	if several {
+		before = readTraffic(ctx, cl)
+	}
 	for l, err := range cl.Export(ctx, o) {
 		if m, ok := errors.AsType[*ops.Missing](err); ok {
 			if x.Missing++; m.Object == "" {
@@ -193,6 +201,9 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 		if !l.Part {
 			x.objects++
 		}
+	}
+	if several && x.objects > 0 && messagesMoved(before, readTraffic(ctx, cl)) {
+		x.say(messagesWarning)
 	}
 	if x.Copied > 0 {
 		x.say("warning: %s had no owner: the latest writes may be missing",

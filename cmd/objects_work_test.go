@@ -64,5 +64,8 @@ func TestDropRefusesMistakes(t *testing.T) {
 	run("drop", "Counter/a").want(t, 2, "missing --message")
 	run("drop", "Counter/a", "--message", "3").want(t, 2, "is not the ID of a message")
 	run("drop", "Counter/a", "--message", "0-1-1").want(t, 1, "no such message waits")
+	run("drop", "Counter/a", "--to", "Countr/b").want(t, 1, "to Countr/b: none waits")
+	run("drop", "Counter/a", "--to", "Countr").want(t, 2, "--to")
+	run("drop", "Counter/a", "--to", "Countr/b", "--message", "0-1-1").want(t, 2, "not both")
 	run("inspect", "Counter/a", "--limit", "0").want(t, 2, "want 1 to 1000")
 }

@@ -213,48 +213,72 @@ func (s *ownedShard) savePost(out []tenure.Action, now bool) []tenure.Action {
 	return out
 }
 
-// DropMessage removes a waiting message, and reports whether it was waiting. If the sender has asked
-// for a reply, it gets the error "dropped". A delivery that is under way may still run.
-func (h *Host) DropMessage(s ring.ShardID, ref post.Ref) (found bool, _ *actor.Error) {
-	sh := h.open(s)
+// Messages returns how many messages of this node's objects wait, and how many have got a result.
+func (h *Host) Messages() (waiting int, delivered uint64) {
+	h.each(func(s *ownedShard) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if o := s.work.office; o != nil {
+			waiting += o.Len()
+		}
+	})
+	return waiting, h.counts.messagesDelivered.Load()
+}
+
+// DropMessages removes messages of one sender in one batch, and returns how many were waiting. If
+// the sender has asked for a reply, it gets the error "dropped". A delivery that is under way may
+// still run.
+func (h *Host) DropMessages(s ring.ShardID, refs []post.Ref) (dropped int, _ *actor.Error) {
+	if len(refs) == 0 {
+		return 0, nil
+	}
+	sh, from := h.open(s), refs[0].From
 	if sh == nil {
-		return false, h.elsewhere(ref.From, "this node does not own the object")
+		return 0, h.elsewhere(from, "this node does not own the object")
 	}
-	var record []byte
+	stored := make(map[post.Ref]post.Message, len(refs))
 	err := sh.loadWork()
-	if err == nil {
-		record, found, err = sh.lease.Get(ref.Key())
-	}
-	var m post.Message
-	if found {
-		m, err = post.DecodeMessage(record)
+	for i := 0; i < len(refs) && err == nil; i++ {
+		var record []byte
+		var found bool
+		if record, found, err = sh.lease.Get(refs[i].Key()); found {
+			stored[refs[i]], err = post.DecodeMessage(record)
+		}
 	}
 	if leaseEnded(err) {
-		return false, h.elsewhere(ref.From, moving)
+		return 0, h.elsewhere(from, moving)
 	} else if err != nil {
-		return false, refused(actor.CodeInternal, ref.From, "cannot read the message: %v", err)
+		return 0, refused(actor.CodeInternal, from, "cannot read the message: %v", err)
 	}
-	err = sh.noteDurably(ref.From, func() ([]shard.Write, error) {
-		ws := sh.work.office.Removal(ref)
-		if !found || ws == nil {
-			return nil, errNoMessage
+	why := &actor.Error{App: "dropped", Outcome: actor.MayHaveRun,
+		Message: "an operator has dropped the message"}
+	err = sh.noteDurably(from, func() (ws []shard.Write, _ error) {
+		dropped = 0
+		for _, ref := range refs {
+			m, found := stored[ref]
+			removal := sh.work.office.Removal(ref)
+			if !found || removal == nil {
+				continue
+			}
+			if ws = append(ws, removal...); m.ReplyTo != "" {
+				ws = append(ws, m.Reply(from, sh.work.office.Origin(), nil, why).
+					Writes(from, dropped)...)
+			}
+			dropped++
 		}
-		if m.ReplyTo != "" {
-			dropped := &actor.Error{App: "dropped", Outcome: actor.MayHaveRun,
-				Message: "an operator has dropped the message"}
-			ws = append(ws, m.Reply(ref.From, sh.work.office.Origin(), nil, dropped).
-				Writes(ref.From, 0)...)
+		if dropped == 0 {
+			return nil, errNoMessage
 		}
 		return ws, nil
 	}, nil)
 	switch {
 	case errors.Is(err, errNoMessage):
-		return false, nil
+		return 0, nil
 	case err != nil:
-		return false, notRun(err)
+		return 0, notRun(err)
 	}
-	h.counts.messagesDropped.Add(1)
-	return true, nil
+	h.counts.messagesDropped.Add(uint64(dropped))
+	return dropped, nil
 }
 
 var errNoMessage = errors.New("the message does not wait")

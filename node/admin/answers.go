@@ -55,6 +55,9 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 	if m, ok := r.Member(a.cfg.Node); ok && m.State != ring.Lost {
 		s.State = m.State.String()
 	}
+	if a.cfg.Work != nil {
+		s.MessagesWaiting, s.MessagesDelivered = a.cfg.Work.Messages()
+	}
 	owned := a.Owned()
 	s.Owned, s.Quarantined = len(owned), a.quarantined()
 	s.Groups = leads(ctx, r, groups, owned, s.Zone != "")

@@ -14,7 +14,8 @@ import (
 type Work interface {
 	Failing(time.Duration) []host.Failing
 	Unserved() []actor.ID
-	DropMessage(ring.ShardID, post.Ref) (found bool, _ *actor.Error)
+	Messages() (waiting int, delivered uint64)
+	DropMessages(ring.ShardID, []post.Ref) (dropped int, _ *actor.Error)
 }
 
 // Bounds of the work in a checkup, which every scrape of every node asks for.

@@ -246,6 +246,35 @@ func (l *losing) Request(ctx context.Context, to, name string, body []byte) ([]b
 	return b, err
 }
 
+// Pile sends n+6 messages, of which the first fails. Three ask for a reply.
+func (b *bureau) Pile(ctx context.Context, n int) error {
+	err := b.Post(ctx)
+	for i := 0; i < n && err == nil; i++ {
+		err = b.s.Send(ctx, otherBureau, "Note", "piled")
+	}
+	return errors.Join(err, b.Post(ctx), b.Post(ctx))
+}
+
+func TestDropAllToOneReceiver(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		o := oversee(t, 1)
+		o.call("a", "Pile", 594, nil)
+		o.call("a", "Stray", nil, nil)
+		time.Sleep(100 * time.Millisecond)
+		d, err := o.operator().DropAll(t.Context(), "Bureau/a", "Bureau/other")
+		if err != nil || d.Dropped != 600 || d.Left != 0 {
+			t.Fatalf("%+v, %v", d, err)
+		}
+		time.Sleep(time.Second)
+		o.wantNotes("a", "tag:dropped tag:dropped tag:dropped ")
+		o.wantNotes("other", "")
+		if i := o.inspect("a"); i.MessageCount != 1 || i.Messages[0].To != "Gone/x" {
+			t.Errorf("%+v", i.Messages)
+		}
+	})
+}
+
 func TestDropWhoseResponseIsLost(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -61,6 +61,11 @@ type NodeStatus struct {
 	Certificate string `json:"certificate,omitempty" msgpack:"certificate,omitempty"`
 	// Zone is empty if the node has none, or if it is silent and its zone is not known.
 	Zone string `json:"zone,omitempty" msgpack:"zone,omitempty"`
+
+	// Messages of the node's objects: those that wait, and those delivered since it started. They
+	// tell an export whether any were under way.
+	MessagesWaiting   int    `json:"-" msgpack:"messages_waiting,omitempty"`
+	MessagesDelivered uint64 `json:"-" msgpack:"messages_delivered,omitempty"`
 }
 
 // NodeInfo names a node by its ID and its --listen address as others reach it.

@@ -81,7 +81,8 @@ func (c *Client) InspectWith(ctx context.Context, q InspectRequest) (*Inspection
 	return askJSON[Inspection](ctx, c, "inspect", &q)
 }
 
-// FailingTime is how long work must have been failing before a Checkup has it.
+// FailingTime is how long work must have been failing before a Checkup has it. A stuck run is
+// there at once.
 const FailingTime = 10 * time.Minute
 
 // FailingWork is work of one sort that has been failing for FailingTime.
@@ -110,6 +111,10 @@ type DropRequest struct {
 	Object  string `json:"object"`            // the sender
 	Message string `json:"message"`           // InspectedMessage.ID
 	DryRun  bool   `json:"dry_run,omitempty"` // only find the message
+
+	// To is a receiver, in place of Message. The request then drops the newest messages to it, and
+	// its response is a DroppedAll.
+	To string `json:"to,omitempty"`
 }
 
 // CheckMessageID says why a text cannot be the ID of a message.
@@ -139,8 +144,7 @@ func (c *Client) Drop(ctx context.Context, object, message string) (*Dropped, er
 	}
 	q := DropRequest{Object: object, Message: message, DryRun: true}
 	if _, err := askJSON[Dropped](ctx, c, "drop", &q); unknownRequest(err) {
-		return nil, errors.New("cannot drop the message: a node runs a version without " +
-			"messages; finish the update")
+		return nil, errNoMessages
 	} else if err != nil {
 		return nil, err
 	}
@@ -156,3 +160,42 @@ func (c *Client) Drop(ctx context.Context, object, message string) (*Dropped, er
 	return nil, fmt.Errorf("%w: %v; run inspect to see whether the message still waits",
 		ErrMayHaveRun, err)
 }
+
+// DroppedAll is the response to a DropRequest with To.
+type DroppedAll struct {
+	Object  string `json:"object"`
+	To      string `json:"to"`
+	Dropped int    `json:"dropped"`
+	Left    int    `json:"left"` // messages to that receiver that still wait
+}
+
+// DropAll removes all waiting messages of an object to one receiver. After any error but
+// ErrMayHaveRun, it has dropped nothing. The count lacks those of a response that was lost.
+func (c *Client) DropAll(ctx context.Context, object, to string) (*DroppedAll, error) {
+	q := DropRequest{Object: object, To: to, DryRun: true}
+	all, err := askJSON[DroppedAll](ctx, c, "drop", &q)
+	switch {
+	case unknownRequest(err):
+		return nil, errNoMessages
+	case err != nil:
+		return nil, err
+	case all.Left == 0:
+		return nil, fmt.Errorf("cannot drop the messages of %s to %s: none waits; inspect shows "+
+			"those that do", object, to)
+	}
+	// The bound ends the race with a sender that goes on sending.
+	for q.DryRun = false; all.Left > 0 && all.Dropped < 10*post.MaxWaiting; {
+		part, err := askJSON[DroppedAll](ctx, c, "drop", &q)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %v; %d or more are dropped, and inspect shows those that "+
+				"still wait", ErrMayHaveRun, err, all.Dropped)
+		}
+		if all.Dropped, all.Left = all.Dropped+part.Dropped, part.Left; part.Dropped == 0 {
+			break
+		}
+	}
+	return all, nil
+}
+
+var errNoMessages = errors.New("cannot drop the message: a node runs a version without " +
+	"messages; finish the update")

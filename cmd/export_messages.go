@@ -1,0 +1,45 @@
+package cmd
+
+import (
+	"context"
+	"maps"
+	"time"
+)
+
+// An export reads one object after another. If it reads a receiver before a message has run, and
+// the sender afterwards, neither has the message. Nothing in the file shows that.
+const messagesWarning = "warning: messages were waiting or were delivered during the export, so " +
+	"an import of it may lose some or run them twice; stop the callers and let the messages " +
+	"arrive before you export, or use the backup, whose moments are consistent"
+
+// traffic is what the nodes say of their messages at one time.
+type traffic struct {
+	waiting   int
+	delivered map[string]uint64 // by node, if it has delivered any
+}
+
+// trafficTime bounds the wait for a status. An export must also work while the cluster is unwell.
+const trafficTime = 5 * time.Second
+
+// readTraffic returns nil if the status is refused or late.
+func readTraffic(ctx context.Context, cl *asker) *traffic {
+	ctx, cancel := context.WithTimeout(ctx, trafficTime)
+	defer cancel()
+	s, err := cl.Status(ctx)
+	if err != nil {
+		return nil
+	}
+	t := &traffic{delivered: map[string]uint64{}}
+	for _, n := range s.Nodes {
+		if t.waiting += n.MessagesWaiting; n.MessagesDelivered > 0 {
+			t.delivered[n.ID] = n.MessagesDelivered
+		}
+	}
+	return t
+}
+
+// messagesMoved reports whether messages are known to have waited or run between two times.
+func messagesMoved(before, after *traffic) bool {
+	return before != nil && before.waiting > 0 || after != nil && after.waiting > 0 ||
+		before != nil && after != nil && !maps.Equal(before.delivered, after.delivered)
+}

@@ -1,0 +1,49 @@
+package cmd
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// mailer sends a message to the object "a" of a class.
+type mailer struct{ s *actor.State }
+
+func (m *mailer) Send(ctx context.Context, class string) error {
+	return m.s.Send(ctx, actor.ID{Class: class, Key: "a"}, "Increment", 1)
+}
+
+func TestExportWarnsOfMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Start(t, 3, stock.Counter(), actor.Define("Mailer",
+			func(_ context.Context, s *actor.State) (*mailer, error) { return &mailer{s}, nil }))
+		cl := &asker{Client: ops.New(c.Client(), []string{c.Node(0).Addr()}, time.Minute)}
+		send := func(class string) {
+			if err := c.Client().Object("Mailer", "m").Call(t.Context(), "Send", class, nil); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		export := func(what string, o ops.ExportOptions, warns bool, meanwhile func()) {
+			var notes strings.Builder
+			x := exportRun{progress: (&app{err: &notes}).newProgress()}
+			err := x.run(t.Context(), cl, o, func(ops.Line) error { meanwhile(); return nil })
+			if err != nil || strings.Contains(notes.String(), "stop the callers") != warns {
+				t.Errorf("%s: %v, %q; want a warning: %t", what, err, &notes, warns)
+			}
+		}
+		send("Counter")
+		export("delivered before", ops.ExportOptions{}, false, func() {})
+		export("delivered meanwhile", ops.ExportOptions{}, true, func() { send("Counter") })
+		send("Countr")
+		export("one waits", ops.ExportOptions{}, true, func() {})
+		export("one object", ops.ExportOptions{Class: "Counter", Key: "a"}, false, func() {})
+	})
+}
