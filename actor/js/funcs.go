@@ -25,6 +25,9 @@ func stepFuncs() []map[string]stepFunc {
 		sectionFuncs,
 		storageFuncs,
 		callFuncs,
+		fetchFuncs,
+		pipeFuncs,
+		workerFuncs,
 	}
 }
 

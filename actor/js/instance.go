@@ -15,10 +15,11 @@ import (
 // instance is one JavaScript object, or one request to the stateless Worker. runtime/host.js calls it
 // a context.
 type instance struct {
-	iso    *isolate
-	number int
-	object *object      // nil for a request
-	logger *slog.Logger // nil until an object logs
+	iso     *isolate
+	number  int
+	object  *object      // nil for a request
+	request *request     // nil for an object
+	logger  *slog.Logger // nil until an object logs
 
 	// life ends with the instance or its isolate. Its cause says why.
 	life   context.Context
@@ -132,7 +133,6 @@ func (s *step) begin(a engine.Args) (operation, error) {
 	if !s.in.loop.Begin() {
 		return operation{}, errPending
 	}
-	s.in.iso.pending.Add(1)
 	return operation{s.sc, a.Int(0)}, nil
 }
 
@@ -143,7 +143,6 @@ func (op operation) complete(result any, err error) {
 	if err != nil {
 		c.args[2], c.args[3] = false, failureOf(err)
 	}
-	in.iso.pending.Add(-1)
 	in.mu.Lock()
 	in.wake(in.loop.Complete(&op.sc.Scope, c))
 }

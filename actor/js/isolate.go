@@ -24,10 +24,11 @@ type isolate struct {
 	end  context.CancelCauseFunc
 
 	numbers  atomic.Int64 // of instances and waits
-	pending  atomic.Int64 // operations of all instances that have begun and not ended
 	loaded   atomic.Bool
 	stepping atomic.Bool
 	exports  program.Exports // set before loaded
+
+	pipes, inlets sync.Map // of all instances, by their numbers
 
 	left struct { // instances that have ended, and that JavaScript still has
 		sync.Mutex

@@ -65,7 +65,11 @@ func (v *version) configuration() []any {
 	for _, name := range slices.Sorted(maps.Keys(v.Missing)) {
 		missing = append(missing, []any{name, v.Missing[name]})
 	}
-	return []any{vars, secrets, bindings, missing, timeIsVirtual()}
+	assets := ""
+	if v.Assets != nil {
+		assets = v.Assets.Binding
+	}
+	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets}
 }
 
 // timeIsVirtual reports whether Go's clock is not the engine's, as in a test with package synctest.

@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"runtime"
 	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/assets"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
@@ -35,7 +37,9 @@ type Config struct {
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
 type Runtime struct {
-	cfg Config
+	cfg       Config
+	transport *http.Transport // of fetch
+	files     *assets.Cache
 
 	mu       sync.Mutex
 	versions map[*program.Program]*version
@@ -60,7 +64,11 @@ func New(cfg Config) *Runtime {
 	cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory)
 	cfg.Isolates = cmp.Or(cfg.Isolates, min(runtime.GOMAXPROCS(0), maxIsolates))
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
-	return &Runtime{cfg: cfg, versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
+	files := assets.NewCache(assetBytes, func(ctx context.Context, hash string) ([]byte, error) {
+		return cfg.Source.File(ctx, hash) // Load needs no Source
+	})
+	return &Runtime{cfg: cfg, transport: newTransport(), files: files,
+		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
 }
 
 var errClosed = errors.New("the process is stopping")
@@ -202,6 +210,7 @@ func (rt *Runtime) Used() (n int) {
 
 // Close closes all isolates. Stop the node first: events in progress fail.
 func (rt *Runtime) Close() {
+	defer rt.transport.CloseIdleConnections()
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	rt.closed = true

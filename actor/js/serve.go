@@ -23,6 +23,10 @@ func (o *object) serveKind(ctx context.Context, kind byte, method string, conten
 		return o.event(ctx, "method", method, content)
 	case callNamed:
 		return o.event(ctx, "method", nil, content)
+	case callFetch:
+		return o.serveFetch(ctx, content)
+	case callPull:
+		return o.servePull(ctx, content)
 	}
 	return nil, badCall("this node does not know calls of the kind %q; update it", kind)
 }

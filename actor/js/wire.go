@@ -24,6 +24,9 @@ const (
 	callMethod = 'm'
 	// callNamed is callMethod for a name that a call cannot have. The name comes first in the list.
 	callNamed = 'n'
+	// callFetch has a request and its response, and callPull a piece of that: see fetch_object.go.
+	callFetch = 'f'
+	callPull  = 's'
 )
 
 // The first byte of a result.

@@ -1,4 +1,5 @@
 // The bindings of a version, and what its bundle exports.
+import { Fetcher } from "./fetch.js"
 import { current, report, unsupported } from "./host.js"
 import { DurableObjectNamespace } from "./namespace.js"
 import { useHostClock } from "./timers.js"
@@ -16,12 +17,14 @@ export let exported = {}
  * @param {[string, string, boolean][]} bindings name, class, and whether that is a Go class
  * @param {[string, string][]} missing name and kind
  * @param {boolean} virtualTime
+ * @param {string} assets the name of their binding, or ""
  */
-export function configure(vars, secrets, bindings, missing, virtualTime) {
+export function configure(vars, secrets, bindings, missing, virtualTime, assets) {
   for (const [name, json] of vars) env[name] = JSON.parse(json)
   for (const [name, text] of secrets) env[name] = text
   for (const [name, cls, plain] of bindings) env[name] = new DurableObjectNamespace(cls, plain)
   for (const [name, kind] of missing) env[name] = refused(`The binding ${name} (${kind})`)
+  if (assets) env[assets] = new Fetcher()
   if (virtualTime) useHostClock()
 }
 

@@ -2,6 +2,7 @@
 import "./language.js"
 import { AbortController, AbortSignal } from "./abort.js"
 import { Blob, File } from "./blob.js"
+import { Body } from "./body.js"
 import { console } from "./console.js"
 import { AsyncDisposableStack, DisposableStack, SuppressedError } from "./disposable.js"
 import { atob, btoa, TextDecoder, TextEncoder } from "./encoding.js"
@@ -11,6 +12,10 @@ import { FormData } from "./formdata.js"
 import { report } from "./host.js"
 import { refused } from "./refused.js"
 import * as streams from "./streams.js"
+import { fetch } from "./fetch.js"
+import { Headers } from "./headers.js"
+import { Request } from "./request.js"
+import { Response } from "./response.js"
 import * as timers from "./timers.js"
 import { URL, URLSearchParams } from "./url.js"
 import { structuredClone } from "./values.js"
@@ -37,6 +42,7 @@ install({
   atob, btoa, TextDecoder, TextEncoder,
   CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent,
   URL, URLSearchParams,
+  Body, fetch, Headers, Request, Response,
   Blob, File, FormData,
   ...streams.globals,
   AsyncDisposableStack, DisposableStack, SuppressedError,

@@ -18,6 +18,12 @@ export class Context {
   self
   /** Set for a request. @type {((promise: any) => void) | undefined} */
   waitUntil
+  /** What waitUntil has got, until it is settled. @type {Set<Promise<unknown>> | undefined} */
+  waiting
+  /** The streams of the responses that it is sending. @type {Map<number, any> | undefined} */
+  readers
+  /** Cancels each stream of an object that a request has open. @type {Set<() => void> | undefined} */
+  pulled
 
   /** @param {number} number */
   constructor(number) {

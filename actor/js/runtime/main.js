@@ -2,6 +2,7 @@
 import "./globals.js"
 import { contexts, describe, enter, failure, handlers, host, report } from "./host.js"
 import "./objects.js"
+import "./serve.js"
 import { packThrown } from "./values.js"
 
 export { configure, loaded } from "./env.js"

@@ -1,4 +1,5 @@
 // Namespaces, IDs and stubs.
+import { fetchObject } from "./fetch.js"
 import { begin, host, unsupported } from "./host.js"
 import { pack, unpack } from "./values.js"
 
@@ -126,6 +127,14 @@ export class DurableObjectStub {
   constructor(id) {
     this.id = id
     this.name = id.name
+  }
+
+  /**
+   * @param {any} input
+   * @param {any} [init]
+   */
+  fetch(input, init = undefined) {
+    return fetchObject(targetOfStub(this), input, init)
   }
 
   connect() {

@@ -1,0 +1,87 @@
+package js
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+)
+
+// Headers cross as lines: see runtime/headers.js.
+
+func headerLines(h http.Header) string {
+	var b strings.Builder
+	b.Grow(64 * len(h))
+	for name, values := range h {
+		name = strings.ToLower(name)
+		for _, v := range values {
+			if b.Len() > 0 {
+				b.WriteByte('\n')
+			}
+			b.WriteString(name)
+			b.WriteByte('\n')
+			b.WriteString(v)
+		}
+	}
+	return b.String()
+}
+
+func parseLines(lines string) http.Header {
+	h := http.Header{}
+	for lines != "" {
+		var name, value string
+		name, lines, _ = strings.Cut(lines, "\n")
+		if value, lines, _ = strings.Cut(lines, "\n"); name != "" {
+			h.Add(name, value)
+		}
+	}
+	return h
+}
+
+// bodyOf returns a body that has crossed as text or bytes. It is nil if there is none.
+func bodyOf(v any) []byte {
+	if text, ok := v.(string); ok {
+		return append([]byte{}, text...)
+	}
+	b, _ := v.([]byte)
+	return b
+}
+
+// answer is a response as it crosses, in both directions: see packResponse in runtime/serve.js.
+type answer struct {
+	status            int
+	statusText, lines string
+	body              any // nil, text or bytes; with rest, only its start
+	rest              any // nil if the body is complete; otherwise what names its stream
+	encoded           bool
+	socket            any
+}
+
+func readAnswer(v any) answer {
+	list, _ := v.([]any)
+	a := engine.Args(list)
+	return answer{a.Int(0), a.Text(1), a.Text(2), a.Any(3), a.Any(4), a.Bool(5), a.Any(6)}
+}
+
+// list returns the answer as a fetch gets it.
+func (a answer) list() []any {
+	if a.statusText == "" {
+		a.statusText = http.StatusText(a.status)
+	}
+	return []any{float64(a.status), a.statusText, a.lines, a.body, a.rest, a.encoded, a.socket}
+}
+
+// splitURL returns the parts of a URL as they are. Package url refuses some that are valid for
+// JavaScript, such as those with a lone percent sign.
+func splitURL(url string) (origin, path, query string) {
+	url, _, _ = strings.Cut(url, "#")
+	if i := strings.IndexByte(url, '?'); i >= 0 {
+		url, query = url[:i], url[i:]
+	}
+	_, rest, _ := strings.Cut(url, "://")
+	i := strings.IndexByte(rest, '/')
+	if i < 0 {
+		return url, "/", query
+	}
+	return url[:len(url)-len(rest)+i], rest[i:], query
+}

@@ -1,0 +1,234 @@
+package js
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/engine"
+)
+
+// This file is an object's side of stub.fetch. runtime/fetch.js has the caller's.
+
+const (
+	// replyBytes is the largest body that travels in the reply. A larger one is pulled.
+	replyBytes = 16 << 20
+	// pullTime is how long a pull waits before it returns nothing. So a caller that has died holds no
+	// event for long.
+	pullTime = 20 * time.Second
+	// unpulledTime is how long a stream stays open without a pull. It is less than the minute after
+	// which the host drops an idle object, so that the stream hears of its end.
+	unpulledTime = 50 * time.Second
+)
+
+// pulls is what the pipe of an object has beside. Only the event that has the turn uses it.
+type pulls struct {
+	// secret keeps a caller from pulling a stream of a later instance, or of another caller.
+	secret   float64
+	unpulled *time.Timer
+}
+
+var errStreamLost = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Retryable: true,
+	Message: "The response has ended early, because its Durable Object has moved or was reset, or " +
+		"because nobody has read it for too long."}
+
+// serveFetch runs the object's fetch. The content has the method, URL, headers, body and cf.
+func (o *object) serveFetch(ctx context.Context, content any) (any, error) {
+	list, _ := content.([]any)
+	r := engine.Args(list)
+	var body, cf any
+	length := -1
+	switch b := r.Any(3).(type) {
+	case string:
+		body, length = b, len(b)
+	case []byte:
+		body, length = b, len(b)
+	}
+	if text := r.Text(4); text != "" {
+		cf = text
+	}
+	v, err := o.event(ctx, "fetch", r.Text(0), r.Text(1), withLength(r.Text(2), length), body, cf)
+	if err != nil {
+		return nil, err
+	}
+	return o.reply(ctx, v)
+}
+
+// withLength returns headers that say the true length of a body, or none if that is negative.
+func withLength(lines string, length int) string {
+	if strings.Contains(lines, "content-length") {
+		h := parseLines(lines)
+		h.Del("Content-Length")
+		lines = headerLines(h)
+	}
+	if length < 0 {
+		return lines
+	}
+	if lines != "" {
+		lines += "\n"
+	}
+	return lines + "content-length\n" + strconv.Itoa(length)
+}
+
+// reply returns what travels of the response that a handler has just returned. It opens a stream if
+// the body is not complete after one step of its pump.
+func (o *object) reply(ctx context.Context, response any) (any, error) {
+	a := readAnswer(response)
+	text, _ := a.body.(string)
+	whole, _ := a.body.([]byte)
+	if a.rest == nil && len(text)+len(whole) <= replyBytes {
+		return decoded(a).list(), nil
+	}
+	// Nothing has waited since the handler's end, but the instance may have ended just before.
+	in, list := o.alive(), engine.Args(response.([]any))
+	if in == nil || list.Int(7) != in.number {
+		return nil, errStreamLost
+	}
+	number := list.Int(4)
+	if a.rest == nil {
+		number = -int(in.iso.numbers.Add(1)) // JavaScript's numbers are positive
+	}
+	p := in.newPipe(number, &pulls{secret: float64(rand.Uint64() >> 11)})
+	if a.rest == nil {
+		p.write(bodyOf(a.body))
+		p.finish(io.EOF)
+	}
+	p.pulls.unpulled = time.AfterFunc(unpulledTime, p.giveUp)
+	if err := p.resume(ctx); err != nil {
+		return nil, err
+	}
+	piece, end := p.take()
+	if a.body, a.rest = append([]byte{}, piece...), nil; end == io.EOF {
+		p.closePulled()
+		return decoded(a).list(), nil
+	}
+	a.rest = []any{float64(number), p.pulls.secret}
+	return a.list(), nil
+}
+
+// decoded undoes gzip in a complete body that its handler has encoded itself, as any fetch does.
+func decoded(a answer) answer {
+	if !a.encoded || parseLines(a.lines).Get("Content-Encoding") != "gzip" {
+		return a
+	}
+	if z, err := gzip.NewReader(bytes.NewReader(bodyOf(a.body))); err == nil {
+		if b, err := io.ReadAll(io.LimitReader(z, replyBytes+1)); err == nil && len(b) <= replyBytes {
+			a.body, a.encoded = b, false
+		}
+	}
+	return a
+}
+
+func (p *pipe) resume(ctx context.Context) error {
+	if !p.resumes() {
+		return nil
+	}
+	_, err := p.in.event(ctx, nil, "pump", p.number, true)
+	return err
+}
+
+func (p *pipe) closePulled() (open bool) {
+	p.pulls.unpulled.Stop()
+	return p.close()
+}
+
+// giveUp cancels a stream that nobody pulls any more.
+func (p *pipe) giveUp() {
+	if p.close() {
+		p.in.mu.Lock()
+		p.in.wake(p.in.loop.Post(nil, p.pump(false)))
+	}
+}
+
+// servePull returns the next piece of a stream, and whether it is the last. The content has the
+// stream's number and secret, and whether to cancel it instead.
+//
+// A piece is taken in the event's turn, and leaves as its reply. So it passes the output gate, after
+// all that the object wrote before it. Otherwise a client could see what is lost later.
+//
+// A pull is no event of the instance: it neither makes one, nor keeps one of an old version.
+func (o *object) servePull(ctx context.Context, content any) (any, error) {
+	list, _ := content.([]any)
+	a, in := engine.Args(list), o.alive()
+	var p *pipe
+	if in != nil {
+		p = in.iso.pipe(a.Int(0))
+	}
+	cancels, known := a.Bool(2), p != nil && p.in == in && p.pulls.secret == a.Number(1)
+	switch {
+	case cancels && known:
+		return nil, p.cancel(ctx)
+	case cancels:
+		return nil, nil
+	case !known:
+		return nil, errStreamLost
+	}
+	o.lastEvent = time.Now()
+	p.pulls.unpulled.Reset(pullTime + unpulledTime)
+	piece, err := o.nextPiece(ctx, p)
+	if err == nil {
+		p.pulls.unpulled.Reset(unpulledTime)
+		return []any{append([]byte{}, piece...), false}, nil
+	}
+	if err == errStreamLost {
+		_ = p.cancel(ctx) // the caller hears an error anyway
+	}
+	p.closePulled()
+	if t, ok := errors.AsType[*thrown](err); ok {
+		in.logThrown(ctx, slog.LevelInfo, t)
+	}
+	if err != io.EOF && err != io.ErrClosedPipe { // the caller itself has cancelled
+		return nil, err
+	}
+	return []any{append([]byte{}, piece...), true}, nil
+}
+
+func (p *pipe) cancel(ctx context.Context) (err error) {
+	if p.closePulled() {
+		_, err = p.in.event(ctx, nil, "pump", p.number, false)
+	}
+	return err
+}
+
+// nextPiece waits up to pullTime for a piece. It gives up when the shard is to move: a hand-over waits
+// for all events, and would keep every object of the shard waiting for one quiet stream.
+func (o *object) nextPiece(ctx context.Context, p *pipe) ([]byte, error) {
+	if err := p.resume(ctx); err != nil {
+		return nil, err
+	}
+	select {
+	case <-p.news:
+	default:
+	}
+	if piece, end := p.take(); len(piece) > 0 || end != nil || !p.starves() {
+		return piece, end
+	}
+	moving, limit := o.host.Moving(), time.NewTimer(pullTime)
+	defer limit.Stop()
+	if mutPullStays() {
+		moving = nil
+	}
+	err := o.state.Await(ctx, func(ctx context.Context) error {
+		select {
+		case <-p.news:
+		case <-limit.C:
+		case <-moving:
+			return errStreamLost
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p.take()
+}

@@ -1,0 +1,244 @@
+// The body of a request or a response. It stays text or bytes until somebody asks for its stream.
+import { onAbort } from "./abort.js"
+import { Blob, blobBytes } from "./blob.js"
+import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
+import { FormData, encodeForm, parseForm } from "./formdata.js"
+import { ReadableStream, isDisturbed } from "./streams.js"
+import { URLSearchParams } from "./url.js"
+import { expose, internalOnly, wellFormed } from "./webidl.js"
+
+/** @typedef {string | Uint8Array<ArrayBuffer>} Whole bytes fill their buffer, and have one owner */
+
+/** @type {WeakMap<ReadableStream, Source>} the streams that only wrap text or bytes */
+const wrappers = new WeakMap()
+
+/** What can be read once. Several requests and responses may share one. */
+export class Source {
+  /**
+   * @param {Whole | (() => Whole) | null} whole null if there is only the stream
+   * @param {string} type the content type that it implies, or ""
+   * @param {ReadableStream | null} stream
+   */
+  constructor(whole, type = "", stream = null) {
+    this.whole = whole
+    this.type = type
+    this.stream = stream
+    this.taken = false
+  }
+
+  get used() {
+    return this.taken || this.stream !== null && isDisturbed(this.stream)
+  }
+
+  open() {
+    if (this.stream !== null) return this.stream
+    const pull = (/** @type {any} */ controller) => {
+      const bytes = toBytes(this.#release())
+      if (bytes.length > 0) controller.enqueue(bytes)
+      controller.close()
+    }
+    const stream = this.stream = new ReadableStream({ pull }, { highWaterMark: 0 })
+    wrappers.set(stream, this)
+    if (this.taken) stream.getReader().cancel()
+    return stream
+  }
+
+  /** Returns the content to the one who will read it. */
+  take() {
+    const stream = this.stream
+    if (stream === null ? this.taken : this.used) {
+      throw new TypeError("Body has already been used. It can only be used once. Use tee() first " +
+        "if you need to read it twice.")
+    }
+    if (stream?.locked) throw new TypeError("This ReadableStream is currently locked to a reader.")
+    this.taken = true
+    if (stream !== null && this.whole === null) return stream
+    stream?.getReader().cancel()
+    return this.#release()
+  }
+
+  /** Returns a new source with the content. This one is used then. */
+  move() {
+    if (this.stream === null) { // take would load what is still in Go
+      const moved = new Source(this.whole)
+      this.taken = true
+      this.whole = ""
+      return moved
+    }
+    const content = this.take()
+    return content instanceof ReadableStream ? new Source(null, "", content) : new Source(content)
+  }
+
+  clone() {
+    if (this.taken || this.stream?.locked) {
+      throw new TypeError("This ReadableStream is currently locked to a reader,")
+    }
+    if (this.whole !== null && !this.used) {
+      return new Source(this.whole instanceof Uint8Array ? this.whole.slice() : this.whole)
+    }
+    const [mine, other] = this.open().tee()
+    this.whole = null
+    this.stream = mine
+    return new Source(null, "", other)
+  }
+
+  /** Returns itself, if it can become the body of another message. */
+  unread() {
+    if (this.used) throw unusable("disturbed (has already been read from)")
+    if (this.stream?.locked) throw unusable("locked to a reader")
+    return this
+  }
+
+  #release() {
+    const whole = this.whole ?? ""
+    this.whole = ""
+    return typeof whole === "function" ? whole() : whole
+  }
+}
+
+/** @param {string} why */
+const unusable = (why) =>
+  new TypeError(`This ReadableStream is ${why}, and cannot be used as a body.`)
+
+/** @param {Whole} whole */
+export const toBytes = (whole) => typeof whole === "string" ? encode(whole) : whole
+
+/** @param {Whole} whole */
+const toText = (whole) => typeof whole !== "string" ? decode(whole)
+  : whole[0] === "\ufeff" ? whole.slice(1) : whole
+
+/**
+ * Returns the source of what a user has given as a body.
+ * @param {any} body neither null nor undefined
+ * @returns {Source}
+ */
+export function extract(body) {
+  if (typeof body !== "object") return new Source(wellFormed(body), "text/plain;charset=UTF-8")
+  if (body instanceof ReadableStream) {
+    const wrapped = wrappers.get(body)
+    const source = wrapped?.stream === body ? wrapped : new Source(null, "", body)
+    source.type = ""
+    return source.unread()
+  }
+  if (isBufferSource(body)) return new Source(new Uint8Array(bytesOf(body)))
+  if (body instanceof Blob) return new Source(new Uint8Array(blobBytes(body)), body.type)
+  if (body instanceof URLSearchParams) {
+    return new Source(`${body}`, "application/x-www-form-urlencoded;charset=UTF-8")
+  }
+  if (body instanceof FormData) {
+    const { type, bytes } = encodeForm(body)
+    return new Source(new Uint8Array(bytes), type)
+  }
+  if ((body[Symbol.asyncIterator] ?? body[Symbol.iterator]) && !(body instanceof String)) {
+    return new Source(null, "", ReadableStream.from(body))
+  }
+  return extract(`${body}`)
+}
+
+/**
+ * Reads a stream to its end.
+ * @param {ReadableStream} stream
+ * @param {(chunk: unknown) => Uint8Array} convert
+ * @param {import("./abort.js").AbortSignal} [signal]
+ */
+export async function readAll(stream, convert = chunkBytes, signal = undefined, most = Infinity) {
+  const reader = stream.getReader(), parts = []
+  const cancel = (/** @type {unknown} */ reason) => void reader.cancel(reason).catch(() => {})
+  const detach = signal && onAbort(signal, cancel)
+  try {
+    for (let next, size = 0; !(next = await reader.read()).done;) {
+      const part = new Uint8Array(convert(next.value)) // a source may fill its buffer again
+      if ((size += part.length) > most) {
+        throw new RangeError(`cannot send the request: its body has more than ${most >> 20} MiB`)
+      }
+      parts.push(part)
+    }
+  } catch (error) {
+    cancel(error)
+    throw error
+  } finally {
+    detach?.()
+  }
+  return parts.length === 1 ? parts[0] : concat(parts)
+}
+
+/** @param {unknown} chunk */
+export function chunkBytes(chunk) {
+  if (!isBufferSource(chunk)) throw new TypeError("This ReadableStream did not return bytes.")
+  return bytesOf(chunk)
+}
+
+/** @type {(body: Body) => Source | null} */
+export let sourceOf
+
+export class Body {
+  #source
+
+  /**
+   * @param {unknown} key
+   * @param {Source | null} source
+   */
+  constructor(key, source) {
+    internalOnly(key)
+    this.#source = source
+  }
+
+  static {
+    sourceOf = (body) => body.#source
+  }
+
+  get body() {
+    return this.#source?.open() ?? null
+  }
+
+  get bodyUsed() {
+    return this.#source?.used ?? false
+  }
+
+  arrayBuffer() {
+    return this.#read((whole) => toBytes(whole).buffer)
+  }
+
+  bytes() {
+    return this.#read(toBytes)
+  }
+
+  text() {
+    return this.#read(toText)
+  }
+
+  json() {
+    return this.#read((whole) => JSON.parse(toText(whole)))
+  }
+
+  formData() {
+    return this.#read((whole) => {
+      const type = this.#type()
+      if (type === null) {
+        throw new TypeError("Parsing a Body as FormData requires a Content-Type header.")
+      }
+      return parseForm(type, toBytes(whole))
+    })
+  }
+
+  blob() {
+    return this.#read((whole) =>
+      new Blob([whole], { type: this.#type()?.replace(/\s*;\s*/g, ";") ?? "" }))
+  }
+
+  /** @returns {string | null} */
+  #type() {
+    return /** @type {any} */ (this).headers.get("content-type")
+  }
+
+  /**
+   * @template T
+   * @param {(whole: Whole) => T} convert
+   */
+  async #read(convert) {
+    const content = this.#source?.take() ?? ""
+    return convert(content instanceof ReadableStream ? await readAll(content) : content)
+  }
+}
+
+expose(Body)

@@ -1,0 +1,137 @@
+// Runs the fetch of the Worker and of objects, and sends their responses.
+import { chunkBytes, sourceOf } from "./body.js"
+import { env, exported, refused } from "./env.js"
+import { upgrades } from "./fetch.js"
+import { describe, handlers, host, nextNumber, report } from "./host.js"
+import { headerLines, incomingRequest } from "./request.js"
+import { responseHead } from "./response.js"
+import { packThrown } from "./values.js"
+
+/** @typedef {import("./host.js").Context} Context */
+
+const ignore = () => {}
+
+/**
+ * Returns a handler's result as it crosses: see answer in fetch_head.go.
+ * @param {Context} context
+ * @param {any} response
+ * @param {string} method of the request
+ */
+export function packResponse(context, response, method) {
+  const head = responseHead(response)
+  if (head === undefined) {
+    throw new TypeError("Incorrect type for Promise: the Promise did not resolve to 'Response'.")
+  }
+  if (head.status === 0) {
+    throw new TypeError(
+      "Return value from serve handler must not be an error response (like Response.error())")
+  }
+  const socket = head.webSocket ? upgrades.pack(context, head.webSocket) : null
+  const source = sourceOf(response)
+  /** @type {any} */
+  let body = source?.take() ?? null, stream = null
+  if (source?.whole === null) {
+    if (method === "HEAD") body.cancel().catch(ignore)
+    else (context.readers ??= new Map()).set(stream = nextNumber(), body.getReader())
+    body = null
+  }
+  return [head.status, head.statusText, headerLines(head), body, stream, !!head.encoded, socket,
+    context.number]
+}
+
+/**
+ * @param {Context} context
+ * @param {any} result of a fetch handler
+ * @param {string} method
+ */
+export const respond = (context, result, method) => typeof result?.then === "function"
+  ? Promise.resolve(result).then((response) => packResponse(context, response, method))
+  : packResponse(context, result, method)
+
+/**
+ * Copies a stream to its pipe until that is full: see fetch_pipe.go.
+ * @param {Map<number, any>} readers
+ * @param {number} number
+ */
+async function pump(readers, number) {
+  const reader = readers.get(number)
+  try {
+    for (let next; !(next = await reader.read()).done;) {
+      const chunk = typeof next.value === "string" ? next.value.toWellFormed() : chunkBytes(next.value)
+      if (!host.writePipe(number, chunk)) return
+    }
+    host.endPipe(number)
+  } catch (error) {
+    host.endPipe(number, packThrown(error), ...describe(error))
+    reader.cancel(error).catch(ignore)
+  }
+  readers.delete(number)
+}
+
+handlers.pump = ({ readers }, number, resumes) => {
+  if (!readers?.has(number)) return
+  if (resumes) {
+    pump(readers, number)
+  } else {
+    readers.get(number).cancel(new Error("Network connection lost.")).catch(ignore)
+    readers.delete(number)
+  }
+}
+
+/** @param {any} self */
+function checkHandler(self) {
+  if (typeof self?.fetch !== "function") throw new Error("Handler does not export a fetch() function.")
+}
+
+handlers.fetch = (context, method, url, lines, body, cf) => {
+  checkHandler(context.self)
+  return respond(context, context.self.fetch(incomingRequest(method, url, lines, body, cf)), method)
+}
+
+class ExecutionContext {
+  #waitUntil
+  props = {}
+
+  /** @param {(promise: any) => void} waitUntil */
+  constructor(waitUntil) {
+    this.#waitUntil = waitUntil
+  }
+
+  /** @param {any} promise */
+  waitUntil(promise) {
+    this.#waitUntil(promise)
+  }
+
+  /** There is no origin server to pass a request to. */
+  passThroughOnException() {}
+
+  get exports() {
+    return refused("ctx.exports")
+  }
+
+  get [Symbol.toStringTag]() {
+    return "ExecutionContext"
+  }
+}
+
+handlers.request = (context, method, url, lines, body) => {
+  context.waitUntil = (promise) => {
+    if (context.waiting === undefined) host.linger()
+    const waiting = context.waiting ??= new Set()
+    /** @type {Promise<unknown>} */
+    const settled = Promise.resolve(promise).catch(report).then(() => waiting.delete(settled))
+    waiting.add(settled)
+  }
+  if (body === true) body = () => new Uint8Array(host.requestBody(context.number))
+  const main = exported.default
+  if (typeof main === "function" && !main.fetch) new main() // WorkerEntrypoint says that it is refused
+  checkHandler(main)
+  const request = incomingRequest(method, url, lines, body, "{}")
+  return respond(context, main.fetch(request, env, new ExecutionContext(context.waitUntil)), method)
+}
+
+handlers.linger = async ({ waiting }) => {
+  while (waiting?.size) await Promise.all(waiting)
+}
+
+handlers.leave = ({ pulled }) => pulled?.forEach((cancel) => cancel())

@@ -1,0 +1,84 @@
+package js
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/assets"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// assetBytes is how much of all assets a process keeps in memory.
+const assetBytes = 64 << 20
+
+func assetRequest(r *Request) assets.Request {
+	_, path, query := splitURL(r.URL)
+	return assets.Request{Method: r.Method, Path: path, Query: query,
+		Navigates: r.Header.Get("Sec-Fetch-Mode") == "navigate"}
+}
+
+// asset answers a request from the files of a Worker.
+func (rt *Runtime) asset(ctx context.Context, a *program.Assets, r *Request) (*Response, error) {
+	found := assets.Find(a, assetRequest(r))
+	resp := &Response{Status: found.Status, Header: http.Header{}}
+	if found.Location != "" {
+		resp.Header.Set("Location", found.Location)
+	}
+	if found.File == "" {
+		return resp, nil
+	}
+	hash := a.Files[found.File]
+	tag := `"` + hash[:min(len(hash), 32)] + `"`
+	resp.Header.Set("Etag", tag)
+	if t := assets.ContentType(found.File); t != "" {
+		resp.Header.Set("Content-Type", t)
+	}
+	if r.Header["Authorization"] == nil && r.Header["Range"] == nil {
+		resp.Header.Set("Cache-Control", "public, max-age=0, must-revalidate")
+	}
+	if strings.Contains(r.Header.Get("If-None-Match"), tag) { // also a weak one, or one of a list
+		resp.Status = http.StatusNotModified
+		return resp, nil
+	}
+	var err error
+	if resp.Body, err = rt.files.Get(ctx, hash); err != nil {
+		return nil, fmt.Errorf("cannot read the asset %s: %w", found.File, err)
+	}
+	return resp, nil
+}
+
+// fetchAsset is host.fetchAsset, for the binding. Its arguments and its result are those of host.fetch.
+func (s *step) fetchAsset(a engine.Args) (any, error) {
+	op, err := s.begin(a)
+	if err != nil {
+		return nil, err
+	}
+	l, iso := s.in.newInlet(a.Int(1)), s.in.iso
+	go func() {
+		resp, err := iso.rt.asset(l.life, iso.version.Assets,
+			&Request{Method: a.Text(2), URL: a.Text(3), Header: parseLines(a.Text(4))})
+		if err != nil {
+			l.close()
+			op.complete(nil, err)
+			return
+		}
+		got := answer{status: resp.Status, lines: headerLines(resp.Header)}
+		if len(resp.Body) > wholeAsset {
+			l.open(bytes.NewReader(resp.Body), nil)
+			got.rest = true
+		} else {
+			l.close()
+			got.body = resp.Body
+		}
+		op.complete(got.list(), nil)
+	}()
+	return nil, nil
+}
+
+// wholeAsset is the largest asset that enters an isolate in one piece. A few downloads of a large one
+// would fill its memory.
+const wholeAsset = 256 << 10

@@ -1,0 +1,164 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// request drives the instance of one request to the Worker. All its callbacks go to one scope, which
+// one goroutine runs at a time: first that of Fetch, then one of its own. So that goroutine knows when
+// nothing can come any more.
+//
+// A request lives until its handler has returned, then while something holds it, and then for up to
+// lingerTime while promises of waitUntil are open.
+type request struct {
+	in      *instance
+	sc      *scope
+	ctx     context.Context // of its steps; it never ends
+	from    *Request
+	pipe    *pipe // of the response; nil if that is complete
+	lingers atomic.Bool
+	holds   atomic.Int32
+}
+
+const lingerTime = 30 * time.Second
+
+// A request without operations of its own may wait for a promise of another one. It looks again so
+// often, for so long, while the isolate has other requests.
+const (
+	sharedEvery = 50 * time.Millisecond
+	sharedTime  = 5 * time.Second
+)
+
+var (
+	errRequestEnded = errors.New("the request has ended")
+	errHung         = errors.New("The Workers runtime canceled this request because it detected that " +
+		"your Worker's code had hung and would never generate a response.")
+)
+
+// hold keeps the request alive until release is called, which may happen more than once. Whoever holds
+// it, but for the response's stream, may also post callbacks: it does not count as hung meanwhile.
+func (r *request) hold() (release func()) {
+	r.holds.Add(1)
+	return sync.OnceFunc(func() { r.post(released) })
+}
+
+// released ends a hold. It takes its place among the callbacks, so that those before it still run.
+var released = callback{export: "released"}
+
+// post runs a callback in a later step. Any goroutine may call it.
+func (r *request) post(c callback) {
+	r.in.mu.Lock()
+	r.in.wake(r.in.loop.Post(&r.sc.Scope, c))
+}
+
+// resume resumes the pump of the response if it has paused. Both happen under the lock: in between,
+// the request would look hung.
+func (r *request) resume() {
+	r.in.mu.Lock()
+	defer r.in.mu.Unlock()
+	if r.pipe.resumes() {
+		r.in.loop.Post(&r.sc.Scope, r.pipe.pump(true))
+		r.sc.signal()
+	}
+}
+
+// call runs a handler until its promise is settled, or ctx ends.
+func (r *request) call(ctx context.Context, name string, args ...any) (any, error) {
+	c, w := r.in.handler(name, args...)
+	defer r.in.abandon(w)
+	err := r.run(c, w)
+	if err == nil {
+		err = r.drive(ctx, w.done)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return w.value, w.err
+}
+
+func (r *request) run(c callback, w *wait) error {
+	err := r.sc.run(r.ctx, c, w)
+	r.sc.startOutward(err)
+	return err
+}
+
+// drive runs callbacks until until is closed. If until is nil, it runs them while the request is held.
+func (r *request) drive(ctx context.Context, until <-chan struct{}) error {
+	in := r.in
+	for waited := time.Duration(0); !closed(until) && (until != nil || r.holds.Load() > 0); {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		c, ok, idle := r.next()
+		if ok {
+			if waited = 0; c.export == released.export {
+				r.holds.Add(-1)
+			} else if err := r.run(c, nil); err != nil {
+				return err
+			}
+			continue
+		}
+		var again <-chan time.Time
+		if idle {
+			if (waited >= sharedTime || in.iso.hasOneUser()) && !closed(until) {
+				return errHung
+			}
+			again = time.After(sharedEvery)
+		}
+		select {
+		case <-r.sc.news:
+		case <-until:
+		case <-again:
+			waited += sharedEvery
+		case <-ctx.Done():
+		case <-in.life.Done():
+			return context.Cause(in.life)
+		}
+	}
+	return nil
+}
+
+// next takes the next callback. idle says that there is none, and that none can come.
+func (r *request) next() (c callback, ok, idle bool) {
+	r.in.mu.Lock()
+	defer r.in.mu.Unlock()
+	if c, ok = r.sc.Next(); ok || r.in.loop.Pending() > 0 {
+		return c, ok, false
+	}
+	holds := r.holds.Load()
+	return c, false, holds == 0 || holds == 1 && r.pipe != nil && r.pipe.starves()
+}
+
+func (iso *isolate) hasOneUser() bool {
+	iso.rt.mu.Lock()
+	defer iso.rt.mu.Unlock()
+	return iso.users == 1
+}
+
+// finish ends the request, at once or when nothing keeps it any more.
+func (r *request) finish() {
+	if r.holds.Load() == 0 && !r.lingers.Load() {
+		r.in.end(errRequestEnded)
+		return
+	}
+	go func() {
+		defer r.in.end(errRequestEnded)
+		for r.drive(r.ctx, nil) == errHung {
+			r.pipe.finish(errHung) // its reader then lets go
+		}
+		if !r.lingers.Load() {
+			return
+		}
+		ctx, cancel := context.WithTimeout(r.ctx, lingerTime)
+		defer cancel()
+		if _, err := r.call(ctx, "linger"); errors.Is(err, context.DeadlineExceeded) {
+			r.in.log().WarnContext(r.ctx, "a promise of waitUntil is dropped: it was not settled "+
+				"within 30 s of the response")
+		}
+		_, _ = r.call(r.ctx, "leave") // it fails only if the isolate has ended
+	}()
+}
