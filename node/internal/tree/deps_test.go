@@ -48,6 +48,7 @@ var mayImport = []struct {
 	{[]string{"store/restore"}, []string{"ring", "store", "store/backup", "store/backup/bucket",
 		"store/replica", "store/shard"}},
 	{[]string{"transport/web/origin"}, nil},
+	{[]string{"transport/web/worker"}, []string{"actor/host/tail", "actor/js", "actor/js/program"}},
 	{[]string{"store/backup"}, []string{"ring", "store/backup/bucket", "store/shard", "transport"}},
 	{[]string{"store/backup/bucket"}, nil},
 	{[]string{"transport/web/schema"}, []string{"actor", "actor/codec/fieldtag"}},

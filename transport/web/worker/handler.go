@@ -1,0 +1,116 @@
+package worker
+
+import (
+	"cmp"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"sync/atomic"
+
+	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// Config configures the handler.
+type Config struct {
+	Runtime *js.Runtime // its Source has the assets
+	// Pick returns the Program that serves a request. If that is nil, Next does.
+	Pick func(*http.Request) *program.Program
+	Next http.Handler // default: 404
+	// ShowErrors sends the error and its stack with status 500. It is for development.
+	ShowErrors bool
+	// Logger gets the console's lines and the errors. Default: slog.Default.
+	Logger *slog.Logger
+	// Record gets a record of each request that fails, with keep set, and of each other one while
+	// Watched reports true. They fit Add and On of tail.Hub. Default: no records, and always.
+	Record  func(r *tail.Record, keep bool)
+	Watched func() bool
+}
+
+type handler struct {
+	Config
+	held atomic.Int64 // bytes of the bodies of requests
+}
+
+// New returns the handler.
+func New(c Config) http.Handler {
+	if c.Next == nil {
+		c.Next = http.NotFoundHandler()
+	}
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	return &handler{Config: c}
+}
+
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	p := h.Pick(r)
+	if p == nil {
+		h.Next.ServeHTTP(w, r)
+		return
+	}
+	body, ok := h.readBody(w, r)
+	if !ok {
+		return
+	}
+	t := h.newTrace(p, r)
+	resp, err := h.fetch(r, p, &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r),
+		Body: body, Logger: slog.New(t)})
+	if err != nil {
+		t.end(r.Context(), http.StatusInternalServerError, err)
+		h.fail(w, err)
+		return
+	}
+	t.end(r.Context(), resp.Status, nil)
+	if err := respond(w, r, resp); err != nil {
+		if r.Context().Err() == nil {
+			slog.New(t).Error("the response has ended early: " + err.Error())
+		}
+		panic(http.ErrAbortHandler) // the client must not take a part for the whole
+	}
+}
+
+func (h *handler) fetch(r *http.Request, p *program.Program, req *js.Request) (*js.Response, error) {
+	defer h.held.Add(-int64(cap(req.Body)))
+	return h.Runtime.Fetch(r.Context(), p, req)
+}
+
+func (h *handler) fail(w http.ResponseWriter, err error) {
+	text := http.StatusText(http.StatusInternalServerError)
+	if h.ShowErrors {
+		text += "\n\n" + err.Error() + "\n"
+	}
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	w.WriteHeader(http.StatusInternalServerError)
+	_, _ = io.WriteString(w, text) // the client may have left
+}
+
+// urlOf returns the URL that the client has asked for. A proxy that ends TLS says so in a header. A
+// client that lies there changes only its own request.
+func urlOf(r *http.Request) string {
+	scheme, target := "http://", r.RequestURI
+	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
+		scheme = "https://"
+	}
+	if !strings.HasPrefix(target, "/") {
+		target = "/" + strings.TrimPrefix(r.URL.RequestURI(), "/")
+	}
+	return scheme + cmp.Or(r.Host, "localhost") + target
+}
+
+// headerOf returns the headers as a Worker sees them. Workers limit and admit clients by
+// CF-Connecting-IP, so no client may choose it.
+func headerOf(r *http.Request) http.Header {
+	h := make(http.Header, len(r.Header)+2)
+	for name, values := range r.Header {
+		h[name] = values
+	}
+	peer, _, err := net.SplitHostPort(r.RemoteAddr)
+	if err != nil {
+		peer = r.RemoteAddr
+	}
+	h["Host"], h["Cf-Connecting-Ip"] = []string{r.Host}, []string{peer}
+	return h
+}

@@ -1,0 +1,131 @@
+package worker
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// trace is the handler of a request's logger, and makes its records. The first has the lines up to the
+// response. Each later line gets one of its own, because a stream or a socket may last for hours.
+//
+// A record has the Worker's name as its class, and the path as its key. It leaves out the query, which
+// often has a token.
+type trace struct {
+	h                    *handler
+	worker, method, path string
+	came                 time.Time
+
+	mu    sync.Mutex // nothing is locked under it
+	ended bool
+	logs  []tail.Log
+	size  int
+	cut   int // lines that are left out
+}
+
+// Bounds of what one request logs into its record.
+const (
+	traceLogs  = 100
+	traceBytes = 64 << 10
+	tracePath  = 256
+)
+
+func (h *handler) newTrace(p *program.Program, r *http.Request) *trace {
+	path := r.URL.EscapedPath()
+	return &trace{h: h, worker: p.Worker, method: r.Method[:min(len(r.Method), tracePath)],
+		path: path[:min(len(path), tracePath)], came: time.Now()}
+}
+
+func (t *trace) watched() bool {
+	return t.h.Record != nil && (t.h.Watched == nil || t.h.Watched())
+}
+
+func (t *trace) Enabled(ctx context.Context, l slog.Level) bool {
+	return t.watched() || t.h.Logger.Enabled(ctx, l)
+}
+
+// The runtime logs only text.
+func (t *trace) WithAttrs([]slog.Attr) slog.Handler { return t }
+func (t *trace) WithGroup(string) slog.Handler      { return t }
+
+func (t *trace) Handle(ctx context.Context, line slog.Record) error {
+	t.h.Logger.Log(ctx, line.Level, line.Message, "worker", t.worker, "path", t.path)
+	isError := line.Level >= slog.LevelError
+	if t.h.Record == nil || !isError && !t.watched() {
+		return nil
+	}
+	l := tail.Log{At: line.Time.UTC(), Level: strings.ToLower(line.Level.String()),
+		Msg:   strings.ToValidUTF8(line.Message[:min(len(line.Message), traceBytes/2)], ""),
+		Attrs: map[string]any{}}
+	if !t.add(l) {
+		r := t.record("task")
+		r.At, r.Logs = l.At, []tail.Log{l}
+		t.h.Record(r, isError)
+	}
+	return nil
+}
+
+// add adds a line to the first record, unless that has been made.
+func (t *trace) add(l tail.Log) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch size := tail.LogSize(&l); {
+	case t.ended:
+	case len(t.logs) < traceLogs && t.size+size <= traceBytes:
+		t.logs, t.size = append(t.logs, l), t.size+size
+	default:
+		t.cut++
+	}
+	return !t.ended
+}
+
+func (t *trace) record(kind string) *tail.Record {
+	return &tail.Record{At: t.came.UTC(), Class: t.worker, Key: strings.TrimPrefix(t.path, "/"),
+		Kind: kind, Method: t.method, Outcome: tail.OK, Chain: []string{}, Logs: []tail.Log{}}
+}
+
+// end notes the status of the response, or why there is none.
+func (t *trace) end(ctx context.Context, status int, err error) {
+	t.mu.Lock()
+	t.ended = true
+	t.mu.Unlock()
+	left := err != nil && ctx.Err() != nil
+	failed := err != nil && !left
+	if failed {
+		t.h.Logger.ErrorContext(ctx, "a request has failed", "worker", t.worker, "path", t.path,
+			"error", err)
+	}
+	if t.h.Record == nil || !failed && !t.watched() {
+		return
+	}
+	r := t.record("request")
+	r.Run, r.Logs = time.Since(t.came).Microseconds(), append(r.Logs, t.logs...)
+	note := func(level, text string, attrs map[string]any) {
+		r.Logs = append(r.Logs, tail.Log{At: time.Now().UTC(), Level: level, Msg: text, Attrs: attrs})
+	}
+	if t.cut > 0 {
+		note("warn", "some log lines are omitted: the event logged too much",
+			map[string]any{"lines": t.cut})
+	}
+	switch {
+	case err == nil && status >= http.StatusBadRequest:
+		note("info", "the response", map[string]any{"status": status})
+	case left:
+		r.Outcome, r.Error = tail.Deadline, new("the client has left")
+	case failed:
+		text := err.Error()
+		text = strings.ToValidUTF8(text[:min(len(text), traceBytes/2)], "")
+		first, _, more := strings.Cut(text, "\n")
+		r.Outcome, r.Error = tail.Failed, &first
+		if more {
+			note("error", text, map[string]any{})
+		}
+	}
+	t.h.Record(r, failed)
+}
