@@ -13,17 +13,17 @@ const asyncIterators =
  */
 export function iteratorOf(source, preventCancel) {
   const reader = new Reader(source)
-  /** @type {Promise<unknown> | undefined} the newest call, until it has ended */
+  /** @type {Promise<unknown> | undefined} the newest call, until it has succeeded */
   let busy
 
   /** @param {() => Promise<unknown>} call runs when the earlier calls have ended */
   function inTurn(call) {
-    const mine = busy = busy ? busy.then(call, call) : call()
-    const free = () => {
+    /** @type {Promise<unknown>} */
+    const mine = (busy ? busy.then(call, call) : call()).then((result) => {
       if (busy === mine) busy = undefined
-    }
-    mine.then(free, free)
-    return mine
+      return result
+    })
+    return busy = mine
   }
 
   const read = () => new Promise((resolve, reject) => {

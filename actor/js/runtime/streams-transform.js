@@ -50,9 +50,9 @@ class Link {
     /** @type {Source} */
     this.source = new Source(this, limitOf(readable, 0)).start(ready())
     try {
-      started.resolve(start?.call(transformer, this.#controller))
+      started.resolve(start && Reflect.apply(start, transformer, [this.#controller]))
     } catch (error) {
-      started.reject(error)
+      started.reject(error) // as in workerd, the streams fail, not the constructor
     }
   }
 
