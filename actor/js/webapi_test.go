@@ -8,8 +8,8 @@ import (
 	"github.com/ringfence/ringfence/actor/js/jstest"
 )
 
-// TestWebAPIs runs the files of testdata/webapi. None of them leaves a rejection unhandled, so one in
-// the log is the runtime's.
+// TestWebAPIs runs the files of testdata/webapi. None of them leaves a rejection unhandled, so one
+// in the log is the runtime's.
 func TestWebAPIs(t *testing.T) {
 	read := func(name string) string {
 		b, err := os.ReadFile("testdata/webapi/" + name + ".js")

@@ -53,7 +53,7 @@ class Stack {
   }
 
   move() {
-    const moved = this instanceof DisposableStack ? new DisposableStack() : new AsyncDisposableStack()
+    const moved = new (this instanceof DisposableStack ? DisposableStack : AsyncDisposableStack)()
     moved.#deferred = this.#open()
     this.#deferred = null
     return moved
@@ -75,7 +75,7 @@ class Stack {
 
 /** @param {unknown[]} errors in the order in which they were thrown */
 function throwAll(errors) {
-  if (errors.length > 0) throw errors.reduce((earlier, error) => new SuppressedError(error, earlier))
+  if (errors.length > 0) throw errors.reduce((old, error) => new SuppressedError(error, old))
 }
 
 export class DisposableStack extends Stack {

@@ -37,7 +37,7 @@ export function bytesOf(source) {
   const view = ArrayBuffer.isView(source)
   const buffer = /** @type {any} */ (view ? source.buffer : source)
   if (buffer.detached) return new Uint8Array(0)
-  return view ? new Uint8Array(buffer, source.byteOffset, source.byteLength) : new Uint8Array(buffer)
+  return new Uint8Array(buffer, view ? source.byteOffset : 0, source.byteLength)
 }
 
 /**
@@ -127,7 +127,8 @@ export class TextDecoder {
   decode(input = NOTHING, options = undefined) {
     const stream = !!options?.stream
     if (!(input instanceof Uint8Array || isBufferSource(input))) {
-      throw badArgument("TextDecoder", "decode", 1, "BufferSource or ArrayBuffer or ArrayBufferView")
+      throw badArgument("TextDecoder", "decode", 1,
+        "BufferSource or ArrayBuffer or ArrayBufferView")
     }
     let bytes = input instanceof Uint8Array ? input : bytesOf(input)
     if (this.#rest !== NOTHING) {

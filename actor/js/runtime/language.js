@@ -13,7 +13,10 @@ function add(target, members) {
 }
 
 export const dispose = Symbol("Symbol.dispose"), asyncDispose = Symbol("Symbol.asyncDispose")
-Object.defineProperties(Symbol, { dispose: { value: dispose }, asyncDispose: { value: asyncDispose } })
+Object.defineProperties(Symbol, {
+  dispose: { value: dispose },
+  asyncDispose: { value: asyncDispose },
+})
 
 add(Error, {
   stackTraceLimit: 10,
@@ -51,8 +54,8 @@ add(Array, {
   },
 })
 
-// There is no Intl. Texts are compared by the rules of Unicode, as libraries that sort expect. Dates
-// and numbers have the usual form of en-US, whatever the locale.
+// There is no Intl. Texts are compared by the rules of Unicode, as libraries that sort expect.
+// Dates and numbers have the usual form of en-US, whatever the locale.
 
 add(String.prototype, {
   /**

@@ -20,7 +20,8 @@ export class IdentityTransformStream extends TransformStream {
         if (bytes.length > 0) controller.enqueue(bytes)
       },
       flush() {
-        if (left) throw new TypeError("FixedLengthStream did not see all expected bytes before close().")
+        if (!left) return
+        throw new TypeError("FixedLengthStream did not see all expected bytes before close().")
       },
     }, mark === undefined ? undefined : { highWaterMark: Number(mark), size: sizeOf })
   }

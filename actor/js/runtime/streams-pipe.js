@@ -12,8 +12,8 @@ import { LOCKED as SOURCE_LOCKED, Reader } from "./streams-source.js"
  */
 
 /**
- * Writes the chunks of source to sink, as fast as sink takes them, and passes the end or the error of
- * each on to the other. It throws if one of them is locked.
+ * Writes the chunks of source to sink, as fast as sink takes them, and passes the end or the error
+ * of each on to the other. It throws if one of them is locked.
  * @param {import("./streams-source.js").Source} source
  * @param {import("./streams-sink.js").Sink} sink
  * @param {Options} options

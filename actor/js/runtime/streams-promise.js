@@ -42,8 +42,8 @@ export function method(object, name) {
 export const defer = () => /** @type {any} */ (Promise).withResolvers()
 
 /**
- * A state that users can await, such as closed or ready. Most never do, so the promise is made at its
- * first use, and its rejection never counts as unhandled.
+ * A state that users can await, such as closed or ready. Most never do, so the promise is made at
+ * its first use, and its rejection never counts as unhandled.
  */
 export class Latch {
   pending = true

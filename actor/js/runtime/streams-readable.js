@@ -92,7 +92,9 @@ export class ReadableStream {
     }
     const mode = options?.mode
     if (mode === undefined) return new ReadableStreamDefaultReader(this)
-    if (`${mode}` !== "byob") throw new TypeError("mode must be undefined or 'byob' in getReader().")
+    if (`${mode}` !== "byob") {
+      throw new TypeError("mode must be undefined or 'byob' in getReader().")
+    }
     // Libraries ask for this reader, and take the default one after a TypeError.
     throw new TypeError(unsupported("ReadableStreamBYOBReader").message)
   }

@@ -153,7 +153,8 @@ export class URLSearchParams {
     if (!isObject(init)) {
       this.#list = parseSearch(`${init}`)
     } else if (/** @type {any} */ (init)[Symbol.iterator] == null) {
-      this.#list = Object.entries(init).map(([name, value]) => [wellFormed(name), wellFormed(value)])
+      this.#list = Object.entries(init)
+        .map(([name, value]) => [wellFormed(name), wellFormed(value)])
     } else {
       this.#list = Array.from(/** @type {Iterable<any>} */ (init), (entry) => {
         const pair = isObject(entry) ? [.../** @type {any} */ (entry)] : []

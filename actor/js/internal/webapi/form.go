@@ -30,7 +30,7 @@ const (
 	noName          = "Content-Disposition header in FormData part is missing a name."
 )
 
-// boundaryOf also takes what mime.ParseMediaType refuses and clients send, such as = without quotes.
+// boundaryOf also takes what clients send and mime.ParseMediaType refuses, such as a bare =.
 var boundaryOf = regexp.MustCompile(`(?i);\s*boundary=(?:"([^"]+)"|([^";\s]+))`)
 
 // parseForm(content type, bytes) returns a form, or the text of an error.

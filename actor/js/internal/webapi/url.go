@@ -2,6 +2,7 @@ package webapi
 
 import (
 	"net/netip"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -13,10 +14,29 @@ import (
 // The standard has added ^ to what a path escapes, and workerd follows it.
 var parser = url.NewParser(url.WithPathPercentEncodeSet(url.PathPercentEncodeSet.Set('^')))
 
+// maxBeforeQuery bounds the part of a URL before its query. The parser's time is quadratic in the
+// segments of a path and in the length of a user's name, and nothing can interrupt it: without the
+// bound, one request could hold an isolate for minutes.
+const maxBeforeQuery = 16 << 10
+
+var errTooLong = engine.Throw("RangeError",
+	"cannot change the URL: it has more than %d bytes before its query", maxBeforeQuery)
+
+// A data URL has neither segments nor a user.
+var dataURL = regexp.MustCompile(`^(?i)data:[a-z;,]`)
+
+func tooLong(s string) bool {
+	return len(s) > maxBeforeQuery && !strings.ContainsAny(s[:maxBeforeQuery+1], "?#") &&
+		!dataURL.MatchString(s)
+}
+
 // parseURL(url, base or null) returns the parts of a URL.
 func parseURL(a engine.Args) (any, error) {
 	if parts := plainURL(a.Text(0)); parts != nil && a.Any(1) == nil {
 		return parts, nil
+	}
+	if tooLong(a.Text(0)) || tooLong(a.Text(1)) {
+		return nil, nil
 	}
 	parse := parser.Parse
 	if base, ok := a.Any(1).(string); ok {
@@ -53,12 +73,16 @@ var setters = map[string]func(*url.Url, string){
 
 // changeURL(href, part, value) returns the parts of the changed URL.
 func changeURL(a engine.Args) (any, error) {
+	part, value := a.Text(1), wellFormed(a.Text(2))
+	if tooLong(a.Text(0)) || len(value) > maxBeforeQuery && part != "search" && part != "hash" {
+		return nil, errTooLong
+	}
 	u, err := parser.Parse(a.Text(0))
-	set := setters[a.Text(1)]
+	set := setters[part]
 	if err != nil || set == nil {
 		return nil, nil
 	}
-	set(u, wellFormed(a.Text(2)))
+	set(u, value)
 	return partsOf(u), nil
 }
 

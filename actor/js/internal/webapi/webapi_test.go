@@ -12,10 +12,12 @@ import (
 // FuzzURL holds the short cut against the parser, and looks for input that makes the parser panic,
 // which would break the isolate.
 func FuzzURL(f *testing.F) {
-	for _, s := range strings.Fields(`http://a/ https://a.b:8443/c/d?e=f?/. http://127.0.0.1:1/
-		http://a:80/ http://a:080/ http://a:/ http://a:65536/ http://1.2.3/ http://01.2.3.4/ http://a.0x/
-		http://a./ http://A/ http://xn--a/ http://a/b/../c http://a/%2E/ http://a/? http://a/?' http://a
-		http://a/#b http://a/b\c http://a/%zz|[] http://u@a/ http://-a..b--c/ http:///a file:///c|/ a:b`) {
+	for _, s := range strings.Fields(`
+		http://a/ https://a.b:8443/c/d?e=f?/. http://127.0.0.1:1/ http://a:80/ http://a:080/
+		http://a:/ http://a:65536/ http://1.2.3/ http://01.2.3.4/ http://a.0x/ http://a./
+		http://A/ http://xn--a/ http://a/b/../c http://a/%2E/ http://a/? http://a/?' http://a
+		http://a/#b http://a/b\c http://a/%zz|[] http://u@a/ http://-a..b--c/ http:///a
+		file:///c|/ a:b`) {
 		f.Add(s, s)
 	}
 	f.Fuzz(func(t *testing.T, s, value string) {
@@ -38,6 +40,24 @@ func TestUsualURLsTakeTheShortCut(t *testing.T) {
 		if plainURL(s) == nil {
 			t.Errorf("%s goes to the parser", s)
 		}
+	}
+}
+
+func TestLongURLs(t *testing.T) {
+	long := strings.Repeat("a/", maxBeforeQuery/2+1)
+	for s, valid := range map[string]bool{"http://A/" + long: false, "http://A/?" + long: true,
+		"http://A/#" + long: true, "data:," + long: true, "data:/" + long: false} {
+		for _, args := range []engine.Args{{s}, {"#b", s}} {
+			if parts, _ := parseURL(args); (parts != nil) != valid {
+				t.Errorf("%.12q: valid is not %v", args, valid)
+			}
+		}
+	}
+	if _, err := changeURL(engine.Args{"http://a/", "pathname", long}); err == nil {
+		t.Error("a setter takes a path that is too long")
+	}
+	if _, err := changeURL(engine.Args{"http://a/", "search", long}); err != nil {
+		t.Error(err)
 	}
 }
 

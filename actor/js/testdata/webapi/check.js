@@ -1,17 +1,16 @@
 // Runs before each other file of this folder. The expectations hold in workerd too, except those of
 // refused.js, and the moment of a pull: workerd refills a queue later than the standard says.
-/* exported test, is, thrown, bytes, all, turns, failures */
 
 const tests = []
-const test = (name, fn) => tests.push([name, fn])
+export const test = (name, fn) => tests.push([name, fn])
 
-function is(got, want) {
+export function is(got, want) {
   const show = (v) => JSON.stringify(v, (_, e) => e instanceof Uint8Array ? [...e] : e)
   if (show(got) !== show(want)) throw new Error(`got ${show(got)}, want ${show(want)}`)
 }
 
 /** Returns the text of what a function throws, or a promise rejects with. */
-async function thrown(what) {
+export async function thrown(what) {
   try {
     await (typeof what === "function" ? what() : what)
   } catch (error) {
@@ -20,13 +19,13 @@ async function thrown(what) {
   return "nothing"
 }
 
-const bytes = (...values) => new Uint8Array(values)
-const all = (stream) => Array.fromAsync(stream)
+export const bytes = (...values) => new Uint8Array(values)
+export const all = (stream) => Array.fromAsync(stream)
 
 /** Waits until no promise job is left. */
-const turns = () => scheduler.wait(0)
+export const turns = () => scheduler.wait(0)
 
-async function failures() {
+export async function failures() {
   const failed = []
   for (const [name, fn] of tests) {
     const error = await thrown(fn)

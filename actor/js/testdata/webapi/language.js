@@ -45,9 +45,9 @@ test("order of texts", () => {
 
 test("dates and numbers as text", () => {
   const date = new Date(2026, 0, 2, 3, 4, 5)
-  is([date, `${date}`, date.toLocaleString(), date.toLocaleTimeString()], ["2026-01-02T03:04:05.000Z",
-    "Fri Jan 02 2026 03:04:05 GMT+0000 (Coordinated Universal Time)", "1/2/2026, 3:04:05 AM",
-    "3:04:05 AM"])
+  is([date, `${date}`, date.toLocaleString(), date.toLocaleTimeString()],
+    ["2026-01-02T03:04:05.000Z", "Fri Jan 02 2026 03:04:05 GMT+0000 (Coordinated Universal Time)",
+      "1/2/2026, 3:04:05 AM", "3:04:05 AM"])
   is([-1234567.8915, 100, 1000n, NaN].map((n) => n.toLocaleString().slice(0, 13)),
     ["-1,234,567.89", "100", "1,000", "NaN"])
   is(1.5.toLocaleString("en-US", { minimumFractionDigits: 2 }), "1.50")

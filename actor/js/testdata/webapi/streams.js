@@ -4,7 +4,10 @@
 function numbers(log) {
   let n = 0
   return new ReadableStream({
-    pull: (controller) => void log.push(`pull ${n + 1}`) ?? controller.enqueue(++n),
+    pull(controller) {
+      log.push(`pull ${++n}`)
+      controller.enqueue(n)
+    },
     cancel: (reason) => void log.push(`cancel ${reason}`),
   })
 }
@@ -21,7 +24,8 @@ test("a stream pulls up to its mark", async () => {
 
 test("locks", async () => {
   const stream = new ReadableStream(), reader = stream.getReader(), read = thrown(reader.read())
-  is(await thrown(stream.cancel()), "TypeError: This ReadableStream is currently locked to a reader.")
+  is(await thrown(stream.cancel()),
+    "TypeError: This ReadableStream is currently locked to a reader.")
   reader.releaseLock()
   const released = "TypeError: This ReadableStream reader has been released."
   is([await read, await thrown(reader.closed), stream.locked], [released, released, false])
@@ -60,7 +64,10 @@ test("bytes", async () => {
 test("a writer feels back-pressure, and an abort waits for the write", async () => {
   const log = [], write = Promise.withResolvers()
   const writer = new WritableStream({
-    write: (chunk) => void log.push(chunk) ?? write.promise,
+    write(chunk) {
+      log.push(chunk)
+      return write.promise
+    },
     abort: (reason) => void log.push(reason),
   }, new CountQueuingStrategy({ highWaterMark: 2 })).getWriter()
   const outcomes = [thrown(writer.write(1)), thrown(writer.write(2)), thrown(writer.ready)]

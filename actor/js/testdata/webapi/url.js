@@ -1,7 +1,8 @@
 /* global test, is, thrown */
 
 test("parts", () => {
-  const parts = (u) => [u.origin, u.username, u.password, u.host, u.port, u.pathname, u.search, u.hash]
+  const parts = (u) =>
+    [u.origin, u.username, u.password, u.host, u.port, u.pathname, u.search, u.hash]
   is(parts(new URL("http://localhost:8787/a/b?c=d")),
     ["http://localhost:8787", "", "", "localhost:8787", "8787", "/a/b", "?c=d", ""])
   is(parts(new URL(" HTTPS://u:p@Bücher.example:443/a/../^ \ud800?'#`")),
