@@ -22,3 +22,13 @@ test("FormData", () => {
   is([...form].map(([name, value]) => [name, value.name, value.type]),
     [["a", "y.txt", ""], ["blob", "blob", "a/b"]])
 })
+
+test("a form as a body", async () => {
+  const form = new FormData()
+  form.append("ü", "a\r\nb")
+  form.append("file", new File([bytes(0, 255)], "d/f.bin"))
+  const copy = await new Response(form).formData(), file = copy.get("file")
+  is([copy.get("ü"), file.name, file.type, await file.bytes()],
+    ["a\r\nb", "d/f.bin", "application/octet-stream", [0, 255]])
+  is([...await new Response(new URLSearchParams({ a: "b c" })).formData()], [["a", "b c"]])
+})
