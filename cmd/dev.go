@@ -31,18 +31,24 @@ type devOptions struct {
 	web      webFlags
 	from     node.From
 	yes      bool
+
+	config, env string
+	project     bool // there is a Workers project
 }
 
 func (a *app) devCommand() *cobra.Command {
 	var o devOptions
 	c := &cobra.Command{
 		Use:   "dev",
-		Short: "Run the program in this directory, and restart it after each change",
+		Short: "Run the program or Workers project in this directory, again after each change",
 		Long: `Run one node with the classes of this directory's program, and show events as they end.
 When Go files change, the program is rebuilt and restarted; stored data is kept. If the build
 fails, the old program keeps running. Ctrl-C stops it.
 
 Without a main package in this directory, the node has the stock classes.
+
+With a Wrangler file, the node also runs that Workers project. It is deployed again after each
+change, without a restart. Its secrets come from .dev.vars, or else from .env.
 
 With --from, the node works on copies of a cluster's objects. An object is copied when it is first
 called. Nothing changes in the cluster, and the copies are deleted at the end.`,
@@ -57,6 +63,7 @@ called. Nothing changes in the cluster, and the copies are deleted at the end.`,
 		"print events as JSON lines, and the rest on stderr")
 	o.web.addOrigins(c)
 	o.addFrom(c)
+	o.addProject(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(checkLocal(c, 1, o.basePort), o.web.checkOrigins(c)); err != nil {
 			return err
@@ -68,6 +75,9 @@ called. Nothing changes in the cluster, and the copies are deleted at the end.`,
 			if st, err := os.Stat(dir); err != nil || !st.IsDir() {
 				return usagef(c, "--watch %s: no such directory", cli.Shown(dir))
 			}
+		}
+		if err := o.checkProject(c); err != nil {
+			return err
 		}
 		if err := o.checkFrom(c); err != nil {
 			return err
@@ -88,6 +98,7 @@ type developer struct {
 	say     io.Writer // for people
 	source  dev.Source
 	watcher *dev.Watcher
+	project *devProject // nil without a Workers project
 	addrs   local.Addrs
 	args    []string // of the program
 
@@ -98,6 +109,7 @@ type developer struct {
 	starting <-chan struct{} // closed when it serves; nil once that was reported
 	began    time.Time       // when its build began
 	built    bool            // the program was built here
+	workers  bool            // the program can run Workers
 	file     os.FileInfo     // of the program, if it was built here
 	tail     *follower
 	endTail  context.CancelFunc
@@ -137,6 +149,12 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 		return unwatched(err)
 	}
 	defer d.watcher.Close()
+	if o.project {
+		if d.project, err = newDevProject(o, d.say, d.addrs.Listen); err != nil {
+			return err
+		}
+		defer d.project.watcher.Close()
+	}
 	cl, err := client.New(&client.Options{})
 	if err != nil {
 		return err

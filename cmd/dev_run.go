@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
@@ -28,13 +29,18 @@ func (d *developer) run(ctx context.Context) error {
 			return err
 		}
 		for changed := false; !changed; {
-			var ended <-chan struct{}
+			var ended, edited <-chan struct{}
 			if d.running != nil {
 				ended = d.running.Done
+			}
+			if d.project != nil && d.workers && d.running != nil && d.starting == nil {
+				edited = d.project.watcher.Changed
 			}
 			select {
 			case <-ctx.Done():
 				return nil
+			case <-edited:
+				d.project.update(ctx)
 			case <-d.watcher.Changed:
 				changed = true
 			case <-d.starting:
@@ -82,6 +88,11 @@ func (d *developer) report(ctx context.Context) {
 	if d.built {
 		did = "Built and started"
 	}
+	if d.project != nil && d.workers {
+		d.project.update(ctx)
+	} else if d.project != nil {
+		fmt.Fprintf(d.say, "The Workers project is left out: %v.\n", hook.ErrNotLinked)
+	}
 	took := time.Since(d.began)
 	if !d.introduced {
 		again, d.introduced = "", true
@@ -98,14 +109,14 @@ func (d *developer) build(ctx context.Context) (exe string, err error) {
 			if d.running != nil && !d.built {
 				return "", nil
 			}
-			d.built = false
+			d.built, d.workers = false, hook.Workers != nil
 			return os.Executable()
 		}
 	}
 	d.announceBuild()
+	var files *dev.Files
 	for again := true; again; {
 		building, cancel := context.WithCancel(ctx)
-		var files *dev.Files
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -131,7 +142,7 @@ func (d *developer) build(ctx context.Context) (exe string, err error) {
 	if err != nil || d.running != nil && d.built && os.SameFile(file, d.file) {
 		return "", err
 	}
-	d.built, d.file = true, file
+	d.built, d.file, d.workers = true, file, files != nil && files.Imports(hook.Import)
 	return d.source.Program, nil
 }
 
@@ -159,7 +170,11 @@ func goRunPackage() string {
 }
 
 func (d *developer) start(ctx context.Context, exe string) error {
-	c := local.Command(exe, d.args...)
+	args := d.args
+	if d.workers {
+		args = slices.Concat(args, workersArgs("dev"))
+	}
+	c := local.Command(exe, args...)
 	c.Stderr = cli.Unfiltered(d.a.err) // as if the user had started the program
 	var err error
 	if d.running, err = dev.Start(c, cli.Unfiltered(d.say)); err != nil {
@@ -266,7 +281,14 @@ func (d *developer) introduce(ctx context.Context) {
 		server = " --server " + d.addrs.Listen
 	}
 	fmt.Fprintf(d.say, "\n  %s call Counter/hello Increment 1%s\n", invocation(d.a.name), server)
-	if _, port, err := net.SplitHostPort(d.addrs.Web); err == nil {
+	_, port, err := net.SplitHostPort(d.addrs.Web)
+	switch {
+	case d.project != nil && d.workers && err != nil:
+		fmt.Fprintln(d.say, "\nThe web port is in use, so the Worker gets no requests. "+
+			"Choose other ports with --base-port.")
+	case d.project != nil && d.workers:
+		fmt.Fprintf(d.say, "\nWeb port: http://localhost:%s/\n", port)
+	case err == nil:
 		fmt.Fprintf(d.say, "  curl -d 1 localhost:%s/v1/objects/Counter/hello/Increment\n\n", port)
 		fmt.Fprintf(d.say, "Web port: http://localhost:%s/\n", port)
 	}

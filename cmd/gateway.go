@@ -15,6 +15,7 @@ func (a *app) gatewayCommand() *cobra.Command {
 	var f clientFlags
 	var web webFlags
 	var probes probeFlags
+	var workers workersFlags
 	var drain time.Duration
 	c := &cobra.Command{
 		Use:   "gateway --server HOST:PORT,… --web HOST:PORT",
@@ -31,6 +32,7 @@ With --http it serves probes and metrics: see cmd/docs/monitoring.md.`,
 	f.addServers(c)
 	web.add(c, local.Addr(local.BasePort+local.WebOffset))
 	probes.add(c)
+	workers.add(c)
 	c.Flags().DurationVar(&drain, "drain-timeout", node.DefaultDrainTimeout,
 		"how long requests in progress may take when the gateway stops")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -49,6 +51,9 @@ With --http it serves probes and metrics: see cmd/docs/monitoring.md.`,
 		if err := probes.check(c); err != nil {
 			return err
 		}
+		if err := workers.check(c); err != nil {
+			return err
+		}
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(gcPercent)
 		}
@@ -56,6 +61,9 @@ With --http it serves probes and metrics: see cmd/docs/monitoring.md.`,
 		port, err := a.openWeb(web, log)
 		if err != nil {
 			return err
+		}
+		if a.workers = workers.start(log); a.workers != nil {
+			defer a.workers.Close()
 		}
 		return port.serveWithProbes(c.Context(), probes, f.servers, drain, log)
 	}

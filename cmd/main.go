@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -50,6 +51,7 @@ type app struct {
 	classes  []actor.Class // classes of the application and of the commands
 	out, err io.Writer
 	level    string
+	workers  hook.Process // nil without --workers
 }
 
 func (a *app) run(ctx context.Context, args []string) int {

@@ -40,6 +40,9 @@ Read cmd/docs/security.md before you let other machines reach the node's ports.`
 		if err := a.configure(c, &f); err != nil {
 			return err
 		}
+		if a.workers != nil {
+			defer a.workers.Close()
+		}
 		return a.runNode(c, f.cfg, f.web)
 	}
 	return c
@@ -93,6 +96,14 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 	f.cfg.Origins, f.cfg.Described = f.web.origins, a.described()
 	f.cfg.Stock = stockNames(a.front.Classes)
 	f.web.tls = f.cfg.TLS
+	if err := f.workers.check(c); err != nil {
+		return err
+	}
+	if a.workers = f.workers.start(log); a.workers == nil {
+		return nil
+	}
+	f.cfg.Workers = a.workers.Follower()
+	f.workers.warnOnLoopback(log, &f.cfg)
 	return nil
 }
 
@@ -141,9 +152,16 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 	if port != nil {
 		cfg.Certificates, cfg.WebMetrics = port.site.States, port.metrics
 	}
-	n, err := node.New(cfg, a.classes...)
+	classes := a.classes
+	if a.workers != nil {
+		classes = append(slices.Clip(classes), a.workers.Class())
+	}
+	n, err := node.New(cfg, classes...)
 	if err != nil {
 		return errors.Join(err, port.close())
+	}
+	if port != nil {
+		port.events = n.Tail()
 	}
 	go func() {
 		select {

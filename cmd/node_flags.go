@@ -10,6 +10,7 @@ import (
 type nodeFlags struct {
 	cfg        node.Config
 	web        webFlags
+	workers    workersFlags
 	backup     backupFlags
 	from       node.From
 	tokenFile  string
@@ -87,6 +88,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	f.backup.add(c)
 	addTLS(c, &f.cfg.TLS)
 	f.web.add(c, "")
+	f.workers.add(c)
+	fl.StringVar(&f.workers.under, "workers-under", "", "the command that runs this node: up or dev")
 	fl.BoolVar(&f.web.loopback, "web-loopback", false, "serve callers from this machine, for `up`")
 	fl.StringSliceVar(&f.from.Servers, "from", nil,
 		"work on copies of a cluster's objects, for `dev`")
@@ -97,7 +100,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		"with --from: let alarms, schedules, messages and expiries of copied objects fire")
 	fl.BoolVar(&f.controlled, "control-stdin", false, "read the commands of `demo` from stdin")
 	for _, name := range []string{
-		"control-stdin", "web-loopback", "from", "from-tls", "live", "alarms",
+		"control-stdin", "web-loopback", "from", "from-tls", "live", "alarms", "workers-under",
 	} {
 		_ = fl.MarkHidden(name) // fails only for an unknown flag
 	}

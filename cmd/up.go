@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
@@ -63,6 +64,9 @@ removed at the end.`,
 			return usagef(c, "--timing %s: want lan or slow", timing)
 		}
 		o.Flags = append(o.Flags, backup.args()...)
+		if hook.Workers != nil {
+			o.Flags = append(o.Flags, workersArgs("up")...)
+		}
 		outliveReaders()
 		o.Level, o.Log, o.Origins = a.level, a.err, web.origins
 		if encrypt {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node/admin"
@@ -73,11 +74,12 @@ func (f *webFlags) checkOrigins(c *cobra.Command) error {
 
 // webPort is the port for applications. It is nil if the port is off.
 type webPort struct {
-	a     *app
-	flags webFlags
-	site  *secure.Site // nil: HTTP
-	ln    net.Listener
-	log   *slog.Logger
+	a      *app
+	flags  webFlags
+	site   *secure.Site // nil: HTTP
+	ln     net.Listener
+	log    *slog.Logger
+	events *tail.Hub // of the node; nil in a gateway
 
 	metrics *admin.WebMetrics
 	client  atomic.Pointer[client.Client] // nil until a node has answered
@@ -168,8 +170,11 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 		return <-ended
 	}
 	defer cl.Close()
-	p.certificates()             // opens p.files
-	go p.files.Load().Watch(ctx) // so that it takes each renewal that the client takes
+	p.certificates()                           // opens p.files
+	go p.files.Load().Watch(ctx)               // so that it takes each renewal that the client takes
+	if p.a.workers != nil && p.events == nil { // a node follows the deployments itself
+		go p.a.workers.Follower().Run(ctx, cl)
+	}
 	handler, err := p.handler(cl)
 	if err != nil {
 		cancel()
@@ -193,6 +198,9 @@ func (p *webPort) handler(cl *client.Client) (http.Handler, error) {
 	}
 	if p.a.front.Web != nil {
 		c.Pages = p.a.front.Web(cl)
+	}
+	if p.a.workers != nil {
+		p.a.workers.Web(&c, p.events)
 	}
 	return web.NewHandler(c)
 }

@@ -6,10 +6,15 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
+
+// Tail returns the records that `tail` reads. It is for package cmd, whose web port adds the requests
+// of Workers.
+func (n *Node) Tail() *tail.Hub { return n.host.Tail() }
 
 // isFamily reports whether a class serves those of Workers, and not its own name.
 func isFamily(c actor.Class) bool { return c.Err() == nil && c.Options().Family != nil }

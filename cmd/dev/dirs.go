@@ -76,7 +76,7 @@ func (w *Watcher) renew() (added []string, err error) {
 // begins at the nearest directory that also has the working directory.
 func (w *Watcher) ways(f *Files) map[string]bool {
 	dirs := slices.Concat(slices.Collect(maps.Keys(f.packages)),
-		slices.Collect(maps.Keys(f.assets)), w.trees)
+		slices.Collect(maps.Keys(f.assets)), w.trees, f.trees)
 	for file := range f.single {
 		dirs = append(dirs, filepath.Dir(file))
 	}
@@ -95,7 +95,7 @@ func (w *Watcher) ways(f *Files) map[string]bool {
 
 // roots returns the directories below which enters may choose others.
 func (w *Watcher) roots(f *Files) []string {
-	roots := slices.Clone(w.trees)
+	roots := slices.Concat(w.trees, f.trees)
 	for _, p := range f.patterns {
 		roots = append(roots, p.dir)
 	}

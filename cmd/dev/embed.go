@@ -52,8 +52,9 @@ func hidden(name string) bool {
 	return strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_")
 }
 
-// embeds is match for all patterns of the program.
+// embeds is match for all patterns and trees.
 func (f *Files) embeds(file string) (embeds, leads bool) {
+	embeds = f.inTrees(file)
 	for _, p := range f.patterns {
 		e, l := p.match(file)
 		embeds, leads = embeds || e, leads || l

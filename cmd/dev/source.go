@@ -61,13 +61,20 @@ type Files struct {
 	single   map[string]bool // files that count wherever they are
 	missing  []string        // those of packages that are imported but not written yet
 	patterns []pattern       // of go:embed
-	partial  bool            // some imports were not found, so their files are not known
-	listed   time.Time       // when the list was begun; zero if no build belongs to it
+	imports  map[string]bool // the paths of all packages of the program
+	trees    []string        // directories in and below which all files count: see Inputs
+	skip     string
+	partial  bool      // some imports were not found, so their files are not known
+	listed   time.Time // when the list was begun; zero if no build belongs to it
 }
 
 func newFiles() *Files {
-	return &Files{packages: map[string]bool{}, assets: map[string]bool{}, single: map[string]bool{}}
+	return &Files{packages: map[string]bool{}, assets: map[string]bool{}, single: map[string]bool{},
+		imports: map[string]bool{}}
 }
+
+// Imports reports whether the program links a package.
+func (f *Files) Imports(path string) bool { return f.imports[path] }
 
 // files returns what the program is built from, without the standard library and modules that were
 // downloaded. Packages with errors count too.
@@ -90,6 +97,7 @@ func (s *Source) files(ctx context.Context) (*Files, error) {
 		} else if err != nil {
 			return nil, fmt.Errorf("go list: %w", err)
 		}
+		f.imports[p.ImportPath] = true
 		if p.Dir == "" {
 			missing = append(missing, p.ImportPath)
 		} else if !p.Standard && p.Module.local() {

@@ -75,7 +75,7 @@ func (w *Watcher) Follow(f *Files) error {
 	if slices.ContainsFunc(added, func(dir string) bool {
 		return slices.Contains(f.missing, dir) || !f.listed.IsZero() && w.newer(dir, f.listed)
 	}) {
-		w.signal()
+		w.Signal()
 	}
 	return err
 }
@@ -89,7 +89,8 @@ func (w *Watcher) newer(dir string, than time.Time) bool {
 	})
 }
 
-func (w *Watcher) signal() {
+// Signal reports a change.
+func (w *Watcher) Signal() {
 	select {
 	case w.changed <- struct{}{}:
 	default:
@@ -130,7 +131,7 @@ func (w *Watcher) run(lost <-chan struct{}) {
 			quiet = nil
 			// Before the signal: the build sees the files of now, and the watches see later ones.
 			_, _ = w.renew() // the next Follow reports the error
-			w.signal()
+			w.Signal()
 		}
 	}
 }

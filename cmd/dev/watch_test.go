@@ -158,3 +158,25 @@ func TestWriteWithChmod(t *testing.T) {
 		t.Error("the write was not noticed")
 	}
 }
+
+// TestWhatCountsInAProject: with the whole directory as assets, the node's own data does not count.
+func TestWhatCountsInAProject(t *testing.T) {
+	w := &Watcher{}
+	w.files.Store(Inputs([]string{"/app/.dev.vars", "/app/node_modules/.package-lock.json"},
+		[]string{"/app", "/app/node_modules/site"}, "/app/data"))
+	for file, want := range map[string]bool{
+		"/app/.dev.vars":                       true,
+		"/app/.well-known/a":                   true,
+		"/app/node_modules/.package-lock.json": true,
+		"/app/node_modules/site/index.html":    true,
+
+		"/app/data/node1/000001.log": false,
+		"/app/.git/index":            false,
+		"/app/node_modules/p/a.js":   false,
+		"/application/a":             false,
+	} {
+		if got := w.counts(file); got != want {
+			t.Errorf("%s: %v, want %v", file, got, want)
+		}
+	}
+}

@@ -23,12 +23,6 @@ func (p *Project) Secrets() (map[string]string, error) {
 	maps.DeleteFunc(all, func(name, _ string) bool {
 		return !slices.Contains(p.upload.Required, name)
 	})
-	for _, name := range p.upload.Required {
-		if _, ok := all[name]; !ok {
-			p.Warnings = append(p.Warnings,
-				"the required secret "+name+" is not set; add it to .dev.vars")
-		}
-	}
 	return all, nil
 }
 

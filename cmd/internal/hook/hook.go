@@ -7,11 +7,11 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net/http"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/deploy"
-	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/web"
 )
 
 // Import is the package that sets Workers.
@@ -68,7 +68,8 @@ type Process interface {
 	Follower() *deploy.Follower
 	// Class serves the classes of all Workers.
 	Class() actor.Class
-	// Web returns the handler for the Workers' requests. next gets those that are for none.
-	Web(cl *client.Client, next http.Handler) http.Handler
+	// Web adds the Workers to the configuration of a web port, whose Pages are set already.
+	// events is the node's tail, or nil in a gateway.
+	Web(c *web.Config, events *tail.Hub)
 	Close()
 }

@@ -162,17 +162,21 @@ var mayImport = []struct {
 	{[]string{"cmd/internal/cli"}, []string{"transport", "transport/saved"}},
 	{[]string{"cmd/internal/local"}, []string{"node", "node/ops", "transport/client",
 		"transport/freeport"}},
-	{[]string{"cmd/internal/hook"}, []string{"actor", "node/deploy", "transport/client"}},
+	{[]string{"cmd/internal/hook"}, []string{"actor", "actor/host/tail", "node/deploy",
+		"transport/web"}},
+	{[]string{"cmd/workers"}, []string{"actor", "actor/host/tail", "actor/js", "cmd/internal/hook",
+		"cmd/wrangler", "node/deploy", "transport/client", "transport/web", "transport/web/worker"}},
 	{[]string{"cmd/wrangler"}, []string{"actor/js/program", "node/deploy", "node/deploy/plan",
 		"transport/saved"}},
 	{[]string{"bench/pairs"}, nil},
 	{[]string{"bench/sql"}, []string{"actor", "actor/sqlite", "cmd"}},
-	{[]string{"cmd/ringfence"}, []string{"actor/sqlite", "actor/stock", "cmd"}},
+	{[]string{"cmd/ringfence"}, []string{"actor/sqlite", "actor/stock", "cmd", "cmd/workers"}},
 	{[]string{"cmd", "cmd/..."}, []string{"actor", "actor/sqlite/pagefile", "actor/stock", "node",
 		"node/ops", "cmd/internal/exportfile", "transport/saved", "bench", "transport",
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
 		"store/restore", "ring",
 		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen",
+		"cmd/internal/hook", "node/deploy", "actor/host/tail",
 		"cmd/internal/cli", "cmd/internal/local", "node/health", "node/admin", "actor/host/index",
 		"ring", "store/backup", "store/backup/bucket"}},
 }
@@ -185,18 +189,21 @@ var belowNode = []string{"ring", "ring/gossip", "actor", "actor/host", "actor/ho
 	"transport", "transport/tcp", "transport/inmem", "transport/client", "transport/outage",
 	"transport/secure", "transport/subscription"}
 
+const jsEngine, bundler = "modernc.org/libquickjs", "github.com/evanw/esbuild"
+
 // neverLinked are heavy modules that an application which only calls objects must not carry.
 var neverLinked = map[string][]string{
 	"transport/client": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist", module + "/store", module + "/node"},
 	"transport/web": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
-		"github.com/hashicorp/memberlist", module + "/store", module + "/node"},
+		"github.com/hashicorp/memberlist", module + "/store", module + "/node", jsEngine, bundler},
+	"node": {jsEngine, bundler},
 	"actor/actortest": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist", module + "/node"},
 	"node/ops": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist"},
-	// Every program has the command line, and only some have SQL.
-	"cmd": {"github.com/ncruces/go-sqlite3"},
+	// Every program has the command line, and only some have SQL or Workers.
+	"cmd": {"github.com/ncruces/go-sqlite3", jsEngine, bundler},
 	"actor": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist", module + "/store", module + "/node",
 		module + "/transport", module + "/ring"},
@@ -293,7 +300,7 @@ func TestPackageComments(t *testing.T) {
 
 // forApplications are the packages that users import.
 var forApplications = []string{"actor", "actor/actortest", "actor/sqlite", "actor/stock", "cmd",
-	"transport/client", "transport/web", "node", "node/nodetest", "bench", "actor/flow"}
+	"transport/client", "transport/web", "node", "node/nodetest", "bench", "actor/flow", "cmd/workers"}
 
 // TestOtherPackagesSaySo: code that several top-level folders share cannot be internal.
 func TestOtherPackagesSaySo(t *testing.T) {

@@ -1,0 +1,189 @@
+//go:build slow
+
+package workers_test
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/cmd"
+	"github.com/ringfence/ringfence/cmd/internal/local"
+	_ "github.com/ringfence/ringfence/cmd/workers"
+)
+
+// The test binary, started with this variable, is a program that imports the package.
+const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
+
+func TestMain(m *testing.M) {
+	if os.Getenv(asProgram) != "" {
+		cmd.Main()
+	}
+	os.Exit(m.Run())
+}
+
+// patience is long enough to compile a program on a busy machine.
+const patience = 5 * time.Minute
+
+type files map[string]string
+
+// save writes files as careful editors do: under another name, and then by renaming.
+func save(t *testing.T, dir string, all files) {
+	t.Helper()
+	for name, text := range all {
+		file := filepath.Join(dir, name)
+		check(t, os.MkdirAll(filepath.Dir(file), 0o755))
+		draft := filepath.Join(t.TempDir(), "draft")
+		check(t, os.WriteFile(draft, []byte(text), 0o644))
+		check(t, os.Rename(draft, file))
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func program(t *testing.T, dir string, args ...string) *exec.Cmd {
+	exe, err := os.Executable()
+	check(t, err)
+	c := exec.CommandContext(t.Context(), exe, args...)
+	c.Dir, c.Env = dir, append(os.Environ(), asProgram+"=1")
+	local.BindToParent(c)
+	return c
+}
+
+// process is a command that keeps running.
+type process struct {
+	t     *testing.T
+	cmd   *exec.Cmd
+	ended chan struct{}
+
+	server, url string // of `dev`
+
+	mu   sync.Mutex
+	out  strings.Builder
+	seen int // how much of out wait has passed
+}
+
+func start(t *testing.T, dir string, args ...string) *process {
+	t.Helper()
+	p := &process{t: t, cmd: program(t, dir, args...), ended: make(chan struct{})}
+	p.cmd.Stdout, p.cmd.Stderr = p, p
+	check(t, p.cmd.Start())
+	go func() {
+		_ = p.cmd.Wait() // stop checks the code
+		close(p.ended)
+	}()
+	t.Cleanup(func() {
+		<-p.ended // the end of the test's context has killed it
+		if t.Failed() || testing.Verbose() {
+			t.Logf("%s:\n%s", args, p.output())
+		}
+	})
+	return p
+}
+
+func startDev(t *testing.T, dir string, args ...string) *process {
+	t.Helper()
+	p := start(t, dir, append([]string{"dev", "--base-port", "0"}, args...)...)
+	p.server, p.url = p.find(`--server (\S+)\n`), p.find(`Web port: (\S+)/\n`)
+	p.wait("tarted in ")
+	return p
+}
+
+func (p *process) Write(b []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.out.Write(b)
+}
+
+func (p *process) output() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.out.String()
+}
+
+func (p *process) until(what string, done func() bool) {
+	p.t.Helper()
+	for limit := time.After(patience); !done(); {
+		select {
+		case <-time.After(10 * time.Millisecond):
+		case <-p.ended:
+			p.t.Fatalf("the process ended before %s", what)
+		case <-limit:
+			p.t.Fatalf("waited in vain for %s", what)
+		}
+	}
+}
+
+// find waits for a pattern anywhere in the output, and returns its group.
+func (p *process) find(pattern string) string {
+	p.t.Helper()
+	var m []string
+	p.until(pattern, func() bool {
+		m = regexp.MustCompile(pattern).FindStringSubmatch(p.output())
+		return m != nil
+	})
+	return m[len(m)-1]
+}
+
+// wait waits for a text after the one that it has last waited for.
+func (p *process) wait(text string) {
+	p.t.Helper()
+	p.until(text, func() bool { return strings.Contains(p.output()[p.seen:], text) })
+	p.seen += strings.Index(p.output()[p.seen:], text) + len(text)
+}
+
+func (p *process) get(path string) string {
+	p.t.Helper()
+	r, err := http.Get(p.url + path)
+	check(p.t, err)
+	defer r.Body.Close()
+	body, err := io.ReadAll(r.Body)
+	check(p.t, err)
+	return string(body)
+}
+
+// answers fails unless a path has this answer now.
+func (p *process) answers(path, want string) {
+	p.t.Helper()
+	if got := p.get(path); got != want {
+		p.t.Fatalf("GET %s: got %q, want %q", path, got, want)
+	}
+}
+
+// comesTo waits until a path has this answer.
+func (p *process) comesTo(path, want string) {
+	p.t.Helper()
+	began := time.Now()
+	p.until(path+" to answer "+want, func() bool { return p.get(path) == want })
+	p.t.Logf("%s answered %q after %v", path, want, time.Since(began).Round(time.Millisecond))
+}
+
+func (p *process) calls(want string, args ...string) {
+	p.t.Helper()
+	out, err := program(p.t, "", append([]string{"call", "--server", p.server}, args...)...).Output()
+	if got := strings.TrimSpace(string(out)); err != nil || got != want {
+		p.t.Fatalf("call %s: got %s, %v; want %s", args, got, err, want)
+	}
+}
+
+// stop ends it as Ctrl-C does.
+func (p *process) stop() {
+	p.t.Helper()
+	check(p.t, p.cmd.Process.Signal(os.Interrupt))
+	<-p.ended
+	if code := p.cmd.ProcessState.ExitCode(); code != 0 {
+		p.t.Errorf("it ended with code %d", code)
+	}
+}

@@ -1,0 +1,58 @@
+package workers
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/web"
+	"github.com/ringfence/ringfence/transport/web/worker"
+)
+
+// process is the engine of a node or gateway.
+type process struct {
+	*js.Runtime
+	cfg      hook.Config
+	follower *deploy.Follower
+	client   atomic.Pointer[client.Client] // of the web port; set before its first request
+}
+
+func (linked) Start(c hook.Config) hook.Process {
+	p := &process{cfg: c, follower: deploy.NewFollower(c.Logger)}
+	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
+		Objects: func(id actor.ID) actor.Ref { return p.client.Load().Object(id.Class, id.Key) }})
+	p.follower.SetEngine(p.Runtime)
+	return p
+}
+
+func (p *process) Follower() *deploy.Follower { return p.follower }
+
+func (p *process) Web(c *web.Config, events *tail.Hub) {
+	p.client.Store(c.Client)
+	w := worker.Config{Runtime: p.Runtime, Pick: p.follower.Pick, Next: c.Pages,
+		ShowErrors: p.cfg.ShowErrors, Logger: p.cfg.Logger, Record: p.logRequest,
+		Watched: func() bool { return p.cfg.Logger.Enabled(context.Background(), slog.LevelInfo) }}
+	if c.Pages != nil { // the program's own pages come before a Worker without hosts
+		w.Pick = p.follower.PickByHost
+	}
+	if events != nil {
+		w.Record, w.Watched = events.Add, events.On
+	}
+	c.Pages = worker.New(w)
+	c.IsPage = func(r *http.Request) bool { return w.Pick(r) != nil }
+}
+
+// logRequest stands for the tail in a gateway. Errors and the console's lines are in the log already.
+func (p *process) logRequest(r *tail.Record, _ bool) {
+	if r.Kind == "request" {
+		p.cfg.Logger.Info("a request has ended", "worker", r.Class, "method", r.Method,
+			"path", "/"+r.Key, "outcome", r.Outcome, "run_us", r.Run)
+	}
+}

@@ -1,0 +1,65 @@
+package cmd
+
+import (
+	"fmt"
+	"log/slog"
+	"net"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/node"
+)
+
+// The default and the least of --workers-memory. The runtime itself needs some.
+const (
+	isolateMemory      = 128 << 20
+	leastIsolateMemory = 16 << 20
+)
+
+// workersFlags are the flags of a process that can run deployed code.
+type workersFlags struct {
+	on     bool
+	memory int
+	// under names the command that has started this node: up or dev. Both use only loopback.
+	under string
+}
+
+func (f *workersFlags) add(c *cobra.Command) {
+	c.Flags().BoolVar(&f.on, "workers", false, "run the Workers that are deployed to the cluster")
+	c.Flags().IntVar(&f.memory, "workers-memory", isolateMemory,
+		"with --workers: `bytes` that one JavaScript isolate may use")
+}
+
+func (f *workersFlags) check(c *cobra.Command) error {
+	switch {
+	case !f.on && c.Flags().Changed("workers-memory"):
+		return usagef(c, "--workers-memory needs --workers")
+	case f.memory < leastIsolateMemory:
+		return usagef(c, "--workers-memory %d: want at least %dMiB", f.memory, leastIsolateMemory>>20)
+	case f.on && hook.Workers == nil:
+		return fmt.Errorf("--workers: %w", hook.ErrNotLinked)
+	}
+	return nil
+}
+
+// start returns the engine, or nil without --workers.
+func (f *workersFlags) start(log *slog.Logger) hook.Process {
+	if !f.on {
+		return nil
+	}
+	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
+		Logger: log.With("component", "workers")})
+}
+
+// warnOnLoopback warns of --workers without --tls. At other addresses, the node itself does.
+func (f *workersFlags) warnOnLoopback(log *slog.Logger, cfg *node.Config) {
+	host, _, _ := net.SplitHostPort(cfg.Listen) // node.New reports a mistake
+	if cfg.TLS == "" && f.under == "" && (host == "localhost" || net.ParseIP(host).IsLoopback()) {
+		log.Warn("anyone on this machine can run code on this node, and read the secrets of Workers",
+			"component", "node", "advice", "start all nodes with --tls, or without --workers")
+	}
+}
+
+// workersArgs returns the flags with which up or dev turn Workers on in a node.
+func workersArgs(under string) []string { return []string{"--workers", "--workers-under", under} }
