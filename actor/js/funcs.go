@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/crypto"
 	"github.com/ringfence/ringfence/actor/js/internal/webapi"
 )
 
@@ -12,6 +13,7 @@ import (
 var pureFuncs = []map[string]engine.Func{
 	{"now": func(engine.Args) (any, error) { return time.Now().UnixMilli(), nil }},
 	webapi.Funcs,
+	crypto.Funcs,
 }
 
 // stepFunc is a function for JavaScript that works only within a step, and so not while the version
@@ -28,6 +30,7 @@ func stepFuncs() []map[string]stepFunc {
 		fetchFuncs,
 		pipeFuncs,
 		workerFuncs,
+		randomFuncs(),
 	}
 }
 

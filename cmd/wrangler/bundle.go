@@ -84,7 +84,8 @@ var (
 // in each isolate, so other code does not get them.
 func (b *bundler) complete(out *output, entry string) (*output, error) {
 	switch {
-	case !hasWord(out.code, "Buffer"):
+	// The functions of node:crypto return a Buffer.
+	case !hasWord(out.code, "Buffer") && !bytes.Contains(out.code, []byte(`"node:crypto"`)):
 	case b.unenv != "":
 		b.c.Prelude = bufferShim
 	case callsBuffer.Match(out.code) && !bringsBuffer.Match(out.code):

@@ -2,6 +2,7 @@
 import { Fetcher } from "./fetch.js"
 import { current, report, unsupported } from "./host.js"
 import { DurableObjectNamespace } from "./namespace.js"
+import { env as processEnv } from "./process.js"
 import { useHostClock } from "./timers.js"
 
 /** @type {Record<string, any>} */
@@ -22,6 +23,9 @@ export let exported = {}
 export function configure(vars, secrets, bindings, missing, virtualTime, assets) {
   for (const [name, json] of vars) env[name] = JSON.parse(json)
   for (const [name, text] of secrets) env[name] = text
+  for (const [name, value] of Object.entries(env)) {
+    processEnv[name] = typeof value === "string" ? value : JSON.stringify(value)
+  }
   for (const [name, cls, plain] of bindings) env[name] = new DurableObjectNamespace(cls, plain)
   for (const [name, kind] of missing) env[name] = refused(`The binding ${name} (${kind})`)
   if (assets) env[assets] = new Fetcher()

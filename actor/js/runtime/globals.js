@@ -4,12 +4,14 @@ import { AbortController, AbortSignal } from "./abort.js"
 import { Blob, File } from "./blob.js"
 import { Body } from "./body.js"
 import { console } from "./console.js"
+import { Crypto, crypto, CryptoKey, SubtleCrypto } from "./crypto.js"
 import { AsyncDisposableStack, DisposableStack, SuppressedError } from "./disposable.js"
 import { atob, btoa, TextDecoder, TextEncoder } from "./encoding.js"
 import { CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent } from "./events.js"
 import { DOMException } from "./exception.js"
 import { FormData } from "./formdata.js"
 import { report } from "./host.js"
+import { process } from "./process.js"
 import { refused } from "./refused.js"
 import * as streams from "./streams.js"
 import { fetch } from "./fetch.js"
@@ -37,6 +39,8 @@ install({
   console,
   DOMException,
   structuredClone,
+  process,
+  crypto, Crypto, CryptoKey, SubtleCrypto,
   ...timers.globals,
   AbortController, AbortSignal,
   atob, btoa, TextDecoder, TextEncoder,

@@ -162,7 +162,8 @@ function describe(value, type, w) {
     return { name: `${type} `, size: 1, items: () => ["<items unknown>"] }
   }
   if (type === null) return { name: "[Object: null prototype] " }
-  const tag = Symbol.toStringTag in value ? value[Symbol.toStringTag] : ""
+  const listed = getOwnPropertyDescriptor(value, Symbol.toStringTag)?.enumerable
+  const tag = Symbol.toStringTag in value && !listed ? value[Symbol.toStringTag] : ""
   const tagged = typeof tag === "string" && tag && tag !== type ? `[${tag}] ` : ""
   const name = type === "Object" && !tagged ? "" : `${type} ${tagged}`
   if (type === "Object" || Reflect.get(globalThis, type) !== value.constructor) return { name }
@@ -182,8 +183,8 @@ function describe(value, type, w) {
 function showProperty(on, name, read, w) {
   const d = getOwnPropertyDescriptor(on, name)
   let label = String(name)
-  if (typeof name === "symbol" || d?.enumerable === false) label = `[${label}]`
-  else if (!/^[a-zA-Z_]\w*$/.test(name)) label = quote(name)
+  if (d?.enumerable === false) label = `[${label}]`
+  else if (typeof name === "string" && !/^[a-zA-Z_]\w*$/.test(name)) label = quote(name)
   if (read || !d || "value" in d) return `${label}: ${show(on[name], w)}`
   return `${label}: [${d.get && d.set ? "Getter/Setter" : d.get ? "Getter" : "Setter"}]`
 }

@@ -1,11 +1,12 @@
 // Structured clone. pack makes a tree that crosses into Go, and unpack makes the value again.
 // internal/value/README.md has the kinds of trees and their fields.
+import { Blob, blobBytes, File } from "./blob.js"
 import { DOMException } from "./exception.js"
-import { unsupported } from "./host.js"
+import { describe, unsupported } from "./host.js"
 
 const LIST = 0, OBJECT = 1, BYTES = 2, DATE = 3, UNDEFINED = 4, BIGINT = 5, SHARED = 8
 const REFERENCE = 9, SPARSE = 10, MAP = 11, SET = 12, REGEXP = 13, BUFFER = 14, VIEW = 15
-const BOXED = 16, INVALID_DATE = 17, ERROR = 18, HEADERS = 19, INTEGER = -1
+const BOXED = 16, INVALID_DATE = 17, ERROR = 18, HEADERS = 19, BLOB = 20, INTEGER = -1
 
 const DEEPEST = 1000
 
@@ -37,9 +38,10 @@ const refusal = (type) => cloneError(
  * @typedef {object} Packing
  * @property {boolean} plain
  * @property {boolean} rpc
+ * @property {boolean} lossy leaves out the properties of errors that cannot be cloned
  * @property {Map<object, any[]>} seen the tree of each object; if plain, only of those still open
- * @property {Map<any[], number> | null} shared the trees that have references, with their numbers
- * @property {Map<object, [Uint8Array, any[]] | null> | null} buffers see packView
+ * @property {Map<any[], number>} [shared] the trees that have references, with their numbers
+ * @property {Map<object, [Uint8Array, any[]] | null>} [buffers] see packView
  */
 
 /**
@@ -53,8 +55,11 @@ const refusal = (type) => cloneError(
 export function pack(value, plain = false, rpc = false) {
   const type = typeof value
   if (type === "number" || type === "string" || type === "boolean" || value === null) return value
-  /** @type {Packing} */
-  const p = { plain, rpc, seen: new Map(), shared: null, buffers: null }
+  return packWith(value, { plain, rpc, lossy: false, seen: new Map() })
+}
+
+/** @param {unknown} value @param {Packing} p */
+function packWith(value, p) {
   const tree = packAny(value, p, 0)
   p.shared?.forEach((number, node) => node.push(SHARED, number, node.splice(0)))
   return tree
@@ -70,7 +75,8 @@ function packAny(value, p, depth) {
   p.seen.set(value, (node = [OBJECT]))
   if (isArray(value)) {
     const { length } = value, names = keys(value)
-    if (p.plain || (names.length === length && (!length || +names[length - 1] === length - 1))) {
+    // Indexes come first. So if the last name is the last index, there is no hole and no more.
+    if (p.plain || (names.length === length && (!length || names[length - 1] === `${length - 1}`))) {
       node[0] = LIST
       for (let i = 0; i < length; i++) {
         const item = value[i]
@@ -147,6 +153,9 @@ function packSpecial(value, node, p, depth) {
     node.push(REGEXP, value.source, value.flags)
   } else if (value instanceof Error) {
     packError(value, node, p, depth)
+  } else if (value instanceof Blob && !(value instanceof File)) {
+    if (p.plain) node.push(BYTES, blobBytes(value))
+    else node.push(BLOB, blobBytes(value), value.type)
   } else {
     const box = boxes.find((type) => value instanceof type)
     if (box) node.push(BOXED, packPrimitive(Reflect.apply(box.prototype.valueOf, value, []), p))
@@ -201,18 +210,32 @@ function shareBuffer(view, earlier, later, p) {
 
 /** @param {any} error @param {any[]} node @param {Packing} p @param {number} depth */
 function packError(error, node, p, depth) {
-  const name = String(error.name)
-  const type = error instanceof DOMException ? "DOMException" : errors.has(name) ? name : "Error"
-  const own = Object.getOwnPropertyNames(error).filter((n) => n !== "name" && n !== "message")
-  const shown = own.filter((n) => getOwnPropertyDescriptor(error, n)?.enumerable)
-  const hidden = ["stack", "cause", "errors"].filter((n) => own.includes(n) && !shown.includes(n))
-  node.push(ERROR, type, name, String(error.message), hidden.length)
-  for (const n of [...hidden, ...shown]) node.push(n, packAny(error[n], p, depth))
+  const name = String(error.name), dom = error instanceof DOMException
+  node.push(ERROR, dom ? "DOMException" : errors.has(name) ? name : "Error", name,
+    String(error.message), typeof error.stack === "string" ? error.stack : "")
+  if (dom) return
+  for (const key of Object.getOwnPropertyNames(error)) {
+    // The engine has properties for where JSON or a RegExp is wrong. V8 has none.
+    const position = /^(fileName|lineNumber|columnNumber)$/.test(key) &&
+      !getOwnPropertyDescriptor(error, key)?.enumerable
+    if (key === "message" || key === "stack" || position) continue
+    if (!p.lossy || clones(error, key)) node.push(key, packAny(error[key], p, depth))
+  }
+}
+
+/** @param {any} object @param {string} key */
+function clones(object, key) {
+  try {
+    pack(object[key])
+    return true
+  } catch {
+    return false
+  }
 }
 
 /** The classes of the runtime that are no globals. */
 const internal = new Set(["DurableObjectId", "DurableObjectNamespace", "DurableObjectState",
-  "DurableObjectStorage", "DurableObjectTransaction", "SqlStorage"])
+  "DurableObjectStorage", "DurableObjectTransaction", "DurableObjectStub", "SqlStorage"])
 /** What the original passes by reference or as a stream. */
 const remote = new Set(["DurableObjectStub", "Fetcher", "RpcTarget", "ReadableStream",
   "WritableStream", "Request", "Response", "AbortSignal"])
@@ -233,6 +256,7 @@ function packInstance(value, node, p) {
       return true
     }
     if (p.rpc && remote.has(name)) throw unsupported(`Passing a ${name} in RPC`)
+    if (ours && /^(Promise|Weak)/.test(name)) throw cloneError(`#<${name}> could not be cloned.`)
     if (ours || internal.has(name)) throw refusal(name)
   }
   if (p.rpc) throw refusal(first?.constructor?.name ?? "Object")
@@ -246,33 +270,12 @@ function packInstance(value, node, p) {
  * @returns {any}
  */
 export function packThrown(thrown) {
-  try {
-    return pack(thrown)
-  } catch {
+  for (const lossy of [false, true]) {
     try {
-      if (!(thrown instanceof Error)) return [ERROR, "Error", "Error", String(thrown), 0]
-      const copy = thrown instanceof DOMException
-        ? new DOMException(thrown.message, thrown.name) : new Error(thrown.message)
-      define(copy, "name", thrown.name, false)
-      for (const name of Object.getOwnPropertyNames(thrown)) {
-        const { value, enumerable = false } = getOwnPropertyDescriptor(thrown, name) ?? {}
-        if (clones(value)) define(copy, name, value, enumerable)
-      }
-      return pack(copy)
-    } catch {
-      return [ERROR, "Error", "Error", "A value was thrown that could not be cloned.", 0]
-    }
+      return packWith(thrown, { plain: false, rpc: false, lossy, seen: new Map() })
+    } catch { /* the next attempt keeps less */ }
   }
-}
-
-/** @param {unknown} value */
-function clones(value) {
-  try {
-    pack(value)
-    return true
-  } catch {
-    return false
-  }
+  return [ERROR, "Error", ...describe(thrown)]
 }
 
 /** @param {object} on @param {string} name @param {unknown} value @param {boolean} enumerable */
@@ -322,9 +325,8 @@ function unpackAny(tree, shared, number) {
   } else if (kind === SET) {
     for (let i = 1; i < length; i++) value.add(unpackAny(tree[i], shared, -1))
   } else if (kind === SPARSE || kind === ERROR) {
-    const shownFrom = kind === ERROR ? 5 + 2 * tree[4] : 0
     for (let i = kind === ERROR ? 5 : 2; i < length; i += 2) {
-      define(value, tree[i], unpackAny(tree[i + 1], shared, -1), i >= shownFrom)
+      define(value, tree[i], unpackAny(tree[i + 1], shared, -1), true)
     }
   }
   return value
@@ -345,7 +347,8 @@ function create(tree, shared) {
     case REGEXP: return new RegExp(first, tree[2])
     case BUFFER: return first.slice(0)
     case BOXED: return Object(unpackAny(first, shared, -1))
-    case ERROR: return createError(first, tree[2], tree[3])
+    case ERROR: return createError(first, tree[2], tree[3], tree[4])
+    case BLOB: return new Blob([first], { type: tree[2] })
     case HEADERS: {
       const headers = new Headers()
       for (let i = 1; i < tree.length; i += 2) headers.append(tree[i], tree[i + 1])
@@ -362,12 +365,13 @@ function create(tree, shared) {
   throw cloneError("Unable to deserialize cloned data.")
 }
 
-/** @param {string} type @param {string} name @param {string} message */
-function createError(type, name, message) {
-  if (type === "DOMException") return new DOMException(message, name)
-  const error = type === "AggregateError"
-    ? new AggregateError([], message) : new (errors.get(type) ?? Error)(message)
-  if (error.name !== name) define(error, "name", name, false)
+/** @param {string} type @param {string} name @param {string} message @param {string} stack */
+function createError(type, name, message, stack) {
+  const error = type === "DOMException" ? new DOMException(message, name) :
+    type === "AggregateError" ? new AggregateError([], message) :
+    new (errors.get(type) ?? Error)(message)
+  if (error.name !== name) define(error, "name", name, true)
+  if (stack) define(error, "stack", stack, false)
   return error
 }
 

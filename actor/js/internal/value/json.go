@@ -64,7 +64,7 @@ func parse(d *json.Decoder, depth int) (any, error) {
 
 // ToJSON returns a tree as JSON.stringify writes its value, but for what that would lose: bytes are
 // base64 as in Go, a BigInt is a number, a Set is a list, a Map is a list of pairs, a RegExp is its
-// text, and an error is an object. The tree must have no references: see plain in values.js.
+// text, and an error is its name and message. The tree must have no references: see plain in values.js.
 func ToJSON(tree any) ([]byte, error) {
 	out, err := appendJSON(make([]byte, 0, 64), tree, 0)
 	if err != nil {
@@ -137,10 +137,9 @@ func appendNode(out []byte, tree []any, depth int) ([]byte, error) {
 	case kindRegExp:
 		return appendText(out, fmt.Sprintf("/%s/%s", f[0], f[1])), nil
 	case kindError:
-		if hidden, _ := f[3].(float64); hidden >= 0 && 2*hidden <= float64(len(f)-4) {
-			shown := f[4+2*int(hidden):]
-			return appendObject(out, append([]any{"name", f[1], "message", f[2]}, shown...), depth)
-		}
+		return appendObject(out, []any{"name", f[1], "message", f[2]}, depth)
+	case kindBlob:
+		return appendJSON(out, f[0], depth)
 	case kindReference:
 		return nil, errors.New("it has the same object twice")
 	case kindSparse, kindView:

@@ -3,7 +3,7 @@ package value
 import "errors"
 
 // The kinds of trees. runtime/values.js has the same numbers. Those from kindUndefined to
-// kindHeaders are stored: they keep their meaning.
+// kindBlob are stored: they keep their meaning.
 const (
 	kindList   = 0
 	kindObject = 1
@@ -26,6 +26,7 @@ const (
 	kindInvalidDate = 17
 	kindError       = 18
 	kindHeaders     = 19
+	kindBlob        = 20
 
 	kindInteger = -1 // a BigInt for a reader in Go; msgpack has it as an integer
 )
@@ -47,8 +48,9 @@ var shapes = map[int]struct{ first, rest string }{
 	kindView:        {first: "snnv"},
 	kindBoxed:       {first: "v"},
 	kindInvalidDate: {},
-	kindError:       {"sssn", "sv"},
+	kindError:       {"ssss", "sv"},
 	kindHeaders:     {"", "ss"},
+	kindBlob:        {first: "bs"},
 }
 
 // field returns the letter of field i of n. It is 0 if the kind cannot have n fields.
@@ -113,7 +115,7 @@ func only[T any](fields []any) (v T, ok bool) {
 func node(kind, n int) []any { return append(make([]any, 0, 1+n), kinds[kind]) }
 
 // kinds saves an allocation for each list and object.
-var kinds = func() (all [kindHeaders + 1]any) {
+var kinds = func() (all [kindBlob + 1]any) {
 	for i := range all {
 		all[i] = float64(i)
 	}

@@ -1,0 +1,15 @@
+package js
+
+import (
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/crypto"
+)
+
+// randomFuncs work only within a step, as in the original.
+func randomFuncs() map[string]stepFunc {
+	all := map[string]stepFunc{}
+	for name, f := range crypto.RandomFuncs {
+		all[name] = func(_ *step, a engine.Args) (any, error) { return f(a) }
+	}
+	return all
+}

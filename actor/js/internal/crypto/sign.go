@@ -1,0 +1,120 @@
+package crypto
+
+import (
+	"crypto"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/rsa"
+	"math/big"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+)
+
+// signing is what sign and verify take: the key's DER, the data, a hash unless the key is for Ed25519,
+// and the bytes of the salt for RSA-PSS.
+type signing struct {
+	key    any
+	digest []byte // for Ed25519, the data
+	hash   crypto.Hash
+	pss    *rsa.PSSOptions
+}
+
+func newSigning(private bool, a engine.Args) (s signing, err error) {
+	if s.key, err = parseDER(private, a.Bytes(0)); err != nil {
+		return s, err
+	}
+	if s.digest = a.Bytes(1); familyOf(s.key) == "Ed25519" {
+		return s, nil
+	}
+	if s.hash, err = hashOf(a.Text(2)); err != nil {
+		return s, err
+	}
+	h := s.hash.New()
+	h.Write(s.digest)
+	s.digest = h.Sum(nil)
+	if a.Any(3) != nil {
+		if a.Int(3) <= 0 { // to Go, 0 means a salt of any length
+			return s, unsupported("RSA-PSS without a salt")
+		}
+		s.pss = &rsa.PSSOptions{SaltLength: min(a.Int(3), maxRSA)}
+	}
+	return s, nil
+}
+
+var errKey = engine.Throw("InvalidAccessError", "The key is for another algorithm.")
+
+func sign(a engine.Args) (any, error) {
+	s, err := newSigning(true, a)
+	if err != nil {
+		return nil, err
+	}
+	var signature []byte
+	switch k := s.key.(type) {
+	case ed25519.PrivateKey:
+		signature = ed25519.Sign(k, s.digest)
+	case *ecdsa.PrivateKey:
+		var r, t *big.Int
+		if r, t, err = ecdsa.Sign(rand.Reader, k, s.digest); err == nil {
+			signature = append(fixed(k.Curve, r), fixed(k.Curve, t)...)
+		}
+	case *rsa.PrivateKey:
+		if s.pss != nil {
+			signature, err = rsa.SignPSS(rand.Reader, k, s.hash, s.digest, s.pss)
+		} else {
+			signature, err = rsa.SignPKCS1v15(nil, k, s.hash, s.digest)
+		}
+	default:
+		return nil, errKey
+	}
+	if err != nil {
+		return nil, failed("Failed to sign: %v.", err)
+	}
+	return signature, nil
+}
+
+// verify takes the signature last.
+func verify(a engine.Args) (any, error) {
+	s, err := newSigning(false, a)
+	if err != nil {
+		return nil, err
+	}
+	signature := a.Bytes(4)
+	switch k := s.key.(type) {
+	case ed25519.PublicKey:
+		if len(signature) != ed25519.SignatureSize {
+			return nil, failed("Invalid Ed25519 signature length %d", len(signature))
+		}
+		return ed25519.Verify(k, s.digest, signature), nil
+	case *ecdsa.PublicKey:
+		n := sizeOf(k.Curve)
+		return len(signature) == 2*n && ecdsa.Verify(k, s.digest,
+			new(big.Int).SetBytes(signature[:n]), new(big.Int).SetBytes(signature[n:])), nil
+	case *rsa.PublicKey:
+		if s.pss != nil {
+			return rsa.VerifyPSS(k, s.hash, s.digest, signature, s.pss) == nil, nil
+		}
+		return rsa.VerifyPKCS1v15(k, s.hash, s.digest, signature) == nil, nil
+	}
+	return nil, errKey
+}
+
+// deriveECDH takes the DER of a private and of a public key.
+func deriveECDH(a engine.Args) (any, error) {
+	first, _ := parseDER(true, a.Bytes(0)) // then it is no key of a curve
+	second, _ := parseDER(false, a.Bytes(1))
+	ours, _ := first.(*ecdsa.PrivateKey)
+	theirs, _ := second.(*ecdsa.PublicKey)
+	if ours == nil || theirs == nil || ours.Curve != theirs.Curve {
+		return nil, errKey
+	}
+	private, err := ours.ECDH()
+	if err != nil {
+		return nil, err
+	}
+	public, err := theirs.ECDH()
+	if err != nil {
+		return nil, err
+	}
+	return private.ECDH(public)
+}
