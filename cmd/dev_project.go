@@ -102,7 +102,7 @@ func (p *devProject) update(ctx context.Context) {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		p.failed(err)
+		p.failed(ctx, err)
 	case result != nil:
 		p.warn(slices.Concat(built.Warnings, missingWarnings(built), result.Warnings))
 		p.deployed, p.said = built, ""
@@ -153,17 +153,30 @@ func (p *devProject) follow(built *hook.Built, failed bool) {
 	p.watcher.Signal() // nothing watched the new ones during the build
 }
 
-func (p *devProject) failed(err error) {
+func (p *devProject) failed(ctx context.Context, err error) {
 	if err.Error() == p.said {
 		return
 	}
 	p.said = err.Error()
 	fmt.Fprintln(p.say, strings.TrimSpace(p.said))
-	if p.deployed != nil {
+	if p.deployed != nil || p.hasEarlier(ctx) {
 		fmt.Fprintln(p.say, "The build failed. The last good version keeps running.")
 	} else {
 		fmt.Fprintln(p.say, "The build failed. The project is deployed when you have fixed it.")
 	}
+}
+
+// hasEarlier reports whether the node runs a version of an earlier session.
+func (p *devProject) hasEarlier(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	cl, err := client.Dial(ctx, []string{p.node}, &client.Options{})
+	if err != nil {
+		return false
+	}
+	defer cl.Close()
+	table, _, err := deploy.List(ctx, cl)
+	return err == nil && len(table.Workers) > 0
 }
 
 // missingWarnings leaves out the bindings, which the deployment names.

@@ -89,7 +89,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	addTLS(c, &f.cfg.TLS)
 	f.web.add(c, "")
 	f.workers.add(c)
-	fl.StringVar(&f.workers.under, "workers-under", "", "the command that runs this node: up or dev")
+	fl.StringVar(&f.workers.under, "workers-under", "", "what runs this node: up or dev")
 	fl.BoolVar(&f.web.loopback, "web-loopback", false, "serve callers from this machine, for `up`")
 	fl.StringSliceVar(&f.from.Servers, "from", nil,
 		"work on copies of a cluster's objects, for `dev`")

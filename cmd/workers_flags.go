@@ -36,7 +36,8 @@ func (f *workersFlags) check(c *cobra.Command) error {
 	case !f.on && c.Flags().Changed("workers-memory"):
 		return usagef(c, "--workers-memory needs --workers")
 	case f.memory < leastIsolateMemory:
-		return usagef(c, "--workers-memory %d: want at least %dMiB", f.memory, leastIsolateMemory>>20)
+		return usagef(c, "--workers-memory %d: want at least %dMiB", f.memory,
+			leastIsolateMemory>>20)
 	case f.on && hook.Workers == nil:
 		return fmt.Errorf("--workers: %w", hook.ErrNotLinked)
 	}
@@ -56,8 +57,9 @@ func (f *workersFlags) start(log *slog.Logger) hook.Process {
 func (f *workersFlags) warnOnLoopback(log *slog.Logger, cfg *node.Config) {
 	host, _, _ := net.SplitHostPort(cfg.Listen) // node.New reports a mistake
 	if cfg.TLS == "" && f.under == "" && (host == "localhost" || net.ParseIP(host).IsLoopback()) {
-		log.Warn("anyone on this machine can run code on this node, and read the secrets of Workers",
-			"component", "node", "advice", "start all nodes with --tls, or without --workers")
+		log.Warn("anyone on this machine can run code on this node, and read the secrets of "+
+			"Workers", "component", "node",
+			"advice", "start all nodes with --tls, or without --workers")
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Tail returns the records that `tail` reads. It is for package cmd, whose web port adds the requests
-// of Workers.
+// Tail returns the records that `tail` reads. It is for package cmd, whose web port adds the
+// requests of Workers.
 func (n *Node) Tail() *tail.Hub { return n.host.Tail() }
 
 // isFamily reports whether a class serves those of Workers, and not its own name.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
@@ -22,7 +22,8 @@ func (linked) Name(which hook.Project) (string, error) {
 	return p.Name, err
 }
 
-func (linked) Build(ctx context.Context, which hook.Project, last *hook.Built) (*hook.Built, error) {
+func (linked) Build(ctx context.Context, which hook.Project,
+	last *hook.Built) (*hook.Built, error) {
 	if last == nil {
 		last = &hook.Built{}
 	}
@@ -51,40 +52,53 @@ func build(ctx context.Context, p *wrangler.Project, which hook.Project, b *hook
 	if u, err = p.Bundle(); err != nil {
 		return nil, err
 	}
-	if last != nil && bytes.Equal(u.Code, last.Code) {
+	if which.Dev && last != nil && bytes.Equal(u.Code, last.Code) {
 		u.Exports = last.Exports
-	} else if err := try(ctx, u, b.Secrets, which); err != nil {
-		return nil, err
+	} else if b.LoadErr = try(ctx, u, b.Secrets, which); b.LoadErr != nil && which.Dev {
+		return nil, b.LoadErr
 	}
 	p.CheckExports(u.Exports)
 	return u, nil
 }
 
-// try loads the code once, and sets u.Exports.
+// try loads the code once. If that succeeds, it replaces the bundler's guess of u.Exports.
 func try(ctx context.Context, u *deploy.Upload, secrets map[string]string,
-	which hook.Project) (err error) {
-	log := slog.DiscardHandler
-	if which.Dev && which.Output != nil {
-		log = loadLog{log, which.Output}
-	}
+	which hook.Project) error {
+	log := &loadLog{Handler: slog.DiscardHandler}
 	rt := js.New(js.Config{Logger: slog.New(log)})
 	defer rt.Close()
 	trial := u.Trial()
-	trial.Secrets = secrets
-	u.Exports, err = rt.Load(ctx, trial)
-	return err
+	if trial.Secrets = secrets; !which.Dev {
+		trial.Secrets = map[string]string{}
+		for _, name := range u.Required {
+			trial.Secrets[name] = "not known before the deployment"
+		}
+	}
+	exports, err := rt.Load(ctx, trial)
+	if err != nil {
+		return fmt.Errorf("%s%w", log.lines.String(), err)
+	}
+	if u.Exports = exports; which.Dev && which.Output != nil {
+		fmt.Fprint(which.Output, log.lines.String())
+	}
+	return nil
 }
 
-// loadLog prints what code logs at its top level. Those lines belong to no event, so no tail has them.
-// The node's own log has the warnings and errors.
+// maxLoadLog bounds a loadLog, because the code may log in a loop.
+const maxLoadLog = 64 << 10
+
+// loadLog keeps what code logs at its top level. Those lines belong to no event, so no tail has
+// them. The node's own log has the warnings and errors.
 type loadLog struct {
 	slog.Handler
-	out io.Writer
+	lines strings.Builder
 }
 
-func (loadLog) Enabled(_ context.Context, l slog.Level) bool { return l < slog.LevelWarn }
+func (l *loadLog) Enabled(_ context.Context, level slog.Level) bool {
+	return level < slog.LevelWarn && l.lines.Len() < maxLoadLog
+}
 
-func (l loadLog) Handle(_ context.Context, r slog.Record) error {
-	_, err := fmt.Fprintln(l.out, r.Message)
-	return err
+func (l *loadLog) Handle(_ context.Context, r slog.Record) error {
+	l.lines.WriteString(r.Message + "\n")
+	return nil
 }

@@ -102,7 +102,7 @@ console.log("at the top")`), 0o644))
 	// The next session has the data, and the last good version although its first build fails.
 	save(t, dir, files{"wrangler.jsonc": "{\n  name"})
 	d = startDev(t, dir)
-	d.find("wrangler.jsonc:2:3: ")
+	d.find("wrangler.jsonc:2:3: .*\n.*The last good version keeps running")
 	d.answers("/add", "5")
 	save(t, dir, files{"wrangler.jsonc": shopConfig})
 	d.comesTo("/", "c,one,env")

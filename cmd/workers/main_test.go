@@ -172,9 +172,10 @@ func (p *process) comesTo(path, want string) {
 
 func (p *process) calls(want string, args ...string) {
 	p.t.Helper()
-	out, err := program(p.t, "", append([]string{"call", "--server", p.server}, args...)...).Output()
+	args = append([]string{"call", "--server", p.server}, args...)
+	out, err := program(p.t, "", args...).Output()
 	if got := strings.TrimSpace(string(out)); err != nil || got != want {
-		p.t.Fatalf("call %s: got %s, %v; want %s", args, got, err, want)
+		p.t.Fatalf("%s: got %s, %v; want %s", args, got, err, want)
 	}
 }
 

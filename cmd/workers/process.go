@@ -49,7 +49,7 @@ func (p *process) Web(c *web.Config, events *tail.Hub) {
 	c.IsPage = func(r *http.Request) bool { return w.Pick(r) != nil }
 }
 
-// logRequest stands for the tail in a gateway. Errors and the console's lines are in the log already.
+// logRequest stands for the tail in a gateway. The log has the console's lines already.
 func (p *process) logRequest(r *tail.Record, _ bool) {
 	if r.Kind == "request" {
 		p.cfg.Logger.Info("a request has ended", "worker", r.Class, "method", r.Method,

@@ -11,9 +11,11 @@ var withAssets = config(`"assets": {"directory": "public", "run_worker_first": t
 
 func TestAssetsAndWhatIsIgnored(t *testing.T) {
 	enter(t, files{"wrangler.jsonc": withAssets, "secret": "s",
-		"public/.assetsignore": "\ufeff# c\r\n*.MAP\r\n!keep.map\r\n/top\r\nlogs/\r\nout\r\nd/**\r\n",
-		"public/a.map":         "", "public/x/keep.map": "", "public/top": "", "public/x/top": "",
-		"public/x/logs/a": "", "public/logs": "", "public/.well-known/ä b": "text", "public/d/e": "",
+		"public/.assetsignore": "\ufeff# c\r\n*.MAP\r\n!keep.map\r\n/top\r\n" +
+			"logs/\r\nout\r\nd/**\r\n",
+		"public/a.map": "", "public/x/keep.map": "", "public/top": "", "public/x/top": "",
+		"public/x/logs/a": "", "public/logs": "", "public/.well-known/ä b": "text",
+		"public/d/e": "",
 		"public/out": "-> ../secret", "public/in": "-> x/top", "public/x/loop": "-> ..",
 		"public/dangling": "-> nothing", "public/.dev.vars": "", "public/data/node1": ""})
 	_, u := build(t, Options{Data: "public/data"})

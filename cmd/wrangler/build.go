@@ -22,8 +22,8 @@ func (p *Project) Build(ctx context.Context) (*deploy.Upload, error) {
 // onlyAssets is the code of a Worker without main.
 const onlyAssets = "export default { fetch: (request, env) => env[%s].fetch(request) }\n"
 
-// Bundle bundles the code and reads the assets. The caller loads the result to fill in its Exports,
-// and gives those to CheckExports. Call it once for a Project.
+// Bundle bundles the code and reads the assets. Call it once for a Project. The result's Exports
+// take each name for a class. The caller loads it to learn better, and then calls CheckExports.
 func (p *Project) Bundle() (*deploy.Upload, error) {
 	u := p.upload
 	var codeErr, assetsErr error

@@ -60,6 +60,8 @@ func (p *Project) bundleCode(u *deploy.Upload) error {
 		return err
 	}
 	u.Code, u.Map = out.code, out.sourceMap
+	u.Exports.Classes = slices.DeleteFunc(out.meta.Outputs["worker.js"].Exports,
+		func(name string) bool { return name == "default" })
 	u.Sources, err = b.sources(out, entry)
 	return err
 }
@@ -123,8 +125,8 @@ func (b *bundler) check(out *output) error {
 	var found []string
 	for name, in := range out.meta.Inputs {
 		for _, i := range in.Imports {
-			if isOwn(name) && i.Path != "cloudflare:workers" && !strings.HasPrefix(i.Path, "node:") &&
-				slices.Contains(program.Builtin, i.Path) {
+			if isOwn(name) && slices.Contains(program.Builtin, i.Path) &&
+				i.Path != "cloudflare:workers" && !strings.HasPrefix(i.Path, "node:") {
 				found = append(found, fmt.Sprintf(
 					"%s: %s is not supported by Ringfence; each use throws", b.shown(name), i.Path))
 			}

@@ -67,8 +67,9 @@ func TestBundles(t *testing.T) {
 		"conditions and names": {code: `import { A } from "p"; import { A as B } from "./b.js"
 			result = [A.name, A.from, B.name]`, want: "A,workerd,A",
 			files: files{"src/b.ts": "export class A {}",
-				"node_modules/p/package.json": `{"exports": {"node": "./n.js", "workerd": "./w.js"}}`,
-				"node_modules/p/w.js":         `export class A { static from = "workerd" }`}},
+				"node_modules/p/package.json": `{"exports": {"node": "./n.js",
+					"workerd": "./w.js"}}`,
+				"node_modules/p/w.js": `export class A { static from = "workerd" }`}},
 		"rules": {keys: `"rules": [{"type": "Text", "globs": ["**/*.md"]},
 				{"type": "Data", "globs": ["**/*.png"]}]`,
 			code: `import a from "./a.md"; import b from "../b.sql"; import c from "./c.png"
@@ -97,11 +98,13 @@ func TestBundles(t *testing.T) {
 			code: `import { DurableObject } from "cloudflare:workers"; import old from "./old.cjs"
 				import { AsyncLocalStorage as A } from "async_hooks"
 				const late = await import("cloudflare:workers")
-				result = [old.A === A, old.D === DurableObject, late.DurableObject === DurableObject,
+				result = [old.A === A, old.D === DurableObject,
+					late.DurableObject === DurableObject,
 					await import("cloudflare:other").catch(() => "refused")]`,
 			files: files{"src/old.cjs": `exports.A = require("async_hooks").AsyncLocalStorage
 				exports.D = require("cloudflare:workers").DurableObject`}},
-		"a store across await": {want: "5,2", code: `import { AsyncLocalStorage } from "node:async_hooks"
+		"a store across await": {want: "5,2",
+			code: `import { AsyncLocalStorage } from "node:async_hooks"
 			const s = new AsyncLocalStorage(), one = 1
 			result = [await s.run(5, async () => { await 0; return s.getStore() }),
 				await (globalThis.x ? 0 : Promise.resolve(one)) + 1]`},
@@ -112,8 +115,10 @@ func TestBundles(t *testing.T) {
 		"unenv under pnpm": {want: "/", code: `import { sep } from "path"; result = sep`,
 			files: unenvIn("node_modules/.pnpm/unenv@2/node_modules/unenv", files{
 				"node_modules/.pnpm/w@4/node_modules/wrangler/package.json": "{}",
-				"node_modules/.pnpm/w@4/node_modules/unenv":                 "-> ../../unenv@2/node_modules/unenv",
-				"node_modules/wrangler":                                     "-> .pnpm/w@4/node_modules/wrangler"})},
+
+				"node_modules/.pnpm/w@4/node_modules/unenv": "-> ../../unenv@2/node_modules/unenv",
+
+				"node_modules/wrangler": "-> .pnpm/w@4/node_modules/wrangler"})},
 		"libraries that test for Node": {want: "undefined,none,object",
 			code: `import p from "p"; result = p`,
 			files: files{"node_modules/p/package.json": `{"browser": {"os": false}}`,
@@ -121,7 +126,8 @@ func TestBundles(t *testing.T) {
 					module.exports = [typeof Buffer, fs, typeof require("os")]`}},
 		"Buffer without unenv": {want: "Buffer is not defined: it comes from the package unenv",
 			code: `try { Buffer.from("") } catch (e) { result = e.message }`},
-		"package.json": {want: "object,1,", code: `import old from "./old.cjs"; import { a } from "p"
+		"package.json": {want: "object,1,",
+			code: `import old from "./old.cjs"; import { a } from "p"
 			result = [typeof old, a, globalThis.effect]`,
 			files: files{"package.json": `{"type": "module"}`,
 				"src/old.cjs":                 "exports.__esModule = true; exports.default = 1",
@@ -148,8 +154,8 @@ func TestBundles(t *testing.T) {
 
 func TestAwaitIsLoweredOnlyForAStore(t *testing.T) {
 	for module, kept := range map[string]bool{"node:events": true, "node:async_hooks": false} {
-		enter(t, unenvIn("node_modules/unenv", files{"src/index.ts": `import * as m from "` + module +
-			`"; export default { async fetch() { await m } }`}))
+		enter(t, unenvIn("node_modules/unenv", files{"src/index.ts": `import * as m from "` +
+			module + `"; export default { async fetch() { await m } }`}))
 		_, u := build(t, Options{})
 		for _, u := range []*deploy.Upload{u, rebundle(t, u, nil)} {
 			same(t, bytes.Contains(u.Code, []byte("await ")), kept)
@@ -160,13 +166,14 @@ func TestAwaitIsLoweredOnlyForAStore(t *testing.T) {
 
 func TestCodeThatIsRefused(t *testing.T) {
 	for code, want := range map[string]string{
-		"\nconst ä = ;":                     `src/index.ts:2:11: Unexpected ";"`,
-		`import "./gone"`:                   `src/index.ts:1:8: cannot import "./gone": there is no such`,
-		`import "@a/b/c"`:                   "not installed; run `npm install`, or `npm install @a/b`",
-		`import "node:path"`:                `1:8: cannot import "node:path": it comes from the package unenv`,
-		`import "cloudflare:test"`:          "1:8: cloudflare:test is not supported by Ringfence",
-		`import "./a.wasm?module"`:          "1:8: cannot import src/a.wasm: WebAssembly is not supported",
-		`import "./a.md"`:                   "add it to rules",
+		"\nconst ä = ;":            `src/index.ts:2:11: Unexpected ";"`,
+		`import "./gone"`:          `src/index.ts:1:8: cannot import "./gone": there is no`,
+		`import "@a/b/c"`:          "not installed; run `npm install`, or `npm install @a/b`",
+		`import "node:path"`:       `1:8: cannot import "node:path": it comes from the package`,
+		`import "cloudflare:test"`: "1:8: cloudflare:test is not supported by Ringfence",
+		`import "./a.wasm?module"`: "1:8: cannot import src/a.wasm: WebAssembly is not supported",
+		`import "./a.md"`:          "add it to rules",
+
 		`addEventListener("fetch", f => f)`: "service workers is not supported by Ringfence",
 	} {
 		enter(t, files{"src/index.ts": code, "src/a.wasm": "", "src/a.md": ""})
@@ -191,8 +198,8 @@ func TestRebundleWithChanges(t *testing.T) {
 	same(t, load(t, rebundle(t, u, nil)).Classes, []string{"A"})
 
 	for want, changed := range map[string]change{
-		`src/a.ts:1:8: cannot import "q": this version does not have it`: {"src/a.ts": []byte(`import "q"`)},
-		`src/index.ts:1:19: cannot import "./a": there is no such file`:  {"src/a.ts": nil},
+		`src/a.ts:1:8: cannot import "q": this version`:                 {"src/a.ts": []byte(`import "q"`)},
+		`src/index.ts:1:19: cannot import "./a": there is no such file`: {"src/a.ts": nil},
 		"src/a.ts:1:5: ":          {"src/a.ts": []byte("let let")},
 		"it belongs to a package": {"node_modules/p/index.js": {}},
 		"does not have it":        {"src/a.ts": []byte(`import "` + here + `/wrangler.jsonc"`)},

@@ -50,7 +50,8 @@ func standardDefines(dev bool) map[string]string {
 
 // buildOptions returns what a first bundle and a later one share. The target is Wrangler's, and
 // QuickJS has all of it: `using` and decorators are newer, and so are lowered.
-func (c *codeOptions) buildOptions(dir, entry string, plugin func(api.PluginBuild)) api.BuildOptions {
+func (c *codeOptions) buildOptions(dir, entry string,
+	plugin func(api.PluginBuild)) api.BuildOptions {
 	o := api.BuildOptions{AbsWorkingDir: dir, EntryPoints: []string{entry}, Outfile: "worker.js",
 		Bundle: true, Format: api.FormatESModule, Target: api.ES2024, Metafile: true,
 		KeepNames:  true, // libraries read constructor.name

@@ -106,8 +106,8 @@ func (p *Project) find() (file string, err error) {
 	if exists(filepath.Join(p.home, newFormat)) {
 		return "", errNewFormat
 	}
-	return "", fmt.Errorf("cannot find %s in %s; change to the project's directory, or set --config",
-		strings.Join(configFiles, ", "), p.home)
+	return "", fmt.Errorf("cannot find %s in %s; change to the project's directory, "+
+		"or set --config", strings.Join(configFiles, ", "), p.home)
 }
 
 var errNewFormat = errors.New(newFormat + " is not supported by Ringfence; " +

@@ -143,7 +143,7 @@ func TestFormatsAsPeopleSaveThem(t *testing.T) {
 				enter(t, files{name: save(text), ".dev.vars": save("KEY=ä\nOTHER=1"),
 					"src/index.ts": save("export default {}")})
 				p, u := build(t, Options{})
-				u.Code, u.Map, u.Sources = nil, nil, nil
+				u.Code, u.Map, u.Sources, u.Exports.Classes = nil, nil, nil, nil
 				same(t, u, &deploy.Upload{Worker: "app", Required: []string{"KEY"},
 					Vars: map[string]json.RawMessage{"TEXT": []byte(`"größer"`),
 						"DEEP": []byte(`{"z":1,"a":[true,2.5]}`)},
@@ -181,7 +181,8 @@ func TestMistakesHaveTheirPlace(t *testing.T) {
 		{jsonc, config(`"assets": {"html_handling": "x"}`), "want one of auto-trailing-slash"},
 		{jsonc, config(`"assets": {"run_worker_first": ["api"]}`), "must begin with /"},
 		{jsonc, config(`"build": {"command": "exit 3"}`), "`exit 3`: exit status 3"},
-		{jsonc, config(`"migrations": [{"tag": "1"}], "exports": {"A": {"type": "durable-object"}}`),
+		{jsonc, config(`"migrations": [{"tag": "1"}],
+			"exports": {"A": {"type": "durable-object"}}`),
 			"both exports and migrations"},
 		{toml, start + "vars = {", "wrangler.toml:3:"},
 		{toml, start + "name = 'b'", "wrangler.toml:3:1: this is not TOML"},
@@ -286,8 +287,10 @@ func TestSecrets(t *testing.T) {
 }
 
 func TestBuildCommand(t *testing.T) {
-	enter(t, files{"wrangler.jsonc": `{"name": "a", "main": "out.js", "build": {"command": "make-it"}}`,
-		"node_modules/.bin/make-it": "#!/bin/sh\necho for $WRANGLER_COMMAND\ncp src/index.ts out.js"})
+	enter(t, files{
+		"wrangler.jsonc": `{"name": "a", "main": "out.js", "build": {"command": "make-it"}}`,
+		"node_modules/.bin/make-it": "#!/bin/sh\necho for $WRANGLER_COMMAND\n" +
+			"cp src/index.ts out.js"})
 	var out strings.Builder
 	p, _ := Read(Options{})
 	before := p.CommandState()
@@ -301,7 +304,8 @@ func TestBuildCommand(t *testing.T) {
 func FuzzConfiguration(f *testing.F) {
 	f.Add(fullJSON, false)
 	f.Add(fullTOML, true)
-	f.Add(config(`"unsafe": {"bindings": [{"name": 1}], "x": 2}, "env": {"e": {"ai": [[3]]}}`), false)
+	f.Add(config(`"unsafe": {"bindings": [{"name": 1}], "x": 2},
+		"env": {"e": {"ai": [[3]]}}`), false)
 	f.Fuzz(func(t *testing.T, text string, isTOML bool) {
 		d, p := &document{text: []byte(text)}, &Project{o: Options{Env: "e"}}
 		if isTOML {

@@ -35,7 +35,7 @@ type rebundler struct {
 	inputs map[string]deploy.Input
 }
 
-// Rebundle returns u with other Code, Map and Sources: those of its Sources with some files changed.
+// Rebundle returns u with other Code, Map and Sources: those of its Sources with some changes.
 // A name that is new adds a file, and nil removes one. It reads no file, so the code can import
 // only the modules of packages that it imported before, and none by a pattern, as
 // import(`./${name}.js`) does. The result has no Exports.
@@ -133,8 +133,8 @@ func (b *rebundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
 	case strings.HasPrefix(a.Path, ".") || a.Namespace != storedSpace:
 		return api.OnResolveResult{}, fmt.Errorf("cannot import %q: there is no such file", a.Path)
 	default:
-		return api.OnResolveResult{}, fmt.Errorf("cannot import %q: this version does not have it; "+
-			"a new package needs `deploy`", a.Path)
+		return api.OnResolveResult{}, fmt.Errorf("cannot import %q: this version does not "+
+			"have it; a new package needs `deploy`", a.Path)
 	}
 	r := api.OnResolveResult{Namespace: storedSpace, Path: name}
 	if _, ok := slices.BinarySearch(b.c.Modules, name); ok {

@@ -1,5 +1,3 @@
-// Package hook is the seam between the command line and package cmd/workers. Only a program that
-// imports that package links the JavaScript engine and the bundler.
 package hook
 
 import (
@@ -42,8 +40,12 @@ type Project struct {
 
 // Built is a project after a build.
 type Built struct {
-	Upload   *deploy.Upload    // with its Exports; nil after an error
-	Secrets  map[string]string // only for Project.Dev
+	Upload  *deploy.Upload    // with its Exports; nil after an error
+	Secrets map[string]string // only for Project.Dev
+	// LoadErr is what the code has thrown when it was loaded here. It is no error of Build, unless
+	// Project.Dev is set: the code may need secrets that only the cluster has, whose nodes load it
+	// again. Without a cluster, report it.
+	LoadErr  error
 	Warnings []string
 	// Missing names all that the project asks for and Ringfence lacks: the bindings of
 	// Upload.Missing, and also triggers, handlers and files of the assets.
