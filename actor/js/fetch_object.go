@@ -42,6 +42,14 @@ var errStreamLost = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHave
 
 // serveFetch runs the object's fetch. The content has the method, URL, headers, body and cf.
 func (o *object) serveFetch(ctx context.Context, content any) (any, error) {
+	v, err := o.fetch(ctx, content)
+	if name := readAnswer(v).socket; name != nil {
+		return o.event(ctx, "socketUnwanted", name, textNoUpgrade)
+	}
+	return v, err
+}
+
+func (o *object) fetch(ctx context.Context, content any) (any, error) {
 	list, _ := content.([]any)
 	r := engine.Args(list)
 	var body, cf any

@@ -14,6 +14,7 @@ var pureFuncs = []map[string]engine.Func{
 	{"now": func(engine.Args) (any, error) { return time.Now().UnixMilli(), nil }},
 	webapi.Funcs,
 	crypto.Funcs,
+	pureSocketFuncs,
 }
 
 // stepFunc is a function for JavaScript that works only within a step, and so not while the version
@@ -31,6 +32,9 @@ func stepFuncs() []map[string]stepFunc {
 		pipeFuncs,
 		workerFuncs,
 		randomFuncs(),
+		socketFuncs,
+		hibernationFuncs,
+		workerSocketFuncs,
 	}
 }
 

@@ -21,6 +21,9 @@ type instance struct {
 	request *request     // nil for an object
 	logger  *slog.Logger // nil until an object logs
 
+	links   map[int]link // see addLink
+	sockets socketTable
+
 	// life ends with the instance or its isolate. Its cause says why.
 	life   context.Context
 	cancel context.CancelCauseFunc

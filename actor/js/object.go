@@ -52,6 +52,9 @@ type object struct {
 	last      chan struct{} // closed when the last event that waits for a new instance has begun
 	lastEvent time.Time     // that was no task
 
+	upgrades upgrades
+	closing  map[*actor.Socket]bool // those whose Closed waits for an instance
+
 	life context.Context // ends with the activation
 }
 
@@ -188,6 +191,9 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 	context.AfterFunc(in.life, func() { stop(); in.end(nil) }) // also if the isolate ends it
 	o.in, o.busy = in, 0
 	return in, o.state.BlockConcurrency(context.WithoutCancel(ctx), func(ctx context.Context) error {
+		if err := o.restoreSockets(ctx, in); err != nil {
+			return err
+		}
 		var name any
 		if text, named := ids.Name(o.id.Key); named {
 			name = text

@@ -21,6 +21,7 @@ type step struct {
 	// must stay one batch.
 	calls    []func(context.Context)
 	sections []section
+	sent     sending
 	abort    error // of ctx.abort()
 }
 
@@ -202,6 +203,11 @@ func (sc *scope) run(ctx context.Context, c callback, w *wait) error {
 	}
 	if s.began != 0 {
 		in.armTimers()
+	}
+	if len(s.sent.changed)+len(s.sent.actions) > 0 {
+		if err := s.flushSockets(); err != nil {
+			return err
+		}
 	}
 	s.startCalls()
 	for _, section := range s.sections {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/assets"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // Request is a request to the stateless Worker.
@@ -30,6 +31,8 @@ type Response struct {
 	Stream *Stream // if it is not nil, it has the body, and the caller must close it
 	// Encoded says that the body has its Content-Encoding already. Otherwise the caller applies it.
 	Encoded bool
+	// Socket is set with status 101. The caller must give it to the port's Upgrade.
+	Socket handshake.End
 }
 
 // heldBody is the size from which a request's body stays in Go until the Worker reads it. Otherwise a
@@ -69,6 +72,11 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 	a := readAnswer(v)
 	resp := &Response{Status: a.status, Header: parseLines(a.lines), Body: bodyOf(a.body),
 		Encoded: a.encoded}
+	if number, ok := a.socket.(float64); ok {
+		if resp.Socket, err = r.socket(int(number)); err != nil {
+			return nil, err
+		}
+	}
 	if number, ok := a.rest.(float64); ok {
 		r.pipe = in.newPipe(int(number), nil)
 		resp.Stream = &Stream{r: r, release: r.hold()}

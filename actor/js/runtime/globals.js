@@ -21,6 +21,8 @@ import { Response } from "./response.js"
 import * as timers from "./timers.js"
 import { URL, URLSearchParams } from "./url.js"
 import { structuredClone } from "./values.js"
+import { WebSocketRequestResponsePair } from "./websocket-hibernation.js"
+import { WebSocket, WebSocketPair } from "./websocket.js"
 
 /** @param {Record<string, any>} values */
 function install(values) {
@@ -48,6 +50,7 @@ install({
   URL, URLSearchParams,
   Body, fetch, Headers, Request, Response,
   Blob, File, FormData,
+  WebSocket, WebSocketPair, WebSocketRequestResponsePair,
   ...streams.globals,
   AsyncDisposableStack, DisposableStack, SuppressedError,
   reportError: (/** @type {unknown} */ error) => report(error),

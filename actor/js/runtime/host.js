@@ -24,6 +24,8 @@ export class Context {
   readers
   /** Cancels each stream of an object that a request has open. @type {Set<() => void> | undefined} */
   pulled
+  /** @type {import("./websocket-end.js").Table | undefined} */
+  sockets
 
   /** @param {number} number */
   constructor(number) {

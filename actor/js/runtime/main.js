@@ -4,6 +4,7 @@ import { contexts, describe, enter, failure, handlers, host, report } from "./ho
 import "./objects.js"
 import "./serve.js"
 import { packThrown } from "./values.js"
+import "./websocket-upgrade.js"
 
 export { configure, loaded } from "./env.js"
 export { failure } from "./host.js"

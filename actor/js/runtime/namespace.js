@@ -168,7 +168,7 @@ export function call(target, method, kind, ...content) {
 }
 
 /** @param {[boolean, any]} result */
-function resultOf([returned, content]) {
+export function resultOf([returned, content]) {
   if (returned) return content
   const thrown = unpack(content)
   if (thrown instanceof Error) /** @type {any} */ (thrown).remote = true

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // Config configures the handler.
@@ -63,6 +64,10 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	t.end(r.Context(), resp.Status, nil)
+	if resp.Socket != nil {
+		upgrade(w, r, resp)
+		return
+	}
 	if err := respond(w, r, resp); err != nil {
 		if r.Context().Err() == nil {
 			slog.New(t).Error("the response has ended early: " + err.Error())
@@ -74,6 +79,17 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *handler) fetch(r *http.Request, p *program.Program, req *js.Request) (*js.Response, error) {
 	defer h.held.Add(-int64(cap(req.Body)))
 	return h.Runtime.Fetch(r.Context(), p, req)
+}
+
+// upgrade connects the client to the WebSocket of a response.
+func upgrade(w http.ResponseWriter, r *http.Request, resp *js.Response) {
+	if port := handshake.PortOf(r.Context()); port != nil {
+		port.Upgrade(w, r, resp.Header, resp.Socket)
+		return
+	}
+	go resp.Socket.Closed(1006, "")
+	http.Error(w, "cannot open a WebSocket: the request has not come through a web port",
+		http.StatusNotImplemented)
 }
 
 func (h *handler) fail(w http.ResponseWriter, err error) {

@@ -1,0 +1,136 @@
+// WebSocket and WebSocketPair. websocket-end.js has what happens behind them.
+import { Blob, blobBytes } from "./blob.js"
+import { bytesOf, encode, isBufferSource } from "./encoding.js"
+import { EventTarget } from "./events.js"
+import { DOMException } from "./exception.js"
+import { host, unsupported } from "./host.js"
+import { pack, unpack } from "./values.js"
+import { INTERNAL, badArgument, constants, expose, isObject, wellFormed } from "./webidl.js"
+import { ACCEPTED, End, FRESH, HIBERNATING, RELEASED } from "./websocket-end.js"
+
+/** @type {(value: unknown) => End | undefined} returns undefined for what is no WebSocket */
+export let endOf
+
+const notAccepted = () => new TypeError("You must call one of accept() or " +
+  "state.acceptWebSocket() on this WebSocket before sending messages.")
+
+/** Libraries put their own properties on sockets, so all of ours are private. */
+export class WebSocket extends EventTarget {
+  #end
+
+  /** @param {unknown} key */
+  constructor(key) {
+    if (key !== INTERNAL) throw unsupported("A WebSocket as a client")
+    super()
+    this.#end = new End(this)
+  }
+
+  static {
+    endOf = (value) => isObject(value) && #end in value ? value.#end : undefined
+  }
+
+  /** @param {{allowHalfOpen?: boolean}} [options] */
+  accept(options = undefined) {
+    const end = this.#end
+    if (end.use === RELEASED) {
+      throw new TypeError("Can't accept() WebSocket that was already used in a response.")
+    }
+    if (end.use === HIBERNATING) {
+      throw new TypeError("Can't accept() WebSocket after enabling hibernation.")
+    }
+    if (end.use === FRESH) end.accept(ACCEPTED, !!options?.allowHalfOpen)
+  }
+
+  /** @param {unknown} message */
+  send(message) {
+    const end = this.#end
+    if (message === undefined) {
+      throw badArgument("WebSocket", "send", 1, "ArrayBuffer or ArrayBufferView or Blob or string")
+    }
+    if (end.closedOut) throw new TypeError("Can't call WebSocket send() after close().")
+    if (end.use === FRESH) throw notAccepted()
+    if (end.use === RELEASED) return
+    end.send(typeof message === "string" ? message
+      : isBufferSource(message) ? bytesOf(message)
+      : message instanceof Blob ? blobBytes(message) : `${message}`)
+  }
+
+  /**
+   * @param {number} [code]
+   * @param {string} [reason]
+   */
+  close(code = undefined, reason = undefined) {
+    const end = this.#end
+    if (code !== undefined) {
+      code |= 0
+      if (code < 1000 || code > 4999 || code >= 1004 && code <= 1006 || code === 1015) {
+        throw new DOMException(`Invalid WebSocket close code: ${code}.`, "InvalidAccessError")
+      }
+    }
+    if (reason !== undefined) {
+      if (encode(reason = wellFormed(reason)).length > 123) {
+        throw new DOMException("WebSocket close reason must not be longer than 123 bytes when " +
+          "UTF-8 encoded.", "SyntaxError")
+      }
+      if (code === undefined) {
+        throw new DOMException("If you specify a WebSocket close reason, you must also specify " +
+          "a code.", "InvalidAccessError")
+      }
+    }
+    if (end.closedOut || end.use === RELEASED) return
+    if (end.use === FRESH) throw notAccepted()
+    end.close(code ?? 1005, reason ?? "")
+  }
+
+  /** @param {unknown} value */
+  serializeAttachment(value) {
+    this.#end.attach(host.encodeAttachment(pack(value)))
+  }
+
+  deserializeAttachment() {
+    const bytes = this.#end.attached()
+    return bytes === null ? null : unpack(host.decodeAttachment(bytes))
+  }
+
+  get readyState() {
+    const { closedIn, closedOut } = this.#end
+    return closedIn && closedOut ? 3 : closedIn || closedOut ? 2 : 1
+  }
+
+  get bufferedAmount() { return 0 }
+  get url() { return null }
+  get protocol() { return "" }
+  get extensions() { return "" }
+  get binaryType() { return this.#end.blobs ? "blob" : "arraybuffer" }
+
+  set binaryType(type) {
+    if (type === "blob" || type === "arraybuffer") this.#end.blobs = type === "blob"
+  }
+}
+
+/** Returns the end of a new socket. */
+export const newEnd = () => /** @type {End} */ (endOf(new WebSocket(INTERNAL)))
+
+export class WebSocketPair {
+  constructor() {
+    const a = newEnd(), b = newEnd()
+    a.peer = b
+    b.peer = a
+    this[0] = a.socket
+    this[1] = b.socket
+  }
+
+  *[Symbol.iterator]() {
+    yield this[0]
+    yield this[1]
+  }
+}
+
+expose(WebSocket, WebSocketPair)
+constants(WebSocket, {
+  READY_STATE_CONNECTING: 0, CONNECTING: 0,
+  READY_STATE_OPEN: 1, OPEN: 1,
+  READY_STATE_CLOSING: 2, CLOSING: 2,
+  READY_STATE_CLOSED: 3, CLOSED: 3,
+})
+Object.assign(WebSocket.prototype, { onopen: null, onmessage: null, onclose: null, onerror: null })

@@ -1,0 +1,163 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+// socketOf returns the instance's socket for s, or else what the host has of it.
+func (o *object) socketOf(s *actor.Socket) *socket {
+	if in := o.alive(); in != nil {
+		if k := in.sockets.byID[s.ID()]; k != nil {
+			return k
+		}
+	}
+	return readSocket(s)
+}
+
+// enterSocket is enter for an event of s. The socket is nil if it has ended with an earlier instance.
+func (o *object) enterSocket(ctx context.Context, s *actor.Socket) (*instance, *socket, error) {
+	in, err := o.enter(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	switch k := o.socketOf(s); {
+	case k.number != 0:
+		return in, k, nil
+	case k.Hibernates: // its gateway has come late, or an earlier instance has closed it
+		in.adopt(k)
+		return in, k, nil
+	default:
+		return in, nil, k.dismiss(ctx)
+	}
+}
+
+// Message implements actor.SocketHandler. An automatic response runs no JavaScript, not even the
+// constructor.
+func (o *object) Message(ctx context.Context, s *actor.Socket, m actor.Message) error {
+	k := o.socketOf(s)
+	now := k.Settings
+	if in := o.alive(); in != nil {
+		now = in.sockets.settings
+	}
+	if ok, err := k.answer(ctx, now, m); ok {
+		return err
+	}
+	in, k, err := o.enterSocket(ctx, s)
+	if k == nil {
+		return err
+	}
+	if m.Binary != nil {
+		return o.handle(ctx, in, "socketMessage", k.number, m.Binary)
+	}
+	return o.handle(ctx, in, "socketMessage", k.number, m.Text)
+}
+
+// Closed implements actor.SocketHandler.
+func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseReason) error {
+	if k := o.socketOf(s); !k.named || k.number == 0 && !k.Hibernates { // nobody listens
+		return nil
+	}
+	if o.closing == nil {
+		o.closing = map[*actor.Socket]bool{}
+	}
+	o.closing[s] = true
+	in, k, err := o.enterSocket(ctx, s)
+	if delete(o.closing, s); k == nil {
+		return err
+	}
+	// As in workerd, getWebSockets lists the socket during the handler's first step.
+	err = o.handle(ctx, in, "socketClosed", k.number, why.Code, why.Text)
+	in.removeSocket(k)
+	if _, gone := in.event(ctx, nil, "socketGone", k.number); err == nil {
+		err = gone
+	}
+	return err
+}
+
+// Resumed implements actor.SocketResumer. It also gets the calls with which a gateway keeps the object
+// in memory for sockets of accept(). After a move or new code, they make the instance that closes those.
+func (o *object) Resumed(ctx context.Context, s *actor.Socket) error {
+	k := o.socketOf(s)
+	if !k.Hibernates {
+		_, _, err := o.enterSocket(ctx, s)
+		return err
+	}
+	if in := o.alive(); in != nil && k.number == 0 { // its gateway has come late
+		in.adopt(k)
+	}
+	return nil
+}
+
+// running is a handler of a socket whose event has ended before it.
+type running struct {
+	wait  *wait
+	until time.Time
+	end   func() // of object.use
+}
+
+// handle runs a handler of a socket, but does not wait for its promise. So the socket's next message can
+// overtake it, as in workerd.
+//
+// One task waits for all such handlers. Without it, neither a hand-over nor new code would wait for them.
+// A task for each could pass the host's limit.
+func (o *object) handle(ctx context.Context, in *instance, name string, args ...any) error {
+	end := o.use(in)
+	c, w := in.handler(name, args...)
+	if err := in.newScope(nil).drive(ctx, c, w, nil, nil); err != nil || w.settled() {
+		in.abandon(w)
+		end()
+		if t, ok := errors.AsType[*thrown](w.err); ok {
+			return t.failure()
+		}
+		return err
+	}
+	t := &in.sockets
+	in.dropSettled()
+	t.running = append(t.running, running{w, time.Now().Add(keptFor), end})
+	if !t.waiting {
+		t.waiting = true
+		o.state.WaitUntil(func(ctx context.Context) error { return o.awaitHandlers(ctx, in) })
+	}
+	return nil
+}
+
+// dropSettled forgets the handlers that have ended, or have taken too long.
+func (in *instance) dropSettled() {
+	now := time.Now()
+	in.sockets.running = slices.DeleteFunc(in.sockets.running, func(r running) bool {
+		over := r.wait.settled() || !now.Before(r.until) || in.life.Err() != nil
+		if over {
+			in.abandon(r.wait)
+			r.end()
+		}
+		return over
+	})
+}
+
+func (o *object) awaitHandlers(ctx context.Context, in *instance) error {
+	t := &in.sockets
+	defer func() { t.waiting = false }()
+	for in.dropSettled(); len(t.running) > 0; in.dropSettled() {
+		first := t.running[0]
+		if err := o.state.Await(ctx, func(ctx context.Context) error {
+			late := time.NewTimer(time.Until(first.until))
+			defer late.Stop()
+			select {
+			case <-first.wait.done:
+			case <-late.C:
+			case <-in.life.Done():
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+			return nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

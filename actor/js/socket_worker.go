@@ -1,0 +1,275 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/transport/subscription"
+	"github.com/ringfence/ringfence/transport/web/handshake"
+)
+
+// This file has the WebSockets of the stateless Worker. It may return a socket of an object, whose
+// messages then pass no JavaScript. It may also accept that socket, or return one of its own.
+
+// maxQueued is how many bytes may wait between the Worker and an object, in each direction.
+const maxQueued = 64 << 20
+
+// takeTime is how long a browser's message waits for the Worker.
+const takeTime = time.Minute
+
+var workerSocketFuncs = map[string]stepFunc{
+	"openSocket": (*step).openSocket,
+	"localSocket": func(s *step, _ engine.Args) (any, error) {
+		return s.in.addLink(&localLink{in: s.in}), nil
+	},
+	// readSocket is an operation, whose result is the link's next frame: see runtime/websocket-end.js.
+	"readSocket": func(s *step, a engine.Args) (any, error) {
+		op, err := s.begin(a)
+		if err == nil {
+			s.in.links[a.Int(1)].(interface{ read(operation) }).read(op)
+		}
+		return nil, err
+	},
+}
+
+func (m *message) action() *subscription.Action {
+	if m.binary {
+		return &subscription.Action{Kind: subscription.SendBinary, Data: m.data}
+	}
+	return &subscription.Action{Kind: subscription.SendText, Data: m.data}
+}
+
+func closeAction(code int, reason string) *subscription.Action {
+	return &subscription.Action{Kind: subscription.CloseSocket, Code: uint16(code), Data: []byte(reason)}
+}
+
+// actions is a queue that ends with a close. If it gets too long, that comes early.
+type actions struct {
+	list   []*subscription.Action
+	bytes  int
+	closed bool
+}
+
+func (q *actions) push(a *subscription.Action) {
+	if q.closed {
+		return
+	}
+	if q.bytes > maxQueued {
+		a = closeAction(codeLater, "the messages were read too slowly")
+	}
+	q.list, q.bytes = append(q.list, a), q.bytes+subscription.Size(a)
+	q.closed = a.Kind == subscription.CloseSocket
+}
+
+func (q *actions) pop() *subscription.Action {
+	if len(q.list) == 0 {
+		return nil
+	}
+	a := q.list[0]
+	q.list[0] = nil
+	q.list, q.bytes = q.list[1:], q.bytes-subscription.Size(a)
+	return a
+}
+
+// inbox has what waits for the Worker. That reads one frame at a time.
+type inbox struct {
+	mu      sync.Mutex // taken before the instance's
+	queue   actions
+	reader  *operation
+	emptied chan struct{} // closed when the queue is empty; nil if nobody waits for that
+}
+
+func (b *inbox) read(op operation) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.reader = &op
+	b.pass()
+}
+
+func (b *inbox) push(a *subscription.Action) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.queue.push(a)
+	b.pass()
+}
+
+func (b *inbox) pass() {
+	if b.reader == nil || len(b.queue.list) == 0 {
+		return
+	}
+	var frame any
+	switch a := b.queue.pop(); a.Kind {
+	case subscription.CloseSocket:
+		frame = []any{int(a.Code), string(a.Data)}
+	case subscription.SendBinary:
+		frame = append([]byte{}, a.Data...)
+	default:
+		frame = string(a.Data)
+	}
+	b.reader.complete(frame, nil)
+	if b.reader = nil; b.emptied != nil && len(b.queue.list) == 0 {
+		close(b.emptied)
+		b.emptied = nil
+	}
+}
+
+// busy returns a channel that is closed when the Worker has taken all, or nil if it has.
+func (b *inbox) busy() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.emptied == nil && len(b.queue.list) > 0 {
+		b.emptied = make(chan struct{})
+	}
+	return b.emptied
+}
+
+// localLink connects a browser to a socket of the Worker. It is a link, and a handshake.End.
+type localLink struct {
+	handshake.Relay
+	inbox
+	in      *instance
+	release func() // of the request
+}
+
+func (l *localLink) send(_ *step, m *message) { l.Send(m.action()) }
+
+func (l *localLink) close(_ *step, code int, reason string) { l.Send(closeAction(code, reason)) }
+
+// Message waits for the Worker, so that the port's limits hold for what a browser sends.
+func (l *localLink) Message(binary bool, data []byte) (code int, text string) {
+	l.push((&message{binary, data}).action())
+	if taken := l.busy(); taken != nil {
+		late := time.NewTimer(takeTime)
+		defer late.Stop()
+		select {
+		case <-taken:
+		case <-l.in.life.Done():
+		case <-late.C:
+			return codeLater, "the Worker does not accept messages now"
+		}
+	}
+	return 0, ""
+}
+
+func (l *localLink) Closed(code int, text string) {
+	l.push(closeAction(code, text))
+	l.release()
+}
+
+// remoteLink connects the Worker to a socket of an object.
+type remoteLink struct {
+	inbox
+	end    handshake.End // set before JavaScript knows the link
+	unused func() bool   // keeps the end of the request from closing the socket
+	attach sync.Once
+
+	outMu   sync.Mutex
+	out     actions
+	sending bool
+}
+
+// openSocket is host.openSocket. Its arguments are the operation, class, key and the request. The result
+// is that of a call, and the link, which is 0 if the object has not accepted.
+func (s *step) openSocket(a engine.Args) (any, error) {
+	in, to := s.in, actor.ID{Class: a.Text(1), Key: a.Text(2)}
+	port := handshake.PortOf(s.ctx)
+	if port == nil {
+		return nil, errors.New("cannot open a WebSocket: the request has not come through a web port")
+	}
+	request, err := encodeContent(callFetch, a.Any(3))
+	if err != nil {
+		return nil, err
+	}
+	op, err := s.begin(a)
+	if err != nil {
+		return nil, err
+	}
+	l := new(remoteLink)
+	number, ctx := in.addLink(l), s.ctx
+	go func() {
+		end, opened, err := port.Open(ctx, to, subscription.Open{URL: a.List(3).Text(1), Request: request})
+		if l.end = end; end == nil {
+			number = 0
+		} else {
+			l.unused = context.AfterFunc(in.life, func() { l.put(closeAction(codeLost, "")) })
+		}
+		var result any
+		switch {
+		case err != nil:
+		case opened.Response == nil: // the host's own refusal
+			result = []any{true, answer{status: opened.Status, body: opened.Text}.list()}
+		default:
+			result, err = decodeResult(string(callFetch), opened.Response)
+		}
+		op.complete([]any{result, number}, err)
+	}()
+	return nil, nil
+}
+
+func (l *remoteLink) read(op operation) {
+	l.attach.Do(func() { l.end.Attach(l.push) })
+	l.inbox.read(op)
+}
+
+func (l *remoteLink) send(_ *step, m *message) { l.put(m.action()) }
+
+func (l *remoteLink) close(_ *step, code int, reason string) { l.put(closeAction(code, reason)) }
+
+func (l *remoteLink) put(a *subscription.Action) {
+	l.outMu.Lock()
+	defer l.outMu.Unlock()
+	if l.out.push(a); !l.sending {
+		l.sending = true
+		go l.deliver()
+	}
+}
+
+func (l *remoteLink) next() *subscription.Action {
+	l.outMu.Lock()
+	defer l.outMu.Unlock()
+	a := l.out.pop()
+	l.sending = a != nil
+	return a
+}
+
+// deliver sends the Worker's messages one after the other, also if its request has ended meanwhile.
+func (l *remoteLink) deliver() {
+	for a := l.next(); a != nil; a = l.next() {
+		code, text := int(a.Code), ""
+		if a.Kind == subscription.CloseSocket {
+			text = string(a.Data)
+		} else if code, text = l.end.Message(a.Kind == subscription.SendBinary, a.Data); code == 0 {
+			continue
+		}
+		l.end.Closed(code, text)
+		l.push(closeAction(code, text))
+		return // sending stays set: the object must see no message after one that may be lost
+	}
+}
+
+// socket returns the far end for the socket that the Worker's response names.
+func (r *request) socket(number int) (handshake.End, error) {
+	l := r.in.links[number] // no step of the request runs
+	if !strings.EqualFold(r.from.Header.Get("Upgrade"), "websocket") {
+		if own, ok := l.(*localLink); ok {
+			own.push(closeAction(codeLost, ""))
+		}
+		return nil, errors.New("TypeError: " + textNoUpgrade)
+	}
+	switch l := l.(type) {
+	case *remoteLink:
+		if l.unused() {
+			return l.end, nil
+		}
+	case *localLink:
+		l.release = r.hold()
+		context.AfterFunc(r.in.life, func() { l.Send(closeAction(codeInternal, "the Worker has failed")) })
+		return l, nil
+	}
+	return nil, errors.New("the WebSocket of the response has ended")
+}
