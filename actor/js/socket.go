@@ -82,8 +82,8 @@ func messageOf(data any) *message {
 
 func (m *message) check() error {
 	if len(m.data) > maxSocketMessage {
-		return engine.Throw("RangeError", "cannot send a WebSocket message of %d bytes: the limit is "+
-			"%d MiB; split it", len(m.data), maxSocketMessage>>20)
+		return engine.Throw("RangeError", "cannot send a WebSocket message of %d bytes: "+
+			"the limit is %d MiB; split it", len(m.data), maxSocketMessage>>20)
 	}
 	return nil
 }
@@ -97,8 +97,8 @@ func (s *step) send(number int, m *message, size int) error {
 		return err
 	}
 	if s.sent.bytes+size > maxSocketStep {
-		return engine.Throw("RangeError", "cannot send more than %d MiB to WebSockets at once; await "+
-			"a timer in between", maxSocketStep>>20)
+		return engine.Throw("RangeError", "cannot send more than %d MiB to WebSockets at once; "+
+			"await a timer in between", maxSocketStep>>20)
 	}
 	s.sent.last, s.sent.bytes = m, s.sent.bytes+size+actionSize
 	if l := s.in.links[number]; l != nil {

@@ -19,7 +19,8 @@ func (o *object) socketOf(s *actor.Socket) *socket {
 	return readSocket(s)
 }
 
-// enterSocket is enter for an event of s. The socket is nil if it has ended with an earlier instance.
+// enterSocket is enter for an event of s. The socket is nil if it has ended with an earlier
+// instance.
 func (o *object) enterSocket(ctx context.Context, s *actor.Socket) (*instance, *socket, error) {
 	in, err := o.enter(ctx)
 	if err != nil {
@@ -79,8 +80,9 @@ func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseRea
 	return err
 }
 
-// Resumed implements actor.SocketResumer. It also gets the calls with which a gateway keeps the object
-// in memory for sockets of accept(). After a move or new code, they make the instance that closes those.
+// Resumed implements actor.SocketResumer. It also gets the calls with which a gateway keeps the
+// object in memory for sockets of accept(). After a move or new code, they make the instance that
+// closes those.
 func (o *object) Resumed(ctx context.Context, s *actor.Socket) error {
 	k := o.socketOf(s)
 	if !k.Hibernates {
@@ -100,11 +102,11 @@ type running struct {
 	end   func() // of object.use
 }
 
-// handle runs a handler of a socket, but does not wait for its promise. So the socket's next message can
-// overtake it, as in workerd.
+// handle runs a handler of a socket, but does not wait for its promise. So the socket's next
+// message can overtake it, as in workerd.
 //
-// One task waits for all such handlers. Without it, neither a hand-over nor new code would wait for them.
-// A task for each could pass the host's limit.
+// One task waits for all such handlers. Without it, neither a hand-over nor new code would wait for
+// them. A task for each could pass the host's limit.
 func (o *object) handle(ctx context.Context, in *instance, name string, args ...any) error {
 	end := o.use(in)
 	c, w := in.handler(name, args...)

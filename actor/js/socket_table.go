@@ -98,15 +98,15 @@ func (in *instance) adopt(k *socket) {
 	in.sockets.unlisted = append(in.sockets.unlisted, k)
 }
 
-// restoreSockets gives a new instance the object's hibernating sockets, and closes the others. It may
-// wait for gateways, so it runs before the constructor's step: getWebSockets cannot wait.
+// restoreSockets gives a new instance the object's hibernating sockets, and closes the others. It
+// may wait for gateways, so it runs before the constructor's step: getWebSockets cannot wait.
 func (o *object) restoreSockets(ctx context.Context, in *instance) error {
 	all, err := o.state.Sockets(ctx, "")
 	if err != nil {
 		return err
 	}
-	// The host has forgotten these. The constructor must see them, or the handler of their close would
-	// meet a socket that it does not know.
+	// The host has forgotten these. The constructor must see them, or the handler of their close
+	// would meet a socket that it does not know.
 	for s := range o.closing {
 		all = append(all, s)
 	}
@@ -144,8 +144,8 @@ func (s *step) change(k *socket) {
 	}
 }
 
-// flushSockets gives the host what the step has done with the object's sockets. That leaves with the
-// event's writes. The host may wait for a gateway that is behind, so this comes after the step.
+// flushSockets gives the host what the step has done with the object's sockets. That leaves with
+// the event's writes. The host may wait for a gateway that is behind, so this comes after the step.
 func (s *step) flushSockets() error {
 	// The caller's deadline must not keep half of a step's messages.
 	ctx := context.WithoutCancel(s.ctx)

@@ -15,9 +15,9 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 )
 
-// upgrades numbers the upgrade requests of an object. Nothing tells which of them has made a socket. But
-// once all that were under way then are answered, no response will name it, and it must be closed.
-// Otherwise it would gather the object's broadcasts forever.
+// upgrades numbers the upgrade requests of an object. Nothing tells which of them has made a
+// socket. But once all that were under way then are answered, no response will name it, and it must
+// be closed. Otherwise it would gather the object's broadcasts forever.
 type upgrades struct {
 	newest int
 	open   []int // in ascending order
@@ -46,11 +46,11 @@ func (s *step) newestUpgrade(engine.Args) (any, error) {
 	return 0, nil
 }
 
-// Accept implements actor.SocketHandler. It runs the object's fetch, whose whole response goes back to
-// the Worker. A browser that has come to /v1/objects/ gets the headers, or a refusal.
+// Accept implements actor.SocketHandler. It runs the object's fetch, whose whole response goes back
+// to the Worker. A browser that has come to /v1/objects/ gets the headers, or a refusal.
 func (o *object) Accept(ctx context.Context, s *actor.Socket, r *actor.SocketRequest) error {
 	h, _ := ctx.Value(event.HandshakeKey{}).(*event.Handshake)
-	if h == nil || h.URL == "" { // a large attachment would break its connection, with all its sockets
+	if h == nil || h.URL == "" { // a large attachment would break its connection
 		return actor.Refuse(http.StatusNotImplemented,
 			"cannot open a WebSocket to a JavaScript class: this gateway is too old; update it")
 	}
@@ -86,7 +86,7 @@ func (o *object) Accept(ctx context.Context, s *actor.Socket, r *actor.SocketReq
 		return actor.Refuse(a.status, "")
 	case a.status < http.StatusBadRequest:
 		return actor.Refuse(http.StatusBadRequest,
-			fmt.Sprintf("the object's fetch has answered with status %d and no WebSocket", a.status))
+			fmt.Sprintf("the object has answered with status %d and no WebSocket", a.status))
 	}
 	return actor.Refuse(a.status, cmp.Or(string(bodyOf(a.body)), a.statusText))
 }
@@ -105,7 +105,8 @@ func upgradeRequest(h *event.Handshake, r *actor.SocketRequest) (any, error) {
 }
 
 // upgrade runs the object's fetch. If the response names a socket, s becomes its far end.
-func (o *object) upgrade(ctx context.Context, s *actor.Socket, request any) (answer, *socket, error) {
+func (o *object) upgrade(ctx context.Context, s *actor.Socket,
+	request any) (answer, *socket, error) {
 	number := o.upgrades.begin()
 	v, err := o.fetch(ctx, request)
 	oldest := o.upgrades.end(number)
@@ -134,5 +135,5 @@ func (o *object) upgrade(ctx context.Context, s *actor.Socket, request any) (ans
 	return a, k, err
 }
 
-const textNoUpgrade = `Worker tried to return a WebSocket in a response to a request which did not ` +
-	`contain the header "Upgrade: websocket".`
+const textNoUpgrade = `Worker tried to return a WebSocket in a response to a request which ` +
+	`did not contain the header "Upgrade: websocket".`

@@ -27,7 +27,8 @@ var workerSocketFuncs = map[string]stepFunc{
 	"localSocket": func(s *step, _ engine.Args) (any, error) {
 		return s.in.addLink(&localLink{in: s.in}), nil
 	},
-	// readSocket is an operation, whose result is the link's next frame: see runtime/websocket-end.js.
+	// readSocket is an operation, whose result is the link's next frame: see
+	// runtime/websocket-end.js.
 	"readSocket": func(s *step, a engine.Args) (any, error) {
 		op, err := s.begin(a)
 		if err == nil {
@@ -45,7 +46,8 @@ func (m *message) action() *subscription.Action {
 }
 
 func closeAction(code int, reason string) *subscription.Action {
-	return &subscription.Action{Kind: subscription.CloseSocket, Code: uint16(code), Data: []byte(reason)}
+	return &subscription.Action{Kind: subscription.CloseSocket, Code: uint16(code),
+		Data: []byte(reason)}
 }
 
 // actions is a queue that ends with a close. If it gets too long, that comes early.
@@ -173,13 +175,13 @@ type remoteLink struct {
 	sending bool
 }
 
-// openSocket is host.openSocket. Its arguments are the operation, class, key and the request. The result
-// is that of a call, and the link, which is 0 if the object has not accepted.
+// openSocket is host.openSocket. Its arguments are the operation, class, key and the request. The
+// result is that of a call, and the link, which is 0 if the object has not accepted.
 func (s *step) openSocket(a engine.Args) (any, error) {
 	in, to := s.in, actor.ID{Class: a.Text(1), Key: a.Text(2)}
 	port := handshake.PortOf(s.ctx)
 	if port == nil {
-		return nil, errors.New("cannot open a WebSocket: the request has not come through a web port")
+		return nil, errors.New("cannot open a WebSocket: the request has no web port")
 	}
 	request, err := encodeContent(callFetch, a.Any(3))
 	if err != nil {
@@ -192,7 +194,8 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 	l := new(remoteLink)
 	number, ctx := in.addLink(l), s.ctx
 	go func() {
-		end, opened, err := port.Open(ctx, to, subscription.Open{URL: a.List(3).Text(1), Request: request})
+		end, opened, err := port.Open(ctx, to,
+			subscription.Open{URL: a.List(3).Text(1), Request: request})
 		if l.end = end; end == nil {
 			number = 0
 		} else {
@@ -268,7 +271,9 @@ func (r *request) socket(number int) (handshake.End, error) {
 		}
 	case *localLink:
 		l.release = r.hold()
-		context.AfterFunc(r.in.life, func() { l.Send(closeAction(codeInternal, "the Worker has failed")) })
+		context.AfterFunc(r.in.life, func() {
+			l.Send(closeAction(codeInternal, "the Worker has failed"))
+		})
 		return l, nil
 	}
 	return nil, errors.New("the WebSocket of the response has ended")

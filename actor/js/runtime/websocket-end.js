@@ -19,7 +19,7 @@ export class Table {
   linked = new Map()
   /** The hibernating ones that JavaScript has listed, oldest first. @type {Set<End>} */
   hibernating = new Set()
-  /** Ends that responses of the object have named, until Go has seen those. @type {Map<number, End>} */
+  /** Ends that responses have named, until Go has seen those. @type {Map<number, End>} */
   named = new Map()
   /**
    * Ends that were accepted during an upgrade, and whose peers no response has named yet. Each has
@@ -59,7 +59,7 @@ export class End {
     this.socket = socket
   }
 
-  /** Refuses a step of another context. It could neither wait for this one's writes nor reach Go. */
+  /** Refuses a step of another context: its messages would pass the wrong output gate. */
   checkContext(context = current) {
     if (this.context === context && context === current) return
     const other = current.self === undefined ? "request" : "Durable Object"
@@ -149,7 +149,8 @@ export class End {
 
   /** @param {Frame} frame */
   post(frame) {
-    if (this.inbox === null && (this.use === ACCEPTED || this.use === HIBERNATING)) this.#drainLater()
+    const listens = this.use === ACCEPTED || this.use === HIBERNATING
+    if (listens && this.inbox === null) this.#drainLater()
     this.inbox ??= []
     this.inbox.push(frame)
   }
@@ -164,7 +165,8 @@ export class End {
   }
 
   /**
-   * Puts Go in the place of this end, which a response has named. What the peer has sent goes there.
+   * Puts Go in the place of this end, which a response has named. What the peer has sent goes
+   * there.
    * @param {number} link
    */
   release(link) {
@@ -229,7 +231,7 @@ export class End {
     }
   }
 
-  /** The web port has closed the socket: a browser cannot send that code. workerd reports an error. */
+  /** The web port has refused a message. workerd reports that as an error, not as a close. */
   #tooLarge() {
     const error = new Error("WebSocket protocol error; protocolError.statusCode = 1009; " +
       "protocolError.description = Message is too large")

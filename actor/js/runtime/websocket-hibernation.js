@@ -203,7 +203,8 @@ const nothing = () => null
 const logging = (handle) => (context, link, a, b) => {
   try {
     const result = handle(endAt(context, link), a, b)
-    return typeof result?.then === "function" ? Promise.resolve(result).then(nothing, rethrow) : null
+    if (typeof result?.then !== "function") return null
+    return Promise.resolve(result).then(nothing, rethrow)
   } catch (e) {
     rethrow(e)
   }

@@ -1,4 +1,5 @@
-// Where WebSockets meet HTTP: see socket_upgrade.go for objects, and socket_worker.go for the Worker.
+// Where WebSockets meet HTTP: see socket_upgrade.go for objects, and socket_worker.go for the
+// Worker.
 import { upgrades } from "./fetch.js"
 import { begin, current, handlers, host, nextNumber, unsupported } from "./host.js"
 import { resultOf } from "./namespace.js"

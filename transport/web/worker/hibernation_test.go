@@ -22,7 +22,10 @@ var ends = []struct {
 	{"new code", func(s *site, _ *browser) { s.deploy() }},
 	{"abort", func(_ *site, b *browser) { b.send("abort"); time.Sleep(time.Second) }},
 	{"move", func(s *site, _ *browser) { s.Move("Room", "a"); s.Settle() }},
-	{"kill", func(s *site, _ *browser) { s.Kill(s.Owner("Room", "a")); time.Sleep(5 * time.Second) }},
+	{"kill", func(s *site, _ *browser) {
+		s.Kill(s.Owner("Room", "a"))
+		time.Sleep(5 * time.Second)
+	}},
 }
 
 func TestHibernatingSocketsOutliveTheirInstance(t *testing.T) {
@@ -124,7 +127,8 @@ func TestManySocketsWake(t *testing.T) {
 		sockets := make([]*nodetest.Socket, n)
 		for i := range sockets {
 			var err error
-			sockets[i], err = s.Connect(ctx, "Room", "a", &actor.SocketRequest{Query: fmt.Sprint("tag=", i)})
+			sockets[i], err = s.Connect(ctx, "Room", "a",
+				&actor.SocketRequest{Query: fmt.Sprint("tag=", i)})
 			if err != nil {
 				s.t.Fatal(err)
 			}

@@ -66,7 +66,8 @@ func (s *site) ServeWeb(ctx context.Context, ln net.Listener, c *client.Client,
 
 // deploy switches to the next version.
 func (s *site) deploy() {
-	s.source.Program.Store(jstest.NewProgram(strings.Replace(socketsCode, "version = 1", "version = 2", 1)))
+	code := strings.Replace(socketsCode, "version = 1", "version = 2", 1)
+	s.source.Program.Store(jstest.NewProgram(code))
 }
 
 func (s *site) want(what, got, want string) {

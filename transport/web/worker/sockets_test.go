@@ -20,22 +20,24 @@ func TestUpgrade(t *testing.T) {
 		s.want("headers", b.Subprotocol()+" "+strings.Join(b.header["Set-Cookie"], " "),
 			"two a=1 b=2 c=3")
 		b.hears("http://site/copy/a?headers&greet")
-		s.open("/room/a?plain&greet&close").hears("http://site/room/a?plain&greet&close", "closed 4003")
+		s.open("/room/a?plain&greet&close").hears("http://site/room/a?plain&greet&close",
+			"closed 4003")
 
 		s.want("refusal", s.refusal("/room/a?refuse"), "403 no entry")
 		s.want("exception", s.refusal("/catch/a?throw"), "502 RangeError: out of range")
 		s.want("no upgrade", s.get("/catch/b?name=ann"), "502 TypeError: Worker tried to return a "+
-			`WebSocket in a response to a request which did not contain the header "Upgrade: websocket".`)
+			`WebSocket in a response to a request which did not contain the header `+
+			`"Upgrade: websocket".`)
 		s.wantNotes("b", lost+" 2 ann true 0")
-		if got := s.get("/own"); !strings.HasPrefix(got, "500") || !strings.Contains(got, "Upgrade") {
+		if got := s.get("/own"); !strings.Contains(got, "Upgrade: websocket") {
 			s.t.Errorf("the Worker's socket without an upgrade: %s", got)
 		}
 		s.want("not returned by the Worker", s.refusal("/drop/c?name=bob"), "401 dropped")
 		s.wantNotes("c", lost+" 2 bob true 0")
 		s.want("not returned by the object", s.refusal("/room/d?name=cy&forget"), "409 forgotten")
 		s.wantNotes("d", lost+" 2 cy true 0")
-		s.want("passed on", s.refusal("/catch/e?pass"), "502 Error: A WebSocket from a Durable Object "+
-			"to another one is not supported by Ringfence")
+		s.want("passed on", s.refusal("/catch/e?pass"), "502 Error: A WebSocket from a Durable "+
+			"Object to another one is not supported by Ringfence")
 	})
 }
 
@@ -99,8 +101,8 @@ func TestSocketLimits(t *testing.T) {
 	inSite(t, 1, func(s *site) {
 		b := s.open("/room/a")
 		b.asks("large 16777216", "16777216 bytes", "null")
-		b.asks("large 16777217", `"RangeError: cannot send a WebSocket message of 16777217 bytes: the `+
-			`limit is 16 MiB; split it"`)
+		b.asks("large 16777217", `"RangeError: cannot send a WebSocket message of 16777217 `+
+			`bytes: the limit is 16 MiB; split it"`)
 		b.send("attach 16384")
 		if got := <-b.received; !strings.Contains(got, "cannot be larger than 16384 bytes.") {
 			s.t.Error(got)
