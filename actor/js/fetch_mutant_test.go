@@ -1,0 +1,20 @@
+//go:build mutant
+
+package js_test
+
+import (
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/js"
+)
+
+func TestMutantsOfFetch(t *testing.T) {
+	defer func() { js.Mutant.FetchAtOnce, js.Mutant.PullStays = false, false }()
+	js.Mutant.FetchAtOnce = true
+	cut := onCluster(t, ownerIsCutOff)
+	js.Mutant.FetchAtOnce, js.Mutant.PullStays = false, true
+	moved := onCluster(t, shardMovesUnderAStream)
+	if t.Logf("FetchAtOnce: %v\nPullStays: %v", cut, moved); cut == nil || moved == nil {
+		t.Error("a mutant was not found")
+	}
+}
