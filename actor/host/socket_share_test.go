@@ -3,9 +3,12 @@ package host
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/internal/event"
+	"github.com/ringfence/ringfence/transport/subscription"
 )
 
 // Each object in JavaScript asks for its sockets, and most have none.
@@ -49,5 +52,26 @@ func TestSocketsShareEqualMessages(t *testing.T) {
 			t.Errorf("%d actions, want one for each text", n)
 		}
 		g.want("1 a, 2 a, 1 a, 2 a, 1 b, 2 b")
+	})
+}
+
+func TestTailHidesTouch(t *testing.T) {
+	inSockets(t, func(w *world, g *testGateway, log func() string) {
+		n, q := g.open(), tail.Question{Reader: "r", Since: time.Hour}
+		a, err := w.h.Tail().Read(t.Context(), &q)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, touch := range []bool{true, false} {
+			w.send("k", subscription.MethodResumed,
+				&subscription.Resumed{Subscription: g.g.Number(), Socket: n, Touch: touch}).ok()
+		}
+		q = tail.Question{Reader: "r", After: a.Last}
+		if a, err = w.h.Tail().Read(t.Context(), &q); err != nil || len(a.Records) != 1 {
+			t.Errorf("%+v, %v", a, err)
+		}
+		if got := log(); got != "accept, resumed, resumed" {
+			t.Error(got)
+		}
 	})
 }

@@ -1,4 +1,5 @@
 // A room whose clients send commands. It answers each with its result, as JSON.
+/* global WebSocketPair, WebSocketRequestResponsePair */
 import { DurableObject } from "cloudflare:workers"
 
 const version = 1
