@@ -56,12 +56,21 @@ func sqlFailure(err error) error {
 	switch {
 	case errors.Is(err, sqlite.ErrTooManyRows):
 		return engine.Throw("RangeError", "the rows of the query have more than 32 MiB; use LIMIT")
+	case !ok && strings.Contains(err.Error(), "arguments, and the statement has"):
+		return engine.Throw("Error", "Wrong number of parameter bindings for SQL query.")
 	case !ok:
 		return err
 	case strings.Contains(e.Message, "Storage.Transaction"): // the advice is for Go
 		return engine.Throw("Error", textTransaction)
+	case strings.HasPrefix(e.Message, "the text has no statement"):
+		return engine.Throw("Error", "SQL code did not contain a statement.")
+	case strings.HasPrefix(e.Message, "only the last statement"):
+		return engine.Throw("Error", "When executing multiple SQL statements in a single call, "+
+			"only the last statement can have parameters.")
 	}
-	text := e.Message + ": SQLITE_" + cmp.Or(codeNames[e.Code&0xff], "ERROR")
+	// The driver puts the text of the code in front of SQLite's message.
+	text := strings.TrimPrefix(e.Message, strings.TrimPrefix(e.Code.Error(), "sqlite3: ")+": ")
+	text += ": SQLITE_" + cmp.Or(codeNames[e.Code&0xff], "ERROR")
 	if name := codeNames[e.Code]; name != "" && e.Code > 0xff {
 		text += " (extended: SQLITE_" + name + ")"
 	}

@@ -1,4 +1,5 @@
 // The global names of a Worker.
+import "./errors.js"
 import "./language.js"
 import { AbortController, AbortSignal } from "./abort.js"
 import { Blob, File } from "./blob.js"

@@ -26,7 +26,7 @@ add(Error, {
    * @param {Function} [above] its frame and those of its callees are left out
    */
   captureStackTrace(target, above = undefined) {
-    const frames = `${new Error().stack}`.trimEnd().split("\n").slice(1)
+    const frames = `${new Error().stack}`.trimEnd().split("\n").slice(2)
     const last = above?.name ? frames.findIndex((f) => f.startsWith(`    at ${above.name} (`)) : -1
     let head = "Error"
     try {

@@ -1,6 +1,7 @@
 // Namespaces, IDs and stubs.
 import { fetchObject } from "./fetch.js"
 import { begin, host, unsupported } from "./host.js"
+import { dispose } from "./language.js"
 import { pack, unpack } from "./values.js"
 
 /** @typedef {{ cls: string, key: string, plain: boolean }} Target plain: the class is a Go class */
@@ -33,6 +34,10 @@ export class DurableObjectId {
 
   toString() {
     return (this.#text ??= host.textOfKey(this.#target.cls, this.#target.key))
+  }
+
+  toJSON() {
+    return { name: this.#name }
   }
 
   /** @param {DurableObjectId} other */
@@ -142,6 +147,9 @@ export class DurableObjectStub {
   }
 }
 
+// Libraries know a stub by this name.
+Object.defineProperty(DurableObjectStub, "name", { value: "DurableObject" })
+
 /**
  * Returns what a stub calls.
  * @param {DurableObjectStub} stub
@@ -168,11 +176,22 @@ export function call(target, method, kind, ...content) {
 }
 
 /** @param {[boolean, any]} result */
-export function resultOf([returned, content]) {
-  if (returned) return content
+export function resultOf([ok, content]) {
+  if (ok) return content
   const thrown = unpack(content)
-  if (thrown instanceof Error) /** @type {any} */ (thrown).remote = true
-  throw thrown
+  const error = Object(thrown) === thrown ? thrown : new Error(`${thrown}`)
+  throw Object.assign(error, { remote: true })
+}
+
+const disposer = { value() {}, writable: true, configurable: true }
+
+/**
+ * Returns the result of a method. It holds no stubs, but programs declare it with `using`.
+ * @param {any} tree
+ */
+function returned(tree) {
+  const value = unpack(tree)
+  return Object(value) === value ? Object.defineProperty(value, dispose, disposer) : value
 }
 
 /**
@@ -182,7 +201,7 @@ export function resultOf([returned, content]) {
  */
 async function callMethod(target, name, args) {
   if (!target.plain) {
-    return unpack(await (host.namesCall(name)
+    return returned(await (host.namesCall(name)
       ? call(target, name, "m", pack(args, false, true))
       : call(target, "call", "n", pack([name, ...args], false, true))))
   }
@@ -191,5 +210,5 @@ async function callMethod(target, name, args) {
       `${name} got ${args.length}`)
   }
   const arg = args[0] === undefined ? [] : [pack(args[0], true, true)]
-  return unpack(await call(target, name, "p", ...arg))
+  return returned(await call(target, name, "p", ...arg))
 }

@@ -29,7 +29,8 @@ export class SqlStorage {
  * @param {any} value
  */
 function argument(value) {
-  if (value == null) return null
+  if (value == null || value !== value) return null // SQLite has no NaN
+  if (typeof value === "bigint") throw new TypeError("Cannot convert a BigInt value to a number")
   if (typeof value === "number" || value instanceof ArrayBuffer) return value
   if (ArrayBuffer.isView(value)) {
     return new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
@@ -75,7 +76,8 @@ class SqlStorageCursor {
   }
 
   next() {
-    return this.#at < this.#rows.length ? { done: false, value: this.#take() } : { done: true }
+    const done = this.#at >= this.#rows.length
+    return { done, value: done ? undefined : this.#take() }
   }
 
   [Symbol.iterator]() {

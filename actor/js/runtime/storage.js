@@ -32,7 +32,6 @@ class SyncKvStorage {
    * @param {PutOptions} [options]
    */
   put(key, value, options) {
-    if (value === undefined) throw new TypeError("put() called with undefined value.")
     host.put(this.#n, !!options?.allowUnconfirmed, [`${key}`, pack(value)])
   }
 
@@ -105,6 +104,7 @@ class Operations {
   put(key, value, options) {
     this.#check?.("put()")
     if (typeof key !== "object" || key === null) {
+      if (value === undefined) throw new TypeError("put() called with undefined value.")
       this.#kv.put(key, value, options)
       return Promise.resolve()
     }

@@ -1,0 +1,32 @@
+// In V8 a stack begins with the error's name and message, and programs log or send only the stack.
+// In QuickJS it has only the frames. So the constructors of errors are replaced; errors that the
+// engine itself throws stay as they are. This module must load before any that extends Error.
+
+const scope = /** @type {any} */ (globalThis)
+const { defineProperty, setPrototypeOf } = Object, { toString } = Error.prototype
+
+for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "ReferenceError",
+  "SyntaxError", "TypeError", "URIError"]) {
+  const Native = scope[name], { prototype } = Native
+  const Made = function (/** @type {unknown[]} */ ...args) {
+    const error = new Native(...args), frames = `${error.stack}`
+    if (new.target && new.target !== Made) setPrototypeOf(error, new.target.prototype)
+    let head = name
+    try {
+      head = toString.call(error)
+    } catch { /* a getter needs fields that the constructor has yet to set */ }
+    error.stack = head + frames.slice(frames.indexOf("\n")).trimEnd() // without this frame
+    return error
+  }
+  Object.defineProperties(Made, Object.getOwnPropertyDescriptors(Native))
+  if (name !== "Error") setPrototypeOf(Made, Error)
+  defineProperty(prototype, "constructor", { value: Made })
+  scope[name] = Made
+}
+
+// Recursion that is too deep is a RangeError in V8.
+const { prototype: internal } = scope.InternalError
+setPrototypeOf(internal, RangeError.prototype)
+delete internal.name
+delete internal.constructor
+delete scope.InternalError
