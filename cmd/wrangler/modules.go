@@ -42,6 +42,17 @@ const (
 const needsUnenv = "it comes from the package unenv, which is installed with Wrangler; " +
 	"run `npm install`, or `npm install --save-dev wrangler`"
 
+// base64url adds that encoding to unenv's Buffer, whose decoder of base64 takes both alphabets.
+const base64url = `const { byteLength, isEncoding, prototype } = Buffer, { toString, write } = prototype
+const plain = name => typeof name === "string" && /^base64url$/i.test(name) ? "base64" : name
+Buffer.isEncoding = name => isEncoding(plain(name))
+Buffer.byteLength = (value, name) => byteLength(value, plain(name))
+prototype.write = function (text, ...rest) { return write.call(this, text, ...rest.map(plain)) }
+prototype.toString = function (name, start, end) {
+  const text = toString.call(this, plain(name), start, end)
+  return plain(name) === name ? text : text.replace(/[+/=]/g, c => ({ "+": "-", "/": "_" })[c] ?? "")
+}`
+
 func shim(kind, module string) api.OnResolveResult {
 	return api.OnResolveResult{Namespace: shimSpace, Path: kind + "/" + module}
 }
@@ -58,7 +69,7 @@ func shimText(path string) string {
 		}
 		return "export * from " + name
 	case "global":
-		return "import { Buffer } from " + name + "\nglobalThis.Buffer = Buffer"
+		return "import { Buffer } from " + name + "\nglobalThis.Buffer = Buffer\n" + base64url
 	case "absent":
 		return `Object.defineProperty(globalThis, "Buffer", { configurable: true,
   get() { throw new ReferenceError(` + quote("Buffer is not defined: "+needsUnenv) + `) },
