@@ -304,6 +304,19 @@ step_s3() {
 
 step_space() { slow_test ./cmd -run 'TestSpace$' -v -space.mb 200 -space.overwrite 200; }
 
+# The packages stay in .cache.
+step_workerd() {
+  local pinned=cmd/workers/conform/testdata/libraries/package.json dir=$PWD/.cache/workers
+  need 'command -v npm' npm
+  if ! cmp -s "$pinned" "$dir/installed"; then
+    mkdir -p "$dir" && cp "$pinned" "$dir"
+    npm install --prefix "$dir" --legacy-peer-deps --ignore-scripts --no-audit --no-fund \
+      --no-update-notifier --loglevel error || exit "$unavailable"
+    cp "$pinned" "$dir/installed"
+  fi
+  go test -count=1 -timeout 10m ./cmd/workers/conform -conform.npm "$dir"
+}
+
 step_peers() { go test -C bench/peers -count=1 -timeout 10m ./...; }
 
 # GORM's dialect imports a driver in C, which nothing here uses.

@@ -4,6 +4,9 @@ import { createRequire } from "node:module"
 const load = createRequire(new URL("../../.cache/js/", import.meta.url))
 const globals = load("globals")
 
+const ofWorkers = Object.fromEntries(["FixedLengthStream", "IdentityTransformStream",
+  "WebSocketPair", "WebSocketRequestResponsePair"].map(name => [name, "readonly"]))
+
 export default [
   load("@eslint/js").configs.recommended,
   {
@@ -16,4 +19,5 @@ export default [
     },
   },
   { files: ["**/*.mjs", "**/*.cjs", "**/testdata/**"], languageOptions: { globals: globals.node } },
+  { files: ["**/testdata/**", "**/workers-*/src/**"], languageOptions: { globals: ofWorkers } },
 ]

@@ -1,0 +1,89 @@
+package conform
+
+import (
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	_ "github.com/ringfence/ringfence/cmd/workers"
+	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/transport/web"
+)
+
+// startRingfence deploys a project to a node in this process, as `dev` would, and returns its URL.
+func startRingfence(t *testing.T, project, origin string) string {
+	built, err := hook.Workers.Build(t.Context(), hook.Project{Dir: project}, nil)
+	must(t, err)
+	if built.Upload.Vars["ORIGIN"] != nil {
+		built.Upload.Vars["ORIGIN"], _ = json.Marshal(origin)
+	}
+
+	log := slog.New(slog.NewTextHandler(newLog(t), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	workers := hook.Workers.Start(hook.Config{ShowErrors: true, Logger: log})
+	t.Cleanup(workers.Close)
+	listen, err := freeport.Addr()
+	must(t, err)
+	n, err := node.New(node.Config{Data: t.TempDir(), Listen: listen, Gossip: "127.0.0.1:0",
+		Shards: 1, Replicas: 1, Timing: "slow", Workers: workers.Follower(), Logger: log},
+		workers.Class())
+	must(t, err)
+	ctx, stop := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := n.Run(ctx); err != nil {
+			t.Error(err)
+		}
+		stop()
+	})
+	t.Cleanup(func() { stop(); running.Wait() })
+	select {
+	case <-n.Ready():
+	case <-ctx.Done():
+		t.FailNow()
+	}
+
+	c, err := client.Dial(ctx, []string{n.Addr()}, &client.Options{Logger: log})
+	must(t, err)
+	t.Cleanup(func() { c.Close() })
+	_, err = deploy.Deploy(ctx, c, built.Upload, deploy.Options{})
+	must(t, err)
+	config := web.Config{Client: c, Logger: log}
+	workers.Web(&config, n.Tail())
+	handler, err := web.NewHandler(config)
+	must(t, err)
+	server := httptest.NewServer(handler)
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+// A testLog is shown if the test fails. It may be written to after the test's end.
+type testLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func newLog(t *testing.T) *testLog {
+	l := new(testLog)
+	t.Cleanup(func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if t.Failed() {
+			t.Logf("the log:\n%.4000s", &l.text)
+		}
+	})
+	return l
+}
+
+func (l *testLog) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}

@@ -1,0 +1,3 @@
+PRAGMA foreign_keys=OFF;--> statement-breakpoint
+ALTER TABLE `books` ADD `pages` integer DEFAULT 100;--> statement-breakpoint
+PRAGMA foreign_keys=ON;
