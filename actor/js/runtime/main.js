@@ -14,20 +14,27 @@ export { timer } from "./timers.js"
 const then = Promise.prototype.then
 
 /**
- * Runs a handler, and tells Go how it has ended.
+ * @param {number} wait
+ * @param {any} thrown
+ */
+const fail = (wait, thrown) => host.done(wait, false, packThrown(thrown), ...describe(thrown))
+
+/**
+ * Runs a handler, and tells Go how it has ended. It passes six arguments at most: to spread a list
+ * costs as much as the rest of a short event.
  * @param {number} context
  * @param {number} wait
  * @param {string} name
- * @param {any[]} args
+ * @param {any} [a] @param {any} [b] @param {any} [c]
+ * @param {any} [d] @param {any} [e] @param {any} [f]
  */
-export function event(context, wait, name, ...args) {
-  const fail = (/** @type {any} */ e) => host.done(wait, false, packThrown(e), ...describe(e))
+export function event(context, wait, name, a, b, c, d, e, f) {
   try {
-    const result = handlers[name](enter(context), ...args)
-    if (result instanceof Promise) then.call(result, (v) => host.done(wait, true, v), fail)
-    else host.done(wait, true, result)
-  } catch (e) {
-    fail(e)
+    const result = handlers[name](enter(context), a, b, c, d, e, f)
+    if (!(result instanceof Promise)) host.done(wait, true, result)
+    else then.call(result, (v) => host.done(wait, true, v), (thrown) => fail(wait, thrown))
+  } catch (thrown) {
+    fail(wait, thrown)
   }
 }
 

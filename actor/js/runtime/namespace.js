@@ -1,8 +1,8 @@
 // Namespaces, IDs and stubs.
 import { fetchObject } from "./fetch.js"
-import { begin, host, unsupported } from "./host.js"
+import { begin, expect, host, nextNumber, unsupported } from "./host.js"
 import { dispose } from "./language.js"
-import { pack, unpack } from "./values.js"
+import { pack, packArguments, unpack } from "./values.js"
 
 /** @typedef {{ cls: string, key: string, plain: boolean }} Target plain: the class is a Go class */
 
@@ -169,16 +169,16 @@ const stubTraps = {
  * @param {Target} target
  * @param {string} method the name that Authorize and tail see
  * @param {string} kind
- * @param {any[]} content one, or none
+ * @param {any} content
  */
-export function call(target, method, kind, ...content) {
-  return begin(host.call, target.cls, target.key, method, kind, ...content).then(resultOf)
+export function call(target, method, kind, content) {
+  return begin(host.call, target.cls, target.key, method, kind, content).then(resultOf)
 }
 
 /** @param {[boolean, any]} result */
-export function resultOf([ok, content]) {
-  if (ok) return content
-  const thrown = unpack(content)
+export function resultOf(result) {
+  if (result[0]) return result[1]
+  const thrown = unpack(result[1])
   const error = Object(thrown) === thrown ? thrown : new Error(`${thrown}`)
   throw Object.assign(error, { remote: true })
 }
@@ -195,20 +195,31 @@ function returned(tree) {
 }
 
 /**
+ * Calls a method. It does without call, whose further promises would double the time.
  * @param {Target} target
  * @param {string} name
  * @param {any[]} args
  */
-async function callMethod(target, name, args) {
-  if (!target.plain) {
-    return returned(await (host.namesCall(name)
-      ? call(target, name, "m", pack(args, false, true))
-      : call(target, "call", "n", pack([name, ...args], false, true))))
-  }
-  if (args.length > 1) {
-    throw new TypeError(`${target.cls} is a Go class, whose methods take one argument; ` +
-      `${name} got ${args.length}`)
-  }
-  const arg = args[0] === undefined ? [] : [pack(args[0], true, true)]
-  return returned(await call(target, name, "p", ...arg))
+function callMethod({ cls, key, plain }, name, args) {
+  return new Promise((resolve, reject) => {
+    const number = nextNumber()
+    if (!plain) {
+      if (host.namesCall(name)) host.call(number, cls, key, name, "m", packArguments(args))
+      else host.call(number, cls, key, "call", "n", packArguments([name, ...args]))
+    } else if (args.length > 1) {
+      throw new TypeError(`${cls} is a Go class, whose methods take one argument; ` +
+        `${name} got ${args.length}`)
+    } else if (args[0] === undefined) {
+      host.call(number, cls, key, name, "p")
+    } else {
+      host.call(number, cls, key, name, "p", pack(args[0], true, true))
+    }
+    expect(number, { reject, resolve(result) {
+      try {
+        resolve(returned(resultOf(result)))
+      } catch (thrown) {
+        reject(thrown)
+      }
+    } })
+  })
 }

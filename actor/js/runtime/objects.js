@@ -5,6 +5,8 @@ import { DurableObjectId } from "./namespace.js"
 import { DurableObjectStorage, section } from "./storage.js"
 import { pack, unpack } from "./values.js"
 
+const { apply } = Reflect
+
 /** @typedef {import("./host.js").Context} Context */
 
 export class DurableObject {
@@ -111,13 +113,13 @@ handlers.method = ({ self }, name, tree) => {
   name ??= args.shift()
   const why = refusal(self, name)
   if (why !== undefined) throw new TypeError(why)
-  return finish(self[name](...args), packExact)
+  return finish(apply(self[name], self, args), packExact)
 }
 
-handlers.plain = ({ self }, name, ...trees) => {
+handlers.plain = ({ self }, name, tree) => {
   const why = refusal(self, name)
   if (why !== undefined) throw Object.assign(new TypeError(why), { name: "RingfenceNoMethod" })
-  return finish(self[name](...trees.map((tree) => unpack(tree))), packPlain)
+  return finish(tree === undefined ? self[name]() : self[name](unpack(tree)), packPlain)
 }
 
 handlers.alarm = ({ self }, retryCount, isRetry, scheduledTime) => {

@@ -58,6 +58,19 @@ export function pack(value, plain = false, rpc = false) {
   return packWith(value, { plain, rpc, lossy: false, seen: new Map() })
 }
 
+/**
+ * Packs the arguments of a call. Most are numbers and strings, which need no table of objects.
+ * @param {any[]} args
+ */
+export function packArguments(args) {
+  const node = [LIST]
+  for (let i = 0; i < args.length; i++) {
+    const type = typeof (node[i + 1] = args[i])
+    if (type !== "string" && type !== "number") return pack(args, false, true)
+  }
+  return node
+}
+
 /** @param {unknown} value @param {Packing} p */
 function packWith(value, p) {
   const tree = packAny(value, p, 0)
