@@ -30,16 +30,20 @@ func httpWorkload() Workload {
 
 // httpCounters is the target whose callers increment counters over HTTP.
 type httpCounters struct {
-	load  Load
-	class string
-	keys  keys
-	free  chan *httpConn // one for each caller
+	load Load
+	path string // before the key
+	keys keys
+	free chan *httpConn // one for each caller
 }
 
 // NewHTTPCounters returns a target that increments counters over HTTP. The class must have the
 // methods of the stock class Counter. addrs are the --web addresses of nodes or gateways that
 // require no authentication.
 func NewHTTPCounters(addrs []string, class string, load Load) (Target, error) {
+	return newHTTPCounters(addrs, "/v1/objects/"+class+"/", load)
+}
+
+func newHTTPCounters(addrs []string, path string, load Load) (Target, error) {
 	if len(addrs) == 0 {
 		return nil, errors.New(
 			"the nodes' web ports are unknown: run this workload on a cluster that bench starts")
@@ -47,7 +51,7 @@ func NewHTTPCounters(addrs []string, class string, load Load) (Target, error) {
 	if err := load.fill(); err != nil {
 		return nil, err
 	}
-	t := &httpCounters{load: load, class: class, keys: newKeys(),
+	t := &httpCounters{load: load, path: path, keys: newKeys(),
 		free: make(chan *httpConn, load.Callers)}
 	for i := range load.Callers {
 		t.free <- &httpConn{addr: addrs[i%len(addrs)]}
@@ -58,8 +62,7 @@ func NewHTTPCounters(addrs []string, class string, load Load) (Target, error) {
 func (t *httpCounters) call(ctx context.Context, object int, method, arg string) (int64, error) {
 	c := <-t.free
 	defer func() { t.free <- c }()
-	b, err := c.post(ctx, t.load.Timeout,
-		"/v1/objects/"+t.class+"/"+t.keys.of(object)+"/"+method, arg)
+	b, err := c.post(ctx, t.load.Timeout, t.path+t.keys.of(object)+"/"+method, arg)
 	if err != nil {
 		return 0, err
 	}

@@ -42,6 +42,7 @@ func Workloads() []Workload {
 		hotWorkload(),
 		spreadWorkload(),
 		httpWorkload(),
+		jsWorkload(),
 		loneWorkload(),
 		twinWorkload(),
 		twinWritesWorkload(),

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 )
 
 func (a *app) benchAllCommand() *cobra.Command {
@@ -81,6 +82,10 @@ func (a *app) benchAll(ctx context.Context, f *benchFlags, only []string) error 
 // leftOut returns the reason why a workload cannot run, or "" if it can.
 func (f *benchFlags) leftOut(w bench.Workload) string {
 	switch {
+	case w.Name == "js" && hook.Workers == nil:
+		return hook.ErrNotLinked.Error()
+	case w.Name == "js" && !f.starts():
+		return "it deploys a Worker, and must not replace those at --server"
 	case f.starts():
 		return ""
 	case w.Faults:

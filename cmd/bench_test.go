@@ -85,7 +85,7 @@ func TestBenchAtTheWebPort(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	for _, w := range bench.Workloads() {
-		if !w.Web {
+		if !w.Web || w.Name == "js" { // cmd/workers tests that one
 			continue
 		}
 		r := measure(t, "bench", w.Name, "--start", "1", "--objects", "10", "--duration", "300ms",

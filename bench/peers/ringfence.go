@@ -10,9 +10,12 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
@@ -37,7 +40,7 @@ func ringfenceSystem() *system {
 		),
 		start: startRingfence,
 		does: map[string][]string{
-			"hot": {""}, "spread": {""}, "http": {""}, "lone": {""},
+			"hot": {""}, "spread": {""}, "http": {""}, "js": {""}, "lone": {""},
 			"lone-spread": {""}, "fresh": {""}, "read": {""}, "echo": {""},
 			"sql": {""}, "sql-read": {""}, "room": {""}, "steps": {""},
 		},
@@ -49,6 +52,8 @@ type ringfence struct {
 	cl    *client.Client
 	web   []string
 	rooms int // number of drives with a room
+	// worker is the client of workerd, at the first node. It is nil before the deployment.
+	worker *workerd
 }
 
 func startRingfence(ctx context.Context, e env) (_ cluster, err error) {
@@ -76,7 +81,7 @@ func startRingfence(ctx context.Context, e env) (_ cluster, err error) {
 			"ringfence node "+strconv.Itoa(i+1), "serving at", e.log, self, ringfenceCommand,
 			"node", "--data", filepath.Join(e.dir, strconv.Itoa(i+1)), "--listen", listen[i],
 			"--gossip", gossip[i], "--http", http[i], "--web", web[i], "--web-open",
-			"--web-bench", "--join",
+			"--web-bench", "--workers", "--join",
 			strings.Join(gossip[:], ","), "--bootstrap-expect", strconv.Itoa(n), "--shards",
 			strconv.Itoa(e.shards),
 		)
@@ -108,6 +113,11 @@ func (r *ringfence) open(ctx context.Context, w *workload, _ string) (bench.Targ
 			}))
 	case w.op == steps:
 		return bench.NewRuns(r.cl, w.load)
+	case w.name == "js":
+		if err := r.deploy(ctx); err != nil {
+			return nil, err
+		}
+		return r.worker.open(ctx, w, "")
 	case w.name == "http":
 		return bench.NewHTTPCounters(r.web, "Counter", w.load)
 	}
@@ -117,6 +127,23 @@ func (r *ringfence) open(ctx context.Context, w *workload, _ string) (bench.Targ
 	}
 	mode := map[op]bench.Mode{increment: bench.Increment, read: bench.Get, echo: bench.Echo}[w.op]
 	return bench.NewCounters(ctx, r.cl, class, mode, w.load)
+}
+
+// deploy gives the cluster the Worker that workerd runs.
+func (r *ringfence) deploy(ctx context.Context) error {
+	if r.worker != nil {
+		return nil
+	}
+	classes := []string{"Counter", "Room", "Row"}
+	_, err := deploy.Deploy(ctx, r.cl, &deploy.Upload{Worker: "peers", Code: workerJS,
+		Bindings:   map[string]string{"counters": "Counter", "rooms": "Room", "rows": "Row"},
+		Migrations: []plan.Migration{{Tag: "v1", New: classes}},
+		Exports:    program.Exports{Classes: classes, Handlers: []string{"fetch"}},
+	}, deploy.Options{By: "peers"})
+	if err == nil {
+		r.worker = newWorkerd(r.web[0])
+	}
+	return err
 }
 
 const rowClass = "Row"
@@ -139,6 +166,9 @@ func (r *sqlRow) Get(ctx context.Context) (int64, error) {
 }
 
 func (r *ringfence) close() error {
+	if r.worker != nil {
+		r.worker.client.CloseIdleConnections()
+	}
 	if r.cl != nil {
 		r.cl.Close()
 	}

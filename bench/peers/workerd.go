@@ -33,7 +33,7 @@ func workerdSystem() *system {
 		settings: "1 process, no replication; Durable Objects with SQLite on local disk, the output gate waits for the disk; HTTP/1.1, a connection for each caller",
 		start:    startWorkerd,
 		does: map[string][]string{
-			"hot": {""}, "spread": {""}, "http": {""}, "lone": {""},
+			"hot": {""}, "spread": {""}, "http": {""}, "js": {""}, "lone": {""},
 			"lone-spread": {""}, "fresh": {""}, "read": {""}, "echo": {""},
 			"sql": {""}, "sql-read": {""}, "room": {""},
 		},
@@ -45,6 +45,18 @@ type workerd struct {
 	base   string
 	client *http.Client
 	fresh  int // number of drives with objects of their own
+}
+
+// newWorkerd returns a client of worker.js at an address.
+func newWorkerd(addr string) *workerd {
+	return &workerd{base: "http://" + addr + "/", client: &http.Client{
+		Transport: &http.Transport{
+			MaxIdleConnsPerHost: 1024,
+			MaxIdleConns:        1024,
+			DisableCompression:  true,
+			DialContext:         (&net.Dialer{}).DialContext,
+		},
+	}}
 }
 
 func startWorkerd(ctx context.Context, e env) (_ cluster, err error) {
@@ -71,15 +83,8 @@ func startWorkerd(ctx context.Context, e env) (_ cluster, err error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &workerd{processes: processes{p}, base: "http://" + addr + "/",
-		client: &http.Client{
-			Transport: &http.Transport{
-				MaxIdleConnsPerHost: 1024,
-				MaxIdleConns:        1024,
-				DisableCompression:  true,
-				DialContext:         (&net.Dialer{}).DialContext,
-			},
-		}}
+	w := newWorkerd(addr)
+	w.processes = processes{p}
 	err = again(ctx, func(ctx context.Context) error {
 		select {
 		case <-p.ended:

@@ -48,6 +48,8 @@ func workloads() []*workload {
 			increment,
 			bench.Load{Callers: 64, Objects: 1000},
 		},
+		{"js", "the same through a Worker, with the same JavaScript", increment,
+			bench.Load{Callers: 64, Objects: 1000}},
 		{"lone", "durable increments of one object, one caller", increment,
 			bench.Load{Callers: 1, Objects: 1}},
 		{
