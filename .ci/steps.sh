@@ -241,7 +241,7 @@ step_web() {
   npm install --prefix .cache/npm --ignore-scripts --no-audit --no-fund \
     @hey-api/openapi-ts@0.90.7 typescript@5.9 >/dev/null
   slow_test -v -run 'Script|Generated|Browser' ./transport/web ./actor/examples/{shop,chat,editor} \
-    ./node/admin/console
+    ./node/admin/console ./cmd/workers
   slow_test -v -run ConsoleUnderLoad ./node/admin/console
 }
 
