@@ -104,10 +104,12 @@ func (p *devProject) update(ctx context.Context) {
 	case err != nil:
 		p.failed(ctx, err)
 	case result != nil:
-		p.warn(slices.Concat(built.Warnings, missingWarnings(built), result.Warnings))
+		took := time.Since(began)
+		missing := missingWarnings(slices.Concat(built.Missing, built.Load(ctx)))
+		p.warn(slices.Concat(built.Warnings, missing, result.Warnings))
 		p.deployed, p.said = built, ""
 		p.showClasses(result.Classes)
-		fmt.Fprintf(p.say, "Deployed %s in %.1f s.\n", result.Worker, time.Since(began).Seconds())
+		fmt.Fprintf(p.say, "Deployed %s in %.1f s.\n", result.Worker, took.Seconds())
 	case p.said != "":
 		p.said = ""
 		fmt.Fprintf(p.say, "Deployed %s: it is the last good version again.\n", built.Upload.Worker)
@@ -180,8 +182,8 @@ func (p *devProject) hasEarlier(ctx context.Context) bool {
 }
 
 // missingWarnings leaves out the bindings, which the deployment names.
-func missingWarnings(built *hook.Built) (all []string) {
-	for _, what := range built.Missing {
+func missingWarnings(missing []string) (all []string) {
+	for _, what := range missing {
 		if !strings.HasPrefix(what, "the binding ") {
 			all = append(all, what+" is not supported by Ringfence")
 		}

@@ -1,13 +1,13 @@
 package workers
 
 import (
-	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
-	"strings"
 
 	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -25,80 +25,75 @@ func (linked) Name(which hook.Project) (string, error) {
 func (linked) Build(ctx context.Context, which hook.Project,
 	last *hook.Built) (*hook.Built, error) {
 	if last == nil {
-		last = &hook.Built{}
+		last = &hook.Built{Cache: &wrangler.Cache{}}
 	}
-	b := &hook.Built{CommandState: last.CommandState, CommandErr: last.CommandErr}
+	b := &hook.Built{CommandState: last.CommandState, CommandErr: last.CommandErr,
+		Cache: last.Cache}
 	p, err := wrangler.Read(wrangler.Options(which))
 	if err == nil {
-		b.Upload, err = build(ctx, p, which, b, last.Upload)
+		b.Upload, err = build(ctx, p, which.Dev, b)
+	}
+	switch {
+	case err != nil:
+	case which.Dev:
+		b.Load = func(ctx context.Context) []string {
+			exports, _ := try(ctx, b.Upload, b.Secrets, which.Output) // the node has loaded it
+			return wrangler.MissingHandlers(exports)
+		}
+	default:
+		secrets := map[string]string{}
+		for _, name := range b.Upload.Required {
+			secrets[name] = "not known before the deployment"
+		}
+		var exports program.Exports
+		if exports, b.LoadErr = try(ctx, b.Upload, secrets, nil); b.LoadErr == nil {
+			b.Upload.Exports = exports
+		}
+		p.Missing = append(p.Missing, wrangler.MissingHandlers(exports)...)
 	}
 	b.Warnings, b.Missing, b.Files, b.Trees = p.Warnings, p.Missing, p.Files, p.Trees
 	return b, err
 }
 
-func build(ctx context.Context, p *wrangler.Project, which hook.Project, b *hook.Built,
-	last *deploy.Upload) (u *deploy.Upload, err error) {
+func build(ctx context.Context, p *wrangler.Project, dev bool,
+	b *hook.Built) (u *deploy.Upload, err error) {
 	if state := p.CommandState(); state != b.CommandState {
 		b.CommandState, b.CommandErr = state, p.RunCommand(ctx)
 	}
 	if b.CommandErr != nil {
 		return nil, b.CommandErr
 	}
-	if which.Dev {
+	if dev {
+		p.Cache, _ = b.Cache.(*wrangler.Cache)
 		if b.Secrets, err = p.Secrets(); err != nil {
 			return nil, err
 		}
 	}
-	if u, err = p.Bundle(); err != nil {
-		return nil, err
-	}
-	if which.Dev && last != nil && bytes.Equal(u.Code, last.Code) {
-		u.Exports = last.Exports
-	} else if b.LoadErr = try(ctx, u, b.Secrets, which); b.LoadErr != nil && which.Dev {
-		return nil, b.LoadErr
-	}
-	p.CheckExports(u.Exports)
-	return u, nil
+	return p.Bundle()
 }
 
-// try loads the code once. If that succeeds, it replaces the bundler's guess of u.Exports.
+// try loads the code once. If out is not nil, it gets what the code logs.
 func try(ctx context.Context, u *deploy.Upload, secrets map[string]string,
-	which hook.Project) error {
-	log := &loadLog{Handler: slog.DiscardHandler}
-	rt := js.New(js.Config{Logger: slog.New(log)})
+	out io.Writer) (program.Exports, error) {
+	rt := js.New(js.Config{Logger: slog.New(loadLog{slog.DiscardHandler, out})})
 	defer rt.Close()
 	trial := u.Trial()
-	if trial.Secrets = secrets; !which.Dev {
-		trial.Secrets = map[string]string{}
-		for _, name := range u.Required {
-			trial.Secrets[name] = "not known before the deployment"
-		}
-	}
-	exports, err := rt.Load(ctx, trial)
-	if err != nil {
-		return fmt.Errorf("%s%w", log.lines.String(), err)
-	}
-	if u.Exports = exports; which.Dev && which.Output != nil {
-		fmt.Fprint(which.Output, log.lines.String())
-	}
-	return nil
+	trial.Secrets = secrets
+	return rt.Load(ctx, trial)
 }
 
-// maxLoadLog bounds a loadLog, because the code may log in a loop.
-const maxLoadLog = 64 << 10
-
-// loadLog keeps what code logs at its top level. Those lines belong to no event, so no tail has
+// loadLog prints what code logs at its top level. Those lines belong to no event, so no tail has
 // them. The node's own log has the warnings and errors.
 type loadLog struct {
 	slog.Handler
-	lines strings.Builder
+	out io.Writer
 }
 
-func (l *loadLog) Enabled(_ context.Context, level slog.Level) bool {
-	return level < slog.LevelWarn && l.lines.Len() < maxLoadLog
+func (l loadLog) Enabled(_ context.Context, level slog.Level) bool {
+	return l.out != nil && level < slog.LevelWarn
 }
 
-func (l *loadLog) Handle(_ context.Context, r slog.Record) error {
-	l.lines.WriteString(r.Message + "\n")
-	return nil
+func (l loadLog) Handle(_ context.Context, r slog.Record) error {
+	_, err := fmt.Fprintln(l.out, r.Message)
+	return err
 }

@@ -23,7 +23,7 @@ func (p *Project) Build(ctx context.Context) (*deploy.Upload, error) {
 const onlyAssets = "export default { fetch: (request, env) => env[%s].fetch(request) }\n"
 
 // Bundle bundles the code and reads the assets. Call it once for a Project. The result's Exports
-// take each name for a class. The caller loads it to learn better, and then calls CheckExports.
+// take each name for a class. Load it to learn better, and then call MissingHandlers.
 func (p *Project) Bundle() (*deploy.Upload, error) {
 	u := p.upload
 	var codeErr, assetsErr error
@@ -44,11 +44,12 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 	return &u, nil
 }
 
-// CheckExports adds the handlers to Missing that Ringfence never calls.
-func (p *Project) CheckExports(e program.Exports) {
+// MissingHandlers names the handlers that Ringfence never calls, as Project.Missing would.
+func MissingHandlers(e program.Exports) (missing []string) {
 	for _, name := range []string{"scheduled", "queue", "email"} {
 		if slices.Contains(e.Handlers, name) {
-			p.Missing = append(p.Missing, "the handler "+name)
+			missing = append(missing, "the handler "+name)
 		}
 	}
+	return missing
 }

@@ -29,7 +29,7 @@ type bundler struct {
 	inputs map[string]deploy.Input // all that was loaded, by name
 }
 
-func (p *Project) bundleCode(u *deploy.Upload) error {
+func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	entry := from(p.dir, p.main.text())
 	if !p.looksFor(entry) {
 		remedy := "correct main, or run the project's build"
@@ -44,17 +44,13 @@ func (p *Project) bundleCode(u *deploy.Upload) error {
 	}
 	b.readTSConfig(entry)
 	defer b.noteFiles()
-	r := api.Build(b.options(entry))
-	if len(r.Errors) > 0 {
-		return failure(b.advise(r.Errors), b.shown)
-	}
-	p.Warnings = append(p.Warnings, describe(r.Warnings, b.shown)...)
-	out, err := newOutput(r)
-	if err != nil {
-		return err
-	}
-	if out, err = b.complete(out, entry); err != nil {
-		return err
+	key := b.key(entry)
+	out := p.Cache.bundle(b, key)
+	if out == nil {
+		if out, err = b.bundle(entry); err != nil {
+			return err
+		}
+		p.Cache.remember(b, key, entry, out.usesAsyncHooks(b.c.Unenv))
 	}
 	if err := b.check(out); err != nil {
 		return err
@@ -82,16 +78,19 @@ var (
 	bringsBuffer = regexp.MustCompile(`(typeof|var|let|const|class|function) Buffer\b|\.Buffer\b`)
 )
 
-// complete bundles again if the code needs the global Buffer, or lowered `await`. Both cost time
-// in each isolate, so other code does not get them.
-func (b *bundler) complete(out *output, entry string) (*output, error) {
-	switch {
-	// The functions of node:crypto return a Buffer.
-	case !hasWord(out.code, "Buffer") && !bytes.Contains(out.code, []byte(`"node:crypto"`)):
-	case b.unenv != "":
-		b.c.Prelude = bufferShim
-	case callsBuffer.Match(out.code) && !bringsBuffer.Match(out.code):
-		b.c.Prelude = noBufferShim
+// bundle bundles a second time if the code needs the global Buffer, or lowered `await`. Both cost
+// time in each isolate, so other code does not get them.
+func (b *bundler) bundle(entry string) (*output, error) {
+	r := api.Build(b.options(entry))
+	if len(r.Errors) > 0 {
+		return nil, failure(b.advise(r.Errors), b.shown)
+	}
+	b.p.Warnings = append(b.p.Warnings, describe(r.Warnings, b.shown)...)
+	out, err := newOutput(r)
+	if err != nil {
+		return nil, err
+	}
+	if b.c.Prelude = b.preludeFor(out); b.c.Prelude == noBufferShim {
 		b.p.Warnings = append(b.p.Warnings, "the code uses Buffer, which is not there: "+needsUnenv)
 	}
 	lower := out.usesAsyncHooks(b.c.Unenv)
@@ -99,6 +98,17 @@ func (b *bundler) complete(out *output, entry string) (*output, error) {
 		return out, nil
 	}
 	return rebuild(b.options(entry), lower, b.shown)
+}
+
+func (b *bundler) preludeFor(out *output) string {
+	switch {
+	case !hasWord(out.code, "Buffer"):
+	case b.unenv != "":
+		return bufferShim
+	case callsBuffer.Match(out.code) && !bringsBuffer.Match(out.code):
+		return noBufferShim
+	}
+	return ""
 }
 
 // hasWord is far quicker than a regular expression, on megabytes.
@@ -182,15 +192,14 @@ func (b *bundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 	b.mu.Lock()
 	in, known := b.inputs[name]
 	b.mu.Unlock()
-	var err error
 	if !known {
-		in, err = b.read(name, a)
+		var err error
+		if in, err = b.read(name, a); err != nil {
+			return api.OnLoadResult{}, err
+		}
 		b.mu.Lock()
 		b.inputs[name] = in
 		b.mu.Unlock()
-	}
-	if err != nil {
-		return api.OnLoadResult{}, err
 	}
 	r, err := loaded(b.shown(name), in.Loader, in.Content)
 	if a.Namespace == shimSpace {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"os"
+	"reflect"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor/js"
@@ -211,4 +212,30 @@ func TestRebundleWithChanges(t *testing.T) {
 	_, err := Rebundle(stored(t, u), change{
 		"src/a.ts": []byte("export const A = n => import(`." + here + "/${n}.jsonc`)")})
 	says(t, err, "Could not resolve import(")
+}
+
+// TestCache: a bundle with a Cache is the one without, whatever came before.
+func TestCache(t *testing.T) {
+	enter(t, unenvIn("node_modules/unenv", files{"src/a.ts": "export const a = 1"}))
+	const start = `export { a } from "./a"; export default { async fetch() { await LEVEL } }; `
+	const hooks = `export { AsyncLocalStorage } from "node:async_hooks"; `
+	var cache Cache
+	for i, step := range []files{
+		{"src/index.ts": start}, {"src/a.ts": "export const a = 2"}, {"src/a.ts": "a ="},
+		{"src/a.ts": "export class a { f: 1 }"}, {"src/a.tsx": "export class a { g: 1 }"},
+		{"tsconfig.json": `{"compilerOptions": {"useDefineForClassFields": false}}`},
+		{"wrangler.jsonc": config(`"define": {"LEVEL": "3"}`)},
+		{"src/index.ts": start + hooks}, {"src/index.ts": start + hooks + "await 1"},
+		{"src/index.ts": start}, {"src/index.ts": start + "Buffer.from()"},
+	} {
+		write(t, step)
+		_, want, wantErr := tryBuild(t, Options{})
+		for range 2 {
+			p, _ := Read(Options{})
+			p.Cache = &cache
+			if got, err := p.Bundle(); !reflect.DeepEqual([]any{got, err}, []any{want, wantErr}) {
+				t.Fatalf("step %d: got %+v, %v\nwant %+v, %v", i, got, err, want, wantErr)
+			}
+		}
+	}
 }

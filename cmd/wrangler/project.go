@@ -35,6 +35,8 @@ type Project struct {
 	Missing []string
 	// Files and Trees are what was read, or looked for: files, and directories with all in them.
 	Files, Trees []string
+	// Cache, if the caller sets it, is used by Build and Bundle.
+	Cache *Cache
 
 	o          Options
 	home       string // the user's directory of the project

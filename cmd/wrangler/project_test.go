@@ -230,13 +230,14 @@ func TestMissingAndUnknownKeys(t *testing.T) {
 		"durable_objects": {"bindings": [{"name": "FAR", "class_name": "F", "script_name": "b"},
 			{"name": "NEAR", "class_name": "N", "script_name": "app"}]}`)})
 	p, u := build(t, Options{})
-	p.CheckExports(program.Exports{Handlers: []string{"fetch", "scheduled"}})
+	same(t, MissingHandlers(program.Exports{Handlers: []string{"fetch", "scheduled"}}),
+		[]string{"the handler scheduled"})
 	same(t, u.Missing, map[string]string{"KV": "kv_namespaces", "AI": "ai", "Q": "queues",
 		"FAR": "script_name"})
 	same(t, u.Bindings, map[string]string{"NEAR": "N"})
 	same(t, p.Missing, []string{"the binding FAR (script_name)", "the binding KV (kv_namespaces)",
 		"the binding AI (ai)", "the binding Q (queues)", "queues.consumers", "triggers",
-		"containers", "the assets' file _headers", "the handler scheduled"})
+		"containers", "the assets' file _headers"})
 	same(t, p.Warnings, []string{"wrangler.jsonc:2:1: the key colour has no effect in Ringfence"})
 }
 

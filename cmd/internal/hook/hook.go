@@ -40,12 +40,15 @@ type Project struct {
 
 // Built is a project after a build.
 type Built struct {
-	Upload  *deploy.Upload    // with its Exports; nil after an error
+	Upload  *deploy.Upload    // nil after an error
 	Secrets map[string]string // only for Project.Dev
-	// LoadErr is what the code has thrown when it was loaded here. It is no error of Build, unless
-	// Project.Dev is set: the code may need secrets that only the cluster has, whose nodes load it
-	// again. Without a cluster, report it.
-	LoadErr  error
+	// LoadErr is what the code has thrown when it was loaded here. It is no error of Build: the
+	// code may need secrets that only the cluster has, whose nodes load it again. Without a
+	// cluster, report it.
+	LoadErr error
+	// Load is set for Project.Dev, where Build loads nothing, so that a change answers sooner. It
+	// prints what the code logs at its top level, and returns what Missing lacks.
+	Load     func(context.Context) (missing []string)
 	Warnings []string
 	// Missing names all that the project asks for and Ringfence lacks: the bindings of
 	// Upload.Missing, and also triggers, handlers and files of the assets.
@@ -56,6 +59,7 @@ type Built struct {
 	// CommandState and CommandErr are those of the last run of build.command.
 	CommandState string
 	CommandErr   error
+	Cache        any // the bundler's
 }
 
 // Config is that of a process with --workers.

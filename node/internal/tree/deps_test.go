@@ -168,7 +168,7 @@ var mayImport = []struct {
 	{[]string{"cmd/internal/hook"}, []string{"actor", "actor/host/tail", "node/deploy",
 		"transport/web"}},
 	{[]string{"cmd/workers"}, []string{"actor", "actor/host/tail", "actor/js", "cmd/internal/hook",
-		"cmd/wrangler", "node/deploy", "transport/client", "transport/web",
+		"cmd/wrangler", "actor/js/program", "node/deploy", "transport/client", "transport/web",
 		"transport/web/worker"}},
 	{[]string{"cmd/wrangler"}, []string{"actor/js/program", "node/deploy", "node/deploy/plan",
 		"transport/saved"}},

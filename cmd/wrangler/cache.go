@@ -1,0 +1,66 @@
+package wrangler
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/evanw/esbuild/pkg/api"
+)
+
+// Cache makes later bundles of a project quick. It keeps the parsed files, and whether the code
+// needs Buffer or lowered `await`, which otherwise takes a second pass. The zero value is ready.
+// One bundle at a time may use it.
+type Cache struct {
+	options string // of the bundles that it serves; empty: none
+	prelude string
+	lower   bool
+	context api.BuildContext
+	current bundler // the context's plugin runs on it
+}
+
+// key returns all that a context of the bundler depends on, before the second pass.
+func (b *bundler) key(entry string) string {
+	options, _ := json.Marshal(b.c) // it has only strings
+	return fmt.Sprintf("%q", []string{string(options), b.p.dir, entry, b.unenv, b.c.tsconfig,
+		fmt.Sprint(b.c.noBundle)})
+}
+
+// remember prepares bundles like the one that b has made.
+func (c *Cache) remember(b *bundler, key, entry string, lower bool) {
+	if c == nil || c.options == key && c.prelude == b.c.Prelude && c.lower == lower {
+		return
+	}
+	if c.context != nil {
+		c.context.Dispose()
+	}
+	*c = Cache{prelude: b.c.Prelude, lower: lower,
+		current: bundler{p: b.p, c: b.c, unenv: b.unenv}}
+	o := c.current.options(entry)
+	if lower {
+		o.Supported = withoutAwait
+	}
+	if context, err := api.Context(o); err == nil && b.c.Prelude != noBufferShim {
+		c.options, c.context = key, context
+	}
+}
+
+// bundle returns nil if b must bundle by itself: also after a mistake, which b then describes.
+// Code that has needed Buffer keeps it.
+func (c *Cache) bundle(b *bundler, key string) *output {
+	if c == nil || c.options != key {
+		return nil
+	}
+	c.current.inputs = b.inputs
+	r := c.context.Rebuild()
+	if len(r.Errors) > 0 {
+		return nil
+	}
+	out, err := newOutput(r)
+	if err != nil || out.usesAsyncHooks(b.c.Unenv) != c.lower ||
+		c.prelude == "" && b.preludeFor(out) != "" {
+		return nil
+	}
+	b.c.Prelude = c.prelude
+	b.p.Warnings = append(b.p.Warnings, describe(r.Warnings, b.shown)...)
+	return out
+}
