@@ -43,8 +43,8 @@ func (a *app) addCompletion(root *cobra.Command) {
 			typed string) ([]string, cobra.ShellCompDirective) {
 			return a.completeObject(c, typed)
 		},
-		"objects": first(func(_ *cobra.Command, typed string) ([]string, cobra.ShellCompDirective) {
-			return a.completeClass(typed, ""), cobra.ShellCompDirectiveNoFileComp
+		"objects": first(func(c *cobra.Command, typed string) ([]string, cobra.ShellCompDirective) {
+			return a.completeClass(c, typed, ""), cobra.ShellCompDirectiveNoFileComp
 		}),
 		"leave": first(completeNode), "remove": first(completeNode),
 	}
@@ -65,10 +65,20 @@ func (a *app) addCompletion(root *cobra.Command) {
 	}
 }
 
-func (a *app) completeClass(typed, end string) (out []string) {
-	for _, c := range a.classes {
-		if strings.HasPrefix(c.Name(), typed) {
-			out = append(out, c.Name()+end)
+func (a *app) completeClass(c *cobra.Command, typed, end string) (out []string) {
+	var names []string
+	for _, class := range a.classes {
+		if class.Options().Family == nil {
+			names = append(names, class.Name())
+		}
+	}
+	askServers(c, func(ctx context.Context, cl *client.Client, servers []string) {
+		deployed, _ := ops.At(cl, servers...).ScriptClasses(ctx) // the program's own remain
+		names = append(names, deployed...)
+	})
+	for _, name := range names {
+		if strings.HasPrefix(name, typed) {
+			out = append(out, name+end)
 		}
 	}
 	return out
@@ -94,7 +104,7 @@ func (a *app) completeObject(c *cobra.Command,
 	typed string) (out []string, _ cobra.ShellCompDirective) {
 	class, prefix, hasKey := strings.Cut(typed, "/")
 	if !hasKey {
-		return a.completeClass(typed, "/"),
+		return a.completeClass(c, typed, "/"),
 			cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 	}
 	askServers(c, func(ctx context.Context, cl *client.Client, servers []string) {

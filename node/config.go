@@ -114,7 +114,8 @@ type Config struct {
 	ReplicasSet, ShardsSet bool
 
 	// Workers, if not nil, makes the node store deployments and follow them. The node runs it, and
-	// adds the classes of package deploy. For package cmd/workers, which also adds the engine's class.
+	// adds the classes of package deploy. For package cmd/workers, which also adds the engine's
+	// class.
 	Workers *deploy.Follower
 
 	// From, if not nil, makes this a session on another cluster's objects: see package overlay.

@@ -34,8 +34,8 @@ func (n *Node) newWorkers(classes []actor.Class) *deploy.Service {
 
 func (n *Node) warnOfWorkers() {
 	if n.cfg.Workers != nil && n.cfg.TLS == "" && !onLoopback(n.ln.Addr().String()) {
-		n.security.log.Warn("anyone who reaches this node can run code on it, and read the secrets "+
-			"of Workers", "advice", "start all nodes with --tls, or without --workers",
+		n.security.log.Warn("anyone who reaches this node can run code on it, and read the "+
+			"secrets of Workers", "advice", "start all nodes with --tls, or without --workers",
 			"addr", n.self.Addr)
 	}
 }

@@ -49,7 +49,9 @@ func (h *Host) guardInternal(cl *class, c *Call) *actor.Error {
 	return nil
 }
 
-func (h *Host) reserved(class string) bool { return h.opts.Reserved != nil && h.opts.Reserved(class) }
+func (h *Host) reserved(class string) bool {
+	return h.opts.Reserved != nil && h.opts.Reserved(class)
+}
 
 // noAccess is the error for a call or a message to a reserved class.
 func (h *Host) noAccess(c *Call) *actor.Error {

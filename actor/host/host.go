@@ -58,8 +58,8 @@ type Options struct {
 	// waited until its reply could leave. If it is nil, nothing is measured. It must not block.
 	Measured func(queue, run, gate time.Duration)
 
-	// Reserved reports whether a class is the node's own. Its objects take only Call.Visit, and tails
-	// and lists of classes leave it out. nil: none is.
+	// Reserved reports whether a class is the node's own. Its objects take only Call.Visit, and
+	// tails and lists of classes leave it out. nil: none is.
 	Reserved func(class string) bool
 
 	IdleTimeout time.Duration // for classes that set none; default 1 min

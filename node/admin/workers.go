@@ -70,12 +70,12 @@ func guardReserved(ctx context.Context, action string, id actor.ID) error {
 	switch action {
 	case actor.ActionDelete, actor.ActionRewind:
 		// Processes take no table with a lower number, and versions would lose their files.
-		return transport.Refuse(transport.CodeForbidden, "cannot %s objects of class %s: they store "+
-			"the deployments of Workers; use deploy or rollback", action, id.Class)
+		return transport.Refuse(transport.CodeForbidden, "cannot %s objects of class %s: they "+
+			"store the deployments of Workers; use deploy or rollback", action, id.Class)
 	case actor.ActionStorage, actor.ActionInspect:
 		if !mayReadCode(ctx) {
-			return transport.Refuse(transport.CodeForbidden, "cannot read objects of class %s: they "+
-				"store code and secrets; that takes the role admin", id.Class)
+			return transport.Refuse(transport.CodeForbidden, "cannot read objects of class %s: "+
+				"they store code and secrets; that takes the role admin", id.Class)
 		}
 	}
 	return nil

@@ -62,8 +62,8 @@ const (
 		"github.com/ringfence/ringfence/cmd/workers"
 )
 
-// Deploy uploads what the cluster lacks, and switches to the new version. Like the other deployments,
-// it returns when all processes that answer have switched.
+// Deploy uploads what the cluster lacks, and switches to the new version. Like the other
+// deployments, it returns when all processes that answer have switched.
 func Deploy(ctx context.Context, s Sender, u *Upload, o Options) (*Result, error) {
 	d := newDeployment(s, plan.KindDeploy, u.Worker, &o)
 	return d.run(ctx, "deploy "+u.Worker, func() error { return d.upload(ctx, u, &o) })
@@ -125,7 +125,8 @@ type deployment struct {
 
 func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
 	return &deployment{asker: asker{sender: s}, result: Result{Worker: worker},
-		change: plan.Change{ID: rand.Text(), Kind: kind, Worker: worker, By: o.By, Message: o.Message}}
+		change: plan.Change{ID: rand.Text(), Kind: kind, Worker: worker, By: o.By,
+			Message: o.Message}}
 }
 
 func (d *deployment) run(ctx context.Context, what string, prepare func() error) (*Result, error) {
@@ -161,8 +162,8 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 	for _, m := range r.Members {
 		switch {
 		case m.Old:
-			errs = append(errs, fmt.Errorf("node %s at %s runs a version without Workers; update it, "+
-				"and start it with --workers", m.Node, m.Addr))
+			errs = append(errs, fmt.Errorf("node %s at %s runs a version without Workers; update "+
+				"it, and start it with --workers", m.Node, m.Addr))
 		case !m.Silent && !m.Workers:
 			errs = append(errs, fmt.Errorf("node %s at %s %s", m.Node, m.Addr, lacksWorkers))
 		}
@@ -316,8 +317,8 @@ func (d *deployment) describe(p *plan.Pending) {
 	}
 }
 
-// await waits until no process is missing, for WaitTime at most. It returns the processes that it has
-// given up on, and the members that are dead. It does not wait for those again.
+// await waits until no process is missing, for WaitTime at most. It returns the processes that it
+// has given up on, and the members that are dead. It does not wait for those again.
 func (d *deployment) await(ctx context.Context,
 	missing func(*response) ([]string, error)) ([]string, error) {
 	began := time.Now()
@@ -328,7 +329,8 @@ func (d *deployment) await(ctx context.Context,
 		}
 		var dead []string
 		for _, m := range d.members {
-			if !slices.ContainsFunc(r.Reports, func(p plan.Report) bool { return p.Process == m.Node }) {
+			if !slices.ContainsFunc(r.Reports,
+				func(p plan.Report) bool { return p.Process == m.Node }) {
 				dead = append(dead, d.nameOf(m.Node))
 			}
 		}

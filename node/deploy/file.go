@@ -79,7 +79,8 @@ func (o *fileObject) put(ctx context.Context, q *request) (complete bool, err er
 	if err := o.hold(ctx); err != nil {
 		return false, err
 	}
-	if err := o.storage.Put(ctx, partKey(q.Part), q.Data); err != nil || q.Part < partsOf(q.Size)-1 {
+	if err := o.storage.Put(ctx, partKey(q.Part), q.Data); err != nil ||
+		q.Part < partsOf(q.Size)-1 {
 		return false, err
 	}
 	sum, size := sha256.New(), 0
@@ -92,8 +93,9 @@ func (o *fileObject) put(ctx context.Context, q *request) (complete bool, err er
 		size += len(part)
 	}
 	if size != q.Size || hex.EncodeToString(sum.Sum(nil)) != o.hash {
-		return false, errors.Join(errors.New("the parts of the file do not have its hash; try again"),
-			o.remove(ctx))
+		return false,
+			errors.Join(errors.New("the parts of the file do not have its hash; try again"),
+				o.remove(ctx))
 	}
 	return true, o.storage.Put(ctx, keySize, q.Size)
 }
@@ -112,9 +114,9 @@ func (o *fileObject) hold(ctx context.Context) error {
 
 // Alarm removes the file unless a version needs it.
 //
-// No version loses a file by this, whatever the clocks say. A deployment asks for all its files once
-// more after it is announced. The class is not Interleaved. So an alarm ends before that, and the
-// file is sent again; or it begins later, and finds the announcement in the table.
+// No version loses a file by this, whatever the clocks say. A deployment asks for all its files
+// once more after it is announced. The class is not Interleaved. So an alarm ends before that, and
+// the file is sent again; or it begins later, and finds the announcement in the table.
 func (o *fileObject) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	h, _, err := actor.Get[hold](ctx, o.storage, keyHold)
 	if err != nil {

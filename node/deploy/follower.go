@@ -20,8 +20,8 @@ import (
 
 const (
 	pollTime = time.Second
-	// Until it has a table, and for WaitTime after an announcement, a process asks more often. Nobody
-	// can wake a gateway.
+	// Until it has a table, and for WaitTime after an announcement, a process asks more often.
+	// Nobody can wake a gateway.
 	hurryTime = 100 * time.Millisecond
 	warnAfter = 30 * time.Second // of failures, which are normal while owners change
 )
@@ -32,7 +32,8 @@ type Engine interface {
 	Keep([]*program.Program)
 }
 
-// Follower keeps a process on the newest table. It is a program.Source, and safe for concurrent use.
+// Follower keeps a process on the newest table. It is a program.Source, and safe for concurrent
+// use.
 type Follower struct {
 	log    *slog.Logger
 	engine Engine
@@ -97,7 +98,9 @@ func (f *Follower) run(ctx context.Context, s Sender, process string) {
 			f.pause(ctx, hurryTime)
 			continue
 		}
-		maps.DeleteFunc(begun, func(id string, _ time.Time) bool { return v.table.Announced(id) == nil })
+		maps.DeleteFunc(begun, func(id string, _ time.Time) bool {
+			return v.table.Announced(id) == nil
+		})
 		for _, p := range v.table.Pending {
 			if begun[p.ID].IsZero() {
 				begun[p.ID] = time.Now()
@@ -145,8 +148,8 @@ func (f *Follower) poll(ctx context.Context, process string, failing time.Durati
 	r, err := f.asker.once(transport.WithAttemptTimeout(ctx, min(failing/4, 10*time.Second)),
 		requestTable, &q)
 	if isOld(err) && (v == nil || v.table.Head.Number == 0) {
-		// Nothing is deployed to a cluster with such a node. Without a table, calls of unknown classes
-		// would wait for the end of a rolling update.
+		// Nothing is deployed to a cluster with such a node. Without a table, calls of unknown
+		// classes would wait for the end of a rolling update.
 		return f.adopt(ctx, new(plan.Table))
 	}
 	if err != nil {
@@ -240,8 +243,8 @@ func (f *Follower) adopt(ctx context.Context, t *plan.Table) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	// Responses overtake each other, and a node that has lost the shard may still answer. With their
-	// tables, objects would go back to older code.
+	// Responses overtake each other, and a node that has lost the shard may still answer. With
+	// their tables, objects would go back to older code.
 	if !f.isNewer(t) {
 		return nil
 	}
@@ -280,7 +283,9 @@ func (f *Follower) share(built map[programKey]*program.Program) {
 func (f *Follower) prune() {
 	v := f.view.Load()
 	maps.DeleteFunc(f.loaded, func(id, _ string) bool { return v.table.Announced(id) == nil })
-	maps.DeleteFunc(f.programs, func(key programKey, _ *program.Program) bool { return !v.keys[key] })
+	maps.DeleteFunc(f.programs, func(key programKey, _ *program.Program) bool {
+		return !v.keys[key]
+	})
 	if f.engine != nil {
 		f.engine.Keep(slices.Collect(maps.Values(f.programs)))
 	}

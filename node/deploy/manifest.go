@@ -108,13 +108,13 @@ func (u *Upload) Check() error {
 	for _, path := range slices.Sorted(maps.Keys(u.Assets.Files)) {
 		n := len(u.Assets.Files[path])
 		if total += n; n > MaxAsset {
-			return fmt.Errorf("the asset %s has %d bytes, and at most %d MiB are allowed; list it in "+
-				".assetsignore", path, n, MaxAsset>>20)
+			return fmt.Errorf("the asset %s has %d bytes, and at most %d MiB are allowed; list "+
+				"it in .assetsignore", path, n, MaxAsset>>20)
 		}
 	}
 	if n := len(u.Assets.Files); n > MaxAssets || total > MaxAssetsBytes {
-		return fmt.Errorf("it has %d assets with %d bytes, and at most %d with %d MiB are allowed; "+
-			"list some in .assetsignore", n, total, MaxAssets, MaxAssetsBytes>>20)
+		return fmt.Errorf("it has %d assets with %d bytes, and at most %d with %d MiB are "+
+			"allowed; list some in .assetsignore", n, total, MaxAssets, MaxAssetsBytes>>20)
 	}
 	return nil
 }

@@ -35,8 +35,8 @@ func (s *Service) Target(body []byte) (actor.ID, error) {
 	return TableID, nil
 }
 
-// Here answers a request about an object in a shard that this node owns. If it does so no longer, the
-// error is a *shard.MovedError or the host's *actor.Error.
+// Here answers a request about an object in a shard that this node owns. If it does so no longer,
+// the error is a *shard.MovedError or the host's *actor.Error.
 func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 	body []byte) ([]byte, error) {
 	q, err := decode[request](body)
@@ -100,8 +100,8 @@ func (s *Service) update(ctx context.Context, at ring.ShardID, fn func(*plan.Tab
 // visit runs fn as an event of an object, and waits for the output gate.
 //
 // The two classes have no methods, and only this process can hand its host a function. So no call
-// reaches them, whatever its sender claims. A reserved name of a method would not do: a binding or a
-// web port may ask for any name, and calls with the rights of its node.
+// reaches them, whatever its sender claims. A reserved name of a method would not do: a binding or
+// a web port may ask for any name, and calls with the rights of its node.
 func (s *Service) visit(ctx context.Context, at ring.ShardID, id actor.ID,
 	fn func(context.Context, any) error) error {
 	if s.follower == nil {
@@ -145,8 +145,8 @@ func value(r shard.Reader, id actor.ID, key string) ([]byte, error) {
 
 // table returns the table, or nil if it still has q.Revision.
 func (s *Service) table(ctx context.Context, at ring.ShardID, q *request) (t *plan.Table, _ error) {
-	// Unless the lease proves it, this node may have lost the shard without knowing. An event's reply
-	// leaves only once that is ruled out.
+	// Unless the lease proves it, this node may have lost the shard without knowing. An event's
+	// reply leaves only once that is ruled out.
 	r, _, _ := s.node.Stored(at)
 	if lease, ok := r.(shard.Lease); q.Fresh && !(ok && lease.Proves()) {
 		if err := s.update(ctx, at, func(*plan.Table) error { return nil }); err != nil {
@@ -262,7 +262,9 @@ func (r *reports) note(report *plan.Report) {
 }
 
 func (r *reports) forget() {
-	maps.DeleteFunc(r.all, func(_ string, t timedReport) bool { return time.Since(t.at) > reportTime })
+	maps.DeleteFunc(r.all, func(_ string, t timedReport) bool {
+		return time.Since(t.at) > reportTime
+	})
 }
 
 func (r *reports) recent() map[string]plan.Report {

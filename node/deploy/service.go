@@ -74,7 +74,8 @@ func (s *Service) Follow(ctx context.Context) {
 // Requests returns the handlers of the requests, by name.
 func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
 	all := map[string]func(context.Context, []byte) ([]byte, error){}
-	for _, name := range []string{requestTable, requestFile, requestList, requestMembers, requestPut,
+	for _, name := range []string{requestTable, requestFile, requestList, requestMembers,
+		requestPut,
 		requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere} {
 		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
 			return s.answer(ctx, name, body)
@@ -207,7 +208,8 @@ func (s *Service) Adopt(ctx context.Context, at ring.ShardID, value []byte) erro
 	return s.update(ctx, at, func(t *plan.Table) error { return t.Adopt(*names) })
 }
 
-// Served returns the classes of Workers that the node serves, sorted. ok is false without --workers.
+// Served returns the classes of Workers that the node serves, sorted. ok is false without
+// --workers.
 func (s *Service) Served() (classes []string, ok bool) {
 	if s.follower == nil {
 		return nil, false

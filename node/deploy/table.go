@@ -75,7 +75,7 @@ func (o *tableObject) update(ctx context.Context, change func(*plan.Table) error
 	return nil
 }
 
-func write(ctx context.Context, tx *actor.Tx, t *plan.Table, old map[string][]byte) error {
+func valuesOf(t *plan.Table) map[string]any {
 	values := map[string]any{keyHead: t.Head, KeyNames: t.Names}
 	for name, w := range t.Workers {
 		values[prefixWorker+name] = w
@@ -83,6 +83,12 @@ func write(ctx context.Context, tx *actor.Tx, t *plan.Table, old map[string][]by
 	for _, p := range t.Pending {
 		values[prefixPending+p.ID] = p
 	}
+	return values
+}
+
+// write stores the values that differ from old.
+func write(ctx context.Context, tx *actor.Tx, t *plan.Table, old map[string][]byte) error {
+	values := valuesOf(t)
 	for key, v := range values {
 		b, err := actor.Marshal(v)
 		if err == nil && !bytes.Equal(b, old[key]) {

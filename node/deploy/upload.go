@@ -43,7 +43,7 @@ type Assets struct {
 // Sources is all that is needed to bundle a version again, without the project's directory.
 type Sources struct {
 	Entry    string           `json:"entry"`               // a key of Inputs
-	Inputs   map[string]Input `json:"inputs"`              // by the path from the project's directory, with "/"
+	Inputs   map[string]Input `json:"inputs"`              // by the path in the project
 	ReadOnly bool             `json:"read_only,omitempty"` // the inputs are the output of a build
 	// Options belong to the bundler: define, tsconfig and the like.
 	Options json.RawMessage `json:"options,omitempty"`
@@ -53,13 +53,14 @@ type Sources struct {
 type Input struct {
 	Content []byte            `json:"content"`
 	Loader  string            `json:"loader,omitempty"`  // js, ts, text, binary, …
-	Imports map[string]string `json:"imports,omitempty"` // a key of Inputs by the text of the import
+	Imports map[string]string `json:"imports,omitempty"` // keys of Inputs, by specifier
 	Own     bool              `json:"own,omitempty"`     // of the project, not of a package
 }
 
 // Trial returns a Program that can be loaded, to learn u.Exports. It cannot serve objects.
 func (u *Upload) Trial() *program.Program {
-	p := &program.Program{Worker: u.Worker, Version: "trial", Code: u.Code, Map: u.Map, Vars: u.Vars,
+	p := &program.Program{Worker: u.Worker, Version: "trial", Code: u.Code, Map: u.Map,
+		Vars:     u.Vars,
 		Bindings: u.Bindings, Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU}
 	for _, class := range u.Bindings {
 		p.Classes[class] = program.Class{Secret: make([]byte, 32)}

@@ -144,8 +144,8 @@ func (f *Follower) ForObject(id actor.ID) *program.Program {
 	return nil
 }
 
-// firstTime is how long after its start a process lets requests wait for the first table. They would
-// get a 404, or the pages of the program.
+// firstTime is how long after its start a process lets requests wait for the first table. They
+// would get a 404, or the pages of the program.
 const firstTime = 10 * time.Second
 
 // Pick returns the Program that serves a request of the web port, or nil if no Worker does.

@@ -31,7 +31,7 @@ type request struct {
 	Name string `json:"name,omitempty"`
 
 	Revision uint64       `json:"revision,omitempty"`
-	Fresh    bool         `json:"fresh,omitempty"` // no newer table may exist when the request arrives
+	Fresh    bool         `json:"fresh,omitempty"` // see Follower.Refresh
 	Report   *plan.Report `json:"report,omitempty"`
 
 	Hash string `json:"hash,omitempty"`

@@ -16,7 +16,12 @@ import (
 func StartRestored(t *testing.T, cfg restore.Config, b bucket.Bucket,
 	classes ...actor.Class) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, classes: classes, bucket: b, net: inmem.New(1)}
+	return (&Cluster{t: t, classes: classes, bucket: b}).startRestored(t, cfg)
+}
+
+func (c *Cluster) startRestored(t *testing.T, cfg restore.Config) *Cluster {
+	t.Helper()
+	c.net = inmem.New(1)
 	c.outside = c.newHost("10.0.1.1")
 	m := c.newMember()
 	cfg.Data, cfg.Store = m.cfg.Data, m.nodeMachine().Store
@@ -30,7 +35,7 @@ func StartRestored(t *testing.T, cfg restore.Config, b bucket.Bucket,
 // StartSession starts a session of dev --from on the objects of c.
 func (c *Cluster) StartSession(from node.From, classes ...actor.Class) *Cluster {
 	c.t.Helper()
-	s := &Cluster{t: c.t, classes: classes, net: c.net}
+	s := &Cluster{t: c.t, classes: classes, net: c.net, prepare: c.prepare}
 	s.outside = s.newHost("10.0.3.1")
 	m := &member{machine: newMachine(s.newHost("10.0.2.1"))}
 	from.Servers = []string{c.Node(0).Addr()}

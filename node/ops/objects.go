@@ -216,3 +216,22 @@ func (c *Client) Storage(ctx context.Context, q StorageRequest) (*Storage, error
 func (c *Client) Pages(ctx context.Context, q PagesRequest) (*Pages, error) {
 	return askJSON[Pages](ctx, c, "pages", &q)
 }
+
+// ScriptClasses returns the classes that a node serves for Workers.
+func (c *Client) ScriptClasses(ctx context.Context) (names []string, _ error) {
+	all, err := askJSON[struct {
+		Classes []struct {
+			Class  string `json:"class"`
+			Script bool   `json:"script"`
+		} `json:"classes"`
+	}](ctx, c, "classes", struct{}{})
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range all.Classes {
+		if c.Script {
+			names = append(names, c.Class)
+		}
+	}
+	return names, nil
+}

@@ -161,14 +161,24 @@ export function caller(cls, key, signal) {
     result.hidden = true
     choose()
   }}, none)
-  let described
+  // The methods of a Worker's class are not known, so their names are typed.
+  const typedName = plainInput({name: 'method', required: true})
+  let described, picker = select
   load()
 
   // load asks for the methods, which change with the node's program.
   function load() {
     ask('classes', {}, signal).then(d => {
       schemas = d.schemas ?? {}
-      methods = d.classes.find(c => c.class === cls)?.methods ?? []
+      const info = d.classes.find(c => c.class === cls)
+      if (info?.script) {
+        select.replaceWith(picker = typedName)
+        argument = anything('Argument')
+        place.replaceChildren(argument.element)
+        send.disabled = false
+        return
+      }
+      methods = info?.methods ?? []
       const all = JSON.stringify([methods, schemas])
       if (all === described) return // what somebody has typed stays
       described = all
@@ -185,7 +195,7 @@ export function caller(cls, key, signal) {
   async function call(e) {
     e.preventDefault()
     result.hidden = true
-    const method = select.value
+    const method = picker.value
     try {
       const typed = argument?.text()
       tell(said, 'Calling…')
@@ -197,7 +207,7 @@ export function caller(cls, key, signal) {
         typed === undefined ? question : `${question.slice(0, -1)},"argument":${typed}}`, signal)
       const ms = Math.round(performance.now() - began)
       // The form may show another method by now.
-      const of = method === select.value ? '' : visible(method) + ': '
+      const of = method === picker.value ? '' : visible(method) + ': '
       if (answer.error) {
         const code = answer.code ?? (answer.outcome === 'did-not-run' ? 'refused' : undefined)
         tell(said, '')

@@ -126,7 +126,7 @@ func (c *Change) Check() error {
 		return fmt.Errorf("the message or its author's name has over %d bytes; shorten it",
 			MaxMessage)
 	case secret && (c.Secret == "" || len(c.Secret) > 255 || !utf8.ValidString(c.Secret) ||
-		strings.ContainsFunc(c.Secret, func(r rune) bool { return r == '=' || unicode.IsControl(r) })):
+		strings.Contains(c.Secret, "=") || strings.ContainsFunc(c.Secret, unicode.IsControl)):
 		// The text is not shown: it may be NAME=VALUE.
 		return errors.New("a secret's name has 1 to 255 bytes, without = and control characters")
 	case c.Code != nil && (c.Code.Percent < 0 || c.Code.Percent > 100):
@@ -173,7 +173,8 @@ func (d *draft) deploy(code *Code) error {
 	if err != nil {
 		return err
 	}
-	if old := w.Version(w.Split.Stable); old == nil || migrated || !maps.Equal(old.Classes, v.Classes) {
+	if old := w.Version(w.Split.Stable); old == nil || migrated || !maps.Equal(old.Classes,
+		v.Classes) {
 		w.Era++
 	}
 	v.Era = w.Era
@@ -208,7 +209,8 @@ func (w *Worker) keep(v Version) {
 	if old := w.Version(v.ID); old != nil {
 		v.By, v.At, v.Message = old.By, old.At, cmp.Or(v.Message, old.Message)
 	}
-	w.Versions = append(slices.DeleteFunc(w.Versions, func(o Version) bool { return o.ID == v.ID }), v)
+	w.Versions = slices.DeleteFunc(w.Versions, func(o Version) bool { return o.ID == v.ID })
+	w.Versions = append(w.Versions, v)
 	if len(w.Versions) > MaxVersions {
 		i := slices.IndexFunc(w.Versions, func(o Version) bool {
 			return o.ID != w.Split.Stable && o.ID != w.Split.Next && o.ID != w.Previous ||
@@ -235,7 +237,8 @@ func (d *draft) rollback() error {
 		func(v Version) bool { return !strings.HasPrefix(v.ID, want) })
 	switch {
 	case len(found) == 0:
-		return fmt.Errorf("it has no version %.64q; the deployments list the %d that are kept", want,
+		return fmt.Errorf("it has no version %.64q; the deployments list the %d that are kept",
+			want,
 			MaxVersions)
 	case len(found) > 1:
 		return fmt.Errorf("several versions begin with %s; give more digits", want)
@@ -266,7 +269,8 @@ func (d *draft) checkSecrets() error {
 			} else if d.c.Kind == KindDeleteSecret {
 				remedy = "first deploy a version that does not"
 			}
-			errs = append(errs, d.refuse("version %s requires the secret %s; %s", v.ID, name, remedy))
+			errs = append(errs, d.refuse("version %s requires the secret %s; %s", v.ID, name,
+				remedy))
 		}
 		for _, name := range keys(v.Bindings) {
 			if _, set := w.Secrets[name]; set {

@@ -68,7 +68,8 @@ func (m *migrator) applyList() error {
 	}
 	for i, e := range list {
 		if e.Tag == "" || len(e.Tag) > 255 || tagged(e.Tag) != i {
-			return fmt.Errorf("migration %d has the tag %.40q; give each a short tag of its own", i+1,
+			return fmt.Errorf("migration %d has the tag %.40q; give each a short tag of its own",
+				i+1,
 				e.Tag)
 		}
 	}
@@ -136,7 +137,8 @@ func (m *migrator) rename(renamed map[string]string) error {
 		case !exists:
 			return m.refuse("there is no class %s to rename; take it out", from)
 		case taken:
-			return m.refuse("class %s cannot become %s, which exists; first delete that one", from, to)
+			return m.refuse("class %s cannot become %s, which exists; first delete that one", from,
+				to)
 		}
 		if next[to] = name; mutRenamesAnew() {
 			next[to] = ""
@@ -270,8 +272,8 @@ func (m *migrator) bindings(served map[string]string) (map[string]string, error)
 			continue
 		}
 		if !slices.Contains(m.code.GoClasses, class) {
-			return nil, fmt.Errorf("the binding %s names class %s, which the code does not export and "+
-				"no node has; export it from the main module", binding, class)
+			return nil, fmt.Errorf("the binding %s names class %s, which the code does not "+
+				"export and no node has; export it from the main module", binding, class)
 		}
 		if _, known := m.Names.Classes[class]; !known {
 			m.Names.Classes[class] = Class{Secret: m.secret(class)}

@@ -2,8 +2,8 @@
 
 package plan
 
-// Mutants break a rule of the table on purpose, to show that the tests notice. They exist only under
-// the build tag "mutant" (mutant_on.go). Here the compiler removes them.
+// Mutants break a rule of the table on purpose, to show that the tests notice. They exist only
+// under the build tag "mutant" (mutant_on.go). Here the compiler removes them.
 
 func mutKeepsPending() bool        { return false }
 func mutAnnouncesTwice() bool      { return false }

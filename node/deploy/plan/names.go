@@ -26,8 +26,8 @@ func (n Names) live(worker string) map[string]string {
 
 // freeName returns the name in the cluster for a new class: its own, or else WORKER_Class.
 //
-// No name is given twice, not even that of a deleted class. Its objects may still be stored, and the
-// new class would start with their data.
+// No name is given twice, not even that of a deleted class. Its objects may still be stored, and
+// the new class would start with their data.
 func (d *draft) freeName(class string, code *Code) string {
 	free := func(name string) bool {
 		c, used := d.Names.Classes[name]

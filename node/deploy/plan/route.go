@@ -8,8 +8,8 @@ import (
 )
 
 // Bucket returns a number from 0 to 99 for an object or a version key. What has a bucket below
-// Split.Percent gets Split.Next. So a higher percentage moves nothing back. All processes must agree
-// on the number, so the function never changes.
+// Split.Percent gets Split.Next. So a higher percentage moves nothing back. All processes must
+// agree on the number, so the function never changes.
 func Bucket(parts ...string) int {
 	h := fnv.New64a()
 	for _, p := range parts {
@@ -48,8 +48,8 @@ func (d *draft) setHosts(hosts *[]string) error {
 		for _, given := range *hosts {
 			h := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(given), "."))
 			if !isHost(h) {
-				return fmt.Errorf("%.100q is no host; give a name such as chat.example.com, in ASCII, "+
-					"without scheme, port, path or *", given)
+				return fmt.Errorf("%.100q is no host; give a name such as chat.example.com, in "+
+					"ASCII, without scheme, port, path or *", given)
 			}
 			w.Hosts = append(w.Hosts, h)
 		}
@@ -64,13 +64,13 @@ func (d *draft) setHosts(hosts *[]string) error {
 			continue
 		}
 		if len(w.Hosts) == 0 && len(other.Hosts) == 0 {
-			return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one of the "+
-				"two a --host", name)
+			return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one of "+
+				"the two a --host", name)
 		}
 		for _, h := range w.Hosts {
 			if slices.Contains(other.Hosts, h) {
-				return fmt.Errorf("the Worker %s has the host %s; first deploy that one with another "+
-					"--host", name, h)
+				return fmt.Errorf("the Worker %s has the host %s; first deploy that one with "+
+					"another --host", name, h)
 			}
 		}
 	}

@@ -19,8 +19,8 @@ const (
 var ErrOvertaken = errors.New("another deployment came first, or this one took too long; " +
 	"look at the deployments, and try again")
 
-// Announce notes a deployment as pending. A repeated announcement changes nothing; if the deployment
-// is complete by then, the result is nil. After an error the table is unchanged.
+// Announce notes a deployment as pending. A repeated announcement changes nothing; if the
+// deployment is complete by then, the result is nil. After an error the table is unchanged.
 //
 // An announcement is no lock. So one whose sender has died keeps nobody waiting.
 func (t *Table) Announce(c *Change) (*Pending, error) {
@@ -106,7 +106,8 @@ func (t *Table) Adopt(other Names) error {
 		ours, known := n.Classes[name]
 		twin := n.live(theirs.Worker)[theirs.Export] != "" && !theirs.Deleted
 		if known && !bytes.Equal(ours.Secret, theirs.Secret) || !known && twin {
-			return fmt.Errorf("class %s has other IDs here; import before the first deployment", name)
+			return fmt.Errorf("class %s has other IDs here; import before the first deployment",
+				name)
 		}
 		if !known {
 			n.Classes[name] = theirs

@@ -37,8 +37,8 @@ type Head struct {
 	Done []string `json:"done"`
 }
 
-// Names is the part of a table that stored objects depend on. It has no code, and none of a Worker's
-// secrets, so an export has it for readers too.
+// Names is the part of a table that stored objects depend on. It has no code, and none of a
+// Worker's secrets, so an export has it for readers too.
 type Names struct {
 	Classes map[string]Class  `json:"classes"` // by their names in the cluster; none is removed
 	Tags    map[string]string `json:"tags"`    // of each Worker's last migration

@@ -1,0 +1,210 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/ring/script"
+)
+
+func TestScripts(t *testing.T) {
+	script.Play(t, "testdata/*.txt", func(_ *testing.T, text string) string { return play(text) })
+}
+
+// play runs the commands of a script. Lines that begin with a space are their output.
+//
+//	deploy WORKER VERSION [OPTION…]   rollback WORKER [VERSION]
+//	put WORKER NAME VALUE             delete WORKER NAME
+//	announce ID COMMAND…              switch ID, abort ID, expire MINUTES
+//	repeat N COMMAND…                 # in it counts
+//	versions WORKER, manifests, names, import
+func play(text string) string {
+	p := player{}
+	for line := range strings.Lines(text) {
+		if strings.HasPrefix(line, " ") {
+			continue
+		}
+		p.out.WriteString(line)
+		if words := strings.Fields(line); len(words) > 0 && words[0] != "#" {
+			p.do(words)
+		}
+	}
+	return p.out.String()
+}
+
+type player struct {
+	t     Table
+	out   strings.Builder
+	count int
+}
+
+func (p *player) say(format string, args ...any) {
+	for line := range strings.Lines(fmt.Sprintf(format, args...) + "\n") {
+		p.out.WriteString("  " + line)
+	}
+}
+
+func (p *player) do(w []string) {
+	p.count++
+	switch w[0] {
+	case "announce":
+		p.announce(w[1], w[2:])
+	case "switch":
+		p.complete(w[1])
+	case "abort":
+		p.say("number %d", p.t.Abort(w[1]))
+	case "expire":
+		minutes, _ := strconv.Atoi(w[1])
+		p.t.Expire(int64(minutes) * 60_000)
+		p.say("%d pending", len(p.t.Pending))
+	case "repeat":
+		n, _ := strconv.Atoi(w[1])
+		before := p.out.String()
+		for i := range n {
+			p.out.Reset()
+			p.out.WriteString(before)
+			p.do(strings.Fields(strings.ReplaceAll(strings.Join(w[2:], " "), "#", fmt.Sprint(i+1))))
+		}
+	case "versions":
+		var ids []string
+		for _, v := range p.t.Workers[w[1]].Versions {
+			ids = append(ids, v.ID)
+		}
+		p.say("%s", trim(fmt.Sprint(ids)))
+	case "manifests":
+		p.say("%s", trim(fmt.Sprint(p.t.Manifests())))
+	case "names":
+		for _, name := range keys(p.t.Names.Classes) {
+			c := p.t.Names.Classes[name]
+			p.say("%s: %s.%s secret %.2x%s", name, cmp.Or(c.Worker, "Go"), cmp.Or(c.Export, name),
+				c.Secret, map[bool]string{true: " deleted"}[c.Deleted])
+		}
+	case "import": // a reader's export, into a new cluster
+		names := p.t.Names
+		p.t = Table{}
+		p.say("%v", p.t.Adopt(names))
+	default:
+		if id := fmt.Sprint("d", p.count); p.announce(id, w) {
+			p.complete(id)
+		}
+	}
+}
+
+func (p *player) announce(id string, w []string) bool {
+	c := &Change{ID: id, Worker: w[1], Seed: []byte(id)}
+	switch w = append(w, ""); w[0] {
+	case "deploy":
+		c.Kind, c.Code = KindDeploy, parseCode(w[2], w[3:len(w)-1])
+	case "rollback":
+		c.Kind, c.Version = KindRollback, w[2]
+	case "put":
+		c.Kind, c.Secret, c.Value = KindPutSecret, w[2], w[3]
+		if kib, err := strconv.Atoi(strings.TrimSuffix(w[3], "KiB")); err == nil {
+			c.Value = strings.Repeat("x", kib<<10)
+		}
+	case "delete":
+		c.Kind, c.Secret = KindDeleteSecret, w[2]
+	}
+	pending, err := p.t.Announce(c)
+	if err != nil {
+		p.say("refused: %s", trim(err.Error()))
+	} else if pending == nil {
+		p.say("complete already")
+	}
+	return pending != nil
+}
+
+// trim takes the padding off the IDs of versions.
+func trim(s string) string { return strings.ReplaceAll(s, "~", "") }
+
+func (p *player) complete(id string) {
+	pending := p.t.Announced(id)
+	n, err := p.t.Switch(id)
+	if err != nil {
+		p.say("refused: %v", err)
+		return
+	}
+	if pending == nil {
+		p.say("table %d", n)
+		return
+	}
+	w := pending.Worker
+	line := fmt.Sprintf("table %d: %s", n, cmp.Or(w.Split.Stable, "no version"))
+	if w.Split.Next != "" {
+		line += fmt.Sprintf(", %s has %d %%", w.Split.Next, w.Split.Percent)
+	}
+	var classes, bindings map[string]string
+	if v := w.Version(w.Split.Stable); v != nil {
+		classes, bindings = v.Classes, v.Bindings
+	}
+	for _, part := range [][2]any{{"classes", classes}, {"env", bindings}, {"hosts", w.Hosts},
+		{"secrets", keys(w.Secrets)}, {"deleted", pending.Deleted}} {
+		if s := strings.TrimPrefix(fmt.Sprint(part[1]), "map"); s != "[]" {
+			line += fmt.Sprint("; ", part[0], " ", s)
+		}
+	}
+	p.say("%s", trim(line))
+	for _, warning := range pending.Warnings {
+		p.say("warning: %s", trim(warning))
+	}
+}
+
+// parseCode reads options. A migration is TAG:+New,-Deleted,Old>New,^Transferred.
+func parseCode(version string, options []string) *Code {
+	c := &Code{Manifest: (version + "~~~~~~~~~~~~")[:versionDigits], Percent: 100,
+		GoClasses: []string{"Counter"}, Reserved: []string{"RingfenceFile"},
+		Bindings: map[string]string{}, Declared: map[string]Declared{}}
+	for _, o := range options {
+		name, value, _ := strings.Cut(o, "=")
+		list := strings.FieldsFunc(value, func(r rune) bool { return r == ',' })
+		switch name {
+		case "dev":
+			c.Dev = true
+		case "percent":
+			c.Percent, _ = strconv.Atoi(value)
+		case "code":
+			c.Exports = list
+		case "hosts":
+			c.Hosts = &list
+		case "require":
+			c.Required = list
+		case "empty":
+			c.Empty = list
+		case "bind":
+			for _, class := range list {
+				c.Bindings[strings.ToUpper(class)] = class
+			}
+		case "exports":
+			for _, e := range list {
+				class, state, _ := strings.Cut(e, ":")
+				state, to, _ := strings.Cut(state, ">")
+				c.Declared[class] = Declared{state, to}
+			}
+		default:
+			c.Migrations = append(c.Migrations, parseMigration(o))
+		}
+	}
+	return c
+}
+
+func parseMigration(s string) Migration {
+	tag, steps, _ := strings.Cut(s, ":")
+	m := Migration{Tag: tag, Renamed: map[string]string{}}
+	for step := range strings.SplitSeq(steps, ",") {
+		switch step[0] {
+		case '+':
+			m.New = append(m.New, step[1:])
+		case '-':
+			m.Deleted = append(m.Deleted, step[1:])
+		case '^':
+			m.Transferred = append(m.Transferred, step[1:])
+		default:
+			from, to, _ := strings.Cut(step, ">")
+			m.Renamed[from] = to
+		}
+	}
+	return m
+}
