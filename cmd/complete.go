@@ -72,8 +72,9 @@ func (a *app) completeClass(c *cobra.Command, typed, end string) (out []string) 
 			names = append(names, class.Name())
 		}
 	}
-	askServers(c, func(ctx context.Context, cl *client.Client, servers []string) {
-		deployed, _ := ops.At(cl, servers...).ScriptClasses(ctx) // the program's own remain
+	// Without a cluster, the program's own classes must not wait long.
+	askServersFor(c, completeTime/4, func(ctx context.Context, cl *client.Client, at []string) {
+		deployed, _ := ops.At(cl, at...).ScriptClasses(ctx) // after an error there are none
 		names = append(names, deployed...)
 	})
 	for _, name := range names {
@@ -141,11 +142,16 @@ func completeNode(c *cobra.Command, typed string) (out []string, _ cobra.ShellCo
 // askServers calls f with a client of --server. If the cluster does not answer, nothing is
 // completed.
 func askServers(c *cobra.Command, f func(context.Context, *client.Client, []string)) {
+	askServersFor(c, completeTime, f)
+}
+
+func askServersFor(c *cobra.Command, d time.Duration,
+	f func(context.Context, *client.Client, []string)) {
 	servers, err := c.Flags().GetStringSlice("server")
 	if err != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), completeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
 	dir, err := c.Flags().GetString("tls")
 	if err != nil {
