@@ -56,24 +56,37 @@ type stopwatch struct {
 	limit time.Duration // 0: none
 	spent time.Duration
 	last  int64
+	calls int // of Funcs
 }
+
+// After unwatchedCalls, each call of a Func is a poll too. The engine counts it as one operation,
+// so a loop around one that takes a second would else run for hours. A Func may wait for the disk,
+// which is no CPU time, so these polls allow leastForCalls even if the limit is lower.
+const (
+	unwatchedCalls = 8
+	leastForCalls  = 250 * time.Millisecond
+)
 
 // longestPoll is the most that counts between two polls, because the clock may be set.
 const longestPoll = 5 * time.Second
 
 // interrupt is the engine's callback after some thousand operations.
 func interrupt(_ *libc.TLS, _, id uintptr) int32 {
-	w := &vms.all[id].watch
+	vms.all[id].watch.poll(0)
+	return 0
+}
+
+// poll panics if the step has taken longer than its limit, and than least.
+func (w *stopwatch) poll(least time.Duration) {
 	// Not package time: in a test with virtual time, a loop would never end.
 	var tv syscall.Timeval
 	if w.limit == 0 || syscall.Gettimeofday(&tv) != nil {
-		return 0
+		return
 	}
 	if w.last != 0 {
 		w.spent += min(max(time.Duration(tv.Nano()-w.last), 0), longestPoll)
 	}
-	if w.last = tv.Nano(); w.spent > w.limit {
+	if w.last = tv.Nano(); w.spent > max(w.limit, least) {
 		panic(ErrTime)
 	}
-	return 0
 }

@@ -132,6 +132,8 @@ func (vm *VM) toJS(v any) (out value) {
 		out = lib.XJS_NewArrayBufferCopy(vm.tls, vm.cx, p, lib.Tsize_t(len(v)))
 		vm.release(p)
 		return out
+	case Object:
+		return vm.objectToJS(v)
 	case Args:
 		return vm.toJS([]any(v))
 	case []any:
@@ -152,7 +154,23 @@ const (
 	longest = 1 << 26
 )
 
+// count bounds what one value takes in Go. An array can have the same text or array a million
+// times.
+func (vm *VM) count(n int) {
+	if vm.copied += n; vm.copied > 2*vm.cfg.Memory { // UTF-8 can be twice the engine's text
+		panic(ErrMemory)
+	}
+}
+
+func (vm *VM) clone(b []byte) []byte {
+	vm.count(len(b))
+	return bytes.Clone(b)
+}
+
 func (vm *VM) toGo(v value, depth int) any {
+	if depth == 0 {
+		vm.copied = 0
+	}
 	switch v.Ftag {
 	case lib.EJS_TAG_BOOL:
 		return int32(v.Fu.Fuint641) != 0
@@ -161,22 +179,25 @@ func (vm *VM) toGo(v value, depth int) any {
 	case lib.EJS_TAG_FLOAT64:
 		return math.Float64frombits(v.Fu.Fuint641)
 	case lib.EJS_TAG_STRING, lib.EJS_TAG_STRING_ROPE:
-		return vm.text(v)
+		s := vm.text(v)
+		vm.count(len(s))
+		return s
 	case lib.EJS_TAG_OBJECT:
 		switch class := lib.XJS_GetClassID(vm.tls, v); {
 		case class == lib.EJS_CLASS_ARRAY && depth < deepest:
 			return vm.list(v, depth)
 		case class == vm.arrayBuffer:
-			return bytes.Clone(vm.buffer(v))
+			return vm.clone(vm.buffer(v))
 		case class >= lib.EJS_CLASS_UINT8C_ARRAY && class < lib.EJS_CLASS_DATAVIEW:
-			return bytes.Clone(vm.view(v))
+			return vm.clone(vm.view(v))
 		}
 	}
 	return nil
 }
 
 func (vm *VM) list(v value, depth int) []any {
-	n, _ := vm.toGo(lib.XGetProperty(vm.tls, vm.cx, v, vm.length), 0).(float64)
+	n, _ := vm.toGo(lib.XGetProperty(vm.tls, vm.cx, v, vm.length), 1).(float64)
+	vm.count(valueSize * int(min(n, longest)))
 	out := make([]any, int(min(n, longest)))
 	for i := range out {
 		e := lib.XJS_GetPropertyUint32(vm.tls, vm.cx, v, uint32(i))

@@ -20,6 +20,10 @@ type Config struct {
 	Memory int // bytes
 	// Funcs become the properties of the global object __host.
 	Funcs map[string]Func
+	// PlainFuncs are Funcs whose one argument is plain data: null, booleans, numbers, text, and
+	// arrays without holes and Objects of these, none of which occurs twice. For any other argument
+	// they are not called, and give undefined.
+	PlainFuncs map[string]Func
 	// Module finds the module that another one, named from, imports. It returns nil if there is
 	// none.
 	Module func(from, name string) *Module
@@ -49,11 +53,12 @@ type VM struct {
 	id     uintptr // its place in vms
 	broken error
 
-	mem   memory.Allocator
-	used  int
-	watch stopwatch
+	mem    memory.Allocator
+	used   int
+	copied int // bytes of the value that is crossing into Go
+	watch  stopwatch
 
-	funcs    []Func
+	funcs    []Func           // Config.Funcs, and then Config.PlainFuncs
 	main     value            // the namespace of the module whose exports Call calls
 	exports  map[string]value // those that were called
 	modules  map[string]*Module
@@ -113,12 +118,14 @@ func (vm *VM) start() {
 	vm.withText("length", func(p uintptr) { vm.length = lib.XJS_NewAtom(tls, vm.cx, p) })
 	vm.arrayBuffer = lib.XJS_GetClassID(tls, vm.toJS([]byte{}))
 	host := lib.XJS_NewObject(tls, vm.cx)
-	for name, f := range vm.cfg.Funcs {
-		vm.withText(name, func(p uintptr) {
-			lib.XJS_SetPropertyStr(tls, vm.cx, host, p, lib.XJS_NewCFunction2(tls, vm.cx,
-				pointer(callFunc), p, 0, lib.EJS_CFUNC_generic_magic, int32(len(vm.funcs))))
-		})
-		vm.funcs = append(vm.funcs, f)
+	for _, funcs := range []map[string]Func{vm.cfg.Funcs, vm.cfg.PlainFuncs} {
+		for name, f := range funcs {
+			vm.withText(name, func(p uintptr) {
+				lib.XJS_SetPropertyStr(tls, vm.cx, host, p, lib.XJS_NewCFunction2(tls, vm.cx,
+					pointer(callFunc), p, 0, lib.EJS_CFUNC_generic_magic, int32(len(vm.funcs))))
+			})
+			vm.funcs = append(vm.funcs, f)
+		}
 	}
 	vm.withText("__host", func(p uintptr) {
 		lib.XJS_SetPropertyStr(tls, vm.cx, lib.XJS_GetGlobalObject(tls, vm.cx), p, host)
@@ -247,11 +254,19 @@ func callFunc(tls *libc.TLS, cx uintptr, _ value, argc int32, argv uintptr, inde
 	vm := vms.all[lib.XJS_GetContextOpaque(tls, cx)]
 	args := make(Args, argc)
 	for i := range args {
-		args[i] = vm.toGo(*at[value](argv + uintptr(i*valueSize)), 0)
+		v, ok := *at[value](argv + uintptr(i*valueSize)), true
+		if int(index) < len(vm.cfg.Funcs) {
+			args[i] = vm.toGo(v, 0)
+		} else if args[i], ok = vm.plain(v); !ok {
+			return undefined
+		}
 	}
 	v, err := vm.funcs[index](args)
 	if vm.broken != nil { // within a Call of the function
 		panic(vm.broken)
+	}
+	if vm.watch.calls++; vm.watch.calls > unwatchedCalls {
+		vm.watch.poll(leastForCalls)
 	}
 	if err == nil {
 		return vm.toJS(v)
