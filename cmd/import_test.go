@@ -45,6 +45,21 @@ func TestImportOrder(t *testing.T) {
 	}
 }
 
+// TestJavaScriptValuesSurvive: the commands cannot read the extension type of
+// actor/js/internal/value, but must keep its bytes.
+func TestJavaScriptValuesSurvive(t *testing.T) {
+	const set = `{"$raw":"xwRKkgyhYQ=="}`
+	object, server := "Map/import/"+rand.Text(), sharedCluster.get(t).server()
+	storage := `[{"key":"a","value":{"z":1,"tags":` + set + `}},{"key":"b","value":` + set + `}]`
+	importText(t, fmt.Sprintf(`{"object":%q,"storage":%s}`, object, storage)).want(t, 0)
+	for command, want := range map[string]string{"export": storage, "storage": set} {
+		o := runProgram(t, command, object, "--server", server)
+		if !strings.Contains(o.stdout, want) {
+			t.Errorf("%s: got %s%s, want %s", command, o.stdout, o.stderr, want)
+		}
+	}
+}
+
 // importText imports lines into the shared cluster.
 func importText(t *testing.T, lines string) outcome {
 	t.Helper()

@@ -43,7 +43,8 @@ func TestCasesMatchWorkerd(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, want := strings.Split(runCases(t, code, file), "\n"), strings.Split(string(b), "\n")
+			got := strings.Split(runCases(t, code, file), "\n")
+			want := strings.Split(string(b), "\n")
 			if len(got) != len(want) {
 				t.Fatalf("got %d lines, want %d:\n%s", len(got), len(want), strings.Join(got, "\n"))
 			}
@@ -118,8 +119,8 @@ func recordCases(t *testing.T, code []byte, file, transcript string) {
 	dir := t.TempDir()
 	write(filepath.Join(dir, "worker.js"), code)
 	write(filepath.Join(dir, "config"), fmt.Appendf(nil, casesConfig, file))
-	out, err := exec.CommandContext(t.Context(), *casesWorkerd, "test", filepath.Join(dir, "config")).
-		CombinedOutput()
+	cmd := exec.CommandContext(t.Context(), *casesWorkerd, "test", filepath.Join(dir, "config"))
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

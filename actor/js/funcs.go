@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/crypto"
+	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/internal/webapi"
 )
 
@@ -15,6 +16,7 @@ var pureFuncs = []map[string]engine.Func{
 	webapi.Funcs,
 	crypto.Funcs,
 	pureSocketFuncs,
+	value.Funcs,
 }
 
 // stepFunc is a function for JavaScript that works only within a step, and so not while the version

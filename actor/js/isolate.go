@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
@@ -60,7 +61,8 @@ func (iso *isolate) load() error {
 	}
 	v := iso.version
 	vm, err := engine.New(engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
-		Module: findModule, Failure: failureOf}, runtimeModule("main.js"))
+		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf},
+		runtimeModule("main.js"))
 	var exports any
 	if iso.vm = vm; err == nil {
 		err = vm.Step(loadTime, "configure", v.configuration()...)

@@ -125,6 +125,8 @@ func TestBundles(t *testing.T) {
 			files: files{"node_modules/p/package.json": `{"browser": {"os": false}}`,
 				"node_modules/p/index.js": `let fs = "none"; try { fs = require("fs") } catch {}
 					module.exports = [typeof Buffer, fs, typeof require("os")]`}},
+		"node:crypto brings Buffer": {want: "b", files: unenvIn("node_modules/unenv", nil),
+			code: `import { randomBytes } from "node:crypto"; result = randomBytes(0)`},
 		"Buffer without unenv": {want: "Buffer is not defined: it comes from the package unenv",
 			code: `try { Buffer.from("") } catch (e) { result = e.message }`},
 		"package.json": {want: "object,1,",

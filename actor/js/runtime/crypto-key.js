@@ -104,7 +104,8 @@ export function lengthOf({ name, kind }, p) {
       `Generated AES key length must be 128, 192, or 256 bits but requested ${bits}.`)
   }
   return bits ||
-    fail("OperationError", "HMAC key length must be a non-zero unsigned long integer (requested 0).")
+    fail("OperationError",
+      "HMAC key length must be a non-zero unsigned long integer (requested 0).")
 }
 
 /**
@@ -113,7 +114,8 @@ export function lengthOf({ name, kind }, p) {
  */
 export function generateKey(algorithm, params, extractable, list) {
   if (algorithm.kind === "KDF") {
-    fail("NotSupportedError", `Unrecognized key generation algorithm "${algorithm.name}" requested.`)
+    fail("NotSupportedError",
+      `Unrecognized key generation algorithm "${algorithm.name}" requested.`)
   }
   const purpose = purposeOf(algorithm, params), usages = readUsages(list, algorithm)
   if (isSecret(algorithm)) {
@@ -226,11 +228,14 @@ export function exportKey(format, key) {
         Object.fromEntries(host.exportKey(format, type === "private", data)),
     }
   }
-  if (format === "raw") return secret ? data.slice(0) : host.exportKey(format, type === "private", data)
+  if (format === "raw") {
+    return secret ? data.slice(0) : host.exportKey(format, type === "private", data)
+  }
   if (secret || (format !== "spki" && format !== "pkcs8")) {
     fail("NotSupportedError", `Unimplemented key export format "${format}".`)
   }
   const wanted = format === "spki" ? "public" : "private"
   return type === wanted ? data.slice(0) :
-    fail("InvalidAccessError", `Asymmetric ${format} export requires ${wanted} key (not "${type}").`)
+    fail("InvalidAccessError",
+      `Asymmetric ${format} export requires ${wanted} key (not "${type}").`)
 }

@@ -140,7 +140,8 @@ export class SubtleCrypto {
   async wrapKey(format, wrapped, cryptoKey, identifier) {
     const [algorithm, params, key] = use("wrapKey", identifier, cryptoKey, 3)
     const data = exportKey(`${format}`, keyArgument(wrapped, "wrapKey", 2))
-    return algorithm.crypt(params, key, format === "jwk" ? encode(JSON.stringify(data)) : data, true)
+    const plain = format === "jwk" ? encode(JSON.stringify(data)) : data
+    return algorithm.crypt(params, key, plain, true)
   }
 
   /**

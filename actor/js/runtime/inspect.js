@@ -94,14 +94,15 @@ function showObject(value, w) {
     if (typeof shown === "string") return shown.replaceAll("\n", `\n${" ".repeat(w.indent)}`)
     if (shown !== value) return show(shown, w)
   }
-  const { name = "", base = "", list = false, size = 0, items, more = [] } = describe(value, type, w)
+  const { name = "", base = "", list = false, size = 0, items, more = [] } =
+    describe(value, type, w)
   /** @type {(string | symbol)[]} */
   let names = ArrayBuffer.isView(value) || value instanceof String || size > VALUES ? [] :
     Reflect.ownKeys(value).filter((n) => getOwnPropertyDescriptor(value, n)?.enumerable)
   if (list) names = names.filter((n) => typeof n === "symbol" || !/^(0|[1-9]\d*)$/.test(n))
   if (value instanceof Error) {
-    names = names.filter((n) => !(n === "name" || n === "message" || n === "stack") ||
-      !base.includes(value[n]))
+    names = names.filter((n) => n !== "stack" &&
+      !((n === "name" || n === "message") && base.includes(value[n])))
   }
   names.push(...more.filter((n) => !names.includes(n)))
   const [open, close] = list ? [`${name}[`, "]"] : [`${name}{`, "}"]
@@ -127,15 +128,16 @@ function showObject(value, w) {
 }
 
 /**
- * Says what an object shows besides its enumerable properties: a name before its brackets, or a base
- * that may stand without them; its items; and more properties.
+ * Says what an object shows besides its enumerable properties: a name before its brackets, or a
+ * base that may stand without them; its items; and more properties.
  * @param {any} value @param {string | null} type @param {Walk} w
  * @returns {{name?: string, base?: string, list?: boolean, size?: number, items?: () => string[],
  *   more?: (string | symbol)[]}}
  */
 function describe(value, type, w) {
   if (Array.isArray(value) || (ArrayBuffer.isView(value) && !(value instanceof DataView))) {
-    const size = /** @type {any} */ (value).length, name = type === "Array" ? "" : `${type}(${size}) `
+    const size = /** @type {any} */ (value).length
+    const name = type === "Array" ? "" : `${type}(${size}) `
     return { name, list: true, size, items: () => showItems(value, w) }
   }
   if (value instanceof Map || value instanceof Set) {
@@ -150,8 +152,10 @@ function describe(value, type, w) {
   if (value instanceof RegExp) return { base: String(value) }
   if (value instanceof Date) return { base: isNaN(+value) ? "Invalid Date" : value.toISOString() }
   if (value instanceof ArrayBuffer) {
-    const size = value.byteLength, rest = size > ITEMS ? ` ... ${count(size - ITEMS, "more byte")}` : ""
-    const hex = Array.from(new Uint8Array(value.slice(0, ITEMS)), (b) => (256 + b).toString(16).slice(1))
+    const size = value.byteLength
+    const rest = size > ITEMS ? ` ... ${count(size - ITEMS, "more byte")}` : ""
+    const hex = Array.from(new Uint8Array(value.slice(0, ITEMS)),
+      (byte) => (256 + byte).toString(16).slice(1))
     const items = () => [`[Uint8Contents]: <${hex.join(" ")}${rest}>`, `byteLength: ${size}`]
     return { name: `${type} `, size: 1, items }
   }
@@ -174,7 +178,8 @@ function describe(value, type, w) {
   }
   const getters = []
   for (let at = getPrototypeOf(value); at && at !== Object.prototype; at = getPrototypeOf(at)) {
-    getters.push(...Object.getOwnPropertyNames(at).filter((n) => getOwnPropertyDescriptor(at, n)?.get))
+    const names = Object.getOwnPropertyNames(at)
+    getters.push(...names.filter((n) => getOwnPropertyDescriptor(at, n)?.get))
   }
   return { name, more: getters }
 }

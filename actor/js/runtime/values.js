@@ -2,11 +2,12 @@
 // internal/value/README.md has the kinds of trees and their fields.
 import { Blob, blobBytes, File } from "./blob.js"
 import { DOMException } from "./exception.js"
-import { describe, unsupported } from "./host.js"
+import { describe, host, unsupported } from "./host.js"
 
 const LIST = 0, OBJECT = 1, BYTES = 2, DATE = 3, UNDEFINED = 4, BIGINT = 5, SHARED = 8
 const REFERENCE = 9, SPARSE = 10, MAP = 11, SET = 12, REGEXP = 13, BUFFER = 14, VIEW = 15
-const BOXED = 16, INVALID_DATE = 17, ERROR = 18, HEADERS = 19, BLOB = 20, INTEGER = -1
+const BOXED = 16, INVALID_DATE = 17, ERROR = 18, HEADERS = 19, BLOB = 20
+const INTEGER = -1, READY = -2
 
 const DEEPEST = 1000
 
@@ -55,7 +56,7 @@ const refusal = (type) => cloneError(
 export function pack(value, plain = false, rpc = false) {
   const type = typeof value
   if (type === "number" || type === "string" || type === "boolean" || value === null) return value
-  return packWith(value, { plain, rpc, lossy: false, seen: new Map() })
+  return host.packPlain(value) ?? packWith(value, { plain, rpc, lossy: false, seen: new Map() })
 }
 
 /**
@@ -89,7 +90,8 @@ function packAny(value, p, depth) {
   if (isArray(value)) {
     const { length } = value, names = keys(value)
     // Indexes come first. So if the last name is the last index, there is no hole and no more.
-    if (p.plain || (names.length === length && (!length || names[length - 1] === `${length - 1}`))) {
+    const dense = names.length === length && (!length || names[length - 1] === `${length - 1}`)
+    if (dense || p.plain) {
       node[0] = LIST
       for (let i = 0; i < length; i++) {
         const item = value[i]
@@ -99,7 +101,7 @@ function packAny(value, p, depth) {
     } else {
       node[0] = SPARSE
       node[1] = length
-      for (const name of names) node.push(name, packAny(value[name], p, depth))
+      for (const name of names) node.push(name, packAny(Reflect.get(value, name), p, depth))
     }
   } else if (getPrototypeOf(value) === objectPrototype || !packSpecial(value, node, p, depth)) {
     const names = keys(value)
@@ -200,7 +202,8 @@ function packView(view, node, p, depth) {
     node.push(BYTES, view)
     if (!p.plain) (p.buffers ??= new Map()).set(buffer, [view, node])
   } else if (!p.plain) {
-    node.push(VIEW, name, view.byteOffset, view.length ?? view.byteLength, packAny(buffer, p, depth))
+    node.push(VIEW, name, view.byteOffset, view.length ?? view.byteLength,
+      packAny(buffer, p, depth))
   } else if (name === "DataView") {
     node.push(BYTES, new Uint8Array(buffer, view.byteOffset, view.byteLength))
   } else {
@@ -210,8 +213,8 @@ function packView(view, node, p, depth) {
 }
 
 /**
- * Makes an earlier Uint8Array a view of the buffer whose tree is later. The two trees change places,
- * because a reference must follow what it refers to.
+ * Makes an earlier Uint8Array a view of the buffer whose tree is later. The two trees change
+ * places, because a reference must follow what it refers to.
  * @param {Uint8Array} view @param {any[]} earlier @param {any[]} later @param {Packing} p
  */
 function shareBuffer(view, earlier, later, p) {
@@ -248,9 +251,9 @@ function clones(object, key) {
 
 /** The classes of the runtime that are no globals. */
 const internal = new Set(["DurableObjectId", "DurableObjectNamespace", "DurableObjectState",
-  "DurableObjectStorage", "DurableObjectTransaction", "DurableObjectStub", "SqlStorage"])
-/** What the original passes by reference or as a stream. */
-const remote = new Set(["DurableObjectStub", "Fetcher", "RpcTarget", "ReadableStream",
+  "DurableObjectStorage", "DurableObjectTransaction", "DurableObject", "SqlStorage"])
+/** What the original passes by reference or as a stream. A stub has the name DurableObject. */
+const remote = new Set(["DurableObject", "Fetcher", "RpcTarget", "ReadableStream",
   "WritableStream", "Request", "Response", "AbortSignal"])
 
 /**
@@ -302,7 +305,9 @@ function define(on, name, value, enumerable) {
  * @returns {any}
  */
 export function unpack(tree) {
-  return typeof tree !== "object" || tree === null ? tree : unpackAny(tree, [], -1)
+  if (typeof tree !== "object" || tree === null) return tree
+  if (tree[0] === READY) return tree[1]
+  return isArray(tree) ? unpackAny(tree, [], -1) : unpack(host.decodeValue(tree))
 }
 
 /**
@@ -395,7 +400,8 @@ function createError(type, name, message, stack) {
  * @returns {T}
  */
 export function structuredClone(value, options = undefined) {
-  const moved = [...(options?.transfer ?? [])]
+  if (!options?.transfer) return host.copyPlain(value) ?? unpack(pack(value))
+  const moved = [...options.transfer]
   for (const buffer of moved) {
     if (!(buffer instanceof ArrayBuffer)) throw cloneError("Object is not transferable")
     attached(buffer)

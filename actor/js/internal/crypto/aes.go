@@ -33,8 +33,8 @@ func aesGCM(a engine.Args) (any, error) {
 	case a.Bool(0):
 		return gcm.Seal(nil, iv, data, more)[:len(data)+tag], nil
 	case len(data) < tag:
-		return nil, failed("Ciphertext length of %d bits must be greater than or equal to the size "+
-			"of the AES-GCM tag length of %d bits.", 8*len(data), bits)
+		return nil, failed("Ciphertext length of %d bits must be greater than or equal to the "+
+			"size of the AES-GCM tag length of %d bits.", 8*len(data), bits)
 	case tag == gcm.Overhead():
 		if plain, err := gcm.Open(nil, iv, data, more); err == nil {
 			return plain, nil

@@ -74,7 +74,8 @@ func hmacSum(a engine.Args) (any, error) {
 }
 
 // maxRounds bounds the iterations of PBKDF2, times the blocks of its result, to seconds of work.
-// Cloudflare allows 100,000 iterations, and workerd any number; password hashes use about a million.
+// Cloudflare allows 100,000 iterations, and workerd any number; password hashes use about a
+// million.
 const maxRounds = 10_000_000
 
 // derivePBKDF2 takes a hash, a password, a salt, the iterations, and a number of bytes.

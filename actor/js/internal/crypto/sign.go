@@ -11,8 +11,8 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// signing is what sign and verify take: the key's DER, the data, a hash unless the key is for Ed25519,
-// and the bytes of the salt for RSA-PSS.
+// signing is what sign and verify take: the key's DER, the data, a hash unless the key is for
+// Ed25519, and the bytes of the salt for RSA-PSS.
 type signing struct {
 	key    any
 	digest []byte // for Ed25519, the data

@@ -13,6 +13,11 @@ import (
 // Decode returns the tree of one msgpack value, which Encode or actor.Marshal has written. Empty
 // input is null, as for actor.Raw. The tree's bytes are parts of b.
 func Decode(b []byte) (tree any, err error) {
+	tree, err = decodeTree(b)
+	return forEngine(tree), err
+}
+
+func decodeTree(b []byte) (tree any, err error) {
 	if len(b) == 0 {
 		return nil, nil
 	}

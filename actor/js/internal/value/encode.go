@@ -12,6 +12,9 @@ import (
 
 // Encode returns the msgpack of a tree.
 func Encode(tree any) ([]byte, error) {
+	if b, ok := tree.([]byte); ok {
+		return b, nil
+	}
 	e := encoder{out: make([]byte, 0, 64)}
 	if err := e.value(tree, 0); err != nil {
 		return nil, err

@@ -28,7 +28,7 @@ func FromJSON(b []byte) (tree any, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the JSON: %w", err)
 	}
-	return tree, nil
+	return forEngine(tree), nil
 }
 
 func parse(d *json.Decoder, depth int) (any, error) {
@@ -64,9 +64,15 @@ func parse(d *json.Decoder, depth int) (any, error) {
 
 // ToJSON returns a tree as JSON.stringify writes its value, but for what that would lose: bytes are
 // base64 as in Go, a BigInt is a number, a Set is a list, a Map is a list of pairs, a RegExp is its
-// text, and an error is its name and message. The tree must have no references: see plain in values.js.
-func ToJSON(tree any) ([]byte, error) {
-	out, err := appendJSON(make([]byte, 0, 64), tree, 0)
+// text, and an error is its name and message. The tree must have no references: see plain in
+// values.js.
+func ToJSON(tree any) (out []byte, err error) {
+	if b, ok := tree.([]byte); ok {
+		if tree, err = decodeTree(b); err != nil {
+			return nil, err
+		}
+	}
+	out, err = appendJSON(make([]byte, 0, 64), tree, 0)
 	if err != nil {
 		return nil, fmt.Errorf("cannot write the value as JSON: %w", err)
 	}

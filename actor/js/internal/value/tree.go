@@ -29,6 +29,7 @@ const (
 	kindBlob        = 20
 
 	kindInteger = -1 // a BigInt for a reader in Go; msgpack has it as an integer
+	kindReady   = -2 // plain data that the engine builds; only Decode and FromJSON make it
 )
 
 // shapes has the fields of each kind in the extension: s is a string, n a whole number that is not
@@ -77,7 +78,7 @@ const (
 	// Package actor refuses msgpack that is nested deeper than 100, but does not look into an
 	// extension. So lists and maps below plainDepth go into one. The rest is left for envelopes.
 	plainDepth = 90
-	// maxDepth bounds Go's stack. It is above what values.js makes, at three levels for each of its.
+	// maxDepth bounds Go's stack. A level in values.js takes up to three here.
 	maxDepth = 4000
 
 	maxSafe = 1<<53 - 1 // above it, a float64 cannot hold every integer

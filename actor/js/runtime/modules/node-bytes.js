@@ -50,7 +50,8 @@ function toText(bytes, encoding) {
   const to = canonical(encoding)
   if (to === "utf8") return decode(bytes, true)
   if (to !== "latin1" && to !== "utf16le") return host.textFromBytes(bytes, to)
-  const units = to === "latin1" ? bytes : new Uint16Array(bytes.slice().buffer, 0, bytes.length >> 1)
+  const units = to === "latin1" ? bytes :
+    new Uint16Array(bytes.slice().buffer, 0, bytes.length >> 1)
   return Array.from(units, (unit) => String.fromCharCode(unit)).join("")
 }
 

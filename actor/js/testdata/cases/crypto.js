@@ -8,7 +8,8 @@ const RSA = { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256", modulusLength: 1024,
   publicExponent: new Uint8Array([1, 0, 1]) }
 const PBKDF2 = { name: "PBKDF2", hash: "SHA-256", salt: bytes(8), iterations: 2 }
 const HKDF = { name: "HKDF", hash: "SHA-256", salt: bytes(8), info: bytes(0) }
-const SIGN = ["sign", "verify"], CRYPT = ["encrypt", "decrypt"], DERIVE = ["deriveBits", "deriveKey"]
+const SIGN = ["sign", "verify"], CRYPT = ["encrypt", "decrypt"]
+const DERIVE = ["deriveBits", "deriveKey"]
 
 const raw = (algorithm, usages, n = 16, extractable = true) =>
   subtle.importKey("raw", bytes(n), algorithm, extractable, usages)
@@ -16,7 +17,8 @@ const pair = (algorithm, usages = SIGN) => subtle.generateKey(algorithm, true, u
 const looks = (key) => [key.type, key.extractable, key.algorithm, key.usages]
 const both = ({ publicKey, privateKey }) => [looks(publicKey), looks(privateKey)]
 const oct = (more, algorithm = HMAC, usages = SIGN) =>
-  subtle.importKey("jwk", { kty: "oct", k: "AAECAwQFBgcICQoLDA0ODw", ...more }, algorithm, true, usages)
+  subtle.importKey("jwk", { kty: "oct", k: "AAECAwQFBgcICQoLDA0ODw", ...more }, algorithm, true,
+    usages)
 const derive = async (algorithm, length) =>
   hex(await subtle.deriveBits(algorithm, await raw(algorithm.name, DERIVE, 8, false), length))
 const encrypt = async (algorithm, n = 3) =>
@@ -27,7 +29,8 @@ const jwkOf = async (algorithm, side) => subtle.exportKey("jwk", (await pair(alg
 const fields = (jwk) => Object.entries(jwk).filter(([, v]) => v !== undefined).map(([name, v]) =>
   /^(kty|alg|crv|ext|key_ops|k)$/.test(name) ? `${name}=${v}` : name).sort().join(" ")
 /** Imports a key that was exported and then changed. */
-const changed = async (algorithm, side, change, usages = [side === "publicKey" ? "verify" : "sign"]) =>
+const changed = async (algorithm, side, change,
+  usages = [side === "publicKey" ? "verify" : "sign"]) =>
   looks(await subtle.importKey("jwk", { ...await jwkOf(algorithm, side), ...change }, algorithm,
     true, usages))
 const reimport = async (from, side, format, to, usages) => looks(await subtle.importKey(format,
@@ -92,10 +95,12 @@ export default {
   "raw from text": () => subtle.importKey("raw", "secret", HMAC, true, SIGN),
   "JWK from bytes": () => subtle.importKey("jwk", bytes(1), HMAC, true, SIGN),
 
-  "HMAC": async () => looks(await raw({ name: "hmac", hash: { name: "sha-1" } }, [...SIGN, "sign"])),
+  "HMAC": async () =>
+    looks(await raw({ name: "hmac", hash: { name: "sha-1" } }, [...SIGN, "sign"])),
   "HMAC generated": () => Promise.all([HMAC, { ...HMAC, hash: "SHA-384" }, { ...HMAC, length: 40 }]
     .map(async (algorithm) => looks(await subtle.generateKey(algorithm, false, SIGN)))),
-  "the order of usages": async () => (await raw("AES-GCM", ["wrapKey", "decrypt", "encrypt"])).usages,
+  "the order of usages": async () =>
+    (await raw("AES-GCM", ["wrapKey", "decrypt", "encrypt"])).usages,
   "HMAC generated with no bits": () => subtle.generateKey({ ...HMAC, length: 0 }, true, SIGN),
   "HMAC without a hash": () => raw("HMAC", SIGN),
   "HMAC with an empty key": () => raw(HMAC, SIGN, 0),
@@ -153,7 +158,8 @@ export default {
 
   "PBKDF2": async () => looks(await raw("PBKDF2", DERIVE, 0, false)),
   "PBKDF2 that is extractable": () => raw("PBKDF2", DERIVE),
-  "PBKDF2 from JWK": () => subtle.importKey("jwk", { kty: "oct", k: "AA" }, "PBKDF2", false, DERIVE),
+  "PBKDF2 from JWK": () => subtle.importKey("jwk", { kty: "oct", k: "AA" }, "PBKDF2", false,
+    DERIVE),
   "PBKDF2 generated": () => subtle.generateKey("PBKDF2", false, DERIVE),
   "PBKDF2 of no bits": () => derive(PBKDF2, 0),
   "PBKDF2 of 12 bits": () => derive(PBKDF2, 12),
@@ -186,7 +192,8 @@ export default {
   "ECDSA with the public key": async () => subtle.sign(EC, (await pair(EC)).publicKey, bytes(1)),
   "ECDSA with a short signature": async () =>
     subtle.verify(EC, (await pair(EC)).publicKey, bytes(7), bytes(1)),
-  "ECDSA as JWK": async () => [await jwkOf(EC, "publicKey"), await jwkOf(EC, "privateKey")].map(fields),
+  "ECDSA as JWK": async () =>
+    [await jwkOf(EC, "publicKey"), await jwkOf(EC, "privateKey")].map(fields),
   "ECDSA private as raw": () => reimport(EC, "privateKey", "raw", EC, ["sign"]),
   "ECDSA private as SPKI": () => reimport(EC, "privateKey", "spki", EC, ["sign"]),
   "ECDSA public as PKCS #8": () => reimport(EC, "publicKey", "pkcs8", EC, ["verify"]),

@@ -16,7 +16,8 @@ export function show(v, seen = new Map()) {
   if (v instanceof RegExp) return `${v}@${v.lastIndex}`
   if (v.valueOf && v.valueOf() !== v) return `${type}(${show(v.valueOf())})`
   const names = Object.keys(v).filter((name) => name !== "stack")
-  const entries = names.map((name) => `${JSON.stringify(name).slice(1, -1)}: ${show(v[name], seen)}`)
+  const entries = names.map((name) =>
+    `${JSON.stringify(name).slice(1, -1)}: ${show(v[name], seen)}`)
   if (v instanceof Error) return `${type}(${all([v.name, v.message])}){${entries.join(", ")}}`
   if (!Array.isArray(v)) return `${type === "Object" ? "" : type}{${entries.join(", ")}}`
   return names.length === v.length && names.every((name, i) => name === `${i}`)

@@ -43,7 +43,8 @@ export const values = {
     const all = bytes(2)
     return [all, all, all.buffer, all.buffer]
   },
-  "the same twice": () => [{}, [], new Date(1), bytes(1), new Map(), /a/, new Error("a")].map(twice),
+  "the same twice": () =>
+    [{}, [], new Date(1), bytes(1), new Map(), /a/, new Error("a")].map(twice),
   "cycles": () => [itself({}, (o) => (o.o = o)), itself([], (a) => a.push([a])),
     itself(new Map(), (m) => m.set(m, m)), itself(new Set(), (s) => s.add(s))],
   "errors": () => [new Error(), new TypeError("a", { cause: new URIError("b") }),
@@ -57,7 +58,8 @@ export const values = {
     }
   },
   "a getter": () => ({ get a() { return 1 }, [Symbol("b")]: 2 }),
-  "classes that extend built-in ones": () => [new (class extends Map {})(), new (class extends Array {})()],
+  "classes that extend built-in ones": () =>
+    [new (class extends Map {})(), new (class extends Array {})()],
   "Headers": () => new Headers([["b", "1"], ["set-cookie", "a"], ["set-cookie", "b"]]),
   "an instance": () => new Spot(),
   "no prototype": () => Object.assign(Object.create(null), { a: 1 }),

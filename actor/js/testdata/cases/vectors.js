@@ -27,7 +27,8 @@ const published = [
   // RFC 5869, case 3
   { method: "deriveBits", key: "0b".repeat(22),
     algorithm: { name: "HKDF", hash: "SHA-256", salt: "", info: "" },
-    result: "8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d9d201395faa4b61a96c8" },
+    result: "8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d" +
+      "9d201395faa4b61a96c8" },
   // The specification of GCM, case 2
   { method: "encrypt", algorithm: { name: "AES-GCM", iv: "00".repeat(12) }, key: "00".repeat(16),
     data: "00".repeat(16),
@@ -42,13 +43,15 @@ const published = [
 ]
 
 const damaged = (text) => bytes(text).map((byte, i) => i === 0 ? byte ^ 1 : byte)
-const secret = (row, ...usages) => subtle.importKey("raw", bytes(row.key), row.algorithm, false, usages)
+const secret = (row, ...usages) => subtle.importKey("raw", bytes(row.key), row.algorithm, false,
+  usages)
 
 /** Imports a key from each format, and checks that it is exported in each as it was. */
 async function keys(formats, algorithm, usages, check) {
   const all = []
   for (const [from, data] of Object.entries(formats)) {
-    const key = await subtle.importKey(from, from === "jwk" ? data : bytes(data), algorithm, true, usages)
+    const key = await subtle.importKey(from, from === "jwk" ? data : bytes(data), algorithm, true,
+      usages)
     for (const [to, want] of Object.entries(formats)) {
       const got = await subtle.exportKey(to, key)
       check(`${from} to ${to}`, to !== "jwk" ? hex(got) === want :
@@ -78,14 +81,16 @@ const methods = {
     check("encrypt", hex(await subtle.encrypt(params, key, bytes(row.data))) === row.result)
     check("decrypt", hex(await subtle.decrypt(params, key, bytes(row.result))) === row.data)
     if (params.name !== "AES-GCM") return
-    check("damage", await subtle.decrypt(params, key, damaged(row.result)).then(() => false, () => true))
+    const attempt = subtle.decrypt(params, key, damaged(row.result))
+    check("damage", await attempt.then(() => false, () => true))
   },
   async pair(row, params, check) {
     const ecdh = params.name === "ECDH", data = bytes(row.data)
     const open = await keys(row.public, params, ecdh ? [] : ["verify"], check)
     for (const key of await keys(row.private, params, [ecdh ? "deriveBits" : "sign"], check)) {
       if (ecdh) {
-        check("bits", hex(await subtle.deriveBits({ ...params, public: open[0] }, key)) === row.result)
+        const bits = await subtle.deriveBits({ ...params, public: open[0] }, key)
+        check("bits", hex(bits) === row.result)
         continue
       }
       const signature = await subtle.sign(params, key, data)

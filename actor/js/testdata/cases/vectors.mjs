@@ -22,17 +22,19 @@ for (const hash of hashes) {
   await add("deriveBits", { name: "HKDF", hash, salt: random(5), info: random(3) }, 7, 0)
 }
 for (const [i, tagLength] of [32, 64, 96, 104, 112, 120, 128].entries()) {
-  await add("encrypt", { name: "AES-GCM", iv: random(12 + 2 * i), additionalData: random(i), tagLength },
-    16 + 8 * (i % 3), 7 * i)
+  await add("encrypt", { name: "AES-GCM", iv: random(12 + 2 * i), additionalData: random(i),
+    tagLength }, 16 + 8 * (i % 3), 7 * i)
 }
 for (const n of [0, 15, 16, 33]) await add("encrypt", { name: "AES-CBC", iv: random(16) }, 32, n)
 
 const exported = async (key, formats) => Object.fromEntries(await Promise.all(formats.map(
-  async (f) => [f, f === "jwk" ? await subtle.exportKey(f, key) : text(await subtle.exportKey(f, key))])))
+  async (f) => [f, f === "jwk" ? await subtle.exportKey(f, key) :
+    text(await subtle.exportKey(f, key))])))
 const rsa = { modulusLength: 1024, publicExponent: new Uint8Array([1, 0, 1]) }
 
 for (const algorithm of [
-  ...["P-256", "P-384", "P-521"].map((namedCurve, i) => ({ name: "ECDSA", namedCurve, hash: hashes[i + 1] })),
+  ...["P-256", "P-384", "P-521"].map((namedCurve, i) =>
+    ({ name: "ECDSA", namedCurve, hash: hashes[i + 1] })),
   { name: "Ed25519" },
   { name: "RSASSA-PKCS1-v1_5", hash: "SHA-256" },
   { name: "RSA-PSS", hash: "SHA-384", saltLength: 20 },
@@ -40,12 +42,15 @@ for (const algorithm of [
 ]) {
   const ecdh = algorithm.name === "ECDH", data = random(9)
   const { publicKey, privateKey } =
-    await subtle.generateKey({ ...rsa, ...algorithm }, true, ecdh ? ["deriveBits"] : ["sign", "verify"])
+    await subtle.generateKey({ ...rsa, ...algorithm }, true, ecdh ? ["deriveBits"] :
+      ["sign", "verify"])
   rows.push({
     method: "pair", algorithm, data,
-    public: await exported(publicKey, ["jwk", "spki", ...algorithm.name.startsWith("RSA") ? [] : ["raw"]]),
+    public: await exported(publicKey, ["jwk", "spki", ...algorithm.name.startsWith("RSA") ? [] :
+      ["raw"]]),
     private: await exported(privateKey, ["jwk", "pkcs8"]),
-    result: text(await (ecdh ? subtle.deriveBits({ ...algorithm, public: publicKey }, privateKey, null)
+    result: text(await (ecdh ? subtle.deriveBits({ ...algorithm, public: publicKey }, privateKey,
+      null)
       : subtle.sign(algorithm, privateKey, Buffer.from(data, "hex")))),
   })
 }
