@@ -9,13 +9,15 @@ import (
 	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
+
+	"github.com/ringfence/ringfence/node/deploy"
 )
 
-// The limits of a version's assets.
+// A deployment checks these limits too. Here they keep a wrong directory from filling the memory.
 const (
-	maxAssets     = 20_000
-	maxAssetSize  = 25 << 20
-	maxAssetsSize = 256 << 20
+	maxAssets     = deploy.MaxAssets
+	maxAssetSize  = deploy.MaxAsset
+	maxAssetsSize = deploy.MaxAssetsBytes
 )
 
 const ignoreFile = ".assetsignore"

@@ -14,6 +14,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/evanw/esbuild/pkg/api"
+
+	"github.com/ringfence/ringfence/node/deploy"
 )
 
 // codeOptions say how to bundle. The exported fields are the Options of deploy.Sources, so they are
@@ -81,9 +83,6 @@ type metaImport struct {
 	External       bool
 }
 
-// maxBundle is the limit of a version's code.
-const maxBundle = 32 << 20
-
 func newOutput(r api.BuildResult) (*output, error) {
 	out := &output{}
 	for _, f := range r.OutputFiles {
@@ -94,9 +93,9 @@ func newOutput(r api.BuildResult) (*output, error) {
 			out.sourceMap = f.Contents
 		}
 	}
-	if len(out.code) > maxBundle {
+	if len(out.code) > deploy.MaxFile {
 		return nil, fmt.Errorf("cannot bundle the project: its code has more than %d MiB; "+
-			"make large files assets", maxBundle>>20)
+			"make large files assets", deploy.MaxFile>>20)
 	}
 	return out, json.Unmarshal([]byte(r.Metafile), &out.meta)
 }
