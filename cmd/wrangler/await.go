@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"errors"
+	"regexp"
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
@@ -26,7 +27,11 @@ func rebuild(o api.BuildOptions, lower bool, name func(string) string) (*output,
 		lowered := o
 		lowered.Supported = withoutAwait
 		if r := api.Build(lowered); len(r.Errors) == 0 {
-			return newOutput(r)
+			out, err := newOutput(r)
+			if err == nil {
+				out.code = markAsync(out.code)
+			}
+			return out, err
 		}
 	}
 	r := api.Build(o)
@@ -38,6 +43,32 @@ func rebuild(o api.BuildOptions, lower bool, name func(string) string) (*output,
 		return out, err
 	}
 	return out.lowerBelowTop()
+}
+
+// loweredHead matches a line up to the body of a lowered function: an arrow function, a function or
+// a method. The bundler moves all parameters but the simplest into the body.
+var loweredHead = regexp.MustCompile(`(\([^()]*\) => )$|(?:^|[ (\[{])` +
+	`((?:function(?: [^ (]+)?|#?[\pL\w$\\]+|"[^"]*"|\[[^\[\]]*\])\([^()]*\) \{\n *return )$`)
+
+// markAsync writes `async` in front of the lowered functions again. Libraries ask whether a function
+// is an AsyncFunction: without the mark, agents takes all methods for such, and makes each return a
+// promise. No line moves, so the source map still fits.
+func markAsync(code []byte) []byte {
+	const call = "__async("
+	var marked []byte
+	for part := range bytes.SplitAfterSeq(code, []byte(call)) {
+		before, found := bytes.CutSuffix(part, []byte(call))
+		start := bytes.LastIndexByte(before, '\n') + 1
+		if start > 0 && string(bytes.TrimSpace(before[start:])) == "return" {
+			start = bytes.LastIndexByte(before[:start-1], '\n') + 1
+		}
+		if m := loweredHead.FindSubmatchIndex(before[start:]); found && m != nil {
+			at := start + max(m[2], m[4])
+			marked, part = append(append(marked, part[:at]...), "async "...), part[at:]
+		}
+		marked = append(marked, part...)
+	}
+	return marked
 }
 
 // standIn has the length and the precedence of `await`.
@@ -67,5 +98,5 @@ func (out *output) lowerBelowTop() (*output, error) {
 			"supported by Ringfence together with node:async_hooks; move it into a function")
 	}
 	code := bytes.ReplaceAll(r.Code, []byte(standIn), []byte("await "))
-	return &output{code: code, sourceMap: r.Map, meta: out.meta}, nil
+	return &output{code: markAsync(code), sourceMap: r.Map, meta: out.meta}, nil
 }

@@ -33,6 +33,8 @@ export class Helper extends Agent<any, { count: number }> {
     stream.end("done")
   }
 
+  twice(n: number) { return n * 2 }
+
   note(text: string) { this.sql`insert into notes values (${text})` }
 
   onMessage(connection: any, message: string) { connection.send(`heard ${message}`) }
@@ -46,6 +48,8 @@ export class Helper extends Agent<any, { count: number }> {
       const { id, type } = await this.schedule("0 0 1 1 *", "note", text)
       return Response.json([type, this.getSchedules().length, await this.cancelSchedule(id)])
     }
+    case "twice":
+      return Response.json(this.twice(Number(text)))
     case "queue":
       return Response.json(typeof await this.queue("note", text))
     case "noted": {

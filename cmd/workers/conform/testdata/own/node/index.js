@@ -42,6 +42,23 @@ const cases = {
     for await (const n of (async function* () { await null; yield now() })()) seen.push(n, now())
     return seen
   }),
+  "async functions are known as such"() {
+    const AsyncFunction = Object.getPrototypeOf(async () => {}).constructor
+    class Kinds {
+      async method(a, b = 1) { return a + b }
+      static async shared({ a }) { return a }
+      async ["com" + "puted"]() {}
+      async größe() {}
+      async #hidden() {}
+      get hidden() { return this.#hidden }
+      field = async (...args) => args
+      plain() { return (async () => {})() }
+    }
+    async function declared() {}
+    const k = new Kinds(), literal = { async a() {}, async "b c"() {}, d: async function () {} }
+    return [k.method, Kinds.shared, k.computed, k.größe, k.hidden, k.field, declared,
+      ...Object.values(literal), k.plain, () => {}].map(fn => fn instanceof AsyncFunction)
+  },
   snapshots: () => [local.run(1, () => AsyncLocalStorage.snapshot())(now),
     local.run(2, () => AsyncLocalStorage.bind(now))(), local.run(3, () => AsyncResource.bind(now))()],
   "a body and a digest": () => local.run(1, async () => {
