@@ -16,13 +16,13 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// This file is an object's side of stub.fetch. runtime/fetch.js has the caller's.
+// This file is an object's side of stub.fetch. runtime/fetch-exchange.js has the caller's.
 
 const (
 	// replyBytes is the largest body that travels in the reply. A larger one is pulled.
 	replyBytes = 16 << 20
-	// pullTime is how long a pull waits before it returns nothing. So a caller that has died holds no
-	// event for long.
+	// pullTime is how long a pull waits before it returns nothing. So a caller that has died holds
+	// no event for long.
 	pullTime = 20 * time.Second
 	// unpulledTime is how long a stream stays open without a pull. It is less than the minute after
 	// which the host drops an idle object, so that the stream hears of its end.
@@ -36,9 +36,9 @@ type pulls struct {
 	unpulled *time.Timer
 }
 
-var errStreamLost = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Retryable: true,
-	Message: "The response has ended early, because its Durable Object has moved or was reset, or " +
-		"because nobody has read it for too long."}
+var errStreamLost = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun,
+	Retryable: true, Message: "The response has ended early, because its Durable Object has " +
+		"moved or was reset, or because nobody has read it for too long."}
 
 // serveFetch runs the object's fetch. The content has the method, URL, headers, body and cf.
 func (o *object) serveFetch(ctx context.Context, content any) (any, error) {
@@ -128,7 +128,8 @@ func decoded(a answer) answer {
 		return a
 	}
 	if z, err := gzip.NewReader(bytes.NewReader(bodyOf(a.body))); err == nil {
-		if b, err := io.ReadAll(io.LimitReader(z, replyBytes+1)); err == nil && len(b) <= replyBytes {
+		b, err := io.ReadAll(io.LimitReader(z, replyBytes+1))
+		if err == nil && len(b) <= replyBytes {
 			a.body, a.encoded = b, false
 		}
 	}
@@ -159,8 +160,8 @@ func (p *pipe) giveUp() {
 // servePull returns the next piece of a stream, and whether it is the last. The content has the
 // stream's number and secret, and whether to cancel it instead.
 //
-// A piece is taken in the event's turn, and leaves as its reply. So it passes the output gate, after
-// all that the object wrote before it. Otherwise a client could see what is lost later.
+// A piece is taken in the event's turn, and leaves as its reply. So it passes the output gate,
+// after all that the object wrote before it. Otherwise a client could see what is lost later.
 //
 // A pull is no event of the instance: it neither makes one, nor keeps one of an old version.
 func (o *object) servePull(ctx context.Context, content any) (any, error) {
@@ -206,8 +207,8 @@ func (p *pipe) cancel(ctx context.Context) (err error) {
 	return err
 }
 
-// nextPiece waits up to pullTime for a piece. It gives up when the shard is to move: a hand-over waits
-// for all events, and would keep every object of the shard waiting for one quiet stream.
+// nextPiece waits up to pullTime for a piece. It gives up when the shard is to move: a hand-over
+// waits for all events, and would keep every object of the shard waiting for one quiet stream.
 func (o *object) nextPiece(ctx context.Context, p *pipe) ([]byte, error) {
 	if err := p.resume(ctx); err != nil {
 		return nil, err

@@ -78,13 +78,13 @@ func (l *inlet) open(body io.Reader, closer io.Closer) {
 	})
 }
 
-// fetch is host.fetch. Its arguments are the operation, the inlet, the method, URL, headers and body,
-// and whether to leave the response's body encoded. The result is an answer, or the text of what went
-// wrong in the network.
+// fetch is host.fetch. Its arguments are the operation, the inlet, the method, URL, headers and
+// body, and whether to leave the response's body encoded. The result is an answer, or the text of
+// what went wrong in the network.
 //
 // The request leaves only when the object's earlier writes are durable, and its lease is valid.
-// Otherwise an owner that is cut off could tell the world of a write that is lost, or act at the same
-// time as its successor.
+// Otherwise an owner that is cut off could tell the world of a write that is lost, or act at the
+// same time as its successor.
 func (s *step) fetch(a engine.Args) (any, error) {
 	if s.sc.inTx {
 		return nil, errInTransaction
@@ -121,8 +121,8 @@ func (s *step) fetch(a engine.Args) (any, error) {
 }
 
 // connectionHeaders describe one connection, and net/http sets them.
-var connectionHeaders = []string{"Connection", "Content-Length", "Expect", "Host", "Keep-Alive", "Te",
-	"Trailer", "Transfer-Encoding", "Upgrade"}
+var connectionHeaders = []string{"Connection", "Content-Length", "Expect", "Host", "Keep-Alive",
+	"Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
 func outgoing(method, address, lines string, body []byte) (*http.Request, error) {
 	origin, path, query := splitURL(address)
@@ -146,9 +146,11 @@ func outgoing(method, address, lines string, body []byte) (*http.Request, error)
 	if req.Header["User-Agent"] == nil {
 		req.Header["User-Agent"] = []string{""} // or net/http sends its own
 	}
-	// Workers pass on the headers of browsers, and expect to read the body. We cannot decode Brotli.
+	// Workers pass on the headers of browsers, and expect to read the body. We cannot decode
+	// Brotli.
 	if accepted := req.Header.Values("Accept-Encoding"); accepted != nil {
-		left := slices.DeleteFunc(strings.Split(strings.Join(accepted, ","), ","), func(s string) bool {
+		all := strings.Split(strings.Join(accepted, ","), ",")
+		left := slices.DeleteFunc(all, func(s string) bool {
 			name, _, _ := strings.Cut(s, ";")
 			return strings.TrimSpace(name) == "br"
 		})
@@ -194,8 +196,8 @@ func (g *gunzipper) Read(p []byte) (_ int, err error) {
 	return g.z.Read(p)
 }
 
-// readInlet is host.readInlet. Its arguments are the operation and the inlet. The result has the next
-// piece and whether it is the last, or is the text of what went wrong in the network.
+// readInlet is host.readInlet. Its arguments are the operation and the inlet. The result has the
+// next piece and whether it is the last, or is the text of what went wrong in the network.
 func (s *step) readInlet(a engine.Args) (any, error) {
 	l := s.in.iso.inlet(a.Int(1))
 	if l == nil {
@@ -223,5 +225,5 @@ func (s *step) readInlet(a engine.Args) (any, error) {
 	return nil, nil
 }
 
-var errBodyGone = engine.Throw("Error", "cannot read the body: its request or object has ended, or "+
-	"nobody has read it for 5 minutes; read a body soon after its fetch")
+var errBodyGone = engine.Throw("Error", "cannot read the body: its request or object has ended, "+
+	"or nobody has read it for 5 minutes; read a body soon after its fetch")

@@ -8,9 +8,9 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// pipe carries the stream of a response from JavaScript to Go. The pump in runtime/serve.js fills it,
-// and pauses when it is full. The one reader takes what has gathered, and then resumes the pump. So a
-// slow reader slows the stream, and small chunks share a call.
+// pipe carries the stream of a response from JavaScript to Go. The pump in runtime/serve.js fills
+// it, and pauses when it is full. The one reader takes what has gathered, and then resumes the
+// pump. So a slow reader slows the stream, and small chunks share a call.
 type pipe struct {
 	in     *instance
 	number int

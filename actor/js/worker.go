@@ -35,13 +35,13 @@ type Response struct {
 	Socket handshake.End
 }
 
-// heldBody is the size from which a request's body stays in Go until the Worker reads it. Otherwise a
-// few uploads that nobody wants would fill the isolate's memory.
+// heldBody is the size from which a request's body stays in Go until the Worker reads it. Otherwise
+// a few uploads that nobody wants would fill the isolate's memory.
 const heldBody = 64 << 10
 
-// Fetch answers a request from the assets of a Program, or runs the fetch of its default export. The
-// text of an exception has the mapped stack. If ctx ends first, the handler is dropped. Calls to
-// objects have the values of ctx.
+// Fetch answers a request from the assets of a Program, or runs the fetch of its default export.
+// The text of an exception has the mapped stack. If ctx ends first, the handler is dropped. Calls
+// to objects have the values of ctx.
 func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) (*Response, error) {
 	if a := p.Assets; a != nil && (len(p.Code) == 0 || !assets.WorkerFirst(a, assetRequest(req))) {
 		return rt.asset(ctx, a, req)
@@ -92,8 +92,8 @@ func (in *instance) described(err error) error {
 	return err
 }
 
-// Stream is a body that the Worker is still making. It makes little more than Next has returned. One
-// goroutine may use it.
+// Stream is a body that the Worker is still making. It makes little more than Next has returned.
+// One goroutine may use it.
 type Stream struct {
 	r       *request
 	release func()

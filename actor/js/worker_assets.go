@@ -51,7 +51,8 @@ func (rt *Runtime) asset(ctx context.Context, a *program.Assets, r *Request) (*R
 	return resp, nil
 }
 
-// fetchAsset is host.fetchAsset, for the binding. Its arguments and its result are those of host.fetch.
+// fetchAsset is host.fetchAsset, for the binding. Its arguments and its result are those of
+// host.fetch.
 func (s *step) fetchAsset(a engine.Args) (any, error) {
 	op, err := s.begin(a)
 	if err != nil {
@@ -79,6 +80,6 @@ func (s *step) fetchAsset(a engine.Args) (any, error) {
 	return nil, nil
 }
 
-// wholeAsset is the largest asset that enters an isolate in one piece. A few downloads of a large one
-// would fill its memory.
+// wholeAsset is the largest asset that enters an isolate in one piece. A few downloads of a large
+// one would fill its memory.
 const wholeAsset = 256 << 10

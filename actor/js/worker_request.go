@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// request drives the instance of one request to the Worker. All its callbacks go to one scope, which
-// one goroutine runs at a time: first that of Fetch, then one of its own. So that goroutine knows when
-// nothing can come any more.
+// request drives the instance of one request to the Worker. All its callbacks go to one scope,
+// which one goroutine runs at a time: first that of Fetch, then one of its own. So that goroutine
+// knows when nothing can come any more.
 //
 // A request lives until its handler has returned, then while something holds it, and then for up to
 // lingerTime while promises of waitUntil are open.
@@ -35,12 +35,13 @@ const (
 
 var (
 	errRequestEnded = errors.New("the request has ended")
-	errHung         = errors.New("The Workers runtime canceled this request because it detected that " +
-		"your Worker's code had hung and would never generate a response.")
+	errHung         = errors.New("The Workers runtime canceled this request because it " +
+		"detected that your Worker's code had hung and would never generate a response.")
 )
 
-// hold keeps the request alive until release is called, which may happen more than once. Whoever holds
-// it, but for the response's stream, may also post callbacks: it does not count as hung meanwhile.
+// hold keeps the request alive until release is called, which may happen more than once. Whoever
+// holds it, but for the response's stream, may also post callbacks: it does not count as hung
+// meanwhile.
 func (r *request) hold() (release func()) {
 	r.holds.Add(1)
 	return sync.OnceFunc(func() { r.post(released) })
@@ -86,7 +87,8 @@ func (r *request) run(c callback, w *wait) error {
 	return err
 }
 
-// drive runs callbacks until until is closed. If until is nil, it runs them while the request is held.
+// drive runs callbacks until until is closed. If until is nil, it runs them while the request is
+// held.
 func (r *request) drive(ctx context.Context, until <-chan struct{}) error {
 	in := r.in
 	for waited := time.Duration(0); !closed(until) && (until != nil || r.holds.Load() > 0); {

@@ -25,8 +25,9 @@ type Config struct {
 	Hidden []string
 	// Pages serves every path outside /v1/. If it is nil, these paths return 404.
 	Pages http.Handler
-	// IsPage reports whether Pages also serves a request below /v1/, without any check of its sender.
-	// It is never asked about /v1/objects/, /v1/openapi.json and /v1/ringfence.js. Default: no.
+	// IsPage reports whether Pages also serves a request below /v1/, without any check of its
+	// sender. It is never asked about /v1/objects/, /v1/openapi.json and /v1/ringfence.js. Default:
+	// no.
 	IsPage func(*http.Request) bool
 	// Authenticate identifies the sender of a request to /v1/. Its error text is sent to the
 	// caller.

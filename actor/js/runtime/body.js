@@ -5,7 +5,7 @@ import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
 import { FormData, encodeForm, parseForm } from "./formdata.js"
 import { ReadableStream, isDisturbed } from "./streams.js"
 import { URLSearchParams } from "./url.js"
-import { expose, internalOnly, wellFormed } from "./webidl.js"
+import { INTERNAL, expose, wellFormed } from "./webidl.js"
 
 /** @typedef {string | Uint8Array<ArrayBuffer>} Whole bytes fill their buffer, and have one owner */
 
@@ -179,7 +179,7 @@ export class Body {
    * @param {Source | null} source
    */
   constructor(key, source) {
-    internalOnly(key)
+    if (key !== INTERNAL) throw new TypeError("Illegal constructor")
     this.#source = source
   }
 

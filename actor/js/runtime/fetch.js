@@ -1,11 +1,12 @@
-// fetch: of the network, of an object's stub, and of the assets. They differ only in their carrier.
+// fetch: of the network, of an object's stub, and of the assets. They differ only in their
+// exchange.
 import { onAbort } from "./abort.js"
-import { Source, chunkBytes, readAll } from "./body.js"
+import { Source, chunkBytes, readAll, sourceOf } from "./body.js"
 import { atob, encode } from "./encoding.js"
-import { headerIn, headersOf, linesOf, withDefault } from "./headers.js"
-import { begin, current, host, nextNumber, unsupported } from "./host.js"
-import { call } from "./namespace.js"
-import { cfText, describe, headerLines } from "./request.js"
+import { InletExchange, ObjectExchange } from "./fetch-exchange.js"
+import { headerIn, headersOf, linesOf } from "./headers.js"
+import { host, unsupported } from "./host.js"
+import { describe, headerLines, requestHead } from "./request.js"
 import { hasNoBody, isRedirect, makeResponse } from "./response.js"
 import { ReadableStream } from "./streams.js"
 import { URL } from "./url.js"
@@ -13,124 +14,29 @@ import { badArgument } from "./webidl.js"
 
 /**
  * @typedef {import("./request.js").Head} Head
- * @typedef {import("./body.js").Whole} Whole
- * @typedef {import("./namespace.js").Target} Target
+ * @typedef {import("./fetch-exchange.js").Exchange} Exchange
  */
 
-/**
- * One request under way.
- * @typedef {object} Exchange
- * @property {Promise<any[]>} answer see answer in fetch_head.go
- * @property {() => Promise<[ArrayBuffer, boolean]>} read the next piece, and whether it is the last
- * @property {() => void} close gives up the request or the body
- */
+const maxRedirects = 20
 
-/** @typedef {(head: Head, body: Whole | null) => Exchange} Carrier */
-
-/** Where WebSockets meet HTTP. */
-export const upgrades = {
-  /**
-   * Sends a request with Upgrade: websocket to an object, and returns the answer.
-   * @type {(target: Target, head: Head) => Promise<any[]>}
-   */
-  open() {
-    throw unsupported("A WebSocket")
-  },
-  /**
-   * Returns what crosses for the WebSocket of a handler's response.
-   * @type {(context: import("./host.js").Context, socket: any) => any}
-   */
-  pack() {
-    throw unsupported("A WebSocket")
-  },
-}
+/** A stream that never ends must not fill the isolate. This is the limit of a call. */
+const largestBody = 30 << 20
 
 const ignore = () => {}
 
-/** @param {Head} head */
-const isUpgrade = (head) => headerIn(headerLines(head), "upgrade")?.toLowerCase() === "websocket"
-
-/** @param {any} result of an operation: text if the network has failed */
-function arrived(result) {
-  if (typeof result !== "string") return result
-  throw Object.assign(new Error("Network connection lost.", { cause: result }), { retryable: true })
-}
-
 /**
- * @param {(...args: any[]) => any} start see fetch_out.go
- * @returns {Carrier}
- */
-const overInlet = (start) => (head, body) => {
-  if (start === host.fetch && isUpgrade(head)) throw unsupported("A WebSocket as a client")
-  const inlet = nextNumber()
-  let lines = headerLines(head)
-  if (head.cache) {
-    lines = withDefault(withDefault(lines, "cache-control", "no-cache"), "pragma", "no-cache")
-  }
-  return {
-    answer: begin(start, inlet, head.method, head.url, lines, body, !!head.raw).then(arrived),
-    read: () => begin(host.readInlet, inlet).then(arrived),
-    close: () => host.closeInlet(inlet),
-  }
-}
-
-/**
- * See fetch_object.go.
- * @param {Target} target
- * @param {Head} head
- * @param {Whole | null} body
- * @returns {Exchange}
- */
-function toObject(target, head, body) {
-  if (target.plain) throw new TypeError(`${target.cls} is a Go class, which has no fetch()`)
-  const context = current
-  /** @type {number[] | null} what names the stream, while it is open */
-  let stream = null
-  let closed = false
-  const forget = () => {
-    stream = null
-    context.pulled?.delete(close)
-  }
-  const close = () => {
-    closed = true
-    if (stream) call(target, "ringfence_pull", "s", [...stream, true]).catch(ignore)
-    forget()
-  }
-  const answer = isUpgrade(head) ? upgrades.open(target, head)
-    : call(target, "fetch", "f", [head.method, head.url, headerLines(head), body, cfText(head)])
-  return {
-    answer: answer.then((got) => {
-      stream = got[4]
-      if (closed) {
-        close()
-      } else if (stream && context.waitUntil) {
-        (context.pulled ??= new Set()).add(close)
-        host.linger()
-      }
-      return got
-    }),
-    async read() {
-      const piece = await call(target, "ringfence_pull", "s", [...stream ?? [], false])
-      if (piece[1]) forget()
-      return piece
-    },
-    close,
-  }
-}
-
-/**
- * Returns the stream of a body that is not complete. It reads one piece ahead, so a small body frees
- * its connection even if nobody wants it.
+ * Returns the stream of a body that is not complete. It reads one piece ahead, so a small body
+ * frees its connection even if nobody wants it.
  * @param {Exchange} exchange
  * @param {ArrayBuffer | null} first
  * @param {Head["signal"]} signal
  */
-function streamOf({ read, close }, first, signal) {
+function streamOf(exchange, first, signal) {
   let detach = ignore, open = true
   const end = () => {
     open = false
     detach()
-    close()
+    exchange.close()
   }
   return new ReadableStream({
     start(/** @type {any} */ controller) {
@@ -145,7 +51,7 @@ function streamOf({ read, close }, first, signal) {
     async pull(/** @type {any} */ controller) {
       try {
         let piece, last
-        do [piece, last] = await read()
+        do [piece, last] = await exchange.read()
         while (open && !last && piece.byteLength === 0)
         if (!open) return
         if (piece.byteLength > 0) controller.enqueue(new Uint8Array(piece))
@@ -161,63 +67,72 @@ function streamOf({ read, close }, first, signal) {
 }
 
 /**
- * Returns the answer, unless the signal comes first.
+ * Returns the reply, unless the signal comes first.
  * @param {Exchange} exchange
  * @param {NonNullable<Head["signal"]>} signal
- * @returns {Promise<any[]>}
+ * @returns {Promise<any>}
  */
-const unlessAborted = ({ answer, close }, signal) => new Promise((resolve, reject) => {
+const unlessAborted = (exchange, signal) => new Promise((resolve, reject) => {
   const detach = onAbort(signal, (reason) => {
     reject(reason)
-    close()
+    exchange.close()
+    exchange.reply.then((late) => { // it may have opened a stream
+      exchange.accept(late)
+      exchange.close()
+    }).catch(ignore)
   })
-  answer.then(resolve, reject).then(detach)
+  exchange.reply.finally(detach).then(resolve, reject)
 })
 
 /** @param {unknown} chunk */
 const requestBytes = (chunk) => typeof chunk === "string" ? encode(chunk) : chunkBytes(chunk)
 
-/** @param {string} url */
-function checked(url) {
+/**
+ * Returns a head whose URL can be sent.
+ * @param {Head} head
+ */
+function checked(head) {
+  const { url } = head
   if (!url.startsWith("http://") && !url.startsWith("https://")) {
     throw new TypeError(`Fetch API cannot load: ${url}`)
   }
-  return url.includes("#") ? url.slice(0, url.indexOf("#")) : url
+  return url.includes("#") ? { ...head, url: url.slice(0, url.indexOf("#")) } : head
 }
 
 /**
  * Sends a request, and follows its redirects. Unless its body is a stream, it begins before this
  * returns, and so keeps its place among the calls of a stub.
- * @param {Carrier} carrier
+ * @param {any} to the target of a stub, or the function of Go that begins an inlet
  * @param {any} input
  * @param {any} init
  */
-async function send(carrier, input, init) {
-  const [head, source] = describe(input, init), { signal } = head
+export async function send(to, input, init) {
+  // A request that is passed on needs no copy. Nothing here changes a head.
+  let head = init === undefined ? requestHead(input) : undefined
+  let source = head ? sourceOf(input) : null
+  if (head === undefined || source?.used) [head, source] = describe(input, init)
+  const { signal } = head
   signal?.throwIfAborted()
-  if (carrier === network && head.url.startsWith("data:")) return fromData(head.url)
-  head.url = checked(head.url)
-  const content = source?.take() ?? null, once = content instanceof ReadableStream
+  if (to === host.fetch && head.url.startsWith("data:")) return fromData(head.url)
+  head = checked(head)
+  const content = source?.take() ?? null
+  const once = content !== null && content instanceof ReadableStream
   let body = once ? await readAll(content, requestBytes, signal, largestBody) : content
   for (const visited = [head.url]; ; visited.push(head.url)) {
     signal?.throwIfAborted()
-    const exchange = carrier(head, body)
-    const [status, statusText, headers, first, rest, encoded, webSocket] =
-      await (signal ? unlessAborted(exchange, signal) : exchange.answer)
-    const location = head.redirect === "follow" && isRedirect(status) && headerIn(headers, "location")
-    if (!location) {
-      let got = null
-      if (head.method === "HEAD" || hasNoBody(status)) exchange.close()
-      else if (rest) got = new Source(null, "", streamOf(exchange, first, signal))
-      else got = new Source(typeof first === "string" ? first : new Uint8Array(first ?? 0))
-      return makeResponse({ status, statusText, headers, immutable: true, encoded, webSocket,
-        url: head.url, redirected: visited.length > 1 }, got)
-    }
+    const exchange = typeof to === "function" ? new InletExchange(to, head, body)
+      : new ObjectExchange(to, head, body)
+    const reply = await (signal ? unlessAborted(exchange, signal) : exchange.reply)
+    const answer = exchange.accept(reply), status = answer[0]
+    const location = status > 300 && isRedirect(status) && head.redirect === "follow" &&
+      headerIn(answer[2], "location")
+    if (!location) return responseOf(exchange, answer, head, visited.length > 1)
     exchange.close()
-    if (visited.length > maxRedirects) throw new TypeError(`Too many redirects.${visited.join(", ")}`)
-    follow(head, location)
-    if (status === 303 && head.method !== "HEAD" || status < 303 && head.method === "POST") {
-      head.method = "GET"
+    if (visited.length > maxRedirects) {
+      throw new TypeError(`Too many redirects.${visited.join(", ")}`)
+    }
+    head = redirected(head, status, location)
+    if (head.method === "GET") {
       body = null
     } else if (once) {
       throw new TypeError("A request with a one-time-use body (it was initialized from a stream, " +
@@ -227,25 +142,36 @@ async function send(carrier, input, init) {
   }
 }
 
-const maxRedirects = 20
-
-/** A stream that never ends must not fill the isolate. It is the limit of a call. */
-const largestBody = 30 << 20
+/**
+ * @param {Exchange} exchange
+ * @param {any[]} answer
+ * @param {Head} request
+ * @param {boolean} redirected
+ */
+function responseOf(exchange, answer, { method, url, signal }, redirected) {
+  const { 0: status, 1: statusText, 2: headers, 3: body, 4: rest, 5: encoded, 6: webSocket } =
+    answer
+  let source = null
+  if (method === "HEAD" || status !== 200 && hasNoBody(status)) exchange.close()
+  else if (rest) source = new Source(null, "", streamOf(exchange, body, signal))
+  else source = new Source(typeof body === "string" ? body : new Uint8Array(body ?? 0))
+  return makeResponse(
+    { status, statusText, headers, immutable: true, encoded, webSocket, url, redirected }, source)
+}
 
 /**
- * Points a request at the location of a redirect.
+ * Returns the request that follows a redirect.
  * @param {Head} head
+ * @param {number} status
  * @param {string} location
  */
-function follow(head, location) {
-  const next = URL.parse(location, head.url)
+function redirected(head, status, location) {
+  const next = URL.parse(location, head.url), headers = headersOf(headerLines(head), false)
   if (next === null) throw new TypeError("Invalid Location header; unable to follow redirect.")
-  if (next.origin !== URL.parse(head.url)?.origin) { // credentials are for one origin
-    const headers = headersOf(headerLines(head), false)
-    headers.delete("authorization")
-    head.headers = linesOf(headers)
-  }
-  head.url = checked(next.href)
+  if (next.origin !== URL.parse(head.url)?.origin) headers.delete("authorization")
+  const gets = status === 303 && head.method !== "HEAD" || status < 303 && head.method === "POST"
+  const method = gets ? "GET" : head.method
+  return checked({ ...head, method, url: next.href, headers: linesOf(headers) })
 }
 
 /** @param {string} url */
@@ -258,24 +184,14 @@ function fromData(url) {
   return makeResponse({ status: 200, statusText: "OK", headers }, new Source(bytes))
 }
 
-const network = overInlet(host.fetch), assets = overInlet(host.fetchAsset)
-
 /**
  * @param {any} input
  * @param {any} [init]
  */
 export function fetch(input, init = undefined) {
-  return arguments.length > 0 ? send(network, input, init)
+  return arguments.length > 0 ? send(host.fetch, input, init)
     : Promise.reject(badArgument("ServiceWorkerGlobalScope", "fetch", 1, "Request or string"))
 }
-
-/**
- * @param {Target} target
- * @param {any} input
- * @param {any} init
- */
-export const fetchObject = (target, input, init) =>
-  send((head, body) => toObject(target, head, body), input, init)
 
 /** The binding of the assets. */
 export class Fetcher {
@@ -284,7 +200,7 @@ export class Fetcher {
    * @param {any} [init]
    */
   fetch(input, init = undefined) {
-    return send(assets, input, init)
+    return send(host.fetchAsset, input, init)
   }
 
   connect() {

@@ -1,5 +1,5 @@
 // Namespaces, IDs and stubs.
-import { fetchObject } from "./fetch.js"
+import { send } from "./fetch.js"
 import { begin, expect, host, nextNumber, unsupported } from "./host.js"
 import { dispose } from "./language.js"
 import { pack, packArguments, unpack } from "./values.js"
@@ -139,7 +139,7 @@ export class DurableObjectStub {
    * @param {any} [init]
    */
   fetch(input, init = undefined) {
-    return fetchObject(targetOfStub(this), input, init)
+    return send(targetOfStub(this), input, init)
   }
 
   connect() {

@@ -136,7 +136,8 @@ export class Request extends Body {
   }
 
   static {
-    requestHead = (value) => isObject(value) && #head in value ? value.#head : undefined
+    requestHead = (value) =>
+      typeof value === "object" && value !== null && #head in value ? value.#head : undefined
   }
 
   clone() {

@@ -40,7 +40,8 @@ function headOf(init) {
   if (init == null) return head
   if (!isObject(init)) throw badArgument("Response", "", 2, "InitializerDict or Response")
   const like = responseHead(init)
-  const { status, statusText, headers, webSocket, cf, encodeBody } = /** @type {any} */ (like ?? init)
+  const { status, statusText, headers, webSocket, cf, encodeBody } =
+    /** @type {any} */ (like ?? init)
   if (status !== undefined) head.status = status | 0
   if (statusText !== undefined) {
     head.statusText = `${statusText}`
@@ -98,7 +99,8 @@ export class Response extends Body {
   }
 
   static {
-    responseHead = (value) => isObject(value) && #head in value ? value.#head : undefined
+    responseHead = (value) =>
+      typeof value === "object" && value !== null && #head in value ? value.#head : undefined
   }
 
   static error() {
@@ -122,9 +124,9 @@ export class Response extends Body {
    * @param {any} [init]
    */
   static json(value, init = undefined) {
-    if (value === undefined && arguments.length < 1) throw badArgument("Response", "json", 1, "Value")
-    const head = headOf(init)
-    return makeResponse(head, attach(head, new Source(`${JSON.stringify(value)}`, "application/json")))
+    if (arguments.length < 1) throw badArgument("Response", "json", 1, "Value")
+    const head = headOf(init), source = new Source(`${JSON.stringify(value)}`, "application/json")
+    return makeResponse(head, attach(head, source))
   }
 
   clone() {

@@ -1,11 +1,12 @@
 // Runs the fetch of the Worker and of objects, and sends their responses.
 import { chunkBytes, sourceOf } from "./body.js"
 import { env, exported, refused } from "./env.js"
-import { upgrades } from "./fetch.js"
+import { upgrades } from "./fetch-exchange.js"
 import { describe, handlers, host, nextNumber, report } from "./host.js"
 import { headerLines, incomingRequest } from "./request.js"
 import { responseHead } from "./response.js"
 import { packThrown } from "./values.js"
+import { wellFormed } from "./webidl.js"
 
 /** @typedef {import("./host.js").Context} Context */
 
@@ -17,7 +18,7 @@ const ignore = () => {}
  * @param {any} response
  * @param {string} method of the request
  */
-export function packResponse(context, response, method) {
+function packResponse(context, response, method) {
   const head = responseHead(response)
   if (head === undefined) {
     throw new TypeError("Incorrect type for Promise: the Promise did not resolve to 'Response'.")
@@ -44,7 +45,7 @@ export function packResponse(context, response, method) {
  * @param {any} result of a fetch handler
  * @param {string} method
  */
-export const respond = (context, result, method) => typeof result?.then === "function"
+const respond = (context, result, method) => typeof result?.then === "function"
   ? Promise.resolve(result).then((response) => packResponse(context, response, method))
   : packResponse(context, result, method)
 
@@ -57,7 +58,7 @@ async function pump(readers, number) {
   const reader = readers.get(number)
   try {
     for (let next; !(next = await reader.read()).done;) {
-      const chunk = typeof next.value === "string" ? next.value.toWellFormed() : chunkBytes(next.value)
+      const chunk = typeof next.value === "string" ? wellFormed(next.value) : chunkBytes(next.value)
       if (!host.writePipe(number, chunk)) return
     }
     host.endPipe(number)
@@ -80,7 +81,9 @@ handlers.pump = ({ readers }, number, resumes) => {
 
 /** @param {any} self */
 function checkHandler(self) {
-  if (typeof self?.fetch !== "function") throw new Error("Handler does not export a fetch() function.")
+  if (typeof self?.fetch !== "function") {
+    throw new Error("Handler does not export a fetch() function.")
+  }
 }
 
 handlers.fetch = (context, method, url, lines, body, cf) => {
@@ -89,17 +92,17 @@ handlers.fetch = (context, method, url, lines, body, cf) => {
 }
 
 class ExecutionContext {
-  #waitUntil
-  props = {}
+  #context
 
-  /** @param {(promise: any) => void} waitUntil */
-  constructor(waitUntil) {
-    this.#waitUntil = waitUntil
+  /** @param {Context} context */
+  constructor(context) {
+    this.#context = context
+    this.props = {}
   }
 
   /** @param {any} promise */
   waitUntil(promise) {
-    this.#waitUntil(promise)
+    this.#context.waitUntil?.(promise)
   }
 
   /** There is no origin server to pass a request to. */
@@ -114,24 +117,30 @@ class ExecutionContext {
   }
 }
 
+/**
+ * @this {Context}
+ * @param {any} promise
+ */
+function waitUntil(promise) {
+  if (this.waiting === undefined) host.linger()
+  const waiting = this.waiting ??= new Set()
+  /** @type {Promise<unknown>} */
+  const settled = Promise.resolve(promise).catch(report).then(() => waiting.delete(settled))
+  waiting.add(settled)
+}
+
 handlers.request = (context, method, url, lines, body) => {
-  context.waitUntil = (promise) => {
-    if (context.waiting === undefined) host.linger()
-    const waiting = context.waiting ??= new Set()
-    /** @type {Promise<unknown>} */
-    const settled = Promise.resolve(promise).catch(report).then(() => waiting.delete(settled))
-    waiting.add(settled)
-  }
+  context.waitUntil = waitUntil
   if (body === true) body = () => new Uint8Array(host.requestBody(context.number))
   const main = exported.default
-  if (typeof main === "function" && !main.fetch) new main() // WorkerEntrypoint says that it is refused
+  if (typeof main === "function" && !main.fetch) new main() // WorkerEntrypoint throws
   checkHandler(main)
   const request = incomingRequest(method, url, lines, body, "{}")
-  return respond(context, main.fetch(request, env, new ExecutionContext(context.waitUntil)), method)
+  return respond(context, main.fetch(request, env, new ExecutionContext(context)), method)
 }
 
 handlers.linger = async ({ waiting }) => {
   while (waiting?.size) await Promise.all(waiting)
 }
 
-handlers.leave = ({ pulled }) => pulled?.forEach((cancel) => cancel())
+handlers.leave = ({ pulled }) => pulled?.forEach((exchange) => exchange.close())

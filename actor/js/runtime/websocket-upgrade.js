@@ -1,6 +1,6 @@
 // Where WebSockets meet HTTP: see socket_upgrade.go for objects, and socket_worker.go for the
 // Worker.
-import { upgrades } from "./fetch.js"
+import { upgrades } from "./fetch-exchange.js"
 import { begin, current, handlers, host, nextNumber, unsupported } from "./host.js"
 import { resultOf } from "./namespace.js"
 import { cfText, headerLines } from "./request.js"

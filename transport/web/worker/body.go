@@ -15,8 +15,8 @@ const (
 	// firstRead is the first size of a body's buffer. It grows as bytes arrive, so a client cannot
 	// reserve memory by declaring a length. So much is always granted.
 	firstRead = 4 << 10
-	// maxDrained is how much of a refused body is read. Many clients read the response only after they
-	// have sent all, and would otherwise see a broken connection.
+	// maxDrained is how much of a refused body is read. Many clients read the response only after
+	// they have sent all, and would otherwise see a broken connection.
 	maxDrained = 64 << 20
 )
 

@@ -76,7 +76,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (h *handler) fetch(r *http.Request, p *program.Program, req *js.Request) (*js.Response, error) {
+func (h *handler) fetch(r *http.Request, p *program.Program,
+	req *js.Request) (*js.Response, error) {
 	defer h.held.Add(-int64(cap(req.Body)))
 	return h.Runtime.Fetch(r.Context(), p, req)
 }

@@ -12,11 +12,12 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
-// trace is the handler of a request's logger, and makes its records. The first has the lines up to the
-// response. Each later line gets one of its own, because a stream or a socket may last for hours.
+// trace is the handler of a request's logger, and makes its records. The first has the lines up to
+// the response. Each later line gets one of its own, because a stream or a socket may last for
+// hours.
 //
-// A record has the Worker's name as its class, and the path as its key. It leaves out the query, which
-// often has a token.
+// A record has the Worker's name as its class, and the path as its key. It leaves out the query,
+// which often has a token.
 type trace struct {
 	h                    *handler
 	worker, method, path string
@@ -107,7 +108,8 @@ func (t *trace) end(ctx context.Context, status int, err error) {
 	r := t.record("request")
 	r.Run, r.Logs = time.Since(t.came).Microseconds(), append(r.Logs, t.logs...)
 	note := func(level, text string, attrs map[string]any) {
-		r.Logs = append(r.Logs, tail.Log{At: time.Now().UTC(), Level: level, Msg: text, Attrs: attrs})
+		r.Logs = append(r.Logs,
+			tail.Log{At: time.Now().UTC(), Level: level, Msg: text, Attrs: attrs})
 	}
 	if t.cut > 0 {
 		note("warn", "some log lines are omitted: the event logged too much",
