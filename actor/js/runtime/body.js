@@ -92,7 +92,7 @@ export class Source {
   #release() {
     const whole = this.whole ?? ""
     this.whole = ""
-    return typeof whole === "function" ? whole() : whole
+    return typeof whole === "function" ? /** @type {() => Whole} */ (whole)() : whole
   }
 }
 
