@@ -117,6 +117,8 @@ type Config struct {
 	// adds the classes of package deploy. For package cmd/workers, which also adds the engine's
 	// class.
 	Workers *deploy.Follower
+	// Preview, if not nil, runs the previews of the console's editor. For package cmd.
+	Preview deploy.Previewer
 
 	// From, if not nil, makes this a session on another cluster's objects: see package overlay.
 	From *From

@@ -294,6 +294,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Rewinds:     n.rewinds,
 		Work:        n.host,
 		Workers:     n.workers,
+		Preview:     n.cfg.Preview,
 		Notices:     n.host.Notices,
 		Refusals:    n.refusals,
 		Times:       n.times,

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
@@ -114,6 +115,8 @@ type Config struct {
 	Refusals    *peers.Refusals
 	Times       *Times
 	Serving     <-chan struct{} // closed once the node serves
+
+	Preview deploy.Previewer // nil without --workers
 
 	Client  func() *client.Client           // calls objects
 	Ring    func() *ring.Ring               // nil before the first one
