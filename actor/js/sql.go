@@ -20,6 +20,7 @@ func (s *step) sql(a engine.Args) (any, error) {
 		if err != nil {
 			return nil, err
 		}
+		db.AllowQuotedText()
 		o.db = db
 	}
 	t, err := o.db.Table(s.ctx, maxRows, a.Text(0), a.List(1)...)

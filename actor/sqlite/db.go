@@ -32,6 +32,8 @@ type DB struct {
 	reading  *result // the result that a loop has not read to its end
 	dropped  bool    // the activation is gone
 	std      *sql.DB // made by Std
+
+	quotedText bool // see AllowQuotedText
 }
 
 // Open returns the object's database.
@@ -116,6 +118,9 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 		e, err := openEngine(u.ctx, &db.store, forObject)
 		if err != nil {
 			return err
+		}
+		if db.quotedText {
+			e.allowQuotedText()
 		}
 		db.engine = e
 		db.open.Store(true)

@@ -160,7 +160,14 @@ export const targetOfStub = (stub) => /** @type {Target} */ (targetOf(stub.id))
 const stubTraps = {
   get(stub, name) {
     if (typeof name === "symbol" || name === "then" || name in stub) return stub[name]
-    return (/** @type {any[]} */ ...args) => callMethod(targetOfStub(stub), name, args)
+    const target = targetOfStub(stub)
+    const member = (/** @type {any[]} */ ...args) => callMethod(target, name, args)
+    // `await stub.name` reads a getter. Its name travels in a list.
+    if (!target.plain) {
+      member.then = (/** @type {any[]} */ ...settlers) =>
+        call(target, "call", "n", pack([[name]])).then(returned).then(...settlers)
+    }
+    return member
   },
 }
 

@@ -82,8 +82,9 @@ const reserved = new Set(["fetch", "connect", "alarm", "webSocketMessage", "webS
  * Returns why a name is no method that callers may call, or undefined.
  * @param {any} self
  * @param {string} name
+ * @param {boolean} [reads] a getter is good, too
  */
-function refusal(self, name) {
+function refusal(self, name, reads = false) {
   if (!(self instanceof DurableObject)) {
     return "The receiving Durable Object does not support RPC, because its class was not declared " +
       "with `extends DurableObject`. In order to enable RPC, make sure your class extends the " +
@@ -92,7 +93,7 @@ function refusal(self, name) {
   if (reserved.has(name)) return `'${name}' is a reserved method and cannot be called over RPC.`
   // Only what the class declares is public, and not what a constructor assigns.
   if (name in Object.prototype || !(name in Object.getPrototypeOf(self)) ||
-    typeof (/** @type {any} */ (self))[name] !== "function") {
+    !reads && typeof (/** @type {any} */ (self))[name] !== "function") {
     return `The RPC receiver does not implement the method "${name}".`
   }
 }
@@ -111,9 +112,11 @@ const packPlain = (/** @type {any} */ value) => pack(value, true, true)
 handlers.method = ({ self }, name, tree) => {
   const args = unpack(tree)
   name ??= args.shift()
-  const why = refusal(self, name)
+  const reads = typeof name !== "string" // see stubTraps
+  if (reads) name = `${name}`
+  const why = refusal(self, name, reads)
   if (why !== undefined) throw new TypeError(why)
-  return finish(apply(self[name], self, args), packExact)
+  return finish(reads ? self[name] : apply(self[name], self, args), packExact)
 }
 
 handlers.plain = ({ self }, name, tree) => {

@@ -7,6 +7,7 @@ export class Thing extends DurableObject {
   log = []
   field = 1
 
+  get answer() { return 42 }
   echo(...args) { return args }
   who() { return [this.ctx.id.toString(), this.ctx.id.name] }
   variables() { return [this.env.TEXT, imported.TEXT] }
@@ -173,6 +174,7 @@ const calls = {
   "a result can be disposed": async () => typeof (await fresh().echo())[Symbol.dispose],
   "no such method": () => fresh().nothing(),
   "a field": () => fresh().field(),
+  "a getter": async () => [await fresh().answer, await outcome(() => fresh().field)],
   "the alarm handler": () => fresh().alarm(),
   "a class that extends nothing": env => env.PLAIN.getByName("a").method(),
   exceptions: () => Promise.all(["RangeError", "TypeError", "SyntaxError", "Mine"].map(async kind => {

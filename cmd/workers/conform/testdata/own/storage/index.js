@@ -145,6 +145,8 @@ const sql = {
       s.sql.exec("select changes() c, last_insert_rowid() r").one(),
       s.sql.exec("delete from t where a = 9").rowsWritten, s.sql.databaseSize > 0]
   },
+  "text in double quotes": all(`create table t (a check (a <> "no")); insert into t values ("yes");
+    select "a" from t where a = "yes"`),
   syntax: all("selec 1"),
   "no table": all("select * from none"),
   "no column": all("select none"),
