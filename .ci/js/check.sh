@@ -35,7 +35,7 @@ strict=(--noEmit --strict --pretty false --target es2022 --module es2022 --modul
 # line that begins with its file, if it has one, and indented lines may follow.
 status=0
 report=$(tsc "${strict[@]}" --allowJs --checkJs --skipLibCheck --lib es2023,dom,dom.iterable \
-  "${source[@]}") || status=$?
+  .ci/js/workers.d.ts "${source[@]}") || status=$?
 errors=$(awk -F '(' 'NR == FNR { old[$0]; next } /^[^ ]/ { counts = !($1 in old) } counts' \
   <(echo "$old") - <<<"$report")
 if [ -n "$errors" ] || { [ "$status" != 0 ] && [ -z "$report" ]; }; then

@@ -19,5 +19,5 @@ export default [
     },
   },
   { files: ["**/*.mjs", "**/*.cjs", "**/testdata/**"], languageOptions: { globals: globals.node } },
-  { files: ["**/testdata/**", "**/workers-*/src/**"], languageOptions: { globals: ofWorkers } },
+  { files: ["cmd/workers/conform/**", "**/workers-*/**"], languageOptions: { globals: ofWorkers } },
 ]

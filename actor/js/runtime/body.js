@@ -90,6 +90,7 @@ export class Source {
   }
 
   #release() {
+    /** @type {any} */
     const whole = this.whole ?? ""
     this.whole = ""
     return typeof whole === "function" ? /** @type {() => Whole} */ (whole)() : whole

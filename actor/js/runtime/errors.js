@@ -3,7 +3,7 @@
 // engine itself throws stay as they are. This module must load before any that extends Error.
 
 const scope = /** @type {any} */ (globalThis)
-const { defineProperty, setPrototypeOf } = Object, { toString } = Error.prototype
+const { defineProperty, setPrototypeOf } = Object, textOf = Error.prototype.toString
 
 for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "ReferenceError",
   "SyntaxError", "TypeError", "URIError"]) {
@@ -13,7 +13,7 @@ for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "Refer
     if (new.target && new.target !== Made) setPrototypeOf(error, new.target.prototype)
     let head = name
     try {
-      head = toString.call(error)
+      head = textOf.call(error)
     } catch { /* a getter needs fields that the constructor has yet to set */ }
     error.stack = head + frames.slice(frames.indexOf("\n")).trimEnd() // without this frame
     return error
@@ -30,3 +30,5 @@ setPrototypeOf(internal, RangeError.prototype)
 delete internal.name
 delete internal.constructor
 delete scope.InternalError
+
+export {}

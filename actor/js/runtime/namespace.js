@@ -52,7 +52,8 @@ export class DurableObjectId {
   }
 
   static {
-    targetOf = (id) => typeof id === "object" && id !== null && #target in id ? id.#target : undefined
+    targetOf = (id) =>
+      typeof id === "object" && id !== null && #target in id ? id.#target : undefined
   }
 }
 

@@ -86,9 +86,10 @@ const reserved = new Set(["fetch", "connect", "alarm", "webSocketMessage", "webS
  */
 function refusal(self, name, reads = false) {
   if (!(self instanceof DurableObject)) {
-    return "The receiving Durable Object does not support RPC, because its class was not declared " +
-      "with `extends DurableObject`. In order to enable RPC, make sure your class extends the " +
-      "special class `DurableObject`, which can be imported from the module \"cloudflare:workers\"."
+    return "The receiving Durable Object does not support RPC, because its class was not " +
+      "declared with `extends DurableObject`. In order to enable RPC, make sure your class " +
+      "extends the special class `DurableObject`, which can be imported from the module " +
+      "\"cloudflare:workers\"."
   }
   if (reserved.has(name)) return `'${name}' is a reserved method and cannot be called over RPC.`
   // Only what the class declares is public, and not what a constructor assigns.

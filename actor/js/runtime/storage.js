@@ -110,8 +110,8 @@ class Operations {
     }
     if (value !== undefined && typeof value !== "object") {
       throw new TypeError("put() may only be called with a single key-value pair and optional " +
-        "options as put(key, value, options) or with multiple key-value pairs and optional options " +
-        "as put(entries, options)")
+        "options as put(key, value, options) or with multiple key-value pairs and optional " +
+        "options as put(entries, options)")
     }
     const pairs = Object.entries(key).flatMap(([k, v]) => v === undefined ? [] : [k, pack(v)])
     host.put(this.#context.number, !!value?.allowUnconfirmed, pairs)
@@ -140,7 +140,9 @@ class Operations {
   async setAlarm(time) {
     this.#check?.("setAlarm()")
     const at = Number(time), { self, number } = this.#context
-    if (!Number.isFinite(at)) throw new TypeError("The value cannot be converted because it is not a valid Date.")
+    if (!Number.isFinite(at)) {
+      throw new TypeError("The value cannot be converted because it is not a valid Date.")
+    }
     if (at <= 0) throw new TypeError("setAlarm() cannot be called with an alarm time <= 0")
     if (self !== undefined && typeof self.alarm !== "function") {
       throw new TypeError(

@@ -1,5 +1,5 @@
-// Each room is a Durable Object. It keeps its history in SQL, and its guests as WebSockets that stay
-// open while it sleeps, moves or gets new code.
+// Each room is a Durable Object. It keeps its history in SQL, and its guests as WebSockets that
+// stay open while it sleeps, moves or gets new code.
 import { DurableObject } from "cloudflare:workers"
 
 const history = 50 // messages that a new guest sees
@@ -58,7 +58,8 @@ export class Room extends DurableObject {
 
   /** @returns {any[]} */
   #open() {
-    return this.ctx.getWebSockets().filter((/** @type {any} */ s) => s.readyState === WebSocket.OPEN)
+    return this.ctx.getWebSockets()
+      .filter((/** @type {any} */ s) => s.readyState === WebSocket.OPEN)
   }
 }
 

@@ -1,11 +1,12 @@
-// QuickJS has no hook for await. So a bundle that imports this module has its await lowered to then,
-// and then carries the stores.
+// QuickJS has no hook for await. So a bundle that imports this module has its await lowered to
+// then, and then carries the stores.
 import { bound, frame } from "../host.js"
 
 function carryStores() {
   if (frame.used) return
   frame.used = true
   const then = Promise.prototype.then
+  /** @param {any} fulfilled @param {any} rejected */
   Promise.prototype.then = function (fulfilled, rejected) {
     return /** @type {any} */ (then.call(this, bound(fulfilled), bound(rejected)))
   }

@@ -27,7 +27,8 @@ async function roundTrip(algorithm) {
 }
 
 const cases = {
-  randomUUID: () => /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f-]{16}$/.test(crypto.randomUUID()),
+  randomUUID: () =>
+    /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f-]{16}$/.test(crypto.randomUUID()),
   getRandomValues: () => crypto.getRandomValues(new Uint32Array(8)).some(Boolean),
   "random floats": () => thrown(() => crypto.getRandomValues(new Float32Array(1))),
   "too many random values": () => thrown(() => crypto.getRandomValues(new Uint8Array(65537))),
@@ -54,17 +55,20 @@ const cases = {
       await subtle.encrypt({ ...gcm, tagLength: 96, iv: data }, key, data),
       await thrown(() => subtle.decrypt({ ...gcm, iv: data }, key, sealed))]
   },
-  "a short AES key": () => thrown(() => subtle.importKey("raw", data, "AES-GCM", true, ["encrypt"])),
+  "a short AES key": () =>
+    thrown(() => subtle.importKey("raw", data, "AES-GCM", true, ["encrypt"])),
   PBKDF2: async () => subtle.deriveBits({ name: "PBKDF2", hash: "SHA-256", salt: data,
     iterations: 10 }, await raw("PBKDF2", ["deriveBits"], false), 128),
   HKDF: async () => subtle.exportKey("raw", await subtle.deriveKey(
-    { name: "HKDF", hash: "SHA-256", salt: data, info: data }, await raw("HKDF", ["deriveKey"], false),
+    { name: "HKDF", hash: "SHA-256", salt: data, info: data },
+      await raw("HKDF", ["deriveKey"], false),
     { name: "AES-GCM", length: 256 }, true, ["encrypt"])),
   "ECDSA P-256": () => roundTrip({ name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" }),
   "ECDSA P-521": () => roundTrip({ name: "ECDSA", namedCurve: "P-521", hash: "SHA-512" }),
   Ed25519: () => roundTrip({ name: "Ed25519" }),
   "a known Ed25519 key": async () => subtle.sign("Ed25519", await subtle.importKey("pkcs8",
-    new Uint8Array([48, 46, 2, 1, 0, 48, 5, 6, 3, 43, 101, 112, 4, 34, 4, 32, ...Array(32).fill(1)]),
+    new Uint8Array([48, 46, 2, 1, 0, 48, 5, 6, 3, 43, 101, 112, 4, 34, 4, 32,
+      ...Array(32).fill(1)]),
     "Ed25519", false, ["sign"]), data),
   RSA: () => roundTrip({ name: "RSASSA-PKCS1-v1_5", modulusLength: 1024, hash: "SHA-256",
     publicExponent: new Uint8Array([1, 0, 1]) }),

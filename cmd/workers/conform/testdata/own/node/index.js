@@ -60,7 +60,8 @@ const cases = {
       ...Object.values(literal), k.plain, () => {}].map(fn => fn instanceof AsyncFunction)
   },
   snapshots: () => [local.run(1, () => AsyncLocalStorage.snapshot())(now),
-    local.run(2, () => AsyncLocalStorage.bind(now))(), local.run(3, () => AsyncResource.bind(now))()],
+    local.run(2, () => AsyncLocalStorage.bind(now))(),
+      local.run(3, () => AsyncResource.bind(now))()],
   "a body and a digest": () => local.run(1, async () => {
     await crypto.subtle.digest("SHA-1", await new Response(new Blob(["a"]).stream()).bytes())
     return now()

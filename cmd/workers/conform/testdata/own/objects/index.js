@@ -149,7 +149,8 @@ const ids = {
 }
 
 const calls = {
-  primitives: () => fresh().echo(undefined, null, true, -0, NaN, -Infinity, 2 ** 53, 0.1, 2n ** 70n),
+  primitives: () => fresh().echo(undefined, null, true, -0, NaN, -Infinity, 2 ** 53, 0.1,
+    2n ** 70n),
   "no arguments": () => fresh().echo(),
   text: () => echo(["", "a\0b", "😀", "\ud800"]),
   containers: () => echo([new Map([[{ a: 1 }, new Set([1])]]), { z: 1, 2: 2, a: undefined }]),
@@ -177,7 +178,8 @@ const calls = {
   "a getter": async () => [await fresh().answer, await outcome(() => fresh().field)],
   "the alarm handler": () => fresh().alarm(),
   "a class that extends nothing": env => env.PLAIN.getByName("a").method(),
-  exceptions: () => Promise.all(["RangeError", "TypeError", "SyntaxError", "Mine"].map(async kind => {
+  exceptions: () => Promise.all(["RangeError", "TypeError", "SyntaxError",
+    "Mine"].map(async kind => {
     const error = await outcome(() => fresh().fail(kind))
     return [error, error.constructor.name, error.code, error.remote]
   })),

@@ -8,14 +8,16 @@ export class Room extends DurableObject {
 
   fetch(request) {
     const query = new URL(request.url).searchParams
-    if (query.has("refuse")) return new Response("no", { status: 403, headers: { "X-Why": "full" } })
+    if (query.has("refuse")) return new Response("no", { status: 403,
+      headers: { "X-Why": "full" } })
     const [client, server] = Object.values(new WebSocketPair())
     this.ctx.acceptWebSocket(server, query.getAll("tag"))
     this.ctx.setWebSocketAutoResponse(new WebSocketRequestResponsePair("ping", "pong"))
     server.serializeAttachment({ name: query.get("name"), since: new Date(5) })
     server.send(`welcome, one of ${this.ctx.getWebSockets().length}`)
     if (query.has("brief")) server.close(4001, "brief")
-    return upgrade(client, query.has("protocol") ? { "Sec-WebSocket-Protocol": "two", "X-A": 1 } : {})
+    return upgrade(client, query.has("protocol") ? { "Sec-WebSocket-Protocol": "two", "X-A": 1 }
+      : {})
   }
 
   async webSocketMessage(socket, message) {
@@ -59,7 +61,8 @@ function echo(server, heard) {
     if (data === "bye") return server.close(1000, "bye")
     server.send(show([type, data instanceof Blob ? ["Blob", await data.bytes()] : data]))
   })
-  server.addEventListener("close", e => heard(show([e.code, e.reason, e.wasClean, server.readyState])))
+  server.addEventListener("close", e =>
+    heard(show([e.code, e.reason, e.wasClean, server.readyState])))
 }
 
 export class Classic {
@@ -78,7 +81,8 @@ const next = socket => new Promise(resolve =>
 
 const cases = {
   constants: () => [WebSocket.OPEN, WebSocket.CLOSED, WebSocket.READY_STATE_OPEN],
-  "a new socket": () => (s => [s.readyState, s.url, s.protocol, s.binaryType])(new WebSocketPair()[0]),
+  "a new socket": () => (s =>
+    [s.readyState, s.url, s.protocol, s.binaryType])(new WebSocketPair()[0]),
   "send before accept": () => new WebSocketPair()[0].send("a"),
   "send after close"() {
     const socket = new WebSocketPair()[0]

@@ -123,13 +123,15 @@ const sql = {
     .map(value => outcome(() => s.sql.exec("select ? a", value).one().a))),
   "a cursor": s => {
     const cursor = three(s)
-    return [cursor.columnNames, cursor.next(), cursor.raw().next().value, [...cursor], cursor.next()]
+    return [cursor.columnNames, cursor.next(), cursor.raw().next().value, [...cursor],
+      cursor.next()]
   },
   "raw rows": s => three(s).raw().toArray(),
   "two columns of one name": one("select 1 a, 2 a"),
   "one of none": one("select 1 where 0"),
   "one of several": s => three(s).one(),
-  "several statements": one("create table t (a); insert into t values (1); select a + ? b from t", 1),
+  "several statements": one("create table t (a); insert into t values (1); select a + ? b from t",
+    1),
   "a parameter before the last": one("select ?; select 1", 1),
   "too few parameters": one("select ?, ?", 1),
   "too many parameters": one("select 1", 1),

@@ -54,7 +54,8 @@ const streams = {
   async "a pipe passes an error on"() {
     let heard
     const source = new ReadableStream({ pull: controller => controller.error(new Error("bad")) })
-    return [await outcome(() => source.pipeTo(new WritableStream({ abort(e) { heard = e } }))), heard]
+    return [await outcome(() => source.pipeTo(new WritableStream({ abort(e) { heard = e } }))),
+      heard]
   },
   text: async () => (await chunks(of("a", "€").pipeThrough(new TextEncoderStream())
     .pipeThrough(new TextDecoderStream()))).join(""),
@@ -64,7 +65,8 @@ const streams = {
     writer.close()
     return new Response(readable).text()
   },
-  "a fixed length": () => new Response(of(bytes("ab")).pipeThrough(new FixedLengthStream(2))).text(),
+  "a fixed length": () =>
+    new Response(of(bytes("ab")).pipeThrough(new FixedLengthStream(2))).text(),
   "text in a body": () => new Response(of("a")).text(),
   "the body of a response": async () => {
     const response = new Response("ab")
@@ -100,10 +102,12 @@ const forms = {
 export class Feed extends DurableObject {
   fetch(request) {
     const path = new URL(request.url).pathname
-    if (path === "/long") return new Response(of(...Array.from(Array(40), () => new Uint8Array(9e4))))
+    if (path === "/long") return new Response(of(...Array.from(Array(40), () =>
+      new Uint8Array(9e4))))
     if (path === "/upper") {
       return new Response(request.body.pipeThrough(new TextDecoderStream())
-        .pipeThrough(new TransformStream({ transform: (s, c) => c.enqueue(bytes(s.toUpperCase())) })))
+        .pipeThrough(new TransformStream({ transform: (s, c) =>
+          c.enqueue(bytes(s.toUpperCase())) })))
     }
     const { readable, writable } = new TransformStream()
     this.writer = writable.getWriter()

@@ -39,7 +39,8 @@ const messages = {
   "status 99": () => new Response("", { status: 99 }),
   "status 101": () => new Response(null, { status: 101 }),
   "status 204 with a body": () => new Response("b", { status: 204 }),
-  redirect: () => [Response.redirect("http://a/ü").status, ...Response.redirect("http://a").headers],
+  redirect: () => [Response.redirect("http://a/ü").status,
+    ...Response.redirect("http://a").headers],
   "a bad redirect": () => Response.redirect("http://a/", 200),
   error: () => [Response.error().status, Response.error().type],
   "types of bodies": () => Promise.all(["a", bytes("a"), new URLSearchParams("a=b c"), 5, {},
@@ -48,8 +49,15 @@ const messages = {
   "ways to read": async () => [await post("ü").arrayBuffer(), await post("ü").bytes(),
     await post("[1]").json(), (await post("a").blob()).size, await new Response().text()],
   "read twice": async () => { const r = post("a"); await r.text(); return r.text() },
-  clone: async () => { const r = post("a"), c = r.clone(); return [await r.text(), await c.text()] },
-  "clone after reading": async () => { const r = post("a"); await r.text(); return thrown(() => r.clone()) },
+  clone: async () => {
+    const r = post("a"), c = r.clone()
+    return [await r.text(), await c.text()]
+  },
+  "clone after reading": async () => {
+    const r = post("a")
+    await r.text()
+    return thrown(() => r.clone())
+  },
   "bad JSON": () => thrown(() => post("{").json()),
   "JSON with a byte order mark": () => post(bytes("\ufeff1")).json(),
   subclass: () => new (class extends Response { mine = 1 })("a").mine,
@@ -160,11 +168,13 @@ const summary = async r => [r.status, r.redirected, r.url && new URL(r.url).sear
 
 const outgoing = {
   get: ({ ORIGIN }) => fetch(`${ORIGIN}/echo?a`, { headers: { "X-Test": "1" } }).then(summary),
-  post: ({ ORIGIN }) => fetch(new URL("/echo", ORIGIN), { method: "POST", body: "ü" }).then(summary),
+  post: ({ ORIGIN }) => fetch(new URL("/echo", ORIGIN), { method: "POST",
+    body: "ü" }).then(summary),
   "a stream as the body": ({ ORIGIN }) =>
     fetch(`${ORIGIN}/echo`, { method: "PUT", body: new Blob(["a", "b"]).stream() }).then(summary),
   cookies: async ({ ORIGIN }) => (await fetch(`${ORIGIN}/echo`)).headers.getSetCookie(),
-  "its headers are fixed": async ({ ORIGIN }) => (await fetch(`${ORIGIN}/echo`)).headers.set("a", 1),
+  "its headers are fixed": async ({ ORIGIN }) =>
+    (await fetch(`${ORIGIN}/echo`)).headers.set("a", 1),
   302: ({ ORIGIN }) => fetch(`${ORIGIN}/302`, { method: "POST", body: "a" }).then(summary),
   307: ({ ORIGIN }) => fetch(`${ORIGIN}/307`, { method: "POST", body: "a" }).then(summary),
   manual: async ({ ORIGIN }) => (await fetch(`${ORIGIN}/302`, { redirect: "manual" })).status,
