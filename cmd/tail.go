@@ -301,7 +301,7 @@ func writeRecord(b *strings.Builder, r *node.TailRecord) {
 		fmt.Fprintf(b, "    %s\n", cli.OnLine(*r.Error))
 	}
 	for _, l := range r.Logs {
-		fmt.Fprintf(b, "    %s: %s", l.Level, cli.OnLine(l.Msg))
+		fmt.Fprintf(b, "    %s: %s", l.Level, withFrames(l.Msg))
 		names := make([]string, 0, len(l.Attrs))
 		for k := range l.Attrs {
 			names = append(names, k)
@@ -312,6 +312,16 @@ func writeRecord(b *strings.Builder, r *node.TailRecord) {
 		}
 		b.WriteByte('\n')
 	}
+}
+
+// withFrames is cli.OnLine, but each frame of a JavaScript stack keeps its line. It is indented, so it
+// cannot pass for an event or a log.
+func withFrames(text string) string {
+	parts := strings.Split(text, "\n    at ")
+	for i, part := range parts {
+		parts[i] = cli.OnLine(part)
+	}
+	return strings.Join(parts, "\n        at ")
 }
 
 // kindOf says what has caused an event that is no call.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/node"
 )
 
 // TestTail: a tail shows each event once, from all nodes, with what failed, and ends with Ctrl-C.
@@ -60,5 +62,18 @@ func TestTail(t *testing.T) {
 		if n != 0 {
 			t.Errorf("%s: %d records are missing", key, n)
 		}
+	}
+}
+
+func TestTailShowsEachFrameOnALine(t *testing.T) {
+	var r node.TailRecord
+	if err := json.Unmarshal([]byte(`{"logs":[{"level":"info","msg":"Error: no\n    at f (a.ts:1:2)"}]}`),
+		&r); err != nil {
+		t.Fatal(err)
+	}
+	var b strings.Builder
+	writeRecord(&b, &r)
+	if want := "\n    info: Error: no\n        at f (a.ts:1:2)\n"; !strings.HasSuffix(b.String(), want) {
+		t.Errorf("got %q, want the end %q", b.String(), want)
 	}
 }
