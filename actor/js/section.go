@@ -73,8 +73,11 @@ func (sc *scope) section(ctx context.Context, s section) error {
 		err = state.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
 			return body(ctx)
 		})
+		if err == nil && sc.needsRoom() {
+			err = sc.sync(ctx)
+		}
 	case syncing:
-		err = state.Storage().Sync(ctx)
+		err = sc.sync(ctx)
 	}
 	if _, ok := errors.AsType[*thrown](err); ok { // JavaScript still has the exception
 		err = nil

@@ -23,6 +23,8 @@ type step struct {
 	sections []section
 	sent     sending
 	abort    error // of ctx.abort()
+
+	waitsForRoom int // the number of an operation, or 0: see batch.go
 }
 
 // scope is an event, or a critical section within one: see package order.
@@ -35,6 +37,7 @@ type scope struct {
 	inTx  bool
 	// outward is what begins once the object's earlier writes are durable. Only event has it.
 	outward []func(error)
+	written written // only event has it
 }
 
 func (in *instance) newScope(parent *scope) *scope {
@@ -192,8 +195,23 @@ func closed(c <-chan struct{}) bool {
 
 // run runs one step, and begins what it has noted.
 func (sc *scope) run(ctx context.Context, c callback, w *wait) error {
-	in := sc.in
-	s := &step{ctx: ctx, in: in, sc: sc}
+	s := &step{ctx: ctx, in: sc.in, sc: sc}
+	err := s.run(c, w)
+	// What has awaited a write goes on before all else, as if the write had answered within the step.
+	for err == nil && s.waitsForRoom != 0 {
+		c = sc.makeRoom(ctx, s.waitsForRoom)
+		s = &step{ctx: ctx, in: sc.in, sc: sc, sections: s.sections}
+		err = s.run(c, nil)
+	}
+	for i := 0; err == nil && i < len(s.sections); i++ {
+		err = sc.section(ctx, s.sections[i])
+	}
+	return err
+}
+
+// run is scope.run without the sections.
+func (s *step) run(c callback, w *wait) error {
+	in := s.in
 	if err := in.iso.run(s, c, w); err != nil {
 		return in.failed(err)
 	}
@@ -210,11 +228,6 @@ func (sc *scope) run(ctx context.Context, c callback, w *wait) error {
 		}
 	}
 	s.startCalls()
-	for _, section := range s.sections {
-		if err := sc.section(ctx, section); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
@@ -264,6 +277,7 @@ func (sc *scope) pause(ctx context.Context, over bool, until, giveUp <-chan stru
 			err = o.host.Check(ctx)
 		}
 		if err == nil {
+			sc.event.written = written{} // Await submits the batch
 			err = o.state.Await(ctx, block)
 		}
 	}

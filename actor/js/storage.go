@@ -15,6 +15,7 @@ var storageFuncs = map[string]stepFunc{
 	"get":             own((*step).get),
 	"put":             own((*step).put),
 	"delete":          own((*step).delete),
+	"room":            own((*step).room),
 	"list":            own((*step).list),
 	"deleteAll":       own(func(s *step, _ engine.Args) (any, error) { return nil, s.storage().DeleteAll(s.ctx) }),
 	"getAlarm":        own((*step).alarm),
@@ -42,7 +43,8 @@ func own(f stepFunc) stepFunc {
 		if err := s.owns(a.Int(0)); err != nil {
 			return nil, err
 		}
-		return f(s, a[1:])
+		result, err := f(s, a[1:])
+		return result, inTermsOfJS(err)
 	}
 }
 
@@ -78,6 +80,7 @@ func (s *step) put(a engine.Args) (any, error) {
 		if err != nil {
 			return nil, err
 		}
+		s.wrote(pairs.Text(i), len(b))
 		if len(pairs) == 2 {
 			return nil, s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
 		}
@@ -96,6 +99,9 @@ func (s *step) delete(a engine.Args) (any, error) {
 		n, err := s.storage().Delete(s.ctx, some...)
 		if err != nil {
 			return nil, err
+		}
+		for _, key := range some {
+			s.wrote(key, 0)
 		}
 		existed, keys = existed+n, keys[len(some):]
 	}

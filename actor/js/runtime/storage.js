@@ -1,5 +1,5 @@
 // The storage of an object. Go answers within the step, so the promises are settled already, and no
-// other event comes between a read and a write.
+// other event comes between a read and a write. That also holds for a write that waits for room.
 import { begin, bound, expect, handlers, host, nextNumber, unsupported } from "./host.js"
 import { SqlStorage } from "./sql.js"
 import { pack, unpack } from "./values.js"
@@ -67,6 +67,22 @@ function byCodePoints(a, b) {
   return (a.codePointAt(i) ?? -1) - (b.codePointAt(i) ?? -1)
 }
 
+/** What all writes of a step wait for, once its batch is crowded. @type {Promise<void>} */
+let roomMade
+
+/**
+ * Returns a promise if the next write should wait: see batch.go.
+ * @param {Context} context
+ */
+function room(context) {
+  const number = nextNumber(), waiting = host.room(context.number, number)
+  if (waiting === 0) return undefined
+  if (waiting === number) {
+    roomMade = new Promise((resolve, reject) => expect(number, { resolve: () => resolve(), reject }))
+  }
+  return roomMade
+}
+
 /** What storage and a transaction share. */
 class Operations {
   #context
@@ -106,7 +122,7 @@ class Operations {
     if (typeof key !== "object" || key === null) {
       if (value === undefined) throw new TypeError("put() called with undefined value.")
       this.#kv.put(key, value, options)
-      return Promise.resolve()
+      return room(this.#context) ?? Promise.resolve()
     }
     if (value !== undefined && typeof value !== "object") {
       throw new TypeError("put() may only be called with a single key-value pair and optional " +
@@ -115,14 +131,15 @@ class Operations {
     }
     const pairs = Object.entries(key).flatMap(([k, v]) => v === undefined ? [] : [k, pack(v)])
     host.put(this.#context.number, !!value?.allowUnconfirmed, pairs)
-    return Promise.resolve()
+    return room(this.#context) ?? Promise.resolve()
   }
 
   /** @param {string | string[]} keys */
   async delete(keys) {
     this.#check?.("delete()")
-    if (!Array.isArray(keys)) return this.#kv.delete(keys)
-    return host.delete(this.#context.number, keys.map(String))
+    const deleted = Array.isArray(keys) ? host.delete(this.#context.number, keys.map(String))
+      : this.#kv.delete(keys)
+    return room(this.#context)?.then(() => deleted) ?? deleted
   }
 
   /** @param {ListOptions} [options] */

@@ -1,0 +1,65 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/engine"
+)
+
+// A batch has a limit, and an event on Cloudflare has none. So when its batch is half full, the promise
+// of a write waits until the batch is durable. Writes with no await between them are in one step, and
+// so still in one batch.
+
+// written estimates the batch of an event. It counts a key each time that it is written, and no SQL.
+type written struct{ keys, bytes int }
+
+// crowded leaves room for the largest value, also in the smaller batch of an idempotent call.
+func (w written) crowded() bool {
+	return w.keys >= actor.MaxBatchKeys/2 || w.bytes >= actor.IdempotentBatchBytes-actor.MaxStorageValue-1<<16
+}
+
+// wrote counts a write.
+func (s *step) wrote(key string, value int) {
+	w, id := &s.sc.event.written, s.in.object.id
+	w.keys++
+	w.bytes += len(id.Class) + len(id.Key) + len(key) + value
+}
+
+// room is host.room. It takes the number of an operation, and returns that of the one that waits for
+// room after this step, or 0 if there is enough.
+func (s *step) room(a engine.Args) (any, error) {
+	if s.waitsForRoom == 0 && s.sc.needsRoom() {
+		s.waitsForRoom = a.Int(0)
+	}
+	return s.waitsForRoom, nil
+}
+
+func (sc *scope) needsRoom() bool { return !sc.inTx && sc.event.written.crowded() }
+
+// sync makes the event's batch durable, and begins the next.
+func (sc *scope) sync(ctx context.Context) error {
+	sc.event.written = written{}
+	return sc.in.object.state.Storage().Sync(ctx)
+}
+
+// makeRoom returns the callback that settles the operation of host.room. The event's deadline holds, or
+// an endless loop of writes would keep the object for ever.
+func (sc *scope) makeRoom(ctx context.Context, operation int) callback {
+	if err := sc.sync(ctx); err != nil {
+		return callback{"settle", []any{sc.in.number, operation, false, failureOf(err)}}
+	}
+	return callback{"settle", []any{sc.in.number, operation, true, nil}}
+}
+
+// inTermsOfJS replaces the advice for Go in the error for a full batch.
+func inTermsOfJS(err error) error {
+	if !errors.Is(err, actor.ErrBatchTooLarge) {
+		return err
+	}
+	cause, _, _ := strings.Cut(err.Error(), "; call Sync")
+	return engine.Throw("Error", "%s; write in parts, with `await storage.sync()` between them and "+
+		"no transaction around them", cause)
+}
