@@ -67,13 +67,14 @@ func TestTail(t *testing.T) {
 
 func TestTailShowsEachFrameOnALine(t *testing.T) {
 	var r node.TailRecord
-	if err := json.Unmarshal([]byte(`{"logs":[{"level":"info","msg":"Error: no\n    at f (a.ts:1:2)"}]}`),
-		&r); err != nil {
+	const record = `{"logs":[{"level":"info","msg":"Error: no\n    at f (a.ts:1:2)"}]}`
+	if err := json.Unmarshal([]byte(record), &r); err != nil {
 		t.Fatal(err)
 	}
 	var b strings.Builder
 	writeRecord(&b, &r)
-	if want := "\n    info: Error: no\n        at f (a.ts:1:2)\n"; !strings.HasSuffix(b.String(), want) {
+	const want = "\n    info: Error: no\n        at f (a.ts:1:2)\n"
+	if !strings.HasSuffix(b.String(), want) {
 		t.Errorf("got %q, want the end %q", b.String(), want)
 	}
 }

@@ -9,16 +9,17 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// A batch has a limit, and an event on Cloudflare has none. So when its batch is half full, the promise
-// of a write waits until the batch is durable. Writes with no await between them are in one step, and
-// so still in one batch.
+// A batch has a limit, and an event on Cloudflare has none. So when its batch is half full, the
+// promise of a write waits until the batch is durable. Writes with no await between them are in one
+// step, and so still in one batch.
 
-// written estimates the batch of an event. It counts a key each time that it is written, and no SQL.
+// written estimates the batch of an event. It counts a key each time it is written, and no SQL.
 type written struct{ keys, bytes int }
 
 // crowded leaves room for the largest value, also in the smaller batch of an idempotent call.
 func (w written) crowded() bool {
-	return w.keys >= actor.MaxBatchKeys/2 || w.bytes >= actor.IdempotentBatchBytes-actor.MaxStorageValue-1<<16
+	const most = actor.IdempotentBatchBytes - actor.MaxStorageValue - 1<<16
+	return w.keys >= actor.MaxBatchKeys/2 || w.bytes >= most
 }
 
 // wrote counts a write.
@@ -28,8 +29,8 @@ func (s *step) wrote(key string, value int) {
 	w.bytes += len(id.Class) + len(id.Key) + len(key) + value
 }
 
-// room is host.room. It takes the number of an operation, and returns that of the one that waits for
-// room after this step, or 0 if there is enough.
+// room is host.room. It takes the number of an operation, and returns that of the one that waits
+// for room after this step, or 0 if there is enough.
 func (s *step) room(a engine.Args) (any, error) {
 	if s.waitsForRoom == 0 && s.sc.needsRoom() {
 		s.waitsForRoom = a.Int(0)
@@ -45,8 +46,8 @@ func (sc *scope) sync(ctx context.Context) error {
 	return sc.in.object.state.Storage().Sync(ctx)
 }
 
-// makeRoom returns the callback that settles the operation of host.room. The event's deadline holds, or
-// an endless loop of writes would keep the object for ever.
+// makeRoom returns the callback that settles the operation of host.room. The event's deadline holds,
+// or an endless loop of writes would keep the object for ever.
 func (sc *scope) makeRoom(ctx context.Context, operation int) callback {
 	if err := sc.sync(ctx); err != nil {
 		return callback{"settle", []any{sc.in.number, operation, false, failureOf(err)}}

@@ -21,8 +21,8 @@ func TestAwaitedWritesOutgrowABatch(t *testing.T) {
 	})
 }
 
-// To wait for room is still a storage operation: nothing else runs meanwhile, and sections keep their
-// order.
+// To wait for room is still a storage operation: nothing else runs meanwhile, and sections keep
+// their order.
 func TestNothingOvertakesAWriteThatWaits(t *testing.T) {
 	withPad(t, func(p pad) {
 		p.want(`const big = new Uint8Array(1.5e6)

@@ -78,7 +78,9 @@ function room(context) {
   const number = nextNumber(), waiting = host.room(context.number, number)
   if (waiting === 0) return undefined
   if (waiting === number) {
-    roomMade = new Promise((resolve, reject) => expect(number, { resolve: () => resolve(), reject }))
+    roomMade = new Promise((resolve, reject) => {
+      expect(number, { resolve: () => resolve(), reject })
+    })
   }
   return roomMade
 }
