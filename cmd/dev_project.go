@@ -25,6 +25,13 @@ import (
 var projectFiles = []string{"wrangler.json", "wrangler.jsonc", "wrangler.toml",
 	".wrangler/deploy/config.json", "cloudflare.config.ts"}
 
+func hasProject() bool {
+	return slices.ContainsFunc(projectFiles, func(file string) bool {
+		_, err := os.Stat(file)
+		return err == nil
+	})
+}
+
 func (o *devOptions) addProject(c *cobra.Command) {
 	c.Flags().StringVar(&o.config, "config", "",
 		"the Wrangler `file` of a Workers project (default: the one in this directory)")
@@ -33,10 +40,7 @@ func (o *devOptions) addProject(c *cobra.Command) {
 
 // checkProject decides whether there is a Workers project to run.
 func (o *devOptions) checkProject(c *cobra.Command) error {
-	o.project = o.config != "" || slices.ContainsFunc(projectFiles, func(file string) bool {
-		_, err := os.Stat(file)
-		return err == nil
-	})
+	o.project = o.config != "" || hasProject()
 	if st, err := os.Stat(o.config); o.config != "" && (err != nil || st.IsDir()) {
 		return usagef(c, "--config %s: no such file", cli.Shown(o.config))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -90,6 +91,7 @@ func (a *app) root() *cobra.Command {
 		a.objectsCommand(), a.findCommand(), a.inspectCommand(), a.storageCommand(), a.sqlCommand(),
 		a.exportCommand(), a.importCommand(), a.deleteCommand(), a.verifyCommand(),
 		a.dropCommand(), a.rewindCommand(), a.restoreCommand(),
+		a.deployCommand(), a.rollbackCommand(), a.deploymentsCommand(), a.secretCommand(),
 		a.leaveCommand(), a.removeCommand(), a.benchCommand(), a.demoCommand(), a.genCommand(),
 		a.backupCommand(), a.certCommand(), a.probeCommand(), a.versionCommand())
 	a.addCompletion(root)
@@ -137,7 +139,7 @@ func exitCode(err error) int {
 	if _, ok := errors.AsType[*usageError](err); ok {
 		return exitUsage
 	}
-	if errors.Is(err, ops.ErrMayHaveRun) {
+	if errors.Is(err, ops.ErrMayHaveRun) || errors.Is(err, deploy.ErrInDoubt) {
 		return exitUnknown
 	}
 	if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome != actor.DidNotRun &&

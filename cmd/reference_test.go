@@ -86,7 +86,7 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 	for _, c := range (&app{name: "ringfence"}).root().Commands() {
 		switch {
 		case c.Hidden || c.Name() == "help":
-		case c.Name() == "cert" || c.Name() == "backup":
+		case c.Name() == "cert" || c.Name() == "backup" || c.Name() == "secret":
 			for _, sub := range c.Commands() {
 				all[c.Name()+" "+sub.Name()] = sub
 			}

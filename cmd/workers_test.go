@@ -24,3 +24,27 @@ func TestWorkersWithoutTheImport(t *testing.T) {
 	runProgram(t, "gateway", "--workers", "--workers-memory", "128").want(t, exitUsage,
 		"at least 16MiB")
 }
+
+func TestDeployCommandsRefuseMistakes(t *testing.T) {
+	t.Parallel()
+	runProgram(t, "deploy").want(t, exitError, "cannot run Workers")
+	runProgram(t, "deploy", "--percent", "10 %").want(t, exitError, "cannot run Workers")
+	runProgram(t, "deploy", "--percent", "0.5").want(t, exitUsage, "a whole number from 0 to 100")
+	runProgram(t, "deploy", "main.go").want(t, exitUsage, "is no directory")
+	runProgram(t, "rollback").want(t, exitUsage, "give --name or --config")
+	runProgram(t, "rollback", "--name", "w", "").want(t, exitUsage, "VERSION is empty")
+	runProgram(t, "deployments", "--name", "w", "--env", "x").want(t, exitUsage, "--name excludes")
+	runProgram(t, "secret", "put", "K=v").want(t, exitUsage, "from standard input")
+	runProgram(t, "secret", "put", "K", "--name", "w").want(t, exitError, "is empty")
+}
+
+func TestSecretAsPeopleSaveIt(t *testing.T) {
+	for saved, want := range map[string]string{
+		"k": "k", "k\n": "k", "\ufeffk\r\n": "k", "\xff\xfek\x00\r\x00\n\x00": "k",
+		" a\nb \n\n": " a\nb \n", "\r\n": "", "caf\xe9": "",
+	} {
+		if got, err := secretText([]byte(saved)); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: got %q, %v", saved, got, err)
+		}
+	}
+}

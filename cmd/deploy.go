@@ -1,0 +1,182 @@
+package cmd
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+// deployFlags are the flags of `deploy`.
+type deployFlags struct {
+	workerFlags
+	options deploy.Options
+	percent string
+	dryRun  bool
+}
+
+func (a *app) deployCommand() *cobra.Command {
+	var f deployFlags
+	c := &cobra.Command{
+		Use:   "deploy [DIR]",
+		Short: "Bundle a Workers project, and switch the cluster to it without a restart",
+		Long: `Bundle the Workers project in DIR or in this directory, and switch the cluster to it.
+
+Every node loads the new version first. If one cannot, nothing changes. The command ends when all
+nodes that answer have switched. No call fails, and hibernating WebSockets stay open.`,
+		Example: fmt.Sprintf("  %[1]s deploy --percent 10 --message 'new prices'\n  %[1]s deploy",
+			a.name),
+		Args: between(0, 1),
+	}
+	f.addProject(c)
+	f.addMessage(c)
+	c.Flags().StringVar(&f.percent, "percent", "100",
+		"the `share` of objects and requests that get the new version, 0 to 100")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only bundle and check; this needs no cluster")
+	c.Flags().BoolVar(&f.options.AllowMissing, "allow-missing", false,
+		"deploy although the project asks for what Ringfence lacks; each use of that throws")
+	c.Flags().StringSliceVar(&f.options.Hosts, "host", nil,
+		"the host `names` whose requests the Worker gets, or * for all others (default: as before)")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := f.checkDeploy(c, args); err != nil {
+			return err
+		}
+		built, err := a.buildProject(c, &f)
+		if err != nil {
+			return err
+		}
+		if f.dryRun {
+			return a.writeDryRun(built, f.asJSON)
+		}
+		ctx, cl, done, err := f.dial(c, client.Options{})
+		if err != nil {
+			return err
+		}
+		defer done()
+		f.options.By, f.options.Message = whoAmI(), f.message
+		result, err := deploy.Deploy(ctx, cl, built.Upload, f.options)
+		if err != nil {
+			return err
+		}
+		return a.writeDeployed("Deployed "+result.Worker, result, &f.workerFlags)
+	}
+	return c
+}
+
+func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
+	n, err := strconv.Atoi(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(f.percent), "%")))
+	if err != nil || n < 0 || n > 100 {
+		return usagef(c, "--percent %s: want a whole number from 0 to 100", cli.Shown(f.percent))
+	}
+	f.options.Percent = &n
+	if slices.Equal(f.options.Hosts, []string{"*"}) {
+		f.options.Hosts = []string{}
+	}
+	if len(args) == 1 {
+		f.project.Dir = args[0]
+		if st, err := os.Stat(args[0]); err != nil || !st.IsDir() {
+			return usagef(c, "%s is no directory; name the project's, or its file with --config",
+				cli.Shown(args[0]))
+		}
+	}
+	if hook.Workers == nil {
+		return fmt.Errorf("cannot deploy: %w", hook.ErrNotLinked)
+	}
+	return f.check(c)
+}
+
+// buildProject bundles the project, and refuses what can be refused without a cluster.
+func (a *app) buildProject(c *cobra.Command, f *deployFlags) (*hook.Built, error) {
+	f.project.Output = a.err
+	built, err := hook.Workers.Build(c.Context(), f.project, nil)
+	a.warn(built.Warnings)
+	if err == nil && f.dryRun {
+		err = built.LoadErr // otherwise the nodes decide, which have the secrets
+	}
+	if err != nil {
+		if text := strings.TrimSpace(err.Error()); strings.Contains(text, "\n") {
+			fmt.Fprintln(a.err, text) // a stack or an excerpt needs its lines
+			first, _, _ := strings.Cut(text, "\n")
+			err = errors.New(strings.TrimSuffix(first, ":"))
+		}
+		return nil, fmt.Errorf("cannot deploy the project: %w", err)
+	}
+	if err := built.Upload.Check(); err != nil {
+		return nil, fmt.Errorf("cannot deploy %s: %w", built.Upload.Worker, err)
+	}
+	switch {
+	case len(built.Missing) == 0:
+	case !f.options.AllowMissing:
+		return nil, fmt.Errorf("cannot deploy %s: Ringfence does not have %s; remove that, or pass "+
+			"--allow-missing to let each use throw", built.Upload.Worker,
+			strings.Join(built.Missing, ", "))
+	case f.dryRun:
+		a.warn([]string{"not supported, and each use throws: " + strings.Join(built.Missing, ", ")})
+	default:
+		a.warn(missingWarnings(built.Missing))
+	}
+	return built, nil
+}
+
+func (a *app) writeDryRun(built *hook.Built, asJSON bool) error {
+	u := built.Upload
+	out := struct {
+		Worker  string   `json:"worker"`
+		Bytes   int      `json:"bytes"`
+		Assets  int      `json:"assets"`
+		Exports []string `json:"exports"`
+		Missing []string `json:"missing"`
+	}{Worker: u.Worker, Bytes: len(u.Code), Exports: orEmpty(u.Exports.Classes),
+		Missing: orEmpty(built.Missing)}
+	if u.Assets != nil {
+		out.Assets = len(u.Assets.Files)
+	}
+	if asJSON {
+		return writeJSON(a.out, out)
+	}
+	_, err := fmt.Fprintf(a.out, "%s loads: its bundle has %s, and it has %s. Nothing is deployed.\n",
+		out.Worker, plural(out.Bytes, "byte"), plural(out.Assets, "asset"))
+	return err
+}
+
+func (a *app) rollbackCommand() *cobra.Command {
+	var f workerFlags
+	c := &cobra.Command{
+		Use:   "rollback [VERSION]",
+		Short: "Send all objects and requests of a Worker to an earlier version",
+		Long: `Send all objects and requests of a Worker to one of its versions. The first digits of
+VERSION will do. The default is the version that had 100 % before the newest.
+
+Storage and secrets stay as they are.`,
+		Example: fmt.Sprintf("  %s rollback --name chat", a.name),
+		Args:    between(0, 1),
+	}
+	f.addName(c)
+	f.addMessage(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		version := strings.TrimSpace(strings.Join(args, ""))
+		if len(args) == 1 && version == "" { // an unset variable must not choose the default
+			return usagef(c, "VERSION is empty")
+		}
+		ctx, cl, done, err := f.dialFor(c)
+		if err != nil {
+			return err
+		}
+		defer done()
+		result, err := deploy.Rollback(ctx, cl, f.name, version, f.deployment())
+		if err != nil {
+			return err
+		}
+		return a.writeDeployed("Rolled back "+f.name, result, &f)
+	}
+	return c
+}

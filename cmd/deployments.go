@@ -1,0 +1,166 @@
+package cmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+func (a *app) deploymentsCommand() *cobra.Command {
+	var f workerFlags
+	c := &cobra.Command{
+		Use:   "deployments",
+		Short: "List the versions of a Worker, its deployments, and what each node runs",
+		Long: `List the versions of a Worker, its deployments, and what each node runs. Without --name and
+without a Wrangler file, it lists all Workers.`,
+		Example: fmt.Sprintf("  %s deployments --name chat", a.name),
+		Args:    exactly(0),
+	}
+	f.addName(c)
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		if err := f.findName(c); err != nil {
+			return err
+		}
+		ctx, cl, done, err := f.dial(c, client.Options{})
+		if err != nil {
+			return err
+		}
+		defer done()
+		table, reports, err := deploy.List(ctx, cl)
+		if err != nil {
+			return err
+		}
+		list, err := listDeployments(table, reports, f.name)
+		if err != nil {
+			return err
+		}
+		if f.asJSON {
+			return writeJSON(a.out, list)
+		}
+		_, err = io.WriteString(a.out, list.text())
+		return err
+	}
+	return c
+}
+
+func workerOf(table *plan.Table, name string) (*plan.Worker, error) {
+	if w := table.Workers[name]; w != nil {
+		return w, nil
+	}
+	return nil, fmt.Errorf("the cluster has no Worker %s; it has %s", cli.Shown(name),
+		cmp.Or(strings.Join(slices.Sorted(maps.Keys(table.Workers)), ", "), "none"))
+}
+
+// deploymentList is what `deployments` prints.
+type deploymentList struct {
+	Number    uint64          `json:"number"`
+	Workers   []listedWorker  `json:"workers"`
+	Processes []listedProcess `json:"processes"`
+}
+
+type listedWorker struct {
+	Name        string             `json:"name"`
+	Hosts       []string           `json:"hosts"`
+	Split       plan.Split         `json:"split"`
+	Versions    []listedVersion    `json:"versions"`
+	Deployments []listedDeployment `json:"deployments"`
+}
+
+type listedVersion struct {
+	ID      string    `json:"id"`
+	Percent int       `json:"percent"`
+	At      time.Time `json:"at"`
+	By      string    `json:"by"`
+	Message string    `json:"message"`
+}
+
+type listedDeployment struct {
+	Number  uint64     `json:"number"`
+	Kind    plan.Kind  `json:"kind"`
+	Secret  string     `json:"secret,omitempty"`
+	Split   plan.Split `json:"split"`
+	At      time.Time  `json:"at"`
+	By      string     `json:"by"`
+	Message string     `json:"message"`
+}
+
+type listedProcess struct {
+	Name   string `json:"name"`
+	Number uint64 `json:"number"` // of the deployment that it runs
+}
+
+// listDeployments lists one Worker, or all if name is empty. The newest entries come first.
+func listDeployments(t *plan.Table, reports []plan.Report, name string) (*deploymentList, error) {
+	names := []string{name}
+	if name == "" {
+		names = slices.Sorted(maps.Keys(t.Workers))
+	}
+	list := &deploymentList{t.Head.Number, []listedWorker{}, []listedProcess{}}
+	for _, name := range names {
+		w, err := workerOf(t, name)
+		if err != nil {
+			return nil, err
+		}
+		l := listedWorker{name, orEmpty(w.Hosts), w.Split, []listedVersion{}, []listedDeployment{}}
+		share := map[string]int{w.Split.Next: w.Split.Percent, w.Split.Stable: 100 - w.Split.Percent}
+		for _, v := range slices.Backward(w.Versions) {
+			l.Versions = append(l.Versions,
+				listedVersion{v.ID, share[v.ID], time.UnixMilli(v.At).UTC(), v.By, v.Message})
+		}
+		for _, d := range slices.Backward(w.History) {
+			l.Deployments = append(l.Deployments, listedDeployment{d.Number, d.Kind, d.Secret,
+				d.Split, time.UnixMilli(d.At).UTC(), d.By, d.Message})
+		}
+		list.Workers = append(list.Workers, l)
+	}
+	for _, r := range reports {
+		list.Processes = append(list.Processes, listedProcess{r.Process, r.Number})
+	}
+	return list, nil
+}
+
+func (l *deploymentList) text() string {
+	if len(l.Workers) == 0 {
+		return "No Worker is deployed.\n"
+	}
+	var b strings.Builder
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for _, w := range l.Workers {
+		fmt.Fprintf(t, "%s: %s. Hosts: %s.\n", w.Name, splitText(w.Split),
+			cmp.Or(strings.Join(w.Hosts, ", "), "all others"))
+		fmt.Fprint(t, "\nVERSION\tSHARE\tUPLOADED\tBY\tMESSAGE\n")
+		for _, v := range w.Versions {
+			fmt.Fprintf(t, "%s\t%d %%\t%s\t%s\t%s\n", v.ID, v.Percent, v.At.Format(time.RFC3339),
+				cli.OnLine(v.By), cli.OnLine(v.Message))
+		}
+		fmt.Fprint(t, "\nDEPLOYMENT\tAT\tBY\tWHAT\tTHEN\tMESSAGE\n")
+		for _, d := range w.Deployments {
+			fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\n", d.Number, d.At.Format(time.RFC3339),
+				cli.OnLine(d.By), cli.OnLine(strings.TrimSpace(string(d.Kind)+" "+d.Secret)),
+				splitText(d.Split), cli.OnLine(d.Message))
+		}
+		fmt.Fprintln(t)
+	}
+	fmt.Fprint(t, "NODE OR GATEWAY\tRUNS\n")
+	for _, p := range l.Processes {
+		state := "the newest"
+		if p.Number < l.Number {
+			state = "behind"
+		}
+		fmt.Fprintf(t, "%s\tdeployment %d, %s\n", cli.OnLine(p.Name), p.Number, state)
+	}
+	_ = t.Flush() // a Builder does not fail
+	return b.String()
+}

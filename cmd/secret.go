@@ -1,0 +1,181 @@
+package cmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/transport/saved"
+)
+
+func (a *app) secretCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "secret",
+		Short: "Set, delete or list the secrets of a Worker",
+		Long: `Set, delete or list the secrets of a Worker. A change is a deployment. No command shows a
+value. Secrets are not encrypted on disk or in a backup.`,
+		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.name),
+		Args:    cobra.ArbitraryArgs,
+		RunE:    needCommand,
+	}
+	c.AddCommand(a.secretPutCommand(), a.secretDeleteCommand(), a.secretListCommand())
+	return c
+}
+
+func (a *app) secretPutCommand() *cobra.Command {
+	var f workerFlags
+	c := &cobra.Command{
+		Use:     "put NAME",
+		Short:   "Set a secret to what standard input has, without its last line break",
+		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.name),
+		Args:    cobra.ArbitraryArgs,
+	}
+	f.addName(c)
+	f.addMessage(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) != 1 || strings.Contains(args[0], "=") {
+			return usagef(c, "give only the secret's name; its value comes from standard input")
+		}
+		if err := f.needName(c); err != nil {
+			return err
+		}
+		value, err := a.readSecret(c)
+		if err != nil {
+			return fmt.Errorf("cannot read the secret: %w", err)
+		}
+		ctx, cl, done, err := f.dialFor(c)
+		if err != nil {
+			return err
+		}
+		defer done()
+		result, err := deploy.PutSecret(ctx, cl, f.name, args[0], value, f.deployment())
+		if err != nil {
+			return err
+		}
+		result.Classes = map[string]string{}
+		return a.writeDeployed("Set "+cli.OnLine(args[0])+" of "+f.name, result, &f)
+	}
+	return c
+}
+
+// readSecret reads standard input. A terminal does not show what is typed.
+func (a *app) readSecret(c *cobra.Command) (string, error) {
+	read := func() ([]byte, error) {
+		return io.ReadAll(io.LimitReader(c.InOrStdin(), 4*plan.MaxVariables+8)) // as UTF-32
+	}
+	if in, ok := c.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {
+		state, err := term.GetState(int(in.Fd()))
+		if err != nil {
+			return "", err
+		}
+		defer term.Restore(int(in.Fd()), state) // also after Ctrl-C
+		fmt.Fprint(a.err, "Value: ")
+		defer fmt.Fprintln(a.err)
+		read = func() ([]byte, error) { return term.ReadPassword(int(in.Fd())) }
+	}
+	var b []byte
+	ended := make(chan error, 1)
+	go func() { // a read does not end with the context
+		var err error
+		b, err = read()
+		ended <- err
+	}()
+	select {
+	case <-c.Context().Done():
+		return "", c.Context().Err()
+	case err := <-ended:
+		if err != nil {
+			return "", err
+		}
+	}
+	return secretText(b)
+}
+
+// secretText returns the value in what a file or a pipe had. No error shows a part of it.
+func secretText(b []byte) (string, error) {
+	if len(b) > 4*plan.MaxVariables {
+		return "", fmt.Errorf("it has more than %d KiB", plan.MaxVariables>>10)
+	}
+	b, err := saved.ToUTF8(b)
+	if err != nil {
+		return "", errors.New("it is not text in UTF-8 or UTF-16; encode other data with base64")
+	}
+	value := strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r")
+	if value == "" {
+		return "", errors.New("standard input is empty; to remove a secret, use secret delete")
+	}
+	return value, nil
+}
+
+func (a *app) secretDeleteCommand() *cobra.Command {
+	var f workerFlags
+	c := &cobra.Command{
+		Use:     "delete NAME",
+		Short:   "Remove a secret",
+		Example: fmt.Sprintf("  %s secret delete API_KEY", a.name),
+		Args:    exactly(1),
+	}
+	f.addName(c)
+	f.addMessage(c)
+	c.RunE = func(c *cobra.Command, args []string) error {
+		ctx, cl, done, err := f.dialFor(c)
+		if err != nil {
+			return err
+		}
+		defer done()
+		result, err := deploy.DeleteSecret(ctx, cl, f.name, args[0], f.deployment())
+		if err != nil {
+			return err
+		}
+		result.Classes = map[string]string{}
+		return a.writeDeployed("Deleted "+cli.OnLine(args[0])+" of "+f.name, result, &f)
+	}
+	return c
+}
+
+func (a *app) secretListCommand() *cobra.Command {
+	var f workerFlags
+	c := &cobra.Command{
+		Use:     "list",
+		Short:   "List the names of the secrets",
+		Example: fmt.Sprintf("  %s secret list --name chat", a.name),
+		Args:    exactly(0),
+	}
+	f.addName(c)
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		ctx, cl, done, err := f.dialFor(c)
+		if err != nil {
+			return err
+		}
+		defer done()
+		table, _, err := deploy.List(ctx, cl)
+		if err != nil {
+			return err
+		}
+		w, err := workerOf(table, f.name)
+		if err != nil {
+			return err
+		}
+		names := orEmpty(slices.Sorted(maps.Keys(w.Secrets)))
+		if f.asJSON {
+			return writeJSON(a.out, map[string][]string{"secrets": names})
+		}
+		for _, name := range names {
+			if _, err := fmt.Fprintln(a.out, cli.OnLine(name)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return c
+}
