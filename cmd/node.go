@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/demo"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/preview"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -43,7 +44,7 @@ Read cmd/docs/security.md before you let other machines reach the node's ports.`
 		if a.workers != nil {
 			defer a.workers.Close()
 		}
-		return a.runNode(c, f.cfg, f.web)
+		return a.runNode(c, &f)
 	}
 	return c
 }
@@ -128,7 +129,8 @@ func httpAddr(given, listen string) string {
 	return net.JoinHostPort(h, strconv.Itoa(port))
 }
 
-func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
+func (a *app) runNode(c *cobra.Command, f *nodeFlags) error {
+	cfg := f.cfg
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
 	}
@@ -145,20 +147,24 @@ func (a *app) runNode(c *cobra.Command, cfg node.Config, web webFlags) error {
 			os.Exit(exitError)
 		}
 	})
-	port, err := a.openWeb(web, cfg.Logger)
+	port, err := a.openWeb(f.web, cfg.Logger)
 	if err != nil {
 		return err
 	}
 	if port != nil {
 		cfg.Certificates, cfg.WebMetrics = port.site.States, port.metrics
 	}
-	classes := a.classes
+	classes, previews := a.classes, preview.New()
 	if a.workers != nil {
 		classes = append(slices.Clip(classes), a.workers.Class())
+		cfg.Preview = previews
 	}
 	n, err := node.New(cfg, classes...)
 	if err != nil {
 		return errors.Join(err, port.close())
+	}
+	if a.workers != nil {
+		defer a.runPreviews(c.Context(), previews, f, n.Addr())()
 	}
 	if port != nil {
 		port.events = n.Tail()

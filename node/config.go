@@ -125,8 +125,8 @@ type Config struct {
 
 	// Switch, if not nil, can cut the node off from the network: for demonstrations and tests.
 	Switch *Switch
-	// Machine, if not nil, replaces the sockets, the disk and the clock: for package nodetest. It
-	// excludes Switch and HTTP.
+	// Machine, if not nil, replaces the sockets, the disk and the clock: for package nodetest, and
+	// for previews. It excludes Switch and HTTP.
 	Machine *Machine
 
 	plan ring.PlanConfig // of the sequencer; tests make it faster

@@ -310,14 +310,14 @@ func (f *Follower) load(ctx context.Context, p *plan.Pending) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.loaded[p.ID] = ""; err != nil {
-		f.loaded[p.ID] = transport.Clip(redact(err.Error(), p.Worker.Secrets))
+		f.loaded[p.ID] = transport.Clip(Redact(err.Error(), p.Worker.Secrets))
 	}
 	f.prune()
 	f.wake()
 }
 
-// redact takes secrets out of an error that code has thrown. Shorter values are part of any text.
-func redact(text string, secrets map[string]string) string {
+// Redact takes secrets out of a text that code has made. Shorter values are part of any text.
+func Redact(text string, secrets map[string]string) string {
 	const shortest = 4
 	names := slices.SortedFunc(maps.Keys(secrets),
 		func(a, b string) int { return len(secrets[b]) - len(secrets[a]) })

@@ -183,3 +183,11 @@ func (f *Follower) pick(r *http.Request, others bool) *program.Program {
 		return rand.IntN(100)
 	})
 }
+
+// Secrets returns those of a Worker in the process's table, for a preview. Do not change them.
+func (f *Follower) Secrets(worker string) map[string]string {
+	if v := f.view.Load(); v != nil && v.table.Workers[worker] != nil {
+		return v.table.Workers[worker].Secrets
+	}
+	return nil
+}

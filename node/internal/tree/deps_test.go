@@ -167,6 +167,8 @@ var mayImport = []struct {
 		"transport/freeport"}},
 	{[]string{"cmd/internal/hook"}, []string{"actor", "actor/host/tail", "node/deploy",
 		"transport/web"}},
+	{[]string{"cmd/internal/preview"}, []string{"actor", "cmd/internal/hook", "node", "node/deploy",
+		"ring/gossip", "store", "transport/client", "transport/inmem", "transport/web"}},
 	{[]string{"cmd/workers"}, []string{"actor", "actor/host/tail", "actor/js", "cmd/internal/hook",
 		"cmd/wrangler", "actor/js/program", "node/deploy", "transport/client", "transport/web",
 		"transport/web/worker"}},
@@ -180,7 +182,7 @@ var mayImport = []struct {
 		"transport/client", "transport/freeport", "transport/secure", "transport/web", "cmd",
 		"store/restore", "ring",
 		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen",
-		"cmd/internal/hook", "node/deploy", "actor/host/tail",
+		"cmd/internal/hook", "cmd/internal/preview", "node/deploy", "actor/host/tail",
 		"cmd/internal/cli", "cmd/internal/local", "node/health", "node/admin", "actor/host/index",
 		"ring", "store/backup", "store/backup/bucket"}},
 }

@@ -1,0 +1,41 @@
+package cmd
+
+import (
+	"context"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/preview"
+	"github.com/ringfence/ringfence/node"
+)
+
+// previewDir is the directory in --data that has the copies of a preview. It is removed at each
+// start, so its name must not collide with a directory of the user.
+const previewDir = "ringfence-preview"
+
+// runPreviews allows previews of the editor on the node at addr. stop ends them, and waits.
+func (a *app) runPreviews(ctx context.Context, p *preview.Previewer, f *nodeFlags,
+	addr string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		p.Run(ctx, preview.Config{
+			Dir:       filepath.Join(f.cfg.Data, previewDir),
+			From:      node.From{Servers: []string{addr}, TLS: f.cfg.TLS},
+			Classes:   a.classes,
+			Authorize: f.cfg.Authorize,
+			Secrets:   a.workers.Follower().Secrets,
+			Logger:    f.cfg.Logger.With("component", "workers"),
+			Engine: func(log *slog.Logger) hook.Process {
+				return hook.Workers.Start(hook.Config{Memory: f.workers.memory, ShowErrors: true,
+					Logger: log})
+			},
+		})
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}
