@@ -113,6 +113,13 @@ func TestBundles(t *testing.T) {
 			result = [sep, p.sep, p.early]`,
 			files: unenvIn("node_modules/unenv", files{"node_modules/p/index.js": `
 				module.exports = { sep: require("path").sep, early: Buffer.from() }`})},
+		"a library inherits from stream": {want: "on,1", code: `import p from "p"; result = p`,
+			files: unenvIn("node_modules/unenv", files{
+				"node_modules/unenv/dist/runtime/node/stream.mjs": `export default { Readable: 1 }`,
+				"node_modules/unenv/dist/runtime/node/events.mjs": `
+					export class EventEmitter { on() {} }`,
+				"node_modules/p/index.js": `const Stream = require("stream")
+					module.exports = [new (class extends Stream {})().on.name, Stream.Readable]`})},
 		"unenv under pnpm": {want: "/", code: `import { sep } from "path"; result = sep`,
 			files: unenvIn("node_modules/.pnpm/unenv@2/node_modules/unenv", files{
 				"node_modules/.pnpm/w@4/node_modules/wrangler/package.json": "{}",

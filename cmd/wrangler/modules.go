@@ -53,6 +53,14 @@ prototype.toString = function (name, start, end) {
   return plain(name) === name ? text : text.replace(/[+/=]/g, c => ({ "+": "-", "/": "_" })[c] ?? "")
 }`
 
+// requiredStream is require("stream"). In Node that is a class, and libraries inherit from it while
+// they load. That of unenv is a plain object.
+const requiredStream = `import all from "node:stream"
+import { EventEmitter } from "node:events"
+function Stream() {}
+Object.setPrototypeOf(Stream.prototype, EventEmitter.prototype)
+module.exports = Object.assign(Stream, all, { Stream })`
+
 func shim(kind, module string) api.OnResolveResult {
 	return api.OnResolveResult{Namespace: shimSpace, Path: kind + "/" + module}
 }
@@ -62,6 +70,9 @@ func shimText(path string) string {
 	kind, module, _ := strings.Cut(path, "/")
 	switch name := quote(module); kind {
 	case "require": // a bundle has no function require for the modules that it leaves out
+		if module == "node:stream" {
+			return requiredStream
+		}
 		return "import * as all from " + name + "\nmodule.exports = all.default ?? all"
 	case "import":
 		if strings.HasPrefix(module, "node:") {

@@ -43,7 +43,7 @@ type Assets struct {
 // Builtin are the modules that the runtime has, and so a bundle leaves out.
 var Builtin = []string{"cloudflare:email", "cloudflare:node", "cloudflare:pipelines",
 	"cloudflare:sockets", "cloudflare:workers", "cloudflare:workflows", "node:async_hooks",
-	"node:crypto", "node:process"}
+	"node:crypto", "node:process", "node:timers/promises"}
 
 // Source says which Program runs an object. It is safe for concurrent use.
 type Source interface {

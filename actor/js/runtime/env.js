@@ -58,7 +58,9 @@ export function loaded(namespace) {
   const holder = typeof main === "function" && !main.fetch ? main.prototype : main
   return [
     Object.keys(namespace).filter((name) => typeof namespace[name] === "function").sort(),
-    handlerNames.filter((name) => typeof holder?.[name] === "function"),
+    // A router may be a proxy that has a function for every name, as that of itty-router is.
+    handlerNames.filter((name) => typeof holder?.[name] === "function" &&
+      (name === "fetch" || name in holder)),
   ]
 }
 

@@ -24,6 +24,22 @@ for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "Refer
   scope[name] = Made
 }
 
+// Of the engine's own errors, programs catch and show this one most.
+const { parse } = JSON
+JSON.parse = {
+  /** @param {string} text @param {any} reviver */
+  parse(text, reviver) {
+    try {
+      return parse(text, reviver)
+    } catch (error) {
+      if (error instanceof SyntaxError && `${error.stack}`.startsWith("    at ")) {
+        error.stack = `${error}\n${error.stack}`.trimEnd()
+      }
+      throw error
+    }
+  },
+}.parse
+
 // Recursion that is too deep is a RangeError in V8.
 const { prototype: internal } = scope.InternalError
 setPrototypeOf(internal, RangeError.prototype)

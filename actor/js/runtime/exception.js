@@ -41,6 +41,7 @@ export class DOMException extends Error {
     this.code = legacy.findIndex((row) => row[0] === name) + 1
     this.name = name
     this.message = `${message}`
+    this.stack = Error.prototype.toString.call(this) + `${this.stack}`.slice("Error".length)
   }
 }
 

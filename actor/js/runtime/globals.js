@@ -4,6 +4,7 @@ import "./language.js"
 import { AbortController, AbortSignal } from "./abort.js"
 import { Blob, File } from "./blob.js"
 import { Body } from "./body.js"
+import { MessageChannel, MessagePort } from "./channel.js"
 import { console } from "./console.js"
 import { Crypto, crypto, CryptoKey, SubtleCrypto } from "./crypto.js"
 import { AsyncDisposableStack, DisposableStack, SuppressedError } from "./disposable.js"
@@ -48,6 +49,7 @@ install({
   AbortController, AbortSignal,
   atob, btoa, TextDecoder, TextEncoder,
   CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent,
+  MessageChannel, MessagePort,
   URL, URLSearchParams,
   Body, fetch, Headers, Request, Response,
   Blob, File, FormData,

@@ -202,6 +202,18 @@ function returned(tree) {
   return Object(value) === value ? Object.defineProperty(value, dispose, disposer) : value
 }
 
+/** What a result has before it is awaited. To call or await any part of it throws. @type {any} */
+const pipelined = new Proxy(() => {
+  throw unsupported("Using the result of a call before it is awaited (pipelining)")
+}, { get: (fn, name) => typeof name === "symbol" ? Reflect.get(fn, name) : pipelined })
+
+/** The promise of a call. Its constructor is Promise, or await would take a slower path. */
+function Pending() {}
+Pending.prototype = Object.create(new Proxy(Object.create(Promise.prototype), {
+  get: (plain, name) =>
+    typeof name === "symbol" || name === "toJSON" || name in plain ? plain[name] : pipelined,
+}), { constructor: { value: Promise, writable: true } })
+
 /**
  * Calls a method. It does without call, whose further promises would double the time.
  * @param {Target} target
@@ -209,7 +221,8 @@ function returned(tree) {
  * @param {any[]} args
  */
 function callMethod({ cls, key, plain }, name, args) {
-  return new Promise((resolve, reject) => {
+  /** @type {ConstructorParameters<PromiseConstructor>[0]} */
+  const start = (resolve, reject) => {
     const number = nextNumber()
     if (!plain) {
       if (host.namesCall(name)) host.call(number, cls, key, name, "m", packArguments(args))
@@ -229,5 +242,6 @@ function callMethod({ cls, key, plain }, name, args) {
         reject(thrown)
       }
     } })
-  })
+  }
+  return Reflect.construct(Promise, [start], Pending)
 }

@@ -3,6 +3,7 @@ import { crypto, CryptoKey, fillRandom } from "../crypto.js"
 import { bytesOf, isBufferSource } from "../encoding.js"
 import { host, unsupported } from "../host.js"
 import { nextTick } from "../process.js"
+import { INTERNAL, internalOnly } from "../webidl.js"
 import { integer, nodeError, result, toBytes, wrongType } from "./node-bytes.js"
 import * as own from "./node-crypto.js"
 import { refusedFunction } from "./refused.js"
@@ -59,6 +60,40 @@ export class Hash {
   }
 }
 
+/** Only secret keys exist. Libraries for tokens wrap theirs in one. */
+export class KeyObject {
+  #bytes
+
+  /** @param {unknown} key @param {Uint8Array} bytes */
+  constructor(key, bytes) {
+    internalOnly(key)
+    this.#bytes = bytes
+  }
+
+  get type() { return "secret" }
+  get symmetricKeySize() { return this.#bytes.length }
+
+  /** @param {{format?: string}} [options] */
+  export(options) {
+    const { buffer } = this.#bytes.slice()
+    if (options?.format === "jwk") return { kty: "oct", k: result(buffer, "base64url") }
+    return result(buffer)
+  }
+
+  get [Symbol.toStringTag]() { return "KeyObject" }
+}
+
+/** @param {unknown} key @param {string} [encoding] */
+export function createSecretKey(key, encoding) {
+  const bytes = toBytes(key, "key", encoding)
+  // A library tries createPublicKey first, which is refused, and then takes the key for a secret.
+  // It would accept a token whose HMAC was made with the text of that public key.
+  if (result(bytes.slice().buffer, "latin1").includes("-----BEGIN ")) {
+    throw unsupported("A PEM key in node:crypto")
+  }
+  return new KeyObject(INTERNAL, bytes.slice())
+}
+
 export class Hmac {
   #name
   #key
@@ -68,6 +103,7 @@ export class Hmac {
   /** @param {string} algorithm @param {unknown} key @param {{encoding?: string}} [options] */
   constructor(algorithm, key, options) {
     this.#name = hashName(algorithm)
+    if (key instanceof KeyObject) key = key.export()
     this.#key = toBytes(key, "key", options?.encoding).slice()
   }
 
@@ -158,10 +194,10 @@ const refused = {}
 
 export const {
   Certificate, Cipher, Cipheriv, Decipher, Decipheriv, DiffieHellman, DiffieHellmanGroup, ECDH,
-  KeyObject, PrivateKeyObject, PublicKeyObject, SecretKeyObject, Sign, Verify, X509Certificate,
+  PrivateKeyObject, PublicKeyObject, SecretKeyObject, Sign, Verify, X509Certificate,
   argon2, argon2Sync, checkPrime, checkPrimeSync, createCipher, createCipheriv, createDecipher,
   createDecipheriv, createDiffieHellman, createDiffieHellmanGroup, createECDH, createPrivateKey,
-  createPublicKey, createSecretKey, createSign, createVerify, decapsulate, diffieHellman,
+  createPublicKey, createSign, createVerify, decapsulate, diffieHellman,
   encapsulate, generateKey, generateKeyPair, generateKeyPairSync, generateKeySync, generatePrime,
   generatePrimeSync, getCipherInfo, getCiphers, getCurves, getDiffieHellman, hkdf, hkdfSync,
   privateDecrypt, privateEncrypt, publicDecrypt, publicEncrypt, scrypt, scryptSync, secureHeapUsed,

@@ -2,6 +2,7 @@ import { DurableObject } from "cloudflare:workers"
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks"
 import * as nodeCrypto from "node:crypto"
 import { env as variables } from "node:process"
+import * as timers from "node:timers/promises"
 import { bytes, outcome, run } from "../cases.js"
 
 const local = new AsyncLocalStorage(), now = () => local.getStore()
@@ -74,6 +75,20 @@ const cases = {
   createHash: () => ["md5", "sha1", "sha256"]
     .map(name => nodeCrypto.createHash(name).update("a").update(bytes("b")).digest("base64url")),
   createHmac: () => nodeCrypto.createHmac("sha256", "key").update("6162", "hex").digest("hex"),
+  "a secret key"() {
+    const key = nodeCrypto.createSecretKey("key", "utf8")
+    return [key instanceof nodeCrypto.KeyObject, key.type, key.symmetricKeySize,
+      key.export().toString("hex"), key.export({ format: "jwk" }).k,
+      nodeCrypto.createHmac("sha256", key).update("ab").digest("hex")]
+  },
+  "promises of timers wait": () =>
+    Promise.race([timers.setTimeout(1, "timer"), new Promise(resolve => {
+      Promise.resolve("job").then(v => v).then(v => v).then(resolve)
+    })]).then(async first => [first, await timers.setTimeout(1, 2), await timers.setImmediate(3)]),
+  async "an aborted timer"() {
+    const error = await outcome(() => timers.setTimeout(1, 1, { signal: AbortSignal.abort("why") }))
+    return [error, error.code, error.cause]
+  },
   "an unknown hash": () => nodeCrypto.createHash("none"),
   random: () => [nodeCrypto.randomBytes(3).toString("hex").length, nodeCrypto.randomUUID().length,
     nodeCrypto.randomInt(4, 5), nodeCrypto.webcrypto.subtle === crypto.subtle],

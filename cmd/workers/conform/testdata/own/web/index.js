@@ -118,6 +118,22 @@ const scope = {
     Error.captureStackTrace(target)
     return typeof target.stack
   },
+  "the stack of bad JSON": async () => (await outcome(() => JSON.parse("{"))).stack.split(":")[0],
+  "the stack of a DOMException": () => new DOMException("far", "AbortError").stack.split("\n")[0],
+  async "a channel"() {
+    const { port1, port2 } = new MessageChannel(), sent = { a: 1 }, log = []
+    port2.postMessage(sent)
+    port1.addEventListener("message", e => log.push([e.data, e.data === sent, e.source === port1]))
+    port1.onmessage = () => log.push("handler")
+    port2.postMessage(2)
+    log.push("sent")
+    await scheduler.wait(1)
+    port1.addEventListener("close", () => log.push("closed"))
+    port2.close()
+    port2.postMessage(3)
+    await scheduler.wait(1)
+    return [log, await outcome(() => new MessagePort())]
+  },
   "a stack begins with the message": () => new RangeError("far").stack.split("\n")[0],
   "classes of errors": async () => {
     class Mine extends TypeError {}
