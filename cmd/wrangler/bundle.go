@@ -102,7 +102,8 @@ func (b *bundler) bundle(entry string) (*output, error) {
 
 func (b *bundler) preludeFor(out *output) string {
 	switch {
-	case !hasWord(out.code, "Buffer"):
+	// The functions of node:crypto return a Buffer.
+	case !hasWord(out.code, "Buffer") && !bytes.Contains(out.code, []byte(`"node:crypto"`)):
 	case b.unenv != "":
 		return bufferShim
 	case callsBuffer.Match(out.code) && !bringsBuffer.Match(out.code):

@@ -60,6 +60,9 @@ func (c *Cache) bundle(b *bundler, key string) *output {
 		c.prelude == "" && b.preludeFor(out) != "" {
 		return nil
 	}
+	if c.lower {
+		out.code = markAsync(out.code)
+	}
 	b.c.Prelude = c.prelude
 	b.p.Warnings = append(b.p.Warnings, describe(r.Warnings, b.shown)...)
 	return out
