@@ -12,7 +12,8 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tenure"
 )
 
-// maxOutgoing is how many calls of one reference may wait until they can leave.
+// maxOutgoing is how many calls of one reference may wait until they can leave. The class of a
+// family has a limit of its own: JavaScript starts thousands of calls in one step, and cannot wait.
 const maxOutgoing = 1024
 
 // outRef is a reference that an object's code holds to another object.
@@ -95,7 +96,7 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 		}
 	}
 	o.mu.Lock()
-	full := o.held.Len() >= maxOutgoing
+	full := o.held.Len() >= maxOutgoing && o.b.s.h.classOf(o.b) != o.b.s.h.family
 	if !full {
 		o.held.Push(c)
 	}

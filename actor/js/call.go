@@ -102,14 +102,8 @@ func decodeResult(kind string, raw []byte) (any, error) {
 	return []any{true, content}, err
 }
 
-// callsAtOnce is how many calls may wait for the writes before them. The host allows a few more.
-const callsAtOnce = 1000
-
 func (s *step) startCalls() {
-	for i, start := range s.calls {
-		if o := s.in.object; o != nil && i%callsAtOnce == callsAtOnce-1 {
-			_ = o.state.Storage().Sync(s.ctx) // after an error, the calls fail with it
-		}
+	for _, start := range s.calls {
 		start(s.ctx)
 	}
 }

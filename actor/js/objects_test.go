@@ -182,8 +182,8 @@ func TestCalls(t *testing.T) {
 			return [e.name, e.message, e.durableObjectReset]`, `["RangeError","no constructor",true]`)
 		p.want(`storage.put("k", 1)
 			const c = env.Pad.getByName("c")
-			await Promise.all(Array.from({ length: 1500 }, (_, i) => c.note(i)))
-			return c.run("return this.notes.filter((n, i) => n === i).length")`, `1500`)
+			await Promise.all(Array.from({ length: 3000 }, (_, i) => c.note(i)))
+			return c.run("return this.notes.filter((n, i) => n === i).length")`, `3000`)
 		for method, want := range map[string]error{"fail": actor.Fail("TypeError", ""),
 			"nothing": actor.ErrUnknownMethod} {
 			if err := p.Ref("Pad/a").Call(p.t.Context(), method, nil, nil); !errors.Is(err, want) {
