@@ -234,7 +234,7 @@ func (o *object) event(ctx context.Context, name string, args ...any) (any, erro
 	}
 	defer o.use(in)()
 	v, err := in.event(ctx, nil, name, args...)
-	if t, ok := errors.AsType[*thrown](err); ok {
+	if t, ok := errors.AsType[*thrown](err); ok && t.name != noMethod {
 		level := slog.LevelInfo
 		if name == "alarm" { // it has no caller
 			level = slog.LevelError
