@@ -183,6 +183,7 @@ var mayImport = []struct {
 		"store/restore", "ring",
 		"cmd/demo", "cmd/dev", "node/access", "transport/web/origin", "cmd/gen",
 		"cmd/internal/hook", "cmd/internal/preview", "node/deploy", "actor/host/tail",
+		"node/deploy/plan",
 		"cmd/internal/cli", "cmd/internal/local", "node/health", "node/admin", "actor/host/index",
 		"ring", "store/backup", "store/backup/bucket"}},
 }
