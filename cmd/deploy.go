@@ -65,7 +65,7 @@ nodes that answer have switched. No call fails, and hibernating WebSockets stay 
 		f.options.By, f.options.Message = whoAmI(), f.message
 		result, err := deploy.Deploy(ctx, cl, built.Upload, f.options)
 		if err != nil {
-			return err
+			return a.showStack(err)
 		}
 		return a.writeDeployed("Deployed "+result.Worker, result, &f.workerFlags)
 	}
@@ -174,7 +174,7 @@ Storage and secrets stay as they are.`,
 		defer done()
 		result, err := deploy.Rollback(ctx, cl, f.name, version, f.deployment())
 		if err != nil {
-			return err
+			return a.showStack(err)
 		}
 		return a.writeDeployed("Rolled back "+f.name, result, &f)
 	}

@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -99,6 +100,17 @@ func (a *app) warn(warnings []string) {
 	for _, text := range warnings {
 		fmt.Fprintf(a.err, "Warning: %s\n", text)
 	}
+}
+
+// showStack prints an error that has a JavaScript stack, and returns its first line. As part of an
+// error, all frames would stand on one line.
+func (a *app) showStack(err error) error {
+	first, _, ok := strings.Cut(err.Error(), "\n    at ")
+	if !ok {
+		return err
+	}
+	fmt.Fprintln(a.err, strings.TrimSpace(err.Error()))
+	return errors.New(first)
 }
 
 // orEmpty keeps a list from being null in JSON.

@@ -60,7 +60,7 @@ func (a *app) secretPutCommand() *cobra.Command {
 		defer done()
 		result, err := deploy.PutSecret(ctx, cl, f.name, args[0], value, f.deployment())
 		if err != nil {
-			return err
+			return a.showStack(err)
 		}
 		result.Classes = map[string]string{}
 		return a.writeDeployed("Set "+cli.OnLine(args[0])+" of "+f.name, result, &f)
@@ -135,7 +135,7 @@ func (a *app) secretDeleteCommand() *cobra.Command {
 		defer done()
 		result, err := deploy.DeleteSecret(ctx, cl, f.name, args[0], f.deployment())
 		if err != nil {
-			return err
+			return a.showStack(err)
 		}
 		result.Classes = map[string]string{}
 		return a.writeDeployed("Deleted "+cli.OnLine(args[0])+" of "+f.name, result, &f)
