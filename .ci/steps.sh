@@ -95,6 +95,11 @@ step_kill() {
 # nodes that cmd starts use all processors.
 detect() { slow_test -race -cpu 1 -parallel 1 -skip "$own_step|WithLongEvents" "$@"; }
 
+# With the detector, QuickJS takes over 7 minutes to compile. So the packages that link it have the
+# detector only in the code around it.
+engine='actor/js(/.*)?|cmd/(internal/preview|workers/conform|wrangler)|node/nodetest|transport/web/worker'
+detect_around_engine() { detect -gcflags='modernc.org/...=-race=false -d=checkptr=0' "$@"; }
+
 raced=(actor/host store/replica transport/client transport/tcp)
 
 step_race() { detect "${raced[@]/#/./}"; }
@@ -103,10 +108,13 @@ step_race() { detect "${raced[@]/#/./}"; }
 # detector's time.
 packages_race_more() {
   local others='ring|node/(sim|internal/tree)|store/audit|actor/host/tenure|actor/examples/.*'
-  others+="|cmd/(gen|ringfence|nemesis)|node/admin/console|$(IFS='|' && echo "${raced[*]}")"
-  dirs_with '^func Test' '*_test.go' | grep -vxE "$others" |
-    timed race 20 cmd=350 node=200 store=140 node/nodetest=120 bench=70 transport=70 \
+  others+="|cmd/(gen|ringfence|nemesis|workers)|node/admin/console|$(IFS='|' && echo "${raced[*]}")"
+  dirs_with '^func Test' '*_test.go' | grep -vxE "$others|$engine" |
+    timed race 20 cmd=350 node=200 store=140 bench=70 transport=70 \
       node/{admin,overlay}=55 actor/{actortest,sqlite}=35 transport/web=35
+  # Any of these may be the first, which compiles the engine once more.
+  dirs_with '^func Test' '*_test.go' | grep -xE "$engine" |
+    timed race 180 actor/js=260 node/nodetest=280
 }
 
 # Whole clusters take ten times as long with the detector, so cmd and nodetest run only a test for
@@ -114,13 +122,16 @@ packages_race_more() {
 step_race_more() {
   local cmd='Kill|Rolling|Authority|IdleAndSlow|Backup|FromOutside|Gateway|Verify|DevFromC'
   local nodetest='OutliveDeaths|CallsThatCross|StopCutsNothing|LockWhile|StopAndAdd|UpdateWhile'
-  local package rest=() code=0 beside=
+  local package rest=() linked=() code=0 beside=
   for package; do
-    case $package in ./cmd | ./node/nodetest) ;; *) rest+=("$package") ;; esac
+    case $package in ./cmd | ./node/nodetest) continue ;; esac
+    if [[ $package =~ ^\./($engine)$ ]]; then linked+=("$package"); else rest+=("$package"); fi
   done
   if [ ${#rest[@]} -gt 0 ]; then detect "${rest[@]}" || code=1; fi
+  if [ ${#linked[@]} -gt 0 ]; then detect_around_engine "${linked[@]}" || code=1; fi
   if [[ " $* " = *' ./node/nodetest '* ]]; then
-    { renice -n 10 -p "$BASHPID" >/dev/null && detect ./node/nodetest -run "$nodetest"; } &
+    { renice -n 10 -p "$BASHPID" >/dev/null &&
+      detect_around_engine ./node/nodetest -run "$nodetest"; } &
     beside=$!
   fi
   if [[ " $* " = *' ./cmd '* ]]; then detect ./cmd -run "$cmd" || code=1; fi
@@ -170,7 +181,8 @@ with_imports() {
 
 packages_slow() {
   dirs_with 'slowtest\.|^//go:build slow' '*_test.go' | grep -vxE 'cmd/ringfence|node/admin/console' |
-    timed slow 8 cmd=190 node/nodetest=150 node=50 node/sim=45 actor/host=25 store/replica=30
+    timed slow 8 cmd=190 node/nodetest=150 node=50 node/sim=45 actor/host=25 store/replica=30 \
+      cmd/workers=60 actor/js=30
 }
 
 step_slow() { slow_test -skip "$own_step" "$@"; }
@@ -241,8 +253,13 @@ step_web() {
   npm install --prefix .cache/npm --ignore-scripts --no-audit --no-fund \
     @hey-api/openapi-ts@0.90.7 typescript@5.9 >/dev/null
   slow_test -v -run 'Script|Generated|Browser' ./transport/web ./actor/examples/{shop,chat,editor} \
-    ./node/admin/console ./cmd/workers
+    ./node/admin/console ./cmd/workers -skip ThroughDeployments
   slow_test -v -run ConsoleUnderLoad ./node/admin/console
+}
+
+step_rollout() {
+  need 'command -v chromium' chromium
+  slow_test -v -run ThroughDeployments ./cmd/workers
 }
 
 step_js() {

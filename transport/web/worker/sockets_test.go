@@ -14,7 +14,7 @@ const (
 		"protocolError.description = Message is too large"
 )
 
-func TestUpgrade(t *testing.T) {
+func TestWebSocketUpgrade(t *testing.T) {
 	inSite(t, 1, func(s *site) {
 		b := s.open("/copy/a?headers&greet", "one", "two")
 		s.want("headers", b.Subprotocol()+" "+strings.Join(b.header["Set-Cookie"], " "),
