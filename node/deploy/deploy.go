@@ -329,8 +329,12 @@ func (d *deployment) await(ctx context.Context,
 		}
 		var dead []string
 		for _, m := range d.members {
-			if !slices.ContainsFunc(r.Reports,
-				func(p plan.Report) bool { return p.Process == m.Node }) {
+			its := func(p plan.Report) bool { return p.Process == m.Node }
+			// Gossip needs seconds longer to give up on a node that neither answers nor reports.
+			if m.Silent && slices.Contains(r.Unheard, m.Node) {
+				r.Reports = slices.DeleteFunc(r.Reports, its)
+			}
+			if !slices.ContainsFunc(r.Reports, its) {
 				dead = append(dead, d.nameOf(m.Node))
 			}
 		}

@@ -209,6 +209,7 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 		name := m.ID.String()
 		if _, ok := heard[name]; !ok && slices.Contains(alive, m.ID) && q.Name == requestProgress {
 			heard[name] = plan.Report{Process: name}
+			r.Unheard = append(r.Unheard, name)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(heard)) {

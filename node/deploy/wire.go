@@ -52,6 +52,8 @@ type response struct {
 	Table   *plan.Table   `json:"table,omitempty"`
 	Reports []plan.Report `json:"reports,omitempty"`
 	Members []member      `json:"members,omitempty"`
+	// Unheard are the members that may be alive, and have not reported. Their Reports are empty.
+	Unheard []string `json:"unheard,omitempty"`
 
 	Data     []byte `json:"data,omitempty"`
 	Size     int    `json:"size,omitempty"`
