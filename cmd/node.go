@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/demo"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/preview"
 	"github.com/ringfence/ringfence/node"
@@ -105,6 +106,7 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 	}
 	f.cfg.Workers = a.workers.Follower()
 	f.workers.warnOnLoopback(log, &f.cfg)
+	f.cfg.Bundler = hook.Workers
 	return nil
 }
 

@@ -113,6 +113,8 @@ type Config struct {
 	// cluster that differs.
 	ReplicasSet, ShardsSet bool
 
+	// Bundler, if not nil, bundles the changes of the console's editor. For package cmd.
+	Bundler deploy.Bundler
 	// Workers, if not nil, makes the node store deployments and follow them. The node runs it, and
 	// adds the classes of package deploy. For package cmd/workers, which also adds the engine's
 	// class.

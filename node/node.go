@@ -296,6 +296,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Workers:     n.workers,
 		Preview:     n.cfg.Preview,
 		Notices:     n.host.Notices,
+		Bundler:     n.cfg.Bundler,
 		Refusals:    n.refusals,
 		Times:       n.times,
 		Serving:     n.serving,

@@ -217,6 +217,9 @@ func (b *bundler) read(name string, a api.OnLoadArgs) (in deploy.Input, err erro
 	if in.Content, err = os.ReadFile(a.Path); err != nil || in.Loader == "data" {
 		return in, err
 	}
+	if string(in.Content[:min(len(bom), len(in.Content))]) == bom {
+		return in, nil // the editor's patches must fit the file; loaded removes the mark
+	}
 	if text, err := saved.ToUTF8(in.Content); err == nil && (in.Loader != "text" || hasMark(in)) {
 		in.Content = text
 	}

@@ -156,9 +156,11 @@ const dataModule = `const text = atob("%s"), bytes = new Uint8Array(text.length)
 for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i)
 export default bytes.buffer`
 
+const bom = "\ufeff"
+
 // loaded returns an input as the bundler takes it.
 func loaded(name, loader string, content []byte) (api.OnLoadResult, error) {
-	text := string(content)
+	text := strings.TrimPrefix(string(content), bom)
 	switch loader {
 	case "data":
 		text, loader = fmt.Sprintf(dataModule, base64.StdEncoding.EncodeToString(content)), "js"

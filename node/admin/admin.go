@@ -132,6 +132,8 @@ type Config struct {
 	Failure func() error     // why the node ends; nil if it does not
 	Logger  *slog.Logger
 
+	Bundler deploy.Bundler // nil without --workers
+
 	Zone  string            // --zone
 	Zones func() ring.Zones // of all members, as far as known; nil: none
 

@@ -35,6 +35,9 @@ func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 			served[name] = a.overHTTP(o)
 		}
 	}
+	for _, o := range a.editorOperations() {
+		served[o.name] = a.editorOverHTTP(o)
+	}
 	return &httpport.Config{
 		Token: a.token, TLS: a.cfg.HTTPTLS,
 		Origins: a.cfg.Origins, Logger: a.log, Metrics: a.metrics(),

@@ -18,6 +18,7 @@ import (
 
 // Workers stores deployments. *deploy.Service describes the methods.
 type Workers interface {
+	deploy.Sender
 	Target(body []byte) (actor.ID, error)
 	Here(ctx context.Context, s ring.ShardID, id actor.ID, body []byte) ([]byte, error)
 	Adopt(ctx context.Context, s ring.ShardID, names []byte) error

@@ -19,10 +19,12 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Options are those of a deployment. All but By and Message count only for Deploy.
+// Options are those of a deployment. All but By, Message and Over count only for Deploy.
 type Options struct {
 	By      string // who deploys; with certificates, the cluster takes the name in the sender's
 	Message string
+	// Over, if not nil, is the split that the Worker must still have.
+	Over *plan.Split
 
 	Percent      *int     // nil: 100
 	Hosts        []string // nil: as before
@@ -126,7 +128,7 @@ type deployment struct {
 func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
 	return &deployment{asker: asker{sender: s}, result: Result{Worker: worker},
 		change: plan.Change{ID: rand.Text(), Kind: kind, Worker: worker, By: o.By,
-			Message: o.Message}}
+			Message: o.Message, Over: o.Over}}
 }
 
 func (d *deployment) run(ctx context.Context, what string, prepare func() error) (*Result, error) {

@@ -21,6 +21,7 @@ var ErrNotLinked = errors.New(`this program cannot run Workers; add import _ "` 
 
 // Workers is nil unless the program imports cmd/workers.
 var Workers interface {
+	deploy.Bundler
 	// Name returns the name of a project's Worker.
 	Name(Project) (string, error)
 	// Build bundles a project, and loads the result once. It returns a Built also with an error.

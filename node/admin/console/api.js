@@ -31,8 +31,8 @@ const patience = 15_000 // milliseconds
 
 // ask sends a question to /v1/admin/. It may be JSON already. All addresses are relative, because a
 // proxy may put a prefix before them.
-export async function ask(name, question = {}, signal) {
-  const late = AbortSignal.timeout(patience)
+export async function ask(name, question = {}, signal, wait = patience) {
+  const late = AbortSignal.timeout(wait)
   try {
     const answer = await fetch('../v1/admin/' + name, {
       method: 'POST',

@@ -9,6 +9,7 @@ const pages = {
   objects: () => import('./objects.js'),
   object: () => import('./object.js'),
   tail: () => import('./tail.js'),
+  workers: () => import('./workers.js'),
 }
 const main = document.querySelector('main')
 let leave = new AbortController()
@@ -95,7 +96,7 @@ addEventListener('keydown', e => {
     field.focus()
     e.preventDefault()
   }
-  document.querySelector(`header nav a:nth-child(${/^[1-3]$/.test(e.key) ? e.key : 9})`)?.click()
+  document.querySelector(`header nav a:nth-child(${/^[1-4]$/.test(e.key) ? e.key : 9})`)?.click()
 })
 
 refused.addEventListener('login', login)

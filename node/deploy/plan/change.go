@@ -29,6 +29,8 @@ type Change struct {
 	Worker  string `json:"worker"`
 	By      string `json:"by"`
 	Message string `json:"message"`
+	// Over, if not nil, is the split that the Worker must still have.
+	Over *Split `json:"over,omitempty"`
 
 	Code    *Code  `json:"code"`    // of KindDeploy
 	Version string `json:"version"` // of KindRollback: its first digits; empty: the one before
@@ -81,6 +83,10 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	}
 	d := draft{table: t, c: c, dev: c.Code != nil && c.Code.Dev}
 	w := cmp.Or(t.Workers[c.Worker], &Worker{Name: c.Worker}).clone()
+	if c.Over != nil && *c.Over != w.Split {
+		return nil, errors.New("somebody has deployed it since you began, and this would undo " +
+			"that; look at the deployments, and begin again from the version that runs now")
+	}
 	d.Pending = &Pending{ID: c.ID, Expires: c.At + PendingTime.Milliseconds(), Worker: w,
 		Names: t.Names.clone(), Alone: d.dev}
 	var err error

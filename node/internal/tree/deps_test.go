@@ -135,6 +135,8 @@ var mayImport = []struct {
 	{[]string{"node/admin/internal/httpport"}, []string{"actor", "actor/host/tail",
 		"node/admin/console", "node/admin/internal/jsonbody", "node/ops", "ring", "transport",
 		"transport/tcp", "transport/web/origin"}},
+	{[]string{"node/admin/internal/editor"}, []string{"node/deploy", "node/deploy/plan",
+		"transport"}},
 	{[]string{"node/admin/internal/verify"}, []string{"node/control", "node/ops", "node/peers",
 		"ring", "store", "store/audit", "store/replica", "store/shard", "transport",
 		"transport/client"}},

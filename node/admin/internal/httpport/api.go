@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -77,7 +78,11 @@ func answerHTTP(w http.ResponseWriter, r *http.Request, op Operation) {
 		answerProblem(w, http.StatusBadRequest, err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), adminTime)
+	if op.Time > 0 { // only a recorder in a test has no deadline
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(op.Time + httpAnswerTime))
+	}
+	ctx, cancel := context.WithTimeout(context.WithValue(r.Context(), peerKey{}, r.RemoteAddr),
+		max(adminTime, op.Time))
 	defer cancel()
 	answer, err := op.Answer(ctx, body)
 	switch {
@@ -94,6 +99,15 @@ func answerHTTP(w http.ResponseWriter, r *http.Request, op Operation) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = w.Write(answer) // fails only if the client is gone
 	}
+}
+
+type peerKey struct{}
+
+// Peer returns the IP address that the request of an Operation has come from.
+func Peer(ctx context.Context) string {
+	addr, _ := ctx.Value(peerKey{}).(string)
+	host, _, _ := net.SplitHostPort(addr)
+	return host
 }
 
 // readBody reads a request's body. If that fails, it writes the error response.

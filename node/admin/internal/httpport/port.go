@@ -51,6 +51,7 @@ type Config struct {
 type Operation struct {
 	Changes bool // false: GET is allowed too
 	Answer  func(ctx context.Context, body []byte) ([]byte, error)
+	Time    time.Duration // the timeout, if it is longer than usual
 }
 
 // Handler serves all routes of the port.

@@ -1,0 +1,139 @@
+//go:build slow
+
+package workers_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/ringfence/ringfence/actor/examples/browser"
+)
+
+const tallyCode = `import { DurableObject } from "cloudflare:workers"
+
+export class Tally extends DurableObject {
+  add() {
+    const n = this.get() + 1
+    this.ctx.storage.kv.put("n", n)
+    console.log("now", n)
+    return n
+  }
+
+  get() {
+    return this.ctx.storage.kv.get("n") ?? 0
+  }
+
+  fetch() {
+    const [client, server] = Object.values(new WebSocketPair())
+    this.ctx.acceptWebSocket(server)
+    return new Response(null, { status: 101, webSocket: client })
+  }
+
+  webSocketMessage(socket, text) {
+    socket.send(text + " " + this.get())
+  }
+}
+
+export default {
+  async fetch(request, env) {
+    const tally = env.TALLY.getByName("a")
+    if (request.headers.has("Upgrade")) return tally.fetch(request)
+    return new Response("<h1 style='color: teal'>" + await tally.add() + "</h1>",
+      { headers: { "Content-Type": "text/html" } })
+  },
+}
+`
+
+func TestEditorInBrowser(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, files{"src/w.js": tallyCode, "wrangler.json": `{"name": "tally",
+		"main": "src/w.js", "compatibility_date": "2026-06-01",
+		"durable_objects": {"bindings": [{"name": "TALLY", "class_name": "Tally"}]},
+		"migrations": [{"tag": "v1", "new_sqlite_classes": ["Tally"]}]}`})
+	tab := browser.Start(t)
+	d := startDev(t, dir)
+	d.calls("1", "Tally/a", "add")
+
+	shows := func(selector, text string) {
+		t.Helper()
+		tab.Until(fmt.Sprintf(`!!document.querySelector(%q)?.textContent.includes(%q)`, selector,
+			text))
+	}
+	click := func(selector string) {
+		t.Helper()
+		tab.Until(fmt.Sprintf(`!!document.querySelector(%q)?.matches(":not(:disabled)")`, selector))
+		tab.Do(chromedp.Click(selector))
+	}
+	const area = `document.querySelector(".source textarea")`
+	// retype selects a text in a field, and types over it.
+	retype := func(selector, old, text string) {
+		t.Helper()
+		tab.Until(fmt.Sprintf(`(f => { const at = f?.value.indexOf(%q) ?? -1
+			if (at < 0) return false
+			f.focus()
+			if (f.type === "number") f.select(); else f.setSelectionRange(at, at + %d)
+			return true })(document.querySelector(%q))`, old, len(old), selector))
+		tab.Do(chromedp.KeyEvent(text))
+	}
+	tab.Do(chromedp.EmulateViewport(1200, 1000), chromedp.Navigate(d.find(`Console: (\S+)\n`)))
+	click(`[data-page=workers]`)
+	click("a.edit")
+
+	retype(".source textarea", "+ 1", "+ ;\t")
+	click("#preview")
+	shows(".problems", "src/w.js:5:28: Unexpected")
+	click(".problems .place")
+	tab.Until(area + `.selectionStart === ` + fmt.Sprint(strings.Index(tallyCode, "+ 1")+2))
+	tab.Picture("EDITOR_ERROR_PICTURE")
+	retype(".source textarea", "+ ;  ", "+ 100")
+	tab.Do(chromedp.Reload())
+	tab.Until(`!!` + area + `?.value.includes("+ 100\n")`)
+
+	// The preview goes on from the real object's 1.
+	click("#preview")
+	tab.Until(`(addEventListener("message", e => window.framed = e.origin + " " + e.data), true)`)
+	click("#request button")
+	shows(".result .body", ">101</h1>")
+	shows(".preview .logs", "now 101")
+	tab.Until(`window.framed === "null shown"`)
+	click("#socket button")
+	retype("#send input", "", "ping")
+	click("#send button")
+	shows(".preview .logs", "ping 101")
+	tab.Picture("EDITOR_PICTURE")
+	retype("#call [name=key]", "", "a")
+	retype("#call [name=method]", "", "add")
+	click("#call button")
+	shows(".result", "201")
+	d.calls("1", "Tally/a", "get")
+	click("#stop")
+	shows(".preview", "has ended")
+
+	retype("#percent", "100", "30")
+	retype("#message", "", "by hundreds")
+	click("#deploy")
+	shows(".editor", "at 30 %")
+	click(`[data-page=workers]`)
+	shows(".versions", "by hundreds")
+	shows(".runs", "at 30 %")
+	tab.Picture("WORKERS_PICTURE")
+	click(".versions a:has(+ small)") // the version with the changes
+	click("#deploy")
+	shows(".editor", "at 100 %")
+	d.calls("101", "Tally/a", "add")
+
+	// Somebody else deploys while the page is open.
+	save(t, dir, files{"src/w.js": strings.Replace(tallyCode, "+ 1", "+ 7", 1)})
+	d.wait("Deployed")
+	click("#deploy")
+	shows(".problems", "somebody has deployed it since")
+	click(".offer button")
+	shows(".problems", "it has changed src/w.js too")
+	click("#patch")
+	shows(".editor", "git apply tally-")
+	d.calls("108", "Tally/a", "add")
+}

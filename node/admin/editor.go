@@ -1,0 +1,88 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/admin/internal/editor"
+	"github.com/ringfence/ringfence/node/admin/internal/httpport"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// editorTime is the timeout of a request that bundles or deploys. A deployment waits twice for
+// nodes that are slow: see deploy.WaitTime.
+const editorTime = 2 * time.Minute
+
+// editorOperation is a request of the console's page of Workers. Only HTTP serves those.
+type editorOperation struct {
+	name   string
+	right  access.Right
+	answer func(context.Context, []byte) ([]byte, error)
+}
+
+func (a *Admin) editorOperations() []editorOperation {
+	e := editor.New(a.cfg.Workers, a.cfg.Bundler, a.cfg.Preview)
+	list := func(ctx context.Context, _ []byte) ([]byte, error) {
+		l, err := e.List(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return encodeJSON(l)
+	}
+	return []editorOperation{
+		{name: "worker-list", right: access.See, answer: list},
+		{name: "worker-files", right: access.Change, answer: inJSON(e.Files)},
+		{name: "worker-patch", right: access.Change, answer: inJSON(e.Patch)},
+		{name: "worker-preview", right: access.Change, answer: inJSON(e.Preview)},
+		{name: "worker-deploy", right: access.Change, answer: signed(e.Deploy)},
+		{name: "worker-rollback", right: access.Change, answer: signed(e.Rollback)},
+	}
+}
+
+// editorOverHTTP checks the caller's right before all else. The editor asks the cluster with the
+// rights of this node, and its errors quote code.
+func (a *Admin) editorOverHTTP(o editorOperation) httpport.Operation {
+	answer := func(ctx context.Context, body []byte) ([]byte, error) {
+		switch {
+		case !o.right.Allows(actor.Caller(ctx).Role):
+			return nil, transport.Refuse(transport.CodeForbidden, "cannot use %s: it takes one of "+
+				"the roles %s", o.name, strings.Join(o.right.Roles(), ", "))
+		case a.cfg.Workers == nil:
+			return nil, errors.New("this node stores no deployments")
+		case a.cfg.Ring() == nil:
+			return nil, transport.Refuse(transport.CodeBusy, "%v", errForming)
+		}
+		return o.answer(ctx, body)
+	}
+	if o.right == access.See {
+		return httpport.Operation{Answer: answer}
+	}
+	return httpport.Operation{Changes: true, Answer: answer, Time: editorTime}
+}
+
+func inJSON[Q, A any](f func(context.Context, *Q) (A, error)) func(context.Context,
+	[]byte) ([]byte, error) {
+	return func(ctx context.Context, body []byte) ([]byte, error) {
+		q := new(Q)
+		if err := decodeJSON(body, q); err != nil {
+			return nil, err
+		}
+		answer, err := f(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		return encodeJSON(answer)
+	}
+}
+
+// signed names the caller in a deployment. The token has no name, so the address stands for it.
+func signed(f func(context.Context, string, *editor.Deployment) (*editor.Deployed,
+	error)) func(context.Context, []byte) ([]byte, error) {
+	return inJSON(func(ctx context.Context, d *editor.Deployment) (*editor.Deployed, error) {
+		return f(ctx, actor.Caller(ctx).Role+" in the console, from "+httpport.Peer(ctx), d)
+	})
+}

@@ -1,0 +1,250 @@
+package editor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// Editor serves one node. Its methods are safe for concurrent use. They check no rights, and send
+// requests with those of the node.
+type Editor struct {
+	cluster  deploy.Sender
+	bundler  deploy.Bundler
+	preview  deploy.Previewer
+	building chan struct{} // semaphore: a version may have hundreds of megabytes of assets
+}
+
+// New returns the Editor of a node. b and p are nil without --workers.
+func New(cluster deploy.Sender, b deploy.Bundler, p deploy.Previewer) *Editor {
+	return &Editor{cluster, b, p, make(chan struct{}, 1)}
+}
+
+var errNoEngine = errors.New("this node runs without --workers; use the console of one with it")
+
+// Listing is all that the right See shows. It has no code, and no value of a secret.
+type Listing struct {
+	Number    uint64    `json:"number"` // of the newest table
+	Workers   []Worker  `json:"workers"`
+	Processes []Process `json:"processes"`
+}
+
+// Worker is a deployed project.
+type Worker struct {
+	Name     string     `json:"name"`
+	Hosts    []string   `json:"hosts"`
+	Secrets  []string   `json:"secrets"` // their names
+	Split    plan.Split `json:"split"`
+	Versions []Version  `json:"versions"` // the newest is first
+}
+
+// Version says who has deployed one.
+type Version struct {
+	ID      string `json:"id"`
+	By      string `json:"by"`
+	At      int64  `json:"at"` // Unix milliseconds
+	Message string `json:"message"`
+}
+
+// Process is a node or gateway that follows the table.
+type Process struct {
+	Name   string                `json:"name"`
+	Number uint64                `json:"number"` // of the table that it runs
+	Runs   map[string]plan.Split `json:"runs"`   // by Worker, as far as the histories reach
+}
+
+// List returns the Workers, and what each process runs.
+func (e *Editor) List(ctx context.Context) (*Listing, error) {
+	t, reports, err := deploy.List(ctx, e.cluster)
+	if err != nil {
+		return nil, err
+	}
+	l := &Listing{t.Head.Number, []Worker{}, []Process{}}
+	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {
+		w := t.Workers[name]
+		shown := Worker{name, append([]string{}, w.Hosts...),
+			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, []Version{}}
+		for _, v := range slices.Backward(w.Versions) {
+			shown.Versions = append(shown.Versions, Version{v.ID, v.By, v.At, v.Message})
+		}
+		l.Workers = append(l.Workers, shown)
+	}
+	for _, r := range reports {
+		p := Process{r.Process, r.Number, map[string]plan.Split{}}
+		for name, w := range t.Workers {
+			for _, d := range w.History {
+				if d.Number <= r.Number {
+					p.Runs[name] = d.Split
+				}
+			}
+		}
+		l.Processes = append(l.Processes, p)
+	}
+	return l, nil
+}
+
+// Draft is a version with changes.
+type Draft struct {
+	Worker  string `json:"worker"`
+	Version string `json:"version"`
+	// Changes has the whole text of files, by name. null removes one.
+	Changes map[string]*string `json:"changes"`
+}
+
+func (e *Editor) find(ctx context.Context, d *Draft) (*plan.Worker, *plan.Version, error) {
+	t, _, err := deploy.List(ctx, e.cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	w := cmp.Or(t.Workers[d.Worker], &plan.Worker{})
+	v := w.Version(d.Version)
+	if v == nil {
+		return nil, nil, transport.Refuse(transport.CodeGone, "cannot find version %.64q of the "+
+			"Worker %.255q; only the last %d are kept", d.Version, d.Worker, plan.MaxVersions)
+	}
+	return w, v, nil
+}
+
+var errNoSources = errors.New("cannot show this version: it has only assets, or its sources were " +
+	"too large to store; change the project, and run `deploy`")
+
+func (e *Editor) sources(ctx context.Context, d *Draft) (*plan.Worker, *deploy.Sources, error) {
+	w, v, err := e.find(ctx, d)
+	if err != nil {
+		return nil, nil, err
+	}
+	s, err := deploy.DownloadSources(ctx, e.cluster, v)
+	if err == nil && s == nil {
+		err = errNoSources
+	}
+	return w, s, err
+}
+
+// Project is a version's own files.
+type Project struct {
+	Entry    string             `json:"entry"`
+	ReadOnly bool               `json:"read_only"`
+	Files    map[string]*string `json:"files"` // with LF, and no BOM; null: binary, or too large
+	Split    plan.Split         `json:"split"` // of this moment
+}
+
+// Files returns a version's own files, without d.Changes.
+func (e *Editor) Files(ctx context.Context, d *Draft) (*Project, error) {
+	w, s, err := e.sources(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	p := &Project{s.Entry, s.ReadOnly, map[string]*string{}, w.Split}
+	for name, in := range s.Inputs {
+		if in.Own && isText(in) {
+			p.Files[name] = new(plain(string(in.Content)))
+		} else if in.Own {
+			p.Files[name] = nil
+		}
+	}
+	return p, nil
+}
+
+// Patch returns d.Changes as a patch.
+func (e *Editor) Patch(ctx context.Context, d *Draft) (map[string]string, error) {
+	_, s, err := e.sources(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	changed, err := contents(s, d.Changes)
+	return map[string]string{"patch": patch(s, changed)}, err
+}
+
+// build bundles a draft, and passes the result to use.
+func (e *Editor) build(ctx context.Context, d *Draft, use func(*deploy.Upload) error) error {
+	if e.bundler == nil {
+		return errNoEngine
+	}
+	select {
+	case e.building <- struct{}{}:
+		defer func() { <-e.building }()
+	case <-ctx.Done():
+		return transport.Refuse(transport.CodeBusy, "this node is bundling other code; try again")
+	}
+	_, v, err := e.find(ctx, d)
+	if err != nil {
+		return err
+	}
+	u, err := deploy.Download(ctx, e.cluster, d.Worker, v)
+	if err != nil {
+		return err
+	}
+	if u.Sources == nil {
+		return errNoSources
+	}
+	changed, err := contents(u.Sources, d.Changes)
+	if err != nil {
+		return err
+	}
+	u.Exports.Classes = slices.Sorted(maps.Values(v.Classes))
+	if len(changed) > 0 {
+		if u, err = e.bundler.Rebundle(ctx, u, changed); err != nil {
+			return err
+		}
+	}
+	return use(u)
+}
+
+// Deployment asks to deploy a draft, or to send all to its version.
+type Deployment struct {
+	Draft
+	// Over is the Worker's split when the edit began. With another one, the deployment is refused.
+	Over    *plan.Split `json:"over"`
+	Percent *int        `json:"percent"` // null: 100
+	Message string      `json:"message"`
+}
+
+// Deployed describes a deployment that is complete.
+type Deployed struct {
+	Version  string     `json:"version"`
+	Split    plan.Split `json:"split"`
+	Warnings []string   `json:"warnings"`
+}
+
+// Deploy deploys a draft in the name of by.
+func (e *Editor) Deploy(ctx context.Context, by string, d *Deployment) (*Deployed, error) {
+	if d.Over == nil {
+		return nil, errors.New(`cannot deploy: the request lacks "over"; send the "split" that ` +
+			"came with the files")
+	}
+	var r *deploy.Result
+	err := e.build(ctx, &d.Draft, func(u *deploy.Upload) (err error) {
+		// Whoever deployed the version has accepted what it lacks, and an edit adds no binding.
+		r, err = deploy.Deploy(ctx, e.cluster, u, deploy.Options{By: by, Message: d.Message,
+			Percent: d.Percent, Over: d.Over, AllowMissing: true})
+		return err
+	})
+	return deployed(r, err)
+}
+
+// Rollback sends all to d.Version in the name of by.
+func (e *Editor) Rollback(ctx context.Context, by string, d *Deployment) (*Deployed, error) {
+	if d.Version == "" {
+		return nil, errors.New(`cannot roll back: the request lacks "version"`)
+	}
+	return deployed(deploy.Rollback(ctx, e.cluster, d.Worker, d.Version,
+		deploy.Options{By: by, Message: d.Message, Over: d.Over}))
+}
+
+func deployed(r *deploy.Result, err error) (*Deployed, error) {
+	if err != nil {
+		return nil, err
+	}
+	d := &Deployed{r.Version, r.Split, append([]string{}, r.Warnings...)}
+	for _, process := range r.Without {
+		d.Warnings = append(d.Warnings, fmt.Sprintf("%s has not switched yet", process))
+	}
+	return d, nil
+}
