@@ -64,6 +64,9 @@ func (p *webPort) serveWithProbes(ctx context.Context, f probeFlags, servers []s
 	g := &admin.Gateway{Version: node.Version, Client: p.client.Load, Web: p.metrics,
 		TLS: site.Config(), Draining: ctx.Done(), Logger: log,
 		Certificates: func() []secure.State { return append(p.certificates(), site.States()...) }}
+	if p.a.workers != nil {
+		g.Workers = p.a.workers.Follower()
+	}
 	go site.Watch(ctx)
 	probing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)

@@ -217,8 +217,8 @@ func checkMetrics(t *testing.T, text, served, source string) {
 	for _, name := range spans(`gauge\("(gateway_\w+)"`, source) { // see TestGatewayProbes
 		actual = append(actual, "ringfence_"+name+" gauge")
 	}
-	for _, kind := range []string{"gauge", "counter"} { // see TestBackupDrill
-		for _, name := range spans(kind+`\("(backup_\w+)"`, source) {
+	for _, kind := range []string{"gauge", "counter"} { // see TestBackupDrill, TestOperating
+		for _, name := range spans(kind+`\("((?:backup|workers)_\w+)"`, source) {
 			actual = append(actual, "ringfence_"+name+" "+kind)
 		}
 	}

@@ -70,6 +70,7 @@ func (iso *isolate) load() error {
 	if err == nil {
 		exports, err = vm.Import(loadTime, v.module, "loaded")
 	}
+	iso.rt.noteLoad(v, err)
 	if err != nil {
 		if e, ok := errors.AsType[*engine.Exception](err); ok {
 			err = errors.New(v.stacks.after(e.Text, e.Stack))
@@ -111,6 +112,7 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	if errors.Is(err, engine.ErrBroken) {
 		iso.rt.cfg.Logger.Error("an isolate has broken", "effect", "its objects are reset",
 			"worker", iso.version.Worker, "in", s.in.name(), "error", err)
+		iso.rt.noteBreak(iso.version)
 		iso.breakOff(err)
 		return err
 	}

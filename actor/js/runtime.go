@@ -45,6 +45,7 @@ type Runtime struct {
 	versions map[*program.Program]*version
 	kept     map[*program.Program]bool // nil: all
 	closed   bool
+	broken   uint64
 	fresh    map[int]uint64 // for each shard, the token under which the table was last read
 }
 
@@ -54,6 +55,7 @@ type version struct {
 	module *engine.Module
 	ids    map[string]*ids.Class
 	stacks *stacks
+	faults faults
 	// isolates has those for objects, and then those for the Worker. Each is nil until it is needed.
 	// Runtime.mu guards it.
 	isolates []*isolate

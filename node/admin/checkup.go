@@ -48,7 +48,9 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 		Closed:       a.closedObjects(),
 		Certificates: certificates(a.cfg.Certificates).judged(),
 		Backup:       a.backup(),
+		Workers:      a.workersStatus(),
 	}
+	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
 	if a.cfg.Notices != nil {
 		out.Notices = a.cfg.Notices()
 	}

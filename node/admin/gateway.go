@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -24,7 +25,8 @@ type Gateway struct {
 	Certificates func() []secure.State
 	TLS          *tls.Config // nil: the port speaks HTTP
 	Web          *WebMetrics
-	Draining     <-chan struct{} // closed when the gateway begins to stop
+	Workers      *deploy.Follower // nil without --workers
+	Draining     <-chan struct{}  // closed when the gateway begins to stop
 	Logger       *slog.Logger
 
 	surveys surveys[reach]
@@ -33,9 +35,10 @@ type Gateway struct {
 // Serve serves /healthz, /readyz and /metrics on ln until ctx ends; then it closes ln.
 func (g *Gateway) Serve(ctx context.Context, ln net.Listener) error {
 	port := httpport.Config{
-		TLS:     g.TLS,
-		Logger:  g.Logger,
-		Metrics: registry(g.Certificates, g.Web, gatewayCollector{g}),
+		TLS:    g.TLS,
+		Logger: g.Logger,
+		Metrics: registry(g.Certificates, g.Web, gatewayCollector{g},
+			workersCollector(g.Workers.Status)),
 		// A restart would not help a gateway that waits for its cluster.
 		Healthy: func(context.Context) (string, error) { return "ok", nil },
 		Ready:   g.ready,

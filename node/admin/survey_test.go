@@ -89,6 +89,11 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"mixed-builds":   func(f facts) { f.Status.Nodes[2].Version = "2" },
 		"zones":          func(f facts) { f.Status.Nodes[2].Zone = "a" },
 		"unencrypted":    func(f facts) { f.Status.Nodes[2].Addr = "10.0.0.1:7420" },
+		"workers-flag":   func(f facts) { f.Checkups[0].WorkersUnserved = true },
+		"workers-behind": func(f facts) { f.Checkups[0].Workers = &ops.WorkersStatus{Behind: true} },
+		"workers-broken": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{Breaking: []string{"version 1 of chat"}}
+		},
 	}
 	plain := map[string]map[string]float64{
 		"node-down":     {"members_silent": 1},

@@ -5,11 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -23,6 +26,35 @@ type Workers interface {
 	Here(ctx context.Context, s ring.ShardID, id actor.ID, body []byte) ([]byte, error)
 	Adopt(ctx context.Context, s ring.ShardID, names []byte) error
 	Served() (classes []string, ok bool)
+	Status() *ops.WorkersStatus
+	Unserved() bool
+}
+
+// workersCollector has the metrics of a node or gateway with --workers. It returns nil in others.
+type workersCollector func() *ops.WorkersStatus
+
+var workersFigures = []figure[ops.WorkersStatus]{
+	gauge("workers_deployment", "Number of the deployment of Workers that this process runs.",
+		func(s *ops.WorkersStatus) float64 { return float64(s.Deployment) }),
+	counter("workers_isolates_broken_total", "Isolates that have broken, as at a limit.",
+		func(s *ops.WorkersStatus) float64 { return float64(s.IsolatesBroken) }),
+}
+
+// Describe implements prometheus.Collector.
+func (workersCollector) Describe(to chan<- *prometheus.Desc) { describe(to, workersFigures) }
+
+// Collect implements prometheus.Collector.
+func (status workersCollector) Collect(to chan<- prometheus.Metric) {
+	if s := status(); s != nil {
+		collect(to, workersFigures, *s)
+	}
+}
+
+func (a *Admin) workersStatus() *ops.WorkersStatus {
+	if a.cfg.Workers == nil {
+		return nil
+	}
+	return a.cfg.Workers.Status()
 }
 
 // AtWorkersOwner has the owner of the object that Workers.Target finds in body run Workers.Here.

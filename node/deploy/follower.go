@@ -30,6 +30,8 @@ const (
 type Engine interface {
 	Load(context.Context, *program.Program) (program.Exports, error)
 	Keep([]*program.Program)
+	Faults(*program.Program) (unloadable, breaking bool)
+	Broken() uint64
 }
 
 // Follower keeps a process on the newest table. It is a program.Source, and safe for concurrent
@@ -43,7 +45,8 @@ type Follower struct {
 	started chan struct{} // closed by run
 	first   chan struct{} // closed once there is a table
 	woken   chan struct{}
-	view    atomic.Pointer[view] // nil before the first table; written under mu
+	view    atomic.Pointer[view]      // nil before the first table; written under mu
+	polled  atomic.Pointer[time.Time] // when a poll last succeeded, or run began
 
 	refreshing chan struct{} // holds a value while a goroutine reads the table for Refresh
 	refreshes  atomic.Uint64 // that have begun
@@ -79,6 +82,7 @@ func (f *Follower) Run(ctx context.Context, s Sender) {
 
 func (f *Follower) run(ctx context.Context, s Sender, process string) {
 	f.asker = &asker{sender: s}
+	f.polled.Store(new(time.Now()))
 	close(f.started)
 	var loading sync.WaitGroup
 	defer loading.Wait()
@@ -88,6 +92,7 @@ func (f *Follower) run(ctx context.Context, s Sender, process string) {
 		switch err := f.poll(ctx, process, time.Since(good)); {
 		case err == nil:
 			good, warned = time.Now(), false
+			f.polled.Store(new(good))
 		case time.Since(good) > warnAfter && !warned && ctx.Err() == nil:
 			warned = true
 			f.log.Warn("cannot follow the deployments of Workers", "error", err,

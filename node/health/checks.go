@@ -41,6 +41,15 @@ var checks = []check{
 	{cause: "rewind", find: closedObjects,
 		advice: "wait if it makes progress; otherwise repair the backup, rewind the object to " +
 			"another moment, or delete it"},
+	{cause: "workers-flag", find: workersFlag,
+		advice: "start every node with --workers: one without it serves no Worker, and deploy " +
+			"refuses"},
+	{cause: "workers-behind", find: workersBehind,
+		advice: "the node's log has the cause; it catches up by itself once it reaches the owners " +
+			"of the table and the files"},
+	{cause: "workers-broken", find: workersBroken,
+		advice: "find the error with tail --since 10m; then roll back, deploy a fix, or raise " +
+			"--workers-memory or limits.cpu_ms"},
 	{cause: "class", find: notices, advice: "fix the class and deploy it"},
 	{cause: "dropped-alarm", find: droppedAlarms,
 		advice: "find the error in the node's log or with inspect, fix it, and set the alarm " +

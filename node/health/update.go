@@ -14,6 +14,9 @@ import (
 // Versions cannot tell which these are: most programs have none, and a rollback is an update too.
 // So the new program is the one that came into the cluster last.
 func mixedBuilds(f *Facts) []ops.Finding {
+	// A node that has lost --workers is no new program that the others should follow.
+	f = new(*f)
+	f.Status.Differences = slices.DeleteFunc(slices.Clone(f.Status.Differences), ofWorkers)
 	var g groups
 	for _, n := range f.Status.Nodes {
 		if !silent(n) {

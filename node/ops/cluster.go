@@ -150,6 +150,22 @@ type Checkup struct {
 	// Unserved names one object of each class that this node does not know, and whose alarms or
 	// schedules are due here.
 	Unserved []string `json:"unserved,omitempty"`
+
+	Workers *WorkersStatus `json:"workers,omitempty"` // nil without --workers
+	// WorkersUnserved says that this node stores deployments, and runs without --workers.
+	WorkersUnserved bool `json:"workers_unserved,omitempty"`
+}
+
+// WorkersStatus is what a process with --workers says of itself. Readers see it, so it has no text
+// that a Worker's code has made.
+type WorkersStatus struct {
+	Deployment uint64 `json:"deployment"` // the number of the one that it runs
+	// Behind says that it has been unable to ask for a newer one, or to fetch it, for a while.
+	Behind         bool   `json:"behind,omitempty"`
+	IsolatesBroken uint64 `json:"isolates_broken"`
+	// Unloadable and Breaking name running versions, as in "version ID of WORKER".
+	Unloadable []string `json:"unloadable,omitempty"`
+	Breaking   []string `json:"breaking,omitempty"`
 }
 
 // Certificate describes a certificate or a token that a node uses; see secure.State.

@@ -1,0 +1,60 @@
+package deploy
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Status returns the facts for doctor and the metrics, or nil if f is nil.
+func (f *Follower) Status() *ops.WorkersStatus {
+	if f == nil {
+		return nil
+	}
+	polled, v := f.polled.Load(), f.view.Load()
+	s := &ops.WorkersStatus{Behind: polled != nil && time.Since(*polled) > warnAfter}
+	if v != nil {
+		s.Deployment = v.table.Head.Number
+	}
+	if v == nil || f.engine == nil {
+		return s
+	}
+	s.IsolatesBroken = f.engine.Broken()
+	for _, p := range v.programs {
+		name := fmt.Sprintf("version %s of %s", p.Version, p.Worker)
+		if unloadable, breaking := f.engine.Faults(p); unloadable {
+			s.Unloadable = append(s.Unloadable, name)
+		} else if breaking {
+			s.Breaking = append(s.Breaking, name)
+		}
+	}
+	slices.Sort(s.Unloadable)
+	slices.Sort(s.Breaking)
+	return s
+}
+
+// Status is that of the node's Follower.
+func (s *Service) Status() *ops.WorkersStatus { return s.follower.Status() }
+
+// Unserved reports whether the node runs without --workers, and owns a table with a deployment. If
+// no node has the flag, nothing else shows that it is needed.
+func (s *Service) Unserved() (is bool) {
+	r := s.node.Ring()
+	if s.follower != nil || r == nil {
+		return false
+	}
+	// An error means that another node owns the table, or that doctor has worse to report.
+	_ = s.read(r.ShardOf(TableID.Class, TableID.Key), func(r shard.Reader) error {
+		b, err := value(r, TableID, keyHead)
+		if err != nil {
+			return err
+		}
+		head, err := decodeHead(b)
+		is = err == nil && head.Number > 0
+		return err
+	})
+	return is
+}

@@ -1,0 +1,59 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// scriptClass is js.ClassName, which a node has exactly if it runs with --workers.
+const scriptClass = "RingfenceScript"
+
+func ofWorkers(d ops.ClassDifference) bool { return d.Class == scriptClass }
+
+func workersFlag(f *Facts) []ops.Finding {
+	var ids []string
+	if i := slices.IndexFunc(f.Status.Differences, ofWorkers); i >= 0 {
+		for _, n := range f.Status.Differences[i].Nodes {
+			if n.Missing {
+				ids = append(ids, n.Node)
+			}
+		}
+	}
+	if len(ids) > 0 {
+		return []ops.Finding{{Nodes: ids, Problem: nodes(ids) + pick(ids, " runs", " run") +
+			" without --workers, unlike the others"}}
+	}
+	if slices.ContainsFunc(f.Checkups, func(c Checkup) bool { return c.WorkersUnserved }) {
+		return []ops.Finding{{Problem: "Workers are deployed, but no node has --workers"}}
+	}
+	return nil
+}
+
+func workersBehind(f *Facts) []ops.Finding {
+	var g groups
+	for _, c := range f.Checkups {
+		if w := c.Workers; w != nil && w.Behind {
+			g.add(fmt.Sprintf("cannot follow the deployments of Workers; deployment %d runs there",
+				w.Deployment), c.Node)
+		}
+	}
+	return g.byNodes()
+}
+
+func workersBroken(f *Facts) []ops.Finding {
+	var g groups
+	for _, c := range f.Checkups {
+		if c.Workers == nil {
+			continue
+		}
+		for _, version := range c.Workers.Unloadable {
+			g.add(version+" does not load", c.Node)
+		}
+		for _, version := range c.Workers.Breaking {
+			g.add("isolates of "+version+" keep breaking", c.Node)
+		}
+	}
+	return g.byNodes()
+}
