@@ -138,8 +138,12 @@ func (l *deploymentList) text() string {
 	var b strings.Builder
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, w := range l.Workers {
+		hosts := "all others"
+		if len(w.Versions) == 0 { // it has only secrets
+			hosts = "none"
+		}
 		fmt.Fprintf(t, "%s: %s. Hosts: %s.\n", w.Name, splitText(w.Split),
-			cmp.Or(strings.Join(w.Hosts, ", "), "all others"))
+			cmp.Or(strings.Join(w.Hosts, ", "), hosts))
 		fmt.Fprint(t, "\nVERSION\tSHARE\tUPLOADED\tBY\tMESSAGE\n")
 		for _, v := range w.Versions {
 			fmt.Fprintf(t, "%s\t%d %%\t%s\t%s\t%s\n", v.ID, v.Percent, v.At.Format(time.RFC3339),
