@@ -215,7 +215,7 @@ step_mutants() {
 # Whole clusters take the locks of all packages, so they are due after a change in any of those.
 packages_locks() {
   dirs_with '^func Test' '*_test.go' |
-    grep -E '^(actor/(actortest|host|sqlite|stock)|ring/gossip|store|store/replica|transport/.*)$' |
+    grep -xE 'actor/(actortest|host|js|sqlite|stock)|node/deploy|ring/gossip|store(/replica)?|transport/.*' |
     timed locks 15
   printf '%s\n' node node/nodetest | timed locks 110 | with_imports
 }
