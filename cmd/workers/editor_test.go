@@ -100,11 +100,11 @@ func TestEditorInBrowser(t *testing.T) {
 	shows(".result .body", ">101</h1>")
 	shows(".preview .logs", "now 101")
 	tab.Until(`window.framed === "null shown"`)
+	tab.Picture("EDITOR_PICTURE")
 	click("#socket button")
 	retype("#send input", "", "ping")
 	click("#send button")
 	shows(".preview .logs", "ping 101")
-	tab.Picture("EDITOR_PICTURE")
 	retype("#call [name=key]", "", "a")
 	retype("#call [name=method]", "", "add")
 	click("#call button")
@@ -136,4 +136,14 @@ func TestEditorInBrowser(t *testing.T) {
 	click("#patch")
 	shows(".editor", "git apply tally-")
 	d.calls("108", "Tally/a", "add")
+
+	// Changes to other files move on to the version that runs.
+	tab.Until(`(confirm = () => true, prompt = () => "src/more.js", true)`)
+	click(".files button")
+	retype(".source textarea", "", "// mine")
+	click(`.files a[href$="w.js"]`)
+	click(".bar button") // undoes all in this file
+	click(".offer button")
+	tab.Until(`!!` + area + `?.value.includes("+ 7\n")`)
+	shows(".files", "src/more.js new")
 }
