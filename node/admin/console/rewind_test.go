@@ -45,11 +45,11 @@ func TestRewindInBrowser(t *testing.T) {
 
 	b.do(chromedp.SendKeys(".rewind [name=at]", "\b\b\b\b"+moment),
 		chromedp.SendKeys(".rewind [name=as]", other), find)
-	b.await(".offer", "Fill Counter/"+other, moment)
+	b.await(".rewind .offer", "Fill Counter/"+other, moment)
 	b.do(confirm)
-	b.await(".offer", "has what this object had")
+	b.await(".rewind .offer", "has what this object had")
 	b.do(find)
-	b.await(".offer", "Fill Counter/")
+	b.await(".rewind .offer", "Fill Counter/")
 	b.do(confirm)
 	b.await(".rewind .note.bad", "Nothing was changed", "not empty")
 	visit(other)
@@ -57,10 +57,10 @@ func TestRewindInBrowser(t *testing.T) {
 
 	open()
 	b.do(chromedp.SendKeys(".rewind [name=at]", moment+"\r"))
-	b.await(".offer", "Replace all data", moment)
+	b.await(".rewind .offer", "Replace all data", moment)
 	b.picture("rewind-question")
 	b.do(confirm)
-	b.await(".offer", "The object is back at", "The undo is")
+	b.await(".rewind .offer", "The object is back at", "The undo is")
 	b.await(".storage", "111")
 	b.await(".facts", "Rewound")
 	b.picture("rewind-done")
@@ -69,8 +69,8 @@ func TestRewindInBrowser(t *testing.T) {
 	}
 
 	b.scheme("dark")
-	b.do(chromedp.EmulateViewport(380, 900), chromedp.Click(".offer button"))
-	b.await(".offer", "Replace all data")
+	b.do(chromedp.EmulateViewport(380, 900), chromedp.Click(".rewind .offer button"))
+	b.await(".rewind .offer", "Replace all data")
 	if wide := b.eval(`String(document.querySelector("main").scrollWidth > 380)`); wide != "false" {
 		t.Error("the page is too wide for a phone")
 	}
