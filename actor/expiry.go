@@ -20,7 +20,8 @@ func (s *Storage) SetExpiry(ctx context.Context, at time.Time) error {
 	case at.IsZero():
 		return b.SetExpiry(ctx, 0)
 	case !at.Before(maxAlarm) || at.Year() < 1970:
-		return inEvent(CodeBadArgument, "cannot set the expiry to %v: want a time between the years "+
+		return inEvent(CodeBadArgument, "cannot set the expiry to %v: want a time between the "+
+			"years "+
 			"1970 and 10000, or the zero time for never", at)
 	}
 	return b.SetExpiry(ctx, max(at.UnixMilli(), 1))

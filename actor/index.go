@@ -13,7 +13,8 @@ func (s *Storage) SetIndex(ctx context.Context, index string, by, value any) err
 	}
 	raw, err := encodeOptional(value)
 	if err != nil {
-		return inEvent(CodeBadArgument, "cannot set the entry in the index %.80q: the value cannot be "+
+		return inEvent(CodeBadArgument, "cannot set the entry in the index %.80q: the value "+
+			"cannot be "+
 			"encoded: %v", index, err).WithCause(err)
 	}
 	return b.SetIndex(ctx, index, by, raw)

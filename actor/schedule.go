@@ -53,7 +53,8 @@ func (s *State) Schedule(ctx context.Context, name string, w When, method string
 	var at int64
 	if !w.cron {
 		if at, err = alarmTime(w.at); err != nil {
-			return inEvent(CodeBadArgument, "cannot schedule %.60q for %v: want Cron, or At with a "+
+			return inEvent(CodeBadArgument, "cannot schedule %.60q for %v: want Cron, or At "+
+				"with a "+
 				"time between the years 1970 and 10000", name, w.at)
 		}
 	}

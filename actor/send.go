@@ -23,8 +23,8 @@ func ReplyTo(method, tag string) SendOption {
 type Reply struct {
 	Tag   string // as given to ReplyTo
 	Value Raw    // what the method returned; decode it with Unmarshal
-	// Err is nil, or an error with a name: the method's own, "dropped" if an operator has dropped the
-	// message, or "reply-too-large" if the method ran and returned more than 256 KiB.
+	// Err is nil, or an error with a name: the method's own, "dropped" if an operator has dropped
+	// the message, or "reply-too-large" if the method ran and returned more than 256 KiB.
 	Err *Error
 }
 
@@ -59,11 +59,13 @@ func (s *State) Send(ctx context.Context, to ID, method string, arg any, opts ..
 			"method", method, to)
 	}
 	if o.replies && o.replyTo == "" {
-		return inEvent(CodeBadArgument, "cannot send %.60q to %v: ReplyTo needs a method", method, to)
+		return inEvent(CodeBadArgument, "cannot send %.60q to %v: ReplyTo needs a method",
+			method, to)
 	}
 	raw, err := encodeOptional(arg)
 	if err != nil {
-		return inEvent(CodeBadArgument, "cannot send %.60q to %v: the argument cannot be encoded: %v",
+		return inEvent(CodeBadArgument, "cannot send %.60q to %v: the argument cannot be "+
+			"encoded: %v",
 			method, to, err).WithCause(err)
 	}
 	return b.SendMessage(ctx, to, method, raw, o.replyTo, o.tag)

@@ -7,7 +7,8 @@ import "context"
 // values are msgpack, or nil.
 type workBackend interface {
 	// Schedule takes either at, or spec and zone.
-	Schedule(ctx context.Context, name string, at int64, spec, zone, method string, arg []byte) error
+	Schedule(ctx context.Context, name string, at int64, spec, zone, method string,
+		arg []byte) error
 	Unschedule(ctx context.Context, name string) error
 	Schedules(ctx context.Context) ([]Scheduled, error)
 	SendMessage(ctx context.Context, to ID, method string, arg []byte, replyTo, tag string) error

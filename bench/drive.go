@@ -25,8 +25,8 @@ type Hooks struct {
 	During func(ctx context.Context, s *Stage) error
 
 	pause func(context.Context, time.Duration) // nil means the system's most precise sleep
-	// settle waits, after the last operation, until all have taken effect. Its time and its CPU time
-	// count as the window's. Otherwise a system that only queues its work would look quick.
+	// settle waits, after the last operation, until all have taken effect. Its time and its CPU
+	// time count as the window's. Otherwise a system that only queues its work would look quick.
 	settle func(context.Context, *Tally) error
 }
 

@@ -152,7 +152,8 @@ func judgeMessages(told *Tally, sent []int64, got []inbox) *Check {
 		c.Counted += in.Count
 		switch acked, doubt := told.Acked(i), told.InDoubt(i); {
 		case sent[i] < acked || sent[i] > acked+doubt:
-			c.Fail("sender %d counts %d: %d acknowledged, %d may have run", i, sent[i], acked, doubt)
+			c.Fail("sender %d counts %d: %d acknowledged, %d may have run", i, sent[i], acked,
+				doubt)
 		case in.Count != sent[i]:
 			c.Fail("receiver %d got %d of %d messages", i, in.Count, sent[i])
 		case in.Misplaced > 0:

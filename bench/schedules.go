@@ -26,7 +26,8 @@ func schedulesWorkload() Workload {
 		NodeFlags: []string{"--max-activations", schedulesMax},
 		Default:   long,
 		Short:     short,
-		Text: "Each of --objects objects stores one schedule that is due in a hundred years: this " +
+		Text: "Each of --objects objects stores one schedule that is due in a hundred years: " +
+			"this " +
 			"gives the rate and the latency. Up to 100,000 are read back, and must wait for the " +
 			"time that they were set to. When the objects have left memory, the heap in use " +
 			"of all nodes is measured. Then there are no calls for twice --duration. The " +

@@ -100,7 +100,8 @@ func TestSchedules(t *testing.T) {
 func TestWrongSchedules(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &schedules{nodetest.Start(t, 1, Classes()...).Client(), newKeys(),
-			Load{Callers: 1, Fresh: true, Timeout: time.Minute}, time.Now().AddDate(1, 0, 0).UnixMilli()}
+			Load{Callers: 1, Fresh: true, Timeout: time.Minute}, time.Now().AddDate(1, 0,
+				0).UnixMilli()}
 		told := newTally(s.load)
 		told.note(0, s.Do(t.Context(), Op{Object: 0}))
 		told.note(1, nil)

@@ -26,7 +26,8 @@ func TestExportWarnsOfMessages(t *testing.T) {
 			func(_ context.Context, s *actor.State) (*mailer, error) { return &mailer{s}, nil }))
 		cl := &asker{Client: ops.New(c.Client(), []string{c.Node(0).Addr()}, time.Minute)}
 		send := func(class string) {
-			if err := c.Client().Object("Mailer", "m").Call(t.Context(), "Send", class, nil); err != nil {
+			if err := c.Client().Object("Mailer", "m").Call(t.Context(), "Send", class,
+				nil); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)

@@ -103,7 +103,8 @@ func parseBound(text string) (any, error) {
 	}
 	if dateLike.MatchString(bare) {
 		return nil, fmt.Errorf("want a whole time with its zone, such as 2030-01-31T23:59:59Z or "+
-			"2030-01-31T00:00:00+01:00; if the index is sorted by strings, use double quotes: '\"%s\"'",
+			"2030-01-31T00:00:00+01:00; if the index is sorted by strings, use double quotes: "+
+			"'\"%s\"'",
 			text)
 	}
 	return text, nil

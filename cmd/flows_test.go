@@ -126,7 +126,8 @@ type serviceRequest struct {
 func (m *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	number, _ := strconv.Atoi(r.FormValue("sale"))
 	began, _ := strconv.ParseInt(r.FormValue("began"), 10, 64)
-	s, step, key, luck := sale{Number: number}, r.FormValue("step"), r.FormValue("key"), rand.IntN(10)
+	s, step, key, luck := sale{Number: number}, r.FormValue("step"), r.FormValue("key"),
+		rand.IntN(10)
 	status, isParcel := http.StatusOK, step == "ship" || step == "send"
 	m.mu.Lock()
 	m.requests = append(m.requests, serviceRequest{number, step, began})
@@ -287,7 +288,8 @@ func (m *services) check(t *testing.T, cl *client.Client) {
 		}
 		var got map[string]string
 		untilNil(t, func() error {
-			return cl.Object("Map", "results").Call(t.Context(), "Get", []string{strconv.Itoa(i)}, &got)
+			return cl.Object("Map", "results").Call(t.Context(), "Get",
+				[]string{strconv.Itoa(i)}, &got)
 		})
 		if err := json.Unmarshal([]byte(got[strconv.Itoa(i)]), &results[i]); err != nil ||
 			len(results[i]) < 3 {
@@ -305,7 +307,8 @@ func (m *services) check(t *testing.T, cl *client.Client) {
 	}
 	// A result is stored before any later step begins. So the request that gave it is the last of
 	// its step, and no request of an earlier step begins after one of a later step.
-	order := map[string]int{"reserve": 1, "charge": 2, "ship": 3, "send": 3, "refund": 4, "release": 5}
+	order := map[string]int{"reserve": 1, "charge": 2, "ship": 3, "send": 3, "refund": 4,
+		"release": 5}
 	bySale := map[int][]serviceRequest{}
 	for _, r := range m.requests {
 		if n, ok := results[r.sale][r.step]; ok && r.began > m.requests[n].began {

@@ -132,7 +132,8 @@ wait. Schedules and messages that fail come first, with their tries and last err
 	}
 	f.add(c)
 	c.Flags().IntVar(&q.Limit, "limit", ops.InspectDefault,
-		fmt.Sprintf("how many schedules, and how many messages, to list; at most %d", ops.InspectMax))
+		fmt.Sprintf("how many schedules, and how many messages, to list; at most %d",
+			ops.InspectMax))
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if q.Object, err = objectArgument(c, args); err != nil {

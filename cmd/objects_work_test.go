@@ -28,7 +28,8 @@ func TestInspectShowsWhatWaits(t *testing.T) {
 		return b.String()
 	}
 	_, rows, _ := strings.Cut(text(), "not in memory\n")
-	if rows == "" || !strings.Contains(strings.ReplaceAll(page(t, "docs/objects.md"), "\n    ", "\n"),
+	if rows == "" || !strings.Contains(strings.ReplaceAll(page(t, "docs/objects.md"), "\n    ",
+		"\n"),
 		rows) {
 		t.Errorf("the manual lacks\n%s", rows)
 	}
@@ -60,7 +61,10 @@ func TestTailNamesTheCause(t *testing.T) {
 
 func TestDropRefusesMistakes(t *testing.T) {
 	server := sharedCluster.get(t).server()
-	run := func(args ...string) outcome { return runProgram(t, append(args, "--server", server)...) }
+	run := func(args ...string) outcome {
+		return runProgram(t, append(args, "--server",
+			server)...)
+	}
 	run("drop", "Counter/a").want(t, 2, "missing --message")
 	run("drop", "Counter/a", "--message", "3").want(t, 2, "is not the ID of a message")
 	run("drop", "Counter/a", "--message", "0-1-1").want(t, 1, "no such message waits")

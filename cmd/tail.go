@@ -314,8 +314,8 @@ func writeRecord(b *strings.Builder, r *node.TailRecord) {
 	}
 }
 
-// withFrames is cli.OnLine, but each frame of a JavaScript stack keeps its line. It is indented, so it
-// cannot pass for an event or a log.
+// withFrames is cli.OnLine, but each frame of a JavaScript stack keeps its line. It is indented, so
+// it cannot pass for an event or a log.
 func withFrames(text string) string {
 	parts := strings.Split(text, "\n    at ")
 	for i, part := range parts {

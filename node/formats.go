@@ -30,9 +30,9 @@ func (k *known) allRead(format uint8) bool {
 	})
 }
 
-// allowWork implements host.Options.AllowWork. Unlike allRead, it does not take every member that it
-// has not heard for one of 0.1.0. Otherwise a restart, or a new node, while a member is dead would
-// stop all messages.
+// allowWork implements host.Options.AllowWork. Unlike allRead, it does not take every member that
+// it has not heard for one of 0.1.0. Otherwise a restart, or a new node, while a member is dead
+// would stop all messages.
 func (k *known) allowWork() error {
 	if k.clusterReads() > formatWork {
 		return nil

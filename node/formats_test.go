@@ -13,16 +13,19 @@ func TestWhatAllMembersRead(t *testing.T) {
 		others       []member
 		stored, want uint8
 	}{
-		"alone":                          {nil, unknown, current},
-		"the last update has ended":      {[]member{{true, formats, old}}, old, current},
-		"one is old":                     {[]member{{true, formats, current}, {true, 0, 0}}, current, old},
-		"one is old, and one silent":     {[]member{{true, 0, 0}, silent}, unknown, old},
-		"one is newer":                   {[]member{{true, 255, 255}}, unknown, current},
-		"restarted while one is dead":    {[]member{silent}, current, current},
-		"restarted in an update":         {[]member{silent}, old, old},
-		"joined while one is dead":       {[]member{{true, formats, current}, silent}, unknown, current},
+		"alone":                     {nil, unknown, current},
+		"the last update has ended": {[]member{{true, formats, old}}, old, current},
+		"one is old": {[]member{{true, formats, current}, {true, 0, 0}},
+			current, old},
+		"one is old, and one silent":  {[]member{{true, 0, 0}, silent}, unknown, old},
+		"one is newer":                {[]member{{true, 255, 255}}, unknown, current},
+		"restarted while one is dead": {[]member{silent}, current, current},
+		"restarted in an update":      {[]member{silent}, old, old},
+		"joined while one is dead": {[]member{{true, formats, current}, silent}, unknown,
+			current},
 		"one went back while this slept": {[]member{{true, formats, old}, silent}, current, old},
-		"nobody knows":                   {[]member{{true, formats, unknown}, silent}, unknown, unknown},
+		"nobody knows": {[]member{{true, formats, unknown}, silent}, unknown,
+			unknown},
 	} {
 		var e evidence
 		for _, m := range c.others {

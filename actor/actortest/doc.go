@@ -16,8 +16,8 @@
 //
 // Within synctest.Test time is virtual. Idle time costs nothing once the objects have left memory,
 // except that a set alarm takes a few milliseconds for each day. Outside, everything works except
-// [Object.Advance] and [Object.FireAlarm]. Messages leave after the call that sent them has returned:
-// Advance(0) waits until they have arrived.
+// [Object.Advance] and [Object.FireAlarm]. Messages leave after the call that sent them has
+// returned: Advance(0) waits until they have arrived.
 //
 // # Applications and users
 //

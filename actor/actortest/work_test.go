@@ -83,7 +83,8 @@ func withClerk(t *testing.T, test func(clerkTest), opts ...actor.ClassOption) {
 		count := &tries{n: map[string]int{}}
 		class := actor.Define("Clerk", func(ctx context.Context, s *actor.State) (*clerk, error) {
 			if s.ID().Key == "daily" {
-				return &clerk{s, count}, s.Schedule(ctx, "c", actor.Cron("0 8 * * *", ""), "Note", "tick")
+				return &clerk{s, count}, s.Schedule(ctx, "c", actor.Cron("0 8 * * *", ""),
+					"Note", "tick")
 			}
 			return &clerk{s, count}, nil
 		}, opts...)
@@ -129,7 +130,8 @@ var clerkB = actor.ID{Class: "Clerk", Key: "b"}
 func TestSchedulesRunInOrderAndRetry(t *testing.T) {
 	withClerk(t, func(c clerkTest) {
 		c.do(func(ctx context.Context, s *actor.State) error {
-			return errors.Join(in(ctx, s, time.Hour, "z", "panics once", "fails twice", "refused", "y"),
+			return errors.Join(in(ctx, s, time.Hour, "z", "panics once", "fails twice",
+				"refused", "y"),
 				in(ctx, s, time.Minute, "gone", "first"), s.Unschedule(ctx, "gone"))
 		})
 		c.Move()
@@ -155,7 +157,10 @@ func TestSlowScheduleHoldsUpNoOtherIfInterleaved(t *testing.T) {
 			return errors.Join(in(ctx, s, time.Second, "slow"), in(ctx, s, 2*time.Second, "x"))
 		})
 		c.Advance(2 * time.Second)
-		c.do(func(ctx context.Context, s *actor.State) error { return in(ctx, s, time.Second, "y") })
+		c.do(func(ctx context.Context, s *actor.State) error {
+			return in(ctx, s, time.Second,
+				"y")
+		})
 		c.Advance(time.Second)
 		c.want("a", "x", "y")
 		c.Advance(time.Hour)
@@ -195,7 +200,8 @@ func TestMessagesTakeEffectOnceWhereverTheObjectsMove(t *testing.T) {
 		withClerk(t, func(c clerkTest) {
 			c.do(func(ctx context.Context, s *actor.State) error {
 				defer c.MoveAt(at)
-				return errors.Join(s.Send(ctx, clerkB, "Note", "x"), s.Send(ctx, clerkB, "Note", "y"),
+				return errors.Join(s.Send(ctx, clerkB, "Note", "x"), s.Send(ctx, clerkB, "Note",
+					"y"),
 					s.Send(ctx, clerkB, "Note", "z"), s.Send(ctx, clerkB, "Note", "end"))
 			})
 			c.Advance(time.Hour)
@@ -217,13 +223,14 @@ func TestWorkPastItsLimitsIsRefused(t *testing.T) {
 				t.Errorf("one message too many: %v", err)
 			}
 			for want, err := range map[string]error{
-				"10,000":       s.Schedule(ctx, "x", soon, "Notes", nil),
-				`"Nope"`:       s.Schedule(ctx, "0", soon, "Nope", nil),
-				"type string":  s.Schedule(ctx, "0", soon, "Note", 7),
-				"Mars/Olympus": s.Schedule(ctx, "0", actor.Cron("0 8 * * *", "Mars/Olympus"), "Notes", nil),
-				"0 25 * * *":   s.Schedule(ctx, "0", actor.Cron("0 25 * * *", ""), "Notes", nil),
-				"actor.Reply":  s.Send(ctx, clerkB, "Note", "x", actor.ReplyTo("Note", "")),
-				"float64":      s.Storage().SetIndex(ctx, "i", 1.5, nil),
+				"10,000":      s.Schedule(ctx, "x", soon, "Notes", nil),
+				`"Nope"`:      s.Schedule(ctx, "0", soon, "Nope", nil),
+				"type string": s.Schedule(ctx, "0", soon, "Note", 7),
+				"Mars/Olympus": s.Schedule(ctx, "0", actor.Cron("0 8 * * *", "Mars/Olympus"),
+					"Notes", nil),
+				"0 25 * * *":  s.Schedule(ctx, "0", actor.Cron("0 25 * * *", ""), "Notes", nil),
+				"actor.Reply": s.Send(ctx, clerkB, "Note", "x", actor.ReplyTo("Note", "")),
+				"float64":     s.Storage().SetIndex(ctx, "i", 1.5, nil),
 			} {
 				if !errors.Is(err, actor.ErrBadArgument) || !strings.Contains(err.Error(), want) {
 					t.Errorf("got %v, want a bad argument that names %s", err, want)

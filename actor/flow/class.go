@@ -79,7 +79,8 @@ func (o *object[A]) Start(ctx context.Context, arg A) error {
 	if err := o.wakeAt(ctx, now()); err != nil {
 		return err
 	}
-	head.State, head.Version, head.Nonce, head.Started = journal.Running, o.version, rand.Text(), now()
+	head.State, head.Version, head.Nonce, head.Started = journal.Running, o.version, rand.Text(),
+		now()
 	if err := o.save(ctx, head, nil, map[string]any{journal.ArgumentKey: arg}); err != nil {
 		return err
 	}
@@ -118,7 +119,8 @@ func (o *object[A]) Signal(ctx context.Context, e Event) error {
 	}
 	awaited := head.Step == e.Name
 	if head.Events++; head.Events > journal.MaxEvents && !awaited {
-		return actor.Fail("too-many-events", "cannot store the event %q: the run has 1,000 events, "+
+		return actor.Fail("too-many-events", "cannot store the event %q: the run has 1,000 "+
+			"events, "+
 			"which is the limit", e.Name)
 	}
 	if err := o.notify(ctx, awaited); err != nil {

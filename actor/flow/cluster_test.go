@@ -27,7 +27,8 @@ type operator struct {
 func inCluster(t *testing.T, nodes int, fn code, test func(operator)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &run{t: t}
-		test(operator{nodetest.StartWithBackup(t, nodes, r.class(1, fn), actor.Define("Seller", NewBook)),
+		test(operator{nodetest.StartWithBackup(t, nodes, r.class(1, fn), actor.Define("Seller",
+			NewBook)),
 			r})
 	})
 }
@@ -44,7 +45,8 @@ func (o operator) do(key, method, arg string) string {
 func (o operator) want(d time.Duration, key, status, ran string) {
 	o.t.Helper()
 	time.Sleep(d)
-	if s, got := o.do(key, "Status", ""), strings.Join(o.notes(), " "); !strings.Contains(s, status) ||
+	if s, got := o.do(key, "Status", ""), strings.Join(o.notes(), " "); !strings.Contains(s,
+		status) ||
 		got != ran {
 		o.t.Fatalf("%s, ran %q; want %s, ran %q", s, got, status, ran)
 	}

@@ -62,7 +62,8 @@ type run struct {
 func newRun(t *testing.T, c actor.Class) *run { return new(run).begin(t, c) }
 
 func (r *run) begin(t *testing.T, c actor.Class) *run {
-	r.t, r.Object = t, actortest.New[any](t, c, "a", actortest.Logger(slog.New(slog.DiscardHandler)),
+	r.t, r.Object = t, actortest.New[any](t, c, "a",
+		actortest.Logger(slog.New(slog.DiscardHandler)),
 		actortest.With(actor.Define("Seller", NewBook), actor.Define("Lot", NewBook)))
 	return r
 }

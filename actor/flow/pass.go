@@ -66,7 +66,8 @@ type stop struct {
 
 func (r *run) newPass(ctx context.Context) *Flow {
 	return &Flow{keys: r.s.ID().String() + "\x00" + r.head.Nonce + "\x00", version: r.head.Version,
-		stored: maps.Clone(r.steps), turn: make(turn, 1), ctx: ctx, r: r, pass: journal.Begin(r.steps)}
+		stored: maps.Clone(r.steps), turn: make(turn, 1), ctx: ctx, r: r,
+		pass: journal.Begin(r.steps)}
 }
 
 // execute makes the pass, and stores what comes next.

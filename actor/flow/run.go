@@ -91,7 +91,8 @@ func (r *run) finish(ctx context.Context, s *journal.Step, value actor.Raw,
 	// The step has had its effect. Another attempt would repeat that, and end the same way.
 	if errors.Is(err, actor.ErrStorageFull) {
 		s.Fail(now(), "result-too-large", fmt.Sprintf("cannot store the result of step %q: its %d "+
-			"bytes exceed 2 MiB or the StorageLimit; store it elsewhere, and return its key", s.Name,
+			"bytes exceed 2 MiB or the StorageLimit; store it elsewhere, and return its key",
+			s.Name,
 			len(value)))
 		return nil
 	}

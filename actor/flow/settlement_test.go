@@ -21,7 +21,10 @@ type Sale struct {
 
 func (x *Site) settle(f *flow.Flow, s Sale) error {
 	lot, seller := actor.ID{Class: "Lot", Key: s.Lot}, actor.ID{Class: "Seller", Key: s.Seller}
-	charge := func(ctx context.Context) error { return x.Charge(ctx, f.Key("pay"), s.Winner, s.Cents) }
+	charge := func(ctx context.Context) error {
+		return x.Charge(ctx, f.Key("pay"), s.Winner,
+			s.Cents)
+	}
 	refund := func(ctx context.Context) error { return x.Refund(ctx, f.Key("pay")) }
 	mail := func(ctx context.Context) error { return x.Mail(ctx, f.Key("mail"), s.Winner, s.Title) }
 
@@ -99,7 +102,8 @@ func (c settlementCase) settle(t *testing.T, what string, fault func(*run)) {
 		r := newRun(t, flow.Define("Settlement", 1, x.settle, actor.Internal()))
 		fault(r)
 		for range 3 {
-			if r.Call(t.Context(), "Start", Sale{"vase", "A vase", c.seller, c.winner, 100}, nil) == nil {
+			if r.Call(t.Context(), "Start", Sale{"vase", "A vase", c.seller, c.winner, 100},
+				nil) == nil {
 				break
 			}
 		}
@@ -112,7 +116,8 @@ func (c settlementCase) settle(t *testing.T, what string, fault func(*run)) {
 			charged += cents
 		}
 		how, _ := actor.Call[[]string](t.Context(), r.Object.Object("Lot", "vase"), "How", nil)
-		if s, n := r.status(), r.balance(c.seller); fmt.Sprint(how) != "["+c.how+"]" || n != c.cents ||
+		if s, n := r.status(), r.balance(c.seller); fmt.Sprint(how) != "["+c.how+"]" ||
+			n != c.cents ||
 			charged != c.cents || len(x.charges) > 1 || s.State != c.state {
 			t.Errorf("%+v, %s: %+v, lot %v, seller %d, charges %v", c, what, s, how, n, x.charges)
 		}

@@ -94,12 +94,13 @@ func TestValuesOfEvents(t *testing.T) {
 	if err := actor.Unmarshal(raw, &want); err != nil {
 		t.Fatal(err)
 	}
-	started(t, func(_ *run, f *flow.Flow) error { return f.Wait("e", time.Hour, &got) }, func(r *run) {
-		r.signal("e", sent)
-		if r.after(0, "done", "", "", ""); !reflect.DeepEqual(got, want) {
-			t.Errorf("got %+v; want %+v", got, want)
-		}
-	})
+	started(t, func(_ *run, f *flow.Flow) error { return f.Wait("e", time.Hour, &got) },
+		func(r *run) {
+			r.signal("e", sent)
+			if r.after(0, "done", "", "", ""); !reflect.DeepEqual(got, want) {
+				t.Errorf("got %+v; want %+v", got, want)
+			}
+		})
 }
 
 func TestEventDoesNotFit(t *testing.T) {
@@ -139,22 +140,31 @@ func TestCancel(t *testing.T) {
 		at, ran   string
 		hasEffect int64
 	}{
-		"sleep": {func(_ *run, f *flow.Flow) error { return f.Sleep("a", time.Hour) }, 0, "a", "", 0},
-		"wait": {func(_ *run, f *flow.Flow) error { return f.Wait("a", time.Hour, nil) }, 0, "a", "",
+		"sleep": {func(_ *run, f *flow.Flow) error { return f.Sleep("a", time.Hour) }, 0, "a",
+			"", 0},
+		"wait": {func(_ *run, f *flow.Flow) error { return f.Wait("a", time.Hour, nil) }, 0, "a",
+			"",
 			0},
-		"retry": {func(r *run, f *flow.Flow) error { return r.take(f, "a", 0, errDown) }, 0, "a", "a ",
+		"retry": {func(r *run, f *flow.Flow) error { return r.take(f, "a", 0, errDown) }, 0, "a",
+			"a ",
 			0},
 		"attempt": {func(r *run, f *flow.Flow) error { return r.take(f, "a", time.Second, nil) },
 			time.Second, "b", "a ", 0},
 		"failing attempt": {func(r *run, f *flow.Flow) error {
 			return r.take(f, "a", time.Second, errDown)
 		}, time.Second, "a", "a ", 0},
-		"call": {func(_ *run, f *flow.Flow) error { return f.Call("a", seller("slow"), "Add", 1, nil) },
+		"call": {func(_ *run, f *flow.Flow) error {
+			return f.Call("a", seller("slow"), "Add", 1,
+				nil)
+		},
 			10 * time.Second, "b", "", 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			started(t, func(r *run, f *flow.Flow) error {
-				f.Undo(func() error { return cmp.Or(f.Sleep("pause", time.Minute), r.do(f, "undo")) })
+				f.Undo(func() error {
+					return cmp.Or(f.Sleep("pause", time.Minute), r.do(f,
+						"undo"))
+				})
 				if err := c.step(r, f); err != nil {
 					return err
 				}
@@ -163,7 +173,8 @@ func TestCancel(t *testing.T) {
 				r.call("Cancel", nil)
 				r.after(c.ends, "undoing", "pause", "canceled", strings.TrimSpace(c.ran))
 				r.call("Cancel", nil)
-				r.after(time.Minute-time.Second, "undoing", "pause", "canceled", strings.TrimSpace(c.ran))
+				r.after(time.Minute-time.Second, "undoing", "pause", "canceled",
+					strings.TrimSpace(c.ran))
 				r.after(time.Second, "failed", c.at, "canceled", c.ran+"undo")
 				if n := r.balance("slow"); n != c.hasEffect {
 					t.Errorf("added %d; want %d", n, c.hasEffect)

@@ -185,7 +185,10 @@ func TestResultTooLarge(t *testing.T) {
 func TestMistakesInAStepAreFailedAttempts(t *testing.T) {
 	for want, fn := range map[string]func(*run, *flow.Flow) (any, error){
 		"cannot store the result": func(*run, *flow.Flow) (any, error) { return func() {}, nil },
-		"in a step's function":    func(r *run, f *flow.Flow) (any, error) { return r.do(f, "b"), nil },
+		"in a step's function": func(r *run, f *flow.Flow) (any, error) {
+			return r.do(f, "b"),
+				nil
+		},
 	} {
 		started(t, func(r *run, f *flow.Flow) error {
 			_, err := flow.Step(f, "a", func(context.Context) (any, error) { return fn(r, f) })
@@ -205,7 +208,8 @@ func TestThousandStepsInOnePass(t *testing.T) {
 			return err
 		}, func(r *run) {
 			if s := r.status(); s.State != state || passes.Load() != 1 || ran.Load() != 1000 {
-				t.Errorf("%d steps: %+v after %d passes and %d attempts", n, s, passes.Load(), ran.Load())
+				t.Errorf("%d steps: %+v after %d passes and %d attempts", n, s, passes.Load(),
+					ran.Load())
 			}
 		})
 	}

@@ -14,7 +14,11 @@ import (
 )
 
 func charge[R any](r *run, f *flow.Flow, name string) error {
-	_, err := flow.Step(f, name, func(context.Context) (v R, _ error) { r.note(name); return v, nil })
+	_, err := flow.Step(f, name, func(context.Context) (v R, _ error) {
+		r.note(name)
+		return v,
+			nil
+	})
 	return err
 }
 
@@ -70,7 +74,10 @@ func TestCodeChanges(t *testing.T) {
 
 func TestArgumentNoLongerFits(t *testing.T) {
 	started(t, firstRelease, func(r *run) {
-		actortest.Update[any](r.Object, flow.Define("F", 2, func(*flow.Flow, []int) error { return nil }))
+		actortest.Update[any](r.Object, flow.Define("F", 2, func(*flow.Flow,
+			[]int) error {
+			return nil
+		}))
 		r.after(time.Minute, "stuck", "", "the argument does not fit", "charge log")
 	})
 }
@@ -131,7 +138,10 @@ func TestSwallowingErrSuspendedDoesNoHarm(t *testing.T) {
 		},
 		func(r *run, f *flow.Flow) error {
 			_ = f.Sleep("a", time.Minute)
-			n, _ := flow.Step(f, "b", func(context.Context) (*int, error) { return new(r.note("b")), nil })
+			n, _ := flow.Step(f, "b", func(context.Context) (*int,
+				error) {
+				return new(r.note("b")), nil
+			})
 			*n++
 			return nil
 		},

@@ -102,8 +102,8 @@ func (al *alarmEvent) end(s *ownedShard) {
 	}
 }
 
-// cancelDue ends the contexts of the alarm handlers and scheduled methods that run, because the next
-// owner runs them again. Call it with the lock held.
+// cancelDue ends the contexts of the alarm handlers and scheduled methods that run, because the
+// next owner runs them again. Call it with the lock held.
 func (s *ownedShard) cancelDue() {
 	s.t.EachRunning(func(ev *tenure.Event) {
 		r := ev.Data.(*run)

@@ -141,8 +141,8 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 		h.withAlarms(func(a *alarm.Schedule) { a.ScanFailed(step.Shard, step.Token, nowMilli()) })
 		return
 	}
-	// Under a new token this is the first scan. The messages of earlier owners must leave even if no
-	// event comes.
+	// Under a new token this is the first scan. The messages of earlier owners must leave even if
+	// no event comes.
 	err := sh.loadWork()
 	if err == nil {
 		found, next, err = sh.readDue(step)

@@ -25,8 +25,8 @@ type Content struct {
 	Replies  []actor.Entry // stored replies, by idempotency key
 	Work     work.Contents // schedules, messages, expiry and index entries
 	// An object may come in parts: its storage in the order of the keys, then its pages, then its
-	// schedules and messages. Follows: this is not the first part. Next is the key at which the next
-	// part of the storage begins, empty for the last. MorePages: a later part has pages.
+	// schedules and messages. Follows: this is not the first part. Next is the key at which the
+	// next part of the storage begins, empty for the last. MorePages: a later part has pages.
 	Follows   bool
 	Next      string
 	MorePages bool
@@ -47,7 +47,8 @@ type Content struct {
 func (c *Content) continues() bool { return c.Next != "" || c.MorePages || c.Work.More }
 
 func (c *Content) onlyAlarm() bool {
-	return c.Follows && c.Alarm != nil && !c.Hold && !c.NewPages && len(c.Items)+len(c.Pages) == 0 &&
+	return c.Follows && c.Alarm != nil && !c.Hold && !c.NewPages &&
+		len(c.Items)+len(c.Pages) == 0 &&
 		!c.Work.Any()
 }
 

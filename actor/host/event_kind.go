@@ -25,7 +25,8 @@ type kind interface {
 	refuse(r *run, why tenure.Why, o actor.Outcome, lost *shard.MovedError)
 }
 
-// dueKind is the kind of an event that the scheduler has delivered. The next owner delivers it again.
+// dueKind is the kind of an event that the scheduler has delivered. The next owner delivers it
+// again.
 type dueKind interface {
 	kind
 	// await makes the scheduler try again after some milliseconds. The event has not failed.

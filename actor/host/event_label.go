@@ -51,7 +51,8 @@ func (b *instance) Label(ctx context.Context, name string, failure error) {
 	}
 	next := &label{name: name}
 	if failure != nil {
-		next.failure = &actor.Error{Code: actor.CodeApp, Outcome: actor.Ran, Message: textOf(failure)}
+		next.failure = &actor.Error{Code: actor.CodeApp, Outcome: actor.Ran,
+			Message: textOf(failure)}
 		if errors.Is(failure, context.DeadlineExceeded) {
 			next.failure.Code = actor.CodeDeadline
 		}

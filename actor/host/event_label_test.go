@@ -61,7 +61,10 @@ func TestTailShowsEachAttempt(t *testing.T) {
 				}
 				return nil
 			}),
-			f.Do("mail", func(context.Context) error { return actor.Fail("bounced", "no such user") }))
+			f.Do("mail", func(context.Context) error {
+				return actor.Fail("bounced",
+					"no such user")
+			}))
 	}, func(w *world) {
 		read := func(q tail.Question) string {
 			a, err := w.h.Tail().Read(context.Background(), &q)
@@ -83,7 +86,8 @@ func TestTailShowsEachAttempt(t *testing.T) {
 		read(tail.Question{Reader: "all"})
 		w.send("k", "Start", 0)
 		w.pass(3 * time.Second)
-		failures := "flow charge error 200ms status 500\n%sflow mail error 0ms bounced: no such user\n" +
+		failures := "flow charge error 200ms status 500\n%sflow mail error 0ms bounced: no such " +
+			"user\n" +
 			"flow failed error 0ms bounced: no such user"
 		for _, c := range [][2]string{
 			{read(tail.Question{Reader: "all"}), "call Start ok 0ms\nflow reserve ok 300ms\n" +

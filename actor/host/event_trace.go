@@ -163,8 +163,8 @@ func (r *run) report(err *actor.Error) {
 	r.s.h.tail.Add(rec, keep)
 }
 
-// silent reports whether an event that has ended with err leaves no record, because it was not meant
-// to run code of the class.
+// silent reports whether an event that has ended with err leaves no record, because it was not
+// meant to run code of the class.
 func (r *run) silent(err *actor.Error) bool {
 	if r.class != nil && r.class.reserved {
 		return true // the senders of the requests get the errors
@@ -269,7 +269,8 @@ func (h *Host) reportLong() {
 		rec.At, rec.Outcome = t.came.UTC(), tail.Running
 		rec.Wait, rec.Run = t.began.Sub(t.came).Microseconds(), now.Sub(t.began).Microseconds()
 		r.label().trim(&rec)
-		long := !t.shown && !t.began.IsZero() && t.ended.IsZero() && rec.Run > slowTime.Microseconds()
+		long := !t.shown && !t.began.IsZero() && t.ended.IsZero() &&
+			rec.Run > slowTime.Microseconds()
 		t.shown = t.shown || long
 		t.mu.Unlock()
 		if long {

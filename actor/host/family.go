@@ -45,8 +45,8 @@ func (b *instance) Check(ctx context.Context) error {
 	return err
 }
 
-// Moving returns a channel that is closed once the shard is to be handed over. An event that may wait
-// forever must end then, or it would keep the shard here.
+// Moving returns a channel that is closed once the shard is to be handed over. An event that may
+// wait forever must end then, or it would keep the shard here.
 func (b *instance) Moving() <-chan struct{} {
 	s := b.s
 	s.mu.Lock()

@@ -24,8 +24,8 @@ type Options struct {
 	// Objects makes references for objects that call others. [Chain] reads the context of such a
 	// call. If Objects is nil, the calls are refused.
 	Objects func(actor.ID) actor.Ref
-	// Find reads an index in all shards, for actor.State.Find. [Chain] reads its context. If Find is
-	// nil, that fails.
+	// Find reads an index in all shards, for actor.State.Find. [Chain] reads its context. If Find
+	// is nil, that fails.
 	Find func(context.Context, actor.Query) ([]actor.Found, error)
 	// Fetch, if set, supplies an object's data before its first event here. The event waits for it,
 	// and fails if Fetch does.

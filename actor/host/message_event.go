@@ -25,8 +25,8 @@ type messageEvent struct {
 	repeated atomic.Bool // an earlier event has stored the receipt
 }
 
-// isDelivery reports whether c brings a message. Only hosts send these, so there is neither a caller
-// nor an object that waits. For all others the method does not exist.
+// isDelivery reports whether c brings a message. Only hosts send these, so there is neither a
+// caller nor an object that waits. For all others the method does not exist.
 func isDelivery(c *Call) bool {
 	return strings.HasPrefix(c.Method, post.MethodPrefix) && c.Caller == nil && len(c.Chain) == 0 &&
 		actor.Encoding(c.Encoding) == actor.EncodingMsgpack
@@ -134,8 +134,8 @@ func (e *messageEvent) stillRuns(r *run) (runs bool) {
 	return runs
 }
 
-// result returns the writes of the receipt and the reply. It reads the receipts again, because other
-// messages may have run while the method was outside.
+// result returns the writes of the receipt and the reply. It reads the receipts again, because
+// other messages may have run while the method was outside.
 func (e *messageEvent) result(r *run, value []byte, failure *actor.Error) ([]shard.Write, error) {
 	receipts, err := e.receipts(r)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// This file is the loop around a shard's post.Office. It does not use the sender's mailbox: a sender
-// that is busy, or waits for the effect of its own message, must not hold the message up.
+// This file is the loop around a shard's post.Office. It does not use the sender's mailbox: a
+// sender that is busy, or waits for the effect of its own message, must not hold the message up.
 
 const (
 	// deliveryTime is how long a delivery waits for its answer. The method runs on, and the next
@@ -50,7 +50,8 @@ func (b *instance) SendMessage(ctx context.Context, to actor.ID, method string, 
 	waiting := office.Waiting(r.Object) + int(r.pending.Sent)
 	b.s.mu.Unlock()
 	if waiting >= post.MaxWaiting {
-		return b.overloaded("cannot send " + method + " to " + to.String() + ": 10,000 messages of " +
+		return b.overloaded("cannot send " + method + " to " + to.String() + ": 10,000 messages " +
+			"of " +
 			"this object wait; send less, or see with inspect what holds them up")
 	}
 	m.Origin = office.Origin()

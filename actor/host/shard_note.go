@@ -25,9 +25,9 @@ func (s *ownedShard) note(out []tenure.Action, waiter any,
 	return out, nil
 }
 
-// noteDurably submits writes about an object that it does not read, and waits until they are applied.
-// They do not pass the mailbox, where a long event would hold them up. plan and submitted run under
-// the lock.
+// noteDurably submits writes about an object that it does not read, and waits until they are
+// applied. They do not pass the mailbox, where a long event would hold them up. plan and submitted
+// run under the lock.
 func (s *ownedShard) noteDurably(id actor.ID, plan func() ([]shard.Write, error),
 	submitted func()) error {
 	wait := make(chan tenure.Why, 1)

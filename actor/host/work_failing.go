@@ -119,7 +119,8 @@ func (s *ownedShard) appendFailing(all []Failing, since int64) []Failing {
 		case f.still != nil && !f.still(work.Stored(s.lease, key.id)):
 			s.recovers(key)
 		default:
-			all = append(all, Failing{Object: key.id, Kind: key.kind, Name: cmp.Or(key.name, f.step),
+			all = append(all, Failing{Object: key.id, Kind: key.kind, Name: cmp.Or(key.name,
+				f.step),
 				Method: f.method, Failure: f.Failure})
 		}
 	}

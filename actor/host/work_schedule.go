@@ -16,8 +16,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// scheduleEvent runs the first of an object's schedules that is due. A reset may answer it while its
-// code runs, so what respond reads is atomic.
+// scheduleEvent runs the first of an object's schedules that is due. A reset may answer it while
+// its code runs, so what respond reads is atomic.
 type scheduleEvent struct {
 	dueEvent
 	postponed
@@ -105,7 +105,8 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 	}
 	if now == nil || now.Nonce != run.Nonce {
 		if now != nil && now.When.At > nowMilli() {
-			b.Notice("the constructor of " + r.Object.Class + " has postponed a schedule that was " +
+			b.Notice("the constructor of " + r.Object.Class + " has postponed a schedule that " +
+				"was " +
 				"due, so its method " + run.Method + " may never run; declare it with the same " +
 				"time each time, or in a method")
 		}
@@ -188,13 +189,15 @@ func (e *scheduleEvent) recordFailure(s *work.Schedule, failure *actor.Error) {
 		}})
 }
 
-// note counts and logs how a run has ended, because no caller gets its error. after is what is stored.
+// note counts and logs how a run has ended, because no caller gets its error. after is what is
+// stored.
 func (e *scheduleEvent) note(run, after *work.Schedule, err *actor.Error) {
 	h, id := e.s.h, e.call.Object
 	key := failingKey{id, KindSchedule, run.Name}
 	if after != nil && after.Failure.Tries > 0 {
 		h.counts.schedulesFailed.Add(1)
-		h.log.Warn("a schedule failed", "effect", "it is retried", "object", id, "schedule", run.Name,
+		h.log.Warn("a schedule failed", "effect", "it is retried", "object", id, "schedule",
+			run.Name,
 			"tries", after.Failure.Tries, "error", after.Failure.Error)
 		e.s.fails(key, failing{method: run.Method, Failure: after.Failure,
 			still: func(o work.Object) bool {

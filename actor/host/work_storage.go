@@ -74,7 +74,8 @@ func (b *instance) changeWork(ctx context.Context, what string,
 		return b.workFailed(err)
 	}
 	// What only removes is always allowed.
-	if what != "Unschedule" && slices.ContainsFunc(ws, func(w shard.Write) bool { return !w.Delete }) {
+	if what != "Unschedule" && slices.ContainsFunc(ws,
+		func(w shard.Write) bool { return !w.Delete }) {
 		if err := b.allowWork(what); err != nil {
 			return err
 		}
@@ -85,8 +86,8 @@ func (b *instance) changeWork(ctx context.Context, what string,
 	return b.add(r, ws, true)
 }
 
-// addLast adds the host's records to the last batch of r, whose method has returned. It first undoes
-// transactions that the method has left open: they would take the records with them.
+// addLast adds the host's records to the last batch of r, whose method has returned. It first
+// undoes transactions that the method has left open: they would take the records with them.
 func (b *instance) addLast(r *run, decide func() ([]shard.Write, error)) error {
 	if mutRecordsApart() {
 		_ = b.Sync(r)

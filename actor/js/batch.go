@@ -46,8 +46,8 @@ func (sc *scope) sync(ctx context.Context) error {
 	return sc.in.object.state.Storage().Sync(ctx)
 }
 
-// makeRoom returns the callback that settles the operation of host.room. The event's deadline holds,
-// or an endless loop of writes would keep the object for ever.
+// makeRoom returns the callback that settles the operation of host.room. The event's deadline
+// holds, or an endless loop of writes would keep the object for ever.
 func (sc *scope) makeRoom(ctx context.Context, operation int) callback {
 	if err := sc.sync(ctx); err != nil {
 		return callback{"settle", []any{sc.in.number, operation, false, failureOf(err)}}

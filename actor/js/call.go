@@ -29,9 +29,9 @@ var callFuncs = map[string]stepFunc{
 	},
 }
 
-// call is host.call. Its arguments are the operation, class, key, method, kind and, unless a plain call
-// has no argument, the content. The result is a list: whether the handler has returned, and its content
-// or exception.
+// call is host.call. Its arguments are the operation, class, key, method, kind and, unless a plain
+// call has no argument, the content. The result is a list: whether the handler has returned, and
+// its content or exception.
 func (s *step) call(a engine.Args) (any, error) {
 	to, method, kind := actor.ID{Class: a.Text(1), Key: a.Text(2)}, a.Text(3), a.Text(4)
 	if s.sc.inTx {
@@ -58,8 +58,8 @@ func (s *step) call(a engine.Args) (any, error) {
 		go func() {
 			defer cancel()
 			var raw actor.Raw
-			// Not the event's context: that would give up its turn. Nor the instance's: a call that was
-			// made must arrive, also if its request has ended.
+			// Not the event's context: that would give up its turn. Nor the instance's: a call that
+			// was made must arrive, also if its request has ended.
 			err := pending.Wait(context.Background(), &raw)
 			in.unref(to, ref)
 			if err != nil {
@@ -108,8 +108,8 @@ func (s *step) startCalls() {
 	}
 }
 
-// sharedRef is the one Ref with which an instance calls an object while it has calls under way. So its
-// calls keep their order.
+// sharedRef is the one Ref with which an instance calls an object while it has calls under way. So
+// its calls keep their order.
 type sharedRef struct {
 	actor.Ref
 	calls int

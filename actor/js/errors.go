@@ -39,7 +39,8 @@ func (in *instance) resetBy(ctx context.Context, t *thrown) error {
 	return t.failure()
 }
 
-// errUpdated ends an instance whose object runs another version now. It has the text of the original.
+// errUpdated ends an instance whose object runs another version now. It has the text of the
+// original.
 var errUpdated = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Retryable: true,
 	Reset: true, Message: "Durable Object reset because its code was updated."}
 

@@ -100,7 +100,8 @@ func TestFetchOfTheNetwork(t *testing.T) {
 		s.want(`return fetch("http://a.test//%2F?")`, "GET a.test//%2F? map[] ")
 		s.want(`return fetch("http://a.test", { method: "PUT", body: new Blob(["é"]).stream(), cache: "no-store",
 			headers: { host: "b", "content-length": 9, "accept-encoding": "br;q=1, gzip" } })`,
-			"PUT a.test/ map[Accept-Encoding:[gzip] Cache-Control:[no-cache] Content-Length:[2] Pragma:[no-cache]] é")
+			"PUT a.test/ map[Accept-Encoding:[gzip] Cache-Control:[no-cache] Content-Length:[2] "+
+				"Pragma:[no-cache]] é")
 		s.is(`const r = await fetch("http://a.test/gzip"), raw = await fetch(r.url, { encodeResponseBody: "manual" })
 			return [r.statusText, r.headers.get("content-encoding"), await r.text(), (await raw.bytes())[0]]`,
 			`["OK","gzip","abc",31]`)

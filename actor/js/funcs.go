@@ -42,7 +42,8 @@ func stepFuncs() []map[string]stepFunc {
 
 var errGlobalScope = engine.Throw("Error", "Disallowed operation called within global scope. "+
 	"Asynchronous I/O (ex: fetch() or connect()), setting a timeout, and generating random values "+
-	"are not allowed within global scope. To fix this error, perform this operation within a handler.")
+	"are not allowed within global scope. To fix this error, perform this operation within a "+
+	"handler.")
 
 // funcs returns the properties of host in runtime/host.js.
 func (iso *isolate) funcs() map[string]engine.Func {

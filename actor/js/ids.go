@@ -20,7 +20,10 @@ func (v *version) idFuncs() map[string]engine.Func {
 	}
 	return map[string]engine.Func{
 		"keyOfText": of((*ids.Class).Key),
-		"keyOfName": of(func(c *ids.Class, name string) (string, error) { return c.Named(name), nil }),
+		"keyOfName": of(func(c *ids.Class, name string) (string, error) {
+			return c.Named(name),
+				nil
+		}),
 		"textOfKey": of(func(c *ids.Class, key string) (string, error) { return c.Text(key), nil }),
 		"uniqueKey": of(func(c *ids.Class, _ string) (string, error) {
 			var random [23]byte

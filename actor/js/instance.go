@@ -12,8 +12,8 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
-// instance is one JavaScript object, or one request to the stateless Worker. runtime/host.js calls it
-// a context.
+// instance is one JavaScript object, or one request to the stateless Worker. runtime/host.js calls
+// it a context.
 type instance struct {
 	iso     *isolate
 	number  int
@@ -43,8 +43,8 @@ type callback struct {
 	args   []any
 }
 
-// newInstance returns an instance in an isolate that has loaded p. place is as for Runtime.acquire. The
-// caller must call end.
+// newInstance returns an instance in an isolate that has loaded p. place is as for Runtime.acquire.
+// The caller must call end.
 func (rt *Runtime) newInstance(p *program.Program, place int, o *object) (*instance, error) {
 	iso, err := rt.acquire(p, place)
 	if err != nil {
@@ -101,7 +101,10 @@ func (in *instance) wake(scopes ...*order.Scope[callback]) {
 	case in.object == nil:
 		go func() { _ = in.runTask(in.life) }() // it fails only if the request has ended
 	default:
-		in.object.state.WaitUntil(func(ctx context.Context) error { return in.object.task(ctx, in) })
+		in.object.state.WaitUntil(func(ctx context.Context) error {
+			return in.object.task(ctx,
+				in)
+		})
 	}
 }
 

@@ -122,8 +122,8 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	return nil
 }
 
-// leave notes that an instance has ended. The next step lets JavaScript forget it, so that the caller
-// need not wait for the lock.
+// leave notes that an instance has ended. The next step lets JavaScript forget it, so that the
+// caller need not wait for the lock.
 func (iso *isolate) leave(number int) {
 	iso.left.Lock()
 	iso.left.numbers = append(iso.left.numbers, number)

@@ -80,10 +80,12 @@ func (s *stacks) mapped(stack string) string {
 	for line := range strings.Lines(stack) {
 		line = strings.TrimRight(line, "\n")
 		isFrame := strings.HasPrefix(line, "    at ")
-		if isFrame && (strings.Contains(line, runtimePrefix) || strings.HasSuffix(line, "(native)")) {
+		if isFrame && (strings.Contains(line, runtimePrefix) || strings.HasSuffix(line,
+			"(native)")) {
 			continue
 		}
-		if lines = append(lines, position.ReplaceAllStringFunc(line, s.place)); len(lines) == maxFrames {
+		if lines = append(lines, position.ReplaceAllStringFunc(line,
+			s.place)); len(lines) == maxFrames {
 			break
 		}
 	}

@@ -41,7 +41,8 @@ func runtimeModule(name string) *engine.Module { return runtimeModules()[name] }
 // findModule implements engine.Config.Module. A bundle can import only the built-in modules.
 func findModule(from, name string) *engine.Module {
 	if slices.Contains(program.Builtin, name) {
-		return runtimeModule("modules/" + strings.NewReplacer(":", "-", "/", "-").Replace(name) + ".js")
+		return runtimeModule("modules/" + strings.NewReplacer(":", "-", "/",
+			"-").Replace(name) + ".js")
 	}
 	if own, ok := strings.CutPrefix(from, runtimePrefix); ok {
 		return runtimeModule(path.Join(path.Dir(own), name))

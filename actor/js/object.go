@@ -21,13 +21,15 @@ const ClassName = "RingfenceScript"
 // Class returns the class that serves all classes of the Source.
 func (rt *Runtime) Class() actor.Class {
 	source := rt.cfg.Source
-	return actor.DefineTable(ClassName, rt.newObject, map[string]actor.Handler[*object]{"": {Call: serve}},
+	return actor.DefineTable(ClassName, rt.newObject,
+		map[string]actor.Handler[*object]{"": {Call: serve}},
 		actor.Interleaved(), func(o *actor.ClassOptions) {
 			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet}
 		})
 }
 
-// host is what an object asks its host beyond actor.State. Package actor/host describes the methods.
+// host is what an object asks its host beyond actor.State. Package actor/host describes the
+// methods.
 type host interface {
 	Tenure() (shard int, token uint64)
 	Inner(context.Context) bool
@@ -37,8 +39,8 @@ type host interface {
 	OnDrop(func())
 }
 
-// object is an activation. New code replaces its instance, and the host does not notice. Only the event
-// that has the turn uses the fields.
+// object is an activation. New code replaces its instance, and the host does not notice. Only the
+// event that has the turn uses the fields.
 type object struct {
 	rt    *Runtime
 	id    actor.ID
@@ -81,8 +83,8 @@ func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, erro
 }
 
 // readTable reads the table of deployments anew before the first event under a shard's token. Every
-// earlier owner has read its table before that. Otherwise an object whose owner heard of a deployment
-// and died could go back to the older code.
+// earlier owner has read its table before that. Otherwise an object whose owner heard of a
+// deployment and died could go back to the older code.
 func (o *object) readTable(ctx context.Context, again bool) error {
 	rt := o.rt
 	shard, token := o.host.Tenure()
@@ -120,11 +122,12 @@ func (o *object) alive() *instance {
 	return o.in
 }
 
-// replaceTime is how long the events of an old version may go on once an event waits for the new one.
+// replaceTime is how long the events of an old version may go on once an event waits for the new
+// one.
 const replaceTime = 5 * time.Second
 
-// enter returns the instance on which an event must run. It makes one if need be. Events that wait for
-// that keep their order.
+// enter returns the instance on which an event must run. It makes one if need be. Events that wait
+// for that keep their order.
 func (o *object) enter(ctx context.Context) (*instance, error) {
 	o.lastEvent = time.Now()
 	source := o.rt.cfg.Source
@@ -145,7 +148,8 @@ func (o *object) enter(ctx context.Context) (*instance, error) {
 			return nil, err
 		}
 	}
-	if in := o.alive(); in != nil && o.busy > 0 && in.iso.version.Program != source.ForObject(o.id) {
+	if in := o.alive(); in != nil && o.busy > 0 &&
+		in.iso.version.Program != source.ForObject(o.id) {
 		o.idle = make(chan struct{})
 		limit := time.NewTimer(replaceTime)
 		defer limit.Stop()
@@ -190,20 +194,22 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 	stop := context.AfterFunc(o.life, func() { in.end(errDropped) })
 	context.AfterFunc(in.life, func() { stop(); in.end(nil) }) // also if the isolate ends it
 	o.in, o.busy = in, 0
-	return in, o.state.BlockConcurrency(context.WithoutCancel(ctx), func(ctx context.Context) error {
-		if err := o.restoreSockets(ctx, in); err != nil {
+	return in, o.state.BlockConcurrency(context.WithoutCancel(ctx),
+		func(ctx context.Context) error {
+			if err := o.restoreSockets(ctx, in); err != nil {
+				return err
+			}
+			var name any
+			if text, named := ids.Name(o.id.Key); named {
+				name = text
+			}
+			_, err := in.event(ctx, nil, "construct", p.Classes[o.id.Class].Export, o.id.Class,
+				o.id.Key, name)
+			if t, ok := errors.AsType[*thrown](err); ok {
+				return in.resetBy(ctx, t)
+			}
 			return err
-		}
-		var name any
-		if text, named := ids.Name(o.id.Key); named {
-			name = text
-		}
-		_, err := in.event(ctx, nil, "construct", p.Classes[o.id.Class].Export, o.id.Class, o.id.Key, name)
-		if t, ok := errors.AsType[*thrown](err); ok {
-			return in.resetBy(ctx, t)
-		}
-		return err
-	})
+		})
 }
 
 var errDropped = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Retryable: true,
@@ -244,8 +250,8 @@ func (o *object) event(ctx context.Context, name string, args ...any) (any, erro
 	return v, err
 }
 
-// task runs the callbacks of an instance whose events have ended. If nothing else runs there, it ends
-// an instance of an old version, and one that only its timers have kept for too long.
+// task runs the callbacks of an instance whose events have ended. If nothing else runs there, it
+// ends an instance of an old version, and one that only its timers have kept for too long.
 func (o *object) task(ctx context.Context, in *instance) error {
 	if in != o.alive() {
 		return nil

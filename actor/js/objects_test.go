@@ -190,7 +190,8 @@ func TestCalls(t *testing.T) {
 				t.Errorf("%s: %v", method, err)
 			}
 		}
-		if err := p.Ref("Nothing/a").Call(p.t.Context(), "x", nil, nil); !errors.Is(err, actor.ErrUnknownClass) {
+		if err := p.Ref("Nothing/a").Call(p.t.Context(), "x", nil, nil); !errors.Is(err,
+			actor.ErrUnknownClass) {
 			t.Errorf("an unknown class: %v", err)
 		}
 	})
@@ -262,7 +263,8 @@ func TestNewCodeReplacesTheInstance(t *testing.T) {
 			t.Errorf("the event that ends in time returns %q", version)
 		}
 		err := endless.Wait(p.t.Context(), nil)
-		if err == nil || !strings.Contains(err.Error(), "code was updated") || time.Since(began) != 5*time.Second {
+		if err == nil || !strings.Contains(err.Error(), "code was updated") ||
+			time.Since(began) != 5*time.Second {
 			t.Errorf("after %v, the endless event ends with %v", time.Since(began), err)
 		}
 	})
@@ -325,7 +327,8 @@ func TestLoadNamesWhatIsWrong(t *testing.T) {
 			t.Errorf("%s: %v", code, err)
 		}
 	}
-	got, err := rt.Load(t.Context(), jstest.NewProgram(scratchpad+"\nexport default { fetch() {} }"))
+	got, err := rt.Load(t.Context(), jstest.NewProgram(scratchpad+"\nexport default { fetch() "+
+		"{} }"))
 	if fmt.Sprint(got) != "{[Pad] [fetch]}" || err != nil {
 		t.Errorf("got %v, %v", got, err)
 	}

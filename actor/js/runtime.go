@@ -56,8 +56,8 @@ type version struct {
 	ids    map[string]*ids.Class
 	stacks *stacks
 	faults faults
-	// isolates has those for objects, and then those for the Worker. Each is nil until it is needed.
-	// Runtime.mu guards it.
+	// isolates has those for objects, and then those for the Worker. Each is nil until it is
+	// needed. Runtime.mu guards it.
 	isolates []*isolate
 }
 
@@ -78,8 +78,8 @@ var errClosed = errors.New("the process is stopping")
 // forWorker is the place of an isolate for the stateless Worker.
 const forWorker = -1
 
-// acquire returns an isolate of a Program, which may not have loaded it yet. place is the hash of an
-// object, or forWorker. The caller must call release.
+// acquire returns an isolate of a Program, which may not have loaded it yet. place is the hash of
+// an object, or forWorker. The caller must call release.
 func (rt *Runtime) acquire(p *program.Program, place int) (*isolate, error) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
@@ -165,8 +165,8 @@ func (rt *Runtime) forget(iso *isolate) {
 	}
 }
 
-// Keep names the Programs that are in use. The isolates of all others close when their last object or
-// request has left.
+// Keep names the Programs that are in use. The isolates of all others close when their last object
+// or request has left.
 func (rt *Runtime) Keep(programs []*program.Program) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

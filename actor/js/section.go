@@ -36,7 +36,8 @@ func sectionOf(kind int) stepFunc {
 			return nil, err
 		}
 		if s.sc.depth >= maxDepth {
-			return nil, engine.Throw("Error", "blockConcurrencyWhile() calls are nested too deeply.")
+			return nil, engine.Throw("Error", "blockConcurrencyWhile() calls are nested too "+
+				"deeply.")
 		}
 		op, err := s.begin(a)
 		if err == nil {

@@ -11,13 +11,15 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 )
 
-// quietPrefix begins the names under which the runtime makes calls of its own. Tails leave them out.
+// quietPrefix begins the names under which the runtime makes calls of its own. Tails leave them
+// out.
 const quietPrefix = "ringfence_"
 
 func isQuiet(method string) bool { return strings.HasPrefix(method, quietPrefix) }
 
 // serveKind runs a call from JavaScript, and returns the content of its result.
-func (o *object) serveKind(ctx context.Context, kind byte, method string, content any) (any, error) {
+func (o *object) serveKind(ctx context.Context, kind byte, method string, content any) (any,
+	error) {
 	switch kind {
 	case callMethod:
 		return o.event(ctx, "method", method, content)
@@ -36,7 +38,8 @@ func badCall(format string, args ...any) error {
 }
 
 // serve is the handler of all methods.
-func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg []byte) ([]byte, error) {
+func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg []byte) ([]byte,
+	error) {
 	kind, b, ok := unwrap(arg, mark)
 	if !ok || e != actor.EncodingMsgpack {
 		return o.servePlain(ctx, method, e, arg)
@@ -96,6 +99,6 @@ func (o *object) servePlain(ctx context.Context, method string, e actor.Encoding
 	return b, nil
 }
 
-// noMethod is the name of the exception with which runtime/objects.js refuses a plain call. It is no
-// application error, so a message waits for a version that has the method.
+// noMethod is the name of the exception with which runtime/objects.js refuses a plain call. It is
+// no application error, so a message waits for a version that has the method.
 const noMethod = "RingfenceNoMethod"

@@ -17,8 +17,8 @@ type step struct {
 	sc    *scope
 	began time.Duration // one more than the time of its first timer; 0: it has set none
 
-	// calls begin after the step, in order. A call submits the event's writes, and those of one step
-	// must stay one batch.
+	// calls begin after the step, in order. A call submits the event's writes, and those of one
+	// step must stay one batch.
 	calls    []func(context.Context)
 	sections []section
 	sent     sending
@@ -44,7 +44,8 @@ func (in *instance) newScope(parent *scope) *scope {
 	sc := &scope{in: in}
 	sc.Data, sc.event = sc, sc
 	if parent != nil {
-		sc.Parent, sc.event, sc.depth, sc.inTx = &parent.Scope, parent.event, parent.depth+1, parent.inTx
+		sc.Parent, sc.event, sc.depth, sc.inTx = &parent.Scope, parent.event, parent.depth+1,
+			parent.inTx
 	}
 	return sc
 }
@@ -67,7 +68,8 @@ func (sc *scope) next(waits bool) (callback, bool) {
 	return c, ok
 }
 
-var errInTransaction = engine.Throw("Error", "calls and fetch() within storage.transaction() are not "+
+var errInTransaction = engine.Throw("Error", "calls and fetch() within storage.transaction() "+
+	"are not "+
 	"supported by Ringfence, because they cannot be rolled back; make them before or after it")
 
 // leave runs start on a goroutine of its own, once the object's earlier writes are durable and its
@@ -133,7 +135,8 @@ func (in *instance) event(ctx context.Context, giveUp <-chan struct{}, name stri
 }
 
 // await is drive for a callback and its wait.
-func (sc *scope) await(ctx context.Context, c callback, w *wait, giveUp <-chan struct{}) (any, error) {
+func (sc *scope) await(ctx context.Context, c callback, w *wait, giveUp <-chan struct{}) (any,
+	error) {
 	defer sc.in.abandon(w)
 	if err := sc.drive(ctx, c, w, w.done, giveUp); err != nil {
 		return nil, err
@@ -143,9 +146,11 @@ func (sc *scope) await(ctx context.Context, c callback, w *wait, giveUp <-chan s
 
 var errGaveUp = errors.New("the event has given up waiting")
 
-// drive runs first, which may be zero, and then the scope's callbacks until until is closed. If until is
-// nil, it ends when no callback is left. w is the wait that first begins, or nil. Then the scope ends.
-func (sc *scope) drive(ctx context.Context, first callback, w *wait, until, giveUp <-chan struct{}) error {
+// drive runs first, which may be zero, and then the scope's callbacks until until is closed. If
+// until is nil, it ends when no callback is left. w is the wait that first begins, or nil. Then the
+// scope ends.
+func (sc *scope) drive(ctx context.Context, first callback, w *wait, until,
+	giveUp <-chan struct{}) error {
 	defer func() {
 		sc.in.mu.Lock()
 		sc.in.loop.End(&sc.Scope)
@@ -154,7 +159,8 @@ func (sc *scope) drive(ctx context.Context, first callback, w *wait, until, give
 	return sc.loop(ctx, first, w, until, giveUp)
 }
 
-func (sc *scope) loop(ctx context.Context, c callback, w *wait, until, giveUp <-chan struct{}) error {
+func (sc *scope) loop(ctx context.Context, c callback, w *wait, until,
+	giveUp <-chan struct{}) error {
 	if sc.event == sc {
 		defer sc.startOutward(errNeverLeft)
 	}
@@ -197,7 +203,8 @@ func closed(c <-chan struct{}) bool {
 func (sc *scope) run(ctx context.Context, c callback, w *wait) error {
 	s := &step{ctx: ctx, in: sc.in, sc: sc}
 	err := s.run(c, w)
-	// What has awaited a write goes on before all else, as if the write had answered within the step.
+	// What has awaited a write goes on before all else, as if the write had answered within the
+	// step.
 	for err == nil && s.waitsForRoom != 0 {
 		c = sc.makeRoom(ctx, s.waitsForRoom)
 		s = &step{ctx: ctx, in: sc.in, sc: sc, sections: s.sections}
@@ -247,8 +254,8 @@ func (sc *scope) startOutward(err error) {
 	sc.event.outward = nil
 }
 
-// pause starts what may leave, and waits for the scope's next callback unless over is set. Other events
-// of the object run meanwhile, except in a critical section.
+// pause starts what may leave, and waits for the scope's next callback unless over is set. Other
+// events of the object run meanwhile, except in a critical section.
 func (sc *scope) pause(ctx context.Context, over bool, until, giveUp <-chan struct{}) error {
 	in := sc.in
 	block := func(ctx context.Context) error {

@@ -12,25 +12,34 @@ import (
 
 // The first argument of each is the number of the instance whose storage it is.
 var storageFuncs = map[string]stepFunc{
-	"get":             own((*step).get),
-	"put":             own((*step).put),
-	"delete":          own((*step).delete),
-	"room":            own((*step).room),
-	"list":            own((*step).list),
-	"deleteAll":       own(func(s *step, _ engine.Args) (any, error) { return nil, s.storage().DeleteAll(s.ctx) }),
-	"getAlarm":        own((*step).alarm),
-	"setAlarm":        own((*step).setAlarm),
-	"deleteAlarm":     own(func(s *step, _ engine.Args) (any, error) { return nil, s.storage().DeleteAlarm(s.ctx) }),
+	"get":    own((*step).get),
+	"put":    own((*step).put),
+	"delete": own((*step).delete),
+	"room":   own((*step).room),
+	"list":   own((*step).list),
+	"deleteAll": own(func(s *step, _ engine.Args) (any, error) {
+		return nil,
+			s.storage().DeleteAll(s.ctx)
+	}),
+	"getAlarm": own((*step).alarm),
+	"setAlarm": own((*step).setAlarm),
+	"deleteAlarm": own(func(s *step, _ engine.Args) (any, error) {
+		return nil,
+			s.storage().DeleteAlarm(s.ctx)
+	}),
 	"transactionSync": own((*step).transactionSync),
 	"sql":             own((*step).sql),
 	"abort":           own((*step).abortObject),
 }
 
-var errOtherObject = engine.Throw("Error", "Cannot perform I/O on behalf of a different Durable Object. "+
-	"I/O objects (such as streams, request/response bodies, and others) created in the context of one "+
+var errOtherObject = engine.Throw("Error", "Cannot perform I/O on behalf of a different Durable "+
+	"Object. "+
+	"I/O objects (such as streams, request/response bodies, and others) created in the context "+
+	"of one "+
 	"Durable Object cannot be accessed from a different Durable Object in the same isolate.")
 
-// owns refuses what belongs to another instance than that of the step. Its event does not have the turn.
+// owns refuses what belongs to another instance than that of the step. Its event does not have the
+// turn.
 func (s *step) owns(instance int) error {
 	if s.in.object == nil || s.in.number != instance {
 		return errOtherObject

@@ -31,8 +31,8 @@ var timerFuncs = map[string]stepFunc{
 	},
 }
 
-// armTimers sets Go's timer for the first of the loop. A step that has set timers calls it at its end:
-// one that fired earlier could overtake a shorter one of the same step.
+// armTimers sets Go's timer for the first of the loop. A step that has set timers calls it at its
+// end: one that fired earlier could overtake a shorter one of the same step.
 func (in *instance) armTimers() {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -18,7 +18,8 @@ func TestWebAPIs(t *testing.T) {
 		}
 		return string(b)
 	}
-	for _, name := range strings.Fields("events encoding url streams blob language refused websocket") {
+	for _, name := range strings.Fields("events encoding url streams blob language refused " +
+		"websocket") {
 		code := read("check") + read(name) + `
 			import { DurableObject } from "cloudflare:workers"
 			export class Test extends DurableObject { run() { return failures() } }`

@@ -10,17 +10,18 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 )
 
-// JavaScript calls JavaScript with an argument that is a byte string: a mark, one byte for the kind of
-// the call, and its content. The result is a byte string too: whether the handler has thrown, and the
-// content. So all values and exceptions cross, however the encoding of calls treats them. Nodes of
-// different versions exchange these: add kinds, and change none.
+// JavaScript calls JavaScript with an argument that is a byte string: a mark, one byte for the kind
+// of the call, and its content. The result is a byte string too: whether the handler has thrown,
+// and the content. So all values and exceptions cross, however the encoding of calls treats them.
+// Nodes of different versions exchange these: add kinds, and change none.
 
 // mark begins the argument. No msgpack and no UTF-8 begins with its first byte.
 const mark = "\xc1js"
 
 // The kinds of calls.
 const (
-	// callMethod has the list of the arguments, and the result, as values. The call has the method's name.
+	// callMethod has the list of the arguments, and the result, as values. The call has the
+	// method's name.
 	callMethod = 'm'
 	// callNamed is callMethod for a name that a call cannot have. The name comes first in the list.
 	callNamed = 'n'
@@ -38,8 +39,8 @@ const (
 // maxCall bounds the content of a call, and of its result.
 const maxCall = 30 << 20
 
-// encodeContent encodes what crosses for a kind of call. Kinds other than those of methods have plain
-// lists.
+// encodeContent encodes what crosses for a kind of call. Kinds other than those of methods have
+// plain lists.
 func encodeContent(kind byte, content any) ([]byte, error) {
 	if kind == callMethod || kind == callNamed {
 		return value.Encode(content)

@@ -94,7 +94,8 @@ func (s site) get(r *js.Request) (text string) {
 func (s site) want(body, want string) {
 	s.t.Helper()
 	got := s.get(runs(body))
-	if start, cut := strings.CutSuffix(want, "..."); got != want && !(cut && strings.HasPrefix(got, start)) {
+	if start, cut := strings.CutSuffix(want, "..."); got != want && !(cut &&
+		strings.HasPrefix(got, start)) {
 		s.t.Errorf("%s\n got %.300s\nwant %s", body, got, want)
 	}
 }
@@ -159,7 +160,8 @@ func TestARequestEndsWithItsTimersAfterWaitUntil(t *testing.T) {
 			return new Response(new ReadableStream({ pull: c => scheduler.wait(40000).then(() => c.close()) }))`, "")
 		time.Sleep(time.Minute)
 		s.logged("never", 0)
-		for _, text := range []string{"nested", "Error: rejected", "is dropped", "after the stream"} {
+		for _, text := range []string{"nested", "Error: rejected", "is dropped",
+			"after the stream"} {
 			s.logged(text, 1)
 		}
 	})

@@ -30,7 +30,8 @@ func (e *engine) allowQuotedText() {
 }
 
 // Table runs statements as [DB.Exec] does, and returns the rows of the last. If they have more than
-// about maxBytes, it fails with [ErrTooManyRows], and that statement changes nothing. 0 is no limit.
+// about maxBytes, it fails with [ErrTooManyRows], and that statement changes nothing. 0 is no
+// limit.
 func (db *DB) Table(ctx context.Context, maxBytes int, query string, args ...any) (Table, error) {
 	r := &result{db: db, ctx: ctx, all: true, most: max(maxBytes, 0)}
 	if err := r.query(query, args); err != nil {

@@ -85,7 +85,8 @@ func startRestate(ctx context.Context, e env) (_ cluster, err error) {
 		}
 	}()
 	for _, args := range [][]string{{node, script, dir, service},
-		{binary, "--no-logo", "--config-file", config, "--base-dir", filepath.Join(e.dir, "data")}} {
+		{binary, "--no-logo", "--config-file", config, "--base-dir", filepath.Join(e.dir,
+			"data")}} {
 		p, err := e.family.start(filepath.Base(args[0]), "", e.log, args[0], args[1:]...)
 		if err != nil {
 			return nil, err

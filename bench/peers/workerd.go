@@ -30,8 +30,9 @@ var workerdConfig string
 func workerdSystem() *system {
 	return &system{
 		name: "workerd", version: workerdVersion, nodes: 1, conns: 256,
-		settings: "1 process, no replication; Durable Objects with SQLite on local disk, the output gate waits for the disk; HTTP/1.1, a connection for each caller",
-		start:    startWorkerd,
+		settings: "1 process, no replication; Durable Objects with SQLite on local disk, the " +
+			"output gate waits for the disk; HTTP/1.1, a connection for each caller",
+		start: startWorkerd,
 		does: map[string][]string{
 			"hot": {""}, "spread": {""}, "http": {""}, "js": {""}, "lone": {""},
 			"lone-spread": {""}, "fresh": {""}, "read": {""}, "echo": {""},
@@ -60,7 +61,8 @@ func newWorkerd(addr string) *workerd {
 }
 
 func startWorkerd(ctx context.Context, e env) (_ cluster, err error) {
-	_, binary, err := fromNPM(ctx, e, "workerd", workerdVersion, "@cloudflare/workerd-*/bin/workerd",
+	_, binary, err := fromNPM(ctx, e, "workerd", workerdVersion,
+		"@cloudflare/workerd-*/bin/workerd",
 		"workerd@"+workerdVersion)
 	if err != nil {
 		return nil, err

@@ -84,7 +84,8 @@ func (p *pkg) allOf(defined []*class, name string) ([]*class, error) {
 		case name != "" && c.name != name:
 			continue
 		case c.name == "" && c.flow != nil:
-			c.err = fmt.Errorf("%v: the name passed to flow.Define is not a constant%s: make it one",
+			c.err = fmt.Errorf("%v: the name passed to flow.Define is not a constant%s: make it "+
+				"one",
 				p.position(c.pos), p.because())
 		case c.name == "":
 			c.err = fmt.Errorf(

@@ -39,7 +39,8 @@ func (p *pkg) flowMethods(c *class) ([]method, error) {
 		{name: "Signal", param: "event", arg: typ("Event"),
 			doc: "Signal stores an event for the Wait of its name. The first of a name wins."},
 		{name: "Start", arg: c.typ,
-			doc: "Start lets the run begin, and does not wait for it. A second Start does nothing."},
+			doc: "Start lets the run begin, and does not wait for it. A second Start does " +
+				"nothing."},
 		{name: "Status", result: typ("Status"), doc: "Status says how far the run has come."},
 	}
 	if why := p.unnamable(c.typ); why != "" {

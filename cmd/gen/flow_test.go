@@ -10,7 +10,8 @@ import (
 func TestFlows(t *testing.T) {
 	file := func(body string) string {
 		return "package p\n\nimport \"github.com/ringfence/ringfence/actor/flow\"\n\n" +
-			"type Sale struct{ Cents int }\n\nfunc settle(*flow.Flow, Sale) error { return nil }\n" + body
+			"type Sale struct{ Cents int }\n\nfunc settle(*flow.Flow, Sale) error { return nil " +
+			"}\n" + body
 	}
 	const start = "Start(ctx context.Context, arg Sale, opts ...actor.CallOption) error"
 	cases := map[string]struct{ src, stub, err string }{

@@ -50,9 +50,9 @@ func rebuild(o api.BuildOptions, lower bool, name func(string) string) (*output,
 var loweredHead = regexp.MustCompile(`(\([^()]*\) => )$|(?:^|[ (\[{])` +
 	`((?:function(?: [^ (]+)?|#?[\pL\w$\\]+|"[^"]*"|\[[^\[\]]*\])\([^()]*\) \{\n *return )$`)
 
-// markAsync writes `async` in front of the lowered functions again. Libraries ask whether a function
-// is an AsyncFunction: without the mark, agents takes all methods for such, and makes each return a
-// promise. No line moves, so the source map still fits.
+// markAsync writes `async` in front of the lowered functions again. Libraries ask whether a
+// function is an AsyncFunction: without the mark, agents takes all methods for such, and makes each
+// return a promise. No line moves, so the source map still fits.
 func markAsync(code []byte) []byte {
 	const call = "__async("
 	var marked []byte

@@ -47,7 +47,8 @@ func tellAll(t *testing.T, c *nodetest.Cluster, method string) {
 	for i := range tellerCount {
 		ref := c.Client().Object("Teller", fmt.Sprint(i))
 		// With a key, the client repeats a call that it has sent to a dead node.
-		if err := ref.Call(t.Context(), "Tell", method, nil, actor.Idempotent(rand.Text())); err != nil {
+		if err := ref.Call(t.Context(), "Tell", method, nil,
+			actor.Idempotent(rand.Text())); err != nil {
 			t.Fatal(err)
 		}
 	}

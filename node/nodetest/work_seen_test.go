@@ -169,7 +169,10 @@ func (o *overseen) wantFinding(cause string, texts ...string) {
 	o.t.Helper()
 	all := o.findings(cause)
 	if !slices.ContainsFunc(all, func(s string) bool {
-		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(s, text) })
+		return !slices.ContainsFunc(texts, func(text string) bool {
+			return !strings.Contains(s,
+				text)
+		})
 	}) {
 		o.t.Errorf("no finding has %q: %q", texts, all)
 	}
@@ -339,7 +342,8 @@ func TestDoctorNamesAnUnknownClass(t *testing.T) {
 		if i := o.inspect("a"); i.Active || i.ScheduleCount != 1 {
 			t.Errorf("%+v", i)
 		}
-		if err := o.operator().Delete(t.Context(), ops.DeleteRequest{Object: "Bureau/a"}); err != nil {
+		if err := o.operator().Delete(t.Context(),
+			ops.DeleteRequest{Object: "Bureau/a"}); err != nil {
 			t.Fatal(err)
 		}
 		if all := o.findings("unknown-class"); all != nil {
@@ -417,7 +421,10 @@ func TestDoctorNamesFlowsAndAutostarts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		run := flow.Define("Errand", 1, func(f *flow.Flow, _ int) error {
-			return f.Do("pay", func(context.Context) error { return errors.New("the bank is shut") })
+			return f.Do("pay", func(context.Context) error {
+				return errors.New("the bank is " +
+					"shut")
+			})
 		})
 		daily := actor.Define("Daily", func(context.Context, *actor.State) (*bureau, error) {
 			return nil, errors.New("no settings")
@@ -429,7 +436,8 @@ func TestDoctorNamesFlowsAndAutostarts(t *testing.T) {
 		time.Sleep(ops.FailingTime)
 		o.wantFinding("failing-work", `flow "pay" of Errand/1`, "tries", "is shut", "delete")
 		o.wantFinding("failing-work", "autostart Daily/job", "no settings", "fix the constructor")
-		if err := o.operator().Delete(t.Context(), ops.DeleteRequest{Object: "Errand/1"}); err != nil {
+		if err := o.operator().Delete(t.Context(),
+			ops.DeleteRequest{Object: "Errand/1"}); err != nil {
 			t.Fatal(err)
 		}
 		if all := o.findings("failing-work"); len(all) != 1 {

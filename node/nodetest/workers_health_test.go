@@ -82,7 +82,8 @@ func TestDoctorNamesAVersionThatDoesNotLoad(t *testing.T) {
 		late := "if (Date.now() > " + time.Now().Add(time.Minute).Format(`Date.parse("`+
 			time.RFC3339+`")`) + `) throw new Error("private")`
 		mustDeploy(t, c, roomProject(1, late), 100)
-		_, err := deploy.Deploy(t.Context(), c.Client(), roomProject(2, "throw 1"), deploy.Options{})
+		_, err := deploy.Deploy(t.Context(), c.Client(), roomProject(2, "throw 1"),
+			deploy.Options{})
 		wantRefusal(t, err, "cannot load")
 		wantFindings(t, c, "") // that version does not run
 
@@ -90,7 +91,8 @@ func TestDoctorNamesAVersionThatDoesNotLoad(t *testing.T) {
 		wantRefusal(t, c.Client().Object("Room", "a").Call(t.Context(), "add", nil, nil), "private")
 		got := findings(t, c)
 		if !strings.HasPrefix(got, "workers-broken: ") ||
-			!strings.HasSuffix(got, " of chat does not load\n") || strings.Contains(got, "private") {
+			!strings.HasSuffix(got, " of chat does not load\n") || strings.Contains(got,
+			"private") {
 			t.Errorf("got %q", got)
 		}
 		mustDeploy(t, c, roomProject(3, ""), 100)

@@ -143,8 +143,8 @@ type Checkup struct {
 	Certificates  []Certificate  `json:"certificates,omitempty"`
 	Backup        *BackupStatus  `json:"backup,omitempty"` // nil without --backup
 
-	// FailingCount is how much of this node's work has been failing for FailingTime. FailingWork has
-	// the sorts that began first.
+	// FailingCount is how much of this node's work has been failing for FailingTime. FailingWork
+	// has the sorts that began first.
 	FailingCount int           `json:"failing_count,omitempty"`
 	FailingWork  []FailingWork `json:"failing_work,omitempty"`
 	// Unserved names one object of each class that this node does not know, and whose alarms or

@@ -64,7 +64,8 @@ type InspectedMessage struct {
 	Method  string     `json:"method"`
 	ReplyTo string     `json:"reply_to,omitempty"` // the sender's method that gets the result
 	Tag     value.Text `json:"tag,omitempty"`
-	// Behind is the ID of an earlier message to the same receiver that fails, and holds this one up.
+	// Behind is the ID of an earlier message to the same receiver that fails, and holds this one
+	// up.
 	Behind string `json:"behind,omitempty"`
 	Attempts
 }

@@ -232,7 +232,8 @@ func (w *world) checkAlarms(m *model, c *shard.Command) string {
 			}
 			if !handled {
 				return fmt.Sprintf(
-					"the alarm of object %d, due at %d, is taken away without what its handler wrote",
+					"the alarm of object %d, due at %d, is taken away without what its handler "+
+						"wrote",
 					object, due,
 				)
 			}
@@ -251,7 +252,8 @@ func (w *world) checkRung() {
 	slowest := w.overdue()
 	for _, m := range w.models[1:] {
 		for key, value := range m.state {
-			if !strings.HasPrefix(key, string(alarmKey(0)[:1])) || strings.Contains(key, workerClass) {
+			if !strings.HasPrefix(key, string(alarmKey(0)[:1])) || strings.Contains(key,
+				workerClass) {
 				continue
 			}
 			if due, ok := alarmDue([]byte(value)); ok && due < slowest {

@@ -67,7 +67,8 @@ func keepsLease(on bool) {
 var mutantCases = []mutantCase{
 	{name: "no sequence check, drop ignored", set: both(noSeqCheck, dropIsIgnored)},
 	{name: "drop ignored", set: dropIsIgnored,
-		survives: "the fence's sequence check refuses what follows a dropped batch, and that ends the token"},
+		survives: "the fence's sequence check refuses what follows a dropped batch, and that " +
+			"ends the token"},
 	{name: "sequence not reset", set: func(on bool) { shard.Mutant.SeqNotReset = on }},
 	{name: "no token check", set: func(on bool) { shard.Mutant.NoTokenCheck = on }},
 	{
@@ -204,7 +205,8 @@ var mutantCases = []mutantCase{
 	{name: "work: an answer to Find is not held", set: rule(&tenure.Mutant.ReadNotHeld),
 		profile: workMoments, by: "I22"},
 	{name: "work: a message is numbered when it is sent",
-		set: both(weak(numberedAtSend), rule(&post.Mutant.KeepsNumber)), profile: working, by: "I25"},
+		set: both(weak(numberedAtSend), rule(&post.Mutant.KeepsNumber)), profile: working,
+		by: "I25"},
 	{name: "work: a span covers a waiting message", set: rule(&post.Mutant.CoversWaiting),
 		profile: working, by: "I25"},
 	{name: "work: a receipt in a batch of its own", set: weak(receiptApart), profile: working,

@@ -71,8 +71,8 @@ type Message struct {
 type Resumed struct {
 	Subscription uint64 `msgpack:"n"`
 	Socket       uint64 `msgpack:"s"`
-	// Touch says that nothing is lost. The call only keeps the object in memory, or wakes it after a
-	// move, for sockets that cannot outlive an activation. Tail does not show it.
+	// Touch says that nothing is lost. The call only keeps the object in memory, or wakes it after
+	// a move, for sockets that cannot outlive an activation. Tail does not show it.
 	Touch bool `msgpack:"k,omitempty"`
 }
 

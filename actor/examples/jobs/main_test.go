@@ -45,7 +45,8 @@ func TestJobsInVirtualTime(t *testing.T) {
 		})
 		q := actortest.New[*Queue](t, all[0], "nightly", actortest.With(all[1]))
 		for name, d := range map[string]time.Duration{"slow": 0, "flaky": 0, "later": time.Hour} {
-			if err := q.Call(t.Context(), "Add", Job{Name: name, At: time.Now().Add(d)}, nil); err != nil {
+			if err := q.Call(t.Context(), "Add", Job{Name: name, At: time.Now().Add(d)},
+				nil); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -62,7 +62,10 @@ func order(f *flow.Flow, items []Item) error {
 		if err := f.Call(fmt.Sprint("take ", i), supply, "Take", item.N, nil); err != nil {
 			return err
 		}
-		f.Undo(func() error { return f.Call(fmt.Sprint("give back ", i), supply, "Fill", item.N, nil) })
+		f.Undo(func() error {
+			return f.Call(fmt.Sprint("give back ", i), supply, "Fill", item.N,
+				nil)
+		})
 	}
 	return nil
 }

@@ -54,8 +54,8 @@ func DecodeEnvelope(b []byte) (e Envelope, err error) {
 	return e, err
 }
 
-// Reply returns the message that brings the result of m to its sender from. It begins at origin. err
-// is nil, or has a name.
+// Reply returns the message that brings the result of m to its sender from. It begins at origin.
+// err is nil, or has a name.
 func (m *Message) Reply(from actor.ID, origin Origin, value []byte, err *actor.Error) *Message {
 	r := actor.Reply{Tag: m.Tag, Value: value}
 	if len(value) > MaxResult {

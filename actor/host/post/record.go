@@ -89,7 +89,8 @@ func parseName(b []byte) (n Number, failure, ok bool) {
 		return n, false, false
 	}
 	be := binary.BigEndian
-	return Number{be.Uint32(b), Seq{shard.Token(be.Uint64(b[4:])), be.Uint64(b[12:])}}, failure, true
+	return Number{be.Uint32(b), Seq{shard.Token(be.Uint64(b[4:])), be.Uint64(b[12:])}}, failure,
+		true
 }
 
 // String returns the ID by which operators know the message.

@@ -127,7 +127,8 @@ func (t *Tenure) Skip(out []Action, ev *Event, reply any) []Action {
 
 // Retire puts ev back at the front of its mailbox, because it must not run on this activation. Its
 // code has not run, and it is neither a task nor inner. If no other event is in progress, the
-// activation is dropped, and ev begins on a new one. Otherwise ev begins again when they have ended.
+// activation is dropped, and ev begins on a new one. Otherwise ev begins again when they have
+// ended.
 func (t *Tenure) Retire(out []Action, ev *Event) []Action {
 	a, o := ev.a, ev.a.o
 	if ev.answered || t.lost { // nothing could begin again

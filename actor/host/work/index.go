@@ -57,7 +57,8 @@ func (o Object) SetIndex(e IndexEntry) (ws []shard.Write, _ error) {
 		return nil, o.refuse("cannot set an index entry: %v", err)
 	}
 	if len(e.Value) > MaxIndexValue && e.By != nil {
-		return nil, o.refuse("cannot set the entry in the index %q: its value has %d bytes, and at "+
+		return nil, o.refuse("cannot set the entry in the index %q: its value has %d bytes, and "+
+			"at "+
 			"most 1 KiB is allowed", e.Index, len(e.Value))
 	}
 	all, err := o.Indexes()

@@ -14,8 +14,8 @@ const maxRunning = 64
 // Turn is what to do when an object's schedules fall due.
 type Turn struct {
 	Run *Schedule // begins now; nil: none. Its For is the time that it runs for
-	// Next is when to look again if no batch says otherwise; 0: never. With Run it is the time of the
-	// schedule after it, if that was asked for.
+	// Next is when to look again if no batch says otherwise; 0: never. With Run it is the time of
+	// the schedule after it, if that was asked for.
 	Next   int64
 	Writes []shard.Write // without Run: they correct the object's entry in the index
 }

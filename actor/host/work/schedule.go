@@ -44,7 +44,8 @@ func (s *Schedule) Next() int64 { return max(s.For, s.Failure.Retry) }
 func (s *Schedule) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{format}, s.Nonce)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(s.For)), uint64(s.When.At))
-	return s.Failure.Append(appendText(appendText(appendText(b, s.When.Spec), s.When.Zone), s.Method))
+	return s.Failure.Append(appendText(appendText(appendText(b, s.When.Spec), s.When.Zone),
+		s.Method))
 }
 
 func decodeSchedule(name string, b []byte) (*Schedule, error) {
@@ -126,15 +127,16 @@ func (o Object) Schedules() (all []*Schedule, _ error) {
 	return all, nil
 }
 
-// SetSchedule returns the writes that add or replace a schedule. If s.For is 0, it is the first time
-// after now. There are no writes if the object has that schedule already.
+// SetSchedule returns the writes that add or replace a schedule. If s.For is 0, it is the first
+// time after now. There are no writes if the object has that schedule already.
 func (o Object) SetSchedule(s Schedule, arg []byte, now int64) ([]shard.Write, error) {
 	switch {
 	case s.Name == "" || len(s.Name) > MaxScheduleName:
 		return nil, o.refuse("cannot schedule %.60q: the name has %d bytes; want 1 to %d", s.Name,
 			len(s.Name), MaxScheduleName)
 	case len(arg) > MaxScheduleArg:
-		return nil, o.refuse("cannot schedule %.60q: the argument has %d bytes, and at most 64 KiB "+
+		return nil, o.refuse("cannot schedule %.60q: the argument has %d bytes, and at most 64 "+
+			"KiB "+
 			"are allowed; store the data and pass its key", s.Name, len(arg))
 	}
 	old, err := o.Schedule(s.Name)
@@ -207,7 +209,8 @@ func (o Object) replace(old, next *Schedule, exact bool) (ws []shard.Write, _ er
 		return o.moveHead(ws, from, to), nil
 	}
 	if to.count++; to.count > MaxSchedules {
-		return nil, o.refuse("cannot schedule %.60q: the object has 10,000 schedules, which is the "+
+		return nil, o.refuse("cannot schedule %.60q: the object has 10,000 schedules, which is "+
+			"the "+
 			"limit; spread them over more objects", next.Name)
 	}
 	if to.count == 1 || next.Next() < to.first {
@@ -231,8 +234,8 @@ func (o Object) earliest(h head, limit int, skip func(string) bool) (string, int
 	return "", 0, err
 }
 
-// fewSchedules is how many schedules are removed key by key. Each removal of a range slows all reads
-// of the node until Pebble has compacted it.
+// fewSchedules is how many schedules are removed key by key. Each removal of a range slows all
+// reads of the node until Pebble has compacted it.
 const fewSchedules = 8
 
 func (o Object) clearSchedules() ([]shard.Write, error) {

@@ -5,8 +5,8 @@ package family
 // Family says which names a class serves. The class is not served under its own name, and a class
 // that a host was given by name goes first.
 type Family struct {
-	// Serves must not block. If it is not sure, it says yes, and the constructor may still fail with
-	// actor.CodeUnknownClass.
+	// Serves must not block. If it is not sure, it says yes, and the constructor may still fail
+	// with actor.CodeUnknownClass.
 	Serves func(class string) bool
 	Names  func() []string
 	// Quiet reports whether calls of a method are the family's own, which tails do not show.

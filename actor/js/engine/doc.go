@@ -5,9 +5,9 @@
 // towards Go) and []any. See also [Object].
 // Half of a surrogate pair crosses as WTF-8.
 //
-// Each [VM] has its own allocator. At a limit the engine is not told that memory has run out, because
-// few of its paths survive that. The binding panics, recovers outside of the engine, and never enters
-// it again. Close then unmaps all its memory at once.
+// Each [VM] has its own allocator. At a limit the engine is not told that memory has run out,
+// because few of its paths survive that. The binding panics, recovers outside of the engine, and
+// never enters it again. Close then unmaps all its memory at once.
 //
 // Not for applications.
 package engine

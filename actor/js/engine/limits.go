@@ -20,7 +20,10 @@ func (vm *VM) newRuntime() uintptr {
 	return lib.XJS_NewRuntime2(vm.tls, p, vm.id)
 }
 
-func malloc(tls *libc.TLS, state uintptr, n lib.Tsize_t) uintptr { return realloc(tls, state, 0, n) }
+func malloc(tls *libc.TLS, state uintptr, n lib.Tsize_t) uintptr {
+	return realloc(tls, state, 0,
+		n)
+}
 
 func free(tls *libc.TLS, state, p uintptr) { realloc(tls, state, p, 0) }
 
@@ -42,8 +45,8 @@ func realloc(_ *libc.TLS, state, p uintptr, n lib.Tsize_t) uintptr {
 	}
 	vm.used = others + memory.UintptrUsableSize(p)
 	s.Fmalloc_size = lib.Tsize_t(vm.used) // the collector runs by it
-	// The engine collects when its heap has grown by half, which may be past the limit. Garbage must
-	// not break the VM, so the next collection comes when half of the room is used.
+	// The engine collects when its heap has grown by half, which may be past the limit. Garbage
+	// must not break the VM, so the next collection comes when half of the room is used.
 	if vm.rt != 0 {
 		next := &at[lib.TJSRuntime](vm.rt).Fmalloc_gc_threshold
 		*next = min(*next, lib.Tsize_t(vm.used+max((vm.cfg.Memory-vm.used)/2, 1<<20)))
@@ -51,7 +54,8 @@ func realloc(_ *libc.TLS, state, p uintptr, n lib.Tsize_t) uintptr {
 	return p
 }
 
-// stopwatch measures a step. It begins at the engine's first poll, so that short steps read no clock.
+// stopwatch measures a step. It begins at the engine's first poll, so that short steps read no
+// clock.
 type stopwatch struct {
 	limit time.Duration // 0: none
 	spent time.Duration

@@ -19,8 +19,8 @@ type Module struct {
 	compiled atomic.Pointer[[]byte]
 }
 
-// Import runs a module, and then calls an export of the main module with its namespace. If that takes
-// longer than limit, the VM breaks.
+// Import runs a module, and then calls an export of the main module with its namespace. If that
+// takes longer than limit, the VM breaks.
 func (vm *VM) Import(limit time.Duration, m *Module, export string) (result any, err error) {
 	vm.watch = stopwatch{limit: limit}
 	err = vm.guard(func() error {

@@ -147,8 +147,8 @@ func (vm *VM) toJS(v any) (out value) {
 	panic(fmt.Sprintf("a %T cannot cross into JavaScript", v))
 }
 
-// A list that is deeper or longer is cut, because it may be a cycle, or sparse. No value that fits the
-// engine's stack and memory comes near.
+// A list that is deeper or longer is cut, because it may be a cycle, or sparse. No value that fits
+// the engine's stack and memory comes near.
 const (
 	deepest = 10_000
 	longest = 1 << 26

@@ -27,8 +27,8 @@ type Config struct {
 	// Module finds the module that another one, named from, imports. It returns nil if there is
 	// none.
 	Module func(from, name string) *Module
-	// Failure returns the arguments of the export "failure", which makes the exception for the error
-	// of a Func.
+	// Failure returns the arguments of the export "failure", which makes the exception for the
+	// error of a Func.
 	Failure func(error) []any
 }
 
@@ -209,8 +209,8 @@ func (vm *VM) callWith(export string, args ...value) value {
 	return v
 }
 
-// runJobs runs promise jobs until there are none, and reports the rejections that nobody has handled
-// by then. It returns the first exception that a job has let out.
+// runJobs runs promise jobs until there are none, and reports the rejections that nobody has
+// handled by then. It returns the first exception that a job has let out.
 func (vm *VM) runJobs() (err error) {
 	for {
 		n := lib.XJS_ExecutePendingJob(vm.tls, vm.rt, 0)
@@ -233,7 +233,8 @@ func (vm *VM) runJobs() (err error) {
 	}
 }
 
-// track is the engine's callback for a promise that is rejected without a handler, or gets one later.
+// track is the engine's callback for a promise that is rejected without a handler, or gets one
+// later.
 func track(tls *libc.TLS, cx uintptr, promise, _ value, handled int32, id uintptr) {
 	vm := vms.all[id]
 	if handled == 0 {

@@ -32,7 +32,11 @@ func newVM(t *testing.T) (vm *VM, notes *[]string) {
 		Funcs: map[string]Func{
 			"echo": func(a Args) (any, error) { return a.Any(0), nil },
 			"fail": func(a Args) (any, error) { return nil, errors.New(a.Text(0)) },
-			"note": func(a Args) (any, error) { *notes = append(*notes, a.Text(0)); return nil, nil },
+			"note": func(a Args) (any, error) {
+				*notes = append(*notes, a.Text(0))
+				return nil,
+					nil
+			},
 			"nest": func(a Args) (any, error) { return vm.Call("run", a.Text(0)) },
 		}}, testMain)
 	if err != nil {

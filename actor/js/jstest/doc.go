@@ -1,5 +1,5 @@
-// Package jstest runs JavaScript on package actortest, for the tests of the runtime. A module is given
-// as text, without a bundler. Each class that it exports is bound in env under its own name.
+// Package jstest runs JavaScript on package actortest, for the tests of the runtime. A module is
+// given as text, without a bundler. Each class that it exports is bound in env under its own name.
 //
 //	got := jstest.Eval(t, `return new URL("a", "http://b/").href`) // JSON
 //

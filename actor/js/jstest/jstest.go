@@ -52,7 +52,8 @@ func (s *Source) File(_ context.Context, hash string) ([]byte, error) {
 	return nil, fmt.Errorf("no file %s", hash)
 }
 
-// NewProgram returns a Program of a module, which binds the classes that it exports and the Go classes.
+// NewProgram returns a Program of a module, which binds the classes that it exports and the Go
+// classes.
 func NewProgram(code string, goClasses ...actor.Class) *program.Program {
 	p := &program.Program{Worker: "test", Version: "1", Code: []byte(code),
 		Bindings: map[string]string{}, Classes: map[string]program.Class{}}
@@ -61,7 +62,8 @@ func NewProgram(code string, goClasses ...actor.Class) *program.Program {
 		p.Bindings[name], p.Classes[name] = name, program.Class{Export: name, Secret: []byte(name)}
 	}
 	for _, c := range goClasses {
-		p.Bindings[c.Name()], p.Classes[c.Name()] = c.Name(), program.Class{Secret: []byte(c.Name())}
+		p.Bindings[c.Name()], p.Classes[c.Name()] = c.Name(),
+			program.Class{Secret: []byte(c.Name())}
 	}
 	return p
 }
@@ -141,5 +143,6 @@ func (w *World) Call(object, method string, arg any) string {
 func Eval(t testing.TB, body string) string {
 	t.Helper()
 	return New(t, `import { DurableObject } from "cloudflare:workers"; `+
-		"export class Test extends DurableObject { async run() {"+body+"\n} }").Call("Test/a", "run", nil)
+		"export class Test extends DurableObject { async run() {"+body+"\n} }").Call("Test/a",
+		"run", nil)
 }

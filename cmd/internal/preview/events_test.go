@@ -25,7 +25,8 @@ func TestEventsAreBoundedAndNumbered(t *testing.T) {
 	l.addSecrets(map[string]string{"KEY": "second-value"})
 	l.add(deploy.PreviewEvent{Text: strings.Repeat("x", maxText-6) + "first-value"})
 	got := l.since(0)
-	if len(got) != 1 || got[0].Number != maxEvents+6 || !strings.HasSuffix(got[0].Text, "x[secre…") {
+	if len(got) != 1 || got[0].Number != maxEvents+6 || !strings.HasSuffix(got[0].Text,
+		"x[secre…") {
 		t.Errorf("after a new start: %+v", got)
 	}
 }

@@ -89,7 +89,8 @@ type rig struct {
 
 func newRig(t *testing.T, lifetime time.Duration) *rig {
 	t.Parallel()
-	ca, certs, data := filepath.Join(t.TempDir(), "ca"), filepath.Join(t.TempDir(), "n"), t.TempDir()
+	ca, certs, data := filepath.Join(t.TempDir(), "ca"), filepath.Join(t.TempDir(), "n"),
+		t.TempDir()
 	check(t, secure.NewAuthority(ca, "test", time.Hour))
 	var id secure.Identity
 	id.Role, id.Name = tcp.RoleNode, "n"
@@ -202,7 +203,8 @@ func TestPreviewWorksOnCopies(t *testing.T) {
 	r.is(r.call("Room", "add", "1"), `["newer",8,3]`)
 	bad := upload("bad")
 	bad.Code = append(bad.Code, `; throw new Error("at the top")`...)
-	if _, err := r.Start(t.Context(), bad); err == nil || !strings.Contains(err.Error(), "the top") {
+	if _, err := r.Start(t.Context(), bad); err == nil || !strings.Contains(err.Error(),
+		"the top") {
 		t.Errorf("code that throws: %v", err)
 	}
 	r.is(r.call("Room", "add", "0"), `["newer",8,3]`)
@@ -236,7 +238,8 @@ func TestPreviewShowsRequestsAndLogsWithoutSecrets(t *testing.T) {
 	r.call("Room", "add", "1")
 	r.is(r.await(deploy.PreviewLog, "added 1 [secret KEY]").Object, "Room/a")
 	if large := r.get("/large"); !large.Cut || large.Binary || len(large.Body) != 1<<20 {
-		t.Errorf("a large body: cut %v, binary %v, %d bytes", large.Cut, large.Binary, len(large.Body))
+		t.Errorf("a large body: cut %v, binary %v, %d bytes", large.Cut, large.Binary,
+			len(large.Body))
 	}
 	if status := r.get("/away").Status; status != 302 {
 		t.Errorf("a redirect has the status %d", status)

@@ -15,8 +15,8 @@ import (
 	"testing"
 )
 
-// workerd knows no assets. Cloudflare serves them with two Workers, which the package miniflare has:
-// a router in front of the project's Worker, and one that reads the files from a KV namespace.
+// workerd knows no assets. Cloudflare serves them with two Workers, which the package miniflare
+// has: a router in front of the project's Worker, and one that reads the files from a KV namespace.
 const assetServices = `
     (name = "router", worker = (modules = [(name = "m", esModule = embed "router.worker.js")],
       compatibilityDate = "2024-07-31", compatibilityFlags = ["nodejs_compat"],
@@ -51,7 +51,8 @@ func serveAssets(t *testing.T, dir, project string, config map[string]any) strin
 			content := read(t, root, name)
 			where, what := sha256.Sum256([]byte("/"+name)), sha256.Sum256(content)
 			entries = append(entries, slices.Concat(where[:16], what[:16], make([]byte, 8)))
-			files[hex.EncodeToString(what[:16])] = []string{string(content), assetTypes[path.Ext(name)]}
+			files[hex.EncodeToString(what[:16])] = []string{string(content),
+				assetTypes[path.Ext(name)]}
 		}
 		return err
 	}))

@@ -104,7 +104,10 @@ func compare(t *testing.T, got, want []exchange, excuse bool) {
 				fmt.Fprintf(&report, "\nwant %.1000s", line)
 			}
 			name, _, _ := strings.Cut(line, ": ")
-			at := slices.IndexFunc(g, func(s string) bool { return strings.HasPrefix(s, name+": ") })
+			at := slices.IndexFunc(g, func(s string) bool {
+				return strings.HasPrefix(s,
+					name+": ")
+			})
 			if at >= 0 && !slices.Contains(w, g[at]) {
 				fmt.Fprintf(&report, "\ngot  %.1000s", g[at])
 				g = slices.Delete(g, at, at+1)

@@ -1,8 +1,8 @@
 // Package conform compares Ringfence with workerd, Cloudflare's runtime. It has only tests.
 //
 // Each directory of testdata/own and testdata/libraries is a Workers project with a file
-// transcript.txt. Its lines that are not indented are commands, which one driver sends over HTTP and
-// WebSocket. The indented lines are what workerd answered. Ringfence must answer the same.
+// transcript.txt. Its lines that are not indented are commands, which one driver sends over HTTP
+// and WebSocket. The indented lines are what workerd answered. Ringfence must answer the same.
 //
 //	go test ./cmd/workers/conform                      # our own projects; needs only Go
 //	.ci/run workerd                                    # also the libraries, and workerd itself

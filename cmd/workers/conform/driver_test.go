@@ -63,8 +63,8 @@ type driver struct {
 	last    string // the last answer, without masks
 }
 
-// drive returns the transcript with the answers of the server at base. It stops at the first command
-// that cannot be done.
+// drive returns the transcript with the answers of the server at base. It stops at the first
+// command that cannot be done.
 func drive(ctx context.Context, base string, script []exchange) ([]exchange, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

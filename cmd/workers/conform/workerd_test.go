@@ -94,7 +94,8 @@ func startWorkerd(t *testing.T, project, origin string) string {
 		bindings = append(bindings, fmt.Sprintf(`(name = %q, service = "assets")`, p.Assets["binding"]))
 	}
 	must(t, os.WriteFile(filepath.Join(dir, "config.capnp"), fmt.Appendf(nil, workerdConfig,
-		strings.Join(classes, ", "), strings.Join(bindings, ", "), outbound, services, entry), 0o644))
+		strings.Join(classes, ", "), strings.Join(bindings, ", "), outbound, services, entry),
+		0o644))
 	return serveWorkerd(t, dir)
 }
 

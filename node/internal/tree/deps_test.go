@@ -309,7 +309,8 @@ func TestPackageComments(t *testing.T) {
 
 // forApplications are the packages that users import.
 var forApplications = []string{"actor", "actor/actortest", "actor/sqlite", "actor/stock", "cmd",
-	"transport/client", "transport/web", "node", "node/nodetest", "bench", "actor/flow", "cmd/workers"}
+	"transport/client", "transport/web", "node", "node/nodetest", "bench", "actor/flow",
+	"cmd/workers"}
 
 // TestOtherPackagesSaySo: code that several top-level folders share cannot be internal.
 func TestOtherPackagesSaySo(t *testing.T) {

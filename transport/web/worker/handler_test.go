@@ -63,7 +63,8 @@ func newPort(t *testing.T, change func(*Config)) port {
 	t.Parallel()
 	p := jstest.NewProgram(code)
 	p.Assets = &program.Assets{Binding: "ASSETS",
-		Files: map[string]string{"/docs/index.html": "d0c5", "/large.bin": "1a49e", "/lost.txt": "1057"}}
+		Files: map[string]string{"/docs/index.html": "d0c5", "/large.bin": "1a49e",
+			"/lost.txt": "1057"}}
 	w := jstest.NewWith(t, js.Config{}, p)
 	w.Source.Files = map[string][]byte{"d0c5": []byte("docs"), "1a49e": make([]byte, 1<<20)}
 	records := make(chan *tail.Record, 100)
@@ -87,7 +88,10 @@ func newPort(t *testing.T, change func(*Config)) port {
 		}
 	})
 	s.Client().Transport.(*http.Transport).DisableCompression = true
-	s.Client().CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	s.Client().CheckRedirect = func(*http.Request,
+		[]*http.Request) error {
+		return http.ErrUseLastResponse
+	}
 	return port{s, t, records}
 }
 
@@ -155,7 +159,8 @@ func TestBodiesTogetherAreBounded(t *testing.T) {
 	h := &handler{}
 	h.held.Store(maxHeld)
 	for size, want := range map[int]bool{100: true, firstRead: false} {
-		w, r := httptest.NewRecorder(), httptest.NewRequest("PUT", "/", bytes.NewReader(make([]byte, size)))
+		w, r := httptest.NewRecorder(), httptest.NewRequest("PUT", "/",
+			bytes.NewReader(make([]byte, size)))
 		if _, ok := h.readBody(w, r); ok != want || !ok && w.Code != http.StatusServiceUnavailable {
 			t.Errorf("%d bytes: %v, status %d", size, ok, w.Code)
 		}
@@ -199,7 +204,8 @@ func TestAnErrorGoesToTailAndNotToTheClient(t *testing.T) {
 	p.want(p.send("GET /throws?token=1", nil), "500 Internal Server Error")
 	r := <-p.records
 	if got := fmt.Sprint(r.Class, "/", r.Key, " ", r.Method, " ", r.Outcome, " ", *r.Error); got !=
-		"test/throws GET error RangeError: <b>secret</b>" || !strings.Contains(r.Logs[0].Msg, "at throws") {
+		"test/throws GET error RangeError: <b>secret</b>" || !strings.Contains(r.Logs[0].Msg,
+		"at throws") {
 		t.Errorf("%s, %+v", got, r.Logs)
 	}
 }
@@ -242,7 +248,8 @@ func TestAssets(t *testing.T) {
 	p.want(p.send("GET /docs?a", nil), "307 [/docs/?a]", "Location")
 	p.want(p.send("POST /docs/", nil), "405")
 	p.want(p.send("GET /lost.txt", nil), "500 Internal Server Error")
-	p.want(p.send("GET /asset?/docs/", nil), "200 "+page+" docs", "Etag", "Content-Type", "Cache-Control")
+	p.want(p.send("GET /asset?/docs/", nil), "200 "+page+" docs", "Etag", "Content-Type",
+		"Cache-Control")
 	p.want(p.send("GET /asset?/docs/", nil, "If-None-Match", `"d0c5"`), "304")
 	p.want(p.send("GET /asset?/docs", nil), "307 [/docs/]", "Location")
 	p.want(p.send("GET /asset?/large.bin", nil), "200 1048576 bytes")

@@ -46,7 +46,8 @@ func (p *Pass) Meet(name, kind string, now int64) (Step, error) {
 		return Step{}, err
 	}
 	if p.last = name; p.met[name] {
-		return Step{}, fmt.Errorf("the name %q is used for two steps; in a loop, add the index", name)
+		return Step{}, fmt.Errorf("the name %q is used for two steps; in a loop, add the index",
+			name)
 	}
 	p.met[name] = true
 	s, stored := p.steps[name]
@@ -88,7 +89,8 @@ func (p *Pass) matches() error {
 }
 
 func changed(format string, args ...any) error {
-	return fmt.Errorf(format+"; deploy code that takes this run's old way, by Flow.Version", args...)
+	return fmt.Errorf(format+"; deploy code that takes this run's old way, by Flow.Version",
+		args...)
 }
 
 // Cancel finishes s if the run was canceled, and reports that. A Call that has left must end first,

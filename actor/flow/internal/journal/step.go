@@ -114,7 +114,8 @@ func (s *Step) GiveUp(now int64, tries int) bool {
 	if tries <= 0 || s.Tries < tries {
 		return false
 	}
-	s.Fail(now, "gave-up", fmt.Sprintf("step %q has no result after attempt %d: %s", s.Name, s.Tries,
+	s.Fail(now, "gave-up", fmt.Sprintf("step %q has no result after attempt %d: %s", s.Name,
+		s.Tries,
 		s.Failing().Error))
 	return true
 }

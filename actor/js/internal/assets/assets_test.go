@@ -40,7 +40,8 @@ func TestHTMLHandling(t *testing.T) {
 		"/dir.html":        {"307 /dir/", "307 /dir/", "307 /dir", "404"},
 		"/dir/index.html":  {"307 /dir/", "307 /dir/", "307 /dir", dir},
 	} {
-		for i, handling := range []string{"", "force-trailing-slash", "drop-trailing-slash", "none"} {
+		for i, handling := range []string{"", "force-trailing-slash", "drop-trailing-slash",
+			"none"} {
 			a := site()
 			a.HTMLHandling = handling
 			if got := show(Find(a, Request{Method: "GET", Path: path})); got != want[i] {
@@ -71,7 +72,8 @@ func TestPathsAndMissingFiles(t *testing.T) {
 	} {
 		a := site()
 		a.NotFoundHandling = c.notFound
-		if got := show(Find(a, Request{Method: c.method, Path: c.path, Query: "?q"})); got != c.want {
+		if got := show(Find(a, Request{Method: c.method, Path: c.path,
+			Query: "?q"})); got != c.want {
 			t.Errorf("%v: %s", c, got)
 		}
 	}

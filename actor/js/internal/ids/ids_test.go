@@ -35,7 +35,8 @@ func TestStoredForm(t *testing.T) {
 func TestKeysFromGo(t *testing.T) {
 	c := New([]byte("secret"))
 	unique := c.Unique([23]byte{1})
-	for _, key := range []string{unique, "#x", "#" + strings.Repeat("0", 64), strings.ToUpper(unique),
+	for _, key := range []string{unique, "#x", "#" + strings.Repeat("0", 64),
+		strings.ToUpper(unique),
 		"#" + c.Text("named"), strings.Repeat("k", 1024)} {
 		if back, err := c.Key(c.Text(key)); back != key || err != nil {
 			t.Errorf("%.70q comes back as %.70q, %v", key, back, err)

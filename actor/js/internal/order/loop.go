@@ -8,8 +8,8 @@ import (
 // MaxPending bounds the timers and other operations that have begun and not ended.
 const MaxPending = 10_000
 
-// Loop has the callbacks of one object or request. C is a callback. The zero value is ready. A Loop is
-// not safe for concurrent use.
+// Loop has the callbacks of one object or request. C is a callback. The zero value is ready. A Loop
+// is not safe for concurrent use.
 type Loop[C any] struct {
 	rest    []C  // those that wait for a task
 	task    bool // one was asked for, and has not ended
@@ -36,8 +36,8 @@ func (s *Scope[C]) Next() (c C, ok bool) {
 	return c, ok
 }
 
-// Post adds a callback of what was begun in s. It returns the scope that must run it, or nil for the
-// task.
+// Post adds a callback of what was begun in s. It returns the scope that must run it, or nil for
+// the task.
 func (l *Loop[C]) Post(s *Scope[C], c C) *Scope[C] {
 	for s != nil && s.ended {
 		s = s.Parent

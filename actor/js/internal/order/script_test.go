@@ -9,7 +9,8 @@ import (
 	"github.com/ringfence/ringfence/ring/script"
 )
 
-// TestScripts plays the files in testdata. A line is a command, and the indented lines are its output.
+// TestScripts plays the files in testdata. A line is a command, and the indented lines are its
+// output.
 //
 //	open SCOPE [PARENT]   an event, or a critical section
 //	post SCOPE NAME       a callback of what was begun in the scope

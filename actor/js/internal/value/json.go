@@ -183,7 +183,8 @@ func appendObject(out []byte, entries []any, depth int) (_ []byte, err error) {
 		if len(out) > start {
 			out = append(out, ',')
 		}
-		if out, err = appendJSON(append(appendText(out, name), ':'), entries[1], depth); err != nil {
+		if out, err = appendJSON(append(appendText(out, name), ':'), entries[1],
+			depth); err != nil {
 			return nil, err
 		}
 	}
