@@ -108,6 +108,9 @@ func TestWhoMayRunWhat(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(access.Commands)) {
+		if name == "deploy" || name == "rollback" || name == "secret" {
+			continue // they need the engine: TestOperating of cmd/workers tries their rights
+		}
 		if c := commands[name]; access.Commands[name] != access.Local && name != "node" {
 			try(name, c.text, func() []string {
 				return append(strings.Fields(name+" "+c.args), "--server", at[0].Listen)

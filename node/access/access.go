@@ -195,6 +195,11 @@ var Commands = map[string]Right{
 	"bench":   Change, // it reads the status and calls objects, which only these roles may
 	"node":    Member,
 
+	"deployments": See,
+	"deploy":      Change,
+	"rollback":    Change,
+	"secret":      Change, // list needs See
+
 	"restore": Local,
 	"up":      Local,
 	"dev":     Local, // with --from it reads objects of a cluster: See
