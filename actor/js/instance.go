@@ -80,13 +80,6 @@ func (in *instance) name() string {
 	return in.object.id.String()
 }
 
-// pending returns how many timers and operations have begun and not ended.
-func (in *instance) pending() int {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	return in.loop.Pending()
-}
-
 // wake tells the scopes that have got a callback, and unlocks. nil stands for the task.
 func (in *instance) wake(scopes ...*order.Scope[callback]) {
 	for _, s := range scopes {

@@ -94,7 +94,7 @@ func (o *object) readTable(ctx context.Context, again bool) error {
 	if !again && (fresh || mutNoTenureRead()) {
 		return nil
 	}
-	err := o.state.Await(ctx, func(ctx context.Context) error {
+	err := o.state.Await(ctx, func(context.Context) error {
 		// Not the event's context: its caller has nothing to do with this request.
 		ctx, cancel := context.WithTimeout(context.Background(), tableTime)
 		defer cancel()

@@ -262,6 +262,7 @@ func (r *request) socket(number int) (handshake.End, error) {
 		if own, ok := l.(*localLink); ok {
 			own.push(closeAction(codeLost, ""))
 		}
+		//lint:ignore ST1005 programs see the original's text
 		return nil, errors.New("TypeError: " + textNoUpgrade)
 	}
 	switch l := l.(type) {

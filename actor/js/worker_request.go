@@ -35,7 +35,8 @@ const (
 
 var (
 	errRequestEnded = errors.New("the request has ended")
-	errHung         = errors.New("The Workers runtime canceled this request because it " +
+	//lint:ignore ST1005 programs see the original's text
+	errHung = errors.New("The Workers runtime canceled this request because it " +
 		"detected that your Worker's code had hung and would never generate a response.")
 )
 

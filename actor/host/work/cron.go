@@ -19,7 +19,7 @@ type When struct {
 
 // The options give the rules of Vixie cron, and L for the last day of the month. The 29th of
 // February may be eight years away.
-var parser = cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
+var parser = cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow |
 	cron.Descriptor | cron.DowOrDom | cron.StepWildcard | cron.LenientSteps | cron.StrictDays |
 	cron.DomL).
 	WithMaxSearchYears(40)
@@ -59,8 +59,8 @@ func (w When) parse() (crontab, error) {
 				// The library would try each minute of forty years.
 				err = errors.New("a field has only commas")
 			}
-		} else if strings.Contains(err.Error(), " option") { // of the library, which users cannot set
-			err = errors.New("W and # are not supported")
+		} else if strings.Contains(err.Error(), " option") { // users cannot set the library's
+			err = errors.New("the signs W and # are not supported")
 		}
 	}
 	if err != nil {
