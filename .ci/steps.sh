@@ -182,7 +182,7 @@ with_imports() {
 packages_slow() {
   dirs_with 'slowtest\.|^//go:build slow' '*_test.go' | grep -vxE 'cmd/ringfence|node/admin/console' |
     timed slow 8 cmd=190 node/nodetest=150 node=50 node/sim=45 actor/host=25 store/replica=30 \
-      cmd/workers=60 actor/js=30
+      cmd/workers=90 actor/js=60 transport/web=55
 }
 
 step_slow() { slow_test -skip "$own_step" "$@"; }

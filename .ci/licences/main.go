@@ -77,6 +77,9 @@ func licencesIn(dir string) (found []string, err error) {
 		if e.IsDir() || !strings.HasPrefix(name, "LICEN") && !strings.HasPrefix(name, "COPYING") {
 			continue
 		}
+		if name == "LICENSE-LOGO" { // of a picture, which is not linked
+			continue
+		}
 		text, err := os.ReadFile(filepath.Join(dir, e.Name()))
 		if err != nil {
 			return nil, err
