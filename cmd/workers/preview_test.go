@@ -35,7 +35,7 @@ func TestPreviewEndsWithItsNode(t *testing.T) {
 	var list struct {
 		Workers []struct{ Versions []struct{ ID string } }
 	}
-	check(t, json.Unmarshal(post("workers", map[string]any{}, "shop"), &list))
+	check(t, json.Unmarshal(post("worker-list", map[string]any{}, "shop"), &list))
 	d.answers("/add", "1")
 
 	post("worker-preview", map[string]any{"do": "start", "worker": "shop",
