@@ -3,6 +3,7 @@ package work
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 	_ "time/tzdata" // a schedule must work on every node, also on one without files of zones
@@ -16,6 +17,9 @@ type When struct {
 	At         int64
 	Spec, Zone string
 }
+
+// quartzSigns matches W and # as Quartz uses them, and not the W of WED.
+var quartzSigns = regexp.MustCompile(`(?i)#|[\dL]W\b`)
 
 // The options give the rules of Vixie cron, and L for the last day of the month. The 29th of
 // February may be eight years away.
@@ -59,7 +63,8 @@ func (w When) parse() (crontab, error) {
 				// The library would try each minute of forty years.
 				err = errors.New("a field has only commas")
 			}
-		} else if strings.Contains(err.Error(), " option") { // users cannot set the library's
+		} else if quartzSigns.MatchString(w.Spec) {
+			// The library's error names an option, which users cannot set.
 			err = errors.New("the signs W and # are not supported")
 		}
 	}
