@@ -77,7 +77,7 @@ func (h *Host) withAlarms(fn func(a *alarm.Schedule)) {
 	}
 }
 
-// deliverAlarm passes on what has fallen due.
+// deliverAlarm passes on a due entry.
 func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 	sh := h.shard(step.Shard, step.Token)
 	if sh == nil {

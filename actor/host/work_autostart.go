@@ -12,7 +12,7 @@ import (
 )
 
 // autostart activates the shard's objects that actor.Autostart names, unless an earlier owner has.
-// The classes say what is to do, so nothing is stored until it is done.
+// The classes name the objects, so nothing is stored until it is done.
 func (s *ownedShard) autostart() {
 	if s.h.opts.NoAutostart {
 		return

@@ -12,7 +12,7 @@ const (
 	oftenTime   = 10 * time.Minute
 )
 
-// faults is what has gone wrong with the isolates of a version. Runtime.mu guards it.
+// faults has the failures of the isolates of a version. Runtime.mu guards it.
 type faults struct {
 	unloadable bool                   // the last attempt has failed
 	breaks     [oftenBreaks]time.Time // the latest, the oldest first

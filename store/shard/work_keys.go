@@ -114,7 +114,7 @@ func ParseStartedKey(b []byte) (class, key string, ok bool) { return parseNamed(
 // describeWork is DescribeKey for the keys of this file. It returns "" for others.
 func describeWork(key []byte) string {
 	if at, class, k, part, ok := ParseDueKey(key); ok {
-		return fmt.Sprintf("the index of what is due, %q of %s/%s at %s",
+		return fmt.Sprintf("the due index, %q of %s/%s at %s",
 			part, class, k, time.UnixMilli(at).UTC().Format(time.RFC3339))
 	}
 	if class, k, name, ok := ParsePostKey(key); ok {

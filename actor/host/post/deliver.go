@@ -131,7 +131,7 @@ func (o *Office) landed(l *line) {
 	o.consider(l)
 }
 
-// Retry notes that a message's entry in the index of what is due, for the time at, has fallen due.
+// Retry notes that a message's entry in the due index, for the time at, has fallen due.
 func (o *Office) Retry(r Ref, at int64) {
 	if it := o.items[r]; it != nil && it.failure.Retry == at {
 		it.waits = false

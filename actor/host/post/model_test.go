@@ -119,7 +119,7 @@ func (m *model) save() {
 	}
 }
 
-// retry lets all entries of the index of what is due fall due.
+// retry lets all entries of the due index fall due.
 func (m *model) retry() {
 	for _, key := range slices.Sorted(maps.Keys(m.state)) {
 		if at, class, k, part, ok := shard.ParseDueKey([]byte(key)); ok {

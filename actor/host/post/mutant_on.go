@@ -8,7 +8,7 @@ var Mutant struct {
 	LeavesAtSubmit  bool // a message leaves before its batch is applied
 	Overtakes       bool // a message leaves while the one before it waits for its retry
 	CoversWaiting   bool // a delivery says that all earlier numbers are done
-	RetryNotIndexed bool // a retry has no entry in the index of what is due
+	RetryNotIndexed bool // a retry has no entry in the due index
 }
 
 func mutKeepsNumber() bool     { return Mutant.KeepsNumber }

@@ -49,7 +49,7 @@ type item struct {
 	line    *line
 	record  []byte // nil: read it from the shard
 	failure retry.Failure
-	indexed int64 // its time in the index of what is due; 0: it has none
+	indexed int64 // its time in the due index; 0: it has none
 
 	own     bool // of the Office's origin
 	again   bool // a delivery may have run

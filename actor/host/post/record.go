@@ -19,7 +19,7 @@ import (
 // A waiting message has a record under its sender: MetaMessages ‖ number. If a try has failed, a
 // second record follows, with one more byte in its key. Each record has a shard.PostKey of the same
 // name, so that a new owner finds all messages without reading their arguments. The second record
-// also has an entry in the index of what is due.
+// also has an entry in the due index.
 
 // Limits of messages.
 const (
@@ -123,7 +123,7 @@ func recordKey(from actor.ID, name []byte) []byte {
 	return append(shard.MetaKey(from.Class, from.Key, shard.MetaMessages), name...)
 }
 
-// PartRetry begins the part in the index of what is due for a message's next try.
+// PartRetry begins the part in the due index for a message's next try.
 const PartRetry = "m"
 
 func (r Ref) dueKey(at int64) []byte {
@@ -207,7 +207,7 @@ func decodeFailure(b []byte) (retry.Failure, error) {
 	return f, d.End("the record of a message's failure")
 }
 
-// failureWrites stores f. indexed is the time of the message in the index of what is due, or 0.
+// failureWrites stores f. indexed is the time of the message in the due index, or 0.
 func (r Ref) failureWrites(ws []shard.Write, f *retry.Failure, indexed int64) []shard.Write {
 	name, value := append(r.key(), 1), f.Append([]byte{format})
 	if indexed != 0 && indexed != f.Retry {

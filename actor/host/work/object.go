@@ -40,7 +40,7 @@ func (s stored) List(start, end []byte, limit int) (ws []shard.Write, _ error) {
 	return ws, err
 }
 
-// The parts of an object in the index of what is due, beside its alarm and post.PartRetry.
+// The parts of an object in the due index, beside its alarm and post.PartRetry.
 const (
 	PartSchedules = "s"
 	PartExpiry    = "e"
@@ -62,7 +62,7 @@ func Split(slot actor.ID) (id actor.ID, part string) {
 	return actor.ID{Class: slot.Class, Key: key}, part
 }
 
-// ParseEntry returns what a key of the index of what is due says.
+// ParseEntry returns what a key of the due index says.
 func ParseEntry(key []byte) (alarm.Entry, bool) {
 	at, class, k, part, ok := shard.ParseDueKey(key)
 	return alarm.Entry{At: at, ID: Slot(actor.ID{Class: class, Key: k}, part)}, ok
@@ -89,7 +89,7 @@ func (o Object) dueKey(at int64, part string) []byte {
 	return shard.DueKey(at, o.ID.Class, o.ID.Key, part)
 }
 
-// moveEntry moves a part's entry in the index of what is due. 0 stands for none. The entry is
+// moveEntry moves a part's entry in the due index. 0 stands for none. The entry is
 // written even if its time stays: that tells the scheduler to look at the part again.
 func (o Object) moveEntry(ws []shard.Write, part string, from, to int64) []shard.Write {
 	if from != 0 && from != to {

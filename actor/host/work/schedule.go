@@ -15,7 +15,7 @@ import (
 // An object's schedules lie in one range, after MetaSchedules:
 //
 //	a ‖ name         the argument, if there is one
-//	h                the head: their number, and their time in the index of what is due
+//	h                the head: their number, and their time in the due index
 //	n ‖ name         the rest of the schedule
 //	t ‖ time ‖ name  empty; gives the order in which they begin
 

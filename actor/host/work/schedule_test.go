@@ -53,7 +53,7 @@ func (s state) apply(ws []shard.Write, err error) {
 	}
 }
 
-// due returns the times of a part in the index of what is due.
+// due returns the times of a part in the due index.
 func (s state) due(part string) (times []int64) {
 	for k := range s {
 		if at, _, _, p, ok := shard.ParseDueKey([]byte(k)); ok && p == part {

@@ -62,7 +62,7 @@ func TestPatchApplies(t *testing.T) {
 	for _, tool := range [][]string{{"git", "apply"}, {"patch", "-p1"}} {
 		t.Run(tool[0], func(t *testing.T) {
 			if _, err := exec.LookPath(tool[0]); err != nil {
-				t.Skip(err)
+				t.Skipf("the patch cannot be applied without this program: %v", err)
 			}
 			root := t.TempDir()
 			dir := filepath.Join(root, "project") // not the root of the repository
