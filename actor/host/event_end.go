@@ -31,7 +31,9 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 			out, err = s.commit(out, ws)
 		}
 		if err == nil {
-			return s.perform(s.afterCommit(out, r, e, ws, commits))
+			out = s.afterCommit(out, r, e, ws, commits)
+			s.applyLocked(out) // not in afterCommit: it leads back here, so buf would escape
+			return s.perform(out)
 		}
 		space := s.awaitSpace()
 		s.mu.Unlock()
@@ -77,7 +79,6 @@ func (s *ownedShard) afterCommit(out []tenure.Action, r *run, e ending, writes [
 		out = s.t.AwaitGate(out, r.a, box)
 	}
 	r.attemptEnded()
-	s.applyLocked(out)
 	return out
 }
 

@@ -14,6 +14,9 @@ import (
 // resident is as small as a class that uses its storage can be.
 type resident struct{ s *actor.State }
 
+var residentClass = actor.Define("Resident",
+	func(_ context.Context, s *actor.State) (*resident, error) { return &resident{s}, nil })
+
 func (r *resident) Touch(ctx context.Context) (int64, error) {
 	n, _, err := actor.Get[int64](ctx, r.s.Storage(), "n")
 	return n, err
@@ -32,10 +35,7 @@ func TestQuietActivationsAreSmall(t *testing.T) {
 
 func quietActivations(t *testing.T, method string, most float64) {
 	const n = 20_000
-	class := actor.Define("Resident", func(_ context.Context, s *actor.State) (*resident, error) {
-		return &resident{s}, nil
-	})
-	h, err := New([]actor.Class{class}, Options{Logger: slog.New(slog.DiscardHandler),
+	h, err := New([]actor.Class{residentClass}, Options{Logger: slog.New(slog.DiscardHandler),
 		IdleTimeout: 1 << 50, MaxActivations: n + 1})
 	if err != nil {
 		t.Fatal(err)
@@ -86,4 +86,34 @@ func heapInUse() uint64 {
 	}
 	runtime.ReadMemStats(&m)
 	return m.HeapAlloc
+}
+
+// TestCallsAllocateLittle bounds the garbage of a call, which costs CPU time in every workload. A
+// new cycle among the host's functions can move a buffer from the stack to the heap, unseen.
+func TestCallsAllocateLittle(t *testing.T) {
+	const calls, most = 2000, 1000
+	h, err := New([]actor.Class{residentClass}, Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer h.Close(t.Context())
+	l := &fake{h: h, token: 1, data: map[string][]byte{}}
+	l.proves.Store(true)
+	h.Opened(l)
+	done := make(chan *Result, 1)
+	c := &Call{Object: actor.ID{Class: "Resident", Key: "a"}, Method: "Touch",
+		Respond: func(r *Result) { done <- r }}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range calls {
+		h.Deliver(fakeShard, c)
+		if r := <-done; r.Err != nil {
+			t.Fatal(r.Err)
+		}
+	}
+	runtime.ReadMemStats(&after)
+	each := (after.TotalAlloc - before.TotalAlloc) / calls
+	if t.Logf("a call allocates %d bytes", each); each > most {
+		t.Errorf("want at most %d", most)
+	}
 }
