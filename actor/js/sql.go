@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/ringfence/ringfence/actor/internal/misuse"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/sqlite"
 )
@@ -55,18 +56,18 @@ const textTransaction = "To execute a transaction, please use the state.storage.
 // sqlFailure returns err with the text that workerd has for it. Libraries look for the code in it.
 func sqlFailure(err error) error {
 	e, ok := errors.AsType[*sqlite.Error](err)
-	switch {
+	switch _, unbound := errors.AsType[misuse.ArgumentsError](err); {
 	case errors.Is(err, sqlite.ErrTooManyRows):
 		return engine.Throw("RangeError", "the rows of the query have more than 32 MiB; use LIMIT")
-	case !ok && strings.Contains(err.Error(), "arguments, and the statement has"):
+	case unbound:
 		return engine.Throw("Error", "Wrong number of parameter bindings for SQL query.")
 	case !ok:
 		return err
-	case strings.Contains(e.Message, "Storage.Transaction"): // the advice is for Go
+	case errors.Is(err, misuse.ErrTransaction): // the advice is for Go
 		return engine.Throw("Error", textTransaction)
-	case strings.HasPrefix(e.Message, "the text has no statement"):
+	case errors.Is(err, misuse.ErrNoStatement):
 		return engine.Throw("Error", "SQL code did not contain a statement.")
-	case strings.HasPrefix(e.Message, "only the last statement"):
+	case errors.Is(err, misuse.ErrEarlyParameters):
 		return engine.Throw("Error", "When executing multiple SQL statements in a single call, "+
 			"only the last statement can have parameters.")
 	}

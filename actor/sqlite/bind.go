@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"github.com/ringfence/ringfence/actor/internal/misuse"
 )
 
 // convert returns the arguments as values that bind knows. It runs before SQLite does, because a
@@ -76,9 +78,8 @@ func (st *statement) bind(args []any, shortTimes bool) error {
 	if !st.inOrder || len(args) != len(st.parameters) || slices.ContainsFunc(args, isNamed) {
 		var err error
 		if from, err = match(st.parameters, args); err != nil {
-			return fmt.Errorf("sqlite: %w; there are %d arguments, and the statement has %d "+
-				"parameters",
-				err, len(args), len(st.parameters))
+			return fmt.Errorf("sqlite: %w; %w", err,
+				misuse.ArgumentsError{Arguments: len(args), Parameters: len(st.parameters)})
 		}
 	}
 	for i := range st.parameters {

@@ -16,6 +16,11 @@ type Error struct {
 	Code    Code
 	Message string
 	cause   error
+	misuse  error // what the caller has done wrong, if SQLite has no code for it
+}
+
+func misused(code Code, how error) *Error {
+	return &Error{Code: code, Message: how.Error(), misuse: how}
 }
 
 // Code is a result code of SQLite. errors.Is finds an Error by its code, and by its primary code:
@@ -45,7 +50,7 @@ func (e *Error) Error() string { return "sqlite: " + e.Message }
 // Is reports whether target is the error's code, or its primary code.
 func (e *Error) Is(target error) bool {
 	c, ok := target.(Code)
-	return ok && (c == e.Code || c == e.Code&0xff)
+	return ok && (c == e.Code || c == e.Code&0xff) || e.misuse != nil && target == e.misuse
 }
 
 // Unwrap returns the error of the context that has ended the statement, if one did.
@@ -72,8 +77,8 @@ func (e *engine) explain(err error) error {
 		out.Message = fmt.Sprintf("no space for a temporary file of the statement: "+
 			"the node's disk is full, or a sort or a subquery has more than %d MiB", spillMost>>20)
 	case NotAuthorized:
-		if e.rules.denied != "" {
-			out.Message = e.rules.denied
+		if e.rules.denied != nil {
+			return misused(out.Code, e.rules.denied)
 		}
 	}
 	if strings.Contains(out.Message, "pattern too complex") {

@@ -1,9 +1,12 @@
 package sqlite
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"github.com/ringfence/ringfence/actor/internal/misuse"
 )
 
 // rules is what objects may not do with SQL: what storage does better, and what would be gone, or
@@ -11,8 +14,8 @@ import (
 type rules struct {
 	purpose       purpose
 	off           bool
-	inTransaction bool   // a step has run BEGIN
-	denied        string // what was refused last, and what to do instead
+	inTransaction bool  // a step has run BEGIN
+	denied        error // what was refused last, and what to do instead
 
 	// What the statement that is being prepared does.
 	setsKeys, readsRowID bool
@@ -41,9 +44,9 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 		// Files of migrations often have BEGIN and COMMIT. A draft has no journal for a rollback.
 		if r.purpose == forSteps && (action == sqlite3.AUTH_SAVEPOINT || name == "ROLLBACK") {
 			deny = "a step cannot use ROLLBACK or SAVEPOINT: if it fails, nothing of it is kept"
-		} else if r.purpose != forSteps {
-			deny = "BEGIN, COMMIT, ROLLBACK and SAVEPOINT are not allowed in objects: " +
-				"use Storage.Transaction, which rolls back keys and values too"
+		} else if r.purpose != forSteps && r.purpose != forConstants {
+			r.denied = misuse.ErrTransaction
+			return sqlite3.AUTH_DENY
 		}
 	case sqlite3.AUTH_ATTACH, sqlite3.AUTH_DETACH:
 		deny = "ATTACH and VACUUM INTO are not allowed in objects: " +
@@ -67,7 +70,7 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 	if deny == "" {
 		return sqlite3.AUTH_OK
 	}
-	r.denied = deny
+	r.denied = errors.New(deny)
 	return sqlite3.AUTH_DENY
 }
 

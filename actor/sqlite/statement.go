@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"github.com/ringfence/ringfence/actor/internal/misuse"
 )
 
 // statement is a prepared statement.
@@ -124,9 +126,8 @@ func (e *engine) prepare(text string) (_ *statement, tail string, err error) {
 var rowWords = []string{"INSERT", "UPDATE", "DELETE", "REPLACE", "WITH"}
 
 var (
-	errNoStatement     = &Error{Code: 1, Message: "the text has no statement"}
-	errEarlyParameters = &Error{Code: 1,
-		Message: "only the last statement of a text may have parameters: run them one at a time"}
+	errNoStatement     = misused(1, misuse.ErrNoStatement)
+	errEarlyParameters = misused(1, misuse.ErrEarlyParameters)
 )
 
 // run runs a statement to its end.
