@@ -17,6 +17,12 @@ type thrown struct {
 	stack         string // not mapped
 }
 
+// thrown returns the exception that four arguments from i on describe. Only its tree keeps secrets.
+func (v *version) thrown(a engine.Args, i int) *thrown {
+	return &thrown{tree: a.Any(i), name: a.Text(i + 1), message: v.redactor.Replace(a.Text(i + 2)),
+		stack: v.redactor.Replace(a.Text(i + 3))}
+}
+
 func (t *thrown) Error() string { return cmp.Or(t.name, "Error") + ": " + t.message }
 
 // failure returns t as callers in Go get it: an application error of its name.

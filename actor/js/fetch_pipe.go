@@ -54,7 +54,7 @@ var pipeFuncs = map[string]stepFunc{
 		case len(a) == 1:
 			p.finish(io.EOF)
 		default:
-			p.finish(&thrown{tree: a.Any(1), name: a.Text(2), message: a.Text(3), stack: a.Text(4)})
+			p.finish(s.in.iso.version.thrown(a, 1))
 		}
 		return nil, nil
 	},

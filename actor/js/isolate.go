@@ -73,7 +73,7 @@ func (iso *isolate) load() error {
 	iso.rt.noteLoad(v, err)
 	if err != nil {
 		if e, ok := errors.AsType[*engine.Exception](err); ok {
-			err = errors.New(v.stacks.after(e.Text, e.Stack))
+			err = errors.New(v.redactor.Replace(v.stacks.after(e.Text, e.Stack)))
 		}
 		err = fmt.Errorf("cannot load the Worker %s: %w", v.Worker, err)
 		iso.breakOff(err)

@@ -37,7 +37,7 @@ func (iso *isolate) log(a engine.Args) (any, error) {
 }
 
 func (iso *isolate) write(level slog.Level, text string) {
-	text = strings.ToValidUTF8(text, "\uFFFD")
+	text = strings.ToValidUTF8(iso.version.redactor.Replace(text), "\uFFFD")
 	if s := iso.step; s != nil {
 		s.in.log().Log(s.ctx, level, text)
 	} else {
@@ -54,7 +54,8 @@ func (iso *isolate) uncaught(a engine.Args) (any, error) {
 }
 
 func (s *step) uncaught(text, stack string) {
-	s.in.log().ErrorContext(s.ctx, s.in.iso.version.stacks.after("Uncaught "+text, stack))
+	v := s.in.iso.version
+	s.in.log().ErrorContext(s.ctx, v.redactor.Replace(v.stacks.after("Uncaught "+text, stack)))
 }
 
 // stacks maps the stacks of a bundle to its source.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
@@ -33,6 +34,8 @@ type Config struct {
 	Memory   int // bytes of one isolate
 	Isolates int // default: one for each processor, 8 at most
 	Logger   *slog.Logger
+	// ShowSecrets leaves the values of secrets in logs and errors, as a developer expects.
+	ShowSecrets bool
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
@@ -56,6 +59,9 @@ type version struct {
 	ids    map[string]*ids.Class
 	stacks *stacks
 	faults faults
+	// redactor gets each text of the code on its way to a log, or to a caller that is no
+	// JavaScript. Otherwise the roles reader and client would learn the secrets that it has.
+	redactor *strings.Replacer
 	// isolates has those for objects, and then those for the Worker. Each is nil until it is
 	// needed. Runtime.mu guards it.
 	isolates []*isolate
@@ -119,7 +125,10 @@ func (rt *Runtime) version(p *program.Program) *version {
 	if v == nil {
 		v = &version{Program: p, module: &engine.Module{Name: bundleName, Source: p.Code},
 			ids: map[string]*ids.Class{}, stacks: newStacks(p.Map),
-			isolates: make([]*isolate, 2*rt.cfg.Isolates)}
+			isolates: make([]*isolate, 2*rt.cfg.Isolates), redactor: program.Redactor(p.Secrets)}
+		if rt.cfg.ShowSecrets {
+			v.redactor = program.Redactor(nil)
+		}
 		for name, c := range p.Classes {
 			v.ids[name] = ids.New(c.Secret)
 		}

@@ -103,8 +103,7 @@ func (iso *isolate) done(a engine.Args) (any, error) {
 	}
 	delete(iso.waits, w.number)
 	if w.value = a.Any(2); !a.Bool(1) {
-		w.value, w.err = nil, &thrown{tree: a.Any(2), name: a.Text(3), message: a.Text(4),
-			stack: a.Text(5)}
+		w.value, w.err = nil, iso.version.thrown(a, 2)
 	}
 	close(w.done)
 	return nil, nil

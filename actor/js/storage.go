@@ -163,7 +163,7 @@ func (s *step) transactionSync(engine.Args) (any, error) {
 
 // abortObject takes the reason, and whether a running alarm is retried.
 func (s *step) abortObject(a engine.Args) (any, error) {
-	if s.abort = errors.New(a.Text(0)); !a.Bool(1) {
+	if s.abort = errors.New(s.in.iso.version.redactor.Replace(a.Text(0))); !a.Bool(1) {
 		s.abort = actor.NoAlarmRetry(s.abort)
 	}
 	return nil, s.abort

@@ -26,7 +26,7 @@ var vault = files{
 		export class Box extends DurableObject {
 			mark() { return "` + codeMark + `" }
 			has() { return this.env.KEY.startsWith("sk-live") }
-			fail() { throw new Error("it has failed") }
+			fail() { console.log(this.env); throw new Error("it has failed with " + this.env.KEY) }
 			leak() { for (const all = []; ; ) all.push(new Uint8Array(4 << 20)) }
 		}
 		export default {
@@ -90,7 +90,7 @@ func TestOperating(t *testing.T) {
 		shown["visitor"] += gateway.get("/leak")
 	}
 	tail := start(t, dir, with("reader", "tail --json --since 10m")...)
-	tail.find("(it has failed)")
+	tail.find(`(it has failed with \[secret KEY\])`)
 	tail.find("(memory limit)")
 	run("reader", "doctor", 1, "of vault keep breaking")
 	node.until("the metrics", func() bool {
@@ -116,6 +116,7 @@ func TestOperating(t *testing.T) {
 			run(role, "sql "+object+" VALUES(1)", 1, "role")
 		}
 	}
+	run("client", "call Box/a fail", 1, "failed with [secret KEY]")
 	run("client", "call "+table+" Get", 1, "takes no calls")
 	run("reader", "call "+table+" Get", 1, "may not do that")
 	for _, args := range []string{"secret list", "deployments", "export", "tail"} {

@@ -27,7 +27,8 @@ type process struct {
 func (linked) Start(c hook.Config) hook.Process {
 	p := &process{cfg: c, follower: deploy.NewFollower(c.Logger)}
 	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
-		Objects: func(id actor.ID) actor.Ref { return p.client.Load().Object(id.Class, id.Key) }})
+		ShowSecrets: c.ShowErrors,
+		Objects:     func(id actor.ID) actor.Ref { return p.client.Load().Object(id.Class, id.Key) }})
 	p.follower.SetEngine(p.Runtime)
 	return p
 }

@@ -315,22 +315,8 @@ func (f *Follower) load(ctx context.Context, p *plan.Pending) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.loaded[p.ID] = ""; err != nil {
-		f.loaded[p.ID] = transport.Clip(Redact(err.Error(), p.Worker.Secrets))
+		f.loaded[p.ID] = transport.Clip(program.Redactor(p.Worker.Secrets).Replace(err.Error()))
 	}
 	f.prune()
 	f.wake()
-}
-
-// Redact takes secrets out of a text that code has made. Shorter values are part of any text.
-func Redact(text string, secrets map[string]string) string {
-	const shortest = 4
-	names := slices.SortedFunc(maps.Keys(secrets),
-		func(a, b string) int { return len(secrets[b]) - len(secrets[a]) })
-	var pairs []string
-	for _, name := range names {
-		if value := strings.TrimSpace(secrets[name]); len(value) >= shortest {
-			pairs = append(pairs, value, "[secret "+name+"]")
-		}
-	}
-	return strings.NewReplacer(pairs...).Replace(text)
 }

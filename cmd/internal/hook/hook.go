@@ -66,7 +66,7 @@ type Built struct {
 // Config is that of a process with --workers.
 type Config struct {
 	Memory     int  // of an isolate, in bytes; 0: the default
-	ShowErrors bool // in the pages, for `dev`
+	ShowErrors bool // in the pages, and with the secrets that they have; for `dev`
 	Logger     *slog.Logger
 }
 

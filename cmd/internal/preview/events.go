@@ -2,6 +2,7 @@ package preview
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
@@ -44,7 +46,7 @@ func (l *events) addSecrets(secrets map[string]string) {
 func (l *events) redact(text string) string {
 	if all := l.secrets.Load(); all != nil {
 		for _, secrets := range *all {
-			text = deploy.Redact(text, secrets)
+			text = program.Redactor(secrets).Replace(text)
 		}
 	}
 	return text
@@ -59,6 +61,19 @@ func (l *events) hide(err error) error {
 		return errors.New(text)
 	}
 	return err
+}
+
+// hideJSON returns a value without the secrets. If one was a number, or stood across the value's
+// punctuation, the rest is no JSON, and becomes a string.
+func (l *events) hideJSON(value json.RawMessage) json.RawMessage {
+	text := l.redact(string(value))
+	if text == string(value) {
+		return value
+	}
+	if value = []byte(text); !json.Valid(value) {
+		value, _ = json.Marshal(text) // a string cannot fail
+	}
+	return value
 }
 
 func (l *events) add(e deploy.PreviewEvent) {

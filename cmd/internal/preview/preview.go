@@ -192,7 +192,7 @@ func (p *Previewer) Call(ctx context.Context, class, key, method string,
 	if len(result) == 0 && err == nil {
 		result = []byte("null")
 	}
-	return result, p.events.hide(err)
+	return p.events.hideJSON(result), p.events.hide(err)
 }
 
 // Events implements deploy.Previewer.

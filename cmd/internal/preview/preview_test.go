@@ -39,6 +39,7 @@ export class Room extends DurableObject {
     return ["WORD", kv.get("n"), sql.exec("SELECT count(*) AS c FROM t").one().c]
   }
   id() { return this.ctx.id.toString() }
+  key() { return { key: this.env.KEY } }
   fail() { throw new Error("with " + this.env.KEY) }
   fetch() {
     const [client, server] = Object.values(new WebSocketPair())
@@ -250,6 +251,7 @@ func TestPreviewShowsRequestsAndLogsWithoutSecrets(t *testing.T) {
 		}
 	}
 
+	r.is(r.call("Room", "key", "null"), `{"key":"[secret KEY]"}`)
 	page := r.get("/fail")
 	r.await(deploy.PreviewError, "with [secret KEY]")
 	_, err = r.Call(t.Context(), "Room", "a", "fail", nil)
