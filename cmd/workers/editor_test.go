@@ -9,6 +9,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/examples/browser"
 )
 
@@ -47,38 +48,74 @@ export default {
 }
 `
 
+var tally = files{"src/w.js": tallyCode, "wrangler.json": `{"name": "tally",
+	"main": "src/w.js", "compatibility_date": "2026-06-01",
+	"durable_objects": {"bindings": [{"name": "TALLY", "class_name": "Tally"}]},
+	"migrations": [{"tag": "v1", "new_sqlite_classes": ["Tally"]}]}`}
+
+// user is somebody at the console.
+type user struct{ browser.Tab }
+
+func (u user) shows(selector, text string) {
+	u.Until(fmt.Sprintf(`!!document.querySelector(%q)?.textContent.includes(%q)`, selector, text))
+}
+
+func (u user) click(selector string) {
+	u.Until(fmt.Sprintf(`!!document.querySelector(%q)?.matches(":not(:disabled)")`, selector))
+	u.Do(chromedp.Click(selector))
+}
+
+// retype selects a text in a field, and types over it.
+func (u user) retype(selector, old, text string) {
+	u.Until(fmt.Sprintf(`(f => { const at = f?.value.indexOf(%q) ?? -1
+		if (at < 0) return false
+		f.focus()
+		if (f.type === "number") f.select(); else f.setSelectionRange(at, at + %d)
+		return true })(document.querySelector(%q))`, old, len(old), selector))
+	u.Do(chromedp.KeyEvent(text))
+}
+
+// The preview copies objects from other nodes, with the certificate of the console's node.
+func TestEditorOfAClusterInBrowser(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, tally)
+	u := user{browser.Start(t)}
+	c := startCluster(t, dir, 3, true)
+	first := c.does("deploy", "--json").deployed().Version
+	c.does("call", "Tally/a", "add").says("^1\n")
+	console := c.All[c.owners()(actor.ID{Class: "Tally", Key: "a"}).Number%3]
+
+	u.Do(chromedp.Navigate("http://" + console.HTTP + "/ui/"))
+	u.click(`[data-page=workers]`)
+	u.click("a.edit")
+	u.retype(".source textarea", "+ 1", "+ 100")
+	u.click("#preview")
+	u.click("#request button")
+	u.shows(".result .body", ">101</h1>")
+	c.does("call", "Tally/a", "get").says("^1\n")
+
+	u.click("#deploy")
+	u.shows(".editor", "at 100 %")
+	c.does("call", "Tally/a", "add").says("^101\n")
+
+	u.click(`[data-page=workers]`)
+	u.Until(`(confirm = () => true, true)`)
+	u.click(".versions button") // Send all here
+	u.shows("main", "tally runs "+first)
+	c.does("call", "Tally/a", "add").says("^102\n")
+}
+
 func TestEditorInBrowser(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	save(t, dir, files{"src/w.js": tallyCode, "wrangler.json": `{"name": "tally",
-		"main": "src/w.js", "compatibility_date": "2026-06-01",
-		"durable_objects": {"bindings": [{"name": "TALLY", "class_name": "Tally"}]},
-		"migrations": [{"tag": "v1", "new_sqlite_classes": ["Tally"]}]}`})
-	tab := browser.Start(t)
+	save(t, dir, tally)
+	tab := user{browser.Start(t)}
 	d := startDev(t, dir)
 	d.calls("1", "Tally/a", "add")
 
-	shows := func(selector, text string) {
-		t.Helper()
-		tab.Until(fmt.Sprintf(`!!document.querySelector(%q)?.textContent.includes(%q)`, selector,
-			text))
-	}
-	click := func(selector string) {
-		t.Helper()
-		tab.Until(fmt.Sprintf(`!!document.querySelector(%q)?.matches(":not(:disabled)")`, selector))
-		tab.Do(chromedp.Click(selector))
-	}
+	shows, click, retype := tab.shows, tab.click, tab.retype
 	const area = `document.querySelector(".source textarea")`
-	// retype selects a text in a field, and types over it.
-	retype := func(selector, old, text string) {
-		t.Helper()
-		tab.Until(fmt.Sprintf(`(f => { const at = f?.value.indexOf(%q) ?? -1
-			if (at < 0) return false
-			f.focus()
-			if (f.type === "number") f.select(); else f.setSelectionRange(at, at + %d)
-			return true })(document.querySelector(%q))`, old, len(old), selector))
-		tab.Do(chromedp.KeyEvent(text))
-	}
 	tab.Do(chromedp.EmulateViewport(1200, 1000), chromedp.Navigate(d.find(`Console: (\S+)\n`)))
 	click(`[data-page=workers]`)
 	click("a.edit")
