@@ -186,6 +186,24 @@ groups:
         annotations:
           summary: The gateway {{ $labels.instance }} does not reach the cluster.
           description: Its /readyz says why.
+      - alert: RingfenceGatewayBehind
+        expr: >-
+          ringfence_workers_deployment
+          < on (job, namespace) group_left max by (job, namespace) (ringfence_workers_deployment)
+          and on (job, namespace, instance) ringfence_gateway_ready
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: The gateway {{ $labels.instance }} does not run the newest deployment.
+          description: ringfence deployments shows what it runs, and its log says why.
+      - alert: RingfenceGatewayIsolatesBreak
+        expr: >-
+          increase(ringfence_workers_isolates_broken_total[10m]) >= 3
+          and on (job, namespace, instance) ringfence_gateway_ready
+        labels: {severity: warning}
+        annotations:
+          summary: A Worker on the gateway {{ $labels.instance }} keeps passing its limits.
+          description: Its log names the Worker and the limit. Deploy a correction, or roll back.
       - alert: RingfenceWebErrors
         expr: >-
           sum by (job, namespace, instance) (rate(ringfence_web_requests_total{status="5xx"}[5m]))

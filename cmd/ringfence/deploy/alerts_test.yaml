@@ -190,6 +190,25 @@ tests:
         exp_samples:
           - {labels: '{alertname="RingfenceGatewayNotReady"}', value: 1}
           - {labels: '{alertname="RingfenceWebErrors"}', value: 1}
+  - name: a gateway misses a deployment, and its isolates break; doctor tells of the node n
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_gateway_ready{job="shop",instance="g"}', values: 1x40}
+      - {series: 'ringfence_workers_deployment{job="shop",instance="a"}', values: 1x4 2x14 3x20}
+      - {series: 'ringfence_workers_deployment{job="shop",instance="g"}', values: 1x5 2x34}
+      - {series: 'ringfence_workers_deployment{job="shop",instance="n"}', values: 1x40}
+      - {series: 'ringfence_workers_deployment{job="blog",instance="b"}', values: 9x40}
+      - {series: 'ringfence_workers_isolates_broken_total{job="shop",instance="g"}', values: 0x9 1x9 2+1x20}
+      - {series: 'ringfence_workers_isolates_broken_total{job="shop",instance="n"}', values: 0+1x40}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 19m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="RingfenceGatewayBehind"}', value: 1}
+          - {labels: '{alertname="RingfenceGatewayIsolatesBreak"}', value: 1}
   - name: the bucket is away for ten minutes, and one node is cut off all the time
     interval: 1m
     input_series:
