@@ -4,6 +4,7 @@ package workers_test
 
 import (
 	"encoding/base64"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,6 +26,7 @@ var vault = files{
 	"index.js": `import { DurableObject } from "cloudflare:workers"
 		export class Box extends DurableObject {
 			mark() { return "` + codeMark + `" }
+			ident() { return this.ctx.id.toString() }
 			has() { return this.env.KEY.startsWith("sk-live") }
 			fail() { console.log(this.env); throw new Error("it has failed with " + this.env.KEY) }
 			leak() { for (const all = []; ; ) all.push(new Uint8Array(4 << 20)) }
@@ -125,6 +127,19 @@ func TestOperating(t *testing.T) {
 	run("reader", "secret list", 0, "KEY")
 	run("reader", "deployments --json", 0, "put-secret")
 	run("reader", "export", 0, "are left out")
+
+	// A reader's session has the IDs of the cluster, and nothing else of its table.
+	own := t.TempDir()
+	save(t, own, files{"wrangler.json": vault["wrangler.json"], "index.js": `export class Box {}
+		export default { fetch: (_, env) => new Response(env.KEY + " " + env.BOX.idFromName("a")) }`})
+	session := startDev(t, own, "--from", at[0].Listen, "--tls", filepath.Join(dir, "reader"))
+	gateway.url = "http://" + at[1].Listen
+	session.answers("/", "undefined "+strings.Trim(gateway.get("/ident"), `"`))
+	for _, args := range [][]string{{"storage", table}, {"storage", file}, {"export"}} {
+		out, err := program(t, own, append(args, "--server", session.server)...).CombinedOutput()
+		shown["reader"] += fmt.Sprint(string(out), err, session.output())
+	}
+
 	run("admin", "export --out all.jsonl", 0, "")
 	all, err := os.ReadFile(filepath.Join(dir, "all.jsonl"))
 	if check(t, err); !strings.Contains(string(all), secretValue) {
