@@ -61,7 +61,8 @@ func (iso *isolate) load() error {
 	}
 	v := iso.version
 	vm, err := engine.New(engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
-		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf},
+		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf,
+		Stopped: func() bool { return iso.life.Err() != nil }},
 		runtimeModule("main.js"))
 	var exports any
 	if iso.vm = vm; err == nil {
@@ -110,6 +111,9 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	err := iso.vm.Step(cmp.Or(iso.version.CPU, stepTime), c.export, c.args...)
 	iso.step = nil
 	if errors.Is(err, engine.ErrBroken) {
+		if iso.life.Err() != nil { // it was closed during the step, which is no fault of the code
+			return context.Cause(iso.life)
+		}
 		iso.rt.cfg.Logger.Error("an isolate has broken", "effect", "its objects are reset",
 			"worker", iso.version.Worker, "in", s.in.name(), "error", err)
 		iso.rt.noteBreak(iso.version)

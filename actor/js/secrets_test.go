@@ -16,7 +16,7 @@ var secrets = map[string]string{
 	"KEY":    "sk-hush",
 	"LONGER": "sk-hush-hush",
 	"QUOTED": `a "hush" \ <b>`,
-	"PEM":    "-----BEGIN KEY-----\n" + strings.Repeat("hush0123456789abcdef\n", 9) + "-----END KEY-----",
+	"PEM":    "---BEGIN KEY---\n" + strings.Repeat("hush0123456789abcdef\n", 9) + "---END KEY---",
 }
 
 // leaks are bodies of a handler that give a secret to the log, or to the caller.
@@ -57,7 +57,8 @@ func TestLogsAndErrorsHaveNoSecrets(t *testing.T) {
 					!strings.Contains(text, "[secret ") {
 					t.Errorf("want names and no values:\n%s", text)
 				}
-				if text := shown(t, js.Config{ShowSecrets: true}, body); !strings.Contains(text, hush) {
+				text := shown(t, js.Config{ShowSecrets: true}, body)
+				if !strings.Contains(text, hush) {
 					t.Errorf("a developer does not see the value:\n%s", text)
 				}
 			})

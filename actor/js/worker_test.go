@@ -1,8 +1,10 @@
 package js_test
 
 import (
+	"bufio"
 	"context"
 	"io"
+	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -264,5 +266,26 @@ func BenchmarkWorker(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// A preview's Runtime closes while its node serves on, so no loop may keep running.
+func TestCloseEndsALoop(t *testing.T) {
+	t.Parallel()
+	p := jstest.NewProgram(`export default { fetch() { console.log("looping"); for (;;) {} } }`)
+	p.CPU = time.Hour
+	logged, log := io.Pipe()
+	rt := js.New(js.Config{Logger: slog.New(slog.NewTextHandler(log, nil))})
+	go func() {
+		_, err := rt.Fetch(t.Context(), p, runs(""))
+		log.CloseWithError(err)
+	}()
+	lines := bufio.NewReader(logged)
+	if line, err := lines.ReadString('\n'); !strings.Contains(line, "looping") {
+		t.Fatalf("got %q, %v", line, err)
+	}
+	rt.Close()
+	if rest, err := io.ReadAll(lines); len(rest) > 0 || err == nil {
+		t.Errorf("want an error and no further line; got %v and %q", err, rest)
 	}
 }

@@ -76,7 +76,11 @@ const longestPoll = 5 * time.Second
 
 // interrupt is the engine's callback after some thousand operations.
 func interrupt(_ *libc.TLS, _, id uintptr) int32 {
-	vms.all[id].watch.poll(0)
+	vm := vms.all[id]
+	if vm.cfg.Stopped != nil && vm.cfg.Stopped() {
+		panic(errClosed)
+	}
+	vm.watch.poll(0)
 	return 0
 }
 

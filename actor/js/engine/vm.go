@@ -30,6 +30,8 @@ type Config struct {
 	// Failure returns the arguments of the export "failure", which makes the exception for the
 	// error of a Func.
 	Failure func(error) []any
+	// Stopped, unless it is nil, is asked now and then during a step. If it says so, the VM breaks.
+	Stopped func() bool
 }
 
 // Errors after which a VM is broken. Every later call fails with the same.
