@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
 const (
@@ -146,7 +147,9 @@ func (p *Previewer) update(ctx context.Context, s *session,
 	code.Sources = nil // nobody edits a preview's version
 	r, err := deploy.Deploy(ctx, s.client, &code, deploy.Options{AllowMissing: true,
 		Secrets: secrets})
-	if err != nil {
+	if e, ok := errors.AsType[*plan.LoadError](err); ok { // its process is no node of the cluster
+		return nil, errors.New(e.Why)
+	} else if err != nil {
 		return nil, err
 	}
 	info := &deploy.PreviewInfo{Worker: u.Worker, Ends: s.ends,

@@ -305,3 +305,14 @@ func TestPreviewEndsAfterItsTime(t *testing.T) {
 	}
 	r.isGone()
 }
+
+func TestLoadErrorNamesNoNode(t *testing.T) {
+	r := newRig(t, 0)
+	u := upload("new")
+	u.Code = append(u.Code, `; throw new Error("at the top")`...)
+	_, err := r.Start(t.Context(), u)
+	const want = "cannot load the Worker chat: Error: at the top"
+	if err == nil || !strings.HasPrefix(err.Error(), want) {
+		t.Errorf("got %v", err)
+	}
+}

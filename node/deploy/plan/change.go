@@ -167,7 +167,8 @@ func (d *draft) deploy(code *Code) error {
 		Message: d.c.Message, Required: code.Required, VarBytes: code.VarBytes}
 	if w.Split.Next != "" && v.ID != w.Split.Next && v.ID != w.Split.Stable && !d.dev {
 		return fmt.Errorf("versions %s and %s share its objects, and a third cannot join them; "+
-			"first send all to one of them with rollback VERSION", w.Split.Stable, w.Split.Next)
+			"first send all to one of them, with rollback VERSION or in the console",
+			w.Split.Stable, w.Split.Next)
 	}
 	if code.Secrets != nil {
 		w.Secrets = clone(*code.Secrets)

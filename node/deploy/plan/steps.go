@@ -136,6 +136,11 @@ type Report struct {
 	Loaded map[string]string `json:"loaded"`
 }
 
+// LoadError says why a process cannot load an announced version.
+type LoadError struct{ Process, Why string }
+
+func (e *LoadError) Error() string { return fmt.Sprintf("%s cannot load it: %s", e.Process, e.Why) }
+
 // Await returns the processes that have not loaded an announcement yet. The error is that of one
 // that cannot: the deployment must not switch then.
 func Await(reports []Report, id string) (missing []string, _ error) {
@@ -144,7 +149,7 @@ func Await(reports []Report, id string) (missing []string, _ error) {
 		case !tried:
 			missing = append(missing, r.Process)
 		case why != "":
-			return nil, fmt.Errorf("%s cannot load it: %s", r.Process, why)
+			return nil, &LoadError{r.Process, why}
 		}
 	}
 	return missing, nil

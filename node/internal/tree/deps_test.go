@@ -171,7 +171,7 @@ var mayImport = []struct {
 		"transport/web"}},
 	{[]string{"cmd/internal/preview"}, []string{"actor", "cmd/internal/hook", "node", "node/deploy",
 		"actor/js/program", "ring/gossip", "store", "transport/client", "transport/inmem",
-		"transport/web"}},
+		"node/deploy/plan", "transport/web"}},
 	{[]string{"cmd/workers"}, []string{"actor", "actor/host/tail", "actor/js", "cmd/internal/hook",
 		"cmd/wrangler", "actor/js/program", "node/deploy", "transport/client", "transport/web",
 		"transport/web/worker"}},
