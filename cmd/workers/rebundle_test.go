@@ -93,11 +93,17 @@ func TestEditorRoutes(t *testing.T) {
 			edit("+ 2")
 			post("worker-patch", q, 200, "@@\\n \ufeffimport", `\n+  get() { return word + 2 }\r\n`)
 			q["percent"], q["message"] = 25, "two"
-			var split struct{ Split json.RawMessage }
+			var split struct {
+				Split   json.RawMessage
+				Version string
+			}
 			got = post("worker-deploy", q, 200, `"percent":25`)
 			if err := json.Unmarshal([]byte(got), &split); err != nil {
 				return err
 			}
+			next := map[string]any{"worker": "w", "version": split.Version}
+			post("worker-files", next, 200, `"edited":["w.js"]`)
+			post("worker-patch", next, 200, `\n-  get() { return word + 1 }\r\n+  get() {`)
 			got = post("worker-list", q, 200, `"by":"admin in the console, from 127.0.0.1"`,
 				`"message":"two"`, `"secrets":["KEY"]`, `"runs":{"w":`+string(split.Split))
 			if strings.Contains(got, "hush") || strings.Contains(got, "DurableObject") {

@@ -47,6 +47,9 @@ type Sources struct {
 	ReadOnly bool             `json:"read_only,omitempty"` // the inputs are the output of a build
 	// Options belong to the bundler: define, tsconfig and the like.
 	Options json.RawMessage `json:"options,omitempty"`
+	// Project has the project's own content of each file that the editor has changed since, in any
+	// number of deployments. It is nil for a file that the editor has added.
+	Project map[string][]byte `json:"project,omitempty"`
 }
 
 // Input is a file that went into a bundle.

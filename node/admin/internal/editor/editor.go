@@ -133,6 +133,8 @@ type Project struct {
 	ReadOnly bool               `json:"read_only"`
 	Files    map[string]*string `json:"files"` // with LF, and no BOM; null: binary, or too large
 	Split    plan.Split         `json:"split"` // of this moment
+	// Edited names the files that the editor has changed since the project was deployed.
+	Edited []string `json:"edited"`
 }
 
 // Files returns a version's own files, without d.Changes.
@@ -141,7 +143,8 @@ func (e *Editor) Files(ctx context.Context, d *Draft) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Project{s.Entry, s.ReadOnly, map[string]*string{}, w.Split}
+	p := &Project{s.Entry, s.ReadOnly, map[string]*string{}, w.Split,
+		append([]string{}, slices.Sorted(maps.Keys(s.Project))...)}
 	for name, in := range s.Inputs {
 		if in.Own && isText(in) {
 			p.Files[name] = new(plain(string(in.Content)))
@@ -152,7 +155,7 @@ func (e *Editor) Files(ctx context.Context, d *Draft) (*Project, error) {
 	return p, nil
 }
 
-// Patch returns d.Changes as a patch.
+// Patch returns a patch from the project to the version with d.Changes.
 func (e *Editor) Patch(ctx context.Context, d *Draft) (map[string]string, error) {
 	_, s, err := e.sources(ctx, d)
 	if err != nil {
@@ -190,9 +193,11 @@ func (e *Editor) build(ctx context.Context, d *Draft, use func(*deploy.Upload) e
 	}
 	u.Exports.Classes = slices.Sorted(maps.Values(v.Classes))
 	if len(changed) > 0 {
+		project := originals(u.Sources, changed)
 		if u, err = e.bundler.Rebundle(ctx, u, changed); err != nil {
 			return err
 		}
+		u.Sources.Project = project
 	}
 	return use(u)
 }

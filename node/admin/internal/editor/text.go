@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -18,8 +18,7 @@ import (
 
 const (
 	bom     = "\ufeff"
-	none    = `/dev/null` // in a patch, the name of a file before it is added or after it is removed
-	maxText = 1 << 20     // bytes of a file that is shown; a text area is slow with more
+	maxText = 1 << 20 // bytes of a file that is shown; a text area is slow with more
 )
 
 var toLF = strings.NewReplacer("\r\n", "\n", "\r", "\n")
@@ -72,6 +71,11 @@ func contents(s *deploy.Sources, changes map[string]*string) (map[string][]byte,
 		case !known && (!fs.ValidPath(name) || name == "." || strings.Contains(name, `\`) ||
 			strings.ContainsFunc(name, unicode.IsControl)):
 			return nil, fmt.Errorf("cannot add %.200q: want a path such as src/name.ts", name)
+		case !known && wranglerFile.MatchString(name):
+			return nil, fmt.Errorf("cannot add %s: change the project, and run `deploy`", name)
+		case !known && text != nil && clashes(s, name):
+			return nil, fmt.Errorf("cannot add %.200q: a file and a directory would have one name; "+
+				"choose another", name)
 		case !isText(in) || text != nil && len(*text) > maxText:
 			return nil, fmt.Errorf("cannot change %s: the editor takes only text of up to %d MiB; "+
 				"change the project, and run `deploy`", name, maxText>>20)
@@ -89,30 +93,14 @@ func contents(s *deploy.Sources, changes map[string]*string) (map[string][]byte,
 	return changed, nil
 }
 
-// patch returns changes as a unified diff. It has no lines "diff --git": with those, `git apply`
-// takes paths from the root of the repository, and skips all of a project in a subdirectory.
-func patch(s *deploy.Sources, changed map[string][]byte) string {
-	var out strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(changed)) {
-		in, known := s.Inputs[name]
-		from, to := label("a/"+name), label("b/"+name)
-		if !known {
-			from = none
-		} else if changed[name] == nil {
-			to = none
-		}
-		out.WriteString(udiff.Unified(from, to, string(in.Content), string(changed[name])))
-	}
-	return out.String()
-}
+var wranglerFile = regexp.MustCompile(`^wrangler\.(jsonc?|toml)$`)
 
-// label writes a path as git does. Without the tab, `patch` ends the name at a space.
-func label(path string) string {
-	switch {
-	case strings.ContainsAny(path, "\"\\\t\n"):
-		return strconv.Quote(path)
-	case strings.Contains(path, " "):
-		return path + "\t"
+// clashes reports whether name is a directory of the project, or lies below one of its files.
+func clashes(s *deploy.Sources, name string) bool {
+	for other := range s.Inputs {
+		if strings.HasPrefix(other, name+"/") || strings.HasPrefix(name, other+"/") {
+			return true
+		}
 	}
-	return path
+	return false
 }

@@ -34,7 +34,8 @@ func TestChangesThatAreRefused(t *testing.T) {
 	}}
 	for name, want := range map[string]string{"node_modules/a/a.js": "belongs to a package",
 		"logo.bin": "only text", "latin.js": "only text", "../a.js": "want a path",
-		"/a.js": "want a path", "": "want a path", "a\n.js": "want a path"} {
+		"/a.js": "want a path", "": "want a path", "a\n.js": "want a path",
+		"wrangler.jsonc": "run `deploy`", "node_modules": "one name", "logo.bin/a.js": "one name"} {
 		_, err := contents(s, map[string]*string{name: new("x")})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", name, err, want)
@@ -88,5 +89,22 @@ func TestPatchApplies(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestPatchBeginsAtTheProject(t *testing.T) {
+	own := func(text string) deploy.Input { return deploy.Input{Own: true, Content: []byte(text)} }
+	s := &deploy.Sources{ // an earlier edit has changed three files, added two and removed one
+		Inputs: map[string]deploy.Input{"once": own("2\n"), "twice": own("2\n"), "back": own("2\n"),
+			"added": own("1\n"), "brief": own("1\n")},
+		Project: map[string][]byte{"once": []byte("1\n"), "twice": []byte("1\n"),
+			"back": []byte("1\n"), "added": nil, "brief": nil, "gone": []byte("1\n")}}
+	got := patch(s, map[string][]byte{"twice": []byte("3\n"), "back": []byte("1\n"), "brief": nil})
+	want := "--- /dev/null\n+++ b/added\n@@ -0,0 +1 @@\n+1\n" +
+		"--- a/gone\n+++ /dev/null\n@@ -1 +0,0 @@\n-1\n" +
+		"--- a/once\n+++ b/once\n@@ -1 +1 @@\n-1\n+2\n" +
+		"--- a/twice\n+++ b/twice\n@@ -1 +1 @@\n-1\n+3\n"
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
