@@ -64,7 +64,7 @@ func TestChatThroughDeploymentsInBrowser(t *testing.T) {
 	replace(t, dir, "wrangler.jsonc", "src/worker.js", "src/http.js")
 	replace(t, dir, "src/worker.js", "text TEXT", "text TEXT, version TEXT")
 	replace(t, dir, "src/worker.js", "text) VALUES (?, ?)", "text, version) VALUES (?, ?, 'a')")
-	c := startCluster(t, dir, 3, true)
+	c := startCluster(t, dir, 3, true, "lan")
 	timed := func(what string, args ...string) deployed {
 		began := time.Now()
 		d := c.does(append(args, "--json")...).deployed()

@@ -23,14 +23,11 @@ type cluster struct {
 	flags   []string // of each command
 }
 
-func startCluster(t *testing.T, project string, nodes int, tls bool) *cluster {
+func startCluster(t *testing.T, project string, nodes int, tls bool, timing string) *cluster {
 	t.Helper()
 	c, log := &cluster{t: t, project: project}, new(process)
 	o := local.Options{Nodes: nodes, Dir: t.TempDir(), Level: "info", Web: true, Log: log,
-		Flags: []string{"--workers"}, Env: []string{asProgram + "=1"}}
-	if nodes == 1 { // otherwise failover is the subject
-		o.Flags = append(o.Flags, "--timing", "slow")
-	}
+		Flags: []string{"--workers", "--timing", timing}, Env: []string{asProgram + "=1"}}
 	if tls {
 		dir := t.TempDir()
 		cert := func(args ...string) string {

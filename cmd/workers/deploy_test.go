@@ -12,7 +12,7 @@ import (
 func TestDeployCommands(t *testing.T) {
 	t.Parallel()
 	dir := shop(t)
-	c := startCluster(t, dir, 1, false)
+	c := startCluster(t, dir, 1, false, "slow")
 	text := func(code string) { save(t, dir, files{"src/text.ts": code}) }
 	config := strings.Replace(shopConfig, `"kv_namespaces": [{"binding": "KV", "id": "1"}]`,
 		`"secrets": {"required": ["KEY"]}`, 1)

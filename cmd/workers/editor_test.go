@@ -75,13 +75,21 @@ func (u user) retype(selector, old, text string) {
 	u.Do(chromedp.KeyEvent(text))
 }
 
+// deploy deploys changes, and waits for the page of their version.
+func (u user) deploy(split string) {
+	u.Until(`(window.before = document.querySelector("h1"), true)`)
+	u.click("#deploy")
+	u.Until(`!before.isConnected`)
+	u.shows(".editor", split)
+}
+
 // The preview copies objects from other nodes, with the certificate of the console's node.
 func TestEditorOfAClusterInBrowser(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	save(t, dir, tally)
 	u := user{browser.Start(t)}
-	c := startCluster(t, dir, 3, true)
+	c := startCluster(t, dir, 3, true, "slow")
 	first := c.does("deploy", "--json").deployed().Version
 	c.does("call", "Tally/a", "add").says("^1\n")
 	console := c.All[c.owners()(actor.ID{Class: "Tally", Key: "a"}).Number%3]
@@ -93,17 +101,48 @@ func TestEditorOfAClusterInBrowser(t *testing.T) {
 	u.click("#preview")
 	u.click("#request button")
 	u.shows(".result .body", ">101</h1>")
+	u.click("#stop")
+	u.shows(".preview", "has ended")
 	c.does("call", "Tally/a", "get").says("^1\n")
 
-	u.click("#deploy")
-	u.shows(".editor", "at 100 %")
-	c.does("call", "Tally/a", "add").says("^101\n")
+	deploys := func(percent string) {
+		u.retype("#percent", "100", percent)
+		u.deploy("at " + percent + " %")
+	}
+	// sendAll ends a split in favour of a row of the list, and returns to the draft.
+	sendAll := func(row string) {
+		u.click(`[data-page=workers]`)
+		u.Until(`(confirm = () => true, true)`)
+		u.click(".versions tbody tr:" + row + " button")
+		u.shows("main", "tally runs ")
+		u.click(".versions a:has(+ small)")
+	}
 
+	// A trial at 10 % is corrected, after a rollback and after all have got it.
+	deploys("10")
+	u.retype(".source textarea", "+ 100", "+ 200")
+	sendAll("last-child")
+	u.shows(".offer", "now runs "+first)
+	u.click(".offer button + button") // Keep my code
+	deploys("10")
+	u.retype(".source textarea", `"now"`, `"is"`)
+	sendAll("first-child")
+	deploys("100")
+	c.does("call", "Tally/a", "add").says("^201\n")
+
+	// The patch has the changes of all three deployments.
+	u.Until(`(URL.createObjectURL = b => (b.text().then(t => window.saved = t), "#"),
+		HTMLAnchorElement.prototype.click = () => {}, true)`)
+	u.click("#patch")
+	u.Until(`["-    const n = this.get() + 1\n", "+ 200\n", '"is"']
+		.every(s => window.saved?.includes(s))`)
+
+	u.Do(chromedp.EmulateViewport(380, 800))
+	u.Picture("NARROW_EDITOR_PICTURE")
 	u.click(`[data-page=workers]`)
-	u.Until(`(confirm = () => true, true)`)
-	u.click(".versions button") // Send all here
-	u.shows("main", "tally runs "+first)
-	c.does("call", "Tally/a", "add").says("^102\n")
+	u.shows(".versions", first)
+	u.Until(`document.documentElement.scrollWidth <= 380`)
+	u.Picture("NARROW_WORKERS_PICTURE")
 }
 
 func TestEditorInBrowser(t *testing.T) {
@@ -152,20 +191,20 @@ func TestEditorInBrowser(t *testing.T) {
 
 	retype("#percent", "100", "30")
 	retype("#message", "", "by hundreds")
-	click("#deploy")
-	shows(".editor", "at 30 %")
+	tab.deploy("at 30 %")
 	click(`[data-page=workers]`)
 	shows(".versions", "by hundreds")
 	shows(".runs", "at 30 %")
 	tab.Picture("WORKERS_PICTURE")
-	click(".versions a:has(+ small)") // the version with the changes
-	click("#deploy")
+	click("a.edit")
+	click("#deploy") // without further changes
 	shows(".editor", "at 100 %")
 	d.calls("101", "Tally/a", "add")
 
 	// Somebody else deploys while the page is open.
+	retype(".source textarea", "+ 100", "+ 200")
 	save(t, dir, files{"src/w.js": strings.Replace(tallyCode, "+ 1", "+ 7", 1)})
-	d.wait("Deployed")
+	shows(".offer", "was deployed since you began")
 	click("#deploy")
 	shows(".problems", "somebody has deployed it since")
 	click(".offer button")
@@ -175,11 +214,17 @@ func TestEditorInBrowser(t *testing.T) {
 	d.calls("108", "Tally/a", "add")
 
 	// Changes to other files move on to the version that runs.
-	tab.Until(`(confirm = () => true, prompt = () => "src/more.js", true)`)
-	click(".files button")
+	tab.Until(`(confirm = () => true, prompt = () => "src", true)`)
+	click(".chooser button")
+	shows(".problems", "a file and a directory")
+	tab.Until(`(prompt = () => "src/more.js", true)`)
+	click(".chooser button")
+	shows(".fill .bar", "src/more.js")
 	retype(".source textarea", "", "// mine")
-	click(`.files a[href$="w.js"]`)
-	click(".bar button") // undoes all in this file
+	retype("#filter", "", "W.j")
+	tab.Until(`document.querySelectorAll(".files a").length === 1`)
+	click(".files a")
+	click(".fill .bar button") // undoes all in this file
 	click(".offer button")
 	tab.Until(`!!` + area + `?.value.includes("+ 7\n")`)
 	shows(".files", "src/more.js new")

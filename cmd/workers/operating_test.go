@@ -131,7 +131,7 @@ func TestOperating(t *testing.T) {
 	// A reader's session has the IDs of the cluster, and nothing else of its table.
 	own := t.TempDir()
 	save(t, own, files{"wrangler.json": vault["wrangler.json"], "index.js": `export class Box {}
-		export default { fetch: (_, env) => new Response(env.KEY + " " + env.BOX.idFromName("a")) }`})
+		export default { fetch: (_, e) => new Response(e.KEY + " " + e.BOX.idFromName("a")) }`})
 	session := startDev(t, own, "--from", at[0].Listen, "--tls", filepath.Join(dir, "reader"))
 	gateway.url = "http://" + at[1].Listen
 	session.answers("/", "undefined "+strings.Trim(gateway.get("/ident"), `"`))

@@ -27,11 +27,12 @@ type process struct {
 func (linked) Start(c hook.Config) hook.Process {
 	p := &process{cfg: c, follower: deploy.NewFollower(c.Logger)}
 	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
-		ShowSecrets: c.ShowErrors,
-		Objects:     func(id actor.ID) actor.Ref { return p.client.Load().Object(id.Class, id.Key) }})
+		Objects: p.object, ShowSecrets: c.ShowErrors})
 	p.follower.SetEngine(p.Runtime)
 	return p
 }
+
+func (p *process) object(id actor.ID) actor.Ref { return p.client.Load().Object(id.Class, id.Key) }
 
 func (p *process) Follower() *deploy.Follower { return p.follower }
 

@@ -4,7 +4,7 @@
 
 /**
  * @typedef {object} Draft
- * @property {Split} over the Worker's split when the edit began, or after its last deployment
+ * @property {Split} over the Worker's split when the edit began, or that the user has accepted
  * @property {Record<string, string | null>} changes whole files by name; null removes one
  */
 

@@ -1,9 +1,10 @@
 // The editor of a Worker's version.
 import {ask} from './api.js'
 import {codeArea} from './code.js'
-import {clip, h, note, plural, tell, text, visible} from './dom.js'
+import {clip, clock, h, note, pause, plural, tell, text, visible} from './dom.js'
 import {buildTime, draftKey, editorLink, loadDraft, sameSplit, saveDraft, splitText}
   from './drafts.js'
+import {fileList} from './files.js'
 import {previewPanel} from './preview.js'
 
 /**
@@ -11,8 +12,12 @@ import {previewPanel} from './preview.js'
  * @property {string} entry
  * @property {boolean} read_only
  * @property {Record<string, string | null>} files null: binary, or too large
+ * @property {string[]} edited the files in which the version differs from the project
  * @property {import('./drafts.js').Split} split
  */
+
+// What a deployment has to say on the page of its version.
+let news = ''
 
 /**
  * @param {string} worker
@@ -67,8 +72,7 @@ function workbench(worker, version, project, wanted, signal) {
   let open = wanted && files().has(wanted) ? wanted : project.entry, busy = false
 
   /** @param {string} name */
-  const linkTo = name => `${editorLink(worker, version)}?file=${encodeURIComponent(name)}`
-  const list = h('nav', {class: 'classes files', 'aria-label': 'Files'})
+  const linkTo = (name, v = version) => `${editorLink(worker, v)}?file=${encodeURIComponent(name)}`
   const pane = h('div', {class: 'fill'}), fileBar = h('div', {class: 'bar'})
   const banner = h('div', {class: 'offer'}), said = note(), unsaved = note()
   const problems = h('pre', {class: 'findings problems', role: 'alert', hidden: true})
@@ -76,6 +80,7 @@ function workbench(worker, version, project, wanted, signal) {
   /** @type {(words: string, act: () => unknown, kind?: string) => HTMLButtonElement} */
   const button = (words, act, kind) =>
     h('button', {type: 'button', class: kind, onclick: act}, words)
+  const list = fileList(linkTo, show, !project.read_only && button('New file', add, 'quiet'))
 
   /**
    * linked turns each FILE:LINE:COLUMN of the project's files into a link.
@@ -103,12 +108,12 @@ function workbench(worker, version, project, wanted, signal) {
    * @param {string | null | undefined} content null removes the file; undefined takes all back
    */
   function change(name, content) {
-    const d = draft()
+    const d = draft(), before = d.changes[name]
     if (content === undefined || content === (stored.get(name) ?? null)) delete d.changes[name]
     else d.changes[name] = content
     tell(unsaved, saveDraft(key, d) ? '' : 'The browser cannot store your changes. Download the ' +
       'patch before you close or reload this tab.', true)
-    draw()
+    if (typeof before !== typeof d.changes[name]) draw() // most keys change no mark
   }
 
   /** @param {string} name */
@@ -141,25 +146,24 @@ function workbench(worker, version, project, wanted, signal) {
   function add() {
     const name = prompt('Path of the new file, such as src/util.ts')?.trim().replace(/^\.\//, '')
     if (!name) return
-    if (!files().has(name)) change(name, '')
-    show(name)
+    if (files().has(name)) return show(name)
+    run('', async () => {
+      await ask('worker-patch', {worker, version, changes: {[name]: ''}}, signal) // checks the name
+      change(name, '')
+      show(name)
+      return 'A new file has effect only if your code imports it. Assets need deploy.'
+    })
   }
 
   function draw() {
-    const {changes, over} = draft(), count = Object.keys(changes).length, {split} = project
+    const {changes} = draft(), count = Object.keys(changes).length
     /** @param {string} name */
     const state = name => !Object.hasOwn(changes, name) ? '' :
       changes[name] === null ? 'removed' : stored.has(name) ? 'changed' : 'new'
-    list.replaceChildren(...[...files().keys()].sort().map(name => h('a', {
-      href: linkTo(name),
-      'aria-current': name === open ? 'page' : null,
-      onclick: (/** @type {Event} */ e) => {
-        e.preventDefault()
-        show(name)
-      }}, text(name), h('small', {class: 'system'}, ' ', state(name)))))
+    list.set([...files().keys()].map(name =>
+      [name, state(name) || (project.edited.includes(name) ? 'deployed' : '')]), open)
     fileBar.replaceChildren(text(open))
     if (!project.read_only) {
-      list.append(button('New file', add, 'quiet'))
       if (state(open)) {
         fileBar.append(button('Undo all', () =>
           replace(`Lose your changes to ${open}?`, undefined), 'quiet'))
@@ -169,42 +173,88 @@ function workbench(worker, version, project, wanted, signal) {
       }
     }
     previewButton.disabled = busy
-    deployButton.disabled = patchButton.disabled = discardButton.disabled = busy || !count
-
-    const newest = split.next || split.stable
-    banner.replaceChildren(...project.read_only ?
-      [h('p', {}, 'This code is the output of a build, such as Vite’s, so it is read-only.')] :
-      !sameSplit(over, split) ?
-        [h('p', {}, `${worker} was deployed since you began, and now runs ${splitText(split)}.`),
-          button(`Continue from ${newest}`, () => run('Moving your changes…', moveTo))] :
-        !count && version !== newest ?
-          [h('p', {}, `This is not the newest code: ${worker} runs ${splitText(split)}.`)] : [])
+    discardButton.disabled = busy || !count
+    patchButton.disabled = busy || !count && !project.edited.length
+    deployButton.disabled = busy || !count && version !== project.split.next
+    banner.replaceChildren(...notices())
   }
 
-  // Moves the changes to the version that runs now. A file that both have changed is not merged.
-  async function moveTo() {
-    await look()
-    const to = project.split.next || project.split.stable, {changes} = draft()
+  const newest = () => project.split.next || project.split.stable
+
+  // A deployment of the draft would undo one that the user has not seen.
+  const overtaken = () => version !== newest() && !sameSplit(draft().over, project.split)
+
+  function notices() {
+    const runs = splitText(project.split), to = newest(), all = []
+    if (project.read_only) {
+      all.push(h('p', {}, 'This code is read-only: a build, such as Vite’s, has made it.'))
+    } else if (overtaken()) {
+      all.push(h('p', {}, `${worker} was deployed since you began, and now runs ${runs}.`),
+        button(`Continue from ${to}`, () => run('Moving your changes…', () => moveTo(to))),
+        button('Keep my code', () => {
+          saveDraft(key, {...draft(), over: project.split})
+          problems.hidden = true
+          draw()
+        }))
+    } else if (version !== to) {
+      all.push(h('p', {}, `This is not the newest code: ${worker} runs ${runs}.`))
+    }
+    if (project.edited.length) {
+      all.push(h('p', {}, `This version has changes to ${plural(project.edited.length, 'file')} ` +
+        'from the editor. Apply the patch to your project, or its next deploy takes them back.'))
+    }
+    return all
+  }
+
+  /**
+   * Moves the changes to another version. A file that both have changed is not merged.
+   * @param {string} to
+   */
+  async function moveTo(to) {
     /** @type {Project} */
     const theirs = await ask('worker-files', {worker, version: to}, signal)
-    const now = new Map(Object.entries(theirs.files))
+    const now = new Map(Object.entries(theirs.files)), {changes} = draft()
     const pending = Object.entries(changes).filter(([n, mine]) => (now.get(n) ?? null) !== mine)
     const both = pending.map(([n]) => n).filter(n => now.get(n) !== stored.get(n))
-    if (both.length || to !== version && loadDraft(draftKey(worker, to))) {
+    if (both.length || !handOver(to, pending)) {
       throw new Error(`cannot continue from ${to}: ` + (both.length ?
         `it has changed ${both.join(', ')} too` : 'you have changes to it already') +
-        '; download the patch, and apply it to the project')
+        '; apply the patch to the project, or click “Keep my code” to replace that version')
     }
-    const moved = {over: project.split, changes: Object.fromEntries(pending)}
-    if (saveDraft(draftKey(worker, to), moved) && to !== version) saveDraft(key, null)
-    if (to !== version) location.hash = editorLink(worker, to)
     return ''
+  }
+
+  /**
+   * Gives up this draft for one of another version, and opens that. It overwrites none.
+   * @param {string} to
+   * @param {[string, string | null][]} changes
+   */
+  function handOver(to, changes) {
+    if (changes.length) {
+      if (loadDraft(draftKey(worker, to))) return false
+      saveDraft(draftKey(worker, to), {over: project.split, changes: Object.fromEntries(changes)})
+    }
+    saveDraft(key, null)
+    pane.inert = true // a key before the next page would begin this draft again
+    if (!signal.aborted) location.hash = linkTo(open, to)
+    return true
   }
 
   async function look() {
     /** @type {{workers: {name: string, split: Project['split']}[]}} */
     const {workers} = await ask('worker-list', {}, signal)
-    project.split = workers.find(w => w.name === worker)?.split ?? project.split
+    const split = workers.find(w => w.name === worker)?.split ?? project.split
+    if (sameSplit(split, project.split)) return
+    project.split = split
+    draw()
+  }
+
+  // Others deploy too. A failure here needs no word: the header shows a node that is silent.
+  async function watch() {
+    while (!signal.aborted) {
+      await pause(2000)
+      if (!busy && !document.hidden) await look().catch(() => {})
+    }
   }
 
   /**
@@ -229,25 +279,23 @@ function workbench(worker, version, project, wanted, signal) {
 
   // Leaving the page does not end a deployment, so it gets no signal.
   async function deploy() {
-    const {over} = draft()
-    try {
-      const done = await ask('worker-deploy', {...request(), over,
-        percent: percent.valueAsNumber, message: message.value}, undefined, buildTime)
-      // The changes stay: for a higher percentage, and for the patch.
-      project.split = done.split
-      saveDraft(key, {...draft(), over: done.split})
-      return [`Deployed: ${splitText(done.split)}`, ...done.warnings].join('; ') +
-        '. Apply the patch to your project, or its next deploy takes these changes back.'
-    } catch (e) {
-      await look().catch(() => {}) // somebody else may have deployed
-      throw e
-    }
+    await look()
+    const sent = files(), over = version === newest() ? project.split : draft().over
+    const done = await ask('worker-deploy', {...request(), over,
+      percent: percent.valueAsNumber, message: message.value}, undefined, buildTime)
+    project.split = done.split
+    const words = [`Deployed: ${splitText(done.split)}`, ...done.warnings].join('; ') + '.'
+    // The new version has the changes. Only what was typed meanwhile is still a draft.
+    const later = [...files()].filter(([name, now]) => now !== sent.get(name))
+    if (done.version !== version && handOver(done.version, later) && !signal.aborted) news = words
+    return words
   }
 
   const preview = previewPanel(worker, linked, signal)
   const previewButton = button('Preview', () => run('Starting the preview…', async () => {
     await preview.start(request())
-    return 'The preview has your changes. Click it again after further ones.'
+    return `The preview got your changes at ${clock(Date.now()).slice(0, 8)}. Click it again ` +
+      'after further ones.'
   }))
   const patchButton = button('Download patch', () => run('', async () => {
     const {patch} = await ask('worker-patch', request(), signal)
@@ -280,7 +328,10 @@ function workbench(worker, version, project, wanted, signal) {
 
   addEventListener('storage', e => e.key === key && show(open), {signal})
   show(open)
-  return [banner, h('div', {class: 'split'}, list, pane), problems, actions, unsaved, said,
+  tell(said, news)
+  news = ''
+  watch()
+  return [banner, h('div', {class: 'split'}, list.element, pane), problems, actions, unsaved, said,
     preview.element]
 }
 
