@@ -96,7 +96,7 @@ var (
 )
 
 func firstProgram(t *testing.T, env []string, get func(t *testing.T, dir string)) {
-	_, section, _ := strings.Cut(read(t, "../../README.md"), "\n## A first program\n")
+	_, section, _ := strings.Cut(read(t, "../../README.md"), "\n## A first program in Go\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	follow(t, section, 1, 5, env, get)
 }
