@@ -82,6 +82,7 @@ var mayImport = []struct {
 		"transport/subscription"}},
 	{[]string{"actor/actortest"}, []string{"actor", "actor/host", "ring", "store/shard",
 		"actor/host/index", "transport", "transport/subscription"}},
+	{[]string{"actor/docs"}, nil},
 	{[]string{"actor/js/engine"}, nil},
 	{[]string{"actor/js/jstest"}, []string{"actor", "actor/actortest", "actor/js",
 		"actor/js/program"}},
