@@ -144,10 +144,10 @@ func (h *Host) Subscribe(s ring.ShardID, number uint64, m *subscription.Subscrib
 		served = true
 		send(o.Subscribe(number, m, l))
 		o.notify()
-	})
-	if served { // the shard has come back here
+		// The shard may have come back here. Forget the old stream under the shard's lock: after
+		// it, this stream may have ended too, and a stop would not wait for its gateway.
 		h.gateways.forget(number)
-	}
+	})
 	return served
 }
 

@@ -92,7 +92,7 @@ func openLog(ctx context.Context, g *gateway.Gateway) (*gateway.Socket, error) {
 func (l *socketLog) start(t *testing.T, nodes int) (*nodetest.Cluster, *gateway.Socket) {
 	t.Helper()
 	c := nodetest.Start(t, nodes, l.class())
-	g, _ := otherGateway(t, c)
+	g, _ := otherGateway(t, c, 0)
 	s, err := openLog(t.Context(), g)
 	if err != nil {
 		t.Fatal(err)

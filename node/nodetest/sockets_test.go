@@ -258,12 +258,16 @@ func TestSocketsOutliveDeaths(t *testing.T) {
 	})
 }
 
-// otherGateway returns a gateway on a machine of its own.
-func otherGateway(t *testing.T, c *nodetest.Cluster) (*gateway.Gateway, *client.Client) {
+// otherGateway returns a gateway on a machine of its own, with this latency to each node.
+func otherGateway(t *testing.T, c *nodetest.Cluster, latency time.Duration) (*gateway.Gateway,
+	*client.Client) {
 	t.Helper()
 	host, err := c.Network().Host("10.0.2.1")
 	if err != nil {
 		t.Fatal(err)
+	}
+	for i := range c.Len() {
+		c.Network().Delay(host, c.Host(i), latency, latency)
 	}
 	cl, err := client.Dial(t.Context(), []string{"10.0.0.1:7420"}, &client.Options{Net: host.Dial})
 	if err != nil {
@@ -271,6 +275,65 @@ func otherGateway(t *testing.T, c *nodetest.Cluster) (*gateway.Gateway, *client.
 	}
 	t.Cleanup(func() { cl.Close() })
 	return gateway.New(cl), cl
+}
+
+// TestSubscribeAtAStoppingNode: a gateway follows its object to a node that stops just then. The
+// node must answer it. Otherwise the gateway cannot tell the stop from a death, and resumes.
+func TestSubscribeAtAStoppingNode(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := nodetest.Start(t, 3, schools())
+		g, _ := otherGateway(t, c, 30*time.Millisecond)
+		var class []*pupil
+		for i := range 16 { // so the gateway has a connection to each node
+			class = append(class, enrol(t, g, fmt.Sprint("s", i), "p"))
+		}
+		before := resumed.Load()
+		for round := range 6 {
+			var next int
+			for i := range 8 {
+				next = c.Move("School", fmt.Sprint("s", i))
+			}
+			c.Update(next, schools())
+			for _, p := range class {
+				if p == nil || !p.speak() {
+					t.Fatalf("round %d: a socket is closed", round)
+				}
+			}
+		}
+		if n := resumed.Load() - before; n > 0 {
+			t.Errorf("%d times, a socket was resumed after a planned change", n)
+		}
+	})
+}
+
+// TestStopOfTheOnlyNode: the node waits until the gateway has all messages, and no longer.
+func TestStopOfTheOnlyNode(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		c := nodetest.Start(t, 1, schools())
+		g, _ := otherGateway(t, c, 30*time.Millisecond)
+		var class []*pupil
+		for i := range 100 {
+			class = append(class, enrol(t, g, fmt.Sprint("s", i), "p"))
+		}
+		if t.Failed() {
+			return
+		}
+		class[0].socket.Closed(1001, "")
+		before, began := resumed.Load(), time.Now()
+		c.Stop(0)
+		if took := time.Since(began); took > time.Second/2 { // virtual
+			t.Errorf("the stop took %v", took)
+		}
+		c.Restart(0)
+		for _, p := range class[1:] {
+			if !p.speak() {
+				t.Fatalf("the socket of %s is closed", p.school)
+			}
+		}
+		if n := resumed.Load() - before; n > 0 {
+			t.Errorf("%d sockets were resumed", n)
+		}
+	})
 }
 
 // slowSchool takes a millisecond for each new pupil. Else all would be in before any time passes.
@@ -290,7 +353,7 @@ func TestFloodOfConnects(t *testing.T) {
 				return &slowSchool{school{s}}, nil
 			}))
 		p := enrol(t, gateway.New(c.Client()), "s", "p")
-		crowd, _ := otherGateway(t, c)
+		crowd, _ := otherGateway(t, c, 0)
 		const many = 2000
 		var in atomic.Int64
 		for i := range many {
@@ -315,7 +378,7 @@ func TestDeathOfAGateway(t *testing.T) {
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, schools())
-		g, doomed := otherGateway(t, c)
+		g, doomed := otherGateway(t, c, 0)
 		for i := range 20 {
 			enrol(t, g, fmt.Sprint("s", i%4), fmt.Sprint("p", i))
 		}

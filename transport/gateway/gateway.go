@@ -68,6 +68,7 @@ func (g *Gateway) forget(s *Socket) {
 	delete(g.objects, o.id)
 	delete(g.numbers, o.sub.Number())
 	o.over = true
+	o.releaseLine()
 	o.tell()
 	if o.node != 0 {
 		go g.leave(o.node, o.sub.Number(), o.sub.Over())

@@ -30,6 +30,8 @@ type line struct {
 	err     error
 	heard   chan struct{} // capacity 1; signals a frame from the node
 	silent  atomic.Bool   // the node has sent nothing for silentTime
+	users   atomic.Int64  // objects whose subscription is on this line: see enter
+	leaving atomic.Bool   // the node is stopping
 }
 
 // connect returns the line to a node, and dials if there is none. If ctx ends first, the dial
@@ -51,7 +53,30 @@ func (g *Gateway) connect(ctx context.Context, node ring.NodeID) (*line, error) 
 	}
 }
 
-var errSlow = errors.New("a node does not answer")
+var (
+	errSlow    = errors.New("a node does not answer")
+	errLeaving = errors.New("a node is stopping")
+)
+
+// enter adds a user, unless the node is stopping. release must follow.
+//
+// A stopping node waits until the gateway closes the line. The gateway does so when each
+// subscription there has got its End. If the line ended earlier, the gateway could not tell the
+// stop from the death of an owner, and would resume sockets that have lost nothing.
+func (l *line) enter() bool {
+	l.users.Add(1)
+	if l.leaving.Load() {
+		l.release()
+		return false
+	}
+	return true
+}
+
+func (l *line) release() {
+	if l.users.Add(-1) == 0 && l.leaving.Load() {
+		l.conn.Close()
+	}
+}
 
 func (l *line) dial() {
 	l.conn, l.err = l.gateway.client.DialSockets(context.Background(), l.node, l)
@@ -127,10 +152,14 @@ func (l *line) hear() {
 }
 
 // Frame implements tcp.Handler.
-func (l *line) Frame(_ *tcp.Conn, h transport.Header, body []byte) {
+func (l *line) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 	l.hear()
 	if h.Kind == transport.KindGoAway {
-		return // each subscription gets its own End
+		l.leaving.Store(true)
+		if l.users.Load() == 0 {
+			c.Close()
+		}
+		return
 	}
 	l.gateway.mu.Lock()
 	o := l.gateway.numbers[h.ID]
@@ -145,7 +174,7 @@ func (l *line) Frame(_ *tcp.Conn, h transport.Header, body []byte) {
 		if o != nil {
 			o.part(l, &p)
 		} else if p.Number == 0 { // the last socket was closed before this answer came
-			l.conn.TrySend(transport.Header{Kind: transport.KindSeen, ID: h.ID},
+			c.TrySend(transport.Header{Kind: transport.KindSeen, ID: h.ID},
 				func(b []byte) []byte {
 					return transport.AppendSeen(b, &subscription.Seen{Over: true, Stream: p.Stream})
 				})
@@ -157,7 +186,7 @@ func (l *line) Frame(_ *tcp.Conn, h transport.Header, body []byte) {
 		}
 	}
 	if err != nil {
-		l.conn.Close() // parts must not be missed
+		c.Close() // parts must not be missed
 	}
 }
 

@@ -160,8 +160,18 @@ func (o *object) subscribe(node ring.NodeID, quick bool) {
 		o.failed(err)
 		return
 	}
+	if !l.enter() {
+		o.failed(errLeaving)
+		return
+	}
 	o.mu.Lock()
+	if o.over {
+		o.mu.Unlock()
+		l.release()
+		return
+	}
 	m, number := o.sub.Subscribe(), o.sub.Number()
+	o.releaseLine()
 	o.line, o.waits = l, true
 	o.mu.Unlock()
 	err = l.conn.Send(ctx, transport.Header{Kind: transport.KindSubscribe, ID: number},
@@ -183,6 +193,14 @@ func (o *object) subscribe(node ring.NodeID, quick bool) {
 			o.failed(errSlow)
 			return
 		}
+	}
+}
+
+// releaseLine takes the subscription off its line. The caller holds the lock.
+func (o *object) releaseLine() {
+	if o.line != nil {
+		o.line.release()
+		o.line = nil
 	}
 }
 
@@ -288,7 +306,8 @@ func (o *object) end(l *line, e *subscription.End) {
 		}
 	}
 	now := o.sub.Number()
-	o.line, o.waits, o.hint, o.back = nil, false, e.Node, false
+	o.releaseLine()
+	o.waits, o.hint, o.back = false, e.Node, false
 	if e.Reason == transport.EndRefused {
 		o.refused = e.Text
 		o.closeAll(1011, e.Text)
@@ -313,7 +332,8 @@ func (o *object) broken(l *line) {
 		return
 	}
 	o.sub.Broken()
-	o.line, o.waits, o.back = nil, false, !l.silent.Load()
+	o.releaseLine()
+	o.waits, o.back = false, !l.silent.Load()
 	if l.silent.Load() {
 		o.silent = l.node
 	}
@@ -340,7 +360,7 @@ func (o *object) missed(l *line, stream uint64) {
 			o.mu.Lock()
 			if o.line == l && o.sub.On() {
 				o.sub.Broken()
-				o.line = nil
+				o.releaseLine()
 				o.seek()
 			}
 			o.mu.Unlock()

@@ -72,17 +72,18 @@ func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 		_, _ = nc.Write(helloReply(h.ID, transport.HelloReply{Error: full}))
 		return nil, errNoRoom
 	}
-	calls := reply.Error == "" && hello.Purpose == transport.PurposeCalls
-	if calls && !s.arrive() {
-		reply.Error, calls = "this node is stopping: try another node", false
+	caller := reply.Error == "" && ofCaller(hello.Purpose)
+	if caller && !s.arrive() {
+		reply.Error, caller = "this node is stopping: try another node", false
 	}
-	if calls && hello.Node == 0 && !s.replace(hello.Boot, number) {
-		reply.Error, calls = "calls from this client's previous connection are still "+
+	if caller && hello.Purpose == transport.PurposeCalls && hello.Node == 0 &&
+		!s.replace(hello.Boot, number) {
+		reply.Error, caller = "calls from this client's previous connection are still "+
 			"arriving: try again", false
 		s.depart(nil)
 	}
 	if _, err := nc.Write(helloReply(h.ID, reply)); err != nil {
-		if calls {
+		if caller {
 			s.depart(nil)
 		}
 		return nil, err
@@ -96,12 +97,12 @@ func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 		Peer{Cluster: hello.Cluster, Node: hello.Node, Boot: hello.Boot, Version: reply.Version,
 			Principal: who},
 		s.cfg.Epoch, nil)
-	if hello.Purpose == transport.PurposeCalls || hello.Purpose == transport.PurposeSockets {
+	if caller {
 		c.times.idle, c.large = s.cfg.IdleTimeout, s.large
 	}
 	c.number = number
 	c.handler = s.cfg.Handler(c)
-	if calls {
+	if caller {
 		s.enter(c)
 	}
 	return c, nil

@@ -62,23 +62,29 @@ func (c *Conn) hangUp() {
 	}
 }
 
-// GoAway begins a clean stop. It tells all present and future connections for calls to start
+// ofCaller reports whether a connection belongs to a caller, whom a clean stop owes an answer.
+// Gateways are callers too: without an answer to a Subscribe, they assume that messages are lost.
+func ofCaller(p transport.Purpose) bool {
+	return p == transport.PurposeCalls || p == transport.PurposeSockets
+}
+
+// GoAway begins a clean stop. It tells all present and future connections of callers to start
 // nothing new. Connections for Raft and bulk data continue. GoAway does not wait. The server
 // continues to read, and its handler decides what to answer.
 func (s *Server) GoAway() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.leaving = true
-	for c := range s.calls {
+	for c := range s.callers {
 		c.GoAway()
 	}
 }
 
-// Quiesce calls GoAway and waits until no connection for calls is open. Peers close theirs when
+// Quiesce calls GoAway and waits until no connection of a caller is open. Peers close theirs when
 // everything that they sent is answered. When ctx ends, Quiesce flushes and closes the remaining
 // connections, which takes only a moment, and returns an error with their number.
 //
-// From the start of Quiesce, the server refuses new connections for calls in the handshake, before
+// From the start of Quiesce, the server refuses new connections of callers in the handshake, before
 // the peer can send a call. Otherwise callers that come and go could keep it waiting until ctx
 // ends, and the last ones would lose their answers.
 func (s *Server) Quiesce(ctx context.Context) error {
@@ -95,7 +101,7 @@ func (s *Server) Quiesce(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 	}
-	left := s.openCalls()
+	left := s.openCallers()
 	for _, c := range left {
 		c.CloseAfterFlush(flushTime)
 	}
@@ -109,17 +115,17 @@ func (s *Server) Quiesce(ctx context.Context) error {
 		context.Cause(ctx))
 }
 
-// openCalls returns the open connections for calls.
-func (s *Server) openCalls() (list []*Conn) {
+// openCallers returns the open connections of callers.
+func (s *Server) openCallers() (list []*Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for c := range s.calls {
+	for c := range s.callers {
 		list = append(list, c)
 	}
 	return list
 }
 
-// arrive admits a connection for calls, before its handshake is answered. After that answer the
+// arrive admits a connection of a caller, before its handshake is answered. After that answer the
 // peer may send calls, and they must be answered. enter or depart must follow.
 func (s *Server) arrive() (ok bool) {
 	s.mu.Lock()
@@ -130,14 +136,14 @@ func (s *Server) arrive() (ok bool) {
 	return s.quiet == nil
 }
 
-// enter adds a connection for calls that arrive has admitted. If the server is leaving, the peer is
-// told so first.
+// enter adds a connection of a caller that arrive has admitted. If the server is leaving, the peer
+// is told so first.
 func (s *Server) enter(c *Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.arriving--
-	s.calls[c] = struct{}{}
-	if id := c.peer.Boot; id != 0 && c.peer.Node == 0 {
+	s.callers[c] = struct{}{}
+	if id := c.peer.Boot; id != 0 && c.peer.Node == 0 && c.purpose == transport.PurposeCalls {
 		if other := s.clients[id]; other == nil || other.number < c.number {
 			s.clients[id] = c
 		}
@@ -156,13 +162,13 @@ func (s *Server) depart(c *Conn) {
 	} else if s.clients[c.peer.Boot] == c {
 		delete(s.clients, c.peer.Boot)
 	}
-	delete(s.calls, c)
+	delete(s.callers, c)
 	s.checkQuiet()
 }
 
-// checkQuiet wakes Quiesce when no connection for calls is left. The caller must hold the lock.
+// checkQuiet wakes Quiesce when no connection of a caller is left. The caller must hold the lock.
 func (s *Server) checkQuiet() {
-	if s.quiet == nil || len(s.calls)+s.arriving > 0 {
+	if s.quiet == nil || len(s.callers)+s.arriving > 0 {
 		return
 	}
 	select {

@@ -32,7 +32,7 @@ func hear(t *testing.T, col *collector) transport.Header {
 func (s *Server) callConns() (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.calls)
+	return len(s.callers)
 }
 
 func newCollector() *collector { return &collector{got: make(chan frame, 100)} }

@@ -78,11 +78,11 @@ type Server struct {
 	warn  time.Time // when a warning about unknown peers was last logged
 	wg    sync.WaitGroup
 
-	calls    map[*Conn]struct{}    // connections for calls, after their handshake
+	callers  map[*Conn]struct{}    // connections of callers, after their handshake
 	clients  map[ring.BootID]*Conn // those of them that have an ID: see replace
-	arriving int                   // connections for calls whose handshake is being answered
+	arriving int                   // connections of callers whose handshake is being answered
 	leaving  bool                  // see Server.GoAway
-	quiet    chan struct{}         // set by Quiesce; closed when no connection for calls is left
+	quiet    chan struct{}         // set by Quiesce; closed when no connection of a caller is left
 }
 
 // NewServer returns a server. Serve runs it.
@@ -107,7 +107,7 @@ func NewServer(cfg ServerConfig) *Server {
 		large:   newBudget(cfg.BodyBytes),
 		conns:   make(map[net.Conn]uint64),
 		perIP:   make(map[netip.Addr]int),
-		calls:   make(map[*Conn]struct{}),
+		callers: make(map[*Conn]struct{}),
 		clients: make(map[ring.BootID]*Conn),
 	}
 }
@@ -278,7 +278,7 @@ func (s *Server) serve(nc net.Conn, full string) {
 		return
 	}
 	c.run()
-	if c.purpose == transport.PurposeCalls {
+	if ofCaller(c.purpose) {
 		s.depart(c)
 	}
 	if err := c.Err(); !ended(err) {
