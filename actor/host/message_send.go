@@ -143,7 +143,6 @@ func (s *ownedShard) carry(d post.Delivery) {
 		if s.over.Load() {
 			return
 		}
-		var buf acts
 		from, to, tries := d.From, d.To, 0
 		s.mu.Lock()
 		if err == nil {
@@ -153,7 +152,7 @@ func (s *ownedShard) carry(d post.Delivery) {
 			tries = office.Failed(&d, afterMilli(), textOf(err), rand.Float64())
 			h.counts.messagesFailed.Add(1)
 		}
-		out := s.savePost(buf[:0], err != nil)
+		out := s.savePost(nil, err != nil)
 		d, more = office.Next()
 		s.dispatch()
 		s.applyLocked(out)
@@ -203,10 +202,9 @@ func (s *ownedShard) savePost(out []tenure.Action, now bool) []tenure.Action {
 	if w.office.HasUnsaved() && !w.saving && !s.t.IsLost() {
 		w.saving = true
 		time.AfterFunc(wait, func() {
-			var buf acts
 			s.mu.Lock()
 			w.saving = false
-			out := s.savePost(buf[:0], true)
+			out := s.savePost(nil, true)
 			s.applyLocked(out)
 			s.do(out)
 		})
