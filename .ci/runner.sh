@@ -1,164 +1,133 @@
 # shellcheck shell=bash
-# Chooses the steps of .ci/run, runs them and reports.
-#
-# A step is due if one of its paths differs from the last commit at which that step passed on this
-# machine. A step that works package by package has such a commit for each package. Without a
-# record the base is the last release, which errs towards more. CI_BASE names a base for all steps.
-#
-# A due step that does not fit into CI_BUDGET seconds is named as not run, and stays due.
-#
-# The step NAME is the function step_NAME. It returns 77 if this machine lacks what it needs.
+# Chooses the steps of .ci/run, runs them and reports. The step NAME is the function step_NAME.
+# The choice depends on the files and on CI_BASE alone: no run leaves anything for the next.
 
-release=d2ba972 # 0.1.0
-budget=${CI_BUDGET:-1080} # of 20 minutes, two are left for what the estimates miss
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
-unavailable=77
+# shellcheck source=.ci/changes.sh
+. "$(dirname "${BASH_SOURCE[0]}")/changes.sh"
 
-steps=() failed=() not_run=() times=() passed=0
-declare -A kind what cost paths chosen
+steps=() modules=() failed=() times=() passed=0
+declare -A kind what inputs
 
-# always NAME WHAT declares a step of every run.
+# always NAME WHAT declares a step of the fixed list.
 always() { steps+=("$1") && kind[$1]=always what[$1]=$2; }
 
-# when NAME SECONDS WHAT PATH… declares a step that is due when a path has changed.
-when() {
-  steps+=("$1") && kind[$1]=when cost[$1]=$2 what[$1]=$3
-  paths[$1]=$(printf '%s\n' "${@:4}")
-}
+# when NAME WHAT INPUT… declares a step that is due if an input has changed. An input is a pattern
+# of files, or a package with all that its tests link.
+when() { steps+=("$1") && kind[$1]=when what[$1]=$2 inputs[$1]=${*:3}; }
 
-# each NAME WHAT declares a step that takes packages as its arguments. The function packages_NAME
-# prints a line for each package: the name of its record, its time in seconds, its directory, and
-# the directories whose change makes it due.
+# each NAME WHAT declares a step that takes packages as its arguments: those that are due among the
+# ones that the function packages_NAME prints.
 each() { steps+=("$1") && kind[$1]=each what[$1]=$2; }
 
-# base RECORD prints the commit with which paths are compared, or nothing if there is none.
-base() {
-  local commit
-  for commit in "${CI_BASE:-}" "$(cat "$cache/green/$1" 2>/dev/null)" "$release"; do
-    git rev-parse --quiet --verify "$commit^{commit}" 2>/dev/null && return
-  done
-  return 0
+# find_changes sets changed to the files and packages that differ from the base. With the argument
+# "deep" it adds the packages that depend on them.
+find_changes() {
+  local base files owners
+  base=$(find_base)
+  echo "changes since ${base:0:8}"
+  files=$(list_changed_files "$base")
+  owners=$(sed '/\.md$/d; /^$/d' <<<"$files" | list_owners)
+  changed=$files$'\n'$owners everything=false
+  [ "${1:-}" = deep ] || return 0
+  # A new version of a library, or a new command of a step, can break any step.
+  if grep -qxE 'go\.(mod|sum)|\.ci/(run|steps\.sh|locks|lockorder/.*)' <<<"$files"; then
+    everything=true
+  else
+    changed+=$'\n'$(list_page_readers <<<"$files")
+    changed+=$'\n'$(list_dependents . "${modules[@]}" <<<"$owners")
+  fi
 }
 
-# changed RECORD PATH… reports whether a file differs from the base. New files count.
-changed() {
-  local commit
-  commit=$(base "$1")
-  [ -z "$commit" ] || ! git diff --quiet "$commit" -- "${@:2}" ||
-    [ -n "$(git ls-files --others --exclude-standard -- "${@:2}")" ]
+# has_changed PATTERN… reports whether a file or package that matches has changed.
+has_changed() {
+  local name pattern
+  $everything && return
+  while read -r name; do
+    # shellcheck disable=SC2053 # the right side is a pattern
+    for pattern; do [[ $name == $pattern ]] && return; done
+  done <<<"$changed"
+  return 1
 }
 
-# state prints the commit that is checked out, or nothing if the files differ from it.
-state() { [ -n "$(git status --porcelain 2>&1)" ] || git rev-parse HEAD; }
-
-# remember RECORD… notes that checks have passed. A pass counts for a commit only if the files were
-# that commit's from the start of the run: else a later run would skip what was never checked.
-remember() {
-  local record
-  [ -n "$tested" ] && [ "$tested" = "$(state)" ] || return 0
-  mkdir -p "$cache/green"
-  for record in "$@"; do echo "$tested" >"$cache/green/$record"; done
-}
-
-# choose NAME sets what a step will do: records and packages to check, and late, which is due and
-# does not fit.
-choose() {
-  local name=$1 record seconds package dirs dir spec end=$SECONDS
-  records=() packages=() late=()
-  case ${kind[$name]} in
-  always) records=("$name") ;;
+# choose_work NAME sets due to whether a step has work, and packages to its arguments.
+choose_work() {
+  local patterns candidates package
+  due=false packages=()
+  case ${kind[$1]} in
+  always) due=true ;;
   when)
-    mapfile -t spec <<<"${paths[$name]}"
-    if ! $forced && ! changed "$name" "${spec[@]}"; then
-      return
-    elif $forced || ((end + ${cost[$name]} <= budget)); then
-      records=("$name")
-    else
-      late=("$name")
-    fi
+    read -ra patterns <<<"${inputs[$1]}"
+    if has_changed "${patterns[@]}"; then due=true; fi
     ;;
   each)
-    local list
-    list=$("packages_${name//-/_}")
-    while read -r record seconds package dirs; do
-      record=${record//\//_} spec=(':!*.md')
-      for dir in $dirs; do spec+=(":(glob)$dir/*" "$dir/testdata"); done
-      if [ -n "${chosen[$record]:-}" ] || { ! $forced && ! changed "$record" "${spec[@]}"; }; then
-        continue
-      elif $forced || ((end + seconds <= budget)); then
-        records+=("$record") packages+=("./$package") end=$((end + seconds))
-      else
-        late+=("$name:$package")
-      fi
-      chosen[$record]=1
-    done <<<"$list"
+    candidates=$("packages_${1//-/_}")
+    for package in $candidates; do
+      if has_changed "$package"; then due=true packages+=("./$package"); fi
+    done
     ;;
   esac
 }
 
-# run NAME runs what choose has set. A failure does not stop the steps after it.
-run() {
-  local name=$1 began=$SECONDS code result
-  not_run+=("${late[@]}")
-  [ ${#records[@]} -gt 0 ] || return 0
+# run_step NAME runs a step if it is due. A failure does not stop the steps after it.
+run_step() {
+  local name=$1 began=$SECONDS code result=ok
+  choose_work "$name"
+  $due || return 0
   printf '=== %s: %s\n' "$name" "${what[$name]}"
-  # Not `(…) || code=$?`: bash would ignore -e within the step, and so all its failures but the last.
+  # Not `(…) || code=$?`: bash would then ignore -e within the step, and so all failures but the last.
   set +e
   (set -e && "step_${name//-/_}" "${packages[@]}")
   code=$?
   set -e
-  case $code in
-  0) result=ok passed=$((passed + 1)) && remember "${records[@]}" ;;
-  "$unavailable") result='not run' not_run+=("$name") ;;
-  *) result=FAILED failed+=("$name") ;;
-  esac
+  if [ "$code" = 0 ]; then passed=$((passed + 1)); else result=FAILED failed+=("$name"); fi
   times+=("$(printf '%-7s %-11s %4d s' "$result" "$name" $((SECONDS - began)))")
   printf -- '--- %s\n\n' "${times[-1]}"
 }
 
-list() {
-  local name
+list_steps() {
+  local name state
   for name in "${steps[@]}"; do
-    budget=$((1 << 30)) choose "$name"
-    if [ "${kind[$name]}" = always ]; then
-      printf '%-11s always: %s\n' "$name" "${what[$name]}"
-    elif [ ${#records[@]} -gt 0 ]; then
-      printf '%-11s due: %s\n' "$name" "${packages[*]:-${what[$name]}}"
-    else
-      printf '%-11s not due: %s\n' "$name" "${what[$name]}"
-    fi
+    choose_work "$name"
+    state='not due'
+    if [ "${kind[$name]}" = always ]; then state=always; elif $due; then state=due; fi
+    printf '%-11s %s: %s\n' "$name" "$state" "${packages[*]:-${what[$name]}}"
   done
 }
 
 main() {
   local name wanted=("$@")
-  forced=true tested=$(state)
-  if [ -n "${CI_BASE:-}" ] && ! git cat-file -e "$CI_BASE^{commit}" 2>/dev/null; then
-    echo "CI_BASE=$CI_BASE is not a commit of this clone: fetch it, or unset the variable" >&2
-    exit 2
-  fi
+  everything=true
   case $* in
-  '') forced=false wanted=("${steps[@]}") ;;
+  '')
+    find_changes
+    for name in "${steps[@]}"; do
+      if [ "${kind[$name]}" = always ] || [ "$name" = slow ]; then wanted+=("$name"); fi
+    done
+    ;;
+  due)
+    find_changes deep
+    wanted=("${steps[@]}")
+    ;;
   all) wanted=("${steps[@]}") ;;
-  list) forced=false && list && exit ;;
-  -h | --help | help) sed -n '2,/^set /s/^# \?//p' .ci/run && exit ;;
+  list)
+    find_changes deep
+    list_steps
+    return
+    ;;
+  -h | --help | help) sed -n '2,/^set /s/^# \?//p' .ci/run && return ;;
   esac
   for name in "${wanted[@]}"; do
-    if [ "$name" = all ] || [ "$name" = list ]; then
+    if [[ $name =~ ^(all|due|list)$ ]]; then
       echo "$name must stand alone" >&2
       exit 2
     elif [ -z "$name" ] || [ -z "${kind[$name]:-}" ]; then
-      echo "unknown step \"$name\": use all, list, or some of: ${steps[*]}" >&2
+      echo "unknown step \"$name\": use all, due, list, or some of: ${steps[*]}" >&2
       exit 2
     fi
   done
-  for name in "${wanted[@]}"; do
-    choose "$name"
-    run "$name"
-  done
+  for name in "${wanted[@]}"; do run_step "$name"; done
   printf '%s\n' "${times[@]}" "in all: $SECONDS s"
-  [ ${#not_run[@]} -eq 0 ] || printf 'due, but not run: %s\n' "${not_run[*]}"
   [ ${#failed[@]} -eq 0 ] || printf 'failed: %s\n' "${failed[*]}"
-  printf '%d passed, %d failed, %d skipped\n' "$passed" ${#failed[@]} ${#not_run[@]}
+  printf '%d passed, %d failed\n' "$passed" ${#failed[@]}
   [ ${#failed[@]} -eq 0 ]
 }

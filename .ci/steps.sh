@@ -1,7 +1,10 @@
-# shellcheck shell=bash disable=SC2154 # .ci/runner.sh sets release, cache and unavailable
+# shellcheck shell=bash
 # The commands of the steps of .ci/run. A step ends at its first command that fails.
 
-module=$(go list -m)
+# The releases, by commit: a clone may lack the tags.
+releases=(d2ba972 dd68c7d) # 0.1.0, 0.2.0
+# Tools and the files of releases are kept here.
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.
 modules=(.ci/apidiff .ci/deploy .ci/licences bench/peers actor/sqlite/libraries)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -9,9 +12,18 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need other programs or old commits.
-own_step='TestUpgrade($|Of|Drops|Keeps|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ConsoleUnderLoad|ShellsCom'
+own_step='TestUpgrade($|Of|Drops|Keeps|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
 
 slow_test() { go test -tags slow -vet=off -count=1 -timeout 30m "$@"; }
+
+# must_run COMMAND… runs go test -v, and fails if it skipped a test or found none. Tests skip when
+# a tool is missing, and a pattern outlives a renamed test: either would pass with nothing checked.
+must_run() {
+  "$@" -v | awk '
+    { print; fflush() }
+    /^--- SKIP|\[no tests to run\]/ { missed = missed "\n" $0 }
+    END { if (missed) { print "these did not run:" missed; exit 1 } }'
+}
 
 # dirs_with PATTERN GLOB prints the packages of the module with a file that matches both.
 dirs_with() {
@@ -19,13 +31,13 @@ dirs_with() {
     xargs -n1 dirname | sort -u
 }
 
-# need TEST PACKAGE… installs Debian packages unless the test passes, or ends the step as not run.
+# need TEST PACKAGE… installs Debian packages unless the test passes.
 need() {
   eval "$1" >/dev/null 2>&1 && return
   { apt-get update -q && apt-get install -y -q --no-install-recommends "${@:2}"; } >/dev/null 2>&1 &&
     return
   echo "cannot install ${*:2}: install them, or run as root"
-  exit "$unavailable"
+  exit 1
 }
 
 step_fmt() {
@@ -59,6 +71,8 @@ step_macos() { GOOS=darwin GOARCH=arm64 go vet -tags slow ./...; }
 
 step_test() { go test ./...; }
 
+step_costs() { must_run slow_test ./bench/internal/costs -run '^TestCosts$'; }
+
 # checkout COMMIT prints a directory with the files of a commit. Its place is fixed, so that the
 # compiler's cache knows it in the next run and in other clones.
 checkout() {
@@ -74,19 +88,21 @@ checkout() {
 
 # The first version promised the public packages. Since 0.1.0 the names of all packages stay.
 step_api() {
-  local first last
-  first=$(checkout 74cef54)
-  last=$(checkout "$release")
+  local release old
   go test -C .ci/apidiff ./...
-  go run -C .ci/apidiff . "$first" "$PWD"
-  go run -C .ci/apidiff . -all "$last" "$PWD"
+  old=$(checkout 74cef54)
+  go run -C .ci/apidiff . "$old" "$PWD"
+  for release in "${releases[@]}"; do
+    old=$(checkout "$release")
+    go run -C .ci/apidiff . -all "$old" "$PWD"
+  done
 }
 
 step_compat() { .ci/compat/check.sh; }
 
 step_kill() {
-  slow_test ./cmd -run '^Test(Kill|RollingRestart)$' -v -kill.rounds=3
-  slow_test ./cmd/ringfence -run '^TestFirstCommands$' -v
+  must_run slow_test ./cmd -run '^Test(Kill|RollingRestart)$' -kill.rounds=3
+  must_run slow_test ./cmd/ringfence -run '^TestFirstCommands$'
 }
 
 # Each test binary gets one processor. In Go 1.26 all timers of a synctest bubble share one context
@@ -109,12 +125,7 @@ step_race() { detect "${raced[@]/#/./}"; }
 packages_race_more() {
   local others='ring|node/(sim|internal/tree)|store/audit|actor/host/tenure|actor/examples/.*'
   others+="|cmd/(gen|ringfence|nemesis|workers)|node/admin/console|$(IFS='|' && echo "${raced[*]}")"
-  dirs_with '^func Test' '*_test.go' | grep -vxE "$others|$engine" |
-    timed race 20 cmd=350 node=200 store=140 bench=70 transport=70 \
-      node/{admin,overlay}=55 actor/{actortest,sqlite}=35 transport/web=35
-  # Any of these may be the first, which compiles the engine once more.
-  dirs_with '^func Test' '*_test.go' | grep -xE "$engine" |
-    timed race 180 actor/js=260 node/nodetest=280
+  dirs_with '^func Test' '*_test.go' | grep -vxE "$others"
 }
 
 # Whole clusters take ten times as long with the detector, so cmd and nodetest run only a test for
@@ -158,43 +169,13 @@ seeds() {
   wait $! && return "$code"
 }
 
-# timed STEP SECONDS DIR=SECONDS… turns a list of packages into the lines that `each` wants. A
-# package is due if its own directory has changed. Quick packages come first.
-timed() {
-  local dir seconds special
-  while read -r dir; do
-    seconds=$2
-    for special in "${@:3}"; do [ "${special%=*}" != "$dir" ] || seconds=${special#*=}; done
-    echo "$1-$dir $seconds $dir $dir"
-  done | sort -s -n -k2,2
-}
-
-# with_imports makes each package of such lines due if a package that its tests link has changed.
-with_imports() {
-  local imports record seconds dir
-  imports=$(go list -tags slow,mutant -test -f '{{.ImportPath}} {{join .Deps " "}}' ./...)
-  while read -r record seconds dir _; do
-    echo "$record $seconds $dir $(grep "^$module/$dir.test " <<<"$imports" | tr ' ' '\n' |
-      sed -n "s|^$module/||p" | grep -vE '\.test|_test$' | sort -u | paste -sd' ')"
-  done
-}
-
 packages_slow() {
-  dirs_with 'slowtest\.|^//go:build slow' '*_test.go' | grep -vxE 'cmd/ringfence|node/admin/console' |
-    timed slow 8 cmd=190 node/nodetest=150 node=50 node/sim=45 actor/host=25 store/replica=30 \
-      cmd/workers=90 actor/js=60 transport/web=55
+  dirs_with 'slowtest\.|^//go:build slow' '*_test.go' | grep -vxE 'cmd/ringfence|node/admin/console'
 }
 
 step_slow() { slow_test -skip "$own_step" "$@"; }
 
-packages_importers() { packages_slow | with_imports; }
-
-step_importers() { step_slow "$@"; }
-
-packages_mutants() {
-  dirs_with '^func Test.*Mutants' '*_test.go' | timed mutants 20 node/sim=145 node/nodetest=30 |
-    with_imports
-}
+packages_mutants() { dirs_with '^func Test.*Mutants' '*_test.go'; }
 
 # Only whether each mutant is caught: counting how often (-sim.hits) is for a longer run.
 step_mutants() {
@@ -212,17 +193,14 @@ step_mutants() {
   return "$code"
 }
 
-# Whole clusters take the locks of all packages, so they are due after a change in any of those.
 packages_locks() {
-  dirs_with '^func Test' '*_test.go' |
-    grep -xE 'actor/(actortest|host|js|sqlite|stock)|node/deploy|ring/gossip|store(/replica)?|transport/.*' |
-    timed locks 15
-  printf '%s\n' node node/nodetest | timed locks 110 | with_imports
+  dirs_with '^func Test' '*_test.go' | grep -xE -e 'actor/(actortest|host|js|sqlite|stock)' \
+    -e 'node(/deploy|/nodetest)?|ring/gossip|store(/replica)?|transport/.*'
 }
 
 step_locks() { LOCKS_SKIP=$own_step .ci/locks "$@"; }
 
-packages_fuzz() { dirs_with '^func Fuzz' '*_test.go' | timed fuzz 30 actor/codec=60 store/replica=70; }
+packages_fuzz() { dirs_with '^func Fuzz' '*_test.go'; }
 
 # Each target gets so many inputs, not so many seconds: before Go 1.27 the coordinator can take its
 # own deadline for a failure (go.dev/issue/75804).
@@ -238,13 +216,20 @@ step_fuzz() {
   return "$code"
 }
 
-step_upgrade() { slow_test ./cmd -run '^TestUpgrade' -v "-upgrade.from=$release"; }
+step_upgrade() {
+  local release
+  for release in "${releases[@]}"; do
+    slow_test ./cmd -run '^TestUpgrade' -v "-upgrade.from=$release"
+  done
+}
 
-step_flows() { slow_test ./cmd -run '^TestFlowsUnderFaults$' -v; }
+step_flows() { must_run slow_test ./cmd -run '^TestFlowsUnderFaults$'; }
 
-step_zones() { slow_test ./cmd -run '^TestKillZones$' -v; }
+step_zones() { must_run slow_test ./cmd -run '^TestKillZones$'; }
 
 step_licences() { go run -C .ci/licences . "$PWD"; }
+
+in_browser=(transport/web actor/examples/{shop,chat,editor} node/admin/console cmd/workers)
 
 # The generator's packages run no script of their own.
 step_web() {
@@ -252,14 +237,12 @@ step_web() {
   need 'command -v chromium' chromium
   npm install --prefix .cache/npm --ignore-scripts --no-audit --no-fund \
     @hey-api/openapi-ts@0.90.7 typescript@5.9 >/dev/null
-  slow_test -v -run 'Script|Generated|Browser' ./transport/web ./actor/examples/{shop,chat,editor} \
-    ./node/admin/console ./cmd/workers -skip ThroughDeployments
-  slow_test -v -run ConsoleUnderLoad ./node/admin/console
+  must_run slow_test "${in_browser[@]/#/./}" -run 'Script|Generated|Browser' -skip ThroughDeployments
 }
 
 step_rollout() {
   need 'command -v chromium' chromium
-  slow_test -v -run ThroughDeployments ./cmd/workers
+  must_run slow_test -run ThroughDeployments ./cmd/workers
 }
 
 step_js() {
@@ -270,13 +253,13 @@ step_js() {
 step_nginx() {
   need 'command -v chromium' chromium
   need 'command -v nginx || [ -x /usr/sbin/nginx ]' nginx
-  slow_test -v -run Browser ./cmd/docs
+  must_run slow_test -run Browser ./cmd/docs
 }
 
 step_shells() {
   need 'command -v zsh && command -v fish && [ -e /usr/share/bash-completion/bash_completion ]' \
     zsh fish bash-completion
-  slow_test ./cmd -run ShellsComplete -v
+  must_run slow_test ./cmd -run ShellsComplete
 }
 
 # need_promtool unpacks promtool into the cache, unless it is on the PATH. Before Debian 13 it is
@@ -294,7 +277,7 @@ need_promtool() {
   ) >/dev/null 2>&1 || true
   command -v promtool >/dev/null && return
   echo 'cannot fetch promtool: put it on the PATH'
-  exit "$unavailable"
+  exit 1
 }
 
 step_deploy() {
@@ -309,17 +292,17 @@ need_weed() {
   command -v weed >/dev/null && return
   micromamba create -y -q -p "$cache/seaweedfs" -c conda-forge seaweedfs >/dev/null 2>&1 && return
   echo 'cannot install SeaweedFS: put weed or micromamba on the PATH'
-  exit "$unavailable"
+  exit 1
 }
 
 step_s3() {
   need 'command -v curl' curl
   need_weed
-  .ci/with-s3 go test -tags slow -vet=off -count=1 -timeout 20m -p 1 -v ./store/backup/bucket \
-    ./actor/examples/bank -run '^Test(Conformance|MomentsAddUp)$'
+  must_run .ci/with-s3 go test -tags slow -vet=off -count=1 -timeout 20m -p 1 \
+    ./store/backup/bucket ./actor/examples/bank -run '^Test(Conformance|MomentsAddUp)$'
 }
 
-step_space() { slow_test ./cmd -run 'TestSpace$' -v -space.mb 200 -space.overwrite 200; }
+step_space() { must_run slow_test ./cmd -run 'TestSpace$' -space.mb 200 -space.overwrite 200; }
 
 # The packages stay in .cache.
 step_workerd() {
@@ -328,7 +311,7 @@ step_workerd() {
   if ! cmp -s "$pinned" "$dir/installed"; then
     mkdir -p "$dir" && cp "$pinned" "$dir"
     npm install --prefix "$dir" --legacy-peer-deps --ignore-scripts --no-audit --no-fund \
-      --no-update-notifier --loglevel error || exit "$unavailable"
+      --no-update-notifier --loglevel error
     cp "$pinned" "$dir/installed"
   fi
   go test -count=1 -timeout 10m ./cmd/workers/conform -conform.npm "$dir"
@@ -340,16 +323,14 @@ step_peers() { go test -C bench/peers -count=1 -timeout 10m ./...; }
 step_libraries() { CGO_ENABLED=0 go test -C actor/sqlite/libraries -count=1 ./...; }
 
 # What it compiles stays in .cache.
-step_first() { slow_test ./cmd/ringfence -run FirstProgram -v; }
+step_first() { must_run slow_test ./cmd/ringfence -run FirstProgram; }
 
 # The scenarios that tell right from wrong and not quick from slow, without limits of time: other
 # work may be on the machine. cmd/nemesis/README.md has all of them.
 step_nemesis() {
-  local probe=rf-probe-$$
-  [ "$(id -u)" -eq 0 ] || { echo 'network namespaces need root' && exit "$unavailable"; }
+  [ "$(id -u)" -eq 0 ] || { echo 'network namespaces need root' && exit 1; }
   need 'command -v ip && command -v nft' iproute2 nftables
-  { ip netns add "$probe" && ip netns exec "$probe" nft list ruleset >/dev/null &&
-    ip netns del "$probe"; } || exit "$unavailable"
+  unshare --net nft list ruleset >/dev/null
   slow_test ./cmd/nemesis -v -nemesis -nemesis.install -nemesis.times=false -run \
     '^Test(Sweep|Leftovers|Stale|CutAll|Power|Full|Quota|Files|Sync|Relay|Damage|Hosts|Deadly|Stall)$'
   slow_test ./cmd/nemesis -v -nemesis -nemesis.tls -nemesis.times=false -run '^TestCutAll$'

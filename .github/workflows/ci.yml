@@ -25,12 +25,13 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - uses: actions/cache@v4 # the commit at which each step last passed
-        with:
-          path: ~/.cache/ringfence-ci/green
-          key: green-${{ github.run_id }}
-          restore-keys: green-
-      - run: .ci/run
+      # The commit before a push is unknown for a new branch, and gone after a forced push.
+      - run: |
+          git cat-file -e "$CI_BASE^{commit}" || CI_BASE=$(git merge-base HEAD "origin/$MAIN")
+          .ci/run
+        env:
+          CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
+          MAIN: ${{ github.event.repository.default_branch }}
 
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
@@ -43,6 +44,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
+      - uses: mamba-org/setup-micromamba@v2 # the step s3 installs SeaweedFS with it
       # Root installs the tools of the steps, and makes the network namespaces of the step nemesis.
       - run: |
           sudo git config --system --add safe.directory "$PWD"

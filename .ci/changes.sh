@@ -1,0 +1,62 @@
+# shellcheck shell=bash
+# Finds what a change touches. A package is named by its directory.
+
+# find_base prints the commit with which files are compared.
+find_base() {
+  local fork
+  if [ -n "${CI_BASE:-}" ]; then
+    git rev-parse --quiet --verify "$CI_BASE^{commit}" && return
+    echo "cannot use CI_BASE=$CI_BASE: it is not a commit of this clone; fetch it, or unset it" >&2
+    return 2
+  fi
+  if fork=$(git merge-base HEAD '@{upstream}' 2>/dev/null) &&
+    [ -n "$(list_changed_files "$fork")" ]; then
+    echo "$fork"
+  else
+    # A commit without a parent is compared with the empty tree, so everything has changed.
+    git rev-parse --quiet --verify HEAD~ || git hash-object -t tree /dev/null
+  fi
+}
+
+# list_changed_files BASE prints the files that differ from a commit, with new and deleted ones.
+list_changed_files() {
+  git -c core.quotePath=false diff --name-only --no-renames "$1" --
+  git -c core.quotePath=false ls-files --others --exclude-standard
+}
+
+# list_owners reads files, and prints for each the nearest package above it. That covers embedded
+# files and test data.
+list_owners() {
+  local file dir
+  while read -r file; do
+    dir=${file%%/testdata/*}
+    until [ "$dir" = . ] || compgen -G "$dir/*.go" >/dev/null; do dir=$(dirname "$dir"); done
+    echo "$dir"
+  done | sort -u
+}
+
+# list_page_readers reads files, and prints the packages whose tests name one of the pages among
+# them. Such tests run a page's commands, and the page may stand anywhere.
+list_page_readers() {
+  local page
+  sed -n 's|.*/||; /\.md$/p' | sort -u | while read -r page; do
+    git grep --untracked -lF "$page\"" -- '*_test.go' || true
+  done | list_owners
+}
+
+# list_dependents MODULE… reads packages, and prints those whose code or tests link one of them.
+# The compiler's own graph decides, because a list that is kept by hand falls behind the imports.
+list_dependents() {
+  local changed module
+  changed=$(cat)
+  for module; do
+    go list -C "$module" -e -tags slow,mutant -deps -test \
+      -f '{{.ImportPath}}|{{.Dir}}|{{.ForTest}}|{{join .Imports "|"}}' ./... |
+      CHANGED=$changed awk -F '|' -v root="$PWD/" '
+        BEGIN { split(ENVIRON["CHANGED"], dirs, "\n"); for (i in dirs) changed[root dirs[i]] }
+        # go list prints each package after those that it imports.
+        $2 in changed { hit[$1] }
+        { for (i = 4; i <= NF; i++) if ($i in hit) hit[$1] }
+        $1 in hit && $3 == "" { print substr($2, length(root) + 1) }' || return
+  done
+}
