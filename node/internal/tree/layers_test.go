@@ -1,0 +1,105 @@
+package tree
+
+import (
+	"path"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// layers are the rules for imports within the module, apart from those of tests. An import must
+// satisfy every rule that covers its package. A new package falls under the rules of its folder.
+var layers = []struct {
+	rule              string
+	packages, imports packageSet
+}{
+	{"the ring is the lowest layer",
+		"ring/...", "ring/..."},
+	{"the transport knows neither storage nor the host",
+		"transport/... -transport/web/worker",
+		"transport/... ring actor actor/codec/... actor/host/index"},
+	{"storage knows no classes, and opens no connection to a node",
+		"store/...", "store/... ring ring/decode transport"},
+	{"objects see only the interface of a shard, and no node",
+		"actor/... transport/web/worker -actor/examples/...",
+		"actor/... ring ring/decode store/shard transport transport/subscription " +
+			"transport/web/..."},
+	{"the host knows no SQL, JavaScript or flows",
+		"actor/host/...", "... -actor/sqlite/... -actor/js/... -actor/flow/..."},
+	{"features reach the host only through package actor",
+		"actor/sqlite/... actor/js/... actor/flow/... actor/stock", "... -actor/host -store/..."},
+	{"a node knows no commands, and links no feature that a program may leave out",
+		"node/...", "... -cmd/... -bench/... -actor/sqlite -actor/js -actor/flow"},
+	{"commands and benchmarks reach the host and the replicas only through a node",
+		"cmd/... bench/...", "... -actor/host -store/replica/..."},
+	{"examples use only what applications may import",
+		"actor/examples/...", packageSet(strings.Join(forApplications, " "))},
+}
+
+// packageSet is a list of patterns, separated by spaces. As for the go command, "a/..." matches a
+// and every package below it. A pattern that begins with "-" excludes its packages.
+type packageSet string
+
+func (s packageSet) contains(pkg string) (found bool) {
+	for pattern := range strings.FieldsSeq(string(s)) {
+		pattern, excludes := strings.CutPrefix(pattern, "-")
+		prefix, isTree := strings.CutSuffix(pattern, "...")
+		if pattern == pkg || isTree && strings.HasPrefix(pkg+"/", prefix) {
+			found = !excludes
+		}
+	}
+	return found
+}
+
+// findBrokenRule returns a rule that forbids pkg to import imp, or "".
+func findBrokenRule(pkg, imp string) string {
+	covered := false
+	for _, l := range layers {
+		if l.packages.contains(pkg) {
+			if !l.imports.contains(imp) {
+				return l.rule
+			}
+			covered = true
+		}
+	}
+	if !covered {
+		return "a new top-level folder needs a rule in layers"
+	}
+	if slices.Contains(pure, pkg) && !slices.Contains(pure, imp) &&
+		!packageSet("actor actor/codec/... actor/internal/... transport node/ops").contains(imp) {
+		return "a pure package imports only pure packages, and those that declare shared types"
+	}
+	return ""
+}
+
+func TestImportsFollowTheLayers(t *testing.T) {
+	for dir, src := range readModule(t) {
+		for imp, file := range src.imports {
+			if imp, ok := strings.CutPrefix(imp, module+"/"); ok {
+				if rule := findBrokenRule(dir, imp); rule != "" {
+					t.Errorf("%s imports %s, but %s", path.Join(dir, file), imp, rule)
+				}
+			}
+		}
+	}
+}
+
+func TestLayersForbidImports(t *testing.T) {
+	for pkg, imp := range map[string]string{
+		"ring/new":            "transport",
+		"transport":           "store/shard",
+		"store/new":           "actor",
+		"actor/new":           "store/replica",
+		"actor/host/new":      "actor/sqlite/pagefile",
+		"actor/js":            "actor/host",
+		"node/new":            "cmd",
+		"cmd/new":             "store/replica",
+		"actor/examples/new":  "node/ops",
+		"store/replica/group": "store",
+		"nodes":               "ring",
+	} {
+		if findBrokenRule(pkg, imp) == "" {
+			t.Errorf("%s may import %s", pkg, imp)
+		}
+	}
+}
