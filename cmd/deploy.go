@@ -32,7 +32,8 @@ func (a *app) deployCommand() *cobra.Command {
 		Long: `Bundle the Workers project in DIR or in this directory, and switch the cluster to it.
 
 Every node loads the new version first. If one cannot, nothing changes. The command ends when all
-nodes that answer have switched. No call fails, and hibernating WebSockets stay open.`,
+nodes that answer have switched. Hibernating WebSockets stay open. No call fails, except those
+that an object's old instance has not finished 5 s after the first event for the new one.`,
 		Example: fmt.Sprintf("  %[1]s deploy --percent 10 --message 'new prices'\n  %[1]s deploy",
 			a.name),
 		Args: between(0, 1),

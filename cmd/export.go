@@ -25,11 +25,13 @@ func (a *app) exportCommand() *cobra.Command {
 	var o ops.ExportOptions
 	c := &cobra.Command{
 		Use:   "export [CLASS[/KEY]]",
-		Short: "Write objects and their data as JSON lines, for example as a backup",
+		Short: "Write objects and their data as JSON lines",
 		Long: `Write objects and their data as JSON lines: one object, all objects of a class, or
 everything. No object wakes up. import restores them.
 
-For a backup, pass --out. That file has a header, and a last line with counts and a checksum, so
+For a backup, start the nodes with --backup instead: an export can lose messages between objects.
+
+To keep an export, pass --out. That file has a header, and ends with counts and a checksum, so
 import can tell whether it is complete. It replaces the old file only when it is complete. Without
 --out, the lines go to standard output, and a truncated export looks like a smaller one.
 
@@ -49,7 +51,7 @@ A value that JSON cannot express is wrapped in an object that names its type: {"
 not strings, {"$wide":…} for a value that the codec has marked, and {"$raw":…} for other msgpack.
 
 See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backup.`,
-		Example: fmt.Sprintf("  %s export --out backup.jsonl\n  %s export Map/settings\n"+
+		Example: fmt.Sprintf("  %s export --out export.jsonl\n  %s export Map/settings\n"+
 			"  %s export Notes/ada --db ada.db", a.name, a.name, a.name),
 		Args: between(0, 1),
 	}

@@ -35,7 +35,7 @@ the current alarms of the file's objects. Alarms of other objects still fire. Sc
 and expiries are held like alarms. An imported message takes effect at least once.
 
 See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backup.`,
-		Example: fmt.Sprintf("  %s import backup.jsonl\n  %s import backup.jsonl.gz "+
+		Example: fmt.Sprintf("  %s import export.jsonl\n  %s import export.jsonl.gz "+
 			"--skip-existing",
 			a.name, a.name),
 		Args: exactly(1),

@@ -20,7 +20,7 @@
 //
 // # When nodes stop or die
 //
-// A node that stops hands its objects over, and no call fails. The client notices a node that falls
-// silent after about a second, see [Options].KeepAlive. Calls in flight to it may have run; all
-// others go to the next owner.
+// A node that stops hands its objects over, and no call fails unless it outlasts the node's
+// --drain-timeout. The client notices a node that falls silent after about a second, see
+// [Options].KeepAlive. Calls in flight to it may have run; all others go to the next owner.
 package client
