@@ -15,7 +15,6 @@ import (
 	"github.com/ringfence/ringfence/node/access"
 )
 
-// TestEveryCommandHasARule is the part of access.TestEveryDoorHasARule that needs the commands.
 func TestEveryCommandHasARule(t *testing.T) {
 	for _, c := range (&app{name: "ringfence"}).root().Commands() {
 		if _, ok := access.Commands[c.Name()]; !ok && c.Name() != "help" &&

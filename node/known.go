@@ -129,14 +129,20 @@ func (i *inbound) unreachable(to ring.NodeID) {
 	}
 }
 
-// requests returns the function that dispatches requests by name. The handlers of package control
-// are available once the node belongs to a cluster.
-func (n *Node) requests() func(context.Context, transport.Request) ([]byte, error) {
+// collectHandlers returns the handlers of requests by name, except those of package control.
+func (n *Node) collectHandlers() map[string]func(context.Context, []byte) ([]byte, error) {
 	answers := n.bootstrap.Requests()
 	maps.Copy(answers, n.admin.Requests())
 	maps.Copy(answers, n.backup.Requests())
 	maps.Copy(answers, n.workers.Requests())
 	answers[index.RequestFind] = n.answerFind
+	return answers
+}
+
+// requests returns the function that dispatches requests by name. The handlers of package control
+// are available once the node belongs to a cluster.
+func (n *Node) requests() func(context.Context, transport.Request) ([]byte, error) {
+	answers := n.collectHandlers()
 	return func(ctx context.Context, q transport.Request) ([]byte, error) {
 		if answer := answers[q.Name]; answer != nil {
 			return answer(ctx, q.Body)

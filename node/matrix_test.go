@@ -32,6 +32,26 @@ func (f *frames) Frame(_ *tcp.Conn, _ transport.Header, body []byte) {
 	f.text.Write(body)
 }
 
+// TestEveryRequestHasARule: without a row, only members could send a request, and TestWhoMayDoWhat
+// would not try it. Package control has the same test for its requests.
+func TestEveryRequestHasARule(t *testing.T) {
+	t.Parallel()
+	n := launch(t, quietConfig(t, t.TempDir()))
+	waitServing(t, n)
+	handlers := n.collectHandlers()
+	for name := range handlers {
+		if _, ok := access.Requests[name]; !ok {
+			t.Errorf("the request %q has no row in access.Requests", name)
+		}
+	}
+	for name := range access.Requests {
+		needsNone := name == "ping" || name == transport.RequestWithdraw
+		if !needsNone && handlers[name] == nil && n.inbound.control.Load().Request(name) == nil {
+			t.Errorf("access.Requests has a row for %q, which has no handler", name)
+		}
+	}
+}
+
 // TestWhoMayDoWhat sends every kind of frame and every named request to an encrypted node, with a
 // certificate of each role, without one, with an expired one and with one of another cluster. The
 // answers must be those of the tables in package access. With -v it prints them.

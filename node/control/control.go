@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -145,29 +144,6 @@ func (c *Control) Publish(ctx context.Context, r *ring.Ring) {
 func (c *Control) EndDeparted(ctx context.Context) error {
 	_, err := c.replicas.endAll(ctx)
 	return err
-}
-
-// Request returns the handler for the named request, or nil.
-func (c *Control) Request(name string) func(context.Context, []byte) ([]byte, error) {
-	switch name {
-	case requestRing:
-		return c.answerRing
-	case RequestRings:
-		return c.answerRings
-	case requestConfiguration:
-		return c.replicas.answerConfiguration
-	case requestAdmit, requestReport, RequestLeave, RequestRemove:
-		return func(ctx context.Context, body []byte) ([]byte, error) {
-			return c.leader.ask(ctx, name, body)
-		}
-	case passed + requestAdmit, passed + requestReport,
-		passed + RequestLeave, passed + RequestRemove:
-		name = strings.TrimPrefix(name, passed)
-		return func(ctx context.Context, body []byte) ([]byte, error) {
-			return c.leader.here(ctx, name, body)
-		}
-	}
-	return nil
 }
 
 func (c *Control) answerRing(context.Context, []byte) ([]byte, error) {

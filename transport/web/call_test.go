@@ -5,8 +5,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"os"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -190,20 +188,19 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// Programs compare the names, so a new code must have its own.
+// Programs compare the names, so a code keeps its name, and a new code must have its own.
 func TestCodeNames(t *testing.T) {
-	src, err := os.ReadFile("../../actor/errors.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	all := regexp.MustCompile(`(?m)^\tCode(\w+) +Code = \d+$`).FindAllSubmatch(src, -1)
-	if len(all) != len(codeNames)-1 {
-		t.Errorf("%d names for %d codes", len(codeNames)-1, len(all))
-	}
-	for i, m := range all {
-		if got := codeName(actor.Code(i + 1)); got != string(m[1]) {
-			t.Errorf("code %d is %s and not %s", i+1, got, m[1])
+	want := strings.Fields(`Moved NotOwner Overloaded CallCycle BatchTooLarge NotInEvent
+		UnknownClass UnknownMethod BadArgument Deadline Stopping Panic Aborted Constructor App
+		Internal Canceled Unreachable StorageFull Interrupted NotStored Quarantined Unauthenticated
+		Forbidden NewerState`)
+	for i, name := range want {
+		if got := codeName(actor.Code(i + 1)); got != name {
+			t.Errorf("code %d is %s and not %s", i+1, got, name)
 		}
+	}
+	if next := actor.Code(len(want) + 1); !strings.HasPrefix(next.String(), "code ") {
+		t.Errorf("add the code %q to codeNames, and to this test", next)
 	}
 }
 

@@ -128,17 +128,32 @@ func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 	if done {
 		return
 	}
-	switch {
-	case strings.HasPrefix(path, objectsPath) && (isUpgrade(r) ||
-		r.Method == http.MethodGet && strings.HasSuffix(path, "/")):
+	for _, route := range gatedRoutes {
+		if path == route.path ||
+			strings.HasSuffix(route.path, "/") && strings.HasPrefix(path, route.path) {
+			route.serve(h, w, r)
+			return
+		}
+	}
+	writeProblem(w, http.StatusNotFound,
+		refusal(actor.CodeUnknownMethod, "there is nothing at %.200q", r.URL.Path))
+}
+
+// gatedRoutes are for callers that the gate has admitted. A path that ends in a slash also matches
+// every path below it.
+var gatedRoutes = []struct {
+	path  string
+	serve func(*handler, http.ResponseWriter, *http.Request)
+}{
+	{objectsPath, (*handler).serveObject},
+	{"/v1/openapi.json", (*handler).serveOpenAPI},
+}
+
+func (h *handler) serveObject(w http.ResponseWriter, r *http.Request) {
+	if isUpgrade(r) || r.Method == http.MethodGet && strings.HasSuffix(r.URL.EscapedPath(), "/") {
 		h.connectTarget(w, r)
-	case strings.HasPrefix(path, objectsPath):
+	} else {
 		h.call(w, r)
-	case path == "/v1/openapi.json":
-		h.serveOpenAPI(w, r)
-	default:
-		writeProblem(w, http.StatusNotFound,
-			refusal(actor.CodeUnknownMethod, "there is nothing at %.200q", r.URL.Path))
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 // none is the name of a file before it is added, or after it is removed.
-const none = `/dev/null`
+const none = "/dev/null"
 
 // content returns a file of s with changes, or nil if there is none.
 func content(s *deploy.Sources, changed map[string][]byte, name string) []byte {

@@ -57,19 +57,29 @@ type Operation struct {
 // Handler serves all routes of the port.
 func (c *Config) Handler() http.Handler {
 	mux := http.NewServeMux() // a pattern with GET answers HEAD too, and 405 to the others
-	mux.Handle("GET /healthz", probe(c.Healthy))
-	mux.Handle("GET /readyz", probe(c.Ready))
-	mux.Handle("GET /metrics", promhttp.HandlerFor(c.Metrics,
-		promhttp.HandlerOpts{ErrorLog: c.quietLog(), MaxRequestsInFlight: scrapes}))
+	for pattern, h := range c.listRoutes() {
+		mux.Handle(pattern, h)
+	}
+	return mux
+}
+
+// listRoutes returns the handlers of the port by their patterns.
+func (c *Config) listRoutes() map[string]http.Handler {
+	routes := map[string]http.Handler{
+		"GET /healthz": probe(c.Healthy),
+		"GET /readyz":  probe(c.Ready),
+		"GET /metrics": promhttp.HandlerFor(c.Metrics,
+			promhttp.HandlerOpts{ErrorLog: c.quietLog(), MaxRequestsInFlight: scrapes}),
+	}
 	if c.Operations == nil { // a gateway has neither API nor console
-		return mux
+		return routes
 	}
 	pages := console.Handler()
-	mux.Handle("/v1/admin/{name}", c.guarded(c.api))
-	mux.Handle("GET "+console.Path, c.guarded(func(g *guard) http.Handler { return g.protect(pages) }))
-	mux.HandleFunc("GET /{$}", toConsole)
-	mux.HandleFunc("GET "+strings.TrimSuffix(console.Path, "/"), toConsole)
-	return mux
+	routes["/v1/admin/{name}"] = c.guarded(c.api)
+	routes["GET "+console.Path] = c.guarded(func(g *guard) http.Handler { return g.protect(pages) })
+	routes["GET /{$}"] = http.HandlerFunc(toConsole)
+	routes["GET "+strings.TrimSuffix(console.Path, "/")] = http.HandlerFunc(toConsole)
+	return routes
 }
 
 // quietLog logs at debug level, so that untrusted clients cannot flood the log.
