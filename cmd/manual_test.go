@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -30,15 +31,7 @@ func page(t *testing.T, name string) string {
 func TestManualWorks(t *testing.T) {
 	t.Parallel()
 	text := page(t, "README.md")
-	var section string
-	for _, name := range []string{"On several machines", "Growing and shrinking"} {
-		_, s, found := strings.Cut(text, "\n## "+name+"\n")
-		if !found {
-			t.Fatalf("README.md has no section %q", name)
-		}
-		s, _, _ = strings.Cut(s, "\n## ")
-		section += s
-	}
+	section := pagetest.FindPart(t, text, "cluster") + pagetest.FindPart(t, text, "resize")
 	commands := regexp.MustCompile(
 		`(?m)^    ringfence ([^#\n]*)(?:# (?:prints (\S+))?.*)?$`).FindAllStringSubmatch(section,
 		-1)
@@ -137,7 +130,7 @@ func TestManualOfOneNode(t *testing.T) {
 		commandsOf(t, "../actor/sqlite/README.md", "ringfence"))
 	_, export, _ := strings.Cut(page(t, "docs/export.md"), "```json\n")
 	export, _, _ = strings.Cut(export, "```")
-	metrics, admin := page(t, "docs/monitoring.md"), sourceOf(t, "../node/admin")
+	metrics := page(t, "docs/monitoring.md")
 	at, err := local.FreeAddrs(2)
 	if err != nil {
 		t.Fatal(err)
@@ -159,7 +152,7 @@ func TestManualOfOneNode(t *testing.T) {
 		case strings.HasSuffix(line, "/readyz"):
 			get(t, "http://"+args[0])
 		case strings.HasSuffix(line, "/metrics"):
-			checkMetrics(t, metrics, get(t, "http://"+args[0]), admin)
+			checkMetrics(t, metrics, get(t, "http://"+args[0]))
 		case strings.HasPrefix(line, "curl"):
 			body := get(t, "http://"+args[0])
 			if !json.Valid([]byte(body)) || strings.Contains(body, `"detail"`) {

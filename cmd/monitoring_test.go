@@ -19,7 +19,7 @@ import (
 // TestManualOfOneNode and TestGatewayProbes compare with what processes serve.
 func TestRulesAndDashboardNameWhatExists(t *testing.T) {
 	var series []string
-	for _, table := range tablesOf(t, page(t, "docs/monitoring.md"), "All metrics") {
+	for _, table := range tablesOf(t, page(t, "docs/monitoring.md"), "metrics") {
 		for _, row := range table[1:] {
 			name := strings.Trim(row[0], "`")
 			if row[1] == "histogram" {

@@ -2,9 +2,12 @@ package cmd
 
 import (
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -14,16 +17,18 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 )
 
 // These tests compare the tables of the manual with the code, in both directions. The one for the
-// limits links nothing, and is in node/internal/tree.
+// limits links nothing, and is in node/internal/tree. Those for operations and for declared metrics
+// are in node/admin.
 
-// tablesOf returns the tables of a section of a page, as rows of cells. Row 0 is the head.
-func tablesOf(t *testing.T, text, section string) (tables [][][]string) {
+// tablesOf returns the tables in a marked part of a page, as rows of cells. Row 0 is the head.
+func tablesOf(t *testing.T, text, marker string) (tables [][][]string) {
 	t.Helper()
-	_, text, _ = strings.Cut(text, "\n## "+section+"\n")
-	text, _, _ = strings.Cut(text, "\n## ")
+	text = pagetest.FindPart(t, text, marker)
 	for _, table := range regexp.MustCompile(`(?m)(^\|.*\n)+`).FindAllString(text, -1) {
 		var rows [][]string
 		for line := range strings.Lines(table) {
@@ -34,7 +39,7 @@ func tablesOf(t *testing.T, text, section string) (tables [][][]string) {
 		tables = append(tables, rows)
 	}
 	if len(tables) == 0 {
-		t.Fatalf("the section %q has no table", section)
+		t.Fatalf("the part %q has no table", marker)
 	}
 	return tables
 }
@@ -49,10 +54,10 @@ func spans(pattern, text string) (all []string) {
 
 const codeSpan = "`([^`]+)`"
 
-// firstColumn returns the code in the first cells of a section's tables.
-func firstColumn(t *testing.T, text, section, pattern string) (all []string) {
+// firstColumn returns the code in the first cells of a marked part's tables.
+func firstColumn(t *testing.T, text, marker, pattern string) (all []string) {
 	t.Helper()
-	for _, table := range tablesOf(t, text, section) {
+	for _, table := range tablesOf(t, text, marker) {
 		for _, row := range table[1:] {
 			all = append(all, spans(pattern, row[0])...)
 		}
@@ -101,14 +106,14 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 
 func TestReferenceHasEveryCommand(t *testing.T) {
 	sameSet(t, "command",
-		firstColumn(t, page(t, "docs/reference.md"), "Commands", "`([a-z]+(?: [a-z]+)?)[^`]*`"),
+		firstColumn(t, page(t, "docs/reference.md"), "commands", "`([a-z]+(?: [a-z]+)?)[^`]*`"),
 		slices.Collect(maps.Keys(userCommands(t))))
 }
 
 func TestReferenceHasEveryFlag(t *testing.T) {
 	commands := userCommands(t)
 	var documented, actual []string
-	for _, table := range tablesOf(t, page(t, "docs/reference.md"), "Flags") {
+	for _, table := range tablesOf(t, page(t, "docs/reference.md"), "flags") {
 		names := spans(codeSpan, table[0][0])
 		if strings.HasPrefix(table[0][0], "every command") { // its head names the exceptions
 			but := names
@@ -165,73 +170,95 @@ func isDefault(f *pflag.Flag, cell string) bool {
 	return cell == def
 }
 
-// sourceOf returns the Go files in and below a folder, without tests.
-func sourceOf(t *testing.T, dir string) string {
+// inspectCommands visits the syntax trees of this package and those below it, whatever their build
+// tags, without tests. It is for what a running program cannot list: its constants, and its calls
+// of os.Getenv.
+func inspectCommands(t *testing.T, visit func(ast.Node)) {
 	t.Helper()
-	var all strings.Builder
-	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if err == nil && strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
-			var b []byte
-			b, err = os.ReadFile(path)
-			all.Write(b)
+	err := filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
 		}
-		return err
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		for n := range ast.Preorder(file) {
+			visit(n)
+		}
+		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return all.String()
 }
 
-func TestReferenceHasEveryVariableAndExitCode(t *testing.T) {
-	text, source := page(t, "docs/reference.md"), sourceOf(t, ".")
-	sameSet(t, "variable", firstColumn(t, text, "Environment variables", codeSpan), slices.Concat(
-		spans(`"(RINGFENCE_[A-Z_]+)[="]`, source),
-		spans(`os\.(?:Getenv|LookupEnv)\("(\w+)"`, source),
-		[]string{"GOMEMLIMIT", "TMPDIR"})) // Go reads these
-	sameSet(t, "exit code", firstColumn(t, text, "Exit codes", `(\d+)`),
-		append(spans(`(?m)^\t[eE]xit[A-Z]\w* += (\d+)`, source), "0"))
-	sameSet(t, "GOGC", spans(`(\d+)`, spans("\\| `GOGC` \\|(.*)", text)[0]),
-		spans(`const gcPercent = (\d+)`, source))
+// findConstants returns the values of the constants whose names match a pattern.
+func findConstants(t *testing.T, pattern string) (values []string) {
+	t.Helper()
+	name := regexp.MustCompile(pattern)
+	inspectCommands(t, func(n ast.Node) {
+		if decl, ok := n.(*ast.GenDecl); ok && decl.Tok == token.CONST {
+			for _, spec := range decl.Specs {
+				spec := spec.(*ast.ValueSpec)
+				for i, value := range spec.Values {
+					if name.MatchString(spec.Names[i].Name) {
+						values = append(values, types.ExprString(value))
+					}
+				}
+			}
+		}
+	})
+	return values
 }
 
-func TestAdminAPIHasEveryOperation(t *testing.T) {
-	var served []string
-	for _, row := range spans(`(?m)^\t\t(\{name: ".*)`, sourceOf(t, "../node/admin")) {
-		if !strings.Contains(row, "msgpack: true") { // those are not served over HTTP
-			served = append(served, spans(`"(.+?)"`, row)[0])
+func TestReferenceHasEveryVariable(t *testing.T) {
+	used := []string{"GOMEMLIMIT", "TMPDIR"} // Go reads these
+	own := regexp.MustCompile(`^.(RINGFENCE_[A-Z_]+)(=|.$)`)
+	inspectCommands(t, func(n ast.Node) {
+		switch n := n.(type) {
+		case *ast.BasicLit:
+			if m := own.FindStringSubmatch(n.Value); m != nil {
+				used = append(used, m[1])
+			}
+		case *ast.CallExpr:
+			if f := types.ExprString(n.Fun); f == "os.Getenv" || f == "os.LookupEnv" {
+				if name, ok := n.Args[0].(*ast.BasicLit); ok {
+					used = append(used, name.Value[1:len(name.Value)-1])
+				}
+			}
+		}
+	})
+	text := page(t, "docs/reference.md")
+	documented := firstColumn(t, text, "variables", codeSpan)
+	sameSet(t, "variable", documented, used)
+	root := (&app{name: "ringfence"}).root()
+	for _, name := range documented {
+		if len(strays(root, []string{name + "=x"})) > 0 {
+			t.Errorf("the manual has %s, but commands warn that it has no effect", name)
 		}
 	}
-	sameSet(t, "operation", firstColumn(t, page(t, "docs/admin-api.md"), "Operations", codeSpan),
-		append(served, "call-as", "login", "logout"))
+	sameSet(t, "GOGC", spans(`(\d+)`, spans("\\| `GOGC` \\|(.*)", text)[0]),
+		findConstants(t, `^gcPercent$`))
+}
+
+func TestReferenceHasEveryExitCode(t *testing.T) {
+	sameSet(t, "exit code", firstColumn(t, page(t, "docs/reference.md"), "exit codes", `(\d+)`),
+		append(findConstants(t, `^[eE]xit[A-Z]`), "0"))
 }
 
 // checkMetrics compares the metrics of monitoring.md, and their types, with what a node has served.
-// source has the metrics that a healthy node leaves out.
-func checkMetrics(t *testing.T, text, served, source string) {
+// TestManualHasEveryMetric in node/admin covers those that a plain, healthy node leaves out.
+func checkMetrics(t *testing.T, text, served string) {
 	t.Helper()
-	actual := spans(`(?m)^# TYPE (ringfence_.*)`, served)
-	for _, name := range spans(`"(ringfence_\w+_total)"`, source) {
-		actual = append(actual, name+" counter")
-	}
-	for _, name := range spans(`gauge\("(gateway_\w+)"`, source) { // see TestGatewayProbes
-		actual = append(actual, "ringfence_"+name+" gauge")
-	}
-	for _, kind := range []string{"gauge", "counter"} { // see TestBackupDrill, TestOperating
-		for _, name := range spans(kind+`\("((?:backup|workers)_\w+)"`, source) {
-			actual = append(actual, "ringfence_"+name+" "+kind)
-		}
-	}
+	leftOut := regexp.MustCompile(`^ringfence_(gateway|backup|workers|member_messages)_`)
 	var documented []string
-	for _, table := range tablesOf(t, text, "All metrics") {
+	for _, table := range tablesOf(t, text, "metrics") {
 		for _, row := range table[1:] {
-			documented = append(documented, strings.Trim(row[0], "`")+" "+row[1])
+			if name := strings.Trim(row[0], "`"); !leftOut.MatchString(name) {
+				documented = append(documented, name+" "+row[1])
+			}
 		}
 	}
-	sameSet(t, "metric", documented, actual)
-	for _, name := range spans("`(ringfence_\\w+)`", text) {
-		if !slices.ContainsFunc(actual, func(m string) bool { return strings.HasPrefix(m, name+" ") }) {
-			t.Errorf("the manual names the unknown metric %s", name)
-		}
-	}
+	sameSet(t, "metric", documented, spans(`(?m)^# TYPE (ringfence_.*)`, served))
 }

@@ -11,13 +11,15 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 )
 
 // TestFirstCommands runs the README's command that starts nodes, and the call that it prints. A
 // SIGTERM ends only `go run`, and the cluster must end with it. The README's other commands install
 // this package, and run these tests.
 func TestFirstCommands(t *testing.T) {
-	intro, _, _ := strings.Cut(read(t, "../../README.md"), "\n## ")
+	intro := pagetest.FindPart(t, read(t, "../../README.md"), "first commands")
 	commands := command.FindAllStringSubmatch(regexp.MustCompile(`#.*`).ReplaceAllString(intro, ""),
 		-1)
 	if len(commands) != 3 ||

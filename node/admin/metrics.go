@@ -267,6 +267,7 @@ func (collector) Describe(to chan<- *prometheus.Desc) {
 	describe(to, factFigures)
 	describe(to, driverFigures)
 	describe(to, hostFigures)
+	describe(to, sqlFigures)
 	describe(to, storeFigures)
 	describe(to, diskFigures)
 	describe(to, backupFigures)

@@ -137,8 +137,8 @@ func TestPageCode(t *testing.T) {
 // node/README.md says.
 func TestReadingGuide(t *testing.T) {
 	pages, source := readPages(t)
-	_, guide, _ := strings.Cut(pages["node/README.md"], "\n## Reading the source\n")
-	guide, _, _ = strings.Cut(guide, "\n## ")
+	_, guide, _ := strings.Cut(pages["node/README.md"], "<!-- test: reading guide -->")
+	guide, _, _ = strings.Cut(guide, "<!-- end -->")
 	rows := regexp.MustCompile(
 		"(?m)^\\| `([a-z/]+)` \\| `(?:(\\w+)\\.)?(\\w+)` \\|").FindAllStringSubmatch(guide, -1)
 	if len(rows) == 0 {
