@@ -138,10 +138,12 @@ func Listen(ctx context.Context, flag, addr string) (net.Listener, error) {
 	return ln, nil
 }
 
-// Serve accepts connections until ctx ends. Then it closes all of them and waits for their
-// goroutines.
+// Serve accepts connections until ctx ends. Then it closes ln and all connections, and waits for
+// their goroutines. The address is free when Serve has returned.
 func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
-	stop := context.AfterFunc(ctx, func() { _ = ln.Close() })
+	closeListener := sync.OnceFunc(func() { _ = ln.Close() })
+	defer closeListener() // it waits for a call that is under way; a second ln.Close would not
+	stop := context.AfterFunc(ctx, closeListener)
 	defer stop()
 	var err error
 	for ctx.Err() == nil {

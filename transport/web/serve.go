@@ -51,7 +51,7 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 	}
 	from := &listener{Listener: ln, limits: lim, secure: secure != nil, open: map[*conn]struct{}{}}
 	stopped := make(chan error, 1)
-	stop := context.AfterFunc(ctx, func() {
+	shutDown := func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
 		defer cancel()
 		err := srv.Shutdown(ending)
@@ -63,7 +63,8 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 			from.sockets.wait(ending)
 		}
 		stopped <- err
-	})
+	}
+	stop := context.AfterFunc(ctx, shutDown)
 	addr := ln.Addr()
 	if ln = from; secure != nil {
 		ln = tls.NewListener(from, secure)
@@ -72,7 +73,8 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 	if !stop() {
 		return <-stopped
 	}
-	return fmt.Errorf("web port %s: %w", addr, err)
+	shutDown() // the listener has failed, but net/http would go on serving its connections
+	return errors.Join(fmt.Errorf("web port %s: %w", addr, err), <-stopped)
 }
 
 // sessions counts WebSockets until their objects have been told that they are closed.

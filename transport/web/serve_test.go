@@ -262,3 +262,31 @@ func TestRefusalBeforeContinue(t *testing.T) {
 		}
 	})
 }
+
+func TestConnectionsEndWhenTheListenerFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host, err := inmem.New(1).Host("10.1.0.1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer host.PowerOff()
+		ln, err := host.Listen("10.1.0.1:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		nc, err := host.Dial(t.Context(), "10.1.0.1:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, func() { _ = ln.Close() })
+		err = Serve(t.Context(), ln, nil, http.NotFoundHandler(), time.Second,
+			slog.New(slog.DiscardHandler))
+		if !errors.Is(err, net.ErrClosed) {
+			t.Errorf("Serve returns %v, want the listener's error", err)
+		}
+		_, _ = io.WriteString(nc, "GET / HTTP/1.0\r\n\r\n")
+		if b, _ := io.ReadAll(nc); len(b) > 0 {
+			t.Errorf("the port answers after Serve has returned: %q", b)
+		}
+	})
+}
