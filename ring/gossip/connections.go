@@ -50,6 +50,7 @@ type connected struct {
 	unknown *strangers
 	ctx     context.Context // ends with Shutdown
 	stop    context.CancelFunc
+	wg      sync.WaitGroup // of the goroutines that hold the listener or a connection
 
 	mu      sync.Mutex
 	senders map[string]chan []byte // by address
@@ -67,7 +68,7 @@ func OverConnections(c Connections) memberlist.NodeAwareTransport {
 		senders:     make(map[string]chan []byte),
 	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
-	go t.accept()
+	t.wg.Go(t.accept)
 	return t
 }
 
@@ -76,7 +77,7 @@ func (t *connected) accept() {
 		nc, err := t.Listener.Accept()
 		switch {
 		case err == nil:
-			go t.serve(nc)
+			t.wg.Go(func() { t.serve(nc) })
 		case errors.Is(err, net.ErrClosed):
 			return
 		default: // probably there are no file descriptors left
@@ -199,11 +200,14 @@ func (t *connected) WriteToAddress(b []byte, a memberlist.Address) (time.Time, e
 	framed = append(framed, b...)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.ctx.Err() != nil {
+		return time.Now(), nil // lost
+	}
 	queue := t.senders[a.Addr]
 	if queue == nil {
 		queue = make(chan []byte, packetsMost)
 		t.senders[a.Addr] = queue
-		go t.send(a.Addr, queue)
+		t.wg.Go(func() { t.send(a.Addr, queue) })
 	}
 	select {
 	case queue <- framed:
@@ -299,9 +303,13 @@ func (t *connected) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error)
 	return nil, 0, fmt.Errorf("gossip: cannot advertise %q: invalid address", ip)
 }
 
-// Shutdown may be called more than once.
+// Shutdown closes the listener and the connections, except for streams that memberlist has taken,
+// and waits for their goroutines. It may be called more than once.
 func (t *connected) Shutdown() error {
+	t.mu.Lock() // no sender starts after this
 	t.stop()
+	t.mu.Unlock()
 	_ = t.Listener.Close()
+	t.wg.Wait()
 	return nil
 }

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"sync"
@@ -34,7 +35,9 @@ type gated struct {
 	streams chan net.Conn
 	serving chan struct{} // semaphore: one slot per stream being served
 	unknown *strangers
-	done    chan struct{}
+	ctx     context.Context // ends with Shutdown
+	stop    context.CancelFunc
+	wg      sync.WaitGroup // of pass and serve
 }
 
 // served is a stream that frees its slot when it is closed.
@@ -81,9 +84,9 @@ func newGated(mc *memberlist.Config, gate Gate, log *slog.Logger) (*gated, error
 		streams:      make(chan net.Conn),
 		serving:      make(chan struct{}, streamsMost),
 		unknown:      newStrangers(log),
-		done:         make(chan struct{}),
 	}
-	go t.pass()
+	t.ctx, t.stop = context.WithCancel(context.Background())
+	t.wg.Go(t.pass)
 	return t, nil
 }
 
@@ -97,12 +100,12 @@ func (t *gated) pass() {
 			}
 			select {
 			case t.packets <- p:
-			case <-t.done:
+			case <-t.ctx.Done():
 				return
 			}
 		case nc := <-t.NetTransport.StreamCh():
-			go t.serve(nc)
-		case <-t.done:
+			t.wg.Go(func() { t.serve(nc) })
+		case <-t.ctx.Done():
 			return
 		}
 	}
@@ -117,21 +120,24 @@ func (t *gated) serve(raw net.Conn) {
 	}
 	defer leave()
 	behind := t.gate.Conn(raw)
+	defer context.AfterFunc(t.ctx, func() { _ = behind.Close() })()
 	nc, err := begun(behind)
 	if err != nil {
-		t.unknown.refused(behind, err)
+		if t.ctx.Err() == nil {
+			t.unknown.refused(behind, err)
+		}
 		_ = behind.Close()
 		return
 	}
 	select {
 	case t.serving <- struct{}{}:
-	case <-t.done:
+	case <-t.ctx.Done():
 		_ = nc.Close()
 		return
 	}
 	select {
 	case t.streams <- served{nc, sync.OnceFunc(func() { <-t.serving })}:
-	case <-t.done:
+	case <-t.ctx.Done():
 		_ = nc.Close()
 	}
 }
@@ -164,8 +170,10 @@ func (t *gated) DialAddressTimeout(a memberlist.Address, timeout time.Duration) 
 	return t.gate.Conn(nc), nil
 }
 
+// Shutdown closes the ports, and the streams that memberlist has not taken.
 func (t *gated) Shutdown() error {
 	err := t.NetTransport.Shutdown()
-	close(t.done)
+	t.stop()
+	t.wg.Wait()
 	return err
 }
