@@ -46,8 +46,8 @@ func (g *Group) clampCommit(m *raftpb.Message) {
 	if m.GetTerm() == g.matched.term {
 		sure = g.matched.index
 	}
-	if last, err := g.cfg.Storage.LastIndex(); m.GetCommit() > sure &&
-		(err != nil || m.GetCommit() <= last) {
+	// Entries that are not stored yet count too: Raft would commit them.
+	if m.GetCommit() > sure && (m.GetCommit() <= g.last || g.unstored.stepped) {
 		m.Commit = &sure
 	}
 }

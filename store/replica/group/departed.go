@@ -71,6 +71,9 @@ func (g *Group) learnCommitted(p Ping) {
 		p.Number <= st.HardState.GetCommit() {
 		return
 	}
+	if g.unstored.mayReplace() {
+		return // Raft might commit another entry at that index; the next campaign repeats the ping
+	}
 	if last, err := g.cfg.Storage.LastIndex(); err != nil || p.Number > last {
 		return
 	}

@@ -70,7 +70,7 @@ type Config struct {
 
 // Group is the protocol core of one replica. It is a state machine: no method blocks, reads a clock
 // or starts a goroutine. Call all methods from one goroutine, and then call Ready for the work that
-// follows.
+// follows. Several inputs may share one Ready.
 type Group struct {
 	cfg   Config
 	rn    *raft.RawNode
@@ -92,6 +92,7 @@ type Group struct {
 	matched  matched // see clampCommit
 	round    Round   // the latest that was marked or lifted
 
+	unstored  unstored
 	heardTick int // tick at which the leader was last heard
 
 	last    uint64 // index of the log's last entry, stored or not yet
@@ -175,14 +176,15 @@ func (g *Group) Tick(now time.Duration) {
 	g.ticks++
 	g.unhold()
 	g.tickRaft()
-	if g.leader != 0 && g.lead == nil && g.ticks-g.heardTick >= g.cfg.Timing.ElectionTicks {
+	if g.leader != 0 && g.lead == nil && g.ticks-g.heardTick >= g.cfg.Timing.ElectionTicks &&
+		!g.leaderChanged() {
 		// Raft forgets a silent leader only when it campaigns, and a learner never campaigns. It
 		// would go on naming a dead leader to callers, and would not accept from others what is
 		// committed (see learnCommitted).
 		_ = g.rn.ForgetLeader()
 	}
 	if g.cfg.Preferred && g.leader == 0 && g.ticks < 2*g.cfg.Timing.ElectionTicks &&
-		g.ticks%g.cfg.Timing.HeartbeatTicks == 0 {
+		g.ticks%g.cfg.Timing.HeartbeatTicks == 0 && !g.leaderChanged() {
 		g.Campaign()
 	}
 	if g.lead != nil {
@@ -196,7 +198,7 @@ func (g *Group) tickRaft() {
 	switch {
 	case g.cfg.Abstain && g.lead == nil:
 	case g.lead != nil && !g.inStep():
-	case g.lead == nil && (g.stalled || g.promised() && !mutCampaignWhilePromised()):
+	case (g.stalled || g.promised() && !mutCampaignWhilePromised()) && !g.stillLeads():
 		g.rn.TickQuiesced()
 	default:
 		g.rn.Tick()
@@ -234,6 +236,9 @@ func (g *Group) Step(now time.Duration, m *raftpb.Message) {
 		g.heardTick = g.ticks
 	}
 	g.clampCommit(m)
+	if m.GetType() == raftpb.MsgApp && len(m.GetEntries()) > 0 {
+		g.unstored.stepped = true
+	}
 	if l := g.lead; l != nil && m.GetTerm() == l.term {
 		switch m.GetType() {
 		case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
@@ -331,6 +336,9 @@ func (g *Group) Err() error { return g.failed }
 // send.
 func (g *Group) AppendDone(now time.Duration, m *raftpb.Message, send func(*raftpb.Message)) {
 	g.now = now
+	if m == g.unstored.rewrite {
+		g.unstored.rewrite = nil
+	}
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		g.installed(s)
 	}
@@ -402,6 +410,7 @@ func (g *Group) Ready() *Output {
 	for g.failed == nil && g.rn.HasReady() {
 		g.handleReady(g.rn.Ready())
 	}
+	g.unstored.stepped = false
 	g.out.Lost = append(g.out.Lost, g.lost...)
 	g.out.Events = append(g.out.Events, g.events...)
 	for _, p := range g.pings {
@@ -438,6 +447,9 @@ func (g *Group) handleReady(rd raft.Ready) {
 			g.out.Append = append(g.out.Append, m)
 			g.noteMatched(m)
 			for _, e := range m.GetEntries() {
+				if e.GetIndex() <= g.last {
+					g.unstored.rewrite = m
+				}
 				g.last = e.GetIndex()
 				if e.GetType() != raftpb.EntryNormal {
 					g.lastConf = e.GetIndex()

@@ -305,6 +305,9 @@ func (g *Group) Confirm(t shard.Token, n uint64) {
 }
 
 func (g *Group) sendRound() {
+	if !g.stillLeads() {
+		return // the next Ready ends the token, and the round with it
+	}
 	l := g.lead
 	l.attempt++
 	l.round.tick = g.ticks
@@ -339,7 +342,7 @@ const HandedOver = "handed over"
 // timeouts this replica does not acquire again.
 func (g *Group) HandOver(to ring.ReplicaID) bool {
 	l := g.lead
-	if l == nil || l.state != open {
+	if !g.stillLeads() || l.state != open {
 		return false
 	}
 	for len(l.queue) > 0 && l.state == open {
@@ -360,17 +363,18 @@ func (g *Group) HandOver(to ring.ReplicaID) bool {
 // leadership.
 func (g *Group) released() {
 	if l := g.lead; l != nil && l.transferTo != 0 {
-		g.zeroLease()
-		g.rn.TransferLeader(uint64(l.transferTo))
+		g.TransferLeader(l.transferTo)
 		l.transferTo = 0
 	}
 }
 
 // TransferLeader passes leadership without a release, as an operator or a test may force it. If
-// Raft drops batches meanwhile, the token ends.
+// Raft drops batches meanwhile, the token ends. It does nothing unless this replica leads.
 func (g *Group) TransferLeader(to ring.ReplicaID) {
-	g.zeroLease()
-	g.rn.TransferLeader(uint64(to))
+	if g.stillLeads() {
+		g.zeroLease()
+		g.rn.TransferLeader(uint64(to))
+	}
 }
 
 // quorumHeard returns the latest moment such that a majority has been heard at it or later. While

@@ -21,6 +21,7 @@ var Mutant struct {
 	StaleTarget          bool // a leader proposes a change for a ring older than the fence's
 	ReadOnlyLease        bool // uses Raft's own lease and no confirming rounds
 	Forwarding           bool // Raft forwards a former leader's proposals to the new one
+	StaleRole            bool // a replaced leader acts as one until the next Ready
 
 	ForgetsPromises    bool // no quiet time after a start
 	PromiseWithoutTerm bool // promises to any replica that asks
@@ -53,6 +54,7 @@ func mutStaleEpoch() bool           { return Mutant.StaleEpoch }
 func mutStaleTarget() bool          { return Mutant.StaleTarget }
 func mutConfWithoutEpoch() bool     { return Mutant.ConfWithoutEpoch }
 
+func mutStaleRole() bool  { return Mutant.StaleRole }
 func mutForwarding() bool { return Mutant.Forwarding }
 
 func readOnlyOption() raft.ReadOnlyOption {

@@ -291,7 +291,12 @@ const askMemory = 32
 // because a learner that abstains or is about to stop must not get a vote.
 func (g *Group) requestPromises() {
 	l := g.lead
-	if l == nil || g.rn.BasicStatus().LeadTransferee != 0 {
+	if l == nil {
+		return
+	}
+	// Raft forgets the transfer as soon as it hears of the successor's term. A request after that
+	// would get promises that the waiver does not lift, and hold up the successor's election.
+	if st := g.rn.BasicStatus(); st.LeadTransferee != 0 || st.HardState.GetTerm() != l.term {
 		return
 	}
 	l.asked++ // l.until remains valid: it depends on replies only
