@@ -1,8 +1,8 @@
 #!/bin/sh
-# check.sh [CHECKOUT]   checks that everything that worked with 74cef54 and d2ba972 (0.1.0) works with
-# this checkout (default: the one that this file is in): programs and their tests, the command line,
-# data directories and exports. It uses the ports 25000 to 25399, so a second run on this machine
-# waits for the first.
+# check.sh [CHECKOUT]   checks that everything that worked with 74cef54, d2ba972 (0.1.0) and dd68c7d
+# (0.2.0) works with this checkout (default: the one that this file is in): programs and their
+# tests, the command line, data directories, a backup and exports. It uses the ports 25000 to 25399,
+# so a second run on this machine waits for the first.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 main=$(cd "${1:-$here/../..}" && pwd)
@@ -15,8 +15,14 @@ cd "$work/compat"
 go mod edit -replace "github.com/ringfence/ringfence=$main"
 export GOFLAGS="${GOFLAGS:-} -mod=mod"
 go vet ./...
-go test ./...
-go build -ldflags=-w -o "$work/" github.com/ringfence/ringfence/cmd/ringfence ./vault ./archive
-./cli.sh "$work/ringfence" 9>&-
-data/open.sh "$work/vault" 9>&-
-data/d2ba972.py "$work/archive" 9>&-
+go test -vet=off ./...
+go build -ldflags=-w -o "$work/" github.com/ringfence/ringfence/cmd/ringfence \
+  ./vault ./archive ./depot
+
+# The scripts mostly wait for nodes, and each has its own ports, so two run at a time.
+{ data/dd68c7d.py "$work/depot" && data/dd68c7d_cli.py "$work/ringfence" "$work/depot"; } 9>&- &
+code=0
+{ ./cli.sh "$work/ringfence" && data/open.sh "$work/vault" &&
+  data/d2ba972.py "$work/archive"; } 9>&- || code=1
+wait $! || code=1
+exit "$code"
