@@ -8,8 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // runBinary runs another program than this one, which must succeed, and returns its output.
@@ -27,8 +25,11 @@ func runBinary(t *testing.T, binary, stdin string, args ...string) string {
 
 // TestUpgradeOfBackups lets the commands of each version work against the nodes of the other.
 func TestUpgradeOfBackups(t *testing.T) {
-	slowtest.Only(t)
-	older, newer := buildRevision(t, *upgradeFrom), buildProgram(t, checkout(t))
+	runUpgrades(t, anyRevision, testUpgradeOfBackups)
+}
+
+func testUpgradeOfBackups(t *testing.T, rev string) {
+	older, newer := buildRevision(t, rev), buildProgram(t, checkout(t))
 	export := `{"object":"Map/large","next":"b","alarm":{"at":"2100-01-01T00:00:00Z"},` +
 		`"storage":[{"key":"a","value":"` + strings.Repeat("x", 2<<20-8) + `"}]}` + "\n" +
 		`{"object":"Map/large","part":true,"storage":[{"key":"b","value":1}]}` + "\n" +
@@ -56,8 +57,11 @@ func TestUpgradeOfBackups(t *testing.T) {
 // TestUpgradeDropsLateRequests halts the node that an older command is talking to. The command goes
 // on with the next one, and ends. What the first node has received must not run when it wakes up.
 func TestUpgradeDropsLateRequests(t *testing.T) {
-	slowtest.Only(t)
-	older := buildRevision(t, *upgradeFrom)
+	runUpgrades(t, anyRevision, testUpgradeDropsLateRequests)
+}
+
+func testUpgradeDropsLateRequests(t *testing.T, rev string) {
+	older := buildRevision(t, rev)
 	nodes := startNodes(t, 3, "--shards", "6", "--timing", "slow")
 	stored := func() string {
 		o := runProgram(t, "objects", "Gone", "--server", nodes[1].listen)

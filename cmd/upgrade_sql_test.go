@@ -6,14 +6,16 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestUpgradeKeepsOldDatabaseForm: a new database is one that 0.1.0 reads, until the last member is
 // updated. Then it stays as it is.
 func TestUpgradeKeepsOldDatabaseForm(t *testing.T) {
-	slowtest.Only(t)
-	nodes := startNodesOf(t, buildRevision(t, *upgradeFrom), 3, "--shards", "6", "--timing", "slow")
+	runUpgrades(t, beforeRelease(release020), testUpgradeKeepsOldDatabaseForm)
+}
+
+func testUpgradeKeepsOldDatabaseForm(t *testing.T, rev string) {
+	nodes := startNodesOf(t, buildRevision(t, rev), 3, "--shards", "6", "--timing", "slow")
 	update := func(n *nodeProcess) {
 		n.terminate(t)
 		n.binary = ""

@@ -1,32 +1,19 @@
 package cmd
 
 import (
-	"archive/tar"
 	"bytes"
-	"errors"
 	"flag"
-	"fmt"
-	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-var (
-	upgradeFrom = flag.String("upgrade.from", "d2ba972", // 0.1.0
-		"the revision whose binary TestUpgrade begins with: an ancestor of HEAD")
-	upgradeMay = flag.Bool(
-		"upgrade.refused", false,
-		"the versions differ in a format: take it for right that a node of the newer one refuses the older one's data by name",
-	)
-)
+var upgradeMay = flag.Bool("upgrade.refused", false,
+	"the versions differ in a format: allow the newer one to refuse the older one's data by name")
 
 // TestUpgrade replaces an older program by a newer one, node by node and under load, and then goes
 // back to the older one. The older one is built from a revision, the newer one from the current
@@ -34,8 +21,11 @@ var (
 // other's data, it must name the format and leave the data alone, so that the node can go on with
 // the other version. Going back, this is always allowed; going forward, only with -upgrade.refused.
 func TestUpgrade(t *testing.T) {
-	slowtest.Only(t)
-	older, newer := buildRevision(t, *upgradeFrom), buildProgram(t, checkout(t))
+	runUpgrades(t, anyRevision, testUpgrade)
+}
+
+func testUpgrade(t *testing.T, rev string) {
+	older, newer := buildRevision(t, rev), buildProgram(t, checkout(t))
 	nodes := startNodesOf(t, older, 3)
 	h := newHistory(t, nodes)
 	h.waitForMore(t, 3*killCounters, "with all nodes of the older version")
@@ -63,7 +53,7 @@ func TestUpgrade(t *testing.T) {
 		}
 	}
 	if refused == "" {
-		t.Logf("both ways, from %s and back", *upgradeFrom)
+		t.Logf("both ways, from %s and back", rev)
 	}
 }
 
@@ -159,91 +149,4 @@ func TestOtherFormat(t *testing.T) {
 	write(mine)
 	n.start(t)
 	n.waitServing(t)
-}
-
-// checkout returns the top directory of the git checkout that this test is in.
-func checkout(t *testing.T) string {
-	t.Helper()
-	top, err := git(".", "rev-parse", "--show-toplevel")
-	if err != nil {
-		t.Fatalf("-upgrade.from needs a git checkout of this module, and here is none: %v", err)
-	}
-	return strings.TrimSpace(string(top))
-}
-
-// buildRevision builds the program from a revision.
-func buildRevision(t *testing.T, rev string) string {
-	t.Helper()
-	top := checkout(t)
-	commit, err := git(top, "rev-parse", "--verify", "--quiet", "--end-of-options", rev+"^{commit}")
-	if err != nil {
-		t.Fatalf(
-			"-upgrade.from=%s: there is no such commit in %s: a first commit has none before it, and a shallow clone not all of them: %v",
-			rev, top, err,
-		)
-	}
-	id := strings.TrimSpace(string(commit))
-	if _, err := git(top, "merge-base", "--is-ancestor", id, "HEAD"); err != nil {
-		t.Fatalf("-upgrade.from=%s: %s is no ancestor of what is checked out: %v", rev, id, err)
-	}
-	archive, err := git(top, "archive", "--format=tar", id)
-	if err != nil {
-		t.Fatalf("-upgrade.from=%s: its files cannot be had: %v", rev, err)
-	}
-	dir := t.TempDir()
-	if err := extract(dir, archive); err != nil {
-		t.Fatalf("-upgrade.from=%s: %v", rev, err)
-	}
-	t.Logf("the older version is %s", id)
-	return buildProgram(t, dir)
-}
-
-// buildProgram builds the stock binary of a tree.
-func buildProgram(t *testing.T, tree string) string {
-	t.Helper()
-	binary := filepath.Join(t.TempDir(), "ringfence")
-	c := exec.Command("go", "build", "-o", binary, "./cmd/ringfence")
-	c.Dir = tree
-	if out, err := c.CombinedOutput(); err != nil {
-		t.Fatalf("go build in %s: %v\n%s", tree, err, out)
-	}
-	return binary
-}
-
-// git runs a command in a directory and returns what it printed.
-func git(dir string, args ...string) ([]byte, error) {
-	c := exec.Command("git", args...)
-	c.Dir = dir
-	out, err := c.Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && len(exit.Stderr) > 0 {
-		err = fmt.Errorf("git %s: %w: %s", args[0], err, bytes.TrimSpace(exit.Stderr))
-	}
-	return out, err
-}
-
-// extract writes the files of an archive into a directory.
-func extract(dir string, archive []byte) error {
-	for r := tar.NewReader(bytes.NewReader(archive)); ; {
-		h, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		name := filepath.Join(dir, h.Name)
-		switch h.Typeflag {
-		case tar.TypeDir:
-			err = os.MkdirAll(name, 0o755)
-		case tar.TypeReg:
-			var b []byte
-			if b, err = io.ReadAll(r); err == nil {
-				err = errors.Join(os.MkdirAll(filepath.Dir(name), 0o755),
-					os.WriteFile(name, b, 0o644))
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Post increments a counter by a message.
@@ -16,8 +15,11 @@ func (r *relay) Post(ctx context.Context, counter string) error {
 
 // TestUpgradeRefusesMessagesBesideAnOldNode: a node of 0.1.0 would never deliver them.
 func TestUpgradeRefusesMessagesBesideAnOldNode(t *testing.T) {
-	slowtest.Only(t)
-	nodes := startNodesOf(t, buildRevision(t, *upgradeFrom), 3, "--shards", "6", "--timing", "slow")
+	runUpgrades(t, beforeRelease(release020), testUpgradeRefusesMessagesBesideAnOldNode)
+}
+
+func testUpgradeRefusesMessagesBesideAnOldNode(t *testing.T, rev string) {
+	nodes := startNodesOf(t, buildRevision(t, rev), 3, "--shards", "6", "--timing", "slow")
 	update := func(n *nodeProcess) {
 		n.terminate(t)
 		n.binary = ""

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const vaultSecret, vaultMark = "sk-live-Zq81x-never-shown", "only-in-the-code"
@@ -34,8 +33,11 @@ var vaultProject = map[string]string{
 // TestUpgradeWithWorkers brings Workers to a cluster of 0.1.0. Its commands and gateways then call
 // JavaScript, and get neither code nor secrets, although they know no rule against that.
 func TestUpgradeWithWorkers(t *testing.T) {
-	slowtest.Only(t)
-	older, newer := buildRevision(t, *upgradeFrom), buildProgram(t, checkout(t))
+	runUpgrades(t, beforeRelease(release020), testUpgradeWithWorkers)
+}
+
+func testUpgradeWithWorkers(t *testing.T, rev string) {
+	older, newer := buildRevision(t, rev), buildProgram(t, checkout(t))
 	must := func(err error) {
 		t.Helper()
 		if err != nil {

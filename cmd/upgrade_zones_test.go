@@ -6,14 +6,16 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestUpgradeWithZones updates a cluster and gives it zones in the same restarts, and takes two
-// nodes back. Older nodes and commands must ignore the zones in all that they receive.
+// nodes back. Nodes and commands of 0.1.0 must ignore the zones in all that they receive.
 func TestUpgradeWithZones(t *testing.T) {
-	slowtest.Only(t)
-	older := buildRevision(t, *upgradeFrom)
+	runUpgrades(t, anyRevision, testUpgradeWithZones)
+}
+
+func testUpgradeWithZones(t *testing.T, rev string) {
+	older := buildRevision(t, rev)
 	nodes := startNodesOf(t, older, 3, "--timing", "slow", "--shards", "8")
 	h := newHistory(t, nodes)
 	restart := func(n *nodeProcess, binary string, args []string) {

@@ -1,0 +1,233 @@
+package cmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+// TestUpgradeKeepsWorkRunning upgrades a cluster with a Worker, messages, flows and a backup node
+// by node, and rolls it back. Each restart meets waiting flows and messages in flight. Each mix of
+// versions takes a deployment and creates a restore point. Both versions restore the backup.
+func TestUpgradeKeepsWorkRunning(t *testing.T) {
+	runUpgrades(t, sinceRelease(release020), testUpgradeKeepsWorkRunning)
+}
+
+func testUpgradeKeepsWorkRunning(t *testing.T, rev string) {
+	source := filepath.Join(checkout(t), ".ci", "compat", "depot")
+	main, worker := filepath.Join(source, "main.go"), filepath.Join(source, "worker")
+	older, newer := buildMain(t, unpackRevision(t, rev), main), buildMain(t, checkout(t), main)
+	backup := t.TempDir()
+	nodes := startNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--workers",
+		"--backup", backup)
+	d := dialDepot(t, nodes)
+	d.runCommand(older, "", "deploy", worker)
+	d.call("Box", "kept", "fill", "kept", nil)
+	gateways := []string{d.startGateway(older), d.startGateway(newer)}
+
+	var points []string
+	for round, binary := range []string{newer, newer, newer, older, older, older} {
+		d.startFlows(round)
+		n := nodes[round%len(nodes)]
+		d.runUnderLoad(round, func() {
+			n.terminate(t)
+			n.binary = binary
+			n.start(t)
+			n.waitServing(t)
+			awaitStatus(t, ops.At(d.cl, n.listen),
+				func(s *ops.Status) bool { return s.Tolerates == 1 })
+		})
+		command, secret := []string{newer, older}[round%2], fmt.Sprint("secret-", round)
+		d.runCommand(command, secret, "secret", "put", "WORD", "--name", "depot")
+		d.runCommand(command, "", "deploy", worker)
+		for _, gateway := range gateways {
+			awaitPageText(t, gateway+"/env", secret)
+		}
+		points = append(points, strings.TrimSpace(d.runCommand(command, "", "backup", "now")))
+		d.finishFlows(round)
+		d.checkBox()
+	}
+	for _, n := range nodes {
+		n.kill(t)
+	}
+
+	// Two versions wrote the restore point of round 1, and only the newer one that of round 2.
+	for round, binary := range map[int]string{1: newer, 2: older} {
+		runBinary(t, binary, "", "backup", "verify", backup)
+		d := restoreDepot(t, binary, backup, points[round])
+		d.finishFlows(round)
+		d.checkBox()
+	}
+}
+
+// depot is a client of a cluster that runs .ci/compat/depot, a program of 0.2.0.
+type depot struct {
+	t       *testing.T
+	cl      *client.Client
+	servers string
+}
+
+// depotObjects is how many objects of each kind a round uses: enough for each node to own some.
+const depotObjects = 12
+
+func dialDepot(t *testing.T, nodes []*nodeProcess) *depot {
+	t.Helper()
+	var servers []string
+	for _, n := range nodes {
+		servers = append(servers, n.listen)
+	}
+	cl, err := client.Dial(t.Context(), servers, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		cl.Close()
+		for _, n := range nodes {
+			if t.Failed() || strings.Contains(n.err.String(), "panic") {
+				t.Errorf("node %d, stderr:\n%s", n.number, n.err)
+			}
+		}
+	})
+	return &depot{t, cl, strings.Join(servers, ",")}
+}
+
+// restoreDepot starts a single node from a restore point.
+func restoreDepot(t *testing.T, binary, backup, point string) *depot {
+	t.Helper()
+	data := filepath.Join(t.TempDir(), "restored")
+	runBinary(t, binary, "", "restore", "--data", data, "--from", backup, "--at", point)
+	return dialDepot(t, startNodesOf(t, binary, 1, "--data", data, "--shards", "6", "--timing",
+		"slow", "--workers"))
+}
+
+func (d *depot) runCommand(binary, stdin string, args ...string) string {
+	d.t.Helper()
+	return runBinary(d.t, binary, stdin, append(args, "--server", d.servers)...)
+}
+
+// call makes a call that must succeed.
+func (d *depot) call(class, key, method string, arg, result any) {
+	d.t.Helper()
+	ctx, cancel := context.WithTimeout(d.t.Context(), time.Minute)
+	defer cancel()
+	if err := d.cl.Object(class, key).Call(ctx, method, arg, result); err != nil {
+		d.t.Errorf("%s %s: %v", actor.ID{Class: class, Key: key}, method, err)
+	}
+}
+
+// startGateway returns the URL of a new gateway that serves the Worker.
+func (d *depot) startGateway(binary string) string {
+	d.t.Helper()
+	at, err := local.FreeAddrs(1)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	gateway := &nodeProcess{binary: binary, err: newLines(),
+		args: []string{"gateway", "--server", d.servers, "--workers", "--web", at[0].Listen}}
+	gateway.start(d.t)
+	url := "http://" + at[0].Listen
+	awaitPageText(d.t, url+"/env", "a text module")
+	return url
+}
+
+func awaitPageText(t *testing.T, url, want string) {
+	t.Helper()
+	eventually(t, url+" shows "+want, func() bool {
+		r, err := (&http.Client{Timeout: 20 * time.Second}).Get(url)
+		if err != nil {
+			return false
+		}
+		defer r.Body.Close()
+		body, err := io.ReadAll(r.Body)
+		return err == nil && strings.Contains(string(body), want)
+	})
+}
+
+// runUnderLoad sends messages and calls JavaScript while change runs. Each call must take effect
+// once, and each message and reply must arrive once and in order.
+func (d *depot) runUnderLoad(round int, change func()) {
+	key := func(i int) string { return fmt.Sprint(round, "-", i) }
+	posts := 0
+	ctx, stop := context.WithCancel(d.t.Context())
+	var load sync.WaitGroup
+	defer load.Wait()
+	defer stop()
+	load.Go(func() {
+		for ; (posts == 0 || ctx.Err() == nil) && !d.t.Failed(); posts++ {
+			for i := range depotObjects {
+				d.call("Shelf", "from-"+key(i), "Post", "to-"+key(i), nil)
+				var count int
+				if d.call("depot_Counter", key(i), "add", 1, &count); count != posts+1 {
+					d.t.Errorf("counter %s is %d after %d calls", key(i), count, posts+1)
+				}
+			}
+		}
+	})
+	change()
+	stop()
+	load.Wait()
+	for i := range depotObjects {
+		d.awaitLog("to-"+key(i), posts, "early", "größe", "last", "no reply")
+		d.awaitLog("from-"+key(i), posts, "t0 early", "t1 größe", "t2 refused", "t3 last")
+	}
+	d.t.Logf("round %d: %d calls of Post, and as many of JavaScript", round, posts*depotObjects)
+}
+
+// awaitLog waits until the log of a shelf consists of the lines, repeated so many times.
+func (d *depot) awaitLog(shelf string, times int, lines ...string) {
+	d.t.Helper()
+	var got []string
+	want := slices.Repeat(lines, times)
+	eventually(d.t, fmt.Sprintf("Shelf/%s has %d lines", shelf, len(want)), func() bool {
+		d.call("Shelf", shelf, "Log", nil, &got)
+		return len(got) >= len(want) || d.t.Failed()
+	})
+	if !slices.Equal(got, want) {
+		d.t.Fatalf("Shelf/%s has %q, want %d times %q", shelf, got, times, lines)
+	}
+}
+
+// startFlows starts flows that store some steps, and then wait for signals.
+func (d *depot) startFlows(round int) {
+	for i := range depotObjects {
+		d.call("Shipment", fmt.Sprint(round, "-", i), "Start", "wait", nil)
+	}
+	d.awaitLog("wait", depotObjects, "began []")
+	d.call("Shelf", "wait", "Clear", nil, nil)
+}
+
+// finishFlows signals those flows. Each must end once, without repeating a stored step.
+func (d *depot) finishFlows(round int) {
+	for i := range depotObjects {
+		for _, name := range []string{"first", "second"} {
+			d.call("Shipment", fmt.Sprint(round, "-", i), "Signal",
+				map[string]string{"Name": name, "Value": name}, nil)
+		}
+	}
+	d.awaitLog("wait", depotObjects, "ended [new false true 3 firstsecond]")
+	d.call("Shelf", "wait", "Clear", nil, nil)
+}
+
+// checkBox reads the values, rows and alarm that JavaScript stored before the upgrade.
+func (d *depot) checkBox() {
+	d.t.Helper()
+	var box map[string]any
+	d.call("Box", "kept", "read", nil, &box)
+	const want = "map[alarm:true differ:[] keys:18 label:kept " +
+		"rows:[[1 kept 0.25 [0 255]] [4294967296 <nil> <nil> <nil>]]]"
+	if got := fmt.Sprint(box); got != want {
+		d.t.Errorf("Box/kept has %s, want %s", got, want)
+	}
+}
