@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -61,9 +62,9 @@ func TestFirstProgramInstalled(t *testing.T) {
 	machine := "file://" + strings.TrimSpace(shell(t, ".", nil, "go env GOMODCACHE")) +
 		"/cache/download"
 	repo := filepath.Join(t.TempDir(), "ringfence.git")
-	// Each run needs a new version, because go never fetches one twice.
+	// The repository has no tag: the README's lines must work without one.
 	shell(t, "../..", []string{"GIT_DIR=" + repo, "GIT_WORK_TREE=."},
-		"git init -q && git add -A && git -c user.name=t -c user.email=t@example.com commit -qm t && git tag v0.0.$(date +%s)")
+		"git init -q && git add -A && git -c user.name=t -c user.email=t@example.com commit -qm t")
 	// The directory is always the same, so that the next run can use what this one compiled.
 	cache, err := filepath.Abs("../../.cache/modules")
 	if err != nil {
@@ -96,9 +97,7 @@ var (
 )
 
 func firstProgram(t *testing.T, env []string, get func(t *testing.T, dir string)) {
-	_, section, _ := strings.Cut(read(t, "../../README.md"), "\n## A first program in Go\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	follow(t, section, 1, 5, env, get)
+	follow(t, pagetest.FindPart(t, read(t, "../../README.md"), "first program"), 1, 5, env, get)
 }
 
 // follow writes the files of a page into an empty directory and runs its commands there, in their
