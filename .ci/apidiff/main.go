@@ -2,9 +2,9 @@
 // and fails if a program that compiles with OLD may not compile with NEW.
 //
 // The comparison is that of golang.org/x/exp/apidiff. Two things are added. Of the packages that
-// are not public only the types that users meet count, or with -all every exported name. And a type
-// that moved to another package, with an alias at its old place, is compared with the type there:
-// apidiff alone calls each use of it a change.
+// are not public only the types that users meet count; with -all, so does every exported name
+// outside internal packages. And a type that moved to another package, with an alias at its old
+// place, is compared with the type there: apidiff alone calls each use of it a change.
 package main
 
 import (
@@ -24,8 +24,8 @@ import (
 const module = "github.com/ringfence/ringfence/"
 
 // public are the packages that users import: all that they export counts.
-var public = []string{"actor", "actor/actortest", "actor/sqlite", "actor/stock", "transport/client",
-	"transport/web", "node", "node/nodetest", "cmd", "bench"}
+var public = []string{"actor", "actor/actortest", "actor/flow", "actor/sqlite", "actor/stock",
+	"transport/client", "transport/web", "node", "node/nodetest", "cmd", "cmd/workers", "bench"}
 
 func main() {
 	all := flag.Bool("all", false, "count the names of every package that a program can import")
@@ -59,12 +59,15 @@ func compare(oldDir, newDir string, all bool) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := reachable(was)
+	promised := func(path string) bool {
+		return slices.Contains(public, path) || all && !strings.Contains("/"+path+"/", "/internal/")
+	}
+	shown := reachable(was, promised)
 	moved := movedTypes(was, is)
 	var out []string
 	for _, p := range slices.Sorted(maps.Keys(was)) {
 		counts := func(name string) bool {
-			return all || slices.Contains(public, p) || shown[module+p+"."+name]
+			return promised(p) || shown[module+p+"."+name]
 		}
 		if is[p] == nil {
 			if slices.ContainsFunc(was[p].Scope().Names(), counts) {
@@ -83,7 +86,8 @@ func compare(oldDir, newDir string, all bool) ([]string, error) {
 	return slices.Compact(out), nil
 }
 
-// load returns the packages that a program can import, by their path in the module.
+// load returns the packages by their path in the module. It includes internal ones, because an
+// alias or a signature can expose their types.
 func load(dir string) (map[string]*types.Package, error) {
 	loaded, err := packages.Load(&packages.Config{Dir: dir,
 		Mode: packages.NeedName | packages.NeedTypes}, "./...")
@@ -95,7 +99,7 @@ func load(dir string) (map[string]*types.Package, error) {
 		if len(p.Errors) > 0 {
 			return nil, fmt.Errorf("%s: %s: %v", dir, p.PkgPath, p.Errors[0])
 		}
-		if p.Name != "main" && !strings.Contains(p.PkgPath+"/", "/internal/") {
+		if p.Name != "main" {
 			out[strings.TrimPrefix(p.PkgPath, module)] = p.Types
 		}
 	}

@@ -124,3 +124,26 @@ func TestWhichPackagesCount(t *testing.T) {
 		}
 	}
 }
+
+// A type of an internal package counts if an alias exposes it, even if it has just moved there.
+func TestExposedInternalTypesCount(t *testing.T) {
+	const alias = "package host\nimport \"" + module + "actor/internal/x\"\ntype Row = x.Row\n"
+	exposing := func(types string) string {
+		return checkout(t, map[string]string{"actor/host/a.go": alias,
+			"actor/internal/x/a.go": "package x\n" + types})
+	}
+	declared := checkout(t, map[string]string{
+		"actor/host/a.go": "package host\ntype Row struct{ Key string }\n"})
+	whole := exposing("type Row struct{ Key string }\ntype Hidden int\n")
+	emptied := exposing("type Row struct{}\n")
+	for _, c := range []struct{ name, was, is, want string }{
+		{"moved", declared, whole, ""},
+		{"moved and changed", declared, emptied, "actor/host: Row.Key: removed"},
+		{"changed", whole, emptied, "actor/internal/x: Row.Key: removed"},
+	} {
+		got, err := compare(c.was, c.is, true)
+		if s := strings.Join(got, " | "); err != nil || s != c.want {
+			t.Errorf("%s: %q, %v; want %q", c.name, s, err, c.want)
+		}
+	}
+}

@@ -2,16 +2,15 @@ package main
 
 import (
 	"go/types"
-	"slices"
 	"strings"
 )
 
-// reachable returns the types of the module, by full name, that a user of the public packages
+// reachable returns the types of the module, by full name, that a user of the promised packages
 // meets: in signatures, exported fields and methods, and in those of the types found there.
-func reachable(all map[string]*types.Package) map[string]bool {
+func reachable(all map[string]*types.Package, promised func(path string) bool) map[string]bool {
 	r := reach{names: map[string]bool{}, seen: map[types.Type]bool{}}
 	for path, p := range all {
-		if !slices.Contains(public, path) {
+		if !promised(path) {
 			continue
 		}
 		for _, name := range p.Scope().Names() {
