@@ -32,7 +32,7 @@ type member struct {
 }
 
 // run starts the node, with the tests' classes and more.
-func (m *member) run(t *testing.T, more ...actor.Class) {
+func (m *member) run(t testing.TB, more ...actor.Class) {
 	t.Helper()
 	n, err := node.New(m.cfg, append(more, actor.Define("Lot", newLot),
 		actor.Define("Shelf", newShelf), stock.Counter(), stock.Map(), stock.Queue())...)
@@ -66,7 +66,7 @@ func (s *shelf) Add(ctx context.Context, title string) error {
 }
 
 // start starts nodes that form one cluster, and waits until they serve.
-func start(t *testing.T, n int, token string, options ...func(*node.Config)) (all []*member) {
+func start(t testing.TB, n int, token string, options ...func(*node.Config)) (all []*member) {
 	t.Helper()
 	port, err := freeport.Run(3 * n)
 	if err != nil {
@@ -203,7 +203,7 @@ func TestTokenInBrowser(t *testing.T) {
 	b.await(".login", "Who are you?")
 }
 
-func encode(t *testing.T, v any) []byte {
+func encode(t testing.TB, v any) []byte {
 	t.Helper()
 	b, err := json.Marshal(v)
 	if err != nil {
@@ -214,7 +214,7 @@ func encode(t *testing.T, v any) []byte {
 
 // browser is a page of Chromium. An action that fails ends the test.
 type browser struct {
-	t   *testing.T
+	t   testing.TB
 	ctx context.Context
 }
 
@@ -263,7 +263,7 @@ func (b browser) choose(selector, option string) {
 }
 
 // startBrowser starts Chromium. It skips the test if there is none.
-func startBrowser(t *testing.T) browser {
+func startBrowser(t testing.TB) browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {

@@ -18,13 +18,13 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-var objects = flag.Int("console.objects", 1000, "how many objects TestConsoleUnderLoad makes")
+var objects = flag.Int("console.objects", 1000, "how many objects BenchmarkConsoleUnderLoad makes")
 
-// TestConsoleUnderLoad logs how soon the console opens, and how much of a processor its page takes,
-// while a thousand calls a second run on many objects.
-func TestConsoleUnderLoad(t *testing.T) {
-	b := startBrowser(t)
-	m := start(t, 1, "")[0]
+// BenchmarkConsoleUnderLoad measures how soon the console opens, and how much CPU time each of its
+// pages takes, while a thousand calls a second run on many objects. Run it with -benchtime 10x.
+func BenchmarkConsoleUnderLoad(b *testing.B) {
+	tab := startBrowser(b)
+	m := start(b, 1, "")[0]
 	increment := func(ctx context.Context, i int) error {
 		key := fmt.Sprintf("%06d", i%*objects)
 		return m.Client().Object("Counter", key).Call(ctx, "Increment", 1, nil)
@@ -34,15 +34,15 @@ func TestConsoleUnderLoad(t *testing.T) {
 	for caller := range callers {
 		wg.Go(func() {
 			for i := caller; i < *objects; i += callers {
-				if err := increment(t.Context(), i); err != nil {
-					t.Error(err)
+				if err := increment(b.Context(), i); err != nil {
+					b.Error(err)
 					return
 				}
 			}
 		})
 	}
 	wg.Wait()
-	ctx, stop := context.WithCancel(t.Context())
+	ctx, stop := context.WithCancel(b.Context())
 	defer wg.Wait()
 	defer stop()
 	for caller := range callers { // each calls ten times a second
@@ -55,35 +55,54 @@ func TestConsoleUnderLoad(t *testing.T) {
 			}
 		})
 	}
-	for range 5 {
-		b.do(chromedp.Navigate("about:blank"), chromedp.Navigate(m.url))
-		b.await(".nodes", "up")
-		t.Logf("the nodes are shown %s ms after the page was asked for", b.eval(
-			`performance.getEntriesByName(location.origin + "/v1/admin/status")[0].responseEnd.toFixed()`))
-	}
-	for _, page := range []string{"#/", "#/objects/Counter", "#/object/Counter/000000", "#/tail"} {
-		b.eval("location.hash = " + strconv.Quote(page))
-		time.Sleep(2 * time.Second)
-		const window = 10 * time.Second
-		before := renderers(t)
-		time.Sleep(window)
-		var took time.Duration
-		for process, now := range renderers(t) {
-			took += now - before[process]
-		}
-		t.Logf("%s takes %.1f %% of a processor: %s", page, 100*float64(took)/float64(window),
-			b.eval(`(document.querySelector(".events .bar span") ??
-				document.querySelector("#health")).textContent`))
+	b.Run("open", func(b *testing.B) { measureOpening(b, browser{b, tab.ctx}, m.url) })
+	for _, page := range []struct{ name, hash string }{
+		{"overview", "#/"}, {"objects", "#/objects/Counter"},
+		{"object", "#/object/Counter/000000"}, {"tail", "#/tail"},
+	} {
+		b.Run(page.name, func(b *testing.B) { measureCPU(b, browser{b, tab.ctx}, m.url+page.hash) })
 	}
 }
 
+// measureOpening reports the time from the request for the page until it has the cluster's status.
+func measureOpening(b *testing.B, tab browser, url string) {
+	var total float64
+	for b.Loop() {
+		tab.do(chromedp.Navigate("about:blank"), chromedp.Navigate(url))
+		tab.await(".nodes", "up")
+		ms, err := strconv.ParseFloat(tab.eval(`performance.getEntriesByName(
+			location.origin + "/v1/admin/status")[0].responseEnd.toString()`), 64)
+		if err != nil {
+			b.Fatal(err)
+		}
+		total += ms
+	}
+	b.ReportMetric(total/float64(b.N), "ms-to-status")
+}
+
+// measureCPU reports the share of a core that an open page takes. An iteration lasts one second.
+func measureCPU(b *testing.B, tab browser, url string) {
+	tab.do(chromedp.Navigate("about:blank"), chromedp.Navigate(url))
+	time.Sleep(2 * time.Second) // warm-up
+	before := renderers(b)
+	for b.Loop() {
+		time.Sleep(time.Second)
+	}
+	var took time.Duration
+	for process, now := range renderers(b) {
+		took += now - before[process]
+	}
+	b.ReportMetric(100*float64(took)/float64(b.Elapsed()), "%CPU")
+	b.ReportMetric(0, "ns/op")
+}
+
 // renderers returns the processor time of each process on this machine that draws Chromium's pages.
-func renderers(t *testing.T) map[string]time.Duration {
-	t.Helper()
+func renderers(b *testing.B) map[string]time.Duration {
+	b.Helper()
 	out := map[string]time.Duration{}
 	all, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil || len(all) == 0 {
-		t.Skip("this system does not tell the processor time of others")
+		b.Skip("this system does not tell the processor time of others")
 	}
 	for _, name := range all {
 		if args, _ := os.ReadFile(name); !bytes.Contains(args, []byte("--type=renderer")) {
