@@ -29,6 +29,7 @@ type devOptions struct {
 	basePort int
 	asJSON   bool
 	web      webFlags
+	fetch    fetchFlag
 	from     node.From
 	yes      bool
 
@@ -62,10 +63,12 @@ called. Nothing changes in the cluster, and the copies are deleted at the end.`,
 	c.Flags().BoolVar(&o.asJSON, "json", false,
 		"print events as JSON lines, and the rest on stderr")
 	o.web.addOrigins(c)
+	o.fetch.add(c)
 	o.addFrom(c)
 	o.addProject(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := errors.Join(checkLocal(c, 1, o.basePort), o.web.checkOrigins(c)); err != nil {
+		if err := errors.Join(checkLocal(c, 1, o.basePort), o.web.checkOrigins(c),
+			o.fetch.check(c)); err != nil {
 			return err
 		}
 		if _, err := a.logger(c); err != nil {

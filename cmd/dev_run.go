@@ -172,7 +172,9 @@ func goRunPackage() string {
 func (d *developer) start(ctx context.Context, exe string) error {
 	args := d.args
 	if d.workers {
-		args = slices.Concat(args, workersArgs("dev"))
+		args = slices.Concat(args, workersArgs("dev"), d.o.fetch.args())
+	} else if d.o.fetch.rules != nil {
+		fmt.Fprintf(d.say, "--fetch-allow has no effect: %v\n", hook.ErrNotLinked)
 	}
 	c := local.Command(exe, args...)
 	c.Stderr = cli.Unfiltered(d.a.err) // as if the user had started the program

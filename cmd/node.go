@@ -105,7 +105,9 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 		return nil
 	}
 	f.cfg.Workers = a.workers.Follower()
+	f.cfg.FetchUnrestricted = f.workers.fetch.rules == nil
 	f.workers.warnOnLoopback(log, &f.cfg)
+	f.workers.warnWithoutToken(log, &f.cfg)
 	f.cfg.Bundler = hook.Workers
 	return nil
 }

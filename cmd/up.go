@@ -24,6 +24,7 @@ func (a *app) upCommand() *cobra.Command {
 	o := local.Options{Web: true}
 	var web webFlags
 	var backup backupFlags
+	var fetch fetchFlag
 	var encrypt bool
 	var timing string
 	c := &cobra.Command{
@@ -48,9 +49,10 @@ removed at the end.`,
 		"lan, or slow for a busy machine; fixed when the cluster forms (default lan)")
 	web.addOrigins(c)
 	backup.add(c)
+	fetch.add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(checkLocal(c, o.Nodes, o.BasePort),
-			web.checkOrigins(c), backup.check(c)); err != nil {
+			web.checkOrigins(c), backup.check(c), fetch.check(c)); err != nil {
 			return err
 		}
 		if _, err := a.logger(c); err != nil {
@@ -65,7 +67,9 @@ removed at the end.`,
 		}
 		o.Flags = append(o.Flags, backup.args()...)
 		if hook.Workers != nil {
-			o.Flags = append(o.Flags, workersArgs("up")...)
+			o.Flags = slices.Concat(o.Flags, workersArgs("up"), fetch.args())
+		} else if fetch.rules != nil {
+			return fmt.Errorf("--fetch-allow: %w", hook.ErrNotLinked)
 		}
 		outliveReaders()
 		o.Level, o.Log, o.Origins = a.level, a.err, web.origins

@@ -21,6 +21,7 @@ const (
 type workersFlags struct {
 	on     bool
 	memory int
+	fetch  fetchFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
 	under string
 }
@@ -29,12 +30,18 @@ func (f *workersFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.on, "workers", false, "run the Workers that are deployed to the cluster")
 	c.Flags().IntVar(&f.memory, "workers-memory", isolateMemory,
 		"with --workers: `bytes` that one JavaScript isolate may use")
+	f.fetch.add(c)
 }
 
 func (f *workersFlags) check(c *cobra.Command) error {
+	if err := f.fetch.check(c); err != nil {
+		return err
+	}
 	switch {
 	case !f.on && c.Flags().Changed("workers-memory"):
 		return usagef(c, "--workers-memory needs --workers")
+	case !f.on && c.Flags().Changed("fetch-allow"):
+		return usagef(c, "--fetch-allow needs --workers")
 	case f.memory < leastIsolateMemory:
 		return usagef(c, "--workers-memory %d: want at least %dMiB", f.memory,
 			leastIsolateMemory>>20)
@@ -49,8 +56,11 @@ func (f *workersFlags) start(log *slog.Logger) hook.Process {
 	if !f.on {
 		return nil
 	}
+	if f.under == "" {
+		f.fetch.warnIfAbsent(log)
+	}
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
-		Logger: log.With("component", "workers")})
+		FetchAllow: f.fetch.rules, Logger: log.With("component", "workers")})
 }
 
 // warnOnLoopback warns of --workers without --tls. At other addresses, the node itself does.
@@ -60,6 +70,15 @@ func (f *workersFlags) warnOnLoopback(log *slog.Logger, cfg *node.Config) {
 		log.Warn("anyone on this machine can run code on this node, and read the secrets of "+
 			"Workers", "component", "node",
 			"advice", "start all nodes with --tls, or without --workers")
+	}
+}
+
+// warnWithoutToken warns of --workers beside an admin API that trusts its machine.
+func (f *workersFlags) warnWithoutToken(log *slog.Logger, cfg *node.Config) {
+	if cfg.AdminToken == "" && cfg.HTTP != "" && f.under == "" {
+		log.Warn("the admin API has no token, so any program on this machine can deploy Workers "+
+			"and read their secrets", "component", "node",
+			"advice", "start all nodes with --admin-token-file")
 	}
 }
 

@@ -25,6 +25,15 @@ func TestWorkersWithoutTheImport(t *testing.T) {
 		"at least 16MiB")
 }
 
+func TestFetchAllowRefusesMistakes(t *testing.T) {
+	t.Parallel()
+	runProgram(t, "gateway", "--fetch-allow", "none").want(t, exitUsage, "needs --workers")
+	runProgram(t, "gateway", "--workers", "--fetch-allow", "").want(t, exitUsage, "is empty")
+	runProgram(t, "dev", "--fetch-allow", "example.com").want(t, exitUsage, "not an IP address")
+	runProgram(t, "up", "--fetch-allow", "none,public").want(t, exitUsage, "cannot be combined")
+	runProgram(t, "up", "--fetch-allow", "none").want(t, exitError, "cannot run Workers")
+}
+
 func TestDeployCommandsRefuseMistakes(t *testing.T) {
 	t.Parallel()
 	runProgram(t, "deploy").want(t, exitError, "cannot run Workers")

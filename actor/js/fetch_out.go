@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
 // This file sends the requests of the global fetch. runtime/fetch.js follows their redirects.
@@ -28,19 +28,6 @@ var fetchFuncs = map[string]stepFunc{
 		}
 		return nil, nil
 	},
-}
-
-func newTransport() *http.Transport {
-	return &http.Transport{
-		DialContext:            (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
-		TLSHandshakeTimeout:    10 * time.Second,
-		ForceAttemptHTTP2:      true,
-		DisableCompression:     true,
-		MaxIdleConns:           256,
-		MaxIdleConnsPerHost:    32,
-		IdleConnTimeout:        time.Minute,
-		MaxResponseHeaderBytes: 256 << 10,
-	}
 }
 
 // inlet is one fetch, and then the body of its response. It ends with its instance at the latest.
@@ -107,7 +94,11 @@ func (s *step) fetch(a engine.Args) (any, error) {
 		resp, err := transport.RoundTrip(req.WithContext(l.life))
 		if err != nil {
 			l.close()
-			op.complete(err.Error(), nil)
+			if refused, ok := errors.AsType[refusedAddress](err); ok { // no retry can help
+				op.complete(nil, engine.Throw("Error", "%v", refused))
+			} else {
+				op.complete(err.Error(), nil)
+			}
 			return
 		}
 		op.complete(l.receive(resp, a.Bool(6)).list(), nil)
@@ -120,13 +111,17 @@ func (s *step) fetch(a engine.Args) (any, error) {
 	return nil, nil
 }
 
-// connectionHeaders describe one connection, and net/http sets them.
+// connectionHeaders describe one connection, and net/http sets them. A proxy drops the headers that
+// Connection names, so with it a Worker could shed its mark.
 var connectionHeaders = []string{"Connection", "Content-Length", "Expect", "Host", "Keep-Alive",
-	"Te", "Trailer", "Transfer-Encoding", "Upgrade"}
+	"Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
 func outgoing(method, address, lines string, body []byte) (*http.Request, error) {
-	origin, path, query := splitURL(address)
-	req, err := http.NewRequest(method, origin, bytes.NewReader(body))
+	if strings.EqualFold(method, http.MethodConnect) {
+		return nil, errors.ErrUnsupported // a tunnel could carry requests without the mark
+	}
+	server, path, query := splitURL(address)
+	req, err := http.NewRequest(method, server, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -143,6 +138,7 @@ func outgoing(method, address, lines string, body []byte) (*http.Request, error)
 	for _, name := range connectionHeaders {
 		delete(req.Header, name)
 	}
+	origin.MarkWorker(req.Header)
 	if req.Header["User-Agent"] == nil {
 		req.Header["User-Agent"] = []string{""} // or net/http sends its own
 	}

@@ -89,6 +89,7 @@ func (o *origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "silent":
 		<-r.Context().Done()
 	default:
+		r.Header.Del(workerMark)
 		fmt.Fprint(w, r.Method, " ", r.Host, r.RequestURI, " ", r.Header, " ", string(body))
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/assets"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
@@ -36,6 +37,7 @@ type Config struct {
 	Logger   *slog.Logger
 	// ShowSecrets leaves the values of secrets in logs and errors, as a developer expects.
 	ShowSecrets bool
+	FetchAllow  *egress.Rules // the addresses that fetch may reach
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
@@ -75,7 +77,7 @@ func New(cfg Config) *Runtime {
 	files := assets.NewCache(assetBytes, func(ctx context.Context, hash string) ([]byte, error) {
 		return cfg.Source.File(ctx, hash) // Load needs no Source
 	})
-	return &Runtime{cfg: cfg, transport: newTransport(), files: files,
+	return &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow), files: files,
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
 }
 

@@ -27,7 +27,7 @@ type process struct {
 func (linked) Start(c hook.Config) hook.Process {
 	p := &process{cfg: c, follower: deploy.NewFollower(c.Logger)}
 	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
-		Objects: p.object, ShowSecrets: c.ShowErrors})
+		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow})
 	p.follower.SetEngine(p.Runtime)
 	return p
 }

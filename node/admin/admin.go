@@ -133,6 +133,8 @@ type Config struct {
 	Logger  *slog.Logger
 
 	Bundler deploy.Bundler // nil without --workers
+	// FetchUnrestricted says that Workers run without --fetch-allow.
+	FetchUnrestricted bool
 
 	Zone  string            // --zone
 	Zones func() ring.Zones // of all members, as far as known; nil: none

@@ -51,6 +51,10 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 		Workers:      a.workersStatus(),
 	}
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
+	if w := out.Workers; w != nil {
+		w.FetchUnrestricted = a.cfg.FetchUnrestricted
+		w.NoToken = a.cfg.HTTPAddr != "" && a.token() == ""
+	}
 	if a.cfg.Notices != nil {
 		out.Notices = a.cfg.Notices()
 	}

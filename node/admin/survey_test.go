@@ -91,6 +91,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"unencrypted":    func(f facts) { f.Status.Nodes[2].Addr = "10.0.0.1:7420" },
 		"workers-flag":   func(f facts) { f.Checkups[0].WorkersUnserved = true },
 		"workers-behind": func(f facts) { f.Checkups[0].Workers = &ops.WorkersStatus{Behind: true} },
+		"workers-exposed": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{NoToken: true}
+		},
 		"workers-broken": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{Breaking: []string{"version 1 of chat"}}
 		},
@@ -135,7 +138,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			t.Errorf("%q: the metrics are\n%v, want\n%v", cause, got, want)
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
-			h.OK != (cause == "" || cause == "zones" || cause == "unencrypted") ||
+			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

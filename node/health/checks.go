@@ -72,6 +72,7 @@ var checks = []check{
 	{cause: "mixed-builds", find: mixedBuilds,
 		advice: "finish the update: restart the nodes that still run the older program"},
 	{cause: "zones", note: true, find: zones}, // each finding has its own advice
+	{cause: "workers-exposed", note: true, find: findExposedWorkers},
 	{cause: "unencrypted", note: true, find: unencrypted,
 		advice: "start all nodes with --tls; until then, keep these ports private"},
 }

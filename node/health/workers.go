@@ -31,6 +31,30 @@ func workersFlag(f *Facts) []ops.Finding {
 	return nil
 }
 
+func findExposedWorkers(f *Facts) (all []ops.Finding) {
+	var unrestricted, noToken []string
+	for _, c := range f.Checkups {
+		if c.Workers != nil && c.Workers.FetchUnrestricted {
+			unrestricted = append(unrestricted, c.Node)
+		}
+		if c.Workers != nil && c.Workers.NoToken {
+			noToken = append(noToken, c.Node)
+		}
+	}
+	if len(unrestricted) > 0 {
+		all = append(all, ops.Finding{Nodes: unrestricted,
+			Problem: nodes(unrestricted) + ": Workers can connect to private addresses",
+			Advice: "start nodes and gateways with --fetch-allow public, and add the ranges " +
+				"that Workers need"})
+	}
+	if len(noToken) > 0 {
+		all = append(all, ops.Finding{Nodes: noToken,
+			Problem: nodes(noToken) + ": any local program can deploy Workers and read their secrets",
+			Advice:  "give all nodes a token, with --admin-token-file or RINGFENCE_TOKEN"})
+	}
+	return all
+}
+
 func workersBehind(f *Facts) []ops.Finding {
 	var g groups
 	for _, c := range f.Checkups {

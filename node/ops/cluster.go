@@ -166,6 +166,10 @@ type WorkersStatus struct {
 	// Unloadable and Breaking name running versions, as in "version ID of WORKER".
 	Unloadable []string `json:"unloadable,omitempty"`
 	Breaking   []string `json:"breaking,omitempty"`
+	// FetchUnrestricted says that a node lacks --fetch-allow, and NoToken that it serves the admin
+	// API without a token.
+	FetchUnrestricted bool `json:"fetch_unrestricted,omitempty"`
+	NoToken           bool `json:"no_token,omitempty"`
 }
 
 // Certificate describes a certificate or a token that a node uses; see secure.State.

@@ -73,7 +73,8 @@ func (g *gate) noWay() *actor.Error {
 	if g.Loopback {
 		return g.logRefusal(refusal(actor.CodeForbidden,
 			"this port serves only calls from its own machine that use neither a proxy nor "+
-				"HTTP/1.0; behind a proxy, give the program an Authenticate"))
+				"HTTP/1.0, and none from Workers; "+
+				"behind a proxy, give the program an Authenticate"))
 	}
 	return refusal(actor.CodeUnauthenticated,
 		"this port refuses all calls to objects: "+

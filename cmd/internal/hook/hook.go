@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/web"
 )
@@ -67,6 +68,7 @@ type Built struct {
 type Config struct {
 	Memory     int  // of an isolate, in bytes; 0: the default
 	ShowErrors bool // in the pages, and with the secrets that they have; for `dev`
+	FetchAllow *egress.Rules
 	Logger     *slog.Logger
 }
 

@@ -24,7 +24,21 @@ var (
 		"send it as a bearer token, or type it into the console")
 	errRemote = errors.New("without --admin-token-file only this machine has access, " +
 		"and not through a proxy or with HTTP/1.0")
+	errWorker = errors.New("cannot serve the request: Workers may not use this port, " +
+		"even with the token; call objects through a binding")
 )
+
+// refuseWorkers keeps Workers from all but the probes. A token does not help them: a Worker that
+// passes its visitor's headers on may carry an operator's login without knowing it.
+func refuseWorkers(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if origin.FromWorker(r) && r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
+			answerProblem(w, http.StatusForbidden, errWorker)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
 
 // tokenPause is the time between two checks whether the token of a running request is still valid.
 const tokenPause = time.Second

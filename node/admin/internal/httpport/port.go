@@ -60,7 +60,7 @@ func (c *Config) Handler() http.Handler {
 	for pattern, h := range c.listRoutes() {
 		mux.Handle(pattern, h)
 	}
-	return mux
+	return refuseWorkers(mux)
 }
 
 // listRoutes returns the handlers of the port by their patterns.

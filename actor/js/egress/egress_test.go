@@ -1,0 +1,56 @@
+package egress
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+)
+
+func TestRulesAllowOnlyTheirAddresses(t *testing.T) {
+	const (
+		public   = " 8.8.8.8 172.32.0.1 2600::1 ::ffff:8.8.8.8 64:ff9b::8.8.8.8"
+		loopback = " 127.0.0.1 127.9.9.9 ::1 ::1%lo ::ffff:127.0.0.1 0.0.0.0 ::"
+		private  = " 10.0.0.1 172.31.0.1 192.168.0.1 100.64.0.1 198.18.0.1 240.0.0.1 0.1.2.3" +
+			" fd00::1 fec0::1 ::ffff:10.0.0.1 64:ff9b::10.0.0.1 2002:a00:1:: ::10.0.0.1 224.0.1.1"
+		linkLocal = " 169.254.1.1 ::ffff:169.254.1.1 64:ff9b::169.254.1.1 fe80::1 fe80::1%eth0"
+	)
+	for _, c := range []struct{ flag, allowed, refused string }{
+		{"", public + loopback + private, linkLocal},
+		{"none", "", public + loopback + private + linkLocal},
+		{"public", public, loopback + private + linkLocal},
+		{"Public, 127.0.0.0/8, ::1", public + loopback, private + linkLocal},
+		{"0.0.0.0/0,::/0,169.254.0.0/15,fe80::/9", public + loopback + private, linkLocal},
+		{"169.254.0.0/16,fe80::/10", linkLocal, public + loopback + private},
+		{"169.254.1.1", "169.254.1.1", "169.254.1.2"},
+		{"10.1.2.3/16", "10.1.0.0 10.1.255.255", "10.0.255.255 10.2.0.0" + public},
+		{"::ffff:10.0.0.0/104", "10.0.0.1 ::ffff:10.0.0.1", "11.0.0.1"},
+		{"0.0.0.0/8", "0.1.2.3", loopback},
+	} {
+		var r *Rules
+		if c.flag != "" {
+			var err error
+			if r, err = Parse(strings.Split(c.flag, ",")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if r.AllowsNothing() != (c.allowed == "") {
+			t.Errorf("%q: AllowsNothing is %v", c.flag, r.AllowsNothing())
+		}
+		for want, list := range map[bool]string{true: c.allowed, false: c.refused} {
+			for a := range strings.FieldsSeq(list) {
+				if got := r.Allows(netip.MustParseAddr(a)); got != want {
+					t.Errorf("%q: Allows(%s) is %v", c.flag, a, got)
+				}
+			}
+		}
+	}
+}
+
+func TestParseRefusesMistakes(t *testing.T) {
+	for _, list := range [][]string{{}, {""}, {"public", ""}, {"none", "public"}, {"private"},
+		{"example.com"}, {"10.0.0.0/33"}, {"10.0.0.1:80"}, {"10/8"}, {"fe80::1%eth0"}} {
+		if _, err := Parse(list); err == nil {
+			t.Errorf("%q is accepted", list)
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package cmd
+
+import (
+	"log/slog"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor/js/egress"
+)
+
+// fetchFlag is --fetch-allow.
+type fetchFlag struct {
+	list  []string
+	rules *egress.Rules // set by check; nil without the flag
+}
+
+func (f *fetchFlag) add(c *cobra.Command) {
+	c.Flags().StringSliceVar(&f.list, "fetch-allow", nil,
+		"`ranges` that Workers may connect to, such as public,10.0.5.0/24, or none "+
+			"(default: all but link-local addresses)")
+}
+
+func (f *fetchFlag) check(c *cobra.Command) (err error) {
+	if !c.Flags().Changed("fetch-allow") {
+		return nil
+	}
+	if f.rules, err = egress.Parse(f.list); err != nil {
+		return usagef(c, "--fetch-allow: %v", err)
+	}
+	return nil
+}
+
+// args returns the flag for a node of up or dev.
+func (f *fetchFlag) args() []string {
+	if f.rules == nil {
+		return nil
+	}
+	return []string{"--fetch-allow", strings.Join(f.list, ",")}
+}
+
+func (f *fetchFlag) warnIfAbsent(log *slog.Logger) {
+	if f.rules == nil {
+		log.Warn("Workers can connect to this machine and its private networks",
+			"component", "workers",
+			"advice", "start with --fetch-allow public, and add the ranges that they need")
+	}
+}
