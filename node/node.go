@@ -334,6 +334,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Backup:        n.backup.Status,
 		DroppedAlarms: n.host.DroppedAlarms,
 		Web:           n.cfg.WebMetrics,
+
+		FetchUnrestricted: n.cfg.FetchUnrestricted,
 	}), nil
 }
 
