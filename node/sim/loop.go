@@ -13,8 +13,31 @@ import (
 // This file simulates the loops of the driver and of the appender. They execute a group's output in
 // the order that group.Output requires.
 
-// drain executes a group's output in the order that group.Output requires.
+// drain follows each input of a group. With Profile.Batched, the output waits for a moment, so that
+// more inputs come before Ready, as in a round of the driver.
 func (n *node) drain(r *rep) {
+	if !n.w.cfg.Profile.Batched {
+		n.execute(r)
+		return
+	}
+	if r.queued || !r.g.HasReady() {
+		return
+	}
+	r.queued = true
+	wait, inc := 200*time.Microsecond, n.inc
+	if n.w.chance(0.05) {
+		wait = timing.Tick
+	}
+	n.w.after(n.w.between(0, wait), func() {
+		n.do(inc, func() {
+			r.queued = false
+			n.execute(r)
+		})
+	})
+}
+
+// execute executes a group's output in the order that group.Output requires.
+func (n *node) execute(r *rep) {
 	for n.up && !r.gone && r.g.HasReady() {
 		out := r.g.Ready()
 		if r.leads() != r.led {

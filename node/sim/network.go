@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/replica/group"
 )
 
@@ -88,6 +89,7 @@ func (n *network) send(from *node, m packet) {
 		n.stream(from, m)
 		return
 	}
+	w.checkEncodes(m.Message)
 	if wrong {
 		m = w.spoil(m)
 	}
@@ -106,6 +108,16 @@ func (n *network) send(from *node, m packet) {
 	if w.faulty(duplicate) && w.chance(n.repeat) {
 		w.count(duplicate)
 		n.carry(from.id, to, m)
+	}
+}
+
+// checkEncodes checks that the real driver could send a message, if there is one.
+func (w *world) checkEncodes(m *raftpb.Message) {
+	if m == nil || m.GetType() == raftpb.MsgProp && mutant.has(sendsProposals) {
+		return
+	}
+	if err := replica.CheckMessage(m); err != nil {
+		w.fail("replica works", "replica %d cannot encode a message: %v", m.GetFrom(), err)
 	}
 }
 

@@ -96,6 +96,7 @@ type rep struct {
 	rid       uint64
 	gone      bool // removed: its pending work is void
 	g         *group.Group
+	queued    bool // its output waits: see drain
 	led       bool // it led at the last check
 	applies   int  // number of Apply tasks that are not stored yet
 	own       ownership
@@ -332,6 +333,12 @@ func (n *node) resume() {
 	n.paused = false
 	todo := n.deferred
 	n.deferred = nil
+	if n.w.cfg.Profile.Batched { // a round of the driver has its ticks after the messages
+		for _, fn := range todo {
+			fn()
+		}
+		todo = nil
+	}
 	// its clock went on; but a burst of ticks would make followers campaign
 	for i := 0; i < min(n.owed, 2); i++ {
 		n.tickGroups()

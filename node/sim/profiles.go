@@ -34,6 +34,7 @@ type Profile struct {
 	Moments    bool // a backup takes one moment after another
 	Work       bool // more objects use messages, schedules, expiry and Find
 	Fading     bool // the links of a leader fail while it changes its group
+	Batched    bool // a group gets several inputs before Ready
 }
 
 func (p *Profile) fill() {
@@ -62,7 +63,7 @@ func (p *Profile) fill() {
 var Profiles = byName(
 	lateAnswers, lateCalls, lateReads, quickRestarts, lateRequests, lateMessages, slowNetworks,
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
-	fadingLeaders, moments, busyMoments, staleMarks, working, workMoments,
+	fadingLeaders, moments, busyMoments, staleMarks, working, workMoments, batched, batchedPauses,
 )
 
 func byName(ps ...Profile) map[string]Profile {
@@ -202,6 +203,21 @@ var (
 		Nodes:   3,
 		Only:    set(handOver, slowApply),
 		Clients: 1,
+	}
+
+	// batched is the general mix with a backup, in which inputs share a Ready.
+	batched = Profile{Name: "batched", Batched: true, Moments: true}
+
+	// batchedPauses lets an owner hear of its successor and confirm reads before the same Ready.
+	batchedPauses = Profile{
+		Name:    "batched-pauses",
+		Batched: true,
+		Lease:   "quorum",
+		Nodes:   3,
+		Only:    set(pause, rawTransfer, handOver),
+		Think:   20 * time.Millisecond,
+		Clients: 10,
+		Reads:   0.85,
 	}
 
 	// wrongOne is the general mix, with one node that has a bug. It has no planned moves, because

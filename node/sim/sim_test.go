@@ -228,6 +228,18 @@ func checkBlame(t *testing.T, seed uint64, res Result) {
 	}
 }
 
+// TestBatchedInputs checks the protocol while groups get several inputs before each Ready.
+func TestBatchedInputs(t *testing.T) {
+	for _, p := range []Profile{batched, batchedPauses} {
+		for seed := range slowtest.Pick[uint64](1, 8) {
+			cfg := Config{Seed: seed + 1, Virtual: 40 * time.Second, Profile: p}
+			if res := run(t, cfg); res.Violation != nil {
+				report(t, cfg, res)
+			}
+		}
+	}
+}
+
 // TestSockets checks what reaches WebSockets while owners die and shards move.
 func TestSockets(t *testing.T) {
 	var sum Stats

@@ -49,6 +49,13 @@ func appendMessage(b []byte, g ring.GroupID, m *raftpb.Message) ([]byte, error) 
 	return out, nil
 }
 
+// CheckMessage encodes a message of Raft as a Driver does, and returns the error with which the
+// Driver would halt the sender. Snapshots travel apart and do not pass. It is for the simulation.
+func CheckMessage(m *raftpb.Message) error {
+	_, err := appendRaft(nil, m)
+	return err
+}
+
 func appendPing(b []byte, g ring.GroupID, p *group.Ping) []byte {
 	b = appendItem(b, g, itemPing+uint64(p.Kind))
 	for _, v := range [...]uint64{uint64(p.From), uint64(p.To), p.Term, p.Number} {
