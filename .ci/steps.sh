@@ -152,7 +152,7 @@ step_race_more() {
 
 step_simulation() {
   local first=$((16#$(git rev-parse HEAD | cut -c1-6)))
-  seeds 40 "$first" 'Corpus|Moments|TestWork'
+  seeds 40 "$first" 'Corpus|Moments|TestWork|Batched'
 }
 
 step_seeds() {
