@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -59,6 +60,8 @@ func (p *webPort) serveWithProbes(ctx context.Context, f probeFlags, servers []s
 	if err != nil {
 		return errors.Join(err, p.close())
 	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g := &admin.Gateway{Version: node.Version, Client: p.client.Load, Web: p.metrics,
@@ -67,7 +70,7 @@ func (p *webPort) serveWithProbes(ctx context.Context, f probeFlags, servers []s
 	if p.a.workers != nil {
 		g.Workers = p.a.workers.Follower()
 	}
-	go site.Watch(ctx)
+	wg.Go(func() { site.Watch(ctx) })
 	probing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	ended := make(chan error, 1)
 	go func() {

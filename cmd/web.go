@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -156,6 +157,8 @@ func (p *webPort) beside(ctx context.Context, servers []string, grace time.Durat
 // serve answers requests until ctx ends. After that, requests in progress have the time grace to
 // end.
 func (p *webPort) serve(ctx context.Context, servers []string, grace time.Duration) error {
+	var wg sync.WaitGroup
+	defer wg.Wait() // the caller closes the engine, into which the follower loads Workers
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	h := lateHandler{given: make(chan struct{}), meter: p.metrics}
@@ -164,16 +167,16 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 		defer cancel()
 		ended <- web.Serve(ctx, p.ln, p.site.Config(), &h, grace, p.log)
 	}()
-	go p.site.Watch(ctx)
+	wg.Go(func() { p.site.Watch(ctx) })
 	cl, err := awaitCluster(ctx, servers, client.Options{TLS: p.flags.tls, Logger: p.log})
 	if err != nil { // ctx has ended
 		return <-ended
 	}
 	defer cl.Close()
-	p.certificates()                           // opens p.files
-	go p.files.Load().Watch(ctx)               // so that it takes each renewal that the client takes
-	if p.a.workers != nil && p.events == nil { // a node follows the deployments itself
-		go p.a.workers.Follower().Run(ctx, cl)
+	p.certificates()                            // opens p.files
+	wg.Go(func() { p.files.Load().Watch(ctx) }) // to take each renewal that the client takes
+	if p.a.workers != nil && p.events == nil {  // a node follows the deployments itself
+		wg.Go(func() { p.a.workers.Follower().Run(ctx, cl) })
 	}
 	handler, err := p.handler(cl)
 	if err != nil {

@@ -121,6 +121,11 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	if n.host, err = host.New(slices.Concat(classes, n.workers.Classes()), opts); err != nil {
 		return nil, err
 	}
+	defer func() {
+		if err != nil {
+			n.closeUnusedHost()
+		}
+	}()
 	if n.security, err = openSecurity(&n.cfg); err != nil {
 		return nil, err
 	}
@@ -169,6 +174,9 @@ func listenHTTP(cfg Config) (net.Listener, error) {
 	}
 	return tcp.Listen(context.Background(), "--http", cfg.HTTP)
 }
+
+// closeUnusedHost ends the goroutines of a host that has run no event, and so has none to drain.
+func (n *Node) closeUnusedHost() { _ = n.host.Close(context.Background()) }
 
 func (n *Node) closeListeners() error {
 	if n.httpLn != nil {
@@ -397,6 +405,7 @@ func (n *Node) Move(ctx context.Context, s ring.ShardID, to ring.NodeID) (ring.N
 
 // Close releases what New opened. Call it only if Run is not called.
 func (n *Node) Close() error {
+	n.closeUnusedHost()
 	n.client.Close()
 	n.frontend.Close()
 	n.overlay.Close()

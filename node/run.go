@@ -35,11 +35,13 @@ func (n *Node) Run(ctx context.Context) error {
 	ctx, n.stop = context.WithCancelCause(ctx)
 	defer n.stop(nil)
 	defer n.engine.Close()
+	defer n.refusals.Wait()
 	defer n.frontend.Close()
 	defer n.client.Close()
 	defer n.overlay.Close() // before the others: it ends the calls that they wait for
 	g, err := n.startGossip()
 	if err != nil {
+		n.closeUnusedHost()
 		return errors.Join(err, n.closeListeners())
 	}
 	defer g.Close()
@@ -86,7 +88,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err == nil && ctx.Err() == nil {
 		err = n.serve(ctx)
 	} else {
-		_ = n.host.Close(ctx) // no event has run; serve would have ended its goroutines
+		n.closeUnusedHost()
 	}
 	stopServing()
 	n.stop(err)

@@ -141,7 +141,11 @@ func (s *security) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if end, ok := ctx.Deadline(); ok {
 		_ = raw.SetDeadline(end)
 	}
+	stop := context.AfterFunc(ctx, func() { _ = raw.Close() }) // gossip's Shutdown waits for dials
 	nc, _, err := s.files.Client(raw)
+	if !stop() {
+		err = context.Cause(ctx)
+	}
 	if err != nil {
 		_ = raw.Close()
 		return nil, fmt.Errorf("%s: %w", addr, err)

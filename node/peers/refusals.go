@@ -32,6 +32,7 @@ type Refusals struct {
 
 	keeping sync.Mutex // held while the record is made and stored, so that the newest one stays
 	earlier map[ring.NodeID]uint64
+	writes  sync.WaitGroup
 }
 
 // RecordRefused is the name of the record in the data directory.
@@ -112,10 +113,14 @@ func (r *Refusals) Refuse(from ring.NodeID, what string) {
 		r.Logger.Error("a member sent an invalid message; it is ignored", "from", from,
 			"what", what)
 		if r.Keep != nil {
-			go r.keep() // the caller must not wait for the disk
+			r.writes.Go(r.keep) // the caller must not wait for the disk
 		}
 	}
 }
+
+// Wait returns when the record is stored. Call it after the last Refuse, and before the data
+// directory closes: otherwise the record may lack the node that made this one stop.
+func (r *Refusals) Wait() { r.writes.Wait() }
 
 // Drop counts a message for which there was no room.
 func (r *Refusals) Drop(from ring.NodeID) {

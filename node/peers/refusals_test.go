@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/ringfence/ringfence/ring"
 )
@@ -16,6 +17,7 @@ func TestWrongSendersAreKept(t *testing.T) {
 		var record []byte
 		for start := range uint64(2) {
 			r := &Refusals{Logger: slog.New(slog.DiscardHandler), Keep: func(b []byte) error {
+				time.Sleep(time.Second) // a slow disk
 				record = b
 				return nil
 			}}
@@ -26,7 +28,7 @@ func TestWrongSendersAreKept(t *testing.T) {
 			}
 			r.Drop(9) // it was only too fast
 			r.Refuse(ring.NodeID(7+start), "a test")
-			synctest.Wait()
+			r.Wait()
 		}
 		got, err := DecodeWrong(record)
 		if want := []Wrong{{7, 1}, {8, 1}}; err != nil || !slices.Equal(got, want) {
