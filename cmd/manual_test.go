@@ -87,10 +87,15 @@ func startNode(t *testing.T, args []string) *lines {
 }
 
 // commandsOf returns the command lines of a page that match a pattern, without their comments.
+// If the page has the marker "run", only that part counts.
 func commandsOf(t *testing.T, name, pattern string) (lines []string) {
 	t.Helper()
 	command := regexp.MustCompile(`(?m)^    (` + pattern + `)[^#\n]*`)
-	for _, line := range command.FindAllString(page(t, name), -1) {
+	text := page(t, name)
+	if strings.Contains(text, "<!-- test: run -->") {
+		text = pagetest.FindPart(t, text, "run")
+	}
+	for _, line := range command.FindAllString(text, -1) {
 		lines = append(lines, strings.TrimSpace(line))
 	}
 	if len(lines) == 0 {
