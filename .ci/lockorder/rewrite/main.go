@@ -72,24 +72,24 @@ func skipped(dir string) bool {
 	return err == nil || strings.HasPrefix(filepath.Base(dir), ".")
 }
 
-// order reads the names of the locks from the table under the heading "Locks".
+// order reads the names of the locks from the table that the page marks for this check.
 func order(page string) ([]string, error) {
 	b, err := os.ReadFile(page)
 	if err != nil {
 		return nil, err
 	}
-	_, section, found := strings.Cut(string(b), "\n## Locks\n")
+	_, section, found := strings.Cut(string(b), "<!-- test: locks -->")
 	if !found {
-		return nil, fmt.Errorf("%s has no section Locks", page)
+		return nil, fmt.Errorf("%s has no marker <!-- test: locks -->", page)
 	}
-	section, _, _ = strings.Cut(section, "\n## ")
+	section, _, _ = strings.Cut(section, "<!-- end -->")
 	var names []string
 	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(section,
 		-1) {
 		names = append(names, m[1])
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%s: the section Locks has no table", page)
+		return nil, fmt.Errorf("%s: the marked part has no table", page)
 	}
 	return names, nil
 }
