@@ -15,6 +15,10 @@ var problems = prometheus.NewDesc("ringfence_problems",
 	"Findings of the command doctor, by cause, as this node sees the cluster.",
 	[]string{"cause"}, nil)
 
+// unmeteredNotes have no series in ringfence_problems. The alert rules of 0.2.0 fire for every
+// cause that they do not know, so a newer note would page the operators who update.
+var unmeteredNotes = map[string]bool{"workers-exposed": true}
+
 var healthFigures = []figure[health.Facts]{
 	gauge("members_silent", "Members of the ring that do not answer this node.",
 		func(f *health.Facts) float64 { return float64(len(f.Silent())) }),
@@ -51,6 +55,9 @@ func (facts healthCollector) Collect(to chan<- prometheus.Metric) {
 		found[x.Cause]++
 	}
 	for _, cause := range health.Causes() {
+		if unmeteredNotes[cause] {
+			continue
+		}
 		to <- prometheus.MustNewConstMetric(problems, prometheus.GaugeValue, found[cause], cause)
 	}
 	if f.Unchecked == "" { // a zero would claim something that the node does not know

@@ -127,6 +127,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		for _, other := range health.Causes() {
 			want["problems "+other] = bit(other == cause)
 		}
+		delete(want, "problems workers-exposed")
 		if cause != "" {
 			if harms[cause] == nil || !strings.Contains(string(manual), "\n| `"+cause+"` |") {
 				t.Fatalf("add the cause %s to this test, and to troubleshooting.md", cause)
@@ -136,6 +137,10 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		got := gauges(t, healthCollector(func(context.Context) facts { return f }))
 		if !maps.Equal(got, want) {
 			t.Errorf("%q: the metrics are\n%v, want\n%v", cause, got, want)
+		}
+		ignored := cause == "zones" || cause == "unencrypted" // by the rules of 0.2.0
+		if health.Diagnose(f).OK && got["problems "+cause] > 0 && !ignored {
+			t.Errorf("the note %s fires an alert of 0.2.0; add it to unmeteredNotes", cause)
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted"}, cause) ||

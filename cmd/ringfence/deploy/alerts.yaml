@@ -76,13 +76,13 @@ groups:
         annotations:
           summary: The backup fell so far behind that a span of time cannot be restored.
           description: ringfence backup list shows the spans. Check the bucket's speed.
-      # All causes without a rule of their own, also those of later versions. "zones",
-      # "workers-exposed" and "unencrypted" are only notes.
+      # All causes without a rule of their own, also those of later versions. "zones" and
+      # "unencrypted" are only notes.
       - alert: RingfenceProblem
         expr: >-
           max by (job, namespace, cause) (ringfence_problems{
             cause!~"no-majority|node-down|backup-age|dropped-alarm|failing-work",
-            cause!~"mixed-builds|zones|workers-exposed|unencrypted"
+            cause!~"mixed-builds|zones|unencrypted"
           }) > 0
         for: 3m
         labels: {severity: warning}
