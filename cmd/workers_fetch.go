@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"log/slog"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,8 +16,11 @@ type fetchFlag struct {
 	rules *egress.Rules // set by check; nil without the flag
 }
 
+var entrySeparator = regexp.MustCompile(`\s*,\s*|\s+`)
+
 func (f *fetchFlag) add(c *cobra.Command) {
-	c.Flags().StringSliceVar(&f.list, "fetch-allow", nil,
+	// A StringSlice would silently drop all but the first line of "$(cat ranges)".
+	c.Flags().StringArrayVar(&f.list, "fetch-allow", nil,
 		"`ranges` that Workers may connect to, such as public,10.0.5.0/24, or none "+
 			"(default: all but link-local addresses)")
 }
@@ -25,7 +29,8 @@ func (f *fetchFlag) check(c *cobra.Command) (err error) {
 	if !c.Flags().Changed("fetch-allow") {
 		return nil
 	}
-	if f.rules, err = egress.Parse(f.list); err != nil {
+	entries := entrySeparator.Split(strings.TrimSpace(strings.Join(f.list, ",")), -1)
+	if f.rules, err = egress.Parse(entries); err != nil {
 		return usagef(c, "--fetch-allow: %v", err)
 	}
 	return nil

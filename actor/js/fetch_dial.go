@@ -2,10 +2,12 @@ package js
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -15,21 +17,8 @@ import (
 // newTransport returns the only way from JavaScript to the network. It ignores HTTP_PROXY, because
 // a proxy would connect to addresses that the rules have not seen.
 func newTransport(rules *egress.Rules) *http.Transport {
-	// Control sees each address after the lookup, so no name or redirect gets past the rules.
-	dialer := &net.Dialer{Timeout: 30 * time.Second,
-		Control: func(_, address string, _ syscall.RawConn) error {
-			if to, err := netip.ParseAddrPort(address); err != nil || !rules.Allows(to.Addr()) {
-				return refusedAddress(address)
-			}
-			return nil
-		}}
 	return &http.Transport{
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			if rules.AllowsNothing() { // even a lookup would carry data out
-				return nil, refusedAddress(address)
-			}
-			return dialer.DialContext(ctx, network, address)
-		},
+		DialContext:            fetchDialer{rules: rules}.dialAllowed,
 		TLSHandshakeTimeout:    10 * time.Second,
 		ForceAttemptHTTP2:      true,
 		DisableCompression:     true,
@@ -40,10 +29,46 @@ func newTransport(rules *egress.Rules) *http.Transport {
 	}
 }
 
+// fetchDialer opens the connections of fetch.
+type fetchDialer struct {
+	rules    *egress.Rules
+	resolver *net.Resolver // nil except in tests
+}
+
+// dialAllowed connects to one of a host's allowed addresses. It returns a refusedAddress only if
+// the host has none.
+func (d fetchDialer) dialAllowed(ctx context.Context, network, address string) (net.Conn, error) {
+	if d.rules.AllowsNothing() { // even a lookup would carry data out
+		return nil, refusedAddress{address, "replace none in --fetch-allow"}
+	}
+	var tried atomic.Bool // IPv4 and IPv6 are dialed concurrently
+	// Control sees each address after the lookup, so no name or redirect gets past the rules.
+	dialer := net.Dialer{Timeout: 30 * time.Second, Resolver: d.resolver,
+		Control: func(_, resolved string, _ syscall.RawConn) error {
+			to, err := netip.ParseAddrPort(resolved)
+			if err != nil {
+				return err
+			}
+			if !d.rules.Allows(to.Addr()) {
+				return refusedAddress{address, d.rules.SuggestRemedy(to.Addr())}
+			}
+			tried.Store(true)
+			return nil
+		}}
+	c, err := dialer.DialContext(ctx, network, address)
+	// Package net reports only the error of the first address. A server that is down would look
+	// forbidden, and the Worker would not retry.
+	if _, refused := errors.AsType[refusedAddress](err); refused && tried.Load() {
+		return nil, fmt.Errorf("cannot connect to %s: none of its allowed addresses answers",
+			address)
+	}
+	return c, err
+}
+
 // refusedAddress is the error for an address that Config.FetchAllow does not allow.
-type refusedAddress string
+type refusedAddress struct{ address, remedy string }
 
 func (a refusedAddress) Error() string {
 	return fmt.Sprintf("cannot connect to %s: Workers may not reach this address; "+
-		"name its range in --fetch-allow", string(a))
+		"if they should, %s", a.address, a.remedy)
 }

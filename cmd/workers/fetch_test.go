@@ -85,12 +85,13 @@ func TestEveryCommandAppliesFetchAllow(t *testing.T) {
 	t.Parallel()
 	neighbor := httptest.NewServer(http.NotFoundHandler())
 	defer neighbor.Close()
-	const refused = "name its range in --fetch-allow"
+	const refused = "Workers may not reach this address"
 	dir := saveLinks(t)
 	d := startDev(t, dir, "--fetch-allow", "public")
 	d.fetches(neighbor.URL, refused)
 	d.fetchesInPreview(neighbor.URL, refused)
-	for flag, want := range map[string]string{"none": refused, "public,127.0.0.0/8": "404 "} {
+	for flag, want := range map[string]string{"none": refused, "public,127.0.0.0/8": "404 ",
+		"public, ::1\r\n127.0.0.1\n": "404 "} {
 		g := start(t, "", "gateway", "--workers", "--server", d.server, "--web", "127.0.0.1:0",
 			"--fetch-allow", flag, "--log-level", "debug")
 		g.url = "http://" + g.find(`web port at (\S+)\n`)

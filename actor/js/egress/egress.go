@@ -34,6 +34,9 @@ func Parse(list []string) (*Rules, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%.60q is not an IP address or range; %s", entry, remedy)
 			}
+			if err := checkRange(entry, p); err != nil {
+				return nil, err
+			}
 			r.ranges = append(r.ranges, p)
 		}
 	}
@@ -49,6 +52,19 @@ func parseRange(text string) (netip.Prefix, error) {
 		p = netip.PrefixFrom(a, p.Bits()-96) // Allows compares the IPv4 form
 	}
 	return p.Masked(), err
+}
+
+// checkRange refuses an entry that would allow much less or much more than it seems to.
+func checkRange(entry string, p netip.Prefix) error {
+	switch {
+	case p.IsSingleIP() && p.Addr().IsUnspecified():
+		return fmt.Errorf("%s matches no address; give public, or 0.0.0.0/0,::/0 to allow "+
+			"private addresses too", entry)
+	case p.Bits() == 0 && p.Addr().Is4() && strings.Contains(entry, ":"):
+		return fmt.Errorf("%s stands for all IPv4 addresses, including private ones; give public "+
+			"or IPv4 ranges, which also apply to this form", entry)
+	}
+	return nil
 }
 
 // AllowsNothing reports whether r is "none".
@@ -69,6 +85,16 @@ func (r *Rules) Allows(a netip.Addr) bool {
 	})
 }
 
+// SuggestRemedy says how to allow a refused address, and keep those that r allows. It names no
+// range: Podman's host is link-local, and its range would include a cloud's credentials.
+func (r *Rules) SuggestRemedy(a netip.Addr) string {
+	if r == nil {
+		return fmt.Sprintf("start with --fetch-allow public,%s and the private ranges that "+
+			"Workers need", findDestination(a))
+	}
+	return fmt.Sprintf("add %s to --fetch-allow", findDestination(a))
+}
+
 // findDestination returns the address that a connection to a reaches, in its plainest form.
 func findDestination(a netip.Addr) netip.Addr {
 	switch a = unwrapIPv4(a.WithZone("")); a {
@@ -81,9 +107,14 @@ func findDestination(a netip.Addr) netip.Addr {
 }
 
 // unwrapIPv4 returns the IPv4 address that a mapped or NAT64 address stands for, or else a.
+//
+// In localNAT64, each network chooses where the IPv4 address lies. The usual place is only a guess
+// there: enough to refuse a link-local address, but not to take one for public.
 func unwrapIPv4(a netip.Addr) netip.Addr {
-	if nat64.Contains(a) {
-		return netip.AddrFrom4([4]byte(a.AsSlice()[12:]))
+	b := a.As16()
+	inner := netip.AddrFrom4([4]byte(b[12:]))
+	if nat64.Contains(a) || localNAT64.Contains(a) && inner.IsLinkLocalUnicast() {
+		return inner
 	}
 	return a.Unmap()
 }
@@ -101,6 +132,7 @@ func liesWithin(p netip.Prefix, ranges []netip.Prefix) bool {
 
 var (
 	nat64           = netip.MustParsePrefix("64:ff9b::/96")
+	localNAT64      = netip.MustParsePrefix("64:ff9b:1::/48")
 	globalIPv6      = netip.MustParsePrefix("2000::/3")
 	linkLocalRanges = mustParseRanges("169.254.0.0/16", "fe80::/10")
 

@@ -2,6 +2,7 @@ package egress
 
 import (
 	"net/netip"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -12,7 +13,8 @@ func TestRulesAllowOnlyTheirAddresses(t *testing.T) {
 		loopback = " 127.0.0.1 127.9.9.9 ::1 ::1%lo ::ffff:127.0.0.1 0.0.0.0 ::"
 		private  = " 10.0.0.1 172.31.0.1 192.168.0.1 100.64.0.1 198.18.0.1 240.0.0.1 0.1.2.3" +
 			" fd00::1 fec0::1 ::ffff:10.0.0.1 64:ff9b::10.0.0.1 2002:a00:1:: ::10.0.0.1 224.0.1.1"
-		linkLocal = " 169.254.1.1 ::ffff:169.254.1.1 64:ff9b::169.254.1.1 fe80::1 fe80::1%eth0"
+		linkLocal = " 169.254.1.1 ::ffff:169.254.1.1 64:ff9b::169.254.1.1 fe80::1 fe80::1%eth0" +
+			" 64:ff9b:1::169.254.1.1"
 	)
 	for _, c := range []struct{ flag, allowed, refused string }{
 		{"", public + loopback + private, linkLocal},
@@ -24,6 +26,8 @@ func TestRulesAllowOnlyTheirAddresses(t *testing.T) {
 		{"169.254.1.1", "169.254.1.1", "169.254.1.2"},
 		{"10.1.2.3/16", "10.1.0.0 10.1.255.255", "10.0.255.255 10.2.0.0" + public},
 		{"::ffff:10.0.0.0/104", "10.0.0.1 ::ffff:10.0.0.1", "11.0.0.1"},
+		{"public,192.168.0.0/16", "192.168.1.105" + public, "10.0.0.1 64:ff9b:1::8.8.8.8"},
+		{"64:ff9b:1::/48", "64:ff9b:1::8.8.8.8", loopback + private + linkLocal},
 		{"0.0.0.0/8", "0.1.2.3", loopback},
 	} {
 		var r *Rules
@@ -48,9 +52,28 @@ func TestRulesAllowOnlyTheirAddresses(t *testing.T) {
 
 func TestParseRefusesMistakes(t *testing.T) {
 	for _, list := range [][]string{{}, {""}, {"public", ""}, {"none", "public"}, {"private"},
-		{"example.com"}, {"10.0.0.0/33"}, {"10.0.0.1:80"}, {"10/8"}, {"fe80::1%eth0"}} {
+		{"example.com"}, {"10.0.0.0/33"}, {"10.0.0.1:80"}, {"10/8"}, {"fe80::1%eth0"},
+		{"0.0.0.0"}, {"::"}, {"public", "64:ff9b::/96"}, {"::ffff:0:0/96"}} {
 		if _, err := Parse(list); err == nil {
 			t.Errorf("%q is accepted", list)
+		}
+	}
+}
+
+func TestRemedyAllowsOneMoreAddress(t *testing.T) {
+	for rules, pattern := range map[*Rules]string{nil: `--fetch-allow (public,\S+)`,
+		{public: true}: `add (\S+) to`} {
+		for _, text := range []string{"169.254.1.2", "fe80::2%eth0", "64:ff9b::169.254.1.2"} {
+			a := netip.MustParseAddr(text)
+			remedy := rules.SuggestRemedy(a)
+			flag := regexp.MustCompile(pattern).FindStringSubmatch(remedy)
+			if flag == nil {
+				t.Fatalf("%q does not match %q", remedy, pattern)
+			}
+			r, err := Parse(strings.Split(flag[1], ","))
+			if err != nil || !r.Allows(a) || r.Allows(a.Next()) {
+				t.Errorf("%s: %q leads to %v, %v", a, remedy, r, err)
+			}
 		}
 	}
 }
