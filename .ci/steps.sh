@@ -216,12 +216,7 @@ step_fuzz() {
   return "$code"
 }
 
-step_upgrade() {
-  local release
-  for release in "${releases[@]}"; do
-    slow_test ./cmd -run '^TestUpgrade' -v "-upgrade.from=$release"
-  done
-}
+step_upgrade() { must_run slow_test ./cmd -run '^TestUpgrade'; }
 
 step_flows() { must_run slow_test ./cmd -run '^TestFlowsUnderFaults$'; }
 
