@@ -210,14 +210,16 @@ var (
 
 	// batchedPauses lets an owner hear of its successor and confirm reads before the same Ready.
 	batchedPauses = Profile{
-		Name:    "batched-pauses",
-		Batched: true,
-		Lease:   "quorum",
-		Nodes:   3,
-		Only:    set(pause, rawTransfer, handOver),
-		Think:   20 * time.Millisecond,
-		Clients: 10,
-		Reads:   0.85,
+		Name:       "batched-pauses",
+		Batched:    true,
+		Lease:      "quorum",
+		Nodes:      3,
+		Only:       set(pause, rawTransfer, handOver),
+		FaultEvery: 400 * time.Millisecond,
+		LongEvents: 0.001,
+		Think:      20 * time.Millisecond,
+		Clients:    10,
+		Reads:      0.85,
 	}
 
 	// wrongOne is the general mix, with one node that has a bug. It has no planned moves, because
