@@ -71,7 +71,7 @@ step_macos() { GOOS=darwin GOARCH=arm64 go vet -tags slow ./...; }
 
 step_test() { go test ./...; }
 
-step_costs() { must_run slow_test ./bench/internal/costs -run '^TestCosts$'; }
+step_costs() { must_run slow_test ./node/nodetest -run '^TestCosts$'; }
 
 # checkout COMMIT prints a directory with the files of a commit. Its place is fixed, so that the
 # compiler's cache knows it in the next run and in other clones.
