@@ -185,10 +185,10 @@ func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 		}
 		e, ok := work.ParseEntry(writes[i].Key)
 		if !ok {
-			s.noteVersion(&writes[i])
-			s.noteImport(&writes[i])
-			s.noteRewind(&writes[i])
-			s.noteUses(&writes[i])
+			s.versions.note(&writes[i])
+			s.unfinished.note(&writes[i])
+			s.closed.note(&writes[i])
+			s.work.using.note(&writes[i])
 			continue
 		}
 		s.index.Push(alarm.Change{Pos: pos, Gone: writes[i].Delete, Entry: e})

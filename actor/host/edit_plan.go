@@ -66,7 +66,7 @@ type plan struct {
 // that differs stays as it is, too: no part is added to it, because that would bring back keys
 // which it has deleted. What an interrupted import has left is replaced.
 func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
-	unfinished, err := b.s.unfinishedImports()
+	unfinished, err := b.s.unfinished.load(b.s.lease)
 	if err != nil {
 		return p, b.failed("reading the shard's unfinished imports", err)
 	}
@@ -436,7 +436,7 @@ func (b *instance) contentWrites(c *Content) (ws []shard.Write, err error) {
 		ws = append(ws, shard.Write{Key: b.quotaKey(), Delete: true})
 	}
 	if c.Version > 0 {
-		versions, err := b.s.storedVersions()
+		versions, err := b.s.versions.load(b.s.lease)
 		if err != nil {
 			return nil, b.failed("reading the classes' state versions", err)
 		}

@@ -130,12 +130,12 @@ func (r *run) body() ending {
 	if err := r.begin(); err != nil {
 		return r.fail(skipped, err)
 	}
-	if r.s.closed.Load() != noneClosed {
+	if !r.s.closed.empty() {
 		if err := r.checkOpen(); err != nil {
 			return r.fail(skipped, err)
 		}
 	}
-	if r.s.work.using.Load() != noneUsing {
+	if !r.s.work.using.empty() {
 		if e := r.checkExpiry(); e != notEnded {
 			return e
 		}

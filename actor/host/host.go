@@ -361,6 +361,8 @@ func (h *Host) elsewhere(id actor.ID, text string) *actor.Error {
 func (h *Host) Opened(l shard.Lease) {
 	sh := &ownedShard{h: h, lease: l, opened: h.clock(), firing: map[actor.ID]*alarmEvent{},
 		changed: make(chan struct{}, 1)}
+	sh.versions.recordRange, sh.work.using.recordRange = &versionRecords, &usesRecords
+	sh.unfinished.recordRange, sh.closed.recordRange = &importRecords, &rewindRecords
 	sh.t = tenure.New(l.Token(), func() *tenure.Activation {
 		h.wakeJanitor()
 		return sh.newActivation()

@@ -58,7 +58,7 @@ func (w *Rewinding) ticket() Ticket { return Ticket{Token: w.rec.Token, Number: 
 
 // Record returns the object's record, and whether it is that of this rewind.
 func (w *Rewinding) Record() (rec shard.Rewind, mine bool) {
-	rec, ok := (*w.s.closed.Load())[w.id]
+	rec, ok := w.s.closed.known()[w.id]
 	return rec, ok && rec.Same(w.rec)
 }
 
@@ -100,7 +100,7 @@ func (w *Rewinding) Close(record func(old *shard.Rewind) (shard.Rewind, error)) 
 			return nil, ErrVoid
 		}
 		var old *shard.Rewind
-		if rec, ok := (*w.s.closed.Load())[w.id]; ok {
+		if rec, ok := w.s.closed.known()[w.id]; ok {
 			old = &rec
 		}
 		rec, err := record(old)
@@ -160,7 +160,7 @@ func (w *Rewinding) Abandon(result []byte) error {
 // Clear adds the undo to the record and deletes the object, in one batch. Its sockets stay open.
 func (w *Rewinding) Clear(undo string) error {
 	return w.step(func(r *run, b *instance) ([]shard.Write, error) {
-		unfinished, err := w.s.unfinishedImports()
+		unfinished, err := w.s.unfinished.load(w.s.lease)
 		if err != nil {
 			return nil, b.failed("reading the shard's unfinished imports", err)
 		}

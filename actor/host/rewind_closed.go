@@ -2,7 +2,6 @@ package host
 
 import (
 	"errors"
-	"maps"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
@@ -13,42 +12,18 @@ import (
 // a record says that the object is closed, and no event of it begins, on this owner or a later one.
 // Its code would see a state that it never had, and would acknowledge writes that the undo lacks.
 
-// closedSet has the records of a shard's closed objects. A set never changes.
-type closedSet map[actor.ID]shard.Rewind
-
-// noneClosed stands for all empty sets, so that an event has to compare only a pointer.
-var noneClosed = new(closedSet)
-
 // errClosed is the cause of the error of an event whose object is closed.
 var errClosed = errors.New("the object is closed for a rewind")
 
-// closedObjects reads the records once under each token, because only the owner writes them.
-func (s *ownedShard) closedObjects() (closedSet, error) {
-	if set := s.closed.Load(); set != nil {
-		return *set, nil
-	}
-	found := closedSet{}
-	start, end := shard.RewindRange()
-	err := s.lease.Scan(start, end, false, func(key, value []byte) bool {
-		if class, k, ok := shard.ParseRewindKey(key); ok {
-			found[actor.ID{Class: class, Key: k}] = decodeRewind(value)
-		}
-		return true
-	})
-	if err != nil {
-		return nil, err
-	}
-	if s.closed.CompareAndSwap(nil, found.shared()) && len(found) > 0 {
+// closedObjects returns the records. Rewinds that an earlier owner has left must go on, so the
+// first read that finds some says so.
+func (s *ownedShard) closedObjects() (map[actor.ID]shard.Rewind, error) {
+	first := !s.closed.loaded()
+	closed, err := s.closed.load(s.lease)
+	if first && len(closed) > 0 {
 		s.h.signalClosed()
 	}
-	return *s.closed.Load(), nil
-}
-
-func (c closedSet) shared() *closedSet {
-	if len(c) == 0 {
-		return noneClosed
-	}
-	return &c
+	return closed, err
 }
 
 // decodeRewind takes a record that this build cannot read for one of a half-written object.
@@ -60,29 +35,12 @@ func decodeRewind(value []byte) shard.Rewind {
 	return rec
 }
 
-// noteRewind remembers a record that has just been submitted. Call it with the lock held.
-func (s *ownedShard) noteRewind(w *shard.Write) {
-	class, key, ok := shard.ParseRewindKey(w.Key)
-	if !ok {
-		return
-	}
-	next := closedSet{}
-	maps.Copy(next, *s.closed.Load()) // the writer has read it
-	if id := (actor.ID{Class: class, Key: key}); w.Delete {
-		delete(next, id)
-	} else {
-		next[id] = decodeRewind(w.Value)
-	}
-	s.closed.Store(next.shared())
-}
-
 // knownClosed reports whether an object is closed, if that needs no read.
 func (s *ownedShard) knownClosed(id actor.ID) bool {
-	set := s.closed.Load()
-	if set == nil || set == noneClosed || mutIgnoresClosed(s) {
+	if s.closed.empty() || mutIgnoresClosed(s) {
 		return false
 	}
-	_, closed := (*set)[id]
+	_, closed := s.closed.known()[id]
 	return closed
 }
 

@@ -35,12 +35,12 @@ type ownedShard struct {
 	firing     map[actor.ID]*alarmEvent // alarms whose delivery has begun
 	probation  probation
 	work       shardWork
-	versions   atomic.Pointer[map[string]int]      // by class; nil until loaded
-	book       atomic.Pointer[ticket.Book]         // nil until loaded; its methods need the lock
-	unfinished atomic.Pointer[map[actor.ID]string] // see edit_unfinished.go; nil until loaded
-	closed     atomic.Pointer[closedSet]           // see rewind_closed.go; nil until loaded
-	sockets    map[actor.ID]*sockets               // WebSockets by object; allocated on first use
-	opened     time.Duration                       // by Host.clock
+	versions   mirror[string, int]            // the highest state version of each class
+	book       atomic.Pointer[ticket.Book]    // nil until loaded; its methods need the lock
+	unfinished mirror[actor.ID, string]       // the name of each unfinished import
+	closed     mirror[actor.ID, shard.Rewind] // see rewind_closed.go
+	sockets    map[actor.ID]*sockets          // WebSockets by object; allocated on first use
+	opened     time.Duration                  // by Host.clock
 	drained    Drained
 	moving     chan struct{}          // closed when a drain begins; nil if not needed
 	leaving    atomic.Int64           // 1 + when a drain was asked for, by Host.clock; 0: none was

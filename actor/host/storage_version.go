@@ -2,7 +2,6 @@ package host
 
 import (
 	"fmt"
-	"maps"
 	"runtime/debug"
 
 	"github.com/ringfence/ringfence/actor"
@@ -27,32 +26,6 @@ func (b *instance) stateKey() []byte {
 	return shard.MetaKey(id.Class, id.Key, shard.MetaState)
 }
 
-// storedVersions returns the classes' records of the shard. It reads them once under each token,
-// because only the owner writes them. The caller must not change the map.
-func (s *ownedShard) storedVersions() (map[string]int, error) {
-	if m := s.versions.Load(); m != nil {
-		return *m, nil
-	}
-	found := map[string]int{}
-	start, end := shard.StateRange()
-	err := s.lease.Scan(start, end, false, func(key, value []byte) bool {
-		class, ok := shard.ParseStateKey(key)
-		v, readable := shard.DecodeVersion(value)
-		if !ok || !readable {
-			s.h.log.Error("cannot read a class's state version", "shard", s.lease.Shard(),
-				"key", key, "record", value)
-			v = unreadable
-		}
-		found[class] = v
-		return true
-	})
-	if err != nil {
-		return nil, err
-	}
-	s.versions.CompareAndSwap(nil, &found)
-	return *s.versions.Load(), nil
-}
-
 // StateVersions returns the highest state versions that are stored in a shard, by class. It returns
 // nil if the shard is not open here. The caller must not change the map.
 func (h *Host) StateVersions(s ring.ShardID) map[string]int {
@@ -60,16 +33,20 @@ func (h *Host) StateVersions(s ring.ShardID) map[string]int {
 	if sh == nil {
 		return nil
 	}
-	versions, err := sh.storedVersions()
+	versions, err := sh.versions.load(sh.lease)
 	if err != nil && !leaseEnded(err) {
 		h.log.Error("cannot read the classes' state versions", "shard", s, "error", err)
 	}
 	return versions
 }
 
-// unreadable stands for a record that this build cannot read. It is higher than any version of a
-// class.
-const unreadable = 1 << 31
+// decodeVersion takes a record that this build cannot read for a version above that of any class.
+func decodeVersion(record []byte) int {
+	if v, ok := shard.DecodeVersion(record); ok {
+		return v
+	}
+	return 1 << 31
+}
 
 // keepHighestVersions raises each class's record in a batch to the one that is stored. The writer
 // has compared them without the lock, and another object may have stored a higher one since. Call
@@ -80,31 +57,17 @@ func (s *ownedShard) keepHighestVersions(writes []shard.Write) {
 		if !ok {
 			continue
 		}
-		v, _ := shard.DecodeVersion(writes[i].Value)
-		if m := s.versions.Load(); m != nil && (*m)[class] > v {
-			writes[i].Value = shard.AppendVersion(nil, (*m)[class])
+		if highest := s.versions.known()[class]; highest > decodeVersion(writes[i].Value) {
+			writes[i].Value = shard.AppendVersion(nil, highest)
 		}
 	}
-}
-
-// noteVersion remembers a class's record that has just been submitted. Call it with the lock held.
-func (s *ownedShard) noteVersion(w *shard.Write) {
-	class, ok := shard.ParseStateKey(w.Key)
-	v, readable := shard.DecodeVersion(w.Value)
-	old := s.versions.Load() // not nil: the writer was activated, so checkState has read it
-	if !ok || !readable || old == nil || (*old)[class] >= v {
-		return
-	}
-	next := maps.Clone(*old)
-	next[class] = v
-	s.versions.Store(&next)
 }
 
 // checkState refuses an event that would activate an object of a newer version. Otherwise it
 // returns the version that is stored, or that of the class if nothing is stored.
 func (r *run) checkState() (from int, _ *actor.Error) {
 	b, own := instanceOf(r.a), r.class.StateVersion()
-	versions, err := r.s.storedVersions()
+	versions, err := r.s.versions.load(r.s.lease)
 	if err != nil {
 		return 0, notRun(b.failed("reading the classes' state versions", err))
 	}
@@ -117,10 +80,7 @@ func (r *run) checkState() (from int, _ *actor.Error) {
 		if err != nil {
 			return 0, notRun(err)
 		}
-		if from, readable := shard.DecodeVersion(raw); ok {
-			if !readable {
-				from = unreadable
-			}
+		if from := decodeVersion(raw); ok {
 			if from > own {
 				return 0, r.tooOld(from)
 			}
@@ -211,7 +171,7 @@ func (r *run) storeVersion() {
 	own := r.class.StateVersion()
 	value := shard.AppendVersion(nil, own)
 	r.pending.Add(shard.Write{Key: r.b.stateKey(), Value: value})
-	if m := r.s.versions.Load(); (m == nil || (*m)[r.Object.Class] < own) && !mutNoClassVersion() {
+	if r.s.versions.known()[r.Object.Class] < own && !mutNoClassVersion() {
 		r.pending.Add(shard.Write{Key: shard.StateKey(r.Object.Class), Value: value})
 	}
 }

@@ -17,7 +17,7 @@ func (r *run) checkExpiry() ending {
 	if err := r.s.loadWork(); err != nil {
 		return r.fail(skipped, notRun(b.failed("reading the shard's waiting messages", err)))
 	}
-	if !(*r.s.work.using.Load())[r.Object.Class] || r.s.knownClosed(r.Object) {
+	if !r.s.work.using.known()[r.Object.Class] || r.s.knownClosed(r.Object) {
 		return notEnded
 	}
 	if _, isChore := r.kind.(*chore); mutLazyExpiry() && !isChore {

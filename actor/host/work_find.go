@@ -107,7 +107,7 @@ func (h *Host) allowFind(ctx context.Context, q *index.Request, certified bool) 
 
 // find reads the shard's entries for a page. They may leave only after awaitRead.
 func (s *ownedShard) find(q *index.Request, page *index.Page) ([]index.Entry, error) {
-	if using := s.work.using.Load(); using != nil && !(*using)[q.Class] {
+	if s.work.using.loaded() && !s.work.using.known()[q.Class] {
 		return nil, nil
 	}
 	r := shard.Reader(s.lease)
