@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
-	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -37,15 +36,13 @@ const (
 	Unknown  Outcome = "unknown"   // the ticket has ended, and the owner cannot tell how
 )
 
-// edit is the event of a Change. It runs in the object's mailbox, so that the owner writes it in a
-// batch like any other. It makes no activation. If it changes more than the alarm, it is refused
-// while the object has one: an object in memory would keep using the old values.
+// edit is the chore of a Change. If it changes more than the alarm, it is refused while the object
+// has an activation: an object in memory would keep using the old values.
 type edit struct {
-	Call
 	*Change
 	book    *ticket.Book // under the shard's lock
 	plan    plan
-	submits bool // lastBatch has returned the plan
+	submits bool // reviseBatch has returned the plan
 	outcome Outcome
 }
 
@@ -135,20 +132,18 @@ func (h *Host) changeNow(ctx context.Context, s ring.ShardID, id actor.ID, c Cha
 const textInUse = "the object is in use: an operator can change it only while it is idle"
 
 func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcome, *actor.Error) {
-	h := s.h
 	verdict, left := e.judge(s, id)
 	if verdict != ticket.Valid && verdict != ticket.Used { // Used waits until the batch is applied
 		return e.ended(s, id, verdict)
 	}
-	done := make(chan *Result, 1)
-	e.Object, e.Respond = id, func(res *Result) { done <- res }
-	e.Deadline, _ = ctx.Deadline()
-	r := &run{call: &e.Call, kind: e, class: h.classOrNone(id.Class), s: s}
-	r.Event = tenure.Event{Object: id, Bytes: e.weight(), Data: r}
-	h.bytes.Add(int64(r.Bytes))
-	if a, next := s.deliver(r); next != nil {
-		h.spawn(a, next)
+	c := &chore{Call: Call{Object: id}, plan: e.planBatch, revise: e.reviseBatch}
+	c.Deadline, _ = ctx.Deadline()
+	c.noteSubmitted = func() {
+		if e.submits {
+			e.book.Use(id, e.Ticket)
+		}
 	}
+	done := s.deliverChore(c, c.weight())
 	expired := time.NewTimer(left)
 	defer expired.Stop()
 	for {
@@ -196,23 +191,22 @@ func (e *edit) ended(s *ownedShard, id actor.ID, v ticket.Verdict) (Outcome, *ac
 var outcomes = [...]Outcome{ticket.Valid: Done, ticket.Used: Done, ticket.Void: Void,
 	ticket.Forgotten: Unknown}
 
-// execute decides what to write.
-func (e *edit) execute(r *run) ending {
+func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 	if verdict, _ := e.judge(r.s, r.Object); verdict != ticket.Valid {
-		return returned // lastBatch says how it has ended
+		return nil, nil // reviseBatch says how it has ended
 	}
 	b := instanceOf(r.a)
 	active := b.stage.Load() != isNew
 	if !active {
 		if err := r.fetch(); err != nil {
-			return r.fail(skipped, err)
+			return nil, err
 		}
 	}
 	r.s.mu.Lock()
 	firing := r.s.firing[r.Object] != nil || len(r.s.work.running[r.Object]) > 0
 	r.s.mu.Unlock()
 	if active && (e.Delete || e.Pause && firing) {
-		return r.fail(skipped, overloaded(r.Object, textInUse))
+		return nil, overloaded(r.Object, textInUse)
 	}
 	var err error
 	if e.plan, err = b.planChange(r, e.Change); err == nil &&
@@ -224,40 +218,31 @@ func (e *edit) execute(r *run) ending {
 		r.s.mu.Lock()
 		e.book.Cancel(r.Object, e.Ticket)
 		r.s.mu.Unlock()
-		return r.fail(skipped, notRun(err))
 	case active && e.plan.needsIdle:
-		return r.fail(skipped, overloaded(r.Object, textInUse))
+		return nil, overloaded(r.Object, textInUse)
 	case e.plan.dropsMessages:
-		if err := e.makeRoom(r); err != nil {
-			return r.fail(skipped, notRun(err))
-		}
+		err = e.makeRoom(r)
 	}
-	return returned
+	return e.plan.writes, err
 }
 
-// lastBatch judges the ticket for the last time. The shard's lock is held from here until the
+// reviseBatch judges the ticket for the last time. The shard's lock is held from here until the
 // batch is submitted. So a ticket that is found void at any other time never takes effect.
-func (e *edit) lastBatch(r *run, writes []shard.Write) []shard.Write {
+func (e *edit) reviseBatch(r *run, writes []shard.Write) []shard.Write {
 	verdict := e.book.Judge(r.Object, e.Ticket, r.s.h.clock())
-	r.unconfirmed, e.submits, e.outcome = false, false, outcomes[verdict]
+	e.submits, e.outcome = false, outcomes[verdict]
 	switch {
 	case verdict != ticket.Valid:
-		return writes
+		return nil
 	case e.plan.notEmpty:
 		e.book.Cancel(r.Object, e.Ticket)
 		e.outcome = NotEmpty
-		return writes
+		return nil
 	}
 	e.submits = true
 	var messages []shard.Write
 	if e.plan.dropsMessages { // they change outside of the mailbox, so the plan cannot name them
 		messages = r.s.work.office.RemovalOfAll(r.Object)
 	}
-	return slices.Concat(writes, e.plan.writes, messages, e.book.Receipt(e.Ticket))
-}
-
-func (e *edit) submitted(r *run) {
-	if e.submits {
-		e.book.Use(r.Object, e.Ticket)
-	}
+	return slices.Concat(writes, messages, e.book.Receipt(e.Ticket))
 }

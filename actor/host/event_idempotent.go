@@ -56,7 +56,7 @@ func (r *run) awaitAttempt(other *ledger.Attempt) *actor.Error {
 		return notRun(err)
 	}
 	if r.expired() {
-		return r.late()
+		return lateError(r.Object)
 	}
 	return nil
 }

@@ -36,11 +36,12 @@ type dueKind interface {
 var (
 	_ kind = (*Call)(nil)
 	_ kind = task(nil)
+	_ kind = (*chore)(nil)
 	_ kind = (*messageEvent)(nil)
 
 	_ dueKind = (*alarmEvent)(nil)
 	_ dueKind = (*scheduleEvent)(nil)
-	_ dueKind = (*chore)(nil)
+	_ dueKind = (*dueChore)(nil)
 )
 
 // task is the function given to State.WaitUntil. It has no caller.

@@ -166,7 +166,7 @@ func (r *run) activate() ending {
 			return r.fail(constructorFailed, err)
 		}
 		if r.expired() { // the constructor's writes and the activation stay
-			return r.fail(returned, r.late())
+			return r.fail(returned, lateError(r.Object))
 		}
 	}
 	// The constructor waits for a call that has come back to this object.
@@ -180,7 +180,7 @@ func (r *run) activate() ending {
 func (r *run) begin() *actor.Error {
 	h := r.s.h
 	if r.expired() {
-		return r.late()
+		return lateError(r.Object)
 	}
 	if r.s.over.Load() {
 		return h.elsewhere(r.Object, moving)
@@ -222,8 +222,8 @@ func (r *run) remaining() time.Duration {
 	return limit
 }
 
-func (r *run) late() *actor.Error {
-	return refused(actor.CodeDeadline, r.Object, "the deadline passed before the event could start")
+func lateError(id actor.ID) *actor.Error {
+	return refused(actor.CodeDeadline, id, "the deadline passed before the event could start")
 }
 
 // construct makes the activation's instance, in a critical section: no other event may begin before

@@ -170,7 +170,7 @@ func (r *run) silent(err *actor.Error) bool {
 		return true // the senders of the requests get the errors
 	}
 	switch k := r.kind.(type) {
-	case *edit, *rewindStep, *chore:
+	case *chore, *dueChore:
 		return true
 	case *Call:
 		return err == nil && r.class == r.s.h.family && r.class.Options().Family.Quiet(k.Method)

@@ -52,18 +52,14 @@ func (r *run) admit(repeated bool) (until int64, _ *actor.Error) {
 	}
 	r.waits()
 	if r.slot = s.h.limiter.acquire(r); r.slot == nil {
-		return 0, r.late()
+		return 0, lateError(r.Object)
 	}
 	return 0, s.beginProbation(r)
 }
 
 // beginProbation writes to the log that r runs, and waits until that is applied.
 func (s *ownedShard) beginProbation(r *run) *actor.Error {
-	wait := make(chan tenure.Why, 1)
-	var full spaceWait
-	for {
-		var buf acts
-		s.mu.Lock()
+	submit := func(waiter any) ([]tenure.Action, error) {
 		x := s.probation.records[r.Object]
 		if x == nil {
 			x = new(crashRecord)
@@ -74,7 +70,7 @@ func (s *ownedShard) beginProbation(r *run) *actor.Error {
 		if rec.Process = (quarantine.Process{}); s.h.opts.Processes != nil {
 			rec.Process = s.h.opts.Processes.Self()
 		}
-		out, err := s.note(buf[:0], wait, crashWrite(r.Object, &rec))
+		out, err := s.note(nil, waiter, crashWrite(r.Object, &rec))
 		if err == nil {
 			x.Record = rec
 			if x.running == nil {
@@ -82,26 +78,15 @@ func (s *ownedShard) beginProbation(r *run) *actor.Error {
 			}
 			x.running[r] = false
 			r.onProbation = true
-			s.applyLocked(out)
-			s.do(out)
-			break
 		}
-		space := s.awaitSpace()
-		s.mu.Unlock()
-		if err := full.wait(r.Done(), r.remaining(), space); err != nil {
-			err.Outcome, err.Reset = actor.DidNotRun, false
-			return err
-		}
+		return out, err
 	}
-	select {
-	case why := <-wait:
-		if why != 0 {
-			return s.h.elsewhere(r.Object, moving)
-		}
-		return nil
-	case <-r.Done():
-		return r.late()
+	if err := s.submitDurably(r.Object, r.Done(), r.remaining(), submit); err != nil {
+		refusal := notRun(err)
+		refusal.Reset = false
+		return refusal
 	}
+	return nil
 }
 
 // endProbation writes to the log that r has ended without a crash. Call it with the lock held,

@@ -10,7 +10,6 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
-	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -159,7 +158,8 @@ func (w *Rewinding) Abandon(result []byte) error {
 
 // Clear adds the undo to the record and deletes the object, in one batch. Its sockets stay open.
 func (w *Rewinding) Clear(undo string) error {
-	return w.step(func(r *run, b *instance) ([]shard.Write, error) {
+	return w.step(func(r *run) ([]shard.Write, error) {
+		b := instanceOf(r.a)
 		unfinished, err := w.s.unfinished.load(w.s.lease)
 		if err != nil {
 			return nil, b.failed("reading the shard's unfinished imports", err)
@@ -179,13 +179,14 @@ func (w *Rewinding) Clear(undo string) error {
 // Write stores one batch of the object's storage, pages, schedules and replies. It must have one
 // write for each key, and ranges before all others. The host owns ws afterwards.
 func (w *Rewinding) Write(ws []shard.Write) error {
-	return w.step(func(*run, *instance) ([]shard.Write, error) { return ws, nil }, nil)
+	return w.step(func(*run) ([]shard.Write, error) { return ws, nil }, nil)
 }
 
 // Finish stores the alarm, the state version and the time of the rewind, and opens the object, in
 // one batch. work is what work.Object.Reinstate has returned. It stores result with the receipt.
 func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, result []byte) error {
-	return w.step(func(r *run, b *instance) ([]shard.Write, error) {
+	return w.step(func(r *run) ([]shard.Write, error) {
+		b := instanceOf(r.a)
 		c := &Content{Alarm: al, Version: version}
 		ws, err := b.contentWrites(c)
 		if err != nil {
@@ -235,55 +236,26 @@ func (w *Rewinding) recordWrite(rec *shard.Rewind) shard.Write {
 	return write
 }
 
-// rewindStep is the event that writes one batch of a rewind. It passes the mailbox, so that the
-// object's cached values stay right. It runs no code of the class.
-type rewindStep struct {
-	Call
-	w      *Rewinding
-	plan   func(*run, *instance) ([]shard.Write, error)
-	last   func() []shard.Write // if not nil, it adds writes under the shard's lock
-	writes []shard.Write
-	mine   bool
-}
-
-func (w *Rewinding) step(plan func(*run, *instance) ([]shard.Write, error),
-	last func() []shard.Write) error {
-	s, done := w.s, make(chan *Result, 1)
-	e := &rewindStep{w: w, plan: plan, last: last}
-	e.Object, e.Respond = w.id, func(res *Result) { done <- res }
-	r := &run{call: &e.Call, kind: e, class: s.h.classOrNone(w.id.Class), s: s}
-	r.Event = tenure.Event{Object: w.id, Free: true, Data: r}
-	if _, mine := w.Record(); !mine { // the object may be open, and busy for long
+// step writes one batch of the rewind. last, if not nil, adds writes under the shard's lock.
+func (w *Rewinding) step(plan func(*run) ([]shard.Write, error), last func() []shard.Write) error {
+	_, mine := w.Record()
+	if !mine { // the object may be open, and busy for long
 		return ErrReplaced
 	}
-	if a, next := s.deliver(r); next != nil {
-		s.h.spawn(a, next)
+	c := &chore{Call: Call{Object: w.id}, plan: plan}
+	// Without this check, a batch could go into an object that another command has opened.
+	c.revise = func(_ *run, ws []shard.Write) []shard.Write {
+		if _, mine = w.Record(); !mine {
+			return nil
+		} else if last != nil {
+			return slices.Concat(ws, last())
+		}
+		return ws
 	}
-	if res := <-done; res.Err != nil {
+	if res := <-w.s.deliverChore(c, 0); res.Err != nil {
 		return res.Err
-	} else if !e.mine {
+	} else if !mine {
 		return ErrReplaced
 	}
 	return nil
-}
-
-func (e *rewindStep) execute(r *run) ending {
-	var err error
-	if e.writes, err = e.plan(r, instanceOf(r.a)); err != nil {
-		return r.fail(skipped, notRun(err))
-	}
-	return returned
-}
-
-// lastBatch looks at the record under the lock that submits the batch. Otherwise a batch could go
-// into an object that another command has opened.
-func (e *rewindStep) lastBatch(r *run, writes []shard.Write) []shard.Write {
-	r.unconfirmed = false
-	if _, e.mine = e.w.Record(); !e.mine {
-		return writes
-	}
-	if e.last != nil {
-		return slices.Concat(e.writes, e.last())
-	}
-	return e.writes
 }

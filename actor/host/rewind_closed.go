@@ -52,7 +52,8 @@ func (r *run) checkOpen() *actor.Error {
 		return notRun(b.failed("reading the shard's closed objects", err))
 	}
 	_, isTask := r.kind.(task)
-	if !r.s.knownClosed(r.Object) || r.byOperator() ||
+	_, byOperator := r.kind.(*chore)
+	if !r.s.knownClosed(r.Object) || byOperator ||
 		(isTask || r.Inner) && b.stage.Load() != isNew {
 		return nil
 	}
@@ -68,15 +69,6 @@ const closedPause = 1000
 func closedError(id actor.ID) *actor.Error {
 	return overloaded(id, errClosed.Error()+"; try again, and if this persists, run doctor").
 		WithCause(errClosed)
-}
-
-// byOperator reports whether r changes the stored data, and runs no code of the class.
-func (r *run) byOperator() bool {
-	switch r.kind.(type) {
-	case *edit, *rewindStep:
-		return true
-	}
-	return false
 }
 
 // Closed is an object that is closed for a rewind.

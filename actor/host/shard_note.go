@@ -1,6 +1,9 @@
 package host
 
 import (
+	"errors"
+	"time"
+
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/store/shard"
@@ -30,32 +33,51 @@ func (s *ownedShard) note(out []tenure.Action, waiter any,
 // run under the lock.
 func (s *ownedShard) noteDurably(id actor.ID, plan func() ([]shard.Write, error),
 	submitted func()) error {
-	wait := make(chan tenure.Why, 1)
-	for full := new(spaceWait); ; {
-		var buf acts
-		s.mu.Lock()
+	submit := func(waiter any) ([]tenure.Action, error) {
 		ws, err := plan()
 		if err != nil {
-			s.mu.Unlock()
-			return err
+			return nil, err
 		}
-		out, err := s.note(buf[:0], wait, ws...)
+		out, err := s.note(nil, waiter, ws...)
+		if err == nil && submitted != nil && !s.t.IsLost() {
+			submitted()
+		}
+		return out, err
+	}
+	return s.submitDurably(id, nil, s.h.opts.CommitTimeout, submit)
+}
+
+// submitDurably calls submit under the lock, and again within limit while the lease has no room.
+// Then it waits for the waiter, which always wakes: a batch is applied, or its token lost. deadline
+// may be nil. It ends both waits.
+func (s *ownedShard) submitDurably(id actor.ID, deadline <-chan struct{}, limit time.Duration,
+	submit func(waiter any) ([]tenure.Action, error)) error {
+	wait := make(chan tenure.Why, 1)
+	for full := new(spaceWait); ; {
+		s.mu.Lock()
+		out, err := submit(wait)
 		if err == nil {
-			if submitted != nil && !s.t.IsLost() {
-				submitted()
-			}
 			s.applyLocked(out)
 			s.do(out)
 			break
 		}
 		space := s.awaitSpace()
 		s.mu.Unlock()
-		if err := full.wait(nil, s.h.opts.CommitTimeout, space); err != nil {
+		if errors.Is(err, shard.ErrTooLarge) {
+			return tooLarge(id)
+		} else if !errors.Is(err, shard.ErrBusy) {
+			return err
+		} else if err := full.wait(deadline, limit, space); err != nil {
 			return err
 		}
 	}
-	if why := <-wait; why != 0 { // a batch is always applied, or its token lost
-		return s.h.elsewhere(id, moving)
+	select {
+	case why := <-wait:
+		if why != 0 {
+			return s.h.elsewhere(id, moving)
+		}
+		return nil
+	case <-deadline:
+		return lateError(id)
 	}
-	return nil
 }

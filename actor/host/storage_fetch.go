@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
@@ -61,39 +60,19 @@ func (r *run) copyObject() error {
 
 // store submits writes that are not part of the event's batch, and waits until they are applied.
 func (r *run) store(ws []shard.Write) error {
-	wait := make(chan tenure.Why, 1)
-	var full spaceWait
-	for s := r.s; ; {
-		var buf acts
-		s.mu.Lock()
-		out, err := buf[:0], error(nil)
-		if s.t.Broken(&r.Event) != 0 {
-			s.mu.Unlock()
-			return s.h.elsewhere(r.Object, moving)
+	s := r.s
+	submit := func(waiter any) ([]tenure.Action, error) {
+		if s.t.IsLost() || s.t.Broken(&r.Event) != 0 {
+			return nil, s.h.elsewhere(r.Object, moving)
+		}
+		out, err := s.commit(nil, ws)
+		if err != nil {
+			return nil, err
 		}
 		if !s.t.IsLost() {
-			out, err = s.commit(out, ws)
+			out = s.t.Submit(out, r.a, ws)
 		}
-		if err == nil {
-			if !s.t.IsLost() {
-				out = s.t.Submit(out, r.a, ws)
-			}
-			out = s.t.Await(out, r.a, wait)
-			s.applyLocked(out)
-			s.do(out)
-			break
-		}
-		space := s.awaitSpace()
-		s.mu.Unlock()
-		if errors.Is(err, shard.ErrTooLarge) {
-			return tooLarge(r.Object)
-		}
-		if err := full.wait(nil, s.h.opts.CommitTimeout, space); err != nil {
-			return err
-		}
+		return s.t.Await(out, r.a, waiter), nil
 	}
-	if why := <-wait; why != 0 { // a batch is always applied, or its token lost
-		return r.s.h.elsewhere(r.Object, moving)
-	}
-	return nil
+	return s.submitDurably(r.Object, nil, s.h.opts.CommitTimeout, submit)
 }

@@ -25,38 +25,22 @@ type postponed struct{ until atomic.Int64 }
 
 func (p *postponed) await(millis int64) { p.until.Store(nowMilli() + millis) }
 
-// chore is an event that writes the host's records of an object. It passes the mailbox, so that no
-// other event has unsubmitted writes to them. It runs no code of the class.
-type chore struct {
+// dueChore is a chore of the scheduler.
+type dueChore struct {
+	chore
 	postponed
-	call   Call
-	plan   func(*run) ([]shard.Write, error)
-	writes []shard.Write
 	// ended gets what to tell the scheduler. That is alarm.Settled if the writes are durable.
 	ended func(v alarm.Result, until int64)
 }
 
-func (s *ownedShard) deliverChore(id actor.ID, c *chore) {
-	c.call = Call{Object: id, Method: "chore"}
-	s.deliverOwn(s.h.classOrNone(id.Class), c, &c.call)
+// deliverChore delivers a chore to the object of d.
+func (d dueEvent) deliverChore(id actor.ID, plan func(*run) ([]shard.Write, error),
+	ended func(alarm.Result, int64)) {
+	c := &dueChore{chore: chore{Call: Call{Object: id, Method: "chore"}, plan: plan}, ended: ended}
+	d.s.deliverOwn(d.s.h.classOrNone(id.Class), c, &c.Call)
 }
 
-func (c *chore) execute(r *run) (_ ending) {
-	var err error
-	if c.writes, err = c.plan(r); err != nil {
-		return r.fail(skipped, notRun(instanceOf(r.a).workFailed(err)))
-	}
-	return returned
-}
-
-func (c *chore) lastBatch(r *run, _ []shard.Write) []shard.Write {
-	r.unconfirmed = false
-	return c.writes
-}
-
-func (c *chore) submitted(*run) {}
-
-func (c *chore) respond(r *run, res *Result) {
+func (c *dueChore) respond(r *run, res *Result) {
 	r.s.dropUnused(r.Object)
 	switch until := c.until.Load(); {
 	case res.Err == nil:
@@ -68,7 +52,7 @@ func (c *chore) respond(r *run, res *Result) {
 	}
 }
 
-func (c *chore) refuse(*run, tenure.Why, actor.Outcome, *shard.MovedError) {
+func (c *dueChore) refuse(*run, tenure.Why, actor.Outcome, *shard.MovedError) {
 	c.ended(alarm.Refused, 0)
 }
 

@@ -20,7 +20,7 @@ func (r *run) checkExpiry() ending {
 	if !r.s.work.using.known()[r.Object.Class] || r.s.knownClosed(r.Object) {
 		return notEnded
 	}
-	if _, isChore := r.kind.(*chore); mutLazyExpiry() && !isChore {
+	if _, isChore := r.kind.(*dueChore); mutLazyExpiry() && !isChore {
 		return notEnded
 	}
 	expired, err := r.work().Expired(nowMilli())
@@ -72,18 +72,16 @@ func (s *ownedShard) retire(r *run) (*tenure.Activation, *run) {
 // expire delivers an event to an object whose expiry has fallen due.
 func (s *ownedShard) expire(id actor.ID, due dueEvent) {
 	var later postponed
-	s.deliverChore(id, &chore{
-		plan: func(r *run) ([]shard.Write, error) {
-			at, err := r.work().Expiry()
-			if held, _ := r.work().Held(); !held { // the expiry was moved, or the clock put back
-				later.until.Store(at)
-			}
-			return nil, err
-		},
-		ended: func(v alarm.Result, until int64) {
-			if v == alarm.Settled {
-				until = later.until.Load()
-			}
-			due.done(v, until)
-		}})
+	due.deliverChore(id, func(r *run) ([]shard.Write, error) {
+		at, err := r.work().Expiry()
+		if held, _ := r.work().Held(); !held { // the expiry was moved, or the clock put back
+			later.until.Store(at)
+		}
+		return nil, instanceOf(r.a).workFailed(err)
+	}, func(v alarm.Result, until int64) {
+		if v == alarm.Settled {
+			until = later.until.Load()
+		}
+		due.done(v, until)
+	})
 }

@@ -175,18 +175,16 @@ func (e *scheduleEvent) respond(r *run, res *Result) {
 // recordFailure stores the retry of a run whose own writes were dropped, or that did not begin.
 func (e *scheduleEvent) recordFailure(s *work.Schedule, failure *actor.Error) {
 	var after atomic.Pointer[work.Schedule]
-	e.s.deliverChore(e.call.Object, &chore{
-		plan: func(r *run) ([]shard.Write, error) {
-			ws, next, err := r.work().Ran(s, endOf(failure, true))
-			after.Store(next)
-			return ws, err
-		},
-		ended: func(v alarm.Result, until int64) {
-			if v == alarm.Settled {
-				e.note(s, after.Load(), failure)
-			}
-			e.end(v, until)
-		}})
+	e.deliverChore(e.call.Object, func(r *run) ([]shard.Write, error) {
+		ws, next, err := r.work().Ran(s, endOf(failure, true))
+		after.Store(next)
+		return ws, instanceOf(r.a).workFailed(err)
+	}, func(v alarm.Result, until int64) {
+		if v == alarm.Settled {
+			e.note(s, after.Load(), failure)
+		}
+		e.end(v, until)
+	})
 }
 
 // note counts and logs how a run has ended, because no caller gets its error. after is what is
