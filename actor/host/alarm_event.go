@@ -54,12 +54,9 @@ func (al *alarmEvent) execute(r *run) ending {
 		r.s.h.log.Warn(textNoHandler, "object", r.Object)
 		return returned // lastBatch removes it
 	}
-	if until, err := r.admit(rec.Due <= r.s.probation.orphan); err != nil {
-		if until != 0 {
-			al.result, al.until = alarm.Quarantined, until
-		}
+	if e := r.admitCode(rec.Due <= r.s.probation.orphan); e != notEnded {
 		al.end(r.s)
-		return r.fail(skipped, err)
+		return e
 	}
 	if e := r.activate(); e == skipped {
 		al.end(r.s)

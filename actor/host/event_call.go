@@ -11,8 +11,8 @@ func (c *Call) execute(r *run) ending {
 	if c.Visit != nil {
 		return c.visit(r)
 	}
-	if _, err := r.admit(c.Repeated && r.s.probation.orphan != 0); err != nil {
-		return r.fail(skipped, err)
+	if end := r.admitCode(c.Repeated && r.s.probation.orphan != 0); end != notEnded {
+		return end
 	}
 	enc := actor.Encoding(c.Encoding)
 	arg, bad := r.method.Decode(enc, c.Arg, r.s.h.opts.Skim)

@@ -127,18 +127,10 @@ func (r *run) panicked(p any) *actor.Error {
 }
 
 func (r *run) body() ending {
-	if err := r.begin(); err != nil {
-		return r.fail(skipped, err)
-	}
-	if !r.s.closed.empty() {
-		if err := r.checkOpen(); err != nil {
-			return r.fail(skipped, err)
-		}
-	}
-	if !r.s.work.using.empty() {
-		if e := r.checkExpiry(); e != notEnded {
-			return e
-		}
+	var f findings
+	f.readAtStart(r)
+	if e := r.admit(&f); e != notEnded {
+		return e
 	}
 	return r.guardDeadline(r.kind.execute(r))
 }
@@ -147,22 +139,16 @@ func (r *run) body() ending {
 // event may continue, and otherwise how the event ended.
 func (r *run) activate() ending {
 	isNew := instanceOf(r.a).stage.Load() == isNew
-	version := 0
+	var f findings
 	if isNew {
-		err := r.fetch()
-		if err == nil {
-			err = r.checkImported()
-		}
-		if err == nil {
-			version, err = r.checkState()
-		}
-		if err != nil {
-			return r.fail(skipped, err)
+		f.readForConstructor(r)
+		if e := r.admit(&f); e != notEnded {
+			return e
 		}
 	}
 	r.s.h.counts.started.Add(1)
 	if isNew {
-		if err := r.construct(version); err != nil {
+		if err := r.construct(f.version); err != nil {
 			return r.fail(constructorFailed, err)
 		}
 		if r.expired() { // the constructor's writes and the activation stay
@@ -176,15 +162,8 @@ func (r *run) activate() ending {
 	return notEnded
 }
 
-// begin decides whether the event may start now.
-func (r *run) begin() *actor.Error {
-	h := r.s.h
-	if r.expired() {
-		return lateError(r.Object)
-	}
-	if r.s.over.Load() {
-		return h.elsewhere(r.Object, moving)
-	}
+// awaitLease returns nil as soon as the lease is valid.
+func (r *run) awaitLease() error {
 	if r.s.lease.Valid() {
 		r.proved = r.s.lease.Proves()
 		return nil
@@ -198,7 +177,7 @@ func (r *run) begin() *actor.Error {
 		return nil
 	case errors.As(err, &why):
 		r.s.lose(why)
-		return h.elsewhere(r.Object, moving)
+		return r.s.h.elsewhere(r.Object, moving)
 	}
 	return waited(r.Object, err, actor.DidNotRun, "waiting for the owner's lease")
 }

@@ -66,7 +66,13 @@ func (e *messageEvent) execute(r *run) ending {
 		}
 		return returned
 	}
-	m, arg, refusal := e.check(r)
+	if refusal := e.check(r); refusal != nil {
+		return r.fail(skipped, refusal)
+	}
+	if end := r.admitCode(e.env.Again && r.s.probation.orphan != 0); end != notEnded {
+		return end
+	}
+	m, arg, refusal := r.decode(e.env.Method, e.env.Arg)
 	if refusal != nil {
 		return r.fail(skipped, refusal)
 	}
@@ -104,22 +110,15 @@ func (e *messageEvent) receipts(r *run) (post.Receipts, error) {
 
 // check decides whether the method may run. It comes after the receipts: a message that has run is
 // done, whatever the class or Authorize say now.
-func (e *messageEvent) check(r *run) (m *method, arg actor.Arg, err *actor.Error) {
+func (e *messageEvent) check(r *run) *actor.Error {
 	if r.class.method(e.env.Method) == nil {
-		return nil, arg, r.class.NoMethod(e.env.Method)
+		return r.class.NoMethod(e.env.Method)
 	}
 	if r.class.policy.Interleaved && e.stillRuns(r) {
-		return nil, arg, overloaded(r.Object, "an earlier delivery of the message still runs")
+		return overloaded(r.Object, "an earlier delivery of the message still runs")
 	}
-	err = r.s.h.Authorize(r.s.h.posting, actor.Access{Object: r.Object, Action: actor.ActionCall,
+	return r.s.h.Authorize(r.s.h.posting, actor.Access{Object: r.Object, Action: actor.ActionCall,
 		Method: e.env.Method, Via: e.env.From})
-	if err == nil {
-		_, err = r.admit(e.env.Again && r.s.probation.orphan != 0)
-	}
-	if err != nil {
-		return nil, arg, err
-	}
-	return r.decode(e.env.Method, e.env.Arg)
 }
 
 // stillRuns reports whether another delivery of the message is outside. Both would store a receipt.

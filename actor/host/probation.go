@@ -25,40 +25,12 @@ type crashRecord struct {
 	running map[*run]bool // the events that run on probation, and whether they are outside
 }
 
-// admit refuses the event if its object is in quarantine, and returns the end of the quarantine.
-// repeated says that the event may have run on an owner that died.
-//
-// An event that may crash the process is on probation. For such an event, admit returns only after
-// the shard's log has recorded its start. Otherwise, if the event crashed the process, the next
-// owner would not know which object to quarantine, and would crash too.
-func (r *run) admit(repeated bool) (until int64, _ *actor.Error) {
-	s := r.s
-	if s.probation.none.Load() && !repeated {
-		return 0, nil
-	}
-	if err := s.loadCrashes(); err != nil {
-		return 0, notRun(instanceOf(r.a).failed("reading the shard's crash records", err))
-	}
-	s.mu.Lock()
-	x := s.probation.records[r.Object]
-	if x != nil && x.Quarantined(nowMilli()) {
-		defer s.mu.Unlock()
-		return x.Until, refused(actor.CodeQuarantined, r.Object, "%s",
-			quarantineText(r.Object, &x.Record))
-	}
-	s.mu.Unlock()
-	if x == nil && !repeated {
-		return 0, nil
-	}
+// beginProbation waits for r's turn, writes to the log that r runs, and waits until that is applied.
+func (s *ownedShard) beginProbation(r *run) error {
 	r.waits()
 	if r.slot = s.h.limiter.acquire(r); r.slot == nil {
-		return 0, lateError(r.Object)
+		return lateError(r.Object)
 	}
-	return 0, s.beginProbation(r)
-}
-
-// beginProbation writes to the log that r runs, and waits until that is applied.
-func (s *ownedShard) beginProbation(r *run) *actor.Error {
 	submit := func(waiter any) ([]tenure.Action, error) {
 		x := s.probation.records[r.Object]
 		if x == nil {

@@ -44,25 +44,6 @@ func (s *ownedShard) knownClosed(id actor.ID) bool {
 	return closed
 }
 
-// checkOpen refuses an event of a closed object. Tasks and calls that come back belong to an event
-// that began before, so they run until that activation is dropped.
-func (r *run) checkOpen() *actor.Error {
-	b := instanceOf(r.a)
-	if _, err := r.s.closedObjects(); err != nil {
-		return notRun(b.failed("reading the shard's closed objects", err))
-	}
-	_, isTask := r.kind.(task)
-	_, byOperator := r.kind.(*chore)
-	if !r.s.knownClosed(r.Object) || byOperator ||
-		(isTask || r.Inner) && b.stage.Load() != isNew {
-		return nil
-	}
-	if due, ok := r.kind.(dueKind); ok {
-		due.await(closedPause)
-	}
-	return closedError(r.Object)
-}
-
 // closedPause is how many milliseconds what is due of a closed object waits between two attempts.
 const closedPause = 1000
 

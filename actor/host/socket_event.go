@@ -50,8 +50,8 @@ func (cl *class) socketEvent(c *Call) *socketEvent {
 }
 
 func (e *socketEvent) execute(r *run) ending {
-	if _, err := r.admit(e.Repeated && r.s.probation.orphan != 0); err != nil {
-		return r.fail(skipped, err)
+	if end := r.admitCode(e.Repeated && r.s.probation.orphan != 0); end != notEnded {
+		return end
 	}
 	switch e.Method {
 	case subscription.MethodOpen:

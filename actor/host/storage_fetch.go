@@ -16,7 +16,7 @@ type Fetch func(ctx context.Context, id actor.ID, store func(*Content) error) er
 // fetch copies the object's data with Options.Fetch before its first event here. A record marks the
 // copy as complete. No deletion by the object or an operator removes that record: otherwise the
 // next activation would fetch the deleted data again.
-func (r *run) fetch() *actor.Error {
+func (r *run) fetch() error {
 	if r.s.h.opts.Fetch == nil {
 		return nil
 	}
@@ -28,10 +28,7 @@ func (r *run) fetch() *actor.Error {
 			err = r.store([]shard.Write{{Key: fetched, Value: []byte{}}})
 		}
 	}
-	if err != nil {
-		return notRun(err)
-	}
-	return nil
+	return err
 }
 
 func (r *run) copyObject() error {

@@ -63,39 +63,22 @@ func (s *ownedShard) keepHighestVersions(writes []shard.Write) {
 	}
 }
 
-// checkState refuses an event that would activate an object of a newer version. Otherwise it
-// returns the version that is stored, or that of the class if nothing is stored.
-func (r *run) checkState() (from int, _ *actor.Error) {
+// readVersion returns the version of the stored state, or that of the class if nothing is stored.
+func (r *run) readVersion() (int, error) {
 	b, own := instanceOf(r.a), r.class.StateVersion()
 	versions, err := r.s.versions.load(r.s.lease)
-	if err != nil {
-		return 0, notRun(b.failed("reading the classes' state versions", err))
+	if err != nil || mutIgnoresVersions() {
+		return own, err
 	}
-	highest := versions[r.Object.Class]
-	if highest == 0 && own == 0 || mutIgnoresVersions() {
-		return own, nil
-	}
-	if highest > 0 {
-		raw, ok, err := b.recall(b.stateKey())
-		if err != nil {
-			return 0, notRun(err)
-		}
-		if from := decodeVersion(raw); ok {
-			if from > own {
-				return 0, r.tooOld(from)
-			}
-			return from, nil
+	if versions[r.Object.Class] > 0 {
+		if raw, ok, err := b.recall(b.stateKey()); ok || err != nil {
+			return decodeVersion(raw), err
 		}
 	}
-	if own == 0 {
-		return 0, nil
-	}
-	stored, err := b.hasState(r)
-	if err != nil {
-		return 0, notRun(err)
-	}
-	if stored {
-		return 0, nil
+	if own > 0 {
+		if stored, err := b.hasState(r); stored || err != nil {
+			return 0, err
+		}
 	}
 	return own, nil
 }

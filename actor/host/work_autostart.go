@@ -68,8 +68,8 @@ type startEvent struct {
 }
 
 func (e *startEvent) execute(r *run) ending {
-	if _, err := r.admit(r.s.probation.orphan != 0); err != nil {
-		return r.fail(skipped, err)
+	if end := r.admitCode(r.s.probation.orphan != 0); end != notEnded {
+		return end
 	}
 	if end := r.activate(); end != notEnded {
 		return end

@@ -11,44 +11,21 @@ import (
 // call that comes before the scheduler would see the data. The scheduler only makes sure that an
 // event comes.
 
-// checkExpiry deletes the object of r if it has expired. It returns notEnded if r may go on.
-func (r *run) checkExpiry() ending {
-	b := instanceOf(r.a)
-	if err := r.s.loadWork(); err != nil {
-		return r.fail(skipped, notRun(b.failed("reading the shard's waiting messages", err)))
-	}
-	if !r.s.work.using.known()[r.Object.Class] || r.s.knownClosed(r.Object) {
-		return notEnded
-	}
-	if _, isChore := r.kind.(*dueChore); mutLazyExpiry() && !isChore {
-		return notEnded
-	}
-	expired, err := r.work().Expired(nowMilli())
-	_, isTask := r.kind.(task)
-	switch active := b.stage.Load() != isNew; {
-	case err != nil:
-		return r.fail(skipped, notRun(b.workFailed(err)))
-	case !expired, active && r.Inner: // a running event waits for an inner one
-		return notEnded
-	case isTask: // it belongs to the memory of the object that has expired
-		return skipped
-	case active:
-		return retired
-	}
+// eraseExpired deletes the object of r, which is not in memory.
+func (r *run) eraseExpired() error {
 	r.waits()
 	if err := r.gatherSockets(); err != nil {
-		return r.fail(skipped, notRun(err))
+		return err
 	}
-	ws, err := b.erasure(r)
+	ws, err := instanceOf(r.a).erasure(r)
 	if err == nil {
 		err = r.store(ws)
 	}
-	if err != nil {
-		return r.fail(skipped, notRun(err))
+	if err == nil {
+		r.s.expireSockets(r.Object)
+		r.s.h.counts.expired.Add(1)
 	}
-	r.s.expireSockets(r.Object)
-	r.s.h.counts.expired.Add(1)
-	return notEnded
+	return err
 }
 
 // retire lets r begin again on a new activation, because this one has the object's data in memory.

@@ -52,8 +52,8 @@ func (e *scheduleEvent) execute(r *run) ending {
 	if !e.begin(r, turn.Run) {
 		return skipped
 	}
-	if _, err := r.admit(turn.Run.Next() <= s.probation.orphan); err != nil {
-		return r.fail(skipped, err)
+	if end := r.admitCode(turn.Run.Next() <= s.probation.orphan); end != notEnded {
+		return end
 	}
 	if end := r.activate(); end != notEnded {
 		return end

@@ -45,7 +45,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/js/internal/order", "actor/js/internal/ids", "actor/js/egress",
 	"actor/host/internal/batch", "actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
-	"node/handover/build", "node/health", "node/deploy/plan",
+	"node/handover/build", "actor/host/internal/admission", "node/health", "node/deploy/plan",
 	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
 	"actor/host/index", "transport/subscription", "node/internal/rewind/plan"}
 

@@ -1,0 +1,116 @@
+package host
+
+import (
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/admission"
+	"github.com/ringfence/ringfence/actor/host/quarantine"
+)
+
+// findings are what the host has found out for admission.Decide.
+//
+// Facts cost reads, and many events never come to the class's code or to its constructor. So the
+// host asks at up to three points, each time with the facts that begin to matter there.
+type findings struct {
+	admission.Facts
+	err     error              // why the facts are unknown
+	crash   *quarantine.Record // with Suspect
+	version int                // of the stored state
+}
+
+// readAtStart finds what concerns every event.
+func (f *findings) readAtStart(r *run) {
+	s, b := r.s, instanceOf(r.a)
+	if f.Facts = admission.Late.If(r.expired()) | admission.Moved.If(s.over.Load()); f.Facts != 0 {
+		return
+	}
+	if f.err = r.awaitLease(); f.err != nil || s.closed.empty() && s.work.using.empty() {
+		return
+	}
+	_, err := s.closedObjects()
+	if err == nil {
+		err = s.loadWork()
+	}
+	_, isTask := r.kind.(task)
+	_, byOperator := r.kind.(*chore)
+	_, isDue := r.kind.(*dueChore)
+	closed, expired := s.knownClosed(r.Object), false
+	if !closed && s.work.using.known()[r.Object.Class] && err == nil && (!mutLazyExpiry() || isDue) {
+		expired, err = r.work().Expired(nowMilli())
+	}
+	f.err = b.workFailed(err)
+	f.Facts = admission.Closed.If(closed) | admission.Expired.If(expired) |
+		admission.Operator.If(byOperator) | admission.Task.If(isTask) |
+		admission.Inner.If(r.Inner) | admission.Active.If(b.stage.Load() != isNew)
+}
+
+// admitCode decides whether code of the class may run, which includes decoding an argument.
+// repeated says that the event may have run on an owner that died.
+func (r *run) admitCode(repeated bool) ending {
+	s, f := r.s, findings{Facts: admission.Repeated.If(repeated)}
+	if !s.probation.none.Load() {
+		f.err = instanceOf(r.a).workFailed(s.loadCrashes())
+		s.mu.Lock()
+		if x := s.probation.records[r.Object]; x != nil {
+			f.crash = new(x.Record)
+			f.Facts |= admission.Suspect | admission.Quarantined.If(x.Quarantined(nowMilli()))
+		}
+		s.mu.Unlock()
+	}
+	return r.admit(&f)
+}
+
+// readForConstructor finds what concerns a new instance.
+func (f *findings) readForConstructor(r *run) {
+	if f.err = r.fetch(); f.err != nil {
+		return
+	}
+	unfinished, err := r.s.unfinished.load(r.s.lease)
+	if err == nil {
+		f.version, err = r.readVersion()
+	}
+	_, importing := unfinished[r.Object]
+	f.err = instanceOf(r.a).workFailed(err)
+	f.Facts = admission.Importing.If(importing) |
+		admission.NewerState.If(f.version > r.class.StateVersion())
+}
+
+// admit carries out the verdict on r. It returns notEnded if r may go on.
+func (r *run) admit(f *findings) ending {
+	if f.err != nil {
+		return r.fail(skipped, notRun(f.err))
+	}
+	var err error
+	switch admission.Decide(f.Facts) {
+	case admission.RunOnProbation:
+		err = r.s.beginProbation(r)
+	case admission.EraseFirst:
+		err = r.eraseExpired()
+	case admission.Restart:
+		return retired
+	case admission.Drop:
+		return skipped
+	case admission.RefuseLate:
+		err = lateError(r.Object)
+	case admission.RefuseMoved:
+		err = r.s.h.elsewhere(r.Object, moving)
+	case admission.RefuseClosed:
+		if due, ok := r.kind.(dueKind); ok {
+			due.await(closedPause)
+		}
+		err = closedError(r.Object)
+	case admission.RefuseQuarantined:
+		if al, ok := r.kind.(*alarmEvent); ok {
+			al.await(f.crash.Until - nowMilli())
+		}
+		err = refused(actor.CodeQuarantined, r.Object, "%s", quarantineText(r.Object, f.crash))
+	case admission.RefuseImporting:
+		err = overloaded(r.Object, "an import has stored only a part of the object; "+
+			"if the import has ended, repeat it or delete the object")
+	case admission.RefuseNewerState:
+		err = r.tooOld(f.version)
+	}
+	if err != nil {
+		return r.fail(skipped, notRun(err))
+	}
+	return notEnded
+}
