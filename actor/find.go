@@ -1,6 +1,10 @@
 package actor
 
-import "context"
+import (
+	"context"
+
+	"github.com/ringfence/ringfence/actor/internal/seam/core"
+)
 
 // Query selects entries of an index: see [Storage.SetIndex]. Entries are sorted by their by, and
 // then by the object's key. Integers come before times, and times before strings.
@@ -30,10 +34,7 @@ type Found struct {
 // pages may be seen twice or not at all. If a shard does not answer in time, Find fails: it never
 // returns a part.
 func (s *State) Find(ctx context.Context, q Query) ([]Found, error) {
-	// Not a method of Runtime, which programs may implement.
-	if r, ok := s.runtime.(interface {
-		Find(context.Context, Query) ([]Found, error)
-	}); ok {
+	if r, ok := s.runtime.(core.Finder[Query, Found]); ok {
 		return r.Find(ctx, q)
 	}
 	return nil, inEvent(CodeBadArgument, "Find: this host does not support it")

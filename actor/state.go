@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/internal/seam/core"
 )
 
 // State connects an activation with its host: it has the object's ID and storage, and makes
@@ -21,7 +23,7 @@ func (s *State) ID() ID {
 	if s.given != nil {
 		return s.given.ID
 	}
-	return s.runtime.(interface{ ID() ID }).ID()
+	return s.runtime.(core.Identity[ID]).ID()
 }
 
 // Storage returns the object's durable storage.
@@ -32,7 +34,7 @@ func (s *State) Logger() *slog.Logger {
 	if s.given != nil && s.given.Logger != nil {
 		return s.given.Logger
 	}
-	if r, ok := s.runtime.(interface{ Logger() *slog.Logger }); ok {
+	if r, ok := s.runtime.(core.Logging); ok {
 		return r.Logger()
 	}
 	return slog.Default()
@@ -46,10 +48,7 @@ func (s *State) Logger() *slog.Logger {
 // remember them, as with fencing tokens and invoice numbers, derive the next one from this time.
 // Like storage, Restored needs the context of a running event.
 func (s *State) Restored(ctx context.Context) (time.Time, error) {
-	// Not a method of Backend, which programs may implement.
-	if b, ok := s.storage.b.(interface {
-		Restored(context.Context) (time.Time, error)
-	}); ok {
+	if b, ok := s.storage.b.(core.History); ok {
 		return b.Restored(ctx)
 	}
 	return time.Time{}, nil

@@ -6,18 +6,11 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
-// host is what a run tells its host, and asks it. Package actor/host describes the methods.
-type host interface {
-	Label(ctx context.Context, name string, failure error)
-	Extend(ctx context.Context, d time.Duration)
-	GiveWay(ctx context.Context, first bool) (pause time.Duration, yes bool)
-	FlowFails(step string, f retry.Failure, stuck bool)
-}
-
-func hostOf(s *actor.State) host {
-	if h, ok := actor.Pages(s).(host); ok {
+func hostOf(s *actor.State) seam.Flow {
+	if h, ok := actor.Pages(s).(seam.Flow); ok {
 		return h
 	}
 	return otherHost{}

@@ -8,13 +8,14 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
 // run is the storage of a run, with a copy of its records in memory. A record changes there only
 // after it was written.
 type run struct {
 	s     *actor.State
-	host  host
+	host  seam.Flow
 	head  journal.Run
 	steps journal.Steps // nil until load
 	// passing says that a pass is under way. It sees what other events store meanwhile, and sets

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/family"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/sqlite"
@@ -28,24 +29,13 @@ func (rt *Runtime) Class() actor.Class {
 		})
 }
 
-// host is what an object asks its host beyond actor.State. Package actor/host describes the
-// methods.
-type host interface {
-	Tenure() (shard int, token uint64)
-	Inner(context.Context) bool
-	Check(context.Context) error
-	Moving() <-chan struct{}
-	Break(text string)
-	OnDrop(func())
-}
-
 // object is an activation. New code replaces its instance, and the host does not notice. Only the
 // event that has the turn uses the fields.
 type object struct {
 	rt    *Runtime
 	id    actor.ID
 	state *actor.State
-	host  host
+	host  seam.Script
 	db    *sqlite.DB // nil until the first statement
 
 	in        *instance     // nil until the first event
@@ -64,7 +54,7 @@ type object struct {
 const tableTime = 20 * time.Second
 
 func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, error) {
-	h, ok := actor.Pages(s).(host)
+	h, ok := actor.Pages(s).(seam.Script)
 	if !ok {
 		return nil, errors.New("this host cannot run JavaScript")
 	}

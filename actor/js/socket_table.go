@@ -7,16 +7,11 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/event"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// backend is a socket of the host. Package actor/host describes Share.
-type backend interface {
-	actor.SocketBackend
-	Share(ctx context.Context, binary bool, data []byte) error
-}
-
-func backendOf(s *actor.Socket) backend { return event.SocketBackend(s).(backend) }
+func backendOf(s *actor.Socket) seam.Socket { return event.SocketBackend(s).(seam.Socket) }
 
 // kept is the host's attachment of a socket. The gateway has it too, so it outlives instances and
 // owners. Nodes of different versions exchange it: add fields, and change none.
@@ -39,7 +34,7 @@ type settings struct {
 // socket is a WebSocket of an object.
 type socket struct {
 	kept
-	host    backend
+	host    seam.Socket
 	tags    []string
 	number  int  // its link; 0 if no instance has it
 	named   bool // the response of the object's fetch has named it

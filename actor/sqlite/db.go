@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -18,7 +19,7 @@ import (
 // A DB uses no memory for SQLite until its first statement.
 type DB struct {
 	state *actor.State
-	host  host
+	host  seam.SQL
 	steps []string
 	ended atomic.Uint64 // counts the uses of SQLite that have ended
 	used  atomic.Int64  // when the last statement began, by the clock of the pool

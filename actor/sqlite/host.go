@@ -6,30 +6,11 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
-// host is the object's storage, with what a database must know of events. Package actor/host
-// describes the methods.
-type host interface {
-	actor.PageBackend
-	pagefile.Scratch
-	WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error
-
-	Event(ctx context.Context) (number uint32, deadline time.Time)
-	Running(number uint32) bool
-	AbortIfWritten(ctx context.Context, why error) error
-	GuardDeadline()
-	Untimed(ctx context.Context) (end func())
-	Begin(ctx context.Context) (actor.Savepoint, error)
-	MaySync(ctx context.Context) bool
-
-	NewFormats() bool
-	Notice(text string)
-}
-
-func hostOf(pages actor.PageBackend) host {
-	if h, ok := pages.(host); ok {
+func hostOf(pages actor.PageBackend) seam.SQL {
+	if h, ok := pages.(seam.SQL); ok {
 		return h
 	}
 	return pagesOnly{pages}
@@ -39,8 +20,7 @@ func hostOf(pages actor.PageBackend) host {
 // into a batch there, and every deadline counts as the method's own.
 type pagesOnly struct{ actor.PageBackend }
 
-func (pagesOnly) WriteScratch(context.Context,
-	[]actor.Entry) error {
+func (pagesOnly) WriteScratch(context.Context, []actor.Entry) error {
 	return actor.ErrBatchTooLarge
 }
 func (pagesOnly) DropScratch(context.Context) error           { return nil }

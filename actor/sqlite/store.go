@@ -10,12 +10,13 @@ import (
 	"sync"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
 // store is the pagefile.Store of an object's statements.
 type store struct {
-	host host
+	host seam.SQL
 	// template stands in for the database while none is stored. The first write stores it too.
 	template template
 }
@@ -58,7 +59,7 @@ func (s *store) WritePages(ctx context.Context, entries []actor.Entry) error {
 
 // unlimited is the pagefile.Store of schema steps. The class's storage limit does not refuse them,
 // because the object could then serve no call, not even one that deletes.
-type unlimited struct{ host }
+type unlimited struct{ seam.SQL }
 
 // WritePages implements pagefile.Store.
 func (u unlimited) WritePages(ctx context.Context, entries []actor.Entry) error {

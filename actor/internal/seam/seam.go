@@ -1,0 +1,52 @@
+package seam
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/retry"
+)
+
+// SQL is the object's storage, with what a database must know of events.
+type SQL interface {
+	actor.PageBackend
+	WriteScratch(ctx context.Context, entries []actor.Entry) error
+	DropScratch(ctx context.Context) error
+	WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error
+
+	Event(ctx context.Context) (number uint32, deadline time.Time)
+	Running(number uint32) bool
+	AbortIfWritten(ctx context.Context, why error) error
+	GuardDeadline()
+	Untimed(ctx context.Context) (end func())
+	Begin(ctx context.Context) (actor.Savepoint, error)
+	MaySync(ctx context.Context) bool
+
+	NewFormats() bool
+	Notice(text string)
+}
+
+// Flow is what the run of a flow tells its host, and asks it.
+type Flow interface {
+	Label(ctx context.Context, name string, failure error)
+	Extend(ctx context.Context, d time.Duration)
+	GiveWay(ctx context.Context, first bool) (pause time.Duration, yes bool)
+	FlowFails(step string, f retry.Failure, stuck bool)
+}
+
+// Script is what an object in JavaScript asks its host.
+type Script interface {
+	Tenure() (shard int, token uint64)
+	Inner(context.Context) bool
+	Check(context.Context) error
+	Moving() <-chan struct{}
+	Break(text string)
+	OnDrop(func())
+}
+
+// Socket is a WebSocket of an object in JavaScript.
+type Socket interface {
+	actor.SocketBackend
+	Share(ctx context.Context, binary bool, data []byte) error
+}
