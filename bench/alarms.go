@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 func alarmsWorkload() Workload {
@@ -112,7 +113,7 @@ const alarmGrace = 2 * time.Minute
 // Verify waits until every alarm that was set has run.
 func (t *alarms) Verify(ctx context.Context, told *Tally) (*Check, error) {
 	last := t.due(told.Objects() | 1)
-	if err := sleep(ctx, time.Until(time.UnixMilli(last))); err != nil {
+	if err := sleep.For(ctx, time.Until(time.UnixMilli(last))); err != nil {
 		return nil, err
 	}
 	logs := make([]alarmLog, told.Objects())
@@ -135,7 +136,7 @@ func (t *alarms) Verify(ctx context.Context, told *Tally) (*Check, error) {
 		if len(missing) == 0 || time.Since(time.UnixMilli(last)) > alarmGrace {
 			break
 		}
-		if err := sleep(ctx, 100*time.Millisecond); err != nil {
+		if err := sleep.For(ctx, 100*time.Millisecond); err != nil {
 			return nil, err
 		}
 	}

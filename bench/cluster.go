@@ -204,15 +204,3 @@ func (e *Env) metrics(ctx context.Context, addrs []string) ([]map[string]float64
 	}
 	return all, nil
 }
-
-// sleep waits for d, or until ctx ends.
-func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // witnessing is the load of the workloads that stop nodes. Every object always has two callers, so
@@ -82,7 +83,7 @@ func (e *Env) outage(ctx context.Context, s *Stage, w *witnesses, f Fault,
 	o Options) ([]time.Duration, error) {
 	third := o.Window / 3
 	s.Begin("calm")
-	if err := sleep(ctx, third); err != nil {
+	if err := sleep.For(ctx, third); err != nil {
 		return nil, err
 	}
 	victim, objects, err := e.busiest(ctx, w)
@@ -105,7 +106,7 @@ func (e *Env) outage(ctx context.Context, s *Stage, w *witnesses, f Fault,
 	if f == Pause {
 		back, wait = Resume, o.Pause-time.Since(began)
 	}
-	if err := sleep(ctx, wait); err != nil {
+	if err := sleep.For(ctx, wait); err != nil {
 		return nil, err
 	}
 	s.Begin("coming back")
@@ -117,7 +118,7 @@ func (e *Env) outage(ctx context.Context, s *Stage, w *witnesses, f Fault,
 		return nil, err
 	}
 	s.Begin("back")
-	return took, sleep(ctx, third)
+	return took, sleep.For(ctx, third)
 }
 
 // restoreTime is how long objects may be unavailable before a workload fails.
@@ -127,20 +128,16 @@ const restoreTime = 90 * time.Second
 func (w *witnesses) restored(ctx context.Context, objects []int) ([]time.Duration, error) {
 	ctx, cancel := context.WithTimeout(ctx, restoreTime)
 	defer cancel()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		took, missing := w.outages(objects)
 		if missing == 0 {
 			return took, nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, 5*time.Millisecond) != nil {
 			return nil, fmt.Errorf(
 				"%d of %d objects have not answered from a new activation: %w", missing,
 				len(objects), ctx.Err(),
 			)
-		case <-tick.C:
 		}
 	}
 }
@@ -216,7 +213,7 @@ func rollingWorkload() Workload {
 func (e *Env) restartAll(ctx context.Context, s *Stage,
 	calm time.Duration) (longest time.Duration, err error) {
 	s.Begin("calm")
-	if err := sleep(ctx, calm); err != nil {
+	if err := sleep.For(ctx, calm); err != nil {
 		return 0, err
 	}
 	s.Begin("restarts")
@@ -237,5 +234,5 @@ func (e *Env) restartAll(ctx context.Context, s *Stage,
 		longest = max(longest, time.Since(began))
 	}
 	s.Begin("after")
-	return longest, sleep(ctx, calm)
+	return longest, sleep.For(ctx, calm)
 }

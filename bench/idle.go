@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // idleGC is GOGC for the nodes. They collect so often that the heap holds little garbage.
@@ -93,7 +94,7 @@ func (e *Env) idleCPU(ctx context.Context, d time.Duration) (float64, error) {
 		return 0, err
 	}
 	began := time.Now()
-	if err := sleep(ctx, d); err != nil {
+	if err := sleep.For(ctx, d); err != nil {
 		return 0, err
 	}
 	after, err := e.CPU()

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 func joinWorkload() Workload {
@@ -66,7 +68,7 @@ type joining struct {
 
 func (j *joining) during(ctx context.Context, s *Stage) error {
 	s.Begin("calm")
-	if err := sleep(ctx, j.calm); err != nil {
+	if err := sleep.For(ctx, j.calm); err != nil {
 		return err
 	}
 	before, err := j.places(ctx)
@@ -92,7 +94,7 @@ func (j *joining) during(ctx context.Context, s *Stage) error {
 	j.took, j.nodes = time.Since(began), len(addrs)
 	s.Mark("balanced")
 	s.Begin("balanced")
-	if err := sleep(ctx, j.calm); err != nil {
+	if err := sleep.For(ctx, j.calm); err != nil {
 		return err
 	}
 	later, err := j.e.metric(ctx, addrs, sent)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 const (
@@ -49,7 +50,7 @@ func runList(ctx context.Context, e *Env, o Options) (*Result, error) {
 		changers.Go(func() { t.change(ctx, i) })
 	}
 	for began := time.Now(); t.changed.Load() == 0 && time.Since(began) < o.Timeout; {
-		pauseFor(ctx, time.Millisecond) // a short list would be over before the first change
+		sleep.For(ctx, time.Millisecond) // a short list would be over before the first change
 	}
 	l := o.Load
 	l.Warmup, l.Limit = 0, o.Objects*5/4/listPage+2 // the changers' objects are listed too

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 func messagesWorkload() Workload {
@@ -121,7 +122,7 @@ func (t *messages) await(ctx context.Context, n int, want func(int) int64) ([]in
 		if len(behind) == 0 || time.Since(moved) > t.load.Timeout {
 			return got, nil
 		}
-		if err := sleep(ctx, 20*time.Millisecond); err != nil {
+		if err := sleep.For(ctx, 20*time.Millisecond); err != nil {
 			return nil, err
 		}
 	}

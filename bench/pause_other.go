@@ -5,14 +5,9 @@ package bench
 import (
 	"context"
 	"time"
+
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // pause waits for d.
-func pause(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
-}
+func pause(ctx context.Context, d time.Duration) { sleep.For(ctx, d) }

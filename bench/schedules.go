@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // schedulesMax is each node's limit on activations. It is low, so that the heap never grows for
@@ -65,7 +66,7 @@ func runSchedules(ctx context.Context, e *Env, o Options) (*Result, error) {
 		return r, nil
 	}
 	// The nodes still compact what was written. That is a cost of the writes, not of waiting.
-	if err := sleep(ctx, o.Window); err != nil {
+	if err := sleep.For(ctx, o.Window); err != nil {
 		return r, err
 	}
 	percent, err := e.idleCPU(ctx, o.Window)
@@ -96,7 +97,7 @@ func (e *Env) awaitEvictions(ctx context.Context, limit float64) error {
 			return fmt.Errorf("cannot measure idle nodes: %.0f more objects than before are in "+
 				"memory after %v; use a cluster without other load", n-limit, evictionTime)
 		}
-		if err := sleep(ctx, 200*time.Millisecond); err != nil {
+		if err := sleep.For(ctx, 200*time.Millisecond); err != nil {
 			return err
 		}
 	}

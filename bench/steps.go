@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 func stepsWorkload() Workload {
@@ -108,7 +109,7 @@ func (t *runs) Do(ctx context.Context, op Op) error {
 func (t *runs) await(ctx context.Context, object int, expected time.Duration) error {
 	began := time.Now()
 	for wait := expected * 2 / 3; ; wait = time.Since(began) / 5 {
-		if err := sleep(ctx, max(wait, time.Millisecond)); err != nil {
+		if err := sleep.For(ctx, max(wait, time.Millisecond)); err != nil {
 			return err
 		}
 		t.asked.Add(1)

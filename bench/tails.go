@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // Tails are people who watch the events of all nodes while a workload runs.
@@ -52,13 +53,13 @@ func (e *Env) watch(ctx context.Context, t Tails) (stop func(), err error) {
 			wg.Go(func() {
 				for ctx.Err() == nil {
 					if i < t.Stalled {
-						pauseFor(ctx, stalledAgain)
+						sleep.For(ctx, stalledAgain)
 						q = node.TailQuestion{Reader: rand.Text()}
 					} else {
 						q.Wait = node.TailWait
 					}
 					if e.askTail(ctx, addr, &q) != nil {
-						pauseFor(ctx, time.Second) // a workload may have stopped the node
+						sleep.For(ctx, time.Second) // a workload may have stopped the node
 					}
 				}
 			})
@@ -77,11 +78,4 @@ func (e *Env) askTail(ctx context.Context, addr string, q *node.TailQuestion) er
 	}
 	q.After = a.Last
 	return nil
-}
-
-func pauseFor(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -98,9 +99,7 @@ func (a *app) readDatabase(ctx context.Context, cl *asker, object string,
 				"its nodes keep failing, or they run version 0.1.0 and the database keeps changing",
 				object)
 		}
-		select {
-		case <-time.After(databasePause):
-		case <-ctx.Done():
+		if sleep.For(ctx, databasePause) != nil {
 			return ctx.Err()
 		}
 	}

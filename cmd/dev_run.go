@@ -20,6 +20,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // run builds and starts the program, and again after each change, until ctx ends.
@@ -233,10 +234,7 @@ func (d *developer) followEvents(ctx context.Context) {
 	for ctx.Err() == nil {
 		answer, err := d.tail.ask(ctx, d.addrs.Listen, &q)
 		if err != nil {
-			select {
-			case <-ctx.Done():
-			case <-time.After(devPause):
-			}
+			sleep.For(ctx, devPause)
 			continue
 		}
 		if answer.Lost > lost {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -143,8 +144,6 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 			fmt.Fprintf(a.err, "node %s %s: %s\n", id, doing, text)
 		}
 	}
-	t := time.NewTicker(200 * time.Millisecond)
-	defer t.Stop()
 	for asked := false; ; {
 		if !asked {
 			err = depart(ctx, id)
@@ -165,8 +164,7 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 		default:
 			say(underWay(&s, id))
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, 200*time.Millisecond) != nil {
 			if !asked {
 				return departure{}, fmt.Errorf(
 					"no node confirmed in time that node %s is leaving, but %w; repeat the command",
@@ -175,7 +173,6 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 			}
 			return departure{}, fmt.Errorf(
 				"node %s is not gone yet: %s; the change continues: watch it with status", id, said)
-		case <-t.C:
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -232,10 +233,7 @@ func (t *follower) follow(ctx context.Context, id string) {
 				return
 			}
 			silent = true
-			select {
-			case <-ctx.Done():
-			case <-time.After(tailPause):
-			}
+			sleep.For(ctx, tailPause)
 			continue
 		}
 		switch {

@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node/admin"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/web"
@@ -260,18 +261,14 @@ const redialPause = 500 * time.Millisecond
 
 // awaitCluster connects as soon as a node answers. It fails only if ctx ends.
 func awaitCluster(ctx context.Context, servers []string, o client.Options) (*client.Client, error) {
-	again := time.NewTicker(redialPause)
-	defer again.Stop()
 	for {
 		cl, err := dialServers(ctx, servers, o)
 		if err == nil {
 			return cl, nil
 		}
 		o.Logger.Warn("the web port is waiting for the cluster", "error", err)
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, redialPause) != nil {
 			return nil, ctx.Err()
-		case <-again.C:
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // The additions to stored data, as gossip.Meta.Formats counts them.
@@ -115,18 +116,14 @@ func (k *known) trackFormats(ctx context.Context) error {
 	if len(b) == 1 {
 		k.stored.Store(uint32(b[0]))
 	}
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
 	for err == nil {
 		if n := k.clusterReads(); n != 0 {
 			if k.gossip.Load().SetAllRead(n); k.stored.Swap(uint32(n)) != uint32(n) {
 				err = k.engine.PutRecord(allReadRecord, []byte{n})
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, time.Second) != nil {
 			return nil
-		case <-tick.C:
 		}
 	}
 	return err

@@ -3,6 +3,8 @@ package transport
 import (
 	"context"
 	"time"
+
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // RequestWithdraw names the request with which a sender gives up an earlier request of the same
@@ -23,12 +25,7 @@ func WithDoubt(ctx context.Context, until time.Time) context.Context {
 // long have repeated it at another node, and gone on.
 func AwaitWithdrawal(ctx context.Context) error {
 	if until, ok := ctx.Value(doubtKey{}).(time.Time); ok && time.Until(until) > 0 {
-		t := time.NewTimer(time.Until(until))
-		defer t.Stop()
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, time.Until(until))
 	}
 	if ctx.Err() != nil {
 		return Refuse(CodeBusy, "the request arrived too late; send it again")

@@ -7,6 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/index"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // Find does what a client's Find does, with all objects of the test. It waits while
@@ -42,9 +43,7 @@ func (w *world) find(ctx context.Context, q actor.Query) ([]actor.Found, error) 
 			page.Add(a)
 			return page.Found(), nil
 		}
-		select {
-		case <-time.After(time.Millisecond): // the shard is between two owners
-		case <-w.ctx.Done():
+		if sleep.For(w.ctx, time.Millisecond) != nil { // the shard is between two owners
 			return nil, index.Refusal(actor.CodeStopping, "the test is over")
 		}
 	}

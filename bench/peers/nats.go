@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -133,8 +134,6 @@ func startNATS(ctx context.Context, e env) (_ cluster, err error) {
 
 // again calls f until it succeeds or ctx ends.
 func again(ctx context.Context, f func(context.Context) error) error {
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		try, cancel := context.WithTimeout(ctx, 5*time.Second)
 		err := f(try)
@@ -142,9 +141,7 @@ func again(ctx context.Context, f func(context.Context) error) error {
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
+		if sleep.For(ctx, 100*time.Millisecond) != nil {
 			return errors.Join(context.Cause(ctx), err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // cutOff cuts an owner off the network while two of its events run, and then heals the network.
@@ -211,7 +212,7 @@ func (s *story) share(ctx context.Context, n *member) (int, error) {
 		if err == nil && owned > 0 && owned >= min(st.Shards/len(st.Nodes)/2, placed) {
 			return owned, nil
 		}
-		if err := pauseFor(ctx, readyPause); err != nil {
+		if err := sleep.For(ctx, readyPause); err != nil {
 			return owned, fmt.Errorf("node %d owns %d of %d shards; %d moves are in progress: %w",
 				n.Number, owned, st.Shards, len(st.Moves), err)
 		}
@@ -270,7 +271,7 @@ func (s *story) gone(ctx context.Context, n *member) error {
 		if !there && st.Unowned == 0 {
 			return nil
 		}
-		if err := pauseFor(ctx, readyPause); err != nil {
+		if err := sleep.For(ctx, readyPause); err != nil {
 			return fmt.Errorf("the cluster still knows node %d, or %d shards have no owner: %w",
 				n.Number, st.Unowned, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -92,7 +93,7 @@ func (s *story) whole(ctx context.Context, n int) error {
 		if len(epochs) == 1 {
 			return nil
 		}
-		if err := pauseFor(ctx, readyPause); err != nil {
+		if err := sleep.For(ctx, readyPause); err != nil {
 			return fmt.Errorf("the nodes still report %d different epochs: %w", len(epochs), err)
 		}
 	}
@@ -100,17 +101,6 @@ func (s *story) whole(ctx context.Context, n int) error {
 
 // readyPause is the time between two polls of the cluster.
 const readyPause = 50 * time.Millisecond
-
-func pauseFor(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
-}
 
 // owner asks which node owns an object. It asks all nodes that run and are not cut off, until one
 // knows.
@@ -125,7 +115,7 @@ func (s *story) owner(ctx context.Context, class, key string,
 				}
 			}
 		}
-		if err := pauseFor(ctx, readyPause); err != nil {
+		if err := sleep.For(ctx, readyPause); err != nil {
 			return nil, 0, fmt.Errorf("cannot find the owner of %s/%s: %w", class, key, err)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -54,9 +55,7 @@ func (a *Admin) CatchUp(ctx context.Context) {
 				break
 			}
 			a.catchUp.behind.Store(int64(n))
-			select {
-			case <-time.After(catchUpPoll):
-			case <-ctx.Done():
+			if sleep.For(ctx, catchUpPoll) != nil {
 				return
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -229,9 +230,7 @@ func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
 		if len(covered) >= r.Shards() {
 			return parts, nil
 		}
-		select {
-		case <-time.After(ownerPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, ownerPause) != nil {
 			return nil, noOwner(missing(covered), failed)
 		}
 	}

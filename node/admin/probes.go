@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 const (
@@ -40,12 +41,8 @@ func turns(ctx context.Context, count func() uint64) error {
 	first, began := count(), time.Now()
 	ctx, cancel := context.WithTimeout(ctx, turnTime)
 	defer cancel()
-	look := time.NewTicker(turnLook)
-	defer look.Stop()
 	for count() == first {
-		select {
-		case <-look.C:
-		case <-ctx.Done():
+		if sleep.For(ctx, turnLook) != nil {
 			return fmt.Errorf(
 				"the Raft driver has made no progress for %v: the disk or the CPU is stuck",
 				time.Since(began).Round(10*time.Millisecond))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -59,7 +60,7 @@ func (b *Service) Now(ctx context.Context) (name string, err error) {
 				break // another node may lead by now
 			}
 		}
-		if !sleep(ctx, askAgain) {
+		if sleep.For(ctx, askAgain) != nil {
 			return "", transport.Refuse(transport.CodeBusy, "no moment can be restored yet: %v",
 				why)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/replica"
@@ -162,7 +163,7 @@ const watchEvery = time.Minute
 // watch finds out whether this node's URL leads to the writer's files. If it does not, as with a
 // directory that is not shared, the backup would fall into two parts when the writer moves here.
 func (b *Service) watch(ctx context.Context) {
-	for pause := 5 * time.Second; sleep(ctx, pause); {
+	for pause := 5 * time.Second; sleep.For(ctx, pause) == nil; {
 		b.mu.Lock()
 		file := b.file
 		b.mu.Unlock()
@@ -175,15 +176,5 @@ func (b *Service) watch(ctx context.Context) {
 			why = err.Error()
 		}
 		b.update(func(st *ops.BackupStatus) { st.Unseen = why })
-	}
-}
-
-// sleep reports whether the time has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }

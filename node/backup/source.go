@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -63,7 +64,7 @@ func (w *writer) ReadLog(ctx context.Context, s ring.ShardID, from shard.Positio
 		}
 		switch {
 		case failed != nil:
-		case behind && !late && sleep(ctx, hold/2):
+		case behind && !late && sleep.For(ctx, hold/2) == nil:
 			continue
 		case truncated:
 			failed = backup.ErrGap

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -63,7 +64,7 @@ func (w *writer) run(ctx context.Context) {
 		w.wg.Go(func() { w.storeBases(ctx) })
 	}
 	w.wg.Go(func() {
-		for sleep(ctx, tidyEvery) {
+		for sleep.For(ctx, tidyEvery) == nil {
 			if err := w.files.Tidy(ctx); err != nil && ctx.Err() == nil {
 				w.failed(fmt.Errorf("cannot tidy the backup: %w", err))
 			}
@@ -75,7 +76,7 @@ func (w *writer) run(ctx context.Context) {
 		if !ok {
 			every, pause = min(every, retryEvery), max(pause, askAgain)
 		}
-		if sleep(ctx, pause) {
+		if sleep.For(ctx, pause) == nil {
 			w.rest(ctx, began.Add(every))
 		}
 	}
@@ -99,7 +100,7 @@ func (w *writer) open(ctx context.Context) bool {
 		if w.failed(err); errors.Is(err, backup.ErrTaken) {
 			pause = time.Minute
 		}
-		sleep(ctx, pause)
+		sleep.For(ctx, pause)
 	}
 	w.service.update(func(st *ops.BackupStatus) { st.Stuck, st.Foreign = "", "" })
 	if st := w.files.State(); st.Lacking == 0 && w.service.Status().Newest == "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/handover/move"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/replica"
 )
 
@@ -195,16 +196,12 @@ func (h *Handover) passGroup(ctx context.Context, g ring.GroupID, to ring.NodeID
 	if err := h.cfg.Groups.HandOver(ctx, g, to); err != nil {
 		return err
 	}
-	t := time.NewTicker(2 * time.Millisecond)
-	defer t.Stop()
 	for {
 		if hint, ok := h.cfg.Groups.Hint(g); !ok || hint.Node == to {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, 2*time.Millisecond) != nil {
 			return fmt.Errorf("node %s did not take over %s within %v", to, g, takeoverTime)
-		case <-t.C:
 		}
 	}
 }

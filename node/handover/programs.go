@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/handover/move"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -115,10 +116,7 @@ func (h *Handover) GiveToRunner(ctx context.Context, s ring.ShardID, class, meth
 			return false
 		}
 		if rest := h.restOf(s); rest > 0 {
-			select {
-			case <-time.After(rest):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, rest)
 			continue
 		}
 		err := h.move(ctx, s, move.Begin(h.now()), runner)

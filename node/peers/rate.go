@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // bucket is a token bucket for bytes. It is pure: the caller says what time it is.
@@ -48,14 +50,8 @@ func (t *throttle) wait(ctx context.Context, n int) error {
 	if wait <= 0 {
 		return ctx.Err()
 	}
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	sleep.For(ctx, wait)
+	return context.Cause(ctx)
 }
 
 // Throttle counts bytes against the rate of this node's snapshots, and waits until they may pass.

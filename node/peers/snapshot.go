@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -74,9 +75,7 @@ func retryBusy(ctx context.Context, send func() error) error {
 		if err == nil || transport.CodeOf(err) != transport.CodeBusy {
 			return err
 		}
-		select {
-		case <-time.After(pause/2 + rand.N(pause)):
-		case <-ctx.Done():
+		if sleep.For(ctx, pause/2+rand.N(pause)) != nil {
 			return context.Cause(ctx)
 		}
 	}
@@ -96,17 +95,13 @@ func (p *Peers) sendChunk(ctx context.Context, c *tcp.Conn, b []byte) error {
 func connected(ctx context.Context, l *tcp.Link) (*tcp.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTime)
 	defer cancel()
-	t := time.NewTicker(10 * time.Millisecond)
-	defer t.Stop()
 	for {
 		if c := l.Conn(); c != nil {
 			return c, nil
 		}
 		l.Kick()
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, 10*time.Millisecond) != nil {
 			return nil, fmt.Errorf("cannot reach the peer: %w", ctx.Err())
-		case <-t.C:
 		}
 	}
 }

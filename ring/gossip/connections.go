@@ -14,6 +14,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // Connections configures a transport that has streams but no datagrams, such as TLS.
@@ -81,15 +83,8 @@ func (t *connected) accept() {
 		case errors.Is(err, net.ErrClosed):
 			return
 		default: // probably there are no file descriptors left
-			pause(t.ctx, retryTime)
+			sleep.For(t.ctx, retryTime)
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 
@@ -221,7 +216,7 @@ func (t *connected) send(addr string, queue chan []byte) {
 	err := t.sendOver(addr, queue)
 	if err != nil && t.ctx.Err() == nil {
 		t.Logger.Debug("gossip packets are lost", "to", addr, "error", err)
-		pause(t.ctx, retryTime) // back off, or every packet would dial again
+		sleep.For(t.ctx, retryTime) // back off, or every packet would dial again
 	}
 	t.mu.Lock()
 	delete(t.senders, addr)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // Timing and limits of join attempts.
@@ -51,12 +53,8 @@ func (g *Gossip) rejoin(ctx context.Context) {
 		for _, a := range targets {
 			go g.try(ctx, a)
 		}
-		t := time.NewTimer(wait/2 + rand.N(wait/2+1))
-		select {
-		case <-ctx.Done():
-			t.Stop()
+		if sleep.For(ctx, wait/2+rand.N(wait/2+1)) != nil {
 			return
-		case <-t.C:
 		}
 		if g.settled() {
 			wait, warn = g.cfg.Rejoin, silence{}

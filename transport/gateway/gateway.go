@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/subscription"
@@ -92,10 +93,7 @@ func (g *Gateway) leave(node ring.NodeID, number uint64, over *subscription.Seen
 		if err == nil {
 			return
 		}
-		select {
-		case <-time.After(retryPause):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, retryPause)
 	}
 }
 

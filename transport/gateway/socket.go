@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
@@ -329,9 +330,6 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		case !e.Retryable && !e.Overloaded:
 			return err
 		}
-		select {
-		case <-time.After(backOff(try, maxEventPause)):
-		case <-ctx.Done():
-		}
+		sleep.For(ctx, backOff(try, maxEventPause))
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // lookPause is the minimum time between two checks for changed files.
@@ -98,16 +100,8 @@ func (w *watched[T]) states() []State {
 // run checks the files until ctx ends. Without it, only their use does. A process that makes no new
 // connections would then neither notice a renewal nor warn.
 func (w *watched[T]) run(ctx context.Context) {
-	pause := time.NewTimer(lookPause)
-	defer pause.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-pause.C:
-		}
+	for sleep.For(ctx, lookPause) == nil {
 		w.status()
-		pause.Reset(lookPause)
 	}
 }
 

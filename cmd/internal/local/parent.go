@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strconv"
 	"time"
+
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // ParentEnv is the environment variable with the ID of the process that a child must end with.
@@ -35,13 +37,9 @@ func ExitWithParent() {
 
 // WatchParent calls end when this process is no longer a child of parent, unless ctx ends first.
 func WatchParent(ctx context.Context, parent int, end func()) {
-	t := time.NewTicker(parentPause)
-	defer t.Stop()
 	for os.Getppid() == parent {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, parentPause) != nil {
 			return
-		case <-t.C:
 		}
 	}
 	end()

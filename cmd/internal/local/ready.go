@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -57,8 +58,6 @@ func (n *Node) WaitServing(ctx context.Context, nodes int) (*node.Status, error)
 		return nil, fmt.Errorf("node %d is not serving: %w", n.Number, err)
 	}
 	defer cl.Close()
-	pause := time.NewTicker(readyPause)
-	defer pause.Stop()
 	for {
 		s, err := ops.At(cl, n.Listen).Status(ctx)
 		if err == nil {
@@ -66,10 +65,8 @@ func (n *Node) WaitServing(ctx context.Context, nodes int) (*node.Status, error)
 				return s, nil
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, readyPause) != nil {
 			return nil, fmt.Errorf("node %d is not serving: %w", n.Number, err)
-		case <-pause.C:
 		}
 	}
 }

@@ -17,12 +17,12 @@ var layers = []struct {
 		"ring/...", "ring/..."},
 	{"the transport knows neither storage nor the host",
 		"transport/... -transport/web/worker",
-		"transport/... ring actor actor/codec/... actor/host/index"},
+		"transport/... ring ring/sleep actor actor/codec/... actor/host/index"},
 	{"storage knows no classes, and opens no connection to a node",
-		"store/...", "store/... ring ring/decode transport"},
+		"store/...", "store/... ring ring/decode ring/sleep transport"},
 	{"objects see only the interface of a shard, and no node",
 		"actor/... transport/web/worker -actor/examples/...",
-		"actor/... ring ring/decode store/shard transport transport/subscription " +
+		"actor/... ring ring/decode ring/sleep store/shard transport transport/subscription " +
 			"transport/web/..."},
 	{"the host knows no SQL, JavaScript or flows",
 		"actor/host/...", "... -actor/sqlite/... -actor/js/... -actor/flow/..."},

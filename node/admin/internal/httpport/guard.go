@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
@@ -54,11 +55,8 @@ func (c *Config) guarded(handler func(*guard) http.Handler) http.Handler {
 			r = r.WithContext(ctx)
 			go func() {
 				defer cancel()
-				for tick := time.Tick(tokenPause); ctx.Err() == nil && c.Token() == g.token; {
-					select {
-					case <-tick:
-					case <-ctx.Done():
-					}
+				for ctx.Err() == nil && c.Token() == g.token {
+					sleep.For(ctx, tokenPause)
 				}
 			}()
 		}

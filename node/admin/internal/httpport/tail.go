@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // Tails reads the records of the nodes.
@@ -209,10 +210,7 @@ func (t Tails) follow(ctx context.Context, id ring.NodeID, q tail.Question, know
 				deliver(batch{node: id.String()})
 			}
 			silent = true
-			select {
-			case <-time.After(tailRetry):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, tailRetry)
 			continue
 		}
 		q.After, q.Since = answer.Last, 0
@@ -221,10 +219,7 @@ func (t Tails) follow(ctx context.Context, id ring.NodeID, q tail.Question, know
 		}
 		known, silent = true, false
 		if len(answer.Records) > 0 && len(answer.Records) < tailMany {
-			select {
-			case <-time.After(tailPause):
-			case <-ctx.Done():
-			}
+			sleep.For(ctx, tailPause)
 		}
 	}
 }
