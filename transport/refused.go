@@ -53,6 +53,31 @@ func CodeOf(err error) Code {
 	return CodeOther
 }
 
+// Transient reports whether a request has failed for a reason that may pass: no node has answered,
+// or the one that has is busy or starting.
+func Transient(err error) bool {
+	if _, ok := errors.AsType[final](err); ok {
+		return false
+	}
+	e, ok := errors.AsType[*Refused](err)
+	switch {
+	case !ok:
+		return true
+	case e.Handshake:
+		return e.Code != CodeUntrusted && e.Code != CodeForbidden
+	}
+	return e.Code == CodeBusy || e.Code == CodeNotSequencer ||
+		strings.HasPrefix(e.Text, "the cluster is forming")
+}
+
+// UnknownRequest reports whether a node has refused a request because it does not know its name.
+// There is no code for that. With TLS, a node takes such a name for one that only nodes may send.
+func UnknownRequest(err error) bool {
+	e, ok := Answer(err)
+	return ok && (strings.Contains(e.Text, "is not known here") ||
+		strings.HasSuffix(e.Text, "one of the roles node"))
+}
+
 // earlierTexts give the code for refusals of version 0.1, which sends only texts. The first match
 // counts.
 var earlierTexts = []struct {

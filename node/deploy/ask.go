@@ -1,11 +1,8 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -18,10 +15,7 @@ import (
 // *client.Client is one. Any node takes every request, so a Sender may choose another.
 type Sender = ops.Sender
 
-const (
-	askTime  = 30 * time.Second // of all attempts of a request
-	askPause = 100 * time.Millisecond
-)
+const askTime = 30 * time.Second // of all attempts of a request
 
 // asker sends requests. It is safe for concurrent use.
 type asker struct {
@@ -31,25 +25,18 @@ type asker struct {
 }
 
 // ask repeats a request while its failures may pass.
-func (a *asker) ask(ctx context.Context, name string, q *request) (*response, error) {
+func (a *asker) ask(ctx context.Context, name string, q *request) (r *response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	var before error // says more than that the time has run out
-	for began := time.Now(); ; {
-		r, err := a.once(transport.WithAttemptTimeout(ctx, time.Since(began)), name, q)
-		if err == nil || !ops.Passes(err) {
-			return r, err
-		}
-		if ctx.Err() == nil {
-			before = err
-		}
-		if !sleep(ctx, askPause) {
-			if errors.Is(ctx.Err(), context.Canceled) {
-				return nil, context.Cause(ctx)
-			}
-			return nil, fmt.Errorf("%w; if this persists, run doctor", cmp.Or(before, err))
-		}
+	anyNode := func() []string { return []string{""} } // only the Sender knows the nodes
+	err = transport.Retry(ctx, anyNode, func(ctx context.Context, _ string) (err error) {
+		r, err = a.once(ctx, name, q)
+		return err
+	})
+	if err != nil && transport.Transient(err) && errors.Is(ctx.Err(), context.Canceled) {
+		return nil, context.Cause(ctx)
 	}
+	return r, err
 }
 
 func (a *asker) once(ctx context.Context, name string, q *request) (*response, error) {
@@ -78,23 +65,4 @@ func (a *asker) once(ctx context.Context, name string, q *request) (*response, e
 	}
 	a.node.Store(&r.Node)
 	return r, nil
-}
-
-// isOld reports whether a node of 0.1.0 has refused a request. It has no code for that.
-func isOld(err error) bool {
-	e, ok := transport.Answer(err)
-	return ok && (strings.Contains(e.Text, "is not known here") ||
-		strings.HasSuffix(e.Text, "it takes one of the roles node"))
-}
-
-// sleep reports whether d has passed before the end of ctx.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -110,7 +111,7 @@ func List(ctx context.Context, s Sender) (*plan.Table, []plan.Report, error) {
 }
 
 func explain(err error) error {
-	if isOld(err) {
+	if transport.UnknownRequest(err) {
 		return fmt.Errorf("a node runs a version without Workers; update all nodes: %w", err)
 	}
 	return err
@@ -351,7 +352,8 @@ func (d *deployment) await(ctx context.Context,
 		if late = slices.DeleteFunc(late, known); len(late) == 0 || time.Since(began) >= WaitTime {
 			return append(late, slices.DeleteFunc(dead, known)...), nil
 		}
-		if !sleep(ctx, min(2*time.Millisecond+time.Since(began)/8, 250*time.Millisecond)) {
+		pause := min(2*time.Millisecond+time.Since(began)/8, 250*time.Millisecond)
+		if sleep.For(ctx, pause) != nil {
 			return nil, context.Cause(ctx)
 		}
 	}

@@ -152,7 +152,7 @@ func (f *Follower) poll(ctx context.Context, process string, failing time.Durati
 	f.mu.Unlock()
 	r, err := f.asker.once(transport.WithAttemptTimeout(ctx, min(failing/4, 10*time.Second)),
 		requestTable, &q)
-	if isOld(err) && (v == nil || v.table.Head.Number == 0) {
+	if transport.UnknownRequest(err) && (v == nil || v.table.Head.Number == 0) {
 		// Nothing is deployed to a cluster with such a node. Without a table, calls of unknown
 		// classes would wait for the end of a rolling update.
 		return f.adopt(ctx, new(plan.Table))
@@ -192,7 +192,7 @@ func (f *Follower) Refresh(ctx context.Context) error {
 		q.Revision = v.table.Head.Revision
 	}
 	r, err := f.asker.ask(ctx, requestTable, &q)
-	if isOld(err) && (q.Revision == 0 || q.Revision == anyRevision) { // see poll
+	if transport.UnknownRequest(err) && (q.Revision == 0 || q.Revision == anyRevision) { // see poll
 		r, err = &response{Table: new(plan.Table)}, nil
 	}
 	if err == nil {

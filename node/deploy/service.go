@@ -154,7 +154,8 @@ func memberOf(b []byte, err error) member {
 			return r.Members[0]
 		}
 	}
-	return member{Old: isOld(err), Silent: !isOld(err)}
+	old := transport.UnknownRequest(err)
+	return member{Old: old, Silent: !old}
 }
 
 // needed remembers the files that the versions of a table need.

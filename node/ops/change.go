@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -105,11 +104,8 @@ var errOldNode = errors.New(
 // change is Change. It reports whether it went to a node of 0.1.0, which mayBeOld must allow.
 func (c *Client) change(ctx context.Context, q ChangeRequest, mayBeOld bool) (old bool, _ error) {
 	ch := changer{c: c, q: q}
-	if c.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.timeout)
-		defer cancel()
-	}
+	ctx, cancel := c.limitTime(ctx)
+	defer cancel()
 	ch.end, _ = ctx.Deadline()
 	err := c.retry(ctx, ch.attempt)
 	if err != nil && errors.Is(ctx.Err(), context.Canceled) { // no node is to blame
@@ -156,16 +152,16 @@ func (ch *changer) attempt(ctx context.Context, server string) error {
 	}
 	body, err := msgpack.Marshal(&ch.q)
 	if err != nil {
-		return final{err}
+		return transport.Final(err)
 	}
 	ch.doubt = true
 	b, err := ch.c.sender.Request(ctx, server, "change", body)
-	if unknownRequest(err) { // a later owner or another server may know the receipt
+	if transport.UnknownRequest(err) { // a later owner or another server may know the receipt
 		return transport.Refuse(transport.CodeBusy, "%v", errOldNode)
 	}
 	if e, ok := transport.Answer(err); ok && !Passes(err) {
 		ch.doubt, ch.inUse = doubted, false
-		return final{e}
+		return transport.Final(e)
 	}
 	if err != nil {
 		return err
@@ -175,12 +171,12 @@ func (ch *changer) attempt(ctx context.Context, server string) error {
 	case host.Done:
 		return nil
 	case host.NotEmpty:
-		return final{ErrNotEmpty}
+		return transport.Final(ErrNotEmpty)
 	case host.Void, host.InUse:
 		return transport.Refuse(transport.CodeBusy, "the owner could not make the change in time")
 	}
 	ch.doubt = true
-	return final{errors.New("the response was lost, and the owner no longer knows")}
+	return transport.Final(errors.New("the response was lost, and the owner no longer knows"))
 }
 
 // getTicket gets a ticket that ends before the sender gives up, so that nothing begins after that.
@@ -194,12 +190,12 @@ func (ch *changer) getTicket(ctx context.Context, again bool) error {
 	}
 	body, err := msgpack.Marshal(TicketRequest{ch.q.Object, life})
 	if err != nil {
-		return final{err}
+		return transport.Final(err)
 	}
 	b, err := ch.c.sender.Request(ctx, ch.server, "ticket", body)
 	switch {
-	case unknownRequest(err):
-		return final{errOldNode}
+	case transport.UnknownRequest(err):
+		return transport.Final(errOldNode)
 	case err != nil:
 		return err
 	case ctx.Err() != nil:
@@ -208,12 +204,4 @@ func (ch *changer) getTicket(ctx context.Context, again bool) error {
 		return errNoTime
 	}
 	return unreadable("ticket", transport.DecodeBody(b, &ch.q.Ticket))
-}
-
-// unknownRequest reports whether a node has refused a request because it does not know its name.
-// With TLS, it takes such a name for one that only nodes may send.
-func unknownRequest(err error) bool {
-	e, ok := transport.Answer(err)
-	return ok && (strings.Contains(e.Text, "is not known here") ||
-		e.Code == transport.CodeForbidden && strings.HasSuffix(e.Text, "one of the roles node"))
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -38,133 +37,46 @@ func New(s Sender, servers []string, timeout time.Duration) *Client {
 // for callers that poll.
 func At(s Sender, servers ...string) *Client { return &Client{sender: s, servers: servers} }
 
-const (
-	roundPause = 200 * time.Millisecond
-	// A shard that has had no owner for this long has lost its majority.
-	copyAfter = 5 * time.Second
-)
+// A shard that has had no owner for this long has lost its majority.
+const copyAfter = 5 * time.Second
 
-// final wraps an error after which no other server is asked.
-type final struct{ error }
-
-// retry is the policy for all requests. It calls attempt with one server after the other until one
-// succeeds, and goes round again while the failures may pass: shards move, and nodes start.
-//
-//   - A round allows each node as much time as all rounds before it took, so that a slow request
-//     succeeds in the end.
-//   - One of several servers gets only that time, and a second for its refusal to arrive. A server
-//     that is cut off must not use up the time of the others.
-//   - A round begins with the server that has answered last. Otherwise each request of a long
-//     command would wait for a silent one.
-func (c *Client) retry(ctx context.Context,
-	attempt func(ctx context.Context, server string) error) error {
+// retry is transport.Retry with the client's servers and timeout.
+func (c *Client) retry(ctx context.Context, attempt func(context.Context, string) error) error {
 	if len(c.servers) == 0 {
 		return errors.New("no other node is alive")
 	}
-	if c.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.timeout)
-		defer cancel()
+	var heard bool // a server has answered in this round
+	servers := func() []string {
+		heard = false
+		first := c.first.Load()
+		return slices.Concat(c.servers[first:], c.servers[:first])
 	}
-	var refusal *transport.Refused // says more than another node's timeout
-	for began := time.Now(); ; {
-		errs := c.round(transport.WithAttemptTimeout(ctx, time.Since(began)), attempt)
-		if len(errs) == 0 {
-			return nil
+	try := func(ctx context.Context, server string) error {
+		err := attempt(ctx, server)
+		if err == nil || answered(err) && !heard {
+			heard = true
+			c.first.Store(int64(slices.Index(c.servers, server)))
 		}
-		for _, err := range errs {
-			if !Passes(err) {
-				return c.summary(errs, err)
-			}
-			if e, ok := transport.Answer(err); ok {
-				refusal = e
-			}
-		}
-		if c.timeout == 0 {
-			return c.summary(errs, nil)
-		}
-		select {
-		case <-time.After(roundPause):
-		case <-ctx.Done():
-			if refusal != nil {
-				return fmt.Errorf("%w; if this persists, run doctor", refusal)
-			}
-			return c.summary(errs, nil)
-		}
+		return err
 	}
+	if c.timeout == 0 {
+		return transport.TryEach(ctx, servers(), try)
+	}
+	ctx, cancel := c.limitTime(ctx)
+	defer cancel()
+	return transport.Retry(ctx, servers, try)
 }
 
-// round tries the servers until one succeeds. If none does, it returns their errors.
-func (c *Client) round(ctx context.Context,
-	attempt func(ctx context.Context, server string) error) (errs []error) {
-	first, answering := int(c.first.Load()), false
-	for i := range c.servers {
-		n := (first + i) % len(c.servers)
-		one, cancel := ctx, context.CancelFunc(func() {})
-		if len(c.servers) > 1 {
-			one, cancel = context.WithTimeout(ctx, transport.AttemptTimeout(ctx)+time.Second)
-		}
-		err := attempt(one, c.servers[n])
-		cancel()
-		if err == nil || answered(err) && !answering {
-			answering = true
-			c.first.Store(int64(n))
-		}
-		if err == nil {
-			return nil
-		}
-		if _, ok := errors.AsType[final](err); ok {
-			return []error{err}
-		}
-		if errs = append(errs, err); ctx.Err() != nil {
-			break
-		}
+// limitTime applies the client's timeout, if it has one.
+func (c *Client) limitTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	if c.timeout <= 0 {
+		return ctx, func() {}
 	}
-	return errs
+	return context.WithTimeout(ctx, c.timeout)
 }
 
-// summary returns one error for those of a round. decisive is the one that ends the retries, if
-// any.
-func (c *Client) summary(errs []error, decisive error) error {
-	if f, ok := errors.AsType[final](decisive); ok {
-		return f.error
-	}
-	if e, ok := transport.Answer(decisive); ok {
-		return e
-	}
-	text := func(err error) string { // without the server's address
-		for _, s := range c.servers {
-			if rest, ok := strings.CutPrefix(err.Error(), s+": "); ok {
-				return rest
-			}
-		}
-		return err.Error()
-	}
-	if slices.ContainsFunc(errs, func(err error) bool { return text(err) != text(errs[0]) }) {
-		return fmt.Errorf("the request failed on every node:\n%w", errors.Join(errs...))
-	}
-	if e, ok := errors.AsType[*transport.Refused](errs[0]); ok {
-		return e
-	}
-	return errs[0]
-}
-
-// Passes reports whether a request has failed for a reason that may pass: no node has answered, or
-// the one that has is busy or starting.
-func Passes(err error) bool {
-	if _, ok := errors.AsType[final](err); ok {
-		return false
-	}
-	e, ok := errors.AsType[*transport.Refused](err)
-	switch {
-	case !ok:
-		return true
-	case e.Handshake:
-		return e.Code != transport.CodeUntrusted && e.Code != transport.CodeForbidden
-	}
-	return e.Code == transport.CodeBusy || e.Code == transport.CodeNotSequencer ||
-		strings.HasPrefix(e.Text, "the cluster is forming")
-}
+// Passes is [transport.Transient].
+func Passes(err error) bool { return transport.Transient(err) }
 
 // answered reports whether err is a node's refusal of a request.
 func answered(err error) bool {
@@ -178,7 +90,7 @@ func (c *Client) ask(ctx context.Context, name string,
 	err := c.retry(ctx, func(ctx context.Context, server string) error {
 		b, err := body()
 		if err != nil {
-			return final{err}
+			return transport.Final(err)
 		}
 		answer, err = c.sender.Request(ctx, server, name, b)
 		return err

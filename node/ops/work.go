@@ -138,13 +138,10 @@ type Dropped struct {
 // It looks for the message first. Otherwise a request that is repeated after a lost response could
 // not be told from one with a wrong ID, and the command would deny what it has done.
 func (c *Client) Drop(ctx context.Context, object, message string) (*Dropped, error) {
-	if c.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.timeout)
-		defer cancel()
-	}
+	ctx, cancel := c.limitTime(ctx)
+	defer cancel()
 	q := DropRequest{Object: object, Message: message, DryRun: true}
-	if _, err := askJSON[Dropped](ctx, c, "drop", &q); unknownRequest(err) {
+	if _, err := askJSON[Dropped](ctx, c, "drop", &q); transport.UnknownRequest(err) {
 		return nil, errNoMessages
 	} else if err != nil {
 		return nil, err
@@ -176,7 +173,7 @@ func (c *Client) DropAll(ctx context.Context, object, to string) (*DroppedAll, e
 	q := DropRequest{Object: object, To: to, DryRun: true}
 	all, err := askJSON[DroppedAll](ctx, c, "drop", &q)
 	switch {
-	case unknownRequest(err):
+	case transport.UnknownRequest(err):
 		return nil, errNoMessages
 	case err != nil:
 		return nil, err

@@ -164,17 +164,18 @@ func (c *Client) askFind(ctx context.Context, node ring.NodeID, addr string, q t
 // hear takes an answer. It returns an error if that ends the Find.
 func (f *finder) hear(a findAnswer) *actor.Error {
 	delete(f.asked, a.node)
-	switch e, refused := errors.AsType[*transport.Refused](a.err); {
+	switch e, _ := errors.AsType[*transport.Refused](a.err); {
 	case a.err == nil && a.Code != 0:
 		return a.Err()
 	case a.err == nil:
 		f.page.Add(a.Answer)
-	case !refused || passes(e):
+	case transport.Transient(a.err):
 		f.failure = a.err
 	case e.Handshake:
 		f.lasting = index.Refusal(actor.CodeForbidden, "%v", a.err)
 	default:
-		f.lasting = index.Refusal(actor.CodeBadArgument, "%s: %v", f.c.nodeText(a.node), final(e))
+		f.lasting = index.Refusal(actor.CodeBadArgument, "%s: %v", f.c.nodeText(a.node),
+			explainOldNode(e))
 	}
 	return nil
 }

@@ -1,12 +1,10 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -32,76 +30,48 @@ func (c *Client) Moment(ctx context.Context) (string, error) {
 	return out.Name, nil
 }
 
-// operatorPause is the time between two rounds of an operator's request.
-const operatorPause = 100 * time.Millisecond
-
-// askPatiently sends a request that may be repeated at will, to one node after the other, until one
-// answers or Options.Timeout has passed. addr is the node to ask first, and becomes the one that
-// has answered. Each attempt gets as much time as all before it took, so a slow request succeeds in
-// the end.
+// askPatiently sends a request that may be repeated at will, until a node answers or
+// Options.Timeout has passed. addr is the node to ask first, and becomes the one that has answered.
 func (c *Client) askPatiently(ctx context.Context, addr *string, name string,
-	body func() []byte) ([]byte, error) {
+	body func() []byte) (b []byte, err error) {
 	patient, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	var refusal, last error // a refusal says more than another node's timeout
-	for began := time.Now(); patient.Err() == nil; sleep(patient, operatorPause) {
-		addrs, _ := c.ringAddrs()
-		if i := slices.Index(addrs, *addr); i > 0 {
-			addrs[0], addrs[i] = addrs[i], addrs[0]
-		}
-		for _, to := range addrs {
-			one := transport.WithAttemptTimeout(patient, time.Since(began))
-			one, cancel := context.WithTimeout(one, transport.AttemptTimeout(one)+time.Second)
-			b, err := c.askOften(one, to, 0, transport.Request{Name: name, Body: body(),
-				Caller: (*transport.Principal)(actor.CallerOf(ctx))})
-			cancel()
-			e, refused := errors.AsType[*transport.Refused](err)
-			switch {
-			case err == nil:
-				*addr = to
-				return b, nil
-			case refused && !passes(e):
-				return nil, final(e)
-			case refused:
-				refusal = e
-			default:
-				last = err
-			}
-			if patient.Err() != nil {
-				break
+	// A round has one node, so that each attempt gets more time. Otherwise a slow request would
+	// use up its timeout in the first round of a large cluster.
+	var left []string
+	nextNode := func() (one []string) {
+		if len(left) == 0 {
+			left, _ = c.ringAddrs()
+			if i := slices.Index(left, *addr); i > 0 {
+				left[0], left[i] = left[i], left[0]
 			}
 		}
+		one = left[:min(1, len(left))]
+		left = left[len(one):]
+		return one
 	}
-	if ctx.Err() != nil {
-		return nil, errors.Join(context.Cause(ctx), refusal)
+	err = transport.Retry(patient, nextNode, func(ctx context.Context, to string) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, transport.AttemptTimeout(ctx)+time.Second)
+		defer cancel()
+		b, err = c.askOften(ctx, to, 0, transport.Request{Name: name, Body: body(),
+			Caller: (*transport.Principal)(actor.CallerOf(ctx))})
+		if err == nil {
+			*addr = to
+		}
+		return err
+	})
+	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
+		return nil, errors.Join(cause, err)
 	}
-	return nil, cmp.Or(refusal, last, errors.New("no node is known yet"))
+	return b, explainOldNode(err)
 }
 
-// passes reports whether a node has refused a request for a reason that may pass.
-func passes(e *transport.Refused) bool {
-	if e.Handshake {
-		return e.Code != transport.CodeUntrusted && e.Code != transport.CodeForbidden
+// explainOldNode adds the remedy if a node does not know a request.
+func explainOldNode(err error) error {
+	if transport.UnknownRequest(err) {
+		return fmt.Errorf("a node runs an older version (%v); update all nodes", err)
 	}
-	return e.Code == transport.CodeBusy || e.Code == transport.CodeNotSequencer ||
-		strings.HasPrefix(e.Text, "the cluster is forming")
-}
-
-// final adds the remedy to the refusal of a node of 0.1.0, which has no code for it. With TLS, such
-// a node takes an unknown name for one that only nodes may send.
-func final(e *transport.Refused) error {
-	if strings.Contains(e.Text, "is not known here") ||
-		strings.HasSuffix(e.Text, "one of the roles node") {
-		return fmt.Errorf("a node runs an older version (%v); update all nodes", e)
-	}
-	return e
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
+	return err
 }
 
 // operatorCode returns the code for the failure of an operator's request.

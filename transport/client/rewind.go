@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -79,6 +80,8 @@ type rewinder struct {
 // have changed it.
 const maxTickets = 20
 
+const pollPause = 100 * time.Millisecond // between two requests for the progress
+
 func (r *rewinder) run(ctx context.Context) *actor.Error {
 	for tickets, moving := 0, time.Now(); ; {
 		a, err := r.ask(ctx)
@@ -107,7 +110,7 @@ func (r *rewinder) run(ctx context.Context) *actor.Error {
 		case r.opts.Progress != nil:
 			r.opts.Progress(string(a.State), a.Done, a.Total)
 		}
-		sleep(ctx, operatorPause/2+rand.N(operatorPause)) // two senders must not stay in step
+		sleep.For(ctx, pollPause/2+rand.N(pollPause)) // two senders must not stay in step
 	}
 }
 

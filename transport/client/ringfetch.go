@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/hedge"
 )
@@ -70,10 +71,8 @@ func (c *Client) fetchFirstRing(ctx context.Context) error {
 		if untrusted(failures) {
 			return c.noRingError(failures)
 		}
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, round/2+rand.N(round/2)) != nil {
 			return c.noRingError(failures)
-		case <-time.After(round/2 + rand.N(round/2)):
 		}
 	}
 }
@@ -288,10 +287,7 @@ func (c *Client) fetchRing() {
 		if !c.fetch(ctx) {
 			pause = failPause
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		}
+		sleep.For(ctx, pause)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -33,10 +34,8 @@ func (l *link) watchTakeovers(heard uint64) {
 	defer l.watching.Store(false)
 	c := l.client
 	for turn := range takeoverPolls {
-		select {
-		case <-c.ctx.Done():
+		if sleep.For(c.ctx, takeoverPause) != nil { // a healthy node answers the ping meanwhile
 			return
-		case <-time.After(takeoverPause): // a healthy node answers the ping meanwhile
 		}
 		shards := l.shardsAtStake()
 		if len(shards) == 0 || l.received.Load() != heard {
