@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
@@ -122,7 +123,7 @@ func (t *alarms) Verify(ctx context.Context, told *Tally) (*Check, error) {
 		missing[i] = i
 	}
 	for {
-		err := each(ctx, t.load.Callers, len(missing),
+		err := parallel.Do(ctx, t.load.Callers, len(missing),
 			func(ctx context.Context, i int) (err error) {
 				logs[missing[i]], err = call[alarmLog](ctx, t.ref(missing[i]), t.load, "Log", nil)
 				return err

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 )
 
 // Objects gives access to objects. A *client.Client is one.
@@ -63,7 +64,7 @@ func NewCounters(ctx context.Context, c Objects, class string, mode Mode,
 	case Echo:
 		t.payload = bytes.Repeat([]byte{'e'}, load.Payload)
 	case Get:
-		err := each(ctx, load.Callers, load.Objects, func(ctx context.Context, i int) error {
+		err := parallel.Do(ctx, load.Callers, load.Objects, func(ctx context.Context, i int) error {
 			_, err := call[int64](ctx, t.ref(i), load, "Increment", int64(i+1))
 			return err
 		})
@@ -153,7 +154,7 @@ func checkCounts(
 	}
 	counted := make([]int64, looked)
 	at := func(i int) int { return int(int64(i) * int64(all) / int64(looked)) }
-	err := each(ctx, load.Callers, looked, func(ctx context.Context, i int) (err error) {
+	err := parallel.Do(ctx, load.Callers, looked, func(ctx context.Context, i int) (err error) {
 		counted[i], err = read(ctx, at(i))
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
@@ -168,7 +169,7 @@ func (e *Env) busiest(ctx context.Context, w *witnesses) (string, []int, error) 
 func (e *Env) owners(ctx context.Context, class string, k keys,
 	objects int) ([]*node.Where, error) {
 	all := make([]*node.Where, objects)
-	err := each(ctx, 16, objects, func(ctx context.Context, i int) (err error) {
+	err := parallel.Do(ctx, 16, objects, func(ctx context.Context, i int) (err error) {
 		all[i], err = e.where(ctx, class, k.of(i))
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
@@ -133,7 +134,7 @@ func (e *Env) collect(ctx context.Context, t *quiets) error {
 	ctx, cancel := context.WithTimeout(ctx, collectTime)
 	defer cancel()
 	for {
-		err := each(
+		err := parallel.Do(
 			ctx, 64, 10_000,
 			func(ctx context.Context, i int) error { return some.Do(ctx, Op{Object: i % 300}) },
 		)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
@@ -127,7 +128,7 @@ func (j *joining) places(ctx context.Context) (map[uint32]place, error) {
 	for from, step := 0, 4*s.Shards; from < j.t.load.Objects && len(all) < s.Shards; from += step {
 		batch := make([]place, min(step, j.t.load.Objects-from))
 		shards := make([]uint32, len(batch))
-		err := each(ctx, 16, len(batch), func(ctx context.Context, i int) error {
+		err := parallel.Do(ctx, 16, len(batch), func(ctx context.Context, i int) error {
 			w, err := j.e.where(ctx, twinClass, j.t.keys.of(from+i))
 			if err != nil {
 				return err

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
@@ -38,7 +39,7 @@ func listWorkload() Workload {
 
 func runList(ctx context.Context, e *Env, o Options) (*Result, error) {
 	t := &lists{e: e, keys: newKeys(), load: o.Load, seen: make([]uint8, o.Objects)}
-	if err := each(ctx, listStorers, o.Objects, func(ctx context.Context, i int) error {
+	if err := parallel.Do(ctx, listStorers, o.Objects, func(ctx context.Context, i int) error {
 		return t.store(ctx, t.keys.of(i))
 	}); err != nil {
 		return nil, fmt.Errorf("cannot store the objects to list: %w", err)

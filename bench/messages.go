@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
@@ -104,10 +105,11 @@ func (t *messages) await(ctx context.Context, n int, want func(int) int64) ([]in
 		behind[i] = i
 	}
 	for total, moved := int64(0), time.Now(); ; {
-		err := each(ctx, t.load.Callers, len(behind), func(ctx context.Context, i int) (err error) {
-			got[behind[i]], err = t.read(ctx, t.receiver(behind[i]))
-			return err
-		})
+		err := parallel.Do(ctx, t.load.Callers, len(behind),
+			func(ctx context.Context, i int) (err error) {
+				got[behind[i]], err = t.read(ctx, t.receiver(behind[i]))
+				return err
+			})
 		if err != nil {
 			return nil, fmt.Errorf("cannot read what the receivers have got: %w", err)
 		}
@@ -131,7 +133,7 @@ func (t *messages) await(ctx context.Context, n int, want func(int) int64) ([]in
 // Verify compares the receivers with their senders, and those with the replies to their callers.
 func (t *messages) Verify(ctx context.Context, told *Tally) (*Check, error) {
 	sent := make([]int64, told.Objects())
-	err := each(ctx, t.load.Callers, len(sent), func(ctx context.Context, i int) error {
+	err := parallel.Do(ctx, t.load.Callers, len(sent), func(ctx context.Context, i int) error {
 		in, err := t.read(ctx, t.senders.of(i))
 		sent[i] = in.Count
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 )
 
 // room is a class with WebSockets.
@@ -45,7 +46,7 @@ func roomWorkload() Workload {
 		if err != nil {
 			return nil, err
 		}
-		err = each(ctx, 64, o.Objects, func(ctx context.Context, _ int) error {
+		err = parallel.Do(ctx, 64, o.Objects, func(ctx context.Context, _ int) error {
 			return t.open(ctx, 0)
 		})
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 )
 
 // twins is the target whose objects have a state of Load.Payload bytes. Load.Reads is the share of
@@ -21,7 +22,7 @@ type twins struct {
 // newTwins writes every object once, so that there is something to read.
 func newTwins(ctx context.Context, c Objects, load Load) (*twins, error) {
 	t := &twins{cluster: c, keys: newKeys(), load: load}
-	err := each(ctx, load.Callers, load.Objects, func(ctx context.Context, i int) error {
+	err := parallel.Do(ctx, load.Callers, load.Objects, func(ctx context.Context, i int) error {
 		_, err := call[int64](ctx, t.ref(i), load, "Write", t.data(i, 1))
 		return err
 	})

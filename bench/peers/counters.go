@@ -8,26 +8,8 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 )
-
-// each calls f for 0 to n-1 in parallel, and returns the first error.
-func each(ctx context.Context, workers, n int, f func(context.Context, int) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	var next atomic.Int64
-	var all sync.WaitGroup
-	for range min(workers, n) {
-		all.Go(func() {
-			for i := int(next.Add(1) - 1); i < n && ctx.Err() == nil; i = int(next.Add(1) - 1) {
-				if err := f(ctx, i); err != nil {
-					cancel(err)
-				}
-			}
-		})
-	}
-	all.Wait()
-	return context.Cause(ctx)
-}
 
 // workers is the number of parallel reads or writes before and after a drive.
 const workers = 64
@@ -39,7 +21,7 @@ func checkCounts(
 ) (*bench.Check, error) {
 	c := &bench.Check{OK: true, What: what}
 	counted := make([]int64, told.Objects())
-	err := each(ctx, workers, len(counted), func(ctx context.Context, i int) (err error) {
+	err := parallel.Do(ctx, workers, len(counted), func(ctx context.Context, i int) (err error) {
 		counted[i], err = read(ctx, i)
 		return err
 	})

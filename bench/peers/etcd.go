@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -171,7 +172,7 @@ func (s *etcd) open(ctx context.Context, w *workload, way string) (bench.Target,
 		cells: newCells(),
 	}
 	if w.op == read {
-		err := each(ctx, workers, w.load.Objects, func(ctx context.Context, i int) error {
+		err := parallel.Do(ctx, workers, w.load.Objects, func(ctx context.Context, i int) error {
 			_, err := t.set(ctx, i, i, int64(i+1), 0)
 			return err
 		})

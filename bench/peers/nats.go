@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
@@ -202,7 +203,7 @@ func (s *natsCluster) open(ctx context.Context, w *workload,
 		return nil, err
 	}
 	if w.op == read {
-		err := each(ctx, workers, w.load.Objects, func(ctx context.Context, i int) error {
+		err := parallel.Do(ctx, workers, w.load.Objects, func(ctx context.Context, i int) error {
 			_, err := t.set(ctx, i, i, int64(i+1), 0)
 			return err
 		})

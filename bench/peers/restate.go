@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -119,7 +120,7 @@ func (r *restate) register(ctx context.Context, admin, service string) error {
 			return err
 		}
 		t := r.target()
-		return each(ctx, workers, 200, func(ctx context.Context, i int) error {
+		return parallel.Do(ctx, workers, 200, func(ctx context.Context, i int) error {
 			return t.Do(ctx, bench.Op{Object: i})
 		})
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 )
 
 // room is a target that says something to many readers, each with a connection of its own. It is
@@ -38,7 +39,7 @@ func openRoom(ctx context.Context, readers int, tell func(context.Context, strin
 	enter func(ctx context.Context, i int, hear func(string)) error) (bench.Target, error) {
 	r := &room{tell: tell, count: readers, missing: map[string]*arrival{}}
 	r.ctx, r.leave = context.WithCancel(context.WithoutCancel(ctx))
-	err := each(ctx, workers, readers, func(_ context.Context, i int) error {
+	err := parallel.Do(ctx, workers, readers, func(_ context.Context, i int) error {
 		return enter(r.ctx, i, r.hear)
 	})
 	if err != nil {

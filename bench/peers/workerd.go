@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -164,7 +165,7 @@ func (w *workerd) open(ctx context.Context, wl *workload, _ string) (bench.Targe
 		return t, nil
 	}
 	t.keys, t.before = newKeys("object-", wl.load), make([]int64, wl.load.Objects)
-	err := each(ctx, workers, wl.load.Objects, func(ctx context.Context, i int) (err error) {
+	err := parallel.Do(ctx, workers, wl.load.Objects, func(ctx context.Context, i int) (err error) {
 		t.before[i], err = w.number(ctx, t.keys.name(i), t.increment)
 		return err
 	})

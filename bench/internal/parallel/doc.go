@@ -1,0 +1,2 @@
+// Package parallel runs the work that prepares a benchmark or checks its result.
+package parallel
