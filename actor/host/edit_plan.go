@@ -66,6 +66,9 @@ type plan struct {
 // that differs stays as it is, too: no part is added to it, because that would bring back keys
 // which it has deleted. What an interrupted import has left is replaced.
 func (b *instance) planChange(r *run, ch *Change) (p plan, err error) {
+	if err := shard.CheckRecords(b.s.lease, r.Object.Class, r.Object.Key); err != nil {
+		return p, b.workFailed(err)
+	}
 	unfinished, err := b.s.unfinished.load(b.s.lease)
 	if err != nil {
 		return p, b.failed("reading the shard's unfinished imports", err)
@@ -199,16 +202,18 @@ func (b *instance) compare(r *run, c *Content, old *alarm.Record) (match, error)
 	}
 	found := 0
 	for _, in := range ranges {
-		limit := len(want) + 1
-		if bytes.Equal(in[0], b.recordsStart()) {
+		limit, small := len(want)+1, shard.IsRecord(in.Start, shard.Small)
+		if small {
 			limit = 0 // many of them do not count
 		}
-		entries, err := b.stored(in[0], in[1], limit)
+		entries, err := b.stored(in.Start, in.End, limit)
 		if err != nil {
 			return 0, err
 		}
 		for _, e := range entries {
-			if !b.isData(e.Key) {
+			// The alarm has rules of its own, and no export has automatic idempotency keys.
+			if _, _, name, _ := shard.ParseObject([]byte(e.Key)); small &&
+				(name[0] == shard.MetaAlarm || shard.IsAutomaticRecord(name)) {
 				continue
 			}
 			if v, ok := want[e.Key]; !ok || !bytes.Equal(v, actor.SharedBytes(e.Value)) {
@@ -245,7 +250,7 @@ func (b *instance) compare(r *run, c *Content, old *alarm.Record) (match, error)
 }
 
 // rangesOf returns the ranges of keys in which c says what the object has.
-func (b *instance) rangesOf(c *Content) (ranges [][2][]byte, _ error) {
+func (b *instance) rangesOf(c *Content) (ranges []shard.ObjectRange, _ error) {
 	least := func(a, b actor.Entry) int { return strings.Compare(a.Key, b.Key) }
 	if !c.Follows || len(c.Items) > 0 {
 		start, end := b.prefix(0), shard.PrefixEnd(b.prefix(0))
@@ -259,13 +264,11 @@ func (b *instance) rangesOf(c *Content) (ranges [][2][]byte, _ error) {
 			return nil, refused(actor.CodeBadArgument, b.id(),
 				"invalid import: a part of the object has an empty range of keys")
 		}
-		ranges = append(ranges, [2][]byte{start, end})
+		ranges = append(ranges, shard.ObjectRange{Start: start, End: end})
 	}
 	if !c.Follows {
-		// The records of work lie between these two. sameWork compares them.
 		ranges = append(ranges,
-			[2][]byte{b.recordsStart(), append(b.recordsStart(), shard.MetaExpiry)},
-			[2][]byte{append(b.recordsStart(), shard.MetaReceipts+1), b.pageKey("")})
+			shard.RecordRanges(b.id().Class, b.id().Key, shard.Small|shard.Exported)...)
 	}
 	start, end := b.pageKey(""), shard.PrefixEnd(b.pageKey(""))
 	if len(c.Pages) > 0 && c.Follows && !c.NewPages {
@@ -275,21 +278,9 @@ func (b *instance) rangesOf(c *Content) (ranges [][2][]byte, _ error) {
 		end = b.pageKey(slices.MaxFunc(c.Pages, least).Key + "\x00")
 	}
 	if len(c.Pages) > 0 || c.NewPages || !c.Follows && !c.MorePages {
-		ranges = append(ranges, [2][]byte{start, end})
+		ranges = append(ranges, shard.ObjectRange{Start: start, End: end})
 	}
 	return ranges, nil
-}
-
-// isData reports whether a key of the object is compared with an import. Its size, its sockets, the
-// time of its rewind and its automatic idempotency keys are in no export, and its alarm has rules
-// of its own.
-func (b *instance) isData(key string) bool {
-	record, ok := strings.CutPrefix(key, string(b.recordsStart()))
-	if ok && len(record) == 1 {
-		return record[0] != shard.MetaSize && record[0] != shard.MetaSockets &&
-			record[0] != shard.MetaAlarm && record[0] != shard.MetaRestored
-	}
-	return !ok || !shard.IsAutomaticRecord([]byte(record))
 }
 
 // hasData reports whether the object has any storage, pages or work.
@@ -308,10 +299,12 @@ func (b *instance) hasData(r *run) (bool, error) {
 // of the node until Pebble has compacted it, and a command may delete millions of small objects.
 const fewKeys = 16
 
-// deletion returns the writes that remove all data of the object, except for its messages, their
-// receipts and the hold. The time of its last rewind stays: the next one must be later, whatever
-// the clock says then.
-func (b *instance) deletion(r *run) ([]shard.Write, error) {
+// deletion returns the writes that remove the object's storage, pages, schedules, expiry and index
+// entries, and its small records with the traits.
+func (b *instance) deletion(r *run, with shard.Trait) ([]shard.Write, error) {
+	if err := shard.CheckRecords(b.s.lease, r.Object.Class, r.Object.Key); err != nil {
+		return nil, b.workFailed(err)
+	}
 	var ranges, keys []shard.Write
 	for _, prefix := range [][]byte{b.prefix(0), b.pageKey("")} {
 		found, err := b.stored(prefix, shard.PrefixEnd(prefix), fewKeys+1)
@@ -340,26 +333,23 @@ func (b *instance) deletion(r *run) ([]shard.Write, error) {
 	if err != nil {
 		return nil, err
 	}
-	records, err := b.stored(b.recordsStart(), append(b.recordsStart(), shard.MetaExpiry), 0)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range records {
-		if e.Key != string(b.restoredKey()) && !mutKeepsRecords() {
-			ws = append(ws, shard.Write{Key: []byte(e.Key), Delete: true})
+	for _, in := range shard.RecordRanges(b.id().Class, b.id().Key, shard.Small|with) {
+		records, err := b.stored(in.Start, in.End, 0)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range records {
+			if !mutKeepsRecords() {
+				ws = append(ws, shard.Write{Key: []byte(e.Key), Delete: true})
+			}
 		}
 	}
-	for _, w := range indexed {
-		if findWrite(ws, w.Key) < 0 {
-			ws = append(ws, w)
-		}
-	}
-	return ws, nil
+	return overwrite(ws, indexed), nil
 }
 
 // erasure is deletion, with the receipts and the hold. Only the waiting messages stay.
 func (b *instance) erasure(r *run) ([]shard.Write, error) {
-	ws, err := b.deletion(r)
+	ws, err := b.deletion(r, shard.Expires)
 	if err != nil {
 		return nil, err
 	}
@@ -369,12 +359,6 @@ func (b *instance) erasure(r *run) ([]shard.Write, error) {
 	}
 	hold, err := r.work().DropHold()
 	return slices.Concat(ws, receipts, hold), b.workFailed(err)
-}
-
-// recordsStart returns where the host's records about the object begin. They end at its pages.
-func (b *instance) recordsStart() []byte {
-	key := shard.MetaKey(b.id().Class, b.id().Key, 0)
-	return key[:len(key)-1]
 }
 
 // stored returns the entries from start to end by their whole keys: all, or the first limit.

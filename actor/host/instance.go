@@ -177,6 +177,9 @@ func (b *instance) failed(what string, err error) error {
 	b.s.h.log.Error("storage failed", "object", b.id(), "operation", what, "error", err)
 	e := &actor.Error{Code: actor.CodeInternal, Outcome: actor.Ran, Object: b.id(),
 		Message: "storage failed on the owner: see its log"}
+	if errors.Is(err, shard.ErrUnknownRecord) {
+		e.Message = err.Error()
+	}
 	return e.WithCause(err)
 }
 

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -164,9 +163,7 @@ func (w *Rewinding) Clear(undo string) error {
 		if err != nil {
 			return nil, b.failed("reading the shard's unfinished imports", err)
 		}
-		ws, err := b.deletion(r)
-		sockets := shard.MetaKey(w.id.Class, w.id.Key, shard.MetaSockets)
-		ws = slices.DeleteFunc(ws, func(w shard.Write) bool { return bytes.Equal(w.Key, sockets) })
+		ws, err := b.deletion(r, shard.Rewound)
 		if _, ok := unfinished[w.id]; ok {
 			ws = append(ws, shard.Write{Key: shard.ImportKey(w.id.Class, w.id.Key), Delete: true})
 		}
@@ -202,7 +199,7 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 			}
 		}
 		// The time must grow whatever this owner's clock says, because tokens of locks rest on it.
-		at, own := time.Now(), b.restoredKey()
+		at, own := time.Now(), shard.MetaKey(w.id.Class, w.id.Key, shard.MetaRestored)
 		for _, key := range [][]byte{own, shard.RestoredKey()} {
 			raw, _, err := w.s.lease.Get(key)
 			if err != nil {
@@ -215,11 +212,6 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 		ws = append(ws, shard.Write{Key: own, Value: shard.AppendRestored(nil, at)})
 		return append(ws, c.alarmWrites(w.id, nil)...), nil
 	}, func() []shard.Write { return w.opening(result) })
-}
-
-// restoredKey returns the key of the time of the object's last rewind.
-func (b *instance) restoredKey() []byte {
-	return shard.MetaKey(b.id().Class, b.id().Key, shard.MetaRestored)
 }
 
 // opening returns the writes that open the object. Call it with the lock held.

@@ -117,11 +117,14 @@ func (b *instance) Delete(ctx context.Context, keys []string) (int, error) {
 	return len(ws), b.change(r, ws, true)
 }
 
-// DeleteAll implements actor.Backend.
+// DeleteAll implements actor.Backend. It removes the storage and what is shard.Cleared.
 func (b *instance) DeleteAll(ctx context.Context) error {
 	r, err := b.enter(ctx)
 	if err != nil {
 		return err
+	}
+	if err := shard.CheckRecords(b.s.lease, r.Object.Class, r.Object.Key); err != nil {
+		return b.workFailed(err)
 	}
 	b.quota.mu.Lock()
 	defer b.quota.mu.Unlock()

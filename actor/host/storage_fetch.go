@@ -33,7 +33,7 @@ func (r *run) fetch() error {
 
 func (r *run) copyObject() error {
 	b := instanceOf(r.a)
-	half, err := b.deletion(r) // removes the remains of an interrupted attempt
+	half, err := b.deletion(r, shard.Rewound) // removes the remains of an interrupted attempt
 	if err == nil {
 		err = r.store(half)
 	}

@@ -1,11 +1,11 @@
 package host
 
 import (
+	"bytes"
 	"fmt"
 	"runtime/debug"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -93,25 +93,17 @@ func (r *run) tooOld(stored int) *actor.Error {
 			"update the node", stored, r.Object.Class, has)
 }
 
-// hasState reports whether the object has stored anything: an alarm, schedules, index entries,
-// values, or pages.
+// hasState reports whether the object has stored a value or a versioned record.
 func (b *instance) hasState(r *run) (bool, error) {
-	records := [][]byte{alarm.RecordKey(b.id())}
-	if r.usesWork() {
-		records = append(records, r.work().SchedulesKey(),
-			shard.MetaKey(r.Object.Class, r.Object.Key, shard.MetaIndexes))
-	}
-	for _, key := range records {
-		if _, ok, err := b.recall(key); ok || err != nil {
-			return ok, err
+	for _, in := range append(shard.RecordRanges(r.Object.Class, r.Object.Key, shard.Versioned),
+		shard.PrefixRange(b.prefix(0))) {
+		found, err := r.work().List(in.Start, in.End, 1)
+		if err != nil ||
+			len(found) > 0 && !bytes.HasPrefix(found[0].Key, b.pageKey(shard.Scratch)) {
+			return true, err
 		}
 	}
-	if entries, _, err := b.list(r, actor.ListOptions{Limit: 1}, 0); len(entries) > 0 ||
-		err != nil {
-		return true, err
-	}
-	pages, _, err := b.pages(r, "", 1, 0)
-	return len(pages) > 0 && pages[0].Key < shard.Scratch, err
+	return false, nil
 }
 
 // upgrade brings the object's state from an older version to that of the class.
@@ -173,8 +165,7 @@ func (r *run) keepVersion() {
 		_, present, _ = r.s.t.Lookup(&r.b.act, key)
 		r.s.mu.Unlock()
 	}
-	if !present && r.pending.Stores(alarm.RecordKey(r.Object), r.work().SchedulesKey(),
-		shard.MetaKey(r.Object.Class, r.Object.Key, shard.MetaIndexes)) {
+	if !present && r.pending.Stores() {
 		r.storeVersion()
 	}
 }

@@ -56,7 +56,8 @@ func route(w shard.Write, noAlarms bool) (_ shard.Write, class, key string, _ er
 	if len(w.Key) > 0 && bytes.IndexByte(droppedKinds, w.Key[0]) >= 0 {
 		return w, "", "", nil
 	}
-	return w, "", "", errUnknown(&w)
+	return w, "", "", fmt.Errorf("cannot read %.200s: %w", shard.DescribeKey(w.Key),
+		shard.ErrUnknownRecord)
 }
 
 // parseFiring returns the object of a key by which an owner finds alarms, schedules, expiries and
@@ -91,29 +92,11 @@ func keepOfObject(w *shard.Write, rest []byte, noAlarms bool) (bool, error) {
 	if shard.IsObjectKey(w.Key) {
 		return true, nil
 	}
-	if len(rest) > 0 {
-		switch rest[0] {
-		case shard.MetaReply, shard.MetaSize, shard.MetaState, shard.MetaRestored:
-			return true, nil
-		case shard.MetaIndexes, shard.MetaReceipts:
-			return true, nil
-		// A message keeps its origin and number, by which its receiver knows whether it has run.
-		case shard.MetaAlarm, shard.MetaSchedules, shard.MetaMessages, shard.MetaExpiry,
-			shard.MetaHold:
-			return !noAlarms, nil
-		case shard.MetaSockets: // their gateways belong to the old cluster
-			return false, nil
-		}
-	}
-	return false, errUnknown(w)
+	rec, err := shard.RecordOf(w.Key)
+	return rec.Traits&shard.Restored != 0 && !(noAlarms && rec.Traits&shard.Fires != 0), err
 }
 
 func errRange(w *shard.Write) error {
 	return fmt.Errorf("it removes a range beyond one object, from %.64x to %.64x; restore with "+
 		"the version that wrote it", w.Key, w.End)
-}
-
-func errUnknown(w *shard.Write) error {
-	return fmt.Errorf("it has a key of an unknown kind, %.200s; restore with the version that "+
-		"wrote it", shard.DescribeKey(w.Key))
 }

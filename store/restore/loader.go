@@ -93,18 +93,15 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 			if !ok || shard.IsObjectKey(key) {
 				return ctx.Err() == nil
 			}
-			switch record := rest[0]; record {
-			case shard.MetaIndexes:
+			if shard.IsRecord(key, shard.Uses) {
 				uses[string(class)] = true
-			case shard.MetaSchedules, shard.MetaExpiry, shard.MetaMessages:
-				if record != shard.MetaMessages {
-					uses[string(class)] = true
-				}
-				if object := key[:len(key)-len(rest)]; !bytes.Equal(object, working) {
-					working = bytes.Clone(object)
-					r.Working++
-				}
-			case shard.MetaState:
+			}
+			if object := key[:len(key)-len(rest)]; !bytes.Equal(object, working) &&
+				shard.IsRecord(key, shard.Work|shard.Listed|shard.Fires) {
+				working = bytes.Clone(object)
+				r.Working++
+			}
+			if rest[0] == shard.MetaState {
 				// A class without a record is not looked at, so an unreadable version needs one
 				// too.
 				v, readable := shard.DecodeVersion(value)

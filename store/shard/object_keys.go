@@ -45,14 +45,15 @@ func AlarmRange() (start, end []byte) { return []byte{kindAlarm}, []byte{kindAla
 // CrashKey returns the key of the record about an object that may have crashed its owner's process:
 // kind ‖ class ‖ 0 ‖ key. All these records are in one range, so a new owner finds them with one
 // short scan.
-func CrashKey(class, key string) []byte {
-	b := make([]byte, 0, 2+len(class)+len(key))
-	b = append(append(append(b, kindCrash), class...), 0)
-	return append(b, key...)
-}
+func CrashKey(class, key string) []byte { return makeNamed(kindCrash, class, key) }
 
 // ParseCrashKey returns the parts of a key that CrashKey made. ok is false for any other key.
 func ParseCrashKey(b []byte) (class, key string, ok bool) { return parseNamed(kindCrash, b) }
+
+func makeNamed(kind byte, class, key string) []byte {
+	b := append(make([]byte, 0, 2+len(class)+len(key)), kind)
+	return append(append(append(b, class...), 0), key...)
+}
 
 // parseNamed parses kind ‖ class ‖ 0 ‖ key.
 func parseNamed(kind byte, b []byte) (class, key string, ok bool) {
@@ -69,11 +70,7 @@ func CrashRange() (start, end []byte) { return []byte{kindCrash}, []byte{kindCra
 // FetchedKey returns the key of the record that an object came from another cluster: kind ‖ class ‖
 // 0 ‖ key. It is not a MetaKey, because it must survive when all records about the object are
 // deleted.
-func FetchedKey(class, key string) []byte {
-	b := make([]byte, 0, 2+len(class)+len(key))
-	b = append(append(append(b, kindFetched), class...), 0)
-	return append(b, key...)
-}
+func FetchedKey(class, key string) []byte { return makeNamed(kindFetched, class, key) }
 
 // StateKey returns the key of a class's record. The record is the highest state version that any
 // object of the class has stored in this shard. If there is no record, no object of the class has a
@@ -103,11 +100,7 @@ func ReceiptRange() (start, end []byte) { return []byte{kindReceipt}, []byte{kin
 // ImportKey returns the key of the record that an import has stored only a part of an object: kind
 // ‖ class ‖ 0 ‖ key. The value names the import. All these records are in one range, so a new owner
 // finds them with one short scan. Version 0.1.0 keeps these keys and never reads them.
-func ImportKey(class, key string) []byte {
-	b := make([]byte, 0, 2+len(class)+len(key))
-	b = append(append(append(b, kindImport), class...), 0)
-	return append(b, key...)
-}
+func ImportKey(class, key string) []byte { return makeNamed(kindImport, class, key) }
 
 // ParseImportKey returns the parts of a key that ImportKey made. ok is false for any other key.
 func ParseImportKey(b []byte) (class, key string, ok bool) { return parseNamed(kindImport, b) }

@@ -6,6 +6,9 @@ import "bytes"
 // the host's records about objects. Both are sorted by class and key of the object.
 type ObjectRange struct{ Start, End []byte }
 
+// PrefixRange returns the range of the keys that begin with prefix.
+func PrefixRange(prefix []byte) ObjectRange { return ObjectRange{prefix, PrefixEnd(prefix)} }
+
 // ObjectRanges returns the ranges of the objects of a class whose keys begin with prefix. If class
 // is empty, it returns those of all classes. If afterClass is not empty, the ranges begin after the
 // object afterClass, afterKey.
@@ -15,7 +18,7 @@ func ObjectRanges(class, prefix, afterClass, afterKey string) (storage, records 
 		if class != "" {
 			start = append(append(append(start, class...), 0), prefix...)
 		}
-		r := ObjectRange{start, PrefixEnd(start)}
+		r := PrefixRange(start)
 		if afterClass != "" {
 			// All keys of that object continue with 0 after its own key.
 			after := append(append(append(append([]byte{kind}, afterClass...), 0), afterKey...), 1)

@@ -15,12 +15,12 @@ func AppendPageKey(b []byte, class, key, name string) []byte {
 
 // PageName returns the name in the key of a page. ok is false for any other key.
 func PageName[T string | []byte](key T) (name T, ok bool) {
-	record, name, ok := recordOf(key)
+	record, name, ok := splitRecord(key)
 	return name, ok && record == MetaPages
 }
 
-// recordOf returns the number in a key that begins with a MetaKey, and what follows it.
-func recordOf[T string | []byte](key T) (record byte, rest T, ok bool) {
+// splitRecord returns the number in a key that begins with a MetaKey, and what follows it.
+func splitRecord[T string | []byte](key T) (record byte, rest T, ok bool) {
 	if len(key) == 0 || key[0] != kindMeta {
 		return 0, rest, false
 	}

@@ -8,11 +8,7 @@ import (
 
 // RewindKey returns the key of the record that an object is closed for a rewind: kind ‖ class ‖ 0 ‖
 // key. All these records are in one range, so a new owner finds them with one short scan.
-func RewindKey(class, key string) []byte {
-	b := make([]byte, 0, 2+len(class)+len(key))
-	b = append(append(append(b, kindRewind), class...), 0)
-	return append(b, key...)
-}
+func RewindKey(class, key string) []byte { return makeNamed(kindRewind, class, key) }
 
 // ParseRewindKey returns the parts of a key that RewindKey made. ok is false for any other key.
 func ParseRewindKey(b []byte) (class, key string, ok bool) { return parseNamed(kindRewind, b) }

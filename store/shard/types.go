@@ -165,7 +165,7 @@ const (
 )
 
 // The host's records about an object. New records get higher numbers, and a number keeps its
-// meaning forever.
+// meaning forever. Each needs a row in records.go.
 const (
 	MetaAlarm byte = 1 // the object's alarm
 	MetaReply byte = 2 // result of a call with an idempotency key, which follows
@@ -217,11 +217,8 @@ func appendObject(b []byte, kind byte, class, key string) []byte {
 // IsObjectKey reports whether key belongs to what an object itself has stored: its storage or its
 // pages.
 func IsObjectKey(key []byte) bool {
-	if len(key) > 0 && key[0] == kindObject {
-		return true
-	}
-	_, ok := PageName(key)
-	return ok
+	_, isPage := PageName(key)
+	return isPage || len(key) > 0 && key[0] == kindObject
 }
 
 // PrefixEnd returns the lowest key after all keys with the prefix, or nil if there is none.

@@ -56,7 +56,7 @@ func PostRange() (start, end []byte) { return []byte{kindPost}, []byte{kindPost 
 
 // IsMessage reports whether key is that of a record about a waiting message.
 func IsMessage[T string | []byte](key T) bool {
-	record, _, ok := recordOf(key)
+	record, _, ok := splitRecord(key)
 	return ok && record == MetaMessages
 }
 
@@ -102,11 +102,7 @@ func UsesRange() (start, end []byte) { return []byte{kindUses}, []byte{kindUses 
 
 // StartedKey returns the key of the record that Autostart has activated an object: kind ‖ class ‖ 0
 // ‖ key. It is not a MetaKey: an object that was deleted must not start again.
-func StartedKey(class, key string) []byte {
-	b := make([]byte, 0, 2+len(class)+len(key))
-	b = append(append(append(b, kindStarted), class...), 0)
-	return append(b, key...)
-}
+func StartedKey(class, key string) []byte { return makeNamed(kindStarted, class, key) }
 
 // ParseStartedKey returns the parts of a key that StartedKey made.
 func ParseStartedKey(b []byte) (class, key string, ok bool) { return parseNamed(kindStarted, b) }

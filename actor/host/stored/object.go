@@ -2,8 +2,8 @@ package stored
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
@@ -37,68 +37,49 @@ type Records struct {
 	raw  []Item
 }
 
-// ErrRecord says that a record has a form that this version does not know.
-var ErrRecord = errors.New("one of its records cannot be read: it may come from a newer version")
+// ErrRecord says that a record has a kind or form that this version does not know.
+var ErrRecord = shard.ErrUnknownRecord
 
-// isNoData reports whether a record is one that lists and exports ignore: that of an automatic
-// idempotency key, the time of a rewind, a hold, or receipts. An object that has only these does
-// not exist.
-func isNoData(name []byte) bool {
-	return shard.IsAutomaticRecord(name) || len(name) > 0 && (name[0] == shard.MetaRestored ||
-		name[0] == shard.MetaHold || name[0] == shard.MetaReceipts)
+// ReadRecords reads the listed records about an object, without its automatic idempotency keys.
+func ReadRecords(r shard.Reader, id actor.ID) (out Records, err error) {
+	if out.Work, err = shard.HasRecords(r, id.Class, id.Key, shard.Work|shard.Listed); err != nil {
+		return out, err
+	}
+	for _, in := range shard.RecordRanges(id.Class, id.Key, shard.Small|shard.Listed) {
+		ok := true
+		err := r.Scan(in.Start, in.End, false, func(k, v []byte) bool {
+			name := k[len(in.Start)-1:]
+			ok = shard.IsAutomaticRecord(name) || out.addRecord(string(name), bytes.Clone(v))
+			return ok
+		})
+		if err != nil {
+			return out, err
+		} else if !ok {
+			return out, fmt.Errorf("cannot read a record of %v: %w", id, ErrRecord)
+		}
+	}
+	return out, nil
 }
 
-// ReadRecords reads the records about an object, except for those that are no data.
-func ReadRecords(r shard.Reader, id actor.ID) (out Records, err error) {
-	head := shard.MetaKey(id.Class, id.Key, 0)
-	head = head[:len(head)-1]
-	unknown := false
-	err = r.Scan(head, shard.PagePrefix(id.Class, id.Key), false, func(k, v []byte) bool {
-		name := k[len(head):]
-		if isNoData(name) {
-			return true
-		}
-		if len(name) > 0 && shard.MetaExpiry <= name[0] && name[0] <= shard.MetaMessages {
-			out.Work = true
-			return false // this version knows no later record that is data
-		}
-		value := bytes.Clone(v)
-		out.raw = append(out.raw, Item{string(name), value})
-		if len(name) == 0 {
-			unknown = true
-			return true
-		}
-		ok := true
-		switch name[0] {
-		case shard.MetaAlarm:
-			var a alarm.Record
-			a, ok = alarm.DecodeRecord(value)
-			out.Alarm = &a
-		case shard.MetaState:
-			out.Version, ok = shard.DecodeVersion(value)
-		case shard.MetaReply:
-			out.Replies = append(out.Replies, Item{string(name[1:]), value})
-		}
-		unknown = unknown || !ok
-		return true
-	})
-	if err == nil && unknown {
-		err = fmt.Errorf("object %v: %w", id, ErrRecord)
+func (r *Records) addRecord(name string, value []byte) (readable bool) {
+	r.raw, readable = append(r.raw, Item{name, value}), true
+	switch name[0] {
+	case shard.MetaAlarm:
+		r.Alarm = new(alarm.Record)
+		*r.Alarm, readable = alarm.DecodeRecord(value)
+	case shard.MetaState:
+		r.Version, readable = shard.DecodeVersion(value)
+	case shard.MetaReply:
+		r.Replies = append(r.Replies, Item{name[1:], value})
 	}
-	return out, err
+	return readable
 }
 
 // Same reports whether r and o are equal, apart from their work.
 func (r *Records) Same(o *Records) bool {
-	if len(r.raw) != len(o.raw) {
-		return false
-	}
-	for i := range r.raw {
-		if r.raw[i].Key != o.raw[i].Key || !bytes.Equal(r.raw[i].Value, o.raw[i].Value) {
-			return false
-		}
-	}
-	return true
+	return slices.EqualFunc(r.raw, o.raw, func(a, b Item) bool {
+		return a.Key == b.Key && bytes.Equal(a.Value, b.Value)
+	})
 }
 
 // None reports whether there are no records.

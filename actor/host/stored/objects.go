@@ -40,11 +40,11 @@ func Objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 
 func objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 	storage, records := shard.ObjectRanges(q.Class, q.Prefix, q.After.Class, q.After.Key)
-	a, moreA, err := distinct(r, storage, q.Limit, func([]byte) bool { return false })
+	a, moreA, err := distinct(r, storage, q.Limit)
 	if err != nil {
 		return nil, false, err
 	}
-	b, moreB, err := distinct(r, records, q.Limit, isNoData)
+	b, moreB, err := distinct(r, records, q.Limit)
 	if err != nil {
 		return nil, false, err
 	}
@@ -56,17 +56,18 @@ func objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 	return ids, more, nil
 }
 
-// distinct returns the objects that have keys in a range, each once. ignore gets what follows the
-// object's name in a key.
-func distinct(r shard.Reader, in shard.ObjectRange, limit int,
-	ignore func([]byte) bool) (ids []actor.ID, more bool, err error) {
+// distinct returns the objects that have keys in a range, each once. Unlisted records and
+// automatic idempotency keys do not count. Unknown records do, so that an export meets them.
+func distinct(r shard.Reader, in shard.ObjectRange,
+	limit int) (ids []actor.ID, more bool, err error) {
 	size := 0
 	for jump := true; jump && err == nil; {
 		jump = false
 		same := 0
 		err = r.Scan(in.Start, in.End, false, func(k, _ []byte) bool {
 			class, key, rest, ok := shard.ParseObject(k)
-			if !ok || ignore(rest) {
+			if !ok || shard.IsRecord(k, 0) &&
+				(!shard.IsRecord(k, shard.Listed) || shard.IsAutomaticRecord(rest)) {
 				return true
 			}
 			if n := len(ids); n > 0 && string(class) == ids[n-1].Class &&

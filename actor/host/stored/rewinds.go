@@ -33,17 +33,11 @@ func Rewound(r shard.Reader, id actor.ID) (time.Time, error) {
 func IsEmpty(r shard.Reader, id actor.ID) (bool, error) {
 	records, err := ReadRecords(r, id)
 	empty := records.Alarm == nil && len(records.Replies) == 0
-	for _, record := range []byte{shard.MetaExpiry, shard.MetaIndexes, shard.MetaSchedules} {
-		if err == nil && empty && records.Work {
-			var has bool
-			has, err = hasRecords(r, id, record, record)
-			empty = !has
-		}
-	}
-	for _, prefix := range [][]byte{shard.ObjectPrefix(id.Class, id.Key),
-		shard.PagePrefix(id.Class, id.Key)} {
+	for _, in := range append(shard.RecordRanges(id.Class, id.Key, shard.Work|shard.Rewound),
+		shard.PrefixRange(shard.ObjectPrefix(id.Class, id.Key)),
+		shard.PrefixRange(shard.PagePrefix(id.Class, id.Key))) {
 		if err == nil && empty {
-			err = r.Scan(prefix, shard.PrefixEnd(prefix), false, func(_, _ []byte) bool {
+			err = r.Scan(in.Start, in.End, false, func(_, _ []byte) bool {
 				empty = false
 				return false
 			})

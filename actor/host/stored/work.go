@@ -6,19 +6,9 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// hasRecords reports whether an object has a record with a number from first to last.
-func hasRecords(r shard.Reader, id actor.ID, first, last byte) (has bool, _ error) {
-	err := r.Scan(shard.MetaKey(id.Class, id.Key, first), shard.MetaKey(id.Class, id.Key, last+1),
-		false, func(_, _ []byte) bool {
-			has = true
-			return false
-		})
-	return has, err
-}
-
 // UsesMessages reports whether messages of an object wait, or it has received any.
 func UsesMessages(r shard.Reader, id actor.ID) (bool, error) {
-	return hasRecords(r, id, shard.MetaMessages, shard.MetaReceipts)
+	return shard.HasRecords(r, id.Class, id.Key, shard.Post)
 }
 
 // withoutExpired removes the objects that have expired by now and only wait to be deleted. One
@@ -46,6 +36,6 @@ func isGone(r shard.Reader, id actor.ID, now int64) bool {
 	if closed, err := Closed(r, id); closed != nil || err != nil {
 		return false
 	}
-	sends, err := hasRecords(r, id, shard.MetaMessages, shard.MetaMessages)
+	sends, err := shard.HasRecords(r, id.Class, id.Key, shard.Post|shard.Listed)
 	return !sends && err == nil
 }

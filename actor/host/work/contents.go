@@ -215,13 +215,12 @@ type Roots struct{ Schedules, Expiry, Indexes string }
 // It leaves out an expiry that is not after now, and returns that as passed.
 func (o Object) Reinstate(roots Roots, now int64) (ws []shard.Write, passed int64, err error) {
 	d := draft{writes: map[string]shard.Write{}}
-	for key, record := range map[string]string{string(o.SchedulesKey()): roots.Schedules,
-		string(o.key(shard.MetaExpiry)):  roots.Expiry,
-		string(o.key(shard.MetaIndexes)): roots.Indexes} {
-		if record != "" {
-			d.writes[key] = put([]byte(key), []byte(record))
-		}
+	addRoot := func(key []byte, record string) {
+		d.writes[string(key)] = shard.Write{Key: key, Value: []byte(record), Delete: record == ""}
 	}
+	addRoot(o.SchedulesKey(), roots.Schedules)
+	addRoot(o.key(shard.MetaExpiry), roots.Expiry)
+	addRoot(o.key(shard.MetaIndexes), roots.Indexes)
 	old := Object{o.ID, d}
 	var c Contents
 	h, err := old.head()
@@ -232,7 +231,7 @@ func (o Object) Reinstate(roots Roots, now int64) (ws []shard.Write, passed int6
 		c.Indexes, err = old.Indexes()
 	}
 	if err != nil {
-		return nil, 0, fmt.Errorf("%w; it may come from a newer version", err)
+		return nil, 0, fmt.Errorf("%w: %w", err, shard.ErrUnknownRecord)
 	}
 	if c.Expiry <= now {
 		passed, c.Expiry = c.Expiry, 0

@@ -162,7 +162,7 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	case <-ctx.Done():
 		return result, context.Cause(ctx)
 	}
-	if err := j.checkEmpty(); err != nil { // here too, so that a mistake closes no busy object
+	if err := j.checkTarget(); err != nil { // here too, so that a mistake closes no busy object
 		return result, err
 	}
 	file, last, err := j.read(ctx)
@@ -207,10 +207,10 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	return result, j.w.Finish(last.Alarm, last.Version, ws, j.encode(result))
 }
 
-// checkEmpty returns an error if the rewind should fill an object that has data of its own.
-func (j *job) checkEmpty() error {
+// checkTarget refuses an object with an unknown record, and a copy into one that has data.
+func (j *job) checkTarget() error {
 	if rec, mine := j.w.Record(); j.rec.From == "" || mine && rec.Undo != "" {
-		return nil
+		return shard.CheckRecords(j.w.Stored(), j.id.Class, j.id.Key)
 	}
 	empty, err := stored.IsEmpty(j.w.Stored(), j.id)
 	if err == nil && !empty {
@@ -240,7 +240,7 @@ func (j *job) close(ctx context.Context) (undo string, err error) {
 	if rec, _ := j.w.Record(); rec.Undo != "" {
 		return rec.Undo, nil
 	}
-	if err := j.checkEmpty(); err != nil || undo != "" {
+	if err := j.checkTarget(); err != nil || undo != "" {
 		return undo, err
 	}
 	// The moment must begin after Settle. An earlier one would lack what the object's last events

@@ -198,11 +198,10 @@ func (p *Pending) Rollback() {
 	}
 }
 
-// Stores reports whether the event stores a value in the object's storage, or one of the records.
-func (p *Pending) Stores(records ...[]byte) bool {
+// Stores reports whether the event stores a value in the object's storage, or a versioned record.
+func (p *Pending) Stores() bool {
 	return slices.ContainsFunc(p.Writes, func(w shard.Write) bool {
-		return !w.Delete && (shard.IsObjectKey(w.Key) ||
-			slices.ContainsFunc(records, func(key []byte) bool { return bytes.Equal(w.Key, key) }))
+		return !w.Delete && (shard.IsObjectKey(w.Key) || shard.IsRecord(w.Key, shard.Versioned))
 	})
 }
 

@@ -27,12 +27,9 @@ type Copy struct {
 	emit     func([]shard.Write) error
 	// spaces are the prefixes of the source that the host removes as a whole: storage, pages,
 	// scratch pages and schedules.
-	spaces [4][]byte
-	head   []byte // the key of the schedules' head, which waits with the records
-	// post is the range of messages and receipts. They are of the present: an old message would
-	// have an effect again, and so would one whose receipt is taken back.
-	post    shard.ObjectRange
-	posted  bool              // the source had any
+	spaces  [4][]byte
+	head    []byte            // the key of the schedules' head, which waits with the records
+	posted  bool              // the source had messages or receipts
 	records map[string][]byte // by their keys in the source
 
 	removed [4]bool                // the batch begins by removing these spaces
@@ -46,8 +43,6 @@ func NewCopy(from, to actor.ID, emit func([]shard.Write) error) *Copy {
 	return &Copy{from: from, to: to, emit: emit, records: map[string][]byte{},
 		writes: map[string]shard.Write{},
 		head:   work.Object{ID: from}.SchedulesKey(),
-		post: shard.ObjectRange{Start: shard.MetaKey(from.Class, from.Key, shard.MetaMessages),
-			End: shard.MetaKey(from.Class, from.Key, shard.MetaReceipts+1)},
 		spaces: [4][]byte{shard.ObjectPrefix(from.Class, from.Key),
 			shard.PagePrefix(from.Class, from.Key),
 			shard.AppendPageKey(nil, from.Class, from.Key, shard.Scratch),
@@ -56,13 +51,10 @@ func NewCopy(from, to actor.ID, emit func([]shard.Write) error) *Copy {
 
 // Keys returns the ranges of the keys whose writes Add needs, in order.
 func (c *Copy) Keys() []shard.ObjectRange {
-	all := func(prefix []byte) shard.ObjectRange {
-		return shard.ObjectRange{Start: prefix, End: shard.PrefixEnd(prefix)}
-	}
 	one := func(key []byte) shard.ObjectRange {
 		return shard.ObjectRange{Start: key, End: append(bytes.Clone(key), 0)}
 	}
-	return []shard.ObjectRange{all(c.spaces[0]), all(c.recordPrefix()),
+	return []shard.ObjectRange{shard.PrefixRange(c.spaces[0]), shard.PrefixRange(c.recordPrefix()),
 		one(shard.ImportKey(c.from.Class, c.from.Key)),
 		one(shard.RewindKey(c.from.Class, c.from.Key))}
 }
@@ -70,6 +62,11 @@ func (c *Copy) Keys() []shard.ObjectRange {
 func (c *Copy) recordPrefix() []byte {
 	n := len(c.spaces[1]) - 1
 	return c.spaces[1][:n:n]
+}
+
+func (c *Copy) takesRecord(key []byte) bool {
+	return shard.IsRecord(key, shard.CopiedAs) ||
+		c.from == c.to && shard.IsRecord(key, shard.Rewound)
 }
 
 // Add takes the next writes of the backup. It keeps none of their bytes.
@@ -82,10 +79,10 @@ func (c *Copy) Add(ws []shard.Write) error {
 		case bytes.HasPrefix(w.Key, c.spaces[0]), bytes.HasPrefix(w.Key, c.spaces[1]):
 			err = c.put(w)
 		case bytes.HasPrefix(w.Key, c.spaces[3]) && !bytes.Equal(w.Key, c.head):
-			if c.from == c.to {
+			if c.takesRecord(w.Key) {
 				err = c.put(w)
 			}
-		case bytes.Compare(c.post.Start, w.Key) <= 0 && bytes.Compare(w.Key, c.post.End) < 0:
+		case shard.IsRecord(w.Key, shard.Post):
 			c.posted = true
 		case w.Delete:
 			delete(c.records, string(w.Key))
@@ -128,7 +125,7 @@ func (c *Copy) remove(w *shard.Write) error {
 		end := shard.PrefixEnd(start)
 		switch {
 		case bytes.Compare(w.Key, start) <= 0 && bytes.Compare(end, w.End) <= 0:
-			c.removed[i] = i != 3 || c.from == c.to
+			c.removed[i] = i == 0 || c.takesRecord(start)
 		case scratch && i == 1:
 		case bytes.Compare(w.Key, end) < 0 && bytes.Compare(start, w.End) < 0:
 			return fmt.Errorf("the backup removes a range from %s that this version does not know",
@@ -192,45 +189,37 @@ func (c *Copy) End() (last Last, _ error) {
 			return last, ErrHalfWritten
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(c.records)) {
-		name, isRecord := bytes.CutPrefix([]byte(key), c.recordPrefix())
-		if !isRecord {
+	for _, name := range slices.Sorted(maps.Keys(c.records)) {
+		key, value, ok := []byte(name), c.records[name], true
+		if !bytes.HasPrefix(key, c.recordPrefix()) {
 			continue
 		}
-		value, ok := c.records[key], len(name) > 0
+		rec, err := shard.RecordOf(key)
 		switch {
-		case !ok:
-		case name[0] == shard.MetaReply:
-			if err := c.put(&shard.Write{Key: []byte(key), Value: value}); err != nil {
-				return last, err
-			}
-		case name[0] == shard.MetaAlarm:
-			var rec alarm.Record
-			if rec, ok = alarm.DecodeRecord(value); c.from == c.to {
-				last.Alarm = &rec
-			}
-		case name[0] == shard.MetaState:
+		case !c.takesRecord(key):
+			last.LeftOut = last.LeftOut || shard.IsRecord(key, shard.Work|shard.Rewound)
+		case rec.Number == shard.MetaAlarm:
+			last.Alarm = new(alarm.Record)
+			*last.Alarm, ok = alarm.DecodeRecord(value)
+		case rec.Number == shard.MetaState:
 			last.Version, ok = shard.DecodeVersion(value)
-		case key == string(c.head):
+		case rec.Number == shard.MetaSchedules:
 			last.Work.Schedules = string(value)
-		case name[0] == shard.MetaExpiry:
+		case rec.Number == shard.MetaExpiry:
 			last.Work.Expiry = string(value)
-		case name[0] == shard.MetaIndexes:
+		case rec.Number == shard.MetaIndexes:
 			last.Work.Indexes = string(value)
-		default: // the size is measured anew, and the others are about the present
-			ok = name[0] == shard.MetaSize || name[0] == shard.MetaSockets ||
-				name[0] == shard.MetaRestored || name[0] == shard.MetaHold
+		default:
+			err = c.put(&shard.Write{Key: key, Value: value})
 		}
 		if !ok {
-			return last, fmt.Errorf("%s cannot be read: it may come from a newer version",
-				shard.DescribeKey([]byte(key)))
+			err = fmt.Errorf("cannot read %s: %w", shard.DescribeKey(key), shard.ErrUnknownRecord)
+		}
+		if err != nil {
+			return last, err
 		}
 	}
-	// A copy is for looking. With index entries, Find would return it beside its source, and the
-	// application would take it for a second order or auction.
-	if last.Posted = c.posted; c.from != c.to {
-		last.Work, last.LeftOut = work.Roots{}, last.Work != work.Roots{}
-	}
+	last.Posted = c.posted
 	if _, _, err := (work.Object{ID: c.to}).Reinstate(last.Work, 0); err != nil {
 		return last, err // now, while the object is untouched
 	}
