@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -15,14 +16,10 @@ import (
 type Ticket = ticket.Ticket
 
 // Change is what an operator does to an object's stored data, in one batch.
-type Change struct {
-	Ticket  Ticket
-	Delete  bool     // first remove all data, including the alarm and the idempotency keys
-	Content *Content // then store this; nil: nothing
-	// Pause holds the alarm, schedules, messages and expiry that the object has, and Resume
-	// releases them. Either stands alone.
-	Pause, Resume bool
-}
+type Change = contents.Change
+
+// Content is the data that an operator imports into an empty object.
+type Content = contents.Content
 
 // Outcome says how a Change has ended. The texts are sent between nodes, so they never change.
 type Outcome string
@@ -41,7 +38,7 @@ const (
 type edit struct {
 	*Change
 	book    *ticket.Book // under the shard's lock
-	plan    plan
+	plan    contents.Plan
 	submits bool // reviseBatch has returned the plan
 	outcome Outcome
 }
@@ -208,9 +205,16 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 	if active && (e.Delete || e.Pause && firing) {
 		return nil, overloaded(r.Object, textInUse)
 	}
-	var err error
-	if e.plan, err = b.planChange(r, e.Change); err == nil &&
-		shard.CheckBatch(e.plan.writes) != nil {
+	ws, err := r.planContents(func(o *contents.Object) (_ []shard.Write, err error) {
+		if e.Content != nil && e.Content.Work.Any() {
+			err = b.allowWork("the schedules, messages, expiry or index entries of an export")
+		}
+		if err == nil {
+			e.plan, err = o.Plan(e.Change)
+		}
+		return e.plan.Writes, err
+	})
+	if err == nil && shard.CheckBatch(ws) != nil {
 		err = tooLarge(r.Object)
 	}
 	switch {
@@ -218,12 +222,12 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 		r.s.mu.Lock()
 		e.book.Cancel(r.Object, e.Ticket)
 		r.s.mu.Unlock()
-	case active && e.plan.needsIdle:
+	case active && e.plan.NeedsIdle:
 		return nil, overloaded(r.Object, textInUse)
-	case e.plan.dropsMessages:
+	case e.plan.DropsMessages:
 		err = e.makeRoom(r)
 	}
-	return e.plan.writes, err
+	return ws, err
 }
 
 // reviseBatch judges the ticket for the last time. The shard's lock is held from here until the
@@ -234,14 +238,14 @@ func (e *edit) reviseBatch(r *run, writes []shard.Write) []shard.Write {
 	switch {
 	case verdict != ticket.Valid:
 		return nil
-	case e.plan.notEmpty:
+	case e.plan.NotEmpty:
 		e.book.Cancel(r.Object, e.Ticket)
 		e.outcome = NotEmpty
 		return nil
 	}
 	e.submits = true
 	var messages []shard.Write
-	if e.plan.dropsMessages { // they change outside of the mailbox, so the plan cannot name them
+	if e.plan.DropsMessages { // they change outside of the mailbox, so the plan cannot name them
 		messages = r.s.work.office.RemovalOfAll(r.Object)
 	}
 	return slices.Concat(writes, messages, e.book.Receipt(e.Ticket))

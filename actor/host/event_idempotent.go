@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -106,20 +105,12 @@ func (b *instance) loadLedger(kind ledger.Kind) error {
 		return nil
 	}
 	start := b.recordKey(kind.Prefix())
-	end := shard.PrefixEnd(start)
-	b.s.mu.Lock()
-	mem, all := b.s.t.Unapplied(&b.act, start, end)
-	b.s.mu.Unlock()
-	m := merger{mem: mem, prefix: len(start) - len(kind.Prefix()), maxBytes: math.MaxInt,
-		less: -1}
-	if !all {
-		if err := b.s.lease.Scan(start, end, false, m.next); err != nil {
-			return b.failed("reading the stored replies", err)
-		}
+	found, err := b.listSubmitted(start, len(start)-len(kind.Prefix()), 0)
+	if err != nil {
+		return err
 	}
-	m.rest()
-	keys := make([]ledger.Stored, 0, len(m.out))
-	for _, e := range m.out {
+	keys := make([]ledger.Stored, 0, len(found))
+	for _, e := range found {
 		if ledger.KindOf(e.Key) != kind {
 			continue
 		}

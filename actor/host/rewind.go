@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -157,14 +158,9 @@ func (w *Rewinding) Abandon(result []byte) error {
 
 // Clear adds the undo to the record and deletes the object, in one batch. Its sockets stay open.
 func (w *Rewinding) Clear(undo string) error {
-	return w.step(func(r *run) ([]shard.Write, error) {
-		b := instanceOf(r.a)
-		unfinished, err := w.s.unfinished.load(w.s.lease)
-		if err != nil {
-			return nil, b.failed("reading the shard's unfinished imports", err)
-		}
-		ws, err := b.deletion(r, shard.Rewound)
-		if _, ok := unfinished[w.id]; ok {
+	return w.step(func(o *contents.Object) ([]shard.Write, error) {
+		ws, err := o.Deletion()
+		if o.Importing {
 			ws = append(ws, shard.Write{Key: shard.ImportKey(w.id.Class, w.id.Key), Delete: true})
 		}
 		rec := w.rec
@@ -176,24 +172,22 @@ func (w *Rewinding) Clear(undo string) error {
 // Write stores one batch of the object's storage, pages, schedules and replies. It must have one
 // write for each key, and ranges before all others. The host owns ws afterwards.
 func (w *Rewinding) Write(ws []shard.Write) error {
-	return w.step(func(*run) ([]shard.Write, error) { return ws, nil }, nil)
+	return w.step(func(*contents.Object) ([]shard.Write, error) { return ws, nil }, nil)
 }
 
 // Finish stores the alarm, the state version and the time of the rewind, and opens the object, in
 // one batch. work is what work.Object.Reinstate has returned. It stores result with the receipt.
 func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, result []byte) error {
-	return w.step(func(r *run) ([]shard.Write, error) {
-		b := instanceOf(r.a)
-		c := &Content{Alarm: al, Version: version}
-		ws, err := b.contentWrites(c)
+	return w.step(func(o *contents.Object) ([]shard.Write, error) {
+		ws, err := o.StateWrites(&Content{Alarm: al, Version: version}, nil)
 		if err != nil {
 			return nil, err
 		}
-		if ws = append(ws, work...); len(work) > 0 && !r.usesWork() {
+		if ws = append(ws, work...); len(work) > 0 && !o.Uses {
 			ws = append(ws, shard.Write{Key: shard.UsesKey(w.id.Class), Value: []byte{}})
 		}
-		if b.waiting() == 0 { // nothing is left of what an import has held
-			hold, err := r.work().DropHold()
+		if o.Waiting == 0 { // nothing is left of what an import has held
+			hold, err := o.Work.DropHold()
 			if ws = append(ws, hold...); err != nil {
 				return nil, err
 			}
@@ -203,14 +197,13 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 		for _, key := range [][]byte{own, shard.RestoredKey()} {
 			raw, _, err := w.s.lease.Get(key)
 			if err != nil {
-				return nil, b.failed("reading when the object was put back", err)
+				return nil, err
 			}
 			if last, ok := shard.DecodeRestored(raw); ok && at.UnixMicro() <= last.UnixMicro() {
 				at = last.Add(time.Microsecond)
 			}
 		}
-		ws = append(ws, shard.Write{Key: own, Value: shard.AppendRestored(nil, at)})
-		return append(ws, c.alarmWrites(w.id, nil)...), nil
+		return append(ws, shard.Write{Key: own, Value: shard.AppendRestored(nil, at)}), nil
 	}, func() []shard.Write { return w.opening(result) })
 }
 
@@ -229,12 +222,14 @@ func (w *Rewinding) recordWrite(rec *shard.Rewind) shard.Write {
 }
 
 // step writes one batch of the rewind. last, if not nil, adds writes under the shard's lock.
-func (w *Rewinding) step(plan func(*run) ([]shard.Write, error), last func() []shard.Write) error {
+func (w *Rewinding) step(plan func(*contents.Object) ([]shard.Write, error),
+	last func() []shard.Write) error {
 	_, mine := w.Record()
 	if !mine { // the object may be open, and busy for long
 		return ErrReplaced
 	}
-	c := &chore{Call: Call{Object: w.id}, plan: plan}
+	c := &chore{Call: Call{Object: w.id},
+		plan: func(r *run) ([]shard.Write, error) { return r.planContents(plan) }}
 	// Without this check, a batch could go into an object that another command has opened.
 	c.revise = func(_ *run, ws []shard.Write) []shard.Write {
 		if _, mine = w.Record(); !mine {

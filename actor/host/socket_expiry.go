@@ -51,7 +51,7 @@ func (e *socketEvent) outlived(r *run) (bool, error) {
 	b := instanceOf(r.a)
 	all := b.recordKey(subscription.ClosedKeys)
 	own := b.recordKey(subscription.ClosedKeysOf(e.number))
-	keys, err := b.stored(all, shard.PrefixEnd(all), fewCloses)
+	keys, err := b.listSubmitted(all, 0, fewCloses)
 	isOwn := func(k actor.Entry) bool { return strings.HasPrefix(k.Key, string(own)) }
 	return err == nil && len(keys) < fewCloses && !slices.ContainsFunc(keys, isOwn), err
 }

@@ -2,9 +2,9 @@ package host
 
 import (
 	"context"
-	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -32,8 +32,7 @@ func (r *run) fetch() error {
 }
 
 func (r *run) copyObject() error {
-	b := instanceOf(r.a)
-	half, err := b.deletion(r, shard.Rewound) // removes the remains of an interrupted attempt
+	half, err := r.planContents((*contents.Object).Deletion) // of an interrupted attempt
 	if err == nil {
 		err = r.store(half)
 	}
@@ -43,15 +42,12 @@ func (r *run) copyObject() error {
 	// The deadline of the first call does not apply, as with a constructor: other calls wait for
 	// it, too.
 	return r.s.h.opts.Fetch(construction{r}, r.Object, func(c *Content) error {
-		ws, err := b.contentWrites(c)
+		ws, err := r.planContents(
+			func(o *contents.Object) ([]shard.Write, error) { return o.Writes(c) })
 		if err != nil {
 			return err
 		}
-		work, err := b.workWrites(r, c, false)
-		if err != nil {
-			return err
-		}
-		return r.store(slices.Concat(ws, work, c.alarmWrites(r.Object, nil)))
+		return r.store(ws)
 	})
 }
 

@@ -77,7 +77,7 @@ func (b *instance) WriteScratch(ctx context.Context, entries []actor.Entry) erro
 // DropScratch removes all scratch pages, as WriteScratch stores them.
 func (b *instance) DropScratch(ctx context.Context) error {
 	prefix := b.pageKey(shard.Scratch)
-	if found, err := b.stored(prefix, shard.PrefixEnd(prefix), 1); err != nil || len(found) == 0 {
+	if found, err := b.listSubmitted(prefix, 0, 1); err != nil || len(found) == 0 {
 		return err
 	}
 	return b.aside(ctx, []shard.Write{b.removal(prefix)})

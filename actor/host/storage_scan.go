@@ -3,6 +3,7 @@ package host
 import (
 	"bytes"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
@@ -41,17 +42,19 @@ func (b *instance) listIn(r *run, prefix []byte, o actor.ListOptions,
 	return m.out, m.bytes > maxBytes, nil
 }
 
-// merge fills m with what r sees from start to end.
+// merge fills m with what r sees from start to end, or with what is submitted if r is nil.
 func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) error {
 	b.s.mu.Lock()
 	mem, all := b.s.t.Unapplied(&b.act, start, end)
 	b.s.mu.Unlock()
-	r.mu.Lock()
-	over := r.over
-	mem, all = r.pending.Over(mem, start, end), all || r.pending.Clears(start)
-	r.mu.Unlock()
-	if over {
-		return b.ended()
+	if r != nil {
+		r.mu.Lock()
+		over := r.over
+		mem, all = r.pending.Over(mem, start, end), all || r.pending.Clears(start)
+		r.mu.Unlock()
+		if over {
+			return b.ended()
+		}
 	}
 	if m.mem, m.less = mem, -1; reverse {
 		slices.Reverse(m.mem)
@@ -64,6 +67,14 @@ func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) err
 	}
 	m.rest()
 	return nil
+}
+
+// listSubmitted returns the first limit entries with a prefix, or all if limit is 0, without what
+// the running event has written. It cuts strip bytes off each key.
+func (b *instance) listSubmitted(prefix []byte, strip, limit int) ([]actor.Entry, error) {
+	m := merger{prefix: strip, limit: limit, maxBytes: math.MaxInt}
+	err := b.merge(nil, &m, prefix, shard.PrefixEnd(prefix), false)
+	return m.out, err
 }
 
 // merger merges unapplied writes into a scan of the shard's state. Both come in the order of the

@@ -1,8 +1,11 @@
 package host
 
 import (
+	"slices"
+
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -17,7 +20,11 @@ func (r *run) eraseExpired() error {
 	if err := r.gatherSockets(); err != nil {
 		return err
 	}
-	ws, err := instanceOf(r.a).erasure(r)
+	ws, err := r.planContents((*contents.Object).Erasure)
+	if mutKeepsRecords() {
+		ws = slices.DeleteFunc(ws,
+			func(w shard.Write) bool { return shard.IsRecord(w.Key, shard.Small) })
+	}
 	if err == nil {
 		err = r.store(ws)
 	}

@@ -43,6 +43,7 @@ var neverLinked = map[string][]string{
 var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/replica/group",
 	"actor/host/alarm", "actor/host/list", "actor/host/tenure", "actor/host/quarantine",
 	"actor/js/internal/order", "actor/js/internal/ids", "actor/js/egress",
+	"actor/host/internal/contents",
 	"actor/host/internal/batch", "actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
 	"node/handover/build", "actor/host/internal/admission", "node/health", "node/deploy/plan",
