@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/restore"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport/client"
@@ -230,6 +231,7 @@ func TestToolsTreatRecordsAsTheManualSays(t *testing.T) {
 }
 
 func TestToolsTreatRareRecordsAsTheManualSays(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	matrix := readMatrix(t)
 	for row, prepare := range rareRecords {
