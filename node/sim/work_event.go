@@ -87,7 +87,7 @@ func (j *job) later(d time.Duration, fn func()) {
 	})
 }
 
-// begin deletes the object if it has expired, as run.checkExpiry does, and then runs the body.
+// begin deletes the object if it has expired, as run.admit does, and then runs the body.
 func (j *job) begin() {
 	s, w := j.s, j.s.r.n.w
 	j.began, j.proved = s.r.n.wall(), w.clock
