@@ -33,9 +33,10 @@ strict=(--noEmit --strict --pretty false --target es2022 --module es2022 --modul
 
 # tsc also checks the older files that new ones import. Their errors do not count. Each error is a
 # line that begins with its file, if it has one, and indented lines may follow.
+# --skipLibCheck would skip our own .d.ts files too, and a misspelled type there would become any.
 status=0
-report=$(tsc "${strict[@]}" --allowJs --checkJs --skipLibCheck --lib es2023,dom,dom.iterable \
-  .ci/js/workers.d.ts "${source[@]}") || status=$?
+report=$(tsc "${strict[@]}" --allowJs --checkJs --skipDefaultLibCheck \
+  --lib es2023,dom,dom.iterable .ci/js/workers.d.ts "${source[@]}") || status=$?
 errors=$(awk -F '(' 'NR == FNR { old[$0]; next } /^[^ ]/ { counts = !($1 in old) } counts' \
   <(echo "$old") - <<<"$report")
 if [ -n "$errors" ] || { [ "$status" != 0 ] && [ -z "$report" ]; }; then

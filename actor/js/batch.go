@@ -29,8 +29,7 @@ func (s *step) wrote(key string, value int) {
 	w.bytes += len(id.Class) + len(id.Key) + len(key) + value
 }
 
-// room is host.room. It takes the number of an operation, and returns that of the one that waits
-// for room after this step, or 0 if there is enough.
+// room returns the operation that waits for room after this step, or 0 if there is enough.
 func (s *step) room(a engine.Args) (any, error) {
 	if s.waitsForRoom == 0 && s.sc.needsRoom() {
 		s.waitsForRoom = a.Int(0)

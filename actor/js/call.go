@@ -29,9 +29,6 @@ var callFuncs = map[string]stepFunc{
 	},
 }
 
-// call is host.call. Its arguments are the operation, class, key, method, kind and, unless a plain
-// call has no argument, the content. The result is a list: whether the handler has returned, and
-// its content or exception.
 func (s *step) call(a engine.Args) (any, error) {
 	to, method, kind := actor.ID{Class: a.Text(1), Key: a.Text(2)}, a.Text(3), a.Text(4)
 	if s.sc.inTx {

@@ -65,11 +65,7 @@ func (l *inlet) open(body io.Reader, closer io.Closer) {
 	})
 }
 
-// fetch is host.fetch. Its arguments are the operation, the inlet, the method, URL, headers and
-// body, and whether to leave the response's body encoded. The result is an answer, or the text of
-// what went wrong in the network.
-//
-// The request leaves only when the object's earlier writes are durable, and its lease is valid.
+// fetch sends its request only when the object's earlier writes are durable, and its lease is valid.
 // Otherwise an owner that is cut off could tell the world of a write that is lost, or act at the
 // same time as its successor.
 func (s *step) fetch(a engine.Args) (any, error) {
@@ -192,8 +188,6 @@ func (g *gunzipper) Read(p []byte) (_ int, err error) {
 	return g.z.Read(p)
 }
 
-// readInlet is host.readInlet. Its arguments are the operation and the inlet. The result has the
-// next piece and whether it is the last, or is the text of what went wrong in the network.
 func (s *step) readInlet(a engine.Args) (any, error) {
 	l := s.in.iso.inlet(a.Int(1))
 	if l == nil {

@@ -47,7 +47,6 @@ var pipeFuncs = map[string]stepFunc{
 		}
 		return p.write(bodyOf(a.Any(1))), nil
 	},
-	// endPipe ends a stream: with an exception, if more arguments describe one.
 	"endPipe": func(s *step, a engine.Args) (any, error) {
 		switch p := s.in.iso.pipe(a.Int(0)); {
 		case p == nil:

@@ -45,7 +45,7 @@ var errGlobalScope = engine.Throw("Error", "Disallowed operation called within g
 	"are not allowed within global scope. To fix this error, perform this operation within a "+
 	"handler.")
 
-// funcs returns the properties of host in runtime/host.js.
+// funcs returns the functions that JavaScript calls. runtime/border.d.ts has their signatures.
 func (iso *isolate) funcs() map[string]engine.Func {
 	all := map[string]engine.Func{"done": iso.done, "log": iso.log, "uncaught": iso.uncaught,
 		"mapStack": func(a engine.Args) (any, error) { return iso.version.stacks.mapped(a.Text(0)), nil }}

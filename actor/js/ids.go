@@ -7,7 +7,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
 )
 
-// idFuncs returns the functions for IDs. The first argument of each is the class.
 func (v *version) idFuncs() map[string]engine.Func {
 	of := func(f func(*ids.Class, string) (string, error)) engine.Func {
 		return func(a engine.Args) (any, error) {

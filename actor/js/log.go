@@ -30,7 +30,6 @@ func (in *instance) log() *slog.Logger {
 var levels = map[string]slog.Level{"debug": slog.LevelDebug, "warn": slog.LevelWarn,
 	"error": slog.LevelError}
 
-// log is host.log. Its arguments are the level and the text.
 func (iso *isolate) log(a engine.Args) (any, error) {
 	iso.write(levels[a.Text(0)], a.Text(1))
 	return nil, nil
@@ -45,7 +44,6 @@ func (iso *isolate) write(level slog.Level, text string) {
 	}
 }
 
-// uncaught is host.uncaught. Its arguments are the text of an exception and its stack.
 func (iso *isolate) uncaught(a engine.Args) (any, error) {
 	if s := iso.step; s == nil || s.abort == nil { // after ctx.abort() everything throws
 		iso.write(slog.LevelError, iso.version.stacks.after(a.Text(0), a.Text(1)))

@@ -23,7 +23,6 @@ const (
 // maxDepth is how deep sections nest. The host allows one more, for that of the constructor.
 const maxDepth = 63
 
-// The first argument of each is the operation's number, and the second the instance's.
 var sectionFuncs = map[string]stepFunc{
 	"block":       sectionOf(blocking),
 	"transaction": sectionOf(transaction),

@@ -209,7 +209,6 @@ var hibernationFuncs = map[string]stepFunc{
 	"socketTags":     onSocket(func(_ *step, k *socket, _ engine.Args) any { return k.tagList() }),
 	"socketAnswered": onSocket(func(_ *step, k *socket, _ engine.Args) any { return k.Answered }),
 
-	// The first argument of the others is the number of the instance.
 	"socketsUnlisted": own((*step).unlistedSockets),
 	"autoResponse": own(func(s *step, _ engine.Args) (any, error) {
 		if now := s.in.sockets.settings; now.Automatic {
@@ -251,7 +250,6 @@ func (k *socket) tagList() []any {
 	return list
 }
 
-// unlistedSockets returns the link and the tags of each, or null if there are none.
 func (s *step) unlistedSockets(engine.Args) (any, error) {
 	var list []any
 	for _, k := range s.in.sockets.unlisted {

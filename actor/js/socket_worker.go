@@ -27,8 +27,6 @@ var workerSocketFuncs = map[string]stepFunc{
 	"localSocket": func(s *step, _ engine.Args) (any, error) {
 		return s.in.addLink(&localLink{in: s.in}), nil
 	},
-	// readSocket is an operation, whose result is the link's next frame: see
-	// runtime/websocket-end.js.
 	"readSocket": func(s *step, a engine.Args) (any, error) {
 		op, err := s.begin(a)
 		if err == nil {
@@ -175,8 +173,7 @@ type remoteLink struct {
 	sending bool
 }
 
-// openSocket is host.openSocket. Its arguments are the operation, class, key and the request. The
-// result is that of a call, and the link, which is 0 if the object has not accepted.
+// openSocket settles its operation with the link 0 if the object has not accepted.
 func (s *step) openSocket(a engine.Args) (any, error) {
 	in, to := s.in, actor.ID{Class: a.Text(1), Key: a.Text(2)}
 	port := handshake.PortOf(s.ctx)

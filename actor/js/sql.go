@@ -13,8 +13,6 @@ import (
 // maxRows bounds the bytes of a query's rows, which are all read at once.
 const maxRows = 32 << 20
 
-// sql takes a query and its arguments. It returns the columns, the rows, and how many it has
-// changed.
 func (s *step) sql(a engine.Args) (any, error) {
 	o := s.in.object
 	if o.db == nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 )
 
-// The first argument of each is the number of the instance whose storage it is.
 var storageFuncs = map[string]stepFunc{
 	"get":    own((*step).get),
 	"put":    own((*step).put),
@@ -59,7 +58,6 @@ func own(f stepFunc) stepFunc {
 
 func (s *step) storage() *actor.Storage { return s.in.object.state.Storage() }
 
-// get returns null, or a list with the value.
 func (s *step) get(a engine.Args) (any, error) {
 	var raw actor.Raw
 	if ok, err := s.storage().Get(s.ctx, a.Text(0), &raw); !ok || err != nil {
@@ -76,7 +74,6 @@ func decodeStored(raw actor.Raw) (any, error) {
 	return value.Decode(raw)
 }
 
-// put takes whether replies need not wait, and then keys and values in turn.
 func (s *step) put(a engine.Args) (any, error) {
 	var opts []actor.PutOption
 	if a.Bool(0) {
@@ -161,7 +158,6 @@ func (s *step) transactionSync(engine.Args) (any, error) {
 	return nil, err
 }
 
-// abortObject takes the reason, and whether a running alarm is retried.
 func (s *step) abortObject(a engine.Args) (any, error) {
 	if s.abort = errors.New(s.in.iso.version.redactor.Replace(a.Text(0))); !a.Bool(1) {
 		s.abort = actor.NoAlarmRetry(s.abort)

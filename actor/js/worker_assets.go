@@ -51,8 +51,6 @@ func (rt *Runtime) asset(ctx context.Context, a *program.Assets, r *Request) (*R
 	return resp, nil
 }
 
-// fetchAsset is host.fetchAsset, for the binding. Its arguments and its result are those of
-// host.fetch.
 func (s *step) fetchAsset(a engine.Args) (any, error) {
 	op, err := s.begin(a)
 	if err != nil {

@@ -94,9 +94,9 @@ const signatures = (name, kind, options) => ({
 /** @type {Algorithm[]} */
 const all = [{
   name: "HMAC", kind: "HMAC", usages: SIGN,
-  sign: (_, key, data) => host.hmac(key.hash, key.data, [data]),
+  sign: (_, key, data) => host.hmac(key.hash ?? "", key.data, [data]),
   verify: (_, key, data, signature) =>
-    host.equalBytes(host.hmac(key.hash, key.data, [data]), signature),
+    host.equalBytes(host.hmac(key.hash ?? "", key.data, [data]), signature),
 }, {
   name: "AES-GCM", kind: "AES", usages: CRYPT,
   crypt: (p, key, data, encrypt) => host.aesGCM(encrypt, key.data, bytesIn(p, "iv"), data,

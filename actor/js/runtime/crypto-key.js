@@ -73,7 +73,7 @@ function readUsages(list, algorithm, type) {
 
 /**
  * @param {Purpose} purpose
- * @param {any[]} material the type and the data; then the bits, and the exponent for RSA
+ * @param {import("./border.js").Key} material
  * @param {boolean} extractable @param {string[]} usages
  */
 function makeKey(purpose, [type, data, bits, exponent], extractable, usages) {
@@ -84,7 +84,7 @@ function makeKey(purpose, [type, data, bits, exponent], extractable, usages) {
   /** @type {Params} */
   const shown = { name }
   if (kind === "RSA") {
-    Object.assign(shown, { modulusLength: bits, publicExponent: new Uint8Array(exponent) })
+    Object.assign(shown, { modulusLength: bits, publicExponent: new Uint8Array(exponent ?? []) })
   }
   if (hash) shown.hash = { name: hash }
   if (kind === "HMAC" || kind === "AES") shown.length = bits
@@ -123,9 +123,9 @@ export function generateKey(algorithm, params, extractable, list) {
     const data = host.randomBytes(Math.ceil(bits / 8))
     return makeKey(purpose, ["secret", data, bits], extractable, usages)
   }
-  const sizes = algorithm.kind !== "RSA" ? [] :
-    [count(required(params, "modulusLength")), bytesOf(required(params, "publicExponent"))]
-  const [open, closed] = host.generateKeys(familyOf(purpose), ...sizes)
+  const [open, closed] = algorithm.kind !== "RSA" ? host.generateKeys(familyOf(purpose))
+    : host.generateKeys("RSA", count(required(params, "modulusLength")),
+      bytesOf(required(params, "publicExponent")))
   return {
     publicKey: makeKey(purpose, open, true, usages.filter((u) => PUBLIC.includes(u))),
     privateKey: makeKey(purpose, closed, extractable, usages.filter((u) => !PUBLIC.includes(u))),
@@ -173,7 +173,7 @@ function readSecret({ kind }, params, from, jwk) {
     fail("DataError", `Imported HMAC key length (${bits}) must be a non-zero value up to 7 bits ` +
       `less than, and no greater than, the bit length of the raw key data (${has}).`)
   }
-  return ["secret", data, bits]
+  return /** @type {import("./border.js").Key} */ (["secret", data, bits])
 }
 
 /** @param {Algorithm} algorithm */

@@ -140,7 +140,7 @@ export class SubtleCrypto {
   async wrapKey(format, wrapped, cryptoKey, identifier) {
     const [algorithm, params, key] = use("wrapKey", identifier, cryptoKey, 3)
     const data = exportKey(`${format}`, keyArgument(wrapped, "wrapKey", 2))
-    const plain = format === "jwk" ? encode(JSON.stringify(data)) : data
+    const plain = format === "jwk" ? encode(JSON.stringify(data)) : bytesOf(data)
     return algorithm.crypt(params, key, plain, true)
   }
 

@@ -27,7 +27,8 @@ class DigestStream extends WritableStream {
 
   /** @param {string | {name: string}} algorithm */
   constructor(algorithm) {
-    const hash = hashName(algorithm), progress = { bytes: 0, state: null }
+    const hash = hashName(algorithm)
+    const progress = { bytes: 0, state: /** @type {ArrayBuffer?} */ (null) }
     const { promise, resolve, reject } = /** @type {any} */ (Promise).withResolvers()
     super({
       write(/** @type {unknown} */ chunk) {

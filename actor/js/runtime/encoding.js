@@ -3,18 +3,12 @@ import { DOMException } from "./exception.js"
 import { host, unsupported } from "./host.js"
 import { badArgument, expose } from "./webidl.js"
 
-/**
- * Returns text as UTF-8. Half of a surrogate pair becomes U+FFFD.
- * @param {string} text
- * @returns {Uint8Array<ArrayBuffer>}
- */
+/** Returns text as UTF-8. Half of a surrogate pair becomes U+FFFD. @param {string} text */
 export const encode = (text) => new Uint8Array(host.encodeText(text))
 
 /**
  * Returns the text of UTF-8, with U+FFFD for what is invalid.
  * @param {Uint8Array | ArrayBuffer} bytes
- * @param {boolean} [keepBOM]
- * @returns {string}
  */
 export const decode = (bytes, keepBOM = false) => host.decodeText(bytes, keepBOM, false)
 
@@ -150,20 +144,14 @@ export class TextDecoder {
 
 expose(TextEncoder, TextDecoder)
 
-/**
- * @param {string} text
- * @returns {string}
- */
+/** @param {string} text */
 export function btoa(text) {
   if (arguments.length < 1) throw badArgument("ServiceWorkerGlobalScope", "btoa", 1, "string")
   return host.btoa(`${text}`) ??
     invalid("btoa() can only operate on characters in the Latin1 (ISO/IEC 8859-1) range.")
 }
 
-/**
- * @param {string} text
- * @returns {string}
- */
+/** @param {string} text */
 export function atob(text) {
   if (arguments.length < 1) throw badArgument("ServiceWorkerGlobalScope", "atob", 1, "string")
   return host.atob(`${text}`) ??

@@ -11,15 +11,7 @@ export const env = {}
 /** The namespace of the bundle, once it has run. @type {Record<string, any>} */
 export let exported = {}
 
-/**
- * Fills env before the bundle runs: see version.configuration.
- * @param {[string, string][]} vars their values are JSON
- * @param {[string, string][]} secrets
- * @param {[string, string, boolean][]} bindings name, class, and whether that is a Go class
- * @param {[string, string][]} missing name and kind
- * @param {boolean} virtualTime
- * @param {string} assets the name of their binding, or ""
- */
+/** Fills env before the bundle runs. @type {import("./border.js").Exports["configure"]} */
 export function configure(vars, secrets, bindings, missing, virtualTime, assets) {
   for (const [name, json] of vars) env[name] = JSON.parse(json)
   for (const [name, text] of secrets) env[name] = text
@@ -48,10 +40,7 @@ export function refused(name) {
 
 const handlerNames = ["email", "fetch", "queue", "scheduled", "tail"]
 
-/**
- * Returns the names of the exported classes, and those of the default export's handlers.
- * @param {Record<string, any>} namespace
- */
+/** @type {import("./border.js").Exports["loaded"]} */
 export function loaded(namespace) {
   exported = namespace
   const main = namespace.default

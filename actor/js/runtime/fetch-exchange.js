@@ -1,14 +1,14 @@
 // An exchange is one request under way, and then the body of its response. These are classes,
 // because the engine takes long to make closures and promises, and each request would need several.
+import { call, resultOf } from "./call.js"
 import { headerIn, withDefault } from "./headers.js"
 import { begin, current, host, nextNumber, unsupported } from "./host.js"
-import { call, resultOf } from "./namespace.js"
 import { cfText, headerLines } from "./request.js"
 
 /**
  * @typedef {import("./request.js").Head} Head
  * @typedef {import("./body.js").Whole} Whole
- * @typedef {import("./namespace.js").Target} Target
+ * @typedef {import("./call.js").Target} Target
  * @typedef {InletExchange | ObjectExchange} Exchange
  */
 
@@ -16,7 +16,7 @@ import { cfText, headerLines } from "./request.js"
 export const upgrades = {
   /**
    * Sends a request with Upgrade: websocket to an object, and returns the answer.
-   * @type {(target: Target, head: Head) => Promise<any[]>}
+   * @type {(target: Target, head: Head) => Promise<import("./border.js").Answer>}
    */
   open() {
     throw unsupported("A WebSocket")
@@ -36,7 +36,7 @@ const isUpgrade = (lines) => headerIn(lines, "upgrade")?.toLowerCase() === "webs
 /** An exchange with the network or the assets: see fetch_out.go. */
 export class InletExchange {
   /**
-   * @param {(...args: any[]) => any} start
+   * @param {typeof host.fetch} start
    * @param {Head} head
    * @param {Whole | null} body
    */
@@ -52,7 +52,7 @@ export class InletExchange {
 
   /**
    * Returns the answer in a reply: see fetch_head.go.
-   * @param {any} reply text if the network has failed
+   * @template T @param {T | string} reply text if the network has failed
    */
   accept(reply) {
     if (typeof reply !== "string") return reply
@@ -60,7 +60,6 @@ export class InletExchange {
     throw Object.assign(error, { retryable: true })
   }
 
-  /** @returns {Promise<[ArrayBuffer, boolean]>} the next piece, and whether it is the last */
   async read() {
     return this.accept(await begin(host.readInlet, this.inlet))
   }
@@ -90,7 +89,7 @@ export class ObjectExchange {
         [head.method, head.url, lines, body, cfText(head)])
   }
 
-  /** @param {[boolean, any]} reply */
+  /** @param {import("./border.js").Result} reply */
   accept(reply) {
     const answer = reply[0] ? reply[1] : resultOf(reply)
     this.stream = answer[4]

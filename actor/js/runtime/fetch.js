@@ -102,7 +102,7 @@ function checked(head) {
 /**
  * Sends a request, and follows its redirects. Unless its body is a stream, it begins before this
  * returns, and so keeps its place among the calls of a stub.
- * @param {any} to the target of a stub, or the function of Go that begins an inlet
+ * @param {import("./call.js").Target | typeof host.fetch} to an object, or what begins an inlet
  * @param {any} input
  * @param {any} init
  */
@@ -144,7 +144,7 @@ export async function send(to, input, init) {
 
 /**
  * @param {Exchange} exchange
- * @param {any[]} answer
+ * @param {import("./border.js").Answer} answer
  * @param {Head} request
  * @param {boolean} redirected
  */
@@ -153,8 +153,9 @@ function responseOf(exchange, answer, { method, url, signal }, redirected) {
     answer
   let source = null
   if (method === "HEAD" || status !== 200 && hasNoBody(status)) exchange.close()
+  else if (typeof body === "string") source = new Source(body) // text is always complete
   else if (rest) source = new Source(null, "", streamOf(exchange, body, signal))
-  else source = new Source(typeof body === "string" ? body : new Uint8Array(body ?? 0))
+  else source = new Source(new Uint8Array(body ?? []))
   return makeResponse(
     { status, statusText, headers, immutable: true, encoded, webSocket, url, redirected }, source)
 }

@@ -102,21 +102,16 @@ export function parseForm(contentType, bytes) {
   if (contentType == null) {
     throw new TypeError("Parsing a Body as FormData requires a Content-Type header.")
   }
-  /** @type {string | [string, string | ArrayBuffer, string, string][]} */
   const parsed = host.parseForm(contentType, bytes)
   if (typeof parsed === "string") throw new TypeError(parsed)
   const form = new FormData(), list = entriesOf(form)
-  for (const [name, value, filename, type] of parsed) {
+  for (const [name, value, filename = "", type] of parsed) {
     list.push([name, typeof value === "string" ? value : new File([value], filename, { type })])
   }
   return form
 }
 
-/**
- * Returns a form as multipart/form-data. The type names the boundary.
- * @param {FormData} form
- * @returns {{type: string, bytes: Uint8Array<ArrayBuffer>}}
- */
+/** Returns a form as multipart/form-data. The type names the boundary. @param {FormData} form */
 export function encodeForm(form) {
   const [type, bytes] = host.encodeForm(entriesOf(form).map(([name, value]) =>
     typeof value === "string" ? [name, value] : [name, blobBytes(value), value.name, value.type]))

@@ -2,7 +2,7 @@
 // request to the Worker.
 import { DOMException } from "./exception.js"
 
-/** The functions of Go: see funcs.go. @type {Record<string, (...args: any[]) => any>} */
+/** The functions of Go. @type {import("./border.js").Host} */
 export const host = /** @type {any} */ (globalThis).__host
 delete (/** @type {any} */ (globalThis)).__host
 
@@ -49,12 +49,8 @@ export function enter(number) {
   return (current = context)
 }
 
-/**
- * The functions that Go starts as events. Each gets the context first, and returns what crosses, or
- * a promise of that.
- * @type {Record<string, (context: Context, ...args: any[]) => any>}
- */
-export const handlers = {}
+/** The functions that Go starts as events. Each module adds its own. */
+export const handlers = /** @type {import("./border.js").Handlers} */ ({})
 
 let numbers = 0
 
@@ -63,9 +59,9 @@ export const nextNumber = () => ++numbers
 
 /**
  * Begins an operation that Go settles in a later step.
- * @param {(...args: any[]) => any} start gets the operation's number, and then args
- * @param {any[]} args
- * @returns {Promise<any>}
+ * @template T @template {unknown[]} A
+ * @param {(op: import("./border.js").Op<T>, ...args: A) => void} start @param {NoInfer<A>} args
+ * @returns {Promise<T>}
  */
 export function begin(start, ...args) {
   return new Promise((resolve, reject) => {
@@ -86,12 +82,7 @@ export function expect(number, settlers) {
 /** @type {Record<string, ErrorConstructor>} */
 const errorClasses = { Error, TypeError, RangeError, SyntaxError, ReferenceError, URIError }
 
-/**
- * Makes the exception for an error of Go: see failureOf.
- * @param {string} name
- * @param {string} message
- * @param {[string, boolean, boolean, boolean, boolean]} [call] of an error of the cluster
- */
+/** Makes the exception for an error of Go. @type {import("./border.js").Exports["failure"]} */
 export function failure(name, message, call) {
   if (call === undefined) {
     return Object.hasOwn(errorClasses, name)

@@ -22,15 +22,11 @@ const fail = (wait, thrown) => host.done(wait, false, packThrown(thrown), ...des
 /**
  * Runs a handler, and tells Go how it has ended. It passes six arguments at most: to spread a list
  * costs as much as the rest of a short event.
- * @param {number} context
- * @param {number} wait
- * @param {string} name
- * @param {any} [a] @param {any} [b] @param {any} [c]
- * @param {any} [d] @param {any} [e] @param {any} [f]
+ * @type {import("./border.js").Exports["event"]}
  */
 export function event(context, wait, name, a, b, c, d, e, f) {
   try {
-    const result = handlers[name](enter(context), a, b, c, d, e, f)
+    const result = /** @type {Function} */ (handlers[name])(enter(context), a, b, c, d, e, f)
     if (!(result instanceof Promise)) host.done(wait, true, result)
     else then.call(result, (v) => host.done(wait, true, v), (thrown) => fail(wait, thrown))
   } catch (thrown) {
@@ -38,12 +34,7 @@ export function event(context, wait, name, a, b, c, d, e, f) {
   }
 }
 
-/**
- * @param {number} context
- * @param {number} operation
- * @param {boolean} ok
- * @param {any} result or the arguments of failure
- */
+/** @type {import("./border.js").Exports["settle"]} */
 export function settle(context, operation, ok, result) {
   const { operations } = enter(context)
   const settlers = operations?.get(operation)
@@ -52,15 +43,12 @@ export function settle(context, operation, ok, result) {
   else settlers?.reject(failure(result[0], result[1], result[2]))
 }
 
-/** @param {number[]} ended contexts */
+/** @type {import("./border.js").Exports["drop"]} */
 export function drop(ended) {
   for (const number of ended) contexts.delete(number)
 }
 
-/**
- * @param {Promise<any>} promise
- * @param {any} reason
- */
+/** @type {import("./border.js").Exports["unhandled"]} */
 export function unhandled(promise, reason) {
   report(reason, "(in promise) ")
 }

@@ -1,10 +1,10 @@
 // Namespaces, IDs and stubs.
+import { call, callMethod, returned } from "./call.js"
 import { send } from "./fetch.js"
-import { begin, expect, host, nextNumber, unsupported } from "./host.js"
-import { dispose } from "./language.js"
-import { pack, packArguments, unpack } from "./values.js"
+import { host, unsupported } from "./host.js"
+import { pack } from "./values.js"
 
-/** @typedef {{ cls: string, key: string, plain: boolean }} Target plain: the class is a Go class */
+/** @typedef {import("./call.js").Target} Target */
 
 /** Returns what an ID names. @type {(id: any) => Target | undefined} */
 let targetOf
@@ -170,78 +170,4 @@ const stubTraps = {
     }
     return member
   },
-}
-
-/**
- * Makes a call of a kind of wire.go, and returns the content of its result.
- * @param {Target} target
- * @param {string} method the name that Authorize and tail see
- * @param {string} kind
- * @param {any} content
- */
-export function call(target, method, kind, content) {
-  return begin(host.call, target.cls, target.key, method, kind, content).then(resultOf)
-}
-
-/** @param {[boolean, any]} result */
-export function resultOf(result) {
-  if (result[0]) return result[1]
-  const thrown = unpack(result[1])
-  const error = Object(thrown) === thrown ? thrown : new Error(`${thrown}`)
-  throw Object.assign(error, { remote: true })
-}
-
-const disposer = { value() {}, writable: true, configurable: true }
-
-/**
- * Returns the result of a method. It holds no stubs, but programs declare it with `using`.
- * @param {any} tree
- */
-function returned(tree) {
-  const value = unpack(tree)
-  return Object(value) === value ? Object.defineProperty(value, dispose, disposer) : value
-}
-
-/** What a result has before it is awaited. To call or await any part of it throws. @type {any} */
-const pipelined = new Proxy(() => {
-  throw unsupported("Using the result of a call before it is awaited (pipelining)")
-}, { get: (fn, name) => typeof name === "symbol" ? Reflect.get(fn, name) : pipelined })
-
-/** The promise of a call. Its constructor is Promise, or await would take a slower path. */
-function Pending() {}
-Pending.prototype = Object.create(new Proxy(Object.create(Promise.prototype), {
-  get: (plain, name) =>
-    typeof name === "symbol" || name === "toJSON" || name in plain ? plain[name] : pipelined,
-}), { constructor: { value: Promise, writable: true } })
-
-/**
- * Calls a method. It does without call, whose further promises would double the time.
- * @param {Target} target
- * @param {string} name
- * @param {any[]} args
- */
-function callMethod({ cls, key, plain }, name, args) {
-  /** @type {ConstructorParameters<PromiseConstructor>[0]} */
-  const start = (resolve, reject) => {
-    const number = nextNumber()
-    if (!plain) {
-      if (host.namesCall(name)) host.call(number, cls, key, name, "m", packArguments(args))
-      else host.call(number, cls, key, "call", "n", packArguments([name, ...args]))
-    } else if (args.length > 1) {
-      throw new TypeError(`${cls} is a Go class, whose methods take one argument; ` +
-        `${name} got ${args.length}`)
-    } else if (args[0] === undefined) {
-      host.call(number, cls, key, name, "p")
-    } else {
-      host.call(number, cls, key, name, "p", pack(args[0], true, true))
-    }
-    expect(number, { reject, resolve(result) {
-      try {
-        resolve(returned(resultOf(result)))
-      } catch (thrown) {
-        reject(thrown)
-      }
-    } })
-  }
-  return Reflect.construct(Promise, [start], Pending)
 }

@@ -110,9 +110,9 @@ const finish = (result, packed) =>
 const packExact = (/** @type {any} */ value) => pack(value, false, true)
 const packPlain = (/** @type {any} */ value) => pack(value, true, true)
 
-handlers.method = ({ self }, name, tree) => {
+handlers.method = ({ self }, given, tree) => {
   const args = unpack(tree)
-  name ??= args.shift()
+  let name = given ?? args.shift()
   const reads = typeof name !== "string" // see stubTraps
   if (reads) name = `${name}`
   const why = refusal(self, name, reads)

@@ -30,7 +30,7 @@ const output = (fd) => ({
   fd,
   /** @param {unknown} chunk @param {unknown[]} rest the last may be a callback */
   write(chunk, ...rest) {
-    const text = chunk instanceof Uint8Array ? host.decodeText(chunk) : `${chunk}`
+    const text = chunk instanceof Uint8Array ? host.decodeText(chunk, false, false) : `${chunk}`
     console[fd === 1 ? "log" : "error"](text.replace(/\n$/, ""))
     const callback = rest.at(-1)
     if (typeof callback === "function") nextTick(callback)

@@ -17,6 +17,7 @@ const ignore = () => {}
  * @param {Context} context
  * @param {any} response
  * @param {string} method of the request
+ * @returns {import("./border.js").Answer}
  */
 function packResponse(context, response, method) {
   const head = responseHead(response)
@@ -131,11 +132,11 @@ function waitUntil(promise) {
 
 handlers.request = (context, method, url, lines, body) => {
   context.waitUntil = waitUntil
-  if (body === true) body = () => new Uint8Array(host.requestBody(context.number))
+  const content = body === true ? () => new Uint8Array(host.requestBody(context.number)) : body
   const main = exported.default
   if (typeof main === "function" && !main.fetch) new main() // WorkerEntrypoint throws
   checkHandler(main)
-  const request = incomingRequest(method, url, lines, body, "{}")
+  const request = incomingRequest(method, url, lines, content, "{}")
   return respond(context, main.fetch(request, env, new ExecutionContext(context)), method)
 }
 

@@ -49,7 +49,7 @@ class SyncKvStorage {
     const from = startAfter === undefined ? `${start ?? ""}` : `${startAfter}\0`
     const flat = end === "" ? []
       : host.list(this.#n, from, `${end ?? ""}`, `${prefix}`, !!reverse, Number(limit ?? 0))
-    /** @type {[string, any][]} */
+    /** @type {[unknown, any][]} */
     const entries = []
     for (let i = 0; i < flat.length; i += 2) entries.push([flat[i], unpack(flat[i + 1])])
     return entries.values()
@@ -283,7 +283,7 @@ export class DurableObjectStorage extends Operations {
 /** What transactionSync has just asked Go to call. @type {Work | undefined} */
 let synchronous
 
-/** Go calls this within the transaction. It reports whether to commit. */
+/** Reports whether to commit. @type {import("./border.js").Exports["inTransaction"]} */
 export function inTransaction() {
   const work = /** @type {Work} */ (synchronous)
   synchronous = undefined
@@ -298,7 +298,7 @@ export function inTransaction() {
 
 /**
  * Asks Go to run a callback after this step, while no other event runs.
- * @param {(operation: number, context: number) => void} start host.block or host.transaction
+ * @param {typeof host.block | typeof host.transaction} start
  * @param {Context} context
  * @param {() => any} callback
  */

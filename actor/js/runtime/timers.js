@@ -30,11 +30,7 @@ function start(callback, delay, args, repeats) {
   return id
 }
 
-/**
- * Begins the step of a timer.
- * @param {number} context
- * @param {number} id
- */
+/** Begins the step of a timer. @type {import("./border.js").Exports["timer"]} */
 export function timer(context, id) {
   try {
     enter(context).timers?.get(id)?.()

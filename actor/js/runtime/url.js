@@ -6,11 +6,7 @@ import { badArgument, expose, isObject, wellFormed } from "./webidl.js"
 const HREF = 0, PROTOCOL = 1, USERNAME = 2, PASSWORD = 3, HOSTNAME = 4, PORT = 5, PATHNAME = 6
 const SEARCH = 7, HASH = 8
 
-/**
- * @param {unknown} url
- * @param {unknown} base
- * @returns {string[] | null}
- */
+/** @param {unknown} url @param {unknown} base */
 const parse = (url, base) => host.parseURL(`${url}`, base === undefined ? null : `${base}`)
 
 /**
@@ -120,8 +116,8 @@ export class URL {
    * @param {unknown} value
    */
   #set(part, value) {
-    value = `${value}` // this may run code that changes the URL
-    this.#parts = host.changeURL(this.#parts[HREF], part, value) ?? this.#parts
+    const text = `${value}` // this may run code that changes the URL
+    this.#parts = host.changeURL(this.#parts[HREF], part, text) ?? this.#parts
   }
 
   #updateParams() {
@@ -135,10 +131,7 @@ export class URL {
   }
 }
 
-/**
- * @param {string} search a query, with or without its ?
- * @returns {[string, string][]}
- */
+/** @param {string} search a query, with or without its ? */
 const parseSearch = (search) =>
   search ? host.parseQuery(search[0] === "?" ? search.slice(1) : search) : []
 

@@ -7,7 +7,7 @@ import { setTimeout } from "./timers.js"
 
 /**
  * @typedef {import("./host.js").Context} Context
- * @typedef {string | ArrayBuffer | [code: number, reason: string]} Frame a message, or a close
+ * @typedef {import("./border.js").Frame} Frame a message, or a close
  */
 
 // How an end is used.
@@ -138,7 +138,6 @@ export class End {
     this.attachment = bytes
   }
 
-  /** @returns {ArrayBuffer | null} */
   attached() {
     if (this.attachment === undefined) {
       this.checkContext()

@@ -121,7 +121,6 @@ Object.assign(DurableObjectState.prototype, {
    */
   getWebSockets(tag = undefined) {
     const context = contextOf(this), table = tableOf(context)
-    /** @type {[number, string[]][] | null} */
     const older = host.socketsUnlisted(context.number)
     if (older !== null) {
       table.hibernating = new Set([...older.map(([link, tags]) => endAt(context, link, tags)),
@@ -197,8 +196,8 @@ const nothing = () => null
 
 /**
  * Returns a handler that logs its own exception, because its event may have ended by then.
- * @param {(end: End, a: any, b: any) => any} handle
- * @returns {(context: Context, link: number, a: any, b: any) => any}
+ * @template A, [B=void] @param {(end: End, a: A, b: B) => any} handle
+ * @returns {(context: Context, link: number, a: A, b: B) => unknown}
  */
 const logging = (handle) => (context, link, a, b) => {
   try {

@@ -1,8 +1,8 @@
 // Where WebSockets meet HTTP: see socket_upgrade.go for objects, and socket_worker.go for the
 // Worker.
+import { resultOf } from "./call.js"
 import { upgrades } from "./fetch-exchange.js"
 import { begin, current, handlers, host, nextNumber, unsupported } from "./host.js"
-import { resultOf } from "./namespace.js"
 import { cfText, headerLines } from "./request.js"
 import { FRESH, HIBERNATING, RELEASED, tableOf } from "./websocket-end.js"
 import { endOf, newEnd } from "./websocket.js"
@@ -13,8 +13,8 @@ upgrades.open = (target, head) => {
   if (current.waitUntil === undefined) {
     throw unsupported("A WebSocket from a Durable Object to another one")
   }
-  const request = [head.method, head.url, headerLines(head), null, cfText(head)]
-  return begin(host.openSocket, target.cls, target.key, request).then(([result, link]) => {
+  return begin(host.openSocket, target.cls, target.key,
+    [head.method, head.url, headerLines(head), null, cfText(head)]).then(([result, link]) => {
     const answer = resultOf(result)
     if (link !== 0) {
       const end = newEnd()

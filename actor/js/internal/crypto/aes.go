@@ -13,7 +13,6 @@ import (
 var errDecrypt = failed("Decryption failed. This could be due to a ciphertext authentication " +
 	"failure, bad padding, incorrect CryptoKey, or another algorithm-specific reason.")
 
-// aesGCM takes whether to encrypt, the key, the IV, the data, additional data, and the tag's bits.
 func aesGCM(a engine.Args) (any, error) {
 	iv, data, more, bits := a.Bytes(2), a.Bytes(3), a.Bytes(4), a.Int(5)
 	block, err := aes.NewCipher(a.Bytes(1))
@@ -51,7 +50,7 @@ func aesGCM(a engine.Args) (any, error) {
 	return plain, nil
 }
 
-// aesCBC takes whether to encrypt, the key, the IV, and the data. The padding is that of PKCS #7.
+// aesCBC uses the padding of PKCS #7.
 func aesCBC(a engine.Args) (any, error) {
 	const size = aes.BlockSize
 	iv, data := a.Bytes(2), a.Bytes(3)

@@ -8,7 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// Funcs are the functions that work at any time.
+// Funcs are the functions that work at any time. runtime/border.d.ts has their signatures.
 var Funcs = map[string]engine.Func{
 	"hashUpdate": hashUpdate, "hashSum": hashSum, "hmac": hmacSum,
 	"pbkdf2": derivePBKDF2, "hkdf": deriveHKDF, "ecdh": deriveECDH,
@@ -28,7 +28,6 @@ var RandomFuncs = map[string]engine.Func{
 // maxBytes is the most that one call makes out of nothing.
 const maxBytes = 1 << 20
 
-// randomBytes takes a number of bytes.
 func randomBytes(a engine.Args) (any, error) {
 	n := a.Int(0)
 	if n < 0 || n > maxBytes {

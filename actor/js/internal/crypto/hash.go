@@ -26,7 +26,6 @@ func hashOf(name string) (crypto.Hash, error) {
 	return 0, unsupported("The hash %q", name)
 }
 
-// resume takes the name of a hash, its state or null, and more data.
 func resume(a engine.Args) (hash.Hash, error) {
 	kind, err := hashOf(a.Text(0))
 	if err != nil {
@@ -42,7 +41,7 @@ func resume(a engine.Args) (hash.Hash, error) {
 	return h, err
 }
 
-// hashUpdate takes what resume does, and returns the next state.
+// hashUpdate returns the next state.
 func hashUpdate(a engine.Args) (any, error) {
 	h, err := resume(a)
 	if err != nil {
@@ -51,7 +50,6 @@ func hashUpdate(a engine.Args) (any, error) {
 	return h.(encoding.BinaryMarshaler).MarshalBinary()
 }
 
-// hashSum takes what resume does, and returns the digest.
 func hashSum(a engine.Args) (any, error) {
 	h, err := resume(a)
 	if err != nil {
@@ -60,7 +58,6 @@ func hashSum(a engine.Args) (any, error) {
 	return h.Sum(nil), nil
 }
 
-// hmacSum takes a hash, a key, and a list of the parts of the data.
 func hmacSum(a engine.Args) (any, error) {
 	kind, err := hashOf(a.Text(0))
 	if err != nil {
@@ -78,7 +75,6 @@ func hmacSum(a engine.Args) (any, error) {
 // million.
 const maxRounds = 10_000_000
 
-// derivePBKDF2 takes a hash, a password, a salt, the iterations, and a number of bytes.
 func derivePBKDF2(a engine.Args) (any, error) {
 	kind, err := hashOf(a.Text(0))
 	salt, iterations, n := a.Bytes(2), a.Int(3), a.Int(4)
@@ -100,7 +96,6 @@ func derivePBKDF2(a engine.Args) (any, error) {
 	return pbkdf2.Key(kind.New, string(a.Bytes(1)), salt, iterations, n)
 }
 
-// deriveHKDF takes a hash, a secret, a salt, the info, and a number of bytes.
 func deriveHKDF(a engine.Args) (any, error) {
 	kind, err := hashOf(a.Text(0))
 	if err != nil {

@@ -25,8 +25,6 @@ const (
 	maxDER            = 10 << 10 // holds a private key of maxRSA bits
 )
 
-// generateKeys takes a family, and for RSA the bits of the modulus and the exponent. It returns the
-// public and the private key, each as importKey does.
 func generateKeys(a engine.Args) (any, error) {
 	var key crypto.Signer
 	var err error
@@ -66,8 +64,7 @@ func generateRSA(bits int, exponent *big.Int) (crypto.Signer, error) {
 	return rsa.GenerateKey(rand.Reader, bits)
 }
 
-// importKey takes a format, the data, and the family. A JWK is a list of names and values.
-// It returns the key's type and its DER, and for RSA the bits of the modulus and the exponent.
+// importKey takes a JWK as a list of names and values.
 func importKey(a engine.Args) (any, error) {
 	var key any
 	var err error
@@ -169,7 +166,6 @@ func fixed(curve elliptic.Curve, n *big.Int) []byte {
 	return n.FillBytes(make([]byte, max(sizeOf(curve), (n.BitLen()+7)/8)))
 }
 
-// exportKey takes "raw" or "jwk", whether the key is private, and its DER.
 func exportKey(a engine.Args) (any, error) {
 	key, err := parseDER(a.Bool(1), a.Bytes(2))
 	if err != nil {

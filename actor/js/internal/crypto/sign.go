@@ -11,8 +11,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// signing is what sign and verify take: the key's DER, the data, a hash unless the key is for
-// Ed25519, and the bytes of the salt for RSA-PSS.
 type signing struct {
 	key    any
 	digest []byte // for Ed25519, the data
@@ -73,7 +71,6 @@ func sign(a engine.Args) (any, error) {
 	return signature, nil
 }
 
-// verify takes the signature last.
 func verify(a engine.Args) (any, error) {
 	s, err := newSigning(false, a)
 	if err != nil {
@@ -99,7 +96,6 @@ func verify(a engine.Args) (any, error) {
 	return nil, errKey
 }
 
-// deriveECDH takes the DER of a private and of a public key.
 func deriveECDH(a engine.Args) (any, error) {
 	first, _ := parseDER(true, a.Bytes(0)) // then it is no key of a curve
 	second, _ := parseDER(false, a.Bytes(1))

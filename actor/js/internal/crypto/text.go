@@ -38,7 +38,6 @@ func fromBase64(s string) []byte {
 	return b
 }
 
-// textFromBytes takes bytes and one of the same encodings.
 func textFromBytes(a engine.Args) (any, error) {
 	switch a.Text(1) {
 	case "hex":

@@ -24,7 +24,7 @@ var sensitivities = [...]struct {
 // safe for concurrent use, and too dear to make for each comparison of a sort.
 var collators [len(sensitivities)][2]sync.Pool
 
-// compare(a, b, numeric, sensitivity) returns -1, 0 or 1, by the Unicode Collation Algorithm.
+// compare returns -1, 0 or 1, by the Unicode Collation Algorithm.
 func compare(a engine.Args) (any, error) {
 	sensitivity, numeric := 0, 0
 	for i, s := range sensitivities {

@@ -5,7 +5,7 @@ package webapi
 
 import "github.com/ringfence/ringfence/actor/js/engine"
 
-// Funcs are the functions that JavaScript calls.
+// Funcs are the functions that JavaScript calls. runtime/border.d.ts has their signatures.
 var Funcs = map[string]engine.Func{
 	"encodeText":    encodeText,
 	"encodePrefix":  encodePrefix,

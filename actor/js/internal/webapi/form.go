@@ -15,8 +15,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// A form crosses as a list of entries: [name, text], or [name, bytes, file name, type].
-
 // What workerd says about a body that is no form.
 const (
 	otherType = "Unrecognized Content-Type header value. FormData can only parse the following " +
@@ -33,7 +31,7 @@ const (
 // boundaryOf also takes what clients send and mime.ParseMediaType refuses, such as a bare =.
 var boundaryOf = regexp.MustCompile(`(?i);\s*boundary=(?:"([^"]+)"|([^";\s]+))`)
 
-// parseForm(content type, bytes) returns a form, or the text of an error.
+// parseForm returns a form, or the text of an error.
 func parseForm(a engine.Args) (any, error) {
 	media, _, _ := strings.Cut(a.Text(0), ";")
 	switch strings.ToLower(strings.TrimSpace(media)) {
@@ -90,7 +88,6 @@ func parseMultipart(body []byte, boundary string) any {
 
 var quoted = strings.NewReplacer("\n", "%0A", "\r", "%0D", `"`, "%22", `\`, `\\`)
 
-// encodeForm(form) returns the content type and the bytes of multipart/form-data.
 func encodeForm(a engine.Args) (any, error) {
 	var body bytes.Buffer
 	var random [16]byte

@@ -43,7 +43,6 @@ func unescape(s string) string {
 // The URL Standard and url.QueryEscape differ in these two characters.
 var asStandard = strings.NewReplacer("%2A", "*", "~", "%7E")
 
-// formatQuery(entries) is the reverse of parseQuery.
 func formatQuery(a engine.Args) (any, error) {
 	entries := a.List(0)
 	pairs := make([]string, len(entries))

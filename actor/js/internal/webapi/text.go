@@ -38,8 +38,7 @@ func textOf(b []byte) string {
 
 func encodeText(a engine.Args) (any, error) { return []byte(wellFormed(a.Text(0))), nil }
 
-// encodePrefix(text, size) returns the whole characters that fit size bytes, and their length in
-// UTF-16.
+// encodePrefix returns the whole characters that fit size bytes, and their length in UTF-16.
 func encodePrefix(a engine.Args) (any, error) {
 	text, size := wellFormed(a.Text(0)), a.Int(1)
 	end, units := 0, 0
@@ -53,7 +52,6 @@ func encodePrefix(a engine.Args) (any, error) {
 	return []any{[]byte(text[:end]), units}, nil
 }
 
-// decodeText(bytes, keepBOM, fatal) returns text.
 func decodeText(a engine.Args) (any, error) {
 	b := a.Bytes(0)
 	if !a.Bool(1) {

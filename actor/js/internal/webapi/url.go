@@ -30,7 +30,6 @@ func tooLong(s string) bool {
 		!dataURL.MatchString(s)
 }
 
-// parseURL(url, base or null) returns the parts of a URL.
 func parseURL(a engine.Args) (any, error) {
 	if parts := plainURL(a.Text(0)); parts != nil && a.Any(1) == nil {
 		return parts, nil
@@ -71,7 +70,6 @@ var setters = map[string]func(*url.Url, string){
 	"hash":     (*url.Url).SetHash,
 }
 
-// changeURL(href, part, value) returns the parts of the changed URL.
 func changeURL(a engine.Args) (any, error) {
 	part, value := a.Text(1), wellFormed(a.Text(2))
 	if tooLong(a.Text(0)) || len(value) > maxBeforeQuery && part != "search" && part != "hash" {

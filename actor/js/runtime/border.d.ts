@@ -1,0 +1,166 @@
+// Every function that crosses between Go and JavaScript. tsc checks the JavaScript side against
+// this file, and border_test.go the Go side.
+import type { Context } from "./host.js"
+
+type Bytes = ArrayBufferLike | Uint8Array
+type Pair = [name: string, value: string]
+/** A packed value: see internal/value/README.md. */
+type Tree = null | boolean | number | string | Bytes | Tree[]
+/** The number of an operation, which a later step settles with a T. */
+type Op<T> = number & { result?: T }
+type Thrown = [thrown: Tree, name: string, message: string, stack: string]
+type Failure = [name: string, message: string,
+  call?: [app: string, retryable: boolean, overloaded: boolean, remote: boolean, reset: boolean]]
+/** The content depends on the kind of the call: see wire.go. */
+type Result<T = any> = [returned: true, content: T] | [returned: false, thrown: Tree]
+type Data = string | ArrayBuffer
+type Frame = Data | [code: number, reason: string]
+type Sent = [method: string, url: string, lines: string, body: string | Bytes | null]
+type Answer = [status: number, statusText: string, lines: string, body: Data | null, rest: unknown,
+  encoded: boolean, socket: unknown, context?: number]
+type Form<B> = (Pair | [name: string, content: B, filename: string, type: string])[]
+type Key = [type: KeyType, data: ArrayBuffer, bits?: number, exponent?: ArrayBuffer]
+type Signing = [der: Bytes, data: Bytes, hash: string | undefined, saltSize: number | null]
+
+/** What JavaScript calls: see funcs.go. */
+export interface Host {
+  done(wait: number, ...end: [ok: true, result: unknown] | [ok: false, ...Thrown]): void
+  log(level: "debug" | "info" | "log" | "warn" | "error", text: string): void
+  uncaught(text: string, stack: string): void
+  mapStack(stack: string): string
+  now(): number
+  setTimer(id: number, ms: number): void
+  clearTimer(id: number): void
+  packPlain(value: unknown): ArrayBuffer | undefined
+  copyPlain<T>(value: T): T | undefined
+  decodeValue(msgpack: Bytes): Tree
+  keyOfText(cls: string, text: string): string
+  keyOfName(cls: string, name: string): string
+  textOfKey(cls: string, key: string): string
+  uniqueKey(cls: string): string
+  namesCall(method: string): boolean
+  call(op: Op<Result>, cls: string, key: string, method: string, kind: string,
+    content?: Tree | [...Sent, cf?: string]): void
+
+  get(context: number, key: string): [Tree] | null
+  put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): void
+  delete(context: number, keys: string[]): number
+  list(context: number, start: string, end: string, prefix: string, reverse: boolean,
+    limit: number): Tree[]
+  deleteAll(context: number): void
+  room(context: number, op: Op<null>): number
+  getAlarm(context: number): number | null
+  setAlarm(context: number, at: number): void
+  deleteAlarm(context: number): void
+  sql(context: number, query: string, args: (string | number | Bytes | null)[]):
+    [columns: string[], rows: (Data | number | null)[][], written: number]
+  abort(context: number, reason: string, retryAlarm: boolean): never
+  transactionSync(context: number): void
+  transaction(op: Op<null>, context: number): void
+  block(op: Op<null>, context: number): void
+  sync(op: Op<null>, context: number): void
+
+  // A string in place of an answer or a piece describes a network failure.
+  fetch(op: Op<Answer | string>, inlet: number, ...request: [...Sent, keepEncoded: boolean]): void
+  fetchAsset(...args: Parameters<Host["fetch"]>): void
+  readInlet(op: Op<[piece: ArrayBuffer, last: boolean] | string>, inlet: number): void
+  closeInlet(inlet: number): void
+  writePipe(pipe: number, chunk: string | Bytes): boolean
+  endPipe(pipe: number, ...failure: [] | Thrown): void
+  requestBody(context: number): ArrayBuffer
+  linger(): void
+
+  openSocket(op: Op<[Result<Answer>, link: number]>, cls: string, key: string,
+    request: [...Sent, cf?: string]): void
+  localSocket(): number
+  readSocket(op: Op<Frame>, link: number): void
+  newestUpgrade(): number
+  checkMessage(data: string | Bytes): void
+  socketSend(link: number, data: string | Bytes): void
+  socketRepeat(link: number): boolean
+  socketClose(link: number, code: number, reason: string): void
+  socketHibernate(link: number, tags: string[] | null, attachment: Bytes | null | undefined): void
+  socketAttach(link: number, attachment: Bytes): void
+  socketAttachment(link: number): ArrayBuffer | null
+  socketTags(link: number): string[] | null
+  socketAnswered(link: number): number | null
+  socketsUnlisted(context: number): [link: number, tags: string[]][] | null
+  autoResponse(context: number): [request: string, response: string] | null
+  setAutoResponse(context: number, ...pair: [] | [request: string, response: string]): void
+  socketTimeout(context: number): number
+  setSocketTimeout(context: number, ms: number): void
+  encodeAttachment(value: Tree): ArrayBuffer
+  decodeAttachment(attachment: Bytes): Tree
+
+  encodeText(text: string): ArrayBuffer
+  encodePrefix(text: string, size: number): [bytes: ArrayBuffer, read: number]
+  decodeText(bytes: Bytes, keepBOM: boolean, fatal: false): string
+  decodeText(bytes: Bytes, keepBOM: boolean, fatal: boolean): string | null
+  openCharacter(bytes: Bytes): number
+  isEncoding(label: string): boolean
+  collate(a: string, b: string, numeric: boolean, sensitivity: string | undefined): number
+  atob(text: string): string | null
+  btoa(text: string): string | null
+  parseURL(url: string, base: string | null): string[] | null
+  changeURL(href: string, part: string, value: string): string[] | null
+  parseQuery(query: string): Pair[]
+  formatQuery(entries: Pair[]): string
+  parseForm(contentType: string, body: Bytes): Form<ArrayBuffer> | string
+  encodeForm(form: Form<Bytes>): [contentType: string, body: ArrayBuffer]
+
+  randomBytes(size: number): ArrayBuffer
+  randomUUID(): string
+  equalBytes(a: Bytes, b: Bytes): boolean
+  bytesFromText(text: string, encoding: string): ArrayBuffer
+  textFromBytes(bytes: Bytes, encoding: string): string
+  hashUpdate(hash: string, state: Bytes | null, data: Bytes): ArrayBuffer
+  hashSum(hash: string, state: Bytes | null, data?: Bytes): ArrayBuffer
+  hmac(hash: string, key: Bytes, parts: Bytes[]): ArrayBuffer
+  pbkdf2(hash: string, password: Bytes, salt: Bytes, iterations: number, size: number): ArrayBuffer
+  hkdf(hash: string, secret: Bytes, salt: Bytes, info: Bytes, size: number): ArrayBuffer
+  ecdh(privateDER: Bytes, publicDER: Bytes): ArrayBuffer
+  aesCBC(encrypt: boolean, key: Bytes, iv: Bytes, data: Bytes): ArrayBuffer
+  aesGCM(encrypt: boolean, key: Bytes, iv: Bytes, data: Bytes, additional: Bytes | null,
+    tagBits: number): ArrayBuffer
+  generateKeys(family: string, bits?: number, exponent?: Bytes): [publicKey: Key, privateKey: Key]
+  importKey(format: string, data: Bytes | string[], family: string): Key
+  exportKey(format: "raw", isPrivate: boolean, der: Bytes): ArrayBuffer
+  exportKey(format: "jwk", isPrivate: boolean, der: Bytes): Pair[]
+  sign(...args: Signing): ArrayBuffer
+  verify(...args: [...Signing, signature: Bytes]): boolean
+}
+
+/** What Go calls: the exports of main.js. */
+export interface Exports {
+  configure: (jsonVars: Pair[], secrets: Pair[], bindings: [name: string, cls: string,
+    isGo: boolean][], missingKinds: Pair[], virtualTime: boolean, assetsBinding: string) => void
+  loaded: (namespace: Record<string, any>) => [classes: string[], handlers: string[]]
+  event: (context: number, wait: number, name: keyof Handlers, ...args: unknown[]) => void
+  settle: (context: number, op: number, ok: boolean, resultOrFailure: any) => void
+  timer: (context: number, id: number) => void
+  inTransaction: () => boolean
+  drop: (contexts: number[]) => void
+  failure: (...args: Failure) => Error
+  unhandled: (promise: Promise<unknown>, reason: unknown) => void
+}
+
+/** What Go starts through the export event. */
+export interface Handlers {
+  construct: (c: Context, exported: string, cls: string, key: string, name: string | null) => void
+  method: (c: Context, name: string | null, args: Tree) => Tree | Promise<Tree>
+  plain: (c: Context, name: string, arg?: Tree) => Tree | Promise<Tree>
+  alarm: (c: Context, retryCount: number, isRetry: boolean, at: number) => null | Promise<null>
+  section: (c: Context, op: number) => Promise<void>
+  fetch: (c: Context, method: string, url: string, lines: string, body: Data | null,
+    cf: string | null) => Answer | Promise<Answer>
+  request: (c: Context, method: string, url: string, lines: string,
+    body: ArrayBuffer | true | null) => Answer | Promise<Answer>
+  pump: (c: Context, pipe: number, resumes: boolean) => void
+  linger: (c: Context) => Promise<void>
+  leave: (c: Context) => void
+  socketUpgraded: (c: Context, name: number | null, link: number, oldest: number) => void
+  socketUnwanted: (c: Context, name: number, why: string) => never
+  socketMessage: (c: Context, link: number, data: Data) => void
+  socketClosed: (c: Context, link: number, code: number, reason: string) => void
+  socketGone: (c: Context, link: number) => void
+}
