@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -93,9 +94,7 @@ func (h *Host) Change(ctx context.Context, s ring.ShardID, id actor.ID,
 			return out, err
 		}
 		sh.evictObject(id)
-		select {
-		case <-time.After(evictPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, evictPause) != nil {
 			return "", err
 		}
 	}

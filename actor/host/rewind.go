@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -130,9 +131,7 @@ func (w *Rewinding) Settle(ctx context.Context, limit time.Duration) error {
 			instanceOf(a).interrupt(f)
 			break
 		}
-		select {
-		case <-time.After(evictPause):
-		case <-ctx.Done():
+		if sleep.For(ctx, evictPause) != nil {
 			return context.Cause(ctx)
 		}
 	}

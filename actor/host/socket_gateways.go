@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
@@ -310,10 +311,7 @@ func (h *Host) tellClosed(id actor.ID, list []subscription.Closed) {
 				}
 			}
 			if failed > 0 {
-				select {
-				case <-time.After(tellPause):
-				case <-ctx.Done():
-				}
+				sleep.For(ctx, tellPause)
 			}
 		}
 		if len(list) > 0 {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -175,9 +176,7 @@ func (w *Writer) store(ctx context.Context, h *header, pieces []piece) error {
 		if ctx.Err() == nil {
 			w.cfg.Failed(err)
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if sleep.For(ctx, pause) != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 const (
@@ -152,9 +153,7 @@ func (w *Writer) readPage(ctx context.Context, s ring.ShardID, after []byte,
 		if err == nil || try == pageTries {
 			return p, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if sleep.For(ctx, pause) != nil {
 			return p, context.Cause(ctx)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/node/internal/rewind/plan"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -103,7 +104,7 @@ func (j *job) watch(ctx context.Context) error {
 		} else if _, mine := j.w.Record(); !mine && !valid {
 			return host.ErrVoid
 		}
-		pause(ctx, watchPause)
+		sleep.For(ctx, watchPause)
 	}
 	return nil
 }
@@ -116,13 +117,6 @@ func (j *job) own() bool { return j.rec.Cluster == j.s.cfg.Cluster() }
 func (j *job) valid() bool {
 	outcome, err := j.w.Judge(0)
 	return j.own() && err == nil && outcome == ""
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
 
 // work tries until the rewind has ended. known is false if the ticket or the shard must tell how.
@@ -150,7 +144,7 @@ func (j *job) work(ctx context.Context) (result transport.RewindResponse, known 
 		j.update(func(r *transport.RewindResponse) {
 			r.State, r.Error = transport.RewindStuck, result.Error
 		})
-		pause(ctx, wait)
+		sleep.For(ctx, wait)
 	}
 }
 
