@@ -13,14 +13,18 @@ import (
 
 // The additions to stored data, as gossip.Meta.Formats counts them.
 const (
-	formatTimes  = 1 // databases with times as SQLite writes them
-	formatClosed = 2 // records of objects that are closed for a rewind
-	formatWork   = 3 // schedules, messages, expiry and index entries
+	formatTimes   = 1 // databases with times as SQLite writes them
+	formatClosed  = 2 // records of objects that are closed for a rewind
+	formatWork    = 3 // schedules, messages, expiry and index entries
+	formatNewWork = 4 // what 0.3.0 has added to those
 
-	formats = formatWork // of this build
+	formats = formatNewWork // of this build
 )
 
 func (k *known) newFormats() bool { return k.allRead(formatTimes) }
+
+// newWork implements host.Options.NewWork. Like allowWork, it stays true while a member is dead.
+func (k *known) newWork() bool { return k.clusterReads() > formatNewWork }
 
 // allRead reports whether every member is known to read a format. A member that this process has
 // never heard may be of 0.1.0.

@@ -94,6 +94,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Cluster:        func() ring.ClusterID { return n.known.Cluster() },
 		ShardOf:        func(id actor.ID) ring.ShardID { return n.known.shardOf(id) },
 		AllowWork:      func() error { return n.known.allowWork() },
+		NewWork:        func() bool { return n.known.newWork() },
 	}
 	opts.Find = func(ctx context.Context, q actor.Query) ([]actor.Found, error) {
 		return n.client.Find(ctx, q)

@@ -50,6 +50,9 @@ type Options struct {
 	// AllowWork says why no schedule, message, expiry or index entry may be stored now: a member
 	// could lose it. If it is nil, they may.
 	AllowWork func() error
+	// NewWork reports whether every member knows what version 0.3.0 has added to the records of
+	// work and to the delivery of messages. If it is nil, they do.
+	NewWork func() bool
 	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
 	// as dead.
 	Processes Processes
@@ -89,6 +92,9 @@ type Options struct {
 func (o *Options) fill() {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
+	}
+	if o.NewWork == nil {
+		o.NewWork = func() bool { return true }
 	}
 	def(&o.IdleTimeout, time.Minute)
 	def(&o.MailboxLimit, 4096)
