@@ -81,8 +81,14 @@ func DecodeHelloReply(b []byte, h *HelloReply) error {
 // AppendCall appends the body of a Call.
 func AppendCall(b []byte, c *Call) []byte {
 	fields := 10
+	anonymous := uint64(0)
+	if c.Caller != nil && *c.Caller == (Principal{}) {
+		anonymous = 1
+	}
 	switch {
-	case c.Caller != nil && *c.Caller == Principal{}:
+	case c.Cause != 0:
+		fields = 17
+	case anonymous != 0:
 		fields = 16
 	case c.SentMillis > 0:
 		fields = 15
@@ -122,7 +128,10 @@ func AppendCall(b []byte, c *Call) []byte {
 	}
 	b = appendUint(appendCaller(b, cmp.Or(c.Caller, &Principal{})), c.SentMillis)
 	if fields > 15 {
-		b = appendUint(b, 1)
+		b = appendUint(b, anonymous)
+	}
+	if fields > 16 {
+		b = appendUint(b, uint64(c.Cause))
 	}
 	return b
 }
@@ -167,6 +176,7 @@ func DecodeCall(b []byte, c *Call) error {
 	if r.uint("anonymous user", math.MaxUint8) != 0 && c.Caller == nil {
 		c.Caller = new(Principal)
 	}
+	c.Cause = uint32(r.uint("cause", math.MaxUint32))
 	return r.end()
 }
 

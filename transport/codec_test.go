@@ -112,7 +112,7 @@ func sampleBodies() map[string]struct {
 	call := Call{Class: "Counter", Key: "a/b", Method: "Increment", Encoding: EncodingJSON,
 		Arg: []byte(`{"x":1}`), TimeoutMillis: 30000, Stream: 5, Generation: 2,
 		Chain: []string{"A/1", "B/2"}, Idempotent: "k", Repeated: true,
-		Caller: &Principal{"user", "anna"}, SentMillis: 70_000}
+		Caller: &Principal{"user", "anna"}, SentMillis: 70_000, Cause: 1 << 31}
 	reply := Reply{Code: 65535, Outcome: 3, Flags: 15, Encoding: EncodingMsgpack,
 		Result: bytes.Repeat([]byte{1}, 300), App: "sold-out", Message: strings.Repeat("m", 70),
 		Epoch: 4, Token: 1 << 40, Hint: 77}

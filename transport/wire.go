@@ -127,6 +127,8 @@ type Call struct {
 	// SentMillis is when the call was sent, counted from before the connection was dialed. 0 means
 	// the same as for the call before. Old versions neither send nor read it.
 	SentMillis uint64
+	// Cause says why the calling object runs, or is 0. Versions before 0.3.0 ignore it.
+	Cause uint32
 }
 
 // Principal is the identity on whose behalf a call or a request is made.

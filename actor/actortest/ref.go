@@ -70,7 +70,7 @@ func (r *ref) start(ctx context.Context, method string, opts []actor.CallOption)
 		errors.As(err, &c.bad)
 	}
 	c.Call = host.Call{Object: r.id, Method: method, Chain: host.Chain(ctx),
-		Waiting: host.Waiting(ctx), Idempotent: o.Idempotent,
+		Waiting: host.Waiting(ctx), Cause: host.Cause(ctx), Idempotent: o.Idempotent,
 		Caller: actor.CallerOf(ctx), Respond: c.finish}
 	c.Deadline, _ = ctx.Deadline()
 	return c

@@ -2,7 +2,6 @@ package flow
 
 import (
 	"context"
-	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,7 +78,7 @@ func (o *object[A]) Start(ctx context.Context, arg A) error {
 	if err := o.wakeAt(ctx, now()); err != nil {
 		return err
 	}
-	head.State, head.Version, head.Nonce, head.Started = journal.Running, o.version, rand.Text(),
+	head.State, head.Version, head.Nonce, head.Started = journal.Running, o.version, deriveNonce(ctx),
 		now()
 	if err := o.save(ctx, head, nil, map[string]any{journal.ArgumentKey: arg}); err != nil {
 		return err

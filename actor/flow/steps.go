@@ -28,6 +28,7 @@ func (f *Flow) Call(name string, to actor.ID, method string, arg, reply any) err
 		s.To, s.Tag = fmt.Sprintf("%v %s", to, method), rand.Text()+"/"+name
 		// A message without its record would be sent again by the next pass.
 		err := f.r.s.Storage().Transaction(f.ctx, func(ctx context.Context, _ *actor.Tx) error {
+			ctx = f.withCause(ctx, name)
 			err := f.r.s.Send(ctx, to, method, arg, actor.ReplyTo(replyMethod, s.Tag))
 			if err != nil {
 				return err

@@ -23,9 +23,11 @@ type Call struct {
 	Repeated bool
 	// Certified: Caller is the role and name of a program's certificate, and not a user.
 	Certified bool
-	Arg       []byte    // must not be modified
-	Deadline  time.Time // zero: none
-	Chain     []string  // objects that wait for this call, outermost first
+	// Cause says why the calling object runs. If it is 0, the host may store a random one here.
+	Cause    uint32
+	Arg      []byte    // must not be modified
+	Deadline time.Time // zero: none
+	Chain    []string  // objects that wait for this call, outermost first
 	// Waiting is how many objects at the end of Chain are certain to wait until this call is
 	// answered. The others may have started a call without waiting for it.
 	Waiting int

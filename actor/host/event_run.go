@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/internal/cause"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -46,6 +47,8 @@ type run struct {
 	mu          sync.Mutex
 	over        bool  // the code has returned, and can no longer use storage
 	unconfirmed bool  // no reply waits for the event's last batch
+	limited     bool  // a limit has failed in an Atomic class or in a transaction
+	dropped     bool  // settle has dropped the writes, so the event ends with a reset
 	depth       uint8 // nesting of critical sections, at most maxSections
 	untimed     uint8 // counts the beginnings and ends of untimed work: see Untimed
 	// back is closed when the event has the turn again. It is nil if nothing waits for that.
@@ -262,7 +265,7 @@ func (r *run) seal(e ending) []shard.Write {
 		r.cancelInner()
 	}
 	r.pending.Rollback()
-	if e == returned {
+	if e == returned && !r.dropped { // the upgrade of the state may be among the dropped writes
 		r.keepVersion()
 	}
 	r.unconfirmed = !r.pending.Gates && r.attempt == nil
@@ -323,6 +326,8 @@ func (r *run) Value(key any) any {
 		return r
 	case actor.CallerKey{}:
 		return r.call.Caller
+	case cause.Key{}:
+		return findCause(r)
 	}
 	return nil
 }

@@ -3,10 +3,12 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/post"
 )
 
@@ -20,23 +22,28 @@ func (b *instance) SendMessage(ctx context.Context, to actor.ID, method string, 
 	if err != nil {
 		return err
 	}
-	m := post.Message{To: to, Method: method, ReplyTo: replyTo, Tag: tag, Arg: arg}
+	m := post.Message{To: to, Method: method, ReplyTo: replyTo, Tag: tag, Arg: arg,
+		Cause: ensureCause(ctx, r)}
 	if err := r.class.checkMessage(&m); err != nil {
 		return b.badWork("cannot send %.60q to %v: %v", method, to, err)
 	}
 	if err := b.allowWork("Send"); err != nil {
 		return err
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	b.s.mu.Lock()
-	office := b.s.work.office
-	waiting := office.Waiting(r.Object) + int(r.pending.Sent)
-	b.s.mu.Unlock()
-	if waiting >= post.MaxWaiting {
-		return b.overloaded("cannot send " + method + " to " + to.String() + ": 10,000 messages " +
-			"of " +
-			"this object wait; send less, or see with inspect what holds them up")
+	l := limiting{r}
+	return l.admit(func() (limit.Verdict, error) { return l.send(&m) })
+}
+
+// send is one try to add m to the batch, for limiting.admit.
+func (l limiting) send(m *post.Message) (limit.Verdict, error) {
+	r, b, office := l.r, l.r.b, l.r.s.work.office
+	size, outbox := l.measure()
+	if v := l.describe().AdmitSend(size, outbox); v == limit.Refuse {
+		return v, b.overloaded(fmt.Sprintf("cannot send %s to %v: %d messages of this object "+
+			"wait, %d of them from this event; send less at a time, or see with inspect what "+
+			"holds them up", m.Method, m.To, outbox.Count, size.Sent))
+	} else if v != limit.Proceed {
+		return v, nil
 	}
 	m.Origin = office.Origin()
 	ws := m.Writes(r.Object, int(r.pending.Sent))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -141,7 +140,7 @@ func (b *instance) Schedule(ctx context.Context, name string, at int64, spec, zo
 	if _, _, bad := r.decode(method, arg); bad != nil {
 		return b.badWork("cannot schedule %.60q: %s", name, bad.Message)
 	}
-	s := work.Schedule{Name: name, Method: method, Nonce: rand.Uint64(),
+	s := work.Schedule{Name: name, Method: method, Nonce: drawNonce(ctx, r, name, at),
 		When: work.When{At: at, Spec: spec, Zone: zone}}
 	return b.changeWork(ctx, "Schedule", func(o work.Object) ([]shard.Write, error) {
 		return o.SetSchedule(s, arg, nowMilli())

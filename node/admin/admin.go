@@ -132,9 +132,13 @@ type Config struct {
 	Failure func() error     // why the node ends; nil if it does not
 	Logger  *slog.Logger
 
+	ClockIsFar func() bool // see host.Options; may be nil
+
 	Bundler deploy.Bundler // nil without --workers
 	// FetchUnrestricted says that Workers run without --fetch-allow.
 	FetchUnrestricted bool
+	// NewWork is as in host.Options.
+	NewWork func() bool
 
 	Zone  string            // --zone
 	Zones func() ring.Zones // of all members, as far as known; nil: none

@@ -93,7 +93,7 @@ func (x *exporter) resume() error {
 func (x *exporter) addObjects() error {
 	began := time.Now()
 	ids, more, err := stored.Objects(x.at, stored.Query{Class: x.q.Class, Limit: exportObjects,
-		After: actor.ID{Class: x.q.After.Class, Key: x.q.After.Key}, Now: began.UnixMilli()})
+		After: actor.ID{Class: x.q.After.Class, Key: x.q.After.Key}, Now: x.a.readExpiryClock()})
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,8 @@ func (x *exporter) add(from *ExportCursor) error {
 	if !x.q.KeepGoing {
 		room = oldExportBytes
 	}
-	lines, next, err := exportLines(at, from, room)
+	causes := x.q.Causes && x.a.cfg.NewWork != nil && x.a.cfg.NewWork()
+	lines, next, err := exportLines(at, from, room, causes)
 	if err == nil && next != nil && next.Work != nil && !x.q.KeepGoing {
 		err = errOldCommand(at.object)
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
@@ -44,14 +43,14 @@ const (
 // exportLines returns the next lines of the cursor's object: first its storage, then its database,
 // then its schedules and messages. They have about room bytes. next is nil after the last line. r
 // must not change meanwhile.
-func exportLines(r shard.Reader, from *ExportCursor,
-	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
+func exportLines(r shard.Reader, from *ExportCursor, now int64,
+	room int, causes bool) (lines []json.RawMessage, next *ExportCursor, err error) {
 	id := actor.ID{Class: from.Class, Key: from.Key}
 	if err := checkFinished(r, id); err != nil {
 		return nil, nil, err
 	}
 	if from.Work != nil {
-		return workLines(r, id, from.Work, room)
+		return workLines(r, id, from.Work, room, causes)
 	}
 	records, err := stored.ReadRecords(r, id)
 	if err != nil {
@@ -61,10 +60,10 @@ func exportLines(r shard.Reader, from *ExportCursor,
 	expired := false
 	if records.Work {
 		if !from.WithinObject() { // an export that has begun is of that moment
-			expired, err = work.Stored(r, id).Expired(time.Now().UnixMilli())
+			expired, err = work.Stored(r, id).Expired(now)
 		}
 		if err == nil {
-			w, err = firstWork(r, id, expired)
+			w, err = firstWork(r, id, expired, causes)
 		}
 	}
 	switch {
@@ -82,7 +81,7 @@ func exportLines(r shard.Reader, from *ExportCursor,
 	for _, line := range lines {
 		room -= len(line)
 	}
-	more, next, err := workLines(r, id, &ops.WorkCursor{Messages: expired}, room)
+	more, next, err := workLines(r, id, &ops.WorkCursor{Messages: expired}, room, causes)
 	return append(lines, more...), next, err
 }
 

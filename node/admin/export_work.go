@@ -17,8 +17,8 @@ const fewWorkBytes = 256 << 10
 
 // firstWork returns the work for an object's first line. Of an expired object, only the messages
 // are left.
-func firstWork(r shard.Reader, id actor.ID, expired bool) (ops.ExportedWork, error) {
-	w, next, err := readWork(r, id, ops.WorkCursor{Messages: expired}, fewWorkBytes)
+func firstWork(r shard.Reader, id actor.ID, expired, causes bool) (ops.ExportedWork, error) {
+	w, next, err := readWork(r, id, ops.WorkCursor{Messages: expired}, fewWorkBytes, causes)
 	if next != nil {
 		w = ops.ExportedWork{MoreWork: true}
 	}
@@ -41,7 +41,7 @@ func firstWork(r shard.Reader, id actor.ID, expired bool) (ops.ExportedWork, err
 // readWork reads schedules and then messages, until an import would write about room bytes for
 // them. next is nil if none are left.
 func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
-	room int) (w ops.ExportedWork, next *ops.WorkCursor, err error) {
+	room int, causes bool) (w ops.ExportedWork, next *ops.WorkCursor, err error) {
 	each := 3 * (len(id.Class) + len(id.Key) + 64) // a batch has the name with each key
 	if !from.Messages {
 		err = work.Stored(r, id).EachSchedule(string(from.From), func(p work.Planned) bool {
@@ -50,6 +50,9 @@ func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
 				return false
 			}
 			room -= each + 3*len(p.Name) + len(p.Arg) + len(p.When.Spec) + len(p.Failure.Error)
+			if !causes {
+				p.Nonce = 0
+			}
 			w.AddSchedule(&p)
 			return true
 		})
@@ -68,6 +71,9 @@ func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
 			return false
 		}
 		room -= each + 2*len(m.To.Key) + len(m.Tag) + len(m.Arg)
+		if !causes {
+			m.Cause = 0
+		}
 		w.AddMessage(&m.Message)
 		return true
 	})
@@ -79,10 +85,11 @@ const workLineBytes = 1 << 20
 
 // workLines returns lines with schedules and messages, of about room bytes.
 func workLines(r shard.Reader, id actor.ID, from *ops.WorkCursor,
-	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
+	room int, causes bool) (lines []json.RawMessage, next *ExportCursor, err error) {
 	for from != nil && room > 0 {
 		line := exportedJSON{Object: id.String(), Part: true, Storage: []entryJSON{}}
-		if line.ExportedWork, from, err = readWork(r, id, *from, workLineBytes); err != nil {
+		line.ExportedWork, from, err = readWork(r, id, *from, workLineBytes, causes)
+		if err != nil {
 			return nil, nil, err
 		}
 		line.MoreWork = from != nil

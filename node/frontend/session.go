@@ -105,7 +105,7 @@ func (s *session) call(h transport.Header, body []byte) {
 	claimed := c.Caller
 	c.Caller = access.Caller(s.who, claimed)
 	if s.who.Role != "" && s.who.Role != tcp.RoleNode {
-		c.Chain, c.Waiting = nil, 0 // no object waits for the call, whatever its sender says
+		c.Chain, c.Waiting, c.Cause = nil, 0, 0 // no object makes the call, whatever its sender says
 	}
 	s.streams.call(&c, &delivery{from: s, id: h.ID, certified: c.Caller != claimed}, s.lane)
 }

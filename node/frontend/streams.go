@@ -91,6 +91,7 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 		Encoding:   uint8(c.Encoding),
 		Arg:        c.Arg,
 		Chain:      c.Chain,
+		Cause:      c.Cause,
 		Waiting:    int(c.Waiting),
 		Idempotent: c.Idempotent,
 		Repeated:   c.Repeated,

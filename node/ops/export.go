@@ -99,7 +99,8 @@ func (x *exporter) run(ctx context.Context) error {
 		err := errUnowned
 		if !unowned || x.o.FromCopies {
 			err = x.shard(ctx, ExportRequest{Shard: s, Class: x.o.Class, Key: x.o.Key,
-				Copy: x.o.FromCopies, Unowned: unowned})
+				Causes: true,
+				Copy:   x.o.FromCopies, Unowned: unowned})
 		}
 		if err != nil && !errors.Is(err, errUnowned) && (!answered(err) || ctx.Err() != nil ||
 			transport.CodeOf(err) == transport.CodeForbidden) {

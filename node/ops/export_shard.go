@@ -24,6 +24,9 @@ type ExportRequest struct {
 	Unowned bool `json:"unowned,omitempty"`
 	// NoCode asks for what a reader gets: see Export.NoCode.
 	NoCode bool `json:"no_code,omitempty"`
+	// Causes asks for the field "cause" of schedules and messages, which version 0.2.0 cannot
+	// import. It is left out while a member runs that version.
+	Causes bool `json:"causes,omitempty"`
 }
 
 // ExportCursor is the position of an export in a shard.

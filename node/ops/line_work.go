@@ -46,6 +46,7 @@ type ExportedSchedule struct {
 	Tries  int         `json:"tries,omitempty"`
 	Since  time.Time   `json:"failing_since,omitzero"`
 	Error  string      `json:"error,omitempty"`
+	Cause  uint32      `json:"cause,omitempty"`
 }
 
 // ExportedMessage is a waiting message. It has no ID, because an import numbers it anew.
@@ -55,6 +56,7 @@ type ExportedMessage struct {
 	Arg     value.Value `json:"arg,omitempty"`
 	ReplyTo string      `json:"reply_to,omitempty"`
 	Tag     value.Text  `json:"tag,omitempty"`
+	Cause   uint32      `json:"cause,omitempty"`
 }
 
 // lastMilli is the last time that JSON can have.
@@ -96,7 +98,7 @@ func (w *ExportedWork) AddSchedule(p *work.Planned) {
 	s := ExportedSchedule{Name: value.Text(p.Name), Method: p.Method, Arg: p.Arg,
 		At: exportedTime(p.When.At), Cron: p.When.Spec, Zone: p.When.Zone,
 		Next: exportedTime(p.Shown()), Tries: p.Failure.Tries,
-		Since: exportedTime(p.Failure.Since), Error: p.Failure.Error}
+		Since: exportedTime(p.Failure.Since), Error: p.Failure.Error, Cause: p.Cause()}
 	if p.When.At == 0 && p.For != p.Shown() {
 		s.For = exportedTime(p.For)
 	}
@@ -106,7 +108,7 @@ func (w *ExportedWork) AddSchedule(p *work.Planned) {
 // AddMessage adds a message.
 func (w *ExportedWork) AddMessage(m *post.Message) {
 	w.Messages = append(w.Messages,
-		ExportedMessage{m.To.String(), m.Method, m.Arg, m.ReplyTo, value.Text(m.Tag)})
+		ExportedMessage{m.To.String(), m.Method, m.Arg, m.ReplyTo, value.Text(m.Tag), m.Cause})
 }
 
 // contents checks w, and returns what it stores. part says that its line is not the object's first.
@@ -162,6 +164,7 @@ func (e *ExportedEntry) by() ([]byte, error) {
 
 func (s *ExportedSchedule) planned() (p work.Planned, err error) {
 	p.Name, p.Method, p.Arg = string(s.Name), s.Method, s.Arg
+	p.Nonce = work.MakeNonce(s.Cause, 0)
 	milli := func(t time.Time) int64 {
 		if t.IsZero() {
 			return 0
@@ -181,6 +184,8 @@ func (s *ExportedSchedule) planned() (p work.Planned, err error) {
 		err = errors.New(`want either "at" or "cron"`)
 	case p.When.At != 0 && (s.Zone != "" || !s.For.IsZero()):
 		err = errors.New(`"zone" and "for" need "cron"`)
+	case p.When.At == 0 && s.Cause != 0:
+		err = errors.New(`"cause" needs "at"`)
 	case s.Tries < 0 || s.Tries > math.MaxInt32:
 		err = fmt.Errorf("it cannot have %d tries", s.Tries)
 	case next != 0 && (next < p.For || next > p.For && s.Tries == 0):
@@ -205,7 +210,8 @@ func checkMethod(name string, limit int) error {
 }
 
 func (e *ExportedMessage) message() (m post.Message, err error) {
-	m = post.Message{Method: e.Method, ReplyTo: e.ReplyTo, Tag: string(e.Tag), Arg: e.Arg}
+	m = post.Message{Method: e.Method, ReplyTo: e.ReplyTo, Tag: string(e.Tag), Arg: e.Arg,
+		Cause: e.Cause}
 	if m.To, err = actor.ParseID(e.To); err != nil {
 		return m, fmt.Errorf(`"to": %w`, err)
 	}

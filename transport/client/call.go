@@ -20,6 +20,7 @@ type call struct {
 	ref        *ref
 	method     string
 	encoding   transport.Encoding
+	cause      uint32 // see transport.Call
 	arg        []byte
 	size       int // bytes of arg, which is dropped on completion
 	chain      []string

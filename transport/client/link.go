@@ -260,6 +260,7 @@ func (c *call) wire(left time.Duration) transport.Call {
 		Stream:        c.ref.stream,
 		Generation:    c.gen,
 		Chain:         c.chain,
+		Cause:         c.cause,
 		Waiting:       uint64(c.waiting),
 		Idempotent:    c.idempotent,
 		Repeated:      c.mayHaveRun,

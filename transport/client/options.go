@@ -56,6 +56,8 @@ type Options struct {
 	// Waiting, if set, returns how many objects at the end of that chain are certain to wait until
 	// the call is answered.
 	Waiting func(ctx context.Context) int
+	// Cause, if set, returns why the last object of that chain runs.
+	Cause func(ctx context.Context) uint32
 
 	// Net, if set, replaces TCP for connecting.
 	Net func(ctx context.Context, addr string) (net.Conn, error)

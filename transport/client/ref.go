@@ -151,6 +151,9 @@ func (r *ref) enter(
 	if len(chain) > 0 && cl.opts.Waiting != nil {
 		c.waiting = cl.opts.Waiting(ctx)
 	}
+	if len(chain) > 0 && cl.opts.Cause != nil {
+		c.cause = cl.opts.Cause(ctx)
+	}
 	deadline, has := ctx.Deadline()
 	if !has {
 		deadline = time.Now().Add(cl.opts.Timeout)

@@ -71,7 +71,7 @@ func (m *Message) Reply(from actor.ID, origin Origin, value []byte, err *actor.E
 		return m.Reply(from, origin, nil, &actor.Error{App: "reply-too-large",
 			Message: m.Method + " ran, but its result cannot be sent: " + failed.Error()})
 	}
-	return &Message{Origin: origin, To: from, Method: m.ReplyTo, Arg: arg}
+	return &Message{Origin: origin, To: from, Method: m.ReplyTo, Arg: arg, Cause: m.Cause}
 }
 
 // Receipts say which messages of one origin a receiver takes as done. They are sorted, and no two

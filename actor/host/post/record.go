@@ -38,14 +38,19 @@ type Origin struct {
 	Shard   ring.ShardID
 }
 
-func (o Origin) append(b []byte) []byte {
-	return binary.AppendUvarint(append(b, o.Cluster[:]...), uint64(o.Shard))
+func (o Origin) append(b []byte) []byte { return o.appendWithCause(b, 0) }
+
+// appendWithCause puts a message's cause above the 32 bits of the shard, where version 0.2.0
+// ignores it. With a field of its own, the messages that wait at a rollback would never leave.
+func (o Origin) appendWithCause(b []byte, cause uint32) []byte {
+	return binary.AppendUvarint(append(b, o.Cluster[:]...), uint64(cause)<<32|uint64(o.Shard))
 }
 
-func readOrigin(d *decode.Reader) (o Origin) {
+func readOrigin(d *decode.Reader) (o Origin, cause uint32) {
 	copy(o.Cluster[:], d.Take(uint64(len(o.Cluster))))
-	o.Shard = ring.ShardID(d.Uvarint())
-	return o
+	n := d.Uvarint()
+	o.Shard = ring.ShardID(n)
+	return o, uint32(n >> 32)
 }
 
 // Seq orders the messages of one origin. Count begins at 1 under each token.
@@ -140,6 +145,7 @@ func RefOf(from actor.ID, part string) (Ref, bool) {
 // Message is what a sender has stored.
 type Message struct {
 	Origin  Origin
+	Cause   uint32 // why it was sent; 0: unknown
 	To      actor.ID
 	Method  string
 	ReplyTo string // the sender's method that gets the result; empty: none
@@ -161,7 +167,7 @@ func readID(d *decode.Reader) actor.ID {
 func (m *Message) encode() (b []byte, head int) {
 	b = make([]byte, 0, 40+len(m.To.Class)+len(m.To.Key)+len(m.Method)+len(m.ReplyTo)+len(m.Tag)+
 		len(m.Arg))
-	b = appendID(m.Origin.append(append(b, format)), m.To)
+	b = appendID(m.Origin.appendWithCause(append(b, format), m.Cause), m.To)
 	head = len(b)
 	b = appendText(appendText(appendText(b, m.Method), m.ReplyTo), m.Tag)
 	return append(b, m.Arg...), head
@@ -169,13 +175,16 @@ func (m *Message) encode() (b []byte, head int) {
 
 func readHead(d *decode.Reader) (Origin, actor.ID) {
 	d.Format(format)
-	return readOrigin(d), readID(d)
+	origin, _ := readOrigin(d)
+	return origin, readID(d)
 }
 
 // DecodeMessage decodes a message's record. Arg aliases b.
 func DecodeMessage(b []byte) (m Message, _ error) {
 	d := decode.Reader{Rest: b}
-	m.Origin, m.To = readHead(&d)
+	d.Format(format)
+	m.Origin, m.Cause = readOrigin(&d)
+	m.To = readID(&d)
 	m.Method, m.ReplyTo, m.Tag = string(d.Bytes()), string(d.Bytes()), string(d.Bytes())
 	m.Arg = d.Take(uint64(len(d.Rest)))
 	return m, d.End("the record of a message")

@@ -103,11 +103,16 @@ func (o *Object) Plan(ch *Change) (p Plan, err error) {
 	case begun && o.Import != c.Import:
 		found = differs
 	case !begun:
-		if found, err = o.compare(c); err != nil {
+		if found, err = o.compareStarted(c); err != nil {
 			return p, err
 		}
 	}
 	switch found {
+	case onlyStarted:
+		if p.Writes, err = o.undoStart(); err != nil {
+			return p, err
+		}
+		old = nil
 	case differs:
 		return Plan{NotEmpty: true}, nil
 	case equal:
@@ -119,7 +124,7 @@ func (o *Object) Plan(ch *Change) (p Plan, err error) {
 	p.NeedsIdle = true
 	mark := shard.Write{Key: shard.ImportKey(o.Work.ID.Class, o.Work.ID.Key), Delete: true}
 	if c != nil {
-		ws, err := o.importPart(c, old, p.DropsMessages)
+		ws, err := o.importPart(c, old, p.DropsMessages || found == onlyStarted)
 		if err != nil {
 			return p, err
 		}
@@ -173,6 +178,7 @@ const (
 	empty match = iota // the part can be stored
 	equal
 	differs
+	onlyStarted // the part replaces what an autostart wrote
 )
 
 // compare compares c with what the object has where c belongs.
@@ -367,7 +373,8 @@ func (o *Object) workWrites(c *Content, erased bool) ([]shard.Write, error) {
 		hold = work.KeepHold
 	}
 	for i := range c.Work.Schedules {
-		c.Work.Schedules[i].Nonce = o.Nonce()
+		s := &c.Work.Schedules[i]
+		s.Nonce = work.MakeNonce(s.Cause(), o.Nonce())
 	}
 	ws, err := into.Import(&c.Work, hold, o.Origin, o.Now)
 	if c.Work.NeedsUses() && !o.Uses {

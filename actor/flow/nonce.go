@@ -1,0 +1,24 @@
+package flow
+
+import (
+	"context"
+	"crypto/rand"
+	"strconv"
+
+	"github.com/ringfence/ringfence/actor/internal/cause"
+)
+
+// deriveNonce returns the nonce of a run that starts in the event of ctx. A restore repeats the
+// Start with the same cause. With a random nonce, the run would then charge under another key.
+func deriveNonce(ctx context.Context) string {
+	if c, _ := ctx.Value(cause.Key{}).(cause.Cause); c != 0 {
+		return strconv.FormatUint(uint64(c), 10)
+	}
+	return rand.Text()
+}
+
+// withCause returns the context for the message of a step. The cause of the pass would not do: it
+// depends on what has woken the run, and how often.
+func (f *Flow) withCause(ctx context.Context, step string) context.Context {
+	return context.WithValue(ctx, cause.Key{}, cause.FromKey(f.r.s.ID(), f.keys+step))
+}
