@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/family"
+	"github.com/ringfence/ringfence/actor/internal/traits"
 )
 
 // Class is a kind of object: a name, a constructor, and the methods that callers can call. [Define]
@@ -34,12 +35,14 @@ type ClassOptions struct {
 	AllowStaleReplies bool
 	Interleaved       bool
 	Reentrant         bool
+	Atomic            bool
 	IdleTimeout       time.Duration // 0: the host's default
 	MailboxLimit      int           // 0: the host's default
 	StorageLimit      int64         // bytes; 0: none
 	Version           int
 	StateVersion      int            // 0: none
 	Family            *family.Family // nil: the class serves its own name
+	Traits            *traits.Traits // nil unless the class is a flow
 
 	// upgrade is a pointer, because options must be comparable.
 	upgrade *func(context.Context, *State, int) error
@@ -68,6 +71,12 @@ func Interleaved() ClassOption { return func(o *ClassOptions) { o.Interleaved = 
 // call. Without Reentrant or [Interleaved], such a call fails with [ErrCallCycle]. So does one of
 // the two calls if two objects call each other at the same time.
 func Reentrant() ClassOption { return func(o *ClassOptions) { o.Reentrant = true } }
+
+// Atomic makes an event that returns any error leave none of its unsubmitted writes, SQL or
+// messages. If it had some, the object is reset as after a panic, because its memory may hold them
+// too. Sync, Await and calls to other objects still submit what was written before them. Ringfence
+// itself never syncs in the middle of a method: an operation that exceeds a limit fails.
+func Atomic() ClassOption { return func(o *ClassOptions) { o.Atomic = true } }
 
 // IdleTimeout sets how long an object without events stays in memory. It must be positive.
 func IdleTimeout(d time.Duration) ClassOption { return func(o *ClassOptions) { o.IdleTimeout = d } }

@@ -27,7 +27,8 @@ import (
 //	     Interleaved.
 //	 5 CodeBatchTooLarge ErrBatchTooLarge  Ran        m
 //	     The operation would make the event's batch too large. It wrote nothing; earlier writes
-//	     stay. Write less at a time, with Sync between.
+//	     stay, unless a method that is Atomic or retried returns the error. Write less at a
+//	     time, with Sync between.
 //	 6 CodeNotInEvent    ErrNotInEvent     Ran        m
 //	     Storage was used outside a running event of its activation. Pass on the method's
 //	     context.

@@ -26,6 +26,8 @@ type alarmEvent struct {
 	rec    alarm.Record       // the record that the delivery found
 	result alarm.Result       // what to tell the schedule if the alarm did not fire
 	until  int64              // with result: the alarm must not fire before this time
+	limit  *time.Timer        // of the handler's time; only its event uses it
+	retried
 
 	orphan   bool // the class has no handler for alarms
 	noRetry  bool // the handler wants no retry
@@ -137,15 +139,23 @@ func (al *alarmEvent) fire(r *run) ending {
 	al.begun, al.replaced = true, submitted
 	r.s.mu.Unlock()
 	h.counts.alarmsFired.Add(1)
-	defer b.limitTime(textAlarmTime).Stop()
+	al.limit = b.limitTime(textAlarmTime)
+	defer al.limit.Stop()
 	err = r.class.Fire(r, b.object, actor.AlarmInfo{IsRetry: al.rec.IsRetry(),
 		RetryCount: int(al.rec.Failures),
 		Scheduled:  time.UnixMilli(al.rec.Scheduled)})
-	if err != nil {
+	if r.settle(err, err != nil && al.willRetry(r, err)); err != nil {
 		al.noRetry = actor.RefusesAlarmRetry(err)
 		return r.fail(returned, actor.Returned(err))
 	}
 	return returned
+}
+
+// willRetry reports whether the handler runs again for this alarm after err. It does not if it has
+// set or deleted the alarm.
+func (al *alarmEvent) willRetry(r *run, err error) bool {
+	_, again := al.rec.AfterFailure(afterMilli(), byClass(actor.Returned(err), r.Object), 0)
+	return again && !actor.RefusesAlarmRetry(err) && r.b.alarmRuns(r)
 }
 
 // limitTime resets the activation after Options.AlarmTimeout, unless the timer is stopped. An event

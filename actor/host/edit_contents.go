@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
+	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -60,11 +61,16 @@ func (e *edit) makeRoom(r *run) error {
 	for instanceOf(r.a).waiting() > 0 {
 		err := s.noteDurably(r.Object, func() ([]shard.Write, error) {
 			size := lastRecordsBytes // for messages that fail meanwhile
-			for _, w := range slices.Concat(e.plan.Writes, s.work.office.RemovalOfAll(r.Object)) {
-				size += shard.WriteSize(&w)
+			// To measure a larger outbox for each batch would take the square of its size.
+			fits := s.work.office.Waiting(r.Object) <= post.MaxWaiting
+			if fits {
+				all := s.work.office.RemovalOfAll(r.Object)
+				for _, w := range slices.Concat(e.plan.Writes, all) {
+					size += shard.WriteSize(&w)
+				}
 			}
 			ws := s.work.office.RemovalOfNewest(r.Object, dropAtOnce)
-			if size <= shard.MaxBatchBytes || len(ws) == 0 ||
+			if fits && size <= shard.MaxBatchBytes || len(ws) == 0 ||
 				e.book.Judge(r.Object, e.Ticket, s.h.clock()) != ticket.Valid {
 				return nil, errRoom
 			}

@@ -28,8 +28,9 @@ func (c *Call) execute(r *run) ending {
 		}
 	}
 	value, enc, err := r.method.Call(r, r.b.object, arg, enc)
-	if err != nil {
+	if r.settle(err, false); err != nil {
 		e := actor.Returned(err)
+		e.Reset = e.Reset || r.dropped
 		e.Relayed = !e.Object.IsZero() && e.Object != r.Object
 		return r.fail(returned, e)
 	}
@@ -42,6 +43,7 @@ func (c *Call) visit(r *run) ending {
 		return e
 	}
 	if err := c.Visit(r, r.b.object.Value()); err != nil {
+		r.settle(err, false)
 		return r.fail(returned, actor.Returned(err))
 	}
 	return returned

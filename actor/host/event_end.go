@@ -73,6 +73,11 @@ func (s *ownedShard) afterCommit(out []tenure.Action, r *run, e ending, writes [
 	if committed && !s.t.IsLost() {
 		r.kind.submitted(r)
 	}
+	if r.dropped && e == returned { // the batch has only the host's records
+		if e = resetting; committed && len(writes) > 0 && !s.t.IsLost() {
+			out = s.t.Submit(out, r.a, writes)
+		}
+	}
 	box := s.endSockets(r, e)
 	out = s.endProbation(s.ended(out, r, e, writes), r)
 	if box != nil {
@@ -100,7 +105,11 @@ func (s *ownedShard) ended(out []tenure.Action, r *run, e ending,
 		return s.t.Failed(out, &r.Event, end)
 	default:
 		s.h.counts.resets.Add(1)
-		others := &Result{Err: fatal{err: r.res.Err}.of(actor.MayHaveRun)}
+		cause := r.res.Err
+		if r.dropped {
+			cause = droppedError(r.Object)
+		}
+		others := &Result{Err: fatal{err: cause}.of(actor.MayHaveRun)}
 		var queued any
 		if r.b != nil {
 			r.b.broken.CompareAndSwap(nil, &fatal{err: others.Err})
@@ -109,7 +118,7 @@ func (s *ownedShard) ended(out []tenure.Action, r *run, e ending,
 			}
 		}
 		s.cancelOthers(r)
-		out = s.alarmReset(out, r.a, r.res.Err)
+		out = s.alarmReset(out, r.a, cause)
 		return s.t.Reset(out, &r.Event, end, others, queued)
 	}
 }

@@ -52,6 +52,7 @@ func (t task) execute(r *run) ending {
 		return e
 	}
 	if err := t(r); err != nil {
+		r.settle(err, false)
 		r.s.h.log.Warn("a task of WaitUntil failed", "object", r.Object, "error", err)
 		r.res.Err = actor.Returned(err) // for the tail record
 	}

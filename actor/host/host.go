@@ -53,6 +53,9 @@ type Options struct {
 	// NewWork reports whether every member knows what version 0.3.0 has added to the records of
 	// work and to the delivery of messages. If it is nil, they do.
 	NewWork func() bool
+	// ClockIsFar reports whether this node's clock is far from those of the other members. Nothing
+	// expires while it is. It must not block, and may be nil.
+	ClockIsFar func() bool
 	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
 	// as dead.
 	Processes Processes
@@ -157,6 +160,7 @@ type Host struct {
 	overlapping atomic.Int32 // schedules that run, and that the scheduler no longer counts
 	alarmKick   chan struct{}
 	alarmsDone  chan struct{}
+	reviewer    *reviewer
 
 	mu     sync.Mutex // orders Opened and Close
 	closed atomic.Bool
@@ -175,6 +179,9 @@ type class struct {
 
 	movesAlarm sync.Once // logs once that a constructor moves its alarm
 	tooOld     sync.Once // logs once that alarms wait because their objects have newer state
+
+	repeats sync.Map    // has the methods of which limiting.warnOfRepeats has warned
+	limited atomic.Bool // limiting.report has named one of its methods
 }
 
 type method struct {
@@ -241,6 +248,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 	h.posting, h.endPosting = context.WithCancel(context.Background())
 	go h.janitor()
 	go h.watch.run(h.stop)
+	h.reviewer = newReviewer(h)
 	go h.alarmLoop()
 	return h, nil
 }
@@ -286,6 +294,9 @@ func (h *Host) accept(s ring.ShardID, c *Call) (*tenure.Activation, *run) {
 	if err != nil {
 		err.Epoch, err.Token = uint64(sh.lease.Epoch()), uint64(sh.lease.Token())
 		h.refuse(c, err)
+		return nil, nil
+	}
+	if r == nil { // see courier.joinOverdue
 		return nil, nil
 	}
 	return sh.deliver(r)
@@ -369,6 +380,7 @@ func (h *Host) Opened(l shard.Lease) {
 		changed: make(chan struct{}, 1)}
 	sh.versions.recordRange, sh.work.using.recordRange = &versionRecords, &usesRecords
 	sh.unfinished.recordRange, sh.closed.recordRange = &importRecords, &rewindRecords
+	sh.work.courier = courier{s: sh, overdue: map[messageID]*bundle{}}
 	sh.t = tenure.New(l.Token(), func() *tenure.Activation {
 		h.wakeJanitor()
 		return sh.newActivation()
@@ -482,27 +494,35 @@ func (h *Host) Close(ctx context.Context) error {
 	return err
 }
 
-// job is an activation with an event to run.
+// job is an activation with an event to run, or else a delivery of messages.
 type job struct {
-	a *tenure.Activation
-	r *run
+	errand *errand
+	a      *tenure.Activation
+	r      *run
 }
 
 // freeWorkers is how many idle goroutines are kept. A goroutine that has run an event already has
 // the stack that the next event needs.
 const freeWorkers = 128
 
-func (h *Host) spawn(a *tenure.Activation, r *run) {
+func (h *Host) spawn(a *tenure.Activation, r *run) { job{a: a, r: r}.assign(h) }
+
+// assign gives j to an idle worker, or to a new one.
+func (j job) assign(h *Host) {
 	select {
-	case h.jobs <- job{a, r}:
+	case h.jobs <- j:
 	default:
-		go h.worker(job{a, r})
+		go h.worker(j)
 	}
 }
 
 func (h *Host) worker(j job) {
 	for {
-		j.r.s.serve(j.a, j.r)
+		if e := j.errand; e != nil {
+			e.by.carry(&e.Delivery)
+		} else {
+			j.r.s.serve(j.a, j.r)
+		}
 		j = job{} // an idle goroutine must not keep the last event in memory
 		if h.free.Add(1) > freeWorkers {
 			h.free.Add(-1)

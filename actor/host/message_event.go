@@ -18,11 +18,18 @@ type messageEvent struct {
 	*Call      // the delivery
 	call  Call // what the method sees
 	env   post.Envelope
+	key   []byte // of the receipts; nil until it is needed
 	labelled
+	retried
 
 	receipt  bool        // the event's writes have the receipt
 	done     atomic.Bool // they were submitted
 	repeated atomic.Bool // an earlier event has stored the receipt
+
+	bundle *bundle       // nil: the message came alone, and needs no report
+	before *messageEvent // in the bundle
+	began  atomic.Int64  // 1 + when the class's code began, by Host.clock; 0: it has not
+	answer *Result       // for the bundle, under the shard's lock
 }
 
 // isDelivery reports whether c brings a message. Only hosts send these, so there is neither a
@@ -32,13 +39,13 @@ func isDelivery(c *Call) bool {
 		actor.Encoding(c.Encoding) == actor.EncodingMsgpack
 }
 
-// messageRun is Host.newRun for a delivery.
+// messageRun is Host.newRun for a delivery. It returns no run if another one will answer c.
 func (s *ownedShard) messageRun(cl *class, c *Call) (*run, *actor.Error) {
-	e := &messageEvent{Call: c}
+	var all []post.Envelope
 	var raw []byte
 	err := actor.Unmarshal(c.Arg, &raw)
 	if err == nil {
-		e.env, err = post.DecodeEnvelope(raw)
+		all, err = post.Unpack(raw)
 	}
 	if err != nil {
 		return nil, refused(actor.CodeBadArgument, c.Object, "cannot read the message: %v", err)
@@ -46,24 +53,52 @@ func (s *ownedShard) messageRun(cl *class, c *Call) (*run, *actor.Error) {
 	if s.knownClosed(c.Object) {
 		return nil, closedError(c.Object)
 	}
-	// With the deadline of the delivery, a method that needs longer could never succeed.
-	e.call = Call{Object: c.Object, Method: e.env.Method,
-		Deadline: time.Now().Add(s.h.opts.AlarmTimeout)}
-	r := &run{call: &e.call, kind: e, class: cl, s: s}
-	r.Event = tenure.Event{Object: c.Object, Bytes: c.weight(), Data: r}
-	return s.h.charge(r)
+	if s.work.courier.joinOverdue(c, &all[0]) {
+		return nil, nil
+	}
+	if len(all) == 1 && !all[0].Again {
+		r := (&messageEvent{Call: c, env: all[0]}).newRun(s, cl)
+		r.Bytes = c.weight()
+		return s.h.charge(r)
+	}
+	b := &bundle{s: s, object: c.Object, envelopes: all, call: c, since: s.h.clock()}
+	r := b.nextRun(cl)
+	r.Bytes = c.weight()
+	if _, refusal := s.h.charge(r); refusal != nil {
+		return nil, refusal
+	}
+	// Only the first message counts for the mailbox, which the others must not close to callers.
+	r.Bytes = callOverhead + len(all[0].Arg)
+	b.bytes = c.weight() - r.Bytes
+	return r, nil
 }
 
+func (e *messageEvent) newRun(s *ownedShard, cl *class) *run {
+	// With the deadline of the delivery, a method that needs longer could never succeed.
+	e.call = Call{Object: e.Object, Method: e.env.Method,
+		Deadline: time.Now().Add(s.h.opts.AlarmTimeout)}
+	r := &run{call: &e.call, kind: e, class: cl, method: cl.methods[e.env.Method], s: s}
+	r.Event = tenure.Event{Object: e.Object, Data: r}
+	return r
+}
+
+func (e *messageEvent) hasReceipt() bool { return e.done.Load() || e.repeated.Load() }
+
 func (e *messageEvent) execute(r *run) ending {
-	receipts, err := e.receipts(r)
-	if err != nil {
-		return r.fail(skipped, notRun(err))
+	// The last batch of the message before may have been dropped. This one must not overtake it.
+	if e.before != nil && !e.before.hasReceipt() && !mutBundleGoesOn() {
+		return r.fail(skipped, overloaded(r.Object, "the message before this one has failed"))
 	}
-	if receipts.Has(e.env.Seq) {
+	done, err := e.receipts(r).Has(e.env.Seq)
+	if err != nil {
+		return r.fail(skipped, notRun(instanceOf(r.a).workFailed(err)))
+	}
+	if done {
 		// The receipt may not be durable yet, so the answer must pass the output gate.
 		if e.repeated.Store(true); mutReceiptNotHeld() {
 			return skipped
 		}
+		e.bundle.deliverNext(e, r)
 		return returned
 	}
 	if refusal := e.check(r); refusal != nil {
@@ -76,10 +111,14 @@ func (e *messageEvent) execute(r *run) ending {
 	if refusal != nil {
 		return r.fail(skipped, refusal)
 	}
+	if e.bundle != nil {
+		e.began.Store(int64(r.s.h.clock()) + 1)
+	}
 	if end := r.activate(); end != notEnded {
 		return end
 	}
 	value, _, err := m.Call(r, r.b.object, arg, encodingOf(e.env.Arg))
+	r.settle(err, !retry.IsResult(err))
 	var failure *actor.Error
 	if err != nil {
 		failure = actor.Returned(err)
@@ -92,20 +131,18 @@ func (e *messageEvent) execute(r *run) ending {
 	if err != nil { // the method's writes must not stay without the receipt
 		return r.fail(resetting, actor.Returned(err))
 	}
+	e.bundle.deliverNext(e, r)
 	if e.receipt = true; failure != nil {
 		return r.fail(returned, failure)
 	}
 	return returned
 }
 
-func (e *messageEvent) receipts(r *run) (post.Receipts, error) {
-	b := instanceOf(r.a)
-	raw, _, err := b.read(r, post.ReceiptsKey(r.Object, e.env.Origin))
-	if err != nil {
-		return nil, err
+func (e *messageEvent) receipts(r *run) post.Book {
+	if e.key == nil {
+		e.key = post.ReceiptsKey(r.Object, e.env.Origin)
 	}
-	receipts, err := post.DecodeReceipts(raw)
-	return receipts, b.workFailed(err)
+	return post.Book{Getter: r.work().Reader, Key: e.key}
 }
 
 // check decides whether the method may run. It comes after the receipts: a message that has run is
@@ -136,15 +173,17 @@ func (e *messageEvent) stillRuns(r *run) (runs bool) {
 // result returns the writes of the receipt and the reply. It reads the receipts again, because
 // other messages may have run while the method was outside.
 func (e *messageEvent) result(r *run, value []byte, failure *actor.Error) ([]shard.Write, error) {
-	receipts, err := e.receipts(r)
+	book := e.receipts(r)
+	if r.s.h.opts.NewWork() {
+		book.Spans = post.MaxSpans
+	}
+	ws, err := book.Add(&e.env)
 	if err != nil {
 		return nil, err
 	}
-	ws := []shard.Write{{Key: post.ReceiptsKey(r.Object, e.env.Origin),
-		Value: receipts.With(&e.env).Encode()}}
 	if e.env.ReplyTo != "" {
 		reply := e.env.Reply(e.env.From, r.s.work.office.Origin(), value, failure)
-		ws = append(ws, reply.Writes(r.Object, post.MaxWaiting)...) // Send never gets that far
+		ws = append(ws, reply.Writes(r.Object, post.ReplyPlace)...)
 	}
 	return ws, nil
 }

@@ -133,6 +133,7 @@ func (e *socketEvent) open(r *run) ending {
 	err := e.handlerOf(r).Accept(context.WithValue(r, event.HandshakeKey{}, h), actor.NewSocket(s),
 		&actor.SocketRequest{Path: arg.Path, Query: arg.Query, Header: arg.Header, Caller: caller})
 	if err != nil {
+		r.settle(err, false)
 		status, text, ok := actor.Refusal(err)
 		if !ok {
 			return r.fail(returned, actor.Returned(err))
@@ -191,6 +192,7 @@ func (e *socketEvent) onSocket(r *run, handle func(*actor.Socket) error) ending 
 		return r.setResult(&c)
 	}
 	if err := handle(actor.NewSocket(s)); err != nil {
+		r.settle(err, false)
 		return r.fail(returned, actor.Returned(err))
 	}
 	c := s.changed(before)
@@ -233,6 +235,7 @@ func (e *socketEvent) close(r *run) ending {
 	e.closed, e.last, e.silent = true, arg.Last, arg.Silent
 	if err := e.handlerOf(r).Closed(r, actor.NewSocket(s),
 		actor.CloseReason{Code: arg.Code, Text: arg.Text}); err != nil {
+		r.settle(err, false)
 		return r.fail(returned, actor.Returned(err))
 	}
 	return returned

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/batch"
+	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -179,19 +181,24 @@ func (b *instance) write(key string, value []byte, del bool) shard.Write {
 
 // add adds writes to the event's batch: all or none. If gates is set, replies wait for the batch.
 func (b *instance) add(r *run, ws []shard.Write, gates bool) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return b.addLocked(r, ws, gates)
+	return limiting{r}.admit(func() (limit.Verdict, error) { return b.addLocked(r, ws, gates) })
 }
 
-func (b *instance) addLocked(r *run, ws []shard.Write, gates bool) error {
+// addLocked is one try of add, for limiting.admit.
+func (b *instance) addLocked(r *run, ws []shard.Write, gates bool) (limit.Verdict, error) {
 	if r.over {
-		return b.ended()
+		return limit.Refuse, b.ended()
 	}
 	maxKeys, maxBytes := r.room()
 	if keys, size := r.pending.After(ws); keys > maxKeys || size > maxBytes {
-		return &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran, Remote: true,
-			Object: b.id(),
+		var alone limit.Batch
+		alone.Keys, alone.Bytes = new(batch.Pending).After(ws)
+		event := limiting{r}.describe()
+		if event.AdmitWrite(alone, limit.Batch{Keys: keys, Bytes: size}) == limit.Sync {
+			return limit.Sync, nil
+		}
+		return limit.Refuse, &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran,
+			Remote: true, Object: b.id(),
 			Message: fmt.Sprintf("cannot write: the event's batch would have %d keys and %d "+
 				"bytes, counting the object's name in each key, and at most %d and %d are "+
 				"allowed; call Sync first, or write less",
@@ -201,5 +208,5 @@ func (b *instance) addLocked(r *run, ws []shard.Write, gates bool) error {
 		r.pending.Add(w)
 	}
 	r.pending.Gates = r.pending.Gates || gates && len(ws) > 0
-	return nil
+	return limit.Proceed, nil
 }

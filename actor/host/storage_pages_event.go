@@ -103,6 +103,9 @@ func (b *instance) Begin(ctx context.Context) (actor.Savepoint, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := (limiting{r}).admitTransaction(); err != nil {
+		return nil, err
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.over {

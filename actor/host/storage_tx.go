@@ -26,6 +26,9 @@ func (b *instance) Transaction(ctx context.Context, fn func(actor.Savepoint) err
 	if err != nil {
 		return err
 	}
+	if err := (limiting{r}).admitTransaction(); err != nil {
+		return err
+	}
 	err = b.section(r, func() error {
 		r.mu.Lock()
 		if r.over {

@@ -19,6 +19,7 @@ const (
 	KindMessage   = "message"
 	KindAutostart = "autostart"
 	KindFlow      = "flow"
+	KindLimit     = "limit" // a method that fails or waits at a limit
 )
 
 // Failing is work that fails and is retried. No caller gets its error, so operators must.
@@ -118,6 +119,9 @@ func (s *ownedShard) appendFailing(all []Failing, since int64) []Failing {
 		case f.Since > since && !f.stuck:
 		case f.still != nil && !f.still(work.Stored(s.lease, key.id)):
 			s.recovers(key)
+		case key.kind == KindLimit:
+			all = append(all, Failing{Object: key.id, Kind: key.kind, Method: f.method,
+				Failure: f.Failure})
 		default:
 			all = append(all, Failing{Object: key.id, Kind: key.kind, Name: cmp.Or(key.name,
 				f.step),

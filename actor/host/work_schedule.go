@@ -22,6 +22,7 @@ type scheduleEvent struct {
 	dueEvent
 	postponed
 	labelled
+	retried
 	call  Call
 	limit *time.Timer // of the method's time; nil until it begins
 
@@ -104,14 +105,17 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 		return r.fail(returned, actor.Returned(b.workFailed(err)))
 	}
 	if now == nil || now.Nonce != run.Nonce {
-		if now != nil && now.When.At > nowMilli() {
+		if now != nil && now.For > nowMilli() {
 			b.Notice("the constructor of " + r.Object.Class + " has postponed a schedule that " +
-				"was " +
-				"due, so its method " + run.Method + " may never run; declare it with the same " +
-				"time each time, or in a method")
+				"was due, so its method " + run.Method + " may never run; declare it with the " +
+				"same time each time, or in a method")
 		}
 		e.ran = true
 		return returned
+	}
+	defer e.leaveMethod(b, run)
+	if err := e.enterMethod(r, run); err != nil {
+		return r.fail(returned, actor.Returned(err))
 	}
 	m, arg, failure := r.decode(run.Method, raw)
 	if failure == nil {
@@ -119,7 +123,8 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 		e.limit = b.limitTime("the scheduled method ran for too long")
 		defer e.limit.Stop()
 		ctx := context.WithValue(r, event.DueKey{}, time.UnixMilli(run.For).UTC())
-		if _, _, err := m.Call(ctx, b.object, arg, encodingOf(raw)); err != nil {
+		_, _, err := m.Call(ctx, b.object, arg, encodingOf(raw))
+		if r.settle(err, !retry.IsResult(err)); err != nil {
 			failure = actor.Returned(err)
 		}
 	}
@@ -228,6 +233,9 @@ func (e *scheduleEvent) end(v alarm.Result, at int64) {
 			delete(s.work.running, id)
 		}
 		s.mu.Unlock()
+		if run.For > nowMilli()+stepBack.Milliseconds() { // the clock stepped back during the run
+			s.h.reviewer.addShard(s)
+		}
 	}
 	if e.told.CompareAndSwap(false, true) {
 		e.done(v, at)

@@ -23,6 +23,8 @@ var remedies = map[string]string{
 	"message": "fix the receiver and deploy it, or give the message up with " +
 		"drop CLASS/KEY --message ID: until then it holds up the sender's later messages to " +
 		"that receiver",
+	"limit": "let the method do its work by pages, each in an event of its own; if messages do " +
+		"not leave, fix their receiver; if the storage is full, raise the StorageLimit",
 	"autostart": "fix the constructor and deploy it: until it succeeds, the object declares no " +
 		"schedules",
 	"flow": "remove the cause of the error, or deploy code that fits the run, and it goes on by " +
@@ -110,6 +112,8 @@ func workName(kind string, item ops.FailingItem) string {
 	text := item.Object
 	if kind == "message" {
 		text = item.Name + " of " + text + " to " + item.To
+	} else if kind == "limit" {
+		text = "reached: " + text
 	} else if item.Name != "" {
 		text = fmt.Sprintf("%q of %s", item.Name, text)
 	}

@@ -182,7 +182,8 @@ func (c *Client) DropAll(ctx context.Context, object, to string) (*DroppedAll, e
 			"those that do", object, to)
 	}
 	// The bound ends the race with a sender that goes on sending.
-	for q.DryRun = false; all.Left > 0 && all.Dropped < 10*post.MaxWaiting; {
+	most := all.Left + 10*post.MaxWaiting
+	for q.DryRun = false; all.Left > 0 && all.Dropped < most; {
 		part, err := askJSON[DroppedAll](ctx, c, "drop", &q)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %v; %d or more are dropped, and inspect shows those that "+

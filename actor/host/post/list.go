@@ -16,7 +16,7 @@ type Head struct {
 }
 
 // Heads returns the stored messages of a sender in order. Unlike Each it reads no arguments, of
-// which a sender may have 640 MiB.
+// which a sender may have more than 640 MiB.
 func Heads(r shard.Reader, from actor.ID) ([]Head, error) {
 	o := Office{senders: map[actor.ID]*sender{}, failing: map[*item]struct{}{}}
 	var all []found

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/list"
@@ -30,6 +31,7 @@ type Office struct {
 	flying  int
 	cached  int // bytes of item.record
 	paused  bool
+	bundles func() bool // see AllowBundles
 
 	unsaved []*item // done or failed since the last Saved
 	failing map[*item]struct{}
@@ -48,6 +50,7 @@ type item struct {
 	Ref
 	line    *line
 	record  []byte // nil: read it from the shard
+	weight  int    // bytes of its record; see weighStored
 	failure retry.Failure
 	indexed int64 // its time in the due index; 0: it has none
 
@@ -65,6 +68,7 @@ type item struct {
 type sender struct {
 	items list.List[item]
 	count int
+	bytes int // the sum of item.weight
 	held  bool
 }
 
@@ -76,6 +80,8 @@ type line struct {
 	receiver       *receiver
 	items          list.List[item]
 	flying, queued bool
+	window         int           // messages of the next bundle
+	cleared        time.Duration // the sum of Report.Used since the last failure
 }
 
 type receiver struct {
@@ -121,7 +127,7 @@ func Open(origin Origin, token shard.Token, r shard.Reader) (*Office, error) {
 		o.add(f.item, f.to)
 		o.consider(f.line)
 	}
-	return o, nil
+	return o, o.weighStored(r)
 }
 
 type found struct {
@@ -209,7 +215,7 @@ func (o *Office) Submitted(writes []shard.Write, pos uint64) {
 				o.changes.Push(change{pos: pos, item: it, removes: true})
 			}
 		default:
-			it := &item{Ref: ref, own: true}
+			it := &item{Ref: ref, weight: len(writes[i-1].Value), own: true}
 			if record := writes[i-1].Value; o.cached+len(record) <= maxCached {
 				it.record, o.cached = record, o.cached+len(record)
 			}
@@ -269,7 +275,7 @@ func (o *Office) add(it *item, to actor.ID) {
 			o.receivers[to] = r
 		}
 		r.lines++
-		l = &line{pair: p, receiver: r}
+		l = &line{pair: p, receiver: r, window: maxBundle}
 		o.lines[p] = l
 	}
 	it.From, it.line = l.from, l // the messages of a line share their names
@@ -281,6 +287,7 @@ func (o *Office) add(it *item, to actor.ID) {
 	s := o.sender(it.From)
 	s.items.PushBack(&it.ofSender)
 	s.count++
+	s.bytes += it.weight
 	o.items[it.Ref] = it
 }
 
@@ -298,6 +305,7 @@ func (o *Office) remove(it *item) {
 		l.receiver.own.Remove(&it.ofReceiver)
 	}
 	s.items.Remove(&it.ofSender)
+	s.bytes -= it.weight
 	if s.count--; s.count == 0 && !s.held {
 		delete(o.senders, it.From)
 	}

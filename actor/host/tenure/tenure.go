@@ -122,6 +122,16 @@ func (a *Activation) EachInProgress(fn func(*Event)) {
 	}
 }
 
+// EachQueued calls fn for the events that wait in the mailbox of the activation's object.
+func (a *Activation) EachQueued(fn func(*Event)) {
+	if a.gone || a.o.mailbox == nil {
+		return
+	}
+	for ev := a.o.queue.first; ev != nil; ev = ev.next {
+		fn(ev)
+	}
+}
+
 type object struct {
 	id     actor.ID
 	same   *object // next object with the same hash

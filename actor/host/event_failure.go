@@ -1,0 +1,88 @@
+package host
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/limit"
+	"github.com/ringfence/ringfence/actor/host/work"
+)
+
+// settle decides what becomes of the unsubmitted writes of a method that has returned err, which
+// may be nil. again says that the host will retry it. Call settle before the host adds its own
+// records: a receipt or the end of a schedule must be stored even if the method's writes are not.
+func (r *run) settle(err error, again bool) {
+	if err != nil {
+		limiting{r}.settleFailure(err, again)
+	} else if r.class.limited.Load() {
+		r.s.recovers(limiting{r}.failingKey())
+	}
+}
+
+func (l limiting) settleFailure(err error, again bool) {
+	r := l.r
+	if r.s.over.Load() {
+		return
+	}
+	r.mu.Lock()
+	wrote, limited := len(r.pending.Writes) > 0, r.limited
+	f := limit.Failure{Err: err, Again: again, Atomic: r.class.Options().Atomic,
+		Written: wrote || limited || r.box.Load() != nil}
+	if r.dropped = f.Drops(); r.dropped {
+		r.pending.Drain()
+	}
+	r.mu.Unlock()
+	switch {
+	case limited, again && (errors.Is(err, actor.ErrBatchTooLarge) ||
+		errors.Is(err, actor.ErrStorageFull)):
+		l.report(textOf(err), true)
+	case again && wrote && !r.dropped:
+		l.warnOfRepeats()
+	}
+}
+
+// warnOfRepeats logs once for each method that its retries repeat its writes.
+func (l limiting) warnOfRepeats() {
+	r := l.r
+	if r.label() != nil { // a flow does not repeat a step that it has stored
+		return
+	}
+	if _, warned := r.class.repeats.LoadOrStore(r.Object.Class+"."+r.calledName(), true); !warned {
+		r.s.h.log.Warn("a method wrote before its error, and is retried",
+			"effect", "its writes and messages stay, and each retry repeats them",
+			"advice", "unless that is intended, give the class actor.Atomic(), or use a transaction",
+			"object", r.Object, "method", r.calledName())
+	}
+}
+
+func (l limiting) failingKey() failingKey {
+	return failingKey{l.r.Object, KindLimit, l.r.calledName()}
+}
+
+// limitShown is how long doctor names a limit that has not struck again, unless the method succeeds
+// before. It is longer than the pause between two retries.
+const limitShown = 10 * time.Minute
+
+// report lets doctor name the method at once. failed says that an attempt has ended.
+func (l limiting) report(text string, failed bool) {
+	s, key, now := l.r.s, l.failingKey(), time.Now()
+	l.r.class.limited.Store(true)
+	s.mu.Lock()
+	f := s.work.failing[key].Failure
+	s.mu.Unlock()
+	if failed || f.Tries == 0 {
+		f = f.After(now.UnixMilli(), text, 0)
+		f.Retry = 0 // not known here
+	}
+	s.fails(key, failing{stuck: true, Failure: f, method: key.name,
+		still: func(work.Object) bool { return time.Since(now) < limitShown }})
+}
+
+// droppedError returns what the other events in progress get when settle resets their object. The
+// method's own error would pass for their result.
+func droppedError(id actor.ID) *actor.Error {
+	return &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Retryable: true,
+		Remote: true, Reset: true, Object: id,
+		Message: "the object was reset, because another event has failed and lost its writes"}
+}

@@ -1,0 +1,200 @@
+package host
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/host/limit"
+	"github.com/ringfence/ringfence/actor/host/post"
+	"github.com/ringfence/ringfence/actor/host/tenure"
+)
+
+// stallTime is how long an outbox must stand still before doctor names the method that waits for
+// it, and before that method may stretch its bound.
+const stallTime = time.Minute
+
+// retried is embedded in the kinds of events that the host runs again if they fail. The run's lock
+// guards it.
+type retried struct {
+	stride  limit.Stride
+	granted int  // see limit.Event
+	split   bool // the host has synced in the middle of the method
+}
+
+func (x *retried) roomState() *retried { return x }
+
+// limiting carries out the decisions of package limit for one event.
+type limiting struct{ r *run }
+
+// state returns nil if the host does not retry the event.
+func (l limiting) state() *retried {
+	if k, ok := l.r.kind.(interface{ roomState() *retried }); ok {
+		return k.roomState()
+	}
+	return nil
+}
+
+// describe returns the event as package limit sees it. Call it with the run's lock held.
+func (l limiting) describe() limit.Event {
+	r := l.r
+	keys, size := r.room()
+	e := limit.Event{Atomic: r.class.Options().Atomic,
+		Whole: len(r.pending.Marks) > 0 || !instanceOf(r.a).constructed(),
+		Limits: limit.Limits{Batch: limit.Batch{Keys: keys, Bytes: size, Sent: limit.MaxSent},
+			Waiting: post.MaxWaiting, Excess: limit.MaxExcess}}
+	if x := l.state(); x != nil {
+		e.Retried, e.Granted = true, x.granted
+		_, e.Message = r.kind.(*messageEvent)
+	}
+	return e
+}
+
+// measure returns the sizes of the batch and the outbox. Call it with the run's lock held.
+func (l limiting) measure() (b limit.Batch, o limit.Outbox) {
+	r := l.r
+	b.Keys, b.Bytes = r.pending.After(nil)
+	r.s.mu.Lock()
+	o.Count, o.Bytes = r.s.work.office.Waiting(r.Object), r.s.work.office.Weight(r.Object)
+	r.s.mu.Unlock()
+	if b.Sent = int(r.pending.Sent); b.Sent > 0 {
+		o.Count, o.Bytes = o.Count+b.Sent, o.Bytes+b.Bytes+b.Sent*post.Overhead
+	}
+	return b, o
+}
+
+// admit calls try with the run's lock held, and makes the room that it asks for, until it proceeds
+// or fails.
+func (l limiting) admit(try func() (limit.Verdict, error)) error {
+	r := l.r
+	var wait outboxWait
+	for {
+		r.mu.Lock()
+		v, err := try()
+		written := len(r.pending.Writes) > 0
+		if v == limit.Refuse {
+			r.limited = r.limited || r.class.Options().Atomic || len(r.pending.Marks) > 0
+		}
+		r.mu.Unlock()
+		switch {
+		case err != nil || v == limit.Proceed:
+			if wait.reported {
+				r.s.recovers(l.failingKey())
+			}
+			return err
+		case written:
+			err = l.sync()
+		default:
+			err = wait.pause(l)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// admitTransaction makes room before a transaction begins.
+func (l limiting) admitTransaction() error {
+	x := l.state()
+	if x == nil {
+		return nil
+	}
+	return l.admit(func() (limit.Verdict, error) {
+		b, o := l.measure()
+		return l.describe().AdmitTransaction(&x.stride, b, o), nil
+	})
+}
+
+// sync ends the batch in the middle of the method. No deadline ends its wait: the batch may be
+// stored by then, and a retry would repeat it.
+func (l limiting) sync() error {
+	r, x := l.r, l.state()
+	if err := r.b.Sync(context.WithoutCancel(r)); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	first := !x.split
+	x.split = true
+	r.mu.Unlock()
+	if first {
+		r.s.h.log.Warn("a method has filled its batch or its outbox, and was synced",
+			"effect", "if it fails or its node dies now, its retry repeats what it has written",
+			"advice", "do the work by pages, each in an event of its own",
+			"object", r.Object, "method", r.calledName())
+	}
+	return nil
+}
+
+// outboxWait is one operation's wait for messages to leave. The zero value is ready.
+type outboxWait struct {
+	delay    time.Duration
+	count    int       // of the outbox,
+	since    time.Time // which has not changed since then
+	awaited  bool      // another object has waited for this one since then
+	reported bool
+}
+
+// pause waits a moment. The event keeps its turn, because Send lets no other event in.
+//
+// The wait does not count for the method's time, or its retry would send everything again. But the
+// receivers may be waiting for this object, and a hand-over stops deliveries until the event ends.
+// The bound stretches in both cases, or the wait would never end.
+func (w *outboxWait) pause(l limiting) error {
+	r := l.r
+	defer r.b.Untimed(r)()
+	r.b.Extend(r, 0)
+	if al, ok := r.kind.(*alarmEvent); ok {
+		al.limit.Reset(r.s.h.opts.AlarmTimeout)
+	}
+	w.delay = min(2*w.delay+10*time.Millisecond, time.Second)
+	if err := l.sleep(w.delay); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.over {
+		return r.b.ended()
+	}
+	_, o := l.measure()
+	if o.Count != w.count {
+		w.count, w.since, w.awaited = o.Count, time.Now(), false
+	}
+	w.awaited = w.awaited || l.isAwaited()
+	stalled := time.Since(w.since) >= stallTime
+	if stalled && w.awaited || r.s.leaving.Load() != 0 {
+		l.state().granted = l.describe().Stretch(o)
+	}
+	if stalled {
+		w.reported = true
+		l.report("it waits, because the object's outbox is full and no message leaves; see with "+
+			"inspect what holds them up", false)
+	}
+	return nil
+}
+
+// sleep waits for d, or until the shard applies a batch. It fails if the event can no longer write.
+func (l limiting) sleep(d time.Duration) error {
+	r := l.r
+	r.s.mu.Lock()
+	why, applied := r.s.t.Broken(&r.Event), r.s.awaitSpace()
+	r.s.mu.Unlock()
+	if why == 0 {
+		_ = new(spaceWait).wait(nil, d, applied)
+	}
+	return r.b.standing(r)
+}
+
+// isAwaited reports whether a message or another object's call is in the mailbox.
+func (l limiting) isAwaited() (yes bool) {
+	l.r.s.mu.Lock()
+	defer l.r.s.mu.Unlock()
+	l.r.a.EachQueued(func(ev *tenure.Event) {
+		other := ev.Data.(*run)
+		m, isMessage := other.kind.(*messageEvent)
+		if own, ok := l.r.kind.(*messageEvent); ok && isMessage && m.env.From == own.env.From &&
+			m.env.Seq == own.env.Seq {
+			return // the running message is delivered again
+		}
+		yes = yes || isMessage || len(other.call.Chain) > 0
+	})
+	return yes
+}
