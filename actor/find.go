@@ -1,7 +1,9 @@
 package actor
 
 import (
+	"cmp"
 	"context"
+	"iter"
 
 	"github.com/ringfence/ringfence/actor/internal/seam/core"
 )
@@ -26,7 +28,7 @@ type Found struct {
 }
 
 // Find returns the entries that q selects. No object wakes. If there are fewer than the limit,
-// there are no more.
+// there are no more. [FindAll] reads all pages.
 //
 // Find waits outside, like a call: the event's writes are made durable first, and in an
 // [Interleaved] class other events run meanwhile. It sees these writes, and all that were
@@ -38,4 +40,37 @@ func (s *State) Find(ctx context.Context, q Query) ([]Found, error) {
 		return r.Find(ctx, q)
 	}
 	return nil, inEvent(CodeBadArgument, "Find: this host does not support it")
+}
+
+// Finder reads indexes. An object's *State implements it, and so do a *client.Client and an
+// *actortest.Object.
+type Finder interface {
+	Find(context.Context, Query) ([]Found, error)
+}
+
+// FindAll iterates over all entries that q selects. It reads a page of q.Limit entries when the
+// loop needs it. If that fails, the error is the last item: set q.After to the last Cursor to go on.
+//
+// In an object, each page makes the event's writes durable, as [State.Find] does. So a method that
+// writes or sends in the loop repeats that if it is retried, unless it stores the cursor too.
+func FindAll(ctx context.Context, from Finder, q Query) iter.Seq2[Found, error] {
+	q.Limit = cmp.Or(q.Limit, 100)
+	return func(yield func(Found, error) bool) {
+		for next := q; ; {
+			page, err := from.Find(ctx, next)
+			if err != nil {
+				yield(Found{}, err)
+				return
+			}
+			for _, f := range page {
+				if !yield(f, nil) {
+					return
+				}
+				next.After = f.Cursor
+			}
+			if len(page) < q.Limit {
+				return
+			}
+		}
+	}
 }

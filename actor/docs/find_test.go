@@ -26,30 +26,20 @@ func (t *Ticket) Close(ctx context.Context) error {
 	return t.s.Storage().SetIndex(ctx, "due", nil, nil)
 }
 
-// Finder is a *client.Client, or the *actor.State of an object.
-type Finder interface {
-	Find(context.Context, actor.Query) ([]actor.Found, error)
-}
-
 // overdue returns the titles of the tickets that are due, the oldest first.
-func overdue(ctx context.Context, c Finder) (titles []string, _ error) {
-	q := actor.Query{Class: "Ticket", Index: "due", To: time.Now(), Limit: 100}
-	for {
-		page, err := c.Find(ctx, q)
+func overdue(ctx context.Context, from actor.Finder) (titles []string, _ error) {
+	q := actor.Query{Class: "Ticket", Index: "due", To: time.Now()}
+	for f, err := range actor.FindAll(ctx, from, q) {
 		if err != nil {
 			return nil, err
 		}
-		for _, f := range page {
-			var title string
-			if err := f.Decode(&title); err != nil {
-				return nil, err
-			}
-			titles, q.After = append(titles, title), f.Cursor
+		var title string
+		if err := f.Decode(&title); err != nil {
+			return nil, err
 		}
-		if len(page) < q.Limit {
-			return titles, nil
-		}
+		titles = append(titles, title)
 	}
+	return titles, nil
 }
 
 func TestOverdueTickets(t *testing.T) {
