@@ -10,6 +10,12 @@ type Objects interface {
 
 var _ Objects = (*State)(nil)
 
+// Steps calls objects in steps of a flow. A *flow.Flow implements it. The stubs that
+// `ringfence gen` writes take one, so that a program without flows does not link that package.
+type Steps interface {
+	Call(name string, to ID, method string, arg, reply any) error
+}
+
 // PendingOf is a call that was started and returns an R. Start makes one.
 type PendingOf[R any] struct{ p *Pending }
 

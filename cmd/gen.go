@@ -16,6 +16,8 @@ func (a *app) genCommand() *cobra.Command {
 		Long: `Write typed stubs for the classes of a Go package. For class Counter, the stub has the type
 CounterRef, a reference with the callable methods of the class, each also as StartNAME, which does
 not wait for the reply. NewCounterRef makes a CounterRef from a client or an object's state.
+CounterSender, CounterScheduler and CounterSteps have the same methods as messages, as schedules and
+as steps of a flow.
 
 Without --type and --class, the command writes one file, such as counter_ref.go, for each class that
 the package defines with actor.Define. It prints the names of the files that it has changed. The

@@ -47,3 +47,87 @@ func (r CounterRef) Increment(ctx context.Context, by int64, opts ...actor.CallO
 func (r CounterRef) StartIncrement(ctx context.Context, by int64, opts ...actor.CallOption) actor.PendingOf[int64] {
 	return actor.Start[int64](ctx, r.Ref, "Increment", by, opts...)
 }
+
+// CounterSender sends messages to an object of class Counter: see actor.State.Send.
+type CounterSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewCounterSender returns a sender of messages to the object Counter/key.
+func NewCounterSender(from *actor.State, key string) CounterSender {
+	return CounterSender{from, actor.ID{Class: "Counter", Key: key}}
+}
+
+// Echo stores a message that runs the method Echo.
+func (r CounterSender) Echo(ctx context.Context, data []byte, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Echo", data, opts...)
+}
+
+// Get stores a message that runs the method Get.
+func (r CounterSender) Get(ctx context.Context, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Get", nil, opts...)
+}
+
+// Increment stores a message that runs the method Increment.
+func (r CounterSender) Increment(ctx context.Context, by int64, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Increment", by, opts...)
+}
+
+// CounterSteps calls an object of class Counter in steps of a flow: see flow.Flow.Call.
+type CounterSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewCounterSteps returns the steps that call the object Counter/key. from is a *flow.Flow.
+func NewCounterSteps(from actor.Steps, key string) CounterSteps {
+	return CounterSteps{from, actor.ID{Class: "Counter", Key: key}}
+}
+
+// Echo runs the method Echo as a step, and stores its result in reply unless that is nil.
+func (r CounterSteps) Echo(step string, data []byte, reply *[]byte) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Echo", data, nil)
+	}
+	return r.from.Call(step, r.to, "Echo", data, reply)
+}
+
+// Get runs the method Get as a step, and stores its result in reply unless that is nil.
+func (r CounterSteps) Get(step string, reply *int64) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Get", nil, nil)
+	}
+	return r.from.Call(step, r.to, "Get", nil, reply)
+}
+
+// Increment runs the method Increment as a step, and stores its result in reply unless that is nil.
+func (r CounterSteps) Increment(step string, by int64, reply *int64) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Increment", by, nil)
+	}
+	return r.from.Call(step, r.to, "Increment", by, reply)
+}
+
+// CounterScheduler lets an object of class Counter schedule its own methods: see actor.State.Schedule.
+type CounterScheduler struct{ self *actor.State }
+
+// NewCounterScheduler returns the scheduler of the object whose state is self.
+func NewCounterScheduler(self *actor.State) CounterScheduler {
+	return CounterScheduler{self}
+}
+
+// Echo sets a schedule that runs the method Echo.
+func (r CounterScheduler) Echo(ctx context.Context, schedule string, when actor.When, data []byte) error {
+	return r.self.Schedule(ctx, schedule, when, "Echo", data)
+}
+
+// Get sets a schedule that runs the method Get.
+func (r CounterScheduler) Get(ctx context.Context, schedule string, when actor.When) error {
+	return r.self.Schedule(ctx, schedule, when, "Get", nil)
+}
+
+// Increment sets a schedule that runs the method Increment.
+func (r CounterScheduler) Increment(ctx context.Context, schedule string, when actor.When, by int64) error {
+	return r.self.Schedule(ctx, schedule, when, "Increment", by)
+}

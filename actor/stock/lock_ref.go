@@ -61,3 +61,105 @@ func (ref LockRef) Release(ctx context.Context, r LockRequest, opts ...actor.Cal
 func (ref LockRef) StartRelease(ctx context.Context, r LockRequest, opts ...actor.CallOption) actor.PendingOf[bool] {
 	return actor.Start[bool](ctx, ref.Ref, "Release", r, opts...)
 }
+
+// LockSender sends messages to an object of class Lock: see actor.State.Send.
+type LockSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewLockSender returns a sender of messages to the object Lock/key.
+func NewLockSender(from *actor.State, key string) LockSender {
+	return LockSender{from, actor.ID{Class: "Lock", Key: key}}
+}
+
+// Acquire stores a message that runs the method Acquire.
+func (r_ LockSender) Acquire(ctx context.Context, r LockRequest, opts ...actor.SendOption) error {
+	return r_.from.Send(ctx, r_.to, "Acquire", r, opts...)
+}
+
+// Check stores a message that runs the method Check.
+func (r LockSender) Check(ctx context.Context, token uint64, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Check", token, opts...)
+}
+
+// Get stores a message that runs the method Get.
+func (r LockSender) Get(ctx context.Context, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Get", nil, opts...)
+}
+
+// Release stores a message that runs the method Release.
+func (r_ LockSender) Release(ctx context.Context, r LockRequest, opts ...actor.SendOption) error {
+	return r_.from.Send(ctx, r_.to, "Release", r, opts...)
+}
+
+// LockSteps calls an object of class Lock in steps of a flow: see flow.Flow.Call.
+type LockSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewLockSteps returns the steps that call the object Lock/key. from is a *flow.Flow.
+func NewLockSteps(from actor.Steps, key string) LockSteps {
+	return LockSteps{from, actor.ID{Class: "Lock", Key: key}}
+}
+
+// Acquire runs the method Acquire as a step, and stores its result in reply unless that is nil.
+func (r_ LockSteps) Acquire(step string, r LockRequest, reply *LockGrant) error {
+	if reply == nil {
+		return r_.from.Call(step, r_.to, "Acquire", r, nil)
+	}
+	return r_.from.Call(step, r_.to, "Acquire", r, reply)
+}
+
+// Check runs the method Check as a step, and stores its result in reply unless that is nil.
+func (r LockSteps) Check(step string, token uint64, reply *bool) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Check", token, nil)
+	}
+	return r.from.Call(step, r.to, "Check", token, reply)
+}
+
+// Get runs the method Get as a step, and stores its result in reply unless that is nil.
+func (r LockSteps) Get(step string, reply *LockGrant) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Get", nil, nil)
+	}
+	return r.from.Call(step, r.to, "Get", nil, reply)
+}
+
+// Release runs the method Release as a step, and stores its result in reply unless that is nil.
+func (r_ LockSteps) Release(step string, r LockRequest, reply *bool) error {
+	if reply == nil {
+		return r_.from.Call(step, r_.to, "Release", r, nil)
+	}
+	return r_.from.Call(step, r_.to, "Release", r, reply)
+}
+
+// LockScheduler lets an object of class Lock schedule its own methods: see actor.State.Schedule.
+type LockScheduler struct{ self *actor.State }
+
+// NewLockScheduler returns the scheduler of the object whose state is self.
+func NewLockScheduler(self *actor.State) LockScheduler {
+	return LockScheduler{self}
+}
+
+// Acquire sets a schedule that runs the method Acquire.
+func (r_ LockScheduler) Acquire(ctx context.Context, schedule string, when actor.When, r LockRequest) error {
+	return r_.self.Schedule(ctx, schedule, when, "Acquire", r)
+}
+
+// Check sets a schedule that runs the method Check.
+func (r LockScheduler) Check(ctx context.Context, schedule string, when actor.When, token uint64) error {
+	return r.self.Schedule(ctx, schedule, when, "Check", token)
+}
+
+// Get sets a schedule that runs the method Get.
+func (r LockScheduler) Get(ctx context.Context, schedule string, when actor.When) error {
+	return r.self.Schedule(ctx, schedule, when, "Get", nil)
+}
+
+// Release sets a schedule that runs the method Release.
+func (r_ LockScheduler) Release(ctx context.Context, schedule string, when actor.When, r LockRequest) error {
+	return r_.self.Schedule(ctx, schedule, when, "Release", r)
+}

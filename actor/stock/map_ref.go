@@ -56,3 +56,105 @@ func (r MapRef) Put(ctx context.Context, entries map[string]any, opts ...actor.C
 func (r MapRef) StartPut(ctx context.Context, entries map[string]any, opts ...actor.CallOption) actor.PendingOf[int] {
 	return actor.Start[int](ctx, r.Ref, "Put", entries, opts...)
 }
+
+// MapSender sends messages to an object of class Map: see actor.State.Send.
+type MapSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewMapSender returns a sender of messages to the object Map/key.
+func NewMapSender(from *actor.State, key string) MapSender {
+	return MapSender{from, actor.ID{Class: "Map", Key: key}}
+}
+
+// Delete stores a message that runs the method Delete.
+func (r MapSender) Delete(ctx context.Context, keys []string, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Delete", keys, opts...)
+}
+
+// Get stores a message that runs the method Get.
+func (r MapSender) Get(ctx context.Context, keys []string, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Get", keys, opts...)
+}
+
+// List stores a message that runs the method List.
+func (r_ MapSender) List(ctx context.Context, r ListRequest, opts ...actor.SendOption) error {
+	return r_.from.Send(ctx, r_.to, "List", r, opts...)
+}
+
+// Put stores a message that runs the method Put.
+func (r MapSender) Put(ctx context.Context, entries map[string]any, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Put", entries, opts...)
+}
+
+// MapSteps calls an object of class Map in steps of a flow: see flow.Flow.Call.
+type MapSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewMapSteps returns the steps that call the object Map/key. from is a *flow.Flow.
+func NewMapSteps(from actor.Steps, key string) MapSteps {
+	return MapSteps{from, actor.ID{Class: "Map", Key: key}}
+}
+
+// Delete runs the method Delete as a step, and stores its result in reply unless that is nil.
+func (r MapSteps) Delete(step string, keys []string, reply *int) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Delete", keys, nil)
+	}
+	return r.from.Call(step, r.to, "Delete", keys, reply)
+}
+
+// Get runs the method Get as a step, and stores its result in reply unless that is nil.
+func (r MapSteps) Get(step string, keys []string, reply *map[string]any) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Get", keys, nil)
+	}
+	return r.from.Call(step, r.to, "Get", keys, reply)
+}
+
+// List runs the method List as a step, and stores its result in reply unless that is nil.
+func (r_ MapSteps) List(step string, r ListRequest, reply **ListReply) error {
+	if reply == nil {
+		return r_.from.Call(step, r_.to, "List", r, nil)
+	}
+	return r_.from.Call(step, r_.to, "List", r, reply)
+}
+
+// Put runs the method Put as a step, and stores its result in reply unless that is nil.
+func (r MapSteps) Put(step string, entries map[string]any, reply *int) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Put", entries, nil)
+	}
+	return r.from.Call(step, r.to, "Put", entries, reply)
+}
+
+// MapScheduler lets an object of class Map schedule its own methods: see actor.State.Schedule.
+type MapScheduler struct{ self *actor.State }
+
+// NewMapScheduler returns the scheduler of the object whose state is self.
+func NewMapScheduler(self *actor.State) MapScheduler {
+	return MapScheduler{self}
+}
+
+// Delete sets a schedule that runs the method Delete.
+func (r MapScheduler) Delete(ctx context.Context, schedule string, when actor.When, keys []string) error {
+	return r.self.Schedule(ctx, schedule, when, "Delete", keys)
+}
+
+// Get sets a schedule that runs the method Get.
+func (r MapScheduler) Get(ctx context.Context, schedule string, when actor.When, keys []string) error {
+	return r.self.Schedule(ctx, schedule, when, "Get", keys)
+}
+
+// List sets a schedule that runs the method List.
+func (r_ MapScheduler) List(ctx context.Context, schedule string, when actor.When, r ListRequest) error {
+	return r_.self.Schedule(ctx, schedule, when, "List", r)
+}
+
+// Put sets a schedule that runs the method Put.
+func (r MapScheduler) Put(ctx context.Context, schedule string, when actor.When, entries map[string]any) error {
+	return r.self.Schedule(ctx, schedule, when, "Put", entries)
+}

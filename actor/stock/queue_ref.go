@@ -68,3 +68,123 @@ func (r QueueRef) Push(ctx context.Context, message any, opts ...actor.CallOptio
 func (r QueueRef) StartPush(ctx context.Context, message any, opts ...actor.CallOption) actor.PendingOf[uint64] {
 	return actor.Start[uint64](ctx, r.Ref, "Push", message, opts...)
 }
+
+// QueueSender sends messages to an object of class Queue: see actor.State.Send.
+type QueueSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewQueueSender returns a sender of messages to the object Queue/key.
+func NewQueueSender(from *actor.State, key string) QueueSender {
+	return QueueSender{from, actor.ID{Class: "Queue", Key: key}}
+}
+
+// Ack stores a message that runs the method Ack.
+func (r_ QueueSender) Ack(ctx context.Context, r QueueReceipt, opts ...actor.SendOption) error {
+	return r_.from.Send(ctx, r_.to, "Ack", r, opts...)
+}
+
+// Len stores a message that runs the method Len.
+func (r QueueSender) Len(ctx context.Context, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Len", nil, opts...)
+}
+
+// Nack stores a message that runs the method Nack.
+func (r_ QueueSender) Nack(ctx context.Context, r QueueReceipt, opts ...actor.SendOption) error {
+	return r_.from.Send(ctx, r_.to, "Nack", r, opts...)
+}
+
+// Pop stores a message that runs the method Pop.
+func (r_ QueueSender) Pop(ctx context.Context, r PopRequest, opts ...actor.SendOption) error {
+	return r_.from.Send(ctx, r_.to, "Pop", r, opts...)
+}
+
+// Push stores a message that runs the method Push.
+func (r QueueSender) Push(ctx context.Context, message any, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Push", message, opts...)
+}
+
+// QueueSteps calls an object of class Queue in steps of a flow: see flow.Flow.Call.
+type QueueSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewQueueSteps returns the steps that call the object Queue/key. from is a *flow.Flow.
+func NewQueueSteps(from actor.Steps, key string) QueueSteps {
+	return QueueSteps{from, actor.ID{Class: "Queue", Key: key}}
+}
+
+// Ack runs the method Ack as a step, and stores its result in reply unless that is nil.
+func (r_ QueueSteps) Ack(step string, r QueueReceipt, reply *bool) error {
+	if reply == nil {
+		return r_.from.Call(step, r_.to, "Ack", r, nil)
+	}
+	return r_.from.Call(step, r_.to, "Ack", r, reply)
+}
+
+// Len runs the method Len as a step, and stores its result in reply unless that is nil.
+func (r QueueSteps) Len(step string, reply *QueueLen) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Len", nil, nil)
+	}
+	return r.from.Call(step, r.to, "Len", nil, reply)
+}
+
+// Nack runs the method Nack as a step, and stores its result in reply unless that is nil.
+func (r_ QueueSteps) Nack(step string, r QueueReceipt, reply *bool) error {
+	if reply == nil {
+		return r_.from.Call(step, r_.to, "Nack", r, nil)
+	}
+	return r_.from.Call(step, r_.to, "Nack", r, reply)
+}
+
+// Pop runs the method Pop as a step, and stores its result in reply unless that is nil.
+func (r_ QueueSteps) Pop(step string, r PopRequest, reply *[]QueueMessage) error {
+	if reply == nil {
+		return r_.from.Call(step, r_.to, "Pop", r, nil)
+	}
+	return r_.from.Call(step, r_.to, "Pop", r, reply)
+}
+
+// Push runs the method Push as a step, and stores its result in reply unless that is nil.
+func (r QueueSteps) Push(step string, message any, reply *uint64) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Push", message, nil)
+	}
+	return r.from.Call(step, r.to, "Push", message, reply)
+}
+
+// QueueScheduler lets an object of class Queue schedule its own methods: see actor.State.Schedule.
+type QueueScheduler struct{ self *actor.State }
+
+// NewQueueScheduler returns the scheduler of the object whose state is self.
+func NewQueueScheduler(self *actor.State) QueueScheduler {
+	return QueueScheduler{self}
+}
+
+// Ack sets a schedule that runs the method Ack.
+func (r_ QueueScheduler) Ack(ctx context.Context, schedule string, when actor.When, r QueueReceipt) error {
+	return r_.self.Schedule(ctx, schedule, when, "Ack", r)
+}
+
+// Len sets a schedule that runs the method Len.
+func (r QueueScheduler) Len(ctx context.Context, schedule string, when actor.When) error {
+	return r.self.Schedule(ctx, schedule, when, "Len", nil)
+}
+
+// Nack sets a schedule that runs the method Nack.
+func (r_ QueueScheduler) Nack(ctx context.Context, schedule string, when actor.When, r QueueReceipt) error {
+	return r_.self.Schedule(ctx, schedule, when, "Nack", r)
+}
+
+// Pop sets a schedule that runs the method Pop.
+func (r_ QueueScheduler) Pop(ctx context.Context, schedule string, when actor.When, r PopRequest) error {
+	return r_.self.Schedule(ctx, schedule, when, "Pop", r)
+}
+
+// Push sets a schedule that runs the method Push.
+func (r QueueScheduler) Push(ctx context.Context, schedule string, when actor.When, message any) error {
+	return r.self.Schedule(ctx, schedule, when, "Push", message)
+}

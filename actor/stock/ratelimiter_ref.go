@@ -26,3 +26,51 @@ func (r RateLimiterRef) Take(ctx context.Context, q TakeRequest, opts ...actor.C
 func (r RateLimiterRef) StartTake(ctx context.Context, q TakeRequest, opts ...actor.CallOption) actor.PendingOf[TakeReply] {
 	return actor.Start[TakeReply](ctx, r.Ref, "Take", q, opts...)
 }
+
+// RateLimiterSender sends messages to an object of class RateLimiter: see actor.State.Send.
+type RateLimiterSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewRateLimiterSender returns a sender of messages to the object RateLimiter/key.
+func NewRateLimiterSender(from *actor.State, key string) RateLimiterSender {
+	return RateLimiterSender{from, actor.ID{Class: "RateLimiter", Key: key}}
+}
+
+// Take stores a message that runs the method Take.
+func (r RateLimiterSender) Take(ctx context.Context, q TakeRequest, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Take", q, opts...)
+}
+
+// RateLimiterSteps calls an object of class RateLimiter in steps of a flow: see flow.Flow.Call.
+type RateLimiterSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewRateLimiterSteps returns the steps that call the object RateLimiter/key. from is a *flow.Flow.
+func NewRateLimiterSteps(from actor.Steps, key string) RateLimiterSteps {
+	return RateLimiterSteps{from, actor.ID{Class: "RateLimiter", Key: key}}
+}
+
+// Take runs the method Take as a step, and stores its result in reply unless that is nil.
+func (r RateLimiterSteps) Take(step string, q TakeRequest, reply *TakeReply) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Take", q, nil)
+	}
+	return r.from.Call(step, r.to, "Take", q, reply)
+}
+
+// RateLimiterScheduler lets an object of class RateLimiter schedule its own methods: see actor.State.Schedule.
+type RateLimiterScheduler struct{ self *actor.State }
+
+// NewRateLimiterScheduler returns the scheduler of the object whose state is self.
+func NewRateLimiterScheduler(self *actor.State) RateLimiterScheduler {
+	return RateLimiterScheduler{self}
+}
+
+// Take sets a schedule that runs the method Take.
+func (r RateLimiterScheduler) Take(ctx context.Context, schedule string, when actor.When, q TakeRequest) error {
+	return r.self.Schedule(ctx, schedule, when, "Take", q)
+}

@@ -6,9 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"os"
 	"path/filepath"
 	"slices"
@@ -197,30 +194,6 @@ func (p *pkg) checkNames(f *file, files []*file) error {
 		}
 	}
 	return nil
-}
-
-// declared returns the top-level names of a source file, or none if it cannot be parsed.
-func declared(src []byte) []string {
-	f, _ := parser.ParseFile(token.NewFileSet(), "", src, parser.SkipObjectResolution)
-	if f == nil {
-		return nil
-	}
-	var names []string
-	for _, d := range f.Decls {
-		switch d := d.(type) {
-		case *ast.FuncDecl:
-			if d.Recv == nil {
-				names = append(names, d.Name.Name)
-			}
-		case *ast.GenDecl:
-			for _, s := range d.Specs {
-				if s, ok := s.(*ast.TypeSpec); ok {
-					names = append(names, s.Name.Name)
-				}
-			}
-		}
-	}
-	return names
 }
 
 // write replaces the file atomically, unless it is up to date.

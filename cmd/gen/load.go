@@ -33,6 +33,7 @@ type pkg struct {
 	files []*ast.File
 	// declared names of earlier stubs, by file name; stubs are not in files
 	stubs map[string][]string
+	taken map[string]bool // see findTaken
 	types *types.Package
 	info  types.Info
 	errs  []error              // errors of the type checker
@@ -71,7 +72,10 @@ func load(ctx context.Context, list lister, dir string) (*pkg, error) {
 	if err := p.parse(slices.Concat(found[0].GoFiles, found[0].CgoFiles)); err != nil {
 		return nil, err
 	}
-	return p, p.check(ctx, list, found[0].ImportPath)
+	if err := p.check(ctx, list, found[0].ImportPath); err != nil {
+		return nil, err
+	}
+	return p, p.findTaken()
 }
 
 // parse parses the package's files, except the stubs.

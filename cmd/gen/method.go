@@ -19,6 +19,14 @@ type method struct {
 	result types.Type // nil if it returns none
 }
 
+// nameArgument returns the name that stubs prefer for the argument.
+func (m method) nameArgument() string {
+	if m.param == "" || m.param == "_" {
+		return "arg"
+	}
+	return m.param
+}
+
 // callable returns the callable methods of c, sorted by name. The rules and error texts are those
 // of actor.Define, which sees the same types by reflection; a test compares both. It also refuses
 // what Define accepts but no stub can express.

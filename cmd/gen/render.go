@@ -90,8 +90,12 @@ func New%[1]s(from %[3]s.Objects, key string) %[1]s {
 }
 `, stub, c.name, actor)
 	for _, m := range c.methods {
-		w.method(stub, m)
+		// A program may have given a flow's reference a TryStart before flows had one.
+		if c.flow == nil || !w.pkg.taken[stub+"."+m.name] {
+			w.method(stub, m)
+		}
 	}
+	w.writeSenders(c)
 }
 
 func (w *writer) method(stub string, m method) {
@@ -107,11 +111,7 @@ func (w *writer) method(stub string, m method) {
 	ctx, opts := unused("ctx", taken), unused("opts", taken)
 	params, value := fmt.Sprintf("%s %s.Context", ctx, context), "nil"
 	if m.arg != nil {
-		value = m.param
-		if value == "" || value == "_" {
-			value = "arg"
-		}
-		value = unused(value, taken)
+		value = unused(m.nameArgument(), taken)
 		params += fmt.Sprintf(", %s %s", value, arg)
 	}
 	params += fmt.Sprintf(", %s ...%s.CallOption", opts, actor)

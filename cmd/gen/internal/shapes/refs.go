@@ -142,6 +142,246 @@ func (r GoodRef) StartUnnamed(ctx context.Context, arg Number, opts ...actor.Cal
 	return actor.Start[Number](ctx, r.Ref, "Unnamed", arg, opts...)
 }
 
+// GoodSender sends messages to an object of class Good: see actor.State.Send.
+type GoodSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewGoodSender returns a sender of messages to the object Good/key.
+func NewGoodSender(from *actor.State, key string) GoodSender {
+	return GoodSender{from, actor.ID{Class: "Good", Key: key}}
+}
+
+// AlsoPromoted stores a message that runs the method AlsoPromoted.
+func (r GoodSender) AlsoPromoted(ctx context.Context, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "AlsoPromoted", nil, opts...)
+}
+
+// Any stores a message that runs the method Any.
+func (r GoodSender) Any(ctx context.Context, any any, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Any", any, opts...)
+}
+
+// Arg stores a message that runs the method Arg.
+func (r GoodSender) Arg(ctx context.Context, s string, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Arg", s, opts...)
+}
+
+// Both stores a message that runs the method Both.
+func (r GoodSender) Both(ctx context.Context, item Item, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Both", item, opts...)
+}
+
+// Many stores a message that runs the method Many.
+func (r_ GoodSender) Many(ctx context.Context, r map[string][]*Item, opts ...actor.SendOption) error {
+	return r_.from.Send(ctx, r_.to, "Many", r, opts...)
+}
+
+// None stores a message that runs the method None.
+func (r GoodSender) None(ctx context.Context, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "None", nil, opts...)
+}
+
+// Opts stores a message that runs the method Opts.
+func (r GoodSender) Opts(ctx context.Context, opts_ [2]bool, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Opts", opts_, opts...)
+}
+
+// Pointer stores a message that runs the method Pointer.
+func (r GoodSender) Pointer(ctx context.Context, ctx_ *Item, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Pointer", ctx_, opts...)
+}
+
+// Promoted stores a message that runs the method Promoted.
+func (r GoodSender) Promoted(ctx context.Context, actor []byte, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Promoted", actor, opts...)
+}
+
+// Result stores a message that runs the method Result.
+func (r GoodSender) Result(ctx context.Context, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Result", nil, opts...)
+}
+
+// Shadow stores a message that runs the method Shadow.
+func (r GoodSender) Shadow(ctx context.Context, time time.Time, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Shadow", time, opts...)
+}
+
+// Unnamed stores a message that runs the method Unnamed.
+func (r GoodSender) Unnamed(ctx context.Context, arg Number, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Unnamed", arg, opts...)
+}
+
+// GoodSteps calls an object of class Good in steps of a flow: see flow.Flow.Call.
+type GoodSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewGoodSteps returns the steps that call the object Good/key. from is a *flow.Flow.
+func NewGoodSteps(from actor.Steps, key string) GoodSteps {
+	return GoodSteps{from, actor.ID{Class: "Good", Key: key}}
+}
+
+// AlsoPromoted runs the method AlsoPromoted as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) AlsoPromoted(step string, reply *map[string]time.Month) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "AlsoPromoted", nil, nil)
+	}
+	return r.from.Call(step, r.to, "AlsoPromoted", nil, reply)
+}
+
+// Any runs the method Any as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) Any(step string, any any, reply *any) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Any", any, nil)
+	}
+	return r.from.Call(step, r.to, "Any", any, reply)
+}
+
+// Arg runs the method Arg as a step.
+func (r GoodSteps) Arg(step string, s string) error {
+	return r.from.Call(step, r.to, "Arg", s, nil)
+}
+
+// Both runs the method Both as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) Both(step string, item Item, reply *Item) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Both", item, nil)
+	}
+	return r.from.Call(step, r.to, "Both", item, reply)
+}
+
+// Many runs the method Many as a step, and stores its result in reply unless that is nil.
+func (r_ GoodSteps) Many(step string, r map[string][]*Item, reply *Texts) error {
+	if reply == nil {
+		return r_.from.Call(step, r_.to, "Many", r, nil)
+	}
+	return r_.from.Call(step, r_.to, "Many", r, reply)
+}
+
+// None runs the method None as a step.
+func (r GoodSteps) None(step string) error {
+	return r.from.Call(step, r.to, "None", nil, nil)
+}
+
+// Opts runs the method Opts as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) Opts(step string, opts [2]bool, reply *struct{ A int }) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Opts", opts, nil)
+	}
+	return r.from.Call(step, r.to, "Opts", opts, reply)
+}
+
+// Pointer runs the method Pointer as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) Pointer(step string, ctx *Item, reply **Item) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Pointer", ctx, nil)
+	}
+	return r.from.Call(step, r.to, "Pointer", ctx, reply)
+}
+
+// Promoted runs the method Promoted as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) Promoted(step string, actor []byte, reply *[]byte) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Promoted", actor, nil)
+	}
+	return r.from.Call(step, r.to, "Promoted", actor, reply)
+}
+
+// Result runs the method Result as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) Result(step string, reply *int) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Result", nil, nil)
+	}
+	return r.from.Call(step, r.to, "Result", nil, reply)
+}
+
+// Shadow runs the method Shadow as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) Shadow(step string, time time.Time, reply *time.Time) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Shadow", time, nil)
+	}
+	return r.from.Call(step, r.to, "Shadow", time, reply)
+}
+
+// Unnamed runs the method Unnamed as a step, and stores its result in reply unless that is nil.
+func (r GoodSteps) Unnamed(step string, arg Number, reply *Number) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Unnamed", arg, nil)
+	}
+	return r.from.Call(step, r.to, "Unnamed", arg, reply)
+}
+
+// GoodScheduler lets an object of class Good schedule its own methods: see actor.State.Schedule.
+type GoodScheduler struct{ self *actor.State }
+
+// NewGoodScheduler returns the scheduler of the object whose state is self.
+func NewGoodScheduler(self *actor.State) GoodScheduler {
+	return GoodScheduler{self}
+}
+
+// AlsoPromoted sets a schedule that runs the method AlsoPromoted.
+func (r GoodScheduler) AlsoPromoted(ctx context.Context, schedule string, when actor.When) error {
+	return r.self.Schedule(ctx, schedule, when, "AlsoPromoted", nil)
+}
+
+// Any sets a schedule that runs the method Any.
+func (r GoodScheduler) Any(ctx context.Context, schedule string, when actor.When, any any) error {
+	return r.self.Schedule(ctx, schedule, when, "Any", any)
+}
+
+// Arg sets a schedule that runs the method Arg.
+func (r GoodScheduler) Arg(ctx context.Context, schedule string, when actor.When, s string) error {
+	return r.self.Schedule(ctx, schedule, when, "Arg", s)
+}
+
+// Both sets a schedule that runs the method Both.
+func (r GoodScheduler) Both(ctx context.Context, schedule string, when actor.When, item Item) error {
+	return r.self.Schedule(ctx, schedule, when, "Both", item)
+}
+
+// Many sets a schedule that runs the method Many.
+func (r_ GoodScheduler) Many(ctx context.Context, schedule string, when actor.When, r map[string][]*Item) error {
+	return r_.self.Schedule(ctx, schedule, when, "Many", r)
+}
+
+// None sets a schedule that runs the method None.
+func (r GoodScheduler) None(ctx context.Context, schedule string, when actor.When) error {
+	return r.self.Schedule(ctx, schedule, when, "None", nil)
+}
+
+// Opts sets a schedule that runs the method Opts.
+func (r GoodScheduler) Opts(ctx context.Context, schedule string, when actor.When, opts [2]bool) error {
+	return r.self.Schedule(ctx, schedule, when, "Opts", opts)
+}
+
+// Pointer sets a schedule that runs the method Pointer.
+func (r GoodScheduler) Pointer(ctx context.Context, schedule string, when actor.When, ctx_ *Item) error {
+	return r.self.Schedule(ctx, schedule, when, "Pointer", ctx_)
+}
+
+// Promoted sets a schedule that runs the method Promoted.
+func (r GoodScheduler) Promoted(ctx context.Context, schedule string, when actor.When, actor []byte) error {
+	return r.self.Schedule(ctx, schedule, when, "Promoted", actor)
+}
+
+// Result sets a schedule that runs the method Result.
+func (r GoodScheduler) Result(ctx context.Context, schedule string, when actor.When) error {
+	return r.self.Schedule(ctx, schedule, when, "Result", nil)
+}
+
+// Shadow sets a schedule that runs the method Shadow.
+func (r GoodScheduler) Shadow(ctx context.Context, schedule string, when actor.When, time time.Time) error {
+	return r.self.Schedule(ctx, schedule, when, "Shadow", time)
+}
+
+// Unnamed sets a schedule that runs the method Unnamed.
+func (r GoodScheduler) Unnamed(ctx context.Context, schedule string, when actor.When, arg Number) error {
+	return r.self.Schedule(ctx, schedule, when, "Unnamed", arg)
+}
+
 // GreeterRef is a reference to an object of class Greeter, with the methods of the class.
 type GreeterRef struct{ actor.Ref }
 
@@ -159,6 +399,54 @@ func (r GreeterRef) Greet(ctx context.Context, name string, opts ...actor.CallOp
 // StartGreet starts Greet and does not wait. Wait on the result returns the reply.
 func (r GreeterRef) StartGreet(ctx context.Context, name string, opts ...actor.CallOption) actor.PendingOf[string] {
 	return actor.Start[string](ctx, r.Ref, "Greet", name, opts...)
+}
+
+// GreeterSender sends messages to an object of class Greeter: see actor.State.Send.
+type GreeterSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewGreeterSender returns a sender of messages to the object Greeter/key.
+func NewGreeterSender(from *actor.State, key string) GreeterSender {
+	return GreeterSender{from, actor.ID{Class: "Greeter", Key: key}}
+}
+
+// Greet stores a message that runs the method Greet.
+func (r GreeterSender) Greet(ctx context.Context, name string, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Greet", name, opts...)
+}
+
+// GreeterSteps calls an object of class Greeter in steps of a flow: see flow.Flow.Call.
+type GreeterSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewGreeterSteps returns the steps that call the object Greeter/key. from is a *flow.Flow.
+func NewGreeterSteps(from actor.Steps, key string) GreeterSteps {
+	return GreeterSteps{from, actor.ID{Class: "Greeter", Key: key}}
+}
+
+// Greet runs the method Greet as a step, and stores its result in reply unless that is nil.
+func (r GreeterSteps) Greet(step string, name string, reply *string) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Greet", name, nil)
+	}
+	return r.from.Call(step, r.to, "Greet", name, reply)
+}
+
+// GreeterScheduler lets an object of class Greeter schedule its own methods: see actor.State.Schedule.
+type GreeterScheduler struct{ self *actor.State }
+
+// NewGreeterScheduler returns the scheduler of the object whose state is self.
+func NewGreeterScheduler(self *actor.State) GreeterScheduler {
+	return GreeterScheduler{self}
+}
+
+// Greet sets a schedule that runs the method Greet.
+func (r GreeterScheduler) Greet(ctx context.Context, schedule string, when actor.When, name string) error {
+	return r.self.Schedule(ctx, schedule, when, "Greet", name)
 }
 
 // PairRef is a reference to an object of class Pair, with the methods of the class.
@@ -180,6 +468,54 @@ func (r PairRef) StartPair(ctx context.Context, m map[string]time.Duration, opts
 	return actor.Start[[]Pairs[string, time.Duration]](ctx, r.Ref, "Pair", m, opts...)
 }
 
+// PairSender sends messages to an object of class Pair: see actor.State.Send.
+type PairSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewPairSender returns a sender of messages to the object Pair/key.
+func NewPairSender(from *actor.State, key string) PairSender {
+	return PairSender{from, actor.ID{Class: "Pair", Key: key}}
+}
+
+// Pair stores a message that runs the method Pair.
+func (r PairSender) Pair(ctx context.Context, m map[string]time.Duration, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Pair", m, opts...)
+}
+
+// PairSteps calls an object of class Pair in steps of a flow: see flow.Flow.Call.
+type PairSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewPairSteps returns the steps that call the object Pair/key. from is a *flow.Flow.
+func NewPairSteps(from actor.Steps, key string) PairSteps {
+	return PairSteps{from, actor.ID{Class: "Pair", Key: key}}
+}
+
+// Pair runs the method Pair as a step, and stores its result in reply unless that is nil.
+func (r PairSteps) Pair(step string, m map[string]time.Duration, reply *[]Pairs[string, time.Duration]) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Pair", m, nil)
+	}
+	return r.from.Call(step, r.to, "Pair", m, reply)
+}
+
+// PairScheduler lets an object of class Pair schedule its own methods: see actor.State.Schedule.
+type PairScheduler struct{ self *actor.State }
+
+// NewPairScheduler returns the scheduler of the object whose state is self.
+func NewPairScheduler(self *actor.State) PairScheduler {
+	return PairScheduler{self}
+}
+
+// Pair sets a schedule that runs the method Pair.
+func (r PairScheduler) Pair(ctx context.Context, schedule string, when actor.When, m map[string]time.Duration) error {
+	return r.self.Schedule(ctx, schedule, when, "Pair", m)
+}
+
 // IntsRef is a reference to an object of class ints, with the methods of the class.
 type IntsRef struct{ actor.Ref }
 
@@ -197,4 +533,52 @@ func (r IntsRef) Append(ctx context.Context, items []int, opts ...actor.CallOpti
 // StartAppend starts Append and does not wait. Wait on the result returns the reply.
 func (r IntsRef) StartAppend(ctx context.Context, items []int, opts ...actor.CallOption) actor.PendingOf[int] {
 	return actor.Start[int](ctx, r.Ref, "Append", items, opts...)
+}
+
+// IntsSender sends messages to an object of class ints: see actor.State.Send.
+type IntsSender struct {
+	from *actor.State
+	to   actor.ID
+}
+
+// NewIntsSender returns a sender of messages to the object ints/key.
+func NewIntsSender(from *actor.State, key string) IntsSender {
+	return IntsSender{from, actor.ID{Class: "ints", Key: key}}
+}
+
+// Append stores a message that runs the method Append.
+func (r IntsSender) Append(ctx context.Context, items []int, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Append", items, opts...)
+}
+
+// IntsSteps calls an object of class ints in steps of a flow: see flow.Flow.Call.
+type IntsSteps struct {
+	from actor.Steps
+	to   actor.ID
+}
+
+// NewIntsSteps returns the steps that call the object ints/key. from is a *flow.Flow.
+func NewIntsSteps(from actor.Steps, key string) IntsSteps {
+	return IntsSteps{from, actor.ID{Class: "ints", Key: key}}
+}
+
+// Append runs the method Append as a step, and stores its result in reply unless that is nil.
+func (r IntsSteps) Append(step string, items []int, reply *int) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Append", items, nil)
+	}
+	return r.from.Call(step, r.to, "Append", items, reply)
+}
+
+// IntsScheduler lets an object of class ints schedule its own methods: see actor.State.Schedule.
+type IntsScheduler struct{ self *actor.State }
+
+// NewIntsScheduler returns the scheduler of the object whose state is self.
+func NewIntsScheduler(self *actor.State) IntsScheduler {
+	return IntsScheduler{self}
+}
+
+// Append sets a schedule that runs the method Append.
+func (r IntsScheduler) Append(ctx context.Context, schedule string, when actor.When, items []int) error {
+	return r.self.Schedule(ctx, schedule, when, "Append", items)
 }
