@@ -30,6 +30,8 @@ type Failing struct {
 	Method string   // empty if it is not known
 	To     actor.ID // the receiver of a message
 	retry.Failure
+	Code  actor.Code // of a schedule's last error
+	Stuck bool       // no retry cures it
 }
 
 type failingKey struct {
@@ -39,6 +41,7 @@ type failingKey struct {
 
 type failing struct {
 	method string
+	code   actor.Code
 	step   string // of a flow, whose key has no name
 	stuck  bool   // no retry cures it
 	retry.Failure
@@ -111,8 +114,8 @@ func (s *ownedShard) appendFailing(all []Failing, since int64) []Failing {
 			record, _, _ := s.lease.Get(m.Key())
 			stored, _ = post.DecodeMessage(record)
 		}
-		all = append(all, Failing{m.From, KindMessage, m.Number.String(), stored.Method, m.To,
-			m.Failure})
+		all = append(all, Failing{Object: m.From, Kind: KindMessage, Name: m.Number.String(),
+			Method: stored.Method, To: m.To, Failure: m.Failure})
 	}
 	for key, f := range others {
 		switch {
@@ -124,8 +127,7 @@ func (s *ownedShard) appendFailing(all []Failing, since int64) []Failing {
 				Failure: f.Failure})
 		default:
 			all = append(all, Failing{Object: key.id, Kind: key.kind, Name: cmp.Or(key.name,
-				f.step),
-				Method: f.method, Failure: f.Failure})
+				f.step), Method: f.method, Failure: f.Failure, Code: f.code, Stuck: f.stuck})
 		}
 	}
 	return all

@@ -202,7 +202,12 @@ func (e *scheduleEvent) note(run, after *work.Schedule, err *actor.Error) {
 		h.log.Warn("a schedule failed", "effect", "it is retried", "object", id, "schedule",
 			run.Name,
 			"tries", after.Failure.Tries, "error", after.Failure.Error)
+		var code actor.Code
+		if err != nil {
+			code = err.Code
+		}
 		e.s.fails(key, failing{method: run.Method, Failure: after.Failure,
+			code: code, stuck: code == actor.CodeNewerState,
 			still: func(o work.Object) bool {
 				s, _ := o.Schedule(run.Name)
 				return s != nil && s.Nonce == run.Nonce && s.Failure.Tries > 0

@@ -39,10 +39,10 @@ func (a *Admin) checkWork(out *Checkup) {
 
 // sortFailing sums up a list that has the oldest first.
 func sortFailing(all []host.Failing, methodOf func(*host.Failing) string) (out []ops.FailingWork) {
-	place := map[[3]string]int{}
+	place := map[[4]string]int{}
 	for i := range all {
 		f := &all[i]
-		key := [3]string{f.Kind, f.Object.Class, f.Method}
+		key := [4]string{f.Kind, f.Object.Class, f.Method, findReason(f)}
 		if f.Kind == host.KindMessage { // the methods of most are not known without a read
 			key[2] = f.To.Class
 		}
@@ -52,7 +52,8 @@ func sortFailing(all []host.Failing, methodOf func(*host.Failing) string) (out [
 				continue
 			}
 			place[key] = n
-			out = append(out, ops.FailingWork{Kind: key[0], Class: key[1], Sort: key[2]})
+			out = append(out, ops.FailingWork{Kind: key[0], Class: key[1], Sort: key[2],
+				Reason: key[3]})
 		}
 		w := &out[n]
 		if w.Count++; w.Count > workNamed {
@@ -67,6 +68,19 @@ func sortFailing(all []host.Failing, methodOf func(*host.Failing) string) (out [
 		w.Oldest = append(w.Oldest, item)
 	}
 	return out
+}
+
+// findReason returns the Reason of an ops.FailingWork.
+func findReason(f *host.Failing) string {
+	switch {
+	case f.Code == actor.CodeNewerState:
+		return "newer-state"
+	case f.Code == actor.CodeConstructor:
+		return "constructor"
+	case f.Kind == host.KindFlow && f.Stuck:
+		return "stuck"
+	}
+	return ""
 }
 
 // methodOf returns the method of failing work, or "" if it cannot be read.

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,19 +17,29 @@ func (f *Facts) FailingWork() (n int) {
 	return n
 }
 
-// remedies has the advice for each kind of failing work. Other kinds get that of the check.
+// remedies has the advice for failing work, by its reason or else by its kind. Other kinds get that
+// of the check.
 var remedies = map[string]string{
-	"schedule": "fix the method and deploy it, or let the object unschedule it: it is retried " +
-		"until it succeeds or returns an error of actor.Fail",
-	"message": "fix the receiver and deploy it, or give the message up with " +
-		"drop CLASS/KEY --message ID: until then it holds up the sender's later messages to " +
-		"that receiver",
+	"stuck": "deploy code that fits the run, since waiting does not help; a failed step of an " +
+		"Undo is not tried again, so let that Undo answer its error with a step of a new name; " +
+		"delete gives a run up without undoing it",
+	"newer-state": "a newer release has stored the object's state: finish the update, or after " +
+		"a rollback deploy that release again or a later one; until then the work waits",
+	"constructor": "fix the constructor or the upgrade of the state, and deploy it: the " +
+		"schedule is retried until it succeeds",
+
+	"schedule": "fix the method and deploy it, or let the object unschedule it and no longer " +
+		"declare it: it is retried until it succeeds or returns an error of actor.Fail",
+	"message": "fix the receiver or deploy the release that it needs, or give the message up " +
+		"with drop CLASS/KEY --message ID, naming the sender: until then it holds up the " +
+		"sender's later messages to that receiver",
 	"limit": "let the method do its work by pages, each in an event of its own; if messages do " +
 		"not leave, fix their receiver; if the storage is full, raise the StorageLimit",
 	"autostart": "fix the constructor and deploy it: until it succeeds, the object declares no " +
 		"schedules",
-	"flow": "remove the cause of the error, or deploy code that fits the run, and it goes on by " +
-		"itself; delete gives a run up without undoing it",
+	// Nodes of 0.2.0 report stuck runs under this kind too.
+	"flow": "remove the cause of the error: the step is retried, unless Status says that the run " +
+		"is stuck and needs other code; delete gives a run up without undoing it",
 }
 
 // failingSorts bounds the findings about failing work. One more counts the rest.
@@ -56,16 +67,16 @@ func failingWork(f *Facts) (all []ops.Finding) {
 }
 
 func mergeFailing(f *Facts) (sorts []*failingSort) {
-	known := map[[3]string]*failingSort{}
+	known := map[[4]string]*failingSort{}
 	for _, c := range f.Checkups {
 		for _, w := range c.FailingWork {
 			if len(w.Oldest) == 0 {
 				continue
 			}
-			key := [3]string{w.Kind, w.Class, w.Sort}
+			key := [4]string{w.Kind, w.Class, w.Sort, w.Reason}
 			s := known[key]
 			if s == nil {
-				s = &failingSort{FailingWork: ops.FailingWork{Kind: w.Kind}}
+				s = &failingSort{FailingWork: ops.FailingWork{Kind: w.Kind, Reason: w.Reason}}
 				known[key], sorts = s, append(sorts, s)
 			}
 			s.Count, s.Oldest = s.Count+w.Count, append(s.Oldest, w.Oldest...)
@@ -85,7 +96,8 @@ func mergeFailing(f *Facts) (sorts []*failingSort) {
 // finding describes the oldest item in full, and the others by how they differ from it.
 func (s *failingSort) finding() ops.Finding {
 	first := s.Oldest[0]
-	x := ops.Finding{Nodes: s.nodes, Objects: []string{first.Object}, Advice: remedies[s.Kind],
+	x := ops.Finding{Nodes: s.nodes, Objects: []string{first.Object},
+		Advice: cmp.Or(remedies[s.Reason], remedies[s.Kind]),
 		Problem: fmt.Sprintf("%s %s has been failing since %s%s: %s", s.Kind,
 			workName(s.Kind, first), stamp(first.Since), triesOf(first), first.LastError)}
 	var others []string

@@ -95,6 +95,9 @@ type FailingWork struct {
 	Sort   string        `json:"sort,omitempty"`
 	Count  int           `json:"count"`
 	Oldest []FailingItem `json:"oldest"` // some of them
+	// Reason is set if the work needs another remedy than most of its kind: "stuck" for a run,
+	// "newer-state" or "constructor" for a schedule. Nodes of 0.2.0 give none.
+	Reason string `json:"reason,omitempty"`
 }
 
 // FailingItem is one piece of FailingWork.
