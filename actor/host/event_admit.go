@@ -36,6 +36,7 @@ func (f *findings) readAtStart(r *run) {
 	closed, expired := s.knownClosed(r.Object), false
 	if !closed && s.work.using.known()[r.Object.Class] && err == nil && (!mutLazyExpiry() || isDue) {
 		expired, err = r.work().Expired(nowMilli())
+		expired = expired && !s.h.opts.doubtsClock()
 	}
 	f.err = b.workFailed(err)
 	f.Facts = admission.Closed.If(closed) | admission.Expired.If(expired) |
@@ -52,7 +53,8 @@ func (r *run) admitCode(repeated bool) ending {
 		s.mu.Lock()
 		if x := s.probation.records[r.Object]; x != nil {
 			f.crash = new(x.Record)
-			f.Facts |= admission.Suspect | admission.Quarantined.If(x.Quarantined(nowMilli()))
+			f.Facts |= admission.Suspect.If(!x.RunsAlone(nowMilli())) |
+				admission.Quarantined.If(x.Quarantined(nowMilli()))
 		}
 		s.mu.Unlock()
 	}

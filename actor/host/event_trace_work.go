@@ -27,7 +27,8 @@ func describeDelivery(rec *tail.Record, c *Call) {
 	if actor.Unmarshal(c.Arg, &raw) != nil {
 		return
 	}
-	if env, err := post.DecodeEnvelope(raw); err == nil {
+	if all, err := post.Unpack(raw); err == nil {
+		env := &all[0]
 		rec.Kind, rec.Method, rec.Chain = KindMessage, env.Method, []string{env.From.String()}
 	}
 }

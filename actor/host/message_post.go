@@ -1,9 +1,7 @@
 package host
 
 import (
-	"context"
 	"errors"
-	"math/rand/v2"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -67,57 +65,8 @@ func (s *ownedShard) dispatch() {
 		if !ok {
 			return
 		}
-		go s.carry(d)
+		job{errand: &errand{&s.work.courier, d}}.assign(s.h)
 	}
-}
-
-// carry delivers a message, and then others while there are some.
-func (s *ownedShard) carry(d post.Delivery) {
-	h, office := s.h, s.work.office
-	for more := true; more; {
-		err := s.deliverMessage(&d)
-		if s.over.Load() {
-			return
-		}
-		from, to, tries := d.From, d.To, 0
-		s.mu.Lock()
-		if err == nil {
-			office.Done(&d)
-			h.counts.messagesDelivered.Add(1)
-		} else {
-			tries = office.Failed(&d, afterMilli(), textOf(err), rand.Float64())
-			h.counts.messagesFailed.Add(1)
-		}
-		out := s.savePost(nil, err != nil)
-		d, more = office.Next()
-		s.dispatch()
-		s.applyLocked(out)
-		s.do(out)
-		if tries == 1 { // doctor reports those that go on failing
-			h.log.Warn("a message failed", "effect", "it is retried", "object", from, "to", to,
-				"error", textOf(err))
-		}
-	}
-}
-
-// deliverMessage returns nil if the receiver has a receipt.
-func (s *ownedShard) deliverMessage(d *post.Delivery) (err error) {
-	record := d.Record
-	if record == nil {
-		if record, _, err = s.lease.Get(d.Key()); err != nil {
-			return err
-		}
-	}
-	env, err := d.Envelope(record)
-	if err != nil {
-		return err
-	}
-	if s.h.opts.Objects == nil {
-		return errors.New("this host cannot call other objects")
-	}
-	ctx, cancel := context.WithTimeout(s.h.posting, deliveryTime)
-	defer cancel()
-	return s.h.opts.Objects(d.To).Call(ctx, post.MethodPrefix+env.Method, env.Encode(), nil)
 }
 
 // savePost submits the office's writes, now or soon. Call it with the lock held.

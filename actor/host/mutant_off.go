@@ -19,3 +19,13 @@ func mutKeepsRecords() bool   { return false }
 
 func mutIgnoresClosed(*ownedShard) bool { return false }
 func (*ownedShard) mutCloses()          {}
+
+func mutTrustsClock() bool { return false }
+
+func mutStartOwnsAll() bool { return false }
+
+func mutEndlessBundle() bool { return false }
+func mutNeverJoins() bool    { return false }
+func mutBlamesCrowd() bool   { return false }
+
+func mutBundleGoesOn() bool { return false }

@@ -20,6 +20,14 @@ var Mutant struct {
 	ReceiptNotHeld bool // an answer from a receipt does not pass the output gate
 	LazyExpiry     bool // only the scheduler's event looks whether an object has expired
 	KeepsRecords   bool // the deletion of an object leaves its idempotency keys
+	TrustsClock    bool // a node whose clock is far from the others expires objects
+	StartOwnsAll   bool // data from before an autostart counts as written by it
+
+	EndlessBundle bool // a bundle has no limit of time
+	NeverJoins    bool // a slow message of a bundle gets a second event
+	BlamesCrowd   bool // a death quarantines all objects that were on probation
+
+	BundleGoesOn bool // a message runs although the batch of the one before it was dropped
 }
 
 func mutIgnoresVersions() bool { return Mutant.IgnoresVersions }
@@ -42,3 +50,13 @@ func mutIgnoresClosed(s *ownedShard) bool {
 	_, closer := closers.Load(s)
 	return Mutant.IgnoresClosed && !closer
 }
+
+func mutTrustsClock() bool { return Mutant.TrustsClock }
+
+func mutStartOwnsAll() bool { return Mutant.StartOwnsAll }
+
+func mutEndlessBundle() bool { return Mutant.EndlessBundle }
+func mutNeverJoins() bool    { return Mutant.NeverJoins }
+func mutBlamesCrowd() bool   { return Mutant.BlamesCrowd }
+
+func mutBundleGoesOn() bool { return Mutant.BundleGoesOn }

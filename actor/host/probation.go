@@ -23,13 +23,40 @@ type probation struct {
 type crashRecord struct {
 	quarantine.Record
 	running map[*run]bool // the events that run on probation, and whether they are outside
+	// kept counts the bundles that keep the record open between their messages. Otherwise each
+	// message would wait for a commit.
+	kept    int
+	applied bool // the log is known to say that an event runs, and not outside
+}
+
+// join puts r on probation without a wait, if a bundle keeps the record open.
+func (x *crashRecord) join(r *run) bool {
+	var buf acts
+	s := r.s
+	s.mu.Lock()
+	out := buf[:0]
+	joins := x.kept > 0 && x.applied && x.Deaths == 0
+	if joins {
+		x.running[r], r.onProbation = false, true
+		out, _ = s.noteOutside(out, r.Object, nil) // for the name of the method
+	}
+	s.applyLocked(out)
+	s.do(out)
+	return joins
 }
 
 // beginProbation waits for r's turn, writes to the log that r runs, and waits until that is applied.
 func (s *ownedShard) beginProbation(r *run) error {
 	r.waits()
-	if r.slot = s.h.limiter.acquire(r); r.slot == nil {
+	s.mu.Lock()
+	known := s.probation.records[r.Object]
+	alone := known != nil && known.RunsAlone(nowMilli())
+	s.mu.Unlock()
+	if r.slot = s.h.limiter.acquire(r, alone); r.slot == nil {
 		return lateError(r.Object)
+	}
+	if known != nil && known.join(r) {
+		return nil
 	}
 	submit := func(waiter any) ([]tenure.Action, error) {
 		x := s.probation.records[r.Object]
@@ -39,6 +66,7 @@ func (s *ownedShard) beginProbation(r *run) error {
 			s.probation.none.Store(false)
 		}
 		rec := x.Begin(s.lease.Token(), r.calledName())
+		rec.Crowded = r.slot.crowded
 		if rec.Process = (quarantine.Process{}); s.h.opts.Processes != nil {
 			rec.Process = s.h.opts.Processes.Self()
 		}
@@ -58,6 +86,9 @@ func (s *ownedShard) beginProbation(r *run) error {
 		refusal.Reset = false
 		return refusal
 	}
+	s.mu.Lock()
+	s.probation.records[r.Object].applied = true
+	s.mu.Unlock()
 	return nil
 }
 
@@ -72,21 +103,31 @@ func (s *ownedShard) endProbation(out []tenure.Action, r *run) []tenure.Action {
 		return out
 	}
 	x := s.probation.records[r.Object]
-	if delete(x.running, r); len(x.running) > 0 || s.t.IsLost() {
-		out, _ = s.noteOutside(out, r.Object, nil)
+	delete(x.running, r)
+	return x.noteEnd(out, s, r.Object)
+}
+
+// noteEnd updates the record after an event or a bundle has ended. Call it with the lock held.
+func (x *crashRecord) noteEnd(out []tenure.Action, s *ownedShard, id actor.ID) []tenure.Action {
+	if len(x.running) > 0 || s.t.IsLost() {
+		out, _ = s.noteOutside(out, id, nil)
 		return out
 	}
+	if x.kept > 0 {
+		return out
+	}
+	x.applied = false
 	rec, keep := x.End(nowMilli())
-	w := crashWrite(r.Object, &rec)
+	w := crashWrite(id, &rec)
 	if !keep {
-		w = crashWrite(r.Object, nil)
+		w = crashWrite(id, nil)
 	}
 	out, err := s.note(out, nil, w)
 	if err != nil {
 		return out
 	}
 	if x.Record = rec; !keep {
-		delete(s.probation.records, r.Object)
+		delete(s.probation.records, id)
 		s.probation.none.Store(len(s.probation.records) == 0)
 	}
 	return out
@@ -131,7 +172,7 @@ func (s *ownedShard) noteOutside(out []tenure.Action, id actor.ID,
 	}
 	out, err := s.note(out, waiter, crashWrite(id, &rec))
 	if err == nil {
-		x.Record = rec
+		x.Record, x.applied = rec, x.applied && !rec.Outside
 	}
 	return out, err == nil
 }

@@ -15,15 +15,21 @@ import (
 type limiter struct {
 	mu sync.Mutex
 	quarantine.Limiter
-	waiting []chan struct{} // each is closed when its event may begin
-	calls   int             // how many at the front of waiting have a caller
+	waiting []*slot
+	calls   int // how many at the front of waiting have a caller
+	// The events that have begun, and have neither ended nor gone outside.
+	insideCalls, insideOthers int
 }
 
-// slot is one event's place in the limiter.
+// slot is one event's place in the limiter, whose lock guards it.
 type slot struct {
-	l        *limiter
-	timer    *time.Timer
-	released bool // guarded by the limiter's lock
+	l       *limiter
+	turn    chan struct{} // closed when the event may begin
+	timer   *time.Timer
+	inside  *int // the limiter's count of such events; nil once it has left
+	alone   bool
+	crowded bool // see quarantine.IsCrowd
+	freed   bool
 }
 
 // slotTime is the time after which an event gives up its slot, so that one slow handler does not
@@ -32,65 +38,89 @@ const slotTime = time.Second
 
 // acquire waits until r may run. It returns nil if r's context ends first. An event that another
 // one waits for skips the queue: the other one may have the last slot, and keeps it for up to
-// slotTime. Calls go before alarms, of which thousands may be due, and for which nobody waits.
-func (l *limiter) acquire(r *run) *slot {
+// slotTime. Calls go before alarms, schedules and messages, of which thousands may be due, and for
+// which nobody waits.
+func (l *limiter) acquire(r *run, alone bool) *slot {
+	x := &slot{l: l, turn: make(chan struct{}), inside: &l.insideCalls, alone: alone}
+	switch r.kind.(type) {
+	case dueKind, *messageEvent:
+		x.inside = &l.insideOthers
+	}
 	l.mu.Lock()
-	if len(r.call.Chain) > 0 || len(l.waiting) == 0 && l.Room() {
+	switch {
+	case len(r.call.Chain) > 0:
 		l.Begin()
-		l.mu.Unlock()
-		return l.newSlot()
-	}
-	turn := make(chan struct{})
-	if _, isAlarm := r.kind.(*alarmEvent); isAlarm {
-		l.waiting = append(l.waiting, turn)
-	} else {
-		l.waiting = slices.Insert(l.waiting, l.calls, turn)
+		x.begin()
+	case x.inside == &l.insideCalls:
+		l.waiting = slices.Insert(l.waiting, l.calls, x)
 		l.calls++
+	default:
+		l.waiting = append(l.waiting, x)
 	}
+	l.admitWaiting()
+	begun := x.timer != nil
 	l.mu.Unlock()
+	if begun {
+		return x
+	}
 	select {
-	case <-turn:
-		return l.newSlot()
+	case <-x.turn:
+		return x
 	case <-r.Done():
 	}
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	if i := slices.Index(l.waiting, turn); i >= 0 {
+	i := slices.Index(l.waiting, x)
+	if i >= 0 {
 		if l.waiting = slices.Delete(l.waiting, i, i+1); i < l.calls {
 			l.calls--
 		}
-	} else {
-		l.next()
+		l.admitWaiting()
+	}
+	l.mu.Unlock()
+	if i < 0 {
+		x.release()
 	}
 	return nil
 }
 
-func (l *limiter) newSlot() *slot {
-	x := &slot{l: l}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	x.timer = time.AfterFunc(slotTime, x.release)
-	return x
-}
-
-// release frees the slot. Only the first call has an effect.
-func (x *slot) release() {
-	x.l.mu.Lock()
-	defer x.l.mu.Unlock()
-	if !x.released {
-		x.released = true
-		x.timer.Stop()
-		x.l.next()
+// admitWaiting lets events begin while there is room. Call it with the lock held.
+func (l *limiter) admitWaiting() {
+	for len(l.waiting) > 0 && l.TryBegin(l.waiting[0].alone) {
+		l.waiting[0].begin()
+		l.waiting, l.calls = l.waiting[1:], max(l.calls-1, 0)
 	}
 }
 
-// next ends one event and lets others begin. Call it with the lock held.
-func (l *limiter) next() {
-	l.End(len(l.waiting) > 0)
-	for len(l.waiting) > 0 && l.Room() {
-		l.Begin()
-		close(l.waiting[0])
-		l.waiting, l.calls = l.waiting[1:], max(l.calls-1, 0)
+// begin is called with the lock held.
+func (x *slot) begin() {
+	x.crowded = quarantine.IsCrowd(x.l.insideCalls, x.l.insideOthers) && !mutBlamesCrowd()
+	*x.inside++
+	x.timer = time.AfterFunc(slotTime, func() {
+		x.l.mu.Lock()
+		defer x.l.mu.Unlock()
+		x.free()
+	})
+	close(x.turn)
+}
+
+// release notes that the event has ended or gone outside. Only the first call has an effect.
+func (x *slot) release() {
+	x.l.mu.Lock()
+	defer x.l.mu.Unlock()
+	if x.inside != nil {
+		*x.inside--
+		x.inside = nil
+	}
+	x.free()
+}
+
+// free makes room for other events. Call it with the lock held.
+func (x *slot) free() {
+	if !x.freed {
+		x.freed = true
+		x.timer.Stop()
+		x.l.End(len(x.l.waiting) > 0)
+		x.l.admitWaiting()
 	}
 }
 

@@ -2,6 +2,7 @@ package host
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -17,8 +18,11 @@ type shardWork struct {
 	// passes run.body before that, so no batch has a message that the office misses.
 	using mirror[string, bool]
 
+	reviewed, reviewWaits atomic.Bool // the reviewer has got the shard; it will get it again
+
 	// The shard's lock guards the rest.
 	office  *post.Office
+	courier courier
 	saving  bool                  // a timer will save the office's writes
 	saved   time.Duration         // when they were last saved, by Host.clock
 	running map[actor.ID][]string // the names of the schedules that run
@@ -48,6 +52,8 @@ func (s *ownedShard) loadWork() error {
 		}
 		s.mu.Lock()
 		s.work.office, s.work.saved = office, -saveEvery
+		office.AllowBundles(s.h.opts.NewWork)
+		s.work.courier.watchRetries()
 		s.pausePost(s.drained.Paused)
 		s.mu.Unlock()
 		s.autostart()

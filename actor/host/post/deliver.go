@@ -8,7 +8,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Delivery is a message that is to leave now. End it with Office.Done or Office.Failed.
+// Delivery is a message that is to leave now, and perhaps the next ones of its line. End it with
+// Office.Settle, Office.Done or Office.Failed.
 type Delivery struct {
 	Ref
 	To     actor.ID
@@ -16,6 +17,9 @@ type Delivery struct {
 	after  Seq
 	again  bool
 	item   *item
+
+	followers []Delivery
+	room      int // bytes of the bundle
 }
 
 // Envelope returns what to send. record is the message's record.
@@ -81,13 +85,17 @@ func (o *Office) Next() (Delivery, bool) {
 		r.flying++
 		o.flying++
 		o.offer(r)
-		d := Delivery{Ref: it.Ref, To: l.to, Record: it.record, after: it.after(), again: it.again,
-			item: it}
-		it.again = true
+		d := it.delivery()
+		o.addFollowers(&d)
 		o.uncache(it)
 		return d, true
 	}
 	return Delivery{}, false
+}
+
+func (it *item) delivery() Delivery {
+	return Delivery{Ref: it.Ref, To: it.line.to, Record: it.record, after: it.after(),
+		again: it.again && it.line.cleared < BundleTime, item: it}
 }
 
 // after returns Envelope.After. Other shards may have messages of another origin, so the delivery
@@ -102,26 +110,35 @@ func (it *item) after() Seq {
 	return Seq{}
 }
 
-// Done notes that the receiver has a receipt.
-func (o *Office) Done(d *Delivery) {
-	if it := d.item; !it.gone {
+// Done notes that the receiver has a receipt for the first message.
+func (o *Office) Done(d *Delivery) { o.Settle(d, Report{}, 0, 0) }
+
+func (o *Office) finish(it *item) {
+	if !it.gone {
 		o.unsave(it)
 		o.remove(it)
 	}
-	o.landed(d.item.line)
 }
 
 // Failed notes that a delivery has no result. The line waits until Retry. Failed returns how often
 // the message has failed, or 0 if it was removed meanwhile.
 func (o *Office) Failed(d *Delivery, now int64, text string, jitter float64) (tries int) {
-	if it := d.item; !it.gone {
-		it.failure, it.waits = it.failure.After(now, text, jitter), true
-		o.failing[it] = struct{}{}
-		o.unsave(it)
-		tries = it.failure.Tries
+	for i := range d.followers {
+		d.followers[i].item.again = true
 	}
+	tries = o.fail(d.item, now, text, jitter)
 	o.landed(d.item.line)
 	return tries
+}
+
+func (o *Office) fail(it *item, now int64, text string, jitter float64) (tries int) {
+	if it.again, it.line.cleared = true, 0; it.gone {
+		return 0
+	}
+	it.failure, it.waits = it.failure.After(now, text, jitter), true
+	o.failing[it] = struct{}{}
+	o.unsave(it)
+	return it.failure.Tries
 }
 
 func (o *Office) landed(l *line) {
@@ -138,6 +155,26 @@ func (o *Office) Retry(r Ref, at int64) {
 		o.consider(it.line)
 	}
 }
+
+// PullInRetries lets the messages leave whose retry is further away than any delay. A clock that
+// was ahead has set those. It reports whether any message has failed.
+func (o *Office) PullInRetries(now int64) (failing bool) {
+	var far []*item
+	for it := range o.failing {
+		if it.waits && it.failure.Retry > now+retry.Delay(it.failure.Tries, 1)+clockSlack &&
+			!mutTrustsRetry() {
+			far = append(far, it)
+		}
+	}
+	slices.SortFunc(far, func(a, b *item) int { return a.Number.compare(b.Number) })
+	for _, it := range far {
+		o.Retry(it.Ref, it.failure.Retry)
+	}
+	return len(o.failing) > 0
+}
+
+// clockSlack is how far the clocks of two owners may differ without being wrong.
+const clockSlack = 10_000
 
 func (o *Office) unsave(it *item) {
 	if !it.unsaved {

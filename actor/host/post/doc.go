@@ -9,7 +9,8 @@
 //  1. A message gets its number when its batch is submitted. So a shard's numbers only grow, also
 //     from one owner to the next.
 //  2. It leaves when that batch is applied. Otherwise it could have an effect without its cause.
-//  3. The next message of the same sender and receiver leaves when this one has a result.
+//  3. A line, the messages of one sender to one receiver, has one delivery under way. That may be a
+//     bundle of several. Each of them runs only if the receipt of the one before it is submitted.
 //  4. The receipt is in the receiver's last batch, and its answer passes the output gate.
 //  5. A delivery names the shard's last waiting message for this receiver before it. All numbers in
 //     between are done. So the receiver stores spans of numbers, with a gap only where a message

@@ -10,3 +10,10 @@ func mutLeavesAtSubmit() bool  { return false }
 func mutOvertakes() bool       { return false }
 func mutCoversWaiting() bool   { return false }
 func mutRetryNotIndexed() bool { return false }
+
+func mutBundlesUnapplied() bool { return false }
+func mutBundleSkips() bool      { return false }
+func mutSettlesAll() bool       { return false }
+func mutSuspectsAll() bool      { return false }
+func mutMergeForgets() bool     { return false }
+func mutTrustsRetry() bool      { return false }

@@ -9,6 +9,13 @@ var Mutant struct {
 	Overtakes       bool // a message leaves while the one before it waits for its retry
 	CoversWaiting   bool // a delivery says that all earlier numbers are done
 	RetryNotIndexed bool // a retry has no entry in the due index
+
+	BundlesUnapplied bool // a bundle has messages whose batch is not applied
+	BundleSkips      bool // a bundle goes on behind a message whose removal is not applied
+	SettlesAll       bool // a report counts for all messages of its bundle
+	SuspectsAll      bool // all messages that an owner finds may have run
+	MergeForgets     bool // merged pages of receipts keep only the spans of the last
+	TrustsRetry      bool // a retry waits for its time, however far that is
 }
 
 func mutKeepsNumber() bool     { return Mutant.KeepsNumber }
@@ -16,3 +23,10 @@ func mutLeavesAtSubmit() bool  { return Mutant.LeavesAtSubmit }
 func mutOvertakes() bool       { return Mutant.Overtakes }
 func mutCoversWaiting() bool   { return Mutant.CoversWaiting }
 func mutRetryNotIndexed() bool { return Mutant.RetryNotIndexed }
+
+func mutBundlesUnapplied() bool { return Mutant.BundlesUnapplied }
+func mutBundleSkips() bool      { return Mutant.BundleSkips }
+func mutSettlesAll() bool       { return Mutant.SettlesAll }
+func mutSuspectsAll() bool      { return Mutant.SuspectsAll }
+func mutMergeForgets() bool     { return Mutant.MergeForgets }
+func mutTrustsRetry() bool      { return Mutant.TrustsRetry }

@@ -5,7 +5,7 @@
 // cluster. So an event that may have run on a dead owner is on probation. The shard's log records
 // its start before it runs, and its end afterwards. A new owner that finds an event without an end
 // suspects it. It quarantines the object: none of its events runs for a while, or until the old
-// owner turns out to be alive.
+// owner turns out to be alive. If the event ran among others, it is first tried alone.
 //
 // The package is pure: it has no clock, lock or I/O. Times are in milliseconds since the epoch.
 //

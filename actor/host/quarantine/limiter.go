@@ -5,7 +5,8 @@ package quarantine
 // side: thousands of alarms may be due after an owner's death, and their handlers may take long.
 type Limiter struct {
 	running int
-	ended   int // events ended since the limiter was last idle
+	ended   int  // events ended since the limiter was last idle
+	alone   bool // an event runs that must have no other beside it
 }
 
 const (
@@ -14,7 +15,24 @@ const (
 )
 
 // Room reports whether another event may begin.
-func (l *Limiter) Room() bool { return l.running < min(1+l.ended/endedPerSlot, maxRunning) }
+func (l *Limiter) Room() bool {
+	return !l.alone && l.running < min(1+l.ended/endedPerSlot, maxRunning)
+}
+
+// TryBegin lets an event begin if there is room. One that must run alone needs all of it.
+func (l *Limiter) TryBegin(alone bool) bool {
+	if !l.Room() || alone && l.running > 0 {
+		return false
+	}
+	l.alone = alone
+	l.Begin()
+	return true
+}
+
+// IsCrowd reports whether a death proves nothing against an event that begins beside so many other
+// events on probation. A few repeated calls follow every death. If they excused the next one, an
+// object would take three nodes as a rule, and not two.
+func IsCrowd(calls, others int) bool { return others > 0 || calls >= 8 }
 
 // Begin notes that an event begins. An event that another one waits for begins even without Room.
 func (l *Limiter) Begin() { l.running++ }
@@ -24,6 +42,7 @@ func (l *Limiter) Begin() { l.running++ }
 func (l *Limiter) End(waiting bool) {
 	l.running--
 	l.ended++
+	l.alone = l.alone && l.running > 0
 	if l.running == 0 && !waiting {
 		l.ended = 0
 	}

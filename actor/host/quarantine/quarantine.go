@@ -19,6 +19,18 @@ type Record struct {
 	Process Process
 	Outside bool  // all events that run on probation wait outside
 	Excused uint8 // deaths in a row that did not count, because the events were outside
+
+	Crowded bool  // the event began among others on probation: see IsCrowd
+	Spared  int64 // when a death did not count for that reason; 0: none has been spared
+}
+
+// sparedTime is how long an object that was spared runs its repeated events alone. A death in that
+// time counts. Otherwise an object could end one node after another, always among others.
+const sparedTime = 10 * 60_000
+
+// RunsAlone reports whether the object's events on probation must run without any other.
+func (r Record) RunsAlone(now int64) bool {
+	return r.Deaths == 0 && r.Spared != 0 && max(now-r.Spared, r.Spared-now) < sparedTime
 }
 
 // Process is one run of a node. It is zero if it is not known.
@@ -56,10 +68,13 @@ func (r Record) Found(orphaned bool, program uint64, now int64) (_ Record, died 
 		died = false
 		r.Excused++
 	}
+	if died && r.Crowded && r.Deaths == 0 && !r.RunsAlone(now) {
+		died, r.Spared = false, now
+	}
 	if r.Token != 0 && !died {
 		r.Process = Process{}
 	}
-	r.Token, r.Outside = 0, false
+	r.Token, r.Outside, r.Crowded = 0, false, false
 	if died {
 		r.Deaths += min(1, 255-r.Deaths)
 		r.Until, r.Program = now+duration(r.Deaths), program
@@ -77,7 +92,8 @@ func (r Record) Found(orphaned bool, program uint64, now int64) (_ Record, died 
 // shortest quarantine.
 func (r Record) End(now int64) (_ Record, keep bool) {
 	r.Token, r.Process, r.Outside, r.Excused = 0, Process{}, false, 0
-	return r, r.Deaths > 0 && now < r.Until+duration(r.Deaths)
+	r.Crowded = false
+	return r, r.RunsAlone(now) || r.Deaths > 0 && now < r.Until+duration(r.Deaths)
 }
 
 // Lives returns the record after its Process has answered. That owner was only cut off or paused,
@@ -103,10 +119,15 @@ func (r Record) Encode() []byte {
 	b = append(b, r.Method...)
 	b = binary.BigEndian.AppendUint64(b, uint64(r.Process.Node))
 	b = binary.BigEndian.AppendUint64(b, uint64(r.Process.Boot))
-	if r.Outside {
-		return append(b, r.Excused, 1)
+	b = append(b, r.Excused, encodeBool(r.Outside), encodeBool(r.Crowded))
+	return binary.BigEndian.AppendUint64(b, uint64(r.Spared))
+}
+
+func encodeBool(v bool) byte {
+	if v {
+		return 1
 	}
-	return append(b, r.Excused, 0)
+	return 0
 }
 
 // Decode decodes what Encode made. ok is false for anything else.
@@ -127,6 +148,9 @@ func Decode(b []byte) (r Record, ok bool) {
 		r.Process = Process{ring.NodeID(binary.BigEndian.Uint64(b)),
 			ring.BootID(binary.BigEndian.Uint64(b[8:]))}
 		r.Excused, r.Outside = b[16], b[17] != 0
+	}
+	if len(b) >= 3*8+3 { // those of 0.2.0 too
+		r.Crowded, r.Spared = b[18] != 0, int64(binary.BigEndian.Uint64(b[19:]))
 	}
 	return r, true
 }

@@ -38,7 +38,7 @@ type Failure struct {
 
 // After returns the Failure after one more try has failed at now.
 func (f Failure) After(now int64, text string, jitter float64) Failure {
-	if f.Tries++; f.Tries == 1 {
+	if f.Tries++; f.Tries == 1 || f.Since > now { // an earlier clock was ahead
 		f.Since = now
 	}
 	f.Retry, f.Error = now+Delay(f.Tries, jitter), Cut(text)
