@@ -33,7 +33,8 @@ const wholeClass = "*"
 // whether the option covers the whole class.
 func (c Class) Internal(method string) bool {
 	names := c.d.opts.internal
-	return names != nil && (slices.Contains(*names, wholeClass) || slices.Contains(*names, method))
+	return names != nil && (slices.Contains(*names, wholeClass) || slices.Contains(*names, method) ||
+		slices.Contains(*names, c.d.opts.Traits.GuardedAs(method)))
 }
 
 // checkInternal refuses a misspelt name, which would leave the method open to everybody.

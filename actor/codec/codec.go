@@ -54,10 +54,10 @@ func Unmarshal(b []byte, into any) error {
 	if readInto(b, into) {
 		return nil
 	}
-	return unmarshal(b, into)
+	return unmarshal(b, into, nil)
 }
 
-func unmarshal(b []byte, into any) (err error) {
+func unmarshal(b []byte, into any, lost *[]Lost) (err error) {
 	p := reflect.ValueOf(into)
 	if p.Kind() != reflect.Pointer || p.IsNil() {
 		return fmt.Errorf("cannot decode into a %T: want a pointer to a variable", into)
@@ -67,7 +67,7 @@ func unmarshal(b []byte, into any) (err error) {
 		return nil
 	}
 	d := decoders.Get().(*decoder)
-	*d = decoder{b: b}
+	*d = decoder{b: b, watch: lost != nil}
 	defer func() {
 		if r := recover(); r != nil { // from a type's own decoder
 			err = fmt.Errorf("decoding a %T panicked: %v", into, r)
@@ -80,6 +80,9 @@ func unmarshal(b []byte, into any) (err error) {
 	}
 	if n := len(d.b); n > 0 {
 		return fmt.Errorf("%d bytes after the value", n)
+	}
+	if lost != nil {
+		*lost = d.lost
 	}
 	return nil
 }

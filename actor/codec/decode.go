@@ -15,6 +15,8 @@ type decoder struct {
 	depth  int
 	offset int      // UTC offset of the next time value, see offsetEntry
 	texts  []string // interned strings, see decoder.intern
+	watch  bool     // fill lost
+	lost   []Lost
 }
 
 func isText(c byte) bool  { return isBytes(c) || msgpack.KindOf(c) == msgpack.String }

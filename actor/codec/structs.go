@@ -130,6 +130,7 @@ func (s *shape) decode(d *decoder, v reflect.Value) error {
 		s.clear(v)
 	}
 	var exact uint64 // fields that came under their exact name
+	entries, skipped := d.b, false
 	for range n {
 		name, err := d.key()
 		if err != nil {
@@ -145,6 +146,7 @@ func (s *shape) decode(d *decoder, v reflect.Value) error {
 			f = nil
 		}
 		if f == nil {
+			skipped = true
 			d.b, err = anyValue.Skip(d.b)
 		} else {
 			err = f.decodeIn(d, v)
@@ -153,6 +155,9 @@ func (s *shape) decode(d *decoder, v reflect.Value) error {
 			return at(string(name), err)
 		}
 		d.offset = 0 // the offset was for this value only
+	}
+	if skipped && d.watch {
+		d.noteLost(s, v.Type(), entries, n)
 	}
 	d.depth--
 	return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime/debug"
+	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -17,19 +18,25 @@ import (
 type Option func(*options)
 
 type options struct {
-	tries   int
-	timeout time.Duration
+	tries         int
+	timeout       time.Duration
+	interruptible bool
 }
 
-// Tries limits the attempts of a step, including those that a crash interrupts. After the last one
-// the step fails with actor.Fail("gave-up"). It may have had effect all the same. Without the
-// option, or if n is not positive, there is no limit.
+// Tries limits the attempts of a step, including those that a crash or the stop of a node cuts off.
+// After the last one the step fails with [ErrGaveUp]. It may have had effect all the same. Without
+// the option, or if n is not positive, there is no limit.
 func Tries(n int) Option { return func(o *options) { o.tries = n } }
 
 // Timeout limits each attempt of a step. Without the option, or if d is not positive, the limit is
 // 1 minute. Then the function's context ends. A function that has not returned a second later is
 // left behind: its attempt has failed, and the run goes on while it may still have effects.
 func Timeout(d time.Duration) Option { return func(o *options) { o.timeout = d } }
+
+// Interruptible lets a Cancel of the run end the context of the step's attempt, as [Timeout] does.
+// The step then fails with [ErrCanceled], unless its function still returns a result. It may have
+// had effect all the same. Steps of the undoing are never interrupted.
+func Interruptible() Option { return func(o *options) { o.interruptible = true } }
 
 const (
 	defaultTimeout = time.Minute
@@ -41,7 +48,8 @@ const (
 // before the next step begins.
 //
 // An error from [actor.Fail] is a result. Any other error, or a panic, is retried after 1, 2, 4 …
-// seconds and at most 5 minutes. A value of more than 2 MiB becomes actor.Fail("result-too-large").
+// seconds and at most 5 minutes. A value of more than 2 MiB becomes [ErrResultTooLarge], and one
+// that [actor.Marshal] refuses becomes [ErrBadResult].
 func Step[R any](f *Flow, name string, fn func(context.Context) (R, error),
 	opts ...Option) (R, error) {
 	var result, zero R
@@ -51,10 +59,11 @@ func Step[R any](f *Flow, name string, fn func(context.Context) (R, error),
 			return nil, err
 		}
 		value, err := actor.Marshal(v)
-		if err != nil {
-			return nil, fmt.Errorf("cannot store the result: %v", err)
+		// The step has had its effect. Another attempt would repeat that, and end the same way.
+		if err != nil && !journal.Mutated("retries-bad-result") {
+			err = actor.Fail("bad-result", "cannot store the result of step %q: %v", name, err)
 		}
-		return value, nil
+		return value, err
 	})
 	if err != nil {
 		return zero, err
@@ -87,6 +96,7 @@ func (f *Flow) work(name string, into any, opts []Option, fn task) error {
 			f.save(s)
 			return
 		}
+		s.PullIn(now())
 		until := s.Due
 		if until <= now() {
 			pause, yes := f.r.host.GiveWay(f.ctx, f.attempts == 0)
@@ -111,8 +121,14 @@ func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 	}
 	f.r.host.Extend(f.ctx, o.timeout)
 	var out outcome
+	var interrupted chan struct{}
+	if o.interruptible && !s.Undo && !journal.Mutated("never-interrupts") {
+		interrupted = make(chan struct{})
+		f.r.interrupt = sync.OnceFunc(func() { close(interrupted) })
+		defer func() { f.r.interrupt = nil }()
+	}
 	if !f.ok(f.r.s.Await(f.ctx, func(ctx context.Context) error {
-		out = try(ctx, o.timeout, fn)
+		out = try(ctx, o.timeout, interrupted, fn)
 		return nil
 	})) {
 		return
@@ -165,7 +181,7 @@ type outcome struct {
 
 // try runs fn on a goroutine of its own. Otherwise a function that ignores its context would hold
 // up its run, and each hand-over of the shard, forever.
-func try(ctx context.Context, timeout time.Duration, fn task) outcome {
+func try(ctx context.Context, timeout time.Duration, interrupted <-chan struct{}, fn task) outcome {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	done := make(chan outcome, 1)
@@ -183,6 +199,8 @@ func try(ctx context.Context, timeout time.Duration, fn task) outcome {
 	case out := <-done:
 		return out
 	case <-ctx.Done():
+	case <-interrupted:
+		cancel()
 	}
 	last := time.NewTimer(grace)
 	defer last.Stop()
@@ -190,8 +208,9 @@ func try(ctx context.Context, timeout time.Duration, fn task) outcome {
 	case out := <-done:
 		return out
 	case <-last.C:
-		return outcome{left: true, err: fmt.Errorf("the step has not returned within its timeout "+
-			"of %v, and may still run; let it end with its context", timeout)}
+		return outcome{left: true, err: fmt.Errorf("the step has not returned after a Cancel or "+
+			"its timeout of %v, and may still run; let it end with its context, and raise "+
+			"flow.Timeout if it needs longer", timeout)}
 	}
 }
 

@@ -2,13 +2,13 @@ package flow
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/traits"
 )
 
 // Event is the argument of a run's method Signal. [Flow.Wait] of the same name gets its value.
@@ -24,26 +24,32 @@ type Status struct {
 	// Step is where the run is. After a failure, it is the last step before the undoing.
 	Step string
 	// Error says why the run is stuck, undoes or has failed, or why the last attempt of Step has.
+	// At a Call it is the last error of the message. At a Wait it names an event that did not fit.
 	Error   string
 	Version int // of the code that started the run
+	// Canceled says that the run has accepted a Cancel, whatever has become of that.
+	Canceled bool `json:",omitempty"`
 }
 
 // Define makes a class whose objects are runs of fn. They have these methods:
 //
-//	Start(A)        stores the argument, and lets the run begin; a second Start does nothing
-//	Status() Status says how far the run has come
-//	Signal(Event)   stores an event for Flow.Wait; the first of a name wins
-//	Cancel()        lets the next step that is not finished fail with actor.Fail("canceled")
+//	Start(A)              stores the argument, and lets the run begin; a second Start does nothing
+//	TryStart(A) bool      is Start, and reports whether this call has started the run
+//	Status() Status       says how far the run has come
+//	Signal(Event)         stores an event for Flow.Wait; the first of a name that fits wins
+//	TrySignal(Event) bool is Signal, and reports whether the event counts
+//	Cancel()              lets the next step that is not finished fail with ErrCanceled
 //
-// Cancel lets a running attempt or Call end first, and does not stop the undoing. A Signal or a
-// Cancel that comes before Start is kept. The class's other methods are [actor.Internal].
+// Cancel lets a Call end first, and a running attempt unless that is [Interruptible]. It does not
+// stop the undoing. A Signal or a Cancel that comes before Start is kept. [actor.Internal] and
+// Authorize take TryStart for Start, and TrySignal for Signal. The other methods are internal.
 //
-// version is positive. It is also the class's [actor.StateVersion], so older code leaves a run
-// alone once newer code has touched it.
+// version is positive. It is also the class's [actor.StateVersion]: older code leaves a run alone
+// once newer code has started it, or has stored a step of it.
 func Define[A any](name string, version int, fn func(*Flow, A) error,
 	opts ...actor.ClassOption) actor.Class {
 	newObject := func(ctx context.Context, s *actor.State) (*object[A], error) {
-		o := &object[A]{run: run{s: s, host: hostOf(s)}, version: version, fn: fn}
+		o := &object[A]{run: run{s: s, host: hostOf(s), version: version}, fn: fn}
 		_, err := s.Storage().Get(ctx, journal.RunKey, &o.head)
 		return o, err
 	}
@@ -51,7 +57,14 @@ func Define[A any](name string, version int, fn func(*Flow, A) error,
 		newObject = nil // Class.Err reports that
 	}
 	return actor.Define(name, newObject, append(slices.Clip(opts), actor.Interleaved(),
-		actor.StateVersion(version, nil), actor.Internal(wakeMethod, replyMethod))...)
+		actor.StateVersion(version, nil), actor.Internal(wakeMethod, replyMethod), setTraits)...)
+}
+
+func setTraits(o *actor.ClassOptions) {
+	o.Traits = &traits.Traits{OwnVersion: !journal.Mutated("raises-at-activation")}
+	if !journal.Mutated("opens-twins") {
+		o.Traits.Twins = map[string]string{"TryStart": "Start", "TrySignal": "Signal"}
+	}
 }
 
 // Stored schedules and messages name these methods.
@@ -66,8 +79,7 @@ const (
 // pass too many does no harm, and one too few would leave the run waiting forever.
 type object[A any] struct {
 	run
-	version int
-	fn      func(*Flow, A) error
+	fn func(*Flow, A) error
 }
 
 func (o *object[A]) Start(ctx context.Context, arg A) error {
@@ -84,48 +96,47 @@ func (o *object[A]) Start(ctx context.Context, arg A) error {
 		return err
 	}
 	o.steps = journal.Steps{}
+	if err := o.host.Run().RaiseVersion(ctx); err != nil {
+		return err
+	}
 	return o.s.Storage().SetExpiry(ctx, time.Time{}) // see notify
 }
 
-func (o *object[A]) Status(context.Context) (Status, error) {
-	return Status{o.head.State, o.head.Step, o.head.Error, o.head.Version}, nil
+func (o *object[A]) TryStart(ctx context.Context, arg A) (bool, error) {
+	first := o.head.State == ""
+	return first, o.Start(ctx, arg)
 }
 
-// Signal refuses with errors that have names. Others would be retried forever if the event came as
-// a message, and would hold up the sender's later ones.
+func (o *object[A]) Status(ctx context.Context) (Status, error) {
+	head := o.head
+	status := Status{head.State, head.Step, head.Error, head.Version, head.Canceled || head.Cancel}
+	if !head.Active() || head.State == journal.Stuck || head.Step == "" {
+		return status, nil
+	}
+	s := o.steps[head.Step]
+	if s == nil { // the steps are not loaded, and one is enough
+		s = new(journal.Step)
+		if _, err := o.s.Storage().Get(ctx, journal.StepKey+head.Step, s); err != nil {
+			return Status{}, err
+		}
+	}
+	if s.Tag != "" && !s.Finished() {
+		if text := o.host.Run().MessageError(s.Tag); text != "" {
+			if status.Error = text; head.Error != "" {
+				status.Error += "; the run had failed with: " + head.Error
+			}
+		}
+	}
+	return status, nil
+}
+
 func (o *object[A]) Signal(ctx context.Context, e Event) error {
-	if err := journal.CheckName(e.Name); err != nil {
-		return actor.Fail("bad-event", "%v", err)
-	}
-	value, err := actor.Marshal(e.Value)
-	if err == nil && len(value) > journal.MaxEvent {
-		err = fmt.Errorf("it has %d bytes, and at most 64 KiB are allowed", len(value))
-	}
-	if err != nil {
-		return actor.Fail("bad-event", "cannot store the value of the event %q: %v", e.Name, err)
-	}
-	head, key := o.head, journal.EventKey+e.Name
-	if _, known, err := actor.Get[actor.Raw](ctx, o.s.Storage(), key); known || err != nil ||
-		head.Over() {
-		return err
-	}
-	if err := o.load(ctx); err != nil {
-		return err
-	}
-	// A run that is stuck or held makes its pass late. That would take the event as in time.
-	if s := o.steps[e.Name]; s != nil && s.TooLate(now()) {
-		return nil
-	}
-	awaited := head.Step == e.Name
-	if head.Events++; head.Events > journal.MaxEvents && !awaited {
-		return actor.Fail("too-many-events", "cannot store the event %q: the run has 1,000 "+
-			"events, "+
-			"which is the limit", e.Name)
-	}
-	if err := o.notify(ctx, awaited); err != nil {
-		return err
-	}
-	return o.save(ctx, head, nil, map[string]any{key: actor.Raw(value)})
+	_, err := o.signal(ctx, e, nil)
+	return err
+}
+
+func (o *object[A]) TrySignal(ctx context.Context, e Event) (bool, error) {
+	return o.signal(ctx, e, o.findType(ctx, e.Name, o.callFlow))
 }
 
 func (o *object[A]) Cancel(ctx context.Context) error {
@@ -136,8 +147,12 @@ func (o *object[A]) Cancel(ctx context.Context) error {
 	if err := o.notify(ctx, true); err != nil {
 		return err
 	}
-	head.Cancel = true
-	return o.save(ctx, head, nil, nil)
+	head.Cancel, head.Canceled = true, true
+	err := o.save(ctx, head, nil, nil)
+	if err == nil && o.interrupt != nil {
+		o.interrupt()
+	}
+	return err
 }
 
 // Replied stores the result of a Call.
@@ -157,7 +172,14 @@ func (o *object[A]) Replied(ctx context.Context, reply actor.Reply) error {
 		return err
 	}
 	s := *stored
-	err := o.finish(ctx, &s, reply.Value, reply.Err)
+	var err error
+	// A method's own error is Remote, whatever its name.
+	if e := reply.Err; e != nil && e.App == "reply-too-large" && !e.Remote &&
+		!journal.Mutated("fails-large-reply") {
+		s.Lose(now(), e.Message)
+	} else {
+		err = o.finish(ctx, &s, reply.Value, e)
+	}
 	if err == nil {
 		err = o.save(ctx, o.head, &s, nil)
 	}
@@ -178,11 +200,13 @@ func (o *object[A]) Wake(ctx context.Context) error {
 	}
 	o.passing = true
 	defer func() { o.passing = false }()
-	return o.newPass(ctx).execute(func(f *Flow) error {
-		var arg A
-		if !f.read(journal.ArgumentKey, &arg, "the argument") {
-			return ErrSuspended
-		}
-		return o.fn(f, arg)
-	})
+	return o.newPass(ctx).execute(o.callFlow)
+}
+
+func (o *object[A]) callFlow(f *Flow) error {
+	var arg A
+	if !f.readArgument(&arg) {
+		return ErrSuspended
+	}
+	return o.fn(f, arg)
 }

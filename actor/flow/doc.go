@@ -13,6 +13,6 @@
 // may change what a step does, and add steps that no run has passed. [Flow.Renamed] renames a
 // step. For anything else, raise the version and branch on [Flow.Version].
 //
-// A run has at most 1,000 steps. It expires 30 days after its end; then its key is free again. The
-// manual is actor/docs/flows.md.
+// A run has at most 1,000 steps, and as many for its undoing. It expires 30 days after its end;
+// then its key is free again. The manual is actor/docs/flows.md.
 package flow

@@ -23,3 +23,8 @@ func (otherHost) Label(context.Context, string, error)                {}
 func (otherHost) Extend(context.Context, time.Duration)               {}
 func (otherHost) GiveWay(context.Context, bool) (time.Duration, bool) { return 0, false }
 func (otherHost) FlowFails(string, retry.Failure, bool)               {}
+func (otherHost) Moving() <-chan struct{}                             { return nil }
+func (otherHost) Run() seam.Run                                       { return otherHost{} }
+func (otherHost) RaiseVersion(context.Context) error                  { return nil }
+func (otherHost) JSONArgument(context.Context) []byte                 { return nil }
+func (otherHost) MessageError(string) string                          { return "" }

@@ -1,12 +1,11 @@
 package flow
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"runtime/debug"
+	"slices"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
@@ -19,14 +18,15 @@ import (
 var ErrSuspended = errors.New("the run goes on later")
 
 var errNested = errors.New("cannot use the Flow in a step's function or on another goroutine, " +
-	"except for Key, Renamed and Version: later passes would not do the same")
+	"except for Has, ID, Key, Logger, Renamed and Version: later passes would not do the same")
 
-// Flow is one pass over a run's function. A step's function may use only [Flow.Key],
-// [Flow.Renamed] and [Flow.Version].
+// Flow is one pass over a run's function. A step's function may use only [Flow.Has], [Flow.ID],
+// [Flow.Key], [Flow.Logger], [Flow.Renamed] and [Flow.Version].
 type Flow struct {
 	keys    string // what the run's idempotency keys are made of
 	version int
-	stored  journal.Steps // when the pass began; it never changes
+	steps   journal.Steps // those of r, which lets go of them at its end
+	silent  atomic.Bool   // see Logger
 
 	turn   turn
 	nested atomic.Bool  // a step has found the turn taken
@@ -37,7 +37,8 @@ type Flow struct {
 	pass     *journal.Pass
 	undo     []func() error
 	attempts int
-	stop     *stop // nil while the pass goes on
+	stop     *stop  // nil while the pass goes on
+	probe    *probe // nil in a pass that does work
 }
 
 // turn is the right to use a Flow. A step has it while it runs, and the pass keeps it at its end.
@@ -58,20 +59,22 @@ func (t turn) try() bool {
 
 // stop says why a pass ends before its run does.
 type stop struct {
-	wake    int64         // the next pass; 0: when a reply comes
-	failing retry.Failure // of the step that waits
-	stuck   error
-	broken  error // storage has failed; the host retries the pass
+	wake     int64         // the next pass; 0: when a reply comes
+	failing  retry.Failure // of the step that waits
+	stuck    error
+	broken   error  // storage has failed; the host retries the pass
+	deferred string // the step that a panic has led to
 }
 
 func (r *run) newPass(ctx context.Context) *Flow {
 	return &Flow{keys: r.s.ID().String() + "\x00" + r.head.Nonce + "\x00", version: r.head.Version,
-		stored: maps.Clone(r.steps), turn: make(turn, 1), ctx: ctx, r: r,
+		steps: r.steps, turn: make(turn, 1), ctx: ctx, r: r,
 		pass: journal.Begin(r.steps)}
 }
 
-// execute makes the pass, and stores what comes next.
-func (f *Flow) execute(fn func(*Flow) error) error {
+// runCode runs the flow's function, and the undoing if that fails.
+func (f *Flow) runCode(fn func(*Flow) error) {
+	f.updateLogger()
 	f.turn.take()
 	if cause := f.guard(func() error { return fn(f) }); cause != nil {
 		f.pass.Undo(cause.Error())
@@ -80,6 +83,16 @@ func (f *Flow) execute(fn func(*Flow) error) error {
 				f.stick(fmt.Errorf("cannot undo: %w; the run had failed with: %w", err, cause))
 			}
 		}
+	}
+}
+
+// execute makes the pass, and stores what comes next.
+func (f *Flow) execute(fn func(*Flow) error) error {
+	f.runCode(fn)
+	f.silent.Store(false)                       // for a step's function that was left behind
+	if f.stop != nil && f.stop.deferred != "" { // the flow has recovered, so it means that step
+		f.r.recovered = append(f.r.recovered, f.stop.deferred)
+		return f.r.newPass(f.ctx).execute(fn)
 	}
 	if f.stop == nil {
 		head, err := f.pass.End(f.r.head, now())
@@ -98,7 +111,8 @@ func (f *Flow) guard(fn func() error) (err error) {
 		p := recover()
 		f.turn.take()
 		switch {
-		case f.stop != nil: // a panic may come from the zero result of a step that must wait
+		// A panic may come from the zero result of a step that must wait.
+		case f.stop != nil && (p == nil || f.stop.deferred == ""):
 		case p != nil:
 			f.r.s.Logger().Error("a flow panicked; the run is stuck", "panic", p,
 				"stack", string(debug.Stack()))
@@ -131,6 +145,9 @@ func (f *Flow) end(head journal.Run) error {
 	var failure error
 	if head.State == journal.Failed {
 		failure = errors.New(head.Error)
+	} else if head.Canceled {
+		f.r.s.Logger().Warn("a run is done although it was canceled", "cause",
+			"no step was left, or the flow has not returned ErrCanceled")
 	}
 	f.r.host.Label(f.ctx, head.State, failure)
 	f.r.host.FlowFails("", retry.Failure{}, false)
@@ -204,12 +221,24 @@ func (f *Flow) step(name, kind string, into any, work func(*journal.Step)) error
 		return ErrSuspended
 	}
 	defer f.turn.release()
-	s, err := f.pass.Meet(name, kind, now())
+	defer f.updateLogger()
+	if f.unwinds(name) {
+		f.stop = &stop{deferred: name}
+		return ErrSuspended
+	}
+	s, err := f.pass.Meet(name, kind, f.r.head.Cancel, now())
 	if err != nil {
 		f.stick(err)
 		return ErrSuspended
 	}
-	if !s.Finished() {
+	switch {
+	case s.Finished():
+	case f.probe != nil:
+		if f.suspend(&s, 0); kind == journal.Wait && name == f.probe.name {
+			f.probe.want = wantedBy(into)
+		}
+	default:
+		f.updateLogger()
 		f.r.host.Label(f.ctx, name, nil)
 		if s.Recover(now()); !f.canceled(&s) {
 			work(&s)
@@ -218,20 +247,20 @@ func (f *Flow) step(name, kind string, into any, work func(*journal.Step)) error
 			f.r.host.Label(f.ctx, name, s.Err())
 		}
 	}
-	switch {
-	case f.stop != nil:
-	case s.App != "" || into == nil:
-		return s.Err()
-	case s.HasValue:
-		if f.read(s.ValueKey(), into, "the result of this step") {
-			return nil
-		}
-	case s.Kind == journal.Call: // its method returns no value
-		return nil
-	default:
-		f.stick(fmt.Errorf("step %q has finished without a result, and the code wants one", name))
+	if f.stop == nil && s.App == "" && into != nil {
+		f.readResult(s, into)
 	}
-	return ErrSuspended
+	if f.stop != nil {
+		return ErrSuspended
+	}
+	return s.Err()
+}
+
+// unwinds reports whether a new step was reached by a panic, through a deferred function. It must
+// not begin: the corrected code would come to it later than this pass, and be stuck too.
+func (f *Flow) unwinds(name string) bool {
+	return f.steps[name] == nil && name != "" && isPanicking() &&
+		!slices.Contains(f.r.recovered, name) && !journal.Mutated("steps-in-panic")
 }
 
 // canceled finishes s if the run was canceled, and reports that.
@@ -240,23 +269,11 @@ func (f *Flow) canceled(s *journal.Step) bool {
 	if !f.pass.Cancel(&head, s, now()) {
 		return false
 	}
-	f.ok(f.r.save(f.ctx, f.pass.At(head, s), s, nil))
+	f.ok(f.r.saveStep(f.ctx, f.pass.At(head, s), s))
 	return true
 }
 
 // save writes s, and that the run is there.
 func (f *Flow) save(s *journal.Step) bool {
-	return f.ok(f.r.save(f.ctx, f.pass.At(f.r.head, s), s, nil))
-}
-
-// read decodes a stored value, or stops the pass.
-func (f *Flow) read(key string, into any, what string) bool {
-	found, err := f.r.s.Storage().Get(f.ctx, key, into)
-	switch {
-	case found && err != nil:
-		f.stick(fmt.Errorf("%s does not fit its type: %w", what, cmp.Or(errors.Unwrap(err), err)))
-	case f.ok(err) && !found:
-		f.stick(fmt.Errorf("%s is missing in the run's storage", what))
-	}
-	return f.stop == nil
+	return f.ok(f.r.saveStep(f.ctx, f.pass.At(f.r.head, s), s))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -14,13 +15,20 @@ import (
 // run is the storage of a run, with a copy of its records in memory. A record changes there only
 // after it was written.
 type run struct {
-	s     *actor.State
-	host  seam.Flow
-	head  journal.Run
-	steps journal.Steps // nil until load
+	s       *actor.State
+	host    seam.Flow
+	version int // of this code
+	head    journal.Run
+	steps   journal.Steps // nil until load
+	mu      sync.Mutex    // held to change steps, and to read them without the object's turn
 	// passing says that a pass is under way. It sees what other events store meanwhile, and sets
 	// the schedule at its end.
-	passing bool
+	passing   bool
+	news      chan struct{} // ends the wait of a pass that lingers
+	interrupt func()        // ends the context of the attempt that runs; nil unless that is Interruptible
+
+	recovered []string // steps that the flow takes when it recovers from a panic
+	warned    []string // lost fields that were logged
 }
 
 // now rounds down, and after rounds up. So nothing is due early.
@@ -58,23 +66,51 @@ func (r *run) load(ctx context.Context) error {
 // save writes head, s and more: all or none. s and more may be nil.
 func (r *run) save(ctx context.Context, head journal.Run, s *journal.Step,
 	more map[string]any) error {
-	if more == nil {
+	if err := r.write(ctx, head, s, more); err != nil {
+		return err
+	}
+	if r.head = head; s != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.steps[s.Name] = new(*s)
+	}
+	return nil
+}
+
+func (r *run) write(ctx context.Context, head journal.Run, s *journal.Step,
+	more map[string]any) error {
+	switch {
+	case more != nil:
+	case head != r.head:
 		more = make(map[string]any, 2)
+	case s != nil:
+		return r.s.Storage().Put(ctx, journal.StepKey+s.Name, s)
+	default:
+		return nil
 	}
 	if head != r.head {
-		more[journal.RunKey] = &head
+		more[journal.RunKey] = new(head)
 	}
 	if s != nil {
 		more[journal.StepKey+s.Name] = s
 	}
-	if err := r.s.Storage().PutMany(ctx, more); err != nil {
-		return err
+	return r.s.Storage().PutMany(ctx, more)
+}
+
+// saveStep is save for a step that the flow's code has worked on. That raises the state version,
+// because older code may not know the step. Nothing else but Start does, so that a run which newer
+// code has only looked at goes on after a rollback.
+func (r *run) saveStep(ctx context.Context, head journal.Run, s *journal.Step) error {
+	if s.Repeats(r.steps[s.Name]) && !journal.Mutated("raises-at-look") {
+		return r.save(ctx, head, nil, nil)
 	}
-	if r.head = head; s != nil {
-		stored := *s
-		r.steps[s.Name] = &stored
+	if r.version > head.Version && !journal.Mutated("keeps-version") {
+		if err := r.host.Run().RaiseVersion(ctx); err != nil {
+			return err
+		}
+		s.Version = r.version
 	}
-	return nil
+	return r.save(ctx, head, s, nil)
 }
 
 // finish gives s its result, and writes the value if there is one. The caller saves s.
@@ -88,6 +124,10 @@ func (r *run) finish(ctx context.Context, s *journal.Step, value actor.Raw,
 		err = actor.ErrStorageFull
 	case len(value) > 0:
 		err = r.s.Storage().Put(ctx, s.ValueKey(), value)
+	}
+	if errors.Is(err, actor.ErrStorageFull) && s.Kind == journal.Call {
+		s.Lose(now(), "the method ran, but its result exceeds the run's StorageLimit")
+		return nil
 	}
 	// The step has had its effect. Another attempt would repeat that, and end the same way.
 	if errors.Is(err, actor.ErrStorageFull) {
@@ -125,6 +165,11 @@ func (r *run) notify(ctx context.Context, wake bool) error {
 		return r.expire(ctx)
 	case wake && !r.passing:
 		return r.wakeAt(ctx, now())
+	case wake:
+		select {
+		case r.news <- struct{}{}:
+		default:
+		}
 	}
 	return nil
 }

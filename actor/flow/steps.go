@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -16,7 +17,8 @@ import (
 // Call runs a method of an object, and decodes its result into reply unless that is nil. It is
 // [actor.State.Send] with a reply: a method that writes in one batch takes effect exactly once.
 // Call ends only with the method's result, or with an error that has a name. So its outcome is
-// never in doubt. The argument has at most 64 KiB.
+// in doubt only after [ErrDropped]. The argument has at most 64 KiB. If the result has more than
+// 256 KiB, Call succeeds if reply is nil, and otherwise the run is stuck.
 func (f *Flow) Call(name string, to actor.ID, method string, arg, reply any) error {
 	return f.step(name, journal.Call, reply, func(s *journal.Step) {
 		if s.Tag != "" {
@@ -26,6 +28,7 @@ func (f *Flow) Call(name string, to actor.ID, method string, arg, reply any) err
 			return
 		}
 		s.To, s.Tag = fmt.Sprintf("%v %s", to, method), rand.Text()+"/"+name
+		s.Strict = reply != nil
 		// A message without its record would be sent again by the next pass.
 		err := f.r.s.Storage().Transaction(f.ctx, func(ctx context.Context, _ *actor.Tx) error {
 			ctx = f.withCause(ctx, name)
@@ -33,50 +36,64 @@ func (f *Flow) Call(name string, to actor.ID, method string, arg, reply any) err
 			if err != nil {
 				return err
 			}
-			return f.r.save(ctx, f.pass.At(f.r.head, s), s, nil)
+			return f.r.saveStep(ctx, f.pass.At(f.r.head, s), s)
 		})
 		if errors.Is(err, actor.ErrBadArgument) {
 			f.stick(err)
-		} else if f.ok(err) {
-			f.suspend(s, 0)
+		} else if f.ok(err) && f.linger(f.patience()) {
+			if *s = *f.steps[name]; !s.Finished() {
+				f.suspend(s, 0)
+			}
 		}
 	})
 }
 
 // Sleep waits for d, counted from the pass that first reaches it. The run needs no memory
-// meanwhile.
+// meanwhile, unless d is a few seconds or less.
 func (f *Flow) Sleep(name string, d time.Duration) error {
-	return f.step(name, journal.Sleep, nil, func(s *journal.Step) {
-		f.await(s, d, func() { s.Succeed(now(), false) })
-	})
+	return f.step(name, journal.Sleep, nil, func(s *journal.Step) { f.sleep(s, after(d)) })
+}
+
+// SleepUntil waits until t, and not at all if that is past. The t of the pass that first reaches it
+// counts.
+func (f *Flow) SleepUntil(name string, t time.Time) error {
+	return f.Sleep(name, time.Until(t))
+}
+
+func (f *Flow) sleep(s *journal.Step, due int64) {
+	s.Due = cmp.Or(s.Due, due)
+	if d := time.Until(time.UnixMilli(s.Due)); d > 0 && d <= f.patience() {
+		if !f.save(s) || !f.linger(d) || f.canceled(s) {
+			return
+		}
+	}
+	f.await(s, func() { s.Succeed(now(), false) })
 }
 
 // Wait waits for the [Event] of this name, and decodes its value into into unless that is nil. An
-// event that has come early is kept, and the first of a name wins. After limit, counted from the
-// pass that first reaches it, Wait fails with actor.Fail("timeout").
+// event that has come early is kept, and the first of a name that fits wins. After limit, counted
+// from the pass that first reaches it, Wait fails with [ErrTimeout].
 //
-// If the value does not fit into, the run is stuck until its code changes or it is canceled.
+// An event that does not fit into is set aside. [Status] says so, and the run goes on waiting.
 func (f *Flow) Wait(name string, limit time.Duration, into any) error {
 	return f.step(name, journal.Wait, into, func(s *journal.Step) {
-		_, came, err := actor.Get[actor.Raw](f.ctx, f.r.s.Storage(), s.ValueKey())
-		switch {
+		switch came, err := f.receive(s, wantedBy(into)); {
 		case !f.ok(err):
-		case !came:
-			f.await(s, limit, func() {
-				s.Fail(now(), "timeout", fmt.Sprintf("the event %q has not come in time", name))
-			})
-		case into == nil || f.read(s.ValueKey(), into, "the value of the event"):
+		case came:
+			s.Strict = into != nil
 			s.Succeed(now(), true)
 			f.save(s)
+		default:
+			s.Due = cmp.Or(s.Due, after(limit))
+			f.await(s, func() {
+				s.Fail(now(), "timeout", fmt.Sprintf("the event %q has not come in time", name))
+			})
 		}
 	})
 }
 
-// await lets s wait for d. After that, finish gives it a result.
-func (f *Flow) await(s *journal.Step, d time.Duration, finish func()) {
-	if s.Due == 0 {
-		s.Due = after(d)
-	}
+// await lets s wait until it is due. Then finish gives it a result.
+func (f *Flow) await(s *journal.Step, finish func()) {
 	if s.Due <= now() {
 		finish()
 	}
@@ -105,6 +122,21 @@ func (f *Flow) Key(name string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
+// ID returns the class and the key of this run.
+func (f *Flow) ID() actor.ID { return f.r.s.ID() }
+
+// Has reports whether this run has begun a step of that name. It tells the runs of two releases
+// apart that have the same version. If one of them has added "check" before "pay":
+//
+//	if f.Has("check") || !f.Has("pay") { … }
+//
+// The answer changes when the step begins. Ask so that each pass still takes the same way.
+func (f *Flow) Has(name string) bool {
+	f.r.mu.Lock()
+	defer f.r.mu.Unlock()
+	return f.steps[name] != nil
+}
+
 // Version returns the version of the code that started this run.
 func (f *Flow) Version() int { return f.version }
 
@@ -112,7 +144,7 @@ func (f *Flow) Version() int { return f.version }
 // result as the name of a step that releases have named differently. Each run then keeps its name,
 // so the step does not run again.
 func (f *Flow) Renamed(name, former string) string {
-	if f.stored[former] != nil {
+	if f.Has(former) {
 		return former
 	}
 	return name

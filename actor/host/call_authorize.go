@@ -23,6 +23,9 @@ func (h *Host) Authorize(ctx context.Context, a actor.Access) (refusal *actor.Er
 				"cannot authorize the request: Authorize panicked; see the owner's log")
 		}
 	}()
+	if cl := h.classes[a.Object.Class]; cl != nil {
+		a.Method = cl.Options().Traits.GuardedAs(a.Method)
+	}
 	err := h.opts.Authorize(ctx, a)
 	if err == nil {
 		return nil

@@ -19,6 +19,9 @@ import (
 //   - the object's record is part of the first batch that stores anything in that version;
 //   - the class's record is written in the same batch or an earlier one, and never lowered. So if
 //     it is missing, no object has a record, and the host looks for none.
+//
+// Much of what a flow stores is the same in all its versions. So it says itself when the record is
+// due: see flowRun.RaiseVersion.
 
 // stateKey returns the key of the object's record.
 func (b *instance) stateKey() []byte {
@@ -109,7 +112,7 @@ func (b *instance) hasState(r *run) (bool, error) {
 // upgrade brings the object's state from an older version to that of the class.
 func (r *run) upgrade(from int) (err error) {
 	b, to := r.b, r.class.StateVersion()
-	if from >= to {
+	if from >= to || r.class.Options().Traits.OwnsVersion() {
 		return nil
 	}
 	defer func() {
@@ -154,7 +157,8 @@ func (r *run) storeVersion() {
 // keepVersion adds the object's record if r is about to store anything else of the object. Call it
 // with r's lock held, before what r has written is submitted.
 func (r *run) keepVersion() {
-	if len(r.pending.Writes) == 0 || r.class.StateVersion() == 0 || mutNoFirstVersion() {
+	if len(r.pending.Writes) == 0 || r.class.StateVersion() == 0 || mutNoFirstVersion() ||
+		r.class.Options().Traits.OwnsVersion() {
 		return
 	}
 	key := r.b.stateKey()

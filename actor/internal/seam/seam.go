@@ -33,6 +33,15 @@ type Flow interface {
 	Extend(ctx context.Context, d time.Duration)
 	GiveWay(ctx context.Context, first bool) (pause time.Duration, yes bool)
 	FlowFails(step string, f retry.Failure, stuck bool)
+	Moving() <-chan struct{}
+	Run() Run
+}
+
+// Run is what the run of a flow needs of its host's records.
+type Run interface {
+	RaiseVersion(ctx context.Context) error
+	JSONArgument(ctx context.Context) []byte
+	MessageError(tag string) string
 }
 
 // Script is what an object in JavaScript asks its host.

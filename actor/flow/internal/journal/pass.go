@@ -20,6 +20,7 @@ type Pass struct {
 	last  string // the step that it has met last
 
 	undoing bool
+	forward int    // steps that it has met before the undoing
 	failed  string // the last step before the undoing
 	cause   string // of the undoing
 }
@@ -40,24 +41,24 @@ func CheckName(name string) error {
 // Last returns the name of the step that the pass has met last.
 func (p *Pass) Last() string { return p.last }
 
+// Replays reports whether a stored step is still ahead, so that an earlier pass has been here.
+func (p *Pass) Replays() bool { return p.unmet > 0 }
+
 // Meet returns a copy of the record of the step that the code has reached, or a new record.
-func (p *Pass) Meet(name, kind string, now int64) (Step, error) {
+func (p *Pass) Meet(name, kind string, canceled bool, now int64) (Step, error) {
 	if err := CheckName(name); err != nil {
 		return Step{}, err
 	}
 	if p.last = name; p.met[name] {
-		return Step{}, fmt.Errorf("the name %q is used for two steps; in a loop, add the index",
-			name)
+		return Step{}, fmt.Errorf("the name %q is used for two steps; in a loop, add the index "+
+			"to each name but the first, which this run has stored", name)
 	}
 	p.met[name] = true
 	s, stored := p.steps[name]
 	switch {
-	case !stored && len(p.steps) >= MaxSteps:
-		return Step{}, fmt.Errorf("cannot begin step %q: the run has 1,000 steps, which is the "+
-			"limit; let another run do the rest", name)
 	case !stored:
 		return Step{Name: name, Number: len(p.steps) + 1, Kind: kind, Undo: p.undoing, Began: now},
-			p.matches()
+			cmp.Or(p.matches(), p.checkRoom(name, canceled))
 	case s.Undo != p.undoing:
 		return Step{}, changed("step %q has moved into or out of an Undo", name)
 	}
@@ -68,6 +69,22 @@ func (p *Pass) Meet(name, kind string, now int64) (Step, error) {
 		return Step{}, changed("step %q began as a %s, and is now a %s", name, s.Kind, kind)
 	}
 	return *s, p.matches()
+}
+
+// checkRoom refuses a new step beyond the limits. They must not block the clean-up: the undoing has
+// steps of its own, and a full run has room for the step that its Cancel fails.
+func (p *Pass) checkRoom(name string, canceled bool) error {
+	switch n := len(p.steps); {
+	case p.undoing && !Mutated("shares-limit"):
+		if n-p.forward >= max(MaxSteps, p.forward) {
+			return fmt.Errorf("cannot begin step %q: the undoing has 1,000 steps, which is the "+
+				"limit; undo the rest by hand, and deploy code that leaves it out", name)
+		}
+	case n > MaxSteps || n == MaxSteps && !canceled:
+		return fmt.Errorf("cannot begin step %q: the run has 1,000 steps, which is the limit; "+
+			"Cancel it, or deploy code that returns here", name)
+	}
+	return nil
 }
 
 // matches returns an error unless the pass has met every stored step. Nothing may begin or end
@@ -84,13 +101,13 @@ func (p *Pass) matches() error {
 		}
 	}
 	return fmt.Errorf("the code does not reach the stored step %q; if that was renamed, name it "+
-		"with Flow.Renamed; otherwise deploy code that takes this run's old way, by Flow.Version",
-		first.Name)
+		"with Flow.Renamed; otherwise deploy code that takes this run's old way: by "+
+		"Flow.Version if the change came with a new version, and else by Flow.Has", first.Name)
 }
 
 func changed(format string, args ...any) error {
-	return fmt.Errorf(format+"; deploy code that takes this run's old way, by Flow.Version",
-		args...)
+	return fmt.Errorf(format+"; deploy code that takes this run's old way, by Flow.Version or "+
+		"Flow.Has", args...)
 }
 
 // Cancel finishes s if the run was canceled, and reports that. A Call that has left must end first,
@@ -99,7 +116,7 @@ func (p *Pass) Cancel(r *Run, s *Step, now int64) bool {
 	if !r.Cancel || p.undoing || s.Tag != "" {
 		return false
 	}
-	r.Cancel = false
+	r.Cancel, r.Canceled = false, true
 	s.Fail(now, "canceled", fmt.Sprintf("the run was canceled at step %q", s.Name))
 	return true
 }
@@ -107,11 +124,15 @@ func (p *Pass) Cancel(r *Run, s *Step, now int64) bool {
 // Undo notes that the run's function has returned an error.
 func (p *Pass) Undo(cause string) {
 	p.undoing, p.failed, p.cause = true, p.last, retry.Cut(cause)
+	p.forward = len(p.met)
 }
 
 // At returns the run while the pass works on s.
 func (p *Pass) At(r Run, s *Step) Run {
 	r.State, r.Step, r.Error = Running, s.Name, cmp.Or(p.cause, s.Failing().Error)
+	if !s.Finished() {
+		r.Error = cmp.Or(r.Error, s.Aside)
+	}
 	if r.Since, r.Looks = 0, 0; p.undoing {
 		r.State = Undoing
 	}

@@ -9,14 +9,18 @@ const (
 	StepKey     = "step/"
 	ResultKey   = "result/"
 	EventKey    = "event/"
+	JSONKey     = "json/"  // Event.JSON of the value under EventKey
+	AsideKey    = "aside/" // Events.Aside
 )
 
 // Limits of a run.
 const (
-	MaxSteps  = 1000
-	MaxEvents = 1000
-	MaxName   = 256      // bytes, of a step or an event
-	MaxEvent  = 64 << 10 // bytes of its value
+	MaxSteps     = 1000 // and as many for the undoing
+	MaxEvents    = 1000
+	MaxName      = 256       // bytes, of a step or an event
+	MaxEvent     = 64 << 10  // bytes of its value
+	MaxEventJSON = 256 << 10 // bytes of that value in JSON
+	maxAside     = 3         // events of one name besides the first
 
 	KeptFor   = 30 * 24 * 60 * 60 * 1000 // after its end
 	lookEvery = 5 * 60 * 1000            // while it is stuck
@@ -46,6 +50,8 @@ type Run struct {
 	Cancel  bool   `json:"cancel,omitempty"` // the next unfinished step is to fail
 	Since   int64  `json:"since,omitempty"`  // when it got stuck
 	Looks   int    `json:"looks,omitempty"`  // passes that have found it stuck since
+
+	Canceled bool `json:"canceled,omitempty"` // Cancel is set, or was
 }
 
 // Active reports whether the run has started and not ended.

@@ -2,6 +2,8 @@ package journal
 
 import (
 	"fmt"
+	"math"
+	"reflect"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
@@ -42,6 +44,17 @@ type Step struct {
 	HasValue bool   `json:"has_value,omitempty"`
 	App      string `json:"app,omitempty"` // the name of the error that is its result
 	Error    string `json:"error,omitempty"`
+
+	// Lost says why a Call that has succeeded lacks its value. HasValue is set too: 0.2.0 would
+	// otherwise go on with a zero value.
+	Lost string `json:"lost,omitempty"`
+	// Aside says why a Wait has set an event aside.
+	Aside string `json:"aside,omitempty"`
+	// Version is that of the code which has stored the step; 0: that of the run.
+	Version int `json:"version,omitempty"`
+	// Strict says that the value of a Call or a Wait is checked for renamed fields. Another type
+	// has encoded it, so it may look renamed from the start. Then the first read clears Strict.
+	Strict bool `json:"strict,omitempty"`
 }
 
 // Failure is an attempt without a result.
@@ -78,6 +91,13 @@ func (s *Step) Succeed(now int64, hasValue bool) {
 	s.Ended, s.Trying, s.Due, s.HasValue = max(now, 1), false, 0, hasValue
 }
 
+// Lose finishes a Call whose method has succeeded, but whose value cannot be kept. A failure would
+// tell the flow that the method has refused, and its effect would not be undone.
+func (s *Step) Lose(now int64, why string) {
+	s.Succeed(now, true)
+	s.Lost = retry.Cut(why)
+}
+
 // Fail finishes the step with an error that has a name.
 func (s *Step) Fail(now int64, app, text string) {
 	s.Succeed(now, false)
@@ -99,6 +119,18 @@ func (s *Step) Recover(now int64) {
 	if s.Trying {
 		s.note(now, "the attempt was interrupted: its node stopped, or the run moved")
 	}
+}
+
+// PullIn makes the next attempt due if no back-off is that long: a wrong clock has set the time.
+func (s *Step) PullIn(now int64) {
+	if s.Due > now+retry.Delay(math.MaxInt32, 1) && !Mutated("trusts-clock") {
+		s.Due = now
+	}
+}
+
+// Repeats reports whether s only goes on waiting as stored does, which may be nil.
+func (s *Step) Repeats(stored *Step) bool {
+	return !s.Finished() && !s.Trying && reflect.DeepEqual(s, stored)
 }
 
 func (s *Step) note(now int64, text string) {

@@ -1,0 +1,35 @@
+package flow
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+)
+
+// Logger returns a logger that adds the run's ID to each line. It is silent while a pass repeats
+// what an earlier one has done, and after a step has returned [ErrSuspended]. So a line between two
+// steps appears once, unless the run is stuck there or its node dies.
+func (f *Flow) Logger() *slog.Logger {
+	return slog.New(passHandler{f.r.s.Logger().Handler(), &f.silent})
+}
+
+func (f *Flow) updateLogger() {
+	f.silent.Store(f.pass.Replays() || f.stop != nil || f.probe != nil)
+}
+
+type passHandler struct {
+	slog.Handler
+	silent *atomic.Bool
+}
+
+func (h passHandler) Enabled(ctx context.Context, l slog.Level) bool {
+	return !h.silent.Load() && h.Handler.Enabled(ctx, l)
+}
+
+func (h passHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return passHandler{h.Handler.WithAttrs(attrs), h.silent}
+}
+
+func (h passHandler) WithGroup(name string) slog.Handler {
+	return passHandler{h.Handler.WithGroup(name), h.silent}
+}

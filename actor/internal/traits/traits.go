@@ -1,0 +1,21 @@
+package traits
+
+// Traits are settings of a class. Most classes have none, so the methods accept nil.
+type Traits struct {
+	// OwnVersion says that an object stores its state version itself: see seam.Run.
+	OwnVersion bool
+	// Twins maps a method to an older one with the same effect, whose rules of access it follows.
+	// Otherwise it would open what a program has closed before the method existed.
+	Twins map[string]string
+}
+
+// OwnsVersion reports whether OwnVersion is set.
+func (t *Traits) OwnsVersion() bool { return t != nil && t.OwnVersion }
+
+// GuardedAs returns the name under which Internal and Authorize know a method.
+func (t *Traits) GuardedAs(method string) string {
+	if t != nil && t.Twins[method] != "" {
+		return t.Twins[method]
+	}
+	return method
+}
