@@ -107,13 +107,10 @@ func (b Book) Add(e *Envelope) (ws []shard.Write, _ error) {
 		ws = append(ws, shard.Write{Key: b.pageKey(old, i), Delete: true})
 	}
 	r = r.With(&next)
-	most := b.Spans / 2
-	if last-first == len(old) { // r is all that there is
-		if b.Spans == 0 || len(r) <= b.Spans {
-			return append(ws, shard.Write{Key: b.Key, Value: r.Encode()}), nil
-		}
+	if whole := last-first == len(old); whole && (b.Spans == 0 || len(r) <= b.Spans) {
+		return append(ws, shard.Write{Key: b.Key, Value: r.Encode()}), nil
 	}
-	pages, cuts := splitReceipts(r, most)
+	pages, cuts := splitReceipts(r, b.Spans/2)
 	bounds := slices.Concat(old[:first], cuts, old[last:])
 	for i, page := range pages {
 		key := b.pageKey(bounds, first+i)

@@ -16,7 +16,9 @@ func samples() [][]byte {
 	record, head := e.encode()
 	f := retry.Failure{}.After(1000, "no", 0)
 	return [][]byte{e.Encode(), record, record[:head], Receipts{}.With(&e).Encode(),
-		f.Append([]byte{format}), []byte("0-12-3"), Number{1, e.Seq}.key()}
+		f.Append([]byte{format}), []byte("0-12-3"), Number{1, e.Seq}.key(),
+		appendEnvelope(appendEnvelope([]byte{bundleFormat}, e.Encode()), e.Encode()),
+		e.Seq.append(e.After.append([]byte{pagedFormat}))}
 }
 
 // decodeAll gives b to each decoder. What one accepts must be the same after another encoding.
@@ -35,6 +37,12 @@ func decodeAll(t *testing.T, b []byte) {
 		same(r, again, err)
 		r.With(&Envelope{Seq: Seq{1, 1}}).Has(Seq{1, 1})
 	}
+	if all, err := Unpack(b); err == nil && (len(all) == 0 || len(all) > maxBundle) {
+		t.Fatalf("%x is a bundle of %d", b, len(all))
+	}
+	book := Book{state{"k": b, "k\x00\x00": samples()[3]}, []byte("k"), 2}
+	_, _ = book.Has(Seq{6, 1})
+	_, _ = book.Add(&Envelope{After: Seq{4, 1}, Seq: Seq{9, 1}})
 	if n, err := ParseNumber(string(b)); err == nil {
 		again, err := ParseNumber(n.String())
 		same(n, again, err)

@@ -29,6 +29,17 @@ func (s state) Scan(start, end []byte, _ bool, fn func(key, value []byte) bool) 
 	return nil
 }
 
+// write applies a batch, and returns its size.
+func (s state) write(ws []shard.Write) (size int) {
+	for _, w := range ws {
+		size += len(w.Key) + len(w.Value)
+		if s[string(w.Key)] = w.Value; w.Delete {
+			delete(s, string(w.Key))
+		}
+	}
+	return size
+}
+
 // letter is what the model knows of a message. Its tag is its place in model.letters.
 type letter struct {
 	pair
@@ -48,17 +59,24 @@ type model struct {
 	batches   [][]shard.Write // submitted and not applied
 	applied   uint64
 	now       int64
-	flying    []Delivery
-	strays    []Envelope // may arrive at any time, again and again
+	flying    []flight
+	strays    [][]Envelope // may arrive at any time, again and again
 	letters   []*letter
-	receipts  map[string][]byte
+	receipts  state
+	spans     int     // see Book
+	mostBytes int     // that one receipt has written
 	stuck     *letter // its method always fails
 	mostSpans int
 }
 
+type flight struct {
+	Delivery
+	envelopes []Envelope
+}
+
 func newModel(seed uint64) *model {
 	m := &model{Rand: rand.New(rand.NewPCG(seed, 48)), state: state{},
-		receipts: map[string][]byte{}}
+		receipts: state{}, spans: 2}
 	m.open()
 	return m
 }
@@ -82,6 +100,7 @@ func (m *model) open() {
 	m.token, m.batches, m.applied, m.flying = m.token+1, nil, 0, nil
 	m.office, err = Open(m.origin, m.token, m.state)
 	m.check(err == nil, "cannot open the office: %v", err)
+	m.office.AllowBundles(func() bool { return m.token%4 != 0 })
 }
 
 func (m *model) submit(ws []shard.Write) {
@@ -119,10 +138,13 @@ func (m *model) save() {
 	}
 }
 
-// retry lets all entries of the due index fall due.
+const hour = 3600_000
+
+// retry lets the entries of the due index for the next hour fall due.
 func (m *model) retry() {
+	m.office.PullInRetries(m.now)
 	for _, key := range slices.Sorted(maps.Keys(m.state)) {
-		if at, class, k, part, ok := shard.ParseDueKey([]byte(key)); ok {
+		if at, class, k, part, ok := shard.ParseDueKey([]byte(key)); ok && at < m.now+hour {
 			ref, _ := RefOf(actor.ID{Class: class, Key: k}, part)
 			m.office.Retry(ref, at)
 		}
@@ -133,37 +155,50 @@ func (m *model) dispatch() {
 	for d, ok := m.office.Next(); ok; d, ok = m.office.Next() {
 		_, held := m.state[string(HoldKey(d.From))]
 		m.check(!held, "a message of %v leaves while it is held", d.From)
-		if d.Record == nil {
-			d.Record = m.state[string(d.Key())]
+		_, arg, err := d.Pack(m.state)
+		envelopes, bad := Unpack(arg)
+		if m.check(err == nil && bad == nil, "%v, %v", err, bad); m.wrong == "" {
+			m.flying = append(m.flying, flight{d, envelopes})
 		}
-		m.flying = append(m.flying, d)
 	}
 }
 
-// land ends a delivery. Without faults, it arrives and is answered.
+// land ends a delivery. Without faults, it arrives, has time for all messages, and is answered.
 func (m *model) land(i int, faults bool) {
 	d := m.flying[i]
 	m.flying = slices.Delete(m.flying, i, i+1)
-	e, err := d.Envelope(d.Record)
-	if err == nil {
-		e, err = DecodeEnvelope(e.Encode())
+	m.strays = append(m.strays, d.envelopes)
+	m.now++
+	now := m.now
+	if faults && m.IntN(10) == 0 {
+		now += 1000 * hour
 	}
-	if m.check(err == nil, "%v", err); err != nil {
-		return
-	}
-	m.strays = append(m.strays, e)
-	if m.now++; (!faults || m.IntN(4) > 0) && m.receive(&e) && (!faults || m.IntN(4) > 0) {
-		m.office.Done(&d)
+	if r := m.receiveBundle(d.envelopes, faults); r.Followers >= 0 && (!faults || m.IntN(4) > 0) {
+		m.office.Settle(&d.Delivery, r, now, 0)
 	} else {
-		m.office.Failed(&d, m.now, "lost", 0)
+		m.office.Failed(&d.Delivery, now, "lost", 0)
 	}
 }
 
+// receiveBundle runs messages until one fails or the time is over. Followers is -1 if none is done.
+func (m *model) receiveBundle(all []Envelope, faults bool) Report {
+	r := Report{Followers: -1}
+	for i := 0; i < len(all) && (!faults || m.IntN(8) > 0); i++ {
+		if faults && m.IntN(8) == 0 || !m.receive(&all[i]) {
+			r.Error = "failed"
+			break
+		}
+		r.Followers++
+		r.AddRun(0)
+	}
+	return r
+}
+
 func (m *model) receive(e *Envelope) (done bool) {
-	l, key := m.letter(e.Tag), string(ReceiptsKey(e.To, e.Origin))
-	receipts, err := DecodeReceipts(m.receipts[key])
+	l, book := m.letter(e.Tag), Book{m.receipts, ReceiptsKey(e.To, e.Origin), m.spans}
+	done, err := book.Has(e.Seq)
 	m.check(err == nil && l.stored, "message %s has left before it was stored (%v)", e.Tag, err)
-	if receipts.Has(e.Seq) {
+	if done {
 		m.check(l.ran || l.dropped, "message %s counts as done, and has not run", e.Tag)
 		return true
 	}
@@ -172,12 +207,22 @@ func (m *model) receive(e *Envelope) (done bool) {
 	}
 	m.check(!l.ran, "message %s runs twice", e.Tag)
 	for _, before := range m.letters[:slices.Index(m.letters, l)] {
-		m.check(before.pair != l.pair || !before.stored || before.ran || before.dropped,
+		m.check(before.pair != l.pair || !before.stored || before.ran ||
+			before.dropped && !m.waits(before),
 			"message %s runs before an earlier one", e.Tag)
 	}
-	l.ran, receipts = true, receipts.With(e)
-	m.receipts[key], m.mostSpans = receipts.Encode(), max(m.mostSpans, len(receipts))
+	ws, err := book.Add(e)
+	m.check(err == nil, "cannot add the receipt: %v", err)
+	l.ran, m.mostBytes = true, max(m.mostBytes, m.receipts.write(ws))
+	receipts, _ := DecodeReceipts(m.receipts[string(book.Key)])
+	m.mostSpans = max(m.mostSpans, len(receipts))
 	return true
+}
+
+// waits reports whether l is stored. After a restore, another letter may have its number.
+func (m *model) waits(l *letter) bool {
+	msg, err := DecodeMessage(m.state[string(l.ref.Key())])
+	return err == nil && m.letter(msg.Tag) == l
 }
 
 func (m *model) step() {
@@ -190,7 +235,7 @@ func (m *model) step() {
 	case p < 65 && len(m.flying) > 0:
 		m.land(m.IntN(len(m.flying)), true)
 	case p < 75 && len(m.strays) > 0:
-		m.receive(&m.strays[m.IntN(len(m.strays))])
+		m.receiveBundle(m.strays[m.IntN(len(m.strays))], true)
 	case p < 85:
 		m.save()
 	case p < 91:

@@ -7,14 +7,16 @@ import "testing"
 func TestModelSeesMutants(t *testing.T) {
 	for name, flag := range map[string]*bool{"leaves at submit": &Mutant.LeavesAtSubmit,
 		"overtakes": &Mutant.Overtakes, "covers waiting": &Mutant.CoversWaiting,
-		"retry not indexed": &Mutant.RetryNotIndexed} {
+		"retry not indexed": &Mutant.RetryNotIndexed, "bundles unapplied": &Mutant.BundlesUnapplied,
+		"bundle skips": &Mutant.BundleSkips, "settles all": &Mutant.SettlesAll,
+		"merge forgets": &Mutant.MergeForgets, "trusts retry": &Mutant.TrustsRetry} {
 		*flag = true
 		wrong, seed := "", uint64(0)
-		for ; wrong == "" && seed < 100; seed++ {
+		for ; wrong == "" && seed < 1000; seed++ {
 			wrong = history(seed)
 		}
 		if *flag = false; wrong == "" {
-			t.Errorf("%s: not noticed in 100 seeds", name)
+			t.Errorf("%s: not noticed in 1,000 seeds", name)
 		}
 		t.Logf("%s: seed %d: %s", name, seed-1, wrong)
 	}

@@ -46,6 +46,19 @@ func TestScripts(t *testing.T) {
 			after 60 s  runs
 			begin       runs
 			died        quarantined 120 s`,
+		"a death among others is spared once": `
+			crowded     runs
+			died        runs
+			begin       runs
+			end         runs
+			crowded     runs
+			died        quarantined 30 s`,
+		"an object that was spared is forgotten": `
+			crowded     runs
+			died        runs
+			after 600 s runs
+			begin       runs
+			end         forgotten`,
 		"an event that ends clears its object": `
 			begin       runs
 			end         forgotten
@@ -101,6 +114,9 @@ func TestScripts(t *testing.T) {
 				switch f[0] {
 				case "begin":
 					s.begin()
+				case "crowded":
+					s.begin()
+					s.rec.Crowded = true
 				case "end":
 					s.end()
 				case "died":
@@ -155,7 +171,10 @@ func TestRecord(t *testing.T) {
 	if got, ok := Decode(append(b, "of a later version"...)); !ok || got != r {
 		t.Errorf("%+v, %v; want %+v", got, ok, r)
 	}
-	b = b[:len(b)-18]
+	if got, ok := Decode(b[:len(b)-9]); !ok || got != r {
+		t.Errorf("as 0.2.0 writes it: %+v, %v; want %+v", got, ok, r)
+	}
+	b = b[:len(b)-27]
 	if got, ok := Decode(b); !ok || got != old {
 		t.Errorf("as 0.1.0 writes it: %+v, %v; want %+v", got, ok, old)
 	}
