@@ -4,27 +4,35 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/event"
 )
 
-// When says when a schedule runs. [At] and [Cron] make one.
+// When says when a schedule runs. [At], [Cron] and [Every] make one.
 type When struct {
-	at         time.Time
-	cron       bool
-	spec, zone string
+	at          time.Time
+	cron, every bool
+	spec, zone  string
 }
 
-// At runs a schedule once, at t. A time in the past means now.
+// At runs a schedule once, at t. A time in the past means now. A constructor may declare it
+// with a fixed time: once that has run, declaring the same name and time does nothing.
 func At(t time.Time) When { return When{at: t} }
 
 // Cron runs a schedule again and again. spec has five fields: minute, hour, day, month and weekday.
 // zone is a name such as "Europe/Berlin", or "" for UTC. The day L is the last of the month.
 //
 // Runs of one cron never overlap. Missed times become one run, for the latest of them. A local time
-// that does not exist runs at the end of the gap; one that exists twice runs the first time.
+// that does not exist runs at the end of the gap. One that exists twice runs the first time, or
+// both times if the minute or the hour of spec begins with *.
 func Cron(spec, zone string) When { return When{cron: true, spec: spec, zone: zone} }
+
+// Every runs a schedule at intervals of d, which is at least a millisecond. The first run is d
+// after the schedule is set. Late or slow runs do not shift later ones. As with [Cron], runs never
+// overlap, and missed times become one run.
+func Every(d time.Duration) When { return When{every: true, spec: event.EveryPrefix + d.String()} }
 
 // Scheduled describes a schedule.
 type Scheduled struct {
@@ -36,7 +44,9 @@ type Scheduled struct {
 
 // Schedule runs a method of this object later, as an event of its own and never early. Like Put, it
 // is part of the event's batch. A schedule of the same name is replaced. If that has the same time,
-// method and argument, nothing changes, so a constructor may declare a cron.
+// method and argument, nothing changes, so a constructor may declare a cron. But a method that
+// sets its own one-time schedule always gets another run. A cron or interval that replaces one
+// which is due takes over that run.
 //
 // The schedule is removed, or moved to its next time, in the method's last batch. So a method that
 // writes in one batch and succeeds takes effect exactly once. Others run at least once. An error
@@ -51,11 +61,14 @@ func (s *State) Schedule(ctx context.Context, name string, w When, method string
 		return err
 	}
 	var at int64
-	if !w.cron {
+	if w.cron && strings.HasPrefix(strings.TrimPrefix(w.spec, "@"), event.EveryPrefix) {
+		return inEvent(CodeBadArgument, "cannot schedule %.60q: the cron line %.60q is invalid; "+
+			"use actor.Every for an interval", name, w.spec)
+	}
+	if !w.cron && !w.every {
 		if at, err = alarmTime(w.at); err != nil {
-			return inEvent(CodeBadArgument, "cannot schedule %.60q for %v: want Cron, or At "+
-				"with a "+
-				"time between the years 1970 and 10000", name, w.at)
+			return inEvent(CodeBadArgument, "cannot schedule %.60q for %v: want Cron, Every, or "+
+				"At with a time between the years 1970 and 10000", name, w.at)
 		}
 	}
 	raw, err := encodeOptional(arg)

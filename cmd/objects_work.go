@@ -3,6 +3,7 @@ package cmd
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
@@ -31,7 +32,9 @@ func writeWork(row func(name, format string, args ...any), w *ops.InspectedWork)
 	}
 	for _, s := range w.Schedules {
 		text := fmt.Sprintf("%s  %s", string(s.Name), s.Method)
-		if s.Cron != "" {
+		if strings.HasPrefix(s.Cron, "every ") {
+			text += ", " + s.Cron
+		} else if s.Cron != "" {
 			text += fmt.Sprintf(", cron %q in %s", s.Cron, cmp.Or(s.Zone, "UTC"))
 		}
 		if s.Tries == 0 {

@@ -21,10 +21,13 @@ const alarmLook = time.Minute
 // the host.
 func (h *Host) alarmLoop() {
 	defer close(h.alarmsDone)
+	go h.reviewer.loop()
+	defer func() { <-h.reviewer.done }()
 	timer := time.NewTimer(alarmLook)
 	timer.Stop()
 	warned := map[string]bool{} // unknown classes that were logged
 	for {
+		h.reviewer.watchClock(time.Now())
 		h.alarmMu.Lock()
 		step := h.alarms.Next(nowMilli())
 		h.alarmMu.Unlock()
@@ -92,6 +95,8 @@ func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 		due.done(alarm.Settled, 0)
 	case part == work.PartExpiry:
 		sh.expire(id, due)
+	case part == shard.PartReceipts:
+		due.sweepReceipts(id, step.At)
 	case cl != nil && part == "":
 		al := &alarmEvent{call: Call{Object: id, Method: "Alarm"}}
 		sh.deliverOwn(cl, al, &al.call)
@@ -156,6 +161,9 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 		return
 	}
 	h.withAlarms(func(a *alarm.Schedule) { a.Scanned(step.Shard, step.Token, found, next) })
+	if !sh.work.reviewed.Swap(true) && len(found) > 0 {
+		h.reviewer.addShard(sh)
+	}
 }
 
 func (s *ownedShard) readDue(step *alarm.Step) (found []alarm.Entry, next []byte, _ error) {

@@ -24,6 +24,8 @@ type instance struct {
 	quota  quota
 	stage  atomic.Uint32 // isNew, isBegun or isConstructed
 	flags  atomic.Uint32
+
+	occasions *occasions // nil until a schedule needs it
 }
 
 // Flags of an instance.

@@ -113,10 +113,8 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 		e.ran = true
 		return returned
 	}
-	defer e.leaveMethod(b, run)
-	if err := e.enterMethod(r, run); err != nil {
-		return r.fail(returned, actor.Returned(err))
-	}
+	enterMethod(b, run)
+	defer leaveMethod(b, run)
 	m, arg, failure := r.decode(run.Method, raw)
 	if failure == nil {
 		r.s.h.counts.schedulesRun.Add(1)
@@ -128,9 +126,11 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 			failure = actor.Returned(err)
 		}
 	}
-	err = b.addLast(r, func() (ws []shard.Write, err error) {
-		ws, e.after, err = o.Ran(run, endOf(failure, failure != nil && !retry.IsResult(failure)))
-		return ws, err
+	err = b.addLast(r, func() ([]shard.Write, error) {
+		return b.occasions.planChange(o, run.Name, func(o work.Object) (ws []shard.Write, err error) {
+			ws, e.after, err = o.Ran(run, endOf(failure, failure != nil && !retry.IsResult(failure)))
+			return ws, err
+		})
 	})
 	if err != nil { // the method's writes must not stay without these
 		return r.fail(resetting, actor.Returned(err))

@@ -142,15 +142,21 @@ func (b *instance) Schedule(ctx context.Context, name string, at int64, spec, zo
 	}
 	s := work.Schedule{Name: name, Method: method, Nonce: drawNonce(ctx, r, name, at),
 		When: work.When{At: at, Spec: spec, Zone: zone}}
-	return b.changeWork(ctx, "Schedule", func(o work.Object) ([]shard.Write, error) {
-		return o.SetSchedule(s, arg, nowMilli())
+	err = b.changeWork(ctx, "Schedule", func(o work.Object) ([]shard.Write, error) {
+		return planSchedule(r, o, s, arg)
 	})
+	if doubt := s.When.FindDoubt(); doubt != "" && err == nil {
+		b.Notice(fmt.Sprintf("in the cron line %.60q of %s, %s", spec, r.Object.Class, doubt))
+	}
+	return err
 }
 
 // Unschedule implements actor.State.Unschedule.
 func (b *instance) Unschedule(ctx context.Context, name string) error {
 	return b.changeWork(ctx, "Unschedule", func(o work.Object) ([]shard.Write, error) {
-		return o.Unschedule(name)
+		return b.occasions.planChange(o, name, func(o work.Object) ([]shard.Write, error) {
+			return o.Unschedule(name)
+		})
 	})
 }
 

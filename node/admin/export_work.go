@@ -46,7 +46,7 @@ func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
 	if !from.Messages {
 		err = work.Stored(r, id).EachSchedule(string(from.From), func(p work.Planned) bool {
 			if room <= 0 {
-				next = &ops.WorkCursor{From: []byte(p.Name)}
+				next = &ops.WorkCursor{From: []byte(p.Cursor())}
 				return false
 			}
 			room -= each + 3*len(p.Name) + len(p.Arg) + len(p.When.Spec) + len(p.Failure.Error)

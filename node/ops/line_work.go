@@ -33,10 +33,10 @@ type ExportedEntry struct {
 	Value value.Value `json:"value,omitempty"`
 }
 
-// ExportedSchedule is a schedule. It has At or Cron.
+// ExportedSchedule is a schedule. It has At or Cron, or else only Name and Ran.
 type ExportedSchedule struct {
 	Name   value.Text  `json:"name"`
-	Method string      `json:"method"`
+	Method string      `json:"method,omitempty"`
 	Arg    value.Value `json:"arg,omitempty"`
 	At     time.Time   `json:"at,omitzero"`
 	Cron   string      `json:"cron,omitempty"`
@@ -46,6 +46,7 @@ type ExportedSchedule struct {
 	Tries  int         `json:"tries,omitempty"`
 	Since  time.Time   `json:"failing_since,omitzero"`
 	Error  string      `json:"error,omitempty"`
+	Ran    []time.Time `json:"ran,omitempty"` // see work.Object.MarkRun
 	Cause  uint32      `json:"cause,omitempty"`
 }
 
@@ -101,6 +102,9 @@ func (w *ExportedWork) AddSchedule(p *work.Planned) {
 		Since: exportedTime(p.Failure.Since), Error: p.Failure.Error, Cause: p.Cause()}
 	if p.When.At == 0 && p.For != p.Shown() {
 		s.For = exportedTime(p.For)
+	}
+	for _, at := range p.Ran {
+		s.Ran = append(s.Ran, exportedTime(at))
 	}
 	w.Schedules = append(w.Schedules, s)
 }
@@ -178,8 +182,15 @@ func (s *ExportedSchedule) planned() (p work.Planned, err error) {
 	p.When = work.When{At: milli(s.At), Spec: s.Cron, Zone: s.Zone}
 	p.For = cmp.Or(p.When.At, milli(s.For), next)
 	p.Failure = retry.Failure{Tries: s.Tries, Since: milli(s.Since), Error: retry.Cut(s.Error)}
+	for _, at := range s.Ran {
+		p.Ran = append(p.Ran, milli(at))
+	}
 	switch {
 	case err != nil:
+	case len(p.Ran) > 0 && (p.Schedule != work.Schedule{Name: p.Name} || len(p.Arg) > 0):
+		err = errors.New(`"ran" goes only with "name"`)
+	case len(p.Ran) > 0:
+		return p, nil
 	case (p.When.At == 0) == (s.Cron == ""):
 		err = errors.New(`want either "at" or "cron"`)
 	case p.When.At != 0 && (s.Zone != "" || !s.For.IsZero()):

@@ -26,10 +26,11 @@ type Contents struct {
 	Dormant bool
 }
 
-// Planned is a schedule with its argument.
+// Planned is a schedule with its argument, or else the marks of a name.
 type Planned struct {
 	Schedule
 	Arg []byte
+	Ran []int64 // see MarkRun; with these, only Name is set
 }
 
 // never is the time of a dormant schedule's next try: 9999-12-31T00:00:00Z.
@@ -74,6 +75,13 @@ func (d draft) add(ws []shard.Write, err error) error {
 	return err
 }
 
+func (d draft) sortedWrites() (ws []shard.Write) {
+	for _, key := range slices.Sorted(maps.Keys(d.writes)) {
+		ws = append(ws, d.writes[key])
+	}
+	return ws
+}
+
 // Hold says what an import does with an object's hold.
 type Hold uint8
 
@@ -91,6 +99,12 @@ func (o Object) Import(c *Contents, hold Hold, origin post.Origin,
 	d := draft{o.Reader, map[string]shard.Write{}}
 	o.Reader = d
 	for _, p := range c.Schedules {
+		if len(p.Ran) > 0 {
+			if err := o.importMarks(d, &p); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		if old, err := o.Schedule(p.Name); err != nil {
 			return nil, err
 		} else if old != nil {
@@ -123,9 +137,7 @@ func (o Object) Import(c *Contents, hold Hold, origin post.Origin,
 	} else if err == nil && hold == EndHold {
 		err = d.add(o.Release())
 	}
-	for _, key := range slices.Sorted(maps.Keys(d.writes)) {
-		ws = append(ws, d.writes[key])
-	}
+	ws = d.sortedWrites()
 	for i, m := range c.Messages {
 		m.Origin = origin
 		ws = append(ws, m.Writes(o.ID, i)...)
@@ -137,6 +149,12 @@ func (o Object) Import(c *Contents, hold Hold, origin post.Origin,
 // first part. How far a schedule has got does not count: a cron is the same after it has run.
 func (o Object) Matches(c *Contents, first bool) (bool, error) {
 	for _, p := range c.Schedules {
+		if len(p.Ran) > 0 {
+			if ran, err := o.readMarks(p.Name); err != nil || !slices.Equal(ran, p.Ran) {
+				return false, err
+			}
+			continue
+		}
 		s, err := o.Schedule(p.Name)
 		if err != nil || s == nil || s.When != p.When || s.Method != p.Method {
 			return false, err
@@ -146,7 +164,12 @@ func (o Object) Matches(c *Contents, first bool) (bool, error) {
 		}
 	}
 	if c.Ends(first) {
-		if h, err := o.head(); err != nil || h.count != c.SchedulesBefore+len(c.Schedules) {
+		marked, err := o.countMarked()
+		if err != nil {
+			return false, err
+		}
+		want := c.SchedulesBefore + len(c.Schedules) - max(marked-1, 0) // all marks count as one
+		if h, err := o.head(); err != nil || h.count != want {
 			return false, err
 		}
 	}
@@ -179,8 +202,8 @@ func (o Object) Fires() (bool, error) {
 	return at != 0, err
 }
 
-// EachSchedule calls fn for the schedules in the order of their names, from one on, until fn
-// returns false. It has few of them in memory at a time.
+// EachSchedule calls fn for the schedules in the order of their names and then for the marks, from
+// a Planned.Cursor on, until fn returns false. It has few schedules in memory at a time.
 func (o Object) EachSchedule(from string, fn func(Planned) bool) error {
 	const page = 256
 	prefix := o.scheduleKey('n', "")
@@ -195,13 +218,13 @@ func (o Object) EachSchedule(from string, fn func(Planned) bool) error {
 				return err
 			}
 			arg, err := o.Argument(s.Name)
-			if err != nil || !fn(Planned{*s, arg}) {
+			if err != nil || !fn(Planned{Schedule: *s, Arg: arg}) {
 				return err
 			}
 			from = s.Name + "\x00"
 		}
 		if len(ws) < page {
-			return nil
+			return o.eachMarked(from, fn)
 		}
 	}
 }

@@ -12,7 +12,8 @@ import (
 	cron "github.com/netresearch/go-cron"
 )
 
-// When says when a schedule runs: once at At, or else by a cron line in a zone.
+// When says when a schedule runs: once at At, or else by a cron line in a zone, or at an
+// interval: see IsInterval.
 type When struct {
 	At         int64
 	Spec, Zone string
@@ -20,6 +21,11 @@ type When struct {
 
 // quartzSigns matches W and # as Quartz uses them, and not the W of WED.
 var quartzSigns = regexp.MustCompile(`(?i)#|[\dL]W\b`)
+
+// hashSign matches H as Jenkins uses it, and not the H of THU or @hourly.
+var hashSign = regexp.MustCompile(`(?i)(^|[\s,])H`)
+
+var wildLine = regexp.MustCompile(`(?i)^(\S+ )?[*?]|^@hourly`)
 
 // The options give the rules of Vixie cron, and L for the last day of the month. The 29th of
 // February may be eight years away.
@@ -33,6 +39,9 @@ var parser = cron.MustNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month 
 type crontab struct {
 	line *cron.SpecSchedule
 	zone *time.Location
+	// wild: the minute or the hour begins with *. Such a line means "so often" and not "at this
+	// time of day", so it goes on while the clock repeats an hour, as in Debian's cron.
+	wild bool
 }
 
 const maxSpec = 1 << 10
@@ -66,6 +75,8 @@ func (w When) parse() (crontab, error) {
 		} else if quartzSigns.MatchString(w.Spec) {
 			// The library's error names an option, which users cannot set.
 			err = errors.New("the signs W and # are not supported")
+		} else if hashSign.MatchString(w.Spec) {
+			err = errors.New("the sign H is not supported, so choose a number")
 		}
 	}
 	if err != nil {
@@ -73,7 +84,7 @@ func (w When) parse() (crontab, error) {
 			"minute, hour, day, month and weekday, such as \"0 8 * * 1-5\"", w.Spec, err)
 	}
 	line.Location = time.UTC
-	return crontab{line, zone}, nil
+	return crontab{line, zone, wildLine.MatchString(tidy(w.Spec))}, nil
 }
 
 // reading returns what the zone's clock shows at t.
@@ -98,6 +109,27 @@ func (c crontab) instant(reading time.Time) time.Time {
 
 // after returns the first time of the line after ms, or 0 if there is none.
 func (c crontab) after(ms int64) int64 {
+	at := c.afterOnce(ms)
+	if !c.wild || c.zone == time.UTC || mutPausesInAutumn() {
+		return at
+	}
+	// A repeated reading can come sooner only if the clock has just gone back, or does so next.
+	now := time.UnixMilli(ms + 1).In(c.zone)
+	_, change := now.ZoneBounds()
+	for _, from := range []time.Time{now, change} {
+		if from.Before(now) || from.UnixMilli() >= at {
+			continue
+		}
+		r := c.line.Next(c.reading(from).Add(-time.Millisecond))
+		if t := from.Add(r.Sub(c.reading(from))); c.reading(t).Equal(r) {
+			at = min(at, t.UnixMilli())
+		}
+	}
+	return at
+}
+
+// afterOnce is after, if a reading that comes twice counts only the first time.
+func (c crontab) afterOnce(ms int64) int64 {
 	for r := c.reading(time.UnixMilli(ms)); ; {
 		if r = c.line.Next(r); r.IsZero() {
 			return 0
@@ -108,7 +140,7 @@ func (c crontab) after(ms int64) int64 {
 	}
 }
 
-// latest returns the last time of the line up to now. first is one of its times, and not after now.
+// latest returns the last time of the line in (first, now], or else first.
 func (c crontab) latest(first, now int64) int64 {
 	// Look back further and further, so that a long outage costs few steps.
 	for back := int64(60_000); ; back *= 8 {

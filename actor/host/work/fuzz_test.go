@@ -9,10 +9,11 @@ import (
 
 // full returns a shard whose object has a record of each kind.
 func full() state {
-	s := state{}
+	s := expiredReceiver()
 	o := s.object()
 	s.apply(o.SetSchedule(Schedule{Name: "a", Method: "M", When: When{At: 5}}, []byte{1}, 0))
 	s.apply(o.SetSchedule(Schedule{Name: "b", Method: "M", When: When{Spec: "0 8 * * *"}}, nil, 0))
+	s.apply(o.MarkRun("b", 7))
 	s.apply(o.SetExpiry(9))
 	s.apply(o.SetIndex(IndexEntry{"i", []byte{3, 'x'}, []byte{1}}))
 	return s
@@ -28,7 +29,10 @@ func readAll(_ *testing.T, b []byte) {
 		o := s.object()
 		_, _ = o.Schedules()
 		_, _ = o.Removal()
+		_, _ = o.PullIn(1)
+		_, _ = o.MarkRun("b", 8)
 		_, _ = o.Expired(10)
+		_, _ = o.SweepReceipts(10)
 		_, _ = o.Unschedule("a")
 		_, _ = o.SetIndex(IndexEntry{Index: "i"})
 		for _, running := range [][]string{nil, {"a"}} {

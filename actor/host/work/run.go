@@ -17,7 +17,7 @@ type Turn struct {
 	// Next is when to look again if no batch says otherwise; 0: never. With Run it is the time of
 	// the schedule after it, if that was asked for.
 	Next   int64
-	Writes []shard.Write // without Run: they correct the object's entry in the index
+	Writes []shard.Write // without Run: they correct a time that was too early
 }
 
 // Turn decides which schedule begins now. running are the names of those that have begun and not
@@ -46,8 +46,8 @@ func (o Object) Turn(now int64, running []string, overlap bool) (t Turn, _ error
 	}
 	// Missed times become one run. A retry stays with the time that has failed.
 	if s := t.Run; s.When.At == 0 && s.Failure.Tries == 0 {
-		if c, err := s.When.parse(); err == nil {
-			s.For = c.latest(s.For, now)
+		if ws, err := o.catchUp(s, now); ws != nil || err != nil {
+			return Turn{Writes: ws}, err
 		}
 	}
 	if overlap && h.count > 1 { // those that run may be removed, so their number says nothing
@@ -55,6 +55,24 @@ func (o Object) Turn(now int64, running []string, overlap bool) (t Turn, _ error
 		_, t.Next, err = o.earliest(h, len(running)+1, skip)
 	}
 	return t, err
+}
+
+// catchUp moves s, which repeats and is due, to the latest of its missed times. If that has run
+// before PullIn moved s back, catchUp returns the writes that skip it.
+func (o Object) catchUp(s *Schedule, now int64) ([]shard.Write, error) {
+	old := *s
+	times, unknown := s.When.series(s.For)
+	if unknown != nil {
+		return nil, nil // Ran reports it
+	}
+	if s.For = times.latest(s.For, now); s.For == old.For {
+		return nil, nil
+	}
+	if ran, err := o.hasRun(s.Name, s.For); !ran || err != nil {
+		return nil, err
+	}
+	s.For = times.after(s.For)
+	return o.replace(&old, s, true)
 }
 
 // End is how a run has ended.
@@ -72,14 +90,18 @@ type End struct {
 // could be lost, and a method whose writes are durable would run again.
 func (o Object) Ran(run *Schedule, e End) (_ []shard.Write, next *Schedule, _ error) {
 	old, err := o.Schedule(run.Name)
-	if err != nil || old == nil || old.Nonce != run.Nonce || old.For > run.For {
+	if err != nil || old == nil || old.For > run.For {
 		return nil, nil, err
 	}
+	// A method that has renewed its schedule and then failed would run again without any pause.
+	if old.Nonce != run.Nonce && !(e.Retry && old.renews(run)) {
+		return nil, nil, nil
+	}
 	s := *run
-	c, unknown := crontab{}, error(nil)
+	c, unknown := series(nil), error(nil)
 	if s.When.At == 0 && !e.Retry {
 		// A node with older files of zones must not lose the schedule.
-		if c, unknown = s.When.parse(); unknown != nil {
+		if c, unknown = s.When.series(s.For); unknown != nil {
 			e.Error, e.Retry = unknown.Error(), true
 		}
 	}

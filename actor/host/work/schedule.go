@@ -1,11 +1,11 @@
 package work
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/ring/decode"
@@ -17,6 +17,7 @@ import (
 //	a ‖ name         the argument, if there is one
 //	h                the head: their number, and their time in the due index
 //	n ‖ name         the rest of the schedule
+//	r ‖ name         times that have run: see MarkRun
 //	t ‖ time ‖ name  empty; gives the order in which they begin
 
 // Limits of schedules.
@@ -44,8 +45,11 @@ func (s *Schedule) Next() int64 { return max(s.For, s.Failure.Retry) }
 func (s *Schedule) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{format}, s.Nonce)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(s.For)), uint64(s.When.At))
-	return s.Failure.Append(appendText(appendText(appendText(b, s.When.Spec), s.When.Zone),
-		s.Method))
+	method := s.Method
+	if s.When.IsInterval() {
+		method += intervalSuffix
+	}
+	return s.Failure.Append(appendText(appendText(appendText(b, s.When.Spec), s.When.Zone), method))
 }
 
 func decodeSchedule(name string, b []byte) (*Schedule, error) {
@@ -53,7 +57,7 @@ func decodeSchedule(name string, b []byte) (*Schedule, error) {
 	d.Format(format)
 	s := &Schedule{Name: name, Nonce: d.Uint64(), For: int64(d.Uvarint())}
 	s.When = When{int64(d.Uvarint()), string(d.Bytes()), string(d.Bytes())}
-	s.Method, s.Failure = string(d.Bytes()), retry.Read(&d)
+	s.Method, s.Failure = strings.TrimSuffix(string(d.Bytes()), intervalSuffix), retry.Read(&d)
 	return s, d.End(fmt.Sprintf("the record of the schedule %.60q", name))
 }
 
@@ -71,7 +75,7 @@ func (o Object) orderKey(at int64, name string) []byte {
 	return append(binary.BigEndian.AppendUint64(o.scheduleKey('t', ""), uint64(at)), name...)
 }
 
-// SchedulesKey returns a key that exists if and only if the object has schedules.
+// SchedulesKey returns a key that exists if and only if the object has schedules or marks.
 func (o Object) SchedulesKey() []byte { return o.scheduleKey('h', "") }
 
 func (o Object) head() (h head, _ error) {
@@ -127,48 +131,6 @@ func (o Object) Schedules() (all []*Schedule, _ error) {
 	return all, nil
 }
 
-// SetSchedule returns the writes that add or replace a schedule. If s.For is 0, it is the first
-// time after now. There are no writes if the object has that schedule already.
-func (o Object) SetSchedule(s Schedule, arg []byte, now int64) ([]shard.Write, error) {
-	switch {
-	case s.Name == "" || len(s.Name) > MaxScheduleName:
-		return nil, o.refuse("cannot schedule %.60q: the name has %d bytes; want 1 to %d", s.Name,
-			len(s.Name), MaxScheduleName)
-	case len(arg) > MaxScheduleArg:
-		return nil, o.refuse("cannot schedule %.60q: the argument has %d bytes, and at most 64 "+
-			"KiB "+
-			"are allowed; store the data and pass its key", s.Name, len(arg))
-	}
-	old, err := o.Schedule(s.Name)
-	if err != nil {
-		return nil, err
-	}
-	oldArg, err := o.Argument(s.Name)
-	sameArg := bytes.Equal(oldArg, arg)
-	if err != nil || old != nil && old.When == s.When && old.Method == s.Method && sameArg {
-		return nil, err
-	}
-	first := s.When.At
-	if first == 0 {
-		c, err := s.When.parse()
-		if err != nil {
-			return nil, o.refuse("cannot schedule %.60q: %v", s.Name, err)
-		}
-		if first = c.after(now); first == 0 {
-			return nil, o.refuse("cannot schedule %.60q: the cron line %.60q names no day that "+
-				"exists", s.Name, s.When.Spec)
-		}
-	}
-	s.For = cmp.Or(s.For, first)
-	ws, err := o.replace(old, &s, false)
-	if key := o.scheduleKey('a', s.Name); len(arg) > 0 && !sameArg {
-		ws = append(ws, put(key, arg))
-	} else if !sameArg {
-		ws = append(ws, remove(key))
-	}
-	return ws, err
-}
-
 // Unschedule returns the writes that remove a schedule, if it exists.
 func (o Object) Unschedule(name string) ([]shard.Write, error) {
 	old, err := o.Schedule(name)
@@ -209,9 +171,12 @@ func (o Object) replace(old, next *Schedule, exact bool) (ws []shard.Write, _ er
 		return o.moveHead(ws, from, to), nil
 	}
 	if to.count++; to.count > MaxSchedules {
-		return nil, o.refuse("cannot schedule %.60q: the object has 10,000 schedules, which is "+
-			"the "+
-			"limit; spread them over more objects", next.Name)
+		if marked, err := o.countMarked(); err != nil {
+			return nil, err
+		} else if to.count-min(marked, 1) > MaxSchedules { // without the anchor
+			return nil, o.refuse("cannot schedule %.60q: the object has 10,000 schedules, which "+
+				"is the limit; spread them over more objects", next.Name)
+		}
 	}
 	if to.count == 1 || next.Next() < to.first {
 		to.first = next.Next()

@@ -102,7 +102,11 @@ func (m *model) set(name string) {
 	p.next = p.runs
 	m.state.apply(m.state.object().SetSchedule(
 		Schedule{Name: name, Method: "M", When: p.when, Nonce: p.nonce}, p.arg, m.now))
-	if old := m.plans[name]; old == nil || old.when != p.when || !bytes.Equal(old.arg, p.arg) {
+	old := m.plans[name]
+	if old != nil && old.when.At == 0 && p.when.At == 0 { // a cron takes over the next run
+		p.runs, p.next, p.tries = old.runs, old.next, old.tries
+	}
+	if old == nil || old.when != p.when || !bytes.Equal(old.arg, p.arg) {
 		m.plans[name] = p
 	}
 }

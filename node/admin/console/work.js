@@ -77,7 +77,8 @@ const list = (title, items, count = 0, failing = 0) => count ? [
 /** @param {Schedule} s */
 const schedule = s => h('li', {},
   h('div', {}, named(s.name), ' runs ', text(s.method),
-    s.cron && [' by ', text(s.cron), ' in ', visible(s.zone || 'UTC')],
+    s.cron?.startsWith('every ') ? [' ', text(s.cron)] :
+      s.cron && [' by ', text(s.cron), ' in ', visible(s.zone || 'UTC')],
     !s.tries && `, next at ${date(s.next)}`),
   attempts(s))
 

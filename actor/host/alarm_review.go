@@ -1,0 +1,174 @@
+package host
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+const (
+	reviewPage   = 256                   // entries of the due index between two pauses
+	reviewPause  = 50 * time.Millisecond // so that a new owner's calls come first
+	reviewChores = 64                    // corrections under way
+	reviewAgain  = time.Minute           // after a failure
+	stepBack     = time.Minute           // a smaller step of the clock starts no review
+)
+
+// reviewer searches the due index for times that a wrong clock has stored, and pulls them in.
+// They would not fall due for as long as the clock was wrong by, so the scheduler cannot find them.
+// A shard is reviewed once under each token, and again when the clock has stepped back.
+type reviewer struct {
+	h      *Host
+	kick   chan struct{}
+	chores chan struct{} // a semaphore
+	done   chan struct{}
+	// lead is the most that the wall clock has been ahead of the monotonic one since its last step
+	// back, in milliseconds.
+	lead atomic.Int64
+
+	mu    sync.Mutex // no other lock is taken under it
+	queue []*ownedShard
+}
+
+func newReviewer(h *Host) *reviewer {
+	return &reviewer{h: h, kick: make(chan struct{}, 1), done: make(chan struct{}),
+		chores: make(chan struct{}, reviewChores)}
+}
+
+// watchClock notices a step back. The alarm loop calls it: that wakes whenever a time is stored,
+// and each minute while one waits.
+func (v *reviewer) watchClock(now time.Time) {
+	lead := now.UnixMilli() - now.Sub(v.h.began).Milliseconds()
+	switch most := v.lead.Load(); {
+	case lead > most:
+		v.lead.Store(lead)
+	case lead < most-stepBack.Milliseconds():
+		v.lead.Store(lead)
+		v.h.withAlarms(func(a *alarm.Schedule) { a.PullIn(now.UnixMilli()) })
+		v.h.each(v.addShard)
+	}
+}
+
+func (v *reviewer) addShard(s *ownedShard) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !slices.Contains(v.queue, s) {
+		v.queue = append(v.queue, s)
+	}
+	select {
+	case v.kick <- struct{}{}:
+	default:
+	}
+}
+
+// retryShard has s reviewed again later.
+func (v *reviewer) retryShard(s *ownedShard) {
+	if !s.over.Load() && s.work.reviewWaits.CompareAndSwap(false, true) {
+		time.AfterFunc(reviewAgain, func() {
+			s.work.reviewWaits.Store(false)
+			v.addShard(s)
+		})
+	}
+}
+
+// loop reviews one shard at a time. It ends with the host.
+func (v *reviewer) loop() {
+	defer close(v.done)
+	for {
+		select {
+		case <-v.h.stop:
+			return
+		case <-v.kick:
+		}
+		v.mu.Lock()
+		shards := v.queue
+		v.queue = nil
+		v.mu.Unlock()
+		for _, s := range shards {
+			v.reviewShard(s)
+		}
+	}
+}
+
+func (v *reviewer) reviewShard(s *ownedShard) {
+	page := alarm.Step{Shard: s.lease.Shard(), Limit: reviewPage}
+	warned := false
+	for page.From, _ = shard.AlarmRange(); page.From != nil && !s.over.Load(); {
+		select {
+		case <-v.h.stop:
+			return
+		case <-time.After(reviewPause):
+		}
+		entries, next, err := s.readDue(&page)
+		far := v.h.opts.ClockIsFar // then it is this clock that is wrong
+		if page.From = next; err != nil || far != nil && far() {
+			v.retryShard(s)
+			return
+		}
+		for _, e := range entries {
+			id, _ := work.Split(e.ID)
+			// A record that cannot be read is reported when it is used.
+			if ws, _ := planPull(work.Stored(s.lease, id), e); len(ws) == 0 {
+				continue
+			}
+			if !warned {
+				warned = true
+				v.h.log.Warn("a clock was wrong, because crons or retries are impossibly far ahead",
+					"effect", "they continue from now", "shard", page.Shard, "object", id)
+			}
+			select {
+			case <-v.h.stop:
+				return
+			case v.chores <- struct{}{}:
+				v.pullEntry(s, e)
+			}
+		}
+	}
+}
+
+// pullEntry delivers chores until nothing behind e is too far ahead. Then it frees a place.
+func (v *reviewer) pullEntry(s *ownedShard, e alarm.Entry) {
+	id, part := work.Split(e.ID)
+	var wrote atomic.Bool
+	dueEvent{s: s}.deliverChore(id, func(r *run) ([]shard.Write, error) {
+		s.mu.Lock()
+		fires := part == "" && s.firing[id] != nil
+		s.mu.Unlock()
+		if fires { // a write would count as a new alarm
+			return nil, nil
+		}
+		ws, err := planPull(r.work(), e)
+		wrote.Store(len(ws) > 0)
+		return ws, instanceOf(r.a).workFailed(err)
+	}, func(result alarm.Result, _ int64) {
+		if result != alarm.Settled {
+			v.retryShard(s)
+		} else if wrote.Load() {
+			v.pullEntry(s, e)
+			return
+		}
+		<-v.chores
+	})
+}
+
+// planPull returns the writes that pull in what is behind an entry of the due index.
+func planPull(o work.Object, e alarm.Entry) ([]shard.Write, error) {
+	now := nowMilli()
+	switch _, part := work.Split(e.ID); {
+	case part == work.PartSchedules: // even a near entry, which stands for later schedules too
+		return o.PullIn(now)
+	case part != "" || e.At <= now+alarm.FarRetry:
+		return nil, nil
+	}
+	raw, _, err := o.Get(alarm.RecordKey(o.ID))
+	old, ok := alarm.DecodeRecord(raw)
+	if rec, pulled := old.PullIn(now); ok && pulled {
+		return rec.Set(o.ID, old.Due), nil
+	}
+	return nil, err
+}
