@@ -42,6 +42,10 @@ func (p *pkg) flowMethods(c *class) ([]method, error) {
 			doc: "Start lets the run begin, and does not wait for it. A second Start does " +
 				"nothing."},
 		{name: "Status", result: typ("Status"), doc: "Status says how far the run has come."},
+		{name: "TrySignal", param: "event", arg: typ("Event"), result: types.Typ[types.Bool],
+			doc: "TrySignal is Signal, and reports whether the event has counted."},
+		{name: "TryStart", arg: c.typ, result: types.Typ[types.Bool],
+			doc: "TryStart is Start, and reports whether this call has started the run."},
 	}
 	if why := p.unnamable(c.typ); why != "" {
 		return nil, c.badArgument(why)

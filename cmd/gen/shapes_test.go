@@ -103,7 +103,7 @@ func lines(err error) []string {
 // The committed stubs must be up to date. go test ./cmd/gen -run Golden -update, or go generate,
 // updates them.
 func TestGolden(t *testing.T) {
-	for _, o := range []Options{shapesOptions, {Dir: "../../actor/stock"}} {
+	for _, o := range []Options{shapesOptions, billingOptions, {Dir: "../../actor/stock"}} {
 		p, err := load(t.Context(), goList, o.Dir)
 		if err != nil {
 			t.Fatal(err)

@@ -213,7 +213,7 @@ func TestOpenAPIOfAFlow(t *testing.T) {
 	}
 	for word, want := range map[string]bool{"{key}/Start": true, "{key}/Status": true,
 		"{key}/Signal": true, "{key}/Cancel": true, "Umbrellas": true, `"Step"`: true,
-		"Wake": false, "Replied": false} {
+		"{key}/TryStart": true, "{key}/TrySignal": true, "Wake": false, "Replied": false} {
 		if strings.Contains(string(text), word) != want {
 			t.Errorf("%s is there: %v\n%s", word, !want, text)
 		}

@@ -114,6 +114,7 @@ func TestPageCode(t *testing.T) {
 		{"actor/docs/messages.md", "actor/docs", 1},
 		{"actor/docs/schedules.md", "actor/docs", 1},
 		{"actor/docs/expiry.md", "actor/docs", 1},
+		{"actor/docs/dev.md", "cmd/gen/internal/billing", 1},
 		{"actor/docs/find.md", "actor/docs", 2},
 		{"actor/docs/outside.md", "actor/docs", 1},
 		{"actor/docs/websockets.md", "actor/docs", 1},
