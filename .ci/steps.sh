@@ -157,7 +157,8 @@ step_simulation() {
 
 step_seeds() {
   seeds 300 1 'SameSeed|Sockets|PorcupineAgrees' &&
-    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work -sim.seeds=40 -sim.seconds=40
+    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work -sim.seeds=40 -sim.seconds=40 &&
+    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work-limits -sim.seeds=20 -sim.seconds=40
 }
 
 # seeds N FIRST OTHERS runs N seeds of the simulation and other tests of it. One simulation uses one

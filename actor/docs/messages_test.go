@@ -12,7 +12,8 @@ import (
 	"github.com/ringfence/ringfence/actor/actortest"
 )
 
-var WalletClass = actor.Define("Wallet", NewWallet, actor.Internal("Credit", "Credited"))
+var WalletClass = actor.Define("Wallet", NewWallet, actor.Atomic(),
+	actor.Internal("Credit", "Credited"))
 
 // Wallet holds money. A transfer is never lost or doubled, whichever node dies.
 type Wallet struct{ s *actor.State }
@@ -25,16 +26,15 @@ type Transfer struct {
 }
 
 func (w *Wallet) Pay(ctx context.Context, t Transfer) error {
-	return w.s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
-		if t.Cents <= 0 {
-			return actor.Fail("bad-amount", "cannot pay %d cents", t.Cents)
-		}
-		if err := w.Credit(ctx, -t.Cents); err != nil {
-			return err
-		}
-		return w.s.Send(ctx, actor.ID{Class: "Wallet", Key: t.To}, "Credit", t.Cents,
-			actor.ReplyTo("Credited", strconv.Itoa(t.Cents)))
-	})
+	if t.Cents <= 0 {
+		return actor.Fail("bad-amount", "cannot pay %d cents", t.Cents)
+	}
+	if err := w.Credit(ctx, -t.Cents); err != nil {
+		return err
+	}
+	// If Send fails, Atomic takes the debit back.
+	return w.s.Send(ctx, actor.ID{Class: "Wallet", Key: t.To}, "Credit", t.Cents,
+		actor.ReplyTo("Credited", strconv.Itoa(t.Cents)))
 }
 
 func (w *Wallet) Credit(ctx context.Context, cents int) error {

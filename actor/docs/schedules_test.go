@@ -13,7 +13,8 @@ import (
 )
 
 // ReportClass sums up each day. With Autostart, nobody has to call it first.
-var ReportClass = actor.Define("Report", NewReport, actor.Autostart("daily"), actor.Internal("Close"))
+var ReportClass = actor.Define("Report", NewReport, actor.Atomic(), actor.Autostart("daily"),
+	actor.Internal("Close"))
 
 type Report struct{ s *actor.State }
 

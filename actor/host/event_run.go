@@ -198,7 +198,8 @@ func (r *run) callersDeadline(ctx context.Context) bool {
 // remaining returns how long the event may wait until the lease accepts its batch.
 func (r *run) remaining() time.Duration {
 	limit := r.s.h.opts.CommitTimeout
-	if !r.call.Deadline.IsZero() {
+	// No caller waits for a message, whose method may have waited for room beyond its deadline.
+	if _, isMessage := r.kind.(*messageEvent); !isMessage && !r.call.Deadline.IsZero() {
 		limit = min(limit, time.Until(r.call.Deadline))
 	}
 	return limit

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"text/tabwriter"
 
+	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/host/work"
@@ -216,6 +217,12 @@ var mutantCases = []mutantCase{
 		by: "I25"},
 	{name: "work: a message leaves before the last has a result", set: rule(&post.Mutant.Overtakes),
 		profile: working, by: "I25"},
+	{name: "work: a bundle goes on after a failure", set: weak(bundleGoesOn), profile: working,
+		by: "I25"},
+	{name: "work: a report counts for its whole bundle", set: rule(&post.Mutant.SettlesAll),
+		profile: working, by: "I25"},
+	{name: "work: merged pages forget receipts", set: rule(&post.Mutant.MergeForgets),
+		profile: working, by: "I25"},
 	{name: "work: a retry without its entry", set: rule(&post.Mutant.RetryNotIndexed),
 		profile: working, by: "I25"},
 	{name: "work: a schedule removed in a batch of its own", set: weak(scheduleApart),
@@ -228,8 +235,30 @@ var mutantCases = []mutantCase{
 		by: "I27"},
 	{name: "work: an expired object stays in memory", set: weak(expiryInMemory), profile: working,
 		by: "I27"},
+	{name: "work: the expiry removes the receipts", set: rule(&work.Mutant.ReceiptsGoAtOnce),
+		profile: working, by: "I25"},
 	{name: "work: the expiry leaves index entries", set: rule(&work.Mutant.KeepsEntries),
 		profile: working, by: "I27"},
+	{name: "limits: a retried method stops at the count", set: rule(&limit.Mutant.RefusesAtCount),
+		profile: workLimits, by: "I28"},
+	{name: "limits: a full batch fails", set: rule(&limit.Mutant.RefusesFullBatch),
+		profile: workLimits, by: "I28"},
+	{name: "limits: no bound in bytes", set: rule(&limit.Mutant.Unbounded),
+		profile: workLimits, by: "I28"},
+	{name: "limits: no room to answer", set: rule(&limit.Mutant.NoRoomToAnswer),
+		profile: workLimits, by: "I28"},
+	{name: "limits: a sync under Atomic", set: rule(&limit.Mutant.SyncsAtomic),
+		profile: workLimits, by: "I28"},
+	{name: "limits: a sync in a transaction", set: rule(&limit.Mutant.SyncsTransaction),
+		profile: workLimits, by: "I28"},
+	{name: "limits: no room for a transaction", set: rule(&limit.Mutant.NoRoomBeforeTransaction),
+		profile: workLimits, by: "I28"},
+	{name: "limits: Atomic keeps writes", set: rule(&limit.Mutant.AtomicKeeps),
+		profile: workLimits, by: "I28"},
+	{name: "limits: a refusal keeps writes", set: rule(&limit.Mutant.RefusalKeeps),
+		profile: workLimits, by: "I28"},
+	{name: "limits: any error drops writes", set: rule(&limit.Mutant.OwnErrorDrops),
+		profile: workLimits, by: "I28"},
 }
 
 var mutFlag = flag.String("sim.mutant", "", "only mutants whose name contains this")

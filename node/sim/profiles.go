@@ -33,6 +33,7 @@ type Profile struct {
 	Sockets    bool // a gateway holds a WebSocket of each object
 	Moments    bool // a backup takes one moment after another
 	Work       bool // more objects use messages, schedules, expiry and Find
+	Limits     bool // tiny limits strike in the middle of their methods
 	Fading     bool // the links of a leader fail while it changes its group
 	Batched    bool // a group gets several inputs before Ready
 }
@@ -64,6 +65,7 @@ var Profiles = byName(
 	lateAnswers, lateCalls, lateReads, quickRestarts, lateRequests, lateMessages, slowNetworks,
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
 	fadingLeaders, moments, busyMoments, staleMarks, working, workMoments, batched, batchedPauses,
+	workLimits,
 )
 
 func byName(ps ...Profile) map[string]Profile {
@@ -194,6 +196,9 @@ var (
 
 	// working is the general mix, with objects that use messages, schedules, expiry and Find.
 	working = Profile{Name: "work", Work: true, Clients: 1}
+
+	// workLimits is working under tiny limits.
+	workLimits = Profile{Name: "work-limits", Work: true, Limits: true, Clients: 1}
 
 	// workMoments takes moments of such objects.
 	workMoments = Profile{

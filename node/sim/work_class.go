@@ -90,6 +90,7 @@ func (j *job) method(f fact, then func(ok bool)) {
 			}
 		})
 	}
+	write = j.withBurst(f, write, then)
 	switch p := w.rng.Float64(); {
 	case p < 0.2 && f.kind == called && w.trial == nil:
 		j.outside(j.findOthers, write)

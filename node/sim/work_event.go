@@ -33,6 +33,8 @@ type job struct {
 	facts  []fact // what the writes mean
 	proved bool
 	over   bool
+
+	dropped bool // see endDropped
 }
 
 func (s *serving) deliverJob(id actor.ID, j *job) {
@@ -102,7 +104,7 @@ func (j *job) begin() {
 		return
 	}
 	j.add(must(j.work().Removal()))
-	j.add(must(j.work().RemovalOfReceipts()))
+	j.add(must(j.work().ExpireReceipts(j.began)))
 	j.add([]shard.Write{{Key: j.dataKey(), Delete: true}})
 	j.note(fact{kind: erased})
 	j.checkErased()
@@ -150,7 +152,10 @@ func (j *job) last(apart weakness, fn func()) {
 }
 
 func (j *job) end(ok bool) {
-	j.over = true
+	if j.over = true; j.dropped {
+		j.endDropped(ok)
+		return
+	}
 	j.s.do(j.s.t.Ended(nil, &j.ev, tenure.End{Writes: j.batch(), Reply: ok, Touched: true,
 		Proved: j.proved}))
 }

@@ -74,7 +74,8 @@ func (work worker) job(f *flow.Flow, j Job) error {
 }
 
 func classes(work worker) []actor.Class {
-	return []actor.Class{actor.Define("Queue", NewQueue, actor.Internal("Begin", "Finish")),
+	return []actor.Class{
+		actor.Define("Queue", NewQueue, actor.Atomic(), actor.Internal("Begin", "Finish")),
 		flow.Define("Job", 1, work.job, actor.Internal())}
 }
 

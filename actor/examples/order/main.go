@@ -71,7 +71,8 @@ func order(f *flow.Flow, items []Item) error {
 }
 
 func classes() []actor.Class {
-	return []actor.Class{actor.Define("Supply", NewSupply, actor.Internal("Fill", "Take")),
+	return []actor.Class{
+		actor.Define("Supply", NewSupply, actor.Atomic(), actor.Internal("Fill", "Take")),
 		flow.Define("Order", 1, order)}
 }
 
