@@ -3,6 +3,7 @@ package js
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"log/slog"
 
@@ -15,18 +16,48 @@ type thrown struct {
 	tree          any // see runtime/values.js
 	name, message string
 	stack         string // not mapped
+	origin        string // an errorOrigin in JSON; empty for an exception of the application
 }
 
-// thrown returns the exception that four arguments from i on describe. Only its tree keeps secrets.
+// errorOrigin is what an exception keeps of the error from which it was made. Without it, a lost
+// connection would come back as the application's error "Error", and end a message for good.
+// Nodes exchange it: add fields, and change none.
+type errorOrigin struct {
+	Code       actor.Code `json:"code"`
+	Retryable  bool       `json:"retryable,omitempty"`
+	Overloaded bool       `json:"overloaded,omitempty"`
+	Reset      bool       `json:"reset,omitempty"`
+	Class      string     `json:"class,omitempty"`
+	Key        string     `json:"key,omitempty"`
+}
+
+// encodeOrigin returns the origin of an exception for e, or "" if e is a result.
+func encodeOrigin(e *actor.Error) string {
+	if e.Code == actor.CodeApp && e.App != "" || mutForgetsCodes() {
+		return ""
+	}
+	b, _ := json.Marshal(errorOrigin{e.Code, e.Retryable, e.Overloaded, e.Reset, e.Object.Class,
+		e.Object.Key}) // these types cannot fail
+	return string(b)
+}
+
+// thrown returns the exception that five arguments from i on describe. Only its tree keeps secrets.
 func (v *version) thrown(a engine.Args, i int) *thrown {
 	return &thrown{tree: a.Any(i), name: a.Text(i + 1), message: v.redactor.Replace(a.Text(i + 2)),
-		stack: v.redactor.Replace(a.Text(i + 3))}
+		stack: v.redactor.Replace(a.Text(i + 3)), origin: a.Text(i + 4)}
 }
 
 func (t *thrown) Error() string { return cmp.Or(t.name, "Error") + ": " + t.message }
 
-// failure returns t as callers in Go get it: an application error of its name.
+// failure returns t as callers in Go get it. An error of the system keeps its code, unless the
+// application has renamed it. Any other exception is an application error of its name.
 func (t *thrown) failure() *actor.Error {
+	var o errorOrigin
+	if t.name == "Error" && json.Unmarshal([]byte(t.origin), &o) == nil && o.Code != 0 {
+		return &actor.Error{Code: o.Code, Outcome: actor.Ran, Message: t.message,
+			Retryable: o.Retryable, Overloaded: o.Overloaded, Reset: o.Reset,
+			Object: actor.ID{Class: o.Class, Key: o.Key}}
+	}
 	return &actor.Error{Code: actor.CodeApp, Outcome: actor.Ran, App: cmp.Or(t.name, "Error"),
 		Message: t.message}
 }
@@ -69,10 +100,16 @@ func failureOf(err error) []any {
 		return []any{t.Name, t.Message}
 	}
 	e, ok := errors.AsType[*actor.Error](err)
-	if !ok {
+	switch {
+	case ok:
+	case errors.Is(err, context.DeadlineExceeded):
+		e = &actor.Error{Code: actor.CodeDeadline, Message: err.Error()}
+	case errors.Is(err, context.Canceled):
+		e = &actor.Error{Code: actor.CodeCanceled, Message: err.Error()}
+	default:
 		return []any{"Error", err.Error()}
 	}
 	plain := actor.Error{Code: e.Code, Message: e.Message}
 	return []any{"Error", plain.Error(), []any{e.App, e.Retryable && !e.Overloaded, e.Overloaded,
-		e.Remote, e.Reset}}
+		e.Remote, e.Reset, encodeOrigin(e)}}
 }

@@ -5,3 +5,5 @@ package js
 func mutNoTenureRead() bool { return false }
 func mutFetchAtOnce() bool  { return false }
 func mutPullStays() bool    { return false }
+
+func mutForgetsCodes() bool { return false }

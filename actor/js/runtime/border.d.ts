@@ -8,9 +8,10 @@ type Pair = [name: string, value: string]
 type Tree = null | boolean | number | string | Bytes | Tree[]
 /** The number of an operation, which a later step settles with a T. */
 type Op<T> = number & { result?: T }
-type Thrown = [thrown: Tree, name: string, message: string, stack: string]
+type Thrown = [thrown: Tree, name: string, message: string, stack: string, origin?: string]
 type Failure = [name: string, message: string,
-  call?: [app: string, retryable: boolean, overloaded: boolean, remote: boolean, reset: boolean]]
+  call?: [app: string, retryable: boolean, overloaded: boolean, remote: boolean, reset: boolean,
+    origin: string]]
 /** The content depends on the kind of the call: see wire.go. */
 type Result<T = any> = [returned: true, content: T] | [returned: false, thrown: Tree]
 type Data = string | ArrayBuffer

@@ -1,5 +1,5 @@
 // Calls to objects, and their results: see call.go.
-import { begin, expect, host, nextNumber, unsupported } from "./host.js"
+import { begin, expect, host, nextNumber, ORIGIN, origins, unsupported } from "./host.js"
 import { dispose } from "./language.js"
 import { pack, packArguments, unpack } from "./values.js"
 
@@ -21,6 +21,10 @@ export function resultOf(result) {
   if (result[0]) return result[1]
   const thrown = unpack(result[1])
   const error = Object(thrown) === thrown ? thrown : new Error(`${thrown}`)
+  if (ORIGIN in error) {
+    origins.set(error, error[ORIGIN])
+    delete error[ORIGIN]
+  }
   throw Object.assign(error, { remote: true })
 }
 

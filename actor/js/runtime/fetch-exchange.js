@@ -2,8 +2,11 @@
 // because the engine takes long to make closures and promises, and each request would need several.
 import { call, resultOf } from "./call.js"
 import { headerIn, withDefault } from "./headers.js"
-import { begin, current, host, nextNumber, unsupported } from "./host.js"
+import { begin, current, host, nextNumber, origins, unsupported } from "./host.js"
 import { cfText, headerLines } from "./request.js"
+
+/** The origin of a failed fetch. As in Go, it is an actor.CodeApp without a name. */
+const NETWORK_FAILURE = `{"code":15}`
 
 /**
  * @typedef {import("./request.js").Head} Head
@@ -57,6 +60,7 @@ export class InletExchange {
   accept(reply) {
     if (typeof reply !== "string") return reply
     const error = new Error("Network connection lost.", { cause: reply })
+    origins.set(error, NETWORK_FAILURE)
     throw Object.assign(error, { retryable: true })
   }
 

@@ -82,6 +82,15 @@ export function expect(number, settlers) {
 /** @type {Record<string, ErrorConstructor>} */
 const errorClasses = { Error, TypeError, RangeError, SyntaxError, ReferenceError, URIError }
 
+/**
+ * What Go needs to know of exceptions that are errors of the system: see errorOrigin in errors.go.
+ * @type {WeakMap<object, string>}
+ */
+export const origins = new WeakMap()
+
+/** The property as which an origin travels to a caller. */
+export const ORIGIN = "ringfence:origin"
+
 /** Makes the exception for an error of Go. @type {import("./border.js").Exports["failure"]} */
 export function failure(name, message, call) {
   if (call === undefined) {
@@ -89,7 +98,7 @@ export function failure(name, message, call) {
       ? new errorClasses[name](message)
       : new DOMException(message, name)
   }
-  const [app, retryable, overloaded, remote, reset] = call
+  const [app, retryable, overloaded, remote, reset, origin] = call
   const known = Object.hasOwn(errorClasses, app)
   /** @type {any} */
   const error = new errorClasses[known ? app : "Error"](message)
@@ -98,6 +107,7 @@ export function failure(name, message, call) {
   if (overloaded) error.overloaded = true
   if (remote) error.remote = true
   if (reset) error.durableObjectReset = true
+  if (origin) origins.set(error, origin)
   return error
 }
 

@@ -1,6 +1,6 @@
 // The functions that Go calls. Each of event, settle and timer begins a step.
 import "./globals.js"
-import { contexts, describe, enter, failure, handlers, host, report } from "./host.js"
+import { contexts, describe, enter, failure, handlers, host, origins, report } from "./host.js"
 import "./objects.js"
 import "./serve.js"
 import { packThrown } from "./values.js"
@@ -17,7 +17,8 @@ const then = Promise.prototype.then
  * @param {number} wait
  * @param {any} thrown
  */
-const fail = (wait, thrown) => host.done(wait, false, packThrown(thrown), ...describe(thrown))
+const fail = (wait, thrown) =>
+  host.done(wait, false, packThrown(thrown), ...describe(thrown), origins.get(thrown))
 
 /**
  * Runs a handler, and tells Go how it has ended. It passes six arguments at most: to spread a list

@@ -2,7 +2,7 @@
 // internal/value/README.md has the kinds of trees and their fields.
 import { Blob, blobBytes, File } from "./blob.js"
 import { DOMException } from "./exception.js"
-import { describe, host, unsupported } from "./host.js"
+import { describe, host, ORIGIN, origins, unsupported } from "./host.js"
 
 const LIST = 0, OBJECT = 1, BYTES = 2, DATE = 3, UNDEFINED = 4, BIGINT = 5, SHARED = 8
 const REFERENCE = 9, SPARSE = 10, MAP = 11, SET = 12, REGEXP = 13, BUFFER = 14, VIEW = 15
@@ -288,7 +288,10 @@ function packInstance(value, node, p) {
 export function packThrown(thrown) {
   for (const lossy of [false, true]) {
     try {
-      return packWith(thrown, { plain: false, rpc: false, lossy, seen: new Map() })
+      const tree = packWith(thrown, { plain: false, rpc: false, lossy, seen: new Map() })
+      const origin = origins.get(thrown)
+      if (origin) (tree[0] === SHARED ? tree[2] : tree).push(ORIGIN, origin)
+      return tree
     } catch { /* the next attempt keeps less */ }
   }
   return [ERROR, "Error", ...describe(thrown)]
