@@ -72,6 +72,7 @@ type Gossip struct {
 	members map[ring.NodeID]Member
 	formats map[ring.NodeID]uint8 // Meta.Formats, also of nodes that have left the view
 	moved   map[ring.NodeID]move
+	clocks  map[ring.NodeID]reading
 	version uint64
 	join    joiner
 	foreign error // the last refusal of a node from another cluster
@@ -113,6 +114,7 @@ func begin(cfg Config) (*Gossip, error) {
 		told:    make(chan struct{}, 1),
 		members: make(map[ring.NodeID]Member),
 		moved:   make(map[ring.NodeID]move),
+		clocks:  make(map[ring.NodeID]reading),
 		join: joiner{
 			ever:     make(map[string]bool),
 			trying:   make(map[string]bool),
@@ -300,6 +302,7 @@ func (g *Gossip) removeMember(n *memberlist.Node) {
 	}
 	g.mu.Lock()
 	delete(g.members, id)
+	delete(g.clocks, id)
 	g.version++
 	g.mu.Unlock()
 	g.signal()

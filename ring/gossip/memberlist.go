@@ -58,7 +58,7 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc.DeadNodeReclaimTime = time.Second
 	mc.Logger = log.New(quiet{g.log}, "", 0)
 	d := delegate{g}
-	mc.Delegate, mc.Events, mc.Alive, mc.Merge, mc.Conflict = d, d, d, d, d
+	mc.Delegate, mc.Events, mc.Alive, mc.Merge, mc.Conflict, mc.Ping = d, d, d, d, d, d
 	if g.cfg.Transport != nil {
 		mc.Transport = g.cfg.Transport
 		return mc, nil
@@ -110,8 +110,6 @@ func (d delegate) NodeMeta(int) []byte {
 
 func (d delegate) NotifyMsg([]byte)                     {}
 func (d delegate) GetBroadcasts(int, int) [][]byte      { return nil }
-func (d delegate) LocalState(bool) []byte               { return nil }
-func (d delegate) MergeRemoteState([]byte, bool)        {}
 func (d delegate) NotifyJoin(n *memberlist.Node)        { d.g.updateMember(n) }
 func (d delegate) NotifyUpdate(n *memberlist.Node)      { d.g.updateMember(n) }
 func (d delegate) NotifyLeave(n *memberlist.Node)       { d.g.removeMember(n) }
