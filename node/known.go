@@ -41,6 +41,11 @@ func (k *known) View() gossip.View {
 	return gossip.View{}
 }
 
+func (k *known) clockIsFar() bool {
+	g := k.gossip.Load()
+	return g != nil && g.ClockIsFar()
+}
+
 func (k *known) alive() (ids []ring.NodeID) {
 	for _, m := range k.View().Members {
 		ids = append(ids, m.ID)

@@ -109,13 +109,17 @@ func (b boothTest) connect() *actortest.Socket {
 	return s
 }
 
-// expires lets d pass, in which the object must vanish without a run of its code.
+// expires lets d pass, in which the object must vanish without a run of its code. Only its
+// receipts go later.
 func (b boothTest) expires(d time.Duration) {
 	b.t.Helper()
 	constructed, closed := b.runs.constructed.Load(), b.runs.closed.Load()
 	b.Advance(d)
 	for _, key := range b.ShardKeys() {
-		if strings.Contains(key, boothKey) {
+		_, _, _, part, _ := shard.ParseDueKey([]byte(key))
+		isReceipt := part == shard.PartReceipts ||
+			shard.IsRecord([]byte(key), shard.Post|shard.Expires)
+		if strings.Contains(key, boothKey) && !isReceipt {
 			b.t.Errorf("%s is left", shard.DescribeKey([]byte(key)))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/ring"
@@ -65,14 +66,30 @@ func (s *ownedShard) start(cl *class, id actor.ID) {
 type startEvent struct {
 	call  Call
 	ended chan *actor.Error
+	mark  []byte // the value of the shard.StartedKey
 }
 
 func (e *startEvent) execute(r *run) ending {
 	if end := r.admitCode(r.s.probation.orphan != 0); end != notEnded {
 		return end
 	}
+	if err := r.fetch(); err != nil {
+		return r.fail(skipped, notRun(err))
+	}
+	// If the object cannot be read, it gets no fingerprint, and an import leaves it alone.
+	wasEmpty := false
+	_, _ = r.planContents(func(o *contents.Object) (_ []shard.Write, err error) {
+		wasEmpty, err = o.IsEmpty()
+		return nil, err
+	})
 	if end := r.activate(); end != notEnded {
 		return end
+	}
+	if wasEmpty || mutStartOwnsAll() {
+		_, _ = r.planContents(func(o *contents.Object) (_ []shard.Write, err error) {
+			e.mark, err = o.Fingerprint()
+			return nil, err
+		})
 	}
 	return returned
 }
@@ -81,7 +98,8 @@ func (e *startEvent) execute(r *run) ending {
 func (e *startEvent) lastBatch(r *run, writes []shard.Write) []shard.Write {
 	r.unconfirmed = false
 	return append(writes[:len(writes):len(writes)],
-		shard.Write{Key: shard.StartedKey(r.Object.Class, r.Object.Key), Value: []byte{}})
+		shard.Write{Key: shard.StartedKey(r.Object.Class, r.Object.Key),
+			Value: append([]byte{}, e.mark...)})
 }
 
 func (e *startEvent) submitted(*run)              {}

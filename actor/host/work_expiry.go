@@ -2,6 +2,7 @@ package host
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
@@ -14,13 +15,26 @@ import (
 // call that comes before the scheduler would see the data. The scheduler only makes sure that an
 // event comes.
 
+// clockPause is the time between two looks at what waits for a wrong clock.
+const clockPause = 10 * time.Second
+
+// sweepAfter is how long a node runs before it removes receipts. After a late restore, or a week
+// without power, the senders must first get to repeat their deliveries.
+const sweepAfter = 10 * time.Minute
+
+// doubtsClock reports whether nothing may expire here now. A deletion cannot be taken back, and a
+// clock that is a year ahead would delete every object that has an expiry.
+func (o *Options) doubtsClock() bool {
+	return o.ClockIsFar != nil && o.ClockIsFar() && !mutTrustsClock()
+}
+
 // eraseExpired deletes the object of r, which is not in memory.
 func (r *run) eraseExpired() error {
 	r.waits()
 	if err := r.gatherSockets(); err != nil {
 		return err
 	}
-	ws, err := r.planContents((*contents.Object).Erasure)
+	ws, err := r.planContents((*contents.Object).Expiration)
 	if mutKeepsRecords() {
 		ws = slices.DeleteFunc(ws,
 			func(w shard.Write) bool { return shard.IsRecord(w.Key, shard.Small) })
@@ -55,6 +69,10 @@ func (s *ownedShard) retire(r *run) (*tenure.Activation, *run) {
 
 // expire delivers an event to an object whose expiry has fallen due.
 func (s *ownedShard) expire(id actor.ID, due dueEvent) {
+	if s.h.opts.doubtsClock() {
+		due.done(alarm.Quarantined, nowMilli()+clockPause.Milliseconds())
+		return
+	}
 	var later postponed
 	due.deliverChore(id, func(r *run) ([]shard.Write, error) {
 		at, err := r.work().Expiry()
@@ -68,4 +86,16 @@ func (s *ownedShard) expire(id actor.ID, due dueEvent) {
 		}
 		due.done(v, until)
 	})
+}
+
+// sweepReceipts removes the receipts that have outlived an object's expiry.
+func (d dueEvent) sweepReceipts(id actor.ID, entry int64) {
+	if wait := sweepAfter - d.s.h.clock(); wait > 0 || d.s.h.opts.doubtsClock() {
+		d.done(alarm.Quarantined, nowMilli()+max(wait, clockPause).Milliseconds())
+		return
+	}
+	d.deliverChore(id, func(r *run) ([]shard.Write, error) {
+		ws, err := r.work().SweepReceipts(entry)
+		return ws, instanceOf(r.a).workFailed(err)
+	}, d.done)
 }

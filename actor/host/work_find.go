@@ -119,7 +119,11 @@ func (s *ownedShard) find(q *index.Request, page *index.Page) ([]index.Entry, er
 		defer func() { _ = view.Close() }() // what was read stays right
 		r = view
 	}
-	return work.Find(r, q, page, nowMilli())
+	now := nowMilli()
+	if s.h.opts.doubtsClock() {
+		now = 0 // before every expiry
+	}
+	return work.Find(r, q, page, now)
 }
 
 // awaitRead puts a read at the output gate. The lease must have been valid just before the read.

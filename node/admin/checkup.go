@@ -49,6 +49,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 		Certificates: certificates(a.cfg.Certificates).judged(),
 		Backup:       a.backup(),
 		Workers:      a.workersStatus(),
+		ClockIsFar:   a.clockIsFar(),
 	}
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
 	if w := out.Workers; w != nil {

@@ -122,7 +122,7 @@ func (x *exporter) add(from *ExportCursor) error {
 		room = oldExportBytes
 	}
 	causes := x.q.Causes && x.a.cfg.NewWork != nil && x.a.cfg.NewWork()
-	lines, next, err := exportLines(at, from, room, causes)
+	lines, next, err := exportLines(at, from, x.a.readExpiryClock(), room, causes)
 	if err == nil && next != nil && next.Work != nil && !x.q.KeepGoing {
 		err = errOldCommand(at.object)
 	}

@@ -94,7 +94,7 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 		}
 	}
 	ofShard := q.Query
-	ofShard.Now = time.Now().UnixMilli()
+	ofShard.Now = a.readExpiryClock()
 	if q.Share > 0 {
 		ofShard.Limit = min(q.Share, ofShard.Limit)
 	}
@@ -258,4 +258,15 @@ func (a *Admin) askObjects(ctx context.Context, id ring.NodeID,
 		err = decodeJSON(b, &out)
 	}
 	return out, err
+}
+
+func (a *Admin) clockIsFar() bool { return a.cfg.ClockIsFar != nil && a.cfg.ClockIsFar() }
+
+// readExpiryClock returns the time by which lists and exports leave out expired objects. With a
+// wrong clock it is before every expiry, or an export would silently lack live objects.
+func (a *Admin) readExpiryClock() int64 {
+	if a.clockIsFar() {
+		return 0
+	}
+	return time.Now().UnixMilli()
 }

@@ -36,8 +36,8 @@ var checks = []check{
 		advice: "give all nodes the same mount, or keys for the same bucket: " +
 			"any of them may become the writer"},
 	{cause: "import", find: imports,
-		advice: "unless it is still running, repeat it; add --skip-existing if objects " +
-			"have run since"},
+		advice: "unless it is still running, repeat it; if objects differ from the file, " +
+			"--replace overwrites them, and --skip-existing leaves out the file's data for them"},
 	{cause: "rewind", find: closedObjects,
 		advice: "wait if it makes progress; otherwise repair the backup, rewind the object to " +
 			"another moment, or delete it"},

@@ -124,3 +124,12 @@ func TestCertificateIsNamedOnceWithItsRemedy(t *testing.T) {
 		t.Errorf("%+v", x)
 	}
 }
+
+func TestAFarClockIsNamed(t *testing.T) {
+	f := cluster("abc")
+	f.Checkups[1].ClockIsFar = true
+	if x := only(t, f); x.Cause != "clocks" || !slices.Equal(x.Nodes, []string{"b"}) ||
+		!strings.Contains(x.Problem, "do not expire") {
+		t.Errorf("%+v", x)
+	}
+}

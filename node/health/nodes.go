@@ -174,7 +174,19 @@ func (f *Facts) ClockOffset() time.Duration {
 	return 0
 }
 
-func clocks(f *Facts) []ops.Finding {
+func clocks(f *Facts) []ops.Finding { return append(findDrift(f), findFarClocks(f)...) }
+
+func findFarClocks(f *Facts) (all []ops.Finding) {
+	for _, c := range f.Checkups {
+		if c.ClockIsFar {
+			all = append(all, ops.Finding{Nodes: []string{c.Node}, Problem: "the clock of node " +
+				c.Node + " is far from the members' median, so its objects do not expire"})
+		}
+	}
+	return all
+}
+
+func findDrift(f *Facts) []ops.Finding {
 	offset := f.ClockOffset()
 	if offset <= clockDrift+clockDoubt {
 		return nil

@@ -148,7 +148,8 @@ func findRow(k []byte, id actor.ID) (row, name string) {
 	}
 	if at, _, key, part, ok := shard.ParseDueKey(k); ok && key == id.Key {
 		number, ok := map[string]byte{"": shard.MetaAlarm, work.PartExpiry: shard.MetaExpiry,
-			work.PartSchedules: shard.MetaSchedules, work.PartHold: shard.MetaHold}[part]
+			work.PartSchedules: shard.MetaSchedules, work.PartHold: shard.MetaHold,
+			shard.PartReceipts: shard.MetaReceipts}[part]
 		if !ok {
 			return rowsByNumber[shard.MetaMessages], "retry " + part
 		}

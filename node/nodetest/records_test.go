@@ -185,6 +185,9 @@ func describeChange(past, before, after string) string {
 	case past:
 		return "rewound"
 	}
+	if strings.Contains(after, before) && strings.Contains(after, "due 2000-01-08") {
+		return "kept for 7 days"
+	}
 	return "set"
 }
 

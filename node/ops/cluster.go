@@ -128,6 +128,8 @@ type Where struct {
 // Checkup is one node's own view of the cluster's health.
 type Checkup struct {
 	Now time.Time `json:"now"` // by the node's clock
+	// ClockIsFar says that this clock is far from the members' median, so the node expires nothing.
+	ClockIsFar bool `json:"clock_is_far,omitempty"`
 	// Unreached are the members that do not answer this node, though they may answer others.
 	Unreached []string `json:"unreached"`
 	Hot       []Hot    `json:"hot"`

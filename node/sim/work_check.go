@@ -54,6 +54,7 @@ const (
 	receivedMessages = iota
 	repeatedDeliveries
 	failedDeliveries
+	bundledMessages
 	ranSchedules
 	erasedObjects
 	retiredEvents
@@ -62,7 +63,8 @@ const (
 )
 
 var workNames = [workCounts]string{"messages run", "deliveries answered from a receipt",
-	"deliveries failed", "schedules run", "objects expired", "events that began again after that",
+	"deliveries failed", "messages behind another in a bundle",
+	"schedules run", "objects expired", "events that began again after that",
 	"index entries found"}
 
 func (d *diary) newID() uint64 {
@@ -98,13 +100,14 @@ func (j *job) checkUnexpired(expiries ...int64) {
 }
 
 // checkErased checks that the writes of j leave no key that names its object, but those of its
-// messages (I27).
+// messages and receipts (I27).
 func (j *job) checkErased() {
 	for _, w := range must(j.List(nil, nil, 0)) {
 		e, _ := work.ParseEntry(w.Key)
-		_, isRetry := post.RefOf(work.Split(e.ID))
-		if strings.Contains(string(w.Key), j.ev.Object.Key) && !shard.IsMessage(w.Key) &&
-			!shard.IsPostKey(w.Key) && !isRetry {
+		id, part := work.Split(e.ID)
+		_, isRetry := post.RefOf(id, part)
+		if strings.Contains(string(w.Key), j.ev.Object.Key) && !shard.IsRecord(w.Key, shard.Post) &&
+			!shard.IsPostKey(w.Key) && !isRetry && part != shard.PartReceipts {
 			j.s.r.n.w.fail("I27 expiry", "%v has expired, and leaves %s", j.ev.Object,
 				shard.DescribeKey(w.Key))
 		}
@@ -171,7 +174,7 @@ func (w *world) checkCauses(facts []fact) {
 }
 
 // checkMessages checks that each message runs once and in order, or still waits with reason (I25).
-// A receiver that has expired may run a message again.
+// That holds across an expiry too, because no run lasts for work.ReceiptsLife.
 func (w *world) checkMessages(facts []fact) {
 	messages, before := map[uint64]fact{}, map[uint64]uint64{}
 	last := map[[2]actor.ID]uint64{}
@@ -180,27 +183,26 @@ func (w *world) checkMessages(facts []fact) {
 			messages[f.id], before[f.id], last[line] = f, last[line], f.id
 		}
 	}
-	expiries, ranAfter := map[actor.ID]int{}, map[uint64]int{}
+	hasRun := map[uint64]bool{}
 	for _, f := range facts {
 		switch f.kind {
 		case erased:
-			expiries[f.object]++
 			w.stats.Work[erasedObjects]++
 		case received:
 			w.stats.Work[receivedMessages]++
-			if n, has := ranAfter[f.id]; has && n == expiries[f.object] {
+			if hasRun[f.id] {
 				w.fail("I25 messages", "message %d has run twice on %v", f.id, f.object)
 			}
-			if _, has := ranAfter[before[f.id]]; !has && before[f.id] != 0 {
+			if !hasRun[before[f.id]] && before[f.id] != 0 {
 				w.fail("I25 messages", "message %d has run on %v before the earlier %d",
 					f.id, f.object, before[f.id])
 			}
-			ranAfter[f.id] = expiries[f.object]
+			hasRun[f.id] = true
 		}
 	}
 	waits := w.checkWaiting(messages)
 	for _, id := range slices.Sorted(maps.Keys(messages)) {
-		if _, has := ranAfter[id]; !has && !waits[id] {
+		if !hasRun[id] && !waits[id] {
 			w.fail("I25 messages", "a message is lost: %+v", messages[id])
 		}
 	}

@@ -24,7 +24,8 @@ func TestKeysOfWork(t *testing.T) {
 		put(shard.DueKey(5, "C", a, "m\x00\x01"), ""), put(shard.PostKey("C", a, nil), ""),
 		put(shard.PostKey("C", a, []byte{0, 1}), "v")}
 	stays := map[string][]shard.Write{
-		a: {meta(a, shard.MetaReceipts, "origin"), put(shard.StartedKey("C", a), "")},
+		a: {meta(a, shard.MetaReceipts, "origin"), put(shard.StartedKey("C", a), ""),
+			put(shard.DueKey(5, "C", a, shard.PartReceipts), "")},
 		b: {meta(b, shard.MetaIndexes, ""), put(shard.IndexKey("C", "i", []byte{1, 0}, b), "v")}}
 	from := backupOf(t, map[ring.ShardID][]shard.Write{0: slices.Concat(gone, fires, stays[a]),
 		1: stays[b]})

@@ -50,7 +50,7 @@ var records = []Record{
 	{MetaIndexes, "index entries", Work | Uses | userData | Versioned | Cleared},
 	{MetaSchedules, "schedules", Work | Uses | userData | Versioned | Cleared | Fires},
 	{MetaMessages, "waiting messages", Work | Post | Listed | Exported | Restored | Fires},
-	{MetaReceipts, "receipts", Work | Post | Expires | Restored},
+	{MetaReceipts, "receipts", Work | Post | Expires | Restored}, // a week after the rest
 	{MetaPages, "pages", userData | Versioned | Cleared | CopiedAs},
 }
 

@@ -17,6 +17,9 @@ func DueKey(at int64, class, key, part string) []byte {
 	return AlarmKey(at, class, key+"\x00"+part)
 }
 
+// PartReceipts is the part of a DueKey for the removal of an expired object's receipts.
+const PartReceipts = "r"
+
 // ParseDueKey returns the parts of a key that DueKey or AlarmKey made. part is empty for an alarm.
 func ParseDueKey(b []byte) (at int64, class, key, part string, ok bool) {
 	if len(b) < alarmHead || b[0] != kindAlarm {

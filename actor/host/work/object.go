@@ -40,7 +40,7 @@ func (s stored) List(start, end []byte, limit int) (ws []shard.Write, _ error) {
 	return ws, err
 }
 
-// The parts of an object in the due index, beside its alarm and post.PartRetry.
+// The parts of an object in the due index, beside its alarm, post.PartRetry and shard.PartReceipts.
 const (
 	PartSchedules = "s"
 	PartExpiry    = "e"
@@ -175,14 +175,4 @@ func (o Object) Removal() ([]shard.Write, error) {
 	}
 	expiry, err := o.SetExpiry(0)
 	return slices.Concat(ws, expiry), err
-}
-
-// RemovalOfReceipts returns the writes that make the object forget which messages it has received.
-func (o Object) RemovalOfReceipts() ([]shard.Write, error) {
-	prefix := post.ReceiptsPrefix(o.ID)
-	ws, err := o.List(prefix, shard.PrefixEnd(prefix), 0)
-	for i := range ws {
-		ws[i] = remove(ws[i].Key)
-	}
-	return ws, err
 }

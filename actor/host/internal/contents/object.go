@@ -88,6 +88,13 @@ func (o *Object) Erasure() ([]shard.Write, error) {
 	return b.writes()
 }
 
+// Expiration is Erasure for an object that has expired. Its receipts go later.
+func (o *Object) Expiration() ([]shard.Write, error) {
+	b := o.removeData(shard.Expires)
+	b.add(o.Work.ExpireReceipts(o.Now))
+	return b.writes()
+}
+
 // removeData removes what the object's code has stored, and the small records with the traits.
 func (o *Object) removeData(with shard.Trait) *batch {
 	b := new(batch)
