@@ -30,6 +30,7 @@ const (
 	scheduleApart  // a schedule is removed in a later batch than its method's writes
 	lazyExpiry     // only the scheduler's event looks whether an object has expired
 	expiryInMemory // the activation of an expired object is kept
+	bundleGoesOn   // the messages of a bundle run behind one that has failed
 	sendsProposals // frames carry the proposals that Raft forwards
 )
 

@@ -31,6 +31,7 @@ func (s *serving) openWork() {
 	origin := post.Origin{Shard: ring.ShardID(s.r.group - 1)}
 	s.work = &workshop{inc: s.r.n.inc, office: must(post.Open(origin, s.token, state(s.r.kv()))),
 		running: map[actor.ID][]string{}, memory: map[*tenure.Activation]int64{}}
+	s.work.office.AllowBundles(func() bool { return s.token%8 != 0 }) // else as beside 0.2.0
 	s.dispatch()
 }
 
@@ -96,23 +97,23 @@ const deliveryTries = 4
 // carry delivers a message. Some copies arrive seconds after the delivery has ended.
 func (s *serving) carry(d post.Delivery) {
 	w, office := s.r.n.w, s.work.office
-	if d.Record == nil {
-		d.Record = []byte(s.r.kv()[string(d.Key())])
-	}
-	e, err := d.Envelope(d.Record)
+	var all []post.Envelope
+	_, arg, err := d.Pack(state(s.r.kv()))
 	if err == nil {
-		e, err = post.DecodeEnvelope(e.Encode())
+		all, err = post.Unpack(arg)
 	}
 	w.trace("delivery", s.r.rid, uint64(d.Token), d.Count)
 	w.diary.tried(d.From, d.To, w.now)
 	ended := false
-	end := func(ok bool) {
+	end := func(r *post.Report) {
 		if ended {
 			return
 		}
-		if ended = true; ok {
-			office.Done(&d)
-			s.work.done = append(s.work.done, fact{kind: removed, id: number(e.Tag)})
+		if ended = true; r != nil {
+			done, _ := office.Settle(&d, *r, s.r.n.wall()+1, w.rng.Float64())
+			for _, e := range all[:done] {
+				s.work.done = append(s.work.done, fact{kind: removed, id: number(e.Tag)})
+			}
 		} else {
 			w.stats.Work[failedDeliveries]++
 			office.Failed(&d, s.r.n.wall()+1, "failed", w.rng.Float64())
@@ -123,25 +124,25 @@ func (s *serving) carry(d post.Delivery) {
 	var try func(left int)
 	try = func(left int) {
 		if ended || left == 0 {
-			end(false)
+			end(nil)
 			return
 		}
 		w.ask(groupOf(d.To), func(to *serving) {
-			to.deliverJob(d.To, &job{delivery: &e, body: (*job).receive, answer: func(ok bool) {
-				w.carry(func() { s.later(0, func() { end(ok) }) })
-			}})
+			to.deliverBundle(all, func(r *post.Report) {
+				w.carry(func() { s.later(0, func() { end(r) }) })
+			})
 		})
 		s.later(timing.Election(), func() { try(left - 1) })
 	}
 	if err != nil {
-		s.later(0, func() { end(false) })
+		s.later(0, func() { end(nil) })
 		return
 	}
 	try(deliveryTries)
 	if !w.quiet() && w.chance(0.1) {
 		w.after(w.mostlyShort(time.Millisecond, 10*time.Second), func() {
 			w.ask(groupOf(d.To), func(to *serving) {
-				to.deliverJob(d.To, &job{delivery: &e, body: (*job).receive, answer: func(bool) {}})
+				to.deliverBundle(all, func(*post.Report) {})
 			})
 		})
 	}
@@ -158,15 +159,12 @@ func (s *serving) savePost() {
 	}
 }
 
-// receive is the body of a delivery.
-func (j *job) receive() {
+// receive is the body of a message. It calls next if the message has a receipt.
+func (j *job) receive(next func()) {
 	w, e := j.s.r.n.w, j.delivery
-	key := post.ReceiptsKey(j.ev.Object, e.Origin)
-	receipts := func() post.Receipts {
-		b, _, _ := j.Get(key)
-		return must(post.DecodeReceipts(b))
-	}
-	if receipts().Has(e.Seq) {
+	book := post.Book{Getter: j, Key: post.ReceiptsKey(j.ev.Object, e.Origin), Spans: 2}
+	if must(book.Has(e.Seq)) {
+		next()
 		if w.stats.Work[repeatedDeliveries]++; mutant.has(receiptNotHeld) {
 			j.skip(true)
 		} else {
@@ -189,7 +187,8 @@ func (j *job) receive() {
 			return
 		}
 		j.last(receiptApart, func() {
-			j.add([]shard.Write{{Key: key, Value: receipts().With(e).Encode()}})
+			j.add(must(book.Add(e)))
+			next()
 			if e.ReplyTo != "" {
 				j.send(e.Reply(e.From, j.s.work.office.Origin(), nil, nil))
 			}
