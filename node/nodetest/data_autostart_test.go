@@ -1,6 +1,7 @@
 package nodetest_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -23,26 +24,42 @@ func TestImportIntoAClusterWithAutostart(t *testing.T) {
 		"--skip-existing": {ops.Skip, 2}} {
 		runInBubble(t, name, func(t *testing.T) {
 			class, _ := courierClass("Courier", 99, actor.Autostart("auto"))
-			o := &overseen{Cluster: nodetest.StartSmall(t, nil, class), t: t}
+			to := nodetest.StartSmall(t, nil, class)
 			time.Sleep(3 * time.Second)
-			if exportText(t, o.Cluster) == "" {
+			if exportText(t, to) == "" {
 				t.Fatal("Autostart has stored nothing")
 			}
 			if c.existing != ops.Refuse {
-				runErrand(t, o.Cluster, "sender", errand{To: courierID("auto"), Numbers: []int{2}})
-				wantLog(t, o.Cluster, "auto", 2)
-				importText(t, o.Cluster, file, ops.Refuse, false)
-				o.wantFinding("import", name)
+				runErrand(t, to, "sender", errand{To: courierID("auto"), Numbers: []int{2}})
+				wantLog(t, to, "auto", 2)
+				importText(t, to, file, ops.Refuse, false)
+				if advice := readImportAdvice(t, to); !strings.Contains(advice, name) {
+					t.Errorf("doctor advises %q", advice)
+				}
 			}
-			if n := importText(t, o.Cluster, file, c.existing, false); n.Failed+n.Held > 0 {
+			if n := importText(t, to, file, c.existing, false); n.Failed+n.Held > 0 {
 				t.Fatalf("%+v", n)
 			}
-			wantLog(t, o.Cluster, "auto", c.log)
-			wantLog(t, o.Cluster, "b", 3)
-			time.Sleep(2 * time.Second) // for a new survey
-			if left := o.findings("import"); len(left) > 0 {
+			wantLog(t, to, "auto", c.log)
+			wantLog(t, to, "b", 3)
+			if left := readImportAdvice(t, to); left != "" {
 				t.Error(left)
 			}
 		})
 	}
+}
+
+// readImportAdvice returns what doctor advises about an import, or "".
+func readImportAdvice(t *testing.T, c *nodetest.Cluster) string {
+	time.Sleep(2 * time.Second) // virtual: the last survey ages
+	h, err := operator(c).Health(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range h.Findings {
+		if f.Cause == "import" {
+			return f.Advice
+		}
+	}
+	return ""
 }
