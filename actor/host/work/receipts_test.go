@@ -56,3 +56,12 @@ func TestAnObjectThatComesBackKeepsItsNewReceipts(t *testing.T) {
 		t.Error("want only the two receipts from after the expiry")
 	}
 }
+
+// Without the record that lists them, nobody would find the pages.
+func TestPagesOfReceiptsStayTogether(t *testing.T) {
+	s := expiredReceiver()
+	s[string(post.ReceiptsKey(s.object().ID, post.Origin{Shard: 1}))+"page"] = []byte{1}
+	if s.apply(s.object().SweepReceipts(10 + ReceiptsLife)); len(s) != 2 {
+		t.Errorf("want the new page and its record: %q", s)
+	}
+}
