@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
@@ -31,7 +32,7 @@ func BenchmarkWorkload(b *testing.B) {
 }
 
 // inProcess starts three nodes with real disks and connections.
-func inProcess(b *testing.B) *Env {
+func inProcess(b *testing.B, more ...actor.Class) *Env {
 	gossips := make([]string, 3)
 	for i := range gossips {
 		var err error
@@ -42,7 +43,8 @@ func inProcess(b *testing.B) *Env {
 	var nodes []*node.Node
 	for _, gossip := range gossips {
 		n, err := node.New(node.Config{Data: b.TempDir(), Listen: "127.0.0.1:0", Gossip: gossip,
-			Join: gossips, BootstrapExpect: 3, Logger: slog.New(slog.DiscardHandler)}, Classes()...)
+			Join: gossips, BootstrapExpect: 3, Logger: slog.New(slog.DiscardHandler)},
+			append(Classes(), more...)...)
 		if err != nil {
 			b.Fatal(err)
 		}
