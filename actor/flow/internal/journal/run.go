@@ -42,7 +42,8 @@ type Run struct {
 	Error   string `json:"error,omitempty"`
 	Version int    `json:"version,omitempty"`
 	// Nonce differs between two runs under one key, and so do their idempotency keys. Otherwise
-	// another system would take the second run's requests for repetitions.
+	// another system would take the second run's requests for repetitions. It is the same when a
+	// restore starts the run again: see package cause.
 	Nonce   string `json:"nonce,omitempty"`
 	Started int64  `json:"started,omitempty"`
 	Ended   int64  `json:"ended,omitempty"`
