@@ -28,9 +28,9 @@ func (c *Call) execute(r *run) ending {
 		}
 	}
 	value, enc, err := r.method.Call(r, r.b.object, arg, enc)
-	if r.settle(err, false); err != nil {
+	if dropped := r.settle(err, false); err != nil {
 		e := actor.Returned(err)
-		e.Reset = e.Reset || r.dropped
+		e.Reset = e.Reset || dropped
 		e.Relayed = !e.Object.IsZero() && e.Object != r.Object
 		return r.fail(returned, e)
 	}

@@ -73,7 +73,7 @@ func (s *ownedShard) afterCommit(out []tenure.Action, r *run, e ending, writes [
 	if committed && !s.t.IsLost() {
 		r.kind.submitted(r)
 	}
-	if r.dropped && e == returned { // the batch has only the host's records
+	if r.fate == writesDropped && e == returned { // the batch has only the host's records
 		if e = resetting; committed && len(writes) > 0 && !s.t.IsLost() {
 			out = s.t.Submit(out, r.a, writes)
 		}
@@ -106,7 +106,7 @@ func (s *ownedShard) ended(out []tenure.Action, r *run, e ending,
 	default:
 		s.h.counts.resets.Add(1)
 		cause := r.res.Err
-		if r.dropped {
+		if r.fate == writesDropped {
 			cause = droppedError(r.Object)
 		}
 		others := &Result{Err: fatal{err: cause}.of(actor.MayHaveRun)}

@@ -9,27 +9,32 @@ import (
 	"github.com/ringfence/ringfence/actor/host/work"
 )
 
+// fate is what limits and errors have done to an event.
+type fate uint8
+
+const (
+	limitFailed   fate = iota + 1 // in an Atomic class or in a transaction
+	writesDropped                 // by settle, so the event ends with a reset
+)
+
 // settle decides what becomes of the unsubmitted writes of a method that has returned err, which
 // may be nil. again says that the host will retry it. Call settle before the host adds its own
 // records: a receipt or the end of a schedule must be stored even if the method's writes are not.
-func (r *run) settle(err error, again bool) {
-	if err != nil {
-		limiting{r}.settleFailure(err, again)
-	} else if r.class.limited.Load() {
+func (r *run) settle(err error, again bool) (dropped bool) {
+	if err == nil && r.class.limited.Load() {
 		r.s.recovers(limiting{r}.failingKey())
 	}
+	return err != nil && !r.s.over.Load() && limiting{r}.settleFailure(err, again)
 }
 
-func (l limiting) settleFailure(err error, again bool) {
+func (l limiting) settleFailure(err error, again bool) (dropped bool) {
 	r := l.r
-	if r.s.over.Load() {
-		return
-	}
 	r.mu.Lock()
-	wrote, limited := len(r.pending.Writes) > 0, r.limited
+	wrote, limited := len(r.pending.Writes) > 0, r.fate == limitFailed
 	f := limit.Failure{Err: err, Again: again, Atomic: r.class.Options().Atomic,
 		Written: wrote || limited || r.box.Load() != nil}
-	if r.dropped = f.Drops(); r.dropped {
+	if dropped = f.Drops(); dropped {
+		r.fate = writesDropped
 		r.pending.Drain()
 	}
 	r.mu.Unlock()
@@ -37,9 +42,10 @@ func (l limiting) settleFailure(err error, again bool) {
 	case limited, again && (errors.Is(err, actor.ErrBatchTooLarge) ||
 		errors.Is(err, actor.ErrStorageFull)):
 		l.report(textOf(err), true)
-	case again && wrote && !r.dropped:
+	case again && wrote && !dropped:
 		l.warnOfRepeats()
 	}
+	return dropped
 }
 
 // warnOfRepeats logs once for each method that its retries repeat its writes.

@@ -71,8 +71,8 @@ func (l limiting) admit(try func() (limit.Verdict, error)) error {
 		r.mu.Lock()
 		v, err := try()
 		written := len(r.pending.Writes) > 0
-		if v == limit.Refuse {
-			r.limited = r.limited || r.class.Options().Atomic || len(r.pending.Marks) > 0
+		if v == limit.Refuse && !r.over && (r.class.Options().Atomic || len(r.pending.Marks) > 0) {
+			r.fate = max(r.fate, limitFailed)
 		}
 		r.mu.Unlock()
 		switch {

@@ -39,6 +39,7 @@ type run struct {
 	onProbation bool          // the shard's log says that the event runs on probation
 	proved      bool          // at the start, the lease was valid by the clock
 	interest    tail.Interest // of the tails, when the event arrived
+	fate        fate          // guarded by mu until the event is over
 	touched     atomic.Bool   // the event has used storage
 	denied      atomic.Bool   // storage has refused the event, because the lease was over
 	out         atomic.Bool   // the event is outside and has released the turn
@@ -47,8 +48,6 @@ type run struct {
 	mu          sync.Mutex
 	over        bool  // the code has returned, and can no longer use storage
 	unconfirmed bool  // no reply waits for the event's last batch
-	limited     bool  // a limit has failed in an Atomic class or in a transaction
-	dropped     bool  // settle has dropped the writes, so the event ends with a reset
 	depth       uint8 // nesting of critical sections, at most maxSections
 	untimed     uint8 // counts the beginnings and ends of untimed work: see Untimed
 	// back is closed when the event has the turn again. It is nil if nothing waits for that.
@@ -266,7 +265,7 @@ func (r *run) seal(e ending) []shard.Write {
 		r.cancelInner()
 	}
 	r.pending.Rollback()
-	if e == returned && !r.dropped { // the upgrade of the state may be among the dropped writes
+	if e == returned && r.fate != writesDropped { // those may include the upgrade of the state
 		r.keepVersion()
 	}
 	r.unconfirmed = !r.pending.Gates && r.attempt == nil
