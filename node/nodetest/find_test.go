@@ -71,15 +71,13 @@ func TestFindRidesOutChangesOfOwners(t *testing.T) {
 		}
 		check := func() {
 			var got []string
-			for q := (actor.Query{Class: "Stall", Index: "rank", Limit: 25}); len(got)%25 == 0; {
-				page, err := cl.Find(t.Context(), q)
-				if err != nil || len(page) == 0 {
+			q := actor.Query{Class: "Stall", Index: "rank", Limit: 25}
+			for f, err := range actor.FindAll(t.Context(), cl, q) {
+				if err != nil {
 					t.Errorf("after %d entries: %v", len(got), err)
 					return
 				}
-				for _, f := range page {
-					got, q.After = append(got, f.Key), f.Cursor
-				}
+				got = append(got, f.Key)
 			}
 			if !slices.Equal(got, want) {
 				t.Errorf("found %q", got)
@@ -104,7 +102,8 @@ func TestFindRidesOutChangesOfOwners(t *testing.T) {
 		if !errors.Is(err, actor.ErrUnknownClass) {
 			t.Errorf("an unknown class: %v", err)
 		}
-		c.Cut(c.Owner("Stall", "s0"))
+		cut := c.Owner("Stall", "s0")
+		c.Cut(cut)
 		time.Sleep(time.Second) // the leases end
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -113,6 +112,8 @@ func TestFindRidesOutChangesOfOwners(t *testing.T) {
 			!strings.Contains(err.Error(), "shard") {
 			t.Errorf("without a majority: %d entries, %v", len(found), err)
 		}
+		c.Heal(cut)
+		check() // the error advises trying again
 	})
 }
 
