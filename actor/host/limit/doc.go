@@ -6,4 +6,6 @@
 // these two rules would repeat the first half of a method each time that a limit refuses the
 // second. So such a method gets room instead of an error where that is possible, and otherwise
 // loses its unsubmitted writes.
+//
+// Not for applications.
 package limit
