@@ -90,8 +90,8 @@ func (o *object[A]) Start(ctx context.Context, arg A) error {
 	if err := o.wakeAt(ctx, now()); err != nil {
 		return err
 	}
-	head.State, head.Version, head.Nonce, head.Started = journal.Running, o.version, deriveNonce(ctx),
-		now()
+	head.State, head.Version, head.Started = journal.Running, o.version, now()
+	head.Nonce = deriveNonce(ctx)
 	if err := o.save(ctx, head, nil, map[string]any{journal.ArgumentKey: arg}); err != nil {
 		return err
 	}

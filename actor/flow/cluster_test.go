@@ -153,3 +153,22 @@ func TestLongPassGivesWay(t *testing.T) {
 		o.want(5*time.Second, "a", `"State":""`, strings.Join(ran, " "))
 	})
 }
+
+func TestSignalInJSON(t *testing.T) {
+	inCluster(t, 1, func(r *run, f *flow.Flow) error {
+		var got []byte
+		if err := cmp.Or(f.Wait("e", time.Hour, &got), f.Sleep("pause", time.Second)); err != nil {
+			return err
+		}
+		return r.do(f, string(got))
+	}, func(o operator) {
+		o.do("a", "Start", "0")
+		time.Sleep(time.Second)
+		bad := o.do("a", "TrySignal", `{"Name":"e","Value":"no base64"}`)
+		good := o.do("a", "TrySignal", `{"name":"e","value":"aGk="}`)
+		if bad != "false" || good != "true" {
+			o.t.Errorf("the bad event counts: %s; the good one: %s", bad, good)
+		}
+		o.want(2*time.Second, "a", "done", "hi")
+	})
+}

@@ -48,6 +48,15 @@ func (b *Book) How(ctx context.Context) ([]string, error) {
 	return how, err
 }
 
+// Print adds one, and returns n bytes.
+func (b *Book) Print(ctx context.Context, n int) ([]byte, error) {
+	_, err := b.Add(ctx, 1)
+	return make([]byte, n), err
+}
+
+func (*Book) Refuse(_ context.Context, app string) error { return actor.Fail(app, "no") }
+func (*Book) Echo(_ context.Context, v any) (any, error) { return v, nil }
+
 func seller(key string) actor.ID { return actor.ID{Class: "Seller", Key: key} }
 
 // run is a run under test.
@@ -57,13 +66,34 @@ type run struct {
 
 	mu  sync.Mutex
 	ran []string
+	log strings.Builder
+}
+
+func (r *run) Write(line []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.log.Write(line)
+}
+
+func (r *run) logged() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.log.String()
+}
+
+// try calls a method that says whether it has counted. It does not wait for a pass.
+func (r *run) try(method string, arg any, want bool) {
+	r.t.Helper()
+	if got, err := actor.Call[bool](r.t.Context(), r, method, arg); got != want || err != nil {
+		r.t.Fatalf("%s(%v) = %v, %v; want %v", method, arg, got, err, want)
+	}
 }
 
 func newRun(t *testing.T, c actor.Class) *run { return new(run).begin(t, c) }
 
 func (r *run) begin(t *testing.T, c actor.Class) *run {
 	r.t, r.Object = t, actortest.New[any](t, c, "a",
-		actortest.Logger(slog.New(slog.DiscardHandler)),
+		actortest.Logger(slog.New(slog.NewTextHandler(r, nil))),
 		actortest.With(actor.Define("Seller", NewBook), actor.Define("Lot", NewBook)))
 	return r
 }

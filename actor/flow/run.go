@@ -154,6 +154,9 @@ func (r *run) wakeAt(ctx context.Context, ms int64) error {
 			return err
 		}
 	}
+	if journal.IsSoon(ms, now()) {
+		ctx = context.WithValue(ctx, seam.SoonKey{}, true)
+	}
 	return r.s.Schedule(ctx, name, actor.At(at), wakeMethod, nil)
 }
 

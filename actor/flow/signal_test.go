@@ -103,15 +103,6 @@ func TestValuesOfEvents(t *testing.T) {
 		})
 }
 
-func TestEventDoesNotFit(t *testing.T) {
-	started(t, approval, func(r *run) {
-		r.signal("ok", []int{1})
-		r.after(2*time.Hour, "stuck", "ok", "does not fit", "ask")
-		r.call("Cancel", nil)
-		r.after(0, "failed", "ok", "canceled", "ask")
-	})
-}
-
 func TestLimitsOfSignal(t *testing.T) {
 	started(t, approval, func(r *run) {
 		refused := func(app string, e flow.Event) {
@@ -186,13 +177,16 @@ func TestCancel(t *testing.T) {
 
 func TestCancelFailsOneStep(t *testing.T) {
 	started(t, func(r *run, f *flow.Flow) error {
-		if err := f.Sleep("a", time.Hour); !named(err, "canceled") {
+		if err := f.Sleep("a", time.Hour); !errors.Is(err, flow.ErrCanceled) {
 			return err
 		}
 		return cmp.Or(f.Sleep("b", time.Second), r.do(f, "goodbye"))
 	}, func(r *run) {
 		r.call("Cancel", nil)
 		r.after(time.Second, "done", "", "", "goodbye")
+		if !r.status().Canceled {
+			t.Error("Status hides the Cancel")
+		}
 	})
 }
 

@@ -3,6 +3,7 @@ package flow_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 )
 
 // A step that must wait stops all later ones, so these tests may list steps in cmp.Or.
@@ -44,6 +46,17 @@ func TestRetriesWithoutLimit(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestOnlyAnImpossibleBackOffIsPulledIn(t *testing.T) {
+	const now = 1 << 40
+	for ahead, pulled := range map[int64]bool{0: false, 3_600_000: true} {
+		s := journal.Step{Tries: 100}
+		s.Retry(now+ahead, "down", 0.999)
+		if s.PullIn(now); (s.Due == now) != pulled {
+			t.Errorf("after a clock was %d ms ahead, it is due in %d ms", ahead, s.Due-now)
+		}
+	}
 }
 
 func TestResultsAreTheSameInEachPass(t *testing.T) {
@@ -182,19 +195,72 @@ func TestResultTooLarge(t *testing.T) {
 	}, func(r *run) { r.after(0, "done", "", "", "") })
 }
 
-func TestMistakesInAStepAreFailedAttempts(t *testing.T) {
-	for want, fn := range map[string]func(*run, *flow.Flow) (any, error){
-		"cannot store the result": func(*run, *flow.Flow) (any, error) { return func() {}, nil },
-		"in a step's function": func(r *run, f *flow.Flow) (any, error) {
-			return r.do(f, "b"),
-				nil
-		},
-	} {
+func TestNestedStepIsAFailedAttempt(t *testing.T) {
+	started(t, func(r *run, f *flow.Flow) error {
+		return f.Do("a", func(context.Context) error { _ = r.do(f, "b"); return nil })
+	}, func(r *run) { r.after(time.Minute, "running", "a", "in a step's function", "") })
+}
+
+func TestResultThatCannotBeEncodedEndsTheStep(t *testing.T) {
+	for _, v := range []any{func() {}, struct{ id string }{"m1"}, actor.Raw{0xc1}} {
 		started(t, func(r *run, f *flow.Flow) error {
-			_, err := flow.Step(f, "a", func(context.Context) (any, error) { return fn(r, f) })
+			_, err := flow.Step(f, "a", func(context.Context) (any, error) {
+				r.note("a")
+				return v, nil
+			})
 			return err
-		}, func(r *run) { r.after(time.Minute, "running", "a", want, "") })
+		}, func(r *run) { r.after(time.Hour, "failed", "a", "bad-result", "a") })
 	}
+}
+
+func TestErrorsOfStepsAreExported(t *testing.T) {
+	started(t, func(r *run, f *flow.Flow) error {
+		give := func(name string, v any) error {
+			_, err := flow.Step(f, name, func(context.Context) (any, error) { return v, nil })
+			return err
+		}
+		for _, c := range [][2]error{{f.Wait("a", 0, nil), flow.ErrTimeout},
+			{r.take(f, "b", 0, errDown, flow.Tries(1)), flow.ErrGaveUp},
+			{give("c", func() {}), flow.ErrBadResult},
+			{give("d", make([]byte, 3<<20)), flow.ErrResultTooLarge}} {
+			if !errors.Is(c[0], c[1]) || errors.Is(c[0], flow.ErrCanceled) {
+				t.Errorf("%v; want %v", c[0], c[1])
+			}
+		}
+		return nil
+	}, func(r *run) { r.after(0, "done", "", "", "b") })
+}
+
+func TestSleepUntilKeepsItsFirstTime(t *testing.T) {
+	started(t, func(_ *run, f *flow.Flow) error {
+		return cmp.Or(f.SleepUntil("past", time.Time{}), f.SleepUntil("a", time.Now().Add(time.Hour)),
+			f.SleepUntil("far", time.Now().AddDate(5000, 0, 0)))
+	}, func(r *run) {
+		r.after(time.Hour-time.Millisecond, "running", "a", "", "")
+		r.after(time.Millisecond, "running", "far", "", "")
+	})
+}
+
+func TestLoggerWritesEachLineOnce(t *testing.T) {
+	started(t, func(r *run, f *flow.Flow) error {
+		log := f.Logger().With("key", f.ID().Key)
+		log.Info("first")
+		_ = f.Sleep("a", time.Minute)
+		log.Info("second")
+		_ = f.Call("b", seller("sam"), "Add", 1, nil)
+		log.Info("third")
+		_ = f.Do("c", func(context.Context) error { f.Logger().Info("within"); return nil })
+		return f.Wait("d", time.Hour, nil)
+	}, func(r *run) {
+		r.Advance(time.Minute)
+		r.try("TrySignal", flow.Event{Name: "d"}, true)
+		r.after(0, "done", "", "", "")
+		for _, line := range []string{"first object=F/a key=a", "second", "third", "within"} {
+			if strings.Count(r.logged(), "msg="+line) != 1 {
+				t.Errorf("want %q once in\n%s", line, r.logged())
+			}
+		}
+	})
 }
 
 func TestThousandStepsInOnePass(t *testing.T) {

@@ -20,18 +20,20 @@ import (
 
 // inFlows is inWorld for a class of flows, whose batches are applied at once.
 func inFlows(t *testing.T, fn func(*flow.Flow, int) error, test func(w *world)) {
-	synctest.Test(t, func(t *testing.T) {
-		h, err := New([]actor.Class{flow.Define("Probe", 1, fn)},
-			Options{Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		w := &world{t: t, h: h}
-		w.open(1, true)
-		w.wait()
-		defer w.close()
-		test(w)
-	})
+	synctest.Test(t, func(t *testing.T) { withFlows(t, fn, test) })
+}
+
+func withFlows(t *testing.T, fn func(*flow.Flow, int) error, test func(w *world)) {
+	h, err := New([]actor.Class{flow.Define("Probe", 1, fn)},
+		Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &world{t: t, h: h}
+	w.open(1, true)
+	w.wait()
+	defer w.close()
+	test(w)
 }
 
 func (w *world) pass(d time.Duration) {
@@ -246,5 +248,46 @@ func TestFlowsThatRunAreBounded(t *testing.T) {
 		if n := w.h.overlapping.Load(); n != 0 {
 			t.Errorf("%d schedules still count as running", n)
 		}
+	})
+}
+
+// Each bubble has a clock of its own. That of the first is a year ahead.
+func TestBackOffOfAWrongClockIsPulledIn(t *testing.T) {
+	var data map[string][]byte
+	var cured atomic.Bool
+	fn := func(f *flow.Flow, n int) error {
+		switch {
+		case n == 1 && !cured.Load():
+			panic("boom")
+		case n == 2:
+			return f.Sleep("meant", time.Hour)
+		}
+		return f.Do("charge", func(context.Context) error {
+			if !cured.Load() {
+				return errors.New("status 500")
+			}
+			return nil
+		})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(365 * 24 * time.Hour)
+		withFlows(t, fn, func(w *world) {
+			for n := range 3 {
+				w.send(fmt.Sprint(n), "Start", n)
+			}
+			w.pass(2 * time.Minute)
+			data = w.l.data
+		})
+	})
+	cured.Store(true)
+	inFlows(t, fn, func(w *world) {
+		w.l.lose()
+		w.wait()
+		w.l.data = data
+		w.open(2, true)
+		w.pass(time.Minute)
+		w.send("0", "Status", nil).want(flow.Status{State: "done", Version: 1})
+		w.send("1", "Status", nil).want(flow.Status{State: "done", Version: 1})
+		w.send("2", "Status", nil).want(flow.Status{State: "running", Step: "meant", Version: 1})
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -142,6 +143,9 @@ func (b *instance) Schedule(ctx context.Context, name string, at int64, spec, zo
 	}
 	s := work.Schedule{Name: name, Method: method, Nonce: drawNonce(ctx, r, name, at),
 		When: work.When{At: at, Spec: spec, Zone: zone}}
+	if ctx.Value(seam.SoonKey{}) != nil {
+		s.MarkSoon()
+	}
 	err = b.changeWork(ctx, "Schedule", func(o work.Object) ([]shard.Write, error) {
 		return planSchedule(r, o, s, arg)
 	})

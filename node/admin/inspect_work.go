@@ -125,6 +125,9 @@ func failingFirst[T any](all []T, failure func(T) retry.Failure) (failing int) {
 }
 
 func attemptsOf(f retry.Failure) ops.Attempts {
+	if f.Tries == 0 {
+		f.Since = 0 // see work.Schedule.MarkSoon
+	}
 	return ops.Attempts{Tries: f.Tries, Since: shownTime(f.Since), Next: shownTime(f.Retry),
 		LastError: f.Error}
 }

@@ -100,6 +100,9 @@ func (w *ExportedWork) AddSchedule(p *work.Planned) {
 		At: exportedTime(p.When.At), Cron: p.When.Spec, Zone: p.When.Zone,
 		Next: exportedTime(p.Shown()), Tries: p.Failure.Tries,
 		Since: exportedTime(p.Failure.Since), Error: p.Failure.Error, Cause: p.Cause()}
+	if p.Failure.Tries == 0 {
+		s.Since = time.Time{} // see work.Schedule.MarkSoon
+	}
 	if p.When.At == 0 && p.For != p.Shown() {
 		s.For = exportedTime(p.For)
 	}

@@ -48,8 +48,15 @@ func (o Object) PullIn(now int64) ([]shard.Write, error) {
 	return d.sortedWrites(), nil
 }
 
+// MarkSoon says that s, which runs once, is no further ahead than a retry: a flow's back-off, for
+// example. The mark is a Failure.Since without any tries, which means nothing to 0.2.0.
+func (s *Schedule) MarkSoon() { s.Failure.Since = s.When.At }
+
 // pullIn returns s with possible times. If For has moved, last is the time before the old For.
 func (s Schedule) pullIn(now int64) (_ Schedule, last int64) {
+	if s.When.At > now+farRetry && s.Failure == (retry.Failure{Since: s.When.At}) {
+		s.When.At, s.For, s.Failure.Since = now, now, now
+	}
 	if s.Failure.Retry > now+farRetry {
 		s.Failure.Retry, s.Failure.Since = now, min(s.Failure.Since, now)
 	}

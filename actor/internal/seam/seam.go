@@ -44,6 +44,10 @@ type Run interface {
 	MessageError(tag string) string
 }
 
+// SoonKey is a key in the context of State.Schedule. With any value it says that the time is no
+// further ahead than a retry. So the host may pull it in if a wrong clock has set it.
+type SoonKey struct{}
+
 // Script is what an object in JavaScript asks its host.
 type Script interface {
 	Tenure() (shard int, token uint64)

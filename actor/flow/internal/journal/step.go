@@ -121,9 +121,12 @@ func (s *Step) Recover(now int64) {
 	}
 }
 
+// IsSoon reports whether a back-off that begins now could last until at.
+func IsSoon(at, now int64) bool { return at <= now+retry.Delay(math.MaxInt32, 1) }
+
 // PullIn makes the next attempt due if no back-off is that long: a wrong clock has set the time.
 func (s *Step) PullIn(now int64) {
-	if s.Due > now+retry.Delay(math.MaxInt32, 1) && !Mutated("trusts-clock") {
+	if !IsSoon(s.Due, now) && !Mutated("trusts-clock") {
 		s.Due = now
 	}
 }
@@ -134,7 +137,7 @@ func (s *Step) Repeats(stored *Step) bool {
 }
 
 func (s *Step) note(now int64, text string) {
-	if s.Trying = false; s.Since == 0 {
+	if s.Trying = false; s.Since == 0 || s.Since > now {
 		s.Since = now
 	}
 	kept := s.Failures[max(0, len(s.Failures)-keptFailures+1):]
