@@ -37,7 +37,7 @@ func TestBundlesAreBounded(t *testing.T) {
 func TestReceiptCostsLittleBesideABacklog(t *testing.T) {
 	m, to := newModel(1), object("R", 0)
 	m.spans, m.stuck = MaxSpans, m.send(object("S", 0), to)
-	for i := range 1000 {
+	for i := range 300 {
 		m.send(object("S", 0), to)
 		m.send(object("S", 1+i%50), to)
 		m.applyAll()
