@@ -45,7 +45,7 @@ func (x *crashRecord) join(r *run) bool {
 	return joins
 }
 
-// beginProbation waits for r's turn, writes to the log that r runs, and waits until that is applied.
+// beginProbation waits for r's turn, writes to the log that r runs, and waits until it is applied.
 func (s *ownedShard) beginProbation(r *run) error {
 	r.waits()
 	s.mu.Lock()
