@@ -1,11 +1,14 @@
 package nodetest_test
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -47,6 +50,23 @@ func TestImportIntoAClusterWithAutostart(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestImportReplacesTheDatabaseOfAnAutostart(t *testing.T) {
+	t.Parallel()
+	class := actor.Define("Courier", func(ctx context.Context, s *actor.State) (*courier, error) {
+		_, err := sqlite.Open(ctx, s, "CREATE TABLE t (v); INSERT INTO t VALUES (random())")
+		return &courier{s: s}, err
+	}, actor.Autostart("auto"))
+	synctest.Test(t, func(t *testing.T) {
+		from, to := nodetest.StartSmall(t, nil, class), nodetest.StartSmall(t, nil, class)
+		time.Sleep(3 * time.Second)
+		file, own := exportText(t, from), exportText(t, to)
+		n := importText(t, to, file, ops.Refuse, false)
+		if got := exportText(t, to); got != file || got == own {
+			t.Errorf("%+v: the cluster has %.200s", n, got)
+		}
+	})
 }
 
 // readImportAdvice returns what doctor advises about an import, or "".
