@@ -112,7 +112,7 @@ func sampleBodies() map[string]struct {
 	call := Call{Class: "Counter", Key: "a/b", Method: "Increment", Encoding: EncodingJSON,
 		Arg: []byte(`{"x":1}`), TimeoutMillis: 30000, Stream: 5, Generation: 2,
 		Chain: []string{"A/1", "B/2"}, Idempotent: "k", Repeated: true,
-		Caller: &Principal{"user", "anna"}, SentMillis: 70_000, Cause: 1 << 31}
+		Caller: &Principal{"user", "anna"}, SentMillis: 70_000}
 	reply := Reply{Code: 65535, Outcome: 3, Flags: 15, Encoding: EncodingMsgpack,
 		Result: bytes.Repeat([]byte{1}, 300), App: "sold-out", Message: strings.Repeat("m", 70),
 		Epoch: 4, Token: 1 << 40, Hint: 77}
@@ -185,8 +185,8 @@ func TestBodies(t *testing.T) {
 		}
 		// Additional fields of a newer version are ignored.
 		longer := append(appendArray(nil, int(s.bytes[0]&0x0f)+1), s.bytes[1:]...)
-		if name == "call" { // the sample lacks the last field, which only an anonymous user has
-			longer = append(append(appendArray(nil, 17), s.bytes[1:]...), 0)
+		if name == "call" { // the sample lacks the last two fields: anonymous user, and cause
+			longer = append(append(appendArray(nil, 18), s.bytes[1:]...), 0, 0)
 		}
 		longer = append(longer, 0xa3, 'n', 'e', 'w')
 		if got, err := s.decode(longer); err != nil || !reflect.DeepEqual(got, s.in) {
@@ -419,6 +419,16 @@ func TestClipAnyBytes(t *testing.T) {
 		got := Clip(strings.Repeat(unit, 2*MaxText))
 		if len(got) > MaxText || utf8.ValidString(unit) && !utf8.ValidString(got) {
 			t.Errorf("a text of %q is clipped to %d bytes: %.20q", unit, len(got), got)
+		}
+	}
+}
+
+func TestCauseTravelsWithAnyCaller(t *testing.T) {
+	for _, p := range []*Principal{nil, {}, {"user", "anna"}} {
+		var c Call
+		err := DecodeCall(AppendCall(nil, &Call{Caller: p, Cause: math.MaxUint32}), &c)
+		if err != nil || c.Cause != math.MaxUint32 || !reflect.DeepEqual(c.Caller, p) {
+			t.Errorf("with the caller %v: %+v, %v", p, c, err)
 		}
 	}
 }
