@@ -200,6 +200,9 @@ func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 			continue
 		}
 		s.index.Push(alarm.Change{Pos: pos, Gone: writes[i].Delete, Entry: e})
+		if writes[i].Delete && e.At == alarm.HeldDue { // a review leaves held work alone
+			s.h.reviewer.retryShard(s)
+		}
 		if al := s.firing[e.ID]; al != nil && al.begun {
 			al.replaced = true
 		}

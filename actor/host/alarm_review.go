@@ -15,7 +15,7 @@ const (
 	reviewPage   = 256                   // entries of the due index between two pauses
 	reviewPause  = 50 * time.Millisecond // so that a new owner's calls come first
 	reviewChores = 64                    // corrections under way
-	reviewAgain  = time.Minute           // after a failure
+	reviewAgain  = time.Minute           // after a failure, or the end of a hold
 	stepBack     = time.Minute           // a smaller step of the clock starts no review
 )
 

@@ -36,7 +36,8 @@ func (c *occasions) findRunning(name string) *work.Schedule {
 // remember that it has run.
 func (c *occasions) planChange(o work.Object, name string,
 	change func(work.Object) ([]shard.Write, error)) ([]shard.Write, error) {
-	if run := c.findRunning(name); run != nil && run.When.At != 0 && run.When.At == c.declared[name] {
+	run := c.findRunning(name)
+	if run != nil && run.When.At != 0 && run.When.At == c.declared[name] {
 		return o.MarkWith(run, change)
 	}
 	return change(o)
@@ -82,5 +83,6 @@ func leaveMethod(b *instance, run *work.Schedule) {
 	b.quota.mu.Lock()
 	defer b.quota.mu.Unlock()
 	known := occasionsOf(b)
-	known.running = slices.DeleteFunc(known.running, func(s *work.Schedule) bool { return s == run })
+	known.running = slices.DeleteFunc(known.running,
+		func(s *work.Schedule) bool { return s == run })
 }

@@ -126,11 +126,12 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 			failure = actor.Returned(err)
 		}
 	}
+	record := func(o work.Object) (ws []shard.Write, err error) {
+		ws, e.after, err = o.Ran(run, endOf(failure, failure != nil && !retry.IsResult(failure)))
+		return ws, err
+	}
 	err = b.addLast(r, func() ([]shard.Write, error) {
-		return b.occasions.planChange(o, run.Name, func(o work.Object) (ws []shard.Write, err error) {
-			ws, e.after, err = o.Ran(run, endOf(failure, failure != nil && !retry.IsResult(failure)))
-			return ws, err
-		})
+		return b.occasions.planChange(o, run.Name, record)
 	})
 	if err != nil { // the method's writes must not stay without these
 		return r.fail(resetting, actor.Returned(err))

@@ -48,7 +48,8 @@ func TestDeclaredTimeRunsOnceWhateverItsMethodDoes(t *testing.T) {
 					case "panics":
 						panic("not yet")
 					case "continues":
-						err = p.s.Schedule(ctx, "job", actor.At(time.Now().Add(time.Hour)), "Do", "job")
+						later := actor.At(time.Now().Add(time.Hour))
+						err = p.s.Schedule(ctx, "job", later, "Do", "job")
 					case "renews":
 						err = p.s.Schedule(ctx, "job", actor.At(actor.Due(ctx)), "Do", "job")
 					}
@@ -127,7 +128,8 @@ func TestIntervalsNeedEveryAndUpdatedMembers(t *testing.T) {
 		for when, want := range map[actor.When]string{actor.Every(time.Hour): "update all nodes",
 			actor.Every(0): "at least 1ms", actor.Every(-time.Hour): "at least 1ms",
 			actor.Cron("@every 1h", ""): "actor.Every", actor.Cron("every 1h", ""): "actor.Every"} {
-			err := w.declareJob(fixedWhen(when), "Add", 1).fails(actor.ErrConstructor, actor.DidNotRun)
+			call := w.declareJob(fixedWhen(when), "Add", 1)
+			err := call.fails(actor.ErrConstructor, actor.DidNotRun)
 			if !strings.Contains(err.Message, want) {
 				t.Errorf("got %v, want an error with %q", err, want)
 			}

@@ -56,7 +56,8 @@ func (s *story) pass(d int64) {
 		if s.apply(turn.Writes, err); turn.Run != nil {
 			at := time.UnixMilli(turn.Run.For).UTC().Format("06-01-02T15:04")
 			s.ran = append(s.ran, strings.TrimSuffix(strings.TrimPrefix(at, "27-01-01T"), "T00:00"))
-			ws, _, err := o.Ran(turn.Run, End{Now: s.now, Retry: s.method != nil && s.method(turn.Run)})
+			fails := s.method != nil && s.method(turn.Run)
+			ws, _, err := o.Ran(turn.Run, End{Now: s.now, Retry: fails})
 			s.apply(ws, err)
 		}
 	}
@@ -191,7 +192,7 @@ func TestMarksAreCopiedAndRemovedWithSchedules(t *testing.T) {
 	for i := range int64(3 * maxMarks) {
 		from.apply(o.MarkRun(fmt.Sprint(i%2), 1+i))
 	}
-	from.apply(o.SetSchedule(Schedule{Name: "1", Method: "M", When: When{Spec: "every 1s"}}, nil, 0))
+	from.apply(o.SetSchedule(Schedule{Name: "1", When: When{Spec: "every 1s"}}, nil, 0))
 	var c Contents
 	for cursor, more := "", true; more; { // one at a time, as in the parts of an export
 		had := len(c.Schedules)

@@ -23,6 +23,10 @@ func (o Object) PullIn(now int64) ([]shard.Write, error) {
 	if err != nil || len(far) == 0 || mutTrustsTimes() {
 		return nil, err
 	}
+	// An import that is repeated must find the object as it has left it.
+	if held, err := o.Held(); held || err != nil {
+		return nil, err
+	}
 	d := draft{o.Reader, map[string]shard.Write{}}
 	o.Reader = d
 	for i, pulled := 0, 0; i < len(far) && pulled < maxPulled; i++ {
