@@ -3,6 +3,7 @@ package nodetest_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -87,16 +88,26 @@ func (p *paymentMock) defineInvoice() actor.Class {
 	})
 }
 
-type billingOffice struct {
-	s         *actor.State
-	customers int
+var usualCustomers = flag.Int("nodetest.customers", 300,
+	"the least number of customers in each month of TestYearOfBilling")
+
+// countCustomers is more than one sender may have messages in the month of the restore. So many in
+// every month take minutes.
+func countCustomers(month time.Month) int {
+	if month == time.March {
+		return max(*usualCustomers, post.MaxWaiting+1)
+	}
+	return *usualCustomers
 }
+
+type billingOffice struct{ s *actor.State }
 
 func nameInvoice(customer int, month time.Month) string { return fmt.Sprint(customer, "-", month) }
 
 func (b *billingOffice) Bill(ctx context.Context, _ int) error {
-	for i := range b.customers {
-		name := nameInvoice(i, actor.Due(ctx).Month())
+	month := actor.Due(ctx).Month()
+	for i := range countCustomers(month) {
+		name := nameInvoice(i, month)
 		if err := b.s.Send(ctx, actor.ID{Class: "Invoice", Key: name}, "Start", name); err != nil {
 			return err
 		}
@@ -104,11 +115,10 @@ func (b *billingOffice) Bill(ctx context.Context, _ int) error {
 	return nil
 }
 
-func defineBilling(customers int, cron string, cents int) actor.Class {
+func defineBilling(cron string, cents int) actor.Class {
 	return actor.Define("Billing",
 		func(ctx context.Context, s *actor.State) (*billingOffice, error) {
-			return &billingOffice{s, customers},
-				s.Schedule(ctx, "monthly", actor.Cron(cron, ""), "Bill", cents)
+			return &billingOffice{s}, s.Schedule(ctx, "monthly", actor.Cron(cron, ""), "Bill", cents)
 		}, actor.Autostart("main"))
 }
 
@@ -123,19 +133,19 @@ func restoreMoment(t *testing.T, from, into bucket.Bucket, moment string,
 	return nodetest.StartRestored(t, cfg, into, classes...)
 }
 
-// TestYearOfBilling bills more customers than one sender may have messages. The node is off
+// TestYearOfBilling bills through kills, a release, a restore and a rollback. The node is off
 // between the billing days, so each release finds the cron of the one before overdue.
 func TestYearOfBilling(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		customers := post.MaxWaiting + 1
 		pay, b := newPaymentMock(t), bucket.NewMemory()
-		older := []actor.Class{pay.defineInvoice(), defineBilling(customers, "0 3 2 * *", 900)}
-		newer := []actor.Class{pay.defineInvoice(), defineBilling(customers, "0 1 2 * *", 1000)}
+		older := []actor.Class{pay.defineInvoice(), defineBilling("0 3 2 * *", 900)}
+		newer := []actor.Class{pay.defineInvoice(), defineBilling("0 1 2 * *", 1000)}
 		c := nodetest.StartWithBucket(t, 1, b, older...)
 		time.Sleep(5 * time.Second)
 		for month := time.January; month <= time.December; month++ {
+			customers := countCustomers(month)
 			var moment string
 			switch month {
 			case time.March:
@@ -146,7 +156,7 @@ func TestYearOfBilling(t *testing.T) {
 			}
 			c.PowerOff()
 			pay.resetRecent()
-			killAt := int(1-month%2) * customers * int(month) / 14 // in every second month
+			killAt := int(month%2) * customers * int(month) / 14 // in every second month
 			pay.hangsAt.Store(int64(killAt))
 			c.PowerOnAt(time.Date(2000, month, 2, 3, 0, 0, 0, time.UTC))
 			if killAt != 0 {
@@ -166,12 +176,14 @@ func TestYearOfBilling(t *testing.T) {
 			time.Sleep(time.Second) // the last runs end
 		}
 		c.PowerOff()
-		for i := range 12 * customers {
-			if name := nameInvoice(i/12, time.Month(i%12+1)); pay.keys[name] == "" {
-				t.Fatalf("%s was never charged", name)
+		for month := time.January; month <= time.December; month++ {
+			for i := range countCustomers(month) {
+				if name := nameInvoice(i, month); pay.keys[name] == "" {
+					t.Fatalf("%s was never charged", name)
+				}
 			}
 		}
-		if pay.requests <= 13*customers {
+		if pay.requests <= len(pay.keys)+countCustomers(time.March) {
 			t.Error("no kill has interrupted a charge")
 		}
 		t.Logf("%d requests with %d keys", pay.requests, len(pay.invoices))
