@@ -51,8 +51,9 @@ func TestRenamedFieldStopsTheRun(t *testing.T) {
 		}{
 			"restored":       {[]actor.Class{first, renamed, first}, true},
 			"version raised": {[]actor.Class{first, renamed, holding[[]cents](2, source)}, true},
-			"another type":   {[]actor.Class{first, holding[[]struct{ Note string }](1, source)}, false},
-			"always so":      {[]actor.Class{renamed, renamed}, false},
+			"another type": {
+				[]actor.Class{first, holding[[]struct{ Note string }](1, source)}, false},
+			"always so": {[]actor.Class{renamed, renamed}, false},
 		} {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRun(t, c.releases[0])
@@ -115,7 +116,9 @@ func TestStepOfNewerCodeKeepsOlderCodeAway(t *testing.T) {
 
 // A release has added a step without a new version, and both releases have started runs.
 func TestHasFitsTheRunsOfBothReleases(t *testing.T) {
-	added := func(r *run, f *flow.Flow) error { return cmp.Or(r.do(f, "check"), firstRelease(r, f)) }
+	added := func(r *run, f *flow.Flow) error {
+		return cmp.Or(r.do(f, "check"), firstRelease(r, f))
+	}
 	both := func(r *run, f *flow.Flow) error {
 		if f.Has("check") || !f.Has("charge") {
 			return added(r, f)

@@ -25,7 +25,7 @@ type run struct {
 	// the schedule at its end.
 	passing   bool
 	news      chan struct{} // ends the wait of a pass that lingers
-	interrupt func()        // ends the context of the attempt that runs; nil unless that is Interruptible
+	interrupt func()        // ends the context of a running Interruptible attempt; may be nil
 
 	recovered []string // steps that the flow takes when it recovers from a panic
 	warned    []string // lost fields that were logged

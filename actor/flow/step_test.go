@@ -233,7 +233,8 @@ func TestErrorsOfStepsAreExported(t *testing.T) {
 
 func TestSleepUntilKeepsItsFirstTime(t *testing.T) {
 	started(t, func(_ *run, f *flow.Flow) error {
-		return cmp.Or(f.SleepUntil("past", time.Time{}), f.SleepUntil("a", time.Now().Add(time.Hour)),
+		return cmp.Or(f.SleepUntil("past", time.Time{}),
+			f.SleepUntil("a", time.Now().Add(time.Hour)),
 			f.SleepUntil("far", time.Now().AddDate(5000, 0, 0)))
 	}, func(r *run) {
 		r.after(time.Hour-time.Millisecond, "running", "a", "", "")
