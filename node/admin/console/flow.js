@@ -12,6 +12,7 @@ import {clock, date, h, plural, text, took, visible} from './dom.js'
  * @property {string} [step]
  * @property {string} [error]
  * @property {boolean} [cancel]
+ * @property {boolean} [canceled]
  */
 
 /**
@@ -28,11 +29,16 @@ import {clock, date, h, plural, text, took, visible} from './dom.js'
  * @property {string} [to]
  * @property {number} [ended]
  * @property {string} [app]
+ * @property {string} [tag]
+ * @property {string} [lost]
+ * @property {string} [aside]
+ * @property {number} [version]
  * @property {string} [error]
  */
 
 const stepKey = 'step/'
-const mostSteps = 1000
+const pageSteps = 1000
+const mostSteps = 2002 // with those of the undoing
 
 /**
  * flowView shows nothing unless the object is a run.
@@ -47,11 +53,13 @@ export function flowView(object, signal) {
   const open = new Set() // the steps whose failed attempts are shown
   let shown = ''
 
-  /** @param {{state_version?: number}} inspected */
+  /** @param {{state_version?: number} & import('./work.js').Work} inspected */
   async function load(inspected) {
     const run = inspected.state_version ? await readRun(object, signal) : undefined
     const steps = run ? await readSteps(object, signal) : []
-    const all = JSON.stringify([run, steps])
+    const call = steps.find(s => s.tag && !s.ended)
+    const message = call && inspected.messages?.find(m => m.tag === call.tag)
+    const all = JSON.stringify([run, steps, message?.last_error])
     if (all === shown) return // what somebody has marked stays marked
     shown = all
     element.hidden = !run
@@ -60,7 +68,7 @@ export function flowView(object, signal) {
     list.replaceChildren(...steps.flatMap((s, i) => [
       ...s.undo && !steps[i - 1]?.undo ?
         [h('tr', {class: 'undoing'}, h('th', {colspan: 3, scope: 'colgroup'}, 'Undo'))] : [],
-      row(s, open)]))
+      row(s, open, s === call ? message?.last_error : undefined)]))
   }
   return {element, load}
 }
@@ -88,7 +96,7 @@ async function readSteps(object, signal) {
   let from
   do {
     /** @type {{storage: {key: string, value: Step}[], next?: string}} */
-    const page = await ask('storage', {object, prefix: stepKey, from, limit: mostSteps, copy: true},
+    const page = await ask('storage', {object, prefix: stepKey, from, limit: pageSteps, copy: true},
       signal)
     steps.push(...page.storage.map(e => ({...e.value, name: String(e.key).slice(stepKey.length)})))
     from = page.next
@@ -100,25 +108,35 @@ async function readSteps(object, signal) {
 function summary(run) {
   const bad = ['stuck', 'undoing', 'failed'].includes(run.state)
   const lines = [h('p', {class: 'state'}, h('b', {class: bad ? 'bad' : ''}, visible(run.state)),
-    run.step && [' at ', text(run.step)], run.cancel && !bad && ', and about to be canceled', ' ',
+    run.step && [' at ', text(run.step)], describeCancel(run), ' ',
     h('small', {}, `version ${run.version}, started ${date(run.started)}`,
       run.ended ? `, took ${lasted(run.started, run.ended)}` : null))]
   if (bad && run.error) lines.push(h('p', {class: 'bad'}, text(run.error, '')))
   return lines
 }
 
+/** @param {Run} run */
+function describeCancel(run) {
+  if (run.cancel && run.state === 'running') return ', and about to be canceled'
+  return run.cancel || run.canceled ? ', after a Cancel' : null
+}
+
 /**
  * @param {Step} s
  * @param {Set<string>} open
+ * @param {string} [undelivered] the last error of its message
  */
-function row(s, open) {
+function row(s, open, undelivered) {
   const failures = s.failures ?? [], last = failures.at(-1)
-  const problem = s.app ? `${s.app}: ${s.error ?? ''}` : !s.ended && last?.error
+  const problem = s.app ? `${s.app}: ${s.error ?? ''}` : !s.ended && (undelivered ?? last?.error)
+  const remark = s.aside ?? s.lost
   return h('tr', {},
     h('th', {scope: 'row'}, text(s.name)),
     h('td', {},
       h('span', {class: problem ? 'bad' : ''}, outcome(s)),
       s.to && [' ', h('small', {}, text(s.to))],
+      s.version ? [' ', h('small', {}, `by version ${s.version}`)] : null,
+      remark ? h('div', {class: s.ended ? '' : 'bad'}, text(remark, '')) : null,
       problem ? h('div', {class: 'bad'}, text(problem, '')) : null,
       last && h('details', {open: open.has(s.name), ontoggle: (/** @type {ToggleEvent} */ e) =>
         e.newState === 'open' ? open.add(s.name) : open.delete(s.name)},

@@ -20,6 +20,9 @@ func TestFlowInBrowser(t *testing.T) {
 	const name, problem = "<b>charge</b>", "<img src=x> status 500"
 	var tries atomic.Int32
 	order := flow.Define("Order", 1, func(f *flow.Flow, cents int) error {
+		if cents == 0 {
+			return f.Call("typo", actor.ID{Class: "Counter", Key: "a"}, "Incremnt", 1, nil)
+		}
 		till := actor.ID{Class: "Counter", Key: "<b>till</b>"}
 		f.Undo(func() error { return f.Do("refund", func(context.Context) error { return nil }) })
 		if err := f.Do(name, func(context.Context) error {
@@ -34,7 +37,7 @@ func TestFlowInBrowser(t *testing.T) {
 			return err
 		}
 		f.Undo(func() error { return f.Call("revoke", till, "Increment", -cents, nil) })
-		return f.Wait("packed", time.Hour, nil)
+		return f.Wait("packed", time.Hour, new(string))
 	})
 	b, m := startBrowser(t), start(t, 1, "")[0]
 	m.stop()
@@ -59,9 +62,14 @@ func TestFlowInBrowser(t *testing.T) {
 	b.await(".flow details[open]", "2 failed attempts", problem)
 	b.picture("flow-running")
 
+	if err := m.Client().Object("Order", "a").Call(t.Context(), "Signal",
+		flow.Event{Name: "packed", Value: 17}, nil); err != nil {
+		t.Fatal(err)
+	}
+	b.await(".flow", "does not fit the type string, and was set aside")
 	b.choose("[name=method]", "Cancel")
 	b.do(chromedp.Click(".call .main"))
-	b.await(".flow .state", "failed at packed")
+	b.await(".flow .state", "failed at packed, after a Cancel")
 	b.await(".flow", "canceled: the run was canceled")
 	b.await(".flow details[open]", problem)
 	b.await(".events", "revoke", "refund")
@@ -80,4 +88,10 @@ func TestFlowInBrowser(t *testing.T) {
 		t.Error("the page is too wide for a phone")
 	}
 	b.picture("flow-narrow")
+
+	if err := m.Client().Object("Order", "b").Call(t.Context(), "Start", 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	b.do(chromedp.Navigate(m.url + "#/object/Order/b"))
+	b.await(".flow", `no method "Incremnt"`)
 }
