@@ -47,18 +47,21 @@ func (o *Object) Fingerprint() ([]byte, error) {
 	return progress.Sum(data.Sum(nil)), err
 }
 
-// printData writes the object's storage, pages, index entries and idempotency keys to a hash.
+// printData writes what undoStart would remove to a hash. It leaves out what changes without a
+// method's write: the state version, and the records that fire.
 func (o *Object) printData(hash io.Writer) (whole bool, _ error) {
-	room := maxPrinted
-	for _, prefix := range [][]byte{o.itemKey(""), o.pageKey(""),
-		o.recordKey(shard.MetaIndexes, ""), o.recordKey(shard.MetaReply, "")} {
-		for from, more := prefix, true; more; {
-			ws, err := o.Work.List(from, shard.PrefixEnd(prefix), fewKeys)
+	room, id, version := maxPrinted, o.Work.ID, o.recordKey(shard.MetaState, "")
+	for _, in := range append(shard.RecordRanges(id.Class, id.Key, shard.Rewound),
+		shard.PrefixRange(o.itemKey(""))) {
+		for from, more := in.Start, true; more; {
+			ws, err := o.Work.List(from, in.End, fewKeys)
 			if err != nil || room < 0 {
 				return false, err
 			}
 			for _, w := range ws {
-				fmt.Fprintf(hash, "%q %x\n", w.Key, sha256.Sum256(w.Value))
+				if !shard.IsRecord(w.Key, shard.Fires) && !bytes.Equal(w.Key, version) {
+					fmt.Fprintf(hash, "%q %x\n", w.Key, sha256.Sum256(w.Value))
+				}
 				from, room = append(w.Key, 0), room-len(w.Key)-len(w.Value)
 			}
 			more = len(ws) == fewKeys
