@@ -54,12 +54,13 @@ func (sc *scope) makeRoom(ctx context.Context, operation int) callback {
 	return callback{"settle", []any{sc.in.number, operation, true, nil}}
 }
 
-// inTermsOfJS replaces the advice for Go in the error for a full batch.
+// inTermsOfJS replaces the advice for Go in the error for a full batch. The code stays, or the
+// exception would end a message for good.
 func inTermsOfJS(err error) error {
 	if !errors.Is(err, actor.ErrBatchTooLarge) {
 		return err
 	}
 	cause, _, _ := strings.Cut(err.Error(), "; call Sync")
-	return engine.Throw("Error", "%s; write in parts, with `await storage.sync()` between them and "+
-		"no transaction around them", cause)
+	return &actor.Error{Code: actor.CodeBatchTooLarge, Message: cause + "; write in parts, with " +
+		"`await storage.sync()` between them and no transaction around them"}
 }

@@ -81,3 +81,14 @@ func TestErrorsOfTheSystemKeepTheirCode(t *testing.T) {
 			`["Error","no node answered",["retryable","remote"]]`)
 	}, defineOutage(&tries))
 }
+
+func TestFullBatchKeepsItsCode(t *testing.T) {
+	withPad(t, func(p pad) {
+		err := p.Ref("Pad/a").Call(p.t.Context(), "run", `ctx.storage.transactionSync(() => {
+			for (let i = 0; i < 9; i++) ctx.storage.kv.put("k" + i, new Uint8Array(1e6))
+		})`, nil)
+		if !errors.Is(err, actor.ErrBatchTooLarge) {
+			t.Errorf("a caller in Go gets %#v", err)
+		}
+	})
+}
