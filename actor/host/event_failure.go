@@ -13,7 +13,9 @@ import (
 type fate uint8
 
 const (
-	limitFailed   fate = iota + 1 // in an Atomic class or in a transaction
+	limitFailed   fate = iota + 1 // in an Atomic class, or in a transaction that was rolled back
+	limitOpen                     // a limit has failed in the transaction that is open
+	limitHandled                  // that transaction has committed all the same
 	writesDropped                 // by settle, so the event ends with a reset
 )
 
@@ -30,9 +32,9 @@ func (r *run) settle(err error, again bool) (dropped bool) {
 func (l limiting) settleFailure(err error, again bool) (dropped bool) {
 	r := l.r
 	r.mu.Lock()
-	wrote, limited := len(r.pending.Writes) > 0, r.fate == limitFailed
+	wrote, limited := len(r.pending.Writes) > 0, r.fate == limitFailed || r.fate == limitOpen
 	f := limit.Failure{Err: err, Again: again, Atomic: r.class.Options().Atomic,
-		Written: wrote || limited || r.box.Load() != nil}
+		Written: wrote || limited || r.box.Load() != nil, Handled: r.fate == limitHandled}
 	if dropped = f.Drops(); dropped {
 		r.fate = writesDropped
 		r.pending.Drain()
@@ -46,6 +48,25 @@ func (l limiting) settleFailure(err error, again bool) (dropped bool) {
 		l.warnOfRepeats()
 	}
 	return dropped
+}
+
+// noteRefusal notes that a limit has failed an operation. Call it with the run's lock held.
+func (l limiting) noteRefusal() {
+	switch r := l.r; {
+	case r.over || r.fate == writesDropped:
+	case r.class.Options().Atomic:
+		r.fate = limitFailed
+	case len(r.pending.Marks) > 0:
+		r.fate = limitOpen
+	}
+}
+
+// endTransaction sets the fate if an outermost transaction has ended in which a limit has failed.
+// Call it with the run's lock held.
+func (l limiting) endTransaction(to fate) {
+	if r := l.r; !r.over && r.fate == limitOpen && len(r.pending.Marks) == 0 {
+		r.fate = to
+	}
 }
 
 // warnOfRepeats logs once for each method that its retries repeat its writes.

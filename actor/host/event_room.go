@@ -43,7 +43,7 @@ func (l limiting) describe() limit.Event {
 		Limits: limit.Limits{Batch: limit.Batch{Keys: keys, Bytes: size, Sent: limit.MaxSent},
 			Waiting: post.MaxWaiting, Excess: limit.MaxExcess}}
 	if x := l.state(); x != nil {
-		e.Retried, e.Granted = true, x.granted
+		e.Retried, e.Granted, e.Split = true, x.granted, x.split
 		_, e.Message = r.kind.(*messageEvent)
 	}
 	return e
@@ -71,8 +71,8 @@ func (l limiting) admit(try func() (limit.Verdict, error)) error {
 		r.mu.Lock()
 		v, err := try()
 		written := len(r.pending.Writes) > 0
-		if v == limit.Refuse && !r.over && (r.class.Options().Atomic || len(r.pending.Marks) > 0) {
-			r.fate = max(r.fate, limitFailed)
+		if v == limit.Refuse {
+			l.noteRefusal()
 		}
 		r.mu.Unlock()
 		switch {

@@ -76,6 +76,7 @@ func (s *savepoint) Commit() bool {
 		return false
 	}
 	s.r.pending.Release()
+	limiting{s.r}.endTransaction(limitHandled)
 	return true
 }
 
@@ -93,5 +94,6 @@ func (s *savepoint) Rollback(inner bool) bool {
 		return false
 	}
 	s.r.pending.Undo(i)
+	limiting{s.r}.endTransaction(limitFailed)
 	return true
 }

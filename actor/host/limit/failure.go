@@ -12,6 +12,7 @@ type Failure struct {
 	Again   bool // the host will retry it
 	Atomic  bool // its class has actor.Atomic
 	Written bool // it has unsubmitted writes
+	Handled bool // it has committed a transaction in which a limit had failed
 }
 
 // Drops reports whether the unsubmitted writes are dropped. The object is then reset, because its
@@ -21,6 +22,11 @@ type Failure struct {
 func (f Failure) Drops() bool {
 	if f.Atomic && f.Written {
 		return !mutAtomicKeeps()
+	}
+	// The transaction has stored how far it came. Without that, no retry would get any further.
+	if f.Handled && !mutDropsCursor() &&
+		(errors.Is(f.Err, actor.ErrOverloaded) || errors.Is(f.Err, actor.ErrBatchTooLarge)) {
+		return false
 	}
 	return f.Again && (isRefusal(f.Err) && !mutRefusalKeeps() || mutOwnErrorDrops())
 }

@@ -14,3 +14,5 @@ func mutNoRoomBeforeTransaction() bool { return false }
 func mutAtomicKeeps() bool             { return false }
 func mutRefusalKeeps() bool            { return false }
 func mutOwnErrorDrops() bool           { return false }
+func mutDropsCursor() bool             { return false }
+func mutNoRoomAfterSync() bool         { return false }

@@ -14,6 +14,8 @@ var Mutant struct {
 	AtomicKeeps             bool // an Atomic class keeps the writes before an error
 	RefusalKeeps            bool // the writes before a refusal stay
 	OwnErrorDrops           bool // the writes before the application's error are dropped
+	DropsCursor             bool // a transaction that has committed at a limit is dropped
+	NoRoomAfterSync         bool // a synced method has no more room for a transaction than others
 }
 
 func mutRefusesAtCount() bool          { return Mutant.RefusesAtCount }
@@ -26,3 +28,5 @@ func mutNoRoomBeforeTransaction() bool { return Mutant.NoRoomBeforeTransaction }
 func mutAtomicKeeps() bool             { return Mutant.AtomicKeeps }
 func mutRefusalKeeps() bool            { return Mutant.RefusalKeeps }
 func mutOwnErrorDrops() bool           { return Mutant.OwnErrorDrops }
+func mutDropsCursor() bool             { return Mutant.DropsCursor }
+func mutNoRoomAfterSync() bool         { return Mutant.NoRoomAfterSync }

@@ -29,6 +29,7 @@ type Event struct {
 	Message bool // it is the method of a message
 	Atomic  bool // its class has actor.Atomic
 	Whole   bool // it is in a transaction or in the constructor
+	Split   bool // the host has synced it, so a retry would repeat writes
 	Granted int  // the last result of Stretch
 }
 
@@ -48,6 +49,10 @@ const (
 func (e Event) maySync() bool {
 	return e.Retried && (!e.Atomic || mutSyncsAtomic()) && (!e.Whole || mutSyncsTransaction())
 }
+
+// sparesTransactions reports whether each transaction gets room for nearly a whole batch. After the
+// first sync another does no harm, but a refusal would make each retry repeat what was synced.
+func (e Event) sparesTransactions() bool { return e.Split && !mutNoRoomAfterSync() }
 
 // fill returns the share of the limit that b takes.
 func (l Limits) fill(b Batch) float64 {
@@ -89,7 +94,11 @@ func (e Event) AdmitWrite(alone, after Batch) Verdict {
 // Past the count, messages leave a sixteenth of the batch free. A transaction that sends until it
 // is refused needs that room for its cursor.
 func (e Event) AdmitSend(b Batch, o Outbox) Verdict {
-	full := e.excess(o) >= e.bound() && !mutUnbounded()
+	bound := e.bound()
+	if e.Whole && e.sparesTransactions() {
+		bound += e.Excess / 2 // more than the messages of one batch weigh
+	}
+	full := e.excess(o) >= bound && !mutUnbounded()
 	switch {
 	case o.Count < e.Waiting:
 		return Proceed
@@ -132,7 +141,7 @@ func (e Event) AdmitTransaction(s *Stride, b Batch, o Outbox) Verdict {
 	switch {
 	case s.sends && e.excess(o) >= e.bound()-e.Batch.Bytes/2:
 		return Wait
-	case fill > 0 && fill+s.longest > 7.0/8:
+	case fill > 0 && fill+s.longest > 7.0/8, fill > 1.0/16 && e.sparesTransactions():
 		return Sync
 	}
 	return Proceed

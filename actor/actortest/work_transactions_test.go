@@ -1,0 +1,44 @@
+package actortest_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {
+	runRetried(t, func(ctx context.Context, m *mill) (refusal error) {
+		err := m.transact(ctx, func(ctx context.Context) error {
+			at, _, err := actor.Get[int](ctx, m.s.Storage(), "count")
+			for ; at < 150; at++ {
+				if refusal = m.send(ctx, "b", at, 60<<10); refusal != nil {
+					break
+				}
+			}
+			return errors.Join(err, m.s.Storage().Put(ctx, "count", at))
+		})
+		return errors.Join(err, refusal)
+	}, func(x *millTest) { x.wantBilled(150) })
+}
+
+// If the transaction failed, each retry would repeat the bill that was synced.
+func TestSyncedMethodHasRoomForALargeTransaction(t *testing.T) {
+	withMill(t, writeThen(func(ctx context.Context, m *mill) error {
+		return errors.Join(m.fill(ctx, 0, 10),
+			m.transact(ctx, func(ctx context.Context) error { return m.fill(ctx, 10, 4) }))
+	}), func(x *millTest) {
+		x.start("schedule", 10*time.Second)
+		x.wantBilled(1)
+		x.want("keys", len(x.Stored()), 15)
+	})
+}
+
+func TestSyncKeepsWritesAfterARefusedCall(t *testing.T) {
+	runRetried(t, func(ctx context.Context, m *mill) error {
+		return errors.Join(m.count(ctx), m.s.Object("Mill", "b").Call(ctx, "Missing", nil, nil),
+			m.s.Storage().Put(ctx, "count", 0), m.s.Storage().Sync(ctx))
+	}, func(x *millTest) { x.wantCount(0) })
+}
