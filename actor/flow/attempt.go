@@ -120,6 +120,7 @@ func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 		return
 	}
 	f.r.host.Extend(f.ctx, o.timeout)
+	name := s.Name
 	var out outcome
 	var interrupted chan struct{}
 	if o.interruptible && !s.Undo && !journal.Mutated("never-interrupts") {
@@ -128,7 +129,7 @@ func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 		defer func() { f.r.interrupt = nil }()
 	}
 	if !f.ok(f.r.s.Await(f.ctx, func(ctx context.Context) error {
-		out = try(ctx, o.timeout, interrupted, fn)
+		out = try(f.withCause(ctx, name), o.timeout, interrupted, fn)
 		return nil
 	})) {
 		return

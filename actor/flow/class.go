@@ -200,7 +200,13 @@ func (o *object[A]) Wake(ctx context.Context) error {
 	}
 	o.passing = true
 	defer func() { o.passing = false }()
-	return o.newPass(ctx).execute(o.callFlow)
+	err := o.newPass(ctx).execute(o.callFlow)
+	if err != nil {
+		// The host drops the writes of a pass that it has refused something. They may hold the
+		// result of a step, which would then run again. If Sync fails too, nothing can be stored.
+		_ = o.s.Storage().Sync(ctx)
+	}
+	return err
 }
 
 func (o *object[A]) callFlow(f *Flow) error {

@@ -17,8 +17,22 @@ func deriveNonce(ctx context.Context) string {
 	return rand.Text()
 }
 
-// withCause returns the context for the message of a step. The cause of the pass would not do: it
-// depends on what has woken the run, and how often.
+// withCause returns the context for a step's message or function. The cause of the pass would not
+// do: it depends on what has woken the run, and how often.
 func (f *Flow) withCause(ctx context.Context, step string) context.Context {
-	return context.WithValue(ctx, cause.Key{}, cause.FromKey(f.r.s.ID(), f.keys+step))
+	return &stepContext{ctx, f, step}
+}
+
+// stepContext derives the cause on demand, because most steps call no object.
+type stepContext struct {
+	context.Context
+	f    *Flow
+	step string
+}
+
+func (c *stepContext) Value(key any) any {
+	if key == (cause.Key{}) {
+		return cause.FromKey(c.f.ID(), c.f.keys+c.step)
+	}
+	return c.Context.Value(key)
 }

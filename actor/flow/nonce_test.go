@@ -175,3 +175,28 @@ func TestKeysFollowTheCause(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestRunThatAStepStartsHasTheSameKeysInAnyAttempt(t *testing.T) {
+	var keys [2]string
+	for failures := range keys {
+		with(t, func(r *run, f *flow.Flow) error {
+			return f.Do("a", func(ctx context.Context) error {
+				if f.ID().Key == "child" {
+					keys[failures] = f.Key("a")
+					return nil
+				} else if r.note("try") <= failures {
+					return errDown
+				}
+				return r.Object.Object("F", "child").Call(ctx, "Start", 0, nil)
+			})
+		}, func(r *run) {
+			if err := r.Call(r.t.Context(), "Start", 0, nil, actor.Idempotent("k")); err != nil {
+				r.t.Fatal(err)
+			}
+			r.Advance(time.Minute)
+		})
+	}
+	if keys[0] == "" || keys[0] != keys[1] {
+		t.Errorf("the keys are %q", keys)
+	}
+}

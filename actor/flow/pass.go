@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"slices"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
@@ -91,7 +90,8 @@ func (f *Flow) execute(fn func(*Flow) error) error {
 	f.runCode(fn)
 	f.silent.Store(false)                       // for a step's function that was left behind
 	if f.stop != nil && f.stop.deferred != "" { // the flow has recovered, so it means that step
-		f.r.recovered = append(f.r.recovered, f.stop.deferred)
+		// Its name would not do: if that differs in each pass, this would never end.
+		f.r.recovered = len(f.steps) + 1
 		return f.r.newPass(f.ctx).execute(fn)
 	}
 	if f.stop == nil {
@@ -260,7 +260,7 @@ func (f *Flow) step(name, kind string, into any, work func(*journal.Step)) error
 // not begin: the corrected code would come to it later than this pass, and be stuck too.
 func (f *Flow) unwinds(name string) bool {
 	return f.steps[name] == nil && name != "" && isPanicking() &&
-		!slices.Contains(f.r.recovered, name) && !journal.Mutated("steps-in-panic")
+		f.r.recovered != len(f.steps)+1 && !journal.Mutated("steps-in-panic")
 }
 
 // canceled finishes s if the run was canceled, and reports that.

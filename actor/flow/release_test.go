@@ -164,3 +164,13 @@ func TestFlowThatRecoversMayTakeSteps(t *testing.T) {
 		panic("boom")
 	}, func(r *run) { r.after(time.Hour, "done", "", "", "alert mail") })
 }
+
+func TestRecoveryEndsEvenIfItsStepHasAnotherNameEachTime(t *testing.T) {
+	started(t, func(r *run, f *flow.Flow) (err error) {
+		defer func() {
+			_ = recover()
+			err = f.Sleep(strings.Repeat("x", min(r.note("pass"), 9)), 0)
+		}()
+		panic("boom")
+	}, func(r *run) { r.after(0, "done", "", "", "pass pass") })
+}

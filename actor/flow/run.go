@@ -27,7 +27,7 @@ type run struct {
 	news      chan struct{} // ends the wait of a pass that lingers
 	interrupt func()        // ends the context of a running Interruptible attempt; may be nil
 
-	recovered []string // steps that the flow takes when it recovers from a panic
+	recovered int      // the number of a step that the flow takes when it recovers from a panic
 	warned    []string // lost fields that were logged
 }
 

@@ -301,3 +301,16 @@ func TestKeysAndExpiry(t *testing.T) {
 		}
 	})
 }
+
+func TestResultStaysWhenTheNextStepHasNoRoom(t *testing.T) {
+	fn := func(r *run, f *flow.Flow) error {
+		return cmp.Or(r.do(f, "mail"), f.Sleep(strings.Repeat("x", 256), 0))
+	}
+	for _, opts := range [][]actor.ClassOption{nil, {actor.Atomic()}} {
+		started(t, fn, func(r *run) {
+			r.Advance(time.Minute)
+			r.release(1, fn) // without the limit
+			r.after(10*time.Minute, "done", "", "", "mail")
+		}, append(opts, actor.StorageLimit(600))...)
+	}
+}
