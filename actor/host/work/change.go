@@ -50,15 +50,17 @@ func (o Object) SetScheduleOn(on Occasion, s Schedule, arg []byte) ([]shard.Writ
 		}
 		s.Nonce = MakeNonce(s.Cause(), ^old.Nonce)
 	}
-	// Each activation declares the schedule again, and it would be overdue each time. But a release
-	// may still correct one that fails.
-	if once && on.Declared && !(sameTime && old.Failure.Tries > 0) {
+	// Each activation declares the schedule again, and it would be overdue each time.
+	if once && on.Declared {
 		if ran, err := o.hasRun(s.Name, s.When.At); ran || err != nil {
 			return nil, err
 		}
 	}
 	if runs {
 		on.Now = max(on.Now, on.Running.For) // the clock may have stepped back
+		if sameTime && s.When.IsInterval() {
+			on.Now = on.Running.For // or each run that passes a new argument would shift the next
+		}
 	}
 	first, err := o.findFirst(&s, on.Now)
 	if err != nil {

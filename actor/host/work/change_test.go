@@ -108,6 +108,15 @@ var stories = map[string]struct {
 			s.apply(s.object().MarkRun("job", newYear+at))
 		}
 	}},
+	"a slow method that changes its argument shifts nothing": {"01:00 02:00", func(s *story) {
+		s.method = func(run *Schedule) bool {
+			s.now += minute
+			s.set(Occasion{Running: run, ByMethod: true}, run.When, byte(len(s.ran)))
+			return false
+		}
+		s.repeat("every 1h")
+		s.pass(150 * minute)
+	}},
 	"an interval keeps its phase": {"01:40 03:10 09:10 10:40", func(s *story) {
 		s.pass(10 * minute)
 		s.repeat("every 90m")
@@ -228,5 +237,30 @@ func TestMarksAreBoundedAndTakeNoRoomFromSchedules(t *testing.T) {
 	}
 	if _, err := o.SetSchedule(Schedule{Name: "x", When: When{At: 2}}, nil, 0); err == nil {
 		t.Error("one schedule too many was accepted")
+	}
+}
+
+// A method may have gone on to its second page before it fails. The next activation must not send
+// it back to the first.
+func TestDeclarationReplacesAFailingTimeOnlyUntilItHasRun(t *testing.T) {
+	for turned, want := range map[bool]string{false: "c", true: "b"} {
+		s := &story{state: state{}, now: newYear}
+		o, when := s.object(), When{At: newYear}
+		s.set(Occasion{Declared: true}, when, 'a')
+		run, _ := o.Schedule("job")
+		if turned {
+			s.apply(o.MarkWith(run, func(o Object) ([]shard.Write, error) {
+				return o.SetSchedule(Schedule{Name: "job", When: when}, []byte("b"), s.now)
+			}))
+			run, _ = o.Schedule("job")
+		}
+		s.apply(o.MarkWith(run, func(o Object) ([]shard.Write, error) {
+			ws, _, err := o.Ran(run, End{Now: s.now, Retry: true})
+			return ws, err
+		}))
+		s.set(Occasion{Declared: true}, when, 'c')
+		if arg, err := o.Argument("job"); string(arg) != want {
+			t.Errorf("the argument is %q, %v; want %q", arg, err, want)
+		}
 	}
 }

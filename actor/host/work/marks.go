@@ -95,6 +95,10 @@ func (o Object) MarkWith(run *Schedule,
 	d := draft{o.Reader, map[string]shard.Write{}}
 	o.Reader = d
 	_ = d.add(ws, nil)
+	// A run that only waits for its retry gets no mark, so that a release can still correct it.
+	if s, err := o.Schedule(run.Name); err != nil || s != nil && s.Nonce == run.Nonce {
+		return ws, err
+	}
 	err = d.add(o.MarkRun(run.Name, run.When.At))
 	return d.sortedWrites(), err
 }
