@@ -129,7 +129,8 @@ func collectKeys(t *testing.T, ways []string, replay bool) map[string][]string {
 		o := actortest.New[any](t, class, "unused",
 			actortest.With(invoice, flow.Define("Contract", 1, runContract)))
 		call := func(class, key, method string, arg any, opts ...actor.CallOption) {
-			if err := o.Object(class, key).Call(t.Context(), method, arg, nil, opts...); err != nil {
+			err := o.Object(class, key).Call(t.Context(), method, arg, nil, opts...)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -118,7 +118,8 @@ func (b *billingOffice) Bill(ctx context.Context, _ int) error {
 func defineBilling(cron string, cents int) actor.Class {
 	return actor.Define("Billing",
 		func(ctx context.Context, s *actor.State) (*billingOffice, error) {
-			return &billingOffice{s}, s.Schedule(ctx, "monthly", actor.Cron(cron, ""), "Bill", cents)
+			return &billingOffice{s},
+				s.Schedule(ctx, "monthly", actor.Cron(cron, ""), "Bill", cents)
 		}, actor.Autostart("main"))
 }
 
