@@ -76,7 +76,33 @@ func (o Object) SetScheduleOn(on Occasion, s Schedule, arg []byte) ([]shard.Writ
 	} else if !sameArg {
 		ws = append(ws, remove(key))
 	}
+	if err == nil && on.Declared && s.standsFor(first, old) && !mutMovedRunsTwice() {
+		d := draft{o.Reader, map[string]shard.Write{}}
+		o.Reader = d
+		_ = d.add(ws, nil)
+		err = d.add(o.MarkRun(s.Name, first))
+		ws = d.sortedWrites()
+	}
 	return ws, err
+}
+
+// maxMove is how far a release may move a cron's time for it to count as the same run.
+const maxMove = 7 * 24 * 60 * 60_000
+
+// standsFor reports whether the run that s has inherited from old is the one that its own line has
+// at first: each of the two times is the nearest of its line to the other. Otherwise a release that
+// moves a monthly cron from midnight to the morning would bill twice that day.
+func (s *Schedule) standsFor(first int64, old *Schedule) bool {
+	move := first - s.For
+	if old == nil || old.When.At != 0 || old.When == s.When || move <= 0 || move > maxMove {
+		return false
+	}
+	before, err := old.When.series(s.For)
+	if err != nil || before.after(s.For) <= first+move {
+		return false
+	}
+	now, err := s.When.series(s.For)
+	return err == nil && now.after(s.For-move-1) == first
 }
 
 // renews reports whether s is what the method of run has set again, unchanged.

@@ -10,6 +10,7 @@ func TestStoriesOfSchedulesSeeMutants(t *testing.T) {
 		"RenewalIgnored":   &Mutant.RenewalIgnored,
 		"DueDropped":       &Mutant.DueDropped,
 		"RunningInherited": &Mutant.RunningInherited,
+		"MovedRunsTwice":   &Mutant.MovedRunsTwice,
 		"PausesInAutumn":   &Mutant.PausesInAutumn,
 		"TrustsTimes":      &Mutant.TrustsTimes,
 		"PullsEagerly":     &Mutant.PullsEagerly,

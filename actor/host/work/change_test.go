@@ -78,6 +78,24 @@ var stories = map[string]struct {
 		s.repeat("0 0 15 * *", 1)
 		s.pass(20 * day)
 	}},
+	"a release that moves the hour bills once": {"27-02-01 27-03-01T09:00", func(s *story) {
+		s.repeat("@monthly")
+		s.now += 31 * day
+		s.set(Occasion{Declared: true}, When{Spec: "0 9 1 * *"})
+		s.pass(40 * day)
+	}},
+	"a release that adds an hour runs both": {"27-02-01 27-02-01T09:00", func(s *story) {
+		s.repeat("@monthly")
+		s.now += 31 * day
+		s.set(Occasion{Declared: true}, When{Spec: "0 0,9 1 * *"})
+		s.pass(day)
+	}},
+	"a daily run does not stand for a monthly one": {"27-01-02 27-01-04", func(s *story) {
+		s.repeat("@daily")
+		s.now += day
+		s.set(Occasion{Declared: true}, When{Spec: "0 0 4 * *"})
+		s.pass(5 * day)
+	}},
 	"a change keeps the failed run": {"01:00 01:00 27-01-02", func(s *story) {
 		s.failOnce()
 		s.repeat("@hourly")

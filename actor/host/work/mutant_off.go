@@ -17,6 +17,7 @@ func mutForgetsRuns() bool      { return false }
 func mutRenewalIgnored() bool   { return false }
 func mutDueDropped() bool       { return false }
 func mutRunningInherited() bool { return false }
+func mutMovedRunsTwice() bool   { return false }
 func mutPausesInAutumn() bool   { return false }
 func mutTrustsTimes() bool      { return false }
 func mutPullsEagerly() bool     { return false }

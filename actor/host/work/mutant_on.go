@@ -14,6 +14,7 @@ var Mutant struct {
 	RenewalIgnored   bool // a method cannot set its own schedule again for the same time
 	DueDropped       bool // a cron that replaces a due one counts from now
 	RunningInherited bool // a cron that replaces a running one runs for the same time
+	MovedRunsTwice   bool // a cron that a release has moved runs at the old and the new time
 	PausesInAutumn   bool // no line runs in a repeated hour
 	TrustsTimes      bool // nothing is pulled in
 	PullsEagerly     bool // any step back of the clock pulls a cron in
@@ -31,6 +32,7 @@ func mutForgetsRuns() bool      { return Mutant.ForgetsRuns }
 func mutRenewalIgnored() bool   { return Mutant.RenewalIgnored }
 func mutDueDropped() bool       { return Mutant.DueDropped }
 func mutRunningInherited() bool { return Mutant.RunningInherited }
+func mutMovedRunsTwice() bool   { return Mutant.MovedRunsTwice }
 func mutPausesInAutumn() bool   { return Mutant.PausesInAutumn }
 func mutTrustsTimes() bool      { return Mutant.TrustsTimes }
 func mutPullsEagerly() bool     { return Mutant.PullsEagerly }

@@ -75,6 +75,20 @@ func (o Object) catchUp(s *Schedule, now int64) ([]shard.Write, error) {
 	return o.replace(&old, s, true)
 }
 
+// findNext returns the time after run. A run that was inherited from another line may have stood
+// for the first time of this one: see standsFor.
+func (o Object) findNext(times series, run *Schedule) (int64, error) {
+	next := times.after(run.For)
+	if times.after(run.For-1) == run.For {
+		return next, nil
+	}
+	ran, err := o.hasRun(run.Name, next)
+	if ran {
+		next = times.after(next)
+	}
+	return next, err
+}
+
 // End is how a run has ended.
 type End struct {
 	Error  string // empty: it has succeeded
@@ -109,7 +123,10 @@ func (o Object) Ran(run *Schedule, e End) (_ []shard.Write, next *Schedule, _ er
 	case e.Retry:
 		s.Failure, next = s.Failure.After(e.Now, e.Error, e.Jitter), &s
 	case s.When.At == 0:
-		if s.For, s.Failure = c.after(s.For), (retry.Failure{Error: retry.Cut(e.Error)}); s.For != 0 {
+		if s.For, err = o.findNext(c, run); err != nil {
+			return nil, nil, err
+		}
+		if s.Failure = (retry.Failure{Error: retry.Cut(e.Error)}); s.For != 0 {
 			next = &s
 		}
 	}
