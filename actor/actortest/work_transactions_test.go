@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {
@@ -36,9 +37,25 @@ func TestSyncedMethodHasRoomForALargeTransaction(t *testing.T) {
 	})
 }
 
-func TestSyncKeepsWritesAfterARefusedCall(t *testing.T) {
+// The call has submitted the debit. Without the refund, each attempt would debit again.
+func TestWritesAfterAFailedCallStay(t *testing.T) {
 	runRetried(t, func(ctx context.Context, m *mill) error {
 		return errors.Join(m.count(ctx), m.s.Object("Mill", "b").Call(ctx, "Missing", nil, nil),
-			m.s.Storage().Put(ctx, "count", 0), m.s.Storage().Sync(ctx))
+			m.s.Storage().Put(ctx, "count", 0))
 	}, func(x *millTest) { x.wantCount(0) })
+}
+
+func TestFailedCallAbortsNoOtherEvent(t *testing.T) {
+	withMill(t, func(ctx context.Context, m *mill) error {
+		if m.test.runs.Load() > 1 {
+			return m.s.Object("Mill", "b").Call(ctx, "Missing", nil, nil)
+		}
+		return m.s.Await(ctx, func(ctx context.Context) error { return sleep.For(ctx, time.Second) })
+	}, func(x *millTest) {
+		waiting := x.Start(x.t.Context(), "Run", nil)
+		x.start("schedule", 10*time.Second)
+		if err := waiting.Wait(x.t.Context(), nil); err != nil {
+			x.t.Error(err)
+		}
+	}, actor.Interleaved())
 }

@@ -2,6 +2,7 @@ package host
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -35,6 +36,9 @@ func (l limiting) settleFailure(err error, again bool) (dropped bool) {
 	wrote, limited := len(r.pending.Writes) > 0, r.fate == limitFailed || r.fate == limitOpen
 	f := limit.Failure{Err: err, Again: again, Atomic: r.class.Options().Atomic,
 		Written: wrote || limited || r.box.Load() != nil, Handled: r.fate == limitHandled}
+	if x := l.state(); x != nil {
+		f.Calls = x.calls
+	}
 	if dropped = f.Drops(); dropped {
 		r.fate = writesDropped
 		r.pending.Drain()
@@ -48,6 +52,18 @@ func (l limiting) settleFailure(err error, again bool) (dropped bool) {
 		l.warnOfRepeats()
 	}
 	return dropped
+}
+
+// noteFailedCall notes the error of a call that has submitted the event's writes.
+func (l limiting) noteFailedCall(err error) {
+	e, ok := errors.AsType[*actor.Error](err)
+	if x := l.state(); x != nil && ok {
+		l.r.mu.Lock()
+		defer l.r.mu.Unlock()
+		if !slices.Contains(x.calls, e.Code) {
+			x.calls = append(x.calls, e.Code)
+		}
+	}
 }
 
 // noteRefusal notes that a limit has failed an operation. Call it with the run's lock held.

@@ -114,6 +114,8 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	if err := o.b.push(ctx, r, c, true); err != nil {
 		c.err = err
 		c.opened(tenure.WhyReset)
+	} else {
+		c.from = r
 	}
 	return actor.NewPending(c)
 }
@@ -146,6 +148,7 @@ func detached(ctx context.Context, r *run) (context.Context, context.CancelFunc)
 // outCall is one call of an outRef. It implements actor.Waiter.
 type outCall struct {
 	ref    *outRef
+	from   *run // the event whose writes the call has submitted; nil: none
 	to     tenure.Outgoing
 	method string
 	arg    []byte
@@ -216,6 +219,14 @@ func (c *outCall) send() {
 
 // Wait implements actor.Waiter. The event does not have the turn while it waits.
 func (c *outCall) Wait(ctx context.Context, into any) error {
+	err := c.awaitResult(ctx, into)
+	if err != nil && c.from != nil {
+		limiting{c.from}.noteFailedCall(err)
+	}
+	return err
+}
+
+func (c *outCall) awaitResult(ctx context.Context, into any) error {
 	r, _ := ctx.Value(runKey{}).(*run)
 	mine := r != nil && r.b == c.ref.b
 	// Each waiter links a copy of its own into the event's list. A node that is linked twice would

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/tenure"
@@ -17,8 +18,9 @@ const stallTime = time.Minute
 // guards it.
 type retried struct {
 	stride  limit.Stride
-	granted int  // see limit.Event
-	split   bool // the host has synced in the middle of the method
+	granted int          // see limit.Event
+	split   bool         // the host has synced in the middle of the method
+	calls   []actor.Code // see limit.Failure
 }
 
 func (x *retried) roomState() *retried { return x }

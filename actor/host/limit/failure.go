@@ -2,6 +2,7 @@ package limit
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 )
@@ -13,6 +14,8 @@ type Failure struct {
 	Atomic  bool // its class has actor.Atomic
 	Written bool // it has unsubmitted writes
 	Handled bool // it has committed a transaction in which a limit had failed
+	// Calls has the codes with which its calls have failed after they left.
+	Calls []actor.Code
 }
 
 // Drops reports whether the unsubmitted writes are dropped. The object is then reset, because its
@@ -28,12 +31,16 @@ func (f Failure) Drops() bool {
 		(errors.Is(f.Err, actor.ErrOverloaded) || errors.Is(f.Err, actor.ErrBatchTooLarge)) {
 		return false
 	}
-	return f.Again && (isRefusal(f.Err) && !mutRefusalKeeps() || mutOwnErrorDrops())
+	return f.Again && (f.isRefusal() && !mutRefusalKeeps() || mutOwnErrorDrops())
 }
 
-// isRefusal reports whether err comes from Ringfence. A bare context.DeadlineExceeded does not: it
-// is how the application's own requests time out.
-func isRefusal(err error) bool {
-	e, ok := errors.AsType[*actor.Error](err)
-	return ok && e != nil && e.Code != actor.CodeApp
+// isRefusal reports whether Ringfence has refused the method something. A bare
+// context.DeadlineExceeded is not a refusal: it is how the application's own requests time out.
+//
+// Nor is the failure of a call that has left. The call has submitted the writes before it, so a
+// drop would keep a debit and lose its refund.
+func (f Failure) isRefusal() bool {
+	e, ok := errors.AsType[*actor.Error](f.Err)
+	return ok && e != nil && e.Code != actor.CodeApp &&
+		(!slices.Contains(f.Calls, e.Code) || mutDropsRefund())
 }

@@ -14,5 +14,6 @@ func mutNoRoomBeforeTransaction() bool { return false }
 func mutAtomicKeeps() bool             { return false }
 func mutRefusalKeeps() bool            { return false }
 func mutOwnErrorDrops() bool           { return false }
+func mutDropsRefund() bool             { return false }
 func mutDropsCursor() bool             { return false }
 func mutNoRoomAfterSync() bool         { return false }

@@ -16,6 +16,7 @@ var Mutant struct {
 	OwnErrorDrops           bool // the writes before the application's error are dropped
 	DropsCursor             bool // a transaction that has committed at a limit is dropped
 	NoRoomAfterSync         bool // a synced method has no more room for a transaction than others
+	DropsRefund             bool // the writes after a failed call are dropped
 }
 
 func mutRefusesAtCount() bool          { return Mutant.RefusesAtCount }
@@ -28,5 +29,6 @@ func mutNoRoomBeforeTransaction() bool { return Mutant.NoRoomBeforeTransaction }
 func mutAtomicKeeps() bool             { return Mutant.AtomicKeeps }
 func mutRefusalKeeps() bool            { return Mutant.RefusalKeeps }
 func mutOwnErrorDrops() bool           { return Mutant.OwnErrorDrops }
+func mutDropsRefund() bool             { return Mutant.DropsRefund }
 func mutDropsCursor() bool             { return Mutant.DropsCursor }
 func mutNoRoomAfterSync() bool         { return Mutant.NoRoomAfterSync }

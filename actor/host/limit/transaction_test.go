@@ -38,3 +38,15 @@ func TestJobsWithTransactionsGoOnAtALimit(t *testing.T) {
 		t.Error("a synced method is refused in a transaction that fits into a batch")
 	}
 }
+
+// dropsAfterCall reports whether a method loses its writes if it returns err after a failed call.
+func dropsAfterCall(err error) bool {
+	return Failure{Err: err, Again: true, Calls: []actor.Code{actor.CodeOverloaded}}.Drops()
+}
+
+func TestOnlyTheCallersOwnRefusalDrops(t *testing.T) {
+	own, other := dropsAfterCall(actor.ErrStorageFull), dropsAfterCall(actor.ErrOverloaded)
+	if !own || other {
+		t.Errorf("dropped after its own refusal: %t, after the callee's: %t", own, other)
+	}
+}
