@@ -24,7 +24,7 @@ func Cause(ctx context.Context) uint32 {
 const longAgo = 365 * 24 * 60 * 60 * 1000
 
 // findCause returns why r runs, or 0. Package cause has the rules.
-func findCause(r *run) cause.Cause {
+func (r *run) findCause() cause.Cause {
 	c := atomic.LoadUint32(&r.call.Cause)
 	switch e := r.kind.(type) {
 	case *messageEvent:

@@ -327,7 +327,7 @@ func (r *run) Value(key any) any {
 	case actor.CallerKey{}:
 		return r.call.Caller
 	case cause.Key{}:
-		return findCause(r)
+		return r.findCause()
 	}
 	return nil
 }

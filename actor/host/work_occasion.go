@@ -16,7 +16,7 @@ type occasions struct {
 	running  []*work.Schedule // their methods have begun and not ended
 }
 
-func occasionsOf(b *instance) *occasions {
+func (b *instance) ensureOccasions() *occasions {
 	if b.occasions == nil {
 		b.occasions = new(occasions)
 	}
@@ -44,7 +44,7 @@ func (c *occasions) planChange(o work.Object, name string,
 }
 
 // planSchedule returns the writes with which r sets s. Call it within changeWork.
-func planSchedule(r *run, o work.Object, s work.Schedule, arg []byte) ([]shard.Write, error) {
+func (r *run) planSchedule(o work.Object, s work.Schedule, arg []byte) ([]shard.Write, error) {
 	b := instanceOf(r.a)
 	on := work.Occasion{Now: nowMilli(), Declared: !b.constructed()}
 	if on.Running = b.occasions.findRunning(s.Name); on.Running != nil {
@@ -62,7 +62,7 @@ func planSchedule(r *run, o work.Object, s work.Schedule, arg []byte) ([]shard.W
 			"0.3.0; update all nodes first, or use Cron")
 	}
 	if on.Declared && s.When.At != 0 {
-		known := occasionsOf(b)
+		known := b.ensureOccasions()
 		if known.declared == nil {
 			known.declared = map[string]int64{}
 		}
@@ -72,17 +72,17 @@ func planSchedule(r *run, o work.Object, s work.Schedule, arg []byte) ([]shard.W
 }
 
 // enterMethod notes that the method of run begins, and leaveMethod that its end is written.
-func enterMethod(b *instance, run *work.Schedule) {
+func (b *instance) enterMethod(run *work.Schedule) {
 	b.quota.mu.Lock()
 	defer b.quota.mu.Unlock()
-	known := occasionsOf(b)
+	known := b.ensureOccasions()
 	known.running = append(known.running, run)
 }
 
-func leaveMethod(b *instance, run *work.Schedule) {
+func (b *instance) leaveMethod(run *work.Schedule) {
 	b.quota.mu.Lock()
 	defer b.quota.mu.Unlock()
-	known := occasionsOf(b)
+	known := b.ensureOccasions()
 	known.running = slices.DeleteFunc(known.running,
 		func(s *work.Schedule) bool { return s == run })
 }

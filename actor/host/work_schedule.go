@@ -113,8 +113,8 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 		e.ran = true
 		return returned
 	}
-	enterMethod(b, run)
-	defer leaveMethod(b, run)
+	b.enterMethod(run)
+	defer b.leaveMethod(run)
 	m, arg, failure := r.decode(run.Method, raw)
 	if failure == nil {
 		r.s.h.counts.schedulesRun.Add(1)

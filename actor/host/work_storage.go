@@ -147,7 +147,7 @@ func (b *instance) Schedule(ctx context.Context, name string, at int64, spec, zo
 		s.MarkSoon()
 	}
 	err = b.changeWork(ctx, "Schedule", func(o work.Object) ([]shard.Write, error) {
-		return planSchedule(r, o, s, arg)
+		return r.planSchedule(o, s, arg)
 	})
 	if doubt := s.When.FindDoubt(); doubt != "" && err == nil {
 		b.Notice(fmt.Sprintf("in the cron line %.60q of %s, %s", spec, r.Object.Class, doubt))
