@@ -23,6 +23,7 @@ type Stats struct {
 	Moments    int          // that have counted
 	Void       int          // tries to take one that have not
 	Work       [workCounts]int
+	Bundled    int // messages behind another in a bundle
 	Long       int // events with a pause
 	// storage accesses that failed because the object had moved
 	Moved      int
@@ -88,6 +89,7 @@ func (s *Stats) Add(o *Stats) {
 	for i := range s.Kinds {
 		s.Kinds[i] += o.Kinds[i]
 	}
+	s.Bundled += o.Bundled
 	for i := range s.Work {
 		s.Work[i] += o.Work[i]
 	}
@@ -173,6 +175,7 @@ func (s *Stats) lines() []line {
 		for i, n := range s.Work {
 			out = append(out, line{workNames[i], n})
 		}
+		out = append(out, line{"messages behind another in a bundle", s.Bundled})
 	}
 	for k := ring.StepJoin; k <= ring.StepOrder; k++ {
 		out = append(out, line{"step: " + k.String(), s.Steps[k]})

@@ -292,6 +292,9 @@ func TestWork(t *testing.T) {
 		}
 		sum.Add(&res.Stats)
 	}
+	if sum.Bundled == 0 {
+		t.Error("no bundle had a second message")
+	}
 	for i, n := range sum.Work {
 		if n == 0 {
 			t.Errorf("%s: never happened, hence not tested", workNames[i])

@@ -37,7 +37,7 @@ func (s *serving) deliverBundle(all []post.Envelope, report func(*post.Report)) 
 			}
 		}
 		if j.ev.Free = i > 0; i > 0 {
-			w.stats.Work[bundledMessages]++
+			w.stats.Bundled++
 		}
 		s.deliverJob(all[i].To, j)
 	}

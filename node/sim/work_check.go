@@ -54,7 +54,6 @@ const (
 	receivedMessages = iota
 	repeatedDeliveries
 	failedDeliveries
-	bundledMessages
 	ranSchedules
 	erasedObjects
 	retiredEvents
@@ -63,8 +62,7 @@ const (
 )
 
 var workNames = [workCounts]string{"messages run", "deliveries answered from a receipt",
-	"deliveries failed", "messages behind another in a bundle",
-	"schedules run", "objects expired", "events that began again after that",
+	"deliveries failed", "schedules run", "objects expired", "events that began again after that",
 	"index entries found"}
 
 func (d *diary) newID() uint64 {
