@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -18,6 +19,7 @@ import (
 
 // declareJob gives the class a constructor that declares a schedule, and activates an object.
 func (w *world) declareJob(when func() actor.When, method string, arg any) *pendingCall {
+	synctest.Wait() // an earlier constructor may have read the hook
 	w.hooks.construct = func(ctx context.Context, s *actor.State) error {
 		return s.Schedule(ctx, "job", when(), method, arg)
 	}
