@@ -86,6 +86,10 @@ func (d *Driver) KeepLogs(stored []uint64) {
 	d.inBucket.Store(&stored)
 }
 
+// LogsFill reports whether the log that is kept for the backup is beyond half of a limit. Safe from
+// any goroutine.
+func (d *Driver) LogsFill() bool { return d.logsFill.Load() }
+
 // keep sets for each group how far the backup lets its log be truncated.
 func (d *Driver) keep() {
 	if !d.cfg.KeepLogs {
@@ -110,6 +114,8 @@ func (d *Driver) keep() {
 		entries, bytes := m.log.after(m.keepAfter)
 		members, sizes = append(members, m), append(sizes, bytes+entries*keepEntryBytes)
 	}
+	half := keepLimits{d.keepLimits.shard / 2, d.keepLimits.node / 2}
+	d.logsFill.Store(len(half.giveWay(sizes)) > 0)
 	for _, i := range d.keepLimits.giveWay(sizes) {
 		members[i].keepAfter = keepNothing
 	}

@@ -21,6 +21,7 @@ var ErrOldRound = errors.New("replica: this node has seen that round of the back
 type holds struct {
 	round        Round // kept here too, because a group that starts again forgets its own
 	began, ended time.Duration
+	limit        time.Duration
 	holding      bool
 	timer        *time.Timer // ends the holds on time: ticks are too far apart
 	lifts        []lift      // calls of Lift that wait for majorities
@@ -71,43 +72,49 @@ func (d *Driver) shards(yield func(ring.ShardID, *member) bool) {
 // returns ErrOldRound unless r is later than every round before. A process forgets its rounds when
 // it ends, so never send a mark again whose answer has arrived. Safe from any goroutine.
 func (d *Driver) Mark(ctx context.Context, r Round) (map[ring.ShardID]shard.Position, error) {
+	return d.MarkFor(ctx, r, d.HoldLimit())
+}
+
+// MarkFor is Mark with a limit in place of HoldLimit.
+func (d *Driver) MarkFor(ctx context.Context, r Round,
+	limit time.Duration) (map[ring.ShardID]shard.Position, error) {
 	all := map[ring.ShardID]shard.Position{}
 	if err := d.on(ctx, func() error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx) // nobody waits for the positions
 		}
-		return d.mark(r, all)
+		return d.mark(r, limit, all)
 	}); err != nil {
 		return nil, err // the driver may still write to all
 	}
 	return all, nil
 }
 
-func (d *Driver) mark(r Round, all map[ring.ShardID]shard.Position) error {
+func (d *Driver) mark(r Round, limit time.Duration, all map[ring.ShardID]shard.Position) error {
 	h, now := &d.holds, d.now()
 	if !r.After(h.round) {
 		return ErrOldRound
 	}
 	for s, m := range d.shards {
-		if p, ok := m.g.Mark(now, r); ok {
+		if p, ok := m.g.MarkFor(now, r, limit); ok {
 			all[s], m.kept.marked = p, p.Index
 			d.enqueue(m)
 		}
 	}
-	h.round, h.began, h.ended, h.holding = r, now, now, len(all) > 0
+	h.round, h.began, h.ended, h.limit, h.holding = r, now, now, limit, len(all) > 0
 	if h.timer == nil {
-		h.timer = time.AfterFunc(d.HoldLimit(), func() {
+		h.timer = time.AfterFunc(limit, func() {
 			d.inbox.call(func() { d.expireHolds(d.now()) })
 		})
 	} else {
-		h.timer.Reset(d.HoldLimit())
+		h.timer.Reset(limit)
 	}
 	return nil
 }
 
 func (d *Driver) expireHolds(now time.Duration) {
 	h := &d.holds
-	if !h.holding || now < h.began+d.HoldLimit() {
+	if !h.holding || now < h.began+h.limit {
 		return
 	}
 	h.holding, h.ended = false, now

@@ -57,6 +57,12 @@ func (g *Group) Position() shard.Position {
 // a round that is not later than the last. If a repeated mark began a second hold, that hold would
 // confirm the position of the first, although replies left between the two.
 func (g *Group) Mark(now time.Duration, r Round) (p shard.Position, ok bool) {
+	return g.MarkFor(now, r, g.cfg.Timing.Hold())
+}
+
+// MarkFor is Mark with a hold that ends by itself after limit, in place of Timing.Hold.
+func (g *Group) MarkFor(now time.Duration, r Round, limit time.Duration) (p shard.Position,
+	ok bool) {
 	g.now = now
 	if !r.After(g.round) && !mutSecondMark() {
 		return p, false
@@ -67,7 +73,7 @@ func (g *Group) Mark(now time.Duration, r Round) (p shard.Position, ok bool) {
 		return p, false
 	}
 	g.endHold(MarkVoid) // marks that follow each other must not add up to one long hold
-	l.mark = mark{round: r, state: MarkHeld, until: now + g.cfg.Timing.Hold()}
+	l.mark = mark{round: r, state: MarkHeld, until: now + limit}
 	return g.Position(), true
 }
 
@@ -86,7 +92,7 @@ func (g *Group) Lift(now time.Duration, r Round) {
 	g.requestPromises()
 }
 
-// ExpireHold ends a hold that has lasted for Timing.Hold, so that calls go on without the writer.
+// ExpireHold ends a hold that has reached its limit, so that calls go on without the writer.
 // The mark is then void: replies leave while other groups may not be marked yet. Tick calls it too.
 func (g *Group) ExpireHold(now time.Duration) {
 	g.now = now
