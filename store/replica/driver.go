@@ -83,7 +83,6 @@ type Driver struct {
 
 	holds      holds
 	inBucket   atomic.Pointer[[]uint64] // see KeepLogs
-	logsFill   atomic.Bool              // see LogsFill
 	keepLimits keepLimits
 
 	starting  chan struct{} // semaphore: groups start one at a time

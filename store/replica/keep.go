@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"slices"
 )
@@ -88,7 +89,23 @@ func (d *Driver) KeepLogs(stored []uint64) {
 
 // LogsFill reports whether the log that is kept for the backup is beyond half of a limit. Safe from
 // any goroutine.
-func (d *Driver) LogsFill() bool { return d.logsFill.Load() }
+func (d *Driver) LogsFill(ctx context.Context) bool {
+	var sizes []uint64
+	stored := d.inBucket.Load()
+	if stored == nil || d.on(ctx, func() error {
+		for s, m := range d.shards {
+			if int(s) < len(*stored) {
+				entries, bytes := m.log.after(max(m.keepAfter, (*stored)[s], m.log.truncated()))
+				sizes = append(sizes, bytes+entries*keepEntryBytes)
+			}
+		}
+		return nil
+	}) != nil {
+		return false
+	}
+	half := keepLimits{d.keepLimits.shard / 2, d.keepLimits.node / 2}
+	return len(half.giveWay(sizes)) > 0
+}
 
 // keep sets for each group how far the backup lets its log be truncated.
 func (d *Driver) keep() {
@@ -114,8 +131,6 @@ func (d *Driver) keep() {
 		entries, bytes := m.log.after(m.keepAfter)
 		members, sizes = append(members, m), append(sizes, bytes+entries*keepEntryBytes)
 	}
-	half := keepLimits{d.keepLimits.shard / 2, d.keepLimits.node / 2}
-	d.logsFill.Store(len(half.giveWay(sizes)) > 0)
 	for _, i := range d.keepLimits.giveWay(sizes) {
 		members[i].keepAfter = keepNothing
 	}
