@@ -335,6 +335,9 @@ func (g *Group) notePromise(p Ping) {
 	l.known = false
 	l.acked[p.From] = p.Number
 	l.declined[p.From] = p.Kind == PingDecline
+	// This answer is newer than any outage. Otherwise nodes that stop together would hope for each
+	// other until their drain time ends: see MayFindSuccessor.
+	delete(l.gone, p.From)
 }
 
 // zeroLease gives up the lease: promises made up to now no longer count.
