@@ -78,6 +78,9 @@ var (
 )
 
 func (d *days) Set(s string) error {
+	if strings.Contains(s, "M") {
+		return errors.New("the unit M could mean months or minutes; write days, such as 180d")
+	}
 	s = strings.ToLower(strings.Join(strings.Fields(s), ""))
 	s = longUnit.ReplaceAllStringFunc(s, func(part string) string {
 		m := longUnit.FindStringSubmatch(part)

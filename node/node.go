@@ -233,6 +233,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.inbound = &inbound{known: n.known, refusals: n.refusals}
 	b.Node, b.Boot, b.Ring, b.Logger = n.self.ID, n.self.Boot, n.known.Ring,
 		component(n.log, "backup")
+	b.AllNew = n.known.newWork
 	n.backup = backup.New(b)
 	n.rewinds = n.newRewinds()
 	n.build = build.New(program(), classes)

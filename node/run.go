@@ -289,6 +289,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 // hands nothing over, and waits for neither gateways nor callers.
 func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	failed := n.failed() != nil
+	finishBackup := n.backup.BeginStop(n.cfg.DrainTimeout)
 	if !failed {
 		if err := h.Stop(ctx); err != nil {
 			component(n.log, "node").Warn("some shards were not handed over",
@@ -310,6 +311,7 @@ func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	if failed {
 		return
 	}
+	finishBackup(ctx)
 	quiet, cancel := context.WithTimeout(ctx, quiesceTime)
 	defer cancel()
 	if err := n.server.Load().Quiesce(quiet); err != nil {

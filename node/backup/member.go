@@ -34,6 +34,7 @@ func (b *Service) allRequests() map[string]handler {
 			return msgpack.Marshal(momentResponse{name})
 		},
 		requestNow:  handle(b, b.answerNow),
+		requestStop: handle(b, b.answerStop),
 		requestLook: handle(b, b.answerLook),
 		requestMark: handle(b, answerMark),
 		requestLift: handle(b, b.answerLift),
@@ -56,11 +57,17 @@ func (b *Service) answerLook(ctx context.Context, g Groups, n notice) (owned, er
 	if current && n.Newest != "" {
 		b.restorable(n.Newest, time.Now().Add(-time.Duration(n.Age)*time.Millisecond))
 	}
-	return encodeOwned(g.Positions(ctx))
+	o, err := encodeOwned(g.Positions(ctx))
+	o.Facts = b.ownFacts()
+	return o, err
 }
 
 func answerMark(ctx context.Context, g Groups, r round) (owned, error) {
-	return encodeOwned(g.Mark(ctx, replica.Round(r)))
+	id := replica.Round{Token: r.Token, Number: r.Number}
+	if newer, ok := g.(newerGroups); ok {
+		return encodeOwned(newer.MarkFor(ctx, id, limitHold(r.Hold, g.HoldLimit())))
+	}
+	return encodeOwned(g.Mark(ctx, id))
 }
 
 func encodeOwned(all moment.Answer, err error) (owned, error) {
@@ -72,7 +79,7 @@ func encodeOwned(all moment.Answer, err error) (owned, error) {
 }
 
 func (b *Service) answerLift(ctx context.Context, g Groups, r round) (lifted, error) {
-	confirmed, held, err := g.Lift(ctx, replica.Round(r))
+	confirmed, held, err := g.Lift(ctx, replica.Round{Token: r.Token, Number: r.Number})
 	b.update(func(st *ops.BackupStatus) { st.HoldSeconds = held.Seconds() })
 	return lifted{confirmed, held.Microseconds()}, err
 }

@@ -29,6 +29,14 @@ type Groups interface {
 	KeepLogs(stored []uint64)
 }
 
+// newerGroups are the methods that Groups has gained since its release.
+type newerGroups interface {
+	MarkFor(context.Context, replica.Round, time.Duration) (map[ring.ShardID]shard.Position, error)
+	LogsFill(context.Context) bool
+}
+
+var _ newerGroups = (*replica.Driver)(nil)
+
 // Peers are the other nodes: see peers.Peers.
 type Peers interface {
 	AskOften(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error)
@@ -45,6 +53,8 @@ type Config struct {
 	Keep   time.Duration // 0: nothing is deleted
 	Ring   func() *ring.Ring
 	Logger *slog.Logger
+	// AllNew reports whether every member runs 0.3.0 or later. nil means no.
+	AllNew func() bool
 }
 
 // Cluster is what a Service needs once its node belongs to a cluster.
@@ -67,12 +77,13 @@ type Service struct {
 	token   shard.Token // of the newest writer that was heard
 	taken   time.Time   // of the newest moment that can be restored; at first, the node's start
 	file    string      // the newest log file
+	phase   phase
 	status  ops.BackupStatus
 }
 
 // New returns the Service of a node.
 func New(cfg Config) *Service {
-	b := &Service{cfg: cfg, leases: make(chan shard.Lease, 1), taken: time.Now()}
+	b := &Service{cfg: cfg, leases: make(chan shard.Lease, 1), taken: time.Now(), phase: serving}
 	b.requests = b.allRequests()
 	return b
 }
@@ -130,6 +141,13 @@ func (b *Service) Run(ctx context.Context, c Cluster) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { b.watch(ctx) })
+	if g, ok := c.Groups.(newerGroups); ok {
+		wg.Go(func() { b.relieveLogs(ctx, g) })
+	}
+	if keep := b.cfg.Keep; keep > 0 && keep < time.Hour {
+		b.cfg.Logger.Warn("--backup-keep is below an hour; m means minutes, and a month is 30d",
+			"keep", keep, "effect", "older restore points are deleted")
+	}
 	stop := func() {}
 	defer func() { stop() }()
 	for {
@@ -154,6 +172,18 @@ func (b *Service) startWriter(ctx context.Context, c *Cluster, l shard.Lease) (s
 		cancel()
 		<-w.ended
 		b.update(func(st *ops.BackupStatus) { b.writer, st.Stuck, st.Foreign = nil, "", "" })
+	}
+}
+
+// relieveLogs asks for a round when the log that this node keeps for the backup is half full.
+// Otherwise a long --backup-every would tear a gap although the bucket works.
+func (b *Service) relieveLogs(ctx context.Context, g newerGroups) {
+	for sleep.For(ctx, 250*time.Millisecond) == nil {
+		if g.LogsFill(ctx) {
+			asking, cancel := context.WithTimeout(ctx, firstPatience)
+			_, _ = b.Now(asking) // the writer reports its own errors
+			cancel()
+		}
 	}
 }
 

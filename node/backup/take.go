@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/backup/moment"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -33,6 +34,9 @@ func askAll[A any](ctx context.Context, w *writer, nodes []ring.NodeID, name str
 		w.wg.Go(func() {
 			began := time.Now()
 			a, err := ask[A](ctx, w.service, w.Peers, id, name, q)
+			if o, ok := any(a).(owned); ok && err == nil && name == requestLook {
+				w.heard.Store(id, o.Facts) // also from a member that is too slow for the look
+			}
 			answers <- answer[A]{id, a, err, began.Add(time.Since(began) / 2)}
 		})
 	}
@@ -72,7 +76,11 @@ func (w *writer) tell(ctx context.Context) (answers <-chan answer[owned], n int)
 			members = append(members, m.ID)
 		}
 	}
-	st, status := w.files.State(), w.service.Status()
+	var st backup.State
+	if w.files != nil {
+		st = w.files.State()
+	}
+	status := w.service.Status()
 	return askAll[owned](ctx, w, members, requestLook, notice{w.lease.Token(), st.Stored, st.File,
 		status.Newest, int64(status.AgeSeconds * 1000)}), len(members)
 }
@@ -138,9 +146,11 @@ func (w *writer) take(ctx context.Context, s *survey) cut {
 		return cut{at: at, taken: time.Now(), void: err}
 	}
 	w.tries++
-	r := round{w.lease.Token(), w.tries}
-	try := moment.New(w.Settings.Shards, owners, w.Groups.HoldLimit())
-	end := time.After(w.Groups.HoldLimit())
+	usual := w.Groups.HoldLimit()
+	hold := limitHold(w.hold, usual)
+	r := round{w.lease.Token(), w.tries, w.hold}
+	try := moment.New(w.Settings.Shards, owners, hold)
+	began, end := time.Now(), time.After(hold)
 	for a := range until(askAll[owned](ctx, w, owners, requestMark, r), len(owners), &end) {
 		marks, err := a.body.decode()
 		if a.err != nil || err != nil {
@@ -153,15 +163,21 @@ func (w *writer) take(ctx context.Context, s *survey) cut {
 	try.GiveUp()
 	c := cut{at: at, taken: time.Now()} // all owners hold: this is the moment's instant
 	end = nil
+	allAnswered := false
 	for a := range until(askAll[lifted](ctx, w, owners, requestLift, r), len(owners), &end) {
 		if a.err == nil {
-			try.Lifted(a.from, a.body.Confirmed, time.Duration(a.body.Held)*time.Microsecond)
+			allAnswered = try.Lifted(a.from, a.body.Confirmed,
+				time.Duration(a.body.Held)*time.Microsecond)
 		}
 	}
 	if marked, counts := try.Positions(); counts {
 		c.at = marked
 	} else {
 		c.void, c.pause = errVoid, try.Pause()
+	}
+	// A longer hold helps with neither a dead owner nor one of 0.2.0, which ignores it.
+	if allAnswered && w.service.allNew() {
+		w.hold = nextHold(hold, usual, max(try.Held(), c.taken.Sub(began)), c.void == nil)
 	}
 	return c
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -16,6 +17,7 @@ import (
 const (
 	requestMoment = "moment"
 	requestNow    = "backup.now" // a requestMoment that is passed to the writer
+	requestStop   = "backup.stop"
 	requestLook   = "backup.look"
 	requestMark   = "backup.mark"
 	requestLift   = "backup.lift"
@@ -33,8 +35,9 @@ type notice struct {
 }
 
 type round struct {
-	Token  shard.Token `msgpack:"token"`
-	Number uint64      `msgpack:"number"`
+	Token  shard.Token   `msgpack:"token"`
+	Number uint64        `msgpack:"number"`
+	Hold   time.Duration `msgpack:"hold,omitempty"` // its limit; 0 means the usual one
 }
 
 type position struct {
@@ -56,6 +59,8 @@ func (p *position) decode() (shard.Position, error) {
 type owned struct {
 	Positions []position `msgpack:"positions"`
 	Now       int64      `msgpack:"now"` // the node's clock, in microseconds since 1970
+	// Facts answer a look. They are nil from a node of 0.2.0.
+	Facts *facts `msgpack:"facts,omitempty"`
 }
 
 func (o *owned) decode() (moment.Answer, error) {
@@ -134,7 +139,7 @@ func ask[A any](ctx context.Context, b *Service, p Peers, to ring.NodeID, name s
 	case err != nil:
 	case to == b.cfg.Node:
 		body, err = b.requests[name](ctx, body)
-	case name == requestLook || name == requestMark || name == requestLift:
+	case name == requestLook || name == requestMark || name == requestLift || name == requestStop:
 		// Replies are held from mark to lift, so these must not queue behind pages. The look opens
 		// the connection.
 		body, err = p.AskUrgently(ctx, to, name, body)

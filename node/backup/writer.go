@@ -40,8 +40,12 @@ type writer struct {
 	survey atomic.Pointer[survey] // of the last look
 	warned atomic.Int64           // when, in seconds since 1970
 
+	heard       sync.Map      // NodeID → *facts, which are nil for a node of 0.2.0
+	remembering chan struct{} // the lock of remember
+
 	// Only the goroutine of run changes these.
 	files   *backup.Writer
+	hold    time.Duration // see nextHold
 	tries   uint64
 	taken   time.Time // the last time at which the cluster was as the newest moment has it
 	early   []wish    // that need a new moment
@@ -51,7 +55,7 @@ type writer struct {
 func newWriter(b *Service, c *Cluster, l shard.Lease) *writer {
 	return &writer{Cluster: c, service: b, lease: l, log: b.cfg.Logger, wishes: make(chan wish),
 		due: make(chan struct{}, baseCopies), based: make(chan struct{}, 1),
-		ended: make(chan struct{})}
+		ended: make(chan struct{}), remembering: make(chan struct{}, 1)}
 }
 
 func (w *writer) run(ctx context.Context) {
@@ -75,6 +79,8 @@ func (w *writer) run(ctx context.Context) {
 		pause, ok := w.round(ctx)
 		if !ok {
 			every, pause = min(every, retryEvery), max(pause, askAgain)
+		} else if w.hold > w.Groups.HoldLimit() {
+			every = max(every, 10*w.hold) // long holds stay a small part of the time
 		}
 		if sleep.For(ctx, pause) == nil {
 			w.rest(ctx, began.Add(every))
@@ -86,6 +92,7 @@ func (w *writer) run(ctx context.Context) {
 func (w *writer) open(ctx context.Context) bool {
 	cfg := &w.service.cfg
 	for {
+		w.survey.Store(w.look(ctx))
 		files, err := backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
 			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w, Keep: cfg.Keep,
 			Failed: w.failed, Gap: w.gap})

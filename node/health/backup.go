@@ -26,7 +26,7 @@ func BackupAge(b *ops.BackupStatus) string {
 
 func backupAge(f *Facts) []ops.Finding {
 	b := f.Status.Backup
-	if b == nil || b.Foreign != "" ||
+	if b == nil || b.Foreign != "" || b.Gone != "" ||
 		seconds(b.AgeSeconds) <= max(backupLate, 2*seconds(b.EverySeconds)) {
 		return nil
 	}
@@ -56,6 +56,16 @@ func backupAge(f *Facts) []ops.Finding {
 func backupForeign(f *Facts) []ops.Finding {
 	return backupTexts(f, "the backup has stopped: ",
 		func(b *ops.BackupStatus) string { return b.Foreign })
+}
+
+func backupGone(f *Facts) []ops.Finding {
+	return backupTexts(f, "the backup is waiting: ",
+		func(b *ops.BackupStatus) string { return b.Gone })
+}
+
+func backupUntidy(f *Facts) []ops.Finding {
+	return backupTexts(f, "old files of the backup are not deleted: ",
+		func(b *ops.BackupStatus) string { return b.Untidy })
 }
 
 func backupUnseen(f *Facts) []ops.Finding {

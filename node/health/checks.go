@@ -27,6 +27,12 @@ var checks = []check{
 	{cause: "backup-foreign", find: backupForeign,
 		advice: "if another cluster runs from copies of these nodes' directories, stop it; " +
 			"then restart all nodes with another prefix or directory in --backup"},
+	{cause: "backup-gone", find: backupGone,
+		advice: "bring the mount or the files back, and the backup goes on by itself; if they " +
+			"are gone for good, begin a new one with backup now --full"},
+	{cause: "backup-tidy", find: backupUntidy,
+		advice: "remove that cause, and the writer deletes them within ten minutes; if nodes " +
+			"must not delete, give them --backup-keep 0, and run backup prune with other keys"},
 	{cause: "backup-age", find: backupAge,
 		advice: "remove that cause, and the backup catches up by itself; until then a restore " +
 			"lacks all writes since that moment"},

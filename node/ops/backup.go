@@ -1,6 +1,9 @@
 package ops
 
-import "context"
+import (
+	"context"
+	"crypto/rand"
+)
 
 // BackupStatus is what one node with --backup knows of the backup.
 type BackupStatus struct {
@@ -25,13 +28,28 @@ type BackupStatus struct {
 	Foreign string `json:"foreign,omitempty" msgpack:"foreign,omitempty"`
 	// Unseen says why this node could not read the newest file when it last looked.
 	Unseen string `json:"unseen,omitempty" msgpack:"unseen,omitempty"`
+	// Gone says that the files of this cluster have vanished, so the writer waits.
+	Gone string `json:"gone,omitempty" msgpack:"gone,omitempty"`
+	// Untidy says why the writer's last attempt to delete old files failed.
+	Untidy string `json:"untidy,omitempty" msgpack:"untidy,omitempty"`
 }
 
 // Moment takes a moment of the backup, waits until it can be restored, and returns its name.
 func (c *Client) Moment(ctx context.Context) (string, error) {
+	return c.askMoment(ctx, "moment", nil)
+}
+
+// FullMoment is Moment, but first stores a new copy of all data, so the restore point needs no
+// earlier file. If the cluster's files have vanished, it begins a new backup.
+func (c *Client) FullMoment(ctx context.Context) (string, error) {
+	// The ID keeps a repeated request from beginning the copy again.
+	return c.askMoment(ctx, "moment.full", map[string]string{"full": rand.Text()})
+}
+
+func (c *Client) askMoment(ctx context.Context, name string, q any) (string, error) {
 	a, err := askMsgpack[struct {
 		Name string `msgpack:"name"`
-	}](ctx, c, "moment", nil)
+	}](ctx, c, name, q)
 	if err != nil {
 		return "", err
 	}

@@ -1,0 +1,139 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// facts are the settings of one member that the writer must respect. Each look collects them.
+type facts struct {
+	Backup bool          `msgpack:"backup"` // it has --backup
+	Keep   time.Duration `msgpack:"keep"`
+}
+
+func (b *Service) ownFacts() *facts {
+	return &facts{Backup: b.cfg.Bucket != nil, Keep: b.cfg.Keep}
+}
+
+// memory is what writers pass on through the system shard. The bucket cannot hold it: a bucket
+// that is not mounted looks like a new one.
+type memory struct {
+	// Used has the URLs under which this cluster has stored files.
+	Used map[string]bool `msgpack:"used,omitempty"`
+	// Members has what each member said last, so that it counts while the member is down.
+	Members map[ring.NodeID]facts `msgpack:"members,omitempty"`
+}
+
+var memoryKey = shard.SystemKey("backup")
+
+// recall reads the memory. Its maps are the caller's, and not nil.
+func (w *writer) recall() (memory, error) {
+	m := memory{Used: map[string]bool{}, Members: map[ring.NodeID]facts{}}
+	b, ok, err := w.lease.Get(memoryKey)
+	if err == nil && ok {
+		err = transport.DecodeBody(b, &m)
+	}
+	if err != nil {
+		err = fmt.Errorf("cannot read the system shard's record of the backup: %w", err)
+	}
+	return m, err
+}
+
+var errOldMembers = errors.New("not all members are known to run 0.3.0 or later")
+
+// remember changes the memory, and returns when the change is durable. It writes nothing if
+// nothing changes. ctx must be that of the tenure: a later call would undo a change that was given
+// up but still takes effect.
+func (w *writer) remember(ctx context.Context, change func(*memory)) error {
+	select {
+	case w.remembering <- struct{}{}:
+		defer func() { <-w.remembering }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	old, errOld := w.recall()
+	m, err := w.recall()
+	if err = errors.Join(errOld, err, ctx.Err()); err != nil {
+		return err
+	}
+	if change(&m); reflect.DeepEqual(m, old) {
+		return nil
+	} else if !w.service.allNew() {
+		return errOldMembers
+	}
+	want, err := msgpack.Marshal(m)
+	if err == nil {
+		_, err = w.lease.Commit([]shard.Write{{Key: memoryKey, Value: bytes.Clone(want)}})
+	}
+	// Only the sequencer is told which batches are applied.
+	for err == nil {
+		var got []byte
+		if got, _, err = w.lease.Get(memoryKey); err != nil || bytes.Equal(got, want) {
+			break
+		}
+		err = sleep.For(ctx, 5*time.Millisecond)
+	}
+	return err
+}
+
+func (b *Service) allNew() bool { return b.cfg.AllNew != nil && b.cfg.AllNew() }
+
+// memberFacts returns what each member has said last, to this writer or to an earlier one. If a
+// member has never told, it returns those of the others, and an error.
+func (w *writer) memberFacts() (map[ring.NodeID]facts, error) {
+	m, err := w.recall()
+	if err != nil {
+		return nil, err
+	}
+	r := w.service.cfg.Ring()
+	if r == nil {
+		return nil, errStarting
+	}
+	all := map[ring.NodeID]facts{}
+	for _, member := range r.Members() {
+		f, known := m.Members[member.ID]
+		if heard, ok := w.heard.Load(member.ID); ok {
+			if known = heard.(*facts) != nil; known {
+				f = *heard.(*facts)
+			}
+		}
+		if _, heard := w.heard.Load(member.ID); !heard && mutForgetsMembers() {
+			continue
+		}
+		if known {
+			all[member.ID] = f
+		} else {
+			err = fmt.Errorf("the member at %s has not reported its backup flags; "+
+				"start, update or remove it", member.Addr)
+		}
+	}
+	return all, err
+}
+
+// updateMemory stores the members' facts, and that the URL has files.
+func (w *writer) updateMemory(ctx context.Context) error {
+	all, _ := w.memberFacts()
+	err := w.remember(ctx, func(m *memory) {
+		if all != nil {
+			m.Members = all
+		}
+		if w.files != nil && w.files.State().File != "" {
+			m.Used[w.service.cfg.Bucket.String()] = true
+		}
+	})
+	if errors.Is(err, errOldMembers) {
+		return nil
+	}
+	return err
+}
