@@ -52,7 +52,7 @@ func completeCluster(_ *cobra.Command, args []string,
 
 // open returns the bucket, and the clusters in it that the user wants: one at least.
 func (r *backupReader) open(c *cobra.Command, url string) (bucket.Bucket, []ring.ClusterID, error) {
-	b, err := bucket.Open(url)
+	b, err := openBucket(c, url)
 	if err != nil {
 		return nil, nil, usagef(c, "%v", err)
 	}

@@ -28,6 +28,8 @@ type verifiedBackup struct {
 	Compared int      `json:"compared"` // shards whose last two bases were compared
 	Faults   []string `json:"faults"`
 	Notes    []string `json:"notes,omitempty"`
+	// Unfinished is why the check has ended early. It is no fault of the backup.
+	Unfinished string `json:"unfinished,omitempty"`
 }
 
 func (a *app) backupVerifyCommand() *cobra.Command {
@@ -51,23 +53,29 @@ is 1 if a file is damaged, foreign or missing, or if the check could not be fini
 			return err
 		}
 		v, faults := backupVerdict{URL: b.String()}, 0
+		var unfinished error
 		for _, id := range ids {
 			report, err := a.verifyBackup(c.Context(), b, id)
 			if c.Context().Err() != nil {
 				return errors.New("interrupted: the backup is not verified")
 			}
-			one := verifiedBackup{id.String(), report.Files, report.Bytes, report.Compared,
-				append([]string{}, report.Faults...), report.Notes}
-			if err != nil { // the other clusters may be sound
+			one := verifiedBackup{Cluster: id.String(), Files: report.Files, Bytes: report.Bytes,
+				Compared: report.Compared, Faults: append([]string{}, report.Faults...),
+				Notes: report.Notes}
+			if backup.IsBucketError(err) {
+				one.Unfinished = err.Error()
+				unfinished = fmt.Errorf("cannot finish the check: %w", err)
+			} else if err != nil { // the other clusters may be sound
 				one.Faults = append(one.Faults, err.Error())
 			}
 			faults += len(one.Faults)
 			v.Clusters = append(v.Clusters, one)
 		}
-		v.OK = faults == 0
+		v.OK = faults == 0 && unfinished == nil
 		if err := r.print(a, v); err != nil || v.OK {
 			return err
 		}
+		err = unfinished
 		for _, one := range v.Clusters {
 			if len(one.Faults) > 0 {
 				err = fmt.Errorf("%s found; the first: %s", plural(faults, "fault"), one.Faults[0])
@@ -100,6 +108,7 @@ func (v backupVerdict) String() string {
 			plural(one.Files, "file"), size(one.Bytes), plural(one.Compared, "shard"))
 		writeLines(&b, "note", one.Notes...)
 		writeLines(&b, "fault", one.Faults...)
+		writeLines(&b, "not finished", one.Unfinished)
 	}
 	if v.OK {
 		b.WriteString("the backup is sound\n")

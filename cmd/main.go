@@ -60,6 +60,9 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetArgs(cli.GuardNumbers(root, args))
 	root.SetOut(a.out)
 	root.SetErr(a.err)
+	if c, _, err := root.Find(args); err == nil && c.Name() != "node" { // a node has only its log
+		ctx = a.showRetries(ctx)
+	}
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return 0

@@ -3,6 +3,7 @@ package cmd
 import (
 	"fmt"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
@@ -22,6 +23,9 @@ const (
 	terminalPause = 100 * time.Millisecond
 )
 
+// progressMu orders the lines of a command and those about its repeated requests.
+var progressMu sync.Mutex
+
 func (a *app) newProgress() *progress {
 	p := &progress{a: a, terminal: a.onTerminal()}
 	if !p.terminal {
@@ -31,6 +35,8 @@ func (a *app) newProgress() *progress {
 }
 
 func (p *progress) show(format string, args ...any) {
+	progressMu.Lock()
+	defer progressMu.Unlock()
 	switch now := time.Now(); {
 	case now.Before(p.next):
 	case p.terminal:
@@ -44,6 +50,8 @@ func (p *progress) show(format string, args ...any) {
 
 // say writes a line that stays.
 func (p *progress) say(format string, args ...any) {
+	progressMu.Lock()
+	defer progressMu.Unlock()
 	p.clear()
 	fmt.Fprintln(p.a.err, cli.OnLine(fmt.Sprintf(format, args...)))
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
-	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"
 )
 
@@ -91,7 +90,7 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 		return usagef(c, "--at: %v", err)
 	}
 	if f.from != "" {
-		if cfg.Bucket, err = bucket.Open(f.from); err != nil {
+		if cfg.Bucket, err = openBucket(c, f.from); err != nil {
 			return usagef(c, "--from: %v", err)
 		}
 	}

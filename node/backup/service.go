@@ -138,6 +138,10 @@ func (b *Service) Run(ctx context.Context, c Cluster) {
 	if b.cfg.Bucket == nil {
 		return
 	}
+	ctx = backup.WithoutRetries(ctx) // doctor must hear of trouble at once
+	if warning := bucket.Warning(b.cfg.Bucket); warning != "" {
+		b.cfg.Logger.Warn(warning)
+	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { b.watch(ctx) })
@@ -171,7 +175,9 @@ func (b *Service) startWriter(ctx context.Context, c *Cluster, l shard.Lease) (s
 	return func() {
 		cancel()
 		<-w.ended
-		b.update(func(st *ops.BackupStatus) { b.writer, st.Stuck, st.Foreign = nil, "", "" })
+		b.update(func(st *ops.BackupStatus) {
+			b.writer, st.Stuck, st.Foreign, st.Gone, st.Untidy = nil, "", "", "", ""
+		})
 	}
 }
 

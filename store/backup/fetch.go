@@ -2,9 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -17,48 +14,6 @@ import (
 type files struct {
 	bucket  bucket.Bucket
 	cluster ring.ClusterID
-}
-
-// within runs one request that moves size bytes. It has 20 s, and 4 s more for each MiB.
-func (f files) within(ctx context.Context, size int64, do func(context.Context) error) error {
-	limit := 20*time.Second + time.Duration(size>>20)*4*time.Second
-	timed, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	err := do(timed)
-	if err != nil && timed.Err() != nil && ctx.Err() == nil {
-		return fmt.Errorf("%v has not answered in %v: check the bucket and the network", f.bucket,
-			limit)
-	}
-	return err
-}
-
-func (f files) list(ctx context.Context, dir string) (all []bucket.Entry, err error) {
-	err = f.within(ctx, 0, func(ctx context.Context) error {
-		all, err = f.bucket.List(ctx, dir)
-		return err
-	})
-	return all, err
-}
-
-func (f files) put(ctx context.Context, path string, data []byte) error {
-	return f.within(ctx, int64(len(data)), func(ctx context.Context) error {
-		return f.bucket.Put(ctx, path, data)
-	})
-}
-
-func (f files) delete(ctx context.Context, path string) error {
-	return f.within(ctx, 0, func(ctx context.Context) error { return f.bucket.Delete(ctx, path) })
-}
-
-func (f files) get(ctx context.Context, path string, offset, length int64) (b []byte, err error) {
-	err = f.within(ctx, length, func(ctx context.Context) error {
-		b, err = f.bucket.Get(ctx, path, offset, length)
-		return err
-	})
-	if errors.Is(err, bucket.ErrNotFound) {
-		return nil, &fileError{path, errMissing}
-	}
-	return b, err
 }
 
 // file is a header, and the bytes that came with it.

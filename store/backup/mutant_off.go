@@ -11,4 +11,10 @@ func mutOldPage() bool     { return false }
 func mutChainByName() bool { return false }
 func mutLogByAge() bool    { return false }
 func mutLastBase() bool    { return false }
+func mutOneChain() bool    { return false }
+func mutOneLook() bool     { return false }
+func mutEmptyIsNew() bool  { return false }
+func mutNoDailyBase() bool { return false }
 func mutOneClock() bool    { return false }
+
+func mutStoredByName() bool { return false }

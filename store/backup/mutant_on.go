@@ -10,7 +10,13 @@ var mutant struct {
 	chainByName bool // the oldest token that has a number gives the file
 	logByAge    bool // old log files go although a base needs them
 	lastBase    bool // old bases go although a moment needs them
+	oneChain    bool // only the newest chain counts
+	oneLook     bool // one look decides what is deleted
+	emptyIsNew  bool // an empty directory is always a new backup
+	noDailyBase bool // a quiet shard gets no new base
 	oneClock    bool // a file is old if one of the two clocks says so
+
+	storedByName bool // a refused file counts as stored if its name is there
 }
 
 func mutGapIgnored() bool  { return mutant.gapIgnored }
@@ -19,4 +25,10 @@ func mutOldPage() bool     { return mutant.oldPage }
 func mutChainByName() bool { return mutant.chainByName }
 func mutLogByAge() bool    { return mutant.logByAge }
 func mutLastBase() bool    { return mutant.lastBase }
+func mutOneChain() bool    { return mutant.oneChain }
+func mutOneLook() bool     { return mutant.oneLook }
+func mutEmptyIsNew() bool  { return mutant.emptyIsNew }
+func mutNoDailyBase() bool { return mutant.noDailyBase }
 func mutOneClock() bool    { return mutant.oneClock }
+
+func mutStoredByName() bool { return mutant.storedByName }

@@ -25,6 +25,10 @@ type Report struct {
 }
 
 func (r *Report) fault(err error) {
+	if len(r.Faults) == 0 {
+		r.Notes = append(r.Notes, "if the cluster still runs, run `ringfence backup now --full`: "+
+			"the restore points after it need no earlier file")
+	}
 	if !slices.Contains(r.Faults, err.Error()) {
 		r.Faults = append(r.Faults, err.Error())
 	}
@@ -33,7 +37,14 @@ func (r *Report) fault(err error) {
 // Verify reads all files, and checks that the last two bases of each shard lead to the same state.
 // For that it needs room for two copies of the data in tempDir. progress may be nil.
 func (b *Backup) Verify(ctx context.Context, tempDir string,
-	progress func(done, total int64)) (r Report, _ error) {
+	progress func(done, total int64)) (r Report, failure error) {
+	defer func() {
+		if !IsBucketError(failure) {
+			if err := b.checkPresent(ctx); err != nil {
+				r.Faults, r.Notes, failure = nil, nil, err
+			}
+		}
+	}()
 	all, err := b.inventory(ctx)
 	if err != nil {
 		return r, err
@@ -43,6 +54,11 @@ func (b *Backup) Verify(ctx context.Context, tempDir string,
 	}
 	if err := b.readAll(ctx, all.files, &r, progress); err != nil {
 		return r, err
+	}
+	for _, c := range all.chains[1:] {
+		if err := c.verifyEarlier(ctx, tempDir, &r); err != nil {
+			return r, err
+		}
 	}
 	p, err := b.newestWorking(ctx, b.head.Log.File.Number, nil)
 	switch {
@@ -62,6 +78,23 @@ func (b *Backup) Verify(ctx context.Context, tempDir string,
 	return r, err
 }
 
+// verifyEarlier compares the bases of an earlier chain.
+func (b *Backup) verifyEarlier(ctx context.Context, tempDir string, r *Report) error {
+	p, err := b.newestWorking(ctx, b.head.Log.File.Number, nil)
+	if err != nil || p == nil {
+		return err
+	}
+	r.Notes = append(r.Notes, fmt.Sprintf("the backup began anew after %v, as it does when a "+
+		"mount is missing; the earlier files were checked too", p.Moment))
+	compared := r.Compared // it counts shards, not chains
+	err = b.compareBases(ctx, p, tempDir, r)
+	if r.Compared = compared; isFault(err) {
+		r.fault(err)
+		return nil
+	}
+	return err
+}
+
 func (b *Backup) readAll(ctx context.Context, all []listed, r *Report,
 	progress func(done, total int64)) error {
 	var total int64
@@ -79,7 +112,7 @@ func (b *Backup) readAll(ctx context.Context, all []listed, r *Report,
 			"read: %d. They are leftovers, or are newer than this check", leftovers))
 	}
 	run := &replay{Point: &Point{b: b}, dry: true}
-	hashes := map[uint64]hash{}
+	hashes := map[*Backup]map[uint64]hash{} // chains use the same numbers
 	size := func(i int) int64 { return all[i].size }
 	return inOrder(ctx, len(all), size, func(ctx context.Context, i int) (func() error, error) {
 		f := all[i]
@@ -93,7 +126,10 @@ func (b *Backup) readAll(ctx context.Context, all []listed, r *Report,
 		}
 		return func() error {
 			if err == nil && o.Log != nil {
-				err = link(hashes, o.header)
+				if hashes[f.chain] == nil {
+					hashes[f.chain] = map[uint64]hash{}
+				}
+				err = link(hashes[f.chain], o.header)
 			}
 			if err == nil {
 				err = use()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
@@ -53,6 +54,11 @@ type WriterConfig struct {
 	Failed func(error)
 	// Gap is told of each gap, once it is stored.
 	Gap func(s ring.ShardID, why error)
+	// Pruned is told of what each Tidy has deleted. It may be nil.
+	Pruned func(Pruned)
+	// HadFiles is asked when the bucket has no backup of the cluster. While it says that there was
+	// one, the writer stores nothing and returns ErrGone. If it is nil, the writer begins anew.
+	HadFiles func() bool
 }
 
 // Writer stores the files of one tenure of the system shard. It needs no state but the bucket. One
@@ -60,6 +66,7 @@ type WriterConfig struct {
 type Writer struct {
 	cfg WriterConfig
 	files
+	gone atomic.Bool // the last look did not find the backup: see checkPlace
 
 	mu      sync.Mutex
 	head    *header    // the newest file; nil before the first
@@ -70,6 +77,8 @@ type Writer struct {
 	running []bool     // by shard: a base is being stored
 	lost    uint64     // no base counts that began before this file: see checkLink
 	taken   error      // see ErrTaken
+	full    uint64     // each shard needs a base that began at this file or later: see Full
+	keep    time.Duration
 }
 
 // NewWriter finds the end of the chain, and the bases that lead there.
@@ -77,7 +86,11 @@ func NewWriter(ctx context.Context, cfg WriterConfig) (*Writer, error) {
 	n := cfg.Settings.Shards
 	w := &Writer{cfg: cfg, files: files{cfg.Bucket, cfg.Settings.Cluster},
 		bases: make([][]*index, n), begun: make([]uint64, n), running: make([]bool, n)}
+	w.keep = cfg.Keep
 	b, err := open(ctx, w.files)
+	if err == nil {
+		err = w.refuseVacant(ctx, b)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -115,6 +128,8 @@ type State struct {
 	Moment Moment   // the newest one; may be zero
 	// Lacking is how many shards have no base that leads to Moment. It can be restored if none has.
 	Lacking int
+	// Stale is how many shards reach Moment only from a base that is older than the call of Full.
+	Stale int
 }
 
 // State returns what the bucket has.
@@ -132,8 +147,10 @@ func (w *Writer) State() (st State) {
 	if w.moment != nil {
 		st.Moment = w.moment.Log.File.moment()
 		for s := range ring.ShardID(len(w.bases)) {
-			if w.baseOf(w.moment.Log, s) != 0 {
-				st.Lacking--
+			if start := w.baseOf(w.moment.Log, s); start != 0 {
+				if st.Lacking--; start < w.full {
+					st.Stale++
+				}
 			}
 		}
 	}
@@ -163,6 +180,7 @@ func (w *Writer) store(ctx context.Context, h *header, pieces []piece) error {
 		return err
 	}
 	clear(pieces) // the wait may be long
+	u := upload{files: w.files, path: h.Path, data: data}
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		w.mu.Lock()
 		err := w.taken
@@ -170,7 +188,13 @@ func (w *Writer) store(ctx context.Context, h *header, pieces []piece) error {
 		if err != nil {
 			return err
 		}
-		if err = w.put(ctx, h.Path, data); err == nil {
+		if h.Log == nil || pause > minPause { // Append has just looked
+			err = w.checkPlace(ctx)
+		}
+		if err == nil {
+			err = u.tryPut(WithoutRetries(ctx))
+		}
+		if err == nil {
 			return nil
 		}
 		if ctx.Err() == nil {
@@ -184,6 +208,6 @@ func (w *Writer) store(ctx context.Context, h *header, pieces []piece) error {
 
 // Sees reports whether a bucket has a file.
 func Sees(ctx context.Context, b bucket.Bucket, path string) error {
-	_, err := files{bucket: b}.get(ctx, path, 0, 1)
+	_, err := files{bucket: b}.get(WithoutRetries(ctx), path, 0, 1)
 	return err
 }

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/ringfence/ringfence/store/backup/internal/transfer"
 )
 
 const (
@@ -28,16 +31,28 @@ type directory struct {
 	calls calls
 	wrote atomic.Bool // only a bucket that has stored a file tidies up: readers change nothing
 	mkdir sync.Mutex  // held until a new directory is durable
+
+	looksRemote bool // see Warning
 }
 
 func newDirectory(root string) *directory {
-	return &directory{root: root, calls: newCalls(explainFileError)}
+	return &directory{root: root, calls: newCalls(explainFileError, fileErrorMayPass)}
 }
 
 func (d *directory) String() string { return d.root }
 
 func (d *directory) path(name string) string {
 	return filepath.Join(d.root, filepath.FromSlash(name))
+}
+
+// fileErrorMayPass knows the errors of a network file system whose server is away.
+func fileErrorMayPass(err error, answered bool) bool {
+	switch code, _ := errors.AsType[syscall.Errno](err); code {
+	case syscall.EIO, syscall.ESTALE, syscall.ETIMEDOUT, syscall.EAGAIN, syscall.ENOTCONN,
+		syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ECONNRESET:
+		return answered
+	}
+	return false
 }
 
 func explainFileError(err error) error {
@@ -86,7 +101,7 @@ func (d *directory) put(ctx context.Context, path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, err = f.Write(data); err == nil {
+	if _, err = io.Copy(f, transfer.NewReader(ctx, bytes.NewReader(data))); err == nil {
 		err = f.Sync()
 	}
 	if closeErr := f.Close(); err == nil {
@@ -104,7 +119,8 @@ func (d *directory) put(ctx context.Context, path string, data []byte) error {
 		return err
 	}
 	d.wrote.Store(true)
-	return syncDir(dir)
+	// This is no refusal, after which a caller would trust a file that it can read.
+	return transfer.MarkTemporary(syncDir(dir))
 }
 
 // makeDirs is os.MkdirAll, but what it makes survives a power loss.
@@ -141,12 +157,12 @@ func (d *directory) Get(ctx context.Context, name string, offset, length int64) 
 		return nil, failed("read", d, name, err)
 	}
 	data, err := call(ctx, d.calls, func() ([]byte, error) {
-		return read(d.path(name), offset, length)
+		return read(ctx, d.path(name), offset, length)
 	})
 	return data, failed("read", d, name, err)
 }
 
-func read(path string, offset, length int64) ([]byte, error) {
+func read(ctx context.Context, path string, offset, length int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotFound
@@ -161,8 +177,8 @@ func read(path string, offset, length int64) ([]byte, error) {
 		return nil, ErrNotFound
 	}
 	data := make([]byte, max(0, min(length, info.Size()-offset)))
-	n, err := f.ReadAt(data, offset)
-	if err != nil && err != io.EOF {
+	n, err := io.ReadFull(transfer.NewReader(ctx, io.NewSectionReader(f, offset, length)), data)
+	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
 		return nil, err
 	}
 	return data[:n], nil
@@ -173,11 +189,11 @@ func (d *directory) List(ctx context.Context, dir string) ([]Entry, error) {
 	if err != nil {
 		return nil, failed("list", d, dir, err)
 	}
-	entries, err := call(ctx, d.calls, func() ([]Entry, error) { return d.list(d.path(dir)) })
+	entries, err := call(ctx, d.calls, func() ([]Entry, error) { return d.list(ctx, d.path(dir)) })
 	return entries, failed("list", d, dir, err)
 }
 
-func (d *directory) list(dir string) ([]Entry, error) {
+func (d *directory) list(ctx context.Context, dir string) ([]Entry, error) {
 	found, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -189,6 +205,7 @@ func (d *directory) list(dir string) ([]Entry, error) {
 		if hidden(e.Name()) {
 			continue
 		}
+		transfer.NoteProgress(ctx)
 		info, err := os.Stat(filepath.Join(dir, e.Name()))
 		switch {
 		case errors.Is(err, fs.ErrNotExist): // deleted meanwhile

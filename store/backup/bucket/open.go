@@ -15,7 +15,7 @@ const forms = "give a directory, or s3://BUCKET/PREFIX?endpoint=HOST&region=REGI
 var schemeOf = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]*):(/?)`)
 
 // Open returns the bucket that a URL names: a directory, as a path or as file:///PATH, or
-// s3://BUCKET/PREFIX. It does not touch the bucket. Its errors never quote the URL, which
+// s3://BUCKET/PREFIX. It sends no request. Its errors never quote the URL, which
 // may hold a secret by mistake.
 func Open(url string) (Bucket, error) {
 	b, err := open(strings.TrimSpace(url))
@@ -45,6 +45,8 @@ func open(text string) (Bucket, error) {
 			"s3://BUCKET/PREFIX?endpoint=%[1]s://HOST", scheme)
 	case m != nil && m[2] != "":
 		return nil, fmt.Errorf("%s: is not supported; %s", scheme, forms)
+	case looksRemote(text):
+		return openDoubtfulPath(text)
 	}
 	return openPath(text)
 }

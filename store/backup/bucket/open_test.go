@@ -37,8 +37,11 @@ func TestOpen(t *testing.T) {
 		"s3://shop?endpoint=localhost:9":  "s3://shop?endpoint=http://localhost:9",
 		"s3://shop?endpoint=[::1]:9":      "s3://shop?endpoint=http://[::1]:9",
 
-		"s3://shop?endpoint=https://127.0.0.1:9/":   "s3://shop?endpoint=https://127.0.0.1:9",
-		"s3://shop?endpoint=http%3A%2F%2Fs3.test":   "s3://shop?endpoint=http://s3.test",
+		"s3://shop?endpoint=https://127.0.0.1:9/": "s3://shop?endpoint=https://127.0.0.1:9",
+		"s3://shop?endpoint=http%3A%2F%2Fs3.test": "s3://shop?endpoint=http://s3.test",
+
+		"s3://shop?style=host&kms-key=alias/a": "s3://shop?sse=aws:kms&kms-key=alias/a&style=host",
+
 		"s3://shop?credentials=role&region=eu-west": "s3://shop?region=eu-west&credentials=role",
 	} {
 		if got := mustOpen(t, url).String(); got != want || mustOpen(t, got).String() != got {
@@ -58,6 +61,18 @@ var refused = map[string]string{
 	"file:backup":                            "three slashes",
 	"gs://id:SECRET@shop":                    "gs: is not supported",
 	"https://id:SECRET@s3.test/shop":         "endpoint=https://HOST",
+	"127.0.0.1:/export/b":                    "begin with ./",
+	"backup@nas:/srv":                        "begin with ./",
+	"b2:shop/prod":                           "begin with ./",
+	"shop/prod?token=SECRET":                 "begin with ./",
+	"$(BACKUP_URL)":                          "begin with ./",
+	`\\nas\share`:                            "begin with ./",
+	"s3://shop?sse=SECRET":                   "sse=AES256",
+	"s3://shop?sse=AES256&kms-key=a":         "only with sse=aws:kms",
+	"s3://shop?kms-key=a%26b":                "kms-key is malformed",
+	"s3://shop?kms_key=a":                    "unknown parameter kms_key",
+	"s3://shop?style=dns":                    "style=host",
+	"s3://shop?style=host&endpoint=[::1]:9":  "IP address",
 	"s3:shop":                                "malformed",
 	"s3:/shop":                               "malformed",
 	"s3://":                                  "malformed",
@@ -89,6 +104,21 @@ func TestOpenRefuses(t *testing.T) {
 			strings.Contains(strings.ReplaceAll(err.Error(), "_SECRET_", ""), "SECRET") {
 			t.Errorf("%s: got %v, want %q and no secret", url, err, want)
 		}
+	}
+}
+
+func TestRemoteNameWithABackupOnlyWarns(t *testing.T) {
+	t.Chdir(t.TempDir())
+	must(t, os.Mkdir("b2:shop", 0o700))
+	_, err := Open("b2:shop")
+	wantError(t, err, "begin with ./")
+	meant := mustOpen(t, "./b2:shop")
+	must(t, meant.Put(t.Context(), "cluster/log/a", nil))
+	if got := Warning(mustOpen(t, "b2:shop")); !strings.Contains(got, meant.String()) {
+		t.Errorf("the warning is %q", got)
+	}
+	if got := Warning(meant) + Warning(mustOpen(t, meant.String())); got != "" {
+		t.Errorf("an explicit path gets the warning %q", got)
 	}
 }
 

@@ -12,13 +12,17 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
+
+	"github.com/ringfence/ringfence/store/backup/internal/transfer"
 )
 
 const (
-	s3Attempts = 4       // of one request, within about a second; callers try again after that
+	s3Attempts = 4       // of one request, within about a second; package backup goes on from there
 	s3MaxFile  = 5 << 30 // the most that one upload can store
 )
 
@@ -26,8 +30,9 @@ const (
 // ranges, listings and deletions.
 type s3 struct {
 	s3URL
-	core  *minio.Core
-	calls calls // the library waits for keys under a lock, whatever the context says
+	core       *minio.Core
+	encryption encrypt.ServerSide // may be nil
+	calls      calls              // the library waits for keys under a lock, whatever the context says
 }
 
 func openS3(text string) (Bucket, error) {
@@ -35,19 +40,40 @@ func openS3(text string) (Bucket, error) {
 	if err != nil {
 		return nil, err
 	}
+	network, err := minio.DefaultTransport(!strings.HasPrefix(u.endpoint, "http://"))
+	if err != nil {
+		return nil, err
+	}
+	network.ResponseHeaderTimeout = 0 // it would run while an upload is still in the send buffer
+	return newS3(u, network)
+}
+
+func newS3(u s3URL, network http.RoundTripper) (Bucket, error) {
 	k := &keys{}
 	if u.role {
-		k.role = &credentials.IAM{}
+		k.role = &credentials.IAM{Client: &http.Client{Transport: network, Timeout: time.Minute}}
 	}
 	scheme, host, _ := strings.Cut(cmp.Or(u.endpoint, "https://s3.amazonaws.com"), "://")
+	creds := credentials.New(k)
 	core, err := minio.NewCore(host, &minio.Options{
-		Creds: credentials.New(k), Secure: scheme == "https", MaxRetries: s3Attempts,
-		Region: cmp.Or(u.region, setting("AWS_REGION"), setting("AWS_DEFAULT_REGION")),
+		Creds: creds, Secure: scheme == "https", MaxRetries: s3Attempts,
+		Region:       cmp.Or(u.region, setting("AWS_REGION"), setting("AWS_DEFAULT_REGION")),
+		Transport:    regionTransport{progressTransport{network}, creds},
+		BucketLookup: styles[u.style],
 	})
 	if err != nil {
 		return nil, fmt.Errorf("its endpoint is malformed: %w", err)
 	}
-	return &s3{u, core, newCalls(explainS3Error)}, nil
+	// The library prefers the dual-stack hosts of AWS, which a private DNS may not have.
+	core.SetS3EnableDualstack(strings.Contains(host, ".dualstack."))
+	s := &s3{s3URL: u, core: core, calls: newCalls(explainS3Error, s3ErrorMayPass)}
+	switch u.sse {
+	case sseS3:
+		s.encryption = encrypt.NewSSE()
+	case sseKMS:
+		s.encryption, err = encrypt.NewSSEKMS(u.kmsKey, nil)
+	}
+	return s, err
 }
 
 func (s *s3) Put(ctx context.Context, name string, data []byte) error {
@@ -62,7 +88,7 @@ func (s *s3) Put(ctx context.Context, name string, data []byte) error {
 			int64(len(data)), base64.StdEncoding.EncodeToString(weak[:]),
 			hex.EncodeToString(strong[:]),
 			// The option only turns off signing in chunks, which not all servers know.
-			minio.PutObjectOptions{DisableContentSha256: true})
+			minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: s.encryption})
 	})
 	return failed("store", s, name, err)
 }
@@ -77,7 +103,37 @@ func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte
 	return data, failed("read", s, name, err)
 }
 
+// get continues a download that breaks off, as long as each attempt brings bytes. A name never has
+// other bytes, so the pieces fit.
 func (s *s3) get(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	data, err := s.getRange(ctx, name, offset, length)
+	for more := data; len(more) > 0 && transfer.IsTemporary(err); {
+		have := int64(len(data))
+		more, err = s.getRange(ctx, name, offset+have, length-have)
+		data = append(data, more...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return data, nil
+}
+
+// confirmMissing checks a 404 that is not in the words of S3. A proxy that has lost its server
+// sends that too, and a restore that believed it would go back to an older restore point.
+func (s *s3) confirmMissing(ctx context.Context, name string) error {
+	options := minio.ListObjectsOptions{Prefix: s.prefix + name, FetchOwner: new(false)}
+	for o := range s.core.ListObjectsIter(ctx, s.bucket, options) {
+		if o.Err != nil {
+			return o.Err
+		} else if o.Key == options.Prefix {
+			return minio.ErrorResponse{StatusCode: http.StatusNotFound, Code: "404 Not Found"}
+		}
+	}
+	return cmp.Or(ctx.Err(), ErrNotFound)
+}
+
+// getRange returns the bytes that have arrived, also with an error.
+func (s *s3) getRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
 	var o minio.GetObjectOptions
 	if err := o.SetRange(offset, offset+max(length, 1)-1); err != nil { // no range is empty
 		return nil, err
@@ -86,6 +142,8 @@ func (s *s3) get(ctx context.Context, name string, offset, length int64) ([]byte
 	switch e := minio.ToErrorResponse(err); {
 	case e.StatusCode == http.StatusRequestedRangeNotSatisfiable: // the file ends before offset
 		return nil, nil
+	case e.Code == minio.NoSuchKey && !isFromS3(e):
+		return nil, s.confirmMissing(ctx, name)
 	case e.Code == minio.NoSuchKey:
 		return nil, ErrNotFound
 	case err != nil:

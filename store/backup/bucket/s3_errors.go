@@ -13,6 +13,35 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
+// isFromS3 tells an answer of S3 from one for which the library has made up a code.
+func isFromS3(e minio.ErrorResponse) bool { return e.XMLName.Local != "" }
+
+// s3ErrorMayPass reports whether a request is worth repeating. What a wrong endpoint would cause as
+// well counts only if the server has answered before.
+func s3ErrorMayPass(err error, answered bool) bool {
+	e, ok := errors.AsType[minio.ErrorResponse](err)
+	if !ok {
+		_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+		return answered && !untrusted
+	}
+	switch e.Code {
+	case "SlowDown", "RequestTimeout", "OperationAborted", "IncompleteBody", "BadDigest",
+		"Throttling", "ThrottlingException", "KMS.ThrottlingException":
+		return true
+	case "ExpiredToken": // the keys are read again
+		return answered
+	}
+	switch e.StatusCode {
+	case http.StatusTooManyRequests, http.StatusRequestTimeout:
+		return true
+	case http.StatusNotImplemented, http.StatusInsufficientStorage:
+		return false
+	case http.StatusNotFound:
+		return answered && !isFromS3(e)
+	}
+	return e.StatusCode >= 500 && (answered || isFromS3(e))
+}
+
 // explainS3Error adds the remedy to an error of the library.
 func explainS3Error(err error) error {
 	if _, ok := errors.AsType[keyError](err); ok || err == nil || err == ErrNotFound ||
@@ -53,7 +82,8 @@ func remedyFor(e minio.ErrorResponse) string {
 		return "renew the keys and AWS_SESSION_TOKEN"
 	case "AccessDenied":
 		return "check the keys, and allow them s3:ListBucket, s3:GetObject, s3:PutObject and " +
-			"s3:DeleteObject"
+			"s3:DeleteObject; if the bucket's policy demands encryption, put sse=AES256 or " +
+			"sse=aws:kms into the URL"
 	case "AuthorizationHeaderMalformed", "InvalidRegion", "PermanentRedirect",
 		"IllegalLocationConstraintException":
 		return "put region=" + cmp.Or(e.Region, "REGION") + " into the URL"

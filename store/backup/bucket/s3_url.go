@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
@@ -23,6 +24,16 @@ type s3URL struct {
 	endpoint string // scheme and host; "" for AWS
 	region   string // "": from the environment, or the server is asked
 	role     bool
+	sse      string // the encryption that uploads ask the server for, or ""
+	kmsKey   string // names a key, and is no secret
+	style    string // a key of styles
+}
+
+const sseS3, sseKMS = "AES256", "aws:kms"
+
+// styles are the places where a request names its bucket.
+var styles = map[string]minio.BucketLookupType{
+	"": minio.BucketLookupAuto, "host": minio.BucketLookupDNS, "path": minio.BucketLookupPath,
 }
 
 var (
@@ -32,6 +43,7 @@ var (
 	keyParameter = regexp.MustCompile(`(?i)key|secret|token|password|signature`)
 	// Only what looks like a parameter's name is quoted in an error. Anything else may be a secret.
 	plainParameter = regexp.MustCompile(`^[A-Za-z][A-Za-z_-]{0,23}$`)
+	kmsKeyName     = regexp.MustCompile(`^[A-Za-z0-9:/_.-]*$`)
 	regionName     = regexp.MustCompile(`^[A-Za-z0-9_-]{1,32}$`)
 )
 
@@ -83,14 +95,20 @@ func (s *s3URL) setParameters(query string) error {
 			s.region = value
 		case "credentials":
 			s.role = value == "role"
+		case "sse":
+			s.sse = value
+		case "kms-key":
+			s.kmsKey = value
+		case "style":
+			s.style = value
 		default:
-			if keyParameter.MatchString(name) {
+			if keyParameter.MatchString(name) && !strings.Contains(strings.ToLower(name), "kms") {
 				return errKeysInURL
 			} else if !plainParameter.MatchString(name) {
 				name = "…"
 			}
-			return fmt.Errorf("it has the unknown parameter %s; there are endpoint, region and "+
-				"credentials", name)
+			return fmt.Errorf("it has the unknown parameter %s; there are endpoint, region, "+
+				"credentials, sse, kms-key and style", name)
 		}
 		// An empty endpoint usually comes from a variable that is not set. Taken as absent,
 		// it would
@@ -108,7 +126,36 @@ func (s *s3URL) setParameters(query string) error {
 	case endpoint != "":
 		s.endpoint, err = cleanEndpoint(endpoint)
 	}
-	return err
+	return cmp.Or(err, s.settleEncryption(), s.checkStyle())
+}
+
+func (s *s3URL) settleEncryption() error {
+	switch sse := strings.ToLower(s.sse); {
+	case !kmsKeyName.MatchString(s.kmsKey):
+		return errors.New("its kms-key is malformed; give the key's ID, alias or ARN")
+	case sse == sseKMS, sse == "" && s.kmsKey != "":
+		s.sse = sseKMS
+	case s.kmsKey != "":
+		return errors.New("kms-key works only with sse=aws:kms; write that, or leave sse out")
+	case strings.EqualFold(sse, sseS3):
+		s.sse = sseS3
+	case sse != "":
+		return errors.New("its sse is unknown; write sse=AES256 or sse=aws:kms")
+	}
+	return nil
+}
+
+func (s *s3URL) checkStyle() error {
+	if _, ok := styles[s.style]; !ok {
+		return errors.New("its style is unknown; write style=host or style=path")
+	}
+	if u, err := url.Parse(s.endpoint); err == nil && s.style == "host" {
+		if _, err := netip.ParseAddr(u.Hostname()); err == nil {
+			return errors.New("style=host cannot put the bucket before an IP address; give the " +
+				"endpoint's name, or leave style out")
+		}
+	}
+	return nil
 }
 
 // cleanEndpoint returns scheme://host[:port]. Without a scheme it is https, unless the traffic
@@ -154,6 +201,11 @@ func (s s3URL) String() string {
 	}
 	if s.role {
 		query = append(query, "credentials=role")
+	}
+	for _, p := range [][2]string{{"sse", s.sse}, {"kms-key", s.kmsKey}, {"style", s.style}} {
+		if p[1] != "" {
+			query = append(query, p[0]+"="+p[1])
+		}
 	}
 	u := url.URL{Scheme: "s3", Host: s.bucket, Path: strings.TrimSuffix("/"+s.prefix, "/"),
 		RawQuery: strings.Join(query, "&")}

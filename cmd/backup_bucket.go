@@ -1,0 +1,45 @@
+package cmd
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+)
+
+// openBucket is bucket.Open, and prints the warning about a doubtful URL.
+func openBucket(c *cobra.Command, url string) (bucket.Bucket, error) {
+	b, err := bucket.Open(url)
+	if warning := bucket.Warning(b); warning != "" {
+		fmt.Fprintln(c.ErrOrStderr(), "warning:", cli.OnLine(warning))
+	}
+	return b, err
+}
+
+// retryCausePause is the time between two lines that say why requests are repeated.
+const retryCausePause = 30 * time.Second
+
+// showRetries makes a command say that it waits for its bucket. The cause gets a line that stays,
+// because it is too long to be overwritten.
+func (a *app) showRetries(ctx context.Context) context.Context {
+	var mu sync.Mutex
+	var said time.Time
+	p := a.newProgress()
+	return backup.WithRetryReport(ctx, func(r backup.Retry) {
+		mu.Lock()
+		defer mu.Unlock()
+		left := r.Left.Round(time.Second)
+		if time.Since(said) < retryCausePause {
+			p.show("the bucket has failed; retrying for up to %v", left)
+			return
+		}
+		said = time.Now()
+		p.say("retrying for up to %v: %s", left, oneLine(r.Err.Error()))
+	})
+}
