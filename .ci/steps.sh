@@ -295,7 +295,8 @@ step_s3() {
   need 'command -v curl' curl
   need_weed
   must_run .ci/with-s3 go test -tags slow -vet=off -count=1 -timeout 20m -p 1 \
-    ./store/backup/bucket ./actor/examples/bank -run '^Test(Conformance|MomentsAddUp)$'
+    ./store/backup/bucket ./store/backup ./actor/examples/bank \
+    -run '^Test(Conformance|RestoreWhileATenthOfRequestsFail|MomentsAddUp)$'
 }
 
 step_space() { must_run slow_test ./cmd -run 'TestSpace$' -space.mb 200 -space.overwrite 200; }
