@@ -3,8 +3,11 @@ package cmd
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 func (a *app) backupCommand() *cobra.Command {
@@ -30,28 +33,44 @@ objects at one instant. The commands restore and rewind go back to one. See cmd/
 
 func (a *app) backupNowCommand() *cobra.Command {
 	var f clientFlags
-	var asJSON bool
+	var asJSON, full bool
 	c := &cobra.Command{
 		Use:   "now",
 		Short: "Take a moment, wait until it can be restored, and print its name",
 		Long: `Take a moment, wait until it can be restored, and print its name.
 
 The moment has every write that was acknowledged before the command began. Its name is a bookmark
-for --at of restore and rewind. It is kept as long as any other moment: see --backup-keep.`,
+for --at of restore and rewind. It is kept as long as any other moment: see --backup-keep.
+
+With --full, all data is copied anew, so this restore point and later ones need no earlier file. Use
+it when verify has found damage, or to begin again after you have emptied the bucket.`,
 		Example:           fmt.Sprintf("  before=$(%s backup now --server 10.0.0.1:7420)", a.name),
 		Args:              exactly(0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	f.add(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.Flags().BoolVar(&full, "full", false,
+		"store a new copy of all data first; --timeout then defaults to 1h")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		cl, err := f.asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
+		if full && !c.Flags().Changed("timeout") {
+			// Only a cluster that answers is worth an hour.
+			if _, err := cl.Status(c.Context()); err != nil {
+				return err
+			}
+			cl.Client = ops.New(cl.conn, f.servers, time.Hour)
+		}
 		stop := a.showWaiting("waiting until the moment can be restored")
-		name, err := cl.Moment(c.Context())
+		take := cl.Moment
+		if full {
+			take = cl.FullMoment
+		}
+		name, err := take(c.Context())
 		stop()
 		switch {
 		case err != nil:

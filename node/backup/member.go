@@ -33,13 +33,15 @@ func (b *Service) allRequests() map[string]handler {
 			}
 			return msgpack.Marshal(momentResponse{name})
 		},
-		requestNow:  handle(b, b.answerNow),
-		requestStop: handle(b, b.answerStop),
-		requestLook: handle(b, b.answerLook),
-		requestMark: handle(b, answerMark),
-		requestLift: handle(b, b.answerLift),
-		requestLog:  handle(b, b.answerLog),
-		requestPage: handle(b, b.answerPage),
+		requestFullMoment: handle(b, b.answerFullMoment),
+		requestFull:       handle(b, b.answerNow),
+		requestNow:        handle(b, b.answerNow),
+		requestStop:       handle(b, b.answerStop),
+		requestLook:       handle(b, b.answerLook),
+		requestMark:       handle(b, answerMark),
+		requestLift:       handle(b, b.answerLift),
+		requestLog:        handle(b, b.answerLog),
+		requestPage:       handle(b, b.answerPage),
 	}
 }
 

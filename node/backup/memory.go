@@ -123,12 +123,12 @@ func (w *writer) memberFacts() (map[ring.NodeID]facts, error) {
 
 // updateMemory stores the members' facts, and that the URL has files.
 func (w *writer) updateMemory(ctx context.Context) error {
-	all, _ := w.memberFacts()
 	err := w.remember(ctx, func(m *memory) {
-		if all != nil {
+		if all, _ := w.memberFacts(); all != nil {
 			m.Members = all
 		}
 		if w.files != nil && w.files.State().File != "" {
+			w.sawFiles.Store(true)
 			m.Used[w.service.cfg.Bucket.String()] = true
 		}
 	})
@@ -136,4 +136,12 @@ func (w *writer) updateMemory(ctx context.Context) error {
 		return nil
 	}
 	return err
+}
+
+// hadFiles implements backup.WriterConfig.HadFiles. Whoever asks for a full backup accepts a new
+// beginning.
+func (w *writer) hadFiles() bool {
+	m, err := w.recall()
+	return w.fullWishes.Load() == 0 &&
+		(err != nil || w.sawFiles.Load() || m.Used[w.service.cfg.Bucket.String()])
 }

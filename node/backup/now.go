@@ -1,9 +1,12 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
@@ -31,6 +34,17 @@ const (
 // Now takes a moment, waits until it can be restored, and returns its name. The moment has all that
 // was acknowledged before the call.
 func (b *Service) Now(ctx context.Context) (name string, err error) {
+	return b.awaitMoment(ctx, "")
+}
+
+func (b *Service) answerFullMoment(ctx context.Context, _ Groups,
+	q nowRequest) (momentResponse, error) {
+	name, err := b.awaitMoment(ctx, cmp.Or(q.Full, rand.Text()))
+	return momentResponse{name}, err
+}
+
+// awaitMoment is Now. See nowRequest for full.
+func (b *Service) awaitMoment(ctx context.Context, full string) (name string, err error) {
 	if b.cfg.Bucket == nil {
 		return "", errNoBackup
 	}
@@ -43,13 +57,16 @@ func (b *Service) Now(ctx context.Context) (name string, err error) {
 		b.mu.Unlock()
 		for _, id := range b.candidates(c) {
 			began := time.Now()
-			a, err := b.askWriter(ctx, c.Peers, id, patience)
+			a, err := b.askWriter(ctx, c.Peers, id, full, patience)
 			code := transport.CodeOf(err)
+			_, answered := transport.Answer(err)
 			switch {
 			case err == nil:
 				return a.Name, nil
 			case code == transport.CodeMismatch:
 				return "", fmt.Errorf("cannot take a moment: %v", err)
+			case code == transport.CodeOther && answered && full != "" && !b.allNew():
+				return "", fmt.Errorf("cannot take a full backup: %v; update all nodes", err)
 			case code == transport.CodeBusy:
 				why = err
 			case code == transport.CodeOther && why == errNoWriter && ctx.Err() == nil:
@@ -67,13 +84,17 @@ func (b *Service) Now(ctx context.Context) (name string, err error) {
 	}
 }
 
-func (b *Service) askWriter(ctx context.Context, p Peers, id ring.NodeID,
+func (b *Service) askWriter(ctx context.Context, p Peers, id ring.NodeID, full string,
 	patience time.Duration) (momentResponse, error) {
 	ctx, cancel := context.WithTimeout(transport.WithAttemptTimeout(ctx, patience), patience)
 	defer cancel()
 	end, _ := ctx.Deadline()
-	return ask[momentResponse](ctx, b, p, id, requestNow,
-		nowRequest{time.Until(end).Milliseconds()})
+	name := requestNow
+	if full != "" {
+		name = requestFull
+	}
+	return ask[momentResponse](ctx, b, p, id, name,
+		nowRequest{time.Until(end).Milliseconds(), full})
 }
 
 func beforeDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -105,6 +126,19 @@ func (b *Service) candidates(c *Cluster) (ids []ring.NodeID) {
 type wish struct {
 	gone <-chan struct{} // closed when nobody waits any more
 	name chan string     // has room for the answer
+	full string          // see nowRequest
+}
+
+// beginFulls begins the full backups that are newly wished for.
+func (w *writer) beginFulls() {
+	const remembered = 64
+	for _, x := range w.early {
+		if x.full != "" && !slices.Contains(w.fulls, x.full) {
+			w.fulls = append(w.fulls[max(len(w.fulls)-remembered, 0):], x.full)
+			w.files.Full()
+			w.log.Info("a full backup begins")
+		}
+	}
 }
 
 // answerNow waits for a moment of this node's writer.
@@ -119,7 +153,11 @@ func (b *Service) answerNow(ctx context.Context, _ Groups, q nowRequest) (moment
 	}
 	ctx, cancel := context.WithTimeout(ctx, lessAnswerTime(time.Duration(q.Wait)*time.Millisecond))
 	defer cancel()
-	mine := wish{ctx.Done(), make(chan string, 1)}
+	if q.Full != "" {
+		w.fullWishes.Add(1)
+		defer w.fullWishes.Add(-1)
+	}
+	mine := wish{ctx.Done(), make(chan string, 1), q.Full}
 	for wishes := w.wishes; ; {
 		select {
 		case wishes <- mine:

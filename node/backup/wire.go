@@ -13,16 +13,18 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Names of requests. Operators send the first; the others go between members.
+// Names of requests. Operators send the first two; the others go between members.
 const (
-	requestMoment = "moment"
-	requestNow    = "backup.now" // a requestMoment that is passed to the writer
-	requestStop   = "backup.stop"
-	requestLook   = "backup.look"
-	requestMark   = "backup.mark"
-	requestLift   = "backup.lift"
-	requestLog    = "backup.log"
-	requestPage   = "backup.page"
+	requestMoment     = "moment"
+	requestFullMoment = "moment.full"
+	requestFull       = "backup.full" // not a requestNow, whose Full a writer of 0.2.0 would ignore
+	requestNow        = "backup.now"  // a requestMoment that is passed to the writer
+	requestStop       = "backup.stop"
+	requestLook       = "backup.look"
+	requestMark       = "backup.mark"
+	requestLift       = "backup.lift"
+	requestLog        = "backup.log"
+	requestPage       = "backup.page"
 )
 
 // notice is what the writer tells all members with its look.
@@ -100,6 +102,8 @@ type pageRequest struct {
 
 type nowRequest struct {
 	Wait int64 `msgpack:"wait"` // how long the sender waits, in milliseconds
+	// Full is the ID of a full backup. Repeated requests have the same one.
+	Full string `msgpack:"full,omitempty"`
 }
 
 type momentResponse struct {

@@ -20,7 +20,6 @@ import (
 const (
 	// retryEvery is the longest time between rounds while no new moment can be restored.
 	retryEvery = 2 * time.Second
-	tidyEvery  = 10 * time.Minute
 	warnEvery  = time.Minute
 	baseCopies = 4 // bases that are stored at once
 )
@@ -42,10 +41,14 @@ type writer struct {
 
 	heard       sync.Map      // NodeID → *facts, which are nil for a node of 0.2.0
 	remembering chan struct{} // the lock of remember
+	troubled    chan struct{} // an error has occurred since the last tidy
+	sawFiles    atomic.Bool
+	fullWishes  atomic.Int32 // requests for a full backup that wait now
 
 	// Only the goroutine of run changes these.
 	files   *backup.Writer
 	hold    time.Duration // see nextHold
+	fulls   []string      // the IDs of the last full backups that were begun
 	tries   uint64
 	taken   time.Time // the last time at which the cluster was as the newest moment has it
 	early   []wish    // that need a new moment
@@ -55,7 +58,8 @@ type writer struct {
 func newWriter(b *Service, c *Cluster, l shard.Lease) *writer {
 	return &writer{Cluster: c, service: b, lease: l, log: b.cfg.Logger, wishes: make(chan wish),
 		due: make(chan struct{}, baseCopies), based: make(chan struct{}, 1),
-		ended: make(chan struct{}), remembering: make(chan struct{}, 1)}
+		ended: make(chan struct{}), remembering: make(chan struct{}, 1),
+		troubled: make(chan struct{}, 1)}
 }
 
 func (w *writer) run(ctx context.Context) {
@@ -67,13 +71,7 @@ func (w *writer) run(ctx context.Context) {
 	for range baseCopies {
 		w.wg.Go(func() { w.storeBases(ctx) })
 	}
-	w.wg.Go(func() {
-		for sleep.For(ctx, tidyEvery) == nil {
-			if err := w.files.Tidy(ctx); err != nil && ctx.Err() == nil {
-				w.failed(fmt.Errorf("cannot tidy the backup: %w", err))
-			}
-		}
-	})
+	w.wg.Go(func() { w.keepTidy(ctx) })
 	for ctx.Err() == nil {
 		began, every := time.Now(), w.service.cfg.Every
 		pause, ok := w.round(ctx)
@@ -94,13 +92,15 @@ func (w *writer) open(ctx context.Context) bool {
 	for {
 		w.survey.Store(w.look(ctx))
 		files, err := backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
-			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w, Keep: cfg.Keep,
+			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
+			HadFiles: w.hadFiles, Pruned: w.logPruned,
 			Failed: w.failed, Gap: w.gap})
 		if ctx.Err() != nil {
 			return false
 		}
 		if err == nil {
 			w.files = files
+			w.sawFiles.Store(files.State().File != "")
 			break
 		}
 		pause := retryEvery
@@ -109,7 +109,7 @@ func (w *writer) open(ctx context.Context) bool {
 		}
 		sleep.For(ctx, pause)
 	}
-	w.service.update(func(st *ops.BackupStatus) { st.Stuck, st.Foreign = "", "" })
+	w.service.update(func(st *ops.BackupStatus) { st.Stuck, st.Foreign, st.Gone = "", "", "" })
 	if st := w.files.State(); st.Lacking == 0 && w.service.Status().Newest == "" {
 		w.service.restorable(st.Moment.Name.String(),
 			time.Now().Add(-max(time.Since(st.Moment.Time), 0)))
@@ -123,6 +123,7 @@ func (w *writer) open(ctx context.Context) bool {
 func (w *writer) round(ctx context.Context) (pause time.Duration, ok bool) {
 	s := w.look(ctx)
 	w.survey.Store(s)
+	w.beginFulls()
 	c := w.take(ctx, s)
 	r := backup.Round{Positions: map[ring.ShardID]shard.Position{}, IsMoment: c.void == nil,
 		Time: c.taken.Add(s.ahead), Force: c.void == nil && len(w.early) > 0}
@@ -132,9 +133,20 @@ func (w *writer) round(ctx context.Context) (pause time.Duration, ok bool) {
 		}
 	}
 	reached, err := w.files.Append(ctx, r)
+	if err == nil {
+		w.service.update(func(st *ops.BackupStatus) { st.Gone = "" })
+		// No restore point is announced before later writers know that there are files.
+		if err := w.updateMemory(ctx); err != nil {
+			w.stuck(err.Error())
+			return 0, false
+		}
+	}
 	switch {
 	case ctx.Err() != nil:
 		return 0, false
+	case errors.Is(err, backup.ErrGone):
+		w.failed(err)
+		return retryEvery, false
 	case err != nil:
 		w.failed(err)
 		return time.Minute, false
@@ -168,11 +180,16 @@ func (w *writer) publish(ctx context.Context) bool {
 	name := st.Moment.Name.String()
 	w.service.restorable(name, w.taken)
 	w.stuck("")
-	for _, x := range w.waiting {
+	w.waiting = slices.DeleteFunc(w.waiting, func(x wish) bool {
+		if x.full != "" && st.Stale > 0 {
+			w.stuck(fmt.Sprintf("%d of %d shards have no new base yet; the copy goes on", st.Stale,
+				w.Settings.Shards))
+			return false
+		}
 		x.name <- name
-	}
-	w.waiting = nil
-	return true
+		return true
+	})
+	return len(w.waiting) == 0
 }
 
 // rest waits until the next round is due, or somebody wishes for a moment.
@@ -240,13 +257,21 @@ func (w *writer) stuck(why string) {
 	w.service.update(func(st *ops.BackupStatus) { st.Stuck = why })
 }
 
-// failed counts an error. A bucket that is down would fill the log, so few are logged.
+// failed counts an error.
 func (w *writer) failed(err error) {
 	w.service.update(func(st *ops.BackupStatus) {
 		if st.Errors, st.Stuck = st.Errors+1, err.Error(); errors.Is(err, backup.ErrTaken) {
 			st.Foreign = err.Error()
+		} else if errors.Is(err, backup.ErrGone) {
+			st.Gone = err.Error()
 		}
 	})
+	signal(w.troubled)
+	w.warn(err)
+}
+
+// warn logs few errors, because a bucket that is down would fill the log.
+func (w *writer) warn(err error) {
 	now, last := time.Now().Unix(), w.warned.Load()
 	if (time.Duration(now-last)*time.Second).Abs() >= warnEvery &&
 		w.warned.CompareAndSwap(last, now) {
