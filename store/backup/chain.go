@@ -20,10 +20,12 @@ type chain struct {
 	head   *header
 	beyond []error // why the files after head do not count
 	top    ref     // the last file of the highest token, readable or not
+	fork   uint64  // of an earlier chain: the last file that it shares with a later one
 
 	dirs    map[Name][]entry // by the token and the first number of a directory
 	headers map[Name]*header
 	bad     map[Name]error
+	lasts   map[shard.Token]*header
 }
 
 // run is the part of a chain that one writer stored. Retention may have deleted its first files.
@@ -41,7 +43,7 @@ type entry struct {
 
 func newChain(f files) *chain {
 	return &chain{files: f, dirs: map[Name][]entry{}, headers: map[Name]*header{},
-		bad: map[Name]error{}}
+		bad: map[Name]error{}, lasts: map[shard.Token]*header{}}
 }
 
 // findHead finds the newest file that can be read, and follows its links.
@@ -70,7 +72,7 @@ func (c *chain) findHead(ctx context.Context) error {
 
 // follow makes this the chain that ends at h.
 func (c *chain) follow(ctx context.Context, h *header) (err error) {
-	c.head, c.runs = h, nil
+	c.head, c.runs, c.fork = h, nil, 0
 	for last := h.Log.File.Number; h != nil; {
 		before := h.Log.Before
 		c.runs = append(c.runs, run{h.Log.File.Token, before.Number + 1, last})
@@ -78,7 +80,7 @@ func (c *chain) follow(ctx context.Context, h *header) (err error) {
 			break
 		}
 		// Every file of a token has the same link, so any will do.
-		if h, err = c.lastOf(ctx, before.Token, func(entry, error) {}); err != nil {
+		if h, err = c.lastHeader(ctx, before.Token); err != nil {
 			return err
 		}
 		if h == nil {
@@ -88,6 +90,18 @@ func (c *chain) follow(ctx context.Context, h *header) (err error) {
 		}
 	}
 	return nil
+}
+
+// lastHeader is lastOf, but asks the bucket only once.
+func (c *chain) lastHeader(ctx context.Context, t shard.Token) (*header, error) {
+	if h, ok := c.lasts[t]; ok {
+		return h, nil
+	}
+	h, err := c.lastOf(ctx, t, func(entry, error) {})
+	if err == nil {
+		c.lasts[t] = h
+	}
+	return h, err
 }
 
 // lastOf returns the last file of a token that can be read, or nil.

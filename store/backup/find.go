@@ -65,6 +65,11 @@ func (b *Backup) Salvage(ctx context.Context, w When) (*Point, error) {
 }
 
 func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error) {
+	newest := b
+	b, err := b.chainAt(ctx, w)
+	if err != nil {
+		return nil, err
+	}
 	h, err := b.locate(ctx, w)
 	if err == nil && !b.has(h.Log.File.name()) {
 		// A writer stored it while it was replaced. It is a moment all the same, of another chain.
@@ -86,6 +91,9 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 		}
 	}
 	if err != nil {
+		if !isFault(err) {
+			b = newest // it knows the spans of all chains
+		}
 		upTo := b.head.Log.File.Number
 		if h != nil {
 			upTo = h.Log.File.Number
@@ -286,7 +294,7 @@ func (b *Backup) explain(ctx context.Context, cause error, upTo uint64, sel Sele
 	} else if _, ok := errors.AsType[refusal](cause); !ok {
 		return cause
 	}
-	spans, err := b.spans(ctx, b.head.Log.File.Number, spansShown)
+	spans, err := b.allSpans(ctx, spansShown)
 	if err != nil {
 		return cause
 	}

@@ -13,18 +13,23 @@ import (
 type inventory struct {
 	files  []listed
 	faults []error
+	chains []*Backup
 }
 
 type listed struct {
 	path   string
 	size   int64
-	counts bool  // it is no leftover
-	log    ref   // zero for the files of bases
-	base   *base // nil for log files
-	hash   *hash // of a part, as its index has it
+	counts bool    // it is no leftover
+	chain  *Backup // of a log file that counts
+	log    ref     // zero for the files of bases
+	base   *base   // nil for log files
+	hash   *hash   // of a part, as its index has it
 }
 
-func (b *Backup) inventory(ctx context.Context) (all inventory, _ error) {
+func (b *Backup) inventory(ctx context.Context) (all inventory, err error) {
+	if all.chains, err = b.chains(ctx); err != nil {
+		return all, err
+	}
 	all.faults = slices.Clone(b.beyond)
 	for _, t := range b.tokens {
 		entries, err := b.ofToken(ctx, t, 0)
@@ -32,29 +37,38 @@ func (b *Backup) inventory(ctx context.Context) (all inventory, _ error) {
 			return all, err
 		}
 		for _, e := range entries {
+			c := chainOf(all.chains, e.name())
 			all.files = append(all.files, listed{path: logPath(b.cluster, e.ref), size: e.size,
-				counts: b.has(e.name()), log: e.ref})
+				counts: c != nil, chain: c, log: e.ref})
 		}
 	}
 	shards := make([]inventory, len(b.bases))
-	err := forEach(ctx, len(shards), func(ctx context.Context, s int) error {
-		return b.listBases(ctx, ring.ShardID(s), &shards[s])
+	err = forEach(ctx, len(shards), func(ctx context.Context, s int) error {
+		return b.listBases(ctx, ring.ShardID(s), all.chains, &shards[s])
 	})
 	if err != nil {
 		return all, err
 	}
-	first := b.head.Log.File.Number // before the oldest base, retention may be at work
 	for _, s := range shards {
 		all.files, all.faults = append(all.files, s.files...), append(all.faults, s.faults...)
-		for _, f := range s.files {
-			if f.counts {
-				first = min(first, f.base.start.Number)
+	}
+	for _, c := range all.chains {
+		first := c.head.Log.File.Number // before the oldest base, retention may be at work
+		for _, f := range all.files {
+			if f.counts && f.base != nil && c.has(f.base.start) {
+				first = min(first, max(f.base.start.Number, c.fork+1))
 			}
 		}
+		if err := c.markCutFiles(ctx, first); err != nil {
+			return all, err
+		}
+		holes, err := c.holes(ctx, first)
+		if err != nil {
+			return all, err
+		}
+		all.faults = append(holes, all.faults...)
 	}
-	holes, err := b.holes(ctx, first)
-	all.faults = append(holes, all.faults...)
-	return all, err
+	return all, nil
 }
 
 // holes returns one fault for each run of log files that the chain lacks, from a number on.
@@ -75,10 +89,14 @@ func (c *chain) holes(ctx context.Context, first uint64) (faults []error, _ erro
 			faults, run = append(faults, last), 0
 		}
 	}
+	if run > 0 {
+		faults = append(faults, last)
+	}
 	return faults, nil
 }
 
-func (b *Backup) listBases(ctx context.Context, s ring.ShardID, into *inventory) error {
+func (b *Backup) listBases(ctx context.Context, s ring.ShardID, chains []*Backup,
+	into *inventory) error {
 	bases, err := b.basesOf(ctx, s)
 	if err != nil {
 		return err
@@ -91,7 +109,7 @@ func (b *Backup) listBases(ctx context.Context, s ring.ShardID, into *inventory)
 		if err != nil {
 			return err
 		}
-		counts := b.has(x.start) && !x.unfinished()
+		counts := chainOf(chains, x.start) != nil && !x.unfinished()
 		for _, e := range entries {
 			f := listed{path: x.dir + "/" + e.Name, size: e.Size, base: x}
 			if i, ok := parseNumber(e.Name); ok && x.index != nil &&

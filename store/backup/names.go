@@ -24,6 +24,11 @@ func (n Name) compare(o Name) int {
 	return cmp.Or(cmp.Compare(n.Number, o.Number), cmp.Compare(n.Token, o.Token))
 }
 
+// compareAge orders the files of all chains, oldest first: numbers may begin anew, tokens never.
+func (n Name) compareAge(o Name) int {
+	return cmp.Or(cmp.Compare(n.Token, o.Token), cmp.Compare(n.Number, o.Number))
+}
+
 func parseName(s string) (n Name, ok bool) {
 	token, number, _ := strings.Cut(s, "-")
 	t, ok1 := parseNumber(token)

@@ -15,6 +15,8 @@ type log struct {
 	Before   ref         `msgpack:"before"` // the last file of the chain that has another token
 	Last     ref         `msgpack:"moment"` // the newest file that ends at a moment; may be this
 	Shards   []shardLog  `msgpack:"shards"`
+	// Offset is the size of all earlier files of this token. It is 0 in the files of 0.2.0.
+	Offset int64 `msgpack:"offset,omitempty"`
 }
 
 func (l *log) isMoment() bool { return l.Last == l.File }

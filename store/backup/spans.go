@@ -33,7 +33,7 @@ func (b *Backup) Summary(ctx context.Context) (Summary, error) {
 	for _, why := range all.faults {
 		sum.Notes = append(sum.Notes, why.Error())
 	}
-	sum.Spans, err = b.spans(ctx, b.head.Log.File.Number, math.MaxInt)
+	sum.Spans, err = b.allSpans(ctx, math.MaxInt)
 	return sum, err
 }
 
@@ -43,6 +43,7 @@ func (b *Backup) spans(ctx context.Context, upTo uint64, limit int) (found []Spa
 	if err != nil {
 		return nil, err
 	}
+	low = max(low, b.fork+1)
 	for n := upTo; n >= low && len(found) < limit; {
 		h, err := b.at(ctx, n)
 		if isFault(err) {

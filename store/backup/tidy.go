@@ -2,25 +2,39 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
+// ErrLost means that files are missing or cut short. The writer mends that with new bases.
+var ErrLost = errors.New("the bucket has lost files")
+
+// SetKeep changes [WriterConfig.Keep].
+func (w *Writer) SetKeep(keep time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.keep = keep
+}
+
 // Tidy compares the bucket with the writer's list of bases, and deletes old files. A shard gets
 // a new base if a file is gone that its newest one needs. Without that, a backup that somebody has
 // deleted would go on looking sound.
+//
+// It stores nothing, and does not wait for Append: a full disk must be able to get room.
 func (w *Writer) Tidy(ctx context.Context) error {
 	w.mu.Lock()
-	head, believed := w.head, slices.Clone(w.bases)
+	head, believed, keep := w.head, slices.Clone(w.bases), w.keep
 	w.mu.Unlock()
-	if head == nil || head.Log.File.Token != w.cfg.Token {
-		return nil
-	}
 	b, err := open(ctx, w.files)
+	if err == nil && head != nil {
+		err = w.refuseVacant(ctx, b)
+	}
 	if err != nil {
 		return err
 	}
@@ -31,6 +45,25 @@ func (w *Writer) Tidy(ctx context.Context) error {
 		w.taken = w.errTaken(b.top)
 		return w.taken
 	}
+	var lost error
+	if head != nil {
+		if lost = w.checkBases(ctx, b, head, believed); lost != nil && !errors.Is(lost, ErrLost) {
+			return lost
+		}
+	}
+	if b.head == nil {
+		return nil
+	}
+	done, err := b.Prune(ctx, PruneOptions{Keep: keep})
+	if done.Files > 0 && w.cfg.Pruned != nil {
+		w.cfg.Pruned(done)
+	}
+	return errors.Join(lost, err)
+}
+
+// checkBases forgets the bases that no longer lead to head, and then returns ErrLost.
+func (w *Writer) checkBases(ctx context.Context, b *Backup, head *header,
+	believed [][]*index) error {
 	// Files that are stored meanwhile do not count, and a lost newest file shows as a fault.
 	b.bases = make([][]*base, len(believed))
 	if err := b.follow(ctx, head); err != nil {
@@ -41,13 +74,10 @@ func (w *Writer) Tidy(ctx context.Context) error {
 		return err
 	}
 	if lost := w.forget(head.Log, believed, found); lost > 0 {
-		return fmt.Errorf("%d shards need a new base, because the bucket has lost files: %w; "+
-			"let nothing but the cluster delete there", lost, faults)
+		return fmt.Errorf("%d shards need a new base, because %w: %w; "+
+			"let nothing but the cluster delete there", lost, ErrLost, faults)
 	}
-	if w.cfg.Keep == 0 {
-		return nil
-	}
-	return b.prune(ctx, w.cfg.Keep)
+	return nil
 }
 
 // forget drops the bases that should lead to the end of l, but do not. It returns of how many
@@ -89,6 +119,15 @@ func (b *Backup) soundBases(ctx context.Context) (found []*index, fault, _ error
 		return err
 	})
 	if err != nil {
+		return nil, nil, err
+	}
+	oldest := b.head.Log.File.Number
+	for _, x := range found {
+		if x != nil {
+			oldest = min(oldest, x.Start.Number)
+		}
+	}
+	if err := b.markCutFiles(ctx, oldest+1); err != nil {
 		return nil, nil, err
 	}
 	fault = bucket.ErrNotFound

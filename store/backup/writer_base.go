@@ -17,16 +17,32 @@ const (
 	// A base bounds what a restore must read: the number of log files, and their size.
 	baseFiles = 50_000
 	baseAge   = time.Hour
+	// The oldest base holds the log of all shards in the bucket, so a quiet shard needs one too.
+	baseEvery = 24 * time.Hour
 
 	pageTries = 10
 )
 
 // isDue reports whether a shard needs a base at the end of l. x is its newest one, or nil.
-func isDue(x *index, l *log, s ring.ShardID) bool {
-	at := &l.Shards[s]
+func isDue(x *index, l *log, s ring.ShardID, keep time.Duration) bool {
+	at, every := &l.Shards[s], baseEvery
+	if keep > 0 {
+		every = min(every, max(keep/2, baseAge))
+	}
 	return x == nil || x.Start.Number < at.Since && !mutGapIgnored() ||
 		l.File.Number-x.Start.Number >= baseFiles ||
+		l.File.time().Sub(x.Start.time()).Abs() >= every && !mutNoDailyBase() ||
 		l.File.time().Sub(x.Start.time()).Abs() >= baseAge && at.Bytes-x.Bytes > x.size()
+}
+
+// Full makes a new base due for every shard. Once [State] has neither Lacking nor Stale, its
+// restore point needs no file that was stored before this call.
+func (w *Writer) Full() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.head != nil {
+		w.full = w.head.Log.File.Number + 1
+	}
 }
 
 // Due returns the shards for which StoreBase should be called now. Those that have no base that
@@ -52,14 +68,14 @@ func (w *Writer) isDue(s ring.ShardID) bool {
 	if n := len(w.bases[s]); n > 0 {
 		newest = w.bases[s][n-1]
 	}
-	return w.head != nil && isDue(newest, w.head.Log, s)
+	return w.head != nil && (isDue(newest, w.head.Log, s, w.keep) || newest.Start.Number < w.full)
 }
 
 // mayBegin reports whether a base that begins at the newest file has a name of its own. An earlier
 // try, or the writer of that file, may still store parts under that name.
 func (w *Writer) mayBegin(s ring.ShardID) bool {
 	f := w.head.Log.File
-	return f.Token == w.cfg.Token && f.Number > w.begun[s]
+	return f.Token == w.cfg.Token && f.Number > w.begun[s] && f.Number >= w.full
 }
 
 // wantsFile reports whether a base waits for a file to begin at. The caller holds the lock.

@@ -51,10 +51,13 @@ func (w *Writer) Append(ctx context.Context, r Round) (reached bool, _ error) {
 		}
 		changed = changed || c.to != c.at
 	}
-	if !changed && fresh && !r.Force {
+	if !changed && fresh && !r.Force && !w.gone.Load() {
 		return r.IsMoment, nil
 	}
 	for {
+		if err := w.checkPlace(ctx); err != nil {
+			return false, err
+		}
 		if head != nil {
 			w.readLogs(ctx, copies)
 		}
@@ -110,6 +113,7 @@ func (w *Writer) checkLink(ctx context.Context, h *header) {
 	w.lost = h.Log.File.Number
 	clear(w.bases)
 	w.mu.Unlock()
+	w.gone.Store(w.cfg.HadFiles != nil && w.cfg.HadFiles()) // h may be all that is there
 	w.cfg.Failed(fmt.Errorf("all shards need a new base, because %w from %v: check its mount, and "+
 		"let nothing but the cluster delete there", err, w.bucket))
 }
@@ -177,6 +181,8 @@ func (w *Writer) next(prev *header, copies []logCopy, pieces []piece, at time.Ti
 		l.Shards = slices.Clone(prev.Log.Shards)
 		if l.Prev.Token != w.cfg.Token {
 			l.Before = l.Prev
+		} else {
+			l.Offset = prev.Log.Offset + prev.size()
 		}
 	}
 	if l.File = (ref{w.cfg.Token, l.Prev.Number + 1, at.UnixMilli()}); isMoment {
