@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/store/overdue"
 )
 
 func (a *app) importCommand() *cobra.Command {
@@ -66,17 +67,22 @@ See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backu
 			return err
 		}
 		defer cl.Close()
-		n, err := a.importFrom(c.Context(), cl, in, existing)
+		late := overdue.Tally{}
+		n, err := a.importFrom(c.Context(), cl, in, existing, late)
 		if err != nil {
 			return fmt.Errorf("%w; %s", err, importedText(&n))
 		}
 		if asJSON {
-			counts := map[string]int{"objects": n.Objects}
+			counts := map[string]any{"objects": n.Objects}
+			if len(late) > 0 {
+				counts["overdue"] = late.List()
+			}
 			if skip {
 				counts["skipped"] = n.Skipped
 			}
 			return writeJSON(a.out, counts)
 		}
+		fmt.Fprint(a.err, formatOverdue(late.List(), "now"))
 		_, err = fmt.Fprintln(a.out, importedText(&n))
 		return err
 	}
@@ -84,7 +90,7 @@ See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backu
 }
 
 func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
-	existing ops.Existing) (n ops.Imported, _ error) {
+	existing ops.Existing, late overdue.Tally) (n ops.Imported, _ error) {
 	p := a.newProgress()
 	defer p.clear()
 	// --replace must not delete an object for which the file has only a part.
@@ -107,6 +113,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 	}
 	n, err = cl.Import(ctx, exportfile.NewReader(in).Lines(), ops.ImportOptions{
 		Existing: existing,
+		Overdue:  late.Add,
 		Progress: func(n ops.Imported) {
 			if n.Releasing {
 				p.show("stored %d objects; %d alarms are left to release", n.Objects, n.Held)

@@ -33,6 +33,9 @@ func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
 		fmt.Fprintf(&b, "warning: a cluster of %s has at most %s; %d replicas need --shards %d\n",
 			plural(s.Shards, "shard"), plural(nodes, "node"), s.Replicas, 2*s.Replicas)
 	}
+	if len(r.Overdue) > 0 {
+		fmt.Fprint(&b, "\n", formatOverdue(r.Overdue, "as soon as a node starts"))
+	}
 	if r.DryRun {
 		fmt.Fprintf(&b, "\ndry run: nothing was written; %s would have %s\n", r.Data, settings)
 	} else {

@@ -10,8 +10,10 @@ import (
 	"iter"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/store/overdue"
 )
 
 // Existing says what an import does with an object that has other data than the export.
@@ -30,6 +32,7 @@ type ImportOptions struct {
 	Existing Existing
 	Progress func(Imported)
 	Failed   func(line int, object string, err error)
+	Overdue  func(overdue.Count) // gets the overdue work of each stored object that has any
 }
 
 // Imported counts what an import has done.
@@ -115,6 +118,7 @@ type importer struct {
 // importedObject is the state of an object between its lines.
 type importedObject struct {
 	alarm               json.RawMessage
+	overdue             overdue.Count
 	fires               bool // it has schedules, messages or an expiry
 	schedules, messages int  // in the lines before
 	announced           bool // the line before has said that another follows
@@ -200,6 +204,7 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	if l.alarm != nil {
 		o.alarm = l.alarm
 	}
+	l.countOverdue(&o.overdue, time.Now())
 	// A node of 0.1.0 would finish an object without removing the record that it is unfinished.
 	// It would refuse work, but only after it has deleted the object that is to be replaced.
 	old, err := im.c.change(ctx, ChangeRequest{Object: l.Object, Line: l.JSON,
@@ -246,6 +251,7 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 		im.err = cmp.Or(im.err, err, im.alarms.add(b))
 		if o.alarm, o.fires = nil, false; !o.over {
 			im.count.Held++
+			im.reportOverdue(o)
 		}
 	}
 }

@@ -21,6 +21,7 @@ const batchBytes = 2 << 20
 type loader struct {
 	Settings
 	noAlarms bool
+	overdue  *overdueCounter
 	e        *store.Engine // nil in a dry run, which only checks the writes
 	b        *store.Batch
 }
@@ -60,7 +61,11 @@ func (l *loader) apply(ctx context.Context, old ring.ShardID, ws []shard.Write) 
 		if err != nil {
 			return fmt.Errorf("cannot restore shard %d: %w", old, err)
 		}
-		if class != "" && l.e != nil {
+		if class == "" {
+			continue
+		}
+		l.overdue.addWrite(class, w)
+		if l.e != nil {
 			if err := l.write(ring.ShardOf(class, key, l.Shards), w); err != nil {
 				return err
 			}

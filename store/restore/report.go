@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/store/overdue"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -56,6 +57,8 @@ type Report struct {
 	// Newest is the backup's newest moment, if shards may lack writes: it is the other choice.
 	Newest *Moment  `json:"newest_moment,omitempty"`
 	Notes  []string `json:"notes,omitempty"`
+	// Overdue is the work that was due when the restore began.
+	Overdue []overdue.Count `json:"overdue,omitempty"`
 
 	// What the new directory holds. A dry run does not know.
 	Restored time.Time `json:"restored,omitzero"` // as State.Restored returns it

@@ -63,11 +63,13 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := r.plan(ctx); err != nil {
 		return nil, err
 	}
-	l := &loader{Settings: r.report.Settings, noAlarms: r.NoAlarms}
+	l := &loader{Settings: r.report.Settings, noAlarms: r.NoAlarms,
+		overdue: newOverdueCounter(time.Now())}
 	if err := errors.Join(r.load(ctx, l), l.close()); err != nil {
 		return nil, err
 	}
 	r.report.Notes = r.notes()
+	r.report.Overdue = l.overdue.tally.List()
 	return &r.report, nil
 }
 

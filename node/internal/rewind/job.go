@@ -198,6 +198,7 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	}
 	result.Empty = result.Empty && last.Alarm == nil && last.Work == work.Roots{}
 	result.Notes = last.Notes(passed, posts, j.rec.From != "")
+	result.Notes = append(result.Notes, last.NoteOverdue(ws, time.Now().UnixMilli())...)
 	return result, j.w.Finish(last.Alarm, last.Version, ws, j.encode(result))
 }
 
