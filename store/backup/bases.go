@@ -89,11 +89,11 @@ func (b *Backup) baseFor(ctx context.Context, l *log, s ring.ShardID,
 	if err != nil {
 		return nil, nil, err
 	}
+	var missing []error
 	known := b.nameOf(l.Shards[s].Base) // the writer had finished this one
 	if known.Number != 0 && known.Number < before &&
 		!slices.ContainsFunc(all, func(x *base) bool { return x.start == known }) {
-		faults = append(faults, &fileError{baseDir(b.cluster, s, known) + "/" + indexName,
-			errMissing})
+		missing = []error{&fileError{baseDir(b.cluster, s, known) + "/" + indexName, errMissing}}
 	}
 	for _, x := range slices.Backward(all) {
 		n := x.start.Number
@@ -107,9 +107,11 @@ func (b *Backup) baseFor(ctx context.Context, l *log, s ring.ShardID,
 		case x.index != nil && !x.index.leadsTo(l, s), x.unfinished() && x.start != known:
 		case x.fault != nil:
 			faults = append(faults, x.fault)
-		default:
+		case n > known.Number: // retention deletes a base that a newer one has replaced
 			return x, faults, nil
+		default:
+			return x, append(missing, faults...), nil
 		}
 	}
-	return nil, faults, nil
+	return nil, append(missing, faults...), nil
 }

@@ -165,17 +165,21 @@ func (m *model) ReadPage(_ context.Context, s ring.ShardID, after []byte,
 func (m *model) round(w *Writer, after time.Duration, isMoment bool) {
 	m.t.Helper()
 	m.now += after
+	m.must(m.tryRound(m.t.Context(), w, isMoment))
+}
+
+func (m *model) tryRound(ctx context.Context, w *Writer, isMoment bool) error {
 	r := Round{Positions: map[ring.ShardID]shard.Position{}, IsMoment: isMoment, Force: true,
 		Time: epoch.Add(m.now + m.nodesAhead)}
 	var at []uint64
 	for s := range modelShards {
 		at, r.Positions[ring.ShardID(s)] = append(at, m.last(s)), positionAt(m.last(s))
 	}
-	reached, err := w.Append(m.t.Context(), r)
-	m.must(err)
+	reached, err := w.Append(ctx, r)
 	if st := w.State(); reached {
 		m.moments = append(m.moments, taken{st.Moment, m.now, at, st.Lacking == 0 && w == m.w})
 	}
+	return err
 }
 
 func (m *model) storeBases(w *Writer) {

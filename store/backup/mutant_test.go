@@ -27,3 +27,28 @@ func TestMutants(t *testing.T) {
 		})
 	}
 }
+
+func TestMutantsOfRetention(t *testing.T) {
+	flicker := func(t *testing.T, _ uint64) error { return pruneWithFlicker(t) }
+	for name, c := range map[string]struct {
+		on  *bool
+		run func(*testing.T, uint64) error
+	}{
+		"only the newest chain counts":       {&mutant.oneChain, liveNinetyDays},
+		"an empty directory is a new backup": {&mutant.emptyIsNew, liveNinetyDays},
+		"a quiet shard gets no new base":     {&mutant.noDailyBase, liveNinetyDays},
+		"one look decides":                   {&mutant.oneLook, flicker},
+	} {
+		t.Run(name, func(t *testing.T) {
+			*c.on = true
+			defer func() { *c.on = false }()
+			for seed := range uint64(6) {
+				if err := c.run(t, seed); err != nil {
+					t.Logf("seed %d: %.150v", seed, err)
+					return
+				}
+			}
+			t.Error("no test notices")
+		})
+	}
+}
