@@ -32,7 +32,7 @@ type s3 struct {
 	s3URL
 	core       *minio.Core
 	encryption encrypt.ServerSide // may be nil
-	calls      calls              // the library waits for keys under a lock, whatever the context says
+	calls      calls              // the library ignores the context while it waits for keys
 }
 
 func openS3(text string) (Bucket, error) {
