@@ -22,6 +22,7 @@ type backupList struct {
 
 type listedBackup struct {
 	Cluster  string       `json:"cluster"`
+	Origin   string       `json:"origin,omitempty"` // how the cluster began
 	Shards   int          `json:"shards"`
 	Replicas int          `json:"replicas"`
 	Timing   string       `json:"timing"`
@@ -95,10 +96,11 @@ func listBackup(ctx context.Context, b bucket.Bucket, id ring.ClusterID) (listed
 	}
 	l.Shards, l.Replicas, l.Timing = s.Shards, s.Replicas, s.Timing
 	l.Files, l.Bytes, l.Notes = s.Files, s.Bytes, s.Notes
+	l.Origin = opened.Origin().String()
 	for _, span := range s.Spans {
 		l.Spans = append(l.Spans, listedSpan{
-			listedMoment{span.First.Name.String(), span.First.Time.UTC()},
-			listedMoment{span.Last.Name.String(), span.Last.Time.UTC()}})
+			listedMoment{opened.Bookmark(span.First.Name), span.First.Time.UTC()},
+			listedMoment{opened.Bookmark(span.Last.Name), span.Last.Time.UTC()}})
 	}
 	return l, nil
 }
@@ -115,6 +117,7 @@ func (list backupList) String() string {
 		}
 		fmt.Fprintf(&b, "cluster %s  shards %d  replicas %d  %s  %s\n", l.Cluster, l.Shards,
 			l.Replicas, plural(l.Files, "file"), size(l.Bytes))
+		writeLines(&b, "origin", l.Origin)
 		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		if len(l.Spans) == 0 {
 			fmt.Fprintln(t, "no moment can be restored")

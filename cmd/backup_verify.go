@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -28,6 +29,8 @@ type verifiedBackup struct {
 	Compared int      `json:"compared"` // shards whose last two bases were compared
 	Faults   []string `json:"faults"`
 	Notes    []string `json:"notes,omitempty"`
+	// Newest is the time of the newest restore point that works.
+	Newest time.Time `json:"newest,omitzero"`
 	// Unfinished is why the check has ended early. It is no fault of the backup.
 	Unfinished string `json:"unfinished,omitempty"`
 }
@@ -61,7 +64,7 @@ is 1 if a file is damaged, foreign or missing, or if the check could not be fini
 			}
 			one := verifiedBackup{Cluster: id.String(), Files: report.Files, Bytes: report.Bytes,
 				Compared: report.Compared, Faults: append([]string{}, report.Faults...),
-				Notes: report.Notes}
+				Notes: report.Notes, Newest: report.Newest.Time}
 			if backup.IsBucketError(err) {
 				one.Unfinished = err.Error()
 				unfinished = fmt.Errorf("cannot finish the check: %w", err)
@@ -106,6 +109,10 @@ func (v backupVerdict) String() string {
 	for _, one := range v.Clusters {
 		fmt.Fprintf(&b, "cluster %s  %s  %s  bases of %s compared\n", one.Cluster,
 			plural(one.Files, "file"), size(one.Bytes), plural(one.Compared, "shard"))
+		if !one.Newest.IsZero() {
+			fmt.Fprintf(&b, "newest restore point: %s, %v old\n", one.Newest.Format(momentTime),
+				max(time.Since(one.Newest), 0).Round(time.Second))
+		}
 		writeLines(&b, "note", one.Notes...)
 		writeLines(&b, "fault", one.Faults...)
 		writeLines(&b, "not finished", one.Unfinished)

@@ -7,9 +7,12 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/backup"
+	"github.com/ringfence/ringfence/node/bootstrap"
+	"github.com/ringfence/ringfence/store"
 	files "github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/replica"
+	"github.com/ringfence/ringfence/store/restore"
 )
 
 // minBackupEvery keeps the holds of moments a small part of the time.
@@ -36,7 +39,26 @@ func (c *Config) backup() (b backup.Config, err error) {
 // runBackup does this node's part in the backup until ctx ends.
 func (n *Node) runBackup(ctx context.Context, d *replica.Driver) {
 	id := n.engine.Identity()
-	n.backup.Run(ctx, backup.Cluster{Groups: d, Peers: n.inbound.peers.Load(),
+	origin, err := readOrigin(n.engine, n.bootstrap)
+	if err != nil {
+		n.log.Warn("cannot read how the cluster began", "error", err)
+	}
+	n.backup.Run(ctx, backup.Cluster{Origin: origin, Groups: d, Peers: n.inbound.peers.Load(),
 		Settings: files.Settings{Cluster: id.Cluster, Shards: id.Shards, Replicas: id.Replicas,
 			Timing: id.Timing}})
+}
+
+// readOrigin returns how the cluster began, if this node is one of its founders.
+func readOrigin(e *store.Engine, b *bootstrap.Bootstrap) (files.Origin, error) {
+	if restored, err := bootstrap.WasRestored(e); err != nil {
+		return files.Origin{}, err
+	} else if restored {
+		return restore.ReadOrigin(e)
+	}
+	first, err := b.FirstRing()
+	if first == nil {
+		return files.Origin{}, err
+	}
+	_, founder := first.Member(e.Identity().Node)
+	return files.Origin{Empty: founder}, nil
 }

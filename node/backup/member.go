@@ -47,7 +47,7 @@ func (b *Service) allRequests() map[string]handler {
 
 func (b *Service) answerLook(ctx context.Context, g Groups, n notice) (owned, error) {
 	b.mu.Lock()
-	current := n.Token >= b.token
+	current, cluster := n.Token >= b.token, b.cluster
 	if current {
 		b.token, b.file = n.Token, n.File
 	}
@@ -60,7 +60,9 @@ func (b *Service) answerLook(ctx context.Context, g Groups, n notice) (owned, er
 		b.restorable(n.Newest, time.Now().Add(-time.Duration(n.Age)*time.Millisecond))
 	}
 	o, err := encodeOwned(g.Positions(ctx))
-	o.Facts = b.ownFacts()
+	if o.Facts = b.ownFacts(); cluster != nil {
+		o.Facts.Origin = cluster.Origin
+	}
 	return o, err
 }
 

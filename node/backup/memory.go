@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -20,6 +21,7 @@ import (
 type facts struct {
 	Backup bool          `msgpack:"backup"` // it has --backup
 	Keep   time.Duration `msgpack:"keep"`
+	Origin backup.Origin `msgpack:"origin"`
 }
 
 func (b *Service) ownFacts() *facts {

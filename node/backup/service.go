@@ -62,6 +62,7 @@ type Cluster struct {
 	Settings backup.Settings
 	Groups   Groups
 	Peers    Peers
+	Origin   backup.Origin // zero unless this node is a founder
 }
 
 // Service is the backup's part of one node. Its methods are safe for concurrent use.

@@ -94,7 +94,7 @@ func (w *writer) open(ctx context.Context) bool {
 		files, err := backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
 			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
 			HadFiles: w.hadFiles, Pruned: w.logPruned,
-			Failed: w.failed, Gap: w.gap})
+			Failed: w.failed, Gap: w.gap, Origin: w.findOrigin})
 		if ctx.Err() != nil {
 			return false
 		}
@@ -111,8 +111,10 @@ func (w *writer) open(ctx context.Context) bool {
 	}
 	w.service.update(func(st *ops.BackupStatus) { st.Stuck, st.Foreign, st.Gone = "", "", "" })
 	if st := w.files.State(); st.Lacking == 0 && w.service.Status().Newest == "" {
-		w.service.restorable(st.Moment.Name.String(),
-			time.Now().Add(-max(time.Since(st.Moment.Time), 0)))
+		w.service.restorable(st.Bookmark, time.Now().Add(-max(time.Since(st.Moment.Time), 0)))
+	}
+	if w.files.State().File == "" {
+		w.wg.Go(func() { w.warnOfOthers(ctx) })
 	}
 	w.log.Info("this node writes the backup", "url", cfg.Bucket.String(), "token", w.lease.Token())
 	return true
@@ -177,7 +179,7 @@ func (w *writer) publish(ctx context.Context) bool {
 	if w.lease.Check(ctx) != nil {
 		return false
 	}
-	name := st.Moment.Name.String()
+	name := st.Bookmark
 	w.service.restorable(name, w.taken)
 	w.stuck("")
 	w.waiting = slices.DeleteFunc(w.waiting, func(x wish) bool {

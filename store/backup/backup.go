@@ -81,6 +81,9 @@ func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, erro
 		text += "\n  " + c.String()
 		if k, err := Open(ctx, b, c); err == nil {
 			text += ", last written " + k.head.Log.File.time().Format(timeShown)
+			if origin := k.Origin().String(); origin != "" {
+				text += ", " + origin
+			}
 		}
 	}
 	return nil, errors.New(text)

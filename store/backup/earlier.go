@@ -132,35 +132,11 @@ func (b *Backup) chainAt(ctx context.Context, w When) (*Backup, error) {
 
 // findListedBy returns the last file of the chain that the bucket lists and that is not after a
 // time. It is zero if there is none.
-func (c *chain) findListedBy(ctx context.Context, at time.Time) (found Name, _ error) {
-	for _, r := range c.runs {
-		thousands, err := c.numbers(ctx, tokenDir(c.cluster, r.token))
-		if err != nil {
-			return Name{}, err
-		}
-		for len(thousands) > 0 {
-			mid, before := len(thousands)/2, found
-			entries, err := c.dir(ctx, Name{r.token, thousands[mid] * perDir})
-			if err != nil {
-				return Name{}, err
-			}
-			for _, e := range entries {
-				if c.has(e.name()) && !e.time().After(at) {
-					found = e.name()
-				}
-			}
-			switch {
-			case len(entries) == 0:
-				thousands = slices.Delete(thousands, mid, mid+1)
-			case found == before:
-				thousands = thousands[:mid]
-			default:
-				thousands = thousands[mid+1:]
-			}
-		}
-		if found.Number != 0 {
-			break
-		}
+func (c *chain) findListedBy(ctx context.Context, at time.Time) (Name, error) {
+	low, err := c.lowest(ctx)
+	if err != nil {
+		return Name{}, err
 	}
-	return found, nil
+	n, err := c.findByTime(ctx, low, at)
+	return c.nameOf(n), err
 }

@@ -14,6 +14,7 @@ import (
 // Point is a state that can be restored: a moment, or the end of the backup.
 type Point struct {
 	Moment
+	Bookmark string // Name as users know it
 	IsMoment bool
 	Settings
 	Shards []ShardPoint
@@ -43,6 +44,12 @@ var errNoBase = errors.New("has no base there: the backup had just begun, or had
 // fault has spoiled: it fails, and says what there is.
 func (b *Backup) Find(ctx context.Context, w When) (*Point, error) { return b.find(ctx, w, false) }
 
+// FindObject is Find for the shard of one object. It marks all other shards as missing.
+func (b *Backup) FindObject(ctx context.Context, w When, class, key string) (*Point, error) {
+	w.only = new(ring.ShardOf(class, key, b.head.Settings.Shards))
+	return b.find(ctx, w, false)
+}
+
 // Salvage is Find, but marks the shards as missing of which no base can be read. It reads the bases
 // to know.
 func (b *Backup) Salvage(ctx context.Context, w When) (*Point, error) {
@@ -65,6 +72,9 @@ func (b *Backup) Salvage(ctx context.Context, w When) (*Point, error) {
 }
 
 func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error) {
+	if err := w.checkCluster(b.cluster); err != nil {
+		return nil, err
+	}
 	newest := b
 	b, err := b.chainAt(ctx, w)
 	if err != nil {
@@ -79,7 +89,7 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 	}
 	var p *Point
 	if err == nil {
-		p, err = b.plan(ctx, h, w.end, lenient || w.end)
+		p, err = b.planShards(ctx, h, w.only, w.end, lenient || w.end)
 	}
 	if w == (When{}) && errors.Is(err, errNoBase) {
 		// The newest moment is the newest that has its bases. No file is at fault.
@@ -98,7 +108,14 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 		if h != nil {
 			upTo = h.Log.File.Number
 		}
-		return nil, b.explain(ctx, err, upTo, Selection{})
+		var sel Selection
+		if w.only != nil {
+			sel.Shards = []ring.ShardID{*w.only}
+		}
+		return nil, b.explain(ctx, err, upTo, sel)
+	}
+	if w.name.Number != 0 && w.cluster == "" {
+		p.Bookmark = p.Name.String() // scripts compare it with what they gave
 	}
 	if after := w.time.Sub(p.Time); !w.time.IsZero() && after > idleEvery*3/2 {
 		p.Notes = append(p.Notes, fmt.Sprintf("moment %v is %v before the time that was "+
@@ -162,10 +179,13 @@ func (b *Backup) named(ctx context.Context, n Name) (*header, error) {
 	return h, nil
 }
 
-// timed finds the last moment that is not after a time. It looks from the end, because a clock may
-// have gone back.
+// timed finds the last moment that is not after a time.
 func (b *Backup) timed(ctx context.Context, w When) (*header, error) {
 	low, err := b.lowest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found, err := b.findByTime(ctx, low, w.time)
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +194,7 @@ func (b *Backup) timed(ctx context.Context, w When) (*header, error) {
 	if len(b.beyond) > 0 {
 		unknown = b.beyond[len(b.beyond)-1]
 	}
-	for n := b.head.Log.File.Number; n >= low; n-- {
+	for n := min(found+1, b.head.Log.File.Number); n >= low; n-- {
 		e, err := b.entry(ctx, b.nameOf(n))
 		switch {
 		case isFault(err):
@@ -207,10 +227,21 @@ func (b *Backup) timed(ctx context.Context, w When) (*header, error) {
 // plan finds the files that lead to the end of h. With toEnd, a shard that has no base there ends
 // before its last gap. If lenient, a shard without a base is missing, and no error.
 func (b *Backup) plan(ctx context.Context, h *header, toEnd, lenient bool) (*Point, error) {
+	return b.planShards(ctx, h, nil, toEnd, lenient)
+}
+
+// planShards is plan for one shard, or for all if only is nil.
+func (b *Backup) planShards(ctx context.Context, h *header, only *ring.ShardID,
+	toEnd, lenient bool) (*Point, error) {
 	n := h.Settings.Shards
 	p := &Point{Moment: h.Log.File.moment(), IsMoment: h.Log.isMoment() && !toEnd,
-		Settings: h.Settings, Shards: make([]ShardPoint, n), b: b, needs: make([]need, n)}
+		Settings: h.Settings, Shards: make([]ShardPoint, n), b: b, needs: make([]need, n),
+		Bookmark: h.bookmark()}
 	find := func(ctx context.Context, s int, end *header) (err error) {
+		if only != nil && s != int(*only) {
+			p.Shards[s].Missing = true
+			return nil
+		}
 		d := &p.needs[s]
 		d.end = end
 		d.base, d.faults, err = b.baseFor(ctx, end.Log, ring.ShardID(s), end.Log.File.Number+1)
@@ -222,6 +253,9 @@ func (b *Backup) plan(ctx context.Context, h *header, toEnd, lenient bool) (*Poi
 	}
 	checked := map[*header]uint64{} // from where on the log files up to each end are there
 	for s := range p.needs {
+		if p.Shards[s].Missing {
+			continue
+		}
 		d := &p.needs[s]
 		for toEnd && d.base == nil && len(d.faults) == 0 {
 			end, err := b.at(ctx, d.end.Log.Shards[s].Since-1)
@@ -248,6 +282,9 @@ func (b *Backup) plan(ctx context.Context, h *header, toEnd, lenient bool) (*Poi
 		from, ok := checked[d.end]
 		if !ok {
 			from = d.end.Log.File.Number
+		}
+		if err := b.listAhead(ctx, d.base.start.Number, from); err != nil {
+			return nil, err
 		}
 		if _, err := b.between(ctx, d.base.start.Number, from); err != nil {
 			return nil, err
@@ -286,7 +323,7 @@ func (b *Backup) explain(ctx context.Context, cause error, upTo uint64, sel Sele
 		}
 		if p != nil {
 			return fmt.Errorf("%w; the newest moment before it that works is %v: choose it with "+
-				"--at %v", cause, p.Moment, p.Name)
+				"--at %v", cause, p.Moment, p.Bookmark)
 		}
 		if errors.Is(cause, errMissing) {
 			cause = fmt.Errorf("%w: it is lost, or the moment is too old", cause)

@@ -18,3 +18,7 @@ func mutNoDailyBase() bool { return false }
 func mutOneClock() bool    { return false }
 
 func mutStoredByName() bool { return false }
+
+func mutTimesAscend() bool { return false }
+func mutSkipByBytes() bool { return false }
+func mutAnyCluster() bool  { return false }

@@ -17,6 +17,10 @@ var mutant struct {
 	oneClock    bool // a file is old if one of the two clocks says so
 
 	storedByName bool // a refused file counts as stored if its name is there
+
+	timesAscend bool // a search by time trusts its bisection
+	skipByBytes bool // log files are skipped across a change of the writer
+	anyCluster  bool // a bookmark counts in every cluster
 }
 
 func mutGapIgnored() bool  { return mutant.gapIgnored }
@@ -32,3 +36,7 @@ func mutNoDailyBase() bool { return mutant.noDailyBase }
 func mutOneClock() bool    { return mutant.oneClock }
 
 func mutStoredByName() bool { return mutant.storedByName }
+
+func mutTimesAscend() bool { return mutant.timesAscend }
+func mutSkipByBytes() bool { return mutant.skipByBytes }
+func mutAnyCluster() bool  { return mutant.anyCluster }

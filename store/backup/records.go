@@ -17,6 +17,8 @@ type log struct {
 	Shards   []shardLog  `msgpack:"shards"`
 	// Offset is the size of all earlier files of this token. It is 0 in the files of 0.2.0.
 	Offset int64 `msgpack:"offset,omitempty"`
+	// Origin is nil until every member runs 0.3.0.
+	Origin *Origin `msgpack:"origin,omitempty"`
 }
 
 func (l *log) isMoment() bool { return l.Last == l.File }

@@ -183,10 +183,16 @@ func (r *replay) log(ctx context.Context, shards []ring.ShardID) error {
 		if err != nil {
 			return err
 		}
-		if !r.dry || !r.b.whole[logPath(r.Cluster, e.ref)] {
-			entries = append(entries, e)
+		entries = append(entries, e)
+	}
+	if len(r.sel.Shards) == 1 {
+		var err error
+		if entries, err = r.skipQuiet(ctx, shards[0], entries, hashes); err != nil {
+			return err
 		}
 	}
+	entries = slices.DeleteFunc(entries,
+		func(e entry) bool { return r.dry && r.b.whole[logPath(r.Cluster, e.ref)] })
 	size := func(i int) int64 {
 		if r.sel.Shards != nil {
 			return entries[i].size / int64(len(r.Shards)) // most of the file is not wanted
@@ -198,10 +204,7 @@ func (r *replay) log(ctx context.Context, shards []ring.ShardID) error {
 	return inOrder(ctx, len(entries), all, func(ctx context.Context, i int) (func() error, error) {
 		e := entries[i]
 		var use func() error
-		o, err := r.b.openLog(ctx, e.ref, size(i))
-		if err == nil && o.Settings != r.Settings {
-			err = &fileError{o.Path, damaged("it has other settings than the newest file")}
-		}
+		o, err := r.openLog(ctx, e.ref, size(i))
 		if err == nil {
 			use, err = r.sections(ctx, o, func(s ring.ShardID) bool { return needed(s, e.Number) })
 		}
@@ -218,6 +221,14 @@ func (r *replay) log(ctx context.Context, shards []ring.ShardID) error {
 			return err
 		}, nil
 	})
+}
+
+func (r *replay) openLog(ctx context.Context, at ref, size int64) (*file, error) {
+	o, err := r.b.openLog(ctx, at, size)
+	if err == nil && o.Settings != r.Settings {
+		err = &fileError{o.Path, damaged("it has other settings than the newest file")}
+	}
+	return o, err
 }
 
 // link checks a log file against the hashes that are known, and adds its own.

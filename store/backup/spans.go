@@ -44,6 +44,9 @@ func (b *Backup) spans(ctx context.Context, upTo uint64, limit int) (found []Spa
 		return nil, err
 	}
 	low = max(low, b.fork+1)
+	if err := b.listAhead(ctx, low, upTo); err != nil {
+		return nil, err
+	}
 	for n := upTo; n >= low && len(found) < limit; {
 		h, err := b.at(ctx, n)
 		if isFault(err) {

@@ -22,6 +22,7 @@ type Report struct {
 	Compared int      // shards that have two bases to compare
 	Faults   []string // empty if the backup is sound
 	Notes    []string
+	Newest   Moment // the newest restore point that works; zero if none does
 }
 
 func (r *Report) fault(err error) {
@@ -70,6 +71,7 @@ func (b *Backup) Verify(ctx context.Context, tempDir string,
 	case p.Name != b.head.Log.Last.name():
 		r.Notes = append(r.Notes, fmt.Sprintf("no moment after %v can be restored", p.Moment))
 	}
+	r.Newest = p.Moment
 	err = b.compareBases(ctx, p, tempDir, &r)
 	if isFault(err) {
 		r.fault(err)

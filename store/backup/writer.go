@@ -52,6 +52,8 @@ type WriterConfig struct {
 	Keep     time.Duration // how far back moments reach; 0: nothing is deleted
 	// Failed is told of each error that the writer gets over by itself.
 	Failed func(error)
+	// Origin returns how the cluster began, or nil while a member may run 0.2.0. It may be nil.
+	Origin func() *Origin
 	// Gap is told of each gap, once it is stored.
 	Gap func(s ring.ShardID, why error)
 	// Pruned is told of what each Tidy has deleted. It may be nil.
@@ -126,6 +128,8 @@ type State struct {
 	Stored []uint64 // by shard: up to which index it has the log. nil before the first file
 	File   string   // path of the newest log file
 	Moment Moment   // the newest one; may be zero
+	// Bookmark is the name of Moment as users know it.
+	Bookmark string
 	// Lacking is how many shards have no base that leads to Moment. It can be restored if none has.
 	Lacking int
 	// Stale is how many shards reach Moment only from a base that is older than the call of Full.
@@ -145,7 +149,7 @@ func (w *Writer) State() (st State) {
 		st.Stored = append(st.Stored, w.head.Log.Shards[i].Index)
 	}
 	if w.moment != nil {
-		st.Moment = w.moment.Log.File.moment()
+		st.Moment, st.Bookmark = w.moment.Log.File.moment(), w.moment.bookmark()
 		for s := range ring.ShardID(len(w.bases)) {
 			if start := w.baseOf(w.moment.Log, s); start != 0 {
 				if st.Lacking--; start < w.full {

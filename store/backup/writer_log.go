@@ -174,7 +174,7 @@ func (w *Writer) readLog(ctx context.Context, s ring.ShardID, c *logCopy) int {
 // next returns the header of the file after prev, which may be nil.
 func (w *Writer) next(prev *header, copies []logCopy, pieces []piece, at time.Time,
 	isMoment bool) *header {
-	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies))}
+	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)), Origin: w.nextOrigin(prev)}
 	if prev != nil {
 		l.Prev, l.PrevHash, l.Before, l.Last = prev.Log.File, prev.hash, prev.Log.Before,
 			prev.Log.Last

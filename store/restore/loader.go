@@ -136,5 +136,8 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 	if err := l.b.Commit(false); err != nil {
 		return err
 	}
+	if err := storeOrigin(l.e, r); err != nil {
+		return err
+	}
 	return l.e.FinishRestore(l.Shards, l.Replicas, l.Timing)
 }

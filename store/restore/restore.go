@@ -122,7 +122,7 @@ func (r *run) plan(ctx context.Context) error {
 // notesShown bounds the notes in an error.
 const notesShown = 5
 
-func momentOf(p *backup.Point) *Moment { return &Moment{p.Name.String(), p.Time.UTC()} }
+func momentOf(p *backup.Point) *Moment { return &Moment{p.Bookmark, p.Time.UTC()} }
 
 // openSources opens the survivors and the backup, and returns the old cluster's settings.
 func (r *run) openSources(ctx context.Context) (old backup.Settings, err error) {
@@ -152,7 +152,7 @@ func (r *run) openSources(ctx context.Context) (old backup.Settings, err error) 
 				"%v has no backup; check the URL, or leave --from out", cluster, r.Bucket)
 		}
 	}
-	if r.backup, err = backup.Choose(ctx, r.Bucket, cluster); err != nil {
+	if r.backup, err = backup.ChooseAt(ctx, r.Bucket, cluster, at); err != nil {
 		return old, err
 	}
 	find := r.backup.Find

@@ -66,12 +66,12 @@ func (s *Service) prepare(ctx context.Context, at ring.ShardID, id actor.ID,
 	case !s.cfg.Understood(): // before the search: such a cluster has no moments either
 		return out, errOlderBuild
 	}
-	moment, err := s.findMoment(ctx, q.At, asked)
+	moment, err := s.findMoment(ctx, q.Object, q.At, asked)
 	if err != nil {
 		return out, err
 	}
 	out = transport.RewindResponse{State: transport.RewindFound, Object: id.String(),
-		Moment: moment.Name.String(), Time: moment.Time.UTC()}
+		Moment: moment.Bookmark, Time: moment.Time.UTC()}
 	switch {
 	case q.DryRun:
 		return out, nil

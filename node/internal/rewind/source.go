@@ -23,8 +23,8 @@ var (
 		"such as 10m")
 )
 
-// point returns a moment in the backup of a cluster. A relative time counts from now.
-func point(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, at string,
+// point returns a moment of an object in a cluster's backup. A relative time counts from now.
+func point(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, id actor.ID, at string,
 	now time.Time) (*backup.Point, error) {
 	if at = strings.TrimSpace(at); at == "" || at == "end" {
 		return nil, errNoMoment
@@ -37,7 +37,7 @@ func point(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, at stri
 	if err != nil {
 		return nil, err
 	}
-	p, err := opened.Find(ctx, when)
+	p, err := opened.FindObject(ctx, when, id.Class, id.Key)
 	if err == nil && !p.IsMoment {
 		err = errNoMoment
 	}
@@ -45,20 +45,23 @@ func point(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, at stri
 }
 
 // findMoment ends before ctx does, so that the sender learns that the bucket is to blame.
-func (s *Service) findMoment(ctx context.Context, at string, now time.Time) (backup.Moment, error) {
+func (s *Service) findMoment(ctx context.Context, object, at string,
+	now time.Time) (*backup.Point, error) {
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Until(end)*3/4)
 		defer cancel()
 	}
-	p, err := point(ctx, s.cfg.Backup.Bucket(), s.cfg.Cluster(), at, now)
+	var from actor.ID
+	from.Class, from.Key, _ = strings.Cut(object, "/")
+	p, err := point(ctx, s.cfg.Backup.Bucket(), s.cfg.Cluster(), from, at, now)
 	switch {
 	case err == nil:
-		return p.Moment, nil
+		return p, nil
 	case ctx.Err() != nil:
 		err = transport.Refuse(transport.CodeBusy, "the bucket does not answer; run doctor")
 	}
-	return backup.Moment{}, err
+	return nil, err
 }
 
 // read copies the source into a temporary file, which the caller must close.
@@ -77,14 +80,14 @@ func (j *job) read(ctx context.Context) (_ *spool, last plan.Last, err error) {
 			file.close()
 		}
 	}()
-	p, err := point(ctx, b, j.rec.Cluster, j.rec.Moment, time.Now())
+	from := actor.ID{Class: j.id.Class, Key: cmp.Or(j.rec.From, j.id.Key)}
+	p, err := point(ctx, b, j.rec.Cluster, from, j.rec.Moment, time.Now())
 	if err != nil {
 		if j.rec.Cluster != j.s.cfg.Cluster() {
 			err = fmt.Errorf("its source is in the backup of cluster %v: %w", j.rec.Cluster, err)
 		}
 		return nil, last, err
 	}
-	from := actor.ID{Class: j.id.Class, Key: cmp.Or(j.rec.From, j.id.Key)}
 	c := plan.NewCopy(from, j.id, file.add)
 	// A cluster that was restored meanwhile may have another number of shards.
 	in := ring.ShardOf(from.Class, from.Key, p.Settings.Shards)

@@ -1,0 +1,41 @@
+package backup
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup"
+)
+
+// findOrigin returns how the cluster began, which only its founders know. It returns nil while a
+// member may run 0.2.0.
+func (w *writer) findOrigin() *backup.Origin {
+	if !w.service.allNew() {
+		return nil
+	}
+	all, _ := w.memberFacts() // any founder will do
+	for _, f := range all {
+		if f.Origin != (backup.Origin{}) {
+			return &f.Origin
+		}
+	}
+	return &w.Origin
+}
+
+// warnOfOthers tells the operator that a backup begins beside those of other clusters. After the
+// loss of its disk, a node would otherwise serve an empty cluster as if nothing had happened.
+func (w *writer) warnOfOthers(ctx context.Context) {
+	b := w.service.cfg.Bucket
+	all, _ := backup.Clusters(ctx, b) // the writer's own requests report a failing bucket
+	others := slices.DeleteFunc(all, func(c ring.ClusterID) bool { return c == w.Settings.Cluster })
+	if len(others) == 0 {
+		return
+	}
+	advice := "if it should have their data, stop it and run restore with --cluster"
+	if w.Origin.Restored {
+		advice = "if this is a test, give it another --backup"
+	}
+	w.log.Warn("this cluster begins its backup beside those of other clusters; "+advice,
+		"url", b.String(), "others", others, "origin", w.Origin.String())
+}

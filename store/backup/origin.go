@@ -1,0 +1,45 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// Origin is how a cluster began. The zero value means that no member knows.
+type Origin struct {
+	Empty    bool   `msgpack:"empty,omitempty"`
+	Restored bool   `msgpack:"restored,omitempty"`
+	Cluster  string `msgpack:"cluster,omitempty"`  // the source; a restore by 0.2.0 kept none
+	Bookmark string `msgpack:"bookmark,omitempty"` // empty if the source was no restore point
+	Millis   int64  `msgpack:"time,omitempty"`     // of that restore point
+}
+
+func (o Origin) String() string {
+	switch {
+	case o.Empty:
+		return "founded empty"
+	case !o.Restored:
+		return ""
+	case o.Bookmark == "":
+		return "restored from " + cmp.Or(o.Cluster, "another cluster")
+	}
+	return fmt.Sprintf("restored from %s at %s (%s)", o.Cluster, o.Bookmark,
+		time.UnixMilli(o.Millis).UTC().Format(timeShown))
+}
+
+// Origin returns how the cluster began.
+func (b *Backup) Origin() Origin { return *cmp.Or(b.head.Log.Origin, &Origin{}) }
+
+// nextOrigin returns the origin for the file after prev, which may be nil. Each file passes it on,
+// so it outlasts retention and the founders.
+func (w *Writer) nextOrigin(prev *header) *Origin {
+	var last *Origin
+	if prev != nil {
+		last = prev.Log.Origin
+	}
+	if w.cfg.Origin == nil || last != nil && *last != (Origin{}) {
+		return last
+	}
+	return cmp.Or(w.cfg.Origin(), last)
+}
