@@ -28,6 +28,7 @@ objects at one instant. The commands restore and rewind go back to one. See cmd/
 		},
 	}
 	c.AddCommand(a.backupNowCommand(), a.backupListCommand(), a.backupVerifyCommand())
+	c.AddCommand(a.backupKeygenCommand())
 	return c
 }
 

@@ -13,13 +13,17 @@ import (
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
-// openBucket is bucket.Open, and prints the warning about a doubtful URL.
+// openBucket is bucket.Open with the command's keys. It prints the warning about a doubtful URL.
 func openBucket(c *cobra.Command, url string) (bucket.Bucket, error) {
 	b, err := bucket.Open(url)
 	if warning := bucket.Warning(b); warning != "" {
 		fmt.Fprintln(c.ErrOrStderr(), "warning:", cli.OnLine(warning))
 	}
-	return b, err
+	if err != nil {
+		return nil, err
+	}
+	keys, err := readKeyFlag(c)
+	return backup.WithKeys(b, keys), err
 }
 
 // retryCausePause is the time between two lines that say why requests are repeated.

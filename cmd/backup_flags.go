@@ -19,10 +19,11 @@ type backupFlags struct {
 	url   string
 	every time.Duration
 	keep  days
+	keys  *keyFiles
 }
 
 func (f *backupFlags) add(c *cobra.Command) {
-	f.keep = days(node.DefaultBackupKeep)
+	f.keep, f.keys = days(node.DefaultBackupKeep), addKeyFlag(c)
 	c.Flags().StringVar(&f.url, "backup", "", "`URL` of the continuous backup, the same on all "+
 		"nodes: a shared directory, or s3://BUCKET/PREFIX?endpoint=HOST&region=REGION")
 	c.Flags().DurationVar(&f.every, "backup-every", node.DefaultBackupEvery,
@@ -33,7 +34,7 @@ func (f *backupFlags) add(c *cobra.Command) {
 
 func (f *backupFlags) check(c *cobra.Command) error {
 	if f.url == "" {
-		for _, name := range []string{"backup-every", "backup-keep"} {
+		for _, name := range []string{"backup-every", "backup-keep", keyFlag} {
 			if c.Flags().Changed(name) {
 				return usagef(c, "--%s needs --backup", name)
 			}
@@ -54,6 +55,7 @@ func (f *backupFlags) configure(cfg *node.Config) {
 		return
 	}
 	cfg.Backup, cfg.BackupEvery, cfg.BackupKeep = f.url, f.every, time.Duration(f.keep)
+	cfg.BackupKeyFiles = f.keys.paths
 	if f.keep == 0 {
 		cfg.BackupKeep = -1 // 0 means the default
 	}
@@ -64,8 +66,12 @@ func (f *backupFlags) args() []string {
 	if f.url == "" {
 		return nil
 	}
-	return []string{"--backup=" + f.url, "--backup-every=" + f.every.String(),
+	args := []string{"--backup=" + f.url, "--backup-every=" + f.every.String(),
 		"--backup-keep=" + f.keep.String()}
+	for _, path := range f.keys.paths {
+		args = append(args, "--"+keyFlag+"="+path)
+	}
+	return args
 }
 
 // days is a duration that may have days and weeks. Unlike the other flags it refuses a number

@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"text/tabwriter"
@@ -31,6 +32,7 @@ type listedBackup struct {
 	Spans    []listedSpan `json:"spans"` // in which every moment can be restored
 	Notes    []string     `json:"notes,omitempty"`
 	Error    string       `json:"error,omitempty"` // why this backup cannot be read
+	listedKeys
 }
 
 type listedSpan struct {
@@ -64,11 +66,15 @@ read the data: backup verify does.`,
 			return err
 		}
 		list, unread := backupList{URL: b.String()}, 0
+		var cause string
 		for _, id := range ids {
 			l, err := listBackup(c.Context(), b, id)
 			if err != nil {
 				l.Error = err.Error()
 				unread++
+			}
+			if errors.Is(err, backup.ErrKey) {
+				cause = ": it is encrypted, and its key is missing or wrong; see --" + keyFlag
 			}
 			list.Clusters = append(list.Clusters, l)
 		}
@@ -79,7 +85,7 @@ read the data: backup verify does.`,
 		if err := r.print(a, list); err != nil || unread == 0 {
 			return err
 		}
-		return fmt.Errorf("cannot read the backup of %s", plural(unread, "cluster"))
+		return fmt.Errorf("cannot read the backup of %s%s", plural(unread, "cluster"), cause)
 	}
 	return c
 }
@@ -97,6 +103,7 @@ func listBackup(ctx context.Context, b bucket.Bucket, id ring.ClusterID) (listed
 	l.Shards, l.Replicas, l.Timing = s.Shards, s.Replicas, s.Timing
 	l.Files, l.Bytes, l.Notes = s.Files, s.Bytes, s.Notes
 	l.Origin = opened.Origin().String()
+	l.listedKeys = listKeys(backup.KeysOf(b), s.Keys)
 	for _, span := range s.Spans {
 		l.Spans = append(l.Spans, listedSpan{
 			listedMoment{opened.Bookmark(span.First.Name), span.First.Time.UTC()},
@@ -130,6 +137,7 @@ func (list backupList) String() string {
 				s.Last.Time.Format(time.RFC3339Nano), s.First.Name, s.Last.Name)
 		}
 		_ = t.Flush() // a Builder does not fail
+		l.writeKeys(&b)
 		writeLines(&b, "note", l.Notes...)
 	}
 	return b.String()

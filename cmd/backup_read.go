@@ -21,6 +21,7 @@ type backupReader struct {
 
 func (r *backupReader) add(c *cobra.Command) {
 	c.Args = exactly(1)
+	addKeyFlag(c)
 	c.Flags().StringVar(&r.cluster, "cluster", "",
 		"only the backup of the cluster whose `ID` begins with this")
 	c.Flags().BoolVar(&r.asJSON, "json", false, "print JSON")
@@ -52,6 +53,9 @@ func completeCluster(_ *cobra.Command, args []string,
 
 // open returns the bucket, and the clusters in it that the user wants: one at least.
 func (r *backupReader) open(c *cobra.Command, url string) (bucket.Bucket, []ring.ClusterID, error) {
+	if _, err := readKeyFlag(c); err != nil {
+		return nil, nil, err
+	}
 	b, err := openBucket(c, url)
 	if err != nil {
 		return nil, nil, usagef(c, "%v", err)

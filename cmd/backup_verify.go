@@ -65,7 +65,7 @@ is 1 if a file is damaged, foreign or missing, or if the check could not be fini
 			one := verifiedBackup{Cluster: id.String(), Files: report.Files, Bytes: report.Bytes,
 				Compared: report.Compared, Faults: append([]string{}, report.Faults...),
 				Notes: report.Notes, Newest: report.Newest.Time}
-			if backup.IsBucketError(err) {
+			if backup.IsBucketError(err) || errors.Is(err, backup.ErrKey) {
 				one.Unfinished = err.Error()
 				unfinished = fmt.Errorf("cannot finish the check: %w", err)
 			} else if err != nil { // the other clusters may be sound

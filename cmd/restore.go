@@ -37,6 +37,7 @@ See cmd/docs/restore.md.`,
 			"  %[1]s restore --data new --survivors /var/lib/ringfence", a.name),
 		Args: exactly(0),
 	}
+	addKeyFlag(c)
 	fl := c.Flags()
 	fl.StringVar(&f.cfg.Data, "data", "", "the empty or new `directory` to fill (required)")
 	fl.StringVar(&f.from, "from", "", "`URL` of the backup, as the nodes have it in --backup")
@@ -79,6 +80,8 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 	case f.at != "" && len(cfg.Survivors) > 0:
 		return usagef(c, "--at and --survivors: survivors have only their last state; "+
 			"for a moment, use --from alone")
+	case given(keyFlag) && f.from == "":
+		return usagef(c, "--%s needs --from", keyFlag)
 	case given("shards") && (cfg.Shards < 1 || cfg.Shards > ring.MaxShards):
 		return usagef(c, "--shards %d: want 1 to %d", cfg.Shards, ring.MaxShards)
 	case given("replicas") && (cfg.Replicas < 1 || cfg.Replicas > ring.MaxReplicas):
@@ -90,6 +93,9 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 		return usagef(c, "--at: %v", err)
 	}
 	if f.from != "" {
+		if _, err := readKeyFlag(c); err != nil {
+			return err
+		}
 		if cfg.Bucket, err = openBucket(c, f.from); err != nil {
 			return usagef(c, "--from: %v", err)
 		}

@@ -108,8 +108,8 @@ func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms 
 			"that: %s.\n", plural(int(r.Rewinds), "object"))
 	}
 	fmt.Fprintf(b, "\nNext:\n  1. Start one node on it: %s node --data %s\n", a.name, r.Data)
-	fmt.Fprintln(b, "     Add the old nodes' flags, such as --backup URL and --workers: "+
-		"a restore keeps none.")
+	fmt.Fprintln(b, "     Add the old nodes' flags, such as --backup URL, --backup-key-file "+
+		"and --workers: a restore keeps none.")
 	switch nodes := nodesFor(r.Settings); {
 	case min(nodes, r.Settings.Replicas) >= 3:
 		fmt.Fprintln(b, "  2. Start the other nodes on empty directories, with --join.\n"+

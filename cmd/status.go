@@ -63,6 +63,13 @@ func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 	fmt.Fprintln(w)
 	if b := s.Backup; b != nil {
 		fmt.Fprintf(w, "backup %s  %s\n", cli.OnLine(b.URL), health.BackupAge(b))
+		if b.Key != "" {
+			fmt.Fprintf(w, "the backup is encrypted with key %s\n", cli.OnLine(b.Key))
+		} else if b.Locked != "" {
+			fmt.Fprintln(w, "the backup has stopped: its writer lacks the key; run doctor")
+		} else if b.Writer && b.Keys != "" {
+			fmt.Fprintln(w, "the backup is not encrypted yet: all members need the key")
+		}
 	}
 	if h == nil {
 		h = new(health.Diagnose(&health.Facts{Status: *s}))

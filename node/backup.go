@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -33,7 +34,17 @@ func (c *Config) backup() (b backup.Config, err error) {
 			err = fmt.Errorf("--backup: %w", err)
 		}
 	}
-	return b, err
+	if err != nil || len(c.BackupKeyFiles) == 0 {
+		return b, err
+	} else if b.Bucket == nil {
+		return b, errors.New("--backup-key-file needs --backup")
+	}
+	keys, err := files.ReadKeys(c.BackupKeyFiles...)
+	if err != nil {
+		return b, fmt.Errorf("--backup-key-file: %w", err)
+	}
+	b.Bucket = files.WithKeys(b.Bucket, keys)
+	return b, nil
 }
 
 // runBackup does this node's part in the backup until ctx ends.

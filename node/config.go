@@ -105,6 +105,9 @@ type Config struct {
 	// BackupKeep is how far back the moments reach. If it is negative, nothing is deleted. Default
 	// 7 days.
 	BackupKeep time.Duration
+	// BackupKeyFiles are files with keys from `backup keygen`. The first key encrypts the backup
+	// once all members have it; the others only decrypt. Default: no encryption.
+	BackupKeyFiles []string
 	// Authorize may refuse requests that are about objects: see cmd.App. Default: none is refused.
 	Authorize func(context.Context, actor.Access) error
 	Logger    *slog.Logger

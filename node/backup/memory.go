@@ -21,11 +21,13 @@ import (
 type facts struct {
 	Backup bool          `msgpack:"backup"` // it has --backup
 	Keep   time.Duration `msgpack:"keep"`
+	Keys   []string      `msgpack:"keys,omitempty"` // their IDs
 	Origin backup.Origin `msgpack:"origin"`
 }
 
 func (b *Service) ownFacts() *facts {
-	return &facts{Backup: b.cfg.Bucket != nil, Keep: b.cfg.Keep}
+	return &facts{Backup: b.cfg.Bucket != nil, Keep: b.cfg.Keep,
+		Keys: backup.KeysOf(b.cfg.Bucket).IDs()}
 }
 
 // memory is what writers pass on through the system shard. The bucket cannot hold it: a bucket

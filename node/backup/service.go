@@ -102,6 +102,7 @@ func (b *Service) Status() *ops.BackupStatus {
 	st := b.status
 	st.URL, st.Writer = b.cfg.Bucket.String(), b.writer != nil
 	st.EverySeconds, st.KeepSeconds = b.cfg.Every.Seconds(), b.cfg.Keep.Seconds()
+	st.Keys = backup.KeysOf(b.cfg.Bucket).String()
 	st.AgeSeconds = time.Since(b.taken).Seconds()
 	return &st
 }
@@ -176,6 +177,7 @@ func (b *Service) startWriter(ctx context.Context, c *Cluster, l shard.Lease) (s
 	return func() {
 		cancel()
 		<-w.ended
+		b.update(func(st *ops.BackupStatus) { st.Key, st.Locked = "", "" })
 		b.update(func(st *ops.BackupStatus) {
 			b.writer, st.Stuck, st.Foreign, st.Gone, st.Untidy = nil, "", "", "", ""
 		})

@@ -100,12 +100,15 @@ func (w *writer) open(ctx context.Context) bool {
 		}
 		if err == nil {
 			w.files = files
+			w.reportKey()
 			w.sawFiles.Store(files.State().File != "")
 			break
 		}
 		pause := retryEvery
 		if w.failed(err); errors.Is(err, backup.ErrTaken) {
 			pause = time.Minute
+		} else if errors.Is(err, backup.ErrKey) {
+			w.service.update(func(st *ops.BackupStatus) { st.Locked = err.Error() })
 		}
 		sleep.For(ctx, pause)
 	}
@@ -125,6 +128,10 @@ func (w *writer) open(ctx context.Context) bool {
 func (w *writer) round(ctx context.Context) (pause time.Duration, ok bool) {
 	s := w.look(ctx)
 	w.survey.Store(s)
+	if err := w.updateKey(); err != nil {
+		w.failed(err)
+		return 0, false
+	}
 	w.beginFulls()
 	c := w.take(ctx, s)
 	r := backup.Round{Positions: map[ring.ShardID]shard.Position{}, IsMoment: c.void == nil,
@@ -137,6 +144,7 @@ func (w *writer) round(ctx context.Context) (pause time.Duration, ok bool) {
 	reached, err := w.files.Append(ctx, r)
 	if err == nil {
 		w.service.update(func(st *ops.BackupStatus) { st.Gone = "" })
+		w.reportKey()
 		// No restore point is announced before later writers know that there are files.
 		if err := w.updateMemory(ctx); err != nil {
 			w.stuck(err.Error())

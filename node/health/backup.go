@@ -26,7 +26,7 @@ func BackupAge(b *ops.BackupStatus) string {
 
 func backupAge(f *Facts) []ops.Finding {
 	b := f.Status.Backup
-	if b == nil || b.Foreign != "" || b.Gone != "" ||
+	if b == nil || b.Foreign != "" || b.Gone != "" || b.Locked != "" ||
 		seconds(b.AgeSeconds) <= max(backupLate, 2*seconds(b.EverySeconds)) {
 		return nil
 	}
@@ -63,6 +63,19 @@ func backupGone(f *Facts) []ops.Finding {
 		func(b *ops.BackupStatus) string { return b.Gone })
 }
 
+// backupKeys finds a writer that lacks a key, and nodes whose keys differ.
+func backupKeys(f *Facts) []ops.Finding {
+	found := backupTexts(f, "the backup has stopped: ",
+		func(b *ops.BackupStatus) string { return b.Locked })
+	var g groups
+	for _, c := range f.Checkups {
+		if c.Backup != nil {
+			g.add(cmp.Or(c.Backup.Keys, "no key"), c.Node)
+		}
+	}
+	return append(found, findMinority(g, "the nodes differ in their backup keys: ")...)
+}
+
 func backupUntidy(f *Facts) []ops.Finding {
 	return backupTexts(f, "old files of the backup are not deleted: ",
 		func(b *ops.BackupStatus) string { return b.Untidy })
@@ -95,6 +108,11 @@ func backupFlags(f *Facts) []ops.Finding {
 			g.add("no --backup", c.Node)
 		}
 	}
+	return findMinority(g, "the nodes differ in their backup: ")
+}
+
+// findMinority reports the nodes outside the largest group, if there are any.
+func findMinority(g groups, problem string) []ops.Finding {
 	if len(g.keys) < 2 {
 		return nil
 	}
@@ -109,8 +127,7 @@ func backupFlags(f *Facts) []ops.Finding {
 			others = append(others, ids...)
 		}
 	}
-	return []ops.Finding{{Nodes: others,
-		Problem: "the nodes differ in their backup: " + strings.Join(parts, "; ")}}
+	return []ops.Finding{{Nodes: others, Problem: problem + strings.Join(parts, "; ")}}
 }
 
 // Days writes a duration as --backup-keep takes it: in days if they are whole.

@@ -30,6 +30,9 @@ var checks = []check{
 	{cause: "backup-gone", find: backupGone,
 		advice: "bring the mount or the files back, and the backup goes on by itself; if they " +
 			"are gone for good, begin a new one with backup now --full"},
+	{cause: "backup-key", find: backupKeys,
+		advice: "restart the nodes with the same --backup-key-file, with the newest key first; " +
+			"if a key is lost, give --backup another prefix"},
 	{cause: "backup-tidy", find: backupUntidy,
 		advice: "remove that cause, and the writer deletes them within ten minutes; if nodes " +
 			"must not delete, give them --backup-keep 0, and run backup prune with other keys"},

@@ -32,6 +32,13 @@ type BackupStatus struct {
 	Gone string `json:"gone,omitempty" msgpack:"gone,omitempty"`
 	// Untidy says why the writer's last attempt to delete old files failed.
 	Untidy string `json:"untidy,omitempty" msgpack:"untidy,omitempty"`
+
+	// Keys has the IDs of this node's keys, separated by commas. IDs are no secret.
+	Keys string `json:"keys,omitempty" msgpack:"keys,omitempty"`
+	// Key is the ID of the key that encrypts the newest file. Only the writer reports it.
+	Key string `json:"key,omitempty" msgpack:"key,omitempty"`
+	// Locked says which key the writer lacks. It then neither writes nor prunes.
+	Locked string `json:"locked,omitempty" msgpack:"locked,omitempty"`
 }
 
 // Moment takes a moment of the backup, waits until it can be restored, and returns its name.

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 // has 300,000 files. One goroutine uses it.
 type chain struct {
 	files
+	locked
 	tokens []shard.Token // all that have a directory, ascending
 	runs   []run         // newest first; empty if no log file can be read
 	head   *header
@@ -72,7 +74,7 @@ func (c *chain) findHead(ctx context.Context) error {
 
 // follow makes this the chain that ends at h.
 func (c *chain) follow(ctx context.Context, h *header) (err error) {
-	c.head, c.runs, c.fork = h, nil, 0
+	c.head, c.runs, c.fork, c.locked = h, nil, 0, locked{}
 	for last := h.Log.File.Number; h != nil; {
 		before := h.Log.Before
 		c.runs = append(c.runs, run{h.Log.File.Token, before.Number + 1, last})
@@ -80,7 +82,9 @@ func (c *chain) follow(ctx context.Context, h *header) (err error) {
 			break
 		}
 		// Every file of a token has the same link, so any will do.
-		if h, err = c.lastHeader(ctx, before.Token); err != nil {
+		if h, err = c.lastHeader(ctx, before.Token); errors.Is(err, ErrKey) {
+			c.locked = locked{last, err}
+		} else if err != nil {
 			return err
 		}
 		if h == nil {
@@ -226,6 +230,9 @@ func (c *chain) lowest(ctx context.Context) (uint64, error) {
 
 // entry finds a log file. The error is a fault if the file is missing, or is known to be bad.
 func (c *chain) entry(ctx context.Context, n Name) (entry, error) {
+	if err := c.checkUnlocked(n.Number); err != nil {
+		return entry{}, err
+	}
 	if err := c.bad[n]; err != nil {
 		return entry{}, err
 	}

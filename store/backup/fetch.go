@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
@@ -39,8 +40,10 @@ func (f files) open(ctx context.Context, path string, size int64) (*file, error)
 			return nil, err
 		}
 	}
-	h, err := decodeHeader(b, f.cluster, path)
-	if err != nil {
+	h, err := decodeHeader(b, f.cluster, path, KeysOf(f.bucket))
+	if errors.Is(err, ErrKey) && !mutKeyIsDamage() {
+		return nil, err
+	} else if err != nil {
 		return nil, &fileError{path, err}
 	}
 	return &file{h, b}, nil

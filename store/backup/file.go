@@ -45,7 +45,8 @@ type header struct {
 	Sections []section `msgpack:"sections"`
 
 	hash hash
-	body int64 // where the first section begins
+	body int64      // where the first section begins
+	key  *secretKey // nil if the file is not encrypted
 }
 
 // section is some writes of one shard.
@@ -57,6 +58,8 @@ type section struct {
 	Size     int64
 	Raw      int // size when unpacked
 	Hash     hash
+
+	cipher *fileCipher // of its file
 }
 
 func (h *header) size() int64 {
@@ -73,10 +76,16 @@ type piece struct {
 	Packed
 }
 
-// encode returns the file that has the pieces, and completes h.
+// encode returns the file that has the pieces, and completes h. It uses the pieces up.
 func (h *header) encode(pieces []piece) ([]byte, error) {
+	c, err := h.key.newCipher()
+	if err != nil {
+		return nil, err
+	}
 	var size int64
-	for _, p := range pieces {
+	for i := range pieces {
+		p := &pieces[i]
+		p.Data = c.sealAt(size, p.Data)
 		h.Sections = append(h.Sections, section{Shard: uint16(p.shard), Offset: size,
 			Size: int64(len(p.Data)), Raw: p.Raw, Hash: sha256.Sum256(p.Data)})
 		size += int64(len(p.Data))
@@ -87,12 +96,13 @@ func (h *header) encode(pieces []piece) ([]byte, error) {
 	if err := e.Encode(h); err != nil {
 		return nil, err
 	}
-	if buf.Len() > maxHeader {
+	v, head := c.sealHeader(buf.Bytes())
+	if len(head) > maxHeader {
 		return nil, fmt.Errorf("the header of %s has more than %d bytes", h.Path, maxHeader)
 	}
-	h.body = int64(lead + buf.Len() + sha256.Size)
-	b := append(append(make([]byte, 0, h.body+size), magic...), version)
-	b = append(binary.BigEndian.AppendUint32(b, uint32(buf.Len())), buf.Bytes()...)
+	h.body = int64(lead + len(head) + sha256.Size)
+	b := append(append(make([]byte, 0, h.body+size), magic...), v)
+	b = append(binary.BigEndian.AppendUint32(b, uint32(len(head))), head...)
 	h.hash = sha256.Sum256(b)
 	b = append(b, h.hash[:]...)
 	for _, p := range pieces {
@@ -137,7 +147,7 @@ func headerEnd(b []byte) (int, error) {
 		return 0, damaged("it does not begin like a file of a backup")
 	case len(b) < lead:
 		return 0, errCut
-	case b[n] != version:
+	case b[n] != version && b[n] != sealedVersion:
 		return 0, fmt.Errorf("%w, %d, and this build reads version %d: use a newer build", errNewer,
 			b[n], version)
 	}
@@ -149,7 +159,7 @@ func headerEnd(b []byte) (int, error) {
 }
 
 // decodeHeader decodes the beginning of the file that was found at path.
-func decodeHeader(b []byte, c ring.ClusterID, path string) (*header, error) {
+func decodeHeader(b []byte, c ring.ClusterID, path string, keys Keys) (*header, error) {
 	end, err := headerEnd(b)
 	if err != nil {
 		return nil, err
@@ -162,8 +172,18 @@ func decodeHeader(b []byte, c ring.ClusterID, path string) (*header, error) {
 	if !bytes.Equal(h.hash[:], b[len(signed):end]) {
 		return nil, damaged("its header has a wrong hash")
 	}
-	if err := transport.DecodeBody(signed[lead:], h); err != nil {
+	head := signed[lead:]
+	var cipher *fileCipher
+	if b[len(magic)] == sealedVersion {
+		if head, cipher, err = keys.unsealHeader(h, path, head); err != nil {
+			return nil, err
+		}
+	}
+	if err := transport.DecodeBody(head, h); err != nil {
 		return nil, damaged("%v", err)
+	}
+	for i := range h.Sections {
+		h.Sections[i].cipher = cipher
 	}
 	switch {
 	case h.Settings.Cluster != c:

@@ -19,11 +19,11 @@ func FuzzHeader(f *testing.F) {
 		f.Add(path, o.read[lead:o.body-sha256.Size])
 	}
 	f.Fuzz(func(t *testing.T, path string, head []byte) {
-		_, _ = decodeHeader(head, modelCluster, path) // must not panic
+		_, _ = decodeHeader(head, modelCluster, path, Keys{}) // must not panic
 		b := binary.BigEndian.AppendUint32(append([]byte(magic), version), uint32(len(head)))
 		b = append(b, head...)
 		sum := sha256.Sum256(b)
-		h, err := decodeHeader(append(b, sum[:]...), modelCluster, path)
+		h, err := decodeHeader(append(b, sum[:]...), modelCluster, path, Keys{})
 		if err == nil && (h.size() < h.body || h.Log != nil &&
 			h.Log.lastGap() > h.Log.File.Number) {
 			t.Errorf("accepted: %+v", h)

@@ -22,3 +22,5 @@ func mutStoredByName() bool { return false }
 func mutTimesAscend() bool { return false }
 func mutSkipByBytes() bool { return false }
 func mutAnyCluster() bool  { return false }
+
+func mutKeyIsDamage() bool { return false }

@@ -21,6 +21,8 @@ var mutant struct {
 	timesAscend bool // a search by time trusts its bisection
 	skipByBytes bool // log files are skipped across a change of the writer
 	anyCluster  bool // a bookmark counts in every cluster
+
+	keyIsDamage bool // a file whose key is missing counts as damaged
 }
 
 func mutGapIgnored() bool  { return mutant.gapIgnored }
@@ -40,3 +42,5 @@ func mutStoredByName() bool { return mutant.storedByName }
 func mutTimesAscend() bool { return mutant.timesAscend }
 func mutSkipByBytes() bool { return mutant.skipByBytes }
 func mutAnyCluster() bool  { return mutant.anyCluster }
+
+func mutKeyIsDamage() bool { return mutant.keyIsDamage }

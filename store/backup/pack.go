@@ -70,6 +70,9 @@ func (u *unpacker) unpack(path string, s *section, data []byte,
 	if sha256.Sum256(data) != s.Hash {
 		return &fileError{path, damaged("a section of shard %d has a wrong hash", s.Shard)}
 	}
+	if data, err = s.cipher.openAt(s.Offset, data); err != nil {
+		return &fileError{path, err}
+	}
 	raw, err := u.z.DecodeAll(data, make([]byte, 0, s.Raw))
 	if err != nil || len(raw) != s.Raw {
 		return &fileError{path, damaged("a section of shard %d cannot be unpacked", s.Shard)}

@@ -15,6 +15,8 @@ type log struct {
 	Before   ref         `msgpack:"before"` // the last file of the chain that has another token
 	Last     ref         `msgpack:"moment"` // the newest file that ends at a moment; may be this
 	Shards   []shardLog  `msgpack:"shards"`
+	// KeySince is the file from which on all have the key of this one. It is nil without a key.
+	KeySince *ref `msgpack:"key_since,omitempty"`
 	// Offset is the size of all earlier files of this token. It is 0 in the files of 0.2.0.
 	Offset int64 `msgpack:"offset,omitempty"`
 	// Origin is nil until every member runs 0.3.0.

@@ -15,6 +15,7 @@ type Summary struct {
 	Settings
 	Files int
 	Bytes int64
+	Keys  []KeyUse // the first is that of the newest file
 	Spans []Span   // oldest first
 	Notes []string // about files that are missing or cannot be read
 }
@@ -32,6 +33,9 @@ func (b *Backup) Summary(ctx context.Context) (Summary, error) {
 	}
 	for _, why := range all.faults {
 		sum.Notes = append(sum.Notes, why.Error())
+	}
+	if sum.Keys, err = b.countKeyUses(ctx, all.files); err != nil {
+		return sum, err
 	}
 	sum.Spans, err = b.allSpans(ctx, math.MaxInt)
 	return sum, err

@@ -81,6 +81,7 @@ type Writer struct {
 	taken   error      // see ErrTaken
 	full    uint64     // each shard needs a base that began at this file or later: see Full
 	keep    time.Duration
+	key     *secretKey // of the next log file; may be nil
 }
 
 // NewWriter finds the end of the chain, and the bases that lead there.
@@ -89,6 +90,9 @@ func NewWriter(ctx context.Context, cfg WriterConfig) (*Writer, error) {
 	w := &Writer{cfg: cfg, files: files{cfg.Bucket, cfg.Settings.Cluster},
 		bases: make([][]*index, n), begun: make([]uint64, n), running: make([]bool, n)}
 	w.keep = cfg.Keep
+	if keys := KeysOf(cfg.Bucket).all; len(keys) > 0 {
+		w.key = keys[0]
+	}
 	b, err := open(ctx, w.files)
 	if err == nil {
 		err = w.refuseVacant(ctx, b)
@@ -134,6 +138,8 @@ type State struct {
 	Lacking int
 	// Stale is how many shards reach Moment only from a base that is older than the call of Full.
 	Stale int
+	// Key is the ID of the key that encrypts File, if any.
+	Key string
 }
 
 // State returns what the bucket has.
@@ -144,7 +150,7 @@ func (w *Writer) State() (st State) {
 	if w.head == nil {
 		return st
 	}
-	st.File = w.head.Path
+	st.File, st.Key = w.head.Path, w.head.key.String()
 	for i := range w.head.Log.Shards {
 		st.Stored = append(st.Stored, w.head.Log.Shards[i].Index)
 	}
@@ -179,6 +185,7 @@ const minPause, maxPause = 200 * time.Millisecond, 5 * time.Second
 // still take effect, so the name can never have other bytes.
 func (w *Writer) store(ctx context.Context, h *header, pieces []piece) error {
 	h.Settings = w.cfg.Settings
+	w.assignKey(h)
 	data, err := h.encode(pieces)
 	if err != nil {
 		return err

@@ -31,6 +31,7 @@ func isDue(x *index, l *log, s ring.ShardID, keep time.Duration) bool {
 	}
 	return x == nil || x.Start.Number < at.Since && !mutGapIgnored() ||
 		l.File.Number-x.Start.Number >= baseFiles ||
+		l.KeySince != nil && x.Start.Number < l.KeySince.Number ||
 		l.File.time().Sub(x.Start.time()).Abs() >= every && !mutNoDailyBase() ||
 		l.File.time().Sub(x.Start.time()).Abs() >= baseAge && at.Bytes-x.Bytes > x.size()
 }

@@ -32,7 +32,7 @@ type Round struct {
 // at that moment. A shard that cannot be read stays behind, and then it does not.
 func (w *Writer) Append(ctx context.Context, r Round) (reached bool, _ error) {
 	w.mu.Lock()
-	head, fresh := w.head, time.Since(w.stored) < idleEvery && !w.wantsFile()
+	head, fresh := w.head, time.Since(w.stored) < idleEvery && !w.wantsFile() && !w.changesKey()
 	w.mu.Unlock()
 	if head == nil && len(r.Positions) < w.cfg.Settings.Shards {
 		return false, nil

@@ -35,6 +35,9 @@ func openDoubtfulPath(path string) (Bucket, error) {
 
 // Warning returns what the user should know about the URL that b was opened with, or "".
 func Warning(b Bucket) string {
+	if w, ok := b.(interface{ Unwrap() Bucket }); ok {
+		b = w.Unwrap()
+	}
 	if d, ok := b.(*directory); !ok || !d.looksRemote {
 		return ""
 	}

@@ -1,0 +1,114 @@
+package cmd
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/store/backup"
+)
+
+const keyFlag = "backup-key-file"
+
+// keyFiles is the value of --backup-key-file.
+type keyFiles struct {
+	paths []string
+	keys  *backup.Keys // nil until they are read; a pipe can be read only once
+}
+
+func (k *keyFiles) Set(path string) error {
+	k.paths = append(k.paths, path)
+	return nil
+}
+
+func (k *keyFiles) String() string { return strings.Join(k.paths, ",") }
+
+func (*keyFiles) Type() string { return "stringArray" }
+
+// addKeyFlag adds --backup-key-file to a command. openBucket attaches its keys.
+func addKeyFlag(c *cobra.Command) *keyFiles {
+	k := new(keyFiles)
+	c.Flags().Var(k, keyFlag, "`file` with the keys of an encrypted backup: see backup keygen")
+	return k
+}
+
+// readKeyFlag returns the keys that a command was given.
+func readKeyFlag(c *cobra.Command) (backup.Keys, error) {
+	if !c.Flags().Changed(keyFlag) {
+		return backup.Keys{}, nil
+	}
+	k := c.Flags().Lookup(keyFlag).Value.(*keyFiles)
+	if k.keys == nil {
+		keys, err := backup.ReadKeys(k.paths...)
+		if err != nil {
+			return keys, usagef(c, "--%s: %v", keyFlag, err)
+		}
+		k.keys = &keys
+	}
+	return *k.keys, nil
+}
+
+func (a *app) backupKeygenCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "keygen",
+		Short: "Print a new key for --backup-key-file",
+		Long: `Print a new key for --backup-key-file.
+
+Give all nodes the same file, and keep a copy away from the cluster and the bucket: nothing can be
+restored without it. To rotate, put a new key above the old one. See cmd/docs/encryption.md.`,
+		Example:           fmt.Sprintf("  %s backup keygen > backup.key", a.name),
+		Args:              exactly(0),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(*cobra.Command, []string) error {
+			key, err := backup.GenerateKey()
+			if err == nil {
+				_, err = fmt.Fprintln(a.out, key)
+			}
+			return err
+		},
+	}
+}
+
+// listedKeys is what `backup list` says about encryption.
+type listedKeys struct {
+	Key         string      `json:"key,omitempty"`  // ID of the newest file's key
+	Keys        []listedKey `json:"keys,omitempty"` // all that were given
+	Unencrypted int         `json:"unencrypted_files,omitempty"`
+}
+
+type listedKey struct {
+	ID    string `json:"id"`
+	Files int    `json:"files"`
+}
+
+func listKeys(given backup.Keys, uses []backup.KeyUse) listedKeys {
+	files := map[string]int{}
+	for _, u := range uses {
+		files[u.ID] = u.Files
+	}
+	l := listedKeys{Key: uses[0].ID, Unencrypted: files[""]}
+	for _, id := range given.IDs() {
+		l.Keys = append(l.Keys, listedKey{id, files[id]})
+	}
+	return l
+}
+
+func (l listedKeys) writeKeys(b *strings.Builder) {
+	for _, k := range l.Keys {
+		switch files := plural(k.Files, "file"); {
+		case k.ID == l.Key:
+			fmt.Fprintf(b, "key %s: %s; new files are encrypted with it\n", k.ID, files)
+		case k.Files > 0:
+			fmt.Fprintf(b, "key %s: %s; keep it until they are pruned\n", k.ID, files)
+		default:
+			fmt.Fprintf(b, "key %s: no file of this cluster needs it\n", k.ID)
+		}
+	}
+	if l.Key != "" && l.Unencrypted > 0 {
+		fmt.Fprintf(b, "not encrypted: %s; earlier files stay unencrypted until they are pruned\n",
+			plural(l.Unencrypted, "file"))
+	} else if l.Key == "" && len(l.Keys) > 0 {
+		b.WriteString("not encrypted: all files; encryption begins when all members have the key\n")
+	}
+}
