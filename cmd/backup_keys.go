@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/store/backup"
 )
 
@@ -38,7 +39,7 @@ func readKeyFlag(c *cobra.Command) (backup.Keys, error) {
 	if !c.Flags().Changed(keyFlag) {
 		return backup.Keys{}, nil
 	}
-	k := c.Flags().Lookup(keyFlag).Value.(*keyFiles)
+	k := cli.UnwrapValue(c.Flag(keyFlag)).(*keyFiles)
 	if k.keys == nil {
 		keys, err := backup.ReadKeys(k.paths...)
 		if err != nil {

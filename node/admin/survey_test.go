@@ -85,6 +85,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"backup-age":     func(f facts) { backUp(f, ops.BackupStatus{AgeSeconds: 61}) },
 		"backup-flags":   func(f facts) { f.Checkups[0].Backup = &ops.BackupStatus{} },
 		"backup-gone":    func(f facts) { backUp(f, ops.BackupStatus{Gone: "x"}) },
+		"backup-key":     func(f facts) { backUp(f, ops.BackupStatus{Locked: "x"}) },
 		"backup-tidy":    func(f facts) { backUp(f, ops.BackupStatus{Untidy: "x"}) },
 		"backup-unseen":  func(f facts) { backUp(f, ops.BackupStatus{Unseen: "x"}) },
 		"quarantined":    func(f facts) { f.Status.Quarantined = []Quarantined{{Object: "Job/x"}} },

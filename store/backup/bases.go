@@ -113,5 +113,5 @@ func (b *Backup) baseFor(ctx context.Context, l *log, s ring.ShardID,
 			return x, append(missing, faults...), nil
 		}
 	}
-	return nil, append(missing, faults...), nil
+	return nil, append(missing, faults...), b.checkUnlocked(l.Shards[s].Base)
 }

@@ -192,6 +192,17 @@ func TestEarlierKeysAgeOut(t *testing.T) {
 	}
 }
 
+func TestBaseOfAMissingKeyIsNotLost(t *testing.T) {
+	m, old, next := newModel(t, 1, 0), newKeyText(t), newKeyText(t)
+	m.writeWith(2, old)
+	m.writeWith(1, old)
+	m.writeWith(0, next, old)
+	m.round(m.w, time.Second, true)
+	if p, err := m.openWith(next).Salvage(t.Context(), When{}); !errors.Is(err, ErrKey) {
+		t.Errorf("%+v, %v", p, err)
+	}
+}
+
 func TestKeyFilesAsPeopleSaveThem(t *testing.T) {
 	a, b, path := newKeyText(t), newKeyText(t), filepath.Join(t.TempDir(), "key")
 	parts := strings.Split(a, "-")

@@ -57,6 +57,14 @@ func LenientFlags(c *cobra.Command) {
 	}
 }
 
+// UnwrapValue returns the value with which a flag was defined.
+func UnwrapValue(f *pflag.Flag) pflag.Value {
+	if l, ok := f.Value.(lenient); ok {
+		return l.Value
+	}
+	return f.Value
+}
+
 func (l lenient) Set(s string) error {
 	if strings.TrimSpace(s) == "" {
 		return errEmpty
