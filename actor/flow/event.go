@@ -29,8 +29,10 @@ func (r *run) signal(ctx context.Context, e Event, want reflect.Type) (bool, err
 	if err := r.load(ctx); err != nil {
 		return false, err
 	}
-	// A run that is stuck or held makes its pass late. That would take the event as in time.
-	if s := r.steps[e.Name]; s != nil && (s.Finished() || s.TooLate(now())) {
+	// A run that is stuck makes its pass late. That would take the event as in time. Under a hold
+	// no limit passes: it may yet be shifted, and the event would then be lost.
+	s := r.steps[e.Name]
+	if s != nil && (s.Finished() || s.TooLate(now()) && !r.host.Run().IsHeld()) {
 		return false, nil
 	}
 	all, err := r.readEvents(ctx, e.Name)

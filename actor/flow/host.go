@@ -27,4 +27,5 @@ func (otherHost) Moving() <-chan struct{}                             { return n
 func (otherHost) Run() seam.Run                                       { return otherHost{} }
 func (otherHost) RaiseVersion(context.Context) error                  { return nil }
 func (otherHost) JSONArgument(context.Context) []byte                 { return nil }
+func (otherHost) IsHeld() bool                                        { return false }
 func (otherHost) MessageError(string) string                          { return "" }

@@ -43,7 +43,7 @@ func (al *alarmEvent) execute(r *run) ending {
 	switch {
 	case err != nil:
 		return r.fail(skipped, actor.Returned(err))
-	case !ok:
+	case !ok, r.s.work.holds.isHeld(r.Object):
 		al.result = alarm.Settled
 		return skipped
 	case rec.Due > nowMilli():

@@ -93,6 +93,9 @@ func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 	case isRetry:
 		sh.retryMessage(ref, step.At)
 		due.done(alarm.Settled, 0)
+	// Receipts wait for the whole shard, because their senders may be of any class.
+	case sh.work.holds.isHeld(id), part == shard.PartReceipts && sh.work.holds.isHeld(actor.ID{}):
+		due.done(alarm.Settled, 0) // the end of the hold brings the entry back
 	case part == work.PartExpiry:
 		sh.expire(id, due)
 	case part == shard.PartReceipts:
@@ -197,6 +200,7 @@ func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 			s.unfinished.note(&writes[i])
 			s.closed.note(&writes[i])
 			s.work.using.note(&writes[i])
+			s.work.holds.note(s, &writes[i])
 			continue
 		}
 		s.index.Push(alarm.Change{Pos: pos, Gone: writes[i].Delete, Entry: e})

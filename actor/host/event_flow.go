@@ -33,6 +33,9 @@ func (f flowRun) RaiseVersion(ctx context.Context) error {
 	return nil
 }
 
+// IsHeld reports whether the run is under a hold.
+func (f flowRun) IsHeld() bool { return f.b.s.work.holds.isHeld(f.b.id()) }
+
 // JSONArgument returns the argument of the call of ctx as it came, or nil if that is not JSON.
 func (flowRun) JSONArgument(ctx context.Context) []byte {
 	r, _ := ctx.Value(runKey{}).(*run)

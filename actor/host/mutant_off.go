@@ -28,4 +28,8 @@ func mutEndlessBundle() bool { return false }
 func mutNeverJoins() bool    { return false }
 func mutBlamesCrowd() bool   { return false }
 
+func mutForgetsHolds() bool    { return false }
+func mutShiftsNewExpiry() bool { return false }
+func mutShiftKeepsHold() bool  { return false }
+
 func mutBundleGoesOn() bool { return false }

@@ -28,6 +28,10 @@ var Mutant struct {
 	BlamesCrowd   bool // a death quarantines all objects that were on probation
 
 	BundleGoesOn bool // a message runs although the batch of the one before it was dropped
+
+	ForgetsHolds    bool // a new owner does not read the holds
+	ShiftsNewExpiry bool // an expiry that was set under a hold moves by all the lost time
+	ShiftKeepsHold  bool // the batch that shifts an object does not end its hold
 }
 
 func mutIgnoresVersions() bool { return Mutant.IgnoresVersions }
@@ -58,5 +62,9 @@ func mutStartOwnsAll() bool { return Mutant.StartOwnsAll }
 func mutEndlessBundle() bool { return Mutant.EndlessBundle }
 func mutNeverJoins() bool    { return Mutant.NeverJoins }
 func mutBlamesCrowd() bool   { return Mutant.BlamesCrowd }
+
+func mutForgetsHolds() bool    { return Mutant.ForgetsHolds }
+func mutShiftsNewExpiry() bool { return Mutant.ShiftsNewExpiry }
+func mutShiftKeepsHold() bool  { return Mutant.ShiftKeepsHold }
 
 func mutBundleGoesOn() bool { return Mutant.BundleGoesOn }

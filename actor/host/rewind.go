@@ -191,6 +191,9 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 				return nil, err
 			}
 		}
+		if w.HoldsCopy() {
+			ws = append(ws, shard.Hold{Since: o.Now}.Write(w.id.Class, w.id.Key))
+		}
 		// The time must grow whatever this owner's clock says, because tokens of locks rest on it.
 		at, own := time.Now(), shard.MetaKey(w.id.Class, w.id.Key, shard.MetaRestored)
 		for _, key := range [][]byte{own, shard.RestoredKey()} {
@@ -205,6 +208,10 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 		return append(ws, shard.Write{Key: own, Value: shard.AppendRestored(nil, at)}), nil
 	}, func() []shard.Write { return w.opening(result) })
 }
+
+// HoldsCopy reports whether Finish holds the object, because it is a copy. Its constructor would
+// otherwise set alarms and schedules, and the copy would act beside its source.
+func (w *Rewinding) HoldsCopy() bool { return w.rec.From != "" && w.s.h.opts.NewWork() }
 
 // opening returns the writes that open the object. Call it with the lock held.
 func (w *Rewinding) opening(result []byte) []shard.Write {

@@ -40,7 +40,8 @@ func (s *ownedShard) start(cl *class, id actor.ID) {
 		if _, started, _ := s.lease.Get(shard.StartedKey(id.Class, id.Key)); started {
 			return
 		}
-		if allow := s.h.opts.AllowWork; allow == nil || allow() == nil {
+		allow := s.h.opts.AllowWork
+		if !s.work.holds.isHeld(id) && (allow == nil || allow() == nil) {
 			e := &startEvent{call: Call{Object: id, Method: "Autostart"},
 				ended: make(chan *actor.Error, 1)}
 			s.deliverOwn(cl, e, &e.call)

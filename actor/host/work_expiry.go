@@ -18,8 +18,8 @@ import (
 // clockPause is the time between two looks at what waits for a wrong clock.
 const clockPause = 10 * time.Second
 
-// sweepAfter is how long a node runs before it removes receipts. After a late restore, or a week
-// without power, the senders must first get to repeat their deliveries.
+// sweepAfter is how long an owner waits before it removes receipts. After a late restore, a hold,
+// or a week without power, the senders must first get to repeat their deliveries.
 const sweepAfter = 10 * time.Minute
 
 // doubtsClock reports whether nothing may expire here now. A deletion cannot be taken back, and a
@@ -90,7 +90,8 @@ func (s *ownedShard) expire(id actor.ID, due dueEvent) {
 
 // sweepReceipts removes the receipts that have outlived an object's expiry.
 func (d dueEvent) sweepReceipts(id actor.ID, entry int64) {
-	if wait := sweepAfter - d.s.h.clock(); wait > 0 || d.s.h.opts.doubtsClock() {
+	began := max(d.s.opened, time.Duration(d.s.work.holds.resumed.Load()))
+	if wait := began + sweepAfter - d.s.h.clock(); wait > 0 || d.s.h.opts.doubtsClock() {
 		d.done(alarm.Quarantined, nowMilli()+max(wait, clockPause).Milliseconds())
 		return
 	}

@@ -120,6 +120,7 @@ func (s *ownedShard) appendFailing(all []Failing, since int64) []Failing {
 	for key, f := range others {
 		switch {
 		case f.Since > since && !f.stuck:
+		case key.kind != KindLimit && s.work.holds.isHeld(key.id):
 		case f.still != nil && !f.still(work.Stored(s.lease, key.id)):
 			s.recovers(key)
 		case key.kind == KindLimit:

@@ -17,6 +17,7 @@ type shardWork struct {
 	// using has the classes with a shard.UsesKey. It is loaded last, by loadWork. No event
 	// passes run.body before that, so no batch has a message that the office misses.
 	using mirror[string, bool]
+	holds holdTable
 
 	reviewed, reviewWaits atomic.Bool // the reviewer has got the shard; it will get it again
 
@@ -47,12 +48,16 @@ func (s *ownedShard) loadWork() error {
 			origin.Cluster = cluster()
 		}
 		office, err := post.Open(origin, s.lease.Token(), s.lease)
+		if err == nil {
+			err = s.work.holds.load(s.lease)
+		}
 		if err != nil {
 			return err
 		}
 		s.mu.Lock()
 		s.work.office, s.work.saved = office, -saveEvery
 		office.AllowBundles(s.h.opts.NewWork)
+		office.HeedHolds(s.work.holds.isHeld)
 		s.work.courier.watchRetries()
 		s.pausePost(s.drained.Paused)
 		s.mu.Unlock()

@@ -182,7 +182,11 @@ func (b *instance) Schedules(ctx context.Context) (list []actor.Scheduled, _ err
 // SetExpiry implements actor.Storage.SetExpiry.
 func (b *instance) SetExpiry(ctx context.Context, at int64) error {
 	return b.changeWork(ctx, "SetExpiry", func(o work.Object) ([]shard.Write, error) {
-		return o.SetExpiry(at)
+		ws, err := o.SetExpiry(at)
+		if len(ws) > 0 && at != 0 {
+			ws = append(ws, b.s.work.holds.planExpirySet(o.ID)...)
+		}
+		return ws, err
 	})
 }
 

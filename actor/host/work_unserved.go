@@ -37,11 +37,11 @@ func (h *Host) Unserved() (all []actor.ID) {
 		entries := maps.Clone(s.work.unserved)
 		s.mu.Unlock()
 		for class, e := range entries {
-			if named[class] {
+			id, _ := work.Split(e.ID)
+			if named[class] || s.work.holds.isHeld(id) {
 				continue
 			}
 			if _, waits, _ := s.lease.Get(shard.AlarmKey(e.At, class, e.ID.Key)); waits {
-				id, _ := work.Split(e.ID)
 				all, named[class] = append(all, id), true
 			}
 		}

@@ -272,7 +272,8 @@ func TestRewindOfWork(t *testing.T) {
 		if r := mustRewind(t, c, "Courier", "a", moment, ""); r.Empty || len(r.Notes) > 0 {
 			t.Errorf("%+v", r)
 		}
-		if r := mustRewind(t, c, "Courier", "a", moment, "copy"); len(r.Notes) != 1 {
+		if r := mustRewind(t, c, "Courier", "a", moment, "copy"); len(r.Notes) != 2 ||
+			!strings.HasSuffix(r.Notes[1], "ringfence resume Courier/copy") {
 			t.Errorf("%+v", r)
 		}
 		if got := exportText(t, c); got != before {

@@ -106,6 +106,7 @@ const (
 	rowAutomatic = "automatic idempotency keys"
 	rowStarted   = "mark of Autostart"
 	rowFetched   = "mark of dev --from"
+	rowHold      = "hold"
 	rowCrash     = "quarantine"
 	rowImport    = "unfinished import"
 	rowRewind    = "unfinished rewind"
@@ -120,7 +121,7 @@ var rowsByNumber = map[byte]string{
 	shard.MetaSockets:   "list of WebSockets",
 	shard.MetaRestored:  "time of the last rewind",
 	shard.MetaExpiry:    "expiry",
-	shard.MetaHold:      "hold of an import",
+	shard.MetaHold:      "pause of an import",
 	shard.MetaIndexes:   "index entries",
 	shard.MetaSchedules: "schedules",
 	shard.MetaMessages:  "waiting messages",
@@ -167,6 +168,7 @@ func findRow(k []byte, id actor.ID) (row, name string) {
 	return map[string]string{
 		string(shard.StartedKey(id.Class, id.Key)): rowStarted,
 		string(shard.FetchedKey(id.Class, id.Key)): rowFetched,
+		string(shard.HoldKey(id.Class, id.Key)):    rowHold,
 		string(shard.CrashKey(id.Class, id.Key)):   rowCrash,
 		string(shard.ImportKey(id.Class, id.Key)):  rowImport,
 		string(shard.RewindKey(id.Class, id.Key)):  rowRewind,

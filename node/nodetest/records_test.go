@@ -131,6 +131,9 @@ var rareRecords = map[string]func(*hoard){
 		h.plant(shard.Write{Key: shard.RewindKey(hoarderID.Class, hoarderID.Key),
 			Value: shard.AppendRewind(nil, shard.Rewind{Moment: h.point, Undo: h.point})})
 	},
+	rowHold: func(h *hoard) {
+		h.plant(shard.Hold{Since: 1}.Write(hoarderID.Class, hoarderID.Key))
+	},
 	rowCrash: func(h *hoard) {
 		h.plant(shard.Write{Key: shard.CrashKey(hoarderID.Class, hoarderID.Key),
 			Value: quarantine.Record{Deaths: 1, Method: "Fill"}.Encode()})

@@ -40,6 +40,17 @@ func route(w shard.Write, noAlarms bool) (_ shard.Write, class, key string, _ er
 	if class, key, ok := shard.ParseStartedKey(w.Key); ok {
 		return w, class, key, nil
 	}
+	// An object's own hold stays, or a copy of a rewind would begin to act. The other records are
+	// about the hold of the old cluster.
+	if class, key, ok := shard.ParseHoldKey(w.Key); ok {
+		if key == "" {
+			return w, "", "", nil
+		}
+		if !w.Delete && !shard.DecodeHold(w.Value).Holds() {
+			w = shard.Write{Key: w.Key, Delete: true}
+		}
+		return w, class, key, nil
+	}
 	// Without this record, an object that is half imported would run.
 	if class, key, ok := shard.ParseImportKey(w.Key); ok {
 		return w, class, key, nil

@@ -162,6 +162,7 @@ const (
 	kindIndex    byte = 13 // the entries of the classes' indexes
 	kindUses     byte = 14 // classes whose objects may have schedules, an expiry or index entries
 	kindStarted  byte = 15 // objects that Autostart has activated
+	kindHold     byte = 16 // holds of the shard, of classes and of objects
 )
 
 // The host's records about an object. New records get higher numbers, and a number keeps its

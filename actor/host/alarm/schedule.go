@@ -171,6 +171,13 @@ func (a *Schedule) Pause(s ring.ShardID, t shard.Token, paused bool) {
 	}
 }
 
+// Rescan has a shard's index read again from its start, for the entries that were passed over.
+func (a *Schedule) Rescan(s ring.ShardID, t shard.Token) {
+	if w := a.find(s, t); w != nil {
+		w.again = 1
+	}
+}
+
 // set notes that the index now has an alarm of id at the time at.
 func (w *window) set(at int64, id actor.ID) {
 	e := w.entries[id]

@@ -40,7 +40,7 @@ func (o *Office) head(l *line) *item {
 	if mutOvertakes() && it.waits && it.inLine.Next != nil {
 		it = it.inLine.Next.Value
 	}
-	if !it.applied && !mutLeavesAtSubmit() || it.waits || it.leaving || o.senders[l.from].held {
+	if !it.applied && !mutLeavesAtSubmit() || it.waits || it.leaving || o.isHeld(l.from) {
 		return nil
 	}
 	return it
@@ -254,7 +254,7 @@ type Failing struct {
 // back do not count.
 func (o *Office) Failing() (out []Failing) {
 	for it := range o.failing {
-		if !o.senders[it.From].held {
+		if !o.isHeld(it.From) {
 			out = append(out, Failing{it.Ref, it.line.to, it.failure})
 		}
 	}

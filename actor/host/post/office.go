@@ -31,7 +31,8 @@ type Office struct {
 	flying  int
 	cached  int // bytes of item.record
 	paused  bool
-	bundles func() bool // see AllowBundles
+	bundles func() bool         // see AllowBundles
+	held    func(actor.ID) bool // see HeedHolds
 
 	unsaved []*item // done or failed since the last Saved
 	failing map[*item]struct{}

@@ -107,9 +107,9 @@ func (o Object) refuse(format string, args ...any) error {
 		Message: fmt.Sprintf(format, args...)}
 }
 
-// Held reports whether the object's schedules, messages and expiry are held back, as after an
-// import. Their records stay, and its code may change them.
-func (o Object) Held() (bool, error) {
+// Paused reports whether an import holds the object's schedules, messages and expiry back until it
+// has stored all objects.
+func (o Object) Paused() (bool, error) {
 	_, held, err := o.Get(o.key(shard.MetaHold))
 	return held, err
 }
@@ -129,7 +129,7 @@ func (o Object) Hold() (ws []shard.Write) {
 // DropHold returns the writes that remove the hold, if there is one. They suit a batch that removes
 // or rewrites the work, too.
 func (o Object) DropHold() (ws []shard.Write, _ error) {
-	held, err := o.Held()
+	held, err := o.Paused()
 	if held {
 		for _, key := range o.holdKeys() {
 			ws = append(ws, remove(key))

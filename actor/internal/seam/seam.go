@@ -42,6 +42,7 @@ type Run interface {
 	RaiseVersion(ctx context.Context) error
 	JSONArgument(ctx context.Context) []byte
 	MessageError(tag string) string
+	IsHeld() bool
 }
 
 // SoonKey is a key in the context of State.Schedule. With any value it says that the time is no

@@ -199,6 +199,9 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	result.Empty = result.Empty && last.Alarm == nil && last.Work == work.Roots{}
 	result.Notes = last.Notes(passed, posts, j.rec.From != "")
 	result.Notes = append(result.Notes, last.NoteOverdue(ws, time.Now().UnixMilli())...)
+	if j.rec.From != "" {
+		result.Notes = append(result.Notes, plan.NoteHold(j.id, j.w.HoldsCopy()))
+	}
 	return result, j.w.Finish(last.Alarm, last.Version, ws, j.encode(result))
 }
 

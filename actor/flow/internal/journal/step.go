@@ -22,6 +22,7 @@ const (
 const keptFailures = 5
 
 // Step is the record of a step. Its value is stored apart, so that all records fit into memory.
+// The host reads Kind and changes Due when it shifts a Wait: see work.Object.ListWaits.
 type Step struct {
 	Name   string `json:"-"`
 	Number int    `json:"number"` // from 1, in the order in which the steps began

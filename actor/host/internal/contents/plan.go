@@ -22,6 +22,8 @@ type Change struct {
 	// Pause holds the alarm, schedules, messages and expiry that the object has, and Resume
 	// releases them. Either stands alone.
 	Pause, Resume bool
+	// HoldSince, if positive, gives the object a shard.Hold, which Resume here does not end.
+	HoldSince int64
 }
 
 // Content is the data that an operator imports into an empty object.

@@ -1,6 +1,20 @@
 package plan
 
-import "time"
+import (
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+// NoteHold tells the operator whether a copy is held, and how to resume it.
+func NoteHold(id actor.ID, held bool) string {
+	if !held {
+		return "warning: the copy is not held, because a member runs a version before 0.3.0: " +
+			"alarms and schedules that a call sets will fire; read it with inspect"
+	}
+	return "the copy is held: calls run, but its alarms, schedules, messages and expiry wait " +
+		"until you run: ringfence resume " + id.String()
+}
 
 // Notes tells the operator what a rewind has not put back. passed is the expiry that it has
 // dropped, or 0. posts says that the object has messages or receipts now, and isCopy that it is not

@@ -1,0 +1,149 @@
+package host
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// holdTable is the owner's copy of the shard's holds, by scope. It is no mirror, because that
+// copies all records at each change, and an import may hold millions of objects.
+type holdTable struct {
+	used    atomic.Bool  // there are records
+	resumed atomic.Int64 // when a hold last ended, by Host.clock
+
+	mu      sync.RWMutex // no other lock is taken under it
+	records map[actor.ID]shard.Hold
+	objects int // with a hold of their own
+}
+
+// load reads the records. loadWork calls it, so no event and no delivery comes before.
+func (t *holdTable) load(r shard.Reader) error {
+	start, end := shard.HoldRange()
+	return r.Scan(start, end, false, func(k, v []byte) bool {
+		if class, key, ok := shard.ParseHoldKey(k); ok && !mutForgetsHolds() {
+			t.set(actor.ID{Class: class, Key: key}, shard.DecodeHold(v))
+		}
+		return true
+	})
+}
+
+func (t *holdTable) set(scope actor.ID, h shard.Hold) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if scope.Key != "" && t.records[scope].Holds() {
+		t.objects--
+	}
+	if scope.Key != "" && h.Holds() {
+		t.objects++
+	}
+	if t.records == nil {
+		t.records = map[actor.ID]shard.Hold{}
+	}
+	if t.records[scope] = h; h == (shard.Hold{}) {
+		delete(t.records, scope)
+	}
+	if t.used.Store(len(t.records) > 0); len(t.records) == 0 {
+		t.records = nil // a map never shrinks
+	}
+}
+
+// note follows a write that has just been submitted. Call it with the shard's lock held.
+func (t *holdTable) note(s *ownedShard, w *shard.Write) {
+	class, key, ok := shard.ParseHoldKey(w.Key)
+	if !ok {
+		return
+	}
+	scope, next := actor.ID{Class: class, Key: key}, shard.Hold{}
+	if !w.Delete {
+		next = shard.DecodeHold(w.Value)
+	}
+	was := t.isHeld(scope)
+	if was && !next.Holds() { // before the scheduler can see the end
+		t.resumed.Store(int64(s.h.clock()))
+	}
+	if t.set(scope, next); !was || t.isHeld(scope) {
+		return
+	}
+	s.work.office.Reconsider(scope)
+	s.h.reviewer.retryShard(s)
+	if key == "" { // the batch of an object writes its entries again
+		s.h.withAlarms(func(a *alarm.Schedule) { a.Rescan(s.lease.Shard(), s.lease.Token()) })
+	}
+}
+
+// get returns the record of exactly this scope.
+func (t *holdTable) get(scope actor.ID) shard.Hold {
+	if !t.used.Load() {
+		return shard.Hold{}
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.records[scope]
+}
+
+// find returns the hold that is in effect for a scope.
+func (t *holdTable) find(scope actor.ID) shard.Hold {
+	if !t.used.Load() {
+		return shard.Hold{}
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	class := t.records[actor.ID{Class: scope.Class}]
+	return t.records[scope].Within(class).Within(t.records[actor.ID{}])
+}
+
+func (t *holdTable) isHeld(scope actor.ID) bool { return t.find(scope).Holds() }
+
+// list returns up to limit scopes within scope, other than itself, whose records hold or do not.
+func (t *holdTable) list(scope actor.ID, holding bool, limit int) (ids []actor.ID) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for id, h := range t.records {
+		if id != scope && work.InScope(scope, id) && h.Holds() == holding {
+			if ids = append(ids, id); len(ids) == limit {
+				break
+			}
+		}
+	}
+	return ids
+}
+
+// planEnd returns the write after which a scope is not held, apart from narrower holds.
+func (t *holdTable) planEnd(scope actor.ID) shard.Write {
+	wider := actor.ID{}
+	if scope.Key != "" {
+		wider.Class = scope.Class
+	}
+	return shard.Hold{Resumed: scope != wider && t.isHeld(wider)}.Write(scope.Class, scope.Key)
+}
+
+// planExpirySet returns the writes that note a new expiry, if the object is held.
+func (t *holdTable) planExpirySet(id actor.ID) []shard.Write {
+	if !t.isHeld(id) || mutShiftsNewExpiry() {
+		return nil
+	}
+	own := t.get(id)
+	own.ExpirySet = nowMilli()
+	return []shard.Write{own.Write(id.Class, id.Key)}
+}
+
+// planChange returns what an operator's change does to the object's own hold.
+func (t *holdTable) planChange(id actor.ID, c *Change) []shard.Write {
+	switch held := t.get(id).Holds(); {
+	case c.HoldSince > 0 && (c.Delete || !held):
+		return []shard.Write{shard.Hold{Since: c.HoldSince}.Write(id.Class, id.Key)}
+	case c.Delete && held:
+		return []shard.Write{shard.Hold{}.Write(id.Class, id.Key)}
+	}
+	return nil
+}
+
+// FindHold implements work.HoldFinder.
+func (s seen) FindHold(id actor.ID) shard.Hold { return s.r.s.work.holds.find(id) }
+
+var _ work.HoldFinder = seen{}
