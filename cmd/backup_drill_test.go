@@ -46,7 +46,7 @@ func TestBackupDrill(t *testing.T) {
 			t.Errorf("%s printed %q, want %q", c[2], o.stdout, c[3])
 		}
 	}
-	if started != 2 || !regexp.MustCompile(`^\d+-\d+$`).MatchString(moment) {
+	if started != 2 || !regexp.MustCompile(`^[0-9a-f]{8}-\d+-\d+$`).MatchString(moment) {
 		t.Fatalf("the drill has %d nodes, and the moment %q", started, moment)
 	}
 

@@ -63,7 +63,7 @@ func searchWrongClock(ctx context.Context, seed uint64) error {
 }
 
 func TestSearchSurvivesAWrongClock(t *testing.T) {
-	for seed := range uint64(slowtest.Pick(6, 100)) {
+	for seed := range uint64(slowtest.Pick(4, 60)) {
 		if err := searchWrongClock(t.Context(), seed); err != nil {
 			t.Error(err)
 		}

@@ -28,7 +28,7 @@ func TestTimesAsPeopleTypeThem(t *testing.T) {
 	} {
 		for _, s := range all {
 			_, err := ParseWhen(s, now)
-			wantText(t, err, s, why)
+			wantText(t, err, why)
 		}
 	}
 }

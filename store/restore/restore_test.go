@@ -188,7 +188,15 @@ func TestEveryKindOfKey(t *testing.T) {
 		}
 		if r.Moment == nil || r.Imports != 1 || r.Rewinds != 1 || (r.Alarms == 0) != noAlarms ||
 			r.Settings != (Settings{shards, 3, "slow"}) {
-			t.Errorf("%d shards: %+v", shards, r)
+			t.Fatalf("%d shards: %+v", shards, r)
+		}
+		e, err := store.Open("new", options(fs))
+		if err != nil {
+			t.Fatal(err)
+		}
+		o, err := ReadOrigin(e)
+		if _ = e.Close(); err != nil || o.Cluster != r.Cluster || o.Bookmark != r.Moment.Name {
+			t.Errorf("the origin is %+v, %v", o, err)
 		}
 	}
 }
