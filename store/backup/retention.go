@@ -155,11 +155,16 @@ func (r *retention) findClaim(ctx context.Context, b *Backup, last *log) (claim,
 
 // findLastOld returns the last old file of a chain, or the zero entry. All before it are old too,
 // whatever a clock has said of them.
+//
+// A local directory has the node's clock. If that was a year ahead once, its files must not stop
+// retention for a year. But it may as well be behind now, so after such files only one counts that
+// has just become old: that shows time passing, and not another jump.
 func (r *retention) findLastOld(ctx context.Context, b *Backup) (old entry, _ error) {
 	low, err := b.lowest(ctx)
 	if err != nil {
 		return entry{}, err
 	}
+	wasAhead := false
 	for n := low; n <= b.head.Log.File.Number; n++ {
 		e, err := b.entry(ctx, b.nameOf(n))
 		if isFault(err) {
@@ -168,7 +173,11 @@ func (r *retention) findLastOld(ctx context.Context, b *Backup) (old entry, _ er
 			return entry{}, err
 		}
 		if e.isOlder(r.newest, r.age) {
-			old = e
+			if !wasAhead || !r.isBeyond(e.ref, baseEvery) {
+				old = e
+			}
+		} else if r.newest.isOlder(e, 0) {
+			wasAhead = true
 		} else if byName, byBucket := e.askClocks(r.newest, r.age); !byName && !byBucket {
 			break
 		}

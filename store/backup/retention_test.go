@@ -138,6 +138,26 @@ func TestNewestRestorePointStaysUntilThereIsAnother(t *testing.T) {
 	l.must(errors.Join(l.tidy(true), l.check()))
 }
 
+func TestClockThatWasAheadDoesNotStopRetention(t *testing.T) {
+	l := newLife(t, 1, oneDay, true)
+	l.work(oneDay)
+	l.round(l.w, 365*oneDay, true)
+	l.now -= 365 * oneDay
+	l.work(5 * oneDay)
+	l.must(l.w.Tidy(t.Context()))
+	l.must(errors.Join(l.tidy(true), l.check()))
+}
+
+func TestClockThatJumpsAboutInThePastCostsNoFile(t *testing.T) {
+	l := newLife(t, 1, 7*oneDay, true)
+	l.work(2 * oneDay)
+	l.now -= 365 * oneDay
+	l.work(oneDay)
+	l.now += 100 * oneDay
+	l.work(oneDay)
+	l.must(l.tidy(false))
+}
+
 func TestInterruptedPruneLeavesNoFault(t *testing.T) {
 	l := newLife(t, 1, oneDay, true)
 	l.work(4 * oneDay)
