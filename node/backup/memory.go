@@ -35,6 +35,8 @@ func (b *Service) ownFacts() *facts {
 type memory struct {
 	// Used has the URLs under which this cluster has stored files.
 	Used map[string]bool `msgpack:"used,omitempty"`
+	// Landmarks has backup.State.Landmark, by URL.
+	Landmarks map[string]backup.Name `msgpack:"landmarks,omitempty"`
 	// Members has what each member said last, so that it counts while the member is down.
 	Members map[ring.NodeID]facts `msgpack:"members,omitempty"`
 }
@@ -43,7 +45,8 @@ var memoryKey = shard.SystemKey("backup")
 
 // recall reads the memory. Its maps are the caller's, and not nil.
 func (w *writer) recall() (memory, error) {
-	m := memory{Used: map[string]bool{}, Members: map[ring.NodeID]facts{}}
+	m := memory{Used: map[string]bool{}, Members: map[ring.NodeID]facts{},
+		Landmarks: map[string]backup.Name{}}
 	b, ok, err := w.lease.Get(memoryKey)
 	if err == nil && ok {
 		err = transport.DecodeBody(b, &m)
@@ -134,6 +137,7 @@ func (w *writer) updateMemory(ctx context.Context) error {
 		if w.files != nil && w.files.State().File != "" {
 			w.sawFiles.Store(true)
 			m.Used[w.service.cfg.Bucket.String()] = true
+			m.Landmarks[w.service.cfg.Bucket.String()] = w.files.State().Landmark
 		}
 	})
 	if errors.Is(err, errOldMembers) {

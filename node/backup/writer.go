@@ -91,9 +91,10 @@ func (w *writer) open(ctx context.Context) bool {
 	cfg := &w.service.cfg
 	for {
 		w.survey.Store(w.look(ctx))
+		m, _ := w.recall() // after an error, updateMemory lets no restore point be announced
 		files, err := backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
 			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
-			HadFiles: w.hadFiles, Pruned: w.logPruned,
+			HadFiles: w.hadFiles, Landmark: m.Landmarks[cfg.Bucket.String()], Pruned: w.logPruned,
 			Failed: w.failed, Gap: w.gap, Origin: w.findOrigin})
 		if ctx.Err() != nil {
 			return false

@@ -221,6 +221,24 @@ func TestWriterWaitsForVanishedFiles(t *testing.T) {
 	}
 }
 
+func TestRestartedWriterRefusesAnOlderBackup(t *testing.T) {
+	slowtest.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := startBackedUp(t, 1)
+		o := c.dialOps()
+		below := c.Swap(bucket.NewMemory())
+		c.mustTake(o.FullMoment)
+		c.mustTake(o.Moment)
+		c.Kill(0)
+		share := c.Swap(below)
+		c.Restart(0)
+		c.wantCause("backup-gone", true)
+		c.Store(share)
+		c.mustTake(o.Moment)
+		c.wantCause("backup-gone", false)
+	})
+}
+
 func TestFullBackupNeedsNoEarlierFile(t *testing.T) {
 	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {

@@ -66,6 +66,7 @@ type life struct {
 	// not, and what it stores below the mount is lost.
 	remembers bool
 	acked     []taken
+	landmark  Name
 	promised  time.Duration // restore points from this time on have always been within the keep
 }
 
@@ -82,6 +83,7 @@ func (l *life) restart() (err error) {
 	l.token++
 	cfg := l.config()
 	cfg.Bucket, cfg.HadFiles = l.disk, func() bool { return l.remembers && len(l.acked) > 0 }
+	cfg.Landmark = l.landmark
 	l.w, err = NewWriter(l.t.Context(), cfg)
 	return err
 }
@@ -108,6 +110,7 @@ func (l *life) step(after, patience time.Duration) error {
 	}
 	if err == nil && l.w.State().Lacking == 0 && (l.remembers || !l.disk.away.Load()) {
 		l.acked = append(l.acked, l.moments[len(l.moments)-1])
+		l.landmark = l.w.State().Landmark
 	}
 	return err
 }

@@ -29,11 +29,11 @@ func (w *Writer) SetKeep(keep time.Duration) {
 // It stores nothing, and does not wait for Append: a full disk must be able to get room.
 func (w *Writer) Tidy(ctx context.Context) error {
 	w.mu.Lock()
-	head, believed, keep := w.head, slices.Clone(w.bases), w.keep
+	head, believed, keep, landmark := w.head, slices.Clone(w.bases), w.keep, w.landmark
 	w.mu.Unlock()
 	b, err := open(ctx, w.files)
 	if err == nil && head != nil {
-		err = w.refuseVacant(ctx, b)
+		err = w.refuseWrongPlace(ctx, b, landmark)
 	}
 	if err != nil {
 		return err

@@ -61,6 +61,8 @@ type WriterConfig struct {
 	// HadFiles is asked when the bucket has no backup of the cluster. While it says that there was
 	// one, the writer stores nothing and returns ErrGone. If it is nil, the writer begins anew.
 	HadFiles func() bool
+	// Landmark is the last [State.Landmark] of an earlier writer to this place. It may be zero.
+	Landmark Name
 }
 
 // Writer stores the files of one tenure of the system shard. It needs no state but the bucket. One
@@ -82,6 +84,8 @@ type Writer struct {
 	full    uint64     // each shard needs a base that began at this file or later: see Full
 	keep    time.Duration
 	key     *secretKey // of the next log file; may be nil
+
+	landmark Name // see State
 }
 
 // NewWriter finds the end of the chain, and the bases that lead there.
@@ -89,13 +93,13 @@ func NewWriter(ctx context.Context, cfg WriterConfig) (*Writer, error) {
 	n := cfg.Settings.Shards
 	w := &Writer{cfg: cfg, files: files{cfg.Bucket, cfg.Settings.Cluster},
 		bases: make([][]*index, n), begun: make([]uint64, n), running: make([]bool, n)}
-	w.keep = cfg.Keep
+	w.keep, w.landmark = cfg.Keep, cfg.Landmark
 	if keys := KeysOf(cfg.Bucket).all; len(keys) > 0 {
 		w.key = keys[0]
 	}
 	b, err := open(ctx, w.files)
 	if err == nil {
-		err = w.refuseVacant(ctx, b)
+		err = w.refuseWrongPlace(ctx, b, cfg.Landmark)
 	}
 	if err != nil {
 		return nil, err
@@ -140,13 +144,16 @@ type State struct {
 	Stale int
 	// Key is the ID of the key that encrypts File, if any.
 	Key string
+	// Landmark is a file that the backup has reached. A place whose files end before it counts as
+	// empty: it is an older backup, such as one below a mount. It changes rarely.
+	Landmark Name
 }
 
 // State returns what the bucket has.
 func (w *Writer) State() (st State) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	st.Lacking = len(w.bases)
+	st.Lacking, st.Landmark = len(w.bases), w.landmark
 	if w.head == nil {
 		return st
 	}

@@ -111,6 +111,7 @@ func (w *Writer) StoreBase(ctx context.Context, s ring.ShardID) error {
 	}
 	// The one before it leads to the moments until the log has reached its newest page.
 	w.bases[s] = append(w.bases[s][max(len(w.bases[s])-1, 0):], x)
+	w.moveLandmark()
 	return nil
 }
 

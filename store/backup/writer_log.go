@@ -84,6 +84,7 @@ func (w *Writer) Append(ctx context.Context, r Round) (reached bool, _ error) {
 		if w.head, w.stored = head, time.Now(); reached {
 			w.moment = head
 		}
+		w.moveLandmark()
 		w.mu.Unlock()
 		for s := range copies {
 			if c := &copies[s]; c.gap != nil {

@@ -8,15 +8,15 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// ErrGone means that a place which has had the cluster's backup is empty. See
-// [WriterConfig.HadFiles].
+// ErrGone means that a place which has had the cluster's backup is empty, or has only an older
+// one. See [WriterConfig.HadFiles].
 var ErrGone = errors.New("the files of this cluster's backup are gone")
 
 // checkPlace returns ErrGone if the backup has vanished under the writer. A missing mount takes
 // files as if nothing had happened, and hides them when it comes back.
 func (w *Writer) checkPlace(ctx context.Context) error {
 	w.mu.Lock()
-	head := w.head
+	head, landmark := w.head, w.landmark
 	w.mu.Unlock()
 	if head == nil || w.cfg.HadFiles == nil {
 		return nil
@@ -24,24 +24,50 @@ func (w *Writer) checkPlace(ctx context.Context) error {
 	if !w.gone.Load() && !errors.Is(Sees(ctx, w.bucket, head.Path), errMissing) {
 		return nil // any other error says nothing of the files, and storing will meet it too
 	}
-	return w.lookForBackup(ctx)
-}
-
-// lookForBackup lists the bucket, and returns ErrGone if the writer must wait for its files.
-func (w *Writer) lookForBackup(ctx context.Context) error {
 	b, err := open(ctx, w.files)
 	if err == nil {
-		err = w.refuseVacant(ctx, b)
+		err = w.refuseWrongPlace(ctx, b, landmark)
 	}
 	w.gone.Store(err != nil)
+	if err == nil && b.top.name().compareAge(landmark) < 0 {
+		w.beginAnew(head.Log.File.Number + 1)
+	}
 	return err
 }
 
-func (w *Writer) refuseVacant(ctx context.Context, b *Backup) error {
+// beginAnew forgets the bases, and lets none begin before a file. If that file named the old ones,
+// readers would report them as lost.
+func (w *Writer) beginAnew(number uint64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.lost, w.full = max(w.lost, number), max(w.full, number)
+	clear(w.bases)
+}
+
+// moveLandmark chooses this writer's first file that all shards reach, and again after a loss. A
+// file without bases will not do: it may have landed below a mount that has just gone, and the
+// writer would refuse the share for good. The caller holds the lock.
+func (w *Writer) moveLandmark() {
+	if w.landmark.Token == w.cfg.Token && w.landmark.Number >= w.lost {
+		return
+	}
+	for s := range ring.ShardID(len(w.bases)) {
+		if w.baseOf(w.head.Log, s) == 0 {
+			return
+		}
+	}
+	w.landmark = w.head.Log.File.name()
+}
+
+// refuseWrongPlace returns ErrGone if the writer must wait for its files. The landmark must have
+// been read before b was opened.
+func (w *Writer) refuseWrongPlace(ctx context.Context, b *Backup, landmark Name) error {
 	if w.cfg.HadFiles == nil || mutEmptyIsNew() {
 		return nil
 	}
-	if vacant, err := b.isVacant(ctx); err != nil || !vacant || !w.cfg.HadFiles() {
+	vacant, err := b.isVacant(ctx)
+	older := b.top.name().compareAge(landmark) < 0
+	if err != nil || !vacant && !older || !w.cfg.HadFiles() {
 		return err
 	}
 	return fmt.Errorf("cannot write to %v: %w; check its mount, or run `ringfence backup now "+
