@@ -51,7 +51,8 @@ func readKeyFlag(c *cobra.Command) (backup.Keys, error) {
 }
 
 func (a *app) backupKeygenCommand() *cobra.Command {
-	return &cobra.Command{
+	var asJSON bool
+	c := &cobra.Command{
 		Use:   "keygen",
 		Short: "Print a new key for --backup-key-file",
 		Long: `Print a new key for --backup-key-file.
@@ -63,12 +64,17 @@ restored without it. To rotate, put a new key above the old one. See cmd/docs/en
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(*cobra.Command, []string) error {
 			key, err := backup.GenerateKey()
-			if err == nil {
-				_, err = fmt.Fprintln(a.out, key)
+			if err != nil {
+				return err
+			} else if asJSON {
+				return writeJSON(a.out, map[string]string{"key": key})
 			}
+			_, err = fmt.Fprintln(a.out, key)
 			return err
 		},
 	}
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	return c
 }
 
 // listedKeys is what `backup list` says about encryption.

@@ -33,13 +33,17 @@ func TestCommandsNeedTheBackupKey(t *testing.T) {
 	for _, args := range [][]string{
 		{"backup", "list", dir},
 		{"backup", "verify", dir},
+		{"backup", "copy", dir, t.TempDir()},
+		{"backup", "prune", dir, "--keep", "7d", "--dry-run"},
 		{"restore", "--from", dir, "--data", t.TempDir()},
 	} {
-		o := runProgram(t, args...)
-		if o.want(t, exitError, "--backup-key-file"); strings.Contains(o.stdout, "fault") {
-			t.Errorf("a missing key counts as a fault:\n%s", o.stdout)
+		for want, flags := range map[string][]string{"no key": nil, "wrong key": {wrong}} {
+			o := runProgram(t, append(args, flags...)...)
+			if o.code != exitError || !strings.Contains(o.stdout+o.stderr, want) ||
+				strings.Contains(o.stdout, "fault") {
+				t.Errorf("with %s: %+v", want, o)
+			}
 		}
-		runProgram(t, append(args, wrong)...).want(t, exitError, "wrong")
 		runProgram(t, append(args, right+".none")...).want(t, exitUsage, "key file")
 		runProgram(t, append(args, wrong, right)...).want(t, 0)
 	}

@@ -40,6 +40,9 @@ func chooseKey(members [][]string, current string, begun bool) (string, error) {
 func (w *writer) updateKey() error {
 	members := [][]string{w.service.ownFacts().Keys}
 	all, unheard := w.memberFacts()
+	if all == nil && len(members[0]) > 0 {
+		return unheard // the ring is not known yet, and all may have the key
+	}
 	for _, f := range all {
 		members = append(members, f.Keys)
 	}

@@ -130,7 +130,7 @@ func (w *writer) round(ctx context.Context) (pause time.Duration, ok bool) {
 	s := w.look(ctx)
 	w.survey.Store(s)
 	if err := w.updateKey(); err != nil {
-		w.failed(err)
+		w.stuck(err.Error())
 		return 0, false
 	}
 	w.beginFulls()
