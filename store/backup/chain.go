@@ -75,6 +75,10 @@ func (c *chain) findHead(ctx context.Context) error {
 // follow makes this the chain that ends at h.
 func (c *chain) follow(ctx context.Context, h *header) (err error) {
 	c.head, c.runs, c.fork, c.locked = h, nil, 0, locked{}
+	if f := h.Log.File; h.Log.Copy {
+		c.runs = []run{{f.Token, f.Number, f.Number}}
+		return nil
+	}
 	for last := h.Log.File.Number; h != nil; {
 		before := h.Log.Before
 		c.runs = append(c.runs, run{h.Log.File.Token, before.Number + 1, last})

@@ -14,6 +14,10 @@ const leftoverFiles = 4
 // A writer that began without its mount has not seen the files before it, and so does not link to
 // them. They are history all the same.
 func (b *Backup) allChains(ctx context.Context) ([]*Backup, error) {
+	if b.HoldsCopies() {
+		all, _, err := b.openCopies(ctx)
+		return all, err
+	}
 	all := []*Backup{b}
 	for _, t := range slices.Backward(b.tokens) {
 		if t >= b.head.Log.File.Token || mutOneChain() {
@@ -112,6 +116,8 @@ func (b *Backup) allSpans(ctx context.Context, limit int) (found []Span, _ error
 func (b *Backup) chainAt(ctx context.Context, w When) (*Backup, error) {
 	if w.time.IsZero() || w.future {
 		return b, nil
+	} else if b.HoldsCopies() {
+		return b.findCopyAt(ctx, w.time)
 	}
 	chains, err := b.chains(ctx)
 	if err != nil || len(chains) == 1 {

@@ -316,7 +316,9 @@ const spansShown = 10
 
 // explain adds to an error what the operator can restore instead.
 func (b *Backup) explain(ctx context.Context, cause error, upTo uint64, sel Selection) error {
-	if isFault(cause) {
+	if isFault(cause) && b.HoldsCopies() {
+		return fmt.Errorf("%w; other copies do not need that file: see `backup list`", cause)
+	} else if isFault(cause) {
 		p, err := b.newestWorking(ctx, upTo, &Selection{Shards: sel.Shards, Keys: sel.Keys})
 		if err != nil {
 			return cause

@@ -68,7 +68,8 @@ func (b *Backup) inventory(ctx context.Context) (all inventory, err error) {
 		}
 		all.faults = append(holes, all.faults...)
 	}
-	return all, nil
+	err = b.addCopyFaults(ctx, &all)
+	return all, err
 }
 
 // holes returns one fault for each run of log files that the chain lacks, from a number on.

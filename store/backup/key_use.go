@@ -22,7 +22,7 @@ func (f *listed) place() Name {
 // countKeyUses returns the keys that files need, the newest first. It reads one log file for each
 // change of the key. A base that was under way at a change counts for the earlier key.
 func (b *Backup) countKeyUses(ctx context.Context, all []listed) ([]KeyUse, error) {
-	if b.head.key == nil {
+	if b.head.key == nil && !b.HoldsCopies() {
 		return []KeyUse{{Files: len(all)}}, nil
 	}
 	all = slices.Clone(all) // log files come first, and stay before their bases

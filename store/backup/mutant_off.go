@@ -24,3 +24,5 @@ func mutSkipByBytes() bool { return false }
 func mutAnyCluster() bool  { return false }
 
 func mutKeyIsDamage() bool { return false }
+
+func mutCopyAnywhere() bool { return false }

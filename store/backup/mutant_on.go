@@ -23,6 +23,8 @@ var mutant struct {
 	anyCluster  bool // a bookmark counts in every cluster
 
 	keyIsDamage bool // a file whose key is missing counts as damaged
+
+	copyAnywhere bool // copies and a continuous backup may share a directory
 }
 
 func mutGapIgnored() bool  { return mutant.gapIgnored }
@@ -44,3 +46,5 @@ func mutSkipByBytes() bool { return mutant.skipByBytes }
 func mutAnyCluster() bool  { return mutant.anyCluster }
 
 func mutKeyIsDamage() bool { return mutant.keyIsDamage }
+
+func mutCopyAnywhere() bool { return mutant.copyAnywhere }

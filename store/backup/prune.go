@@ -15,6 +15,7 @@ import (
 type PruneOptions struct {
 	Keep     time.Duration           // counted back from the newest file; 0: nothing is deleted
 	DryRun   bool                    // only count
+	Copies   bool                    // what CopyTo has stored is deleted too
 	Progress func(done, total int64) // in files; may be nil
 }
 
@@ -31,6 +32,8 @@ type Pruned struct {
 func (b *Backup) Prune(ctx context.Context, o PruneOptions) (done Pruned, _ error) {
 	if o.Keep <= 0 {
 		return done, nil
+	} else if b.HoldsCopies() {
+		return b.pruneCopies(ctx, o)
 	}
 	done.Before = b.head.Log.File.time().Add(-o.Keep)
 	files, err := b.findExpiredTwice(ctx, o.Keep)
@@ -47,8 +50,15 @@ func (b *Backup) Prune(ctx context.Context, o PruneOptions) (done Pruned, _ erro
 			rest = append(rest, f)
 		}
 	}
+	err = b.deleteInSteps(ctx, o, &done, indexes, rest)
+	return done, err
+}
+
+// deleteInSteps deletes all of first, and then the rest. It counts the files in done.
+func (b *Backup) deleteInSteps(ctx context.Context, o PruneOptions, done *Pruned,
+	first, rest []listed) error {
 	var mu sync.Mutex
-	for _, step := range [][]listed{indexes, rest} {
+	for _, step := range [][]listed{first, rest} {
 		err := forEach(ctx, len(step), func(ctx context.Context, i int) error {
 			if !o.DryRun {
 				if err := b.delete(ctx, step[i].path); err != nil {
@@ -58,15 +68,15 @@ func (b *Backup) Prune(ctx context.Context, o PruneOptions) (done Pruned, _ erro
 			mu.Lock()
 			defer mu.Unlock()
 			if done.Files, done.Bytes = done.Files+1, done.Bytes+step[i].size; o.Progress != nil {
-				o.Progress(int64(done.Files), int64(len(files)))
+				o.Progress(int64(done.Files), int64(len(first)+len(rest)))
 			}
 			return nil
 		})
 		if err != nil {
-			return done, err
+			return err
 		}
 	}
-	return done, nil
+	return nil
 }
 
 // findExpiredTwice returns the files on which two looks agree. If a mount is away for a part of one

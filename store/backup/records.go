@@ -21,6 +21,8 @@ type log struct {
 	Offset int64 `msgpack:"offset,omitempty"`
 	// Origin is nil until every member runs 0.3.0.
 	Origin *Origin `msgpack:"origin,omitempty"`
+	// Copy marks a file that CopyTo has stored. It has no writes, and all bases begin at it.
+	Copy bool `msgpack:"copy,omitempty"`
 }
 
 func (l *log) isMoment() bool { return l.Last == l.File }

@@ -25,10 +25,16 @@ type Report struct {
 	Newest   Moment // the newest restore point that works; zero if none does
 }
 
+const (
+	fullRemedy = "if the cluster still runs, run `ringfence backup now --full`: " +
+		"the restore points after it need no earlier file"
+	copyRemedy = "if another place still has the restore point, `ringfence backup copy` from " +
+		"there repairs this copy"
+)
+
 func (r *Report) fault(err error) {
 	if len(r.Faults) == 0 {
-		r.Notes = append(r.Notes, "if the cluster still runs, run `ringfence backup now --full`: "+
-			"the restore points after it need no earlier file")
+		r.Notes = append(r.Notes, fullRemedy)
 	}
 	if !slices.Contains(r.Faults, err.Error()) {
 		r.Faults = append(r.Faults, err.Error())
@@ -40,6 +46,9 @@ func (r *Report) fault(err error) {
 func (b *Backup) Verify(ctx context.Context, tempDir string,
 	progress func(done, total int64)) (r Report, failure error) {
 	defer func() {
+		if i := slices.Index(r.Notes, fullRemedy); i >= 0 && b.HoldsCopies() {
+			r.Notes[i] = copyRemedy
+		}
 		if !IsBucketError(failure) {
 			if err := b.checkPresent(ctx); err != nil {
 				r.Faults, r.Notes, failure = nil, nil, err
@@ -83,7 +92,7 @@ func (b *Backup) Verify(ctx context.Context, tempDir string,
 // verifyEarlier compares the bases of an earlier chain.
 func (b *Backup) verifyEarlier(ctx context.Context, tempDir string, r *Report) error {
 	p, err := b.newestWorking(ctx, b.head.Log.File.Number, nil)
-	if err != nil || p == nil {
+	if err != nil || p == nil || b.HoldsCopies() {
 		return err
 	}
 	r.Notes = append(r.Notes, fmt.Sprintf("the backup began anew after %v, as it does when a "+

@@ -62,6 +62,9 @@ func (w *Writer) moveLandmark() {
 // refuseWrongPlace returns ErrGone if the writer must wait for its files. The landmark must have
 // been read before b was opened.
 func (w *Writer) refuseWrongPlace(ctx context.Context, b *Backup, landmark Name) error {
+	if err := b.refuseCopies(); err != nil {
+		return err
+	}
 	if w.cfg.HadFiles == nil || mutEmptyIsNew() {
 		return nil
 	}
