@@ -50,7 +50,7 @@ func (a *app) addCompletion(root *cobra.Command) {
 	}
 	by["find"] = by["objects"]
 	for _, name := range []string{"where", "inspect", "storage", "sql", "export", "delete",
-		"rewind"} {
+		"resume", "rewind"} {
 		by[name] = first(a.completeObject)
 	}
 	root.InitDefaultCompletionCmd()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +17,7 @@ import (
 
 func (a *app) importCommand() *cobra.Command {
 	var f clientFlags
-	var asJSON, skip, replace bool
+	var asJSON, skip, replace, hold bool
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Restore the objects of an export",
@@ -35,6 +36,8 @@ command has ended: an object that is called before it is stored starts empty. --
 the current alarms of the file's objects. Alarms of other objects still fire. Schedules, messages
 and expiries are held like alarms. An imported message takes effect at least once.
 
+With --hold, the stored objects stay held after the import, until the command resume ends that.
+
 See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backup.`,
 		Example: fmt.Sprintf("  %s import export.jsonl\n  %s import export.jsonl.gz "+
 			"--skip-existing",
@@ -47,6 +50,8 @@ See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backu
 		"keep objects that have different data, and continue")
 	c.Flags().BoolVar(&replace, "replace", false,
 		"replace the current data of the file's objects with the file's data")
+	c.Flags().BoolVar(&hold, "hold", false,
+		"hold the objects' alarms, schedules, messages, flows and expiries until resume")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		existing := ops.Refuse
 		switch {
@@ -68,7 +73,7 @@ See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backu
 		}
 		defer cl.Close()
 		late := overdue.Tally{}
-		n, err := a.importFrom(c.Context(), cl, in, existing, late)
+		n, err := a.importFrom(c.Context(), cl, in, existing, hold, late)
 		if err != nil {
 			return fmt.Errorf("%w; %s", err, importedText(&n))
 		}
@@ -82,7 +87,10 @@ See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backu
 			}
 			return writeJSON(a.out, counts)
 		}
-		fmt.Fprint(a.err, formatOverdue(late.List(), "now"))
+		fmt.Fprint(a.err, formatOverdue(late.List(), "now", hold))
+		if hold {
+			fmt.Fprint(a.err, adviseResume(a.name))
+		}
 		_, err = fmt.Fprintln(a.out, importedText(&n))
 		return err
 	}
@@ -90,13 +98,23 @@ See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backu
 }
 
 func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
-	existing ops.Existing, late overdue.Tally) (n ops.Imported, _ error) {
+	existing ops.Existing, hold bool, late overdue.Tally) (n ops.Imported, _ error) {
 	p := a.newProgress()
 	defer p.clear()
 	// --replace must not delete an object for which the file has only a part.
 	checked, err := in.check(ctx, p, existing == ops.Replace)
 	if err != nil {
 		return n, err
+	}
+	var since time.Time
+	if hold {
+		if err := cl.CheckHolds(ctx); err != nil { // before Pause changes anything
+			return n, err
+		}
+		if since = cmp.Or(checked.Time, in.modified, time.Now()); checked.Time.IsZero() {
+			p.say("warning: this export does not say when it was made, so resume --shift "+
+				"counts from %s", since.UTC().Format(time.RFC3339))
+		}
 	}
 	if existing == ops.Replace {
 		err := cl.Pause(ctx, exportfile.NewReader(in).Lines(), func(n ops.Imported) {
@@ -112,8 +130,9 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 		total = fmt.Sprint(" of ", checked.Objects)
 	}
 	n, err = cl.Import(ctx, exportfile.NewReader(in).Lines(), ops.ImportOptions{
-		Existing: existing,
-		Overdue:  late.Add,
+		Existing:  existing,
+		HoldSince: since,
+		Overdue:   late.Add,
 		Progress: func(n ops.Imported) {
 			if n.Releasing {
 				p.show("stored %d objects; %d alarms are left to release", n.Objects, n.Held)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
 )
@@ -17,6 +18,8 @@ type importSource struct {
 	file  *os.File // set if the input can be read twice
 	start int64    // where it begins in file
 	owned []*os.File
+
+	modified time.Time // of the file; zero for a pipe
 }
 
 // openImport opens the file name, or standard input for "-".
@@ -39,7 +42,7 @@ func openImport(name string, stdin io.Reader) (*importSource, error) {
 	case st.IsDir():
 		err = fmt.Errorf("%s is a directory: want a file written by export", name)
 	case st.Mode().IsRegular():
-		s.file = f
+		s.file, s.modified = f, st.ModTime()
 		s.start, err = f.Seek(0, io.SeekCurrent)
 	}
 	if err != nil {

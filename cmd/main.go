@@ -93,7 +93,7 @@ func (a *app) root() *cobra.Command {
 		a.statusCommand(), a.whereCommand(), a.tailCommand(), a.doctorCommand(),
 		a.objectsCommand(), a.findCommand(), a.inspectCommand(), a.storageCommand(), a.sqlCommand(),
 		a.exportCommand(), a.importCommand(), a.deleteCommand(), a.verifyCommand(),
-		a.dropCommand(), a.rewindCommand(), a.restoreCommand(),
+		a.dropCommand(), a.rewindCommand(), a.restoreCommand(), a.resumeCommand(),
 		a.deployCommand(), a.rollbackCommand(), a.deploymentsCommand(), a.secretCommand(),
 		a.leaveCommand(), a.removeCommand(), a.benchCommand(), a.demoCommand(), a.genCommand(),
 		a.backupCommand(), a.certCommand(), a.probeCommand(), a.versionCommand())

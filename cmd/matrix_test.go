@@ -82,6 +82,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 		"delete":  {"Map/b --yes", ""},
 		"doctor":  {"", "the disk"}, // of this machine may be nearly full
 		"drop":    {"Counter/a --message 0-1-1", "no such message waits"},
+		"resume":  {"--yes", ""},
 		"gateway": {"--web 127.0.0.1:0 --web-open", "web port at "},
 		"import":  {backup, ""},
 		"inspect": {"Counter/a", ""},

@@ -11,7 +11,10 @@ import (
 
 // writeWork writes the rows of inspect about schedules, messages, expiry and index entries.
 func writeWork(row func(name, format string, args ...any), w *ops.InspectedWork) {
-	if w.Held {
+	if !w.HeldSince.IsZero() {
+		row("held", "as of %s: its alarm, schedules, messages and expiry wait for the command "+
+			"resume", w.HeldSince.Format(time.RFC3339))
+	} else if w.Held {
 		row("held", "its schedules, messages and expiry wait until its import is repeated and "+
 			"succeeds; in a copy of dev --from, they need --alarms")
 	}

@@ -34,7 +34,10 @@ func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
 			plural(s.Shards, "shard"), plural(nodes, "node"), s.Replicas, 2*s.Replicas)
 	}
 	if len(r.Overdue) > 0 {
-		fmt.Fprint(&b, "\n", formatOverdue(r.Overdue, "as soon as a node starts"))
+		fmt.Fprint(&b, "\n", formatOverdue(r.Overdue, "as soon as a node starts", cfg.Hold))
+	}
+	if cfg.Hold {
+		fmt.Fprintf(&b, "The lost time counts from %s.\n", r.HeldSince.Format(momentTime))
 	}
 	if r.DryRun {
 		fmt.Fprintf(&b, "\ndry run: nothing was written; %s would have %s\n", r.Data, settings)
@@ -89,13 +92,17 @@ func writeRestoredLosses(b *strings.Builder, r *restore.Report) {
 }
 
 func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms bool) {
+	held := !r.HeldSince.IsZero()
+	if held {
+		b.WriteString(adviseResume(a.name))
+	}
 	if noAlarms {
 		fmt.Fprintln(b, "All alarms were dropped. So were schedules, messages and expiries.")
-	} else if r.Alarms > 0 {
+	} else if r.Alarms > 0 && !held {
 		fmt.Fprintf(b, "It has %s. Overdue ones fire as soon as a node starts.\n",
 			plural(int(r.Alarms), "alarm"))
 	}
-	if r.Working > 0 {
+	if r.Working > 0 && !held {
 		fmt.Fprintf(b, "It has %s with schedules, waiting messages or an expiry. What is due "+
 			"happens as soon as a node starts.\n", plural(int(r.Working), "object"))
 	}

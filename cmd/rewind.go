@@ -31,7 +31,8 @@ time means the last moment not after it. The command prints that moment, and the
 the rewind. If the object did not exist then, it is empty afterwards.
 
 With --as, the object stays as it is, and an empty object of its class gets its past, without the
-alarm, schedules, expiry and index entries. Use that to look before you rewind.
+alarm, schedules, expiry and index entries. Use that to look before you rewind. The copy is held:
+work that it sets up waits for the command resume.
 
 A rewind takes effect at most once. Once the object is closed, its owner finishes the rewind also
 without the command. If the command cannot tell how it ends, the exit code is 3.

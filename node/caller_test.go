@@ -101,6 +101,7 @@ func TestCaller(t *testing.T) {
 		{"tables", `{"object":"Witness/secret"}`},
 		{"sql", `{"object":"Witness/secret","query":"SELECT 1"}`},
 		{"delete", `{"object":"Witness/secret"}`},
+		{"resume", `{"scope":"Witness/secret"}`},
 		{"drop", `{"object":"Witness/secret","message":"0-1-1"}`},
 		{"rewind", `{"object":"Witness/secret","at":"1s"}`},
 		{"rewind", `{"object":"Witness/secret","at":"1s","as":"a"}`},

@@ -307,18 +307,21 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Changes:     n.host,
 		Rewinds:     n.rewinds,
 		Work:        n.host,
-		Workers:     n.workers,
-		Preview:     n.cfg.Preview,
-		Notices:     n.host.Notices,
-		Bundler:     n.cfg.Bundler,
-		Refusals:    n.refusals,
-		Times:       n.times,
-		Serving:     n.serving,
-		Ring:        n.known.Ring,
-		View:        n.known.View,
-		Failure:     n.failed,
-		Logger:      component(n.log, "admin"),
-		Copy:        func(s ring.ShardID) shard.Reader { return n.engine.StateReader(s.Group()) },
+		Holds: func(s ring.ShardID) (*host.Holds, *actor.Error) {
+			return host.OpenHolds(n.host, s)
+		},
+		Workers:  n.workers,
+		Preview:  n.cfg.Preview,
+		Notices:  n.host.Notices,
+		Bundler:  n.cfg.Bundler,
+		Refusals: n.refusals,
+		Times:    n.times,
+		Serving:  n.serving,
+		Ring:     n.known.Ring,
+		View:     n.known.View,
+		Failure:  n.failed,
+		Logger:   component(n.log, "admin"),
+		Copy:     func(s ring.ShardID) shard.Reader { return n.engine.StateReader(s.Group()) },
 		Groups: func() admin.Groups {
 			if d := n.known.driver.Load(); d != nil {
 				return d

@@ -139,6 +139,8 @@ type Config struct {
 	FetchUnrestricted bool
 	// NewWork is as in host.Options.
 	NewWork func() bool
+	// Holds is host.OpenHolds.
+	Holds func(ring.ShardID) (*host.Holds, *actor.Error)
 
 	Zone  string            // --zone
 	Zones func() ring.Zones // of all members, as far as known; nil: none

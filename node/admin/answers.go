@@ -60,6 +60,7 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 	}
 	owned := a.Owned()
 	s.Owned, s.Quarantined = len(owned), a.quarantined()
+	s.Held = sumHolds(&a.cfg, owned)
 	s.Groups = leads(ctx, r, groups, owned, s.Zone != "")
 	s.Halted, s.Refused = halted(a.cfg.Node, r, groups), a.refused()
 	return s

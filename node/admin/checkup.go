@@ -50,6 +50,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 		Backup:       a.backup(),
 		Workers:      a.workersStatus(),
 		ClockIsFar:   a.clockIsFar(),
+		CanHold:      a.cfg.NewWork != nil && a.cfg.NewWork(),
 	}
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
 	if w := out.Workers; w != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 )
@@ -66,6 +67,7 @@ func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 		s.Quarantined = append(s.Quarantined, a.Quarantined...)
 		s.Halted = append(s.Halted, a.Halted...)
 		s.Refused = append(s.Refused, a.Refused...)
+		s.Held = ops.MergeHolds(s.Held, a.Held)
 		s.Unowned -= a.Owned
 		silent[r.Members()[i].ID] = isSilent(a.NodeStatus)
 		led = append(led, a.Groups)

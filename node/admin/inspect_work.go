@@ -24,6 +24,11 @@ func inspectWork(r shard.Reader, id actor.ID, limit int) (out ops.InspectedWork,
 	if out.Held, err = o.Held(); err != nil {
 		return out, err
 	}
+	hold, err := shard.FindHold(r.Get, id.Class, id.Key)
+	if err != nil {
+		return out, err
+	}
+	out.HeldSince = shownTime(hold.Since)
 	expiry, err := o.Expiry()
 	if err != nil {
 		return out, err

@@ -17,7 +17,7 @@ var problems = prometheus.NewDesc("ringfence_problems",
 
 // unmeteredNotes have no series in ringfence_problems. The alert rules of 0.2.0 fire for every
 // cause that they do not know, so a newer note would page the operators who update.
-var unmeteredNotes = map[string]bool{"workers-exposed": true}
+var unmeteredNotes = map[string]bool{"workers-exposed": true, "held-objects": true}
 
 var healthFigures = []figure[health.Facts]{
 	gauge("members_silent", "Members of the ring that do not answer this node.",
@@ -34,6 +34,13 @@ var healthFigures = []figure[health.Facts]{
 				n += float64(len(c.DroppedAlarms))
 			}
 			return n
+		}),
+	gauge("objects_held", "Objects that import --hold or rewind --as has held until resume.",
+		func(f *health.Facts) float64 {
+			if f.Status.Held == nil {
+				return 0
+			}
+			return float64(f.Status.Held.Objects)
 		}),
 	gauge("work_failing",
 		"Schedules, messages, autostarts and flows that have been failing for 10 minutes, "+

@@ -65,6 +65,7 @@ func (a *Admin) allOperations() map[string]*operation {
 		{name: "import", changes: true, answer: a.answerImport},
 		{name: "delete", changes: true, answer: a.answerDelete},
 		{name: "drop", changes: true, target: ofDrop, run: a.drop},
+		{name: "resume", changes: true, target: ofResume, run: a.resume},
 		{name: "rewind", changes: true, repeatable: true, target: ofRewind, run: a.rewind},
 		{name: "ticket", msgpack: true, target: ofTicket, run: a.ticket},
 		{name: "change", msgpack: true, changes: true, target: ofChange, run: a.change},

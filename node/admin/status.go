@@ -21,6 +21,7 @@ type selfStatus struct {
 	Groups      *groupsLed        `msgpack:"groups,omitempty"`
 	Classes     *build.Build      `msgpack:"classes,omitempty"`
 	Backup      *ops.BackupStatus `msgpack:"backup,omitempty"`
+	Held        *ops.Holds        `msgpack:"held,omitempty"`
 }
 
 // NodeRequest encodes the body of the requests "leave" and "remove" for the node with the given ID.

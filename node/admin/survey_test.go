@@ -94,6 +94,10 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"unencrypted":    func(f facts) { f.Status.Nodes[2].Addr = "10.0.0.1:7420" },
 		"workers-flag":   func(f facts) { f.Checkups[0].WorkersUnserved = true },
 		"workers-behind": func(f facts) { f.Checkups[0].Workers = &ops.WorkersStatus{Behind: true} },
+		"held":           func(f facts) { f.Status.Held = &ops.Holds{Shards: 1} },
+		"held-objects": func(f facts) {
+			f.Status.Held = &ops.Holds{Objects: 2, Examples: []string{"Cart/a"}}
+		},
 		"workers-exposed": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NoToken: true}
 		},
@@ -105,6 +109,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"node-down":     {"members_silent": 1},
 		"clocks":        {"clock_offset_seconds": 60},
 		"failing-work":  {"work_failing": 3},
+		"held-objects":  {"objects_held": 2},
 		"dropped-alarm": {"alarms_dropped_recently": 1},
 	}
 	manual, err := os.ReadFile("../../cmd/docs/troubleshooting.md")
@@ -122,6 +127,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		want := map[string]float64{}
 		if cause != "unchecked" {
 			want = map[string]float64{"members_silent": 0, "tolerates": 1, "tolerates_zones": 0,
+				"objects_held":            0,
 				"work_failing":            0,
 				"clock_offset_seconds":    0,
 				"alarms_dropped_recently": 0}
@@ -130,6 +136,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		for _, other := range health.Causes() {
 			want["problems "+other] = bit(other == cause)
 		}
+		delete(want, "problems held-objects")
 		delete(want, "problems workers-exposed")
 		if cause != "" {
 			if harms[cause] == nil || !strings.Contains(string(manual), "\n| `"+cause+"` |") {
@@ -146,7 +153,8 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			t.Errorf("the note %s fires an alert of 0.2.0; add it to unmeteredNotes", cause)
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
-			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted"}, cause) ||
+			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
+				"held-objects"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

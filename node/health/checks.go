@@ -44,6 +44,9 @@ var checks = []check{
 	{cause: "backup-unseen", find: backupUnseen,
 		advice: "give all nodes the same mount, or keys for the same bucket: " +
 			"any of them may become the writer"},
+	{cause: "held", find: findHeldShards,
+		advice: "see what is overdue with resume --dry-run; unless this is a restore test, " +
+			"end the hold with resume --shift"},
 	{cause: "import", find: imports,
 		advice: "unless it is still running, repeat it; if objects differ from the file, " +
 			"--replace overwrites them, and --skip-existing leaves out the file's data for them"},
@@ -80,6 +83,10 @@ var checks = []check{
 	// No note: a script may wait for the exit code 0 of doctor to learn that an update is over.
 	{cause: "mixed-builds", find: mixedBuilds,
 		advice: "finish the update: restart the nodes that still run the older program"},
+	// A note: looking at the copy of a rewind must not page anybody.
+	{cause: "held-objects", note: true, find: findHeldObjects,
+		advice: "end the hold with resume CLASS[/KEY] --shift, or delete a copy that you no " +
+			"longer need"},
 	{cause: "zones", note: true, find: zones}, // each finding has its own advice
 	{cause: "workers-exposed", note: true, find: findExposedWorkers},
 	{cause: "unencrypted", note: true, find: unencrypted,

@@ -34,8 +34,9 @@ type ChangeRequest struct {
 	Unserved bool        `msgpack:"unserved,omitempty"` // see DeleteRequest
 	Line     []byte      `msgpack:"line,omitempty"`     // then store this line of an export
 
-	Pause  bool `msgpack:"pause,omitempty"` // see host.Change
-	Resume bool `msgpack:"resume,omitempty"`
+	Pause     bool  `msgpack:"pause,omitempty"` // see host.Change
+	Resume    bool  `msgpack:"resume,omitempty"`
+	HoldSince int64 `msgpack:"hold_since,omitempty"`
 
 	// See host.Content. With Hold, Alarm is the object's alarm in JSON, if it has one.
 	Import    string `msgpack:"import,omitempty"`
@@ -75,7 +76,7 @@ func (q *ChangeRequest) Change() (*host.Change, error) {
 	}
 	c.Import, c.Announced, c.Hold, c.OnlyHeld = q.Import, q.Announced, q.Hold, q.OnlyHeld
 	c.Work.SchedulesBefore, c.Work.MessagesBefore = q.Schedules, q.Messages
-	change.Content = c
+	change.Content, change.HoldSince = c, q.HoldSince
 	return change, nil
 }
 

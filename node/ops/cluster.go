@@ -38,6 +38,8 @@ type Status struct {
 	Differences []ClassDifference `json:"differences,omitempty" msgpack:"differences,omitempty"`
 	// Backup is the writer's report, or another node's if none writes; nil without --backup.
 	Backup *BackupStatus `json:"backup,omitempty" msgpack:"backup,omitempty"`
+	// Held is nil if nothing is held on the nodes that answer.
+	Held *Holds `json:"held,omitempty" msgpack:"held,omitempty"`
 }
 
 // NodeStatus is one node as the answering node sees it.
@@ -130,6 +132,8 @@ type Checkup struct {
 	Now time.Time `json:"now"` // by the node's clock
 	// ClockIsFar says that this clock is far from the members' median, so the node expires nothing.
 	ClockIsFar bool `json:"clock_is_far,omitempty"`
+	// CanHold says that all members know holds.
+	CanHold bool `json:"can_hold,omitempty"`
 	// Unreached are the members that do not answer this node, though they may answer others.
 	Unreached []string `json:"unreached"`
 	Hot       []Hot    `json:"hot"`

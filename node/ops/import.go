@@ -33,6 +33,8 @@ type ImportOptions struct {
 	Progress func(Imported)
 	Failed   func(line int, object string, err error)
 	Overdue  func(overdue.Count) // gets the overdue work of each stored object that has any
+	// HoldSince is the time of the export. If set, stored objects are held until they are resumed.
+	HoldSince time.Time
 }
 
 // Imported counts what an import has done.
@@ -61,6 +63,11 @@ const (
 // The same goes for schedules, messages and expiries.
 func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 	o ImportOptions) (Imported, error) {
+	if !o.HoldSince.IsZero() {
+		if err := c.CheckHolds(ctx); err != nil {
+			return Imported{}, err
+		}
+	}
 	im := c.importer(o)
 	defer im.alarms.reset()
 	err := im.store(ctx, lines)
@@ -205,11 +212,15 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 		o.alarm = l.alarm
 	}
 	l.countOverdue(&o.overdue, time.Now())
+	var holdSince int64
+	if !im.o.HoldSince.IsZero() && !isReserved(l.Object) {
+		holdSince = max(im.o.HoldSince.UnixMilli(), 1)
+	}
 	// A node of 0.1.0 would finish an object without removing the record that it is unfinished.
 	// It would refuse work, but only after it has deleted the object that is to be replaced.
 	old, err := im.c.change(ctx, ChangeRequest{Object: l.Object, Line: l.JSON,
 		Delete: im.o.Existing == Replace && !l.Part && !isReserved(l.Object), Import: im.name,
-		Announced: o.announced && !o.old, Hold: true, Alarm: o.alarm,
+		Announced: o.announced && !o.old, Hold: true, Alarm: o.alarm, HoldSince: holdSince,
 		Schedules: o.schedules, Messages: o.messages}, (!o.announced || o.old) && !l.work)
 	o.fires, o.schedules, o.messages = o.fires || l.fires, o.schedules+l.schedules,
 		o.messages+l.messages

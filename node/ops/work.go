@@ -37,6 +37,8 @@ type InspectedWork struct {
 	Indexes          []InspectedIndex    `json:"indexes,omitempty"`
 	// Held says that schedules, messages and expiry are held back, as during an import.
 	Held bool `json:"held,omitempty"`
+	// HeldSince is when the lost time began, if the object is held until it is resumed.
+	HeldSince time.Time `json:"held_since,omitzero"`
 }
 
 // Attempts says how work has failed.

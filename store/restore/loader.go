@@ -22,6 +22,7 @@ type loader struct {
 	Settings
 	noAlarms bool
 	overdue  *overdueCounter
+	held     oldHolds
 	e        *store.Engine // nil in a dry run, which only checks the writes
 	b        *store.Batch
 }
@@ -57,6 +58,7 @@ func (l *loader) close() error {
 
 func (l *loader) apply(ctx context.Context, old ring.ShardID, ws []shard.Write) error {
 	for _, w := range ws {
+		l.held.addWrite(old, w)
 		w, class, key, err := route(w, l.noAlarms)
 		if err != nil {
 			return fmt.Errorf("cannot restore shard %d: %w", old, err)
@@ -122,6 +124,9 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 		}
 		ws := []shard.Write{
 			{Key: shard.RestoredKey(), Value: shard.AppendRestored(nil, r.Restored)}}
+		if !r.HeldSince.IsZero() {
+			ws = append(ws, shard.Hold{Since: r.HeldSince.UnixMilli()}.Write("", ""))
+		}
 		for class, v := range versions {
 			ws = append(ws,
 				shard.Write{Key: shard.StateKey(class), Value: shard.AppendVersion(nil, v)})

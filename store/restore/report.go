@@ -59,6 +59,8 @@ type Report struct {
 	Notes  []string `json:"notes,omitempty"`
 	// Overdue is the work that was due when the restore began.
 	Overdue []overdue.Count `json:"overdue,omitempty"`
+	// HeldSince is when the lost time began, if the new cluster is held.
+	HeldSince time.Time `json:"held_since,omitzero"`
 
 	// What the new directory holds. A dry run does not know.
 	Restored time.Time `json:"restored,omitzero"` // as State.Restored returns it

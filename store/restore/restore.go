@@ -29,6 +29,7 @@ type Config struct {
 	Settings                // a zero field stays as in the old cluster
 
 	NoAlarms     bool // alarms, schedules, messages and expiries are dropped
+	Hold         bool // all work waits until an operator resumes it
 	AllowMissing bool // shards without a source stay empty, and are no error
 	DryRun       bool // all is read and checked, and nothing is written
 
@@ -64,7 +65,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		return nil, err
 	}
 	l := &loader{Settings: r.report.Settings, noAlarms: r.NoAlarms,
-		overdue: newOverdueCounter(time.Now())}
+		overdue: newOverdueCounter(time.Now()), held: oldHolds{}}
 	if err := errors.Join(r.load(ctx, l), l.close()); err != nil {
 		return nil, err
 	}
@@ -228,8 +229,8 @@ func (r *run) load(ctx context.Context, l *loader) error {
 			return err
 		}
 	}
-	if r.DryRun {
-		return nil
+	if err := r.planHold(l.held); err != nil || r.DryRun {
+		return err
 	}
 	return l.finish(ctx, &r.report, r.Progress)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"time"
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
@@ -17,8 +18,9 @@ import (
 // Summary is what a Reader has found so far.
 type Summary struct {
 	Objects int
-	Sealed  bool // it has met the first or the last line of a sealed export
-	Plain   bool // it has met lines that no seal covers
+	Sealed  bool      // it has met the first or the last line of a sealed export
+	Plain   bool      // it has met lines that no seal covers
+	Time    time.Time // when the oldest sealed export began
 	Gaps
 }
 
@@ -140,6 +142,9 @@ func (r *Reader) begin(text []byte) error {
 		return fmt.Errorf("line %d: the export has format %d, and this program reads format %d; "+
 			"import it with the version that wrote it, %.40q", r.lines.number, b.Format, format,
 			b.Version)
+	}
+	if r.Time.IsZero() || b.Time.Before(r.Time) {
+		r.Time = b.Time
 	}
 	r.seal, r.began = newTally(text), r.lines.number
 	return nil

@@ -85,9 +85,8 @@ func TestReadsWhatPeopleSave(t *testing.T) {
 	for sealed, text := range map[bool]string{false: plain, true: seal(t, plain)} {
 		for name, saved := range forms(text) {
 			got, s, err := read(saved)
-			if want := (Summary{Objects: 2, Sealed: sealed, Plain: !sealed}); got != plain ||
-				s != want ||
-				err != nil {
+			want := Summary{Objects: 2, Sealed: sealed, Plain: !sealed, Time: s.Time}
+			if got != plain || s != want || s.Time.IsZero() == sealed || err != nil {
 				t.Errorf("%s: %+v, %v:\n%s", name, s, err, got)
 			}
 		}

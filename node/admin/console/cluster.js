@@ -1,15 +1,18 @@
 import {cluster, silent, watch} from './health.js'
 import {failingTable} from './failing.js'
 import {drawFindings, isUpdate} from './findings.js'
+import {holdView} from './hold.js'
 import {h, plural, text} from './dom.js'
 
 // page shows the nodes, and what is wrong.
 export function page(_, __, signal) {
   const element = h('div', {class: 'cluster'})
   const backup = h('p', {class: 'dim backup'})
+  const hold = holdView('', () => {}, signal)
   let shown
   watch(() => {
     const {status, error} = cluster
+    hold.show(Boolean(status?.held))
     backup.textContent = backupLine(status?.backup) // its age changes with every answer
     const now = JSON.stringify([status && {...status, backup: !!status.backup}, error?.message,
       cluster.findings, cluster.unchecked])
@@ -17,7 +20,8 @@ export function page(_, __, signal) {
     shown = now
     element.replaceChildren(h('h1', {}, 'Cluster'), ...[
       error && h('p', {class: 'note bad', role: 'alert'}, `${error.message}.`, elsewhere(status)),
-      ...(status ? draw(status, backup) : [!error && h('p', {class: 'dim'}, 'Asking the nodes…')]),
+      ...(status ? draw(status, backup, hold.element) :
+        [!error && h('p', {class: 'dim'}, 'Asking the nodes…')]),
     ].filter(Boolean))
   }, signal)
   return h('section', {class: 'page'}, element, failingTable(signal))
@@ -40,7 +44,7 @@ function backupLine(b) {
     (b.newest ? `the newest moment is ${age} old.` : `no moment is known after ${age}.`)
 }
 
-function draw(s, backup) {
+function draw(s, backup, hold) {
   const {findings, unchecked, error} = cluster
   const old = findings?.find(isUpdate)?.nodes ?? []
   return [
@@ -54,6 +58,7 @@ function draw(s, backup) {
     s.backup && backup,
     unchecked && !error && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),
     drawFindings(findings ?? []),
+    hold,
     h('table', {class: 'nodes'},
       h('thead', {}, h('tr', {}, ['Node', 'State', 'Shards it serves', 'Console', 'Build']
         .map(t => h('th', {}, t)))),

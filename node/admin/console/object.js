@@ -2,6 +2,7 @@ import {ask} from './api.js'
 import {flowView} from './flow.js'
 import {caller} from './form.js'
 import {Events} from './events.js'
+import {holdView} from './hold.js'
 import {badge, brief} from './outcome.js'
 import {rewindForm} from './rewind.js'
 import {sqlBox} from './sql.js'
@@ -19,6 +20,7 @@ export function page([cls, key], _, signal) {
   const database = tables(object, signal)
   const sql = sqlBox(object, signal)
   let news = true
+  const hold = holdView(object, () => { news = true }, signal)
   const work = workView(object, () => { news = true }, signal)
 
   const refresh = async () => {
@@ -28,6 +30,7 @@ export function page([cls, key], _, signal) {
       facts.replaceChildren(...factsOf(i).map(([k, v, bad]) =>
         [h('dt', {}, k), h('dd', {class: bad ? 'bad' : ''}, v)]).flat())
       work.show(i)
+      hold.show(Boolean(i.held_since))
       if (unread) throw unread
       sql.show(i)
       await run.load(i)
@@ -66,7 +69,7 @@ export function page([cls, key], _, signal) {
       h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ', text(key)),
     evict), said,
     h('div', {class: 'columns'},
-      h('div', {}, h('h2', {}, 'State'), facts, run.element, work.element,
+      h('div', {}, h('h2', {}, 'State'), facts, hold.element, run.element, work.element,
         stored.element, sql.element, database.element),
       h('div', {}, caller(cls, key, signal), rewindForm(cls, key, () => { news = true }, signal),
         h('h2', {}, 'Events'), events.element)))

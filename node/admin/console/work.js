@@ -27,6 +27,7 @@ import {linkTo} from './failing.js'
  * @property {string} [expiry]
  * @property {{index: string, by: unknown, value?: unknown}[]} [indexes]
  * @property {boolean} [held]
+ * @property {string} [held_since]
  */
 
 const long = 300 // characters of a name or a value
@@ -42,9 +43,11 @@ const named = name => typeof name === 'string' ? text(clip(name, long)) : json(n
  * @param {Work} work
  * @returns {unknown[][]}
  */
-export function workFacts({held, expiry, indexes = []}) {
+export function workFacts({held, held_since, expiry, indexes = []}) {
   return [
-    ...held ? [['Held', 'schedules, messages and expiry wait until its import is repeated and ' +
+    ...held ? [['Held', held_since ?
+      `as of ${date(held_since)}: its alarm, schedules, messages and expiry wait` :
+      'schedules, messages and expiry wait until its import is repeated and ' +
       'succeeds; in a copy of dev --from, they need --alarms', true]] : [],
     ...expiry ? [['Expires', date(expiry)]] : [],
     ...indexes.map(e => ['Index', [text(e.index), ' by ', json(e.by),

@@ -1,0 +1,140 @@
+package cmd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+type resumeFlags struct {
+	clientFlags
+	request     ops.ResumeRequest
+	yes, asJSON bool
+}
+
+func (a *app) resumeCommand() *cobra.Command {
+	var f resumeFlags
+	c := &cobra.Command{
+		Use:   "resume [CLASS[/KEY]]",
+		Short: "End the hold of a restore, an import or a rewind's copy",
+		Long: `End the hold of restore --hold, import --hold or rewind --as: for one object, for a
+class, or for everything. Overdue alarms and schedules then fire, waiting messages leave, flows
+continue, and objects whose expiry has passed are deleted.
+
+--shift first moves expiries and the limits of flows' Waits by the time since the data was saved, so
+each has as long left as it had then. Alarms, schedules and Sleep keep their times.
+
+The command shows what is overdue, and asks for confirmation. --yes skips that, and is required
+without a terminal. If it is interrupted, repeat it: nothing is shifted twice.
+
+See cmd/docs/restore.md.`,
+		Example: fmt.Sprintf("  %[1]s resume --dry-run\n  %[1]s resume Cart/ann-before\n"+
+			"  %[1]s resume --shift --yes", a.name),
+		Args: func(c *cobra.Command, args []string) error {
+			// An unset variable in a script must not resume everything.
+			if len(args) > 1 || len(args) == 1 && args[0] == "" {
+				return usagef(c, "want one CLASS or CLASS/KEY, or no argument for everything")
+			}
+			return nil
+		},
+	}
+	f.addForEach(c)
+	fl := c.Flags()
+	fl.BoolVar(&f.request.Shift, "shift", false,
+		"move expiries and the limits of Wait by the lost time")
+	fl.BoolVar(&f.request.DryRun, "dry-run", false, "report what is overdue, but change nothing")
+	fl.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	fl.BoolVar(&f.asJSON, "json", false, "print JSON")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if len(args) > 0 {
+			f.request.Scope = args[0]
+		}
+		if _, err := ops.ParseScope(f.request.Scope); err != nil {
+			return usagef(c, "%v", err)
+		}
+		return a.resume(c, &f)
+	}
+	return c
+}
+
+func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
+	cl, err := f.asker(c)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	ask := func(doing string, dryRun bool) (ops.Resumed, error) {
+		p, q := a.newProgress(), f.request
+		defer p.clear()
+		q.DryRun = dryRun
+		return cl.Resume(c.Context(), q, func(s int) { p.show("%s shard %d", doing, s) })
+	}
+	r, err := ask("reading", true)
+	if err != nil {
+		return err
+	}
+	what := cli.OnLine(cmp.Or(f.request.Scope, "everything"))
+	text := formatHeld(&r, f.request.Shift)
+	switch {
+	case !r.Held && f.request.Scope != "":
+		text = "nothing of " + what + " is held"
+	case !r.Held:
+		text = "nothing is held"
+	case f.request.DryRun:
+		text += "dry run: nothing was resumed"
+	default:
+		if !f.yes {
+			if err := confirm(c, text+"Resume "+what+"?", "nothing was resumed"); err != nil {
+				return err
+			}
+			text = ""
+		}
+		done, err := ask("resuming", false)
+		if err != nil {
+			return err
+		}
+		r.Expiries, r.Waits = done.Expiries, done.Waits
+		if text += "resumed " + what; f.request.Shift {
+			text += "; shifted " + formatShifted(&r)
+		}
+	}
+	if f.asJSON {
+		return writeJSON(a.out, r)
+	}
+	_, err = fmt.Fprintln(a.out, text)
+	return err
+}
+
+// formatHeld says what resuming will do. r is the result of a dry run.
+func formatHeld(r *ops.Resumed, shift bool) string {
+	var b strings.Builder
+	if !r.Since.IsZero() {
+		fmt.Fprintf(&b, "The oldest held data is from %s, %v ago.\n", r.Since.Format(time.RFC3339),
+			time.Since(r.Since).Round(time.Second))
+	}
+	if len(r.Overdue) == 0 {
+		b.WriteString("Nothing is overdue.\n")
+	} else {
+		b.WriteString("This work is overdue:\n")
+	}
+	switch expiries := writeOverdueTable(&b, r.Overdue); {
+	case shift:
+		fmt.Fprintf(&b, "--shift moves %s by the lost time.\n"+
+			"What is still overdue then runs, even if it has run before.\n", formatShifted(r))
+	case expiries > 0 || r.OverdueWaits > 0:
+		fmt.Fprintf(&b, "Without --shift, resuming deletes %s and times out %s.\n",
+			plural(expiries, "object"), plural(r.OverdueWaits, "Wait"))
+	}
+	return b.String()
+}
+
+func formatShifted(r *ops.Resumed) string {
+	return fmt.Sprintf("the expiry of %s and the limit of %s", plural(r.Expiries, "object"),
+		plural(r.Waits, "Wait"))
+}

@@ -1,0 +1,52 @@
+//go:build slow
+
+package console_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// An operator sees what is held, resumes one object with a shift, and the rest without.
+func TestResumeInBrowser(t *testing.T) {
+	b, m := startBrowser(t), start(t, 1, "")[0]
+	operator := ops.New(m.Client(), []string{m.cfg.Listen}, time.Minute)
+	lines := func(yield func(ops.Line, error) bool) {
+		for i := range 4 {
+			if !yield(ops.ParseLine(i+1, fmt.Appendf(nil, `{"object":"Map/m%d","storage":`+
+				`[{"key":"k","value":1}],"expiry":"2020-01-03T00:00:00Z"}`, i))) {
+				return
+			}
+		}
+	}
+	saved := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+	_, err := operator.Import(t.Context(), lines, ops.ImportOptions{HoldSince: saved})
+	if err != nil {
+		t.Fatal(err)
+	}
+	propose := func(want string) {
+		b.do(chromedp.Click(".hold > p button"))
+		b.await(".hold .offer", want)
+	}
+	b.do(chromedp.Navigate(m.url + "#/object/Map/m0"))
+	b.await(".facts", "Held", "as of")
+	propose("deletes 1 object")
+	b.do(chromedp.Click(".hold .offer button:last-child"))
+	propose("deletes 1 object")
+	b.pictures("hold-object")
+	b.do(chromedp.Click(".hold .offer .main"))
+	b.await(".hold:has(> p[hidden]) .note", "has ended")
+	b.await(".facts", "Expires")
+
+	b.do(chromedp.Click(`a[data-page=""]`))
+	b.await(".findings.notes", "3 objects", "held")
+	propose("deletes 3 objects")
+	b.pictures("hold-cluster")
+	b.do(chromedp.Click(".hold .offer .main + button"))
+	b.await(".hold:has(> p[hidden]) .note", "has ended")
+}

@@ -1,0 +1,111 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/overdue"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+func parseResume(body []byte) (q ops.ResumeRequest, scope actor.ID, err error) {
+	if err := decodeJSON(body, &q); err != nil {
+		return q, scope, err
+	}
+	if scope, err = ops.ParseScope(q.Scope); err == nil && scope.Key == "" && q.Shard == nil {
+		err = errors.New(`cannot resume: "shard" is missing; begin with 0, and follow "next"`)
+	}
+	return q, scope, err
+}
+
+// ofResume is the target function of "resume".
+func ofResume(body []byte) (target, error) {
+	q, scope, err := parseResume(body)
+	t := target{access: []actor.Access{{Object: scope, Action: actor.ActionResume}},
+		takes: ops.ResumeTime}
+	if scope.Key != "" {
+		t.object = scope
+	} else if err == nil {
+		t.shard = *q.Shard
+	}
+	return t, err
+}
+
+func (a *Admin) resume(ctx context.Context, at place, body []byte) ([]byte, error) {
+	q, scope, err := parseResume(body)
+	if err != nil {
+		return nil, err
+	}
+	holds, failed := a.cfg.Holds(at.shard)
+	if failed != nil {
+		return nil, refusal(failed)
+	}
+	var out ops.ResumeResponse
+	if next := int(at.shard) + 1; scope.Key == "" && next < a.cfg.Ring().Shards() {
+		out.Next = &next
+	}
+	if q.DryRun {
+		view, err := a.place(at.shard, false, true)
+		if err != nil {
+			return nil, err
+		}
+		defer view.release()
+		if out.Resumed, err = countHeld(view, scope, q.Shift); err != nil {
+			return nil, err
+		}
+		out.Held = out.Held || holds.Covers(scope)
+		return encodeJSON(&out)
+	}
+	done, failed := holds.Resume(ctx, scope, q.Shift)
+	if failed != nil {
+		return nil, refusal(failed)
+	}
+	if done.More {
+		out.Next = q.Shard
+	}
+	out.Resumed = ops.Resumed{Held: done.Ended, Expiries: done.Expiries, Waits: done.Waits}
+	return encodeJSON(&out)
+}
+
+// countHeld counts what resuming a scope would release in one shard.
+func countHeld(r shard.Reader, scope actor.ID, shift bool) (sum ops.Resumed, _ error) {
+	all, err := stored.CountDue(r, scope, time.Now().UnixMilli(), true)
+	for class, d := range all {
+		one := ops.Resumed{Held: true, Since: shownTime(d.Since), OverdueWaits: d.Waits,
+			Overdue: []overdue.Count{{Class: class, Alarms: d.Alarms, Schedules: d.Schedules,
+				Messages: d.Messages, Expiries: d.Expiries}}}
+		if shift && d.Since != 0 { // the pause of a failed import has no lost time
+			one.Expiries, one.Waits = d.AllExpiries, d.AllWaits
+		}
+		sum.Add(one)
+	}
+	return sum, err
+}
+
+// sumHolds returns what is held in the shards of this node, or nil.
+func sumHolds(cfg *Config, owned []ring.ShardID) (sum *ops.Holds) {
+	if cfg.Holds == nil {
+		return nil
+	}
+	for _, id := range owned {
+		holds, failed := cfg.Holds(id)
+		if failed != nil {
+			continue // its next owner reports it
+		}
+		s := holds.Summarize()
+		one := &ops.Holds{Since: shownTime(s.Since), Resumed: s.Resumed, Objects: s.Objects}
+		if s.Since != 0 {
+			one.Shards = 1
+		}
+		for _, object := range s.Examples {
+			one.Examples = append(one.Examples, object.String())
+		}
+		sum = ops.MergeHolds(sum, one)
+	}
+	return sum
+}
