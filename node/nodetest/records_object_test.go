@@ -97,6 +97,9 @@ func (h *hoard) plant(ws ...shard.Write) {
 func (h *hoard) backUpAgain() string {
 	h.bucket = bucket.NewMemory()
 	h.plant()
+	if _, err := operator(h.c).FullMoment(h.t.Context()); err != nil {
+		h.t.Fatal(err)
+	}
 	return mustMoment(h.t, h.c)
 }
 
