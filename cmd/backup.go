@@ -28,7 +28,7 @@ objects at one instant. The commands restore and rewind go back to one. See cmd/
 		},
 	}
 	c.AddCommand(a.backupNowCommand(), a.backupListCommand(), a.backupVerifyCommand())
-	c.AddCommand(a.backupKeygenCommand())
+	c.AddCommand(a.backupCopyCommand(), a.backupPruneCommand(), a.backupKeygenCommand())
 	return c
 }
 
@@ -66,11 +66,11 @@ it when verify has found damage, or to begin again after you have emptied the bu
 			}
 			cl.Client = ops.New(cl.conn, f.servers, time.Hour)
 		}
-		stop := a.showWaiting("waiting until the moment can be restored")
-		take := cl.Moment
+		take, what := cl.Moment, "waiting until the moment can be restored"
 		if full {
-			take = cl.FullMoment
+			take, what = cl.FullMoment, "waiting until all data is stored anew"
 		}
+		stop := a.showWaiting(what)
 		name, err := take(c.Context())
 		stop()
 		switch {

@@ -92,15 +92,18 @@ is 1 if a file is damaged, foreign or missing, or if the check could not be fini
 
 func (a *app) verifyBackup(ctx context.Context, b bucket.Bucket,
 	id ring.ClusterID) (backup.Report, error) {
-	stop := a.showWaiting("reading the list of files")
+	step := a.showSteps("reading the list of files")
+	defer step.stop()
 	opened, err := backup.Open(ctx, b, id)
-	if stop(); err != nil {
+	if err != nil {
 		return backup.Report{}, err
 	}
-	p := a.newProgress()
-	defer p.clear()
 	return opened.Verify(ctx, os.TempDir(), func(done, total int64) {
-		p.show("cluster %s: verified %s of %s", id, mib(done), mib(total))
+		if done < total {
+			step.setText("cluster %.8s: verified %s of %s", id, mib(done), mib(total))
+		} else {
+			step.setText("cluster %.8s: comparing bases", id)
+		}
 	})
 }
 

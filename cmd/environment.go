@@ -38,7 +38,8 @@ func (a *app) checkEnvironment(c *cobra.Command, _ []string) error {
 	for _, v := range [][2]string{{"tls", tlsEnv}, {"server", serverEnv}} {
 		f := c.Flag(v[0])
 		used := f != nil && !f.Changed && f.Value.Type() != "bool" && // up has a switch --tls
-			(c.Name() != "dev" || c.Flags().Changed("from"))
+			(c.Name() != "dev" || c.Flags().Changed("from")) &&
+			(c.Name() != "restore" || c.Flags().Changed("pod"))
 		if _, given := os.LookupEnv(v[1]); used && given && setting(v[1]) == "" {
 			return usagef(c, "%s is empty: set it to a value for --%s, or unset it", v[1], v[0])
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
@@ -66,21 +67,41 @@ func (p *progress) clear() {
 func mib(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
 
 // showWaiting says at intervals for how long the command has waited, until stop is called.
-func (a *app) showWaiting(what string) (stop func()) {
-	p, began := a.newProgress(), time.Now()
-	stopped, ended := make(chan struct{}), make(chan struct{})
+func (a *app) showWaiting(what string) (stop func()) { return a.showSteps(what).stop }
+
+// steps shows what a command is doing and for how long it has run, also while nothing moves.
+type steps struct {
+	*progress
+	text atomic.Value // a string
+	stop func()
+}
+
+func (s *steps) setText(format string, args ...any) { s.text.Store(fmt.Sprintf(format, args...)) }
+
+func (s *steps) setShare(what string, done, total int64) {
+	s.setText("%s: %d %%", what, 100*done/max(total, 1))
+}
+
+// showSteps reports until stop is called. In a log, the pauses double up to a minute.
+func (a *app) showSteps(first string) *steps {
+	stopped, ended, began := make(chan struct{}), make(chan struct{}), time.Now()
+	s := &steps{progress: a.newProgress(), stop: func() { close(stopped); <-ended }}
+	s.text.Store(first)
+	pause, longest := progressPause, time.Minute
+	if s.terminal {
+		pause, longest = terminalPause, terminalPause
+	}
 	go func() {
 		defer close(ended)
-		defer p.clear()
-		for tick := time.Tick(progressPause); ; {
+		defer s.clear()
+		for ; ; pause = min(2*pause, longest) {
 			select {
-			case <-tick:
-				p.next = time.Time{}
-				p.show("%s: %v", what, time.Since(began).Round(time.Second))
+			case <-time.After(pause):
+				s.show("%s: %v", s.text.Load(), time.Since(began).Round(time.Second))
 			case <-stopped:
 				return
 			}
 		}
 	}()
-	return func() { close(stopped); <-ended }
+	return s
 }

@@ -16,6 +16,7 @@ type restoreFlags struct {
 	cfg      restore.Config
 	from, at string
 	asJSON   bool
+	ifEmpty  emptyFlags
 }
 
 func (a *app) restoreCommand() *cobra.Command {
@@ -32,12 +33,16 @@ With --from it restores a moment of the backup: the newest, or that of --at. Wit
 takes each shard from the best copy in the directories of stopped nodes, which it only reads. With
 both, it takes a shard from the backup if that has more. It reports what may be lost.
 
+With --if-empty it can run before every start of a node, as an init container. If several nodes do
+that, add --pod, --peers and --bootstrap-expect: otherwise each founds a cluster of its own.
+
 See cmd/docs/restore.md.`,
 		Example: fmt.Sprintf("  %[1]s restore --data new --from /mnt/backup --at 10m\n"+
 			"  %[1]s restore --data new --survivors /var/lib/ringfence", a.name),
 		Args: exactly(0),
 	}
 	addKeyFlag(c)
+	f.ifEmpty.add(c)
 	fl := c.Flags()
 	fl.StringVar(&f.cfg.Data, "data", "", "the empty or new `directory` to fill (required)")
 	fl.StringVar(&f.from, "from", "", "`URL` of the backup, as the nodes have it in --backup")
@@ -49,8 +54,10 @@ See cmd/docs/restore.md.`,
 	fl.IntVar(&f.cfg.Shards, "shards", 0, "shards of the new cluster (default: as in the old one)")
 	fl.IntVar(&f.cfg.Replicas, "replicas", 0, "copies of each shard (default: as in the old one)")
 	fl.StringVar(&f.cfg.Timing, "timing", "", "lan or slow (default: as in the old one)")
+	fl.BoolVar(&f.cfg.Hold, "hold", false,
+		"hold all alarms, schedules, messages, flows and expiries until resume")
 	fl.BoolVar(&f.cfg.NoAlarms, "no-alarms", false,
-		"drop all alarms, schedules, waiting messages and expiries, for a drill")
+		"drop all alarms, schedules, waiting messages and expiries; --hold keeps them")
 	fl.BoolVar(&f.cfg.AllowMissing, "allow-missing", false,
 		"go on if a shard has no copy; its objects are then empty")
 	fl.BoolVar(&f.cfg.DryRun, "dry-run", false, "read and report, but write nothing")
@@ -62,6 +69,12 @@ See cmd/docs/restore.md.`,
 		})
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := f.check(c); err != nil {
+			return err
+		}
+		if f.ifEmpty.on {
+			return a.restoreIfEmpty(c, &f)
+		}
+		if err := f.openSource(c); err != nil {
 			return err
 		}
 		return a.restore(c, &f)
@@ -92,11 +105,16 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 	if cfg.At, err = backup.ParseWhen(f.at, time.Now()); err != nil {
 		return usagef(c, "--at: %v", err)
 	}
+	return f.ifEmpty.check(c)
+}
+
+// openSource opens the bucket of --from.
+func (f *restoreFlags) openSource(c *cobra.Command) (err error) {
 	if f.from != "" {
 		if _, err := readKeyFlag(c); err != nil {
 			return err
 		}
-		if cfg.Bucket, err = openBucket(c, f.from); err != nil {
+		if f.cfg.Bucket, err = openBucket(c, f.from); err != nil {
 			return usagef(c, "--from: %v", err)
 		}
 	}
@@ -112,15 +130,13 @@ func (a *app) restore(c *cobra.Command, f *restoreFlags) error {
 	if f.cfg.Store.Logger = log; !c.Flags().Changed("log-level") {
 		f.cfg.Store.Logger = slog.New(slog.DiscardHandler)
 	}
-	p := a.newProgress()
-	f.cfg.Progress = func(what string, done, total int64) {
-		p.show("%s: %d %%", what, 100*done/max(total, 1))
-	}
+	step := a.showSteps("finding what to restore")
+	f.cfg.Progress = step.setShare
 	f.cfg.Store.Fatal = func(msg string) { // the process ends when this returns
-		p.say("ringfence: cannot restore: %s; no node starts on it until you repeat this", msg)
+		step.say("ringfence: cannot restore: %s; no node starts on it until you repeat this", msg)
 	}
 	r, err := restore.Run(c.Context(), f.cfg)
-	p.clear()
+	step.stop()
 	switch {
 	case err != nil && c.Context().Err() != nil:
 		return fmt.Errorf("the restore into %s was interrupted: repeat the command", f.cfg.Data)

@@ -37,6 +37,31 @@ func CheckRestore(dir string, opts Options) error {
 	return err
 }
 
+// TargetState is what a restore finds in its directory.
+type TargetState int
+
+const (
+	TargetEmpty      TargetState = iota // or it does not exist
+	TargetUnfinished                    // a restore has begun there
+	TargetUsed                          // it has a node's data, a finished restore, or other files
+)
+
+var errNotEmpty = errors.New("it is not empty")
+
+// InspectTarget returns the state of a directory. It changes nothing.
+func InspectTarget(dir string, opts Options) (TargetState, error) {
+	e := newEngine(dir, opts)
+	if _, err := e.checkRestore(); errors.Is(err, errNotEmpty) {
+		return TargetUsed, nil
+	} else if err != nil {
+		return TargetUsed, err
+	}
+	if _, err := e.fs.Stat(e.fs.PathJoin(dir, fileFormat)); errors.Is(err, os.ErrNotExist) {
+		return TargetEmpty, nil
+	}
+	return TargetUnfinished, nil
+}
+
 func (e *Engine) checkRestore() (exists bool, _ error) {
 	switch info, err := e.fs.Stat(e.dir); {
 	case errors.Is(err, os.ErrNotExist):
@@ -63,11 +88,11 @@ func (e *Engine) checkRestore() (exists bool, _ error) {
 	case stageRestoring:
 		return true, nil
 	case stageRestored:
-		return true, fmt.Errorf("cannot restore into %s: it is not empty, but holds a finished "+
-			"restore; start a node on it, or use another --data", e.dir)
+		return true, fmt.Errorf("cannot restore into %s: %w, but holds a finished "+
+			"restore; start a node on it, or use another --data", e.dir, errNotEmpty)
 	}
-	return true, fmt.Errorf("cannot restore into %s: it is not empty (it contains %q); use an "+
-		"empty or a new directory", e.dir, slices.Min(names))
+	return true, fmt.Errorf("cannot restore into %s: %w (it contains %q); use an "+
+		"empty or a new directory", e.dir, errNotEmpty, slices.Min(names))
 }
 
 // BeginRestore locks an empty or a new directory, and creates a database there. What an unfinished

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"os/exec"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -152,6 +153,21 @@ func TestKubernetesWithBackup(t *testing.T) {
 		t.Errorf("the node has %q and %v", node.Args, node.EnvFrom)
 	}
 	checkArgs(t, node.Args)
+}
+
+func TestKubernetesWithRestore(t *testing.T) {
+	pod := podWith(t, "RESTORE")
+	first, node := pod.InitContainers[0], pod.Containers[0]
+	checkArgs(t, first.Args)
+	for _, arg := range node.Args {
+		shared := strings.HasPrefix(arg, "--data=") || strings.HasPrefix(arg, "--bootstrap-expect=")
+		if shared && !slices.Contains(first.Args, arg) {
+			t.Errorf("the init container lacks %s", arg)
+		}
+	}
+	if first.Image != node.Image || !reflect.DeepEqual(first.VolumeMounts, node.VolumeMounts) {
+		t.Errorf("the init container has %s and %v", first.Image, first.VolumeMounts)
+	}
 }
 
 func TestKubernetesWithZones(t *testing.T) {

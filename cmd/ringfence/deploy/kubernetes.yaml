@@ -84,6 +84,29 @@ spec:
       #     maxSkew: 1 # ZONES
       #     whenUnsatisfiable: DoNotSchedule # ZONES
       #     labelSelector: {matchLabels: {app.kubernetes.io/name: ringfence}} # ZONES
+      # initContainers: # RESTORE
+      #   - name: restore # RESTORE
+      #     image: ringfence:latest # RESTORE
+      #     args: # RESTORE
+      #       - restore # RESTORE
+      #       - --if-empty # RESTORE
+      #       - --data=/var/lib/ringfence/node # RESTORE
+      #       - --from=$(BACKUP_URL) # RESTORE
+      #       - --pod=$(POD_NAME) # RESTORE
+      #       - --peers=ringfence-nodes:7420 # RESTORE
+      #       - --bootstrap-expect=3 # RESTORE
+      #     envFrom: [{secretRef: {name: ringfence-backup}}] # RESTORE
+      #     env: # RESTORE
+      #       - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}} # RESTORE
+      #       # - {name: RINGFENCE_TLS, value: /tls} # RESTORE # TLS
+      #     resources: {requests: {cpu: "1", memory: 2Gi}, limits: {memory: 2Gi}} # RESTORE
+      #     securityContext: # RESTORE
+      #       allowPrivilegeEscalation: false # RESTORE
+      #       readOnlyRootFilesystem: true # RESTORE
+      #       capabilities: {drop: [ALL]} # RESTORE
+      #     volumeMounts: # RESTORE
+      #       - {name: data, mountPath: /var/lib/ringfence} # RESTORE
+      #       # - {name: tls, mountPath: /tls, readOnly: true} # RESTORE # TLS
       containers:
         - name: ringfence
           image: ringfence:latest

@@ -1,0 +1,117 @@
+package cmd
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/store/backup"
+)
+
+// copiedBackup is what `backup copy` prints.
+type copiedBackup struct {
+	URL     string `json:"url"`
+	Cluster string `json:"cluster"`
+	listedMoment
+	Files   int      `json:"files"`
+	Bytes   int64    `json:"bytes"`
+	Key     string   `json:"key,omitempty"`
+	Existed bool     `json:"existed"`
+	Notes   []string `json:"notes,omitempty"`
+}
+
+func (a *app) backupCopyCommand() *cobra.Command {
+	var r backupReader
+	var at string
+	c := &cobra.Command{
+		Use:   "copy FROM TO",
+		Short: "Copy one restore point to a place where it stays",
+		Long: `Copy one restore point to a place where it stays.
+
+FROM is the URL of a backup. TO is a directory or prefix for copies, and may hold many. A copy has
+the state at its restore point and no history. It keeps its bookmark, and works with list, verify
+and restore. The first key of --backup-key-file encrypts it.
+
+The command needs no cluster, but room for the data in TMPDIR. If it is interrupted, repeat it.`,
+		Example: fmt.Sprintf("  %s backup copy /mnt/backup /mnt/archive --at 2026-03-01T00:00:00Z",
+			a.name),
+	}
+	r.add(c)
+	c.Args = exactly(2)
+	c.ValidArgsFunction = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
+	c.Flag("cluster").Usage = "`ID` of the cluster, if FROM has several"
+	c.Flags().StringVar(&at, "at", "", "`when`: a bookmark, a time in RFC 3339, or 10m for ten "+
+		"minutes ago (default: the newest restore point)")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		when, err := backup.ParseWhen(at, time.Now())
+		if err != nil {
+			return usagef(c, "--at: %v", err)
+		}
+		done, err := a.copyBackup(c, args[0], args[1], r.cluster, when)
+		if err != nil {
+			return err
+		}
+		return r.print(a, done)
+	}
+	return c
+}
+
+func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
+	when backup.When) (*copiedBackup, error) {
+	if _, err := readKeyFlag(c); err != nil {
+		return nil, err
+	}
+	from, err := openBucket(c, fromURL)
+	if err != nil {
+		return nil, usagef(c, "FROM: %v", err)
+	}
+	to, err := openBucket(c, toURL)
+	if err != nil {
+		return nil, usagef(c, "TO: %v", err)
+	}
+	if from.String() == to.String() {
+		return nil, usagef(c, "FROM and TO are the same; give copies a place of their own")
+	}
+	ctx, step := c.Context(), a.showSteps("finding the restore point")
+	defer step.stop()
+	b, err := backup.ChooseAt(ctx, from, cluster, when)
+	if err != nil {
+		return nil, err
+	}
+	p, err := b.Find(ctx, when)
+	if err != nil {
+		return nil, err
+	}
+	done, err := p.CopyTo(ctx, to, backup.CopyOptions{TempDir: os.TempDir(), Progress: step.setShare})
+	if err != nil {
+		if ctx.Err() != nil {
+			err = errors.New("interrupted")
+		}
+		if ctx.Err() != nil || backup.IsBucketError(err) {
+			err = fmt.Errorf("%w; to finish it, repeat the command with --at %s", err, p.Bookmark)
+		}
+		return nil, fmt.Errorf("cannot make the copy: %w", err)
+	}
+	return &copiedBackup{URL: to.String(), Cluster: p.Cluster.String(),
+		listedMoment: listedMoment{p.Bookmark, p.Time.UTC()}, Files: done.Files, Bytes: done.Bytes,
+		Key: done.Key, Existed: done.Existed, Notes: p.Notes}, nil
+}
+
+func (c *copiedBackup) String() string {
+	var b strings.Builder
+	writeLines(&b, "note", c.Notes...)
+	verb, key := "was copied to", "not encrypted"
+	if c.Existed {
+		verb = "is already in"
+	}
+	if c.Key != "" {
+		key = "encrypted with key " + c.Key
+	}
+	fmt.Fprintf(&b, "restore point %s of %s %s %s: %s, %s, %s\n", c.Name, c.Time.Format(momentTime),
+		verb, c.URL, plural(c.Files, "file"), size(c.Bytes), key)
+	return b.String()
+}

@@ -1,0 +1,55 @@
+package cmd
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+func TestArchivePageWorksBesideAWriter(t *testing.T) {
+	slowtest.Only(t)
+	ctx, dir := t.Context(), t.TempDir()
+	n := startNodes(t, 1, "--shards", "4", "--timing", "slow",
+		"--backup", filepath.Join(dir, "backups"))[0]
+	wantAnswer(ctx, t, "call Counter/a Increment 777 --server "+n.listen, 0, "777")
+	at := " --at " + runProgram(t, "backup", "now", "--server", n.listen).stdout
+	lines := commandsOf(t, "docs/archive.md", "ringfence ")
+	t.Run("commands", func(t *testing.T) {
+		t.Chdir(dir)
+		wantAnswer(ctx, t, "backup copy backups archive"+at, 0, "was copied")
+		for _, line := range lines {
+			wantAnswer(ctx, t, strings.TrimPrefix(line, "ringfence "), 0, "")
+		}
+		wantAnswer(ctx, t, "backup copy backups archive"+at, 0, "already")
+		wantAnswer(ctx, t, "backup copy archive backups", 1, "continuous backup")
+		wantAnswer(ctx, t, "backup copy backups archive --at end", 1, "not a restore point")
+		wantAnswer(ctx, t, "backup prune archive", exitUsage, "--keep is required")
+		wantAnswer(ctx, t, "backup prune archive --keep 6M", exitUsage, "months")
+		wantAnswer(ctx, t, "backup prune archive --keep 1s", 0, "only --copies")
+		wantAnswer(ctx, t, "restore --data marked --from archive"+at, 0, "restored")
+	})
+	n.kill(t)
+	n.args[2] = filepath.Join(dir, "marked")
+	n.start(t)
+	n.waitServing(t)
+	wantAnswer(ctx, t, "call Counter/a Get --server "+n.listen, 0, "777")
+}
+
+func TestProgressInALogIsSparse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var errs strings.Builder
+		step := (&app{err: &errs}).showSteps("finding")
+		for i := range int64(600) {
+			step.setShare("copying", i, 600)
+			time.Sleep(time.Second)
+		}
+		step.stop()
+		if strings.Count(errs.String(), "\n") != 13 || !strings.Contains(errs.String(), "50 %") {
+			t.Errorf("in ten minutes:\n%s", &errs)
+		}
+	})
+}

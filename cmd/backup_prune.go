@@ -1,0 +1,118 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+)
+
+// pruneReport is what `backup prune` prints.
+type pruneReport struct {
+	URL      string         `json:"url"`
+	DryRun   bool           `json:"dry_run"`
+	Clusters []prunedBackup `json:"clusters"`
+}
+
+type prunedBackup struct {
+	Cluster  string    `json:"cluster"`
+	Files    int       `json:"files"` // that were deleted
+	Bytes    int64     `json:"bytes"`
+	KeptFrom time.Time `json:"kept_from,omitzero"`
+	Note     string    `json:"note,omitempty"`
+	Error    string    `json:"error,omitempty"`
+}
+
+func (a *app) backupPruneCommand() *cobra.Command {
+	var r backupReader
+	var o backup.PruneOptions
+	var keep string
+	c := &cobra.Command{
+		Use:   "prune URL",
+		Short: "Delete the files that no restore point within --keep needs",
+		Long: `Delete the files that no restore point within --keep needs.
+
+The time counts back from each cluster's newest file, and its newest restore point always stays.
+The command needs no cluster, and is safe while one writes there. It does not ask: try --dry-run.`,
+		Example: fmt.Sprintf("  %s backup prune /mnt/backup --keep 30d --dry-run", a.name),
+	}
+	r.add(c)
+	c.Flags().StringVar(&keep, "keep", "",
+		"`time` for which restore points stay, such as 30d; 0 deletes nothing (required)")
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "count the files, but delete nothing")
+	c.Flags().BoolVar(&o.Copies, "copies", false, "also delete old restore points of backup copy")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if keep == "" {
+			return usagef(c, "--keep is required: for how long restore points stay, such as 30d")
+		} else if err := (*days)(&o.Keep).Set(keep); err != nil {
+			return usagef(c, "--keep: %v", err)
+		}
+		b, ids, err := r.open(c, args[0])
+		if err != nil {
+			return err
+		} else if r.cluster != "" && len(ids) > 1 {
+			return usagef(c, "--cluster matches %v; give more of the ID", ids)
+		}
+		if o.Keep > 0 && o.Keep < time.Hour {
+			fmt.Fprintf(a.err, "warning: --keep is only %v; m means minutes\n", o.Keep)
+		}
+		report := pruneReport{URL: b.String(), DryRun: o.DryRun}
+		var failure error
+		for _, id := range ids {
+			one, err := a.pruneBackup(c.Context(), b, id, o)
+			if err != nil {
+				one.Error = err.Error()
+				failure = cmp.Or(failure, fmt.Errorf("cannot prune cluster %v: %w", id, err))
+			}
+			report.Clusters = append(report.Clusters, one)
+		}
+		return errors.Join(r.print(a, report), failure)
+	}
+	return c
+}
+
+func (a *app) pruneBackup(ctx context.Context, b bucket.Bucket, id ring.ClusterID,
+	o backup.PruneOptions) (prunedBackup, error) {
+	step := a.showSteps("finding old files")
+	defer step.stop()
+	one := prunedBackup{Cluster: id.String()}
+	opened, err := backup.Open(ctx, b, id)
+	if err != nil {
+		return one, err
+	}
+	if opened.HoldsCopies() && !o.Copies {
+		one.Note = "these are copies, which only --copies deletes"
+	}
+	if !o.DryRun {
+		o.Progress = func(done, total int64) { step.setText("deleted %d of %d files", done, total) }
+	}
+	done, err := opened.Prune(ctx, o)
+	one.Files, one.Bytes, one.KeptFrom = done.Files, done.Bytes, done.Before
+	return one, err
+}
+
+func (r pruneReport) String() string {
+	var b strings.Builder
+	verb := "deleted"
+	if r.DryRun {
+		verb = "would delete"
+	}
+	for _, one := range r.Clusters {
+		fmt.Fprintf(&b, "cluster %s  %s %s  %s\n", one.Cluster, verb, plural(one.Files, "file"),
+			size(one.Bytes))
+		if !one.KeptFrom.IsZero() {
+			fmt.Fprintf(&b, "restore points since %s stay\n", one.KeptFrom.Format(momentTime))
+		}
+		writeLines(&b, "note", one.Note)
+		writeLines(&b, "not finished", one.Error)
+	}
+	return b.String()
+}

@@ -1,0 +1,8 @@
+// Package pods decides which pod of a StatefulSet restores a backup, when all run the same init
+// container and find their directories empty.
+//
+// A restored directory founds a cluster. So only pod 0 restores, and only after the other founders
+// have said that they have no cluster. Silence proves nothing: a live cluster may be restarting, or
+// cut off. The other founders start at once, since they are one too few to found an empty cluster.
+// Further pods would make up that number, so they wait until there is a cluster.
+package pods

@@ -1,0 +1,145 @@
+package cmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/pods"
+	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/transport/secure"
+	"github.com/ringfence/ringfence/transport/tcp"
+)
+
+// emptyFlags are the flags of a restore that runs before every start of a node.
+type emptyFlags struct {
+	on       bool
+	pod, tls string
+	peers    []string
+	founders int
+}
+
+func (f *emptyFlags) add(c *cobra.Command) {
+	fl := c.Flags()
+	fl.BoolVar(&f.on, "if-empty", false,
+		"do nothing and succeed if --data is not empty, or if there is no backup yet")
+	fl.StringVar(&f.pod, "pod", "",
+		"with --if-empty: this pod's `name` in its StatefulSet; only NAME-0 restores")
+	fl.StringSliceVar(&f.peers, "peers", nil,
+		"with --pod: --listen `addresses` of the nodes, or a name that leads to all")
+	fl.IntVar(&f.founders, "bootstrap-expect", 0, "with --pod: the `number` that the nodes have")
+	addTLS(c, &f.tls)
+}
+
+func (f *emptyFlags) check(c *cobra.Command) error {
+	given := c.Flags().Changed
+	if !given("pod") && !given("peers") && !given("bootstrap-expect") && !given("tls") {
+		return nil
+	}
+	if !f.on || f.pod == "" || f.founders < 1 {
+		return usagef(c, "a pod needs all of --if-empty, --pod, --peers and --bootstrap-expect; "+
+			"other restores take no --tls")
+	}
+	if _, ok := pods.ParseOrdinal(f.pod); !ok {
+		return usagef(c, "--pod %q: want a name that ends in its number, such as shop-0", f.pod)
+	}
+	return checkAddrs(c, "--peers", f.peers)
+}
+
+// skippedRestore says why --if-empty has restored nothing.
+type skippedRestore struct {
+	Skipped string `json:"skipped"`
+	Reason  string `json:"reason"`
+}
+
+func (a *app) restoreIfEmpty(c *cobra.Command, f *restoreFlags) error {
+	state, err := store.InspectTarget(f.cfg.Data, f.cfg.Store)
+	if err != nil {
+		return err
+	}
+	skip := func(code, reason string) error {
+		if state == store.TargetUnfinished { // no node would start on it
+			return fmt.Errorf("cannot finish the interrupted restore in %s: %s; if that is "+
+				"right, empty the directory", f.cfg.Data, reason)
+		} else if f.asJSON {
+			return writeJSON(a.out, skippedRestore{code, reason})
+		}
+		_, err := fmt.Fprintf(a.out, "nothing was restored: %s\n", reason)
+		return err
+	}
+	// The bucket comes last, so that its outage keeps no node from restarting or joining.
+	if state == store.TargetUsed {
+		return skip("not-empty", f.cfg.Data+" is not empty")
+	}
+	if f.ifEmpty.pod != "" {
+		if step, err := a.awaitPeers(c.Context(), &f.ifEmpty); err != nil {
+			return err
+		} else if step == pods.Join {
+			return skip("joins", f.ifEmpty.pod+" gets its data from the other nodes")
+		}
+	}
+	if err := f.openSource(c); err != nil {
+		return err
+	}
+	if f.cfg.Cluster == "" && f.at == "" && len(f.cfg.Survivors) == 0 {
+		f.cfg.Cluster, err = backup.FindLatest(c.Context(), f.cfg.Bucket)
+		if url := f.cfg.Bucket.String(); errors.Is(err, backup.ErrUnused) {
+			if err := checkMounted(url); err != nil {
+				return err
+			}
+			return skip("no-backup", "there is no backup in "+url)
+		} else if err != nil {
+			return err
+		}
+	}
+	return a.restore(c, f)
+}
+
+// checkMounted refuses a directory that does not exist, which a bucket lists as empty.
+func checkMounted(url string) error {
+	if !filepath.IsAbs(url) {
+		return nil
+	}
+	if _, err := os.Stat(url); err != nil {
+		return fmt.Errorf("cannot tell whether there is a backup: %w; mount the directory, or "+
+			"create it for a first install", err)
+	}
+	return nil
+}
+
+// awaitPeers asks the other nodes until their answers allow a decision.
+func (a *app) awaitPeers(ctx context.Context, f *emptyFlags) (_ pods.Step, err error) {
+	var security tcp.Security
+	if f.tls != "" {
+		if security, err = secure.Open(f.tls, nil); err != nil {
+			return pods.Wait, fmt.Errorf("--tls: %w", err)
+		}
+	}
+	ordinal, _ := pods.ParseOrdinal(f.pod) // check has tried it
+	wanted := "a cluster"
+	if ordinal == 0 {
+		wanted += fmt.Sprintf(", or for %s without one", plural(f.founders-1, "node"))
+	}
+	for p, said := a.newProgress(), (time.Time{}); ; {
+		view, silent := pods.AskPeers(ctx, f.peers, security)
+		if step := pods.ChooseStep(ordinal, f.founders, view); step != pods.Wait {
+			return step, context.Cause(ctx)
+		}
+		if time.Since(said) >= retryCausePause {
+			said = time.Now()
+			if p.say("waiting for %s at --peers; %d answered", wanted, view.Empty); silent != nil {
+				p.say("no answer: %s", oneLine(silent.Error()))
+			}
+		}
+		if sleep.For(ctx, time.Second) != nil {
+			return pods.Wait, fmt.Errorf("interrupted while waiting for %s", wanted)
+		}
+	}
+}

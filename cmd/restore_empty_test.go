@@ -1,0 +1,94 @@
+package cmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/store"
+)
+
+// wantAnswer runs a command line in this process, and checks its exit code and output.
+func wantAnswer(ctx context.Context, t *testing.T, line string, code int, text string) {
+	t.Helper()
+	var out, errs strings.Builder
+	got := (&app{name: "ringfence", out: &out, err: &errs}).run(ctx, strings.Fields(line))
+	if all := out.String() + errs.String(); got != code || !strings.Contains(all, text) {
+		t.Fatalf("%s: exit code %d, want %d and %q in\n%s", line, got, code, text, all)
+	}
+}
+
+func TestRestoreIfEmptySkipsOnlyWhenSure(t *testing.T) {
+	t.Chdir(t.TempDir())
+	half, err := store.BeginRestore("half", store.Options{})
+	if err == nil {
+		err = errors.Join(half.Close(), os.MkdirAll("new/lost+found", 0o700),
+			os.MkdirAll("unused/lost+found", 0o700), os.MkdirAll("used/db", 0o700))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		args string
+		code int
+		text string
+	}{
+		{"--data used --from gone --backup-key-file gone", 0, "not empty"},
+		{"--data new --from unused --json", 0, `"no-backup"`},
+		{"--data new --from gone", 1, "mount the directory"},
+		{"--data new --from used", 1, "needs an empty place"},
+		{"--data new --from unused --at 1h", 1, "no backup"},
+		{"--data new --from unused --cluster ab", 1, "no backup"},
+		{"--data half --from unused", 1, "interrupted restore"},
+		{"--data new --from unused --pod a-0", exitUsage, "--peers"},
+		{"--data new --from unused --pod $(POD) --bootstrap-expect 3", exitUsage, "its number"},
+	} {
+		wantAnswer(t.Context(), t, "restore --if-empty "+c.args, c.code, c.text)
+	}
+}
+
+// Three pods lose all their disks twice. Then the first loses its disk alone.
+func TestPodsRestoreOneCluster(t *testing.T) {
+	slowtest.Only(t)
+	ctx, from := t.Context(), t.TempDir()
+	nodes := startNodes(t, 3, "--shards", "6", "--timing", "slow", "--backup", from)
+	peers := nodes[0].listen + "," + nodes[1].listen + "," + nodes[2].listen
+	initLine := func(i int) string {
+		return fmt.Sprintf("restore --if-empty --data %s --from %s --pod shop-%d --peers %s "+
+			"--bootstrap-expect 3", nodes[i].args[2], from, i, peers)
+	}
+	loseDisk := func(n *nodeProcess) {
+		n.kill(t)
+		n.args[2] = filepath.Join(t.TempDir(), "node")
+	}
+	for round := 1; round <= 2; round++ {
+		wantAnswer(ctx, t, "call Counter/a Increment 111 --server "+peers, 0, fmt.Sprint(111*round))
+		wantAnswer(ctx, t, "backup now --server "+peers, 0, "-")
+		for _, n := range nodes {
+			loseDisk(n)
+		}
+		alone, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+		wantAnswer(alone, t, initLine(0), 1, "waiting for a cluster, or for 2 nodes")
+		cancel()
+		for i := 1; i < 3; i++ {
+			wantAnswer(ctx, t, initLine(i), 0, "from the other nodes")
+			nodes[i].start(t)
+		}
+		wantAnswer(ctx, t, initLine(0), 0, "\nrestored ")
+		wantAnswer(ctx, t, initLine(0), 0, "not empty")
+		nodes[0].start(t)
+		for _, n := range nodes {
+			n.waitServing(t)
+		}
+	}
+	wantAnswer(ctx, t, "call Counter/a Get --server "+nodes[2].listen, 0, "222")
+	wantAnswer(ctx, t, initLine(0), 0, "not empty")
+	loseDisk(nodes[0])
+	wantAnswer(ctx, t, initLine(0), 0, "from the other nodes")
+}
