@@ -19,7 +19,7 @@ var layers = []struct {
 		"transport/... -transport/web/worker",
 		"transport/... ring ring/sleep actor actor/codec/... actor/host/index"},
 	{"storage knows no classes, and opens no connection to a node",
-		"store/...", "store/... ring ring/decode ring/sleep transport"},
+		"store/...", "store/... ring ring/decode ring/sleep transport transport/saved"},
 	{"objects see only the interface of a shard, and no node",
 		"actor/... transport/web/worker -actor/examples/...",
 		"actor/... ring ring/decode ring/sleep store/shard transport transport/subscription " +
