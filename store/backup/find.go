@@ -77,6 +77,9 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 	}
 	newest := b
 	b, err := b.chainAt(ctx, w)
+	if errors.Is(err, ErrKey) {
+		b, err = newest.findChainPastLocked(ctx, w, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"path"
 	"slices"
 	"sync"
@@ -101,6 +102,9 @@ func (b *Backup) findExpired(ctx context.Context, keep time.Duration) ([]listed,
 		return nil, err
 	}
 	r, err := b.planRetention(ctx, keep)
+	if errors.Is(err, ErrKey) {
+		r, err = b.planRetentionPastLocked(ctx, keep, err)
+	}
 	if err != nil {
 		return nil, err
 	}

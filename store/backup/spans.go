@@ -25,7 +25,7 @@ func (b *Backup) Summary(ctx context.Context) (Summary, error) {
 	sum := Summary{Settings: b.head.Settings}
 	all, err := b.inventory(ctx)
 	if err != nil {
-		return sum, err
+		return sum, b.explainLocked(ctx, err)
 	}
 	for _, f := range all.files {
 		sum.Files++
