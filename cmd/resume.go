@@ -81,6 +81,9 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 	}
 	what := cli.OnLine(cmp.Or(f.request.Scope, "everything"))
 	text := formatHeld(&r, f.request.Shift)
+	if !strings.Contains(f.request.Scope, "/") {
+		text += "This includes any copies from rewind --as.\n"
+	}
 	switch {
 	case !r.Held && f.request.Scope != "":
 		text = "nothing of " + what + " is held"
