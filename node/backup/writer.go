@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,6 +97,9 @@ func (w *writer) open(ctx context.Context) bool {
 			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
 			HadFiles: w.hadFiles, Landmark: m.Landmarks[cfg.Bucket.String()], Pruned: w.logPruned,
 			Failed: w.failed, Gap: w.gap, Origin: w.findOrigin})
+		if err == nil {
+			err = files.CheckSource(ctx, *cmp.Or(w.findOrigin(), &w.Origin))
+		}
 		if ctx.Err() != nil {
 			return false
 		}

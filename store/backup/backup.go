@@ -84,6 +84,8 @@ func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, erro
 			if origin := k.Origin().String(); origin != "" {
 				text += ", " + origin
 			}
+		} else if e, ok := errors.AsType[*keyError](err); ok {
+			text += ", encrypted with key " + e.id + ", which --backup-key-file must have"
 		}
 	}
 	return nil, errors.New(text)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/ring"
 )
 
 func TestLostKeyCostsOnlyItsOwnRestorePoints(t *testing.T) {
@@ -40,4 +42,25 @@ func TestLostKeyCostsOnlyItsOwnRestorePoints(t *testing.T) {
 	if err != nil || len(r.Faults) > 0 {
 		t.Error(r, err)
 	}
+}
+
+func TestEncryptedBackupBesideAnotherIsNotOverlooked(t *testing.T) {
+	m, key := newModel(t, 1, 0), newKeyText(t)
+	m.writeWith(2, key)
+	begin := func(cfg WriterConfig, o Origin) (err error) {
+		cfg.Settings.Cluster = ring.ClusterID{2}
+		m.w, err = NewWriter(t.Context(), cfg)
+		m.must(err)
+		return m.w.CheckSource(t.Context(), o)
+	}
+	restored := Origin{Restored: true, Cluster: modelCluster.String()}
+	if err := begin(m.config(), restored); !errors.Is(err, ErrKey) {
+		t.Errorf("a restored cluster without a key: %v", err)
+	}
+	m.must(begin(m.configWith(key), restored))
+	m.must(begin(newModel(t, 1, 0).config(), restored))
+	m.must(begin(m.config(), Origin{Empty: true}))
+	m.round(m.w, time.Second, true)
+	_, err := Choose(t.Context(), m.bucket, "")
+	wantText(t, err, "encrypted with key")
 }

@@ -26,7 +26,9 @@ func FindLatest(ctx context.Context, b bucket.Bucket) (string, error) {
 	var all []*Backup
 	for _, id := range ids {
 		k, err := Open(ctx, b, id)
-		if err != nil {
+		if err != nil && len(ids) == 1 {
+			return "", err
+		} else if err != nil {
 			return "", fmt.Errorf("cannot choose a cluster without --cluster: %w", err)
 		}
 		all = append(all, k)

@@ -2,8 +2,12 @@ package backup
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/ringfence/ringfence/ring"
 )
 
 // Origin is how a cluster began. The zero value means that no member knows.
@@ -42,4 +46,20 @@ func (w *Writer) nextOrigin(prev *header) *Origin {
 		return last
 	}
 	return cmp.Or(w.cfg.Origin(), last)
+}
+
+// CheckSource refuses to begin a backup without a key beside the encrypted one from which the
+// cluster was restored. One forgotten flag would show that data to all who read the bucket.
+func (w *Writer) CheckSource(ctx context.Context, o Origin) error {
+	source, err := ring.ParseClusterID(o.Cluster)
+	if err != nil || w.State().File != "" || len(KeysOf(w.bucket).all) > 0 {
+		return nil
+	}
+	if _, err = open(ctx, files{w.bucket, source}); errors.Is(err, ErrKey) {
+		return fmt.Errorf("cannot write beside the encrypted backup from which this cluster was "+
+			"restored: %w; give --backup-key-file, or give --backup another prefix", ErrKey)
+	} else if IsBucketError(err) {
+		return err
+	}
+	return nil
 }
