@@ -85,6 +85,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"backup-age":     func(f facts) { backUp(f, ops.BackupStatus{AgeSeconds: 61}) },
 		"backup-flags":   func(f facts) { f.Checkups[0].Backup = &ops.BackupStatus{} },
 		"backup-gone":    func(f facts) { backUp(f, ops.BackupStatus{Gone: "x"}) },
+		"backup-beside":  func(f facts) { backUp(f, ops.BackupStatus{Beside: "x"}) },
 		"backup-key":     func(f facts) { backUp(f, ops.BackupStatus{Locked: "x"}) },
 		"backup-tidy":    func(f facts) { backUp(f, ops.BackupStatus{Untidy: "x"}) },
 		"backup-unseen":  func(f facts) { backUp(f, ops.BackupStatus{Unseen: "x"}) },
@@ -136,6 +137,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		for _, other := range health.Causes() {
 			want["problems "+other] = bit(other == cause)
 		}
+		delete(want, "problems backup-beside")
 		delete(want, "problems held-objects")
 		delete(want, "problems workers-exposed")
 		if cause != "" {
@@ -154,7 +156,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
-				"held-objects"}, cause) ||
+				"held-objects", "backup-beside"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

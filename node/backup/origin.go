@@ -2,8 +2,10 @@ package backup
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
 )
@@ -35,6 +37,8 @@ func (w *writer) warnOfOthers(ctx context.Context) {
 	advice := "if it should have their data, stop it and run restore with --cluster"
 	if w.Origin.Restored {
 		advice = "if this is a test, give it another --backup"
+	} else {
+		w.service.update(func(st *ops.BackupStatus) { st.Beside = fmt.Sprint(others) })
 	}
 	w.log.Warn("this cluster begins its backup beside those of other clusters; "+advice,
 		"url", b.String(), "others", others, "origin", w.Origin.String())

@@ -76,6 +76,11 @@ func backupKeys(f *Facts) []ops.Finding {
 	return append(found, findMinority(g, "the nodes differ in their backup keys: ")...)
 }
 
+func findBackupsBeside(f *Facts) []ops.Finding {
+	return backupTexts(f, "this cluster was founded empty, and began its backup beside those of ",
+		func(b *ops.BackupStatus) string { return b.Beside })
+}
+
 func backupUntidy(f *Facts) []ops.Finding {
 	return backupTexts(f, "old files of the backup are not deleted: ",
 		func(b *ops.BackupStatus) string { return b.Untidy })

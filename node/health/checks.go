@@ -91,4 +91,6 @@ var checks = []check{
 	{cause: "workers-exposed", note: true, find: findExposedWorkers},
 	{cause: "unencrypted", note: true, find: unencrypted,
 		advice: "start all nodes with --tls; until then, keep these ports private"},
+	{cause: "backup-beside", note: true, find: findBackupsBeside,
+		advice: "if it should have their data, stop it and run restore with --cluster"},
 }

@@ -26,6 +26,7 @@ func TestNewClusterTellsItselfFromTheOldOne(t *testing.T) {
 		if log := c.members[0].log.String(); !strings.Contains(log, cluster) {
 			t.Errorf("no warning names cluster %s:\n%s", cluster, log)
 		}
+		c.wantCause("backup-beside", true)
 		_, err := c.Client().Rewind(t.Context(), "Ballast", "b", mark, nil)
 		if err == nil || !strings.Contains(err.Error(), "belongs to cluster "+cluster) {
 			t.Errorf("a rewind to the old cluster's bookmark: %v", err)

@@ -39,6 +39,8 @@ type BackupStatus struct {
 	Key string `json:"key,omitempty" msgpack:"key,omitempty"`
 	// Locked says which key the writer lacks. It then neither writes nor prunes.
 	Locked string `json:"locked,omitempty" msgpack:"locked,omitempty"`
+	// Beside names the clusters whose backups this node found when it began that of an empty one.
+	Beside string `json:"beside,omitempty" msgpack:"beside,omitempty"`
 }
 
 // Moment takes a moment of the backup, waits until it can be restored, and returns its name.
