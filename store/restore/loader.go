@@ -2,6 +2,7 @@ package restore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,7 +23,7 @@ type loader struct {
 	Settings
 	noAlarms bool
 	overdue  *overdueCounter
-	held     oldHolds
+	held     *oldHolds
 	e        *store.Engine // nil in a dry run, which only checks the writes
 	b        *store.Batch
 }
@@ -94,9 +95,12 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 		progress("finishing", int64(s), int64(l.Shards))
 		versions, uses := map[string]int{}, map[string]bool{}
 		var working []byte // begins the records of the object that was counted last
-		err := l.e.StateReader(s.Group()).Scan(nil, nil, false, func(key, value []byte) bool {
+		var ws []shard.Write
+		var errHold error
+		state := l.e.StateReader(s.Group())
+		err := state.Scan(nil, nil, false, func(key, value []byte) bool {
 			r.count(key, value)
-			class, _, rest, ok := shard.ParseObject(key)
+			class, name, rest, ok := shard.ParseObject(key)
 			if !ok || shard.IsObjectKey(key) {
 				return ctx.Err() == nil
 			}
@@ -107,6 +111,8 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 				shard.IsRecord(key, shard.Work|shard.Listed|shard.Fires) {
 				working = bytes.Clone(object)
 				r.Working++
+				hold, err := l.held.planObject(state, string(class), string(name))
+				ws, errHold = append(ws, hold...), cmp.Or(errHold, err)
 			}
 			if rest[0] == shard.MetaState {
 				// A class without a record is not looked at, so an unreadable version needs one
@@ -119,11 +125,11 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 			}
 			return ctx.Err() == nil
 		})
-		if err := errors.Join(err, context.Cause(ctx)); err != nil {
+		if err := errors.Join(err, errHold, context.Cause(ctx)); err != nil {
 			return err
 		}
-		ws := []shard.Write{
-			{Key: shard.RestoredKey(), Value: shard.AppendRestored(nil, r.Restored)}}
+		ws = append(ws,
+			shard.Write{Key: shard.RestoredKey(), Value: shard.AppendRestored(nil, r.Restored)})
 		if !r.HeldSince.IsZero() {
 			ws = append(ws, shard.Hold{Since: r.HeldSince.UnixMilli()}.Write("", ""))
 		}

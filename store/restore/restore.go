@@ -65,7 +65,8 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 		return nil, err
 	}
 	l := &loader{Settings: r.report.Settings, noAlarms: r.NoAlarms,
-		overdue: newOverdueCounter(time.Now()), held: oldHolds{}}
+		overdue: newOverdueCounter(time.Now()),
+		held:    &oldHolds{records: make([]map[string]shard.Hold, len(r.report.Shards))}}
 	if err := errors.Join(r.load(ctx, l), l.close()); err != nil {
 		return nil, err
 	}
