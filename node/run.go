@@ -137,7 +137,7 @@ func (n *Node) join(ctx context.Context) error {
 		return err
 	}
 	if n.engine.Identity().Cluster.IsZero() {
-		a := control.Admission{Member: n.self, Zone: n.cfg.Zone}
+		a := control.Admission{Member: n.self, Zone: n.cfg.Zone, KnowsHolds: true}
 		if n.cfg.ShardsSet {
 			a.Shards = n.cfg.Shards
 		}

@@ -18,6 +18,8 @@ type Admission struct {
 	Shards   int         `msgpack:"shards"`   // 0: not given
 	Replicas int         `msgpack:"replicas"` // 0: not given
 	Zone     string      `msgpack:"zone,omitempty"`
+	// KnowsHolds is false for versions before 0.3.0.
+	KnowsHolds bool `msgpack:"knows_holds,omitempty"`
 }
 
 // admitted answers an Admission.

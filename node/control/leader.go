@@ -145,6 +145,9 @@ func (l *leader) admit(ctx context.Context, body []byte) ([]byte, error) {
 				"--replicas %d: cluster %s keeps %d replicas: leave the flag out", a.Replicas,
 				r.Cluster(), r.Replicas())
 		}
+		if err := a.checkHold(l.cfg.Engine, r); err != nil {
+			return nil, err
+		}
 		next, err := l.sequencer.machine.Admit(a.Member, a.Zone) // changes run under its lock
 		if err != nil {
 			err = transport.Refuse(transport.CodeMismatch, "%v", err)
