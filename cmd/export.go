@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -101,6 +102,7 @@ func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out st
 		// Progress would be mixed with the lines.
 		x.terminal = x.terminal && !isTerminal(os.Stdout)
 	}
+	x.noteHold(ctx, cl)
 	if out == "" {
 		w := bufio.NewWriterSize(cli.Unfiltered(a.out), 64<<10)
 		err := x.run(ctx, cl, o, func(l ops.Line) error {
@@ -148,12 +150,14 @@ type exportRun struct {
 	objects int
 	shards  int  // that are missing
 	noCode  bool // deployments were left out
+
+	heldSince time.Time // zero unless the cluster is held
 }
 
 // sealed writes a sealed export.
 func (x *exportRun) sealed(ctx context.Context, cl *asker, o ops.ExportOptions,
 	to io.Writer) error {
-	w := exportfile.NewWriter(to, node.Version)
+	w := exportfile.NewWriter(to, node.Version, x.heldSince)
 	if err := x.run(ctx, cl, o, w.Write); err != nil {
 		return err
 	}

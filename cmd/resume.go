@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -79,10 +80,16 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 	if err != nil {
 		return err
 	}
+	if err := checkScope(c.Context(), cl, f.request.Scope, &r); err != nil {
+		return err
+	}
 	what := cli.OnLine(cmp.Or(f.request.Scope, "everything"))
 	text := formatHeld(&r, f.request.Shift)
 	if !strings.Contains(f.request.Scope, "/") {
 		text += "This includes any copies from rewind --as.\n"
+	}
+	if f.request.Scope != "" && r.Waits > 0 {
+		text += "Objects that stay held send no messages, so a Wait for one may still time out.\n"
 	}
 	switch {
 	case !r.Held && f.request.Scope != "":
@@ -112,6 +119,22 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 	}
 	_, err = fmt.Fprintln(a.out, text)
 	return err
+}
+
+// checkScope refuses a misspelt class. The hold of a cluster covers every name, so the command
+// would report success while the intended class stays held. r is the result of a dry run.
+func checkScope(ctx context.Context, cl *asker, scope string, r *ops.Resumed) error {
+	if scope == "" || !r.Since.IsZero() || len(r.Overdue) > 0 {
+		return nil
+	}
+	class, _, _ := strings.Cut(scope, "/")
+	found, err := cl.Objects(ctx, ops.ObjectsRequest{Class: class, Limit: 1})
+	// Authorize may allow resume and forbid the listing.
+	if err != nil || len(found.Objects) > 0 || len(found.Serving) > 0 {
+		return nil
+	}
+	return fmt.Errorf("cannot resume %s: no node serves the class %s, and it has no objects; "+
+		"check its spelling and capitals", cli.OnLine(scope), class)
 }
 
 // formatHeld says what resuming will do. r is the result of a dry run.

@@ -66,6 +66,12 @@ func TestResumeEndsHoldsOfImportAndSurvivors(t *testing.T) {
 		t.Fatal("the node does not serve")
 	}
 	want(runProgram(t, "resume", "--dry-run", "--yes", server), 0, "nothing was resumed")
+	want(runProgram(t, "resume", "map", "--yes", server), 1, "check its spelling")
+	want(runProgram(t, "resume", "Maps/a", "--yes", server), 1, "check its spelling")
+	want(runProgram(t, "resume", "Counter", "--dry-run", server), 0, "nothing was resumed")
+	// An export of held data keeps its lost time.
+	want(runProgram(t, "export", "Map/a", "--out", file, server), 0, "held as of 2020-01-01")
+	want(runProgram(t, "import", file, "--hold", "--replace", server), 0, "resume --shift")
 	want(runProgram(t, "doctor", server), 1, "the cluster is on hold:", "resume --shift")
 	want(runProgram(t, "resume", "--shift", "--yes", server), 0, "shifted the expiry of 1 object")
 	want(runProgram(t, "resume", "--shift", "--yes", server), 0, "nothing is held")

@@ -20,7 +20,7 @@ type Summary struct {
 	Objects int
 	Sealed  bool      // it has met the first or the last line of a sealed export
 	Plain   bool      // it has met lines that no seal covers
-	Time    time.Time // when the oldest sealed export began
+	Time    time.Time // when the oldest sealed export began, or its cluster's hold
 	Gaps
 }
 
@@ -142,6 +142,9 @@ func (r *Reader) begin(text []byte) error {
 		return fmt.Errorf("line %d: the export has format %d, and this program reads format %d; "+
 			"import it with the version that wrote it, %.40q", r.lines.number, b.Format, format,
 			b.Version)
+	}
+	if !b.HeldSince.IsZero() {
+		b.Time = b.HeldSince
 	}
 	if r.Time.IsZero() || b.Time.Before(r.Time) {
 		r.Time = b.Time

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"golang.org/x/text/encoding/unicode"
 
@@ -36,7 +37,7 @@ func read(text string) (string, Summary, error) {
 
 func seal(t testing.TB, text string) string {
 	var b strings.Builder
-	w := NewWriter(&b, "1.2.3")
+	w := NewWriter(&b, "1.2.3", time.Time{})
 	for line := range strings.Lines(text) {
 		l, err := ops.ParseLine(0, []byte(strings.TrimSpace(line)))
 		if err = cmp.Or(err, w.Write(l)); err != nil {

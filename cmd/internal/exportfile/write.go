@@ -22,6 +22,8 @@ type begin struct {
 	HasEnd  bool      `json:"has_end"`
 	Version string    `json:"version"`
 	Time    time.Time `json:"time"`
+	// HeldSince is the start of the cluster's hold. Its expiries and Waits are of that time.
+	HeldSince time.Time `json:"held_since,omitzero"`
 }
 
 type end struct {
@@ -72,10 +74,10 @@ type Writer struct {
 	tally *tally
 }
 
-// NewWriter begins a sealed export. version is that of the program.
-func NewWriter(w io.Writer, version string) *Writer {
+// NewWriter begins a sealed export. version is that of the program. heldSince may be zero.
+func NewWriter(w io.Writer, version string, heldSince time.Time) *Writer {
 	first, _ := json.Marshal(begin{"begin", format, true, version, // it has a JSON form
-		time.Now().UTC().Truncate(time.Second)})
+		time.Now().UTC().Truncate(time.Second), heldSince})
 	out := &Writer{bufio.NewWriterSize(w, 64<<10), newTally(first)}
 	_ = out.line(first) // the next write returns the same error
 	return out
