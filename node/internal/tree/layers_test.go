@@ -17,13 +17,13 @@ var layers = []struct {
 		"ring/...", "ring/..."},
 	{"the transport knows neither storage nor the host",
 		"transport/... -transport/web/worker",
-		"transport/... ring ring/sleep actor actor/codec/... actor/host/index"},
+		"transport/... ring ring/sleep ring/turns actor actor/codec/... actor/host/index"},
 	{"storage knows no classes, and opens no connection to a node",
-		"store/...", "store/... ring ring/decode ring/sleep transport transport/saved"},
+		"store/...", "store/... ring ring/decode ring/sleep ring/turns transport transport/saved"},
 	{"objects see only the interface of a shard, and no node",
 		"actor/... transport/web/worker -actor/examples/...",
-		"actor/... ring ring/decode ring/sleep store/shard transport transport/subscription " +
-			"transport/web/..."},
+		"actor/... ring ring/decode ring/sleep ring/turns store/shard transport " +
+			"transport/subscription transport/web/..."},
 	{"the host knows no SQL, JavaScript or flows",
 		"actor/host/...", "... -actor/sqlite/... -actor/js/... -actor/flow/..."},
 	{"features reach the host only through package actor",
