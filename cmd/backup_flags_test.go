@@ -51,7 +51,7 @@ func TestBackupKeep(t *testing.T) {
 		}
 	}
 	var cfg node.Config
-	if (&backupFlags{url: "b"}).configure(&cfg); cfg.BackupKeep >= 0 {
+	if (&backupFlags{url: "b", keys: new(keyFiles)}).configure(&cfg); cfg.BackupKeep >= 0 {
 		t.Errorf("--backup-keep 0 gives %v, which deletes files", cfg.BackupKeep)
 	}
 }
