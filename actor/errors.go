@@ -3,6 +3,7 @@ package actor
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // Code says what went wrong. Codes travel between programs, so a number keeps its meaning and new
@@ -200,6 +201,9 @@ type Error struct {
 	App, Message string
 	Object       ID     // the object concerned; zero if none
 	Epoch, Token uint64 // of the owner's lease; zero if there was none
+	// RetryAfter says how long to wait before calling again after a refusal for load. It is 0 if
+	// the node gave no advice.
+	RetryAfter time.Duration
 
 	cause error
 }
