@@ -40,6 +40,7 @@ type path struct {
 	cut      bool
 	min, max time.Duration
 	loss     float64
+	line     line
 	pipes    map[*pipe]struct{} // the pipes with data in flight
 }
 

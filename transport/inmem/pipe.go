@@ -32,8 +32,9 @@ type segment struct {
 type pipe struct {
 	path     *path
 	from, to *conn
+	unsent   []segment // waiting for the path's line
 	flight   []segment
-	bytes    int // in flight
+	bytes    int // unsent or in flight
 	unacked  int // bytes that arrived but could not be acknowledged
 	ready    bytes.Buffer
 	ended    bool // fin has arrived
@@ -47,14 +48,24 @@ func (p *pipe) room() int { return window - p.bytes - max(p.unacked, p.ready.Len
 
 // send sends data. It copies the bytes.
 func (p *pipe) send(data []byte, m mark) {
-	due := time.Now().Add(p.path.from.n.delay(p.path))
-	if n := len(p.flight); n > 0 && p.flight[n-1].due.After(due) {
-		due = p.flight[n-1].due // a stream stays in order
-	}
-	p.flight = append(p.flight, segment{append([]byte(nil), data...), m, due})
+	s := segment{data: append([]byte(nil), data...), mark: m}
 	p.bytes += len(data)
 	p.path.pipes[p] = struct{}{}
+	if p.path.line.rate > 0 || len(p.unsent) > 0 {
+		p.path.line.enqueue(p, s)
+		return
+	}
+	p.launch(s, time.Now())
 	p.advance()
+}
+
+// launch puts a segment in flight, whose last byte leaves the host at the given time.
+func (p *pipe) launch(s segment, leaves time.Time) {
+	s.due = leaves.Add(p.path.from.n.delay(p.path))
+	if n := len(p.flight); n > 0 && p.flight[n-1].due.After(s.due) {
+		s.due = p.flight[n-1].due // a stream stays in order
+	}
+	p.flight = append(p.flight, s)
 }
 
 // advance delivers what is due and sets a timer for the rest.
@@ -75,7 +86,7 @@ func (p *pipe) advance() {
 			}
 		})
 	}
-	if len(p.flight) == 0 && p.unacked == 0 {
+	if len(p.unsent) == 0 && len(p.flight) == 0 && p.unacked == 0 {
 		p.drop()
 	}
 }
@@ -133,7 +144,7 @@ func (p *pipe) after(d time.Duration, f func(*time.Timer)) *time.Timer {
 
 // drop discards all data in flight.
 func (p *pipe) drop() {
-	p.flight, p.bytes, p.unacked = nil, 0, 0
+	p.unsent, p.flight, p.bytes, p.unacked = nil, nil, 0, 0
 	stopTimer(&p.arrival)
 	stopTimer(&p.giveUp)
 	delete(p.path.pipes, p)
