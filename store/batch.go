@@ -73,6 +73,14 @@ func (b *Batch) Fail(err error) {
 // lose it together with everything after it. If Commit returns an error, nothing took effect. If a
 // write or an fsync fails, it does not return: the process ends.
 func (b *Batch) Commit(sync bool) error {
+	if sync && b.e.beforeSync != nil {
+		b.e.beforeSync()
+	}
+	return b.commit(sync)
+}
+
+// commit is Commit for callers that hold a lock of the engine.
+func (b *Batch) commit(sync bool) error {
 	err := b.err
 	if err == nil && !b.e.gate.enter() {
 		err = ErrClosed

@@ -57,6 +57,10 @@ type Options struct {
 	// unknown, so the process must not continue. By default it logs the message and exits with
 	// status 1.
 	Fatal func(msg string)
+	// BeforeSync, if not nil, is called before a batch is committed with a sync, outside of the
+	// engine's locks. A test in virtual time plays a slow disk with it. A slow FS would stop that
+	// time as soon as a goroutine waits for a lock that is held during the fsync.
+	BeforeSync func()
 
 	flushPatience time.Duration // for tests; 0 means flushPatience
 }
@@ -73,6 +77,8 @@ type Engine struct {
 	disk  *diskGuard // the file system that Pebble uses
 	db    *pebble.DB
 	gate  *gate
+
+	beforeSync func() // see Options
 
 	journal journal
 
@@ -118,6 +124,7 @@ func newEngine(dir string, opts Options) *Engine {
 		groups:  make(map[ring.GroupID]*groupState),
 		frozen:  make(map[*Frozen]struct{}),
 	}
+	e.beforeSync = opts.BeforeSync
 	if e.fs == nil {
 		e.fs = privateFiles{vfs.Default}
 	}

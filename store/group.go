@@ -156,7 +156,7 @@ func (e *Engine) replaceReplica(r ReplicaRecord, fill func(b *Batch)) error {
 	if fill != nil {
 		fill(b)
 	}
-	if err := b.Commit(true); err != nil {
+	if err := b.commit(true); err != nil {
 		return err
 	}
 	e.mu.Lock()

@@ -177,7 +177,7 @@ func (e *Engine) PutRecords(records map[string][]byte) error {
 		}
 		b.set(nodeRecordKey(name), value)
 	}
-	return b.Commit(true)
+	return b.commit(true)
 }
 
 // Record returns the value that PutRecord last stored under the name. The caller owns the bytes.

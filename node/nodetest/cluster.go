@@ -160,6 +160,8 @@ func (c *Cluster) newMember() *member {
 		Authorize: c.authorize,
 	}
 	c.members = append(c.members, m)
+	c.applyDelays(m)
+	c.applyLimits(m)
 	return m
 }
 
@@ -385,6 +387,8 @@ func (c *Cluster) Relocate(i int) {
 	}
 	m.host.PowerOff() // the old address no longer answers
 	m.host = c.newHost(fmt.Sprintf("10.0.2.%d", c.moved))
+	c.applyDelays(m)
+	c.applyLimits(m)
 	m.cfg.Listen, m.cfg.Gossip, m.cfg.Join, m.cut = m.listen(), m.gossip(), c.seeds, false
 	c.run(m)
 	c.await(i)

@@ -39,6 +39,9 @@
 // [Cluster.Restart], [Cluster.Add], [Cluster.Leave] and [Cluster.Move] do what their names say, and
 // [Cluster.Network] has finer faults. [Cluster.Settle] waits until all changes are finished.
 //
+// [Cluster.SlowLinks], [Cluster.LimitLinks] and [Cluster.SlowDisk] make a node slow but leave it
+// alive. Each lasts across restarts.
+//
 // [Cluster.Update] restarts a node with other versions of its classes, as a rolling update does.
 //
 // # Time

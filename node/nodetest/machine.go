@@ -24,6 +24,7 @@ type machine struct {
 	dark   chan struct{} // closed when the loss of power is complete
 	killed atomic.Bool   // the power has failed
 	fuse   fuse
+	slow   slowness
 	log    *logBuffer
 }
 
@@ -73,7 +74,7 @@ const (
 
 // nodeMachine returns the machine for one run of a node.
 func (m *machine) nodeMachine() *node.Machine {
-	began := time.Now()
+	began, off := time.Now(), m.off
 	return &node.Machine{
 		Listen: m.host.Listen,
 		Dial:   m.host.Dial,
@@ -85,9 +86,10 @@ func (m *machine) nodeMachine() *node.Machine {
 			MemTableBytes: memTableBytes,
 			CacheBytes:    cacheBytes,
 			Fatal:         m.fatal,
+			BeforeSync:    func() { m.slow.awaitSync(off) },
 		},
 		Now: func() time.Duration { return time.Since(began) },
-		Off: m.off,
+		Off: off,
 	}
 }
 

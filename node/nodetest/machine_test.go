@@ -103,6 +103,9 @@ func TestMisuse(t *testing.T) {
 		"nodetest: invalid number 0 of a disk change": func(t testing.TB) {
 			Start(t, 1).KillAt(0, 0)
 		},
+		"nodetest: invalid delay -1ns":   func(t testing.TB) { (&Cluster{t: t}).SlowLinks(0, -1) },
+		"nodetest: invalid bandwidth -1": func(t testing.TB) { (&Cluster{t: t}).LimitLinks(0, -1) },
+		"nodetest: invalid time -1ns":    func(t testing.TB) { (&Cluster{t: t}).SlowDisk(0, -1) },
 		"nodetest: node 1 of 1": func(t testing.TB) {
 			Start(t, 1).Kill(1)
 		},
