@@ -159,7 +159,8 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 			return errKept
 		case move.Cancel:
 			h.log.Warn("cancelling the events of a shard",
-				"reason", "they were still running at the end of --drain-timeout", "shard", s)
+				"reason", "they were still running at the end of --drain-timeout, or of the time "+
+					"that a slow node has to hand over", "shard", s)
 			objects.CutShard(s)
 			return h.pass(ctx, s, to)
 		case move.Pass:
@@ -230,7 +231,7 @@ func (h *Handover) suited(ctx context.Context, s ring.ShardID) ring.NodeID {
 }
 
 // successor returns the first node in the group's order that could lead it now and for which ok is
-// true.
+// true. Sick nodes come last.
 func (h *Handover) successor(ctx context.Context, g ring.GroupID,
 	ok func(ring.NodeID) bool) ring.NodeID {
 	r := h.cfg.Ring()
@@ -242,12 +243,16 @@ func (h *Handover) successor(ctx context.Context, g ring.GroupID,
 	if err != nil {
 		return 0
 	}
+	var sick ring.NodeID
 	for _, rep := range a.Voters() {
 		if rep.Node != h.cfg.Node && slices.Contains(able, rep.Node) && ok(rep.Node) {
-			return rep.Node
+			if !h.isSick(rep.Node) {
+				return rep.Node
+			}
+			sick = rep.Node
 		}
 	}
-	return 0
+	return sick
 }
 
 // Move hands one shard that this node owns to another node. It waits for events that take long,

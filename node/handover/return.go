@@ -52,6 +52,8 @@ func (h *Handover) Run(ctx context.Context) {
 	defer t.Stop()
 	places := newPlaces(returnMoves)
 	defer places.wg.Wait()
+	exits := newPlaces(stopMoves)
+	defer exits.wg.Wait()
 	for {
 		select {
 		case <-ctx.Done():
@@ -63,6 +65,7 @@ func (h *Handover) Run(ctx context.Context) {
 		if r == nil {
 			continue
 		}
+		h.fleeIfSick(ctx, r, exits)
 		h.passSystem(ctx, r)
 		due, some := h.due(ctx, r)
 		if some {
@@ -108,6 +111,9 @@ func (h *Handover) passSystem(ctx context.Context, r *ring.Ring) {
 	to := a.Replicas[0].Node
 	rep, _ := a.On(h.cfg.Node)
 	stays := me.State.Stays() && rep.Role != ring.Outgoing
+	if !stays && h.isSick(to) {
+		to = h.Successor(ctx, ring.SystemGroup)
+	}
 	if stays || to == h.cfg.Node || !h.owns(ring.SystemGroup) ||
 		!h.able(ctx, ring.SystemGroup, to) {
 		return
@@ -155,11 +161,11 @@ func (h *Handover) isDue(s ring.ShardID, able bool) bool {
 // voter. If this node's program is too old for the shard, it chooses a node whose program suits it.
 func (h *Handover) preferred(ctx context.Context, r *ring.Ring,
 	s ring.ShardID) (to ring.NodeID, elsewhere bool) {
-	if !h.owns(s.Group()) {
+	if !h.owns(s.Group()) || h.shouldFlee(ctx, s.Group()) {
 		return 0, false
 	}
 	if h.tooOld(s) {
-		if to := h.suited(ctx, s); to != 0 {
+		if to := h.suited(ctx, s); to != 0 && !h.isSick(to) {
 			return to, true
 		}
 	}
@@ -167,7 +173,7 @@ func (h *Handover) preferred(ctx context.Context, r *ring.Ring,
 		return 0, false
 	}
 	able := h.able(ctx, s.Group(), to)
-	if able && h.mayTake(ctx, s, to) {
+	if able && !h.isSick(to) && h.mayTake(ctx, s, to) {
 		return to, true
 	}
 	if rep, _ := r.Shard(s).On(h.cfg.Node); rep.Role == ring.Outgoing || able && h.leaves(r) {

@@ -37,8 +37,9 @@ func noMajority(f *Facts) []ops.Finding {
 
 func nodesDown(f *Facts) []ops.Finding {
 	var ids, places []string
+	late := f.listLateNodes()
 	for _, n := range f.Status.Nodes {
-		if silent(n) {
+		if silent(n) && !slices.Contains(late, n.ID) {
 			ids, places = append(ids, n.ID), append(places, n.ID+" at "+n.Addr)
 		}
 	}
@@ -109,7 +110,7 @@ func impossibleMessages(f *Facts) (all []ops.Finding) {
 // unanswered finds the nodes that answer the node that gave the status, but not the observer.
 func unanswered(f *Facts) []ops.Finding {
 	var ids []string
-	why, down := "", f.Silent()
+	why, down := "", append(f.Silent(), f.listLateNodes()...)
 	for _, c := range f.Checkups {
 		if c.Failure != "" && !slices.Contains(down, c.Node) {
 			if ids = append(ids, c.Node); why == "" {
@@ -126,10 +127,11 @@ func unanswered(f *Facts) []ops.Finding {
 
 func oneWay(f *Facts) (all []ops.Finding) {
 	var g groups
-	down := f.Silent()
+	late := f.listLateNodes()
+	down := append(f.Silent(), late...)
 	for _, c := range f.Checkups {
 		for _, to := range c.Unreached {
-			if !slices.Contains(down, to) {
+			if !slices.Contains(down, to) && !slices.Contains(late, c.Node) {
 				g.add(to, c.Node)
 			}
 		}

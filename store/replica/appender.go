@@ -25,6 +25,7 @@ type appender struct {
 	staged []appendJob         // driver's goroutine only
 
 	unsynced bool // worker only: entries, terms or votes are written and not yet synced
+	bytes    int  // worker only: the size of those entries
 
 	mu      sync.Mutex
 	pending []appendJob
@@ -35,6 +36,9 @@ type appender struct {
 	began atomic.Int64 // when the current write began, in ns since born; 0 if there is none
 
 	appends, syncs, tasks, syncNanos atomic.Uint64
+
+	lastSync    atomic.Int64 // how long the last write with an fsync took, in ns
+	syncedBytes atomic.Int64 // of entries, since pulseLoop last took the count
 }
 
 // writing returns how long the current write has lasted, or 0 if there is none. Safe from any
@@ -176,6 +180,9 @@ func (a *appender) write(batch *store.Batch, jobs []appendJob) {
 		a.unsynced = a.unsynced || j.vital()
 		responds = responds || len(j.msg.GetResponses()) > 0
 		changes = changes || j.sync
+		for _, e := range j.msg.GetEntries() {
+			a.bytes += len(e.GetData())
+		}
 	}
 	sync := a.unsynced && responds || changes
 	if err := batch.Commit(sync); err != nil {
@@ -184,6 +191,8 @@ func (a *appender) write(batch *store.Batch, jobs []appendJob) {
 	if sync {
 		took := time.Since(began)
 		a.syncNanos.Add(uint64(took))
+		a.lastSync.Store(int64(took))
+		a.syncedBytes.Add(int64(a.bytes))
 		if a.synced != nil {
 			a.synced(took)
 		}
@@ -191,7 +200,7 @@ func (a *appender) write(batch *store.Batch, jobs []appendJob) {
 	a.appends.Add(1)
 	a.tasks.Add(uint64(len(jobs)))
 	if sync {
-		a.unsynced = false
+		a.unsynced, a.bytes = false, 0
 		a.syncs.Add(1)
 	}
 }

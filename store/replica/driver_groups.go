@@ -139,6 +139,7 @@ func (d *Driver) drop(g ring.GroupID, done func()) {
 	m.endSends(errors.New("the replica was removed"))
 	m.dropInstall()
 	delete(d.groups, g)
+	d.pulse.regroup = true
 	d.hints.Delete(g)
 	for i := range d.order {
 		if d.order[i] == m {
@@ -249,6 +250,7 @@ func (d *Driver) add(r *opened, spec *GroupSpec) error {
 		m.g.Decline()
 	}
 	m.g.SetStalled(d.stalled)
+	m.g.SetSickness(m.isOnSickNode)
 	m.noteHead()
 	m.setTargets(spec)
 	d.groups[m.id] = m
@@ -288,6 +290,7 @@ func (m *member) setTargets(spec *GroupSpec) {
 		return
 	}
 	m.epoch = spec.Epoch
+	m.d.pulse.regroup = true
 	m.nodes = make(addresses, 0, len(spec.Replicas))
 	t := group.Target{Epoch: spec.Epoch}
 	for _, r := range spec.Replicas {

@@ -101,8 +101,8 @@ func (l *lease) Check(ctx context.Context) error {
 		if why := l.why.Load(); why != nil {
 			return why
 		}
-		// No majority has responded for a while. Either a majority responds again, or Raft gives up
-		// leadership within about an election timeout.
+		// No majority has responded in time. If it stays silent, Raft gives up leadership. If it
+		// stays late, this node steps aside, unless the others are as slow: see package pulse.
 		t := time.NewTimer(l.d.cfg.Timing.Tick)
 		select {
 		case <-ctx.Done():

@@ -16,7 +16,8 @@
 //     events follow one another, rule 1 would never pause the shard. So in the second half of the
 //     time only an event that ran before counts as long, and the pause lasts until the limit. An
 //     event that is shorter than that half is then never cancelled, but callers wait longer.
-//  6. If the node is not stopping, a move cancels nothing: it is dropped after Patience.
+//  6. A sick node begins with that second half: see Flee.
+//  7. Any other move cancels nothing: it is dropped after Patience.
 //
 // To drive a Move, call Step at once, again at the time that it returned, and whenever Facts change
 // in between:

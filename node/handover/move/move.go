@@ -14,6 +14,9 @@ const (
 	Rest = time.Second
 	// Patience is how long a move is retried if the node is not stopping.
 	Patience = 10 * time.Minute
+	// fleeTime is how long the events of a sick node may go on. It is shorter than the grace after
+	// which the shard's group steps aside by itself.
+	fleeTime = 12 * time.Second
 
 	look = 20 * time.Millisecond // between two checks for a node that can take the shard
 	most = 250                   // upper bound of Calls; fits in a byte
@@ -65,6 +68,12 @@ func Stop(now, limit time.Duration) Move {
 	half := max(0, limit-now) / 2
 	return Move{limit: limit, stop: true, half: now + half,
 		old: min(max(1, int(half/Long)*3/4), most)}
+}
+
+// Flee begins a move by a sick node. It is the second half of a stop: one commit there may take
+// longer than Pause, so a short pause would never find the shard quiet.
+func Flee(now time.Duration) Move {
+	return Move{limit: now + fleeTime, stop: true, half: now, old: int(fleeTime / Long / 4)}
 }
 
 // Calls returns the parameter of the Drain action: an event is long once more than this many Drain

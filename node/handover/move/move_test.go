@@ -74,7 +74,8 @@ func facts(t *testing.T, words []string) (f Facts) {
 
 // A Move never asks to be called again at once without wanting something done: its loop would spin.
 func TestStepAdvances(t *testing.T) {
-	for _, m := range []Move{Begin(0), Stop(0, 0), Stop(0, time.Second), Stop(0, 25*time.Second)} {
+	for _, m := range []Move{Begin(0), Stop(0, 0), Stop(0, time.Second), Stop(0, 25*time.Second),
+		Flee(0)} {
 		for bits := range 16 {
 			f := Facts{Able: bits&1 != 0, Hope: bits&2 != 0, Paused: bits&4 != 0,
 				Quiet: bits&8 != 0}

@@ -92,6 +92,9 @@ type Group struct {
 	matched  matched // see clampCommit
 	round    Round   // the latest that was marked or lifted
 
+	sickness func(ring.ReplicaID) bool // see SetSickness
+	retreat  retreat
+
 	unstored  unstored
 	heardTick int // tick at which the leader was last heard
 
@@ -198,7 +201,8 @@ func (g *Group) tickRaft() {
 	switch {
 	case g.cfg.Abstain && g.lead == nil:
 	case g.lead != nil && !g.inStep():
-	case (g.stalled || g.promised() && !mutCampaignWhilePromised()) && !g.stillLeads():
+	case (g.stalled || g.promised() && !mutCampaignWhilePromised()) && !g.stillLeads(),
+		g.defersElection() && !g.stillLeads():
 		g.rn.TickQuiesced()
 	default:
 		g.rn.Tick()

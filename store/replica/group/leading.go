@@ -199,6 +199,7 @@ func (g *Group) tickLeading() {
 		if g.stalled {
 			g.stepAside()
 		}
+		g.retreatIfSick()
 	}
 	g.ChangeConf()
 }

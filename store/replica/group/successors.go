@@ -15,11 +15,17 @@ const inFlightSlack = 100
 
 // Filled returns the other voters that could lead now, in ascending order. They have the log except
 // for its last entries, were heard within an election timeout, and are bound by no promise that a
-// waiver would not lift. It returns nothing if this replica does not lead.
+// waiver would not lift. It returns nothing if this replica does not lead. For a sick leader, see
+// findRelief.
 func (g *Group) Filled() []ring.ReplicaID {
 	l := g.lead
 	if l == nil {
 		return nil
+	}
+	if relief := g.findRelief(); len(relief) > 0 {
+		return slices.DeleteFunc(relief, func(r ring.ReplicaID) bool {
+			return l.acked[r] <= l.fresh
+		})
 	}
 	commit := g.rn.BasicStatus().HardState.GetCommit()
 	var out []ring.ReplicaID

@@ -1,0 +1,28 @@
+package admin
+
+import (
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/store/replica"
+	"github.com/ringfence/ringfence/store/replica/pulse"
+)
+
+// pulseTaker is implemented by Groups that measure the links and disks of the nodes.
+type pulseTaker interface{ Vitals() []pulse.Vitals }
+
+var _ pulseTaker = (*replica.Driver)(nil)
+
+// listSlowNodes returns the slow ones among this node and its peers.
+func listSlowNodes(groups Groups) (all []ops.SlowNode) {
+	taker, ok := groups.(pulseTaker)
+	if !ok {
+		return nil
+	}
+	for _, v := range taker.Vitals() {
+		if v.State.IsSick() || v.State&pulse.Far != 0 {
+			all = append(all, ops.SlowNode{Node: v.Node.String(), RoundTrip: v.Trip, Fsync: v.Sync,
+				Network: v.State&pulse.SlowLinks != 0, Disk: v.State&pulse.SlowDisk != 0,
+				Far: v.State&pulse.Far != 0, Recovering: v.State&(pulse.Doubtful|pulse.Far) == 0})
+		}
+	}
+	return all
+}

@@ -1,0 +1,71 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// listSlowNodes returns each node that any checkup calls slow, once.
+func (f *Facts) listSlowNodes() (all []ops.SlowNode) {
+	for _, c := range f.Checkups {
+		for _, s := range c.Slow {
+			if !slices.ContainsFunc(all, func(o ops.SlowNode) bool { return o.Node == s.Node }) {
+				all = append(all, s)
+			}
+		}
+	}
+	return all
+}
+
+// listLateNodes returns the nodes that are alive behind slow links. They may miss the timeouts of
+// other checks, whose advice would then mislead.
+func (f *Facts) listLateNodes() (ids []string) {
+	for _, s := range f.listSlowNodes() {
+		if (s.Network || s.Far) && !s.Recovering {
+			ids = append(ids, s.Node)
+		}
+	}
+	return ids
+}
+
+func findSlowNetworks(f *Facts) (all []ops.Finding) {
+	var far []string
+	var longest time.Duration
+	for _, s := range f.listSlowNodes() {
+		if s.Network {
+			all = append(all, describeSickNode(s, "network", "a round trip", s.RoundTrip))
+		} else if s.Far {
+			far, longest = append(far, s.Node), max(longest, s.RoundTrip)
+		}
+	}
+	if len(far) == 0 {
+		return all
+	}
+	return append(all, ops.Finding{Nodes: far,
+		Problem: fmt.Sprintf("round trips of %s take up to %v, which is longer than a lease, and "+
+			"too few nodes are quicker to take over", nodes(far), longest.Round(time.Millisecond)),
+		Advice: "repair the network between the nodes"})
+}
+
+func findSlowDisks(f *Facts) (all []ops.Finding) {
+	for _, s := range f.listSlowNodes() {
+		if s.Disk {
+			all = append(all, describeSickNode(s, "disk", "an fsync", s.Fsync))
+		}
+	}
+	return all
+}
+
+func describeSickNode(s ops.SlowNode, part, step string, took time.Duration) ops.Finding {
+	if s.Recovering {
+		return ops.Finding{Nodes: []string{s.Node},
+			Problem: fmt.Sprintf("the %s of node %s was slow a moment ago", part, s.Node),
+			Advice:  "wait: if the node stays well, its shards return by themselves"}
+	}
+	return ops.Finding{Nodes: []string{s.Node},
+		Problem: fmt.Sprintf("the %s of node %s is slow: %s takes %v, so it leaves its shards to "+
+			"quicker nodes", part, s.Node, step, took.Round(time.Millisecond))}
+}

@@ -1,0 +1,104 @@
+package group
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3"
+
+	"github.com/ringfence/ringfence/ring"
+)
+
+// A sick node is alive, but much slower than its peers: see package pulse. Its replicas store, vote
+// and promise as before. They lead only where the others cannot do without them.
+
+// The times of a sick replica, in election timeouts.
+const (
+	// sickGrace is how long it leads on while it can serve. Meanwhile its node hands the shard over
+	// without failing a call: see move.Flee.
+	sickGrace = 40
+	// sickAttempt is how long it tries to pass leadership on. If that fails, it serves for as long.
+	sickAttempt = 8
+	// sickDeference is how long it leaves an election to the others. It must campaign in the end,
+	// because it may have the only log that can win.
+	sickDeference = 5
+)
+
+// retreat is the state of a sick leader, in one term.
+type retreat struct {
+	term     uint64
+	waited   int // ticks of its grace that have passed
+	until    int // the tick at which the last attempt ends
+	attempts int
+	to       ring.ReplicaID
+}
+
+// SetSickness sets the function that says whether the node of a replica is sick. Without it, none
+// is. The Group calls it from its own methods.
+func (g *Group) SetSickness(isSick func(ring.ReplicaID) bool) { g.sickness = isSick }
+
+func (g *Group) isSick() bool { return g.sickness != nil && g.sickness(g.cfg.Holder.Replica) }
+
+// defersElection reports whether this replica waits for a well one to campaign.
+func (g *Group) defersElection() bool {
+	return g.isSick() &&
+		(g.ticks-g.heardTick < sickDeference*g.cfg.Timing.ElectionTicks || mutSickNeverCampaigns())
+}
+
+// ShouldRetreat reports whether this replica leads, is sick, and can be relieved.
+func (g *Group) ShouldRetreat() bool { return len(g.findRelief()) > 0 }
+
+// findRelief returns the voters that could take over from this sick leader, in ascending order. It
+// returns none unless the well voters are a majority: otherwise every commit would still wait for
+// a sick node. Unlike Filled, it does not ask for prompt promises, which slow links never bring.
+func (g *Group) findRelief() []ring.ReplicaID {
+	if g.lead == nil || !g.isSick() {
+		return nil
+	}
+	var well []ring.ReplicaID
+	for _, v := range g.conf.GetVoters() {
+		if r := ring.ReplicaID(v); !g.sickness(r) && g.hears(v) && !g.lead.declined[r] {
+			well = append(well, r)
+		}
+	}
+	if len(well) <= len(g.conf.GetVoters())/2 {
+		return nil
+	}
+	slices.Sort(well)
+	return slices.DeleteFunc(well, func(r ring.ReplicaID) bool { return !g.caughtUp(uint64(r)) })
+}
+
+// retreatIfSick passes the leadership of a sick replica on. Call it with every heartbeat.
+func (g *Group) retreatIfSick() {
+	r := &g.retreat
+	if r.term != g.lead.term || !g.isSick() {
+		*r = retreat{term: g.lead.term}
+	}
+	relief := g.findRelief()
+	if len(relief) == 0 || mutSickKeepsLead() || g.ticks >= r.until && !g.beginRetreat() {
+		return
+	}
+	if !slices.Contains(relief, r.to) {
+		r.to = relief[(int(g.cfg.Group)+r.attempts)%len(relief)]
+	}
+	// Raft calls the successor only once it has acknowledged the whole log, and gives up after an
+	// election timeout, which may be less than a round trip. So the log must not grow between two
+	// transfers, not even by an acquire.
+	g.Suspend("its node is much slower than the others", g.cfg.Timing.ElectionTicks)
+	if g.rn.BasicStatus().LeadTransferee == raft.None {
+		g.TransferLeader(r.to)
+	}
+}
+
+// beginRetreat begins an attempt if one is due: the shard is not served here, or the grace is over.
+func (g *Group) beginRetreat() bool {
+	r, t := &g.retreat, g.cfg.Timing
+	r.waited += t.HeartbeatTicks
+	_, lease := g.LeaseUntil()
+	if g.now < lease && r.waited < sickGrace*t.ElectionTicks ||
+		r.attempts > 0 && r.waited < sickAttempt*t.ElectionTicks {
+		return false
+	}
+	r.waited, r.until, r.to = 0, g.ticks+sickAttempt*t.ElectionTicks, g.lead.transferTo
+	r.attempts++
+	return true
+}

@@ -1,0 +1,18 @@
+// Package pulse decides whether a node is sick: alive, but so much slower than its peers that they
+// should own its shards.
+//
+// Raft knows only dead and alive. Heartbeats that are late still keep a leader in office, though
+// each promise has expired when it arrives; and heartbeats need no disk. So with every heartbeat a
+// node sends a Pulse to each node with which it shares a group. The answer measures the round trip,
+// and brings that peer's own measurements. Each node judges only itself:
+//
+//  1. Slow is not enough. At least two peers, and half of the nodes that answer, must be clearly
+//     quicker. Otherwise a shard would be no better off elsewhere.
+//  2. Only answers count. Silence is a matter for Raft.
+//  3. What the node's own load explains does not count, because the load would follow the shards.
+//  4. The signs must last, and so must their absence: twice as long after each relapse.
+//
+// No rule of safety depends on a verdict. Packages group and handover act on it.
+//
+// The package is pure. Not for applications.
+package pulse

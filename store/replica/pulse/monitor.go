@@ -1,0 +1,161 @@
+package pulse
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/replica/group"
+)
+
+// State is what a node thinks of itself. The bits travel between nodes, and keep their meanings.
+type State uint8
+
+const (
+	SlowLinks State = 1 << iota // it is sick because of its links
+	SlowDisk                    // it is sick because of its disk
+	Doubtful                    // it has signs of either now, whether or not it is sick yet
+	Far                         // its round trips outlast a lease, however its peers fare
+)
+
+// IsSick reports whether the node gives up its shards.
+func (s State) IsSick() bool { return s&(SlowLinks|SlowDisk) != 0 }
+
+// Vitals are what a node has measured of itself. A duration is 0 if it is unknown.
+type Vitals struct {
+	Node  ring.NodeID
+	Trip  time.Duration // the round trip within which it reaches half of the nodes
+	Sync  time.Duration // the slower of its last two fsyncs
+	State State
+}
+
+// Pulse is a request for a node's vitals, or the answer. It may be lost, late or repeated.
+type Pulse struct {
+	Answer bool
+	Sent   time.Duration // when the request left, by the clock of its sender
+	Vitals Vitals        // of the node that answers
+}
+
+// peer is what the newest answer of another node has brought.
+type peer struct {
+	Vitals
+	sent, heard time.Duration // when its request left, and when it arrived; 0 before the first
+}
+
+// Monitor watches one node. It is a state machine: call it from one goroutine, with the times of
+// one clock.
+type Monitor struct {
+	timing group.Timing
+	now    time.Duration // of the last Tick
+	own    Vitals
+	peers  []peer
+
+	lag       time.Duration    // the usual wait for a CPU
+	syncs     [2]measuredWrite // the last two
+	synced    time.Duration    // when the last one ended
+	bulkUntil time.Duration    // until then, large writes may fill the links
+
+	links, disk, far symptom
+}
+
+type measuredWrite struct {
+	took   time.Duration
+	excess time.Duration // the part that its size does not explain
+}
+
+// New returns the Monitor of a node that is well, and has no peers yet.
+func New(self ring.NodeID, t group.Timing) *Monitor {
+	links := symptom{patience: linkElections * t.Election()}
+	return &Monitor{timing: t, own: Vitals{Node: self}, links: links, far: links,
+		disk: symptom{patience: diskPatience}}
+}
+
+// SetPeers names the nodes with which this one shares a group. It ignores repeats, and this node.
+func (m *Monitor) SetPeers(ids []ring.NodeID) {
+	m.peers = slices.DeleteFunc(m.peers, func(p peer) bool { return !slices.Contains(ids, p.Node) })
+	for _, id := range ids {
+		if id != m.own.Node && m.findPeer(id) == nil {
+			m.peers = append(m.peers, peer{Vitals: Vitals{Node: id}})
+		}
+	}
+}
+
+func (m *Monitor) findPeer(id ring.NodeID) *peer {
+	for i := range m.peers {
+		if m.peers[i].Node == id {
+			return &m.peers[i]
+		}
+	}
+	return nil
+}
+
+// Tick judges the node, and sends a request to each peer. Call it with every heartbeat, and do not
+// make up for those that a pause has cost. lag is how long the caller has waited for a CPU.
+func (m *Monitor) Tick(now, lag time.Duration, send func(to ring.NodeID, p Pulse)) {
+	m.now = now
+	m.lag += (min(lag, m.timing.Election()) - m.lag) / 4
+	m.judgeNode()
+	for i := range m.peers {
+		send(m.peers[i].Node, Pulse{Sent: now})
+	}
+}
+
+// Receive handles a pulse. If ok is true, the caller sends the answer back.
+func (m *Monitor) Receive(now time.Duration, from ring.NodeID, p Pulse) (answer Pulse, ok bool) {
+	if !p.Answer {
+		return Pulse{Answer: true, Sent: p.Sent, Vitals: m.own}, true
+	}
+	// A request from the future is one of an earlier process.
+	if known := m.findPeer(from); known != nil && known.sent < p.Sent && p.Sent <= now {
+		p.Vitals.Node = from
+		*known = peer{Vitals: p.Vitals, sent: p.Sent, heard: now}
+	}
+	return Pulse{}, false
+}
+
+// NoteSync reports a write with an fsync, and the bytes of entries written since the last report.
+func (m *Monitor) NoteSync(now, took time.Duration, bytes int) {
+	m.syncs[0], m.syncs[1] = measuredWrite{took, took - time.Duration(bytes)*byteTime}, m.syncs[0]
+	m.own.Sync, m.synced = max(took, m.syncs[1].took, 1), now
+	if bytes >= bulkBytes {
+		m.bulkUntil = now + m.links.patience
+	}
+}
+
+// WantsSync reports whether the caller should do an fsync only to measure it. Without that, an idle
+// node would be judged by its last write forever, and against old figures of its peers. It is false
+// while no node has signs of sickness.
+func (m *Monitor) WantsSync(now time.Duration) bool {
+	return now-m.synced >= syncPause && (m.disk.score > 0 || m.disk.confirmed ||
+		slices.ContainsFunc(m.peers, func(p peer) bool {
+			return m.hears(&p) && p.State&Doubtful != 0 && p.Sync >= slowSync
+		}))
+}
+
+// IsSick reports whether a node should own no shard. A peer already counts while it is doubtful: a
+// shard that went there would probably have to come back.
+func (m *Monitor) IsSick(id ring.NodeID) bool {
+	if id == m.own.Node {
+		return m.own.State.IsSick()
+	}
+	p := m.findPeer(id)
+	return p != nil && m.hears(p) && (p.State.IsSick() || p.State&Doubtful != 0)
+}
+
+// AppendVitals appends the vitals of this node, and then those of the peers that answer and are in
+// trouble.
+func (m *Monitor) AppendVitals(all []Vitals) []Vitals {
+	all = append(all, m.own)
+	for i := range m.peers {
+		if p := &m.peers[i]; m.hears(p) && p.State != 0 {
+			all = append(all, p.Vitals)
+		}
+	}
+	return all
+}
+
+// hears reports whether a peer has answered lately. That time is shorter than any patience, so one
+// late answer, as after a pause or a partition, makes nobody sick.
+func (m *Monitor) hears(p *peer) bool {
+	return p.heard != 0 && m.now-p.heard < linkElections*m.timing.Election()/2
+}

@@ -1,0 +1,159 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/replica/group"
+	"github.com/ringfence/ringfence/store/replica/pulse"
+)
+
+// pulseGroup is a group that no cluster has. Pulses travel as its pings, in the frames of the
+// heartbeats. Versions before 0.3.0 drop those silently, whereas they would refuse a whole frame
+// with a new kind of item.
+const pulseGroup ring.GroupID = 1 << 31
+
+// encodePulse packs a pulse into the four numbers of a ping, none of which may be 0.
+func encodePulse(p pulse.Pulse) group.Ping {
+	out := group.Ping{
+		From:   ring.ReplicaID(p.Vitals.Trip) + 1,
+		To:     ring.ReplicaID(p.Vitals.Sync) + 1,
+		Term:   uint64(p.Vitals.State) + 1,
+		Number: uint64(p.Sent) + 1,
+	}
+	if p.Answer {
+		out.Kind = group.PingPromise
+	}
+	return out
+}
+
+func decodePulse(p *group.Ping) pulse.Pulse {
+	return pulse.Pulse{Answer: p.Kind != group.PingRequest, Sent: time.Duration(p.Number - 1),
+		Vitals: pulse.Vitals{Trip: time.Duration(p.From - 1), Sync: time.Duration(p.To - 1),
+			State: pulse.State(p.Term - 1)}}
+}
+
+// pulseLoop feeds the node's pulse.Monitor. Only the driver's goroutine may use it, except for
+// published.
+type pulseLoop struct {
+	d       *Driver
+	monitor *pulse.Monitor
+	lag     time.Duration // how late the driver woke for the last tick
+	syncs   uint64        // of the appender, at the last heartbeat
+	probing bool          // an fsync that only measures is under way
+	regroup bool          // the groups' nodes may have changed
+
+	published atomic.Pointer[verdicts]
+}
+
+// verdicts are what the monitor has said, for other goroutines.
+type verdicts struct {
+	at     time.Duration
+	vitals []pulse.Vitals
+	sick   []ring.NodeID
+}
+
+func newPulseLoop(d *Driver) *pulseLoop {
+	l := &pulseLoop{d: d, monitor: pulse.New(d.cfg.Node, d.cfg.Timing)}
+	l.published.Store(&verdicts{vitals: l.monitor.AppendVitals(nil)})
+	return l
+}
+
+// beat runs with every heartbeat.
+func (l *pulseLoop) beat(now time.Duration) {
+	if l.regroup {
+		l.updatePeers()
+	}
+	disk := l.d.disk
+	if n := disk.syncs.Load(); n != l.syncs {
+		l.syncs = n
+		l.monitor.NoteSync(now, time.Duration(disk.lastSync.Load()), int(disk.syncedBytes.Swap(0)))
+	}
+	l.monitor.Tick(now, l.lag, l.send)
+	if !l.probing && l.monitor.WantsSync(now) && disk.writing() == 0 {
+		l.probing = true
+		disk.add(appendJob{sync: true, flushed: func() { l.probing = false }})
+		disk.submit()
+	}
+	l.publishVerdicts(now)
+}
+
+func (l *pulseLoop) updatePeers() {
+	var ids []ring.NodeID
+	for _, m := range l.d.order {
+		for _, a := range m.nodes {
+			ids = append(ids, a.node)
+		}
+	}
+	l.monitor.SetPeers(ids)
+	l.regroup = false
+}
+
+func (l *pulseLoop) send(to ring.NodeID, p pulse.Pulse) {
+	ping := encodePulse(p)
+	l.d.sendPing(to, pulseGroup, &ping)
+}
+
+func (l *pulseLoop) receive(now time.Duration, from ring.NodeID, p *group.Ping) {
+	if answer, ok := l.monitor.Receive(now, from, decodePulse(p)); ok {
+		l.send(from, answer)
+	}
+}
+
+// publishVerdicts publishes a change of state at once, and new figures once a second.
+func (l *pulseLoop) publishVerdicts(now time.Duration) {
+	old, vitals := l.published.Load(), l.monitor.AppendVitals(make([]pulse.Vitals, 0, 8))
+	if now-old.at < time.Second && slices.EqualFunc(old.vitals, vitals,
+		func(a, b pulse.Vitals) bool { return a.Node == b.Node && a.State == b.State }) {
+		return
+	}
+	next := &verdicts{at: now, vitals: append([]pulse.Vitals(nil), vitals...)}
+	for _, v := range vitals {
+		if l.monitor.IsSick(v.Node) {
+			next.sick = append(next.sick, v.Node)
+		}
+	}
+	l.published.Store(next)
+	switch own, was := vitals[0], old.vitals[0].State.IsSick(); {
+	case own.State.IsSick() && !was:
+		l.d.cfg.Logger.Warn("this node is much slower than the others",
+			"effect", "they take over its shards until it is well",
+			"round_trip", own.Trip.String(), "fsync", own.Sync.String())
+	case was && !own.State.IsSick():
+		l.d.cfg.Logger.Info("this node is no longer slower than the others")
+	}
+}
+
+func (m *member) isOnSickNode(r ring.ReplicaID) bool {
+	at, _ := m.nodes.of(r)
+	return m.d.pulse.monitor.IsSick(at)
+}
+
+// Vitals returns the vitals of this node, and then those of its peers that are in trouble. The
+// caller must not change them. Safe from any goroutine.
+func (d *Driver) Vitals() []pulse.Vitals { return d.pulse.published.Load().vitals }
+
+// IsSick reports whether this node, or a peer, is so slow that it should own no shard. Safe from
+// any goroutine.
+func (d *Driver) IsSick(n ring.NodeID) bool {
+	return slices.Contains(d.pulse.published.Load().sick, n)
+}
+
+// ShouldRetreat reports whether this node is sick, and leads a group that others would serve
+// better. Safe from any goroutine.
+func (d *Driver) ShouldRetreat(ctx context.Context, g ring.GroupID) bool {
+	if !d.IsSick(d.cfg.Node) {
+		return false
+	}
+	should := false
+	err := d.on(ctx, func() error {
+		if m := d.groups[g]; m != nil {
+			m.guard(func() { should = m.g.ShouldRetreat() })
+		}
+		return nil
+	})
+	return err == nil && should // after an error, the driver may still write to should
+}
