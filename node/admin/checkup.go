@@ -49,6 +49,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 		Certificates: certificates(a.cfg.Certificates).judged(),
 		Backup:       a.backup(),
 		Workers:      a.workersStatus(),
+		Slow:         listSlowNodes(a.cfg.Groups()),
 		ClockIsFar:   a.clockIsFar(),
 		CanHold:      a.cfg.NewWork != nil && a.cfg.NewWork(),
 	}

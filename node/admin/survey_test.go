@@ -69,6 +69,12 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"impossible-messages": func(f facts) {
 			f.Status.Refused = []RefusedMessages{{From: "a", By: "b", Refused: 1}}
 		},
+		"slow-network": func(f facts) {
+			f.Checkups[0].Slow = []ops.SlowNode{{Node: "b", Network: true}}
+		},
+		"slow-disk": func(f facts) {
+			f.Checkups[0].Slow = []ops.SlowNode{{Node: "b", Disk: true}}
+		},
 		"silent":  func(f facts) { f.Checkups[1].Failure = "no route to host" },
 		"one-way": func(f facts) { f.Checkups[0].Unreached = []string{"b"} },
 		"import":  func(f facts) { f.Checkups[0].AwaitsImport = "Cart/a" },

@@ -10,6 +10,12 @@ var checks = []check{
 	{cause: "node-down", find: nodesDown}, // the advice depends on how many are left
 	{cause: "disk", find: disks,
 		advice: "check what fills or slows the disk of --data; a node exits when its disk is full"},
+	{cause: "slow-network", find: findSlowNetworks,
+		advice: "repair the network of that node, and its shards return by themselves; or " +
+			"replace the node"},
+	{cause: "slow-disk", find: findSlowDisks,
+		advice: "remove what slows the disk of --data, and the shards return by themselves; or " +
+			"replace the node"},
 	{cause: "certificate", find: certificates,
 		advice: "issue a new certificate into its --tls directory"},
 	{cause: "renewal", find: renewals,

@@ -132,6 +132,8 @@ type Checkup struct {
 	Now time.Time `json:"now"` // by the node's clock
 	// ClockIsFar says that this clock is far from the members' median, so the node expires nothing.
 	ClockIsFar bool `json:"clock_is_far,omitempty"`
+	// Slow are the slow ones among this node and its peers, whose own checkups may come too late.
+	Slow []SlowNode `json:"slow,omitempty"`
 	// CanHold says that all members know holds.
 	CanHold bool `json:"can_hold,omitempty"`
 	// Unreached are the members that do not answer this node, though they may answer others.
@@ -257,4 +259,18 @@ func (c *Client) depart(ctx context.Context, name, node string) error {
 		_, err = c.ask(ctx, name, func() ([]byte, error) { return msgpack.Marshal(uint64(id)) })
 	}
 	return err
+}
+
+// SlowNode is a node that is alive, but too slow to serve well.
+type SlowNode struct {
+	Node string `json:"node"`
+	// Network and Disk say which is much slower than that of the others, who take over its shards.
+	Network bool `json:"network,omitempty"`
+	Disk    bool `json:"disk,omitempty"`
+	// Recovering says that the signs have gone, but not for long enough.
+	Recovering bool `json:"recovering,omitempty"`
+	// Far says that its round trips outlast a lease, whether or not the others are quicker.
+	Far       bool          `json:"far,omitempty"`
+	RoundTrip time.Duration `json:"round_trip_ns"`
+	Fsync     time.Duration `json:"fsync_ns"`
 }
