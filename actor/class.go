@@ -194,6 +194,11 @@ func (d *definition) setOptions(opts []ClassOption) (errs []error) {
 	if !check("Version", o.Version != unset, o.Version <= 0, o.Version) {
 		o.Version = 0
 	}
+	n, set := o.Traits.StepLimit()
+	if check("ConcurrentSteps", set, n <= 0, n) && !o.Traits.IsFlow {
+		errs = append(errs, fmt.Errorf("class %s: cannot use ConcurrentSteps: only a class of "+
+			"flow.Define has steps; remove the option", d.name))
+	}
 	if err := o.checkStateVersion(d.name); err != nil {
 		errs = append(errs, err)
 	}

@@ -115,6 +115,16 @@ func (f *Flow) work(name string, into any, opts []Option, fn task) error {
 // attempt runs fn once. Await commits the count of this attempt together with the result of the
 // step before, so a step costs one commit.
 func (f *Flow) attempt(s *journal.Step, o options, fn task) {
+	place := f.takePlace(s)
+	if place == nil {
+		return
+	}
+	began := false
+	defer func() {
+		if !began {
+			place.Release()
+		}
+	}()
 	f.attempts++
 	if s.Begin(); !f.save(s) {
 		return
@@ -129,7 +139,12 @@ func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 		defer func() { f.r.interrupt = nil }()
 	}
 	if !f.ok(f.r.s.Await(f.ctx, func(ctx context.Context) error {
-		out = try(f.withCause(ctx, name), o.timeout, interrupted, fn)
+		began = true
+		out = try(f.withCause(ctx, name), o.timeout, interrupted,
+			func(ctx context.Context) (actor.Raw, error) {
+				defer place.Release() // even a function that is left behind loads the other system
+				return fn(ctx)
+			})
 		return nil
 	})) {
 		return

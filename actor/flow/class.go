@@ -61,7 +61,10 @@ func Define[A any](name string, version int, fn func(*Flow, A) error,
 }
 
 func setTraits(o *actor.ClassOptions) {
-	o.Traits = &traits.Traits{OwnVersion: !journal.Mutated("raises-at-activation")}
+	if o.Traits == nil {
+		o.Traits = new(traits.Traits)
+	}
+	o.Traits.IsFlow, o.Traits.OwnVersion = true, !journal.Mutated("raises-at-activation")
 	if !journal.Mutated("opens-twins") {
 		o.Traits.Twins = map[string]string{"TryStart": "Start", "TrySignal": "Signal"}
 	}

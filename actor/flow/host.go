@@ -29,3 +29,7 @@ func (otherHost) RaiseVersion(context.Context) error                  { return n
 func (otherHost) JSONArgument(context.Context) []byte                 { return nil }
 func (otherHost) IsHeld() bool                                        { return false }
 func (otherHost) MessageError(string) string                          { return "" }
+func (otherHost) RequestPlace() seam.Place                            { return otherHost{} }
+func (otherHost) Decided() <-chan struct{}                            { return nil }
+func (otherHost) IsGranted() bool                                     { return true }
+func (otherHost) Release()                                            {}

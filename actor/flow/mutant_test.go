@@ -31,6 +31,7 @@ func TestRulesOfFlowsSeeMutants(t *testing.T) {
 		"keeps-version":        "TestStepOfNewerCodeKeepsOlderCodeAway",
 		"steps-in-panic":       "TestPanicBeginsNoDeferredStep",
 		"never-interrupts":     "TestCancelInterruptsAnAttemptThatAllowsIt",
+		"ignores-limit":        "TestWaitForAPlaceCostsNoTryAndNoTime",
 		"never-lingers":        "TestLongRunWaitsWithinItsPass",
 		"trusts-clock":         "TestOnlyAnImpossibleBackOffIsPulledIn",
 	} {

@@ -24,7 +24,7 @@ type run struct {
 	// passing says that a pass is under way. It sees what other events store meanwhile, and sets
 	// the schedule at its end.
 	passing   bool
-	news      chan struct{} // ends the wait of a pass that lingers
+	news      chan struct{} // ends the wait of a pass that lingers, or waits for a place
 	interrupt func()        // ends the context of a running Interruptible attempt; may be nil
 
 	recovered int      // the number of a step that the flow takes when it recovers from a panic

@@ -132,6 +132,24 @@ func (s *ownedShard) deliverOwn(cl *class, k kind, c *Call) {
 	}
 }
 
+// noteAwait tells the scheduler that r waits for another system, if it has delivered r. A call to
+// an object is no such wait: it is work for the cluster, and thousands would fill mailboxes.
+func noteAwait(r *run) {
+	slot := r.Object
+	switch e := r.kind.(type) {
+	case *alarmEvent:
+	case *scheduleEvent:
+		if slot = e.slot; e.told.Load() {
+			return
+		}
+	default:
+		return
+	}
+	r.s.h.withAlarms(func(a *alarm.Schedule) {
+		a.Awaits(r.s.lease.Shard(), r.s.lease.Token(), slot, nowMilli())
+	})
+}
+
 const maxWarned = 1000
 
 func (h *Host) alarmDone(s ring.ShardID, t shard.Token, id actor.ID, v alarm.Result, stored int64) {

@@ -245,9 +245,13 @@ func TestFlowsThatRunAreBounded(t *testing.T) {
 			}
 			w.pass(time.Minute)
 		}
-		if n := w.h.overlapping.Load(); n != 0 {
-			t.Errorf("%d schedules still count as running", n)
+		for i := range 50 {
+			w.send(fmt.Sprint("later", i), "Start", 0)
 		}
+		if w.pass(5 * time.Second); began.Load() != 70 {
+			t.Errorf("%d runs have begun; want 70, as all places were free again", began.Load())
+		}
+		w.pass(time.Minute)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/internal/cpu"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -148,6 +149,7 @@ type Host struct {
 	maybeClosed chan struct{} // capacity 1; see ClosedObjects
 
 	limiter limiter // limits events on probation
+	cpu     *cpu.Gate
 
 	gateways gateways // tracks the gateways that hold WebSockets
 
@@ -155,12 +157,11 @@ type Host struct {
 	posting    context.Context
 	endPosting context.CancelFunc
 
-	alarmMu     sync.Mutex // taken after a shard's lock, never before
-	alarms      *alarm.Schedule
-	overlapping atomic.Int32 // schedules that run, and that the scheduler no longer counts
-	alarmKick   chan struct{}
-	alarmsDone  chan struct{}
-	reviewer    *reviewer
+	alarmMu    sync.Mutex // taken after a shard's lock, never before
+	alarms     *alarm.Schedule
+	alarmKick  chan struct{}
+	alarmsDone chan struct{}
+	reviewer   *reviewer
 
 	mu     sync.Mutex // orders Opened and Close
 	closed atomic.Bool
@@ -176,6 +177,7 @@ type class struct {
 	methods map[string]*method
 
 	reserved bool // see Options.Reserved
+	steps    stepLimiter
 
 	movesAlarm sync.Once // logs once that a constructor moves its alarm
 	tooOld     sync.Once // logs once that alarms wait because their objects have newer state
@@ -205,6 +207,7 @@ func (cl *class) method(name string) *method {
 
 func newClass(c actor.Class, p tenure.Policy) *class {
 	cl := &class{Class: c, policy: p, methods: make(map[string]*method)}
+	cl.steps.limit, _ = c.Options().Traits.StepLimit()
 	for _, name := range c.Methods() {
 		if m, ok := c.Method(name); ok {
 			cl.methods[name] = &method{Method: m}
@@ -223,6 +226,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 		alarmsDone: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{}),
 		maybeClosed: make(chan struct{}, 1)}
 	h.watch.init()
+	h.cpu = cpu.NewGate()
 	var errs []error
 	for _, c := range classes {
 		if err := c.Err(); err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/post"
@@ -12,7 +13,9 @@ import (
 // courier carries the deliveries of a shard's post.Office. The shard's lock guards its fields.
 type courier struct {
 	s        *ownedShard
-	watching bool // a timer will call watchRetries
+	watching bool         // a timer will call watchRetries
+	crowded  bool         // a timer will look for slow deliveries
+	slow     atomic.Int64 // post.Office.Slow, for the other shards
 	// overdue has the bundles for this shard that have reported all but their last event.
 	overdue map[messageID]*bundle
 }
@@ -89,6 +92,33 @@ func (p *courier) watchRetries() {
 		defer s.mu.Unlock()
 		p.watching = false
 		p.watchRetries()
+		s.dispatch()
+	})
+}
+
+const (
+	slowLook = 200 * time.Millisecond // a delivery is slow if two looks find it
+	// maxSlow bounds the slow deliveries of a node. They are calls, and must leave the node's
+	// client room for those of objects.
+	maxSlow = 8192
+)
+
+// watchSlow frees the places of slow deliveries while others wait for one. Call it with the lock
+// held.
+func (p *courier) watchSlow() {
+	s, office := p.s, p.s.work.office
+	if p.slow.Store(int64(office.Slow())); p.crowded || !office.IsCrowded() {
+		return
+	}
+	p.crowded = true
+	time.AfterFunc(slowLook, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		room := int64(maxSlow)
+		s.h.each(func(other *ownedShard) { room -= other.work.courier.slow.Load() })
+		office.MarkSlow(int(room))
+		p.slow.Store(int64(office.Slow()))
+		p.crowded = false
 		s.dispatch()
 	})
 }

@@ -63,6 +63,7 @@ func (s *ownedShard) dispatch() {
 	for !s.over.Load() {
 		d, ok := s.work.office.Next()
 		if !ok {
+			s.work.courier.watchSlow()
 			return
 		}
 		job{errand: &errand{&s.work.courier, d}}.assign(s.h)

@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/quarantine"
+	"github.com/ringfence/ringfence/ring/turns"
 )
 
 // limiter bounds how many events on probation run at once. Its lock is taken last.
 type limiter struct {
 	mu sync.Mutex
 	quarantine.Limiter
-	waiting []*slot
-	calls   int // how many at the front of waiting have a caller
+	calls  []*slot                    // the waiting events that have a caller
+	others turns.Queue[string, *slot] // by class
 	// The events that have begun, and have neither ended nor gone outside.
 	insideCalls, insideOthers int
 }
@@ -30,6 +31,7 @@ type slot struct {
 	alone   bool
 	crowded bool // see quarantine.IsCrowd
 	freed   bool
+	gaveUp  bool // it no longer waits, but may still be in limiter.others
 }
 
 // slotTime is the time after which an event gives up its slot, so that one slow handler does not
@@ -39,7 +41,7 @@ const slotTime = time.Second
 // acquire waits until r may run. It returns nil if r's context ends first. An event that another
 // one waits for skips the queue: the other one may have the last slot, and keeps it for up to
 // slotTime. Calls go before alarms, schedules and messages, of which thousands may be due, and for
-// which nobody waits.
+// which nobody waits. Among those, classes take turns.
 func (l *limiter) acquire(r *run, alone bool) *slot {
 	x := &slot{l: l, turn: make(chan struct{}), inside: &l.insideCalls, alone: alone}
 	switch r.kind.(type) {
@@ -52,10 +54,9 @@ func (l *limiter) acquire(r *run, alone bool) *slot {
 		l.Begin()
 		x.begin()
 	case x.inside == &l.insideCalls:
-		l.waiting = slices.Insert(l.waiting, l.calls, x)
-		l.calls++
+		l.calls = append(l.calls, x)
 	default:
-		l.waiting = append(l.waiting, x)
+		l.others.Push(r.Object.Class, x, 1)
 	}
 	l.admitWaiting()
 	begun := x.timer != nil
@@ -69,15 +70,13 @@ func (l *limiter) acquire(r *run, alone bool) *slot {
 	case <-r.Done():
 	}
 	l.mu.Lock()
-	i := slices.Index(l.waiting, x)
-	if i >= 0 {
-		if l.waiting = slices.Delete(l.waiting, i, i+1); i < l.calls {
-			l.calls--
-		}
+	if begun = x.timer != nil; !begun {
+		x.gaveUp = true
+		l.calls = slices.DeleteFunc(l.calls, func(c *slot) bool { return c == x })
 		l.admitWaiting()
 	}
 	l.mu.Unlock()
-	if i < 0 {
+	if begun {
 		x.release()
 	}
 	return nil
@@ -85,9 +84,19 @@ func (l *limiter) acquire(r *run, alone bool) *slot {
 
 // admitWaiting lets events begin while there is room. Call it with the lock held.
 func (l *limiter) admitWaiting() {
-	for len(l.waiting) > 0 && l.TryBegin(l.waiting[0].alone) {
-		l.waiting[0].begin()
-		l.waiting, l.calls = l.waiting[1:], max(l.calls-1, 0)
+	for ; len(l.calls) > 0; l.calls = l.calls[1:] {
+		if !l.TryBegin(l.calls[0].alone) {
+			return
+		}
+		l.calls[0].begin()
+	}
+	for ; l.others.Len() > 0; l.others.Pop() {
+		if _, x, _ := l.others.Peek(); !x.gaveUp {
+			if !l.TryBegin(x.alone) {
+				return
+			}
+			x.begin()
+		}
 	}
 }
 
@@ -119,7 +128,7 @@ func (x *slot) free() {
 	if !x.freed {
 		x.freed = true
 		x.timer.Stop()
-		x.l.End(len(x.l.waiting) > 0)
+		x.l.End(len(x.l.calls)+x.l.others.Len() > 0)
 		x.l.admitWaiting()
 	}
 }

@@ -66,15 +66,19 @@ func (e *scheduleEvent) execute(r *run) ending {
 }
 
 // overlap tells the scheduler that the object's next schedule need not wait for this one. The
-// scheduler's limits then no longer count this one, so the host bounds such schedules. Otherwise
-// all that are due after an outage would be in memory at once.
+// scheduler bounds such schedules apart. Otherwise all that are due after an outage would be in
+// memory at once.
 func (e *scheduleEvent) overlap(next int64) {
-	n := &e.s.h.overlapping
-	if int(n.Add(1)) <= alarm.DefaultLimits.Running && e.told.CompareAndSwap(false, true) {
-		e.done(alarm.Settled, next)
-		return
-	}
-	n.Add(-1)
+	lease := e.s.lease
+	e.s.h.withAlarms(func(a *alarm.Schedule) {
+		switch {
+		case !a.BeginOverlap(e.slot):
+		case e.told.CompareAndSwap(false, true):
+			a.Done(lease.Shard(), lease.Token(), e.slot, alarm.Settled, next, afterMilli(), 0)
+		default:
+			a.EndOverlap(e.slot)
+		}
+	})
 }
 
 // begin notes that a schedule runs, unless a reset has answered the event already.
@@ -247,10 +251,10 @@ func (e *scheduleEvent) end(v alarm.Result, at int64) {
 		e.done(v, at)
 		return
 	}
-	s.h.overlapping.Add(-1)
 	// A delivery may have come while the schedule counted as running, and have found nothing to do.
 	look := alarm.Change{Entry: alarm.Entry{At: e.picked.Load().Next(), ID: e.slot}}
 	s.h.withAlarms(func(a *alarm.Schedule) {
+		a.EndOverlap(e.slot)
 		a.Change(s.lease.Shard(), s.lease.Token(), []alarm.Change{look})
 	})
 }

@@ -56,6 +56,7 @@ func (s *ownedShard) loadWork() error {
 		}
 		s.mu.Lock()
 		s.work.office, s.work.saved = office, -saveEvery
+		office.MeasureWaits(func() time.Duration { return s.h.clock() - s.opened })
 		office.AllowBundles(s.h.opts.NewWork)
 		office.HeedHolds(s.work.holds.isHeld)
 		s.work.courier.watchRetries()

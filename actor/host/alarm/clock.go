@@ -17,12 +17,14 @@ func (r Record) PullIn(now int64) (_ Record, pulled bool) {
 // as long as the step. Delivering too soon does no harm.
 func (a *Schedule) PullIn(now int64) {
 	for _, e := range a.recent {
-		e.since = min(e.since, now)
+		e.slowAt = min(e.slowAt, now+a.limits.Slow)
 	}
 	for _, w := range a.windows {
 		w.scanAt, w.again = min(w.scanAt, now), min(w.again, now)
-		for len(w.late) > 0 {
-			a.Resume(w.shard, w.token, w.late[0].ID)
+		for _, q := range w.queues {
+			for len(q.late) > 0 {
+				a.Resume(w.shard, w.token, q.late[0].ID)
+			}
 		}
 		w.trim(a.limits.Window)
 	}

@@ -3,7 +3,6 @@ package alarm
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
@@ -19,63 +18,44 @@ import (
 // does no harm, because a delivery reads the object's record first. An alarm before the horizon
 // that is missing in the window would never fire.
 //
-// Shards take turns. At most Limits.Recent alarms are delivered at once. A delivery that takes
-// longer than Limits.Slow no longer counts against that: otherwise a few slow handlers would hold
-// up all alarms. Limits.Running bounds all deliveries, slow ones too.
+// The entries of one class and kind are a group. Groups take turns, and within a group the shards
+// do. A group has at most Limits.Recent deliveries at once, so that calls go on during a storm. One
+// that takes longer than Limits.Slow, or awaits another system, no longer counts against that.
+// Limits.Running bounds these too. turns.HasRoom bounds all groups together, and leaves room for
+// each, however the handlers of the others wait.
 type Schedule struct {
-	limits  Limits
-	byShard map[ring.ShardID]*window
-	windows []*window // the same windows; the shard whose turn it is comes first
-	recent  []*item   // deliveries that count against Limits.Recent, oldest first
-	running int       // all deliveries in progress
+	limits      Limits
+	byShard     map[ring.ShardID]*window
+	windows     []*window // the same windows; the shard whose turn it is for a scan comes first
+	groups      groups
+	recent      []*item // deliveries that count against Limits.Recent
+	running     int     // all deliveries in progress
+	overlapping int     // see BeginOverlap
+	deliveries  uint64  // that have begun
+	nextScan    uint64  // at so many deliveries, any scan goes first
 }
 
 // Limits bound what a Schedule keeps and delivers. Times are in milliseconds.
 type Limits struct {
-	Window  int   // alarms per shard in window.waiting, and as many in window.late
-	Low     int   // with fewer in window.waiting, the index is scanned
-	Recent  int   // deliveries at once, without the slow ones
-	Running int   // deliveries at once, with the slow ones
+	Window  int   // alarms per shard that wait for their time, and as many in each queue.late
+	Low     int   // if fewer wait, the index is scanned
+	Recent  int   // deliveries of a group at once, without the slow ones
+	Running int   // deliveries of a group at once, with the slow ones
 	Slow    int64 // a delivery that takes longer is slow
 	Unknown int64 // time until alarms of unknown classes are tried again
 	Rescan  int64 // time until a failed scan is tried again
+
+	Awaiting int64 // a delivery is slow so long after Schedule.Awaits
 }
 
-const maxRunning = 4096
+const (
+	maxRecent  = 64
+	maxRunning = 4096
+)
 
 // DefaultLimits are the limits of a node.
-var DefaultLimits = Limits{Window: 1024, Low: 256, Recent: 64, Running: maxRunning,
-	Slow: 1000, Unknown: 60_000, Rescan: 1000}
-
-// window holds a shard's nearest alarms under one token.
-type window struct {
-	shard ring.ShardID
-	token shard.Token
-
-	waiting []*item            // in the order of the index
-	late    []*item            // alarms to be delivered again, in the order of their due times
-	entries map[actor.ID]*item // all of the above, and those in delivery
-	// The window has every alarm before the index key horizon, except those dropped by leaveOut. If
-	// horizon is nil, the window covers the whole index.
-	horizon []byte
-	paused  bool
-
-	scanning bool
-	missed   []byte // during a scan: the first key that trim removed
-	scanAt   int64  // earliest time of the next scan
-	again    int64  // when to scan from the start for alarms that were left out; 0: none were
-}
-
-// item is the alarm of one object.
-type item struct {
-	Entry
-	due   int64 // At, or later if the alarm must be delivered again
-	tries int   // deliveries in a row that failed
-
-	running bool
-	next    int64 // during a delivery: the time of an alarm that was set meanwhile; 0: none
-	since   int64 // start of the delivery
-}
+var DefaultLimits = Limits{Window: 1024, Low: 256, Recent: maxRecent, Running: maxRunning,
+	Slow: 1000, Unknown: 60_000, Rescan: 1000, Awaiting: 20}
 
 // maxTries bounds the delay after failed deliveries, to 64 s.
 const maxTries = 5
@@ -120,6 +100,9 @@ type Entry struct {
 
 func (i Entry) key() []byte { return shard.AlarmKey(i.At, i.ID.Class, i.ID.Key) }
 
+// isBefore reports whether i stands before a key of the index. nil is its end.
+func (i Entry) isBefore(key []byte) bool { return key == nil || bytes.Compare(i.key(), key) < 0 }
+
 // compare orders entries as their keys are ordered.
 func (i Entry) compare(j Entry) int {
 	return cmp.Or(cmp.Compare(i.At, j.At), cmp.Compare(i.ID.Class, j.ID.Class),
@@ -128,7 +111,8 @@ func (i Entry) compare(j Entry) int {
 
 // NewSchedule returns a Schedule without shards.
 func NewSchedule(l Limits) *Schedule {
-	return &Schedule{limits: l, byShard: map[ring.ShardID]*window{}}
+	return &Schedule{limits: l, byShard: map[ring.ShardID]*window{},
+		groups: groups{byName: map[groupName]*group{}}}
 }
 
 func (a *Schedule) find(s ring.ShardID, t shard.Token) *window {
@@ -144,7 +128,8 @@ func (a *Schedule) Open(s ring.ShardID, t shard.Token, paused bool) {
 		a.Close(s, w.token)
 	}
 	start, _ := shard.AlarmRange()
-	w := &window{shard: s, token: t, paused: paused, entries: map[actor.ID]*item{}, horizon: start}
+	w := &window{shard: s, token: t, paused: paused, entries: map[actor.ID]*item{},
+		groups: &a.groups, queues: []*queue{{horizon: start}}}
 	a.byShard[s] = w
 	a.windows = append(a.windows, w)
 }
@@ -178,120 +163,6 @@ func (a *Schedule) Rescan(s ring.ShardID, t shard.Token) {
 	}
 }
 
-// set notes that the index now has an alarm of id at the time at.
-func (w *window) set(at int64, id actor.ID) {
-	e := w.entries[id]
-	switch {
-	case e != nil && e.running:
-		e.next = at
-		return
-	case e != nil && e.At == at:
-		return
-	case e != nil:
-		w.remove(e)
-	}
-	if w.horizon == nil || w.scanning || bytes.Compare(Entry{at, id}.key(), w.horizon) < 0 {
-		w.insert(&item{Entry: Entry{at, id}, due: at})
-	}
-}
-
-// unset notes that the index no longer has an alarm of id at the time at.
-func (w *window) unset(at int64, id actor.ID) {
-	e := w.entries[id]
-	switch {
-	case e == nil:
-	case e.running && e.next == at:
-		e.next = 0
-	case !e.running && e.At == at:
-		w.remove(e)
-	}
-}
-
-// queue returns the queue in which e waits, and its order.
-func (w *window) queue(e *item) (*[]*item, func(e, f *item) int) {
-	if e.due == e.At {
-		return &w.waiting, func(e, f *item) int { return e.Entry.compare(f.Entry) }
-	}
-	return &w.late, func(e, f *item) int {
-		return cmp.Or(cmp.Compare(e.due, f.due), e.Entry.compare(f.Entry))
-	}
-}
-
-func (w *window) insert(e *item) {
-	e.running, e.next = false, 0
-	q, order := w.queue(e)
-	i, _ := slices.BinarySearchFunc(*q, e, order)
-	*q = slices.Insert(*q, i, e)
-	w.entries[e.ID] = e
-}
-
-// remove removes e from its queue.
-func (w *window) remove(e *item) {
-	q, order := w.queue(e)
-	if i, ok := slices.BinarySearchFunc(*q, e, order); ok {
-		*q = slices.Delete(*q, i, i+1)
-	}
-	delete(w.entries, e.ID)
-}
-
-// trim removes the last alarms of a window that is too long. It moves the horizon before them, so
-// that a later scan finds them. Otherwise they would never fire.
-func (w *window) trim(limit int) {
-	for len(w.waiting) > limit {
-		e := w.waiting[len(w.waiting)-1]
-		w.remove(e)
-		w.horizon = before(w.horizon, e.key())
-		if w.scanning {
-			w.missed = before(w.missed, e.key())
-		}
-	}
-}
-
-// first returns the alarm that is due first, or nil.
-func (w *window) first() (e *item) {
-	if len(w.waiting) > 0 {
-		e = w.waiting[0]
-	}
-	if len(w.late) > 0 && (e == nil || w.late[0].due < e.due) {
-		e = w.late[0]
-	}
-	return e
-}
-
-// leaveOut notes that an alarm was dropped from the window because it cannot be delivered now. The
-// index is scanned again from its start at the time at, which finds the alarm.
-func (w *window) leaveOut(at int64) {
-	if w.again == 0 {
-		w.again = at
-	}
-}
-
-// postpone lets e wait until due. If there is no room for it, it is left out.
-func (w *window) postpone(e *item, due int64, now int64, l Limits) {
-	if len(w.late) >= l.Window {
-		w.leaveOut(now + l.Unknown)
-		return
-	}
-	e.due = max(e.At, due)
-	w.insert(e)
-}
-
-// horizonTime returns the time in a key of the index, or 0 for the start of the index.
-func horizonTime(key []byte) int64 {
-	if len(key) < 9 {
-		return 0
-	}
-	return int64(binary.BigEndian.Uint64(key[1:]))
-}
-
-// before returns the lesser of two keys. nil is greater than all others.
-func before(a, b []byte) []byte {
-	if a == nil || b != nil && bytes.Compare(b, a) < 0 {
-		return b
-	}
-	return a
-}
-
 // Change notes how applied batches changed the index.
 func (a *Schedule) Change(s ring.ShardID, t shard.Token, changes []Change) {
 	w := a.find(s, t)
@@ -322,21 +193,16 @@ func (a *Schedule) Scanned(s ring.ShardID, t shard.Token, found []Entry, next []
 	if w == nil {
 		return
 	}
-	for _, f := range found {
-		if w.entries[f.ID] == nil { // otherwise an applied batch has set a newer time
-			w.insert(&item{Entry: f, due: f.At})
-		}
-	}
-	w.horizon = before(next, w.missed)
-	w.scanning, w.missed = false, nil
+	w.addScanned(found, next)
+	w.endScan()
 	w.trim(a.limits.Window)
 }
 
 // ScanFailed reports that a scan failed.
 func (a *Schedule) ScanFailed(s ring.ShardID, t shard.Token, now int64) {
 	if w := a.find(s, t); w != nil {
-		w.horizon = before(w.horizon, w.missed)
-		w.scanning, w.missed, w.scanAt = false, nil, now+a.limits.Rescan
+		w.endScan()
+		w.scanAt = now + a.limits.Rescan
 	}
 }
 
@@ -388,7 +254,11 @@ func (a *Schedule) Done(s ring.ShardID, t shard.Token, id actor.ID, v Result, st
 func (a *Schedule) ended(e *item) {
 	e.running = false
 	a.running--
-	a.recent = without(a.recent, e)
+	e.queue.group.running--
+	if i := slices.Index(a.recent, e); i >= 0 {
+		a.recent = slices.Delete(a.recent, i, i+1)
+		e.queue.group.recent--
+	}
 }
 
 // without removes x from s, if it is there.
@@ -402,86 +272,79 @@ func without[T any](s []*T, x *T) []*T {
 // Next returns what to do now. The step is valid until the next call of another method, or until
 // its time.
 func (a *Schedule) Next(now int64) Step {
-	until := int64(0)
-	sooner := func(t int64) {
-		if until == 0 || t < until {
-			until = t
-		}
+	for _, g := range a.groups.all {
+		g.from = nil
 	}
-	for len(a.recent) > 0 && a.recent[0].since+a.limits.Slow <= now {
-		a.recent = slices.Delete(a.recent, 0, 1)
-	}
-	room := len(a.recent) < a.limits.Recent && a.running < a.limits.Running
+	var until int64
+	var scanned *window
+	var scanFrom []byte
 	for _, w := range a.windows {
 		if w.paused {
 			continue
 		}
-		if step, at := w.scan(now, a.limits); step.Act != 0 {
-			return step
-		} else if at != 0 {
-			sooner(at)
+		from, at := w.planScan(now, w.waiting < a.limits.Low)
+		if until = sooner(until, at); from != nil && scanned == nil {
+			scanned, scanFrom = w, from
 		}
-		switch e := w.first(); {
-		case e == nil:
-		case e.due > now:
-			sooner(e.due)
-		case room:
-			a.deliver(w, e, now)
-			return Step{Act: Deliver, Shard: w.shard, Token: w.token, ID: e.ID, At: e.At}
-		case len(a.recent) > 0 && a.running < a.limits.Running:
-			sooner(a.recent[0].since + a.limits.Slow)
+		for _, q := range w.queues[1:] {
+			if e := q.first(); e != nil && e.due > now {
+				until = sooner(until, e.due)
+			} else if e != nil {
+				q.group.noteDue(w, e)
+			}
 		}
+	}
+	// The search behind a backlog may take many scans, so it takes turns with deliveries.
+	if scanned == nil || scanned.waiting >= a.limits.Low && a.deliveries < a.nextScan {
+		g, at := a.pickGroup(now)
+		if until = sooner(until, at); g != nil {
+			return a.deliver(g.from, g.next, now)
+		}
+	}
+	if w := scanned; w != nil {
+		w.scanning, a.nextScan = scanFrom, a.deliveries+uint64(a.limits.Recent)
+		a.windows = append(without(a.windows, w), w)
+		return Step{Act: Scan, Shard: w.shard, Token: w.token, From: scanFrom,
+			Limit: a.limits.Window}
 	}
 	return Step{Act: Wait, Until: until}
 }
 
-// scan returns the scan that w needs now. If it needs none, at is when it may need one, or 0.
-func (w *window) scan(now int64, l Limits) (_ Step, at int64) {
-	if w.scanning {
-		return Step{}, 0
-	}
-	if w.again != 0 && w.again <= now {
-		w.again = 0
-		w.horizon, _ = shard.AlarmRange()
-	}
-	switch {
-	case w.horizon == nil || len(w.waiting) >= l.Low && w.waiting[0].At <= horizonTime(w.horizon):
-		return Step{}, w.again
-	case w.scanAt > now:
-		return Step{}, w.scanAt
-	}
-	w.scanning = true
-	return Step{Act: Scan, Shard: w.shard, Token: w.token, From: w.horizon, Limit: l.Window}, 0
-}
-
-// deliver begins the delivery of e and moves its shard to the end of the order.
-func (a *Schedule) deliver(w *window, e *item, now int64) {
+// deliver begins the delivery of e.
+func (a *Schedule) deliver(w *window, e *item, now int64) Step {
 	w.remove(e)
 	w.entries[e.ID] = e
-	e.running, e.next, e.since = true, 0, now
+	e.running, e.next, e.slowAt = true, 0, now+a.limits.Slow
 	a.recent = append(a.recent, e)
 	a.running++
-	a.windows = append(without(a.windows, w), w)
+	e.queue.group.recent++
+	e.queue.group.running++
+	a.deliveries++
+	e.queue.served = a.deliveries
+	return Step{Act: Deliver, Shard: w.shard, Token: w.token, ID: e.ID, At: e.At}
 }
 
 // Pending returns how many alarms wait in the windows.
-func (a *Schedule) Pending() (n int) {
-	for _, w := range a.windows {
-		n += len(w.waiting) + len(w.late)
-	}
-	return n
-}
+func (a *Schedule) Pending() int { return a.PendingIf(func(actor.ID) bool { return true }) }
 
 // PendingIf is Pending for the entries whose names match.
 func (a *Schedule) PendingIf(match func(actor.ID) bool) (n int) {
+	a.eachPending(func(e *item) {
+		if match(e.ID) {
+			n++
+		}
+	})
+	return n
+}
+
+func (a *Schedule) eachPending(fn func(*item)) {
 	for _, w := range a.windows {
-		for _, queue := range [...][]*item{w.waiting, w.late} {
-			for _, e := range queue {
-				if match(e.ID) {
-					n++
+		for _, q := range w.queues {
+			for _, list := range [...][]*item{q.waiting, q.late} {
+				for _, e := range list {
+					fn(e)
 				}
 			}
 		}
 	}
-	return n
 }

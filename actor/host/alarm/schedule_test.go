@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/script"
+	"github.com/ringfence/ringfence/ring/turns"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -132,12 +133,17 @@ type alarmModel struct {
 	index    map[actor.ID]int64
 	flying   map[actor.ID]int64 // start of each delivery in progress
 	late     map[actor.ID]int64 // alarms that need not fire before this time
+	classes  int
 	paused   bool
 	scanning bool
 	blind    int64 // until then, the Schedule cannot know what is beyond its horizon
 	from     []byte
 	limit    int
 	snapshot []Entry
+}
+
+func (m *alarmModel) object(i int) actor.ID {
+	return actor.ID{Class: strconv.Itoa(i % m.classes), Key: strconv.Itoa(i)}
 }
 
 // sorted returns the index in order.
@@ -199,9 +205,6 @@ func (m *alarmModel) poll() {
 				m.t.Fatal("a delivery while paused")
 			}
 			m.flying[s.ID] = m.now
-			if n := len(m.flying); n > m.a.limits.Running {
-				m.t.Fatalf("%d deliveries", n)
-			}
 		case Scan:
 			if m.scanning || m.paused {
 				m.t.Fatal("two scans at once, or one while paused")
@@ -216,23 +219,26 @@ func (m *alarmModel) poll() {
 }
 
 func (m *alarmModel) idle(until int64) {
-	fresh := 0
-	for _, since := range m.flying {
-		if since+m.a.limits.Slow > m.now {
-			fresh++
+	l, allFresh := m.a.limits, 0
+	fresh, running := map[string]int{}, map[string]int{}
+	for id, since := range m.flying {
+		if running[id.Class]++; since+l.Slow > m.now {
+			fresh[id.Class]++
+			allFresh++
 		}
-	}
-	if fresh > m.a.limits.Recent {
-		m.t.Fatalf("%d fresh deliveries at once", fresh)
+		if fresh[id.Class] > l.Recent || running[id.Class] > l.Running {
+			m.t.Fatalf("deliveries at once: %v, of which are fresh: %v", running, fresh)
+		}
 	}
 	if until != 0 && until <= m.now {
 		m.t.Fatalf("waits until %d, at %d", until, m.now)
 	}
-	if m.scanning || m.paused || fresh == m.a.limits.Recent || len(m.flying) == m.a.limits.Running {
+	if m.scanning || m.paused {
 		return
 	}
 	for id, at := range m.index {
-		if _, ok := m.flying[id]; ok {
+		if _, ok := m.flying[id]; ok || !turns.HasRoom(fresh[id.Class], allFresh, l.Recent) ||
+			!turns.HasRoom(running[id.Class], len(m.flying), l.Running) {
 			continue
 		}
 		if at = max(at, m.late[id], m.blind); at <= m.now || until == 0 || until > at {
@@ -273,7 +279,7 @@ func (m *alarmModel) land() {
 		m.change(id, 0)
 	}
 	delete(m.flying, id)
-	full := len(m.a.find(m.shard, 1).late) >= m.a.limits.Window
+	full := len(m.a.find(m.shard, 1).queueOf(id).late) >= m.a.limits.Window
 	m.a.Done(m.shard, 1, id, v, stored, m.now, m.rng.Float64())
 	switch v {
 	case Failed:
@@ -287,7 +293,7 @@ func (m *alarmModel) land() {
 }
 
 func (m *alarmModel) step() {
-	id := scriptID(strconv.Itoa(m.rng.IntN(60)))
+	id := m.object(m.rng.IntN(60))
 	switch x := m.rng.IntN(20); {
 	case x < 7:
 		m.change(id, m.now+1+m.rng.Int64N(20_000))
@@ -320,12 +326,12 @@ func TestAlarmsAgainstModel(t *testing.T) {
 	for seed := range seeds {
 		m := &alarmModel{t: t, rng: rand.New(rand.NewPCG(uint64(seed), 7)), now: 100_000, shard: 3,
 			index: map[actor.ID]int64{}, flying: map[actor.ID]int64{},
-			late: map[actor.ID]int64{}}
+			late: map[actor.ID]int64{}, classes: 1 + seed%3}
 		limits := scriptLimits
 		limits.Window, limits.Low, limits.Running = 4+seed%20, 1+seed%4, 3+seed%5
 		m.a = NewSchedule(limits)
 		for i := range seed % 80 {
-			m.index[scriptID(strconv.Itoa(i))] = m.now - 3000 + m.rng.Int64N(6000)
+			m.index[m.object(i)] = m.now - 3000 + m.rng.Int64N(6000)
 		}
 		m.a.Open(m.shard, 1, false)
 		for range 600 {

@@ -12,8 +12,7 @@ import (
 
 const (
 	maxBundle = 1024 // messages
-	// maxBundleBytes is divided by the number of the shard's deliveries that are under way. The
-	// first message may be larger.
+	// maxBundleBytes is divided by outlet.countRivals. The first message may be larger.
 	maxBundleBytes = 256 << 10
 	// BundleTime is how long after a bundle's arrival its messages may enter the mailbox. The rest
 	// stays with the sender, where a drop or a hold can still reach it.
@@ -31,7 +30,7 @@ func (o *Office) addFollowers(d *Delivery) {
 	if n == nil || d.item.failure.Tries > 0 || o.bundles == nil || !o.bundles() {
 		return
 	}
-	d.room = maxBundleBytes / o.flying
+	d.room = maxBundleBytes / d.item.line.outlet.countRivals()
 	for room := d.room; n != nil && 1+len(d.followers) < l.window && room > 0; n = n.Next {
 		it := n.Value
 		if it.leaving && mutBundleSkips() {

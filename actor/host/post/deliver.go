@@ -53,44 +53,52 @@ func (o *Office) consider(l *line) {
 	case l.queued || l.flying:
 	case l.items.First == nil && o.lines[l.pair] == l:
 		delete(o.lines, l.pair)
+		o.traffic.leaveOutlet(l)
 		if r.lines--; r.lines == 0 {
 			delete(o.receivers, l.to)
 		}
 	case o.head(l) != nil:
-		l.queued = true
-		r.ready.Push(l)
-	}
-	o.offer(r)
-}
-
-func (o *Office) offer(r *receiver) {
-	if !r.queued && r.ready.Len() > 0 && r.flying < maxFlyingReceiver {
-		r.queued = true
-		o.ready.Push(r)
+		o.traffic.queueLine(l)
 	}
 }
 
-// Next returns the next message to deliver. Receivers take turns.
+// Next returns the next message to deliver. Classes take turns, and so do their senders.
 func (o *Office) Next() (Delivery, bool) {
-	for !o.paused && o.flying < maxFlying && o.ready.Len() > 0 {
-		r := o.ready.Pop()
-		l := r.ready.Pop()
-		r.queued, l.queued = false, false
-		it := o.head(l)
-		if it == nil { // it was removed or held since
-			o.consider(l)
+	for !o.paused {
+		l := o.traffic.pickLine()
+		if l == nil {
+			break
+		}
+		it := o.beginDelivery(l)
+		if o.traffic.offerOutlet(l.outlet); it == nil {
 			continue
 		}
-		l.flying = true
-		r.flying++
-		o.flying++
-		o.offer(r)
 		d := it.delivery()
 		o.addFollowers(&d)
 		o.uncache(it)
 		return d, true
 	}
 	return Delivery{}, false
+}
+
+// beginDelivery returns the message that leaves in the turn of l, or nil.
+func (o *Office) beginDelivery(l *line) *item {
+	r, it := l.receiver, o.head(l)
+	switch {
+	case it == nil: // it was removed or held since
+		l.queued = false
+		o.traffic.unparkLine(r)
+		o.consider(l)
+	case r.flying >= maxFlyingReceiver:
+		r.parkLine(l)
+		return nil
+	default:
+		l.queued, l.flying = false, true
+		r.flying++
+		o.flying++
+		o.traffic.takePlace(l)
+	}
+	return it
 }
 
 func (it *item) delivery() Delivery {
@@ -145,13 +153,14 @@ func (o *Office) landed(l *line) {
 	l.flying = false
 	l.receiver.flying--
 	o.flying--
+	o.traffic.freePlace(l)
 	o.consider(l)
 }
 
 // Retry notes that a message's entry in the due index, for the time at, has fallen due.
 func (o *Office) Retry(r Ref, at int64) {
 	if it := o.items[r]; it != nil && it.failure.Retry == at {
-		it.waits = false
+		it.waits, it.line.resumed = false, o.age()
 		o.consider(it.line)
 	}
 }

@@ -288,7 +288,7 @@ func (m *model) finish() string {
 	}
 	o := m.office
 	left := []int{len(m.state), o.Len(), len(o.senders), len(o.lines), len(o.receivers),
-		len(o.failing), len(o.unsaved), o.changes.Len(), o.ready.Len(), o.flying, o.cached}
+		len(o.failing), len(o.unsaved), o.changes.Len(), o.traffic.order.Len(), o.flying, o.cached}
 	m.check(slices.Max(left) == 0 && slices.Min(left) == 0, "something is left: %v", left)
 	return m.wrong
 }

@@ -17,3 +17,6 @@ func mutSettlesAll() bool       { return false }
 func mutSuspectsAll() bool      { return false }
 func mutMergeForgets() bool     { return false }
 func mutTrustsRetry() bool      { return false }
+
+func mutSparesNothing() bool { return false }
+func mutNeverSlow() bool     { return false }

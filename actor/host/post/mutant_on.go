@@ -16,6 +16,9 @@ var Mutant struct {
 	SuspectsAll      bool // all messages that an owner finds may have run
 	MergeForgets     bool // merged pages of receipts keep only the spans of the last
 	TrustsRetry      bool // a retry waits for its time, however far that is
+
+	SparesNothing bool // one sender may take all places of its route
+	NeverSlow     bool // a delivery keeps its place however long it waits
 }
 
 func mutKeepsNumber() bool     { return Mutant.KeepsNumber }
@@ -30,3 +33,6 @@ func mutSettlesAll() bool       { return Mutant.SettlesAll }
 func mutSuspectsAll() bool      { return Mutant.SuspectsAll }
 func mutMergeForgets() bool     { return Mutant.MergeForgets }
 func mutTrustsRetry() bool      { return Mutant.TrustsRetry }
+
+func mutSparesNothing() bool { return Mutant.SparesNothing }
+func mutNeverSlow() bool     { return Mutant.NeverSlow }

@@ -21,3 +21,14 @@ func TestModelSeesMutants(t *testing.T) {
 		t.Logf("%s: seed %d: %s", name, seed-1, wrong)
 	}
 }
+
+func TestNeighbourSeesMutants(t *testing.T) {
+	for senders, flag := range map[int]*bool{1: &Mutant.SparesNothing, 600: &Mutant.NeverSlow} {
+		want := countLooks(senders, "S", 1000)
+		*flag = true
+		got := countLooks(senders, "S", 1000)
+		if *flag = false; got <= want {
+			t.Errorf("%d senders: %d looks with the mutant, and %d without", senders, got, want)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/list"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/turns"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -26,13 +27,14 @@ type Office struct {
 	lines     map[pair]*line
 	receivers map[actor.ID]*receiver
 
-	changes list.Queue[change]    // of batches that are not applied
-	ready   list.Queue[*receiver] // with a ready line, and room for it
+	changes list.Queue[change] // of batches that are not applied
+	traffic traffic
 	flying  int
 	cached  int // bytes of item.record
 	paused  bool
-	bundles func() bool         // see AllowBundles
-	held    func(actor.ID) bool // see HeedHolds
+	bundles func() bool          // see AllowBundles
+	held    func(actor.ID) bool  // see HeedHolds
+	age     func() time.Duration // see MeasureWaits
 
 	unsaved []*item // done or failed since the last Saved
 	failing map[*item]struct{}
@@ -41,7 +43,7 @@ type Office struct {
 // A receiver that does not answer must not use up the deliveries of the shard, and the shards
 // together must not fill its mailbox.
 const (
-	maxFlying         = 256
+	maxFlying         = 256 // of an outlet; and of a route, without the slow ones
 	maxFlyingReceiver = 16
 	maxCached         = 1 << 20
 )
@@ -53,7 +55,8 @@ type item struct {
 	record  []byte // nil: read it from the shard
 	weight  int    // bytes of its record; see weighStored
 	failure retry.Failure
-	indexed int64 // its time in the due index; 0: it has none
+	indexed int64         // its time in the due index; 0: it has none
+	added   time.Duration // by Office.age
 
 	own     bool // of the Office's origin
 	again   bool // a delivery may have run
@@ -83,14 +86,20 @@ type line struct {
 	flying, queued bool
 	window         int           // messages of the next bundle
 	cleared        time.Duration // the sum of Report.Used since the last failure
+
+	count    int           // of items
+	resumed  time.Duration // when its last hold or back-off ended, by Office.age
+	outlet   *outlet
+	inOutlet list.Node[line]
+	seen     bool // MarkSlow has seen its delivery
+	slow     int  // what that counts for in Office.Slow
 }
 
 type receiver struct {
-	own    list.List[item] // in the order of their numbers
-	ready  list.Queue[*line]
+	own    list.List[item]             // in the order of their numbers
+	parked *turns.Queue[string, *line] // see parkLine; may be nil
 	lines  int
 	flying int
-	queued bool
 }
 
 // change is what a batch does once it is applied.
@@ -107,7 +116,8 @@ type change struct {
 func Open(origin Origin, token shard.Token, r shard.Reader) (*Office, error) {
 	o := &Office{origin: origin, last: Number{Seq: Seq{Token: token}}, items: map[Ref]*item{},
 		senders: map[actor.ID]*sender{}, lines: map[pair]*line{},
-		receivers: map[actor.ID]*receiver{}, failing: map[*item]struct{}{}}
+		receivers: map[actor.ID]*receiver{}, failing: map[*item]struct{}{},
+		traffic: traffic{routes: map[routeName]*route{}}, age: func() time.Duration { return 0 }}
 	var all []found
 	var bad error
 	start, end := shard.PostRange()
@@ -249,6 +259,7 @@ func (o *Office) hold(from actor.ID, held bool) {
 	s := o.sender(from)
 	s.held = held
 	for n := s.items.First; n != nil; n = n.Next {
+		n.Value.line.resumed = o.age()
 		o.consider(n.Value.line)
 	}
 	if s.count == 0 && !held {
@@ -276,12 +287,15 @@ func (o *Office) add(it *item, to actor.ID) {
 			o.receivers[to] = r
 		}
 		r.lines++
-		l = &line{pair: p, receiver: r, window: maxBundle}
+		l = &line{pair: p, receiver: r, window: maxBundle,
+			outlet: o.traffic.joinOutlet(it.From, to)}
 		o.lines[p] = l
 	}
 	it.From, it.line = l.from, l // the messages of a line share their names
 	it.inLine.Value, it.ofReceiver.Value, it.ofSender.Value = it, it, it
+	it.added = o.age()
 	l.items.PushBack(&it.inLine)
+	l.count++
 	if it.own {
 		l.receiver.own.PushBack(&it.ofReceiver)
 	}
@@ -302,6 +316,7 @@ func (o *Office) remove(it *item) {
 	delete(o.items, it.Ref)
 	delete(o.failing, it)
 	l.items.Remove(&it.inLine)
+	l.count--
 	if it.own {
 		l.receiver.own.Remove(&it.ofReceiver)
 	}

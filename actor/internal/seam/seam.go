@@ -43,6 +43,16 @@ type Run interface {
 	JSONArgument(ctx context.Context) []byte
 	MessageError(tag string) string
 	IsHeld() bool
+	RequestPlace() Place
+}
+
+// Place is a request to run one attempt within the class's limit of concurrent steps.
+type Place interface {
+	// Decided is closed when the place is granted, or when the run must stop waiting.
+	Decided() <-chan struct{}
+	IsGranted() bool
+	// Release frees the place, or withdraws the request.
+	Release()
 }
 
 // SoonKey is a key in the context of State.Schedule. With any value it says that the time is no

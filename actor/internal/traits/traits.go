@@ -7,6 +7,18 @@ type Traits struct {
 	// Twins maps a method to an older one with the same effect, whose rules of access it follows.
 	// Otherwise it would open what a program has closed before the method existed.
 	Twins map[string]string
+	// IsFlow says that flow.Define has made the class.
+	IsFlow bool
+	// ConcurrentSteps is the argument of flow.ConcurrentSteps, or nil.
+	ConcurrentSteps *int
+}
+
+// StepLimit returns ConcurrentSteps, and whether it is set.
+func (t *Traits) StepLimit() (n int, set bool) {
+	if t == nil || t.ConcurrentSteps == nil {
+		return 0, false
+	}
+	return *t.ConcurrentSteps, true
 }
 
 // OwnsVersion reports whether OwnVersion is set.
