@@ -68,6 +68,10 @@ func FrameSize(header []byte) int { return HeaderSize + int(binary.LittleEndian.
 // of version 0.1 do not know the flag, and avoid the node for a second.
 const FlagIdle uint16 = 1
 
+// FlagPaces marks the KindHelloReply of a node that reads pieces and marks in Raft's frames.
+// Versions before 0.3.0 neither set nor read it.
+const FlagPaces uint16 = 2
+
 // growStep limits how much is allocated before the bytes have arrived.
 const growStep = 64 << 10
 

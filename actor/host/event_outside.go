@@ -38,6 +38,10 @@ func (b *instance) inside(ctx context.Context) (*run, error) {
 // everything that the object has submitted is applied. outward says that r goes outside, where it
 // may have effects. Then waiter does not wait for unconfirmed writes.
 func (b *instance) push(ctx context.Context, r *run, waiter any, outward bool) error {
+	r.mu.Lock()
+	bytes := measureBatch(r.pending.Writes)
+	r.mu.Unlock()
+	paceBatch(r, bytes, ctx.Done())
 	var full spaceWait
 	for {
 		space, err := b.submit(r, waiter, outward)
@@ -132,6 +136,7 @@ func (b *instance) settled(ctx context.Context, r *run, wait chan tenure.Why) er
 	r.waits()
 	select {
 	case why := <-wait:
+		regainCPU(r)
 		return b.refused(r, why)
 	case <-ctx.Done():
 		e := waited(b.id(), context.Cause(ctx), actor.Ran, "waiting for writes to be durable")
@@ -209,6 +214,7 @@ func (b *instance) comeBack(r *run) error {
 	r.mu.Unlock()
 	b.s.do(out)
 	why := <-wait
+	regainCPU(r)
 	if r.onProbation {
 		r.movesOnProbation(false)
 	}
@@ -249,6 +255,7 @@ func (b *instance) Await(ctx context.Context, fn func(context.Context) error) er
 		}
 	}()
 	if err == nil {
+		noteAwait(r)
 		err = fn(away{ctx})
 	}
 	back = true

@@ -67,6 +67,7 @@ type Peers struct {
 type linkKey struct {
 	node    ring.NodeID
 	purpose transport.Purpose
+	urgent  bool // see SendUrgent
 }
 
 // New returns the links of a node, none of which is open. The caller must call Close.
@@ -99,13 +100,13 @@ func (p *Peers) Close() {
 
 // link returns the link to a node for a purpose, creating it on first use. It returns nil after
 // Close.
-func (p *Peers) link(to ring.NodeID, purpose transport.Purpose) *tcp.Link {
+func (p *Peers) link(k linkKey) *tcp.Link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.ctx.Err() != nil {
 		return nil
 	}
-	k := linkKey{to, purpose}
+	to, purpose := k.node, k.purpose
 	l := p.links[k]
 	if l == nil {
 		l = tcp.NewLink(tcp.LinkConfig{
@@ -113,7 +114,7 @@ func (p *Peers) link(to ring.NodeID, purpose transport.Purpose) *tcp.Link {
 			Hello: func() transport.Hello { return p.hello(purpose, to) },
 			Dial:  p.dialOptions(),
 			Up: func(up bool) {
-				if !up && purpose == transport.PurposeRaft {
+				if !up && k == raftKey(to) {
 					p.cfg.Unreachable(to)
 				}
 			},
@@ -191,13 +192,3 @@ type epochs struct{ heard func(ring.Epoch) }
 
 func (e epochs) Frame(_ *tcp.Conn, h transport.Header, _ []byte) { e.heard(h.Epoch) }
 func (e epochs) Closed(*tcp.Conn, error)                         {}
-
-// SendRaft implements replica.Network.
-func (p *Peers) SendRaft(to ring.NodeID, body []byte) {
-	if l := p.link(to, transport.PurposeRaft); l != nil {
-		// The driver has gathered all that it has for the node. So the frame goes at once, if none
-		// is being written.
-		l.TrySendNow(transport.Header{Kind: transport.KindRaft},
-			func(b []byte) []byte { return append(b, body...) })
-	}
-}

@@ -49,7 +49,7 @@ func (p *Peers) stream(to ring.NodeID, src *replica.SnapshotSource) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	l := p.link(to, transport.PurposeBulk)
+	l := p.link(linkKey{node: to, purpose: transport.PurposeBulk})
 	if l == nil {
 		return tcp.ErrClosed
 	}

@@ -69,7 +69,7 @@ type Driver struct {
 	ready    []*member                // groups that have work to do
 	free     []*member
 	due      []*member // groups whose tasks must be stored now
-	out      []outgoing
+	out      []*outgoing
 	epoch    ring.Epoch
 	at       time.Duration // when this round began
 	aged     time.Duration // when the logs last aged: see logAge
@@ -78,8 +78,12 @@ type Driver struct {
 	led      bool // whether all groups had leaders at the last tick
 	declines bool // see DeclineLeadership
 
+	pulse     *pulseLoop
 	failovers failovers
 	stalled   bool // the disk status last passed to the groups: see checkDisk
+
+	assemblers assemblers
+	large      largeBatches
 
 	holds      holds
 	inBucket   atomic.Pointer[[]uint64] // see KeepLogs
@@ -114,6 +118,7 @@ func NewDriver(cfg DriverConfig) *Driver {
 		groups:   make(map[ring.GroupID]*member),
 	}
 	d.disk = newAppender(cfg.Engine, d.inbox, cfg.Synced)
+	d.pulse = newPulseLoop(d)
 	d.keepLimits = keepLimits{keepShardBytes, keepNodeBytes}
 	d.filters.turn = make(chan struct{}, 1)
 	d.marks.engine, d.marks.log = cfg.Engine, cfg.Logger
@@ -138,6 +143,7 @@ func (d *Driver) SetEpoch(e ring.Epoch) {
 // Unreachable reports that a node cannot be reached, so that Raft stops pipelining messages to it.
 func (d *Driver) Unreachable(n ring.NodeID) {
 	d.inbox.call(func() {
+		d.outgoing(n).sender.Reset()
 		for _, m := range d.order {
 			for _, r := range m.replicasOn(n) {
 				m.guard(func() { m.g.ReportUnreachable(r) })
@@ -150,11 +156,11 @@ func (d *Driver) Unreachable(n ring.NodeID) {
 // Receive queues a Raft frame from a node. It returns an error if the frame cannot be read. If
 // there is no room it drops the frame, and taken is false. It is safe from any goroutine.
 func (d *Driver) Receive(from ring.NodeID, body []byte) (taken bool, err error) {
-	msgs, err := decodeFrame(takeMessages(), body)
-	if err != nil {
+	r := received{from: from, msgs: takeMessages(), bytes: len(body)}
+	if err := r.decodeFrame(&d.assemblers, body); err != nil {
 		return true, err
 	}
-	taken = d.inbox.receive(received{from: from, msgs: msgs, bytes: len(body)})
+	taken = d.inbox.receive(r)
 	if !taken {
 		d.stats.dropped.Add(1)
 	}
@@ -200,6 +206,7 @@ func (d *Driver) Run(ctx context.Context) error {
 			runtime.Gosched()
 		case now := <-ticker.C:
 			ticks = d.ticksSince(&last, now)
+			d.pulse.lag = time.Since(now)
 		}
 		free = d.round(free, ticks)
 		if p := d.period(); ticks > 0 && p != period {
@@ -254,6 +261,7 @@ func (d *Driver) round(free work, ticks int) work {
 			d.step(now, r.from, &r.msgs[i])
 		}
 		giveMessages(r.msgs)
+		d.noteLink(r.from, r.link)
 	}
 	if len(w.submissions) > 0 || len(w.appended) > 0 {
 		d.busy = d.ticks
@@ -264,6 +272,7 @@ func (d *Driver) round(free work, ticks int) work {
 	for len(d.ready) > 0 {
 		d.process()
 	}
+	d.serveLinks()
 	if len(d.holds.lifts) > 0 {
 		d.answerLifts(now)
 	}
@@ -303,6 +312,10 @@ func (d *Driver) appended(now time.Duration, j appendJob) {
 }
 
 func (d *Driver) step(now time.Duration, from ring.NodeID, gm *GroupMessage) {
+	if gm.Group == pulseGroup && gm.Message == nil {
+		d.pulse.receive(now, from, &gm.Ping)
+		return
+	}
 	m := d.groups[gm.Group]
 	if gm.Message == nil {
 		d.ping(now, from, m, &gm.Ping)
@@ -332,6 +345,7 @@ func (d *Driver) submit(s submission) {
 		m.queued.Add(s.bytes)
 		s.l.waiting.Add(-s.bytes)
 		d.stats.batches.Add(1)
+		d.large.noteSubmitted(s.bytes)
 		// Commit fails only if the token has ended, and the owner learns of that.
 		m.guard(func() { _ = m.g.Commit(s.l.token, s.writes) })
 	}
@@ -342,6 +356,7 @@ func (d *Driver) tick(now time.Duration) {
 	d.ticks++
 	d.led = true
 	d.checkDisk()
+	d.tickLinks()
 	if d.holds.holding {
 		d.expireHolds(now)
 	}
@@ -361,6 +376,9 @@ func (d *Driver) tick(now time.Duration) {
 	}
 	d.flush()
 	d.apply()
+	if d.ticks%d.cfg.Timing.HeartbeatTicks == 0 {
+		d.pulse.beat(now) // after the flush, so that the pulses share the heartbeats' frames
+	}
 	if compact {
 		d.compactAll(now)
 	}
@@ -400,6 +418,7 @@ func (d *Driver) endAll(reason string) {
 		}
 		m.endSends(errors.New(reason))
 	}
+	d.grantTurns()
 }
 
 // ErrStopped is the error for operations that are still pending when the driver stops.

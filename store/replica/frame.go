@@ -17,7 +17,8 @@ import (
 //	uvarint(group << 3 | kind) ‖ message                           kind 0: Raft (frame_message.go)
 //	uvarint(group << 3 | kind) ‖ uvarint(from, to, term, number)   kinds 1 to 4: a Ping
 //
-// The heartbeats and requests of all groups that tick together share one frame.
+// Kinds 6 and 7 are in frame_link.go. The heartbeats and requests of all groups that tick together
+// share one frame.
 const frameVersion = 3
 
 const (
@@ -64,20 +65,20 @@ func appendPing(b []byte, g ring.GroupID, p *group.Ping) []byte {
 	return b
 }
 
-// decodeFrame appends the messages in a frame's body to out. They do not alias b.
-func decodeFrame(out []GroupMessage, b []byte) ([]GroupMessage, error) {
+// decodeFrame reads a frame's body into r. The messages do not alias b.
+func (r *received) decodeFrame(as *assemblers, b []byte) error {
 	if len(b) == 0 {
-		return nil, errors.New("replica: empty Raft frame")
+		return errors.New("replica: empty Raft frame")
 	}
 	if b[0] != frameVersion {
-		return nil, fmt.Errorf("replica: Raft frame of version %d; this build reads version %d",
+		return fmt.Errorf("replica: Raft frame of version %d; this build reads version %d",
 			b[0], frameVersion)
 	}
 	b = b[1:]
 	for len(b) > 0 {
 		head, n := binary.Uvarint(b)
 		if n <= 0 || head>>3 > 1<<31 {
-			return nil, errors.New("replica: Raft frame: bad group")
+			return errors.New("replica: Raft frame: bad group")
 		}
 		gm := GroupMessage{Group: ring.GroupID(head >> 3)}
 		var err error
@@ -85,6 +86,10 @@ func decodeFrame(out []GroupMessage, b []byte) ([]GroupMessage, error) {
 		switch kind := head & 7; kind {
 		case itemMessage:
 			gm.Message, b, err = decodeRaft(b)
+		case itemPiece:
+			gm.Message, b, err = r.decodePiece(as, gm.Group, b)
+		case itemSignal:
+			b, err = r.link.decodeSignal(head>>3, b)
 		default:
 			gm.Ping, b, err = decodePing(b)
 			if gm.Ping.Kind = group.PingKind(kind - itemPing); gm.Ping.Kind > group.PingDecline {
@@ -92,11 +97,13 @@ func decodeFrame(out []GroupMessage, b []byte) ([]GroupMessage, error) {
 			}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("replica: Raft frame: message of group %d: %w", gm.Group, err)
+			return fmt.Errorf("replica: Raft frame: message of group %d: %w", gm.Group, err)
 		}
-		out = append(out, gm)
+		if gm.Message != nil || gm.Ping != (group.Ping{}) {
+			r.msgs = append(r.msgs, gm)
+		}
 	}
-	return out, nil
+	return nil
 }
 
 func decodePing(b []byte) (p group.Ping, rest []byte, err error) {

@@ -168,8 +168,16 @@ func TestFrameRefuses(t *testing.T) {
 	}
 }
 
+// decodeFrame appends the messages of a connection's first frame to out.
+func decodeFrame(out []GroupMessage, b []byte) ([]GroupMessage, error) {
+	r := received{msgs: out}
+	err := r.decodeFrame(new(assemblers), b)
+	return r.msgs, err
+}
+
 func FuzzDecodeFrame(f *testing.F) {
 	f.Add(sampleFrame(f))
+	f.Add(piecedFrame(f))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bounded(t, len(b), protoTimes, func() { _, _ = decodeFrame(nil, b) })
 		msgs, err := decodeFrame(nil, b)

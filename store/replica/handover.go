@@ -30,8 +30,9 @@ func (d *Driver) Successors(ctx context.Context, g ring.GroupID) ([]ring.NodeID,
 		if m := d.groups[g]; m != nil && !m.halted && m.lease != nil {
 			m.guard(func() {
 				for _, r := range m.g.Filled() {
-					n, _ := m.nodes.of(r)
-					out = append(out, n)
+					if n, ok := m.nodes.of(r); ok && !m.trails(n) {
+						out = append(out, n)
+					}
 				}
 			})
 		}

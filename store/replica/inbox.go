@@ -24,6 +24,7 @@ type received struct {
 	from  ring.NodeID
 	msgs  []GroupMessage
 	bytes int
+	link  linkNews
 }
 
 // messages is a pool of GroupMessage slices.
@@ -144,5 +145,5 @@ type appendJob struct {
 	apply   []*group.ApplyTask
 	acked   int                  // apply[:acked] are already reported as applied
 	history *shard.HistoryChange // nil: only what the tasks have
-	sync    bool                 // set by the appender: a configuration changes
+	sync    bool                 // a configuration changes, or the disk is being measured
 }

@@ -209,6 +209,7 @@ func (m *member) publish() {
 	}
 	if old.Self && !h.Self {
 		m.endSends(errLeadsNoMore)
+		m.dropAppends()
 	}
 }
 

@@ -10,10 +10,12 @@ import (
 	"github.com/ringfence/ringfence/store/replica/group"
 )
 
-// outgoing is the frame being filled for one node.
+// outgoing is the frame being filled for one node. An empty frame has its version byte.
 type outgoing struct {
-	to   ring.NodeID
-	body []byte
+	to     ring.NodeID
+	body   []byte
+	urgent []byte // the frame for the second connection: see copyUrgent
+	link
 }
 
 func (m *member) send(msg *raftpb.Message) {
@@ -74,60 +76,84 @@ func (m *member) sendNotices() {
 	m.notices = kept
 }
 
-// addToFrame adds a message to the frame for a node.
+// addToFrame adds a message to the frame for a node. An append may wait for a later frame.
 func (m *member) addToFrame(to ring.NodeID, msg *raftpb.Message) {
+	if o := m.d.outgoing(to); o.paced && group.LaneOf(msg) == group.LaneBulk {
+		m.sendAppend(o, msg)
+	} else {
+		m.encode(o, msg)
+	}
+}
+
+func (m *member) encode(o *outgoing, msg *raftpb.Message) {
 	// A frame has room for the largest entry, and for little else. A larger frame is not sent.
 	if es := msg.GetEntries(); len(es) > 0 && len(es[0].GetData()) > FrameBytes {
-		m.d.flushOne(m.d.outgoing(to))
+		m.d.flushOne(o)
 	}
-	o := m.d.outgoing(to)
 	body, err := appendMessage(o.body, m.id, msg)
 	if err != nil {
 		m.halt(fmt.Errorf("cannot encode a message: %w", err))
 		return
 	}
-	if o.body = body; len(body) >= FrameBytes {
-		m.d.flushOne(o)
-	}
+	m.d.extendFrame(o, body, group.LaneOf(msg))
 }
 
 func (m *member) ping(p *group.Ping) {
-	to, ok := m.nodes.of(p.To)
-	if !ok {
-		return
+	if to, ok := m.nodes.of(p.To); ok {
+		m.d.sendPing(to, m.id, p)
 	}
-	o := m.d.outgoing(to)
-	if o.body = appendPing(o.body, m.id, p); len(o.body) >= FrameBytes {
-		m.d.flushOne(o)
+}
+
+func (d *Driver) sendPing(to ring.NodeID, g ring.GroupID, p *group.Ping) {
+	o := d.outgoing(to)
+	d.extendFrame(o, appendPing(o.body, g, p), group.LaneOf(nil))
+}
+
+// extendFrame takes the frame's body with one more item.
+func (d *Driver) extendFrame(o *outgoing, body []byte, lane group.Lane) {
+	at := len(o.body)
+	if o.body = body; lane == group.LaneUrgent {
+		d.copyUrgent(o, at)
+	}
+	if len(body) >= FrameBytes {
+		d.flushOne(o)
 	}
 }
 
 func (d *Driver) outgoing(to ring.NodeID) *outgoing {
-	i := slices.IndexFunc(d.out, func(o outgoing) bool { return o.to == to })
+	i := slices.IndexFunc(d.out, func(o *outgoing) bool { return o.to == to })
 	if i < 0 {
 		i = len(d.out)
-		d.out = append(d.out, outgoing{to: to})
+		d.out = append(d.out,
+			&outgoing{to: to, body: []byte{frameVersion}, urgent: []byte{frameVersion}})
 	}
-	o := &d.out[i]
-	if len(o.body) == 0 {
-		o.body = append(o.body, frameVersion)
+	o := d.out[i]
+	if len(o.body) == 1 {
+		d.checkPacing(o)
 	}
 	return o
 }
 
 func (d *Driver) flush() {
-	for i := range d.out {
-		d.flushOne(&d.out[i])
+	for _, o := range d.out {
+		d.acknowledgeMark(o)
+		d.sendPieces(o)
+		d.flushOne(o)
 	}
 }
 
 func (d *Driver) flushOne(o *outgoing) {
+	if len(o.urgent) > 1 {
+		d.stats.frames.Add(1)
+		d.cfg.Network.(PacedNetwork).SendUrgent(o.to, o.urgent)
+		o.urgent = o.urgent[:1]
+	}
 	if len(o.body) > 1 {
 		d.stats.frames.Add(1)
 		d.cfg.Network.SendRaft(o.to, o.body)
-		o.body = o.body[:0]
+		o.body = o.body[:1]
 		if cap(o.body) > 2*FrameBytes {
-			o.body = nil
+			o.body = []byte{frameVersion}
 		}
 	}
 }

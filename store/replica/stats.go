@@ -7,8 +7,8 @@ import (
 
 type driverStats struct {
 	rounds, batches, entries, applied, dropped, frames, led, sent, unsent, installed,
-	refused atomic.Uint64
-	sending atomic.Int64
+	refused, shed atomic.Uint64
+	sending, backlog atomic.Int64
 }
 
 // Stats counts what a driver has done since it started.
@@ -31,6 +31,9 @@ type Stats struct {
 	Unsent    uint64 // snapshots that failed or were cancelled
 	Receiving int    // snapshots being received or installed
 	Installed uint64 // snapshots received and stored
+
+	Backlog int64  // bytes of appends that wait for the links to other nodes
+	Shed    uint64 // appends that were not sent because too many bytes waited
 }
 
 // Stats returns the counters. Safe from any goroutine.
@@ -53,5 +56,7 @@ func (d *Driver) Stats() Stats {
 		Unsent:    d.stats.unsent.Load(),
 		Receiving: d.transfers.places(),
 		Installed: d.stats.installed.Load(),
+		Backlog:   d.stats.backlog.Load(),
+		Shed:      d.stats.shed.Load(),
 	}
 }

@@ -77,6 +77,7 @@ type Conn struct {
 	nc      net.Conn
 	purpose transport.Purpose
 	peer    Peer
+	paces   bool
 	times   times
 	epoch   func() ring.Epoch // epoch of the newest ring known here, for headers; may be nil
 	handler Handler
@@ -202,6 +203,9 @@ func (c *Conn) run() {
 
 // Peer returns the identity of the other end.
 func (c *Conn) Peer() Peer { return c.peer }
+
+// Paces reports whether the node that this side has dialed has set transport.FlagPaces.
+func (c *Conn) Paces() bool { return c.paces }
 
 // Purpose returns what the connection is for.
 func (c *Conn) Purpose() transport.Purpose { return c.purpose }

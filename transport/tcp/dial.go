@@ -91,7 +91,7 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 		return nil, err
 	}
 	br := bufio.NewReaderSize(nc, 64<<10)
-	_, body, err := transport.ReadFrame(br, helloOnly(transport.KindHelloReply), nil)
+	h, body, err := transport.ReadFrame(br, helloOnly(transport.KindHelloReply), nil)
 	if err != nil {
 		return nil, fmt.Errorf("%s does not speak Ringfence's protocol, or closed at once: %w",
 			addr, err)
@@ -111,9 +111,11 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 		return nil, &RefusedError{addr, &transport.Refused{Text: why, Handshake: true}}
 	}
 	_ = nc.SetDeadline(time.Time{})
-	return newConn(nc, br, hello.Purpose,
+	c := newConn(nc, br, hello.Purpose,
 		Peer{Cluster: r.Cluster, Node: r.Node, Boot: r.Boot, Version: r.Version, Principal: who},
-		opts.Epoch, opts.Handler), nil
+		opts.Epoch, opts.Handler)
+	c.paces = h.Flags&transport.FlagPaces != 0
+	return c, nil
 }
 
 // notWanted returns why the answering node is not the wanted one, or "". Nodes check that

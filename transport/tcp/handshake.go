@@ -116,8 +116,8 @@ func silent(err error) bool {
 }
 
 func helloReply(id uint64, r transport.HelloReply) []byte {
-	return transport.AppendFrame(nil, transport.Header{Kind: transport.KindHelloReply, ID: id},
-		transport.AppendHelloReply(nil, &r))
+	h := transport.Header{Kind: transport.KindHelloReply, Flags: transport.FlagPaces, ID: id}
+	return transport.AppendFrame(nil, h, transport.AppendHelloReply(nil, &r))
 }
 
 // decide checks version and purpose first. If this build does not know them, the rest of the Hello

@@ -43,13 +43,13 @@ var neverLinked = map[string][]string{
 var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/replica/group",
 	"actor/host/alarm", "actor/host/list", "actor/host/tenure", "actor/host/quarantine",
 	"actor/js/internal/order", "actor/js/internal/ids", "actor/js/egress",
-	"actor/host/internal/contents", "actor/host/limit",
+	"store/replica/pulse", "actor/host/internal/contents", "actor/host/limit", "actor/host/internal/load", "store/replica/internal/pace",
 	"actor/host/internal/batch", "actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
 	"node/handover/build", "actor/host/internal/admission", "node/health", "node/deploy/plan",
 	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
 	"actor/host/index", "transport/subscription", "node/internal/rewind/plan",
-	"ring/turns", "actor/internal/cause"}
+	"ring/turns", "actor/internal/cpu/queue", "actor/internal/cause"}
 
 // impure are the imports that no pure package has.
 var impure = []string{"context", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "net",

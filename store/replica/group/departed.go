@@ -116,7 +116,25 @@ func (g *Group) knowsConf(id uint64) bool {
 	if id == uint64(g.cfg.Holder.Replica) {
 		return g.applied >= l.confIndex
 	}
-	return l.acked[ring.ReplicaID(id)] > l.confAsked && g.has(id, l.confIndex)
+	return l.acked[ring.ReplicaID(id)] > max(l.confAsked, l.lacked[id]) && g.has(id, l.confIndex)
+}
+
+// noteLacking records which replicas lack the last configuration change as a request for promises
+// leaves. The request may overtake the entry, so their replies prove nothing about the change.
+func (g *Group) noteLacking() {
+	l := g.lead
+	if l.confIndex <= l.spreadConf || mutOvertakingProvesConf() {
+		return
+	}
+	if l.lacked == nil {
+		l.lacked = map[uint64]uint64{}
+	}
+	l.spreadConf = l.confIndex
+	g.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+		if pr.Match < l.confIndex {
+			l.lacked[id], l.spreadConf = l.asked, 0
+		}
+	})
 }
 
 // has reports whether this leader knows that a replica has the entry at index in its log.

@@ -35,6 +35,9 @@ func mutCampaignWhilePromised() bool { return false }
 func mutLateAcksCount() bool         { return false }
 func mutLeaseSurvivesTransfer() bool { return false }
 
+func mutSickKeepsLead() bool      { return false }
+func mutSickNeverCampaigns() bool { return false }
+
 func mutNoHold() bool              { return false }
 func mutExpiredHoldCounts() bool   { return false }
 func mutLiftWithoutPromises() bool { return false }
@@ -44,3 +47,5 @@ func mutEndlessHold() bool         { return false }
 func mutKeepLease(*Group) bool                               { return false }
 func mutKeptLease(*Group) (shard.Token, time.Duration)       { return 0, 0 }
 func mutHighest(_ *Group, until time.Duration) time.Duration { return until }
+
+func mutOvertakingProvesConf() bool { return false }

@@ -40,11 +40,16 @@ var Mutant struct {
 	LeaseKept             bool // the lease is used to its end even if leadership is lost
 	LeaseNotLowered       bool // a configuration change never shortens the lease
 
+	SickKeepsLead      bool // a sick leader never steps aside
+	SickNeverCampaigns bool // a sick replica does not campaign even if no other can win
+
 	NoHold              bool // a marked group goes on reporting batches as applied
 	ExpiredHoldCounts   bool // a hold that ended by itself is confirmed
 	LiftWithoutPromises bool // a lift confirms at once
 	SecondMark          bool // a repeated mark begins a new hold
 	EndlessHold         bool // only a lift or a mark ends a hold
+
+	OvertakingProvesConf bool // a promise proves a change that its request has overtaken
 }
 
 func mutServeEarly() bool           { return Mutant.ServeEarly }
@@ -75,6 +80,9 @@ func mutTransferWaives() bool        { return Mutant.TransferWaives }
 func mutCampaignWhilePromised() bool { return Mutant.CampaignWhilePromised }
 func mutLateAcksCount() bool         { return Mutant.LateAcksCount }
 func mutLeaseSurvivesTransfer() bool { return Mutant.LeaseSurvivesTransfer }
+
+func mutSickKeepsLead() bool      { return Mutant.SickKeepsLead }
+func mutSickNeverCampaigns() bool { return Mutant.SickNeverCampaigns }
 
 func mutNoHold() bool              { return Mutant.NoHold }
 func mutExpiredHoldCounts() bool   { return Mutant.ExpiredHoldCounts }
@@ -123,3 +131,5 @@ func mutHighest(g *Group, until time.Duration) time.Duration {
 	highest[g] = kept{g.lead.token, until}
 	return until
 }
+
+func mutOvertakingProvesConf() bool { return Mutant.OvertakingProvesConf }

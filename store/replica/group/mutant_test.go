@@ -21,7 +21,10 @@ func TestScriptedMutants(t *testing.T) {
 			promisesOfOthers},
 		"votes in the present term": {&Mutant.VoteInPresentTerm,
 			votesInPresentTerm},
-		"a refused candidate is silent": {&Mutant.RefusedIsSilent, leaderlessSwaps},
+		"a promise overtakes a change":   {&Mutant.OvertakingProvesConf, overtakenChanges},
+		"a sick leader stays":            {&Mutant.SickKeepsLead, checkRetreats},
+		"a sick replica never campaigns": {&Mutant.SickNeverCampaigns, checkSickElections},
+		"a refused candidate is silent":  {&Mutant.RefusedIsSilent, leaderlessSwaps},
 		"lease not lowered on a configuration's change": {&Mutant.LeaseNotLowered,
 			leasesOfConfigurations},
 	} {

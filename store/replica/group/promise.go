@@ -275,6 +275,9 @@ type asker struct {
 	acked    map[ring.ReplicaID]uint64 // number of the newest promise of each replica
 	declined map[ring.ReplicaID]bool   // whether each declined leadership with that promise
 
+	lacked     map[uint64]uint64 // the newest request that may have overtaken a change
+	spreadConf uint64            // index of a change that all replicas have: see noteLacking
+
 	// until caches the result of promisedUntil, and the field of is the configuration that it was
 	// computed for. known is cleared when a promise arrives or is dropped.
 	known bool
@@ -301,6 +304,7 @@ func (g *Group) requestPromises() {
 	}
 	l.asked++ // l.until remains valid: it depends on replies only
 	l.sent[l.asked%askMemory] = g.now
+	g.noteLacking()
 	self := uint64(g.cfg.Holder.Replica)
 	put := func(voters []uint64, but []uint64) {
 		for _, v := range voters {

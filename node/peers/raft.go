@@ -1,0 +1,47 @@
+package peers
+
+import (
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/replica"
+	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/tcp"
+)
+
+var _ replica.PacedNetwork = (*Peers)(nil)
+
+// bulkyFrame is the size of a frame that opens the link for urgent frames, before it is needed.
+const bulkyFrame = 8 << 10
+
+func raftKey(to ring.NodeID) linkKey   { return linkKey{to, transport.PurposeRaft, false} }
+func urgentKey(to ring.NodeID) linkKey { return linkKey{to, transport.PurposeRaft, true} }
+
+// SendRaft implements replica.Network.
+func (p *Peers) SendRaft(to ring.NodeID, body []byte) {
+	sendFrame(p.link(raftKey(to)), body)
+	if len(body) >= bulkyFrame && p.Paces(to) {
+		p.link(urgentKey(to))
+	}
+}
+
+// SendUrgent implements replica.PacedNetwork. Its link carries only copies, so a node is not
+// unreachable when that one breaks.
+func (p *Peers) SendUrgent(to ring.NodeID, body []byte) { sendFrame(p.link(urgentKey(to)), body) }
+
+// Paces implements replica.PacedNetwork. It asks the connection and not gossip, which learns only
+// later that a node has gone back to an older version.
+func (p *Peers) Paces(to ring.NodeID) bool {
+	l := p.link(raftKey(to))
+	if l == nil {
+		return false
+	}
+	c := l.Conn()
+	return c != nil && c.Paces()
+}
+
+// sendFrame writes at once if it can, because the driver has gathered all that it has for the node.
+func sendFrame(l *tcp.Link, body []byte) {
+	if l != nil {
+		l.TrySendNow(transport.Header{Kind: transport.KindRaft},
+			func(b []byte) []byte { return append(b, body...) })
+	}
+}

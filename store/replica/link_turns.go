@@ -1,0 +1,107 @@
+package replica
+
+import (
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// largeBatches lets large batches into the logs only as fast as the links carry them. Nothing
+// overtakes within a log, so a backlog there would hold up every object of the shard. Here it holds
+// up only the objects that cause it.
+type largeBatches struct {
+	arrived int64 // bytes of those submitted in this round; for the driver's goroutine only
+
+	mu      sync.Mutex
+	waiting turns.Order[*largeBatch]
+	granted int64 // bytes that have had their turn, and have not reached the links yet
+	demand  int64 // of the fullest link
+}
+
+type largeBatch struct {
+	lease *lease
+	bytes int64
+	turn  chan struct{}
+}
+
+var _ shard.Pacer = (*lease)(nil)
+
+// RequestTurn implements shard.Pacer.
+func (l *lease) RequestTurn(bytes int) (turn <-chan struct{}, cancel func()) {
+	q := &l.d.large
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if l.ended() != nil {
+		return nil, nil
+	}
+	if q.waiting.Len() == 0 && q.granted < q.demand {
+		q.granted += int64(bytes)
+		return nil, nil
+	}
+	b := &largeBatch{l, int64(bytes), make(chan struct{})}
+	q.waiting.Add(b, b.bytes)
+	l.d.inbox.signal()
+	return b.turn, func() {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.waiting.Remove(b)
+	}
+}
+
+func (q *largeBatches) noteSubmitted(bytes int64) {
+	if bytes >= shard.LargeBatchBytes {
+		q.arrived += bytes
+	}
+}
+
+// forgetGrants runs with each tick, because a batch may never come after its turn.
+func (q *largeBatches) forgetGrants() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.granted = 0
+}
+
+// grantTurns lets as many batches go as the links have demand for.
+func (d *Driver) grantTurns() {
+	q := &d.large
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.granted, q.arrived, q.demand = max(q.granted-q.arrived, 0), 0, math.MaxInt64
+	for _, o := range d.out {
+		if d.delivers(o) {
+			q.demand = min(q.demand, o.sender.Demand())
+		}
+	}
+	for b, ok := q.waiting.Peek(); ok; b, ok = q.waiting.Peek() {
+		if b.lease.ended() == nil {
+			if q.granted >= b.lease.group.measureDemand() {
+				return
+			}
+			q.granted += b.bytes
+		}
+		q.waiting.Pop()
+		close(b.turn)
+	}
+}
+
+// measureDemand returns for how many bytes the links to a majority of the group have demand. So one
+// slow follower slows no writer. If too few links tell, there is no limit.
+func (m *member) measureDemand() int64 {
+	voters, demands := m.g.Voters(), make([]int64, 0, 8)
+	for _, o := range m.d.out {
+		if m.d.delivers(o) && slices.ContainsFunc(m.nodes, func(a address) bool {
+			return a.node == o.to && slices.Contains(voters, uint64(a.replica))
+		}) {
+			demands = append(demands, o.sender.Demand())
+		}
+	}
+	need := len(voters) / 2
+	if need == 0 || need > len(demands) {
+		return math.MaxInt64
+	}
+	slices.Sort(demands)
+	return demands[len(demands)-need]
+}
