@@ -90,7 +90,12 @@ func (r *run) fail(e ending, err *actor.Error) ending {
 // exec runs the code of the event. If the code ends its goroutine, as Abort does, exec does not
 // return, and another goroutine continues with the activation.
 func (r *run) exec() (e ending) {
+	pass, refusal := awaitCPU(r)
+	defer pass.End()
 	r.codeBegins()
+	if refusal != nil {
+		return r.fail(skipped, refusal)
+	}
 	done := false
 	defer func() {
 		if r.b != nil { // activate has counted the event as started
@@ -176,6 +181,7 @@ func (r *run) awaitLease() error {
 	switch {
 	case err == nil:
 		r.proved = r.s.lease.Proves()
+		regainCPU(r)
 		return nil
 	case errors.As(err, &why):
 		r.s.lose(why)

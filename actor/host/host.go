@@ -389,6 +389,7 @@ func (h *Host) Opened(l shard.Lease) {
 		h.wakeJanitor()
 		return sh.newActivation()
 	})
+	sh.t.UseClock(&mailboxClock{s: sh})
 	if l.Orphaned() {
 		sh.probation.orphan = nowMilli()
 	}

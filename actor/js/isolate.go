@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringfence/ringfence/actor/internal/cpu"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -96,7 +97,11 @@ func texts(list engine.Args) (out []string) {
 // run runs one step. w, if not nil, is a wait that the callback begins. The error says that the
 // isolate has ended.
 func (iso *isolate) run(s *step, c callback, w *wait) error {
-	iso.mu.Lock()
+	if s.in.object != nil {
+		cpu.LockEngine(&iso.mu)
+	} else {
+		iso.mu.Lock()
+	}
 	defer iso.mu.Unlock()
 	if s.in.life.Err() != nil { // JavaScript may have forgotten the instance
 		return context.Cause(s.in.life)

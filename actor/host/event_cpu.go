@@ -1,0 +1,76 @@
+package host
+
+import (
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/cpu"
+	"github.com/ringfence/ringfence/actor/internal/cpu/queue"
+)
+
+const textCPU = textAge + " Its node is short of CPU; call less often, or add nodes."
+
+// messageCPUWait ends a message's wait before its delivery times out, which would be a failed try.
+const messageCPUWait = 10 * time.Second
+
+// CPUStats says how short of CPU a node is.
+type CPUStats = queue.Stats
+
+// CPU reports on the events of h that wait for a CPU.
+func CPU(h *Host) CPUStats { return h.cpu.Stats() }
+
+// awaitCPU waits until r may begin, or returns its refusal. The Pass is nil if r did not wait.
+func awaitCPU(r *run) (*cpu.Pass, *actor.Error) {
+	if !mustAwaitCPU(r) || r.expired() {
+		return nil, nil
+	}
+	pass, retryAfter := r.s.h.cpu.Await(cpuLineOf(r), cpuBudgetOf(r))
+	if pass != nil {
+		return pass, nil
+	}
+	err := overloaded(r.Object, textCPU)
+	err.RetryAfter = retryAfter
+	return nil, err
+}
+
+// regainCPU waits until r, which was blocked, may compute again.
+func regainCPU(r *run) {
+	if mustAwaitCPU(r) {
+		r.s.h.cpu.Resume(cpuLineOf(r))
+	}
+}
+
+// mustAwaitCPU spares events on lanes, which cost less than their refusal, and the node's own work.
+func mustAwaitCPU(r *run) bool {
+	_, isChore := r.kind.(*chore)
+	return r.lane.Load() == nil && !isChore && r.class != nil && !r.class.reserved &&
+		r.s.h.cpu.IsShort() && !r.s.over.Load()
+}
+
+func cpuLineOf(r *run) queue.Key {
+	k := queue.Key{Class: r.Object.Class, Method: r.call.Method, Source: queue.Background,
+		Scripted: r.class == r.s.h.family}
+	switch r.kind.(type) {
+	case *Call, *socketEvent:
+		if k.Source = queue.Client; r.Awaited {
+			k.Source = queue.Object
+		}
+	}
+	return k
+}
+
+// cpuBudgetOf returns the time that r has, or 0 if it must not be refused.
+func cpuBudgetOf(r *run) time.Duration {
+	switch r.kind.(type) {
+	case *messageEvent:
+		return messageCPUWait
+	case *Call, *socketEvent:
+		// The family's own calls continue a response that has begun. A refusal would cut it off.
+		family := r.class.Options().Family
+		own := family != nil && family.Quiet(r.call.Method)
+		if at := r.call.Deadline; !at.IsZero() && !own {
+			return min(max(time.Until(at), 1), 24*time.Hour) // sums must not overflow
+		}
+	}
+	return 0
+}
