@@ -182,7 +182,7 @@ func DecodeCall(b []byte, c *Call) error {
 
 // AppendReply appends the body of a Reply.
 func AppendReply(b []byte, p *Reply) []byte {
-	b = appendArray(b, 10)
+	b = appendArray(b, 10+int(min(p.RetryMillis, 1)))
 	b = appendUint(b, uint64(p.Code))
 	b = appendUint(b, uint64(p.Outcome))
 	b = appendUint(b, uint64(p.Flags))
@@ -192,7 +192,11 @@ func AppendReply(b []byte, p *Reply) []byte {
 	b = appendString(b, p.Message)
 	b = appendUint(b, uint64(p.Epoch))
 	b = appendUint(b, p.Token)
-	return appendUint(b, uint64(p.Hint))
+	b = appendUint(b, uint64(p.Hint))
+	if p.RetryMillis > 0 {
+		b = appendUint(b, uint64(p.RetryMillis))
+	}
+	return b
 }
 
 // DecodeReply reads the body of a Reply. Result aliases b.
@@ -208,6 +212,7 @@ func DecodeReply(b []byte, p *Reply) error {
 	p.Epoch = ring.Epoch(r.uint("epoch", math.MaxUint64))
 	p.Token = r.uint("token", math.MaxUint64)
 	p.Hint = ring.NodeID(r.uint("hint", math.MaxUint64))
+	p.RetryMillis = uint32(r.uint("time until a retry", math.MaxUint32))
 	return r.end()
 }
 

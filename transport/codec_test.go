@@ -113,7 +113,7 @@ func sampleBodies() map[string]struct {
 		Arg: []byte(`{"x":1}`), TimeoutMillis: 30000, Stream: 5, Generation: 2,
 		Chain: []string{"A/1", "B/2"}, Idempotent: "k", Repeated: true,
 		Caller: &Principal{"user", "anna"}, SentMillis: 70_000}
-	reply := Reply{Code: 65535, Outcome: 3, Flags: 15, Encoding: EncodingMsgpack,
+	reply := Reply{Code: 65535, Outcome: 3, Flags: 15, Encoding: EncodingMsgpack, RetryMillis: 1500,
 		Result: bytes.Repeat([]byte{1}, 300), App: "sold-out", Message: strings.Repeat("m", 70),
 		Epoch: 4, Token: 1 << 40, Hint: 77}
 	request := Request{Name: "where", Body: []byte{1}, Caller: &Principal{"", "shop"},

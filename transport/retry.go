@@ -14,6 +14,11 @@ import (
 
 const roundPause = 100 * time.Millisecond
 
+// FormatRetryAfter returns d as the value of HTTP's Retry-After: whole seconds, and at least one.
+func FormatRetryAfter(d time.Duration) string {
+	return fmt.Sprint(int64((max(d, 1)-1)/time.Second) + 1)
+}
+
 // Final marks the error of an attempt after which nothing may be sent again, to any server.
 func Final(err error) error { return final{err} }
 

@@ -107,7 +107,8 @@ type Call struct {
 	// all later ones with the same stream and generation on this connection. The client waits for
 	// all answers and then continues with a higher generation. The same happens if a call with an
 	// idempotency key fails with an error that is not the application's: the client will send it
-	// again, and it may then run for the first time.
+	// again, and it may then run for the first time. A refusal with Reply.RetryMillis is an
+	// exception: no client sends that call again, so the generation goes on.
 	Stream     uint64
 	Generation uint64
 	Chain      []string // objects that wait for this call, outermost first
@@ -148,6 +149,8 @@ type Reply struct {
 	// Hint is the node to ask next, or 0 if unknown. Token and Epoch are then those under which
 	// that node owned the shard.
 	Hint ring.NodeID
+	// RetryMillis is actor.Error.RetryAfter. Versions before 0.3.0 neither send nor read it.
+	RetryMillis uint32
 }
 
 // Flags of a Reply.

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
@@ -23,12 +24,13 @@ type thrown struct {
 // connection would come back as the application's error "Error", and end a message for good.
 // Nodes exchange it: add fields, and change none.
 type errorOrigin struct {
-	Code       actor.Code `json:"code"`
-	Retryable  bool       `json:"retryable,omitempty"`
-	Overloaded bool       `json:"overloaded,omitempty"`
-	Reset      bool       `json:"reset,omitempty"`
-	Class      string     `json:"class,omitempty"`
-	Key        string     `json:"key,omitempty"`
+	Code        actor.Code `json:"code"`
+	Retryable   bool       `json:"retryable,omitempty"`
+	Overloaded  bool       `json:"overloaded,omitempty"`
+	Reset       bool       `json:"reset,omitempty"`
+	Class       string     `json:"class,omitempty"`
+	Key         string     `json:"key,omitempty"`
+	RetryMillis int64      `json:"retry_ms,omitempty"`
 }
 
 // encodeOrigin returns the origin of an exception for e, or "" if e is a result.
@@ -37,7 +39,7 @@ func encodeOrigin(e *actor.Error) string {
 		return ""
 	}
 	b, _ := json.Marshal(errorOrigin{e.Code, e.Retryable, e.Overloaded, e.Reset, e.Object.Class,
-		e.Object.Key}) // these types cannot fail
+		e.Object.Key, e.RetryAfter.Milliseconds()}) // these types cannot fail
 	return string(b)
 }
 
@@ -56,7 +58,8 @@ func (t *thrown) failure() *actor.Error {
 	if t.name == "Error" && json.Unmarshal([]byte(t.origin), &o) == nil && o.Code != 0 {
 		return &actor.Error{Code: o.Code, Outcome: actor.Ran, Message: t.message,
 			Retryable: o.Retryable, Overloaded: o.Overloaded, Reset: o.Reset,
-			Object: actor.ID{Class: o.Class, Key: o.Key}}
+			RetryAfter: time.Duration(o.RetryMillis) * time.Millisecond,
+			Object:     actor.ID{Class: o.Class, Key: o.Key}}
 	}
 	return &actor.Error{Code: actor.CodeApp, Outcome: actor.Ran, App: cmp.Or(t.name, "Error"),
 		Message: t.message}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/assets"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -87,7 +88,12 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 // described gives an exception its mapped stack.
 func (in *instance) described(err error) error {
 	if t, ok := errors.AsType[*thrown](err); ok {
-		return errors.New(in.iso.version.stacks.after(t.Error(), t.stack))
+		text := in.iso.version.stacks.after(t.Error(), t.stack)
+		if e := t.failure(); e.Overloaded { // the port tells its client when to come again
+			e.Message, e.Object = text, actor.ID{}
+			return e
+		}
+		return errors.New(text)
 	}
 	return err
 }

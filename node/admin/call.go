@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/admin/internal/httpport"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -75,6 +76,9 @@ func (a *Admin) call(ctx context.Context, q *CallRequest) ([]byte, error) {
 		out.Outcome, out.Error = outcomeName(actor.MayHaveRun), err.Error()
 		if e, ok := errors.AsType[*actor.Error](err); ok {
 			out.Outcome, out.App, out.Code = outcomeName(e.Outcome), e.App, e.Code.String()
+			if e.Overloaded {
+				httpport.SetRetryAfter(ctx, e.RetryAfter)
+			}
 		}
 	} else if len(result) > 0 {
 		out.Result = result

@@ -327,9 +327,14 @@ func (d *delivery) failWithHint(err *actor.Error) {
 // The refusal is recorded before the reply leaves: the client may send the next call of its
 // generation at once, and that must not run. A call with an idempotency key counts as one that did
 // not run if its client will send it again.
+//
+// No client sends a call again that was refused for load or for its deadline, so nothing can
+// overtake it. Records of those would reach refusedMax in an overload, and end the connection.
 func (d *delivery) fail(err *actor.Error, owner ring.NodeID) {
 	again := d.event.Idempotent != "" && err.Code != actor.CodeApp
-	if (err.Outcome == actor.DidNotRun || again) && d.stream != 0 {
+	final := err.Outcome == actor.DidNotRun &&
+		(err.Overloaded && err.RetryAfter > 0 || err.Code == actor.CodeDeadline && !err.Retryable)
+	if (err.Outcome == actor.DidNotRun || again) && !final && d.stream != 0 {
 		d.streams.refuse(d)
 		defer d.streams.replied(d)
 	}
@@ -341,6 +346,9 @@ func (d *delivery) fail(err *actor.Error, owner ring.NodeID) {
 		Epoch:   ring.Epoch(err.Epoch),
 		Token:   err.Token,
 		Hint:    owner,
+	}
+	if err.RetryAfter > 0 {
+		p.RetryMillis = uint32(min((err.RetryAfter-1).Milliseconds()+1, math.MaxUint32))
 	}
 	for _, f := range [...]struct {
 		flag uint8

@@ -41,6 +41,8 @@ type Client struct {
 	signals sync.Pool
 	closed  atomic.Bool
 
+	backingOff atomic.Int64 // streams that wait for ref.retry
+
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/transport"
@@ -23,6 +24,7 @@ func replyError(id actor.ID, r *transport.Reply) *actor.Error {
 		Object:     id,
 		Epoch:      uint64(r.Epoch),
 		Token:      r.Token,
+		RetryAfter: time.Duration(r.RetryMillis) * time.Millisecond,
 	}
 	// The owner's timer races with ours, and the caller must get the same advice from both. The
 	// owner cannot set the flag: on the wire, it asks the client to send the call again.
@@ -55,6 +57,8 @@ func classify(r *reply) answer {
 		a.kind, a.text = answerMaybe, replyText(r)
 	case actor.Outcome(r.Outcome) != actor.DidNotRun:
 		a.kind = answerRan
+	case overloaded && r.RetryMillis > 0:
+		a.kind = answerShed
 	case !overloaded && r.Flags&transport.FlagRetryable != 0 && r.Flags&transport.FlagRemote == 0:
 		a.kind, a.text = answerRefused, replyText(r)
 	default:

@@ -388,6 +388,9 @@ func (s *fakeSession) call(c *tcp.Conn, id uint64, call *transport.Call) {
 	case call.Method == "Busy":
 		refuse(actor.CodeOverloaded, transport.FlagRetryable|transport.FlagOverloaded,
 			"mailbox full")
+	case call.Method == "Shed":
+		*r = transport.Reply{Code: uint16(actor.CodeOverloaded), Outcome: uint8(actor.DidNotRun),
+			Flags: transport.FlagOverloaded, RetryMillis: 1500}
 	case call.Method == "Fail":
 		refuse(actor.CodeUnknownMethod, 0, "no such method")
 	}

@@ -224,6 +224,8 @@ func (m *simCluster) serve(c *simConn) {
 	case !m.calm && m.r.IntN(30) == 0:
 		a = answer{kind: answerFailed, overloaded: m.r.IntN(2) == 0, text: "failed"}
 	case !m.calm && m.r.IntN(30) == 0:
+		a = answer{kind: answerShed, text: "failed"}
+	case !m.calm && m.r.IntN(30) == 0:
 		a = answer{kind: answerRan, text: "ran", hint: hint{token: m.token}}
 		if m.r.IntN(2) == 0 {
 			m.run(s, f.c)
@@ -237,7 +239,8 @@ func (m *simCluster) serve(c *simConn) {
 		a = answer{kind: answerOK, text: "ok", hint: hint{token: m.token}}
 		m.run(s, f.c)
 	}
-	if a.kind == answerRefused || a.kind == answerFailed || f.c.repeatable && a.kind != answerOK {
+	if a.kind == answerRefused || a.kind == answerFailed ||
+		f.c.repeatable && a.kind != answerOK && a.kind != answerShed {
 		c.fences[f.stream] = max(c.fences[f.stream], f.gen)
 	}
 	if !c.dead { // The calls of a dead connection have been answered already.

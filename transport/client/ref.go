@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"sync"
 	"time"
 	"unicode/utf8"
@@ -267,6 +268,7 @@ func (r *ref) giveUp(c *call, why actor.Code) {
 
 // retry continues after a back-off.
 func (r *ref) retry() {
+	r.client.backingOff.Add(-1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.client.closed.Load() {
@@ -306,7 +308,8 @@ func (r *ref) execute(v *routeRow) {
 		case actFetch:
 			r.client.fetchRing()
 		case actRetry:
-			time.AfterFunc(a.delay, r.retry)
+			pause := crowdPause(r.client.backingOff.Add(1), rand.Uint64())
+			time.AfterFunc(a.delay+pause, r.retry)
 		}
 	}
 	for _, b := range back {

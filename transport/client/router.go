@@ -126,6 +126,7 @@ const (
 	answerMaybe                     // the server says that it may have run; the cause is transient
 	answerLost                      // the connection was lost, perhaps after the frame had left
 	answerFull                      // not sent: too many calls in flight on the connection
+	answerShed                      // refused for load; the server goes on with later calls
 )
 
 // answer is an event of a stream: the result of one try of one of its calls.
@@ -191,6 +192,14 @@ func backoff(n int, random uint64) time.Duration {
 	}
 	half := uint64(d / 2)
 	return time.Duration(half + random%(half+1))
+}
+
+// crowdPause returns what a stream adds to its back-off while so many streams of its client back
+// off. A gateway has one stream for each request. Without the pause, each waiting request would
+// cost a cluster in trouble 13 tries a second. With it, all together cost about 13,000 at most.
+func crowdPause(streams int64, random uint64) time.Duration {
+	const few, each = 1000, 200 * time.Microsecond
+	return time.Duration(random % uint64(time.Duration(max(streams-few, 0))*each+1))
 }
 
 // splitmix64 generates the jitter. Its state is one word, so a stream stays small and tests are

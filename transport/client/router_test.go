@@ -93,7 +93,7 @@ func (p *player) answer(kind string, o map[string]string) answer {
 	kinds := map[string]answerKind{"ok": answerOK, "ran": answerRan, "refused": answerRefused,
 		"failed":     answerFailed,
 		"overloaded": answerFailed, "unsent": answerUnsent, "maybe": answerMaybe,
-		"lost": answerLost, "full": answerFull}
+		"lost": answerLost, "full": answerFull, "shed": answerShed}
 	k, ok := kinds[kind]
 	if !ok {
 		p.t.Fatalf("script: unknown event %q", kind)

@@ -137,6 +137,10 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 	case answerFailed:
 		s.endGeneration(a, news, v)
 		s.complete(c, completionReply, a)
+	case answerShed:
+		// It is not sent again, so no call can overtake it. If the generation ended, later calls
+		// would wait for all answers, and the object would run dry.
+		s.complete(c, completionReply, a)
 	case answerFull:
 		s.complete(c, completionFull, a)
 	case answerMaybe:

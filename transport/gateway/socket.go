@@ -18,7 +18,7 @@ const (
 	// eventTime is how long a message may wait for an owner and run. After that the socket is
 	// closed.
 	eventTime = time.Minute
-	// maxEventPause is the longest time between two attempts.
+	// maxEventPause is the longest time between two attempts, unless the owner asks for more.
 	maxEventPause = time.Second
 	// maxClosedPause is the longest time between two rounds of Closed. A failing constructor or a
 	// quarantine may last long.
@@ -281,6 +281,11 @@ func backOff(try int, limit time.Duration) time.Duration {
 	return d/2 + rand.N(d/2)
 }
 
+// retryPauseAfter returns the pause after a refusal. It is no shorter than the owner has asked for.
+func retryPauseAfter(e *actor.Error, try int) time.Duration {
+	return max(backOff(try, maxEventPause), e.RetryAfter+rand.N(e.RetryAfter/2+1))
+}
+
 // event sends an event. It retries until ctx ends if the event did not run for a transient reason.
 // arg builds the argument from the subscription's current number.
 func (s *Socket) event(ctx context.Context, method string, arg func(number uint64) any,
@@ -330,6 +335,6 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		case !e.Retryable && !e.Overloaded:
 			return err
 		}
-		sleep.For(ctx, backOff(try, maxEventPause))
+		sleep.For(ctx, retryPauseAfter(e, try))
 	}
 }

@@ -48,6 +48,10 @@ func describe(classes []actor.Class, additions ...func(*huma.OpenAPI)) ([]byte, 
 			Parameters: parameters,
 			Responses: map[string]*huma.Response{"Problem": {
 				Description: "The call failed.",
+				Headers: map[string]*huma.Param{"Retry-After": {
+					Description: "Seconds to wait before the next call. Statuses 429 and 503 have it.",
+					Schema:      &huma.Schema{Type: "integer"},
+				}},
 				Content: map[string]*huma.MediaType{
 					"application/problem+json": {Schema: problemType},
 				},

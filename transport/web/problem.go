@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // problem is the body of an error response, as defined by RFC 9457.
@@ -134,10 +135,11 @@ func writeProblem(w http.ResponseWriter, status int, e *actor.Error) {
 	h.Set("Content-Type", "application/problem+json")
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	h.Set("Cache-Control", "no-store")
-	switch status {
-	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
-		h.Set("Retry-After", "1")
-	case http.StatusUnauthorized:
+	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests ||
+		e.RetryAfter > 0 {
+		h.Set("Retry-After", transport.FormatRetryAfter(e.RetryAfter))
+	}
+	if status == http.StatusUnauthorized {
 		// some clients fail without a challenge
 		h.Set("WWW-Authenticate", `Ringfence realm="objects"`)
 	}

@@ -53,6 +53,8 @@ export interface Problem {
   app: string
   /** The object concerned as Class/key, or "". */
   object: string
+  /** Milliseconds to wait before the next call, from the header Retry-After. */
+  retryAfter?: number
 }
 
 /** How a call fails. A value that cannot be sent exactly throws a TypeError instead. */

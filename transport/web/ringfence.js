@@ -31,11 +31,13 @@ const home = /^https?:/.test(here) && here.endsWith("/" + name) ? here.slice(0, 
 
 // RingfenceError is how a call fails. Its outcome says whether the method ran: "did-not-run",
 // "may-have-run" or "ran". Its code is the kind of error, and app the application's own name of it.
+// If it has retryAfter, wait for so many milliseconds before the next call.
 export class RingfenceError extends Error {
   constructor(problem, options) {
     super(problem.detail, options)
     const { status, title, code, outcome, app, object } = problem
     Object.assign(this, { name: "RingfenceError", status, title, code, outcome, app, object })
+    if (problem.retryAfter > 0) this.retryAfter = problem.retryAfter
   }
 }
 
@@ -149,9 +151,10 @@ async function call([type, key, method], args, options) {
   } catch { /* not the port's answer */ }
   // This may answer a browser's second attempt. A refusal for the moment says nothing of the first.
   if (page && problem?.outcome === "did-not-run" && (response.status >= 429 || response.status === 408)) problem.outcome = "may-have-run"
-  if (problem?.outcome) throw new RingfenceError(problem)
+  const retryAfter = 1000 * Number(response.headers.get("Retry-After"))
+  if (problem?.outcome) throw new RingfenceError({ ...problem, retryAfter })
   throw new RingfenceError({ status: response.status, title: response.statusText, detail: text.slice(0, 1000), // of a proxy, perhaps
-    code: "Internal", outcome: "may-have-run", app: "", object: `${type}/${key}` })
+    code: "Internal", outcome: "may-have-run", app: "", object: `${type}/${key}`, retryAfter })
 }
 
 // object is an object of the cluster. Each of its methods takes one argument, or none, and returns a promise.

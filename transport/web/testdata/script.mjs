@@ -28,3 +28,13 @@ assert.equal((await failure(desk("js").Add(1, 2))).name, "TypeError")
 
 const same = desk("js")
 assert.equal(await same, same)
+
+// A refusal says when to come again, and the call is not repeated.
+assert.equal(sold.retryAfter, undefined)
+let refusals = 0
+globalThis.fetch = async () => {
+  refusals++
+  return new Response(JSON.stringify({ code: "Overloaded", outcome: "did-not-run" }),
+    { status: 429, headers: { "Content-Type": "application/problem+json", "Retry-After": "3" } })
+}
+assert.deepEqual([(await failure(desk("js").Rest())).retryAfter, refusals], [3000, 1])

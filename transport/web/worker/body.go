@@ -38,6 +38,9 @@ func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte,
 	if status == http.StatusRequestEntityTooLarge {
 		text += ": a request's body has 8 MiB at most"
 	}
+	if status == http.StatusServiceUnavailable {
+		w.Header().Set("Retry-After", "1")
+	}
 	rc := http.NewResponseController(w)
 	_ = rc.EnableFullDuplex() // otherwise net/http drains or closes the body before it responds
 	w.Header().Set("Connection", "close")

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"cmp"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -9,9 +10,11 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
@@ -97,6 +100,10 @@ func (h *handler) fail(w http.ResponseWriter, err error) {
 	text := http.StatusText(http.StatusInternalServerError)
 	if h.ShowErrors {
 		text += "\n\n" + err.Error() + "\n"
+	}
+	// The status stays 500: the Worker has run, and proxies would repeat a request after 503.
+	if e, ok := errors.AsType[*actor.Error](err); ok && e.Overloaded {
+		w.Header().Set("Retry-After", transport.FormatRetryAfter(e.RetryAfter))
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("X-Content-Type-Options", "nosniff")

@@ -3,6 +3,7 @@ package worker
 import (
 	"bytes"
 	"compress/gzip"
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -10,7 +11,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
@@ -254,4 +257,23 @@ func TestAssets(t *testing.T) {
 	p.want(p.send("GET /asset?/docs", nil), "307 [/docs/]", "Location")
 	p.want(p.send("GET /asset?/large.bin", nil), "200 1048576 bytes")
 	p.want(p.send("GET /asset?/nothing", nil), "404")
+}
+
+type busy struct{}
+
+func (*busy) Work(context.Context) error {
+	return &actor.Error{Code: actor.CodeOverloaded, Overloaded: true, RetryAfter: 3 * time.Second}
+}
+
+func TestUncaughtRefusalSaysWhenToComeAgain(t *testing.T) {
+	world := jstest.New(t, `export default { fetch: (r, env) => env.Busy.getByName("a").Work() }`,
+		actor.Define("Busy",
+			func(context.Context, *actor.State) (*busy, error) { return new(busy), nil }))
+	h := New(Config{Runtime: world.Runtime, Logger: slog.New(slog.DiscardHandler), ShowErrors: true,
+		Pick: func(*http.Request) *program.Program { return world.Source.Program.Load() }})
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
+	if w.Code != http.StatusInternalServerError || w.Header().Get("Retry-After") != "3" {
+		t.Errorf("%d %v %s", w.Code, w.Header(), w.Body)
+	}
 }

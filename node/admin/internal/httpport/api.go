@@ -84,7 +84,7 @@ func answerHTTP(w http.ResponseWriter, r *http.Request, op Operation) {
 	ctx, cancel := context.WithTimeout(context.WithValue(r.Context(), peerKey{}, r.RemoteAddr),
 		max(adminTime, op.Time))
 	defer cancel()
-	answer, err := op.Answer(ctx, body)
+	answer, err := op.Answer(context.WithValue(ctx, headerKey{}, w.Header()), body)
 	switch {
 	case transport.CodeOf(err) == transport.CodeBusy:
 		w.Header().Set("Retry-After", "1")
@@ -98,6 +98,16 @@ func answerHTTP(w http.ResponseWriter, r *http.Request, op Operation) {
 	default:
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = w.Write(answer) // fails only if the client is gone
+	}
+}
+
+type headerKey struct{}
+
+// SetRetryAfter asks the sender of an Operation to wait before it tries again, if the request came
+// over HTTP. Call it before the Operation returns.
+func SetRetryAfter(ctx context.Context, d time.Duration) {
+	if h, ok := ctx.Value(headerKey{}).(http.Header); ok {
+		h.Set("Retry-After", transport.FormatRetryAfter(d))
 	}
 }
 
