@@ -19,6 +19,9 @@ const (
 	mailClass    = "BenchMail"
 	sleeperClass = "BenchSleeper"
 	flowClass    = "BenchFlow"
+	busyClass    = "BenchBusy"
+	waiterClass  = "BenchWaiter"
+	tickerClass  = "BenchTicker"
 )
 
 // Classes returns the classes that the workloads call.
@@ -49,6 +52,15 @@ func Classes() []actor.Class {
 			return &sleeper{s}, nil
 		}, actor.IdleTimeout(time.Second)),
 		flow.Define(flowClass, 1, fiveSteps),
+		actor.Define(busyClass, func(_ context.Context, s *actor.State) (*busy, error) {
+			return &busy{s, counter{s.Storage()}}, nil
+		}),
+		actor.Define(waiterClass, func(_ context.Context, s *actor.State) (*waiter, error) {
+			return &waiter{state: s}, nil
+		}, actor.Interleaved()),
+		actor.Define(tickerClass, func(_ context.Context, s *actor.State) (*ticker, error) {
+			return &ticker{s, counter{s.Storage()}}, nil
+		}),
 	}
 }
 

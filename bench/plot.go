@@ -13,7 +13,7 @@ import (
 )
 
 // WriteSVG draws results of any systems and workloads: the distributions of latency, and for each
-// workload with events the time line of its first run.
+// workload with events or curves the time line or the goodput of its first run.
 func WriteSVG(w io.Writer, results []*Result) error {
 	return plot(results, func(width, height float64) canvas { return newSVG(width, height) }, w)
 }
@@ -89,16 +89,23 @@ func plot(results []*Result, open func(width, height float64) canvas, w io.Write
 		return errors.New("there is nothing to draw")
 	}
 	all := Summarize(results)
-	var events []*Result
+	var events, curves []*Result
 	for _, s := range all {
+		if r := s.Runs[0]; len(r.Curves) > 0 {
+			curves = append(curves, r)
+		}
 		if r := s.Runs[0]; r.Series != nil && len(r.Series.Events) > 0 {
 			events = append(events, r)
 		}
 	}
-	panels := (len(all) + maxLines - 1) / maxLines
+	panels := len(curves) + (len(all)+maxLines-1)/maxLines
 	c := open(plotWidth, titleHeight+float64(panels)*distHeight+float64(len(events))*timeHeight)
 	drawTitle(c, results[0])
 	y := titleHeight
+	for _, r := range curves {
+		drawCurves(c, y, r)
+		y += distHeight
+	}
 	for part := range slices.Chunk(all, maxLines) {
 		if err := drawDistributions(c, y, part); err != nil {
 			return err

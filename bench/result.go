@@ -81,6 +81,8 @@ type Result struct {
 	// Latencies is the whole distribution in microseconds, in HdrHistogram's V2 compressed format,
 	// as base64.
 	Latencies string `json:"latencies_hdr,omitempty"`
+	// Curves are those of the workload overload.
+	Curves []Curve `json:"curves,omitempty"`
 }
 
 // Figure is a further measurement of a workload, besides rate and latencies.

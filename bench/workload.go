@@ -62,6 +62,8 @@ func Workloads() []Workload {
 		roomWorkload(),
 		socketsWorkload(),
 		listWorkload(),
+		overloadWorkload(),
+		neighboursWorkload(),
 	}
 }
 

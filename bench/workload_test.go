@@ -67,6 +67,12 @@ func runVirtual(t *testing.T, name string, change func(*Options)) (r *Result) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return runVirtualWorkload(t, w, change)
+}
+
+func runVirtualWorkload(t *testing.T, w Workload, change func(*Options)) (r *Result) {
+	t.Helper()
+	var err error
 	o := w.Short
 	o.Callers, o.Objects, o.Window, o.Warmup, o.Pause = 16, 16, 3*time.Second, 200*time.Millisecond,
 		3*time.Second
@@ -88,7 +94,8 @@ func runVirtual(t *testing.T, name string, change func(*Options)) (r *Result) {
 			Metrics: func(context.Context, string) (map[string]float64, error) {
 				sent += 1000
 				return map[string]float64{"ringfence_snapshot_sent_bytes_total": sent,
-					collections: sent, "go_memstats_next_gc_bytes": 1e6}, nil
+					collections: sent, "go_memstats_next_gc_bytes": 1e6,
+					"ringfence_raft_leaderships_total": 0}, nil
 			}}
 		over := make(chan struct{})
 		go func() { defer close(over); r, err = w.Run(t.Context(), e, o, 7) }()
@@ -104,10 +111,10 @@ func runVirtual(t *testing.T, name string, change func(*Options)) (r *Result) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Ops == 0 || r.Check == nil || !r.Check.OK || r.Workload != name || r.Run != 7 ||
+	if r.Ops == 0 || r.Check == nil || !r.Check.OK || r.Workload != w.Name || r.Run != 7 ||
 		r.System != "ringfence" ||
 		r.Replicas == 0 {
-		t.Errorf("%s: %+v, check %v", name, r, r.Check)
+		t.Errorf("%s: %+v, check %v", w.Name, r, r.Check)
 	}
 	return r
 }

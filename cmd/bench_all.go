@@ -30,7 +30,7 @@ code is 1.`,
 	f.addRun(c, 3)
 	c.Flags().BoolVar(
 		&f.short, "short", false,
-		"use fewer objects and less time: under 5 minutes in total on two CPUs",
+		"use fewer objects and less time: about 6 minutes in total on two CPUs",
 	)
 	c.Flags().StringSliceVar(&only, "only", nil, "run only these `workloads`")
 	c.Flags().Lookup("timeout").Usage = "how long one call may take"

@@ -64,6 +64,7 @@ func ownPlan() own {
 			{Args: "rolling --short"}, {Args: "join --short"}, {Args: "alarms --short"},
 			{Args: "idle --short"}, {Args: "sockets --short"}, {Args: "list --short"},
 			{Args: "schedules --objects 100000"}, {Args: "schedules --objects 1000000"},
+			{Args: "overload"}, {Args: "neighbours"},
 		},
 	}
 }

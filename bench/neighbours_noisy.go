@@ -1,0 +1,126 @@
+package bench
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/sleep"
+)
+
+// neighbour is a load beside which quiet objects are measured.
+type neighbour struct {
+	name string
+	work string // names the count that run returns, which shows that the load was real
+	// run starts the load, calls measure, and ends the load.
+	run func(ctx context.Context, measure func() error) (int64, error)
+}
+
+// noise makes the loads of the neighbours.
+type noise struct {
+	cluster Objects
+	quiet   Load
+	backlog int // alarms, and messages
+}
+
+func listNeighbours(c Objects, quiet Load, backlog int) []neighbour {
+	n := noise{c, quiet, backlog}
+	return []neighbour{
+		{"calm", "", func(_ context.Context, measure func() error) (int64, error) {
+			return 0, measure()
+		}},
+		{"hot object", "its calls served", n.overloadObject},
+		{"large writes", "its writes done", n.writeLargeValues},
+		{"message backlog", "left at the end", n.floodReceiver},
+		{"waiting alarms", "alarms begun", n.keepAlarmsWaiting},
+	}
+}
+
+func (n noise) overloadObject(ctx context.Context, measure func() error) (int64, error) {
+	l := Load{Callers: 2048, Rate: 10 / holdTime.Seconds(), Timeout: 2 * second}
+	return n.callObject(ctx, l, "Hold", nil, measure)
+}
+
+func (n noise) writeLargeValues(ctx context.Context, measure func() error) (int64, error) {
+	data := make([]byte, n.quiet.Payload)
+	rand.Read(data) // never fails; the disks must not compress the load away
+	return n.callObject(ctx, Load{Callers: 16}, "Write", data, measure)
+}
+
+// callFunc is a target that does the same in each operation.
+type callFunc func(context.Context) error
+
+func (f callFunc) Do(ctx context.Context, _ Op) error { return f(ctx) }
+func (callFunc) Close() error                         { return nil }
+
+func (n noise) callObject(ctx context.Context, l Load, method string, arg any,
+	measure func() error) (int64, error) {
+	key := newKeys().of(0)
+	target := callFunc(func(ctx context.Context) error {
+		return n.cluster.Object(busyClass, key).Call(ctx, method, arg, nil)
+	})
+	r, err := Drive(ctx, target, l, Hooks{
+		During: func(context.Context, *Stage) error { return measure() },
+		pause:  func(ctx context.Context, d time.Duration) { _ = sleep.For(ctx, d) },
+	})
+	if err != nil {
+		return 0, err
+	}
+	return r.Ops, nil
+}
+
+func (n noise) floodReceiver(ctx context.Context, measure func() error) (int64, error) {
+	senders, to := newKeys(), newKeys().of(0)
+	err := doChores(ctx, n.backlog/messagesEach, func(ctx context.Context, i int) error {
+		return n.cluster.Object(busyClass, senders.of(i)).Call(ctx, "Flood", to, nil)
+	})
+	if err != nil {
+		return 0, fmt.Errorf("cannot send the messages: %w", err)
+	}
+	if err := measure(); err != nil {
+		return 0, err
+	}
+	var got int64
+	ask := func(method string) error {
+		return doChores(ctx, 1, func(ctx context.Context, _ int) error {
+			return n.cluster.Object(busyClass, to).Call(ctx, method, nil, &got)
+		})
+	}
+	err = ask("Release")
+	left := int64(n.backlog) - got
+	// The backlog must be gone before the next neighbour begins.
+	for began := time.Now(); err == nil && got < int64(n.backlog); {
+		if time.Since(began) > 2*time.Minute {
+			return 0, fmt.Errorf("only %d of %d messages have arrived", got, n.backlog)
+		}
+		err = errors.Join(sleep.For(ctx, 100*time.Millisecond), ask("Get"))
+	}
+	return left, err
+}
+
+func (n noise) keepAlarmsWaiting(ctx context.Context, measure func() error) (int64, error) {
+	keys := newKeys()
+	err := doChores(ctx, n.backlog, func(ctx context.Context, i int) error {
+		return n.cluster.Object(waiterClass, keys.of(i)).
+			Call(ctx, "Start", estimateLife(n.quiet), nil)
+	})
+	if err != nil {
+		return 0, fmt.Errorf("cannot set the alarms: %w", err)
+	}
+	if err := measure(); err != nil {
+		return 0, err
+	}
+	var begun atomic.Int64
+	err = doChores(ctx, n.backlog, func(ctx context.Context, i int) error {
+		ran, err := actor.Call[bool](ctx, n.cluster.Object(waiterClass, keys.of(i)), "Stop", nil)
+		if ran {
+			begun.Add(1)
+		}
+		return err
+	})
+	return begun.Load(), err
+}
