@@ -353,6 +353,10 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Web:           n.cfg.WebMetrics,
 
 		FetchUnrestricted: n.cfg.FetchUnrestricted,
+		Queues: func() admin.Queues {
+			return admin.Queues{Mailboxes: host.Mailboxes(n.host), CPU: host.CPU(n.host),
+				Backlogs: host.Backlogs(n.host)}
+		},
 	}), nil
 }
 

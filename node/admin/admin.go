@@ -132,7 +132,8 @@ type Config struct {
 	Failure func() error     // why the node ends; nil if it does not
 	Logger  *slog.Logger
 
-	ClockIsFar func() bool // see host.Options; may be nil
+	ClockIsFar func() bool   // see host.Options; may be nil
+	Queues     func() Queues // may be nil
 
 	Bundler deploy.Bundler // nil without --workers
 	// FetchUnrestricted says that Workers run without --fetch-allow.

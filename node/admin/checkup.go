@@ -67,6 +67,9 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 				ops.DroppedAlarm{Object: d.Object.String(), At: d.At.UTC()})
 		}
 	}
+	if a.cfg.Queues != nil {
+		a.cfg.Queues().addTo(&out)
+	}
 	a.checkWork(&out)
 	out.Unreached = a.unreached(ctx, trust)
 	out.Uptime, out.Now = max(time.Since(a.began), 1), time.Now().UTC()

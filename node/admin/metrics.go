@@ -16,7 +16,7 @@ import (
 func (a *Admin) metrics() *prometheus.Registry {
 	t := a.cfg.Times
 	return registry(a.cfg.Certificates, a.cfg.Web, t.queue, t.run, t.gate, t.fsync, collector{a},
-		healthCollector(a.healthFacts), workersCollector(a.workersStatus))
+		healthCollector(a.healthFacts), workersCollector(a.workersStatus), loadCollector{&a.cfg})
 }
 
 // registry returns a registry for one node or gateway alone: several may live in one process.
@@ -109,6 +109,10 @@ var driverFigures = []figure[replica.Stats]{
 	counter("raft_dropped_frames_total",
 		"Received Raft frames that were dropped because the queue was full.",
 		func(s *replica.Stats) float64 { return float64(s.Dropped) }),
+	gauge("raft_backlog_bytes", "Log entries that wait for the links to other nodes.",
+		func(s *replica.Stats) float64 { return float64(s.Backlog) }),
+	counter("raft_shed_appends_total", "Appends that were not sent because too many waited.",
+		func(s *replica.Stats) float64 { return float64(s.Shed) }),
 	counter("raft_leaderships_total",
 		"Times that a replica here became leader, by election or by transfer.",
 		func(s *replica.Stats) float64 { return float64(s.Led) }),

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/secure"
@@ -105,6 +106,13 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"held-objects": func(f facts) {
 			f.Status.Held = &ops.Holds{Objects: 2, Examples: []string{"Cart/a"}}
 		},
+		"short-of-cpu": func(f facts) { f.Checkups[0].CPU.Refused = 50 },
+		"late-work": func(f facts) {
+			f.Checkups[0].Backlogs = []ops.Backlog{{Kind: host.KindDue, Late: time.Minute}}
+		},
+		"step-limit": func(f facts) {
+			f.Checkups[0].Backlogs = []ops.Backlog{{Kind: host.KindStep, Late: time.Minute}}
+		},
 		"workers-exposed": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NoToken: true}
 		},
@@ -144,6 +152,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			want["problems "+other] = bit(other == cause)
 		}
 		delete(want, "problems backup-beside")
+		delete(want, "problems step-limit")
 		delete(want, "problems held-objects")
 		delete(want, "problems workers-exposed")
 		if cause != "" {
@@ -162,7 +171,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
-				"held-objects", "backup-beside"}, cause) ||
+				"held-objects", "backup-beside", "step-limit"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

@@ -77,9 +77,12 @@ var checks = []check{
 	{cause: "unknown-class", find: unknownClasses,
 		advice: "deploy a program that has the class; if it is gone for good, remove its objects " +
 			"with delete CLASS --all"},
-	{cause: "hot-object", find: hotObjects,
-		advice: "divide its work among several objects, or call it less often; " +
-			"inspect shows whether its own messages pile up"},
+	{cause: "short-of-cpu", find: findCPUShortage,
+		advice: "add nodes or CPUs, make the method cheaper, or call it less often"},
+	{cause: "hot-object", find: findHotObjects,
+		advice: "divide its work among several objects, or call it less often, or make its " +
+			"methods quicker; inspect shows whether its own messages pile up"},
+	{cause: "late-work", find: findLateWork}, // the advice depends on the kind of work
 	{cause: "clocks", find: clocks,
 		advice: "synchronize the clocks with NTP: alarms, schedules and expiry go by their " +
 			"owner's clock"},
@@ -93,6 +96,9 @@ var checks = []check{
 	{cause: "held-objects", note: true, find: findHeldObjects,
 		advice: "end the hold with resume CLASS[/KEY] --shift, or delete a copy that you no " +
 			"longer need"},
+	// A note: the class has asked for this wait.
+	{cause: "step-limit", note: true, find: findLimitedSteps,
+		advice: "if that is too long, raise flow.ConcurrentSteps"},
 	{cause: "zones", note: true, find: zones}, // each finding has its own advice
 	{cause: "workers-exposed", note: true, find: findExposedWorkers},
 	{cause: "unencrypted", note: true, find: unencrypted,

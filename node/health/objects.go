@@ -91,23 +91,6 @@ func droppedAlarms(f *Facts) (all []ops.Finding) {
 	return all
 }
 
-func hotObjects(f *Facts) []ops.Finding {
-	var x ops.Finding
-	refused := 0
-	for _, c := range f.Checkups {
-		for _, h := range c.Hot {
-			x.Nodes, x.Objects = with(x.Nodes, c.Node), with(x.Objects, h.Object)
-			refused += h.Refused
-		}
-	}
-	if len(x.Objects) == 0 {
-		return nil
-	}
-	x.Problem = fmt.Sprintf(pick(x.Objects, "object %s refused %d calls recently: it is overloaded",
-		"objects %s refused %d calls recently: they are overloaded"), list(x.Objects), refused)
-	return []ops.Finding{x}
-}
-
 // quarantined has one finding for each method.
 func quarantined(f *Facts) (all []ops.Finding) {
 	var g groups

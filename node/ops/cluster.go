@@ -151,6 +151,10 @@ type Checkup struct {
 	Certificates  []Certificate  `json:"certificates,omitempty"`
 	Backup        *BackupStatus  `json:"backup,omitempty"` // nil without --backup
 
+	Crowded  []Crowded `json:"crowded,omitempty"` // the worst first
+	CPU      CPUQueue  `json:"cpu,omitzero"`
+	Backlogs []Backlog `json:"backlogs,omitempty"`
+
 	// FailingCount is how much of this node's work has been failing for FailingTime. FailingWork
 	// has the sorts that began first.
 	FailingCount int           `json:"failing_count,omitempty"`

@@ -54,6 +54,31 @@ groups:
         annotations:
           summary: Schedules, messages or flows have been failing for 10 minutes.
           description: ringfence doctor names them, with their errors and the remedy.
+      # The limit is that of the cause "late-work". With the kind "step", a class has asked to wait.
+      - alert: RingfenceWorkLate
+        expr: max by (job, namespace, class) (ringfence_work_late_seconds{kind!="step"}) >= 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Work of the class {{ $labels.class }} is {{ $value | humanizeDuration }} late.
+          description: ringfence doctor names the oldest, and the remedy. Nothing is lost.
+      # "for" is longer than the range, so that one burst does not fire it.
+      - alert: RingfenceCallsRefused
+        expr: >-
+          sum by (job, namespace) (rate(ringfence_calls_shed_total[3m]))
+          > 0.05 * sum by (job, namespace) (rate(ringfence_events_started_total[3m]))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanize }} calls a second are refused because of load."
+          description: ringfence doctor names the object, or the nodes that are short of CPU time.
+      - alert: RingfenceCallsWait
+        expr: max by (job, namespace, queue) (ringfence_queue_delay_seconds) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Calls keep waiting for over a second in the queue "{{ $labels.queue }}".
+          description: Run ringfence doctor, and ringfence tail --since 10m for the slow events.
       - alert: RingfenceUpdateUnfinished
         expr: max by (job, namespace) (ringfence_problems{cause="mixed-builds"}) > 0
         for: 1h
@@ -82,7 +107,7 @@ groups:
         expr: >-
           max by (job, namespace, cause) (ringfence_problems{
             cause!~"no-majority|node-down|backup-age|dropped-alarm|failing-work",
-            cause!~"mixed-builds|zones|unencrypted"
+            cause!~"mixed-builds|late-work|zones|unencrypted"
           }) > 0
         for: 3m
         labels: {severity: warning}

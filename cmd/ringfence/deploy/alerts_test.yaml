@@ -231,3 +231,32 @@ tests:
       - expr: *firing
         eval_time: 40m
         exp_samples: []
+  - name: a burst at minute 3, overload from 20 to 40, and a class that always limits its steps
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_events_started_total{job="shop",instance="a"}', values: 0+3000x50}
+      - {series: 'ringfence_calls_shed_total{job="shop",instance="a",reason="late"}', values: 0x2 9000x16 9600+600x19 21000x10}
+      - {series: 'ringfence_calls_shed_total{job="shop",instance="a",reason="expired"}', values: 0+1x50}
+      - {series: 'ringfence_queue_delay_seconds{job="shop",instance="a",queue="mailbox"}', values: 0x2 20 0x15 2x19 0x10}
+      - {series: 'ringfence_work_late_seconds{job="shop",instance="a",class="Job",kind="due"}', values: _x3 40 stale _x15 30x19 stale}
+      - {series: 'ringfence_work_late_seconds{job="shop",instance="a",class="Mail",kind="step"}', values: 600x50}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="late-work"}', values: 0x2 1 0x15 1x19 0x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 8m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 19m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="RingfenceCallsRefused"}', value: 1}
+          - {labels: '{alertname="RingfenceCallsWait"}', value: 1}
+          - {labels: '{alertname="RingfenceWorkLate"}', value: 1}
+      - expr: *firing
+        eval_time: 45m
+        exp_samples: []
