@@ -152,10 +152,14 @@ step_race_more() {
 
 step_simulation() {
   local first=$((16#$(git rev-parse HEAD | cut -c1-6)))
-  seeds 40 "$first" 'Corpus|Moments|TestWork|Batched'
+  seeds 40 "$first" 'Corpus|Moments|TestWork|Batched|Progress|SickNodes|Overtaking'
 }
 
 step_seeds() {
+  local profile
+  for profile in slowdowns sick-nodes overtaking overtaken-leases overtaken-changes; do
+    slow_test ./node/sim -run '^TestSeeds$' "-sim.profile=$profile" -sim.seeds=24 || return
+  done
   seeds 300 1 'SameSeed|Sockets|PorcupineAgrees' &&
     slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work -sim.seeds=40 -sim.seconds=40 &&
     slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work-limits -sim.seeds=20 -sim.seconds=40

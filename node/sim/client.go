@@ -109,6 +109,9 @@ func (c *client) call() {
 	}
 	r := request{op: uint64(len(w.ops)) + 1, kind: w.drawKind(), group: group,
 		object: w.pick(objects)}
+	if r.kind == opCall && w.cfg.Profile.Progress {
+		r.kind = opIncrement // the time of a call must depend on its own shard alone
+	}
 	if r.kind == opStale {
 		r.object = objects
 	}
@@ -294,6 +297,7 @@ func (c *client) answered(op int, a answer) {
 // over continues after a call.
 func (c *client) over() {
 	c.w.checkMoved(&c.w.ops[c.op])
+	c.w.checkQuick(&c.w.ops[c.op])
 	c.op = -1
 	if c.caller != nil {
 		c.caller.returned()

@@ -370,6 +370,8 @@ func (w *world) endFaults() {
 	w.cuts++ // cancels what was to follow a cut
 	w.net.heal()
 	w.net.quickLinks()
+	w.net.setLanes(func(*lanes) {})
+	clear(w.net.far[:])
 	w.powerNext, w.changeAt = false, 0
 }
 

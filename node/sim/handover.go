@@ -94,6 +94,7 @@ func (s *serving) pass(to uint64) {
 	s.move = nil
 	if s.r.g.HandOver(replicaID(to)) {
 		s.r.n.w.stats.Released++
+		s.r.n.w.slowdown.notePlanned(s.r.group)
 	}
 }
 

@@ -239,6 +239,7 @@ func (w *world) checkOpened(r *rep, token shard.Token) {
 	}
 	m.opened[token] = me
 	w.checkLeases(r, token)
+	w.checkNeededMove(r)
 }
 
 // checkLeases checks that only one node serves (I9). With clock leases, only the lease of the

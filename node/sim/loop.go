@@ -142,7 +142,7 @@ func (n *node) sync() {
 			n.do(inc, n.respond)
 		})
 	}
-	if n.syncing || n.vital <= n.disk.done {
+	if n.syncing || n.vital <= n.disk.done && !n.vitals.wantsSync() {
 		return
 	}
 	n.syncing, n.writing = true, n.w.now
@@ -170,6 +170,7 @@ func (n *node) fsynced(pos uint64) {
 	n.w.checkSynced(n)
 	n.do(n.inc, func() {
 		n.syncing = false
+		n.vitals.noteSync(n.w.now - n.writing)
 		n.w.trace("synced", uint64(n.id), pos, 0)
 		n.respond()
 	})

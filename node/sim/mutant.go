@@ -32,6 +32,7 @@ const (
 	expiryInMemory // the activation of an expired object is kept
 	bundleGoesOn   // the messages of a bundle run behind one that has failed
 	sendsProposals // frames carry the proposals that Raft forwards
+	oneLane        // all messages of a link wait in one line
 )
 
 func (m weakness) has(x weakness) bool { return m&x != 0 }

@@ -202,6 +202,17 @@ var mutantCases = []mutantCase{
 	{name: "moments: no end of a hold", set: rule(&group.Mutant.EndlessHold), profile: busyMoments,
 		by: "I24"},
 
+	{name: "slow: a sick leader keeps its shards", set: rule(&group.Mutant.SickKeepsLead),
+		profile: slowdowns, by: "I29"},
+	{name: "slow: heartbeats wait behind appends", set: weak(oneLane), profile: slowdowns,
+		skip: 8, by: "I29"},
+	{name: "slow: a promise proves a change that it has overtaken",
+		set: rule(&group.Mutant.OvertakingProvesConf), profile: overtakenChanges, by: "I30"},
+	{name: "slow: late copies of promises revive a lease", set: rule(&group.Mutant.LateAcksCount),
+		profile: overtakenLeases, by: "I9"},
+	{name: "slow: an overtaken waiver lifts later promises",
+		set: rule(&group.Mutant.WaiverWithoutNumber), profile: overtakenLeases, by: "I9"},
+
 	{name: "work: a delivery leaves before its batch is applied",
 		set: rule(&post.Mutant.LeavesAtSubmit), profile: workMoments, by: "I22"},
 	{name: "work: an answer from a receipt is not held", set: weak(receiptNotHeld),

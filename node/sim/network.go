@@ -22,8 +22,11 @@ type network struct {
 	call        bool
 	heldRequest heldRequest // for the class lateRequest; zero if inactive
 	fading      fading
-	links       [machines][machines]link // from, to
-	died        [machines]time.Duration  // when a machine died together with its unsent messages
+	links       [machines][machines]link  // from, to
+	died        [machines]time.Duration   // when a machine died together with its unsent messages
+	lanes       [machines][machines]lanes // from, to
+	far         [machines]time.Duration   // delay of all links of a machine
+	bulky       int                       // the group with large entries; 0: none
 	loss        float64
 	repeat      float64
 	late        float64 // share of messages that are delayed by up to four election timeouts
@@ -32,7 +35,8 @@ type network struct {
 // packet is a message between two replicas: a Raft message, or a ping if that is nil.
 type packet struct {
 	*raftpb.Message
-	ping group.Ping
+	ping  group.Ping
+	pulse *sentPulse // in place of both, between two nodes
 }
 
 // heldRequest is a request for a promise that is delivered late, between two replicas.
@@ -97,6 +101,12 @@ func (n *network) send(from *node, m packet) {
 		w.cfg.Profile.Fading && m.Message != nil && n.fades(from, to, m.Message) {
 		return
 	}
+	n.transmit(from, to, m)
+}
+
+// transmit loses a message, or sends it once or twice.
+func (n *network) transmit(from *node, to int, m packet) {
+	w := n.w
 	if n.blocked[from.id][to] || w.faulty(drop) && w.chance(n.loss) {
 		if !n.blocked[from.id][to] {
 			w.count(drop)
@@ -104,10 +114,10 @@ func (n *network) send(from *node, m packet) {
 		n.undelivered(from, m)
 		return
 	}
-	n.carry(from.id, to, m)
+	n.route(from, to, m)
 	if w.faulty(duplicate) && w.chance(n.repeat) {
 		w.count(duplicate)
-		n.carry(from.id, to, m)
+		n.route(from, to, m)
 	}
 }
 
@@ -148,8 +158,14 @@ func (n *network) carry(from, to int, m packet) {
 	if ghost, ok := w.ghosts[to]; ok && w.chance(0.5) {
 		to = ghost
 	}
-	c := n.connection(from, to)
-	d := c.lag + w.between(100*time.Microsecond, 1500*time.Microsecond)
+	n.carryOver(n.connection(from, to), from, to, m)
+}
+
+func (n *network) distance(a, b int) time.Duration { return max(n.far[a], n.far[b]) }
+
+func (n *network) carryOver(c *connection, from, to int, m packet) {
+	w := n.w
+	d := c.lag + n.distance(from, to) + w.between(100*time.Microsecond, 1500*time.Microsecond)
 	if w.faulty(delay) && w.chance(n.late) {
 		w.count(delay)
 		d = w.between(0, 4*timing.Election())
@@ -191,6 +207,10 @@ func (n *network) arrive(from, to int, m packet, survives bool) {
 		return
 	}
 	dst.do(dst.inc, func() {
+		if m.pulse != nil {
+			dst.vitals.receive(m.pulse)
+			return
+		}
 		r := dst.byReplica(m.to())
 		if r == nil {
 			return // a new node on the same machine: the message was for the old one
@@ -208,6 +228,7 @@ func (n *network) arrive(from, to int, m packet, survives bool) {
 		}
 		w.trace("step", m.to(), uint64(m.GetType()), m.GetIndex())
 		r.step(m.Message)
+		w.checkChangeKnown(r)
 		dst.drain(r)
 	})
 }
@@ -218,7 +239,11 @@ func (w *world) ping(n *node, r *rep, p group.Ping) {
 		w.stats.Promised++
 	}
 	w.trace("ping", uint64(p.From), uint64(p.To), p.Number)
+	if w.cfg.Profile.Lanes && p.Kind == group.PingRequest {
+		w.askedAt[r.rid] = max(w.askedAt[r.rid], r.image().last())
+	}
 	r.g.Ping(n.clock(), p)
+	w.checkChangeKnown(r)
 	n.drain(r)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica/group"
+	"github.com/ringfence/ringfence/store/replica/pulse"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -49,6 +50,8 @@ type node struct {
 
 	rate         float64 // rate of its clock
 	appliesEarly bool    // its owners apply tasks before they are stored, see unflushed
+
+	vitals *vitals
 
 	paused   bool
 	pauses   uint64
@@ -152,6 +155,9 @@ func (n *node) start() {
 	}
 	n.reps, n.alarms = make([]*rep, w.groups), alarm.NewSchedule(alarm.DefaultLimits)
 	w.trace("start", uint64(n.id), uint64(n.inc), uint64(n.boot))
+	if w.cfg.Profile.Pulses {
+		n.vitals = &vitals{n: n, monitor: pulse.New(n.name, timing)}
+	}
 	n.disk.opened()
 	n.checkWatermark()
 	n.tick()
@@ -188,6 +194,9 @@ func (n *node) open(number int, img *image, fresh bool) *rep {
 	})
 	if err != nil {
 		panic(err)
+	}
+	if v := n.vitals; v != nil {
+		g.SetSickness(func(id ring.ReplicaID) bool { return v.isSick(n.w.homes[id].node) })
 	}
 	r.g = g
 	img.asked = func() { r.flush() }
@@ -366,6 +375,7 @@ func (n *node) tick() {
 
 func (n *node) tickGroups() {
 	n.checkDisk()
+	n.vitals.tick()
 	for _, r := range n.reps {
 		if r != nil && n.up && !r.gone {
 			r.g.Tick(n.clock())

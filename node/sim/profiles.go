@@ -36,6 +36,9 @@ type Profile struct {
 	Limits     bool // tiny limits strike in the middle of their methods
 	Fading     bool // the links of a leader fail while it changes its group
 	Batched    bool // a group gets several inputs before Ready
+	Lanes      bool // links are narrow, and messages overtake the appends that wait
+	Pulses     bool // nodes are slow for long, and find out who is sick
+	Progress   bool // one slowdown takes the place of those of Lanes and Pulses
 }
 
 func (p *Profile) fill() {
@@ -65,6 +68,7 @@ var Profiles = byName(
 	lateAnswers, lateCalls, lateReads, quickRestarts, lateRequests, lateMessages, slowNetworks,
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
 	fadingLeaders, moments, busyMoments, staleMarks, working, workMoments, batched, batchedPauses,
+	slowdowns, sickNodes, overtaking, overtakenLeases, overtakenChanges,
 	workLimits,
 )
 
@@ -225,6 +229,45 @@ var (
 		Think:      20 * time.Millisecond,
 		Clients:    10,
 		Reads:      0.85,
+	}
+
+	// slowdowns has something slow in a cluster that is otherwise healthy.
+	slowdowns = Profile{
+		Name:       "slowdowns",
+		Progress:   true,
+		Pulses:     true,
+		Lanes:      true,
+		Only:       set(clockRate),
+		LongEvents: 1e-9,
+	}
+
+	// sickNodes is the general mix, with nodes that are slow for long. It has no planned moves,
+	// because a node counts as sick for longer than those wait for a healthy cluster.
+	sickNodes = Profile{Name: "sick-nodes", Pulses: true, Lanes: true, Never: set(plannedMoves)}
+
+	// overtaking is the general mix on narrow links.
+	overtaking = Profile{Name: "overtaking", Lanes: true, Batched: true}
+
+	// overtakenLeases ends leases in every way while promises and votes overtake appends, and their
+	// copies come early or late.
+	overtakenLeases = Profile{
+		Name:  "overtaken-leases",
+		Lanes: true,
+		Lease: "clock",
+		Only: set(slowLinks, rawTransfer, handOver, lateCall, cutOne, pause, quickRestart,
+			clockRate, wrongHint),
+		FaultEvery: 500 * time.Millisecond,
+		Timeout:    800 * time.Millisecond,
+		Reads:      0.6,
+		Wander:     0.5,
+	}
+
+	// overtakenChanges lets requests for promises overtake the changes of groups.
+	overtakenChanges = Profile{
+		Name:       "overtaken-changes",
+		Lanes:      true,
+		Only:       set(joinNode, leaveNode, slowLinks, slowApply, absence),
+		FaultEvery: 500 * time.Millisecond,
 	}
 
 	// wrongOne is the general mix, with one node that has a bug. It has no planned moves, because

@@ -24,6 +24,9 @@ type Stats struct {
 	Void       int          // tries to take one that have not
 	Work       [workCounts]int
 	Bundled    int // messages behind another in a bundle
+	Overtook   int // messages that passed waiting appends
+	Sick       int // nodes that found themselves sick
+	Quick      int // calls that had to be quick during a slowdown
 	Long       int // events with a pause
 	// storage accesses that failed because the object had moved
 	Moved      int
@@ -83,7 +86,7 @@ func (s *Stats) Add(o *Stats) {
 		{&s.Dropped, &o.Dropped}, {&s.Syncs, &o.Syncs}, {&s.Calls, &o.Calls},
 		{&s.Panics, &o.Panics},
 		{&s.Heard, &o.Heard}, {&s.Resumed, &o.Resumed}, {&s.Moments, &o.Moments},
-		{&s.Void, &o.Void}} {
+		{&s.Void, &o.Void}, {&s.Overtook, &o.Overtook}, {&s.Sick, &o.Sick}, {&s.Quick, &o.Quick}} {
 		*p.to += *p.from
 	}
 	for i := range s.Kinds {
@@ -170,6 +173,10 @@ func (s *Stats) lines() []line {
 	)
 	if s.Moments+s.Void > 0 {
 		out = append(out, line{"moments", s.Moments}, line{"void tries to take one", s.Void})
+	}
+	if s.Overtook+s.Sick+s.Quick > 0 {
+		out = append(out, line{"messages that overtook appends", s.Overtook},
+			line{"nodes that fell sick", s.Sick}, line{"calls that had to be quick", s.Quick})
 	}
 	if s.Work != [workCounts]int{} {
 		for i, n := range s.Work {

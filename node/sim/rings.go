@@ -388,7 +388,7 @@ func (n *node) giveBack() {
 		if m, _ := n.ring.Member(n.name); g == 0 && m.State.Stays() && me.Role != ring.Outgoing {
 			continue // the system shard stays
 		}
-		if !slices.Contains(able, to.ID) {
+		if !slices.Contains(able, to.ID) || n.vitals.isSick(to.Node) {
 			if me.Role != ring.Outgoing || len(able) == 0 {
 				continue
 			}

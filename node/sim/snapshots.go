@@ -28,7 +28,7 @@ func (n *network) chunk(from *node, r *rep, m packet, left, inc, peer int) {
 		w.count(delay)
 		d = w.between(0, timing.Election())
 	}
-	w.after(d, func() {
+	w.after(d+2*n.distance(from.id, w.nodeOf(m.to())), func() {
 		if from.inc != inc || r.gone {
 			return
 		}

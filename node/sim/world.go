@@ -85,6 +85,7 @@ type world struct {
 	slots    map[ring.NodeID]int  // machines of present and former nodes
 	homes    []home               // indexed by replica
 	lost     map[uint64]bool      // replicas whose disk has lost something or everything
+	askedAt  map[uint64]uint64    // by replica: its longest log at a request for a promise
 	inChange int                  // group whose voters last crashed during a change
 	apart    [machines]bool       // machines of these voters
 	lostAt   time.Duration        // time of the last loss of a disk
@@ -98,6 +99,7 @@ type world struct {
 	cuts      uint64
 	slowed    uint64
 	trial     *trial       // nil if there is none
+	slowdown  *slowdown    // nil without Profile.Progress
 	changeAt  changeMoment // when the next trial begins; 0: none is planned
 	powerNext bool         // lose power at the next reply
 
@@ -122,6 +124,9 @@ type world struct {
 func Run(cfg Config) (res Result) {
 	if cfg.Virtual == 0 {
 		cfg.Virtual = 120 * time.Second
+	}
+	if cfg.Profile.Progress {
+		cfg.Virtual = max(cfg.Virtual, slowdownRun)
 	}
 	cfg.Profile.fill()
 	w := &world{
@@ -200,7 +205,7 @@ func (w *world) build() {
 	for _, m := range w.models[1:] {
 		m.check = w.checkAlarms
 	}
-	w.fired = map[uint64]int64{}
+	w.fired, w.askedAt = map[uint64]int64{}, map[uint64]uint64{}
 	w.served = make([]time.Duration, w.groups)
 	w.trace("seed", w.cfg.Seed, uint64(w.on), uint64(n))
 	w.note(
@@ -282,6 +287,7 @@ func (w *world) run() {
 		w.clients = append(w.clients, newClient(w, i, 0))
 	}
 	w.after(formationTime, w.nextFault)
+	w.planSlowness()
 	w.after(w.calm, func() {
 		w.endTrial()
 		w.endAllFaults()

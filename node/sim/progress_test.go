@@ -1,0 +1,50 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+// runProfile runs the first seeds of a profile, and adds up what happened.
+func runProfile(t *testing.T, p Profile, seeds uint64, virtual time.Duration) (sum Stats) {
+	t.Helper()
+	for seed := range seeds {
+		cfg := Config{Seed: seed + 1, Virtual: virtual, Profile: p}
+		res := run(t, cfg)
+		if res.Violation != nil {
+			report(t, cfg, res)
+		}
+		sum.Add(&res.Stats)
+	}
+	return sum
+}
+
+func TestProgressDespiteSlowness(t *testing.T) {
+	sum := runProfile(t, slowdowns, slowtest.Pick(1, 2*uint64(slowdownKinds)), slowdownRun)
+	if sum.Sick == 0 || sum.Quick < 100 {
+		t.Errorf("%d nodes fell sick, and %d calls were timed: this test holds nothing", sum.Sick,
+			sum.Quick)
+	}
+}
+
+func TestSickNodesBreakNoRule(t *testing.T) {
+	slowtest.Only(t)
+	if runProfile(t, sickNodes, 4, time.Minute).Sick == 0 {
+		t.Error("no node fell sick")
+	}
+	cfg := Config{Seed: 1, Virtual: 30 * time.Second, Profile: sickNodes}
+	if a, b := run(t, cfg), run(t, cfg); a.Hash != b.Hash {
+		t.Error("the seed has other events the second time")
+	}
+}
+
+func TestOvertakingBreaksNoRule(t *testing.T) {
+	slowtest.Only(t)
+	for _, p := range []Profile{overtaking, overtakenLeases, overtakenChanges} {
+		if runProfile(t, p, 3, 40*time.Second).Overtook == 0 {
+			t.Errorf("%s: no message overtook an append", p.Name)
+		}
+	}
+}
