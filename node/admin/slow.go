@@ -17,11 +17,17 @@ func listSlowNodes(groups Groups) (all []ops.SlowNode) {
 	if !ok {
 		return nil
 	}
-	for _, v := range taker.Vitals() {
+	vitals := taker.Vitals()
+	for _, v := range vitals {
 		if v.State.IsSick() || v.State&pulse.Far != 0 {
 			all = append(all, ops.SlowNode{Node: v.Node.String(), RoundTrip: v.Trip, Fsync: v.Sync,
 				Network: v.State&pulse.SlowLinks != 0, Disk: v.State&pulse.SlowDisk != 0,
 				Far: v.State&pulse.Far != 0, Recovering: v.State&(pulse.Doubtful|pulse.Far) == 0})
+		}
+	}
+	if vitals[0].State&(pulse.SlowLinks|pulse.Far) != 0 {
+		for _, v := range vitals[1:] {
+			all[0].Hears = append(all[0].Hears, v.Node.String())
 		}
 	}
 	return all

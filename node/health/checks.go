@@ -12,10 +12,10 @@ var checks = []check{
 		advice: "check what fills or slows the disk of --data; a node exits when its disk is full"},
 	{cause: "slow-network", find: findSlowNetworks,
 		advice: "repair the network of that node, and its shards return by themselves; or " +
-			"replace the node"},
+			"let a new node join, then stop and remove this one"},
 	{cause: "slow-disk", find: findSlowDisks,
 		advice: "remove what slows the disk of --data, and the shards return by themselves; or " +
-			"replace the node"},
+			"let a new node join, then stop and remove this one"},
 	{cause: "certificate", find: certificates,
 		advice: "issue a new certificate into its --tls directory"},
 	{cause: "renewal", find: renewals,

@@ -20,7 +20,7 @@ func unchecked(f *Facts) []ops.Finding {
 
 func noMajority(f *Facts) []ops.Finding {
 	s := &f.Status
-	if s.Unowned == 0 {
+	if s.Unowned == 0 || f.lacksOnlyLateNodes() {
 		return nil
 	}
 	text := fmt.Sprintf("%d of %d shards have no owner, so calls to their objects wait",
@@ -127,11 +127,10 @@ func unanswered(f *Facts) []ops.Finding {
 
 func oneWay(f *Facts) (all []ops.Finding) {
 	var g groups
-	late := f.listLateNodes()
-	down := append(f.Silent(), late...)
+	down := append(f.Silent(), f.listLateNodes()...)
 	for _, c := range f.Checkups {
 		for _, to := range c.Unreached {
-			if !slices.Contains(down, to) && !slices.Contains(late, c.Node) {
+			if !slices.Contains(down, to) {
 				g.add(to, c.Node)
 			}
 		}

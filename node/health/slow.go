@@ -20,15 +20,25 @@ func (f *Facts) listSlowNodes() (all []ops.SlowNode) {
 	return all
 }
 
-// listLateNodes returns the nodes that are alive behind slow links. They may miss the timeouts of
-// other checks, whose advice would then mislead.
+// listLateNodes returns the nodes that are alive at either end of slow links. They may miss the
+// timeouts of other checks, whose advice would then mislead.
 func (f *Facts) listLateNodes() (ids []string) {
-	for _, s := range f.listSlowNodes() {
-		if (s.Network || s.Far) && !s.Recovering {
-			ids = append(ids, s.Node)
+	for _, c := range f.Checkups {
+		for _, s := range c.Slow {
+			if (s.Network || s.Far) && !s.Recovering {
+				ids = append(append(ids, s.Node), s.Hears...)
+			}
 		}
 	}
 	return ids
+}
+
+// lacksOnlyLateNodes reports whether the status lacks answers, but only those of nodes that are
+// alive. Their shards then seem to have no owner.
+func (f *Facts) lacksOnlyLateNodes() bool {
+	late, missing := f.listLateNodes(), f.Silent()
+	return len(missing) > 0 &&
+		!slices.ContainsFunc(missing, func(id string) bool { return !slices.Contains(late, id) })
 }
 
 func findSlowNetworks(f *Facts) (all []ops.Finding) {

@@ -27,3 +27,14 @@ func TestSlowNodeIsNamedOnceWithItsCause(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowObserverTellsLateFromDead(t *testing.T) {
+	f := cluster("abc")
+	f.Status.Unowned, f.Status.Nodes[1].State, f.Status.Nodes[2].State = 64, "suspect", "suspect"
+	f.Checkups[0].Slow = []ops.SlowNode{{Node: "a", Network: true, Hears: []string{"b", "c"}}}
+	only(t, f)
+	f.Checkups[0].Slow[0].Hears = []string{"b"}
+	if all := Diagnose(f).Findings; len(all) != 3 || strings.Join(all[1].Nodes, "") != "c" {
+		t.Errorf("want no-majority, node-down of c and slow-network: %+v", all)
+	}
+}

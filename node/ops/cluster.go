@@ -277,4 +277,6 @@ type SlowNode struct {
 	Far       bool          `json:"far,omitempty"`
 	RoundTrip time.Duration `json:"round_trip_ns"`
 	Fsync     time.Duration `json:"fsync_ns"`
+	// Hears are nodes that answer it, however late. Only its own checkup has them.
+	Hears []string `json:"hears,omitempty"`
 }

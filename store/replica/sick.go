@@ -132,7 +132,7 @@ func (m *member) isOnSickNode(r ring.ReplicaID) bool {
 	return m.d.pulse.monitor.IsSick(at)
 }
 
-// Vitals returns the vitals of this node, and then those of its peers that are in trouble. The
+// Vitals returns the vitals of this node, and then some of its peers: see Monitor.AppendVitals. The
 // caller must not change them. Safe from any goroutine.
 func (d *Driver) Vitals() []pulse.Vitals { return d.pulse.published.Load().vitals }
 

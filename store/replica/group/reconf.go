@@ -145,7 +145,7 @@ type Facts struct {
 	// to have applied the change that ends it.
 	Joint bool
 	// Filled replicas have caught up, and answer requests for promises without declining. They may
-	// be promoted, and may lead.
+	// be promoted, and may lead. Sick voters are left out: see shuns.
 	Filled []ring.ReplicaID
 	Active []ring.ReplicaID // heard within an election timeout, this one included
 	Spare  int              `msgpack:"-"` // number of voters that may fail before the group stops
@@ -189,7 +189,7 @@ func (g *Group) Facts() (f Facts, ok bool) {
 		if g.hears(uint64(r)) {
 			f.Active = append(f.Active, r)
 		}
-		if r == g.cfg.Holder.Replica || g.caughtUp(uint64(r)) && l.answers(r) {
+		if r == g.cfg.Holder.Replica || g.caughtUp(uint64(r)) && l.answers(r) && !g.shuns(r) {
 			f.Filled = append(f.Filled, r)
 		}
 	}

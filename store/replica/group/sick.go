@@ -44,6 +44,15 @@ func (g *Group) defersElection() bool {
 		(g.ticks-g.heardTick < sickDeference*g.cfg.Timing.ElectionTicks || mutSickNeverCampaigns())
 }
 
+// shuns reports whether rings should not prefer a voter. They would do so in vain again and again,
+// and each time the shard would have to wait longer for its return. A sick learner is not shunned,
+// nor is the only other voter: the ring may have no choice.
+func (g *Group) shuns(r ring.ReplicaID) bool {
+	voters := g.conf.GetVoters()
+	return g.sickness != nil && g.sickness(r) && len(voters) > 2 &&
+		slices.Contains(voters, uint64(r))
+}
+
 // ShouldRetreat reports whether this replica leads, is sick, and can be relieved.
 func (g *Group) ShouldRetreat() bool { return len(g.findRelief()) > 0 }
 

@@ -115,3 +115,10 @@ func TestSickReplicaIsElectedOnlyIfNoOtherCanBe(t *testing.T) {
 		t.Error(wrong)
 	}
 }
+
+func TestSickVoterCountsButIsNotPreferred(t *testing.T) {
+	f, _ := startSick(t, 2).g[1].Facts()
+	if !slices.Equal(f.Filled, []ring.ReplicaID{1, 3}) || f.Spare != 1 {
+		t.Errorf("facts: %+v", f)
+	}
+}

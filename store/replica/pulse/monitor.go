@@ -143,11 +143,11 @@ func (m *Monitor) IsSick(id ring.NodeID) bool {
 }
 
 // AppendVitals appends the vitals of this node, and then those of the peers that answer and are in
-// trouble.
+// trouble. If its own links are slow, it appends all that answer: they may seem dead otherwise.
 func (m *Monitor) AppendVitals(all []Vitals) []Vitals {
 	all = append(all, m.own)
 	for i := range m.peers {
-		if p := &m.peers[i]; m.hears(p) && p.State != 0 {
+		if p := &m.peers[i]; m.hears(p) && (p.State != 0 || m.own.State&(SlowLinks|Far) != 0) {
 			all = append(all, p.Vitals)
 		}
 	}
