@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"sync"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -41,7 +40,9 @@ type replicas struct {
 	system shard.Owner // of the system shard: the sequencer
 	news   chan struct{}
 
-	mu    sync.Mutex // held while a group is started or ended
+	// turn is a lock: it holds a value while a group is started or ended. That waits for the disk,
+	// and a goroutine that waited for a mutex meanwhile would stop the virtual time of a test.
+	turn  chan struct{}
 	aside map[ring.GroupID]keptAside
 }
 
@@ -58,6 +59,7 @@ func newReplicas(cfg *Config, s *sequencer) (*replicas, error) {
 		log:    cfg.Logger,
 		system: systemOwner{s, cfg.Leads},
 		news:   make(chan struct{}, 1),
+		turn:   make(chan struct{}, 1),
 		aside:  make(map[ring.GroupID]keptAside),
 	}
 	b, ok, err := cfg.Engine.Record(recordAside)
@@ -73,8 +75,8 @@ func newReplicas(cfg *Config, s *sequencer) (*replicas, error) {
 // start runs this node's replica of a group, if the ring places one here. If another replica of the
 // group is still here, start does nothing; run starts the new one after it has removed the old one.
 func (p *replicas) start(ctx context.Context, g ring.GroupID, r *ring.Ring) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.turn <- struct{}{}
+	defer func() { <-p.turn }()
 	return p.startLocked(ctx, g, r)
 }
 
@@ -175,9 +177,9 @@ func (p *replicas) endAll(ctx context.Context) (pause time.Duration, err error) 
 	if err != nil {
 		return 0, err
 	}
-	p.mu.Lock()
+	p.turn <- struct{}{}
 	aside := maps.Clone(p.aside)
-	p.mu.Unlock()
+	<-p.turn
 	for _, rec := range have {
 		a, _ := r.Group(rec.Group)
 		if rep, here := a.On(p.cfg.Self.ID); rec.Replica == 0 || here && rep.ID == rec.Replica {
@@ -261,8 +263,8 @@ func (p *replicas) answerConfiguration(_ context.Context, body []byte) ([]byte, 
 // disk is nearly full or the ring places another replica of the group here: a node stores only one
 // replica of a group.
 func (p *replicas) end(ctx context.Context, rec store.ReplicaRecord) (kept bool, err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.turn <- struct{}{}
+	defer func() { <-p.turn }()
 	g := rec.Group
 	log := p.log.With("group", g, "replica", rec.Replica)
 	r := p.cfg.Newest.Load()
