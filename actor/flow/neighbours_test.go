@@ -74,13 +74,17 @@ func TestWorkThatWaitsHoldsUpNoOtherClass(t *testing.T) {
 		"step": {12_000, 8192, 8192}, "message": {6000, 6000, 6000},
 	} {
 		test := func(t *testing.T) {
-			c := &crowd{how: how, at: time.Now().Add(20 * time.Second), release: make(chan struct{})}
+			c := &crowd{how: how, at: time.Now().Add(20 * time.Second),
+				release: make(chan struct{})}
 			late := make(chan time.Duration, 6)
 			quiet := flow.Define("Quiet", 1, func(f *flow.Flow, second int) error {
 				at := c.at.Add(time.Duration(second)*time.Second + time.Millisecond)
 				_ = f.SleepUntil("start", at)
 				_ = f.Call("add", seller("s"), "Add", 1, nil)
-				return f.Do("note", func(context.Context) error { late <- time.Since(at); return nil })
+				return f.Do("note", func(context.Context) error {
+					late <- time.Since(at)
+					return nil
+				})
 			})
 			client := nodetest.Start(t, 1, c.defineClass(), quiet,
 				actor.Define("Seller", NewBook)).Client()
@@ -88,7 +92,8 @@ func TestWorkThatWaitsHoldsUpNoOtherClass(t *testing.T) {
 			for class, n := range map[string]int{"Crowd": int(size.all), "Quiet": cap(late)} {
 				for i := range n {
 					wg.Go(func() {
-						err := client.Object(class, fmt.Sprint(i)).Call(t.Context(), "Start", i, nil)
+						ref := client.Object(class, fmt.Sprint(i))
+						err := ref.Call(t.Context(), "Start", i, nil)
 						if err != nil {
 							t.Error(err)
 						}
