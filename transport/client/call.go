@@ -31,6 +31,7 @@ type call struct {
 	timed                  // its place in a timerList, if its deadline comes from Options.Timeout
 	unwatch    func() bool // stops watching the caller's context; nil if await does that
 	giveUpCode actor.Code  // why the caller gave up: deadline, canceled, stopping
+	backlogged bool        // it has been in the backlog of a link
 
 	finished chan struct{} // signals completion: closed if shared, else sent one token
 	shared   bool          // Wait may be called, from any number of goroutines

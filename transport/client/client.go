@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -181,6 +182,7 @@ func (c *Client) senderTo(node ring.NodeID, rt *routes, stream uint64) sender {
 	}
 	if c.closed.Load() {
 		l.state, l.err = linkDead, errClosed
+		l.spent.Store(true)
 		return l
 	}
 	c.links[key], c.live[l] = l, true
@@ -233,6 +235,9 @@ func (c *Client) monitor() {
 			return
 		case <-tick.C:
 		}
+		// A timer's goroutine passes all that wait for a CPU. The readers must have had their turn,
+		// or a busy process would take its own delay for the silence of a node.
+		runtime.Gosched()
 		t := c.table.Load()
 		for _, l := range c.liveLinks() {
 			if l.checkAlive(every) && t != nil && !t.has(l.node) {

@@ -45,6 +45,13 @@ type link struct {
 	id     ring.BootID // see succeed
 	began  time.Time   // before the dial
 
+	// For each reply, the reader needs mu and the lock of a ref. Behind thousands of callers it would
+	// read a few replies a second, and calls that have succeeded would end as "may have run". So
+	// callers take mu only to send, and only the one that holds callers waits for it.
+	callers  sync.Mutex
+	spent    atomic.Bool // it is dead or leaving
+	handling atomic.Bool // the reader is in Frame
+
 	mu      sync.Mutex
 	state   linkState
 	leaving error     // why no new calls are sent here; nil if they are
@@ -60,7 +67,7 @@ type link struct {
 	unansweredBytes int              // argument bytes of the calls in pending
 	sentMillis      uint64           // of the last call
 	keepalive       keepalive
-	received        atomic.Uint64 // bytes received
+	received        atomic.Uint64 // bytes received, and other signs of life
 	doubted         uint64        // received when the silent node was last seen to lose a shard; 0: never
 	watching        atomic.Bool   // watchTakeovers runs
 
@@ -182,6 +189,8 @@ func (l *link) drain(ctx context.Context) {
 
 // send implements sender.
 func (l *link) send(c *call) (answer, bool) {
+	l.callers.Lock()
+	defer l.callers.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -200,7 +209,7 @@ func (l *link) send(c *call) (answer, bool) {
 				l.client.opts.MaxInflight),
 		}, false
 	case l.state == linkDialing || l.draining:
-		l.backlog = append(l.backlog, c)
+		l.backlog, c.backlogged = append(l.backlog, c), true
 		return answer{}, true
 	}
 	return l.sendFrame(c)
@@ -227,7 +236,7 @@ func (l *link) sendFrame(c *call) (answer, bool) {
 	if err := l.conn.Err(); err != nil {
 		return answer{kind: answerUnsent, text: err.Error()}, false
 	}
-	l.backlog, l.draining = append(l.backlog, c), true
+	l.backlog, l.draining, c.backlogged = append(l.backlog, c), true, true
 	l.client.wg.Go(func() { l.drain(l.client.ctx) })
 	return answer{}, true
 }
@@ -270,6 +279,9 @@ func (c *call) wire(left time.Duration) transport.Call {
 
 // withdraw implements sender.
 func (l *link) withdraw(c *call) bool {
+	if !c.backlogged {
+		return false
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	i := slices.Index(l.backlog, c)
@@ -281,21 +293,22 @@ func (l *link) withdraw(c *call) bool {
 }
 
 // usable implements sender.
-func (l *link) usable() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.state != linkDead && l.leaving == nil
-}
+func (l *link) usable() bool { return !l.spent.Load() }
 
 // replaceable reports whether a new link should be dialed for the next call.
 func (l *link) replaceable(now time.Time) bool {
+	if l.usable() {
+		return false
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return (l.leaving != nil || l.state == linkDead) && !now.Before(l.retryAt)
+	return !now.Before(l.retryAt)
 }
 
 // Frame implements tcp.Handler.
 func (l *link) Frame(conn *tcp.Conn, h transport.Header, body []byte) {
+	l.handling.Store(true)
+	defer l.handling.Store(false)
 	l.client.noteEpoch(h.Epoch)
 	switch h.Kind {
 	case transport.KindReply:
@@ -383,6 +396,7 @@ func (l *link) goAway() {
 func (l *link) retire(why error) {
 	l.mu.Lock()
 	l.leaving = why
+	l.spent.Store(true)
 	backlog, conn, last := l.backlog, l.conn, false
 	if l.state != linkDead {
 		l.backlog = nil
@@ -429,6 +443,7 @@ func (l *link) end(err error, retryAt time.Time) {
 		return
 	}
 	l.state, l.err, l.retryAt = linkDead, err, later(l.retryAt, retryAt)
+	l.spent.Store(true)
 	backlog, pending, conn := l.backlog, l.pending, l.conn
 	l.backlog, l.pending = nil, nil
 	l.mu.Unlock()
@@ -450,6 +465,9 @@ func (l *link) end(err error, retryAt time.Time) {
 // checkAlive is called by the monitor at a fixed interval. If calls wait on a silent link, it pings
 // the node, and ends the link if the node stays silent. It reports whether the link is idle.
 func (l *link) checkAlive(every time.Duration) (idle bool) {
+	if l.handling.Load() { // the reader is behind, which is no silence of the node
+		l.received.Add(1)
+	}
 	l.mu.Lock()
 	what := l.keepalive.check(
 		every, l.received.Load(), l.state == linkOpen && len(l.pending) > 0, l.unansweredBytes,

@@ -38,3 +38,29 @@ func TestRetriesOfManyRefsShareABudget(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeIsNotSilentWhileItsRepliesAreHandled(t *testing.T) {
+	f := newFakeCluster(t, 3)
+	c := dial(t, f, &Options{KeepAlive: time.Hour})
+	slow, other := c.Object("T", "k").(*ref), c.Object("T", "k")
+	slow.Start(t.Context(), "Park", nil)
+	answerSlow := <-f.parked
+	p := other.Start(t.Context(), "Park", nil)
+	answerOther := <-f.parked
+	slow.mu.Lock()
+	l := slow.sender.(*link)
+	answerSlow()
+	eventually(t, "the reader has taken the reply", func() bool {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return len(l.pending) == 1
+	})
+	answerOther()
+	for range 20 {
+		l.checkAlive(time.Second)
+	}
+	slow.mu.Unlock()
+	if err := p.Wait(t.Context(), nil); err != nil {
+		t.Error(err)
+	}
+}
