@@ -80,20 +80,17 @@ func (c *Call) refuse(r *run, why tenure.Why, o actor.Outcome, lost *shard.Moved
 	case o != actor.DidNotRun:
 		err = moved(r.Object, r.s.lease, lost)
 		h.counts.lost.Add(1)
-	case why == tenure.WhyCount:
-		err = overloaded(r.Object, textCount)
-	case why == tenure.WhyBytes:
-		err = overloaded(r.Object, textBytes)
-	case why == tenure.WhyAge:
-		err = overloaded(r.Object, textAge)
-	case why == tenure.WhyRate:
-		err = overloaded(r.Object, textRate)
+	case loadTexts[why] != "":
+		err = h.counts.mailbox.refuse(r, why)
+	case why == tenure.WhyStuck:
+		err = lateError(r.Object)
+		h.counts.mailbox.expired.Add(1)
 	case why == tenure.WhyCrossed:
 		err = c.crossed(r.Met())
 	default:
 		err = h.elsewhere(r.Object, moving)
 	}
-	if o == actor.DidNotRun {
+	if o == actor.DidNotRun && why != tenure.WhyBusy {
 		h.counts.refused.Add(1)
 	}
 	c.reply(r, &Result{Err: err})

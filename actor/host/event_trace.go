@@ -359,8 +359,10 @@ func (r *run) reportRefused(why tenure.Why, o actor.Outcome) {
 	case o != actor.DidNotRun:
 		r.report(&actor.Error{Code: actor.CodeMoved, Outcome: o})
 	case why == tenure.WhyCount, why == tenure.WhyBytes, why == tenure.WhyAge,
-		why == tenure.WhyRate:
+		why == tenure.WhyRate, why == tenure.WhyLate:
 		r.report(&actor.Error{Code: actor.CodeOverloaded, Outcome: o})
+	case why == tenure.WhyStuck:
+		r.report(lateError(r.Object))
 	case why == tenure.WhyCrossed:
 		r.report(&actor.Error{Code: actor.CodeCallCycle, Outcome: o})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/post"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // courier carries the deliveries of a shard's post.Office. The shard's lock guards its fields.
@@ -33,19 +34,25 @@ func (p *courier) carry(d *post.Delivery) {
 	h, office := s.h, s.work.office
 	for more := true; more; {
 		report, err := p.callReceiver(d)
+		pause, busy := post.BusyPause(err, rand.Float64())
+		if busy { // before the delivery ends, or the receiver's next line would try at once
+			_ = sleep.For(h.posting, pause)
+		}
 		if s.over.Load() {
 			return
 		}
 		from, to, done, tries := d.From, d.To, 0, 0
 		s.mu.Lock()
-		if err == nil {
+		if busy {
+			office.Postpone(d)
+		} else if err == nil {
 			done, tries = office.Settle(d, report, afterMilli(), rand.Float64())
 			h.counts.messagesDelivered.Add(uint64(done))
 		} else {
 			report.Error = textOf(err)
 			tries = office.Failed(d, afterMilli(), report.Error, rand.Float64())
 		}
-		failed := err != nil || report.Error != ""
+		failed := err != nil && !busy || report.Error != ""
 		if failed {
 			h.counts.messagesFailed.Add(1)
 			p.watchRetries()

@@ -78,7 +78,7 @@ func (e *messageEvent) newRun(s *ownedShard, cl *class) *run {
 	e.call = Call{Object: e.Object, Method: e.env.Method,
 		Deadline: time.Now().Add(s.h.opts.AlarmTimeout)}
 	r := &run{call: &e.call, kind: e, class: cl, method: cl.methods[e.env.Method], s: s}
-	r.Event = tenure.Event{Object: e.Object, Data: r}
+	r.Event = tenure.Event{Object: e.Object, Message: true, Data: r}
 	return r
 }
 

@@ -12,6 +12,8 @@ type counters struct {
 	alarmsFired, alarmsFailed, alarmsRetried, alarmsDropped                   atomic.Uint64
 	schedulesRun, schedulesFailed, expired                                    atomic.Uint64
 	messagesDelivered, messagesFailed, messagesDropped, unheardErrors         atomic.Uint64
+
+	mailbox refusals
 }
 
 // Metrics holds counters since the host was created, and gauges of its current state.

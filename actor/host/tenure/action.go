@@ -43,6 +43,9 @@ const (
 	WhyRate                    // the object got too many events in a short time
 	WhyReset                   // the activation was dropped
 	WhyCrossed                 // the event and one in progress would wait for each other
+	WhyLate                    // the object has too much to do for the call to finish in time
+	WhyStuck                   // the event's time has run out behind a single other event
+	WhyBusy                    // the object has too much to do for the message, which must come again
 )
 
 // Action is one thing for the driver to do. Do actions in the order in which they are returned.
@@ -72,7 +75,8 @@ func (w Why) String() string {
 	names := [...]string{"", WhyCount: "too many events", WhyBytes: "too many bytes",
 		WhyMoved: "moved", WhyDraining: "draining", WhyAge: "waiting too long",
 		WhyRate:  "too many at once",
-		WhyReset: "reset", WhyCrossed: "call cycle"}
+		WhyReset: "reset", WhyCrossed: "call cycle",
+		WhyLate: "too late", WhyStuck: "stuck", WhyBusy: "busy"}
 	if int(w) < len(names) {
 		return names[w]
 	}

@@ -91,6 +91,7 @@ func (t *Tenure) Calls(out []Action, ev *Event, w *Outgoing) []Action {
 			return out
 		}
 		o.uncountCallers(found)
+		t.endTicket(o, found, false)
 		if o.policy.Reentrant {
 			found.Inner = true
 			o.inner.push(found) // begins when ev yields the turn

@@ -58,8 +58,11 @@ func (t *Tenure) Draining() bool { return t.draining }
 // Resume ends a drain, or cancels DrainSoon. Queued events begin.
 func (t *Tenure) Resume(out []Action) []Action {
 	t.drainSoon, t.draining = false, false
-	for n := t.busy.First; n != nil; n = n.Next {
-		out = t.start(out, n.Value.o)
+	for n := t.busy.First; n != nil; {
+		o := n.Value.o
+		n = n.Next
+		out = t.start(out, o)
+		t.forget(o) // all its events may have been refused
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package tenure
 
 import (
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/load"
 	"github.com/ringfence/ringfence/actor/host/list"
 )
 
@@ -14,6 +15,9 @@ type Event struct {
 	Inner  bool // an event of the same object waits for this one, which is in its chain of calls
 	// Awaited: an event of some object waits for this one, so it begins even during a drain.
 	Awaited bool
+	// Message: no caller waits for the event, and it comes again if it is refused. Such events have
+	// a queue of their own, and may take only half of the mailbox.
+	Message bool
 
 	// The small fields are grouped to avoid padding, so that the host's event fits in 640 bytes.
 	answered bool  // a reset has already given it a reply, while its code still runs
@@ -21,6 +25,9 @@ type Event struct {
 	seen     uint8 // how many calls of DrainSoon have found it in progress, 255 at most
 	long     bool  // Tenure.long counts it; see DrainSoon
 	pins     uint8 // critical sections that the event is in
+
+	retryMillis uint16 // see RetryAfter
+	place       uint32 // in the order of delivery to its mailbox, modulo 2³²
 
 	Data any // belongs to the driver
 	// Callers are the objects that wait until this event is answered, outermost first. They are the
@@ -30,9 +37,10 @@ type Event struct {
 	next  *Event // next event in the same queue
 	since uint64 // tick of its delivery
 	a     *Activation
-	round uint64 // the newest confirming round when it was started
-	after uint64 // the newest batch when it was started
-	held  held   // its reply at the output gate
+	// held is its reply at the output gate. From the event's start, it has the round and the batch
+	// that were newest then.
+	held   held
+	ticket *load.Ticket // nil unless its object has a meter
 
 	waiter   any       // to be woken when the event has the turn again
 	calls    *Outgoing // calls that the event waits for

@@ -35,7 +35,7 @@ type held struct {
 // ever.
 func (t *Tenure) hold(out []Action, o *object, ev *Event, e *End) []Action {
 	h := &ev.held
-	*h = held{ev: ev, o: o, pos: o.gate, round: ev.round, after: ev.after, reply: e.Reply,
+	*h = held{ev: ev, o: o, pos: o.gate, round: h.round, after: h.after, reply: e.Reply,
 		bytes: e.Bytes,
 		free:  o.policy.AllowStaleReplies || e.Proved || mutNoConfirm()}
 	if mutMemoryReadsNotHeld() && !e.Touched {
@@ -46,6 +46,9 @@ func (t *Tenure) hold(out []Action, o *object, ev *Event, e *End) []Action {
 	}
 	if t.applied >= h.pos && t.proved(h) {
 		return t.respond(out, h)
+	}
+	if m := o.meter; m != nil && m.timed == nil {
+		m.timed, m.timedAt = h, t.clock.Now()
 	}
 	o.heldBytes += h.bytes
 	o.bytes += h.bytes
@@ -96,6 +99,10 @@ func (t *Tenure) respond(out []Action, h *held) []Action {
 	if h.ev == nil {
 		return append(out, Action{Kind: ActWake, Waiter: h.waiter})
 	}
+	if m := h.o.meter; m != nil && m.timed == h {
+		m.timed = nil
+		m.NoteGate(t.clock.Now() - m.timedAt)
+	}
 	h.o.answered(h.ev)
 	return append(out, Action{Kind: ActRespond, Event: h.ev, Reply: h.reply})
 }
@@ -104,6 +111,8 @@ func (o *object) answered(ev *Event) {
 	o.unanswered--
 	if ev.Free {
 		o.free--
+	} else {
+		o.countPosted(ev, -1)
 	}
 	o.bytes -= ev.Bytes
 }
@@ -217,7 +226,7 @@ func (o *object) refuseQueued(out []Action) []Action {
 	if o.callers != nil {
 		o.callers = nil
 	}
-	for _, q := range []*eventQueue{&o.inner, &o.queue} {
+	for _, q := range []*eventQueue{&o.inner, &o.queue, &o.messages} {
 		for q.first != nil {
 			ev := q.pop()
 			o.answered(ev)

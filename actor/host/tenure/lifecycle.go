@@ -12,6 +12,7 @@ import "github.com/ringfence/ringfence/actor"
 // is nil, they run on a new activation, which sees the object's overlay.
 func (t *Tenure) Reset(out []Action, ev *Event, e End, others, queued any) []Action {
 	a, o := ev.a, ev.a.o
+	t.endTicket(o, ev, true)
 	out = t.stop(out, ev)
 	e.Writes = nil
 	switch {
@@ -27,7 +28,8 @@ func (t *Tenure) Reset(out []Action, ev *Event, e End, others, queued any) []Act
 	}
 	out = t.answerAll(out, a, others)
 	if queued != nil {
-		out = t.failQueued(out, o, &End{Reply: queued, Proved: e.Proved}, ev.round, ev.after)
+		out = t.failQueued(out, o, &End{Reply: queued, Proved: e.Proved}, ev.held.round,
+			ev.held.after)
 	}
 	return t.renew(out, a)
 }
@@ -47,7 +49,7 @@ func (t *Tenure) Failed(out []Action, ev *Event, e End) []Action {
 		return t.endedLost(out, ev, &e)
 	}
 	out = t.drop(out, a)
-	round, after := ev.round, ev.after
+	round, after := ev.held.round, ev.held.after
 	if !ev.task {
 		out = t.hold(out, o, ev, &e)
 	}
@@ -91,10 +93,11 @@ func (t *Tenure) failQueued(out []Action, o *object, e *End, round, after uint64
 	if o.callers != nil {
 		o.callers = nil
 	}
-	for _, q := range []*eventQueue{&o.inner, &o.queue} {
+	for _, q := range []*eventQueue{&o.inner, &o.queue, &o.messages} {
 		for q.first != nil {
 			ev := q.pop()
-			ev.round, ev.after = round, after
+			t.endTicket(o, ev, false)
+			ev.held.round, ev.held.after = round, after
 			out = t.hold(out, o, ev, e)
 		}
 	}
@@ -136,10 +139,8 @@ func (t *Tenure) Retire(out []Action, ev *Event) []Action {
 	}
 	out = t.stop(out, ev)
 	ev.a, ev.seen = nil, 0
-	o.queue.pushFront(ev)
-	if len(ev.Callers) > 0 && !o.policy.Interleaved {
-		o.countCallers(ev)
-	}
+	o.queueOf(ev).pushFront(ev)
+	t.noteWaiting(o, ev)
 	if a.busy > 0 {
 		a.retiring = true
 		return t.advance(out, a)
@@ -192,6 +193,7 @@ func (t *Tenure) evictable(a *Activation) bool {
 // their policy's IdleTicks.
 func (t *Tenure) Tick(out []Action) []Action {
 	t.tick++
+	t.dropRestingMeters()
 	for n := t.idle.First; n != nil; {
 		a := n.Value
 		n = n.Next

@@ -79,7 +79,7 @@ func (s *freeList[T]) get() *T {
 	return x
 }
 
-// put adds a struct to the list. The caller must have set it to its zero value.
+// put adds a struct to the list. Either the caller or the next user must reset it.
 func (s *freeList[T]) put(x *T) {
 	if len(s.free) < maxSpare {
 		s.free = append(s.free, x)

@@ -65,6 +65,7 @@ type Tenure struct {
 	tasks       int             // tasks that wait to begin
 	activations int
 	tick        uint64
+	timing
 }
 
 // Policy says what a class allows its objects. All figures are for one object.
@@ -127,8 +128,10 @@ func (a *Activation) EachQueued(fn func(*Event)) {
 	if a.gone || a.o.mailbox == nil {
 		return
 	}
-	for ev := a.o.queue.first; ev != nil; ev = ev.next {
-		fn(ev)
+	for _, ev := range [...]*Event{a.o.queue.first, a.o.messages.first} {
+		for ; ev != nil; ev = ev.next {
+			fn(ev)
+		}
 	}
 }
 
@@ -150,6 +153,7 @@ type object struct {
 // all events are answered and none is in progress.
 type mailbox struct {
 	queue      eventQueue
+	messages   eventQueue     // see Event.Message
 	inner      eventQueue     // events that an event in progress waits for
 	unanswered int            // events delivered and not yet answered
 	free       int            // unanswered events that count against no limit
@@ -158,6 +162,10 @@ type mailbox struct {
 	callers    map[string]int // how many events in the mailbox each object waits for
 	at         list.Node[mailbox]
 	o          *object
+
+	posted, postedBytes int    // the messages among the unanswered events that are not free
+	delivered           uint32 // the last Event.place
+	meter               *meter // nil until an event has to wait
 }
 
 var noMailbox = new(mailbox)
@@ -168,6 +176,9 @@ func (t *Tenure) needMailbox(o *object) {
 		o.mailbox = t.mailboxes.get()
 		o.mailbox.o, o.mailbox.at.Value = o, o.mailbox
 		t.busy.PushBack(&o.mailbox.at)
+		if len(t.resting) > 0 {
+			t.wakeMeter(o)
+		}
 	}
 }
 
@@ -175,6 +186,9 @@ func (t *Tenure) needMailbox(o *object) {
 func (t *Tenure) freeMailbox(o *object) {
 	if d := o.mailbox; d != noMailbox && d.unanswered == 0 &&
 		(o.act == nil || o.act.turns == noTurns) {
+		if d.meter != nil {
+			t.restMeter(o)
+		}
 		t.busy.Remove(&d.at)
 		o.mailbox = noMailbox
 		*d = mailbox{}
@@ -214,6 +228,8 @@ func (t *Tenure) Deliver(out []Action, ev *Event, p *Policy) []Action {
 	if why := t.refuses(o, ev, p); why != 0 {
 		if t.draining && !t.lost { // the next owner may have room
 			why = WhyDraining
+		} else if !t.lost {
+			t.noteFull(o, ev)
 		}
 		return append(out, Action{Kind: ActRefuse, Event: ev, Why: why, Outcome: actor.DidNotRun})
 	}
@@ -228,18 +244,14 @@ func (t *Tenure) Deliver(out []Action, ev *Event, p *Policy) []Action {
 		o.free++
 	} else {
 		o.arrive(t.tick)
+		o.countPosted(ev, 1)
 	}
 	ev.since = t.tick
 	if t.isInner(o, ev) {
 		o.inner.push(ev)
 		return t.start(out, o)
 	}
-	o.queue.push(ev)
-	out = t.start(out, o)
-	if len(ev.Callers) > 0 && ev.a == nil && !o.policy.Interleaved {
-		o.countCallers(ev)
-	}
-	return out
+	return t.admit(out, o, ev)
 }
 
 func (t *Tenure) refuses(o *object, ev *Event, p *Policy) Why {
@@ -248,6 +260,10 @@ func (t *Tenure) refuses(o *object, ev *Event, p *Policy) Why {
 		return WhyMoved
 	case o == nil || ev.Free || o.unanswered == o.free:
 		return 0
+	case ev.Message:
+		if !o.takesMessage(ev) {
+			return WhyBusy
+		}
 	case o.unanswered-o.free > p.Mailbox: // one of them runs
 		return WhyCount
 	case o.bytes+ev.Bytes > p.MailboxBytes:
@@ -290,6 +306,7 @@ type End struct {
 // Ended ends ev, whose code has returned.
 func (t *Tenure) Ended(out []Action, ev *Event, e End) []Action {
 	a, o := ev.a, ev.a.o
+	t.endTicket(o, ev, true)
 	out = t.stop(out, ev)
 	switch {
 	case ev.answered:

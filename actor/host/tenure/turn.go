@@ -63,19 +63,24 @@ func (t *Tenure) isInner(o *object, ev *Event) bool {
 }
 
 // start gives the turn of the object's activation to the next event, if the turn is free. Events
-// that are back from outside go before new ones.
+// that are back from outside go before new ones, but see pickReturning.
 func (t *Tenure) start(out []Action, o *object) []Action {
 	a := o.act
 	if a != nil {
 		if a.turn != nil {
 			return out
 		}
-		if ev := a.returning(); ev != nil {
+		if ev := t.pickReturning(a); ev != nil {
 			return t.grant(out, ev)
 		}
 	}
-	ev := t.pick(o)
+	out, ev := t.pickInTime(out, o)
 	if ev == nil {
+		if a != nil {
+			if ev = t.pickUrgent(a); ev != nil {
+				return t.grant(out, ev)
+			}
+		}
 		return out
 	}
 	if a = o.act; a == nil {
@@ -86,15 +91,16 @@ func (t *Tenure) start(out []Action, o *object) []Action {
 	}
 	t.idle.Remove(&a.Node)
 	t.needTurns(a)
-	ev.round, ev.after = t.round, t.next
+	ev.held.round, ev.held.after = t.round, t.next
 	if mutJoinEarlierRound() && t.round > t.confirmed {
-		ev.round--
+		ev.held.round--
 	}
 	ev.a, a.turn = a, ev
 	ev.progress.Value = ev
 	a.progress.PushBack(&ev.progress)
 	a.busy++
 	t.running++
+	t.noteEnter(o, ev)
 	return append(out, Action{Kind: ActStart, Activation: a, Event: ev})
 }
 
@@ -103,7 +109,7 @@ func (t *Tenure) pick(o *object) *Event {
 	if t.lost {
 		return nil
 	}
-	a := o.act
+	a, q := o.act, o.nextQueue()
 	if o.inner.first != nil {
 		return o.inner.pop()
 	}
@@ -114,7 +120,7 @@ func (t *Tenure) pick(o *object) *Event {
 		if a.retiring { // never set in noTurns, which must not be written
 			a.retiring = false
 		}
-		if a.tasks.first != nil && !(a.tasked && o.queue.first != nil && !t.draining) {
+		if a.tasks.first != nil && !(a.tasked && q.first != nil && !t.draining) {
 			a.tasked = true
 			a.queued--
 			t.tasks--
@@ -124,14 +130,14 @@ func (t *Tenure) pick(o *object) *Event {
 			a.tasked = false
 		}
 	}
-	if o.queue.first == nil || o.heldBytes > o.policy.HeldBytes {
+	if q.first == nil || o.heldBytes > o.policy.HeldBytes {
 		return nil
 	}
 	var ev *Event
 	if t.draining {
 		ev = t.pickAwaited(o)
 	} else {
-		ev = o.queue.pop()
+		ev = q.pop()
 	}
 	if ev != nil && o.callers != nil {
 		o.uncountCallers(ev)
@@ -152,6 +158,9 @@ func (a *Activation) returning() *Event {
 
 func (t *Tenure) grant(out []Action, ev *Event) []Action {
 	ev.a.turn = ev
+	if o := ev.a.o; o.policy.Interleaved && t.Broken(ev) == 0 {
+		t.noteEnter(o, ev)
+	}
 	w := ev.waiter
 	ev.waiter = nil
 	return append(out, Action{Kind: ActWake, Waiter: w, Why: t.Broken(ev)})
@@ -175,6 +184,10 @@ func (t *Tenure) Yield(out []Action, ev *Event) []Action {
 		return out
 	}
 	ev.a.turn = nil
+	// In a critical section, ev still occupies the object.
+	if o := ev.a.o; ev.ticket != nil && o.policy.Interleaved && ev.pins == 0 {
+		o.meter.GoOutside(ev.ticket, t.clock.Now())
+	}
 	return t.advance(out, ev.a)
 }
 
@@ -186,6 +199,7 @@ func (t *Tenure) Reacquire(out []Action, ev *Event, waiter any) []Action {
 		return t.grant(out, ev)
 	}
 	t.needTurns(ev.a)
+	t.noteReturn(ev)
 	ev.a.ready.push(ev)
 	return t.advance(out, ev.a)
 }
@@ -243,6 +257,7 @@ func (t *Tenure) Task(out []Action, a *Activation, ev *Event) (_ []Action, ok bo
 // next event can begin.
 func (t *Tenure) stop(out []Action, ev *Event) []Action {
 	a := ev.a
+	t.endTicket(a.o, ev, false)
 	if a.turn == ev {
 		a.turn = nil
 	} else if a.ready.dequeue(func(e *Event) bool { return e == ev }) != nil {
@@ -283,6 +298,7 @@ func (t *Tenure) drop(out []Action, a *Activation) []Action {
 	t.detached += int(a.busy)
 	for n := a.progress.First; n != nil; n = n.Next {
 		t.shorten(n.Value)
+		t.endTicket(a.o, n.Value, false) // the meter may not last as long as the event
 	}
 	t.idle.Remove(&a.Node)
 	if a.o.act == a {

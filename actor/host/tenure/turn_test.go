@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/store/shard"
@@ -22,7 +23,8 @@ type turned struct {
 }
 
 // TestTurnsAtRandom drives a Tenure with events that go outside and come back, critical sections,
-// tasks, resets, breaks, drains and lost tokens. It keeps its own, simple account of who may run:
+// tasks, resets, breaks, drains, deadlines and lost tokens. It keeps its own, simple account of who
+// may run:
 //
 //   - at most one event per activation runs;
 //   - during a critical section no other event begins or goes on;
@@ -32,6 +34,9 @@ type turned struct {
 func TestTurnsAtRandom(t *testing.T) {
 	for seed := range uint64(3000) {
 		x := &turnTest{t: t, seed: seed, rnd: rand.New(rand.NewPCG(seed, 7)), ten: New(1, nil)}
+		if seed%2 == 1 {
+			x.ten.UseClock(x)
+		}
 		x.play()
 		if t.Failed() {
 			return
@@ -48,6 +53,14 @@ type turnTest struct {
 	history []string
 	applied uint64
 	lost    bool
+	now     time.Duration
+}
+
+func (x *turnTest) Now() time.Duration     { return x.now }
+func (x *turnTest) ReviewAt(time.Duration) {}
+
+func (x *turnTest) Describe(*Event) (string, time.Duration) {
+	return "M", x.now + time.Duration(1+x.rnd.IntN(80))*200*ms
 }
 
 func (x *turnTest) failf(format string, args ...any) {
@@ -72,6 +85,9 @@ func (x *turnTest) play() {
 		policies[c] = x.policy(c)
 	}
 	for range 60 + x.rnd.IntN(60) {
+		if x.now += 200 * ms; x.ten.clock != nil && x.ten.review <= x.now {
+			x.do(x.ten.Review(nil))
+		}
 		switch n := x.rnd.IntN(40); {
 		case n < 10:
 			class := classes[x.rnd.IntN(3)]
@@ -79,6 +95,7 @@ func (x *turnTest) play() {
 			ev.Event = Event{Object: actor.ID{Class: "C", Key: class}, Bytes: 1, Data: ev}
 			ev.Inner = class != "strict" && x.rnd.IntN(3) == 0
 			ev.Awaited = ev.Inner || x.rnd.IntN(3) == 0
+			ev.Message = !ev.Awaited && x.rnd.IntN(3) == 0
 			x.events = append(x.events, ev)
 			x.note("deliver %d to %s, inner %v", len(x.events)-1, class, ev.Inner)
 			x.do(x.ten.Deliver(nil, &ev.Event, policies[class]))
@@ -318,7 +335,7 @@ func (x *turnTest) finish() {
 			x.failf("%d was answered %d times", i, ev.answers)
 		}
 	}
-	if !x.ten.Quiet() || x.ten.Running() != 0 {
+	if !x.ten.Quiet() || x.ten.Running() != 0 || x.ten.Busy() != 0 {
 		x.failf("not quiet: %d run, %d held", x.ten.Running(), x.ten.Held())
 	}
 }

@@ -1,0 +1,207 @@
+package tenure
+
+import (
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/load"
+)
+
+// This file carries out what package load decides about queued events. Calls never pass each
+// other: some are refused, and the rest run in the order of their arrival.
+
+func (d *mailbox) queueOf(ev *Event) *eventQueue {
+	if ev.Message {
+		return &d.messages
+	}
+	return &d.queue
+}
+
+// takesMessage reports whether the mailbox has room for the message ev. One always fits, or callers
+// could lock messages out.
+func (o *object) takesMessage(ev *Event) bool {
+	p := o.policy
+	return o.posted == 0 || o.posted <= p.Mailbox/2 && o.unanswered-o.free <= p.Mailbox &&
+		o.postedBytes+ev.Bytes <= p.MailboxBytes/2 && o.bytes+ev.Bytes <= p.MailboxBytes
+}
+
+func (d *mailbox) countPosted(ev *Event, n int) {
+	if ev.Message {
+		d.posted, d.postedBytes = d.posted+n, d.postedBytes+n*ev.Bytes
+	}
+}
+
+// admit queues ev, and starts or refuses it if that is due.
+func (t *Tenure) admit(out []Action, o *object, ev *Event) []Action {
+	if o.meter != nil {
+		now := t.clock.Now()
+		k := t.needTicket(o, ev, now)
+		if first := o.queue.first; first != nil && !t.draining {
+			if v := o.meter.JudgeArrival(k, first.ticket, now); v != load.Keep {
+				return t.turnAway(out, o, ev, v)
+			}
+		}
+	}
+	o.delivered++
+	ev.place = o.delivered
+	q := o.queueOf(ev)
+	q.push(ev)
+	if out = t.start(out, o); q.last == ev {
+		t.noteWaiting(o, ev)
+	}
+	return out
+}
+
+// noteWaiting notes that ev stays in its queue for now.
+func (t *Tenure) noteWaiting(o *object, ev *Event) {
+	if len(ev.Callers) > 0 && !o.policy.Interleaved {
+		o.countCallers(ev)
+	}
+	if !t.needMeter(o) {
+		return
+	}
+	if ev.ticket == nil {
+		t.needTicket(o, ev, t.clock.Now())
+	}
+	at := ev.ticket.NextReview(ev.ticket.Arrived())
+	if o.meter.review = min(o.meter.review, at); at < t.review {
+		t.review = at
+		t.clock.ReviewAt(at)
+	}
+}
+
+// turnAway refuses ev, which was accepted and is in no queue now.
+func (t *Tenure) turnAway(out []Action, o *object, ev *Event, v load.Verdict) []Action {
+	t.endTicket(o, ev, false)
+	o.answered(ev)
+	why, waited := WhyLate, t.waitOfFirst(&o.queue)
+	if v == load.Stuck {
+		why = WhyStuck
+	} else if ev.Message { // all may leave at once, and the object must not idle then
+		why, waited = WhyBusy, 0
+	}
+	ev.setRetryAfter(waited)
+	return append(out, Action{Kind: ActRefuse, Event: ev, Why: why, Outcome: actor.DidNotRun})
+}
+
+// noteFull notes that a limit of o's mailbox refuses ev.
+func (t *Tenure) noteFull(o *object, ev *Event) {
+	if ev.setRetryAfter(t.waitOfFirst(o.queueOf(ev))); o.meter != nil && !ev.Message {
+		o.meter.NoteRefusal()
+	}
+}
+
+func (ev *Event) setRetryAfter(waited time.Duration) {
+	ev.retryMillis = uint16(load.RetryAfter(waited).Milliseconds())
+}
+
+// RetryAfter returns when ev should come again, after a refusal for load.
+func (ev *Event) RetryAfter() time.Duration {
+	return time.Duration(ev.retryMillis) * time.Millisecond
+}
+
+// nextQueue returns the queue whose turn it is. That is empty only if both are.
+func (d *mailbox) nextQueue() *eventQueue {
+	switch call, message := d.queue.first, d.messages.first; {
+	case message == nil, call != nil && d.meter != nil && d.meter.OwesCalls():
+	case call == nil, d.meter != nil && d.meter.OwesMessages(), int32(message.place-call.place) < 0:
+		return &d.messages
+	}
+	return &d.queue
+}
+
+// pickInTime is pick, but refuses the calls that could not finish any more.
+func (t *Tenure) pickInTime(out []Action, o *object) ([]Action, *Event) {
+	for {
+		ev := t.pick(o)
+		if ev == nil || ev.ticket == nil {
+			return out, ev
+		}
+		var eldest *load.Ticket
+		if a := o.act; a != nil && a.busy > 0 {
+			eldest = a.progress.First.Value.ticket
+		}
+		v := o.meter.JudgeStart(ev.ticket, eldest, t.clock.Now())
+		if v == load.Keep {
+			o.meter.vacancy = false
+			return out, ev
+		}
+		out = t.turnAway(out, o, ev, v)
+	}
+}
+
+// pickReturning dequeues the event that gets the turn back before a new one may begin, or returns
+// nil. In a crowded interleaved object, a new event may go first.
+func (t *Tenure) pickReturning(a *Activation) *Event {
+	switch m := a.o.meter; {
+	case m == nil || a.ready.first == nil || a.pinned > 0 || !a.o.policy.Interleaved:
+	case m.OwesCalls(): // or a thousand messages that come back together would lock callers out
+		return a.ready.dequeue(func(ev *Event) bool { return !ev.Message })
+	case m.vacancy && m.IsOverloaded():
+		// Otherwise calls would begin in waves, and the object would idle while a wave is outside.
+		return nil
+	}
+	return t.pickUrgent(a)
+}
+
+// pickUrgent is Activation.returning, but under overload calls go on in the order of their
+// deadlines. Each began on the forecast that later ones would not hold it up.
+func (t *Tenure) pickUrgent(a *Activation) *Event {
+	best := a.ready.first
+	if m := a.o.meter; best == nil || m == nil || a.pinned > 0 || !m.IsOverloaded() {
+		return a.returning()
+	}
+	for ev, now := best.next, t.clock.Now(); ev != nil; ev = ev.next {
+		if ev.ticket.IsMoreUrgent(best.ticket, now) {
+			best = ev
+		}
+	}
+	return a.ready.dequeue(func(ev *Event) bool { return ev == best })
+}
+
+// reviewPause is the least time between two reviews, each of which walks whole queues.
+const reviewPause = 2 * time.Millisecond
+
+// Review refuses the queued events that cannot finish in time. See Clock.ReviewAt.
+func (t *Tenure) Review(out []Action) []Action {
+	now, next := t.clock.Now(), load.Never
+	for n := t.busy.First; n != nil; {
+		o, m := n.Value.o, n.Value.meter
+		if n = n.Next; m == nil {
+			continue
+		}
+		if m.review <= now {
+			m.review = load.Never
+			out = t.reviewQueue(out, o, &o.queue, now)
+			out = t.reviewQueue(out, o, &o.messages, now)
+		}
+		next = min(next, m.review)
+		t.forget(o)
+	}
+	if t.review = max(next, now+reviewPause); next != load.Never {
+		t.clock.ReviewAt(t.review)
+	}
+	return out
+}
+
+func (t *Tenure) reviewQueue(out []Action, o *object, q *eventQueue, now time.Duration) []Action {
+	if q.first == nil {
+		return out
+	}
+	var ahead load.Work
+	m, rest, oldest := o.meter, *q, *q.first.ticket
+	for *q = (eventQueue{}); rest.first != nil; {
+		ev := rest.pop()
+		if v := m.JudgeQueued(ev.ticket, &oldest, &ahead, now); v != load.Keep {
+			if o.callers != nil {
+				o.uncountCallers(ev)
+			}
+			out = t.turnAway(out, o, ev, v)
+			continue
+		}
+		q.push(ev)
+		ahead.Add(ev.ticket)
+		m.review = min(m.review, ev.ticket.NextReview(now))
+	}
+	return out
+}
