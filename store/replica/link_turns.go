@@ -4,21 +4,24 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/store/replica/internal/pace"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// largeBatches lets large batches into the logs only as fast as the links carry them. Nothing
-// overtakes within a log, so a backlog there would hold up every object of the shard. Here it holds
-// up only the objects that cause it.
+// largeBatches lets large batches into the logs only as fast as the links and the disk take them.
+// Nothing overtakes within a log, so a backlog there would hold up every object of the shard. Here
+// it holds up only the objects that cause it.
 type largeBatches struct {
-	arrived int64 // bytes of those submitted in this round; for the driver's goroutine only
+	arrived int64     // bytes of those submitted in this round; for the driver's goroutine only
+	disk    pace.Disk // likewise
 
 	mu      sync.Mutex
 	waiting turns.Order[*largeBatch]
 	granted int64 // bytes that have had their turn, and have not reached the links yet
-	demand  int64 // of the fullest link
+	demand  int64 // of the fullest link, or the disk
 }
 
 type largeBatch struct {
@@ -64,12 +67,22 @@ func (q *largeBatches) forgetGrants() {
 	q.granted = 0
 }
 
-// grantTurns lets as many batches go as the links have demand for.
+// timeLargeWrites measures how long the disk takes for the large batches of this round.
+func (d *Driver) timeLargeWrites() {
+	if q := &d.large; q.arrived > 0 {
+		w := q.disk.Begin(d.at, q.arrived, time.Duration(d.disk.lastSync.Load()))
+		d.disk.add(appendJob{flushed: func() { q.disk.End(d.at, w) }})
+		d.disk.submit()
+	}
+}
+
+// grantTurns lets as many batches go as the links and the disk have demand for.
 func (d *Driver) grantTurns() {
+	d.timeLargeWrites()
 	q := &d.large
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.granted, q.arrived, q.demand = max(q.granted-q.arrived, 0), 0, math.MaxInt64
+	q.granted, q.arrived, q.demand = max(q.granted-q.arrived, 0), 0, q.disk.Demand()
 	for _, o := range d.out {
 		if d.delivers(o) {
 			q.demand = min(q.demand, o.sender.Demand())
@@ -77,7 +90,7 @@ func (d *Driver) grantTurns() {
 	}
 	for b, ok := q.waiting.Peek(); ok; b, ok = q.waiting.Peek() {
 		if b.lease.ended() == nil {
-			if q.granted >= b.lease.group.measureDemand() {
+			if q.granted >= min(b.lease.group.measureDemand(), q.disk.Demand()) {
 				return
 			}
 			q.granted += b.bytes
