@@ -45,7 +45,8 @@ func TestLargeWritesLeaveRoomOnTheLinks(t *testing.T) {
 				}
 				owner, limits := c.Owner("Freight", "large"), map[time.Duration]string{}
 				for i := 0; len(limits) < 2; i++ {
-					if key := fmt.Sprint(i); c.shard("Freight", key) == c.shard("Freight", "large") {
+					key := fmt.Sprint(i)
+					if c.shard("Freight", key) == c.shard("Freight", "large") {
 						limits[350*ms] = key
 					} else if c.Owner("Freight", key) == owner {
 						limits[100*ms] = key

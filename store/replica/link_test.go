@@ -25,9 +25,12 @@ type linkEnd struct {
 	got          []GroupMessage
 }
 
-func (e *linkEnd) Paces(ring.NodeID) bool             { return !e.old }
-func (e *linkEnd) SendRaft(_ ring.NodeID, b []byte)   { e.main = append(e.main, bytes.Clone(b)) }
-func (e *linkEnd) SendUrgent(_ ring.NodeID, b []byte) { e.urgent = append(e.urgent, bytes.Clone(b)) }
+func (e *linkEnd) Paces(ring.NodeID) bool           { return !e.old }
+func (e *linkEnd) SendRaft(_ ring.NodeID, b []byte) { e.main = append(e.main, bytes.Clone(b)) }
+
+func (e *linkEnd) SendUrgent(_ ring.NodeID, b []byte) {
+	e.urgent = append(e.urgent, bytes.Clone(b))
+}
 
 func newLinkEnd(t *testing.T) *linkEnd {
 	e := &linkEnd{t: t}
@@ -88,7 +91,8 @@ func (e *linkEnd) expect(want ...*raftpb.Message) {
 
 func TestOnlyItsOwnGroupWaitsForALargeAppend(t *testing.T) {
 	a, b := newLinkEnd(t), newLinkEnd(t)
-	large, next := linkMessage(raftpb.MsgApp, 1, shard.MaxBatchBytes), linkMessage(raftpb.MsgApp, 2, 9)
+	large := linkMessage(raftpb.MsgApp, 1, shard.MaxBatchBytes)
+	next := linkMessage(raftpb.MsgApp, 2, 9)
 	beat, quiet := linkMessage(raftpb.MsgHeartbeat, 0), linkMessage(raftpb.MsgApp, 5, 9)
 	a.send(1, large)
 	a.send(1, next)
@@ -111,7 +115,7 @@ func TestRepeatedProbeCrossesTheLinkOnce(t *testing.T) {
 }
 
 func TestHeartbeatsAreCopiedWhileTheLinkLagsAndLives(t *testing.T) {
-	for lag, copies := range map[time.Duration]int{0: 0, 100 * time.Millisecond: 1, time.Second: 0} {
+	for lag, copies := range map[time.Duration]int{0: 0, time.Second / 10: 1, time.Second: 0} {
 		a, b, beat := newLinkEnd(t), newLinkEnd(t), linkMessage(raftpb.MsgHeartbeat, 0)
 		a.send(1, linkMessage(raftpb.MsgApp, 1, 1<<19))
 		a.now += lag

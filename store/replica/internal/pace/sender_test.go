@@ -39,7 +39,8 @@ func TestGroupsTakeTurns(t *testing.T) {
 
 func TestEntriesOnTheirWayAreNotSentAgain(t *testing.T) {
 	for next, want := range map[Append][2]int{ // entries trimmed, and bytes that still wait
-		{1, 2, 10, 12}: {2, 9}, {1, 2, 11, 15}: {1, 9}, {1, 2, 12, 15}: {0, 9}, {1, 2, 20, 21}: {0, 9},
+		{1, 2, 10, 12}: {2, 9}, {1, 2, 11, 15}: {1, 9}, {1, 2, 12, 15}: {0, 9},
+		{1, 2, 20, 21}: {0, 9},
 		{2, 2, 10, 12}: {0, 9}, {1, 2, 5, 12}: {0, 0}, {1, 3, 10, 12}: {0, 0},
 	} {
 		var s Sender

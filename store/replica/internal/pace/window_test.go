@@ -61,15 +61,17 @@ func TestWindowFillsTheLinkAndKeepsItsQueueShort(t *testing.T) {
 		used   float64
 		wait   time.Duration
 	}{
-		"10 Mbit":       {path{rate: 10 * mbit, trip: ms}, nil, 0.95, 80 * ms},
-		"100 Mbit":      {path{rate: 100 * mbit, trip: ms}, nil, 0.95, 15 * ms},
-		"1 Gbit":        {path{rate: 1000 * mbit, trip: ms}, nil, 0.95, 10 * ms},
-		"far":           {path{rate: 100 * mbit, trip: 80 * ms}, nil, 0.85, 80 * ms},
-		"short of CPU":  {path{rate: 1000 * mbit}, func(p *path) { p.wake = 20 * ms }, 0.9, 30 * ms},
+		"10 Mbit":  {path{rate: 10 * mbit, trip: ms}, nil, 0.95, 80 * ms},
+		"100 Mbit": {path{rate: 100 * mbit, trip: ms}, nil, 0.95, 15 * ms},
+		"1 Gbit":   {path{rate: 1000 * mbit, trip: ms}, nil, 0.95, 10 * ms},
+		"far":      {path{rate: 100 * mbit, trip: 80 * ms}, nil, 0.85, 80 * ms},
+		"short of CPU": {path{rate: 1000 * mbit}, func(p *path) { p.wake = 20 * ms },
+			0.9, 30 * ms},
 		"paused":        {path{rate: 100 * mbit}, func(p *path) { p.now += 1e9 }, 0.95, 15 * ms},
 		"becomes slow":  {path{rate: 1000 * mbit}, func(p *path) { p.rate /= 50 }, 0.95, 80 * ms},
 		"becomes quick": {path{rate: 10 * mbit}, func(p *path) { p.rate *= 50 }, 0.95, 10 * ms},
-		"becomes long":  {path{rate: 100 * mbit}, func(p *path) { p.trip = 50 * ms }, 0.85, 50 * ms},
+		"becomes long": {path{rate: 100 * mbit}, func(p *path) { p.trip = 50 * ms },
+			0.85, 50 * ms},
 		"shared": {path{rate: 100 * mbit, trip: ms}, func(p *path) {
 			p.senders = append(p.senders, new(flow), new(flow), new(flow))
 		}, 0.95, 40 * ms},
@@ -81,7 +83,8 @@ func TestWindowFillsTheLinkAndKeepsItsQueueShort(t *testing.T) {
 		}
 		p.run(8 * time.Second)
 		used, wait := p.run(12 * time.Second)
-		if t.Logf("%s: %.2f of the rate, waits %v", name, used, wait); used < c.used || wait > c.wait {
+		t.Logf("%s: %.2f of the rate, waits %v", name, used, wait)
+		if used < c.used || wait > c.wait {
 			t.Errorf("%s: want at least %.2f, and at most %v", name, c.used, c.wait)
 		}
 		for _, f := range p.senders {
