@@ -54,12 +54,18 @@ func (h *Handover) Run(ctx context.Context) {
 	defer places.wg.Wait()
 	exits := newPlaces(stopMoves)
 	defer exits.wg.Wait()
+	health := time.NewTicker(returnPause)
+	defer health.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-h.news:
 		case <-t.C:
+		case <-health.C:
+			if !h.isSick(h.cfg.Node) {
+				continue
+			}
 		}
 		r := h.cfg.Ring()
 		if r == nil {

@@ -269,6 +269,9 @@ func (d *Driver) round(free work, ticks int) work {
 	for range ticks {
 		d.tick(now)
 	}
+	if d.ticks%d.cfg.Timing.HeartbeatTicks < ticks {
+		d.pulse.beat(now) // after the ticks' flushes, so that pulses share the heartbeats' frames
+	}
 	for len(d.ready) > 0 {
 		d.process()
 	}
@@ -376,9 +379,6 @@ func (d *Driver) tick(now time.Duration) {
 	}
 	d.flush()
 	d.apply()
-	if d.ticks%d.cfg.Timing.HeartbeatTicks == 0 {
-		d.pulse.beat(now) // after the flush, so that the pulses share the heartbeats' frames
-	}
 	if compact {
 		d.compactAll(now)
 	}

@@ -18,11 +18,12 @@ const pulseGroup ring.GroupID = 1 << 31
 
 // encodePulse packs a pulse into the four numbers of a ping, none of which may be 0.
 func encodePulse(p pulse.Pulse) group.Ping {
+	const roundUp = time.Millisecond - 1 // a short time must not become an unknown one
 	out := group.Ping{
-		From:   ring.ReplicaID(p.Vitals.Trip) + 1,
-		To:     ring.ReplicaID(p.Vitals.Sync) + 1,
+		From:   ring.ReplicaID(encodeMillis(p.Vitals.Trip + roundUp)),
+		To:     ring.ReplicaID(encodeMillis(p.Vitals.Sync + roundUp)),
 		Term:   uint64(p.Vitals.State) + 1,
-		Number: uint64(p.Sent) + 1,
+		Number: encodeMillis(p.Sent),
 	}
 	if p.Answer {
 		out.Kind = group.PingPromise
@@ -31,10 +32,14 @@ func encodePulse(p pulse.Pulse) group.Ping {
 }
 
 func decodePulse(p *group.Ping) pulse.Pulse {
-	return pulse.Pulse{Answer: p.Kind != group.PingRequest, Sent: time.Duration(p.Number - 1),
-		Vitals: pulse.Vitals{Trip: time.Duration(p.From - 1), Sync: time.Duration(p.To - 1),
+	return pulse.Pulse{Answer: p.Kind != group.PingRequest, Sent: decodeMillis(p.Number),
+		Vitals: pulse.Vitals{Trip: decodeMillis(p.From), Sync: decodeMillis(p.To),
 			State: pulse.State(p.Term - 1)}}
 }
+
+func encodeMillis(d time.Duration) uint64 { return uint64(d.Milliseconds()) + 1 }
+
+func decodeMillis[T ~uint64](n T) time.Duration { return time.Duration(n-1) * time.Millisecond }
 
 // pulseLoop feeds the node's pulse.Monitor. Only the driver's goroutine may use it, except for
 // published.

@@ -2,8 +2,8 @@
 // should own its shards.
 //
 // Raft knows only dead and alive. Heartbeats that are late still keep a leader in office, though
-// each promise has expired when it arrives; and heartbeats need no disk. So with every heartbeat a
-// node sends a Pulse to each node with which it shares a group. The answer measures the round trip,
+// each promise has expired when it arrives; and heartbeats need no disk. So with its heartbeats a
+// node sends pulses to each node with which it shares a group. The answer measures the round trip,
 // and brings that peer's own measurements. Each node judges only itself:
 //
 //  1. Slow is not enough. At least two peers, and half of the nodes that answer, must be clearly

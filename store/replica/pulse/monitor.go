@@ -40,6 +40,7 @@ type Pulse struct {
 type peer struct {
 	Vitals
 	sent, heard time.Duration // when its request left, and when it arrived; 0 before the first
+	asked       time.Duration // when the newest request left
 }
 
 // Monitor watches one node. It is a state machine: call it from one goroutine, with the times of
@@ -47,6 +48,7 @@ type peer struct {
 type Monitor struct {
 	timing group.Timing
 	now    time.Duration // of the last Tick
+	beats  int
 	own    Vitals
 	peers  []peer
 
@@ -89,15 +91,29 @@ func (m *Monitor) findPeer(id ring.NodeID) *peer {
 	return nil
 }
 
-// Tick judges the node, and sends a request to each peer. Call it with every heartbeat, and do not
+// Tick judges the node, and sends requests to its peers. Call it with every heartbeat, and do not
 // make up for those that a pause has cost. lag is how long the caller has waited for a CPU.
 func (m *Monitor) Tick(now, lag time.Duration, send func(to ring.NodeID, p Pulse)) {
 	m.now = now
+	m.beats++
 	m.lag += (min(lag, m.timing.Election()) - m.lag) / 4
 	m.judgeNode()
 	for i := range m.peers {
-		send(m.peers[i].Node, Pulse{Sent: now})
+		if p := &m.peers[i]; m.beats%calmBeats == 0 || !m.isCalm(p) {
+			p.asked = now
+			send(p.Node, Pulse{Sent: now})
+		}
 	}
+}
+
+// calmBeats is the number of heartbeats between two requests to a calm peer. With each heartbeat,
+// they would add a tenth to the traffic of a small, idle cluster.
+const calmBeats = 5
+
+// isCalm reports whether a peer has answered promptly, and neither node is in trouble.
+func (m *Monitor) isCalm(p *peer) bool {
+	return p.heard != 0 && p.heard >= p.asked && p.heard-p.sent < m.timing.Tick &&
+		p.State|m.own.State == 0
 }
 
 // Receive handles a pulse. If ok is true, the caller sends the answer back.
@@ -108,7 +124,7 @@ func (m *Monitor) Receive(now time.Duration, from ring.NodeID, p Pulse) (answer 
 	// A request from the future is one of an earlier process.
 	if known := m.findPeer(from); known != nil && known.sent < p.Sent && p.Sent <= now {
 		p.Vitals.Node = from
-		*known = peer{Vitals: p.Vitals, sent: p.Sent, heard: now}
+		known.Vitals, known.sent, known.heard = p.Vitals, p.Sent, now
 	}
 	return Pulse{}, false
 }

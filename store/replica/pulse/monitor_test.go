@@ -97,11 +97,11 @@ var faults = map[string]struct {
 	state  State
 	within time.Duration
 }{
-	"200 ms each way": {delayLinks(200, 200), SlowLinks, 2500 * ms},
-	"400 ms each way": {delayLinks(400, 400), SlowLinks, 3000 * ms},
-	"2 s each way":    {delayLinks(2000, 2000), SlowLinks, 6000 * ms},
-	"200 ms inwards":  {delayLinks(200, 0), SlowLinks, 2500 * ms},
-	"400 ms outwards": {delayLinks(0, 400), SlowLinks, 2500 * ms},
+	"200 ms each way": {delayLinks(200, 200), SlowLinks, 2800 * ms},
+	"400 ms each way": {delayLinks(400, 400), SlowLinks, 3200 * ms},
+	"2 s each way":    {delayLinks(2000, 2000), SlowLinks, 6500 * ms},
+	"200 ms inwards":  {delayLinks(200, 0), SlowLinks, 2800 * ms},
+	"400 ms outwards": {delayLinks(0, 400), SlowLinks, 2800 * ms},
 	"fsyncs of 0.2 s": {delayDisk(200), SlowDisk, 6000 * ms},
 	"fsyncs of 0.8 s": {delayDisk(800), SlowDisk, 6000 * ms},
 	"fsyncs of 3 s":   {delayDisk(3000), SlowDisk, 9000 * ms},
