@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/ringfence/ringfence/store/shard"
@@ -17,7 +18,16 @@ type unflushedWrites struct {
 	mu     sync.RWMutex
 	writes map[string]shard.Write // no ranges; the keys alias the writes
 	sealed map[string]shard.Write // older writes, which are being stored
+
+	sorted []string     // the keys of both maps in order, or nil: see sortIfScannedOften
+	walks  atomic.Int64 // scans of many writes without sorted
 }
+
+const (
+	fewWrites = 32  // a scan may as well visit so many
+	sortWalks = 8   // so many visits of all writes cost about as much as sorting them
+	sortBatch = 512 // so many insertions do too
+)
 
 // storedState is the state under the unflushed writes: a store.StateReader.
 type storedState interface {
@@ -33,9 +43,41 @@ func (u *unflushedWrites) add(ws []shard.Write) {
 	if u.writes == nil {
 		u.writes = make(map[string]shard.Write)
 	}
-	for _, w := range ws {
-		u.writes[unsafe.String(unsafe.SliceData(w.Key), len(w.Key))] = w
+	if len(ws) > sortBatch {
+		u.forgetOrder()
 	}
+	for _, w := range ws {
+		key := aliasKey(w.Key)
+		u.writes[key] = w
+		if u.sorted != nil {
+			if i, found := slices.BinarySearch(u.sorted, key); !found {
+				u.sorted = slices.Insert(u.sorted, i, key)
+			}
+		}
+	}
+}
+
+func aliasKey(key []byte) string { return unsafe.String(unsafe.SliceData(key), len(key)) }
+
+// sortIfScannedOften sorts the keys once that pays. Otherwise a backlog of events that each scan
+// and write would take quadratic time. Writes that nobody scans are never sorted.
+func (u *unflushedWrites) sortIfScannedOften() {
+	if u.walks.Load() < sortWalks {
+		return
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.walks.Swap(0) >= sortWalks {
+		keys := make([]string, 0, len(u.writes)+len(u.sealed))
+		keys = slices.AppendSeq(slices.AppendSeq(keys, maps.Keys(u.writes)), maps.Keys(u.sealed))
+		slices.Sort(keys)
+		u.sorted = slices.Compact(keys)
+	}
+}
+
+func (u *unflushedWrites) forgetOrder() {
+	u.sorted = nil
+	u.walks.Store(0)
 }
 
 // seal marks all writes as being stored. The writes sealed before must have been dropped.
@@ -54,19 +96,20 @@ func (u *unflushedWrites) drop() {
 		u.sealed = nil // a scan visits even the empty slots of a map
 	}
 	clear(u.sealed)
+	u.forgetOrder()
 }
 
 // newest returns the newest write of a key. The caller holds u.mu.
-func (u *unflushedWrites) newest(key []byte) (w shard.Write, ok bool) {
-	if w, ok = u.writes[string(key)]; !ok {
-		w, ok = u.sealed[string(key)]
+func (u *unflushedWrites) newest(key string) (w shard.Write, ok bool) {
+	if w, ok = u.writes[key]; !ok {
+		w, ok = u.sealed[key]
 	}
 	return w, ok
 }
 
 func (u *unflushedWrites) get(stored storedState, key []byte) ([]byte, bool, error) {
 	u.mu.RLock()
-	w, ok := u.newest(key)
+	w, ok := u.newest(aliasKey(key))
 	u.mu.RUnlock()
 	switch {
 	case !ok:
@@ -82,6 +125,7 @@ func (u *unflushedWrites) get(stored storedState, key []byte) ([]byte, bool, err
 // that long.
 func (u *unflushedWrites) scan(stored storedState, start, end []byte, reverse bool,
 	fn func(key, value []byte) bool) error {
+	u.sortIfScannedOften()
 	u.mu.RLock()
 	unlock := sync.OnceFunc(u.mu.RUnlock)
 	defer unlock() // also when fn panics
@@ -120,6 +164,12 @@ func (u *unflushedWrites) scan(stored storedState, start, end []byte, reverse bo
 // between returns the writes with keys in [start, end), in the order of a scan. The caller must
 // hold u.mu.
 func (u *unflushedWrites) between(start, end []byte, reverse bool) []shard.Write {
+	if u.sorted != nil {
+		return u.searchRange(start, end, reverse)
+	}
+	if len(u.writes)+len(u.sealed) > fewWrites {
+		u.walks.Add(1)
+	}
 	var in []shard.Write
 	within := func(w *shard.Write) bool {
 		return bytes.Compare(w.Key, start) >= 0 && (end == nil || bytes.Compare(w.Key, end) < 0)
@@ -136,6 +186,24 @@ func (u *unflushedWrites) between(start, end []byte, reverse bool) []shard.Write
 	}
 	order := orderOf(reverse)
 	slices.SortFunc(in, func(a, b shard.Write) int { return order(a.Key, b.Key) })
+	return in
+}
+
+// searchRange is between for sorted keys.
+func (u *unflushedWrites) searchRange(start, end []byte, reverse bool) []shard.Write {
+	first, _ := slices.BinarySearch(u.sorted, aliasKey(start))
+	keys := u.sorted[first:]
+	if end != nil {
+		n, _ := slices.BinarySearch(keys, aliasKey(end))
+		keys = keys[:n]
+	}
+	in := make([]shard.Write, len(keys))
+	for i, key := range keys {
+		in[i], _ = u.newest(key)
+	}
+	if reverse {
+		slices.Reverse(in)
+	}
 	return in
 }
 
@@ -156,8 +224,16 @@ func (u *unflushedWrites) view(stored shard.Viewer) (shard.View, error) {
 		return nil, err
 	}
 	v := &leaseView{under: stillState{under}}
-	v.over.writes, v.over.sealed = maps.Clone(u.writes), maps.Clone(u.sealed)
+	v.over.writes, v.over.sealed = copyWrites(u.writes), copyWrites(u.sealed)
 	return v, nil
+}
+
+// copyWrites differs from maps.Clone in that it leaves out the room of dropped writes.
+func copyWrites(ws map[string]shard.Write) map[string]shard.Write {
+	if len(ws) > fewWrites {
+		return maps.Clone(ws)
+	}
+	return maps.Collect(maps.All(ws))
 }
 
 // leaseView is what a lease could read at one moment.

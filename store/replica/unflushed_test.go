@@ -113,6 +113,9 @@ func TestUnflushedAgainstModel(t *testing.T) {
 				v[i]++ // the caller owns the value
 			}
 		}
+		if round%10 == 0 {
+			r.v.walks.Store(sortWalks) // the keys are sorted until the next drop
+		}
 		start, end := viewKey(rng), viewKey(rng)
 		if rng.IntN(3) == 0 {
 			start = nil
@@ -251,6 +254,36 @@ func TestUnflushedDoesNotStayLarge(t *testing.T) {
 	r.v.add(ws[:keepWrites])
 	if r.clear(); r.v.sealed == nil || len(r.v.sealed) > 0 {
 		t.Errorf("the room for a few writes is not kept, or %d of them are", len(r.v.sealed))
+	}
+}
+
+func TestUnflushedIsSortedOnlyForRepeatedScans(t *testing.T) {
+	r := newViewRig(t)
+	for i := range 1000 {
+		r.v.add([]shard.Write{{Key: fmt.Append(nil, i)}})
+	}
+	for i := range 2 * sortWalks {
+		got := r.scan([]byte("998"), nil, false, 9)
+		if sorted := r.v.sorted != nil; len(got) != 2 || sorted != (i >= sortWalks) {
+			t.Fatalf("scan %d found %q; sorted: %v", i, got, sorted)
+		}
+	}
+	r.v.add(slices.Repeat([]shard.Write{{Key: []byte("a")}}, sortBatch+1))
+	if got := r.scan([]byte("998"), nil, false, 9); len(got) != 3 || r.v.sorted != nil {
+		t.Errorf("after a large batch a scan found %q; %d keys are sorted", got, len(r.v.sorted))
+	}
+}
+
+// BenchmarkUnflushedBacklog scans one key after each of 12,000 writes.
+func BenchmarkUnflushedBacklog(b *testing.B) {
+	for b.Loop() {
+		var u unflushedWrites
+		for i := range 12000 {
+			key := fmt.Append(nil, i*7919%12000)
+			u.add([]shard.Write{{Key: key}})
+			u.sortIfScannedOften()
+			u.between(key, append(key, 0), false)
+		}
 	}
 }
 
