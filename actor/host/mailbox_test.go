@@ -22,7 +22,7 @@ func TestRefusedCallSucceedsAfterItsHint(t *testing.T) {
 		w.pass(600 * time.Millisecond)
 		e := last.fails(actor.ErrOverloaded, actor.DidNotRun)
 		m := Mailboxes(w.h)
-		if e.RetryAfter <= 0 || e.Retryable || m.Early != 24 || len(m.Crowded) != 1 ||
+		if e.RetryAfter <= 0 || e.Retryable || len(m.Crowded) != 1 ||
 			m.Crowded[0].Method != "Do" || m.Crowded[0].Cost != 60*time.Millisecond {
 			return fmt.Errorf("refused with %+v; %+v", *e, m)
 		}
@@ -30,7 +30,7 @@ func TestRefusedCallSucceedsAfterItsHint(t *testing.T) {
 		again := w.send("hot", "Do", "slow", dueIn(time.Second))
 		w.pass(3 * time.Second)
 		again.want("")
-		if m := Mailboxes(w.h); w.ran.Load() != 17 || len(m.Crowded) > 0 {
+		if m := Mailboxes(w.h); w.ran.Load() != 17 || m.Early != 24 || len(m.Crowded) > 0 {
 			return fmt.Errorf("%d calls ran, want 17; %+v", w.ran.Load(), m)
 		}
 		return nil
