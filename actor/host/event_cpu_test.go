@@ -38,7 +38,7 @@ func TestCallThatGetsNoCPUDidNotRun(t *testing.T) {
 		w.h.family = w.h.classes["Probe"]
 		engine := make(chanLock)
 		for range 20 * runtime.GOMAXPROCS(0) {
-			go cpu.LockEngine(engine)
+			go new(cpu.Engine).Lock(engine)
 		}
 		runs := 0
 		w.hooks.do["wait"] = func(context.Context, *probe) (string, error) { <-engine; return "", nil }

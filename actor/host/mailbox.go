@@ -26,12 +26,17 @@ func (c *mailboxClock) Describe(ev *tenure.Event) (method string, deadline time.
 	switch r.kind.(type) {
 	case *Call, *socketEvent:
 		// The family's own calls continue a response that has begun. A refusal would cut it off.
-		own := r.class == h.family && r.class.Options().Family.Quiet(r.call.Method)
+		family := r.class.Options().Family
+		own := family != nil && family.Quiet(r.call.Method)
 		if at := r.call.Deadline; !at.IsZero() && !own && time.Until(at) < farDeadline {
 			deadline = max(at.Sub(h.began), 1)
 		}
 	}
 	return r.call.Method, deadline
+}
+
+func (c *mailboxClock) SenderOf(ev *tenure.Event) actor.ID {
+	return ev.Data.(*run).kind.(*messageEvent).env.From
 }
 
 func (c *mailboxClock) ReviewAt(at time.Duration) {

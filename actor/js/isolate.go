@@ -38,6 +38,8 @@ type isolate struct {
 		some    atomic.Bool
 	}
 
+	waiters cpu.Engine // the objects that wait for mu
+
 	mu    sync.Mutex // held for a step, never while an event waits
 	vm    *engine.VM
 	step  *step // nil while the version loads
@@ -98,7 +100,7 @@ func texts(list engine.Args) (out []string) {
 // isolate has ended.
 func (iso *isolate) run(s *step, c callback, w *wait) error {
 	if s.in.object != nil {
-		cpu.LockEngine(&iso.mu)
+		iso.waiters.Lock(&iso.mu)
 	} else {
 		iso.mu.Lock()
 	}

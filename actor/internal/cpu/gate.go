@@ -23,6 +23,7 @@ type Gate struct {
 	passed     atomic.Int64 // events that did not have to wait
 	nextLook   atomic.Int64
 	shortUntil atomic.Int64
+	ended      chan struct{} // tells an usher that the crowd may have shrunk
 
 	mu       sync.Mutex
 	census   census
@@ -32,7 +33,7 @@ type Gate struct {
 }
 
 // NewGate returns an open Gate.
-func NewGate() *Gate { return &Gate{began: time.Now()} }
+func NewGate() *Gate { return &Gate{began: time.Now(), ended: make(chan struct{}, 1)} }
 
 func (g *Gate) clock() time.Duration { return time.Since(g.began) }
 
@@ -96,6 +97,10 @@ func (p *Pass) End() {
 		p.gate.mu.Lock()
 		defer p.gate.mu.Unlock()
 		p.gate.queue.End(&p.ticket, p.gate.clock())
+		select {
+		case p.gate.ended <- struct{}{}:
+		default:
+		}
 	}
 }
 
@@ -137,7 +142,10 @@ func (g *Gate) runUsher() {
 			// Also if no event waits: those that are runnable must queue up behind this usher.
 			runtime.Gosched()
 		case verdict == queue.Hold:
-			time.Sleep(lookPause)
+			select {
+			case <-g.ended:
+			case <-time.After(lookPause):
+			}
 		default:
 			return
 		}

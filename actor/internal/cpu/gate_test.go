@@ -78,7 +78,7 @@ func TestWaitersOfAnEngineAreAShortage(t *testing.T) {
 	defer engine.Unlock()
 	for range 100 * runtime.GOMAXPROCS(0) {
 		wg.Go(func() {
-			LockEngine(&engine)
+			new(Engine).Lock(&engine)
 			engine.Unlock()
 		})
 	}
@@ -87,4 +87,27 @@ func TestWaitersOfAnEngineAreAShortage(t *testing.T) {
 			t.Fatal("no shortage was found")
 		}
 	}
+}
+
+// slowLock takes a minute to get.
+type slowLock struct{}
+
+func (slowLock) Lock()   { time.Sleep(time.Minute) }
+func (slowLock) Unlock() {}
+
+func TestWaitersOfAStuckEngineCountAsBlocked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var e Engine
+		for range 5 {
+			go e.Lock(slowLock{})
+		}
+		var got [3]int64
+		for i, d := range []time.Duration{stuckStep / 2, stuckStep, time.Hour} {
+			time.Sleep(d)
+			got[i] = engineWaiters.Load()
+		}
+		if got != [...]int64{5, 0, 0} {
+			t.Errorf("counted %v", got)
+		}
+	})
 }

@@ -93,9 +93,9 @@ func (b *brake) exceedsRamp(running, cpus int, now time.Duration) bool {
 }
 
 // yieldsToCrowd reports whether the line waits until a crowd of n has shrunk. A crowd that does not
-// shrink for patience is taken for somebody else's.
-func (b *brake) yieldsToCrowd(n, cpus int, patience, now time.Duration) bool {
-	isLong, limit := b.longTurns >= 3, 4*cpus+4
+// shrink for a while is taken for somebody else's.
+func (b *brake) yieldsToCrowd(n, cpus int, now time.Duration) bool {
+	isLong, limit, patience := b.longTurns >= 3, 4*cpus+4, holdTime
 	if isLong { // they leave room for the others
 		limit, patience = cpus, 2*holdTime<<min(b.forced, 6)
 	} else if now < b.excusedUntil {

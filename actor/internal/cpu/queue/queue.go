@@ -65,6 +65,7 @@ type line struct {
 	key              Key
 	fresh, resuming  list.List[Ticket]
 	waiting, running int
+	resumers         int // the length of resuming
 	brake
 	judge
 }
@@ -109,6 +110,7 @@ func (q *Queue) Add(t *Ticket, now time.Duration) time.Duration {
 	switch {
 	case t.Resumes:
 		l.resuming.PushBack(&t.node)
+		l.resumers++
 	case l.refusesArrival(t, l.waiting, l.delay(now), now):
 		t.state = turnedAway
 		return min(t.Budget/16, refusalPause)
@@ -163,23 +165,26 @@ func (q *Queue) Next(c Crowd, now time.Duration) (*Ticket, Verdict) {
 }
 
 func (q *Queue) holdsBack(t *Ticket, c Crowd, now time.Duration) bool {
-	l, n, patience := t.line, c.Runnable, holdTime
+	l := t.line
 	tooMany := !t.Resumes && l.exceedsRamp(l.running, c.CPUs, now)
-	if !t.Resumes && l.running < max(c.CPUs/len(q.lines), 1) { // the crowd is not this line's
-		return false
+	// Below 0, events from before the shortage resume, and any number of those may compute.
+	if computing := l.running - l.resumers; computing >= 0 &&
+		computing < max(c.CPUs/len(q.lines), 1) {
+		return false // the crowd is not this line's
 	}
-	if !t.Resumes && l.key.Scripted {
-		if n += c.AtEngines; l.isOverloadedFor(t, now) {
-			patience = Memory // an engine's crowd shrinks only when a step ends
-		}
+	if !t.Resumes && l.key.Scripted && c.AtEngines >= 4*c.CPUs {
+		l.looks = 0
+		return true
 	}
-	return l.yieldsToCrowd(n, c.CPUs, patience, now) || tooMany
+	return l.yieldsToCrowd(c.Runnable, c.CPUs, now) || tooMany
 }
 
 func (q *Queue) remove(t *Ticket) {
 	l := t.line
 	l.fresh.Remove(&t.node)
-	l.resuming.Remove(&t.node)
+	if l.resuming.Remove(&t.node); t.Resumes {
+		l.resumers--
+	}
 	if l.waiting--; l.waiting == 0 {
 		q.order.Remove(l)
 		if q.shares[l.key.Class]--; q.shares[l.key.Class] == 0 {
