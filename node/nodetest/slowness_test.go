@@ -32,6 +32,7 @@ func wantFillTime(t *testing.T, c *nodetest.Cluster, size int, least, most time.
 
 // Of two nodes, each write needs both.
 func TestSlownessLastsUntilItIsEnded(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		const size, ms = 20_000, time.Millisecond
@@ -41,7 +42,7 @@ func TestSlownessLastsUntilItIsEnded(t *testing.T) {
 		wantFillTime(t, c, size, 20*ms, 30*ms)
 		c.LimitLinks(1, 1_000_000)
 		wantFillTime(t, c, size, 40*ms, 50*ms)
-		c.Kill(1)
+		c.Stop(1)
 		c.SlowDisk(1, 60*ms)
 		c.Relocate(1)
 		c.Settle()
