@@ -45,7 +45,7 @@ const (
 	WhyCrossed                 // the event and one in progress would wait for each other
 	WhyLate                    // the object has too much to do for the call to finish in time
 	WhyStuck                   // the event's time has run out behind a single other event
-	WhyBusy                    // the object has too much to do for the message, which must come again
+	WhyBusy                    // the object has too much to do, and the message must come again
 )
 
 // Action is one thing for the driver to do. Do actions in the order in which they are returned.

@@ -25,7 +25,7 @@ type summary struct {
 	variance float64
 	low      time.Duration // the true mean is hardly less
 	shortest time.Duration // of the recent samples
-	// long is the second longest sample. The longest may be a cold start, or a pause of the machine.
+	// long is the second longest sample. The longest may be a cold start or a pause.
 	long time.Duration
 }
 
