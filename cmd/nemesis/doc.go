@@ -17,6 +17,7 @@
 //	CutAll, CutPart, CutUDP        all nodes, some links, or only gossip are cut
 //	Reset                          connections are refused, or open ones fall silent
 //	Loss, Links, Bandwidth         packets are lost, late or damaged; lines are narrow
+//	FarNode, SickDisk, Bulk        one node is slow, or one object fills the lines
 //	Moved, Stale                   events go on running on owners that are cut off
 //	Stop, Snapshots, Starved, Kill processes are paused, starved or killed
 //	Memory, Files                  processes run out of memory, or may open no files

@@ -38,6 +38,15 @@ func through(t *testing.T, seed uint64, f wireFaults,
 	return w, numbers, late
 }
 
+func TestWireDelaysOnlyFarLinks(t *testing.T) {
+	for l, want := range map[link]time.Duration{{1, 2}: time.Second, {2, 1}: 0} {
+		f := wireFaults{Far: map[link]time.Duration{l: time.Second}}
+		if _, _, late := through(t, 1, f, 10); late != want {
+			t.Errorf("with %v far, frames from 1 to 2 are %v late, want %v", l, late, want)
+		}
+	}
+}
+
 func TestWire(t *testing.T) {
 	const n = 20_000
 	part := func(name string, got int, want float64) {

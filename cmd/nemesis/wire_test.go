@@ -16,6 +16,8 @@ type wireFaults struct {
 	Doubles float64
 	Flips   float64 // share of frames with one wrong bit
 	Rate    float64 // bytes per second that each port may send; 0: no limit
+
+	Far map[link]time.Duration // additional delay of some links
 }
 
 // wire decides from a seed what happens to each frame, and when. It has no clock, lock or
@@ -90,7 +92,7 @@ func (w *wire) send(now time.Duration, from, to int, frame []byte) {
 }
 
 func (w *wire) put(now time.Duration, l link, frame []byte) {
-	at := now + w.faults.Delay
+	at := now + w.faults.Delay + w.faults.Far[l]
 	if w.faults.Jitter > 0 {
 		at += time.Duration(w.rng.Int64N(int64(w.faults.Jitter)))
 	}
