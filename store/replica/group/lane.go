@@ -10,8 +10,8 @@ import "go.etcd.io/raft/v3/raftpb"
 type Lane uint8
 
 const (
-	// LaneUrgent is like LanePlain. But while the connection lags, a copy takes a second one. So the
-	// message may arrive twice, and its copy before or after any other message.
+	// LaneUrgent is like LanePlain. But while the connection lags, a copy takes a second one. So
+	// the message may arrive twice, and its copy before or after any other message.
 	LaneUrgent Lane = iota
 	// LanePlain leaves at once and in order. It overtakes the appends that wait.
 	LanePlain
