@@ -334,5 +334,6 @@ step_nemesis() {
   unshare --net nft list ruleset >/dev/null
   slow_test ./cmd/nemesis -v -nemesis -nemesis.install -nemesis.times=false -run \
     '^Test(Sweep|Leftovers|Stale|CutAll|Power|Full|Quota|Files|Sync|Relay|Damage|Hosts|Deadly|Stall)$'
+  slow_test ./cmd/nemesis -v -nemesis -nemesis.times=false -run '^TestFarNode$'
   slow_test ./cmd/nemesis -v -nemesis -nemesis.tls -nemesis.times=false -run '^TestCutAll$'
 }
