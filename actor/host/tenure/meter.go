@@ -17,6 +17,8 @@ type Clock interface {
 	Now() time.Duration
 	// Describe returns the method and the deadline of an unanswered event. 0 means no deadline.
 	Describe(*Event) (method string, deadline time.Duration)
+	// SenderOf returns the object that has sent an unanswered message.
+	SenderOf(*Event) actor.ID
 	// ReviewAt asks for a call of Tenure.Review. It replaces the request before.
 	ReviewAt(time.Duration)
 }
@@ -42,6 +44,8 @@ type meter struct {
 	timed   *held         // the one reply whose time at the gate is measured
 	timedAt time.Duration
 	vacancy bool // an event that worked late has ended, and none has begun since
+
+	postponed map[actor.ID]uint32 // by sender: the Event.place of a message that must come again
 }
 
 // needMeter gives o a meter, and a ticket to the event that occupies it. It fails without a Clock.
@@ -64,6 +68,7 @@ func (t *Tenure) needMeter(o *object) bool {
 
 // restMeter takes the meter of an object that has become idle.
 func (t *Tenure) restMeter(o *object) {
+	o.meter.postponed = nil
 	if len(t.resting) >= maxResting || !o.meter.IsWorthKeeping(t.clock.Now()) {
 		t.meters.put(o.meter)
 		return

@@ -42,12 +42,12 @@ func (t *Tenure) admit(out []Action, o *object, ev *Event) []Action {
 			}
 		}
 	}
-	o.delivered++
-	ev.place = o.delivered
-	q := o.queueOf(ev)
-	q.push(ev)
-	if out = t.start(out, o); q.last == ev {
+	t.takePlace(o, ev)
+	switch out = t.start(out, o); {
+	case ev.next != nil || o.queueOf(ev).last == ev:
 		t.noteWaiting(o, ev)
+	case o.unanswered == 0: // ev was refused
+		t.forget(o)
 	}
 	return out
 }
@@ -79,6 +79,7 @@ func (t *Tenure) turnAway(out []Action, o *object, ev *Event, v load.Verdict) []
 		why = WhyStuck
 	} else if ev.Message { // all may leave at once, and the object must not idle then
 		why, waited = WhyBusy, 0
+		t.keepPlace(o, ev)
 	}
 	ev.setRetryAfter(waited)
 	return append(out, Action{Kind: ActRefuse, Event: ev, Why: why, Outcome: actor.DidNotRun})
@@ -86,7 +87,12 @@ func (t *Tenure) turnAway(out []Action, o *object, ev *Event, v load.Verdict) []
 
 // noteFull notes that a limit of o's mailbox refuses ev.
 func (t *Tenure) noteFull(o *object, ev *Event) {
-	if ev.setRetryAfter(t.waitOfFirst(o.queueOf(ev))); o.meter != nil && !ev.Message {
+	switch ev.setRetryAfter(t.waitOfFirst(o.queueOf(ev))); {
+	case o.meter == nil:
+	case ev.Message:
+		ev.place = t.findPlace(o, ev)
+		t.keepPlace(o, ev)
+	default:
 		o.meter.NoteRefusal()
 	}
 }
@@ -104,7 +110,7 @@ func (ev *Event) RetryAfter() time.Duration {
 func (d *mailbox) nextQueue() *eventQueue {
 	switch call, message := d.queue.first, d.messages.first; {
 	case message == nil, call != nil && d.meter != nil && d.meter.OwesCalls():
-	case call == nil, d.meter != nil && d.meter.OwesMessages(), int32(message.place-call.place) < 0:
+	case call == nil, d.meter != nil && d.meter.OwesMessages(), message.isBefore(call):
 		return &d.messages
 	}
 	return &d.queue

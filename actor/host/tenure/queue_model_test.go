@@ -19,6 +19,8 @@ type visit struct {
 	method string
 	steps  []time.Duration // with the turn and outside, alternately
 	budget time.Duration   // 0: no deadline
+	sender string
+	then   func(*visit) // is called with its answer; may be nil
 
 	number         int
 	came, answered time.Duration
@@ -66,6 +68,8 @@ func (d *desk) Describe(ev *Event) (string, time.Duration) {
 	}
 	return v.method, v.came + v.budget
 }
+
+func (d *desk) SenderOf(ev *Event) actor.ID { return actor.ID{Key: ev.Data.(*visit).sender} }
 
 func (d *desk) ReviewAt(at time.Duration) {
 	d.timer = at
@@ -123,7 +127,9 @@ func (d *desk) do(out []Action) {
 			d.after(d.commit, func() { d.do(d.Applied(nil, pos)) })
 		case ActRespond, ActRefuse:
 			v := a.Event.Data.(*visit)
-			v.answered, v.why = d.now, a.Why
+			if v.answered, v.why = d.now, a.Why; v.then != nil {
+				v.then(v)
+			}
 		}
 	}
 }

@@ -231,3 +231,14 @@ func TestQueueRules(t *testing.T) {
 		}
 	}
 }
+
+func TestObjectThatHasBecomeIdleRefusesNobody(t *testing.T) {
+	d := newDesk(true)
+	call := callOf("A", 700*ms, 0, 10*ms, 400*ms)
+	for d.send(8, call); d.Busy() > 0; {
+		d.pass(ms)
+	}
+	if got := d.finish(d.send(1, call)); got.served != 1 {
+		t.Error(got)
+	}
+}

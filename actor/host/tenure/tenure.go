@@ -225,6 +225,9 @@ func (t *Tenure) Deliver(out []Action, ev *Event, p *Policy) []Action {
 				Outcome: actor.DidNotRun})
 		}
 	}
+	if o != nil && ev.Message {
+		out = t.makeRoom(out, o, ev)
+	}
 	if why := t.refuses(o, ev, p); why != 0 {
 		if t.draining && !t.lost { // the next owner may have room
 			why = WhyDraining

@@ -63,6 +63,8 @@ func (x *turnTest) Describe(*Event) (string, time.Duration) {
 	return "M", x.now + time.Duration(1+x.rnd.IntN(80))*200*ms
 }
 
+func (x *turnTest) SenderOf(*Event) actor.ID { return actor.ID{} }
+
 func (x *turnTest) failf(format string, args ...any) {
 	x.t.Helper()
 	x.t.Fatalf("seed %d: %s\n  %s", x.seed, fmt.Sprintf(format, args...),

@@ -11,7 +11,7 @@ type Verdict uint8
 const (
 	Keep    Verdict = iota
 	TooLate         // the object has too much to do
-	Stuck           // the event's time is up, and one other event has occupied the object throughout
+	Stuck           // the event's time has run out behind a single other event
 )
 
 // Never is later than all times.
@@ -191,7 +191,8 @@ func (m *Meter) JudgeStart(k, eldest *Ticket, now time.Duration) Verdict {
 	}
 	var wait time.Duration
 	wary := m.isWaryOf(k)
-	if max(m.recentWait(now), now-k.arrived) >= k.budget()/32 && !mutIgnoresBegun() {
+	alone := m.calls.all+m.messages.all == 1
+	if !alone && max(m.recentWait(now), now-k.arrived) >= k.budget()/32 && !mutIgnoresBegun() {
 		wait = m.forecastReturn(k, eldest, wary, now)
 	}
 	if m.isLate(k, wait, wary, now) {
