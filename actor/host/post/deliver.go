@@ -84,12 +84,15 @@ func (o *Office) Next() (Delivery, bool) {
 // beginDelivery returns the message that leaves in the turn of l, or nil.
 func (o *Office) beginDelivery(l *line) *item {
 	r, it := l.receiver, o.head(l)
+	if r.expected == l {
+		r.expected = nil
+	}
 	switch {
 	case it == nil: // it was removed or held since
 		l.queued = false
 		o.traffic.unparkLine(r)
 		o.consider(l)
-	case r.flying >= maxFlyingReceiver:
+	case r.flying >= maxFlyingReceiver, r.expected != nil && r.flying == maxFlyingReceiver-1:
 		r.parkLine(l)
 		return nil
 	default:

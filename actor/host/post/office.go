@@ -100,6 +100,8 @@ type receiver struct {
 	parked *turns.Queue[string, *line] // see parkLine; may be nil
 	lines  int
 	flying int
+
+	expected *line // a place is kept for it; see unparkLine
 }
 
 // change is what a batch does once it is applied.

@@ -126,12 +126,17 @@ func (r *receiver) parkLine(l *line) {
 	r.parked.Push(l.from.Class, l, 1)
 }
 
-// unparkLine passes a free place at r on. A line of a busy sender may not use it soon, so the one
-// behind that is queued too.
+// unparkLine passes a free place at r on. A line of a busy sender would lose it to any other, so
+// the place is kept for that line. It may not be used soon, so only one is kept: behind further
+// such lines, the next is queued too.
 func (t *traffic) unparkLine(r *receiver) {
 	for r.parked != nil && r.parked.Len() > 0 {
 		_, l, _ := r.parked.Pop()
 		if t.queueLine(l); l.outlet.flying < fewFlying {
+			return
+		}
+		if r.expected == nil {
+			r.expected = l
 			return
 		}
 	}

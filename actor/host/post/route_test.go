@@ -104,3 +104,27 @@ func TestBacklogLeavesOutWhatFails(t *testing.T) {
 		t.Errorf("after a failure: %+v", got)
 	}
 }
+
+func TestBusySenderGetsItsTurnAtACrowdedReceiver(t *testing.T) {
+	m, crowded, busy := newModel(1), object("R", -1), object("S", -1)
+	for i := range fewFlying { // these are never answered
+		m.send(busy, object("R", i))
+	}
+	m.applyAll()
+	m.dispatch()
+	for i := range 2 * maxFlyingReceiver {
+		m.send(object("S", i), crowded)
+	}
+	m.applyAll()
+	m.dispatch()
+	sent := m.send(busy, crowded)
+	for i := range 4 * maxFlyingReceiver {
+		m.send(object("S", 100+i), crowded)
+		m.applyAll()
+		m.dispatch()
+		m.land(fewFlying, false)
+	}
+	if !sent.ran {
+		t.Error("later senders have passed it for good")
+	}
+}
