@@ -252,3 +252,33 @@ func TestOnlyASlowCrowdIsAShortage(t *testing.T) {
 		}
 	}
 }
+
+// Such events work through their data in pieces, with a Sync after each.
+func TestLongEventsResumeBesideACrowdOfOthers(t *testing.T) {
+	var q Queue
+	var now time.Duration
+	const events = 2
+	for range events {
+		q.Add(&Ticket{}, now)
+		q.Next(Crowd{CPUs: 1}, now)
+	}
+	for range events {
+		q.Add(&Ticket{Resumes: true}, now)
+	}
+	crowd := Crowd{CPUs: 1, Runnable: 2}
+	for piece := 0; piece < 20; now += ms {
+		if next, _ := q.Next(crowd, now); next != nil {
+			now += 6 * ms
+			q.NoteYield(next, now)
+			if piece++; piece >= 3 {
+				if _, verdict := q.Next(crowd, now); verdict != Hold {
+					t.Fatal("both compute at once")
+				}
+			}
+			q.Add(&Ticket{Resumes: true}, now)
+		}
+	}
+	if now > time.Second {
+		t.Errorf("120 ms of work took %v", now)
+	}
+}
