@@ -2,7 +2,9 @@ package flow_test
 
 import (
 	"context"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -69,4 +71,33 @@ func TestLimitOfStepsThatCannotHoldIsRefused(t *testing.T) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
+}
+
+func TestCancelsNeitherLoseNorAddPlaces(t *testing.T) {
+	const runs, limit = 60, 2
+	var running atomic.Int32
+	with(t, func(_ *run, f *flow.Flow) error {
+		return f.Do("s", func(ctx context.Context) error {
+			running.Add(1)
+			defer running.Add(-1)
+			<-ctx.Done()
+			return ctx.Err()
+		}, flow.Interruptible())
+	}, func(r *run) {
+		tell := func(i int, method string, arg any) {
+			err := r.Object.Object("F", strconv.Itoa(i)).Call(r.t.Context(), method, arg, nil)
+			if r.Advance(0); err != nil {
+				r.t.Fatal(err)
+			}
+		}
+		for i := range runs {
+			tell(i, "Start", 0)
+		}
+		for i := range runs {
+			tell(i*7%runs, "Cancel", nil) // some run, and some wait
+			if got, want := int(running.Load()), min(limit, runs-i-1); got != want {
+				r.t.Fatalf("%d steps run after %d cancels, want %d", got, i+1, want)
+			}
+		}
+	}, flow.ConcurrentSteps(limit))
 }
