@@ -16,7 +16,7 @@
 //     events follow one another, rule 1 would never pause the shard. So in the second half of the
 //     time only an event that ran before counts as long, and the pause lasts until the limit. An
 //     event that is shorter than that half is then never cancelled, but callers wait longer.
-//  6. A sick node begins with that second half: see Flee.
+//  6. A sick node acts as if it stopped, with longer pauses: see Flee.
 //  7. Any other move cancels nothing: it is dropped after Patience.
 //
 // To drive a Move, call Step at once, again at the time that it returned, and whenever Facts change

@@ -17,6 +17,8 @@ const (
 	// fleeTime is how long the events of a sick node may go on. It is shorter than the grace after
 	// which the shard's group steps aside by itself.
 	fleeTime = 12 * time.Second
+	// fleePause is Pause on a sick node, where one commit may take longer than that.
+	fleePause = 5 * time.Second
 
 	look = 20 * time.Millisecond // between two checks for a node that can take the shard
 	most = 250                   // upper bound of Calls; fits in a byte
@@ -52,6 +54,7 @@ func (a Action) String() string {
 type Move struct {
 	limit  time.Duration
 	stop   bool          // cancel running events at the limit
+	flees  bool          // see Flee
 	half   time.Duration // of a stop: from then on a pause lasts until the limit
 	old    int           // Calls from then on
 	calls  int
@@ -70,10 +73,11 @@ func Stop(now, limit time.Duration) Move {
 		old: min(max(1, int(half/Long)*3/4), most)}
 }
 
-// Flee begins a move by a sick node. It is the second half of a stop: one commit there may take
-// longer than Pause, so a short pause would never find the shard quiet.
+// Flee begins a move by a sick node. It is a stop with two long pauses, one at each end. Between
+// them the shard is served, or one long event would make the calls of all objects run out of time.
 func Flee(now time.Duration) Move {
-	return Move{limit: now + fleeTime, stop: true, half: now, old: int(fleeTime / Long / 4)}
+	return Move{limit: now + fleeTime, stop: true, flees: true, half: now + fleeTime - fleePause,
+		old: int(fleeTime / Long / 4)}
 }
 
 // Calls returns the parameter of the Drain action: an event is long once more than this many Drain
@@ -83,14 +87,16 @@ func (m *Move) Calls() int { return m.calls }
 // Step returns what to do now, and when to call Step again if the facts do not change before.
 func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration) {
 	if f.Paused && !m.paused {
-		m.until = now + Pause
+		if m.until = now + Pause; m.flees {
+			m.until = now + fleePause
+		}
 	}
 	m.paused = f.Paused
 	late := m.stop && now >= m.half
 	// A last pause lets short events end by themselves before the limit.
 	last := m.stop && now >= m.limit-Pause
 	m.calls = 1
-	if late {
+	if late || m.flees {
 		m.calls = m.old
 	}
 	switch {
@@ -98,6 +104,9 @@ func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration)
 		return Drop, now
 	case f.Paused && (!f.Able || now >= m.until && !late):
 		m.paused, m.next = false, now+Rest
+		if m.flees && f.Able {
+			m.next = m.half
+		}
 		return Resume, m.sooner(now, m.next)
 	case !f.Able:
 		return Wait, m.sooner(now, now+look)

@@ -98,3 +98,25 @@ func TestStepAdvances(t *testing.T) {
 		}
 	}
 }
+
+// A sick node may still serve. One endless event must not stop its shard until the limit.
+func TestFleeServesTheShardBetweenTwoPauses(t *testing.T) {
+	m, f := Flee(0), Facts{Able: true}
+	var pauses []time.Duration
+	for now, since := time.Duration(0), time.Duration(0); now <= fleeTime; {
+		do, again := m.Step(now, f)
+		switch do {
+		case Drain, DrainNow:
+			f.Paused, since, again = true, now, now
+		case Resume, Cancel:
+			f.Paused, pauses = false, append(pauses, now-since)
+		}
+		if do == Cancel {
+			break
+		}
+		now = again
+	}
+	if len(pauses) != 2 || pauses[0] != 5*time.Second || pauses[1] != pauses[0] {
+		t.Errorf("the shard was paused for %v, want twice 5s", pauses)
+	}
+}
