@@ -176,7 +176,13 @@ func (r *run) awaitLease() error {
 		return nil
 	}
 	r.waits()
+	r.s.mu.Lock()
+	r.s.t.BeginLeaseWait()
+	r.s.mu.Unlock()
 	err := r.s.lease.Check(r)
+	r.s.mu.Lock()
+	r.s.t.EndLeaseWait(&r.Event)
+	r.s.mu.Unlock()
 	var why *shard.MovedError
 	switch {
 	case err == nil:

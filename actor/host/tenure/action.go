@@ -44,7 +44,7 @@ const (
 	WhyReset                   // the activation was dropped
 	WhyCrossed                 // the event and one in progress would wait for each other
 	WhyLate                    // the object has too much to do for the call to finish in time
-	WhyStuck                   // the event's time has run out behind a single other event
+	WhyStuck                   // the event's time has run out behind a single other event, or in a pause
 	WhyBusy                    // the object has too much to do, and the message must come again
 )
 

@@ -33,7 +33,22 @@ type timing struct {
 	resting map[actor.ID]*meter // of idle objects
 	meters  freeList[meter]
 	tickets freeList[load.Ticket]
+
+	leaseWaits int // events between BeginLeaseWait and EndLeaseWait
 }
+
+// BeginLeaseWait notes that an event in progress waits for the owner's lease.
+func (t *Tenure) BeginLeaseWait() { t.leaseWaits++ }
+
+// EndLeaseWait ends that wait. If it counted as work of ev, later calls would be refused for it.
+func (t *Tenure) EndLeaseWait(ev *Event) {
+	if t.leaseWaits--; ev.ticket != nil {
+		ev.ticket.IgnoreTimes()
+	}
+}
+
+// isPaused reports whether calls wait for the shard rather than for their objects.
+func (t *Tenure) isPaused() bool { return t.draining || t.leaseWaits > 0 }
 
 // maxResting bounds timing.resting.
 const maxResting = 256

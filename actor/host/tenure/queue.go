@@ -36,7 +36,7 @@ func (t *Tenure) admit(out []Action, o *object, ev *Event) []Action {
 	if o.meter != nil {
 		now := t.clock.Now()
 		k := t.needTicket(o, ev, now)
-		if first := o.queue.first; first != nil && !t.draining {
+		if first := o.queue.first; first != nil && !t.isPaused() {
 			if v := o.meter.JudgeArrival(k, first.ticket, now); v != load.Keep {
 				return t.turnAway(out, o, ev, v)
 			}
@@ -198,7 +198,13 @@ func (t *Tenure) reviewQueue(out []Action, o *object, q *eventQueue, now time.Du
 	m, rest, oldest := o.meter, *q, *q.first.ticket
 	for *q = (eventQueue{}); rest.first != nil; {
 		ev := rest.pop()
-		if v := m.JudgeQueued(ev.ticket, &oldest, &ahead, now); v != load.Keep {
+		var v load.Verdict
+		if t.isPaused() && !ev.Message {
+			v = ev.ticket.JudgePaused(now)
+		} else {
+			v = m.JudgeQueued(ev.ticket, &oldest, &ahead, now)
+		}
+		if v != load.Keep {
 			if o.callers != nil {
 				o.uncountCallers(ev)
 			}

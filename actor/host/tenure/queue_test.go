@@ -242,3 +242,31 @@ func TestObjectThatHasBecomeIdleRefusesNobody(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestDrainIsNoOverload(t *testing.T) {
+	d := newDesk(false)
+	calls := d.send(200, callOf("A", patience, 20*ms))
+	hasty := d.send(1, callOf("A", time.Second, 20*ms))[0]
+	d.pass(300 * ms)
+	d.Drain()
+	d.pass(3 * time.Second)
+	d.do(d.Lost(nil))
+	if last := calls[199]; last.why != WhyMoved || hasty.why != WhyStuck {
+		t.Errorf("refused as %q with time left, and as %q without", last.why, hasty.why)
+	}
+}
+
+func TestWaitForTheLeaseIsNoWork(t *testing.T) {
+	d := newDesk(false)
+	waiters := d.send(10, callOf("A", patience, 300*ms))
+	calls := d.send(100, callOf("A", patience, ms))
+	for _, v := range waiters {
+		d.BeginLeaseWait()
+		d.pass(299 * ms)
+		d.EndLeaseWait(&v.Event)
+		d.pass(ms)
+	}
+	if err := d.wantServed(calls, patience); err != nil {
+		t.Error(err)
+	}
+}

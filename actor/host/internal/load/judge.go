@@ -11,7 +11,7 @@ type Verdict uint8
 const (
 	Keep    Verdict = iota
 	TooLate         // the object has too much to do
-	Stuck           // the event's time has run out behind a single other event
+	Stuck           // the event's time has run out behind a single other event, or in a pause
 )
 
 // Never is later than all times.
@@ -157,8 +157,7 @@ func (m *Meter) JudgeQueued(k, oldest *Ticket, ahead *Work, now time.Duration) V
 	if k.deadline == 0 {
 		return Keep
 	}
-	// Half a reserve early, so that one review serves many events.
-	timeUp := now >= k.deadline-k.reserve()*3/2 && !mutWaitsToTheEnd()
+	timeUp := k.isTimeUp(now)
 	switch message := k.method.message; {
 	case timeUp && m.moved <= k.arrived && (!message || now-m.moved > stuckTime):
 		return Stuck
@@ -166,6 +165,20 @@ func (m *Meter) JudgeQueued(k, oldest *Ticket, ahead *Work, now time.Duration) V
 		return TooLate
 	case timeUp, !message && believes(k, oldest, now) && m.isLate(k, ahead.atLeast(), false, now):
 		return m.refuse(k, now)
+	}
+	return Keep
+}
+
+// isTimeUp is half a reserve early, so that one review serves many events.
+func (k *Ticket) isTimeUp(now time.Duration) bool {
+	return now >= k.deadline-k.reserve()*3/2 && !mutWaitsToTheEnd()
+}
+
+// JudgePaused is JudgeQueued for a call whose whole shard waits. That is no sign of overload, and
+// the next owner may be quicker, so the call stays while it has time.
+func (k *Ticket) JudgePaused(now time.Duration) Verdict {
+	if k.isTimed() && k.isTimeUp(now) {
+		return Stuck
 	}
 	return Keep
 }

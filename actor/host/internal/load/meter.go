@@ -45,6 +45,7 @@ type Ticket struct {
 	method            *method
 	state             state
 	wasOutside        bool
+	ignored           bool // see IgnoreTimes
 	arrived, deadline time.Duration
 	since             time.Duration // when state began
 	held, later, span time.Duration
@@ -62,6 +63,9 @@ const (
 
 // Arrived returns when the event arrived.
 func (k *Ticket) Arrived() time.Duration { return k.arrived }
+
+// IgnoreTimes keeps the event's times out of the estimates for its method.
+func (k *Ticket) IgnoreTimes() { k.ignored = true }
 
 // Reset makes m forget everything, but keeps its memory.
 func (m *Meter) Reset(now time.Duration) { *m = Meter{methods: m.methods[:0], moved: now} }
@@ -156,7 +160,7 @@ func (m *Meter) ComeBack(k *Ticket, now time.Duration) { m.move(k, back, now) }
 // Leave ends k. If the event ran to its end, its times count for its method.
 func (m *Meter) Leave(k *Ticket, ran bool, now time.Duration) {
 	m.move(k, left, now)
-	if x := k.method; ran {
+	if x := k.method; ran && !k.ignored {
 		if x.isStale(now) {
 			x.held, x.later, x.span = series{}, series{}, series{}
 		}
