@@ -56,7 +56,7 @@ const (
 type brake struct {
 	cost, meanCost time.Duration // of the last turn, and of recent ones
 	longTurns      int           // in a row
-	forced         int           // long events in a row that began in spite of the crowd
+	forced         int           // long turns that began in spite of the crowd, and may go on
 
 	looks, least int           // of the present hold: since its smallest crowd, and that crowd
 	heldFirst    time.Duration // when the hold began
@@ -79,6 +79,10 @@ func (b *brake) noteTurn(took time.Duration, ended bool, now time.Duration) {
 		b.cost = maxCost
 	}
 }
+
+// noteStop notes that an event has ended, or has been blocked. Holds grow only while events pile up
+// on the CPUs. Otherwise a lasting crowd of others would stretch each hold to many seconds.
+func (b *brake) noteStop() { b.forced = max(b.forced-1, 0) }
 
 // exceedsRamp lets the events in progress of a line that computes grow only step by step. While a
 // lock or the garbage collector blocks them for a moment, all would begin, and then compute at once.

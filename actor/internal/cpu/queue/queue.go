@@ -111,6 +111,7 @@ func (q *Queue) Add(t *Ticket, now time.Duration) time.Duration {
 	case t.Resumes:
 		l.resuming.PushBack(&t.node)
 		l.resumers++
+		l.noteStop()
 	case l.refusesArrival(t, l.waiting, l.delay(now), now):
 		t.state = turnedAway
 		return min(t.Budget/16, refusalPause)
@@ -236,6 +237,7 @@ func (q *Queue) End(t *Ticket, now time.Duration) {
 		l.noteMiss(t, now)
 	}
 	l.running--
+	l.noteStop()
 	q.dropIfIdle(l)
 }
 

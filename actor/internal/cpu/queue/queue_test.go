@@ -282,3 +282,11 @@ func TestLongEventsResumeBesideACrowdOfOthers(t *testing.T) {
 		t.Errorf("120 ms of work took %v", now)
 	}
 }
+
+func TestHoldsDoNotGrowBesideAnEventThatWaitsOutside(t *testing.T) {
+	outside := &flow{count: 1, sleep: time.Minute}
+	long := &flow{count: 30, every: time.Second, compute: 15 * ms}
+	if (&machine{foreign: 2}).serve(t, outside, long); long.slowest > 3*holdTime {
+		t.Errorf("a call took %v", long.slowest)
+	}
+}
