@@ -40,8 +40,8 @@ func (f *Flow) awaitPlace(s *journal.Step, place seam.Place) bool {
 	defer f.r.host.Extend(f.ctx, 0)
 	news, moving := make(chan struct{}, 1), f.r.host.Moving()
 	f.r.news = news
-	// A step that was never tried has crashed no node, so it does not wait on probation.
-	_, givesWay := f.r.host.GiveWay(f.ctx, s.Tries > 0)
+	// Only a step that may have crashed a node waits on probation, or it would escape quarantine.
+	_, givesWay := f.r.host.GiveWay(f.ctx, s.WasInterrupted())
 	for waits := !givesWay; waits; {
 		if !f.ok(f.r.s.Await(f.ctx, func(ctx context.Context) error {
 			select {

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -68,6 +70,28 @@ func TestWaitingStepKeepsItsTryThroughCrashes(t *testing.T) {
 		w.wait()
 		w.died = true
 		w.open(2, true)
+	})
+}
+
+func TestFailedStepThatWaitsForAPlaceIsNotQuarantined(t *testing.T) {
+	inFlows(t, func(f *flow.Flow, _ int) error {
+		return f.Do("a", func(context.Context) error { return errors.New("status 500") })
+	}, func(w *world) {
+		w.send("k", "Start", 0)
+		w.pass(100 * time.Millisecond)
+		l := &w.h.classes["Probe"].steps
+		l.mu.Lock()
+		l.running = defaultSteps
+		l.mu.Unlock()
+		w.died = true
+		for deaths := range 8 {
+			if w.pass(4 * time.Second); len(w.h.Quarantined()) > 0 {
+				w.t.Fatalf("quarantined after %d deaths", deaths)
+			}
+			w.l.lose()
+			w.wait()
+			w.open(w.l.token+1, true)
+		}
 	})
 }
 

@@ -122,6 +122,9 @@ func (s *Step) Recover(now int64) {
 	}
 }
 
+// WasInterrupted reports whether the end of the last attempt was never stored.
+func (s *Step) WasInterrupted() bool { return s.Tries > 0 && s.Due == 0 }
+
 // IsSoon reports whether a back-off that begins now could last until at.
 func IsSoon(at, now int64) bool { return at <= now+retry.Delay(math.MaxInt32, 1) }
 
