@@ -40,6 +40,17 @@ func (o *Order[K]) Peek() (key K, ok bool) {
 	return o.heap[0].key, true
 }
 
+// PeekFunc is Peek among the keys that are eligible. It may look at all keys.
+func (o *Order[K]) PeekFunc(isEligible func(K) bool) (key K, ok bool) {
+	var first *turn[K]
+	for i := range o.heap {
+		if t := &o.heap[i]; (first == nil || t.isBefore(first)) && isEligible(t.key) {
+			first, key = t, t.key
+		}
+	}
+	return key, first != nil
+}
+
 // Pop takes the next turn. Add its key again if that has more to do.
 func (o *Order[K]) Pop() (key K, ok bool) {
 	if key, ok = o.Peek(); ok {

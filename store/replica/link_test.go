@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/replica/internal/pace"
+	"github.com/ringfence/ringfence/store/replica/pulse"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -197,6 +198,49 @@ func TestBadPiecesAndSignalsAreRefused(t *testing.T) {
 	} {
 		if _, err := decodeFrame(nil, append(piecedFrame(t), item...)); err == nil {
 			t.Errorf("%s: accepted", name)
+		}
+	}
+}
+
+func TestLargeBatchPassesASlowGroupOnlyOnFreeLinks(t *testing.T) {
+	d := newLinkEnd(t).d
+	demands := [][2]int64{{0, 0}, {1 << 30, 0}, {1 << 30, 1 << 30}}
+	var turns []<-chan struct{}
+	for g := range demands {
+		l := &lease{d: d, group: &member{id: ring.GroupID(g)}}
+		turn, _ := l.RequestTurn(shard.LargeBatchBytes)
+		turns = append(turns, turn)
+	}
+	d.large.grantInOrder(func(m *member) (_, _ int64) { return demands[m.id][0], demands[m.id][1] })
+	select {
+	case <-turns[2]:
+	default:
+		t.Error("the batch with free links waits")
+	}
+	if n := d.large.waiting.Len(); n != 2 {
+		t.Errorf("%d batches wait, want 2", n)
+	}
+}
+
+func TestSnapshotThatFillsTheLinksIsNoSickness(t *testing.T) {
+	chunk := []byte{chunkVersion, 1, 1, 1, chunkData}
+	for name, transfer := range map[string]func(*Driver){
+		"idle":      func(*Driver) {},
+		"sending":   func(d *Driver) { d.stats.sending.Store(1) },
+		"receiving": func(d *Driver) { _ = d.ReceiveChunk(2, chunk) },
+	} {
+		d, peers := newLinkEnd(t).d, []ring.NodeID{2, 3}
+		d.pulse.monitor.SetPeers(peers)
+		for now := time.Second; now < 10*time.Second; now += time.Second / 10 {
+			for _, id := range peers {
+				d.pulse.monitor.Receive(now, id, pulse.Pulse{Answer: true,
+					Sent: now - time.Second/4, Vitals: pulse.Vitals{Trip: time.Millisecond}})
+			}
+			transfer(d)
+			d.pulse.beat(now)
+		}
+		if sick := d.IsSick(1); sick != (name == "idle") {
+			t.Errorf("%s: sick is %v", name, sick)
 		}
 	}
 }

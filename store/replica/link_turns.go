@@ -88,9 +88,18 @@ func (d *Driver) grantTurns() {
 			q.demand = min(q.demand, o.sender.Demand())
 		}
 	}
+	q.grantInOrder((*member).measureDemand)
+}
+
+// demandFunc is the type of member.measureDemand.
+type demandFunc func(*member) (majority, all int64)
+
+// grantInOrder grants turns until a batch must wait. Call it with the lock held.
+func (q *largeBatches) grantInOrder(measure demandFunc) {
 	for b, ok := q.waiting.Peek(); ok; b, ok = q.waiting.Peek() {
 		if b.lease.ended() == nil {
-			if q.granted >= min(b.lease.group.measureDemand(), q.disk.Demand()) {
+			if majority, _ := measure(b.lease.group); q.granted >= min(majority, q.disk.Demand()) {
+				q.grantOnFreeLinks(measure)
 				return
 			}
 			q.granted += b.bytes
@@ -100,9 +109,30 @@ func (d *Driver) grantTurns() {
 	}
 }
 
-// measureDemand returns for how many bytes the links to a majority of the group have demand. So one
-// slow follower slows no writer. If too few links tell, there is no limit.
-func (m *member) measureDemand() int64 {
+// grantOnFreeLinks lets batches pass one that waits, if all their links have demand. If a majority
+// were enough, they could keep the links full that the first one waits for.
+func (q *largeBatches) grantOnFreeLinks(measure demandFunc) {
+	for q.granted < q.disk.Demand() {
+		b, ok := q.waiting.PeekFunc(func(b *largeBatch) bool {
+			if b.lease.ended() != nil {
+				return true
+			}
+			_, all := measure(b.lease.group)
+			return q.granted < all
+		})
+		if !ok {
+			return
+		}
+		q.granted += b.bytes
+		q.waiting.Remove(b)
+		close(b.turn)
+	}
+}
+
+// measureDemand returns for how many bytes the links to a majority of the group have demand, so
+// that one slow follower slows no writer, and the same for all. If too few links tell, there is no
+// limit.
+func (m *member) measureDemand() (majority, all int64) {
 	voters, demands := m.g.Voters(), make([]int64, 0, 8)
 	for _, o := range m.d.out {
 		if m.d.delivers(o) && slices.ContainsFunc(m.nodes, func(a address) bool {
@@ -113,8 +143,8 @@ func (m *member) measureDemand() int64 {
 	}
 	need := len(voters) / 2
 	if need == 0 || need > len(demands) {
-		return math.MaxInt64
+		return math.MaxInt64, math.MaxInt64
 	}
 	slices.Sort(demands)
-	return demands[len(demands)-need]
+	return demands[len(demands)-need], demands[0]
 }

@@ -77,6 +77,9 @@ func (l *pulseLoop) beat(now time.Duration) {
 		l.syncs = n
 		l.monitor.NoteSync(now, time.Duration(disk.lastSync.Load()), int(disk.syncedBytes.Swap(0)))
 	}
+	if l.d.transfers.gotChunk.Swap(false) || l.d.stats.sending.Load() > 0 {
+		l.monitor.NoteBulk(now)
+	}
 	l.monitor.Tick(now, l.lag, l.send)
 	if !l.probing && l.monitor.WantsSync(now) && disk.writing() == 0 {
 		l.probing = true

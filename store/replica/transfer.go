@@ -219,6 +219,8 @@ type transfers struct {
 	// whole counts the snapshots that are received, and neither stored nor aborted. Each of them
 	// still counts against incomingMax. It is atomic because the driver's goroutine changes it too.
 	whole atomic.Int32
+
+	gotChunk atomic.Bool // since the last heartbeat
 }
 
 // places returns how many snapshots count against incomingMax.
@@ -242,6 +244,7 @@ func (d *Driver) ReceiveChunk(from ring.NodeID, b []byte) error {
 	if err != nil {
 		return err
 	}
+	d.transfers.gotChunk.Store(true)
 	d.transfers.mu.Lock()
 	defer d.transfers.mu.Unlock()
 	if c.kind == chunkBegin {

@@ -134,9 +134,12 @@ func (m *Monitor) NoteSync(now, took time.Duration, bytes int) {
 	m.syncs[0], m.syncs[1] = measuredWrite{took, took - time.Duration(bytes)*byteTime}, m.syncs[0]
 	m.own.Sync, m.synced = max(took, m.syncs[1].took, 1), now
 	if bytes >= bulkBytes {
-		m.bulkUntil = now + m.links.patience
+		m.NoteBulk(now)
 	}
 }
+
+// NoteBulk reports that the node's own data may fill its links: a large write, or a snapshot.
+func (m *Monitor) NoteBulk(now time.Duration) { m.bulkUntil = now + m.links.patience }
 
 // WantsSync reports whether the caller should do an fsync only to measure it. Without that, an idle
 // node would be judged by its last write forever, and against old figures of its peers. It is false
