@@ -174,12 +174,11 @@ func (n *network) setLanes(set func(*lanes)) {
 }
 
 // checkChangeKnown checks an owner that calls a change of its term finished: a majority of the
-// voters must have had it in their logs when they were asked for a promise (I30). The removed
-// replicas go next, and voters that still counted on them could elect no leader.
+// voters must have applied it (I30). The removed replicas go next, and voters that still counted on
+// them could elect no leader.
 func (w *world) checkChangeKnown(r *rep) {
 	m, index := w.models[r.group], r.image().applied
-	if !w.cfg.Profile.Lanes || w.cfg.HistoryOnly || !r.owns() || index < 2 ||
-		m.at(index).conf == 0 {
+	if w.cfg.HistoryOnly || !r.owns() || index < 2 || m.at(index).conf == 0 {
 		return
 	}
 	number := m.at(index).conf
@@ -188,7 +187,8 @@ func (w *world) checkChangeKnown(r *rep) {
 	})
 	change, voters, known := m.log[first].entry, m.confs[number].voters, 0
 	for _, v := range voters {
-		if v == r.rid || w.askedAt[v] >= change.GetIndex() {
+		img := w.nodes[w.nodeOf(v)].disk.base[r.group]
+		if w.lost[v] || img == nil || img.rid != v || img.applied >= change.GetIndex() {
 			known++
 		}
 	}
@@ -196,7 +196,7 @@ func (w *world) checkChangeKnown(r *rep) {
 		return
 	}
 	if f, ok := r.g.Facts(); ok && !f.Joint && f.Term == change.GetTerm() {
-		w.fail("I30 a finished change is known", "%d of the voters %v promised with entry %d; %s",
+		w.fail("I30 a finished change is known", "%d of the voters %v have applied entry %d; %s",
 			known, voters, change.GetIndex(), w.describe(r.group))
 	}
 }

@@ -239,9 +239,6 @@ func (w *world) ping(n *node, r *rep, p group.Ping) {
 		w.stats.Promised++
 	}
 	w.trace("ping", uint64(p.From), uint64(p.To), p.Number)
-	if w.cfg.Profile.Lanes && p.Kind == group.PingRequest {
-		w.askedAt[r.rid] = max(w.askedAt[r.rid], r.image().last())
-	}
 	r.g.Ping(n.clock(), p)
 	w.checkChangeKnown(r)
 	n.drain(r)

@@ -85,7 +85,6 @@ type world struct {
 	slots    map[ring.NodeID]int  // machines of present and former nodes
 	homes    []home               // indexed by replica
 	lost     map[uint64]bool      // replicas whose disk has lost something or everything
-	askedAt  map[uint64]uint64    // by replica: its longest log at a request for a promise
 	inChange int                  // group whose voters last crashed during a change
 	apart    [machines]bool       // machines of these voters
 	lostAt   time.Duration        // time of the last loss of a disk
@@ -205,7 +204,7 @@ func (w *world) build() {
 	for _, m := range w.models[1:] {
 		m.check = w.checkAlarms
 	}
-	w.fired, w.askedAt = map[uint64]int64{}, map[uint64]uint64{}
+	w.fired = map[uint64]int64{}
 	w.served = make([]time.Duration, w.groups)
 	w.trace("seed", w.cfg.Seed, uint64(w.on), uint64(n))
 	w.note(

@@ -149,15 +149,14 @@ func (g *Group) has(id, index uint64) (ok bool) {
 const answersMost = 8
 
 // answerOrHold sends a ping. But it holds back the reply to a request for a promise while this
-// replica knows of a committed configuration change that it has not applied.
+// replica has a configuration change to apply: see awaitsConf.
 //
 // The leader counts the reply as proof that the change is applied (see settled), and then lets the
 // removed replicas go. Knowing that an entry is committed is not enough: a power failure erases
 // that knowledge, but not an applied change (see Output). After a power failure, a majority that
 // had only known of the change would count the old voters again, and one of those is gone.
 func (g *Group) answerOrHold(p Ping) {
-	if p.Kind != PingPromise && p.Kind != PingDecline || g.lastConf <= g.applied ||
-		g.commit < g.lastConf {
+	if p.Kind != PingPromise && p.Kind != PingDecline || !g.awaitsConf() {
 		g.out.Pings = append(g.out.Pings, p)
 		return
 	}
@@ -165,6 +164,35 @@ func (g *Group) answerOrHold(p Ping) {
 		g.answers = append(g.answers[:0], g.answers[1:]...)
 	}
 	g.answers = append(g.answers, p)
+}
+
+// awaitsConf reports whether the leader may count on a change that this replica has not applied.
+//
+// That is so from the moment at which the change is stored, because a request may overtake the
+// news that it is committed. Raft commits or replaces the entry without a lease, so the wait ends.
+// A replica that abstains is exempt: it elects nobody, and may never get that news (clampCommit).
+//
+// Before that moment a slow disk need not cost the lease: see noteLacking. But leaders of 0.2.0
+// lack that rule, so a change that is known to be committed counts even if it is not stored.
+func (g *Group) awaitsConf() bool {
+	if g.applied < g.storedConf && !g.cfg.Abstain && !mutStoredConfNotHeld() {
+		return true
+	}
+	return g.applied < g.lastConf && g.lastConf <= g.commit
+}
+
+// noteStoredConf updates storedConf for an Append task that is durable. It forgets what the task
+// has replaced. Otherwise the lease would wait for an index that only the owner's writes can reach.
+func (g *Group) noteStoredConf(m *raftpb.Message) {
+	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
+		g.storedConf = 0
+	}
+	for _, e := range m.GetEntries() {
+		g.storedConf = min(g.storedConf, e.GetIndex()-1) // an earlier change may remain
+		if e.GetType() != raftpb.EntryNormal {
+			g.storedConf = e.GetIndex()
+		}
+	}
 }
 
 // releaseAnswers sends the replies that answerOrHold has held back, or holds them again. Call it

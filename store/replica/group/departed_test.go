@@ -152,7 +152,7 @@ func TestAnswerWaitsForAChangeToBeApplied(t *testing.T) {
 	}
 	g.lastConf = g.applied + 1 // in the log
 	if request(); answers() != 1 {
-		t.Fatal("a change that is not known to be committed holds answers back")
+		t.Fatal("a change that is neither stored nor known to be committed holds answers back")
 	}
 	g.commit = g.lastConf
 	if request(); answers() != 0 {
@@ -164,5 +164,64 @@ func TestAnswerWaitsForAChangeToBeApplied(t *testing.T) {
 	g.applied = g.lastConf
 	if g.releaseAnswers(); answers() != 1 {
 		t.Fatal("what waited is not answered once the change is applied")
+	}
+}
+
+// appendTo2 gives replica 2 entries of the given types, from replica 1, after its applied index.
+func appendTo2(c *cluster, term, commit uint64, types ...raftpb.EntryType) {
+	g := c.g[2]
+	logTerm, err := c.disk[2].Term(g.applied)
+	noErr(c.t, err)
+	m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), From: new(uint64(1)), To: new(uint64(2)),
+		Term: &term, LogTerm: &logTerm, Index: new(g.applied), Commit: &commit}
+	for i, kind := range types {
+		m.Entries = append(m.Entries,
+			&raftpb.Entry{Type: &kind, Term: &term, Index: new(g.applied + 1 + uint64(i))})
+	}
+	g.Step(c.now, m)
+}
+
+// askPromiseOf2 reports whether replica 2 answers a request for a promise at once.
+func askPromiseOf2(c *cluster) bool {
+	c.g[2].Ping(c.now, Ping{From: 1, To: 2, Term: c.g[2].Term(), Number: 1000})
+	return len(c.g[2].Ready().Pings) > 0
+}
+
+func TestPromiseWaitsForAStoredChange(t *testing.T) {
+	for _, wrong := range earlyPromises(t) {
+		t.Error(wrong)
+	}
+}
+
+func earlyPromises(t *testing.T) (wrong []string) {
+	for _, second := range []bool{false, true} {
+		c, change := led(t), raftpb.EntryConfChangeV2
+		g := c.g[2]
+		c.cut[2] = true
+		appendTo2(c, g.Term(), g.applied, change)
+		c.pump()
+		if second {
+			// The first change is committed and not applied, and the second is in the log.
+			g.commit, g.lastConf = g.applied+1, g.applied+2
+		}
+		if askPromiseOf2(c) {
+			wrong = append(wrong, fmt.Sprint("promised before applying; second change: ", second))
+		}
+	}
+	return wrong
+}
+
+// The new leader's log ends before the index of the change, and grows only under a lease.
+func TestPromiseDoesNotWaitForAReplacedChange(t *testing.T) {
+	c := led(t)
+	g := c.g[2]
+	c.cut[2] = true
+	appendTo2(c, g.Term(), g.applied, raftpb.EntryNormal, raftpb.EntryConfChangeV2)
+	if c.pump(); askPromiseOf2(c) {
+		t.Fatal("the change holds no promise back")
+	}
+	appendTo2(c, g.Term()+1, g.applied+1, raftpb.EntryNormal)
+	if c.pump(); !askPromiseOf2(c) {
+		t.Fatal("a promise waits for a change that has left the log")
 	}
 }

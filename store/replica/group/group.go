@@ -107,7 +107,9 @@ type Group struct {
 	// lastConf is the index of the last configuration change in the log. For a log read at the
 	// start it is the last index, because any of those entries may be a change.
 	lastConf uint64
-	answers  []Ping // replies held back by answerOrHold
+	// storedConf is like lastConf, for the durable part of the log. It is never past the log's end.
+	storedConf uint64
+	answers    []Ping // replies held back by answerOrHold
 
 	out      Output  // returned by Ready
 	lost     []Event // for the next Ready, as are events, pings and proposed
@@ -165,7 +167,7 @@ func New(cfg Config) (*Group, error) {
 	if g.last, err = cfg.Storage.LastIndex(); err != nil {
 		return nil, fmt.Errorf("%s: %w", cfg.Group, err)
 	}
-	g.lastConf, g.started = g.last, g.last
+	g.lastConf, g.storedConf, g.started = g.last, g.last, g.last
 	if !cfg.Fresh && !mutForgetsPromises() {
 		g.promise.quiet = cfg.Now + cfg.Timing.Promise
 	}
@@ -346,6 +348,7 @@ func (g *Group) AppendDone(now time.Duration, m *raftpb.Message, send func(*raft
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		g.installed(s)
 	}
+	g.noteStoredConf(m)
 	for _, r := range m.GetResponses() {
 		if r.GetTo() == uint64(g.cfg.Holder.Replica) {
 			g.Step(now, r)

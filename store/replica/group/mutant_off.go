@@ -49,3 +49,4 @@ func mutKeptLease(*Group) (shard.Token, time.Duration)       { return 0, 0 }
 func mutHighest(_ *Group, until time.Duration) time.Duration { return until }
 
 func mutOvertakingProvesConf() bool { return false }
+func mutStoredConfNotHeld() bool    { return false }

@@ -50,6 +50,7 @@ var Mutant struct {
 	EndlessHold         bool // only a lift or a mark ends a hold
 
 	OvertakingProvesConf bool // a promise proves a change that its request has overtaken
+	StoredConfNotHeld    bool // a promise waits only for a change that is known to be committed
 }
 
 func mutServeEarly() bool           { return Mutant.ServeEarly }
@@ -133,3 +134,4 @@ func mutHighest(g *Group, until time.Duration) time.Duration {
 }
 
 func mutOvertakingProvesConf() bool { return Mutant.OvertakingProvesConf }
+func mutStoredConfNotHeld() bool    { return Mutant.StoredConfNotHeld }

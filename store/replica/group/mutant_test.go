@@ -22,6 +22,7 @@ func TestScriptedMutants(t *testing.T) {
 		"votes in the present term": {&Mutant.VoteInPresentTerm,
 			votesInPresentTerm},
 		"a promise overtakes a change":   {&Mutant.OvertakingProvesConf, overtakenChanges},
+		"a promise overtakes a commit":   {&Mutant.StoredConfNotHeld, earlyPromises},
 		"a sick leader stays":            {&Mutant.SickKeepsLead, checkRetreats},
 		"a sick replica never campaigns": {&Mutant.SickNeverCampaigns, checkSickElections},
 		"a refused candidate is silent":  {&Mutant.RefusedIsSilent, leaderlessSwaps},
