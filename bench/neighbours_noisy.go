@@ -34,9 +34,10 @@ func listNeighbours(c Objects, quiet Load, backlog int) []neighbour {
 			return 0, measure()
 		}},
 		{"hot object", "its calls served", n.overloadObject},
-		{"large writes", "its writes done", n.writeLargeValues},
 		{"message backlog", "left at the end", n.floodReceiver},
 		{"waiting alarms", "alarms begun", n.keepAlarmsWaiting},
+		// Last, because the compactions that follow would count against the next neighbour.
+		{"large writes", "its writes done", n.writeLargeValues},
 	}
 }
 
