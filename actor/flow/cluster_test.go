@@ -91,6 +91,11 @@ func TestRewindAndDelete(t *testing.T) {
 		o.rewind(moment, "copy")
 		o.want(5*time.Second, "copy", "pause", "a ann ann")
 		o.do("copy", "Wake", "")
+		o.want(5*time.Second, "copy", "pause", "a ann ann") // a copy is held
+		if _, err := ops.At(o.Client(), o.Node(0).Addr()).Resume(o.t.Context(),
+			ops.ResumeRequest{Scope: "F/copy"}, nil); err != nil {
+			o.t.Fatal(err)
+		}
 		o.want(time.Second, "copy", "done", "a ann ann ann")
 
 		if err := ops.At(o.Client(), o.Node(0).Addr()).Delete(o.t.Context(),
