@@ -55,7 +55,8 @@ func testUpgradeKeepsWorkRunning(t *testing.T, rev string) {
 		for _, gateway := range gateways {
 			awaitPageText(t, gateway+"/env", secret)
 		}
-		points = append(points, strings.TrimSpace(d.runCommand(command, "", "backup", "now")))
+		other := []string{older, newer}[round%2] // the version that will restore it
+		points = append(points, strings.TrimSpace(d.runCommand(other, "", "backup", "now")))
 		d.finishFlows(round)
 		d.checkBox()
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/ringfence/ringfence/node/backup/moment"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/backup"
@@ -26,13 +24,7 @@ func (b *Service) Requests() map[string]func(context.Context, []byte) ([]byte, e
 
 func (b *Service) allRequests() map[string]handler {
 	return map[string]handler{
-		requestMoment: func(ctx context.Context, _ []byte) ([]byte, error) {
-			name, err := b.Now(ctx)
-			if err != nil {
-				return nil, err
-			}
-			return msgpack.Marshal(momentResponse{name})
-		},
+		requestMoment:     b.answerMoment,
 		requestFullMoment: handle(b, b.answerFullMoment),
 		requestFull:       handle(b, b.answerNow),
 		requestNow:        handle(b, b.answerNow),

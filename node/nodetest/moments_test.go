@@ -128,7 +128,8 @@ func (c *Cluster) bookmark(i int, patience time.Duration) (string, error) {
 	var a struct {
 		Name string `msgpack:"name"`
 	}
-	b, err := c.client.Request(ctx, c.members[i].listen(), "moment", nil)
+	withCluster := []byte{0xc3} // as Client.Moment sends it
+	b, err := c.client.Request(ctx, c.members[i].listen(), "moment", withCluster)
 	if err == nil {
 		err = transport.DecodeBody(b, &a)
 	}

@@ -20,7 +20,8 @@ func (c *Client) Moment(ctx context.Context) (string, error) {
 	var out struct {
 		Name string `msgpack:"name"`
 	}
-	b, err := c.askPatiently(ctx, new(string), "moment", func() []byte { return nil })
+	withCluster := []byte{0xc3} // true in MessagePack: the bookmark may name its cluster
+	b, err := c.askPatiently(ctx, new(string), "moment", func() []byte { return withCluster })
 	if err == nil {
 		err = transport.DecodeBody(b, &out)
 	}
