@@ -226,12 +226,16 @@ func TestMetricsNames(t *testing.T) {
 		t.Errorf("%s: %s", p.Metric, p.Text)
 	}
 	m := p.metrics(t)
+	labelled := map[string]int{ // the number of their series is fixed
+		"ringfence_build_info": 1, "ringfence_calls_shed_total": 4,
+		"ringfence_queue_events": 2, "ringfence_queue_delay_seconds": 2,
+	}
 	for name, f := range m {
 		if !strings.HasPrefix(name, "ringfence_") || name == "ringfence_problems" { // by cause
 			continue
 		}
-		if labels := len(f.GetMetric()[0].GetLabel()); len(f.GetMetric()) != 1 || labels != 0 &&
-			name != "ringfence_build_info" {
+		labels := len(f.GetMetric()[0].GetLabel())
+		if len(f.GetMetric()) != max(labelled[name], 1) || labels != 0 && labelled[name] == 0 {
 			t.Errorf("%s has %d series, the first with %d labels", name, len(f.GetMetric()), labels)
 		}
 	}
