@@ -191,8 +191,9 @@ func TestTooManyConnections(t *testing.T) {
 			t.Errorf("one too many: %d", got)
 		}
 		for _, c := range busy {
+			// Each gets an answer: its time is up, or it is refused because it would be.
 			if got := readStatus(t, c); got != http.StatusInternalServerError &&
-				got != http.StatusServiceUnavailable {
+				got != http.StatusServiceUnavailable && got != http.StatusTooManyRequests {
 				t.Errorf("a busy one: %d", got)
 			}
 		}
