@@ -56,7 +56,10 @@ func (g *Group) decideCommand(t *ApplyTask, e *raftpb.Entry) {
 		}
 		return
 	}
-	orphaned := g.fence.Orphaned(g.cfg.Holder)
+	// A token under which nothing was written passes the last owner's death on. Otherwise a second
+	// election would hide it, and the event that caused it would run again without probation.
+	orphaned := g.fence.Orphaned(g.cfg.Holder) || g.stillOrphaned
+	g.stillOrphaned = orphaned && c.Kind == shard.KindAcquire && c.Acquire.Holder == g.cfg.Holder
 	g.fence = next
 	switch c.Kind {
 	case shard.KindAcquire:

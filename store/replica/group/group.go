@@ -119,6 +119,8 @@ type Group struct {
 	failed   error
 	cmd      shard.Command // reused by decide
 	tasks    []*ApplyTask  // see Recycle
+
+	stillOrphaned bool // the last command was this process's acquire after an owner's death
 }
 
 // New starts a replica from its storage.
