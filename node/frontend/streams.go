@@ -330,10 +330,12 @@ func (d *delivery) failWithHint(err *actor.Error) {
 //
 // No client sends a call again that was refused for load or for its deadline, so nothing can
 // overtake it. Records of those would reach refusedMax in an overload, and end the connection.
+// But a call with a key is sent again if its refusal for load is lost, so that one is recorded.
 func (d *delivery) fail(err *actor.Error, owner ring.NodeID) {
 	again := d.event.Idempotent != "" && err.Code != actor.CodeApp
 	final := err.Outcome == actor.DidNotRun &&
-		(err.Overloaded && err.RetryAfter > 0 || err.Code == actor.CodeDeadline && !err.Retryable)
+		(err.Overloaded && err.RetryAfter > 0 && !again ||
+			err.Code == actor.CodeDeadline && !err.Retryable)
 	if (err.Outcome == actor.DidNotRun || again) && !final && d.stream != 0 {
 		d.streams.refuse(d)
 		defer d.streams.replied(d)

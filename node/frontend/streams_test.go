@@ -55,17 +55,19 @@ func TestRefusalsThatWereReadAreForgotten(t *testing.T) {
 func TestOnlyCallsThatAreSentAgainEndTheirGeneration(t *testing.T) {
 	for _, c := range []struct {
 		err    actor.Error
+		key    string
 		millis uint32
 		ends   bool
 	}{
-		{actor.Error{Code: actor.CodeNotOwner, Retryable: true}, 0, true},
-		{actor.Error{Code: actor.CodeDeadline}, 0, false},
-		{actor.Error{Code: actor.CodeOverloaded, Overloaded: true, RetryAfter: 1}, 1, false},
+		{actor.Error{Code: actor.CodeNotOwner, Retryable: true}, "key", 0, true},
+		{actor.Error{Code: actor.CodeDeadline}, "key", 0, false},
+		{actor.Error{Code: actor.CodeOverloaded, Overloaded: true, RetryAfter: 1}, "", 1, false},
+		{actor.Error{Code: actor.CodeOverloaded, Overloaded: true, RetryAfter: 1}, "key", 1, true},
 	} {
 		b := newStreams(New(Config{Owners: noOwners{}}), nil)
 		var got transport.Reply
 		d := &delivery{streams: b, done: func(p transport.Reply) { got = p }, stream: 1}
-		d.event.Idempotent, c.err.Outcome = "key", actor.DidNotRun
+		d.event.Idempotent, c.err.Outcome = c.key, actor.DidNotRun
 		if d.fail(&c.err, 0); b.isRefused(d) != c.ends || got.RetryMillis != c.millis {
 			t.Errorf("%v: later calls are refused: %v; %+v", c.err.Code, b.isRefused(d), got)
 		}

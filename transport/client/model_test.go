@@ -239,8 +239,7 @@ func (m *simCluster) serve(c *simConn) {
 		a = answer{kind: answerOK, text: "ok", hint: hint{token: m.token}}
 		m.run(s, f.c)
 	}
-	if a.kind == answerRefused || a.kind == answerFailed ||
-		f.c.repeatable && a.kind != answerOK && a.kind != answerShed {
+	if a.kind == answerRefused || a.kind == answerFailed || f.c.repeatable && a.kind != answerOK {
 		c.fences[f.stream] = max(c.fences[f.stream], f.gen)
 	}
 	if !c.dead { // The calls of a dead connection have been answered already.

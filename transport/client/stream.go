@@ -139,7 +139,11 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 		s.complete(c, completionReply, a)
 	case answerShed:
 		// It is not sent again, so no call can overtake it. If the generation ended, later calls
-		// would wait for all answers, and the object would run dry.
+		// would wait for all answers, and the object would run dry. A repeatable call would
+		// have been sent again had this answer been lost, so the server has ended its generation.
+		if c.repeatable {
+			s.endGeneration(a, news, v)
+		}
 		s.complete(c, completionReply, a)
 	case answerFull:
 		s.complete(c, completionFull, a)
