@@ -15,10 +15,13 @@ func TestCallRefusedForLoadIsSentOnceAndHoldsUpNoOther(t *testing.T) {
 		release := <-f.parked
 		defer release()
 		before := f.count()
-		e := wantError(t, r.Call(t.Context(), "Shed", nil, nil, actor.Idempotent("k")),
+		e := wantError(t, r.Call(t.Context(), "Shed", nil, nil), actor.ErrOverloaded,
+			actor.DidNotRun)
+		// A call with a key is sent once too, but it does hold up the later calls of its Ref.
+		wantError(t, c.Object("T", "k").Call(t.Context(), "Shed", nil, nil, actor.Idempotent("k")),
 			actor.ErrOverloaded, actor.DidNotRun)
-		if sent := f.count() - before; sent != 1 || e.RetryAfter != 1500*time.Millisecond {
-			t.Errorf("sent %d times; retry after %v", sent, e.RetryAfter)
+		if sent := f.count() - before; sent != 2 || e.RetryAfter != 1500*time.Millisecond {
+			t.Errorf("two calls took %d tries; retry after %v", sent, e.RetryAfter)
 		}
 		within(t, "later calls", 0, adds(t, r, 0, 3))
 	})
