@@ -53,7 +53,7 @@ func (hs *Holds) wrapError(err error) *actor.Error {
 	return refused(actor.CodeInternal, actor.ID{}, "cannot read the held work: %v", err)
 }
 
-// HoldSummary says what is held in a shard.
+// HoldSummary describes the holds of a shard.
 type HoldSummary struct {
 	Since    int64      // of the hold of the whole shard; 0: there is none
 	Resumed  []string   // the classes that are exempt from it
@@ -61,7 +61,7 @@ type HoldSummary struct {
 	Examples []actor.ID // some of those
 }
 
-// Summarize says what is held. It reads only memory.
+// Summarize describes the holds. It reads only memory.
 func (hs *Holds) Summarize() HoldSummary {
 	t := hs.t
 	sum := HoldSummary{Examples: t.list(actor.ID{}, true, holdExamples)}

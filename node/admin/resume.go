@@ -87,7 +87,7 @@ func countHeld(r shard.Reader, scope actor.ID, shift bool) (sum ops.Resumed, _ e
 	return sum, err
 }
 
-// sumHolds returns what is held in the shards of this node, or nil.
+// sumHolds returns the holds in the shards of this node, or nil.
 func sumHolds(cfg *Config, owned []ring.ShardID) (sum *ops.Holds) {
 	if cfg.Holds == nil {
 		return nil

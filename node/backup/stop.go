@@ -22,7 +22,7 @@ const (
 )
 
 const (
-	// The last restore point gets what is left of the drain time, within these bounds. The upper
+	// The last restore point gets the rest of the drain time, within these bounds. The upper
 	// one is what a dead bucket costs.
 	minLastTime, maxLastTime = 2 * time.Second, 10 * time.Second
 	// signalSpread is how far apart the signals may arrive that stop a whole cluster.

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Holds says what is held until an operator resumes it.
+// Holds describes the work that waits until an operator resumes it.
 type Holds struct {
 	// Shards are held as a whole, except for the classes in Resumed and single resumed objects.
 	Shards  int       `json:"shards" msgpack:"shards"`
@@ -82,7 +82,7 @@ func ParseScope(scope string) (actor.ID, error) {
 // Resumed says what resuming has done, or would do.
 type Resumed struct {
 	Held bool `json:"held"` // something in the scope was held
-	// Expiries and Waits count what is shifted.
+	// Expiries and Waits count the shifted deadlines.
 	Expiries int `json:"expiries"`
 	Waits    int `json:"waits"`
 

@@ -37,7 +37,7 @@ type Profile struct {
 	Fading     bool // the links of a leader fail while it changes its group
 	Batched    bool // a group gets several inputs before Ready
 	Lanes      bool // links are narrow, and messages overtake the appends that wait
-	Pulses     bool // nodes are slow for long, and find out who is sick
+	Pulses     bool // nodes are slow for long, and identify the sick node
 	Progress   bool // one slowdown takes the place of those of Lanes and Pulses
 }
 

@@ -6,7 +6,7 @@ import "time"
 // I29 asks that all calls are quick again while the slowdown lasts, and that no shard moves in
 // vain.
 
-// slowdownKind is what is slow. Successive seeds take the kinds in turn.
+// slowdownKind names the slow part. Successive seeds take the kinds in turn.
 type slowdownKind uint64
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/ringfence/ringfence/store/replica/pulse"
 )
 
-// With Profile.Pulses, each process has a real pulse.Monitor, which tells its groups who is sick.
+// With Profile.Pulses, each process has a real pulse.Monitor, which reports sick nodes.
 // A real node also drains its shards when it is sick. That is not played, so progress rests on the
 // groups alone.
 

@@ -11,7 +11,7 @@ var mutant struct {
 	logByAge    bool // old log files go although a base needs them
 	lastBase    bool // old bases go although a moment needs them
 	oneChain    bool // only the newest chain counts
-	oneLook     bool // one look decides what is deleted
+	oneLook     bool // one look decides which files are deleted
 	emptyIsNew  bool // an empty directory is always a new backup
 	noDailyBase bool // a quiet shard gets no new base
 	oneClock    bool // a file is old if one of the two clocks says so

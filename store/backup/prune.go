@@ -20,7 +20,7 @@ type PruneOptions struct {
 	Progress func(done, total int64) // in files; may be nil
 }
 
-// Pruned is what was deleted.
+// Pruned counts the deleted files.
 type Pruned struct {
 	Files  int
 	Bytes  int64
@@ -29,7 +29,7 @@ type Pruned struct {
 
 // Prune deletes the files that no restore point within Keep needs. The newest restore point always
 // stays. A writer may be at work meanwhile. After an error, the result says what is gone. Open the
-// backup anew to see what is left.
+// backup anew to see the remaining files.
 func (b *Backup) Prune(ctx context.Context, o PruneOptions) (done Pruned, _ error) {
 	if o.Keep <= 0 {
 		return done, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-// An operator sees what is held, resumes one object with a shift, and the rest without.
+// An operator sees the holds, resumes one object with a shift, and the rest without.
 func TestResumeInBrowser(t *testing.T) {
 	b, m := startBrowser(t), start(t, 1, "")[0]
 	operator := ops.New(m.Client(), []string{m.cfg.Listen}, time.Minute)

@@ -23,7 +23,7 @@ type side struct{ queued, back, all int }
 
 func (s *side) waits() bool { return s.queued+s.back > 0 }
 
-// method has what is known about the events of one method.
+// method has the statistics of the events of one method.
 type method struct {
 	name    string
 	message bool
