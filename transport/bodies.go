@@ -86,6 +86,8 @@ func AppendCall(b []byte, c *Call) []byte {
 		anonymous = 1
 	}
 	switch {
+	case c.NoRetry:
+		fields = 18
 	case c.Cause != 0:
 		fields = 17
 	case anonymous != 0:
@@ -133,6 +135,9 @@ func AppendCall(b []byte, c *Call) []byte {
 	if fields > 16 {
 		b = appendUint(b, uint64(c.Cause))
 	}
+	if c.NoRetry {
+		b = appendUint(b, 1)
+	}
 	return b
 }
 
@@ -177,6 +182,7 @@ func DecodeCall(b []byte, c *Call) error {
 		c.Caller = new(Principal)
 	}
 	c.Cause = uint32(r.uint("cause", math.MaxUint32))
+	c.NoRetry = r.uint("no retry", math.MaxUint8) != 0
 	return r.end()
 }
 

@@ -185,8 +185,8 @@ func TestBodies(t *testing.T) {
 		}
 		// Additional fields of a newer version are ignored.
 		longer := append(appendArray(nil, int(s.bytes[0]&0x0f)+1), s.bytes[1:]...)
-		if name == "call" { // the sample lacks the last two fields: anonymous user, and cause
-			longer = append(append(appendArray(nil, 18), s.bytes[1:]...), 0, 0)
+		if name == "call" { // the sample lacks the fields after SentMillis
+			longer = append(append(appendArray(nil, 19), s.bytes[1:]...), 0, 0, 0)
 		}
 		longer = append(longer, 0xa3, 'n', 'e', 'w')
 		if got, err := s.decode(longer); err != nil || !reflect.DeepEqual(got, s.in) {
@@ -419,6 +419,16 @@ func TestClipAnyBytes(t *testing.T) {
 		got := Clip(strings.Repeat(unit, 2*MaxText))
 		if len(got) > MaxText || utf8.ValidString(unit) && !utf8.ValidString(got) {
 			t.Errorf("a text of %q is clipped to %d bytes: %.20q", unit, len(got), got)
+		}
+	}
+}
+
+func TestNoRetryTravels(t *testing.T) {
+	var c Call
+	for _, want := range []bool{true, false} {
+		err := DecodeCall(AppendCall(nil, &Call{NoRetry: want}), &c)
+		if err != nil || c.NoRetry != want || c.Caller != nil {
+			t.Errorf("NoRetry %v arrives as %+v: %v", want, c, err)
 		}
 	}
 }

@@ -107,8 +107,8 @@ type Call struct {
 	// all later ones with the same stream and generation on this connection. The client waits for
 	// all answers and then continues with a higher generation. The same happens if a call with an
 	// idempotency key fails with an error that is not the application's: the client will send it
-	// again, and it may then run for the first time. A refusal with Reply.RetryMillis is an
-	// exception: no client sends that call again, so the generation goes on.
+	// again, and it may then run for the first time. A refusal with Reply.RetryMillis lets the
+	// generation go on, unless the call has a key and lacks NoRetry.
 	Stream     uint64
 	Generation uint64
 	Chain      []string // objects that wait for this call, outermost first
@@ -130,6 +130,9 @@ type Call struct {
 	SentMillis uint64
 	// Cause says why the calling object runs, or is 0. Versions before 0.3.0 ignore it.
 	Cause uint32
+	// NoRetry says that the client treats the call like one without an idempotency key: it does not
+	// send it again if it may have run. Versions before 0.3.0 ignore it.
+	NoRetry bool
 }
 
 // Principal is the identity on whose behalf a call or a request is made.

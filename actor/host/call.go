@@ -39,6 +39,8 @@ type Call struct {
 	// Visit is for test kits. If it is set, it runs instead of a method, with what the class's
 	// constructor returned. It has no result.
 	Visit func(ctx context.Context, object any) error
+	// Order is nil if the call has no order among others.
+	Order Order
 	// Respond is called exactly once, on any goroutine. It must not block. It owns the result.
 	Respond func(*Result)
 }

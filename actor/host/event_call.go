@@ -11,6 +11,10 @@ func (c *Call) execute(r *run) ending {
 	if c.Visit != nil {
 		return c.visit(r)
 	}
+	if c.Order != nil && c.Order.WouldOvertake() {
+		return r.fail(skipped, r.s.h.elsewhere(r.Object,
+			"an earlier call of the same reference did not run"))
+	}
 	if end := r.admitCode(c.Repeated && r.s.probation.orphan != 0); end != notEnded {
 		return end
 	}

@@ -28,6 +28,7 @@ func awaitCPU(r *run) (*cpu.Pass, *actor.Error) {
 	if pass != nil {
 		return pass, nil
 	}
+	noteRefusal(r)
 	err := overloaded(r.Object, textCPU)
 	err.RetryAfter = retryAfter
 	return nil, err

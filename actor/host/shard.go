@@ -149,6 +149,8 @@ func (s *ownedShard) applyLocked(out []tenure.Action) {
 		case tenure.ActConfirm:
 			s.lease.Confirm(out[i].Round)
 			s.h.counts.confirms.Add(1)
+		case tenure.ActRefuse:
+			noteRefusal(out[i].Event.Data.(*run))
 		case tenure.ActDrop:
 			s.dropped(out[i].Activation)
 		case tenure.ActRespond, tenure.ActWake:

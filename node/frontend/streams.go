@@ -1,6 +1,7 @@
 package frontend
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -36,6 +37,7 @@ type streams struct {
 	f     *Frontend
 	peer  peer // nil for the objects of this node
 	clock peerClock
+	calls atomic.Uint64 // that have arrived
 
 	mu      sync.Mutex
 	refused map[uint64]refusal // by stream
@@ -57,6 +59,7 @@ type refusal struct {
 	generation uint64
 	at         time.Time
 	sent       uint64 // its number among those that have been sent; 0 before that
+	firstKeyed uint64 // the place of the generation's first refused call that may come again, or 0
 	late       bool   // a call of the generation arrived after its deadline
 }
 
@@ -73,9 +76,11 @@ type delivery struct {
 	done       func(transport.Reply) // takes the reply if there is no connection
 	stream     uint64
 	generation uint64
+	place      uint64 // in the order of arrival, from 1
 	event      host.Call
 	shard      ring.ShardID
 	certified  bool      // see host.Call
+	noRetry    bool      // see transport.Call
 	late       bool      // it arrived after its deadline
 	until      time.Time // while it waits for an owner: when it is refused
 }
@@ -97,6 +102,9 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 		Repeated:   c.Repeated,
 		Certified:  d.certified,
 		Caller:     (*actor.Principal)(c.Caller),
+	}
+	if d.place, d.noRetry = b.calls.Add(1), c.NoRetry; d.stream != 0 {
+		d.event.Order = d
 	}
 	if err := object.Validate(); err != nil {
 		d.fail(&actor.Error{
@@ -155,13 +163,25 @@ func (b *streams) isRefused(d *delivery) bool {
 
 // refuse notes that a call did not run.
 func (b *streams) refuse(d *delivery) {
-	b.mu.Lock()
-	b.refused[d.stream] = refusal{
-		generation: max(b.refused[d.stream].generation, d.generation),
-		at:         time.Now(),
-		late:       b.refused[d.stream].late || d.late,
+	if full := b.recordRefusal(d); full && b.peer != nil {
+		b.peer.full()
 	}
-	full := len(b.refused) > refusedMax
+}
+
+// recordRefusal ends the generation of d, and reports whether too many refusals are remembered.
+func (b *streams) recordRefusal(d *delivery) (full bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r := b.refused[d.stream]
+	if d.generation > r.generation {
+		r.generation, r.firstKeyed = d.generation, 0
+	}
+	if d.generation == r.generation && d.mayComeAgain() {
+		r.firstKeyed = min(cmp.Or(r.firstKeyed, d.place), d.place)
+	}
+	r.at, r.sent, r.late = time.Now(), 0, r.late || d.late
+	b.refused[d.stream] = r
+	full = len(b.refused) > refusedMax
 	if full && b.peer == nil {
 		for stream, r := range b.refused {
 			if time.Since(r.at) > refusedTime {
@@ -170,10 +190,7 @@ func (b *streams) refuse(d *delivery) {
 		}
 	}
 	b.count.Store(int64(len(b.refused)))
-	b.mu.Unlock()
-	if full && b.peer != nil {
-		b.peer.full()
-	}
+	return full
 }
 
 // replied notes that the reply to a refused call has been sent.
@@ -330,12 +347,11 @@ func (d *delivery) failWithHint(err *actor.Error) {
 //
 // No client sends a call again that was refused for load or for its deadline, so nothing can
 // overtake it. Records of those would reach refusedMax in an overload, and end the connection.
-// But a call with a key is sent again if its refusal for load is lost, so that one is recorded.
+// But a call with a key is sent again if its refusal is lost, so that one is recorded.
 func (d *delivery) fail(err *actor.Error, owner ring.NodeID) {
-	again := d.event.Idempotent != "" && err.Code != actor.CodeApp
-	final := err.Outcome == actor.DidNotRun &&
-		(err.Overloaded && err.RetryAfter > 0 && !again ||
-			err.Code == actor.CodeDeadline && !err.Retryable)
+	again := d.mayComeAgain() && err.Code != actor.CodeApp
+	final := err.Outcome == actor.DidNotRun && !again &&
+		(err.Overloaded && err.RetryAfter > 0 || err.Code == actor.CodeDeadline && !err.Retryable)
 	if (err.Outcome == actor.DidNotRun || again) && !final && d.stream != 0 {
 		d.streams.refuse(d)
 		defer d.streams.replied(d)

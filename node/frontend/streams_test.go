@@ -60,7 +60,8 @@ func TestOnlyCallsThatAreSentAgainEndTheirGeneration(t *testing.T) {
 		ends   bool
 	}{
 		{actor.Error{Code: actor.CodeNotOwner, Retryable: true}, "key", 0, true},
-		{actor.Error{Code: actor.CodeDeadline}, "key", 0, false},
+		{actor.Error{Code: actor.CodeDeadline}, "", 0, false},
+		{actor.Error{Code: actor.CodeDeadline}, "key", 0, true},
 		{actor.Error{Code: actor.CodeOverloaded, Overloaded: true, RetryAfter: 1}, "", 1, false},
 		{actor.Error{Code: actor.CodeOverloaded, Overloaded: true, RetryAfter: 1}, "key", 1, true},
 	} {
@@ -70,6 +71,25 @@ func TestOnlyCallsThatAreSentAgainEndTheirGeneration(t *testing.T) {
 		d.event.Idempotent, c.err.Outcome = c.key, actor.DidNotRun
 		if d.fail(&c.err, 0); b.isRefused(d) != c.ends || got.RetryMillis != c.millis {
 			t.Errorf("%v: later calls are refused: %v; %+v", c.err.Code, b.isRefused(d), got)
+		}
+	}
+}
+
+func TestOnlyLaterCallsWouldOvertakeOneThatMayComeAgain(t *testing.T) {
+	for _, c := range []struct {
+		key            string
+		noRetry, stops bool
+	}{{"", false, false}, {"key", true, false}, {"key", false, true}} {
+		b := newStreams(New(Config{Owners: noOwners{}}), nil)
+		at := func(generation, place uint64) *delivery {
+			return &delivery{streams: b, stream: 1, generation: generation, place: place}
+		}
+		refused := at(1, 2)
+		refused.event.Idempotent, refused.noRetry = c.key, c.noRetry
+		refused.NoteRefusal()
+		got := [...]bool{at(1, 1).WouldOvertake(), at(1, 3).WouldOvertake(), at(2, 4).WouldOvertake()}
+		if got != [...]bool{false, c.stops, false} {
+			t.Errorf("%+v: an earlier call, a later one, and one of the next generation: %v", c, got)
 		}
 	}
 }

@@ -273,6 +273,7 @@ func (c *call) wire(left time.Duration) transport.Call {
 		Waiting:       uint64(c.waiting),
 		Idempotent:    c.idempotent,
 		Repeated:      c.mayHaveRun,
+		NoRetry:       c.idempotent != "" && !c.repeatable,
 		Caller:        c.caller,
 	}
 }

@@ -249,7 +249,7 @@ func (m *simCluster) serve(c *simConn) {
 
 // run runs a call, unless it has an idempotency key and ran before.
 func (m *simCluster) run(s *simStream, c *call) {
-	if !c.repeatable || !slices.Contains(s.ran, c.seq) {
+	if c.idempotent == "" || !slices.Contains(s.ran, c.seq) {
 		s.ran = append(s.ran, c.seq)
 	}
 }
@@ -270,7 +270,9 @@ func (m *simCluster) step() {
 	switch k := m.r.IntN(100); {
 	case k < 25 && !m.calm:
 		c := &call{}
-		c.repeatable = m.r.IntN(2) == 0
+		if c.repeatable = m.r.IntN(2) == 0; c.repeatable {
+			c.idempotent = "key"
+		}
 		s.calls = append(s.calls, c)
 		s.enter(c, m.view())
 		m.do(i)

@@ -42,11 +42,17 @@ const (
 // effect where it ran first, or else in its place among the calls that are sent again, so the order
 // holds. But if a later call has run, it is not sent again: the caller could not tell whether it
 // took effect before or after that call.
+//
+// Overload. The refusal of a repeatable call ends the generation, so all later calls are sent
+// again. If that happened for each refusal, the retries would multiply the load. So after a refusal
+// for load, calls are sent as not repeatable, until the stream is empty or a call has gone all the
+// way without another refusal.
 type stream struct {
 	gen          uint64
 	limit        int // maximum number of incomplete calls
 	lastSeq      uint64
 	maxRan       uint64 // highest seq that ran or may have run, according to the server
+	shedAt       uint64 // lastSeq at the last refusal for load; 0 once the overload is over
 	queue        []*call
 	inFlight     int
 	ended        bool // the generation has ended
@@ -73,6 +79,9 @@ func (s *stream) enter(c *call, v *routeRow) {
 	s.actions = s.actions[:0]
 	s.lastSeq++
 	c.seq = s.lastSeq
+	if len(s.queue)+s.inFlight == 0 {
+		s.shedAt = 0
+	}
 	if len(s.queue)+s.inFlight >= s.limit {
 		s.complete(c, completionQueueFull, answer{})
 		return
@@ -129,6 +138,9 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 	case answerOK, answerRan:
 		s.maxRan = max(s.maxRan, c.seq)
 		s.turn, s.hops, s.failures, s.unreached, s.redirect = 0, 0, 0, 0, 0
+		if c.seq > s.shedAt {
+			s.shedAt = 0
+		}
 		// The server may refuse the calls after this one, see transport.Call.
 		if c.repeatable && a.kind == answerRan {
 			s.endGeneration(a, news, v)
@@ -141,7 +153,7 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 		// It is not sent again, so no call can overtake it. If the generation ended, later calls
 		// would wait for all answers, and the object would run dry. A repeatable call would
 		// have been sent again had this answer been lost, so the server has ended its generation.
-		if c.repeatable {
+		if s.shedAt = s.lastSeq; c.repeatable {
 			s.endGeneration(a, news, v)
 		}
 		s.complete(c, completionReply, a)
@@ -219,7 +231,7 @@ func (s *stream) endGeneration(a answer, news bool, v *routeRow) {
 	}
 	s.ended, s.backOff = true, true
 	switch a.kind {
-	case answerFailed, answerRan: // The node is the right one. Back off only if it is overloaded.
+	case answerFailed, answerRan, answerShed: // The node is the right one.
 		s.backOff = a.overloaded
 		return
 	case answerRefused, answerMaybe:
@@ -300,6 +312,7 @@ func (s *stream) sendQueued(v *routeRow) {
 	}
 	for i, c := range s.queue {
 		c.state = callFlying
+		c.repeatable = c.repeatable && s.shedAt == 0
 		c.tries++
 		c.gen = s.gen
 		s.actions = append(s.actions,
