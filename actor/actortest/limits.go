@@ -50,7 +50,8 @@ func (c *call) check() *actor.Error {
 			"the argument of %s has %d bytes; at most %d are allowed", c.Method, len(c.Arg),
 			maxPayload)
 	case len(c.Chain) > transport.MaxChain:
-		return refuse(actor.CodeCallCycle, "%d objects wait for this call; at most %d may",
+		return refuse(actor.CodeCallCycle, "cannot make call %d of a chain: the limit is %d, "+
+			"even if no caller waits for a result; continue from an alarm",
 			len(c.Chain), transport.MaxChain)
 	case p != nil && !(fits(p.Role, transport.MaxCaller) && fits(p.Name, transport.MaxCaller)):
 		return refuse(actor.CodeBadArgument,

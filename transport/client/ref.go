@@ -125,7 +125,8 @@ func (r *ref) enter(
 	if cl.opts.Chain != nil {
 		if chain = cl.opts.Chain(ctx); len(chain) > transport.MaxChain {
 			return nil, failed(
-				r.id, actor.CodeCallCycle, "%d objects wait for this call; at most %d may",
+				r.id, actor.CodeCallCycle, "cannot make call %d of a chain: the limit is %d, "+
+					"even if no caller waits for a result; continue from an alarm",
 				len(chain), transport.MaxChain,
 			)
 		}
