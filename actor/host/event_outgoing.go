@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/list"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
 // maxOutgoing is how many calls of one reference may wait until they can leave. The class of a
@@ -88,11 +89,17 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	if err := o.id.Validate(); err != nil {
 		return c.fail(err) // its message shows only the printable part of the key
 	}
-	if arg != nil {
-		if c.arg, err = actor.Marshal(arg); err != nil {
+	if sender, ok := arg.(seam.Sender); ok {
+		c.arg = sender
+	} else if arg != nil {
+		encoded, err := actor.Marshal(arg)
+		if err != nil {
 			e := &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.DidNotRun, Object: o.id,
 				Message: "the argument of " + method + " cannot be encoded: " + err.Error()}
 			return c.fail(e.WithCause(err))
+		}
+		if encoded != nil {
+			c.arg = msgpack.RawMessage(encoded)
 		}
 	}
 	o.mu.Lock()
@@ -151,7 +158,7 @@ type outCall struct {
 	from   *run // the event whose writes the call has submitted; nil: none
 	to     tenure.Outgoing
 	method string
-	arg    []byte
+	arg    any // nil, a msgpack.RawMessage or a seam.Sender
 	opts   []actor.CallOption
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -207,11 +214,11 @@ func (b *instance) unsent(why tenure.Why) *actor.Error {
 
 func (c *outCall) send() {
 	if c.err == nil {
-		var arg any
-		if c.arg != nil {
-			arg = msgpack.RawMessage(c.arg)
+		if sender, ok := c.arg.(seam.Sender); ok {
+			c.p = sender.Send(c.ctx, c.ref.to)
+		} else {
+			c.p = c.ref.to.Start(c.ctx, c.method, c.arg, c.opts...)
 		}
-		c.p = c.ref.to.Start(c.ctx, c.method, arg, c.opts...)
 		c.arg = nil
 	}
 	close(c.left)

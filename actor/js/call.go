@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 )
 
@@ -34,39 +36,91 @@ func (s *step) call(a engine.Args) (any, error) {
 	if s.sc.inTx {
 		return nil, errInTransaction
 	}
-	var arg any
+	var arg []byte
 	if len(a) > 5 {
-		b, err := encodeArgument(kind, a.Any(5))
-		if err != nil {
+		var err error
+		if arg, err = encodeArgument(kind, a.Any(5)); err != nil {
 			return nil, engine.Throw("RangeError", "cannot send the call of %s: %v", method, err)
 		}
-		arg = actor.Raw(b)
 	}
 	op, err := s.begin(a)
 	if err != nil {
 		return nil, err
 	}
-	in := s.in
-	s.calls = append(s.calls, func(ctx context.Context) {
-		// The call goes on after its event, as long as the instance lives.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
-		ref := in.ref(to)
-		pending := ref.Start(ctx, method, arg)
-		go func() {
-			defer cancel()
-			var raw actor.Raw
-			// Not the event's context: that would give up its turn. Nor the instance's: a call that
-			// was made must arrive, also if its request has ended.
-			err := pending.Wait(context.Background(), &raw)
-			in.unref(to, ref)
-			if err != nil {
-				op.complete(nil, err)
-				return
-			}
-			op.complete(decodeResult(kind, raw))
-		}()
+	err = s.sendCall(to, method, arg, func(raw []byte, err error) {
+		if err != nil {
+			op.complete(nil, err)
+			return
+		}
+		op.complete(op.sc.in.holdResult(kind, raw))
 	})
+	if err != nil {
+		op.complete(nil, err)
+	}
 	return nil, nil
+}
+
+// outCall is a call of a stub, from its step until its reply.
+type outCall struct {
+	in     *instance
+	id     actor.ID
+	ref    *sharedRef
+	method string
+	done   func(raw []byte, err error)
+
+	arg      []byte         // nil once the call has left
+	size     int            // of arg
+	large    *largeArgument // nil if arg is small, or the call is admitted
+	admitted bool           // it counts as in flight
+}
+
+// sendCall makes a call after the step. arg is encoded, or nil. Unless the budget refuses the call,
+// done gets its reply, on a goroutine of its own.
+func (s *step) sendCall(to actor.ID, method string, arg []byte, done func([]byte, error)) error {
+	c := &outCall{in: s.in, id: to, ref: s.in.ref(to), method: method, done: done, arg: arg,
+		size: len(arg)}
+	if !c.charge() {
+		s.in.unref(to, c.ref)
+		return s.in.iso.rt.budget.Refuse(budget.Calls)
+	}
+	s.calls = append(s.calls, c)
+	return nil
+}
+
+func (c *outCall) start(ctx context.Context) {
+	// The call goes on after its event.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
+	var pending *actor.Pending
+	if c.in.object != nil {
+		pending = c.ref.Start(ctx, c.method, seam.Sender(c))
+	} else {
+		pending = c.Send(ctx, c.ref.Ref)
+	}
+	go func() {
+		defer cancel()
+		var raw actor.Raw
+		// Not the event's context: that would give up its turn. Nor the instance's: a call that
+		// was made must arrive, also if its request has ended.
+		err := pending.Wait(context.Background(), &raw)
+		c.finish()
+		c.done(raw, err)
+	}()
+}
+
+func (s *step) startCalls() {
+	for len(s.calls) > 0 {
+		s.calls[0].start(s.ctx)
+		s.calls = s.calls[1:]
+	}
+}
+
+// dropCalls ends the calls of a step that has failed. Their charges would stay forever.
+func (s *step) dropCalls() {
+	for _, c := range s.calls {
+		c.finish()
+		go c.done(nil, errNeverLeft)
+	}
+	s.calls = nil
 }
 
 func encodeArgument(kind string, content any) (b []byte, err error) {
@@ -97,44 +151,4 @@ func decodeResult(kind string, raw []byte) (any, error) {
 		err = errResult
 	}
 	return []any{true, content}, err
-}
-
-func (s *step) startCalls() {
-	for _, start := range s.calls {
-		start(s.ctx)
-	}
-}
-
-// sharedRef is the one Ref with which an instance calls an object while it has calls under way. So
-// its calls keep their order.
-type sharedRef struct {
-	actor.Ref
-	calls int
-}
-
-func (in *instance) ref(to actor.ID) *sharedRef {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	ref := in.refs[to]
-	if ref == nil {
-		if in.refs == nil {
-			in.refs = map[actor.ID]*sharedRef{}
-		}
-		if in.object != nil {
-			ref = &sharedRef{Ref: in.object.state.Object(to.Class, to.Key)}
-		} else {
-			ref = &sharedRef{Ref: in.iso.rt.cfg.Objects(to)}
-		}
-		in.refs[to] = ref
-	}
-	ref.calls++
-	return ref
-}
-
-func (in *instance) unref(to actor.ID, ref *sharedRef) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if ref.calls--; ref.calls == 0 {
-		delete(in.refs, to)
-	}
 }

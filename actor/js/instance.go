@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/order"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
@@ -35,6 +36,8 @@ type instance struct {
 	born    time.Time   // timers count from it
 	keeping bool        // keepAlive has set a timer
 	refs    map[actor.ID]*sharedRef
+	calls   budget.Account // set with refs
+	window  *window        // nil until a call has a large argument
 }
 
 // callback is what a step begins with: an export of runtime/main.js.

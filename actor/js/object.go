@@ -23,7 +23,7 @@ const ClassName = "RingfenceScript"
 func (rt *Runtime) Class() actor.Class {
 	source := rt.cfg.Source
 	return actor.DefineTable(ClassName, rt.newObject,
-		map[string]actor.Handler[*object]{"": {Call: serve}},
+		map[string]actor.Handler[*object]{"": {Call: serveCharged}},
 		actor.Interleaved(), func(o *actor.ClassOptions) {
 			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet}
 		})

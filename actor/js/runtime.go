@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/assets"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
@@ -38,6 +39,11 @@ type Config struct {
 	// ShowSecrets leaves the values of secrets in logs and errors, as a developer expects.
 	ShowSecrets bool
 	FetchAllow  *egress.Rules // the addresses that fetch may reach
+	// Budget is how many bytes all isolates and their data in flight may use. The default follows
+	// the memory that the process may use.
+	Budget int
+	// Parent is another Runtime of the process, whose budget this one shares in place of Budget.
+	Parent *Runtime
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
@@ -45,6 +51,7 @@ type Runtime struct {
 	cfg       Config
 	transport *http.Transport // of fetch
 	files     *assets.Cache
+	budget    *budget.Budget
 
 	mu       sync.Mutex
 	versions map[*program.Program]*version
@@ -78,6 +85,7 @@ func New(cfg Config) *Runtime {
 		return cfg.Source.File(ctx, hash) // Load needs no Source
 	})
 	return &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow), files: files,
+		budget:   newBudget(cfg),
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
 }
 

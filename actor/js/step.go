@@ -19,7 +19,7 @@ type step struct {
 
 	// calls begin after the step, in order. A call submits the event's writes, and those of one
 	// step must stay one batch.
-	calls    []func(context.Context)
+	calls    []*outCall
 	sections []section
 	sent     sending
 	abort    error // of ctx.abort()
@@ -218,6 +218,8 @@ func (sc *scope) run(ctx context.Context, c callback, w *wait) error {
 // run is scope.run without the sections.
 func (s *step) run(c callback, w *wait) error {
 	in := s.in
+	defer s.dropCalls()
+	c.decodeHeld()
 	if err := in.iso.run(s, c, w); err != nil {
 		return in.failed(err)
 	}

@@ -69,6 +69,12 @@ type Script interface {
 	OnDrop(func())
 }
 
+// Sender may take the place of the argument of an object's call. The host calls Send when the call
+// has passed the output gate, in the order of the calls of its Ref. Send must not block.
+type Sender interface {
+	Send(ctx context.Context, to actor.Ref) *actor.Pending
+}
+
 // Socket is a WebSocket of an object in JavaScript.
 type Socket interface {
 	actor.SocketBackend

@@ -2,16 +2,11 @@ package resources
 
 import (
 	"cmp"
-	"io/fs"
-	"math"
 	"os"
-	"path"
-	"runtime/debug"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
+
+	"github.com/ringfence/ringfence/actor/internal/memory"
 )
 
 var (
@@ -41,11 +36,11 @@ func Add(moreBytes, databases int64) {
 }
 
 var defaultBudget = sync.OnceValue(func() int64 {
-	return budgetFor(debug.SetMemoryLimit(-1), cgroupLimit(os.DirFS("/")))
+	limits := memory.ReadLimits()
+	return budgetFor(limits.Go, limits.Cgroup)
 })
 
-// noLimit is what Go reports without GOMEMLIMIT.
-const noLimit = math.MaxInt64
+const noLimit = memory.NoLimit
 
 // budgetFor returns the default budget. SQLite's memory is outside Go's heap, so it must fit
 // between Go's limit and that of the cgroup, where Pebble's cache is too.
@@ -58,36 +53,6 @@ func budgetFor(goLimit, cgroup int64) int64 {
 		n = min(n, (cgroup-goLimit)/2)
 	}
 	return max(n, 32<<20)
-}
-
-// cgroupLimit returns the lowest memory limit of the process's cgroup and those above it.
-func cgroupLimit(root fs.FS) int64 {
-	limit := int64(noLimit)
-	groups, _ := fs.ReadFile(root, "proc/self/cgroup") // other systems have none
-	for line := range strings.Lines(string(groups)) {
-		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(fields) != 3 {
-			continue
-		}
-		top, name := "sys/fs/cgroup", "memory.max"
-		if slices.Contains(strings.Split(fields[1], ","), "memory") { // cgroup v1
-			top, name = top+"/memory", "memory.limit_in_bytes"
-		} else if fields[1] != "" {
-			continue
-		}
-		for dir := path.Clean("/" + fields[2]); ; dir = path.Dir(dir) {
-			text, _ := fs.ReadFile(root, path.Join(top, dir, name))
-			// No limit is "max" in v2, and a number near 2⁶³ in v1.
-			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil &&
-				n < 1<<62 {
-				limit = min(limit, n)
-			}
-			if dir == "/" {
-				break
-			}
-		}
-	}
-	return limit
 }
 
 // SetTempDir says where temporary files are made.

@@ -1,0 +1,207 @@
+package js
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+)
+
+// A step may make thousands of calls, and cannot wait. Clients and mailboxes would refuse so many,
+// so the calls wait here. They have passed the output gate by then, and so go on without their
+// event or instance.
+
+const (
+	maxStubCalls = 1024 // in flight from an instance to one object: the client's MaxPerRef
+	// callWindow is how many bytes of large arguments an instance has in flight at first. It grows
+	// by as much after each stallTime without a reply: those calls may be waiting for a later one.
+	callWindow = 32 << 20
+	stallTime  = time.Second
+)
+
+// sharedRef is the one Ref with which an instance calls an object while it has calls under way. So
+// its calls keep their order. instance.mu guards the other fields.
+type sharedRef struct {
+	actor.Ref
+	calls, inFlight int
+	last            chan struct{} // closed when the last queued call has left; nil if none is queued
+	replied         chan struct{} // wakes the first queued call; nil until a call is queued
+}
+
+func (in *instance) ref(to actor.ID) *sharedRef {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	ref := in.refs[to]
+	if ref == nil {
+		if in.refs == nil {
+			in.refs, in.calls = map[actor.ID]*sharedRef{}, in.iso.rt.budget.Account(budget.Calls)
+		}
+		if in.object != nil {
+			ref = &sharedRef{Ref: in.object.state.Object(to.Class, to.Key)}
+		} else {
+			ref = &sharedRef{Ref: in.iso.rt.cfg.Objects(to)}
+		}
+		in.refs[to] = ref
+	}
+	ref.calls++
+	return ref
+}
+
+func (in *instance) unref(to actor.ID, ref *sharedRef) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if ref.calls--; ref.calls == 0 {
+		delete(in.refs, to)
+	}
+}
+
+// window paces the calls of an instance that have large arguments. instance.mu guards it.
+type window struct {
+	inFlight, extra int           // bytes; extra is the growth beyond callWindow
+	stalled         time.Duration // since a call has last left or been answered
+	newest          *largeArgument
+	turn            chan struct{} // held by the call that waits for room
+	replied         chan struct{} // wakes that call
+}
+
+func notify(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Send implements seam.Sender.
+func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
+	in, ref := c.in, c.ref
+	in.mu.Lock()
+	if ref.last == nil && ref.inFlight < maxStubCalls &&
+		(c.large == nil || len(in.window.turn) == 0) && c.admit() {
+		in.mu.Unlock()
+		return c.leave(ctx, to)
+	}
+	defer in.mu.Unlock()
+	q := &queuedCall{outCall: c, ctx: ctx, to: to, before: ref.last, left: make(chan struct{})}
+	if ref.last = q.left; ref.replied == nil {
+		ref.replied = make(chan struct{}, 1)
+	}
+	return actor.NewPending(q)
+}
+
+// admit counts the call as in flight if its argument has room. Call it with instance.mu held.
+func (c *outCall) admit() bool {
+	if a, w := c.large, c.in.window; a != nil {
+		// The client copies the argument. The copy of the last call takes the original's charge.
+		if w.inFlight > 0 && w.inFlight+c.size > callWindow+w.extra ||
+			a.calls > 1 && !c.in.calls.TryTake(c.size) {
+			return false
+		}
+		c.unshare()
+		w.inFlight, w.stalled = w.inFlight+c.size, 0
+	}
+	c.ref.inFlight++
+	c.admitted = true
+	return true
+}
+
+func (c *outCall) leave(ctx context.Context, to actor.Ref) *actor.Pending {
+	var arg any
+	if c.arg != nil {
+		arg, c.arg = actor.Raw(c.arg), nil
+	}
+	return to.Start(ctx, c.method, arg)
+}
+
+// finish gives back all that the call has taken, whether it has left or not.
+func (c *outCall) finish() {
+	in, size := c.in, c.size
+	defer in.unref(c.id, c.ref)
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if c.large != nil && !c.unshare() {
+		size = 0
+	}
+	in.calls.Release(callOverhead + size)
+	if !c.admitted {
+		return
+	}
+	c.ref.inFlight--
+	notify(c.ref.replied)
+	if w := in.window; c.size > smallValue {
+		if w.inFlight, w.stalled = w.inFlight-c.size, 0; w.inFlight == 0 {
+			w.extra = 0
+		}
+		notify(w.replied)
+	}
+}
+
+// queuedCall is a call that cannot leave yet.
+type queuedCall struct {
+	*outCall
+	ctx          context.Context
+	to           actor.Ref
+	before, left chan struct{} // closed when the call before has left, and this one
+}
+
+// Wait implements actor.Waiter. It needs no deadline for the queue, because the calls before it
+// have earlier ones.
+func (q *queuedCall) Wait(ctx context.Context, reply any) error {
+	if q.before != nil {
+		<-q.before
+	}
+	var pending *actor.Pending
+	err := q.awaitRoom()
+	if err == nil {
+		pending = q.leave(q.ctx, q.to)
+	}
+	q.in.mu.Lock()
+	if close(q.left); q.ref.last == q.left {
+		q.ref.last = nil
+	}
+	q.in.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return pending.Wait(ctx, reply)
+}
+
+// awaitRoom admits the first queued call of a stub, or returns why it cannot.
+func (c *outCall) awaitRoom() error {
+	in := c.in
+	in.mu.Lock()
+	for c.ref.inFlight >= maxStubCalls {
+		in.mu.Unlock()
+		<-c.ref.replied
+		in.mu.Lock()
+	}
+	w, admitted := in.window, c.large == nil && c.admit()
+	in.mu.Unlock()
+	if admitted || c.awaitWindow(w) {
+		return nil
+	}
+	return in.iso.rt.budget.Refuse(budget.Calls)
+}
+
+// awaitWindow admits a call with a large argument. It gives up when the window has stalled for
+// budget.MaxWait, and so do the calls behind it.
+func (c *outCall) awaitWindow(w *window) bool {
+	w.turn <- struct{}{}
+	defer func() { <-w.turn }()
+	c.in.mu.Lock()
+	defer c.in.mu.Unlock()
+	for !c.admit() {
+		if w.stalled >= budget.MaxWait {
+			return false
+		}
+		c.in.mu.Unlock()
+		select {
+		case <-w.replied:
+			c.in.mu.Lock()
+		case <-time.After(stallTime):
+			c.in.mu.Lock()
+			w.extra, w.stalled = w.extra+callWindow, w.stalled+stallTime
+		}
+	}
+	return true
+}

@@ -1,0 +1,62 @@
+package budget
+
+// Kind is a use of memory.
+type Kind uint8
+
+// Isolates and Programs are resident. The other kinds are data in flight.
+const (
+	Isolates Kind = iota
+	Programs
+	Assets
+	Bodies
+	Calls
+	Sockets
+	kinds
+)
+
+var kindNames = [kinds]string{"isolates", "programs", "assets", "bodies", "calls", "sockets"}
+
+// Small is the most that an account may hold and still use the reserve.
+const Small = 256 << 10
+
+// ledger has the figures of a budget, and decides by them.
+type ledger struct {
+	limit              int
+	used               [kinds]int
+	resident, inFlight int
+}
+
+func (l *ledger) add(k Kind, n int) {
+	l.used[k] += n
+	if k <= Programs {
+		l.resident += n
+	} else {
+		l.inFlight += n
+	}
+}
+
+// maxResident leaves a quarter to data in flight. Without it, full isolates would stop the calls
+// that let their instances finish.
+func (l *ledger) maxResident() int { return l.limit - l.limit/4 }
+
+// reserve is kept for small accounts, so that ordinary requests go on beside large ones.
+func (l *ledger) reserve() int { return l.limit / 16 }
+
+// admits reports whether an account that has held bytes may take n more. A large account stops
+// growing when it holds as much as stays free. Otherwise one fan-out would starve all others.
+func (l *ledger) admits(held, n int) bool {
+	free := l.limit - min(l.resident, l.maxResident()) - l.inFlight - n
+	if held+n <= Small {
+		return free >= 0
+	}
+	return free >= max(l.reserve(), held)
+}
+
+// room returns how much resident memory may grow.
+func (l *ledger) room() int { return min(l.maxResident(), l.limit-l.inFlight) - l.resident }
+
+// excess returns how much isolates should free, if waiters want so many bytes. Evicting takes time,
+// so it begins while an eighth of the limit is left.
+func (l *ledger) excess(wanted int) int {
+	return min(l.limit/8+wanted-l.room(), l.used[Isolates])
+}
