@@ -21,6 +21,7 @@ const (
 type workersFlags struct {
 	on     bool
 	memory int
+	budget int
 	fetch  fetchFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
 	under string
@@ -30,6 +31,8 @@ func (f *workersFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.on, "workers", false, "run the Workers that are deployed to the cluster")
 	c.Flags().IntVar(&f.memory, "workers-memory", isolateMemory,
 		"with --workers: `bytes` that one JavaScript isolate may use")
+	c.Flags().IntVar(&f.budget, "workers-budget", 0, "with --workers: `bytes` for all isolates "+
+		"and their data in flight (default: from the memory limits)")
 	f.fetch.add(c)
 }
 
@@ -40,11 +43,16 @@ func (f *workersFlags) check(c *cobra.Command) error {
 	switch {
 	case !f.on && c.Flags().Changed("workers-memory"):
 		return usagef(c, "--workers-memory needs --workers")
+	case !f.on && c.Flags().Changed("workers-budget"):
+		return usagef(c, "--workers-budget needs --workers")
 	case !f.on && c.Flags().Changed("fetch-allow"):
 		return usagef(c, "--fetch-allow needs --workers")
 	case f.memory < leastIsolateMemory:
 		return usagef(c, "--workers-memory %d: want at least %dMiB", f.memory,
 			leastIsolateMemory>>20)
+	case f.budget != 0 && f.budget/2 < f.memory:
+		return usagef(c, "--workers-budget %d: want at least twice --workers-memory, which is %dMiB",
+			f.budget, f.memory>>20)
 	case f.on && hook.Workers == nil:
 		return fmt.Errorf("--workers: %w", hook.ErrNotLinked)
 	}
@@ -60,7 +68,7 @@ func (f *workersFlags) start(log *slog.Logger) hook.Process {
 		f.fetch.warnIfAbsent(log)
 	}
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
-		FetchAllow: f.fetch.rules, Logger: log.With("component", "workers")})
+		Budget: f.budget, FetchAllow: f.fetch.rules, Logger: log.With("component", "workers")})
 }
 
 // warnOnLoopback warns of --workers without --tls. At other addresses, the node itself does.

@@ -20,6 +20,9 @@ func TestWorkersWithoutTheImport(t *testing.T) {
 	runProgram(t, "dev", "--config", file).want(t, exitError, remedy)
 	runProgram(t, "dev", "--config", dir).want(t, exitUsage, "no such file")
 	runProgram(t, "dev", "--env", "test").want(t, exitUsage, "--env needs a Wrangler file")
+	runProgram(t, "gateway", "--workers-budget", "1GB").want(t, exitUsage, "needs --workers")
+	runProgram(t, "gateway", "--workers", "--workers-budget", "200MiB").want(t, exitUsage,
+		"twice --workers-memory")
 	runProgram(t, "gateway", "--workers-memory", "1GB").want(t, exitUsage, "needs --workers")
 	runProgram(t, "gateway", "--workers", "--workers-memory", "128").want(t, exitUsage,
 		"at least 16MiB")

@@ -3,9 +3,11 @@ package js
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/memory"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 func newBudget(cfg Config) *budget.Budget {
@@ -18,3 +20,17 @@ func newBudget(cfg Config) *budget.Budget {
 // LimitGarbage lowers Go's memory limit by the memory outside Go's heap, until ctx ends. Otherwise
 // garbage would take the room of the isolates. Call it for one Runtime of a process.
 func (rt *Runtime) LimitGarbage(ctx context.Context) { rt.budget.LimitGarbage(ctx) }
+
+// programSize estimates the memory that Go holds for a version: its code and source map, and their
+// compiled forms.
+func programSize(p *program.Program) int { return 2 * (len(p.Code) + len(p.Map)) }
+
+// refusingTime is how long doctor reports a refusal.
+const refusingTime = 5 * time.Minute
+
+// Memory returns the state of the budget.
+func (rt *Runtime) Memory() program.Memory {
+	u := rt.budget.Usage()
+	return program.Memory{Budget: rt.budget.Limit(), Bytes: u.Bytes, Waiting: u.Waiting,
+		Refused: u.Refused, Refusing: time.Since(u.RefusedAt) < refusingTime}
+}

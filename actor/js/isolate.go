@@ -28,6 +28,7 @@ type isolate struct {
 	numbers  atomic.Int64 // of instances and waits
 	loaded   atomic.Bool
 	stepping atomic.Bool
+	deep     atomic.Int32    // see deepSteps
 	exports  program.Exports // set before loaded
 
 	pipes, inlets sync.Map // of all instances, by their numbers
@@ -117,6 +118,7 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	iso.step = s
 	err := iso.vm.Step(cmp.Or(iso.version.CPU, stepTime), c.export, c.args...)
 	iso.step = nil
+	iso.noteDepth()
 	if errors.Is(err, engine.ErrBroken) {
 		if iso.life.Err() != nil { // it was closed during the step, which is no fault of the code
 			return context.Cause(iso.life)

@@ -81,11 +81,10 @@ func New(cfg Config) *Runtime {
 	cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory)
 	cfg.Isolates = cmp.Or(cfg.Isolates, min(runtime.GOMAXPROCS(0), maxIsolates))
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
-	files := assets.NewCache(assetBytes, func(ctx context.Context, hash string) ([]byte, error) {
-		return cfg.Source.File(ctx, hash) // Load needs no Source
-	})
+	b := newBudget(cfg)
+	files := newAssetCache(cfg.Source, b)
 	return &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow), files: files,
-		budget:   newBudget(cfg),
+		budget:   b,
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
 }
 
@@ -143,6 +142,7 @@ func (rt *Runtime) version(p *program.Program) *version {
 			v.ids[name] = ids.New(c.Secret)
 		}
 		rt.versions[p] = v
+		rt.budget.Add(budget.Programs, programSize(p))
 	}
 	return v
 }
@@ -172,6 +172,7 @@ func (rt *Runtime) sweep(v *version) {
 	}
 	if !left && rt.versions[v.Program] == v {
 		delete(rt.versions, v.Program)
+		rt.budget.Add(budget.Programs, -programSize(v.Program))
 	}
 }
 

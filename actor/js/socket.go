@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 )
 
@@ -44,6 +45,27 @@ type sending struct {
 	bytes   int
 	changed []*socket // of an object: their state must go to the host
 	actions []action  // of an object
+
+	account *budget.Account // nil while bytes is small
+}
+
+// charge charges n more bytes to the budget. The first budget.Small of a step are free, so that
+// ordinary messages are never refused.
+func (t *sending) charge(b *budget.Budget, n int) error {
+	if t.bytes+n <= budget.Small {
+		return nil
+	}
+	if t.account == nil {
+		t.account = new(b.Account(budget.Sockets))
+	}
+	return t.account.Take(n)
+}
+
+// release ends the charge, once the host or a queue has the messages.
+func (t *sending) release() {
+	if t.account != nil {
+		t.account.Close()
+	}
 }
 
 // The first argument, if any, is a link. One that has ended is no error.
@@ -99,6 +121,11 @@ func (s *step) send(number int, m *message, size int) error {
 	if s.sent.bytes+size > maxSocketStep {
 		return engine.Throw("RangeError", "cannot send more than %d MiB to WebSockets at once; "+
 			"await a timer in between", maxSocketStep>>20)
+	}
+	if size > 0 { // a broadcast must not end half way
+		if err := s.sent.charge(s.in.iso.rt.budget, size); err != nil {
+			return err
+		}
 	}
 	s.sent.last, s.sent.bytes = m, s.sent.bytes+size+actionSize
 	if l := s.in.links[number]; l != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
@@ -19,13 +20,15 @@ import (
 // maxQueued is how many bytes may wait between the Worker and an object, in each direction.
 const maxQueued = 64 << 20
 
+const textTooSlow = "the messages were read too slowly"
+
 // takeTime is how long a browser's message waits for the Worker.
 const takeTime = time.Minute
 
 var workerSocketFuncs = map[string]stepFunc{
 	"openSocket": (*step).openSocket,
 	"localSocket": func(s *step, _ engine.Args) (any, error) {
-		return s.in.addLink(&localLink{in: s.in}), nil
+		return s.in.addLink(newLocalLink(s.in)), nil
 	},
 	"readSocket": func(s *step, a engine.Args) (any, error) {
 		op, err := s.begin(a)
@@ -48,19 +51,24 @@ func closeAction(code int, reason string) *subscription.Action {
 		Data: []byte(reason)}
 }
 
-// actions is a queue that ends with a close. If it gets too long, that comes early.
+// actions is a queue that ends with a close. That comes early if the queue gets too long, or the
+// budget has no room for a backlog.
 type actions struct {
-	list   []*subscription.Action
-	bytes  int
-	closed bool
+	list    []*subscription.Action
+	bytes   int
+	closed  bool
+	account budget.Account
 }
 
 func (q *actions) push(a *subscription.Action) {
 	if q.closed {
 		return
 	}
-	if q.bytes > maxQueued {
-		a = closeAction(codeLater, "the messages were read too slowly")
+	if n := subscription.Size(a); q.bytes+n <= smallValue || a.Kind == subscription.CloseSocket {
+		q.account.Add(n)
+	} else if q.bytes > maxQueued || q.account.Take(n) != nil {
+		a = closeAction(codeLater, textTooSlow)
+		q.account.Add(subscription.Size(a))
 	}
 	q.list, q.bytes = append(q.list, a), q.bytes+subscription.Size(a)
 	q.closed = a.Kind == subscription.CloseSocket
@@ -73,6 +81,7 @@ func (q *actions) pop() *subscription.Action {
 	a := q.list[0]
 	q.list[0] = nil
 	q.list, q.bytes = q.list[1:], q.bytes-subscription.Size(a)
+	q.account.Release(subscription.Size(a))
 	return a
 }
 
@@ -134,9 +143,40 @@ type localLink struct {
 	inbox
 	in      *instance
 	release func() // of the request
+
+	early   budget.Account // for the messages that the Relay keeps until Attach
+	refused bool           // one of them had no room; only steps use it
 }
 
-func (l *localLink) send(_ *step, m *message) { l.Send(m.action()) }
+func newLocalLink(in *instance) *localLink {
+	l := &localLink{in: in}
+	in.openSocketAccount(&l.queue.account)
+	in.openSocketAccount(&l.early)
+	return l
+}
+
+// openSocketAccount makes an account that closes with the instance.
+func (in *instance) openSocketAccount(a *budget.Account) {
+	*a = in.iso.rt.budget.Account(budget.Sockets)
+	context.AfterFunc(in.life, a.Close)
+}
+
+// Attach implements handshake.End. From then on, the limits of the web port bound the messages.
+func (l *localLink) Attach(send func(*subscription.Action)) {
+	l.Relay.Attach(send)
+	l.early.Close()
+}
+
+func (l *localLink) send(_ *step, m *message) {
+	if l.refused {
+		return
+	}
+	a := m.action()
+	if l.refused = l.early.Take(subscription.Size(a)) != nil; l.refused {
+		a = closeAction(codeLater, textTooSlow)
+	}
+	l.Send(a)
+}
 
 func (l *localLink) close(_ *step, code int, reason string) { l.Send(closeAction(code, reason)) }
 
@@ -189,6 +229,8 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 		return nil, err
 	}
 	l := new(remoteLink)
+	in.openSocketAccount(&l.queue.account)
+	l.out.account = in.iso.rt.budget.Account(budget.Sockets) // it outlives the request
 	number, ctx := in.addLink(l), s.ctx
 	go func() {
 		end, opened, err := port.Open(ctx, to,
@@ -237,6 +279,13 @@ func (l *remoteLink) next() *subscription.Action {
 	return a
 }
 
+func (l *remoteLink) discardUnsent() {
+	l.outMu.Lock()
+	defer l.outMu.Unlock()
+	l.out.list, l.out.closed = nil, true
+	l.out.account.Close()
+}
+
 // deliver sends the Worker's messages one after the other, also if its request has ended meanwhile.
 func (l *remoteLink) deliver() {
 	for a := l.next(); a != nil; a = l.next() {
@@ -246,6 +295,7 @@ func (l *remoteLink) deliver() {
 		} else if code, text = l.end.Message(a.Kind == subscription.SendBinary, a.Data); code == 0 {
 			continue
 		}
+		l.discardUnsent()
 		l.end.Closed(code, text)
 		l.push(closeAction(code, text))
 		return // sending stays set: the object must see no message after one that may be lost

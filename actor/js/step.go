@@ -219,8 +219,9 @@ func (sc *scope) run(ctx context.Context, c callback, w *wait) error {
 func (s *step) run(c callback, w *wait) error {
 	in := s.in
 	defer s.dropCalls()
+	defer s.sent.release()
 	c.decodeHeld()
-	if err := in.iso.run(s, c, w); err != nil {
+	if err := s.runInIsolate(c, w); err != nil {
 		return in.failed(err)
 	}
 	if s.abort != nil { // Abort ends the goroutine, so it must not run within the engine

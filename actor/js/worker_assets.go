@@ -12,9 +12,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
-// assetBytes is how much of all assets a process keeps in memory.
-const assetBytes = 64 << 20
-
 func assetRequest(r *Request) assets.Request {
 	_, path, query := splitURL(r.URL)
 	return assets.Request{Method: r.Method, Path: path, Query: query,

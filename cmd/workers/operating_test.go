@@ -58,7 +58,8 @@ func TestOperating(t *testing.T) {
 	}
 	node := start(t, dir, "node", "--data", t.TempDir(), "--listen", at[0].Listen, "--gossip",
 		at[0].Gossip, "--http", at[0].HTTP, "--shards", "2", "--timing", "slow", "--tls", "node",
-		"--workers", "--workers-memory", "32MiB", "--log-level", "debug")
+		"--workers", "--workers-memory", "32MiB", "--workers-budget", "128MiB",
+		"--log-level", "debug")
 	node.wait("serving at")
 	node.url = "http://" + at[0].HTTP
 	with := func(role, args string) []string {
@@ -98,6 +99,7 @@ func TestOperating(t *testing.T) {
 	node.until("the metrics", func() bool {
 		m := node.get("/metrics")
 		return strings.Contains(m, "\nringfence_workers_isolates_broken_total 3\n") &&
+			strings.Contains(m, "\nringfence_workers_budget_bytes 1.34217728e+08\n") &&
 			strings.Contains(m, `{cause="workers-broken"} 1`)
 	})
 	gateway.url = "http://" + at[1].HTTP

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"sync"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
@@ -22,14 +23,32 @@ type process struct {
 	cfg      hook.Config
 	follower *deploy.Follower
 	client   atomic.Pointer[client.Client] // of the web port; set before its first request
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
 }
 
 func (linked) Start(c hook.Config) hook.Process {
 	p := &process{cfg: c, follower: deploy.NewFollower(c.Logger)}
+	var parent *js.Runtime
+	if c.Parent != nil {
+		parent = c.Parent.(*process).Runtime
+	}
 	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
+		Budget: c.Budget, Parent: parent,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow})
 	p.follower.SetEngine(p.Runtime)
+	ctx, stop := context.WithCancel(context.Background())
+	if p.stop = stop; parent == nil {
+		p.running.Go(func() { p.LimitGarbage(ctx) })
+	}
 	return p
+}
+
+func (p *process) Close() {
+	p.stop()
+	p.running.Wait()
+	p.Runtime.Close()
 }
 
 func (p *process) object(id actor.ID) actor.Ref { return p.client.Load().Object(id.Class, id.Key) }

@@ -116,6 +116,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"workers-exposed": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NoToken: true}
 		},
+		"workers-budget": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{Memory: ops.WorkersMemory{Refusing: true}}
+		},
 		"workers-broken": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{Breaking: []string{"version 1 of chat"}}
 		},

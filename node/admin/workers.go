@@ -41,12 +41,16 @@ var workersFigures = []figure[ops.WorkersStatus]{
 }
 
 // Describe implements prometheus.Collector.
-func (workersCollector) Describe(to chan<- *prometheus.Desc) { describe(to, workersFigures) }
+func (workersCollector) Describe(to chan<- *prometheus.Desc) {
+	describe(to, workersFigures)
+	describeWorkersMemory(to)
+}
 
 // Collect implements prometheus.Collector.
 func (status workersCollector) Collect(to chan<- prometheus.Metric) {
 	if s := status(); s != nil {
 		collect(to, workersFigures, *s)
+		collectWorkersMemory(to, s.Memory)
 	}
 }
 

@@ -5,9 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 )
+
+// budgeted is an Engine that has a memory budget.
+type budgeted interface{ Memory() program.Memory }
 
 // Status returns the facts for doctor and the metrics, or nil if f is nil.
 func (f *Follower) Status() *ops.WorkersStatus {
@@ -18,6 +22,9 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	s := &ops.WorkersStatus{Behind: polled != nil && time.Since(*polled) > warnAfter}
 	if v != nil {
 		s.Deployment = v.table.Head.Number
+	}
+	if e, ok := f.engine.(budgeted); ok {
+		s.Memory = ops.WorkersMemory(e.Memory())
 	}
 	if v == nil || f.engine == nil {
 		return s

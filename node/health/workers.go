@@ -81,3 +81,14 @@ func workersBroken(f *Facts) []ops.Finding {
 	}
 	return g.byNodes()
 }
+
+func findFullBudgets(f *Facts) []ops.Finding {
+	var g groups
+	for _, c := range f.Checkups {
+		if w := c.Workers; w != nil && w.Memory.Refusing {
+			g.add(fmt.Sprintf("Workers were refused memory; their budget is %d MiB",
+				w.Memory.Budget>>20), c.Node)
+		}
+	}
+	return g.byNodes()
+}

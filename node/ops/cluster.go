@@ -178,10 +178,21 @@ type WorkersStatus struct {
 	// Unloadable and Breaking name running versions, as in "version ID of WORKER".
 	Unloadable []string `json:"unloadable,omitempty"`
 	Breaking   []string `json:"breaking,omitempty"`
+	// Memory is zero for a process of 0.2.0.
+	Memory WorkersMemory `json:"memory,omitzero"`
 	// FetchUnrestricted says that a node lacks --fetch-allow, and NoToken that it serves the admin
 	// API without a token.
 	FetchUnrestricted bool `json:"fetch_unrestricted,omitempty"`
 	NoToken           bool `json:"no_token,omitempty"`
+}
+
+// WorkersMemory is the state of the budget of --workers-budget.
+type WorkersMemory struct {
+	Budget   int            `json:"budget"`
+	Bytes    map[string]int `json:"bytes"`              // by their use, such as "isolates"
+	Waiting  int            `json:"waiting"`            // operations that wait for room
+	Refused  uint64         `json:"refused"`            // operations, so far
+	Refusing bool           `json:"refusing,omitempty"` // one was refused in the last minutes
 }
 
 // Certificate describes a certificate or a token that a node uses; see secure.State.

@@ -35,6 +35,7 @@ func usableSize(_ *libc.TLS, p uintptr) lib.Tsize_t {
 func realloc(_ *libc.TLS, state, p uintptr, n lib.Tsize_t) uintptr {
 	s := at[lib.TJSMallocState](state)
 	vm := vms.all[s.Fopaque]
+	vm.sampleDepth()
 	others := vm.used - memory.UintptrUsableSize(p)
 	if n > 0 && uint64(n) > uint64(max(vm.cfg.Memory-others, 0)) {
 		panic(ErrMemory)
@@ -77,6 +78,7 @@ const longestPoll = 5 * time.Second
 // interrupt is the engine's callback after some thousand operations.
 func interrupt(_ *libc.TLS, _, id uintptr) int32 {
 	vm := vms.all[id]
+	vm.sampleDepth()
 	if vm.cfg.Stopped != nil && vm.cfg.Stopped() {
 		panic(errClosed)
 	}

@@ -54,6 +54,7 @@ type VM struct {
 	rt, cx uintptr
 	id     uintptr // its place in vms
 	broken error
+	deep   bool // see TakeDeep
 
 	mem    memory.Allocator
 	used   int

@@ -66,8 +66,10 @@ type Built struct {
 
 // Config is that of a process with --workers.
 type Config struct {
-	Memory     int  // of an isolate, in bytes; 0: the default
-	ShowErrors bool // in the pages, and with the secrets that they have; for `dev`
+	Memory     int     // of an isolate, in bytes; 0: the default
+	Budget     int     // of the process, in bytes; 0: the default
+	Parent     Process // for a preview: the engine whose budget it shares
+	ShowErrors bool    // in the pages, and with the secrets that they have; for `dev`
 	FetchAllow *egress.Rules
 	Logger     *slog.Logger
 }

@@ -229,6 +229,15 @@ groups:
         annotations:
           summary: A Worker on the gateway {{ $labels.instance }} keeps passing its limits.
           description: Its log names the Worker and the limit. Deploy a correction, or roll back.
+      - alert: RingfenceGatewayBudgetFull
+        expr: >-
+          increase(ringfence_workers_budget_refused_total[5m]) > 0
+          and on (job, namespace, instance) ringfence_gateway_ready
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Workers on the gateway {{ $labels.instance }} keep being refused memory.
+          description: Raise its --workers-budget, or add gateways.
       - alert: RingfenceWebErrors
         expr: >-
           sum by (job, namespace, instance) (rate(ringfence_web_requests_total{status="5xx"}[5m]))

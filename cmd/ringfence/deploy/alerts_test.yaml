@@ -209,6 +209,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="RingfenceGatewayBehind"}', value: 1}
           - {labels: '{alertname="RingfenceGatewayIsolatesBreak"}', value: 1}
+  - name: a gateway refuses its Workers memory once, and later all the time
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_gateway_ready{job="shop",instance="g"}', values: 1x40}
+      - {series: 'ringfence_workers_budget_refused_total{job="shop",instance="g"}', values: 0x2 9x16 10+1x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="RingfenceGatewayBudgetFull"}', value: 1}
   - name: the bucket is away for ten minutes, and one node is cut off all the time
     interval: 1m
     input_series:

@@ -70,7 +70,19 @@ func (c *Cache) fill(f *file) {
 		return
 	}
 	f.place = c.recent.PushFront(f)
-	for c.size += len(f.content) + overhead; c.size > c.most; {
+	c.size += len(f.content) + overhead
+	c.shrink(c.most)
+}
+
+// Clear drops all files that have been read.
+func (c *Cache) Clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.shrink(0)
+}
+
+func (c *Cache) shrink(size int) {
+	for c.size > size {
 		old := c.recent.Remove(c.recent.Back()).(*file)
 		delete(c.files, old.hash)
 		c.size -= len(old.content) + overhead

@@ -1,0 +1,71 @@
+package js
+
+import (
+	"context"
+	"runtime"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/internal/assets"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+const (
+	assetBytes = 64 << 20 // of the cache; at most an eighth of the budget
+	// A file's size is known only after its read, so few are read at once. A large one keeps its
+	// place among those while it waits for room, so that wait is short.
+	assetReads = 8
+	assetWait  = time.Second
+)
+
+// assetReader fills the cache of assets. A file is charged until Go collects it, because slow
+// readers keep it after the cache has dropped it.
+type assetReader struct {
+	source  program.Source
+	cache   *assets.Cache
+	account *budget.Account // a cleanup keeps it alive, and must not keep the cache
+	reads   chan struct{}
+}
+
+func newAssetCache(source program.Source, b *budget.Budget) *assets.Cache {
+	r := &assetReader{source: source, account: new(b.Account(budget.Assets)),
+		reads: make(chan struct{}, assetReads)}
+	r.cache = assets.NewCache(min(assetBytes, b.Limit()/8), r.readFile)
+	return r.cache
+}
+
+func (r *assetReader) readFile(ctx context.Context, hash string) ([]byte, error) {
+	select {
+	case r.reads <- struct{}{}:
+		defer func() { <-r.reads }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	content, err := r.source.File(ctx, hash)
+	if err == nil {
+		err = r.chargeFile(len(content))
+	}
+	if err != nil {
+		return nil, err
+	}
+	r.account.ReleaseWith(content)
+	return content, nil
+}
+
+func (r *assetReader) chargeFile(size int) error {
+	if size <= budget.Small { // pages must load beside large downloads
+		r.account.Add(size)
+		return nil
+	}
+	if r.account.TryTake(size) {
+		return nil
+	}
+	r.cache.Clear()
+	runtime.GC()
+	ctx, cancel := context.WithTimeout(context.Background(), assetWait)
+	defer cancel()
+	if r.account.Wait(ctx, size) == nil {
+		return nil
+	}
+	return r.account.Take(size) // it counts the refusal
+}
