@@ -42,7 +42,7 @@ require (
 	golang.org/x/term v0.48.0
 	golang.org/x/text v0.44.0
 	google.golang.org/protobuf v1.36.12
-	modernc.org/libc v1.79.0
+	modernc.org/libc v1.83.2
 	modernc.org/libquickjs v0.14.0
 	modernc.org/memory v1.13.2
 )
