@@ -36,6 +36,9 @@ func (c *Call) execute(r *run) ending {
 		e := actor.Returned(err)
 		e.Reset = e.Reset || dropped
 		e.Relayed = !e.Object.IsZero() && e.Object != r.Object
+		if _, ok := e.Unwrap().(family.Refusal); ok {
+			e.Outcome = actor.DidNotRun
+		}
 		return r.fail(returned, e)
 	}
 	r.res = Result{Encoding: uint8(enc), Value: value}

@@ -71,6 +71,8 @@ type outCall struct {
 	arg      []byte         // nil once the call has left
 	size     int            // of arg
 	large    *largeArgument // nil if arg is small, or the call is admitted
+	burst    *burst         // nil if the step has made few calls
+	inBurst  bool           // it counts there
 	admitted bool           // it counts as in flight
 }
 
@@ -102,13 +104,15 @@ func (c *outCall) start(ctx context.Context) {
 		// Not the event's context: that would give up its turn. Nor the instance's: a call that
 		// was made must arrive, also if its request has ended.
 		err := pending.Wait(context.Background(), &raw)
-		c.finish()
+		c.finish(len(raw))
 		c.done(raw, err)
 	}()
 }
 
 func (s *step) startCalls() {
+	b := newBurst(len(s.calls))
 	for len(s.calls) > 0 {
+		s.calls[0].burst = b
 		s.calls[0].start(s.ctx)
 		s.calls = s.calls[1:]
 	}
@@ -117,7 +121,7 @@ func (s *step) startCalls() {
 // dropCalls ends the calls of a step that has failed. Their charges would stay forever.
 func (s *step) dropCalls() {
 	for _, c := range s.calls {
-		c.finish()
+		c.finish(0)
 		go c.done(nil, errNeverLeft)
 	}
 	s.calls = nil

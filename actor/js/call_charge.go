@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 )
 
@@ -105,8 +106,9 @@ func serveCharged(ctx context.Context, o *object, method string, e actor.Encodin
 		defer account.Close()
 		if isQuiet(method) { // a piece of a stream
 			account.Add(len(arg))
-		} else if err := account.Take(len(arg)); err != nil {
-			return nil, err
+		} else if account.Take(len(arg)) != nil {
+			refusal := *budget.ErrFull
+			return nil, refusal.WithCause(family.Refusal{})
 		}
 	}
 	return serve(ctx, o, method, e, arg)

@@ -76,7 +76,7 @@ func notify(c chan struct{}) {
 func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 	in, ref := c.in, c.ref
 	in.mu.Lock()
-	if ref.last == nil && ref.inFlight < maxStubCalls &&
+	if ref.last == nil && ref.inFlight < maxStubCalls && c.enterBurst() &&
 		(c.large == nil || len(in.window.turn) == 0) && c.admit() {
 		in.mu.Unlock()
 		return c.leave(ctx, to)
@@ -114,7 +114,7 @@ func (c *outCall) leave(ctx context.Context, to actor.Ref) *actor.Pending {
 }
 
 // finish gives back all that the call has taken, whether it has left or not.
-func (c *outCall) finish() {
+func (c *outCall) finish(replySize int) {
 	in, size := c.in, c.size
 	defer in.unref(c.id, c.ref)
 	in.mu.Lock()
@@ -123,6 +123,7 @@ func (c *outCall) finish() {
 		size = 0
 	}
 	in.calls.Release(callOverhead + size)
+	c.leaveBurst(replySize)
 	if !c.admitted {
 		return
 	}
@@ -168,6 +169,7 @@ func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 
 // awaitRoom admits the first queued call of a stub, or returns why it cannot.
 func (c *outCall) awaitRoom() error {
+	c.awaitBurst()
 	in := c.in
 	in.mu.Lock()
 	for c.ref.inFlight >= maxStubCalls {
@@ -194,14 +196,21 @@ func (c *outCall) awaitWindow(w *window) bool {
 		if w.stalled >= budget.MaxWait {
 			return false
 		}
-		c.in.mu.Unlock()
-		select {
-		case <-w.replied:
-			c.in.mu.Lock()
-		case <-time.After(stallTime):
-			c.in.mu.Lock()
+		if !c.in.awaitReply(w.replied, stallTime) {
 			w.extra, w.stalled = w.extra+callWindow, w.stalled+stallTime
 		}
 	}
 	return true
+}
+
+// awaitReply reports whether a reply comes within a time. It releases instance.mu meanwhile.
+func (in *instance) awaitReply(replied <-chan struct{}, within time.Duration) bool {
+	in.mu.Unlock()
+	defer in.mu.Lock()
+	select {
+	case <-replied:
+		return true
+	case <-time.After(within):
+		return false
+	}
 }

@@ -18,3 +18,9 @@ type Family struct {
 type Answer struct{ Value []byte }
 
 func (*Answer) Error() string { return "the result says that the call has failed" }
+
+// Refusal is the cause of an error with which the family's handler refuses a call before any code
+// of the application has run. The caller hears that the call did not run.
+type Refusal struct{}
+
+func (Refusal) Error() string { return "the call was refused before its method" }
