@@ -9,7 +9,12 @@ import (
 func randomFuncs() map[string]stepFunc {
 	all := map[string]stepFunc{}
 	for name, f := range crypto.RandomFuncs {
-		all[name] = func(_ *step, a engine.Args) (any, error) { return f(a) }
+		all[name] = func(s *step, a engine.Args) (any, error) {
+			if name == "generateKeys" { // an RSA key can take seconds
+				s.in.iso.vm.Measure()
+			}
+			return f(a)
+		}
 	}
 	return all
 }

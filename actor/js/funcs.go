@@ -27,6 +27,7 @@ type stepFunc func(*step, engine.Args) (any, error)
 func stepFuncs() []map[string]stepFunc {
 	return []map[string]stepFunc{
 		timerFuncs,
+		continuationFuncs,
 		sectionFuncs,
 		storageFuncs,
 		callFuncs,
@@ -53,6 +54,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	for _, funcs := range pureFuncs {
 		maps.Copy(all, funcs)
 	}
+	all["pbkdf2"] = crypto.InterruptiblePBKDF2(func() error { return iso.vm.Check() })
 	for _, funcs := range stepFuncs() {
 		for name, f := range funcs {
 			all[name] = func(a engine.Args) (any, error) {
@@ -61,6 +63,8 @@ func (iso *isolate) funcs() map[string]engine.Func {
 					return nil, errGlobalScope
 				case s.abort != nil: // the rest of the step must have no effect
 					return nil, s.abort
+				case iso.vm.Orphaned():
+					return nil, errOrphaned
 				default:
 					return f(s, a)
 				}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"strings"
+	"time"
 
+	"github.com/ringfence/ringfence/actor/internal/cpu/limit"
 	"github.com/ringfence/ringfence/actor/internal/misuse"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/sqlite"
@@ -12,6 +14,18 @@ import (
 
 // maxRows bounds the bytes of a query's rows, which are all read at once.
 const maxRows = 32 << 20
+
+// statementContext is the context of a step's event, with the step's limit of CPU time. It has only
+// one pointer, so that a statement allocates nothing for it.
+type statementContext struct{ step *step }
+
+var _ limit.Context = statementContext{}
+
+func (c statementContext) Deadline() (time.Time, bool) { return c.step.ctx.Deadline() }
+func (c statementContext) Done() <-chan struct{}       { return c.step.ctx.Done() }
+func (c statementContext) Err() error                  { return c.step.ctx.Err() }
+func (c statementContext) Value(key any) any           { return c.step.ctx.Value(key) }
+func (c statementContext) CheckCPU() error             { return c.step.in.iso.vm.Check() }
 
 func (s *step) sql(a engine.Args) (any, error) {
 	o := s.in.object
@@ -23,7 +37,7 @@ func (s *step) sql(a engine.Args) (any, error) {
 		db.AllowQuotedText()
 		o.db = db
 	}
-	t, err := o.db.Table(s.ctx, maxRows, a.Text(0), a.List(1)...)
+	t, err := o.db.Table(statementContext{s}, maxRows, a.Text(0), a.List(1)...)
 	if err != nil {
 		return nil, sqlFailure(err)
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/internal/cpu/limit"
 )
 
 // interrupt is the context with which SQLite asks whether to go on.
@@ -66,15 +68,19 @@ func (i *interrupt) Err() error {
 	if f.failure != nil {
 		return f.failure
 	}
+	if limited, ok := i.ctx.(limit.Context); ok {
+		if err := limited.CheckCPU(); err != nil {
+			f.failure = newInterruptedError(err)
+			return f.failure
+		}
+	}
 	if i.effort.asked++; i.began == 0 && i.effort.asked > shortAsked && !i.deadline.IsZero() {
 		i.began = ticks()
 	}
 	if err := i.ctx.Err(); err != nil {
 		callers := i.callers(err)
 		if spent := i.spent(); !callers || spent.time >= longStatement || spent.asked >= longAsked {
-			f.failure = &Error{Code: Interrupted, cause: err,
-				Message: fmt.Sprintf("the statement was interrupted and has changed nothing: %v",
-					err)}
+			f.failure = newInterruptedError(err)
 			if callers {
 				i.byCaller = f.failure
 			}
@@ -85,6 +91,11 @@ func (i *interrupt) Err() error {
 		f.alive()
 	}
 	return f.failure
+}
+
+func newInterruptedError(cause error) *Error {
+	return &Error{Code: Interrupted, cause: cause,
+		Message: fmt.Sprintf("the statement was interrupted and has changed nothing: %v", cause)}
 }
 
 // callers reports whether the context has ended with err because of the caller's deadline.

@@ -20,9 +20,10 @@ type Module struct {
 }
 
 // Import runs a module, and then calls an export of the main module with its namespace. If that
-// takes longer than limit, the VM breaks.
+// takes more CPU time than limit, the VM breaks.
 func (vm *VM) Import(limit time.Duration, m *Module, export string) (result any, err error) {
-	vm.watch = stopwatch{limit: limit}
+	vm.beginStep(limit)
+	defer vm.endStep()
 	err = vm.guard(func() error {
 		namespace, err := vm.evaluate(m)
 		if err != nil {
@@ -52,7 +53,7 @@ func (vm *VM) evaluate(m *Module) (value, error) {
 	}
 	defer vm.free(promise)
 	for lib.XJS_PromiseState(tls, cx, promise) == lib.EJS_PROMISE_PENDING {
-		if n := lib.XJS_ExecutePendingJob(tls, vm.rt, 0); n < 0 {
+		if n := vm.runJob(); n < 0 {
 			return undefined, vm.exception()
 		} else if n == 0 {
 			return undefined, &Exception{Text: "Error: a top-level await of the module never ends"}

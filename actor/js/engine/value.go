@@ -66,6 +66,7 @@ func (vm *VM) copyIn(b []byte) uintptr {
 	if err != nil {
 		panic(ErrMemory)
 	}
+	vm.mem.peak = max(vm.mem.peak, vm.mem.used+2*len(b)) // this copy and the engine's
 	to := bytesAt(p, len(b)+1)
 	to[copy(to, b)] = 0
 	return p

@@ -9,7 +9,6 @@ import (
 
 	"modernc.org/libc"
 	lib "modernc.org/libquickjs"
-	"modernc.org/memory"
 )
 
 // Func is a Go function that JavaScript calls. Its error is thrown.
@@ -32,6 +31,12 @@ type Config struct {
 	Failure func(error) []any
 	// Stopped, unless it is nil, is asked now and then during a step. If it says so, the VM breaks.
 	Stopped func() bool
+	// Resized, unless it is nil, gets the result of Used whenever that has changed by 256 KiB, and
+	// 0 from Close. It must not run JavaScript. Except in Close, it may panic with ErrMemory.
+	Resized func(used int)
+	// Route decides on a continuation that becomes ready in a step of another instance. It must not
+	// enter the VM. If it is nil, all are adopted.
+	Route func(Owner) Route
 }
 
 // Errors after which a VM is broken. Every later call fails with the same.
@@ -56,16 +61,18 @@ type VM struct {
 	broken error
 	deep   bool // see TakeDeep
 
-	mem    memory.Allocator
-	used   int
-	copied int // bytes of the value that is crossing into Go
-	watch  stopwatch
+	mem       heap
+	reported  int         // to Config.Resized
+	collectAt lib.Tsize_t // the size of the heap at which the engine collects garbage
+	copied    int         // bytes of the value that is crossing into Go
+	watch     stopwatch
 
 	funcs    []Func           // Config.Funcs, and then Config.PlainFuncs
 	main     value            // the namespace of the module whose exports Call calls
 	exports  map[string]value // those that were called
 	modules  map[string]*Module
 	rejected []value // promises that nobody handles yet
+	jobs
 
 	length      lib.TJSAtom
 	arrayBuffer lib.TJSClassID
@@ -121,6 +128,7 @@ func (vm *VM) start() {
 	vm.withText("length", func(p uintptr) { vm.length = lib.XJS_NewAtom(tls, vm.cx, p) })
 	vm.arrayBuffer = lib.XJS_GetClassID(tls, vm.toJS([]byte{}))
 	host := lib.XJS_NewObject(tls, vm.cx)
+	vm.installHooks(host)
 	for _, funcs := range []map[string]Func{vm.cfg.Funcs, vm.cfg.PlainFuncs} {
 		for name, f := range funcs {
 			vm.withText(name, func(p uintptr) {
@@ -169,10 +177,13 @@ func (vm *VM) Call(export string, args ...any) (result any, err error) {
 	return result, err
 }
 
-// Step is Call, followed by all promise jobs. If that takes longer than limit, the VM breaks.
+// Step is Call, followed by all promise jobs. If their CPU time exceeds limit, the VM breaks.
 func (vm *VM) Step(limit time.Duration, export string, args ...any) error {
-	vm.watch = stopwatch{limit: limit}
+	vm.beginStep(limit)
+	defer vm.endStep()
 	return vm.guard(func() error {
+		vm.orphans = 0
+		vm.resetContext()
 		var err error
 		if v := vm.call(export, args); v.Ftag == lib.EJS_TAG_EXCEPTION {
 			err = vm.exception()
@@ -216,7 +227,7 @@ func (vm *VM) callWith(export string, args ...value) value {
 // handled by then. It returns the first exception that a job has let out.
 func (vm *VM) runJobs() (err error) {
 	for {
-		n := lib.XJS_ExecutePendingJob(vm.tls, vm.rt, 0)
+		n := vm.runJob()
 		if n == 0 && len(vm.rejected) == 0 {
 			return err
 		}
@@ -266,12 +277,7 @@ func callFunc(tls *libc.TLS, cx uintptr, _ value, argc int32, argv uintptr, inde
 		}
 	}
 	v, err := vm.funcs[index](args)
-	if vm.broken != nil { // within a Call of the function
-		panic(vm.broken)
-	}
-	if vm.watch.calls++; vm.watch.calls > unwatchedCalls {
-		vm.watch.poll(leastForCalls)
-	}
+	vm.poll() // a Call or a Check within the function may have broken the VM
 	if err == nil {
 		return vm.toJS(v)
 	}
@@ -300,12 +306,13 @@ func (vm *VM) describe(thrown value) *Exception {
 }
 
 // Used returns how many bytes the engine has allocated.
-func (vm *VM) Used() int { return vm.used }
+func (vm *VM) Used() int { return vm.mem.used }
 
-// Collect frees cycles of garbage.
+// Collect frees cycles of garbage, and returns free memory to the system.
 func (vm *VM) Collect() error {
 	return vm.guard(func() error {
 		lib.XJS_RunGC(vm.tls, vm.rt)
+		vm.Trim()
 		return nil
 	})
 }
@@ -318,10 +325,11 @@ func (vm *VM) Close() {
 	if vm.broken == nil {
 		vm.broken = errClosed
 	}
+	vms.Lock()
+	vms.all[vm.id] = nil // first, because the watchdog writes to the engine's memory
+	vms.Unlock()
 	_ = vm.mem.Close() // it only unmaps what it has mapped
 	vm.tls.Close()
-	vm.tls, vm.used = nil, 0
-	vms.Lock()
-	defer vms.Unlock()
-	vms.all[vm.id] = nil
+	vm.tls, vm.mem = nil, heap{}
+	vm.reportSize()
 }

@@ -129,26 +129,6 @@ func TestImport(t *testing.T) {
 	}
 }
 
-// TestSlowFuncsCount: the engine polls only after thousands of calls, however long each takes.
-func TestSlowFuncsCount(t *testing.T) {
-	calls := 0
-	vm, err := New(Config{Memory: 16 << 20,
-		Module: func(_, _ string) *Module { return testLibrary },
-		Funcs: map[string]Func{"slow": func(Args) (any, error) {
-			calls++
-			time.Sleep(10 * time.Millisecond)
-			return nil, nil
-		}}}, testMain)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer vm.Close()
-	err = vm.Step(10*time.Millisecond, "run", "for (let i = 0; i < 200; i++) __host.slow()")
-	if !errors.Is(err, ErrTime) || calls > 50 {
-		t.Errorf("got %v after %d calls", err, calls)
-	}
-}
-
 // TestCopiesAreBounded: one string that occurs many times is small in the engine, but not in Go.
 func TestCopiesAreBounded(t *testing.T) {
 	vm, _ := newVM(t)

@@ -76,6 +76,10 @@ func hmacSum(a engine.Args) (any, error) {
 const maxRounds = 10_000_000
 
 func derivePBKDF2(a engine.Args) (any, error) {
+	return deriveCheckedPBKDF2(a, func() error { return nil })
+}
+
+func deriveCheckedPBKDF2(a engine.Args, check func() error) (any, error) {
 	kind, err := hashOf(a.Text(0))
 	salt, iterations, n := a.Bytes(2), a.Int(3), a.Int(4)
 	switch {
@@ -93,7 +97,8 @@ func derivePBKDF2(a engine.Args) (any, error) {
 			"Pbkdf2 failed: iteration counts above %d are not supported (requested %d).",
 			most, iterations)
 	}
-	return pbkdf2.Key(kind.New, string(a.Bytes(1)), salt, iterations, n)
+	newHash := func() hash.Hash { return &checkedHash{kind.New().(savableHash), check} }
+	return pbkdf2.Key(newHash, string(a.Bytes(1)), salt, iterations, n)
 }
 
 func deriveHKDF(a engine.Args) (any, error) {

@@ -1,0 +1,131 @@
+package engine
+
+import (
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+	"modernc.org/libc"
+)
+
+// stopwatch measures the CPU time of a step, so that a busy machine or a slow disk breaks no VM.
+// Only threads have a clock for that, so the step's goroutine must stay on its thread. Short steps
+// do not pay for this: measuring begins at the engine's second poll, or when the watchdog asks.
+type stopwatch struct {
+	steps atomic.Uint32 // counts beginnings and ends, so it is odd during a step
+	due   atomic.Bool   // the watchdog has asked for a check
+	eager atomic.Int32  // how many more steps are measured from their beginning
+
+	// Only the watchdog uses these.
+	seen    uint32 // steps, at its last round
+	ignored int    // rounds since the step's last check
+
+	limit     time.Duration // 0: none
+	spent     time.Duration
+	last      time.Duration // the thread's clock at the last reading
+	polled    bool
+	measuring bool
+
+	// A step does not pay for its first garbage collection, which takes as long as the data of all
+	// objects in the VM requires.
+	collected, excused bool
+}
+
+func (vm *VM) beginStep(limit time.Duration) {
+	w := &vm.watch
+	w.limit, w.spent, w.polled, w.excused = limit, 0, false, false
+	w.steps.Add(1)
+	wakeWatchdog()
+	if w.eager.Load() > 0 {
+		w.eager.Add(-1)
+		vm.Measure()
+	}
+}
+
+func (vm *VM) endStep() {
+	w := &vm.watch
+	w.steps.Add(1)
+	if w.measuring {
+		vm.readClock()
+		w.measuring = false
+		runtime.UnlockOSThread()
+	}
+	if vm.mem.peak-vm.mem.used > maxFreeBytes && vm.broken == nil {
+		vm.Trim()
+	}
+}
+
+// Spent returns the CPU time of the last step, with that of its Funcs. It omits the beginning of
+// the step, usually less than 20 ms.
+func (vm *VM) Spent() time.Duration { return vm.watch.spent }
+
+// Measure starts to count the step's CPU time, unless that has begun. A slow Func that cannot call
+// Check calls it first.
+func (vm *VM) Measure() {
+	if w := &vm.watch; !w.measuring && w.steps.Load()%2 == 1 {
+		runtime.LockOSThread()
+		vm.noteCollection()
+		w.measuring, w.collected, w.last = true, false, readThreadClock()
+	}
+}
+
+// Check lets a slow Func ask whether to give up. It is cheap, and must run on the step's goroutine.
+// After an error the VM is broken, and the Func's result is ignored.
+func (vm *VM) Check() error {
+	if vm.watch.due.Load() {
+		vm.checkLimits()
+	}
+	return vm.broken
+}
+
+// poll leaves the engine if the step must end.
+func (vm *VM) poll() {
+	if err := vm.Check(); err != nil {
+		panic(err)
+	}
+}
+
+func (vm *VM) checkLimits() {
+	w := &vm.watch
+	w.due.Store(false)
+	switch {
+	case vm.broken != nil:
+	case vm.cfg.Stopped != nil && vm.cfg.Stopped():
+		vm.broken = errClosed
+	case !w.measuring:
+		vm.Measure()
+	default:
+		if vm.readClock(); w.limit > 0 && w.spent > w.limit {
+			vm.broken = ErrTime
+		}
+	}
+}
+
+func (vm *VM) readClock() {
+	w, now := &vm.watch, readThreadClock()
+	if vm.noteCollection(); w.collected && !w.excused {
+		w.excused = true
+	} else {
+		w.spent += now - w.last
+	}
+	w.last = now
+}
+
+func readThreadClock() time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t) // it fails only for an unknown clock
+	return time.Duration(t.Nano())
+}
+
+// interrupt is the engine's callback after 10,000 calls and jumps, or when the watchdog asks.
+func interrupt(_ *libc.TLS, _, id uintptr) int32 {
+	vm := vms.all[id]
+	vm.sampleDepth()
+	if vm.watch.polled {
+		vm.checkLimits()
+	}
+	vm.watch.polled = true
+	vm.poll()
+	return 0
+}
