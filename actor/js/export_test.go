@@ -8,5 +8,5 @@ import (
 // DialWith lets fetch connect by a function, as it must in virtual time.
 func (rt *Runtime) DialWith(dial func(ctx context.Context, network, address string) (net.Conn,
 	error)) {
-	rt.transport.DialContext = dial
+	rt.transport.dial = dial
 }

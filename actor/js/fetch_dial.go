@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"net/netip"
 	"sync/atomic"
 	"syscall"
@@ -13,21 +12,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/egress"
 )
-
-// newTransport returns the only way from JavaScript to the network. It ignores HTTP_PROXY, because
-// a proxy would connect to addresses that the rules have not seen.
-func newTransport(rules *egress.Rules) *http.Transport {
-	return &http.Transport{
-		DialContext:            fetchDialer{rules: rules}.dialAllowed,
-		TLSHandshakeTimeout:    10 * time.Second,
-		ForceAttemptHTTP2:      true,
-		DisableCompression:     true,
-		MaxIdleConns:           256,
-		MaxIdleConnsPerHost:    32,
-		IdleConnTimeout:        time.Minute,
-		MaxResponseHeaderBytes: 256 << 10,
-	}
-}
 
 // fetchDialer opens the connections of fetch.
 type fetchDialer struct {

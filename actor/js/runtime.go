@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"net/http"
 	"runtime"
 	"strings"
 	"sync"
@@ -49,7 +48,7 @@ type Config struct {
 // Runtime has the isolates of one process. It is safe for concurrent use.
 type Runtime struct {
 	cfg       Config
-	transport *http.Transport // of fetch
+	transport *fetchTransport
 	files     *assets.Cache
 	budget    *budget.Budget
 
@@ -83,7 +82,7 @@ func New(cfg Config) *Runtime {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	b := newBudget(cfg)
 	files := newAssetCache(cfg.Source, b)
-	return &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow), files: files,
+	return &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow, b), files: files,
 		budget:   b,
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
 }
