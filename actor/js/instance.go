@@ -24,6 +24,7 @@ type instance struct {
 
 	links   map[int]link // see addLink
 	sockets socketTable
+	resumes int // steps that postResume has posted and that have not run; guarded by owners.mu
 
 	// life ends with the instance or its isolate. Its cause says why.
 	life   context.Context
@@ -72,6 +73,7 @@ func (in *instance) end(why error) {
 		}
 		in.mu.Unlock()
 		in.iso.leave(in.number)
+		in.iso.owners.remove(in)
 	})
 }
 

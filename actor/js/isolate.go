@@ -39,6 +39,7 @@ type isolate struct {
 		some    atomic.Bool
 	}
 
+	owners  owners
 	waiters cpu.Engine // the objects that wait for mu
 
 	mu    sync.Mutex // held for a step, never while an event waits
@@ -65,7 +66,7 @@ func (iso *isolate) load() error {
 	}
 	v := iso.version
 	vm, err := engine.New(engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
-		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf,
+		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf, Route: iso.route,
 		Stopped: func() bool { return iso.life.Err() != nil }},
 		runtimeModule("main.js"))
 	var exports any
@@ -116,6 +117,7 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	}
 	iso.dropLeft()
 	iso.step = s
+	iso.vm.SetOwner(s.sc.owner())
 	err := iso.vm.Step(cmp.Or(iso.version.CPU, stepTime), c.export, c.args...)
 	iso.step = nil
 	iso.noteDepth()
@@ -155,6 +157,9 @@ func (iso *isolate) dropLeft() {
 	iso.left.numbers = nil
 	iso.left.some.Store(false)
 	iso.left.Unlock()
+	for _, number := range numbers {
+		iso.vm.Abandon(number.(int))
+	}
 	_, _ = iso.vm.Call("drop", numbers) // if the VM breaks, its next use says so
 }
 

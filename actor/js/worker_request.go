@@ -22,16 +22,10 @@ type request struct {
 	pipe    *pipe // of the response; nil if that is complete
 	lingers atomic.Bool
 	holds   atomic.Int32
+	stalled bool // see hangs
 }
 
 const lingerTime = 30 * time.Second
-
-// A request without operations of its own may wait for a promise of another one. It looks again so
-// often, for so long, while the isolate has other requests.
-const (
-	sharedEvery = 50 * time.Millisecond
-	sharedTime  = 5 * time.Second
-)
 
 var (
 	errRequestEnded = errors.New("the request has ended")
@@ -92,11 +86,15 @@ func (r *request) run(c callback, w *wait) error {
 // held.
 func (r *request) drive(ctx context.Context, until <-chan struct{}) error {
 	in := r.in
+	defer r.endStall()
 	for waited := time.Duration(0); !closed(until) && (until != nil || r.holds.Load() > 0); {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		c, ok, idle := r.next()
+		if !idle {
+			r.endStall()
+		}
 		if ok {
 			if waited = 0; c.export == released.export {
 				r.holds.Add(-1)
@@ -107,7 +105,7 @@ func (r *request) drive(ctx context.Context, until <-chan struct{}) error {
 		}
 		var again <-chan time.Time
 		if idle {
-			if (waited >= sharedTime || in.iso.hasOneUser()) && !closed(until) {
+			if r.hangs(waited) && !closed(until) {
 				return errHung
 			}
 			again = time.After(sharedEvery)
@@ -144,7 +142,7 @@ func (iso *isolate) hasOneUser() bool {
 
 // finish ends the request, at once or when nothing keeps it any more.
 func (r *request) finish() {
-	if r.holds.Load() == 0 && !r.lingers.Load() {
+	if r.holds.Load() == 0 && !r.lingers.Load() && !r.mayBeAwaited(r.in.iso.numbers.Load()) {
 		r.in.end(errRequestEnded)
 		return
 	}
@@ -154,6 +152,7 @@ func (r *request) finish() {
 			r.pipe.finish(errHung) // its reader then lets go
 		}
 		if !r.lingers.Load() {
+			r.serveStalled()
 			return
 		}
 		ctx, cancel := context.WithTimeout(r.ctx, lingerTime)
@@ -162,6 +161,7 @@ func (r *request) finish() {
 			r.in.log().WarnContext(r.ctx, "a promise of waitUntil is dropped: it was not settled "+
 				"within 30 s of the response")
 		}
+		r.serveStalled()
 		_, _ = r.call(r.ctx, "leave") // it fails only if the isolate has ended
 	}()
 }

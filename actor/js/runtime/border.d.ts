@@ -28,6 +28,10 @@ export interface Host {
   done(wait: number, ...end: [ok: true, result: unknown] | [ok: false, ...Thrown]): void
   log(level: "debug" | "info" | "log" | "warn" | "error", text: string): void
   uncaught(text: string, stack: string): void
+  /** The stores of AsyncLocalStorage. The engine carries them along each continuation. */
+  getStores(): Map<object, any> | undefined
+  setStores(stores: Map<object, any> | undefined): void
+  resume(scope: number): void
   mapStack(stack: string): string
   now(): number
   setTimer(id: number, ms: number): void
@@ -139,6 +143,7 @@ export interface Exports {
   event: (context: number, wait: number, name: keyof Handlers, ...args: unknown[]) => void
   settle: (context: number, op: number, ok: boolean, resultOrFailure: any) => void
   timer: (context: number, id: number) => void
+  resume: (context: number, scope: number) => void
   inTransaction: () => boolean
   drop: (contexts: number[]) => void
   failure: (...args: Failure) => Error

@@ -140,29 +140,38 @@ export function report(thrown, where = "") {
 /** @param {string} name */
 export const unsupported = (name) => new Error(`${name} is not supported by Ringfence`)
 
-/**
- * The stores of AsyncLocalStorage. now is null while there are none.
- * @type {{ used: boolean, now: Map<object, any> | null }}
- */
-export const frame = { used: false, now: null }
+let storesUsed = false
+
+/** Turns bound on. Only code that imports node:async_hooks pays for it. */
+export function useStores() {
+  storesUsed = true
+}
 
 /**
- * Returns a function that calls fn with the stores of now.
+ * Returns a function that calls fn with the present stores of AsyncLocalStorage. Handlers of
+ * promises do not need it: the engine carries their stores.
  * @template T
  * @param {T} fn
- * @param {Map<object, any> | null} [stores]
  * @returns {T}
  */
-export function bound(fn, stores = frame.now) {
-  if (!frame.used || typeof fn !== "function") return fn
+export const bound = (fn) => storesUsed ? bindStores(fn, host.getStores()) : fn
+
+/**
+ * @template T
+ * @param {T} fn
+ * @param {Map<object, any> | undefined} stores
+ * @returns {T}
+ */
+export function bindStores(fn, stores) {
+  if (typeof fn !== "function") return fn
   /** @this {any} */
   function withStores(/** @type {any[]} */ ...args) {
-    const before = frame.now
-    frame.now = stores
+    const before = host.getStores()
+    host.setStores(stores)
     try {
       return /** @type {Function} */ (fn).apply(this, args)
     } finally {
-      frame.now = before
+      host.setStores(before)
     }
   }
   return /** @type {any} */ (withStores)

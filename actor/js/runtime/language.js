@@ -44,11 +44,26 @@ add(Array, {
    */
   async fromAsync(items, map = undefined, self = undefined) {
     if (map !== undefined && typeof map !== "function") throw new TypeError("not a function")
-    const iterable = items[Symbol.asyncIterator] ?? items[Symbol.iterator]
     /** @type {unknown[]} */
     const all = []
-    for await (const item of iterable ? items : Array.from(items)) {
-      all.push(map ? await map.call(self, item, all.length) : item)
+    const mapped = (/** @type {unknown} */ item) => map?.call(self, item, all.length)
+    const iterator = items[Symbol.asyncIterator]?.()
+    if (iterator === undefined) {
+      for (const item of items[Symbol.iterator] ? items : Array.from(items)) {
+        all.push(await (map ? mapped(await item) : item))
+      }
+      return all
+    }
+    // The engine's `for await` would not wait for return(), and would call it at the end too.
+    for (let next; !(next = await iterator.next()).done;) {
+      try {
+        all.push(map ? await mapped(next.value) : next.value)
+      } catch (e) {
+        try {
+          await iterator.return?.()
+        } catch { /* the first error counts */ }
+        throw e
+      }
     }
     return all
   },

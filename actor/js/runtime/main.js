@@ -1,4 +1,4 @@
-// The functions that Go calls. Each of event, settle and timer begins a step.
+// The functions that Go calls. Each of event, settle, resume and timer begins a step.
 import "./globals.js"
 import { contexts, describe, enter, failure, handlers, host, origins, report } from "./host.js"
 import "./objects.js"
@@ -42,6 +42,15 @@ export function settle(context, operation, ok, result) {
   operations?.delete(operation)
   if (ok) settlers?.resolve(result)
   else settlers?.reject(failure(result[0], result[1], result[2]))
+}
+
+/**
+ * Runs the continuations whose promises another context has settled.
+ * @type {import("./border.js").Exports["resume"]}
+ */
+export function resume(context, scope) {
+  enter(context)
+  host.resume(scope)
 }
 
 /** @type {import("./border.js").Exports["drop"]} */

@@ -1,13 +1,13 @@
-import { defer } from "./streams-promise.js"
 import { Reader, Source } from "./streams-source.js"
 
 /**
  * Returns two streams that both get all chunks of source. The faster one sets the pace, and source
- * is cancelled when both are.
+ * is cancelled when both are. As in workerd, the first cancel does not wait for the second, as the
+ * standard would have it: code that peeks into a clone would hang.
  * @param {Source} source
  */
 export function tee(source) {
-  const reader = new Reader(source), cancelled = defer()
+  const reader = new Reader(source)
   /** @type {unknown[]} */
   const reasons = [undefined, undefined]
   let left = 2, reading = false, readAgain = false
@@ -26,7 +26,6 @@ export function tee(source) {
     close() {
       reading = false
       for (const branch of branches) branch.close()
-      if (left > 0) cancelled.resolve()
     },
     fail() {
       reading = false
@@ -47,8 +46,7 @@ export function tee(source) {
     /** @param {unknown} reason */
     function cancel(reason) {
       reasons[i] = reason
-      if (--left === 0) cancelled.resolve(source.cancel(reasons))
-      return cancelled.promise
+      return --left === 0 ? source.cancel(reasons) : Promise.resolve()
     }
     const branch = new Source({ pull, cancel }, { highWaterMark: source.bytes ? 0 : 1 })
     branch.bytes = source.bytes
@@ -57,7 +55,6 @@ export function tee(source) {
 
   reader.closed.promise.then(undefined, (error) => {
     for (const branch of branches) branch.fail(error)
-    if (left > 0) cancelled.resolve()
   })
   return branches
 }

@@ -1,7 +1,5 @@
 // The Streams Standard, without BYOB readers. The states of streams are in streams-source.js and
 // streams-sink.js; the classes that users see wrap them.
-//
-// These files use then, never await: only then carries the frame of an AsyncLocalStorage.
 import { ByteLengthQueuingStrategy, CountQueuingStrategy } from "./streams-strategy.js"
 import {
   ReadableByteStreamController, ReadableStreamBYOBRequest, ReadableStreamDefaultController,

@@ -17,6 +17,8 @@ type Loop[C any] struct {
 	timers  timers[C]
 	byID    map[int]*timer[C]
 	seq     uint64
+	newest  *Scope[C] // of the open scopes
+	opened  int
 }
 
 // Scope gets the callbacks of what was begun in it.
@@ -25,7 +27,13 @@ type Scope[C any] struct {
 	Data   any       // belongs to the driver
 	queue  []C
 	ended  bool
+
+	number       int // see Open
+	older, newer *Scope[C]
 }
+
+// HasNext reports whether the scope has a callback.
+func (s *Scope[C]) HasNext() bool { return len(s.queue) > 0 }
 
 // Next takes the scope's next callback.
 func (s *Scope[C]) Next() (c C, ok bool) {
@@ -53,7 +61,7 @@ func (l *Loop[C]) Post(s *Scope[C], c C) *Scope[C] {
 // End ends a scope, and passes on the callbacks that it has not run. If it has a parent, that runs
 // again now, and finds them.
 func (l *Loop[C]) End(s *Scope[C]) {
-	s.ended = true
+	l.close(s)
 	for _, c := range s.queue {
 		l.Post(s, c)
 	}
@@ -73,7 +81,8 @@ func (l *Loop[C]) BeginTask(s *Scope[C]) { s.queue, l.rest = l.rest, nil }
 // EndTask ends the task. What it has not run is older than what has come since, and goes first.
 func (l *Loop[C]) EndTask(s *Scope[C]) {
 	l.rest, l.task = slices.Concat(s.queue, l.rest), false
-	s.queue, s.ended = nil, true
+	s.queue = nil
+	l.close(s)
 }
 
 // Pending returns how many operations and timers have begun and not ended.

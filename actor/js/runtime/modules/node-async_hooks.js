@@ -1,29 +1,20 @@
-// QuickJS has no hook for await. So a bundle that imports this module has its await lowered to
-// then, and then carries the stores.
-import { bound, frame } from "../host.js"
+// The engine carries the stores along each continuation: see engine/marks.go.
+import { bindStores, bound, host, useStores } from "../host.js"
 
-function carryStores() {
-  if (frame.used) return
-  frame.used = true
-  const then = Promise.prototype.then
-  /** @param {any} fulfilled @param {any} rejected */
-  Promise.prototype.then = function (fulfilled, rejected) {
-    return /** @type {any} */ (then.call(this, bound(fulfilled), bound(rejected)))
-  }
-}
+useStores()
 
 export class AsyncLocalStorage {
   #default
 
   /** @param {{ defaultValue?: any, name?: string }} [options] */
   constructor(options) {
-    carryStores()
     this.#default = options?.defaultValue
     this.name = options?.name ?? ""
   }
 
   getStore() {
-    return frame.now?.has(this) ? frame.now.get(this) : this.#default
+    const stores = host.getStores()
+    return stores?.has(this) ? stores.get(this) : this.#default
   }
 
   /**
@@ -32,7 +23,7 @@ export class AsyncLocalStorage {
    * @param {any[]} args
    */
   run(store, callback, ...args) {
-    return bound(callback, new Map(frame.now).set(this, store))(...args)
+    return bindStores(callback, new Map(host.getStores()).set(this, store))(...args)
   }
 
   /**
@@ -53,7 +44,6 @@ export class AsyncLocalStorage {
 
   /** @param {Function} callback */
   static bind(callback) {
-    carryStores()
     return bound(callback)
   }
 
@@ -64,7 +54,7 @@ export class AsyncLocalStorage {
 }
 
 export class AsyncResource {
-  #stores = frame.now
+  #stores = host.getStores()
 
   /**
    * @param {Function} callback
@@ -72,7 +62,7 @@ export class AsyncResource {
    * @param {any[]} args
    */
   runInAsyncScope(callback, self, ...args) {
-    return bound(callback, this.#stores).apply(self, args)
+    return bindStores(callback, this.#stores).apply(self, args)
   }
 
   /**
@@ -80,7 +70,7 @@ export class AsyncResource {
    * @param {any} [self]
    */
   bind(callback, self) {
-    return bound(self === undefined ? callback : callback.bind(self), this.#stores)
+    return bindStores(self === undefined ? callback : callback.bind(self), this.#stores)
   }
 
   emitDestroy() {

@@ -1,0 +1,76 @@
+package js
+
+import "time"
+
+// A request without operations of its own is stalled: it hangs, or it awaits a promise of another
+// request. The engine cannot tell which, so the rules in this file go by the requests' lifetimes.
+const (
+	sharedEvery = 50 * time.Millisecond // between two looks at the other requests
+	sharedTime  = 5 * time.Second       // that a request may be stalled beside any other
+	sharedLimit = 2 * time.Minute       // while one works that was there when it stalled
+)
+
+// hangs notes that the request is stalled, and reports whether it must give up after waited.
+func (r *request) hangs(waited time.Duration) bool {
+	in, o := r.in, &r.in.iso.owners
+	alone := in.iso.hasOneUser()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(r.sc.news) > 0 { // the other request may have settled the promise and ended just now
+		return false
+	}
+	if r.stalled = true; o.stalled[in] == 0 {
+		o.stalled[in] = int(in.iso.numbers.Add(1))
+	}
+	if waited == 0 || waited%sharedTime != 0 {
+		return alone
+	}
+	for number, other := range o.all {
+		if number < o.stalled[in] && o.stalled[other] == 0 {
+			return waited >= sharedLimit
+		}
+	}
+	return true
+}
+
+// endStall undoes the note of hangs.
+func (r *request) endStall() {
+	if o := &r.in.iso.owners; r.stalled {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		r.stalled = false
+		delete(o.stalled, r.in)
+	}
+}
+
+// mayBeAwaited reports whether the request has work left, and another one has stalled between its
+// start and the time when the isolate gave out the number last.
+func (r *request) mayBeAwaited(last int64) bool {
+	in, o := r.in, &r.in.iso.owners
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, since := range o.stalled {
+		if in.number < since && since <= int(last) {
+			in.mu.Lock()
+			defer in.mu.Unlock()
+			return in.loop.Pending() > 0 || r.sc.HasNext()
+		}
+	}
+	return false
+}
+
+// serveStalled lets a request that is over go on for up to lingerTime while others may await it.
+// Otherwise all requests that share one promise would fail if the first visitor left.
+func (r *request) serveStalled() {
+	last, end := r.in.iso.numbers.Load(), time.Now().Add(lingerTime)
+	for r.mayBeAwaited(last) && time.Now().Before(end) && r.in.life.Err() == nil {
+		if c, ok := r.sc.next(true); !ok {
+			select {
+			case <-r.sc.news:
+			case <-time.After(sharedEvery):
+			}
+		} else if c.export != released.export {
+			_ = r.run(c, nil) // it fails only if the instance has ended
+		}
+	}
+}
