@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -64,7 +65,11 @@ that an object's old instance has not finished 5 s after the first event for the
 		}
 		defer done()
 		f.options.By, f.options.Message = whoAmI(), f.message
-		result, err := deploy.Deploy(ctx, cl, built.Upload, f.options)
+		upload, err := a.chooseUpload(ctx, ops.New(cl, f.servers, f.timeout), built)
+		if err != nil {
+			return err
+		}
+		result, err := deploy.Deploy(ctx, cl, upload, f.options)
 		if err != nil {
 			return a.showStack(err)
 		}

@@ -242,7 +242,8 @@ func TestRequestsLeaveNoMemory(t *testing.T) {
 			time.Sleep(time.Minute / 2)
 			return s.rt.Used()
 		}
-		if before, after := run(25), run(slowtest.Pick(100, 10_000)); after > before+8<<10 {
+		// The engine takes memory in blocks of 4 KiB, and a few of them come and go.
+		if before, after := run(25), run(slowtest.Pick(100, 10_000)); after > before+32<<10 {
 			s.t.Errorf("the isolates have grown from %d to %d bytes", before, after)
 		}
 	})

@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -50,6 +51,9 @@ func (linked) Build(ctx context.Context, which hook.Project,
 			b.Upload.Exports = exports
 		}
 		p.Missing = append(p.Missing, wrangler.MissingHandlers(exports)...)
+		if bytes.Contains(b.Upload.Code, []byte(`"node:async_hooks"`)) {
+			b.LowerAwait = func() (*deploy.Upload, error) { return lowerAwait(p, b.Upload.Exports) }
+		}
 	}
 	b.Warnings, b.Missing, b.Files, b.Trees = p.Warnings, p.Missing, p.Files, p.Trees
 	return b, err
@@ -70,6 +74,15 @@ func build(ctx context.Context, p *wrangler.Project, dev bool,
 		}
 	}
 	return p.Bundle()
+}
+
+func lowerAwait(p *wrangler.Project, exports program.Exports) (*deploy.Upload, error) {
+	p.LowerAwait = true
+	u, err := p.Bundle()
+	if err == nil {
+		u.Exports = exports
+	}
+	return u, err
 }
 
 // try loads the code once. If out is not nil, it gets what the code logs.

@@ -10,15 +10,16 @@ import (
 	"github.com/evanw/esbuild/pkg/api"
 )
 
-// QuickJS has no hook for `await`, so AsyncLocalStorage would lose its store there. The runtime
-// carries the store in Promise.prototype.then, which a lowered `await` calls.
+// Nodes of 0.2.0 carry the store of an AsyncLocalStorage only in Promise.prototype.then, which a
+// lowered `await` calls. Later ones need nothing of this.
 var withoutAwait = map[string]bool{"async-await": false}
 
-// usesAsyncHooks reports whether `await` must be lowered. unenv's node:events imports the module
+// needsLowering reports whether `await` must be lowered. unenv's node:events imports the module
 // too, but keeps no store.
-func (out *output) usesAsyncHooks(unenv string) bool {
+func (out *output) needsLowering(c *codeOptions) bool {
 	const module = "node:async_hooks"
-	return out.meta.imports(module, unenv) && bytes.Contains(out.code, []byte(quote(module)))
+	return !c.KeepsAwait && out.meta.imports(module, c.Unenv) &&
+		bytes.Contains(out.code, []byte(quote(module)))
 }
 
 // rebuild bundles what has been bundled before, without `await` if lower is true.
@@ -94,8 +95,8 @@ func (out *output) lowerBelowTop() (*output, error) {
 		base64.StdEncoding.EncodeToString(out.sourceMap))
 	r := api.Transform(strings.Join(lines, ""), o)
 	if len(r.Errors) > 0 || bytes.Contains(out.code, []byte(standIn)) {
-		return nil, errors.New("cannot bundle the project: `for await` at the top level is not " +
-			"supported by Ringfence together with node:async_hooks; move it into a function")
+		return nil, errors.New("cannot bundle the project: nodes before 0.3.0 do not support " +
+			"this top-level `await` together with node:async_hooks; move it into a function")
 	}
 	code := bytes.ReplaceAll(r.Code, []byte(standIn), []byte("await "))
 	return &output{code: markAsync(code), sourceMap: r.Map, meta: out.meta}, nil

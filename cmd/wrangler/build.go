@@ -22,8 +22,9 @@ func (p *Project) Build(ctx context.Context) (*deploy.Upload, error) {
 // onlyAssets is the code of a Worker without main.
 const onlyAssets = "export default { fetch: (request, env) => env[%s].fetch(request) }\n"
 
-// Bundle bundles the code and reads the assets. Call it once for a Project. The result's Exports
-// take each name for a class. Load it to learn better, and then call MissingHandlers.
+// Bundle bundles the code and reads the assets. Each call adds to Warnings and Missing. The
+// result's Exports take each name for a class. Load it to learn better, and then call
+// MissingHandlers.
 func (p *Project) Bundle() (*deploy.Upload, error) {
 	u := p.upload
 	var codeErr, assetsErr error

@@ -42,6 +42,7 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	if b.unenv != "" {
 		b.c.Unenv = b.name(b.unenv) + "/"
 	}
+	b.c.KeepsAwait = !p.LowerAwait
 	b.readTSConfig(entry)
 	defer b.noteFiles()
 	key := b.key(entry)
@@ -50,7 +51,7 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 		if out, err = b.bundle(entry); err != nil {
 			return err
 		}
-		p.Cache.remember(b, key, entry, out.usesAsyncHooks(b.c.Unenv))
+		p.Cache.remember(b, key, entry)
 	}
 	if err := b.check(out); err != nil {
 		return err
@@ -93,7 +94,7 @@ func (b *bundler) bundle(entry string) (*output, error) {
 	if b.c.Prelude = b.preludeFor(out); b.c.Prelude == noBufferShim {
 		b.p.Warnings = append(b.p.Warnings, "the code uses Buffer, which is not there: "+needsUnenv)
 	}
-	lower := out.usesAsyncHooks(b.c.Unenv)
+	lower := out.needsLowering(&b.c)
 	if b.c.Prelude == "" && !lower {
 		return out, nil
 	}

@@ -162,14 +162,66 @@ func TestBundles(t *testing.T) {
 	}
 }
 
-func TestAwaitIsLoweredOnlyForAStore(t *testing.T) {
+func TestAwaitIsLoweredOnlyForAStoreOnOldNodes(t *testing.T) {
 	for module, kept := range map[string]bool{"node:events": true, "node:async_hooks": false} {
 		enter(t, unenvIn("node_modules/unenv", files{"src/index.ts": `import * as m from "` +
 			module + `"; export default { async fetch() { await m } }`}))
+		p, _ := build(t, Options{})
+		for _, p.LowerAwait = range []bool{false, true} {
+			u, err := p.Bundle()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, u := range []*deploy.Upload{u, rebundle(t, u, nil)} {
+				same(t, bytes.Contains(u.Code, []byte("await ")), kept || !p.LowerAwait)
+				same(t, bytes.Contains(u.Code, []byte("Buffer")), false)
+			}
+		}
+	}
+}
+
+func TestLoweredAwaitKeepsTheStore(t *testing.T) {
+	enter(t, files{"src/index.ts": `import { AsyncLocalStorage } from "node:async_hooks"
+		const s = new AsyncLocalStorage()
+		throw new Error(await s.run("kept", async () => {
+			for await (const _ of [1]) return s.getStore()
+		}))`})
+	p, _ := build(t, Options{})
+	p.LowerAwait = true
+	u, err := p.Bundle()
+	if err == nil {
+		_, err = tryLoad(t, u)
+	}
+	says(t, err, "Error: kept")
+}
+
+func TestForAwaitWaitsForCleanup(t *testing.T) {
+	const loops = `
+		let error = "break", temp = [{ iter: 1 }], iter
+		for await ({ iter } of temp) for await (const _ of rows(error)) if (iter === 1) break
+		for (const fails of [true, false]) {
+			try { for await (const _ of rows("try")) if (fails) throw "bad" } catch (e) { log.push(e) }
+		}
+		outer: for await (const _ of [1, 2]) for await (const _ of rows("next")) continue outer
+		for (const next of [() => ({}), () => Promise.reject("no"), () => ({ done: true })]) {
+			const it = { [Symbol.asyncIterator]: () => ({ next, return: () => log.push("return") }) }
+			try { for await (const _ of it) break } catch (e) { log.push(e) }
+		}
+		log.push(store.getStore())
+	`
+	for code, store := range map[string]string{loops: "",
+		"await store.run(1, async () => {" + loops + "})":                         "1",
+		"await store.run(2, () => (async function* () {" + loops + "})().next())": "2"} {
+		enter(t, files{"src/index.ts": `import { AsyncLocalStorage } from "node:async_hooks"
+			const log = [], store = new AsyncLocalStorage()
+			async function* rows(name) {
+				try { yield } finally { for (let i = 0; i < 9; i++) await 0; log.push(name) }
+			}
+			` + code + "\nthrow new Error(`<${log}>`)"})
 		_, u := build(t, Options{})
 		for _, u := range []*deploy.Upload{u, rebundle(t, u, nil)} {
-			same(t, bytes.Contains(u.Code, []byte("await ")), kept)
-			same(t, bytes.Contains(u.Code, []byte("Buffer")), false)
+			_, err := tryLoad(t, u)
+			says(t, err, "<break,try,bad,try,next,next,return,no,"+store+">")
 		}
 	}
 }

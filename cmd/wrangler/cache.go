@@ -8,12 +8,11 @@ import (
 )
 
 // Cache makes later bundles of a project quick. It keeps the parsed files, and whether the code
-// needs Buffer or lowered `await`, which otherwise takes a second pass. The zero value is ready.
+// needs Buffer, which otherwise takes a second pass. The zero value is ready.
 // One bundle at a time may use it.
 type Cache struct {
 	options string // of the bundles that it serves; empty: none
 	prelude string
-	lower   bool
 	context api.BuildContext
 	current bundler // the context's plugin runs on it
 }
@@ -26,19 +25,15 @@ func (b *bundler) key(entry string) string {
 }
 
 // remember prepares bundles like the one that b has made.
-func (c *Cache) remember(b *bundler, key, entry string, lower bool) {
-	if c == nil || c.options == key && c.prelude == b.c.Prelude && c.lower == lower {
+func (c *Cache) remember(b *bundler, key, entry string) {
+	if c == nil || c.options == key && c.prelude == b.c.Prelude {
 		return
 	}
 	if c.context != nil {
 		c.context.Dispose()
 	}
-	*c = Cache{prelude: b.c.Prelude, lower: lower,
-		current: bundler{p: b.p, c: b.c, unenv: b.unenv}}
+	*c = Cache{prelude: b.c.Prelude, current: bundler{p: b.p, c: b.c, unenv: b.unenv}}
 	o := c.current.options(entry)
-	if lower {
-		o.Supported = withoutAwait
-	}
 	if context, err := api.Context(o); err == nil && b.c.Prelude != noBufferShim {
 		c.options, c.context = key, context
 	}
@@ -56,12 +51,8 @@ func (c *Cache) bundle(b *bundler, key string) *output {
 		return nil
 	}
 	out, err := newOutput(r)
-	if err != nil || out.usesAsyncHooks(b.c.Unenv) != c.lower ||
-		c.prelude == "" && b.preludeFor(out) != "" {
+	if err != nil || out.needsLowering(&b.c) || c.prelude == "" && b.preludeFor(out) != "" {
 		return nil
-	}
-	if c.lower {
-		out.code = markAsync(out.code)
 	}
 	b.c.Prelude = c.prelude
 	b.p.Warnings = append(b.p.Warnings, describe(r.Warnings, b.shown)...)

@@ -34,6 +34,8 @@ type codeOptions struct {
 
 	Prelude string `json:"prelude,omitempty"` // an input that runs first
 	Unenv   string `json:"unenv,omitempty"`   // what the names of unenv's inputs begin with
+	// KeepsAwait is false in versions that were bundled by 0.2.0, or for it: see withoutAwait.
+	KeepsAwait bool `json:"keeps_await,omitempty"`
 
 	tsconfig string
 	noBundle bool
@@ -56,6 +58,7 @@ func (c *codeOptions) buildOptions(dir, entry string,
 	plugin func(api.PluginBuild)) api.BuildOptions {
 	o := api.BuildOptions{AbsWorkingDir: dir, EntryPoints: []string{entry}, Outfile: "worker.js",
 		Bundle: true, Format: api.FormatESModule, Target: api.ES2024, Metafile: true,
+		Supported:  withoutForAwait,
 		KeepNames:  true, // libraries read constructor.name
 		Conditions: []string{"workerd", "worker", "browser"},
 		Sourcemap:  api.SourceMapExternal, SourcesContent: api.SourcesContentExclude,
@@ -88,7 +91,7 @@ func newOutput(r api.BuildResult) (*output, error) {
 	for _, f := range r.OutputFiles {
 		switch path.Base(f.Path) {
 		case "worker.js":
-			out.code = f.Contents
+			out.code = repairLoops(f.Contents)
 		case "worker.js.map":
 			out.sourceMap = f.Contents
 		}

@@ -37,6 +37,8 @@ type Project struct {
 	Files, Trees []string
 	// Cache, if the caller sets it, is used by Build and Bundle.
 	Cache *Cache
+	// LowerAwait, if the caller sets it, makes AsyncLocalStorage work on nodes of 0.2.0 too.
+	LowerAwait bool
 
 	o          Options
 	home       string // the user's directory of the project

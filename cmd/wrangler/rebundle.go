@@ -63,7 +63,7 @@ func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, erro
 	}
 	o.TsconfigRaw = string(compiler)
 	out, err := rebuild(o, false, inputName)
-	if err == nil && out.usesAsyncHooks(b.c.Unenv) {
+	if err == nil && out.needsLowering(&b.c) {
 		out, err = rebuild(o, true, inputName)
 	}
 	if err != nil {

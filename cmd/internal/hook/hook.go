@@ -48,6 +48,8 @@ type Built struct {
 	// code may need secrets that only the cluster has, whose nodes load it again. Without a
 	// cluster, report it.
 	LoadErr error
+	// LowerAwait bundles again, for nodes of 0.2.0. It is nil if those can run Upload.
+	LowerAwait func() (*deploy.Upload, error)
 	// Load is set for Project.Dev, where Build loads nothing, so that a change answers sooner. It
 	// prints what the code logs at its top level, and returns what Missing lacks.
 	Load     func(context.Context) (missing []string)
