@@ -68,7 +68,7 @@ func (vm *VM) findMethod(class lib.TJSClassID, name string) *uintptr {
 	defer vm.free(prototype)
 	method := vm.property(prototype, name)
 	defer vm.free(method) // the prototype keeps it
-	native := unsafe.SliceData(at[lib.TJSObject](uintptr(method.Fu.Fuint641)).Fu.Fcfunc[:])
+	native := member(&at[lib.TJSObject](uintptr(method.Fu.Fuint641)).Fu.Fcfunc)
 	return (*uintptr)(unsafe.Pointer(&native.Fc_function))
 }
 
@@ -203,7 +203,7 @@ func (vm *VM) readMark(object value) (c jobContext, ok bool) {
 	if vm.free(mark); mark.Ftag != lib.EJS_TAG_OBJECT {
 		return c, false
 	}
-	array := unsafe.SliceData(at[lib.TJSObject](uintptr(mark.Fu.Fuint641)).Fu.Farray[:])
+	array := member(&at[lib.TJSObject](uintptr(mark.Fu.Fuint641)).Fu.Farray)
 	elements := at[[3]value](array.Fu.Fvalues)
 	return jobContext{Owner{toInt(elements[markInstance]), toInt(elements[markScope])},
 		elements[markStores]}, true
@@ -234,3 +234,6 @@ func setStores(tls *libc.TLS, cx uintptr, _ value, _ int32, argv uintptr) value 
 	vm.switchContext(jobContext{vm.now.Owner, *at[value](argv)}) // the engine pads the arguments
 	return undefined
 }
+
+// member returns a member of a union, which the translation from C declares as an empty array.
+func member[T any](of *[0]T) *T { return (*T)(unsafe.Pointer(of)) }
