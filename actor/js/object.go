@@ -25,7 +25,8 @@ func (rt *Runtime) Class() actor.Class {
 	return actor.DefineTable(ClassName, rt.newObject,
 		map[string]actor.Handler[*object]{"": {Call: serveCharged}},
 		actor.Interleaved(), func(o *actor.ClassOptions) {
-			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet}
+			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet,
+				Work: &rt.work}
 		})
 }
 
@@ -43,6 +44,7 @@ type object struct {
 	idle      chan struct{} // closed when busy is 0; nil if nobody waits for that
 	last      chan struct{} // closed when the last event that waits for a new instance has begun
 	lastEvent time.Time     // that was no task
+	replaceAt time.Time     // see awaitOld; zero if no event has waited
 
 	upgrades upgrades
 	closing  map[*actor.Socket]bool // those whose Closed waits for an instance
@@ -112,10 +114,6 @@ func (o *object) alive() *instance {
 	return o.in
 }
 
-// replaceTime is how long the events of an old version may go on once an event waits for the new
-// one.
-const replaceTime = 5 * time.Second
-
 // enter returns the instance on which an event must run. It makes one if need be. Events that wait
 // for that keep their order.
 func (o *object) enter(ctx context.Context) (*instance, error) {
@@ -123,7 +121,7 @@ func (o *object) enter(ctx context.Context) (*instance, error) {
 	source := o.rt.cfg.Source
 	// A call that comes back stays with the version that waits for it.
 	if in := o.alive(); in != nil &&
-		(o.last == nil && in.iso.version.Program == source.ForObject(o.id) || o.host.Inner(ctx)) {
+		(o.last == nil && o.replaceAt.IsZero() && !in.isOutdated() || o.host.Inner(ctx)) {
 		return in, nil
 	}
 	before, mine := o.last, make(chan struct{})
@@ -138,15 +136,12 @@ func (o *object) enter(ctx context.Context) (*instance, error) {
 			return nil, err
 		}
 	}
-	if in := o.alive(); in != nil && o.busy > 0 &&
-		in.iso.version.Program != source.ForObject(o.id) {
-		o.idle = make(chan struct{})
-		limit := time.NewTimer(replaceTime)
-		defer limit.Stop()
-		if err := o.awaitClosed(ctx, o.idle, limit.C); err != nil {
+	if in := o.alive(); in != nil {
+		if err := o.awaitOld(ctx, in); err != nil {
 			return nil, err
 		}
 	}
+	o.replaceAt = time.Time{}
 	p := source.ForObject(o.id)
 	if in := o.alive(); in != nil && in.iso.version.Program == p {
 		return in, nil
@@ -177,6 +172,8 @@ var placeSeed = maphash.MakeSeed()
 // construct runs the JavaScript constructor, in a critical section. If it throws, the activation is
 // reset.
 func (o *object) construct(ctx context.Context, p *program.Program) (*instance, error) {
+	span := o.rt.beginSpan(p, "construct")
+	defer span.count()
 	in, err := o.rt.newInstance(p, int(maphash.Comparable(placeSeed, o.id)>>33), o)
 	if err != nil {
 		return nil, err
@@ -195,6 +192,7 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 			}
 			_, err := in.event(ctx, nil, "construct", p.Classes[o.id.Class].Export, o.id.Class,
 				o.id.Key, name)
+			span.ok = err == nil
 			if t, ok := errors.AsType[*thrown](err); ok {
 				return in.resetBy(ctx, t)
 			}
@@ -229,7 +227,10 @@ func (o *object) event(ctx context.Context, name string, args ...any) (any, erro
 		return nil, err
 	}
 	defer o.use(in)()
+	span := o.rt.beginSpan(in.iso.version.Program, name)
+	defer span.count()
 	v, err := in.event(ctx, nil, name, args...)
+	span.noteResult(ctx, name, v, err)
 	if t, ok := errors.AsType[*thrown](err); ok && t.name != noMethod {
 		level := slog.LevelInfo
 		if name == "alarm" { // it has no caller
@@ -241,14 +242,19 @@ func (o *object) event(ctx context.Context, name string, args ...any) (any, erro
 }
 
 // task runs the callbacks of an instance whose events have ended. If nothing else runs there, it
-// ends an instance of an old version, and one that only its timers have kept for too long.
+// ends an instance of an old version whose work has ended or is overdue, and one that only its
+// timers have kept for too long.
 func (o *object) task(ctx context.Context, in *instance) error {
 	if in != o.alive() {
 		return nil
 	}
-	if o.busy == 0 && (in.iso.version.Program != o.rt.cfg.Source.ForObject(o.id) ||
-		time.Since(o.lastEvent) > keptFor) {
+	switch {
+	case o.busy > 0:
+	case in.isOutdated() && (!in.hasWork() || in.reviewWork() >= outdatedTime):
 		in.end(errUpdated)
+		return nil
+	case time.Since(o.lastEvent) > keptFor:
+		in.end(errDropped)
 		return nil
 	}
 	defer o.use(in)()

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/js/traffic"
 )
 
 // Limits of isolates.
@@ -50,7 +51,9 @@ type Runtime struct {
 	cfg       Config
 	transport *fetchTransport
 	files     *assets.Cache
+	traffic   traffic.Meter
 	budget    *budget.Budget
+	work      workTable
 
 	mu       sync.Mutex
 	versions map[*program.Program]*version
@@ -187,6 +190,8 @@ func (rt *Runtime) forget(iso *isolate) {
 // Keep names the Programs that are in use. The isolates of all others close when their last object
 // or request has left.
 func (rt *Runtime) Keep(programs []*program.Program) {
+	defer rt.reviewWork()
+	rt.traffic.Keep(programs)
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	rt.kept = map[*program.Program]bool{}
@@ -231,6 +236,7 @@ func (rt *Runtime) Used() (n int) {
 
 // Close closes all isolates. Stop the node first: events in progress fail.
 func (rt *Runtime) Close() {
+	rt.cutAllWork()
 	defer rt.transport.CloseIdleConnections()
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

@@ -100,6 +100,7 @@ type running struct {
 	wait  *wait
 	until time.Time
 	end   func() // of object.use
+	span  span
 }
 
 // handle runs a handler of a socket, but does not wait for its promise. So the socket's next
@@ -109,8 +110,11 @@ type running struct {
 // them. A task for each could pass the host's limit.
 func (o *object) handle(ctx context.Context, in *instance, name string, args ...any) error {
 	end := o.use(in)
+	span := o.rt.beginSpan(in.iso.version.Program, name)
+	defer span.count()
 	c, w := in.handler(name, args...)
 	if err := in.newScope(nil).drive(ctx, c, w, nil, nil); err != nil || w.settled() {
+		span.noteWait(w)
 		in.abandon(w)
 		end()
 		if t, ok := errors.AsType[*thrown](w.err); ok {
@@ -120,7 +124,7 @@ func (o *object) handle(ctx context.Context, in *instance, name string, args ...
 	}
 	t := &in.sockets
 	in.dropSettled()
-	t.running = append(t.running, running{w, time.Now().Add(keptFor), end})
+	t.running = append(t.running, running{w, time.Now().Add(keptFor), end, span.detach()})
 	if !t.waiting {
 		t.waiting = true
 		o.state.WaitUntil(func(ctx context.Context) error { return o.awaitHandlers(ctx, in) })
@@ -134,6 +138,8 @@ func (in *instance) dropSettled() {
 	in.sockets.running = slices.DeleteFunc(in.sockets.running, func(r running) bool {
 		over := r.wait.settled() || !now.Before(r.until) || in.life.Err() != nil
 		if over {
+			r.span.noteWait(r.wait)
+			r.span.count()
 			in.abandon(r.wait)
 			r.end()
 		}

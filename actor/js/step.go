@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/order"
 )
@@ -84,6 +85,8 @@ type wait struct {
 	done   chan struct{} // closed when it is settled
 	value  any
 	err    error // a *thrown
+
+	settledAt time.Time
 }
 
 func (w *wait) settled() bool {
@@ -105,6 +108,7 @@ func (iso *isolate) done(a engine.Args) (any, error) {
 	if w.value = a.Any(2); !a.Bool(1) {
 		w.value, w.err = nil, iso.version.thrown(a, 2)
 	}
+	w.settledAt = time.Now()
 	close(w.done)
 	return nil, nil
 }
@@ -240,13 +244,21 @@ func (s *step) run(c callback, w *wait) error {
 	return nil
 }
 
-// failed returns the error of an event whose instance has ended. If its isolate has, the object is
-// reset: the event's writes may be half of what its step meant to write.
+// failed returns the error of an event whose instance has ended. If its isolate has ended it, the
+// object is reset: the event's writes may be half of what its step meant to write.
+//
+// An isolate also closes after its last instance was replaced. That must not reset the object, and
+// neither must an event of an earlier instance: the calls of the new one would fail.
 func (in *instance) failed(why error) error {
-	if in.object != nil && in.iso.life.Err() != nil {
-		in.object.host.Break(brokenText(context.Cause(in.iso.life)))
+	cause := context.Cause(in.iso.life)
+	if in.object == nil || !errors.Is(why, cause) {
+		return why
 	}
-	return why
+	if in == in.object.in {
+		in.object.host.Break(brokenText(cause))
+	}
+	return &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Reset: true,
+		Message: brokenText(cause)}
 }
 
 func (sc *scope) startOutward(err error) {

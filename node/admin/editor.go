@@ -26,17 +26,12 @@ type editorOperation struct {
 
 func (a *Admin) editorOperations() []editorOperation {
 	e := editor.New(a.cfg.Workers, a.cfg.Bundler, a.cfg.Preview)
-	list := func(ctx context.Context, _ []byte) ([]byte, error) {
-		l, err := e.List(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return encodeJSON(l)
-	}
 	return []editorOperation{
-		{name: "worker-list", right: access.See, answer: list},
+		{name: "worker-list", right: access.See, answer: withoutBody(e.List)},
+		{name: "worker-traffic", right: access.See, answer: withoutBody(e.Traffic)},
 		{name: "worker-files", right: access.Change, answer: inJSON(e.Files)},
 		{name: "worker-patch", right: access.Change, answer: inJSON(e.Patch)},
+		{name: "worker-diff", right: access.Change, answer: inJSON(e.Diff)},
 		{name: "worker-preview", right: access.Change, answer: inJSON(e.Preview)},
 		{name: "worker-deploy", right: access.Change, answer: signed(e.Deploy)},
 		{name: "worker-rollback", right: access.Change, answer: signed(e.Rollback)},
@@ -62,6 +57,17 @@ func (a *Admin) editorOverHTTP(o editorOperation) httpport.Operation {
 		return httpport.Operation{Answer: answer}
 	}
 	return httpport.Operation{Changes: true, Answer: answer, Time: editorTime}
+}
+
+func withoutBody[A any](f func(context.Context) (A, error)) func(context.Context,
+	[]byte) ([]byte, error) {
+	return func(ctx context.Context, _ []byte) ([]byte, error) {
+		answer, err := f(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return encodeJSON(answer)
+	}
 }
 
 func inJSON[Q, A any](f func(context.Context, *Q) (A, error)) func(context.Context,

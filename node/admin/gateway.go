@@ -38,7 +38,7 @@ func (g *Gateway) Serve(ctx context.Context, ln net.Listener) error {
 		TLS:    g.TLS,
 		Logger: g.Logger,
 		Metrics: registry(g.Certificates, g.Web, gatewayCollector{g},
-			workersCollector(g.Workers.Status)),
+			workersCollector(g.Workers.Status), trafficCollector(g.Workers.Totals)),
 		// A restart would not help a gateway that waits for its cluster.
 		Healthy: func(context.Context) (string, error) { return "ok", nil },
 		Ready:   g.ready,

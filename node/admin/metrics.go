@@ -16,7 +16,8 @@ import (
 func (a *Admin) metrics() *prometheus.Registry {
 	t := a.cfg.Times
 	return registry(a.cfg.Certificates, a.cfg.Web, t.queue, t.run, t.gate, t.fsync, collector{a},
-		healthCollector(a.healthFacts), workersCollector(a.workersStatus), loadCollector{&a.cfg})
+		healthCollector(a.healthFacts), workersCollector(a.workersStatus), loadCollector{&a.cfg},
+		trafficCollector(a.workersTraffic))
 }
 
 // registry returns a registry for one node or gateway alone: several may live in one process.

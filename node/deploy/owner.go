@@ -46,7 +46,7 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 	r := &response{Node: s.node.ID().String()}
 	switch q.Name {
 	case requestTable:
-		s.reports.note(q.Report)
+		s.reports.note(q.Report, q.Traffic)
 		r.Table, err = s.table(ctx, at, q)
 	case requestList, requestProgress:
 		err = s.progress(ctx, at, q, r)
@@ -222,6 +222,9 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 	if r.Announced = t.Announced(q.ID) != nil; q.Name == requestList {
 		r.Table = t.Redacted()
 	}
+	if q.WithTraffic {
+		r.Traffic = s.reports.sumTraffic()
+	}
 	return nil
 }
 
@@ -242,12 +245,16 @@ type reports struct {
 
 type timedReport struct {
 	plan.Report
-	at time.Time
+	at      time.Time
+	traffic *Traffic // nil: not counted
 }
 
-func (r *reports) note(report *plan.Report) {
+func (r *reports) note(report *plan.Report, t *Traffic) {
 	if report == nil {
 		return
+	}
+	if t != nil && len(t.Rows) > maxTrafficRows {
+		t = nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -259,7 +266,7 @@ func (r *reports) note(report *plan.Report) {
 			return
 		}
 	}
-	r.all[report.Process] = timedReport{*report, time.Now()}
+	r.all[report.Process] = timedReport{*report, time.Now(), t}
 }
 
 func (r *reports) forget() {

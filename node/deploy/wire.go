@@ -33,6 +33,9 @@ type request struct {
 	Revision uint64       `json:"revision,omitempty"`
 	Fresh    bool         `json:"fresh,omitempty"` // see Follower.Refresh
 	Report   *plan.Report `json:"report,omitempty"`
+	// Traffic comes with a Report. WithTraffic adds the sum to a list. 0.2.0 ignores both.
+	Traffic     *Traffic `json:"traffic,omitempty"`
+	WithTraffic bool     `json:"with_traffic,omitempty"`
 
 	Hash string `json:"hash,omitempty"`
 	Size int    `json:"size,omitempty"`
@@ -54,6 +57,7 @@ type response struct {
 	Members []member      `json:"members,omitempty"`
 	// Unheard are the members that may be alive, and have not reported. Their Reports are empty.
 	Unheard []string `json:"unheard,omitempty"`
+	Traffic *Traffic `json:"traffic,omitempty"`
 
 	Data     []byte `json:"data,omitempty"`
 	Size     int    `json:"size,omitempty"`

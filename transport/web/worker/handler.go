@@ -74,6 +74,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := respond(w, r, resp); err != nil {
 		if r.Context().Err() == nil {
 			slog.New(t).Error("the response has ended early: " + err.Error())
+			t.countBrokenStream(resp.Status)
 		}
 		panic(http.ErrAbortHandler) // the client must not take a part for the whole
 	}

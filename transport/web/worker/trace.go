@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/js/traffic"
 )
 
 // trace is the handler of a request's logger, and makes its records. The first has the lines up to
@@ -22,6 +23,7 @@ type trace struct {
 	h                    *handler
 	worker, method, path string
 	came                 time.Time
+	program              *program.Program
 
 	mu    sync.Mutex // nothing is locked under it
 	ended bool
@@ -40,7 +42,7 @@ const (
 func (h *handler) newTrace(p *program.Program, r *http.Request) *trace {
 	path := r.URL.EscapedPath()
 	return &trace{h: h, worker: p.Worker, method: r.Method[:min(len(r.Method), tracePath)],
-		path: path[:min(len(path), tracePath)], came: time.Now()}
+		path: path[:min(len(path), tracePath)], came: time.Now(), program: p}
 }
 
 func (t *trace) watched() bool {
@@ -91,6 +93,13 @@ func (t *trace) record(kind string) *tail.Record {
 		Kind: kind, Method: t.method, Outcome: tail.OK, Chain: []string{}, Logs: []tail.Log{}}
 }
 
+// countBrokenStream counts the request as an error, unless end has done so for its status.
+func (t *trace) countBrokenStream(status int) {
+	if status < http.StatusInternalServerError {
+		t.h.Runtime.Traffic().CountLateError(t.program, traffic.Request)
+	}
+}
+
 // end notes the status of the response, or why there is none.
 func (t *trace) end(ctx context.Context, status int, err error) {
 	t.mu.Lock()
@@ -98,6 +107,8 @@ func (t *trace) end(ctx context.Context, status int, err error) {
 	t.mu.Unlock()
 	left := err != nil && ctx.Err() != nil
 	failed := err != nil && !left
+	t.h.Runtime.Traffic().Count(t.program, traffic.Request, time.Since(t.came),
+		!left && status >= http.StatusInternalServerError)
 	if failed {
 		t.h.Logger.ErrorContext(ctx, "a request has failed", "worker", t.worker, "path", t.path,
 			"error", err)

@@ -1,0 +1,4 @@
+// Package traffic counts the events, errors and latency of each version of a Worker, so that an
+// operator can judge a gradual rollout. The runtime writes the counts, and the metrics and the
+// console read them. It is not for applications.
+package traffic

@@ -1,0 +1,80 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ringfence/ringfence/actor/js/traffic"
+)
+
+// metered is an Engine that counts events by version.
+type metered interface{ Traffic() *traffic.Meter }
+
+// maxTrafficRows bounds the rows that the table's owner keeps for one process. It has room for all
+// running and retired versions.
+const maxTrafficRows = 512
+
+// Traffic has the recent events of a process, or of all.
+//
+// Each process sends its own when it polls for the table. Asking the members instead would miss the
+// gateways, which may serve all requests.
+type Traffic struct {
+	Rows []traffic.Row `json:"rows,omitempty"`
+	// Uncounted names the processes whose events are missing, because of a release before 0.3.0.
+	Uncounted []string `json:"uncounted,omitempty"`
+}
+
+// ReadTraffic returns the recent events of all nodes and gateways that are alive.
+func ReadTraffic(ctx context.Context, s Sender) (*Traffic, error) {
+	r, err := (&asker{sender: s}).ask(ctx, requestList, &request{WithTraffic: true})
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the traffic of Workers: %w", explain(err))
+	}
+	if r.Traffic == nil { // the table's owner is too old
+		r.Traffic = new(Traffic)
+		for _, report := range r.Reports {
+			r.Traffic.Uncounted = append(r.Traffic.Uncounted, report.Process)
+		}
+	}
+	return r.Traffic, nil
+}
+
+// Totals returns the events of this process by version, for the metrics. f may be nil.
+func (f *Follower) Totals() []traffic.Row {
+	if f != nil {
+		if e, ok := f.engine.(metered); ok {
+			return e.Traffic().Totals()
+		}
+	}
+	return nil
+}
+
+// Totals returns those of the node's Follower.
+func (s *Service) Totals() []traffic.Row { return s.follower.Totals() }
+
+func (f *Follower) recentTraffic() *Traffic {
+	if e, ok := f.engine.(metered); ok {
+		rows := e.Traffic().Recent()
+		return &Traffic{Rows: rows[:min(len(rows), maxTrafficRows)]}
+	}
+	return nil
+}
+
+func (r *reports) sumTraffic() *Traffic {
+	var sum Traffic
+	var all [][]traffic.Row
+	r.mu.Lock()
+	r.forget()
+	for name, report := range r.all {
+		if report.traffic == nil {
+			sum.Uncounted = append(sum.Uncounted, name)
+		} else {
+			all = append(all, report.traffic.Rows)
+		}
+	}
+	r.mu.Unlock()
+	slices.Sort(sum.Uncounted)
+	sum.Rows = traffic.Merge(all...)
+	return &sum
+}
