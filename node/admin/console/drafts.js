@@ -63,6 +63,10 @@ export function draftsOf(worker) {
 export const sameSplit = (a, b) =>
   a.stable === b.stable && a.next === b.next && a.percent === b.percent
 
+/** @type {(s: Split, version: string) => number | null} null if the version does not run */
+export const shareOf = (s, version) =>
+  version === s.next ? s.percent : version === s.stable ? 100 - s.percent : null
+
 /** @param {Split} s */
 export const splitText = s => s.next ?
   `${s.next} at ${s.percent} %, ${s.stable} at ${100 - s.percent} %` :

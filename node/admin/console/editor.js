@@ -6,6 +6,7 @@ import {buildTime, draftKey, editorLink, loadDraft, sameSplit, saveDraft, splitT
   from './drafts.js'
 import {fileList} from './files.js'
 import {previewPanel} from './preview.js'
+import {confirmDeployment} from './review.js'
 
 /**
  * @typedef {object} Project
@@ -198,6 +199,9 @@ function workbench(worker, version, project, wanted, signal) {
         }))
     } else if (version !== to) {
       all.push(h('p', {}, `This is not the newest code: ${worker} runs ${runs}.`))
+    } else if (project.split.next) {
+      all.push(h('p', {}, 'A gradual rollout is in progress. ',
+        h('a', {href: '#/workers'}, 'Compare the errors and latency of its versions.')))
     }
     if (project.edited.length) {
       all.push(h('p', {}, `This version has changes to ${plural(project.edited.length, 'file')} ` +
@@ -277,12 +281,23 @@ function workbench(worker, version, project, wanted, signal) {
     draw()
   }
 
-  // Leaving the page does not end a deployment, so it gets no signal.
+  // It deploys the changes that the diff shows, over the split that the diff was made for. Another
+  // tab or user may change either while the dialog is open.
   async function deploy() {
-    await look()
-    const sent = files(), over = version === newest() ? project.split : draft().over
-    const done = await ask('worker-deploy', {...request(), over,
-      percent: percent.valueAsNumber, message: message.value}, undefined, buildTime)
+    const sent = files(), changed = structuredClone(request())
+    const diff = await ask('worker-diff', changed, signal, buildTime)
+    project.split = diff.split
+    if (overtaken()) {
+      throw new Error(`cannot deploy ${worker}: somebody has deployed it since you began; click ` +
+        '“Continue from” or “Keep my code”')
+    }
+    const deployment = {...changed, over: diff.split, percent: percent.valueAsNumber,
+      message: message.value}
+    tell(said, '')
+    if (!await confirmDeployment(deployment, diff, signal)) return 'Nothing was deployed.'
+    tell(said, 'Deploying…')
+    // Leaving the page does not end a deployment, so it gets no signal.
+    const done = await ask('worker-deploy', deployment, undefined, buildTime)
     project.split = done.split
     const words = [`Deployed: ${splitText(done.split)}`, ...done.warnings].join('; ') + '.'
     // The new version has the changes. Only what was typed meanwhile is still a draft.
@@ -296,7 +311,7 @@ function workbench(worker, version, project, wanted, signal) {
     await preview.start(request())
     return `The preview got your changes at ${clock(Date.now()).slice(0, 8)}. Click it again ` +
       'after further ones.'
-  }))
+  }), 'main')
   const patchButton = button('Download patch', () => run('', async () => {
     const {patch} = await ask('worker-patch', request(), signal)
     download(`${worker}-${version}.patch`, patch)
@@ -311,7 +326,7 @@ function workbench(worker, version, project, wanted, signal) {
     tell(said, '')
     show(open)
   })
-  const deployButton = h('button', {class: 'main', id: 'deploy'}, 'Deploy')
+  const deployButton = h('button', {id: 'deploy'}, 'Deploy')
   const percent = h('input', {id: 'percent', type: 'number', min: 0, max: 100, value: 100,
     required: true})
   const message = h('input', {id: 'message', maxlength: 256, autocomplete: 'off',
@@ -321,7 +336,7 @@ function workbench(worker, version, project, wanted, signal) {
   patchButton.id = 'patch'
   const actions = h('form', {class: 'fields actions', onsubmit: (/** @type {Event} */ e) => {
     e.preventDefault()
-    run('Deploying…', deploy)
+    run('Comparing…', deploy)
   }}, previewButton, !project.read_only && [patchButton, discardButton,
     h('label', {class: 'wide'}, 'Message', message),
     h('label', {class: 'narrow'}, 'Percent', percent), deployButton])
@@ -331,8 +346,9 @@ function workbench(worker, version, project, wanted, signal) {
   tell(said, news)
   news = ''
   watch()
-  return [banner, h('div', {class: 'split'}, list.element, pane), problems, actions, unsaved, said,
-    preview.element]
+  return [h('div', {class: 'desk'}, h('div', {class: 'bench'}, banner,
+    h('div', {class: 'split'}, list.element, pane), problems, actions, unsaved, said),
+  preview.element)]
 }
 
 /**

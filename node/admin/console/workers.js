@@ -1,9 +1,10 @@
-// The page of Workers: their versions, and what each node runs.
+// The page of Workers: their versions, the traffic of those, and what each node runs.
 import {ask} from './api.js'
 import {date, h, note, pause, tell, text, visible} from './dom.js'
-import {buildTime, draftsOf, editorLink, splitText} from './drafts.js'
+import {buildTime, draftsOf, editorLink, shareOf, splitText} from './drafts.js'
 import {editor} from './editor.js'
 import {cluster} from './health.js'
+import {trafficTable} from './traffic.js'
 
 /** @typedef {import('./drafts.js').Split} Split */
 /** @typedef {{id: string, by: string, at: number, message: string}} Version */
@@ -12,6 +13,7 @@ import {cluster} from './health.js'
  *   Worker
  */
 /** @typedef {{name: string, number: number, runs: Record<string, Split>}} Process */
+/** @typedef {{number: number, workers: Worker[], processes: Process[]}} Listing */
 
 /** @param {string[]} names */
 const headings = names => h('thead', {}, h('tr', {}, names.map(n => h('th', {scope: 'col'}, n))))
@@ -48,8 +50,7 @@ export function page([worker, version], query, signal) {
 
   /** @type {(w: Worker, v: Version) => HTMLElement} */
   function row(w, v) {
-    const {stable, next, percent} = w.split
-    const share = v.id === next ? percent : v.id === stable ? 100 - percent : null
+    const {stable, next} = w.split, share = shareOf(w.split, v.id)
     return h('tr', {},
       h('td', {}, h('a', {class: 'code', href: editorLink(w.name, v.id)}, v.id),
         draftsOf(w.name).includes(v.id) && h('small', {class: 'system'}, ' with your changes')),
@@ -68,6 +69,7 @@ export function page([worker, version], query, signal) {
         current && h('a', {class: 'edit', href: editorLink(w.name, current)}, 'Edit the code')),
       h('p', {class: 'dim'}, `Hosts: ${w.hosts.join(', ') || 'all others'}. `,
         `Secrets: ${w.secrets.map(visible).join(', ') || 'none'}.`),
+      h('div', {class: 'traffic'}),
       h('table', {class: 'versions'},
         headings(['Version', 'Share', 'Deployed', 'By', 'Message', '']),
         h('tbody', {}, w.versions.map(v => row(w, v)))),
@@ -79,11 +81,20 @@ export function page([worker, version], query, signal) {
             p.number < newest && h('small', {class: 'system'}, ' not the newest deployment')))))))
   }
 
-  let shown = ''
   async function refresh() {
-    /** @type {{number: number, workers: Worker[], processes: Process[]}} */
+    /** @type {Listing} */
     const found = await ask('worker-list', {}, signal)
+    draw(found)
+    const boxes = all.querySelectorAll('.traffic')
+    const traffic = boxes.length && await ask('worker-traffic', {}, signal)
+    found.workers.forEach((w, i) =>
+      boxes[i].replaceChildren(...trafficTable(w.name, w.split, traffic)))
     tell(trouble, '')
+  }
+
+  let shown = ''
+  /** @param {Listing} found */
+  function draw(found) {
     const state = JSON.stringify([found, found.processes.map(p => addressOf(p.name))])
     if (state === shown) return // drawing again would take the focus away
     shown = state
