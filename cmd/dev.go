@@ -148,6 +148,7 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 	}
 	d.source = dev.Source{Package: ".", Program: bin}
 	d.args = append(d.addrs.Args(o.nodeDir(), a.level, o.web.origins), o.fromArgs()...)
+	d.args = append(d.args, "--drain-timeout=3s") // an open stream must not delay each restart
 	if d.watcher, err = dev.Watch(here, o.watch); err != nil {
 		return unwatched(err)
 	}

@@ -188,7 +188,21 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 	close(h.given)
 	p.client.Store(cl)
 	fmt.Fprintf(p.a.out, "web port at %s\n", p.ln.Addr())
-	return <-ended
+	<-ctx.Done()
+	draining, stop := context.WithTimeout(context.WithoutCancel(ctx), grace)
+	defer stop()
+	err = <-ended
+	p.awaitWorkers(draining)
+	return err
+}
+
+// awaitWorkers waits for the waitUntil of requests that have responded. They need the port's client.
+func (p *webPort) awaitWorkers(ctx context.Context) {
+	for p.a.workers != nil && p.a.workers.Requests() > 0 {
+		if sleep.For(ctx, 20*time.Millisecond) != nil {
+			return
+		}
+	}
 }
 
 func (p *webPort) handler(cl *client.Client) (http.Handler, error) {

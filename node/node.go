@@ -58,6 +58,7 @@ type Node struct {
 	refusals  *peers.Refusals
 	times     *admin.Times
 	build     *build.Build
+	work      handover.Work    // nil without Workers
 	overlay   *overlay.Overlay // nil without Config.From
 
 	security security
@@ -237,6 +238,9 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.backup = backup.New(b)
 	n.rewinds = n.newRewinds()
 	n.build = build.New(program(), classes)
+	if i := slices.IndexFunc(classes, isFamily); i >= 0 {
+		n.work = classes[i].Options().Family.Work
+	}
 	if n.admin, err = n.newAdmin(classes); err != nil {
 		return err
 	}

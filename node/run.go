@@ -200,6 +200,7 @@ func (n *Node) serve(ctx context.Context) error {
 		Redirect:     n.frontend.Redirect,
 		DrainTimeout: n.cfg.DrainTimeout,
 		Build:        n.build,
+		Work:         n.work,
 		Ask:          n.inbound.peers.Load().Ask,
 		Logger:       component(n.log, "handover"),
 	})

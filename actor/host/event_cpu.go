@@ -53,7 +53,7 @@ func cpuLineOf(r *run) queue.Key {
 		Scripted: r.class == r.s.h.family}
 	switch r.kind.(type) {
 	case *Call, *socketEvent:
-		if k.Source = queue.Client; r.Awaited {
+		if k.Source = queue.Client; len(r.call.Chain) > 0 {
 			k.Source = queue.Object
 		}
 	}

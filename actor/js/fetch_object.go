@@ -34,6 +34,7 @@ type pulls struct {
 	// secret keeps a caller from pulling a stream of a later instance, or of another caller.
 	secret   float64
 	unpulled *time.Timer
+	work     *work
 }
 
 var errStreamLost = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun,
@@ -104,7 +105,8 @@ func (o *object) reply(ctx context.Context, response any) (any, error) {
 	if a.rest == nil {
 		number = -int(in.iso.numbers.Add(1)) // JavaScript's numbers are positive
 	}
-	p := in.newPipe(number, &pulls{secret: float64(rand.Uint64() >> 11)})
+	p := in.newPipe(number, &pulls{secret: float64(rand.Uint64() >> 11),
+		work: in.beginWork(streamWork)})
 	if a.rest == nil {
 		p.write(bodyOf(a.body))
 		p.finish(io.EOF)
@@ -146,11 +148,13 @@ func (p *pipe) resume(ctx context.Context) error {
 
 func (p *pipe) closePulled() (open bool) {
 	p.pulls.unpulled.Stop()
+	p.pulls.work.end()
 	return p.close()
 }
 
 // giveUp cancels a stream that nobody pulls any more.
 func (p *pipe) giveUp() {
+	defer p.pulls.work.end()
 	if p.close() {
 		p.in.mu.Lock()
 		p.in.wake(p.in.loop.Post(nil, p.pump(false)))
@@ -163,7 +167,7 @@ func (p *pipe) giveUp() {
 // A piece is taken in the event's turn, and leaves as its reply. So it passes the output gate,
 // after all that the object wrote before it. Otherwise a client could see what is lost later.
 //
-// A pull is no event of the instance: it neither makes one, nor keeps one of an old version.
+// A pull is no event of the instance: it makes none, and does not wait for new code.
 func (o *object) servePull(ctx context.Context, content any) (any, error) {
 	list, _ := content.([]any)
 	a, in := engine.Args(list), o.alive()
@@ -207,8 +211,7 @@ func (p *pipe) cancel(ctx context.Context) (err error) {
 	return err
 }
 
-// nextPiece waits up to pullTime for a piece. It gives up when the shard is to move: a hand-over
-// waits for all events, and would keep every object of the shard waiting for one quiet stream.
+// nextPiece waits up to pullTime for a piece.
 func (o *object) nextPiece(ctx context.Context, p *pipe) ([]byte, error) {
 	if err := p.resume(ctx); err != nil {
 		return nil, err
@@ -220,21 +223,10 @@ func (o *object) nextPiece(ctx context.Context, p *pipe) ([]byte, error) {
 	if piece, end := p.take(); len(piece) > 0 || end != nil || !p.starves() {
 		return piece, end
 	}
-	moving, limit := o.host.Moving(), time.NewTimer(pullTime)
+	limit := time.NewTimer(pullTime)
 	defer limit.Stop()
-	if mutPullStays() {
-		moving = nil
-	}
 	err := o.state.Await(ctx, func(ctx context.Context) error {
-		select {
-		case <-p.news:
-		case <-limit.C:
-		case <-moving:
-			return errStreamLost
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-		return nil
+		return p.pulls.work.await(ctx, p.news, limit.C)
 	})
 	if err != nil {
 		return nil, err

@@ -124,8 +124,8 @@ func TestAStreamEndsWithAnErrorWhenItsInstanceDoes(t *testing.T) {
 			"new code": func() {
 				s.world.Source.Program.Store(jstest.NewProgram(siteCode))
 				began := time.Now()
-				if s.want(feeds(""), ""); time.Since(began) > 0 {
-					s.t.Error("the new code has waited for the stream")
+				if s.want(feeds(""), ""); time.Since(began) != 5*time.Second {
+					s.t.Errorf("the new code has waited %v for the stream", time.Since(began))
 				}
 			},
 		} {

@@ -27,6 +27,7 @@ type stepFunc func(*step, engine.Args) (any, error)
 func stepFuncs() []map[string]stepFunc {
 	return []map[string]stepFunc{
 		timerFuncs,
+		workFuncs,
 		continuationFuncs,
 		sectionFuncs,
 		storageFuncs,

@@ -24,6 +24,7 @@ type instance struct {
 
 	links   map[int]link // see addLink
 	sockets socketTable
+	work    instanceWork
 	resumes int // steps that postResume has posted and that have not run; guarded by owners.mu
 
 	// life ends with the instance or its isolate. Its cause says why.
@@ -60,6 +61,7 @@ func (rt *Runtime) newInstance(p *program.Program, place int, o *object) (*insta
 	}
 	in := &instance{iso: iso, number: int(iso.numbers.Add(1)), object: o, born: time.Now()}
 	in.life, in.cancel = context.WithCancelCause(iso.life)
+	in.countRequest(1)
 	return in, nil
 }
 
@@ -74,6 +76,8 @@ func (in *instance) end(why error) {
 		in.mu.Unlock()
 		in.iso.leave(in.number)
 		in.iso.owners.remove(in)
+		in.cutWork()
+		in.countRequest(-1)
 	})
 }
 

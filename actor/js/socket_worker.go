@@ -320,6 +320,10 @@ func (r *request) socket(number int) (handshake.End, error) {
 	case *localLink:
 		l.release = r.hold()
 		context.AfterFunc(r.in.life, func() {
+			if context.Cause(r.in.life) == errOutdated {
+				l.Send(closeAction(codeRestart, "the Worker's code was updated"))
+				return
+			}
 			l.Send(closeAction(codeInternal, "the Worker has failed"))
 		})
 		return l, nil

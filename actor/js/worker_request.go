@@ -45,6 +45,9 @@ func (r *request) hold() (release func()) {
 // released ends a hold. It takes its place among the callbacks, so that those before it still run.
 var released = callback{export: "released"}
 
+// expired ends all holds of a request whose version is too old.
+var expired = callback{export: "expired"}
+
 // post runs a callback in a later step. Any goroutine may call it.
 func (r *request) post(c callback) {
 	r.in.mu.Lock()
@@ -98,6 +101,10 @@ func (r *request) drive(ctx context.Context, until <-chan struct{}) error {
 		if ok {
 			if waited = 0; c.export == released.export {
 				r.holds.Add(-1)
+			} else if c.export == expired.export {
+				if until == nil {
+					return errOutdated
+				}
 			} else if err := r.run(c, nil); err != nil {
 				return err
 			}
@@ -148,8 +155,10 @@ func (r *request) finish() {
 	}
 	go func() {
 		defer r.in.end(errRequestEnded)
-		for r.drive(r.ctx, nil) == errHung {
-			r.pipe.finish(errHung) // its reader then lets go
+		if r.serveHolds() == errOutdated {
+			_, _ = r.call(r.ctx, "leave") // it fails only if the isolate has ended
+			r.in.end(errOutdated)
+			return
 		}
 		if !r.lingers.Load() {
 			r.serveStalled()
@@ -157,11 +166,30 @@ func (r *request) finish() {
 		}
 		ctx, cancel := context.WithTimeout(r.ctx, lingerTime)
 		defer cancel()
+		w := r.in.beginWork(promiseWork)
 		if _, err := r.call(ctx, "linger"); errors.Is(err, context.DeadlineExceeded) {
+			r.in.iso.rt.work.cut[promiseWork].Add(1)
 			r.in.log().WarnContext(r.ctx, "a promise of waitUntil is dropped: it was not settled "+
 				"within 30 s of the response")
 		}
+		w.end()
 		r.serveStalled()
 		_, _ = r.call(r.ctx, "leave") // it fails only if the isolate has ended
 	}()
+}
+
+// serveHolds runs callbacks while the request's stream or socket is open.
+func (r *request) serveHolds() error {
+	if r.holds.Load() == 0 {
+		return nil
+	}
+	w := r.in.beginWork(streamWork)
+	err := r.drive(r.ctx, nil)
+	for ; err == errHung; err = r.drive(r.ctx, nil) {
+		r.pipe.finish(errHung) // its reader then lets go
+	}
+	if err == nil {
+		w.end()
+	}
+	return err
 }

@@ -69,7 +69,7 @@ func (r *request) serveStalled() {
 			case <-r.sc.news:
 			case <-time.After(sharedEvery):
 			}
-		} else if c.export != released.export {
+		} else if c.export != released.export && c.export != expired.export {
 			_ = r.run(c, nil) // it fails only if the instance has ended
 		}
 	}

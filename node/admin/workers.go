@@ -38,6 +38,10 @@ var workersFigures = []figure[ops.WorkersStatus]{
 		func(s *ops.WorkersStatus) float64 { return float64(s.Deployment) }),
 	counter("workers_isolates_broken_total", "Isolates that have broken, as at a limit.",
 		func(s *ops.WorkersStatus) float64 { return float64(s.IsolatesBroken) }),
+	counter("workers_wait_until_cut_total", "Promises of waitUntil that were cut off unfinished.",
+		func(s *ops.WorkersStatus) float64 { return float64(s.WaitUntilCut) }),
+	counter("workers_streams_cut_total", "Streamed responses that were cut off unfinished.",
+		func(s *ops.WorkersStatus) float64 { return float64(s.StreamsCut) }),
 }
 
 // Describe implements prometheus.Collector.

@@ -13,6 +13,11 @@ import (
 // budgeted is an Engine that has a memory budget.
 type budgeted interface{ Memory() program.Memory }
 
+// cutCounter is an Engine that counts the work that it has cut off.
+type cutCounter interface {
+	CutOff() (promises, streams uint64)
+}
+
 // Status returns the facts for doctor and the metrics, or nil if f is nil.
 func (f *Follower) Status() *ops.WorkersStatus {
 	if f == nil {
@@ -25,6 +30,9 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	}
 	if e, ok := f.engine.(budgeted); ok {
 		s.Memory = ops.WorkersMemory(e.Memory())
+	}
+	if e, ok := f.engine.(cutCounter); ok {
+		s.WaitUntilCut, s.StreamsCut = e.CutOff()
 	}
 	if v == nil || f.engine == nil {
 		return s

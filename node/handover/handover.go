@@ -54,6 +54,7 @@ type Config struct {
 	Build        *build.Build                         // of this node's program
 	Ask          askFunc                              // asks another node
 	Logger       *slog.Logger
+	Work         Work // may be nil
 }
 
 // Handover gives the shards of one node to others. Its methods are safe for concurrent use.
@@ -139,6 +140,7 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 		return errMoving
 	}
 	defer h.end(s)
+	defer h.endGrace(s)
 	objects := h.cfg.Host
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -149,8 +151,10 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 			move.Facts{Able: to != 0, Hope: hope, Paused: drained.Paused, Quiet: drained.Quiet})
 		switch do {
 		case move.Drain:
+			h.grantGrace(s, &m)
 			objects.DrainShard(s, m.Calls())
 		case move.DrainNow:
+			h.grantGrace(s, &m)
 			objects.DrainShard(s, 0)
 		case move.Resume:
 			objects.Resume(s)

@@ -66,6 +66,7 @@ func (h *Handover) Stop(ctx context.Context) error {
 		}
 		p.wg.Wait()
 		if !h.cfg.Groups.MayFindSuccessor(ctx) {
+			h.awaitWork(ctx, r, limit)
 			return nil
 		}
 		if h.now() >= limit {

@@ -175,6 +175,9 @@ type WorkersStatus struct {
 	// Behind says that it has been unable to ask for a newer one, or to fetch it, for a while.
 	Behind         bool   `json:"behind,omitempty"`
 	IsolatesBroken uint64 `json:"isolates_broken"`
+	// WaitUntilCut and StreamsCut count the promises and streams that were cut off unfinished.
+	WaitUntilCut uint64 `json:"wait_until_cut,omitempty"`
+	StreamsCut   uint64 `json:"streams_cut,omitempty"`
 	// Unloadable and Breaking name running versions, as in "version ID of WORKER".
 	Unloadable []string `json:"unloadable,omitempty"`
 	Breaking   []string `json:"breaking,omitempty"`

@@ -2,6 +2,8 @@
 // deployments, while a host gets its classes once.
 package family
 
+import "time"
+
 // Family says which names a class serves. The class is not served under its own name, and a class
 // that a host was given by name goes first.
 type Family struct {
@@ -9,8 +11,19 @@ type Family struct {
 	// with actor.CodeUnknownClass.
 	Serves func(class string) bool
 	Names  func() []string
-	// Quiet reports whether calls of a method are the family's own, which tails do not show.
+	// Quiet reports whether calls of a method are the family's own, which tails do not show. They
+	// belong to Work, so they may begin while a shard is paused.
 	Quiet func(method string) bool
+	Work  Work // may be nil
+}
+
+// Work is the work of a family's objects that outlasts their events, such as a stream.
+type Work interface {
+	// Depart says that a shard is to be handed over. When it returns, each piece of work there counts
+	// as an event until its deadline. A nil deadline says that the hand-over has ended.
+	Depart(shard int, deadline func(began time.Time) time.Time)
+	// Needs reports whether work in this process runs in a shard, or may call it.
+	Needs(shard int) bool
 }
 
 // Answer is the cause of an error whose caller gets Value as a result, in msgpack. For tails and

@@ -74,6 +74,8 @@ export interface Host {
   endPipe(pipe: number, ...failure: [] | Thrown): void
   requestBody(context: number): ArrayBuffer
   linger(): void
+  beginWork(): number
+  endWork(work: number): void
 
   openSocket(op: Op<[Result<Answer>, link: number]>, cls: string, key: string,
     request: [...Sent, cf?: string]): void

@@ -1,6 +1,6 @@
 // The bindings of a version, and what its bundle exports.
 import { Fetcher } from "./fetch.js"
-import { current, report, unsupported } from "./host.js"
+import { current, host, report, unsupported } from "./host.js"
 import { DurableObjectNamespace } from "./namespace.js"
 import { env as processEnv } from "./process.js"
 import { useHostClock } from "./timers.js"
@@ -54,11 +54,18 @@ export function loaded(namespace) {
 }
 
 /**
- * Lets a request go on until a promise is settled. An object goes on anyway.
+ * Lets a request go on until a promise is settled, and lets new code and hand-overs wait for it.
  * @param {any} promise
  */
 export function waitUntil(promise) {
   if (current.number === 0) throw new Error("waitUntil can only be called within a handler")
-  if (current.waitUntil) current.waitUntil(promise)
-  else Promise.resolve(promise).catch(report)
+  if (current.waitUntil) return current.waitUntil(promise)
+  const settled = Promise.resolve(promise).catch(report), work = host.beginWork()
+  settled.then(() => {
+    try {
+      host.endWork(work)
+    } catch {
+      // The instance has ended, and its work with it.
+    }
+  })
 }

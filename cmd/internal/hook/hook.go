@@ -84,5 +84,7 @@ type Process interface {
 	// Web adds the Workers to the configuration of a web port, whose Pages are set already.
 	// events is the node's tail, or nil in a gateway.
 	Web(c *web.Config, events *tail.Hub)
+	// Requests returns how many requests to Workers have not ended, even if they have responded.
+	Requests() int
 	Close()
 }

@@ -18,6 +18,7 @@
 //     event that is shorter than that half is then never cancelled, but callers wait longer.
 //  6. A sick node acts as if it stopped, with longer pauses: see Flee.
 //  7. Any other move cancels nothing: it is dropped after Patience.
+//  8. Work that outlasts its event counts as an event, but only for a Grace.
 //
 // To drive a Move, call Step at once, again at the time that it returned, and whenever Facts change
 // in between:

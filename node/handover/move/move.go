@@ -61,6 +61,8 @@ type Move struct {
 	next   time.Duration // when Drain is due
 	paused bool
 	until  time.Duration // end of the pause
+	grace  Grace
+	graced bool // grace is set
 }
 
 // Begin begins a move by a node that keeps running. It cancels nothing.

@@ -1,0 +1,49 @@
+package handover
+
+import (
+	"context"
+	"time"
+
+	"github.com/ringfence/ringfence/node/handover/move"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
+)
+
+// Work is the work of objects that outlasts their events: see Work in actor/internal/family.
+type Work interface {
+	Depart(shard int, deadline func(began time.Time) time.Time)
+	Needs(shard int) bool
+}
+
+// grantGrace must come before a shard is drained. Otherwise the shard would look quiet.
+func (h *Handover) grantGrace(s ring.ShardID, m *move.Move) {
+	if g, begins := m.NextGrace(h.now()); begins && h.cfg.Work != nil {
+		h.cfg.Work.Depart(int(s), func(began time.Time) time.Time {
+			return h.began.Add(g.Deadline(began.Sub(h.began)))
+		})
+	}
+}
+
+func (h *Handover) endGrace(s ring.ShardID) {
+	if h.cfg.Work != nil {
+		h.cfg.Work.Depart(int(s), nil)
+	}
+}
+
+// awaitWork serves the shards that no node could take while Work needs them. So the only node of a
+// cluster lets work finish, too.
+func (h *Handover) awaitWork(ctx context.Context, r *ring.Ring, limit time.Duration) {
+	isNeeded := func() bool {
+		for s := range r.Shards() {
+			if h.cfg.Work.Needs(s) && h.owns(ring.ShardID(s).Group()) {
+				return true
+			}
+		}
+		return false
+	}
+	for h.cfg.Work != nil && h.now() < time.Duration(move.StopGrace(limit)) && isNeeded() {
+		if sleep.For(ctx, stopPause) != nil {
+			return
+		}
+	}
+}
