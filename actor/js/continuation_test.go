@@ -89,7 +89,9 @@ func TestRequestsMayAwaitOnePromise(t *testing.T) {
 				defer cancel()
 				var requests sync.WaitGroup
 				defer requests.Wait()
-				requests.Go(func() { _, _ = s.rt.Fetch(ctx, s.program, runs(fmt.Sprintf(body, 0))) })
+				requests.Go(func() {
+					_, _ = s.rt.Fetch(ctx, s.program, runs(fmt.Sprintf(body, 0)))
+				})
 				for i := range 3 {
 					synctest.Wait()
 					requests.Go(func() { s.want(fmt.Sprintf(body, 50*(i+1)), "a") })
@@ -104,7 +106,9 @@ func TestRequestsThatHangDoNotKeepEachOther(t *testing.T) {
 		began := time.Now()
 		var requests sync.WaitGroup
 		for range 2 {
-			requests.Go(func() { s.want(`await scheduler.wait(1); await new Promise(() => {})`, hung) })
+			requests.Go(func() {
+				s.want(`await scheduler.wait(1); await new Promise(() => {})`, hung)
+			})
 		}
 		if requests.Wait(); time.Since(began) > 11*time.Second {
 			s.t.Errorf("they have ended after %v", time.Since(began))
@@ -127,7 +131,10 @@ func TestCleanupOfIterators(t *testing.T) {
 			const [a, b] = new ReadableStream({ cancel(r) { reasons = r } }).tee()
 			await a.cancel(1); await b.cancel(2); return reasons`, `[1,2]`)
 		p.want(`let closed = false
-			async function* rows() { try { yield } finally { await scheduler.wait(1); closed = true } }
-			return Array.fromAsync(rows(), () => { throw 1 }).catch((e) => [e, closed])`, `[1,true]`)
+			async function* rows() {
+				try { yield } finally { await scheduler.wait(1); closed = true }
+			}
+			return Array.fromAsync(rows(), () => { throw 1 }).catch((e) => [e, closed])`,
+			`[1,true]`)
 	})
 }

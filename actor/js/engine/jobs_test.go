@@ -56,8 +56,10 @@ func TestContinuationsKeepTheirContext(t *testing.T) {
 		"a generator's cleanup": `const g = (async function* () {
 				try { yield } finally { try { await shared } finally { note() } } })()
 			g.next(); g.return()`,
-		"for await": `(async () => { try { for await (const _ of [shared]); } finally { note() } })()`,
-		"subclass": `class P extends Promise { constructor(f) { super((a, b) => f((v) => a(v), b)) } }
+		"for await": `(async () => {
+			try { for await (const _ of [shared]); } finally { note() } })()`,
+		"subclass": `class P extends Promise {
+				constructor(f) { super((a, b) => f((v) => a(v), b)) } }
 			new P((a, b) => { resolve = a; reject = b }).then(note, note)`,
 	} {
 		t.Run(name, func(t *testing.T) {
