@@ -56,6 +56,7 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	if err := b.check(out); err != nil {
 		return err
 	}
+	p.warnOfBcrypt(out)
 	u.Code, u.Map = out.code, out.sourceMap
 	u.Exports.Classes = slices.DeleteFunc(out.meta.Outputs["worker.js"].Exports,
 		func(name string) bool { return name == "default" })

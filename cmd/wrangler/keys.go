@@ -201,6 +201,7 @@ func (p *Project) readLimits(v *value) {
 		v.fail("%s must be a number of milliseconds, %d at most", v.path, maxCPU)
 	}
 	p.upload.CPU = time.Duration(ms * float64(time.Millisecond))
+	p.warnOfSmallCPU(v)
 }
 
 func (p *Project) readAssets(v *value, names bindingNames) {

@@ -93,7 +93,7 @@ const fullJSON = `// a comment
   "$schema": "x", "name": "app", "main": "src/index.ts", "compatibility_date": "2026-01-01",
   "vars": {"TEXT": "größer", "DEEP": {"z": 1, "a": [true, 2.5]}}, /* another */
   "secrets": {"required": ["KEY"]},
-  "limits": {"cpu_ms": 50},
+  "limits": {"cpu_ms": 50000},
   "durable_objects": {"bindings": [{"name": "ROOM", "class_name": "Room"},]},
   "migrations": [{"tag": "v1", "new_sqlite_classes": ["Old"]},
     {"tag": "v2", "renamed_classes": [{"from": "Old", "to": "Room"}], "deleted_classes": ["X"]}],
@@ -107,7 +107,7 @@ secrets.required = ["KEY"]
 TEXT = "größer"
 DEEP = { z = 1, a = [true, 2.5] }
 [limits]
-cpu_ms = 50
+cpu_ms = 50000
 [[durable_objects.bindings]]
 name = "ROOM"
 class_name = "Room"
@@ -148,7 +148,7 @@ func TestFormatsAsPeopleSaveThem(t *testing.T) {
 					Vars: map[string]json.RawMessage{"TEXT": []byte(`"größer"`),
 						"DEEP": []byte(`{"z":1,"a":[true,2.5]}`)},
 					Bindings: map[string]string{"ROOM": "Room"}, Missing: map[string]string{},
-					CPU: 50 * time.Millisecond,
+					CPU: 50 * time.Second,
 					Migrations: []plan.Migration{{Tag: "v1", New: []string{"Old"}}, {Tag: "v2",
 						Renamed: map[string]string{"Old": "Room"}, Deleted: []string{"X"}}}})
 				secrets, err := p.Secrets()
@@ -201,13 +201,13 @@ func TestMistakesHaveTheirPlace(t *testing.T) {
 }
 
 func TestEnvironments(t *testing.T) {
-	enter(t, files{"wrangler.jsonc": config(`"vars": {"A": 1}, "limits": {"cpu_ms": 7},
+	enter(t, files{"wrangler.jsonc": config(`"vars": {"A": 1}, "limits": {"cpu_ms": 7000},
 		"durable_objects": {"bindings": [{"name": "R", "class_name": "R"}]},
 		"exports": {"R": {"type": "durable-object"},
 			"Q": {"type": "durable-object", "state": "renamed", "renamed_to": "R"}},
 		"env": {"test": {"vars": {"B": 2}}, "live": {"name": "own", "limits": {"cpu_ms": 9}}}`)})
 	p, u := build(t, Options{Env: "test"})
-	same(t, []any{u.Worker, u.CPU, len(u.Bindings)}, []any{"app-test", 7 * time.Millisecond, 0})
+	same(t, []any{u.Worker, u.CPU, len(u.Bindings)}, []any{"app-test", 7 * time.Second, 0})
 	same(t, slices.Collect(maps.Keys(u.Vars)), []string{"B"})
 	same(t, u.Declared, map[string]plan.Declared{"R": {State: "created"},
 		"Q": {State: "renamed", RenamedTo: "R"}})

@@ -1,0 +1,45 @@
+package wrangler
+
+import (
+	"bytes"
+	"strings"
+	"time"
+)
+
+// smallCPU is the limit below which a project is warned. It allows as much computing as 50 ms in
+// V8, at worst.
+const smallCPU = 5 * time.Second
+
+func (p *Project) warnOfSmallCPU(v *value) {
+	if limit := p.upload.CPU; limit > 0 && limit < smallCPU {
+		p.warn(v, "%s allows only %v, and computing takes up to 100 times as long in Ringfence as "+
+			"in V8; raise it to at least %d, or remove it", v.path, limit, smallCPU.Milliseconds())
+	}
+}
+
+// bcryptMark is an error text of bcryptjs and its forks. It finds them in code that another tool,
+// such as Vite, has bundled and minified already.
+const bcryptMark = "Illegal number of rounds (4-31)"
+
+// findBcrypt returns the name of the bundle's implementation of bcrypt, or "".
+func (out *output) findBcrypt() string {
+	for _, name := range []string{"bcryptjs", "bcrypt-ts", "bcrypt-edge"} {
+		for input := range out.meta.Inputs {
+			if strings.Contains("/"+input, "/node_modules/"+name+"/") {
+				return name
+			}
+		}
+	}
+	if bytes.Contains(out.code, []byte(bcryptMark)) {
+		return "bcryptjs"
+	}
+	return ""
+}
+
+func (p *Project) warnOfBcrypt(out *output) {
+	if name := out.findBcrypt(); name != "" {
+		p.Warnings = append(p.Warnings, "the code uses "+name+", which takes seconds of CPU time "+
+			"for each password in Ringfence, and delays other requests; use PBKDF2 of "+
+			"crypto.subtle, or a Go class for existing hashes")
+	}
+}
