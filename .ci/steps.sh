@@ -11,8 +11,8 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # All checks, less those of style in which this repository differs. node/internal/tree holds where
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
-# Slow tests that have a step of their own, because they need other programs or old commits.
-own_step='TestUpgrade($|Of|Drops|Keeps|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
+# Slow tests that have a step of their own, because they need minutes, other programs or old commits.
+own_step='TestUpgrade($|Of|Drops|Keeps|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
 
 slow_test() { go test -tags slow -vet=off -count=1 -timeout 30m "$@"; }
 
@@ -244,6 +244,8 @@ step_rollout() {
   need 'command -v chromium' chromium
   must_run slow_test -run ThroughDeployments ./cmd/workers
 }
+
+step_soak() { must_run slow_test ./cmd/workers -run '^TestSoak$'; }
 
 step_js() {
   need 'command -v npm' npm

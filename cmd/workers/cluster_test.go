@@ -23,7 +23,8 @@ type cluster struct {
 	flags   []string // of each command
 }
 
-func startCluster(t *testing.T, project string, nodes int, tls bool, timing string) *cluster {
+func startCluster(t *testing.T, project string, nodes int, tls bool, timing string,
+	changes ...func(*local.Options)) *cluster {
 	t.Helper()
 	c, log := &cluster{t: t, project: project}, new(process)
 	o := local.Options{Nodes: nodes, Dir: t.TempDir(), Level: "info", Web: true, Log: log,
@@ -40,6 +41,9 @@ func startCluster(t *testing.T, project string, nodes int, tls bool, timing stri
 		}
 		cert("init", "test")
 		o.TLS, c.flags = cert("issue", "node", "all"), []string{"--tls", cert("issue", "admin", "ann")}
+	}
+	for _, change := range changes {
+		change(&o)
 	}
 	var err error
 	c.Cluster, err = local.Start(o)
