@@ -51,7 +51,7 @@ func (f *workersFlags) check(c *cobra.Command) error {
 		return usagef(c, "--workers-memory %d: want at least %dMiB", f.memory,
 			leastIsolateMemory>>20)
 	case f.budget != 0 && f.budget/2 < f.memory:
-		return usagef(c, "--workers-budget %d: want at least twice --workers-memory, which is %dMiB",
+		return usagef(c, "--workers-budget %d: want at least twice --workers-memory (%dMiB)",
 			f.budget, f.memory>>20)
 	case f.on && hook.Workers == nil:
 		return fmt.Errorf("--workers: %w", hook.ErrNotLinked)

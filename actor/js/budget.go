@@ -14,7 +14,8 @@ func newBudget(cfg Config) *budget.Budget {
 	if cfg.Parent != nil {
 		return cfg.Parent.budget
 	}
-	return budget.New(cmp.Or(cfg.Budget, budget.Default(memory.ReadLimits(), cfg.Memory)), cfg.Logger)
+	size := cmp.Or(cfg.Budget, budget.Default(memory.ReadLimits(), cfg.Memory))
+	return budget.New(size, cfg.Logger)
 }
 
 // LimitGarbage lowers Go's memory limit by the memory outside Go's heap, until ctx ends. Otherwise

@@ -16,7 +16,8 @@ import (
 // fanOut makes n calls at once, and returns their different outcomes.
 const fanOut = `const sleep = (ms) => new Promise((r) => setTimeout(r, ms))
 const fanOut = async (n, call) => [...new Set(await Promise.all(Array.from({ length: n }, (_, i) =>
-  call(env.Pad.getByName("s" + i), i).then(() => "ok", (e) => e.overloaded ? "refused" : e.message))))]
+  call(env.Pad.getByName("s" + i), i)
+    .then(() => "ok", (e) => e.overloaded ? "refused" : e.message))))]
   .sort().join()
 `
 
@@ -37,7 +38,8 @@ func withBudget(t *testing.T, mib int, test func(pad)) {
 func TestFanOutOfOneDocumentWaitsForRoom(t *testing.T) {
 	withBudget(t, 32, func(p pad) {
 		p.want(fanOut+`const doc = new Uint8Array(1e6)
-			return fanOut(40, (s) => s.run("await new Promise((r) => setTimeout(r, 50))", doc))`, `"ok"`)
+			return fanOut(40, (s) => s.run("await new Promise((r) => setTimeout(r, 50))", doc))`,
+			`"ok"`)
 	})
 }
 
@@ -103,7 +105,8 @@ func TestQueuedCallsKeepTheirOrderAndOutliveTheirCaller(t *testing.T) {
 			await sleep(10)
 			ctx.abort("enough")`, "error enough")
 		p.want(fanOut+`await sleep(5000)
-			return env.Pad.getByName("b").run("return this.notes.filter((n, i) => n === i).length")`,
+			return env.Pad.getByName("b")
+			  .run("return this.notes.filter((n, i) => n === i).length")`,
 			"6000")
 	})
 }
@@ -122,7 +125,8 @@ func TestWideFanOutIsPacedOnlyByLargeReplies(t *testing.T) {
 	withBudget(t, 1024, func(p pad) {
 		// Each result is the most calls that the callee has had at once.
 		const most = `const b = env.Pad.getByName("b" + Date.now())
-			await fanOut(200, () => b.run("this.most = Math.max(this.most ?? 0, this.notes.push(0));" +
+			await fanOut(200, () => b.run(
+			  "this.most = Math.max(this.most ?? 0, this.notes.push(0));" +
 			  "await new Promise((r) => setTimeout(r, " + ms + ")); this.notes.pop();" +
 			  "return new Uint8Array(" + size + ")"))
 			return b.run("return this.most")`

@@ -25,7 +25,7 @@ const (
 type sharedRef struct {
 	actor.Ref
 	calls, inFlight int
-	last            chan struct{} // closed when the last queued call has left; nil if none is queued
+	last            chan struct{} // closed when the last queued call has left; nil: no queue
 	replied         chan struct{} // wakes the first queued call; nil until a call is queued
 }
 
@@ -109,6 +109,9 @@ func (c *outCall) leave(ctx context.Context, to actor.Ref) *actor.Pending {
 	var arg any
 	if c.arg != nil {
 		arg, c.arg = actor.Raw(c.arg), nil
+	}
+	if c.fetch != nil {
+		defer c.fetch.noteLeft(ctx, to)
 	}
 	return to.Start(ctx, c.method, arg)
 }

@@ -108,7 +108,8 @@ func TestIdleInstancesLeaveBeforeWorkIsRefused(t *testing.T) {
 		})
 		b.Add(Isolates, 48*mib)
 		a := b.Account(Bodies)
-		if err := errors.Join(a.Wait(t.Context(), 50*mib), b.WaitRoom(t.Context(), mib)); err != nil {
+		err := errors.Join(a.Wait(t.Context(), 50*mib), b.WaitRoom(t.Context(), mib))
+		if err != nil {
 			t.Error(err)
 		}
 	})
