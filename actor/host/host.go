@@ -300,7 +300,7 @@ func (h *Host) accept(s ring.ShardID, c *Call) (*tenure.Activation, *run) {
 		h.refuse(c, err)
 		return nil, nil
 	}
-	if r == nil { // see courier.joinOverdue
+	if r == nil { // see courier.joinOverdue and serveDirect
 		return nil, nil
 	}
 	return sh.deliver(r)
@@ -317,6 +317,9 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	}
 	if err := h.guardInternal(cl, c); err != nil {
 		return nil, err
+	}
+	if serveDirect(sh, cl, c) {
+		return nil, nil
 	}
 	m, k := cl.method(c.Method), kind(c)
 	if m == nil && c.Visit == nil {

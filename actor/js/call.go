@@ -67,6 +67,7 @@ type outCall struct {
 	ref    *sharedRef
 	method string
 	done   func(raw []byte, err error)
+	fetch  *stubFetch // nil unless the call is a stub.fetch
 
 	arg      []byte         // nil once the call has left
 	size     int            // of arg

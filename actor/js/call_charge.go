@@ -71,8 +71,6 @@ func (in *instance) holdResult(kind string, raw []byte) (any, error) {
 	switch {
 	case size <= smallValue:
 		return decodeResult(kind, raw)
-	case kind[0] == callPull: // a stream has one piece in flight, and breaks without it
-		in.calls.Add(size)
 	case in.calls.Take(size) != nil:
 		return nil, errResultDropped
 	}

@@ -47,20 +47,38 @@ func bodyOf(v any) []byte {
 	return b
 }
 
+// sizeOf returns the length of bodyOf(v) without a copy.
+func sizeOf(v any) int {
+	text, _ := v.(string)
+	b, _ := v.([]byte)
+	return len(text) + len(b)
+}
+
 // answer is a response as it crosses, in both directions: see packResponse in runtime/serve.js.
 type answer struct {
 	status            int
 	statusText, lines string
-	body              any // nil, text or bytes; with rest, only its start
+	body              any // nil, text or bytes; with rest, its start or the inlet to pass on
 	rest              any // nil if the body is complete; otherwise what names its stream
 	encoded           bool
 	socket            any
+	length            int64 // of a body with rest; negative if it is unknown
 }
 
 func readAnswer(v any) answer {
 	list, _ := v.([]any)
 	a := engine.Args(list)
-	return answer{a.Int(0), a.Text(1), a.Text(2), a.Any(3), a.Any(4), a.Bool(5), a.Any(6)}
+	length := int64(-1)
+	if len(a) > 8 {
+		length = int64(a.Number(8))
+	}
+	return answer{a.Int(0), a.Text(1), a.Text(2), a.Any(3), a.Any(4), a.Bool(5), a.Any(6), length}
+}
+
+// withInlet returns the answer with l as its body.
+func (a answer) withInlet(l *inlet) answer {
+	a.body, a.rest, a.length = nil, l.number, l.Length()
+	return a
 }
 
 // list returns the answer as a fetch gets it.
@@ -68,7 +86,11 @@ func (a answer) list() []any {
 	if a.statusText == "" {
 		a.statusText = http.StatusText(a.status)
 	}
-	return []any{float64(a.status), a.statusText, a.lines, a.body, a.rest, a.encoded, a.socket}
+	list := []any{float64(a.status), a.statusText, a.lines, a.body, a.rest, a.encoded, a.socket}
+	if a.rest != nil {
+		list = append(list, nil, float64(a.length))
+	}
+	return list
 }
 
 // splitURL returns the parts of a URL as they are. Package url refuses some that are valid for

@@ -10,13 +10,14 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// This file is an object's side of stub.fetch. runtime/fetch-exchange.js has the caller's.
+// This file is an object's side of stub.fetch. fetch_stub.go has the caller's.
 
 const (
 	// replyBytes is the largest body that travels in the reply. A larger one is pulled.
@@ -34,6 +35,7 @@ type pulls struct {
 	// secret keeps a caller from pulling a stream of a later instance, or of another caller.
 	secret   float64
 	unpulled *time.Timer
+	upload   atomic.Pointer[inlet] // of the request; it ends with the response
 	work     *work
 }
 
@@ -64,6 +66,9 @@ func (o *object) fetch(ctx context.Context, content any) (any, error) {
 	if text := r.Text(4); text != "" {
 		cf = text
 	}
+	if r.List(3) != nil {
+		return o.serveUpload(ctx, r, cf)
+	}
 	v, err := o.event(ctx, "fetch", r.Text(0), r.Text(1), withLength(r.Text(2), length), body, cf)
 	if err != nil {
 		return nil, err
@@ -91,9 +96,7 @@ func withLength(lines string, length int) string {
 // the body is not complete after one step of its pump.
 func (o *object) reply(ctx context.Context, response any) (any, error) {
 	a := readAnswer(response)
-	text, _ := a.body.(string)
-	whole, _ := a.body.([]byte)
-	if a.rest == nil && len(text)+len(whole) <= replyBytes {
+	if a.rest == nil && sizeOf(a.body) <= replyBytes {
 		return decoded(a).list(), nil
 	}
 	// Nothing has waited since the handler's end, but the instance may have ended just before.
@@ -103,10 +106,14 @@ func (o *object) reply(ctx context.Context, response any) (any, error) {
 	}
 	number := list.Int(4)
 	if a.rest == nil {
-		number = -int(in.iso.numbers.Add(1)) // JavaScript's numbers are positive
+		number, a.length = in.newNumber(), int64(sizeOf(a.body))
+	}
+	from, err := in.iso.takeInlet(a.body)
+	if err != nil {
+		return nil, err
 	}
 	p := in.newPipe(number, &pulls{secret: float64(rand.Uint64() >> 11),
-		work: in.beginWork(streamWork)})
+		work: in.beginWork(streamWork)}, from)
 	if a.rest == nil {
 		p.write(bodyOf(a.body))
 		p.finish(io.EOF)
@@ -189,9 +196,12 @@ func (o *object) servePull(ctx context.Context, content any) (any, error) {
 	piece, err := o.nextPiece(ctx, p)
 	if err == nil {
 		p.pulls.unpulled.Reset(unpulledTime)
-		return []any{append([]byte{}, piece...), false}, nil
+		return pulledPiece{piece, false}, nil
 	}
-	if err == errStreamLost {
+	if err == io.EOF {
+		err = o.keepUpload(ctx, p.pulls.upload.Swap(nil), err)
+	}
+	if err == errStreamLost || err == errResponseDropped {
 		_ = p.cancel(ctx) // the caller hears an error anyway
 	}
 	p.closePulled()
@@ -201,7 +211,7 @@ func (o *object) servePull(ctx context.Context, content any) (any, error) {
 	if err != io.EOF && err != io.ErrClosedPipe { // the caller itself has cancelled
 		return nil, err
 	}
-	return []any{append([]byte{}, piece...), true}, nil
+	return pulledPiece{piece, true}, nil
 }
 
 func (p *pipe) cancel(ctx context.Context) (err error) {
@@ -220,7 +230,7 @@ func (o *object) nextPiece(ctx context.Context, p *pipe) ([]byte, error) {
 	case <-p.news:
 	default:
 	}
-	if piece, end := p.take(); len(piece) > 0 || end != nil || !p.starves() {
+	if piece, end := p.take(); len(piece) > 0 || end != nil || p.from == nil && !p.starves() {
 		return piece, end
 	}
 	limit := time.NewTimer(pullTime)

@@ -33,7 +33,7 @@ func TestFetchToAnObject(t *testing.T) {
 		s.is(`await env.Bare.getByName("a").fetch("http://a/")`, "Error: Handler does not export a fetch() function.")
 		s.is(`await env.Room.getByName("a").fetch("/a")`, "TypeError: Invalid URL: /a")
 		s.is(`await inside("await scheduler.wait(100)", { signal: AbortSignal.timeout(10) })`, "TimeoutError...")
-		s.is(`await inside("", { method: "PUT", body: new ReadableStream(), signal: AbortSignal.timeout(10) })`, "TimeoutError...")
+		s.is(`await inside("await request.text()", { method: "PUT", body: new ReadableStream(), signal: AbortSignal.timeout(10) })`, "TimeoutError...")
 	})
 }
 
@@ -42,8 +42,10 @@ func TestLargeBodiesOfAnObject(t *testing.T) {
 	withSite(t, func(s site) {
 		s.is(`let n = 0; for await (const c of (await inside("return new Response(new Uint8Array(31 << 20))")).body) n += c.length
 			return n >> 20`, "31")
-		s.is(`await inside("", { method: "PUT", body: new ReadableStream({ pull: c => c.enqueue(new Uint8Array(8 << 20)) }) })`,
-			"RangeError: cannot send the request: its body has more than 30 MiB")
+		for _, body := range []string{"new Uint8Array(31 << 20)", "new Blob([new Uint8Array(31 << 20)]).stream()"} {
+			s.want(`return inside("return new Response((await request.bytes()).length >> 20)",
+				{ method: "PUT", body: `+body+` })`, "31")
+		}
 	})
 }
 
@@ -51,7 +53,7 @@ func TestCallsAndFetchesKeepTheirOrder(t *testing.T) {
 	withSite(t, func(s site) {
 		s.is(`const room = env.Room.getByName("a")
 			for (let i = 0; i < 100; i++) i % 2 ? room.note(i) : inside("return Response.json(this.note(" + i + "))",
-				{ method: "POST", body: new Response("a").body })
+				{ method: "POST", body: i % 10 ? new Response("a").body : new Blob(["a"]).stream() })
 			return (await room.note(100)).every((n, i) => n === i)`, "true")
 	})
 }

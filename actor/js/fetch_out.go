@@ -3,14 +3,11 @@ package js
 import (
 	"bytes"
 	"compress/gzip"
-	"context"
 	"errors"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/transport/web/origin"
@@ -19,50 +16,9 @@ import (
 // This file sends the requests of the global fetch. runtime/fetch.js follows their redirects.
 
 var fetchFuncs = map[string]stepFunc{
-	"fetch":      (*step).fetch,
-	"fetchAsset": (*step).fetchAsset,
-	"readInlet":  (*step).readInlet,
-	"closeInlet": func(s *step, a engine.Args) (any, error) {
-		if l := s.in.iso.inlet(a.Int(0)); l != nil {
-			l.close()
-		}
-		return nil, nil
-	},
-}
-
-// inlet is one fetch, and then the body of its response. It ends with its instance at the latest.
-type inlet struct {
-	life   context.Context
-	close  context.CancelFunc
-	body   io.Reader
-	unread *time.Timer
-}
-
-// unreadTime is how long a body that nobody reads may keep its connection.
-const unreadTime = 5 * time.Minute
-
-func (in *instance) newInlet(number int) *inlet {
-	l := new(inlet)
-	l.life, l.close = context.WithCancel(in.life)
-	in.iso.inlets.Store(number, l)
-	context.AfterFunc(l.life, func() { in.iso.inlets.Delete(number) })
-	return l
-}
-
-func (iso *isolate) inlet(number int) *inlet {
-	v, _ := iso.inlets.Load(number)
-	l, _ := v.(*inlet)
-	return l
-}
-
-// open sets the body. Call it before JavaScript hears of the response.
-func (l *inlet) open(body io.Reader, closer io.Closer) {
-	l.body, l.unread = body, time.AfterFunc(unreadTime, l.close)
-	context.AfterFunc(l.life, func() {
-		if l.unread.Stop(); closer != nil {
-			_ = closer.Close() // nobody could use the error
-		}
-	})
+	"fetch":       (*step).fetch,
+	"fetchAsset":  (*step).fetchAsset,
+	"fetchObject": (*step).fetchObject,
 }
 
 // fetch sends its request only when the object's earlier writes are durable, and its lease is valid.
@@ -76,11 +32,16 @@ func (s *step) fetch(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, engine.Throw("TypeError", "Fetch API cannot load: %s", a.Text(3))
 	}
-	op, err := s.begin(a)
+	l, transport := s.in.newInlet(a.Int(1)), s.in.iso.rt.transport
+	var op operation
+	from, err := l.attachRequestBody(req, a.Any(5))
+	if err == nil {
+		op, err = s.begin(a)
+	}
 	if err != nil {
+		l.close()
 		return nil, err
 	}
-	l, transport := s.in.newInlet(a.Int(1)), s.in.iso.rt.transport
 	send := func(err error) {
 		if err != nil {
 			l.close()
@@ -97,6 +58,9 @@ func (s *step) fetch(a engine.Args) (any, error) {
 			}
 			return
 		}
+		if from != nil {
+			from.reading.Store(false)
+		}
 		op.complete(l.receive(resp, a.Bool(6)).list(), nil)
 	}
 	if mutFetchAtOnce() {
@@ -105,6 +69,22 @@ func (s *step) fetch(a engine.Args) (any, error) {
 		s.leave(send)
 	}
 	return nil, nil
+}
+
+// attachRequestBody ties the body of a request to l, the inlet of its response. It returns the
+// body's own inlet, or nil if the body is complete.
+func (l *inlet) attachRequestBody(req *http.Request, content any) (*inlet, error) {
+	from, err := l.in.iso.takeInlet(content)
+	switch {
+	case from != nil:
+		l.onClose(from.close)
+		if from.Length() != 0 {
+			req.Body, req.GetBody, req.ContentLength = from.reader(), nil, from.Length()
+		}
+	case sizeOf(content) > smallValue:
+		err = l.charge(sizeOf(content))
+	}
+	return from, err
 }
 
 // connectionHeaders describe one connection, and net/http sets them. A proxy drops the headers that
@@ -162,58 +142,46 @@ func (l *inlet) receive(resp *http.Response, raw bool) answer {
 		l.close()
 		return a
 	}
-	var body io.Reader = resp.Body
-	if encoding := resp.Header.Get("Content-Encoding"); encoding == "gzip" && !raw {
-		body = &gunzipper{from: body}
-	} else {
+	l.onClose(func() { _ = resp.Body.Close() }) // nobody could use the error
+	source := networkReader{resp.Body}
+	if encoding := resp.Header.Get("Content-Encoding"); encoding != "gzip" || raw {
 		a.encoded = encoding != ""
+		l.open(source, resp.ContentLength)
+		return a.withInlet(l)
 	}
-	l.open(body, resp.Body)
-	a.rest = true
-	return a
+	l.zipped = l.in.newInlet(l.in.newNumber())
+	l.zipped.open(source, resp.ContentLength)
+	l.zipped.unread.Stop()
+	l.zipped.onClose(l.close)
+	l.onClose(l.zipped.close)
+	l.open(networkReader{&gunzipper{of: l}}, -1)
+	return a.withInlet(l)
 }
 
-// gunzipper reads the header of gzip only with the body, so that a response need not wait for it.
+// takeZipped returns the encoded form of a body, once. It returns nil if there is none.
+func (l *inlet) takeZipped() *inlet {
+	if l.zipped == nil || l.zipped.used.Swap(true) {
+		return nil
+	}
+	return l.zipped
+}
+
+// gunzipper begins only at its first read. So a response need not wait for the header of gzip, and
+// can be passed on without being decoded.
 type gunzipper struct {
-	from io.Reader
-	z    *gzip.Reader
+	of *inlet
+	z  *gzip.Reader
 }
 
 func (g *gunzipper) Read(p []byte) (_ int, err error) {
 	if g.z == nil {
-		if g.z, err = gzip.NewReader(g.from); err != nil {
+		from := g.of.takeZipped()
+		if from == nil {
+			return 0, errBodyGone
+		}
+		if g.z, err = gzip.NewReader(from.reader()); err != nil {
 			return 0, err
 		}
 	}
 	return g.z.Read(p)
 }
-
-func (s *step) readInlet(a engine.Args) (any, error) {
-	l := s.in.iso.inlet(a.Int(1))
-	if l == nil {
-		return nil, errBodyGone
-	}
-	op, err := s.begin(a)
-	if err != nil {
-		return nil, err
-	}
-	l.unread.Stop()
-	go func() {
-		piece := make([]byte, 32<<10)
-		n, err := l.body.Read(piece)
-		if err == nil {
-			l.unread.Reset(unreadTime)
-			op.complete([]any{piece[:n], false}, nil)
-			return
-		}
-		if l.close(); errors.Is(err, io.EOF) {
-			op.complete([]any{piece[:n], true}, nil)
-		} else {
-			op.complete(err.Error(), nil)
-		}
-	}()
-	return nil, nil
-}
-
-var errBodyGone = engine.Throw("Error", "cannot read the body: its request or object has ended, "+
-	"or nobody has read it for 5 minutes; read a body soon after its fetch")

@@ -6,20 +6,27 @@ import (
 	"sync"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
 )
 
 // pipe carries the stream of a response from JavaScript to Go. The pump in runtime/serve.js fills
 // it, and pauses when it is full. The one reader takes what has gathered, and then resumes the
 // pump. So a slow reader slows the stream, and small chunks share a call.
+//
+// If the response passes an inlet on, the reader takes from that, and there is no pump.
 type pipe struct {
-	in     *instance
-	number int
-	news   chan struct{} // has capacity 1
-	forget func() bool   // stops waiting for the end of in
-	pulls  *pulls        // nil in the Worker
+	in      *instance
+	number  int
+	news    chan struct{} // has capacity 1
+	forget  func() bool   // stops waiting for the end of in
+	pulls   *pulls        // nil in the Worker
+	from    *inlet        // nil if there is a pump
+	account budget.Account
 
-	mu     sync.Mutex // nothing is locked under it
+	mu     sync.Mutex // only the budget and the body of from are locked under it
 	buffer []byte
+	held   int // bytes that are charged for buffer
+	lent   int // and for the piece that the reader has
 	chunks int
 	paused bool
 	end    error // io.EOF, a *thrown, or why the stream was given up
@@ -60,12 +67,19 @@ var pipeFuncs = map[string]stepFunc{
 }
 
 // newPipe returns the pipe for a stream that JavaScript has numbered. Its pump is paused.
-func (in *instance) newPipe(number int, pulls *pulls) *pipe {
-	p := &pipe{in: in, number: number, news: make(chan struct{}, 1), pulls: pulls, paused: true}
+func (in *instance) newPipe(number int, pulls *pulls, from *inlet) *pipe {
+	p := &pipe{in: in, number: number, news: make(chan struct{}, 1), pulls: pulls, paused: true,
+		from: from, account: in.iso.rt.budget.Account(budget.Bodies)}
+	if from != nil {
+		p.news = from.News()
+	}
 	in.iso.pipes.Store(number, p)
 	p.forget = context.AfterFunc(in.life, func() {
 		in.iso.pipes.Delete(number)
 		p.finish(context.Cause(in.life))
+		if from.close(); pulls != nil { // the Worker's reader may go on, and closes the pipe
+			p.account.Close()
+		}
 	})
 	return p
 }
@@ -87,7 +101,14 @@ func (p *pipe) signal() {
 func (p *pipe) write(chunk []byte) (room bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.buffer == nil {
+	if len(chunk) <= pipeBytes { // a refusal would break a stream that behaves well
+		p.account.Add(len(chunk))
+	} else if p.account.Take(len(chunk)) != nil {
+		p.end = errResponseDropped
+		p.signal()
+		return false
+	}
+	if p.held += len(chunk); p.buffer == nil {
 		p.buffer = chunk
 	} else {
 		p.buffer = append(p.buffer, chunk...)
@@ -109,15 +130,24 @@ func (p *pipe) finish(why error) (first bool) {
 	return first
 }
 
-// take returns what has gathered. The error comes with the last piece, or after it.
+// take returns the bytes that have gathered, which are valid until the next call. The error comes
+// with the last piece, or after it.
 func (p *pipe) take() (piece []byte, end error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.buffer) > pieceBytes {
+	if p.from != nil && p.end == nil {
+		if piece, end = p.from.Take(); end == errBodyGone && p.in.life.Err() != nil {
+			end = context.Cause(p.in.life)
+		}
+		return piece, passedOn(end)
+	}
+	p.account.Release(p.lent)
+	if p.lent = 0; len(p.buffer) > pieceBytes {
 		piece, p.buffer = p.buffer[:pieceBytes:pieceBytes], p.buffer[pieceBytes:]
 		return piece, nil
 	}
 	piece, p.buffer, p.chunks = p.buffer, nil, 0
+	p.held, p.lent = 0, p.held
 	if len(piece) > 0 && p.end != io.EOF {
 		return piece, nil
 	}
@@ -128,7 +158,7 @@ func (p *pipe) take() (piece []byte, end error) {
 func (p *pipe) resumes() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	resumes := p.paused && len(p.buffer) == 0 && p.end == nil
+	resumes := p.paused && len(p.buffer) == 0 && p.end == nil && p.from == nil
 	if resumes {
 		p.paused, p.chunks = false, 0
 	}
@@ -146,7 +176,15 @@ func (p *pipe) starves() bool {
 func (p *pipe) close() (open bool) {
 	p.forget()
 	p.in.iso.pipes.Delete(p.number)
-	return p.finish(io.ErrClosedPipe)
+	open = p.finish(io.ErrClosedPipe) && p.from == nil
+	p.from.close()
+	p.account.Close()
+	if p.pulls != nil {
+		p.pulls.upload.Swap(nil).close()
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return open || p.end == errResponseDropped
 }
 
 // pump returns the callback that resumes the pump, or else cancels its stream. Nobody waits for it.

@@ -33,6 +33,7 @@ func stepFuncs() []map[string]stepFunc {
 		storageFuncs,
 		callFuncs,
 		fetchFuncs,
+		inletFuncs,
 		pipeFuncs,
 		workerFuncs,
 		randomFuncs(),

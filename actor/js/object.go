@@ -26,6 +26,7 @@ func (rt *Runtime) Class() actor.Class {
 		map[string]actor.Handler[*object]{"": {Call: serveCharged}},
 		actor.Interleaved(), func(o *actor.ClassOptions) {
 			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet,
+				Direct: rt.servePush, DirectMethod: pushMethod,
 				Work: &rt.work}
 		})
 }
@@ -226,6 +227,11 @@ func (o *object) event(ctx context.Context, name string, args ...any) (any, erro
 	if err != nil {
 		return nil, err
 	}
+	return o.eventOn(ctx, in, name, args...)
+}
+
+// eventOn is event for the instance that enter has just returned.
+func (o *object) eventOn(ctx context.Context, in *instance, name string, args ...any) (any, error) {
 	defer o.use(in)()
 	span := o.rt.beginSpan(in.iso.version.Program, name)
 	defer span.count()

@@ -53,6 +53,7 @@ type Runtime struct {
 	files     *assets.Cache
 	traffic   traffic.Meter
 	budget    *budget.Budget
+	arrivals  arrivals
 	work      workTable
 
 	mu       sync.Mutex

@@ -25,7 +25,7 @@ func (o *object) serveKind(ctx context.Context, kind byte, method string, conten
 		return o.event(ctx, "method", method, content)
 	case callNamed:
 		return o.event(ctx, "method", nil, content)
-	case callFetch:
+	case callFetch, callUpload:
 		return o.serveFetch(ctx, content)
 	case callPull:
 		return o.servePull(ctx, content)
@@ -49,6 +49,9 @@ func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg 
 		return nil, badCall("cannot read the arguments of %s: %v", method, err)
 	}
 	if content, err = o.serveKind(ctx, kind, method, content); err == nil {
+		if piece, ok := content.(pulledPiece); ok {
+			return piece.encode(), nil
+		}
 		if b, err = encodeContent(kind, content); err == nil && len(b) <= maxCall {
 			return wrap(string(returned), b), nil
 		}

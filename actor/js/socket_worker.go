@@ -246,7 +246,8 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 		case opened.Response == nil: // the host's own refusal
 			result = []any{true, answer{status: opened.Status, body: opened.Text}.list()}
 		default:
-			result, err = decodeResult(string(callFetch), opened.Response)
+			f := &stubFetch{op: op, ctx: ctx, to: in.iso.rt.cfg.Objects(to)}
+			result, err = f.receive(opened.Response)
 		}
 		op.complete([]any{result, number}, err)
 	}()

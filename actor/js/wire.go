@@ -28,6 +28,8 @@ const (
 	// callFetch has a request and its response, and callPull a piece of that: see fetch_object.go.
 	callFetch = 'f'
 	callPull  = 's'
+	// callUpload is callFetch for a request whose body follows: see fetch_upload.go.
+	callUpload = 'u'
 )
 
 // The first byte of a result.
@@ -60,11 +62,11 @@ func decodeContent(kind byte, b []byte) (content any, _ error) {
 	return content, err
 }
 
-// wrap returns head and content as one byte string in msgpack.
-func wrap(head string, content []byte) []byte {
-	n := len(head) + len(content)
+// wrap returns head, content and tail as one byte string in msgpack.
+func wrap(head string, content []byte, tail ...byte) []byte {
+	n := len(head) + len(content) + len(tail)
 	b := append(make([]byte, 0, 5+n), 0xc6, byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
-	return append(append(b, head...), content...)
+	return append(append(append(b, head...), content...), tail...)
 }
 
 // unwrap undoes wrap for a head of prefix and one more byte, which it returns. b must be one value.

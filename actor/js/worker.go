@@ -20,6 +20,11 @@ type Request struct {
 	Method, URL string
 	Header      http.Header
 	Body        []byte // nil: none
+	// Stream takes the place of Body for a body that is still arriving. Length is its length, or
+	// negative if that is unknown. If the Worker runs, another goroutine reads Stream, even after
+	// Fetch has returned, and closes it when the rest is not wanted.
+	Stream io.ReadCloser
+	Length int64
 	// Logger gets the console's lines, also those after the response. Default: Config.Logger.
 	Logger *slog.Logger
 }
@@ -35,10 +40,6 @@ type Response struct {
 	// Socket is set with status 101. The caller must give it to the port's Upgrade.
 	Socket handshake.End
 }
-
-// heldBody is the size from which a request's body stays in Go until the Worker reads it. Otherwise
-// a few uploads that nobody wants would fill the isolate's memory.
-const heldBody = 64 << 10
 
 // Fetch answers a request from the assets of a Program, or runs the fetch of its default export.
 // The text of an exception has the mapped stack. If ctx ends first, the handler is dropped. Calls
@@ -60,27 +61,23 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 	in.logger, in.request = req.Logger, r
 	defer r.finish()
 
-	var body any
-	if len(req.Body) >= heldBody {
-		body = true
-	} else if req.Body != nil {
-		body = req.Body
+	body, err := r.openUpload(ctx)
+	if err != nil {
+		return nil, err
 	}
 	v, err := r.call(ctx, "request", req.Method, req.URL, headerLines(req.Header), body)
 	if err != nil {
 		return nil, in.described(err)
 	}
 	a := readAnswer(v)
-	resp := &Response{Status: a.status, Header: parseLines(a.lines), Body: bodyOf(a.body),
-		Encoded: a.encoded}
+	resp := &Response{Status: a.status, Header: parseLines(a.lines), Encoded: a.encoded}
 	if number, ok := a.socket.(float64); ok {
 		if resp.Socket, err = r.socket(int(number)); err != nil {
 			return nil, err
 		}
 	}
-	if number, ok := a.rest.(float64); ok {
-		r.pipe = in.newPipe(int(number), nil)
-		resp.Stream = &Stream{r: r, release: r.hold()}
+	if err := r.attachBody(ctx, resp, a); err != nil {
+		return nil, err
 	}
 	return resp, nil
 }
@@ -98,47 +95,8 @@ func (in *instance) described(err error) error {
 	return err
 }
 
-// Stream is a body that the Worker is still making. It makes little more than Next has returned.
-// One goroutine may use it.
-type Stream struct {
-	r       *request
-	release func()
-}
-
-// Next waits for the next piece. At the end it returns io.EOF, possibly with a last piece.
-func (s *Stream) Next(ctx context.Context) ([]byte, error) {
-	for p := s.r.pipe; ; {
-		piece, end := p.take()
-		if len(piece) > 0 || end == io.EOF {
-			return piece, end
-		} else if end != nil {
-			return nil, p.in.described(end)
-		}
-		s.r.resume()
-		select {
-		case <-p.news:
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		}
-	}
-}
-
-// Close cancels the stream unless it has ended, and lets the request end.
-func (s *Stream) Close() {
-	if p := s.r.pipe; p.close() {
-		s.r.post(p.pump(false))
-	}
-	s.release()
-}
-
 var workerFuncs = map[string]stepFunc{
-	"requestBody": func(s *step, a engine.Args) (any, error) {
-		if s.in.number != a.Int(0) {
-			return nil, errOtherContext
-		}
-		return s.in.request.from.Body, nil
-	},
-	// linger asks for the handlers "linger" and "leave" at the end of the request.
+	// linger asks for the handler "linger" at the end of the request.
 	"linger": func(s *step, _ engine.Args) (any, error) {
 		if r := s.in.request; r != nil {
 			r.lingers.Store(true)

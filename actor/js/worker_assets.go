@@ -1,7 +1,6 @@
 package js
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -54,6 +53,7 @@ func (s *step) fetchAsset(a engine.Args) (any, error) {
 		return nil, err
 	}
 	l, iso := s.in.newInlet(a.Int(1)), s.in.iso
+	iso.inlet(a.Int(5)).close() // no asset reads the body of a request
 	go func() {
 		resp, err := iso.rt.asset(l.life, iso.version.Assets,
 			&Request{Method: a.Text(2), URL: a.Text(3), Header: parseLines(a.Text(4))})
@@ -63,9 +63,9 @@ func (s *step) fetchAsset(a engine.Args) (any, error) {
 			return
 		}
 		got := answer{status: resp.Status, lines: headerLines(resp.Header)}
-		if len(resp.Body) > wholeAsset {
-			l.open(bytes.NewReader(resp.Body), nil)
-			got.rest = true
+		if len(resp.Body) > heldBody {
+			l.openBytes(resp.Body)
+			got = got.withInlet(l)
 		} else {
 			l.close()
 			got.body = resp.Body
@@ -74,7 +74,3 @@ func (s *step) fetchAsset(a engine.Args) (any, error) {
 	}()
 	return nil, nil
 }
-
-// wholeAsset is the largest asset that enters an isolate in one piece. A few downloads of a large
-// one would fill its memory.
-const wholeAsset = 256 << 10

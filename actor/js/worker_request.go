@@ -19,7 +19,8 @@ type request struct {
 	sc      *scope
 	ctx     context.Context // of its steps; it never ends
 	from    *Request
-	pipe    *pipe // of the response; nil if that is complete
+	pipe    *pipe  // of the response; nil if that is complete
+	upload  *inlet // nil unless the request's body is still arriving
 	lingers atomic.Bool
 	holds   atomic.Int32
 	stalled bool // see hangs
@@ -156,7 +157,6 @@ func (r *request) finish() {
 	go func() {
 		defer r.in.end(errRequestEnded)
 		if r.serveHolds() == errOutdated {
-			_, _ = r.call(r.ctx, "leave") // it fails only if the isolate has ended
 			r.in.end(errOutdated)
 			return
 		}
@@ -174,7 +174,6 @@ func (r *request) finish() {
 		}
 		w.end()
 		r.serveStalled()
-		_, _ = r.call(r.ctx, "leave") // it fails only if the isolate has ended
 	}()
 }
 

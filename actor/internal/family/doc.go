@@ -14,7 +14,12 @@ type Family struct {
 	// Quiet reports whether calls of a method are the family's own, which tails do not show. They
 	// belong to Work, so they may begin while a shard is paused.
 	Quiet func(method string) bool
-	Work  Work // may be nil
+	// Direct answers the calls of DirectMethod at the object's owner, in msgpack. It may block.
+	// They are no events, and pass neither Authorize nor the output gate. So Direct must check its
+	// caller, and its result must not depend on storage.
+	Direct       func(arg []byte) []byte
+	DirectMethod string
+	Work         Work // may be nil
 }
 
 // Work is the work of a family's objects that outlasts their events, such as a stream.
@@ -22,6 +27,8 @@ type Work interface {
 	// Depart says that a shard is to be handed over. When it returns, each piece of work there counts
 	// as an event until its deadline. A nil deadline says that the hand-over has ended.
 	Depart(shard int, deadline func(began time.Time) time.Time)
+	// HasAged reports whether a shard has work whose age is between two bounds.
+	HasAged(shard int, least, most time.Duration) bool
 	// Needs reports whether work in this process runs in a shard, or may call it.
 	Needs(shard int) bool
 }

@@ -1,5 +1,5 @@
 import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
-import { ReadableStream } from "./streams-readable.js"
+import { ReadableStream, lengths } from "./streams-readable.js"
 import { badArgument, expose, isObject, wellFormed } from "./webidl.js"
 
 /**
@@ -58,13 +58,15 @@ export class Blob {
   stream() {
     const bytes = this.#bytes
     let at = 0
-    return new ReadableStream({
+    const stream = new ReadableStream({
       type: "bytes",
       pull(controller) {
         if (at < bytes.length) controller.enqueue(bytes.slice(at, at += PIECE))
         else controller.close()
       },
     })
+    lengths.set(stream, bytes.length)
+    return stream
   }
 
   static {

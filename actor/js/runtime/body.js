@@ -1,21 +1,22 @@
-// The body of a request or a response. It stays text or bytes until somebody asks for its stream.
-import { onAbort } from "./abort.js"
+// The body of a request or a response. It stays text, bytes or an inlet until its stream is read.
 import { Blob, blobBytes } from "./blob.js"
 import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
 import { FormData, encodeForm, parseForm } from "./formdata.js"
+import { Inlet } from "./inlet.js"
+import { lengths } from "./streams-readable.js"
 import { ReadableStream, isDisturbed } from "./streams.js"
 import { URLSearchParams } from "./url.js"
 import { INTERNAL, expose, wellFormed } from "./webidl.js"
 
 /** @typedef {string | Uint8Array<ArrayBuffer>} Whole bytes fill their buffer, and have one owner */
 
-/** @type {WeakMap<ReadableStream, Source>} the streams that only wrap text or bytes */
+/** @type {WeakMap<ReadableStream, Source>} the streams that only wrap a Source */
 const wrappers = new WeakMap()
 
 /** What can be read once. Several requests and responses may share one. */
 export class Source {
   /**
-   * @param {Whole | (() => Whole) | null} whole null if there is only the stream
+   * @param {Whole | Inlet | null} whole null if there is only the stream
    * @param {string} type the content type that it implies, or ""
    * @param {ReadableStream | null} stream
    */
@@ -32,12 +33,23 @@ export class Source {
 
   open() {
     if (this.stream !== null) return this.stream
-    const pull = (/** @type {any} */ controller) => {
-      const bytes = toBytes(this.#release())
-      if (bytes.length > 0) controller.enqueue(bytes)
-      controller.close()
-    }
-    const stream = this.stream = new ReadableStream({ pull }, { highWaterMark: 0 })
+    const { whole } = this
+    const stream = this.stream = new ReadableStream(whole instanceof Inlet ? {
+      async pull(controller) {
+        const [piece, last] = await whole.read(false)
+        if (piece.length > 0) controller.enqueue(piece)
+        if (last) controller.close()
+      },
+      cancel: () => { // take cancels the stream too, but its caller gets the inlet
+        if (!this.taken || this.whole !== whole) whole.close()
+      },
+    } : {
+      pull: (controller) => {
+        const bytes = toBytes(/** @type {Whole} */ (this.#release()))
+        if (bytes.length > 0) controller.enqueue(bytes)
+        controller.close()
+      },
+    }, { highWaterMark: 0 })
     wrappers.set(stream, this)
     if (this.taken) stream.getReader().cancel()
     return stream
@@ -59,12 +71,6 @@ export class Source {
 
   /** Returns a new source with the content. This one is used then. */
   move() {
-    if (this.stream === null) { // take would load what is still in Go
-      const moved = new Source(this.whole)
-      this.taken = true
-      this.whole = ""
-      return moved
-    }
     const content = this.take()
     return content instanceof ReadableStream ? new Source(null, "", content) : new Source(content)
   }
@@ -73,10 +79,13 @@ export class Source {
     if (this.taken || this.stream?.locked) {
       throw new TypeError("This ReadableStream is currently locked to a reader,")
     }
-    if (this.whole !== null && !this.used) {
-      return new Source(this.whole instanceof Uint8Array ? this.whole.slice() : this.whole)
+    const { whole, used } = this
+    if (whole !== null && !used && !(whole instanceof Inlet)) {
+      return new Source(whole instanceof Uint8Array ? whole.slice() : whole)
     }
-    const [mine, other] = this.open().tee()
+    const stream = this.open(), [mine, other] = stream.tee()
+    const length = whole instanceof Inlet ? whole.length : lengthOf(stream)
+    if (!used) lengths.set(mine, length).set(other, length)
     this.whole = null
     this.stream = mine
     return new Source(null, "", other)
@@ -90,12 +99,14 @@ export class Source {
   }
 
   #release() {
-    /** @type {any} */
     const whole = this.whole ?? ""
     this.whole = ""
-    return typeof whole === "function" ? /** @type {() => Whole} */ (whole)() : whole
+    return whole
   }
 }
+
+/** @param {ReadableStream} stream */
+export const lengthOf = (stream) => lengths.get(stream) ?? -1
 
 /** @param {string} why */
 const unusable = (why) =>
@@ -139,26 +150,16 @@ export function extract(body) {
 /**
  * Reads a stream to its end.
  * @param {ReadableStream} stream
- * @param {(chunk: unknown) => Uint8Array} convert
- * @param {import("./abort.js").AbortSignal} [signal]
  */
-export async function readAll(stream, convert = chunkBytes, signal = undefined, most = Infinity) {
+async function readAll(stream) {
   const reader = stream.getReader(), parts = []
-  const cancel = (/** @type {unknown} */ reason) => void reader.cancel(reason).catch(() => {})
-  const detach = signal && onAbort(signal, cancel)
   try {
-    for (let next, size = 0; !(next = await reader.read()).done;) {
-      const part = new Uint8Array(convert(next.value)) // a source may fill its buffer again
-      if ((size += part.length) > most) {
-        throw new RangeError(`cannot send the request: its body has more than ${most >> 20} MiB`)
-      }
-      parts.push(part)
+    for (let next; !(next = await reader.read()).done;) {
+      parts.push(new Uint8Array(chunkBytes(next.value))) // a source may fill its buffer again
     }
   } catch (error) {
-    cancel(error)
+    reader.cancel(error).catch(() => {})
     throw error
-  } finally {
-    detach?.()
   }
   return parts.length === 1 ? parts[0] : concat(parts)
 }
@@ -238,6 +239,7 @@ export class Body {
    */
   async #read(convert) {
     const content = this.#source?.take() ?? ""
+    if (content instanceof Inlet) return convert((await content.read(true))[0])
     return convert(content instanceof ReadableStream ? await readAll(content) : content)
   }
 }

@@ -16,9 +16,11 @@ type Failure = [name: string, message: string,
 type Result<T = any> = [returned: true, content: T] | [returned: false, thrown: Tree]
 type Data = string | ArrayBuffer
 type Frame = Data | [code: number, reason: string]
-type Sent = [method: string, url: string, lines: string, body: string | Bytes | null]
+/** A number in place of a body names an inlet. */
+type Sent = [method: string, url: string, lines: string, body: string | Bytes | number | null]
+type Incoming = Data | [inlet: number, length: number] | null
 type Answer = [status: number, statusText: string, lines: string, body: Data | null, rest: unknown,
-  encoded: boolean, socket: unknown, context?: number]
+  encoded: boolean, socket: unknown, context?: number, length?: number]
 type Form<B> = (Pair | [name: string, content: B, filename: string, type: string])[]
 type Key = [type: KeyType, data: ArrayBuffer, bits?: number, exponent?: ArrayBuffer]
 type Signing = [der: Bytes, data: Bytes, hash: string | undefined, saltSize: number | null]
@@ -45,7 +47,7 @@ export interface Host {
   uniqueKey(cls: string): string
   namesCall(method: string): boolean
   call(op: Op<Result>, cls: string, key: string, method: string, kind: string,
-    content?: Tree | [...Sent, cf?: string]): void
+    content?: Tree): void
 
   get(context: number, key: string): [Tree] | null
   put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): void
@@ -68,11 +70,17 @@ export interface Host {
   // A string in place of an answer or a piece describes a network failure.
   fetch(op: Op<Answer | string>, inlet: number, ...request: [...Sent, keepEncoded: boolean]): void
   fetchAsset(...args: Parameters<Host["fetch"]>): void
-  readInlet(op: Op<[piece: ArrayBuffer, last: boolean] | string>, inlet: number): void
+  fetchObject(op: Op<Result<Answer>>, cls: string, key: string,
+    request: [...Sent, cf?: string]): void
+  readInlet(op: Op<Result<[piece: ArrayBuffer, last: boolean]> | string>, inlet: number,
+    context: number, whole: boolean): void
+  peekInlet(op: Op<ArrayBuffer | null>, inlet: number): void
+  openInlet(length: number): number
+  writeInlet(op: Op<boolean>, inlet: number, piece: Bytes, last: boolean): void
+  awaitInlet(op: Op<null>, inlet: number): void
   closeInlet(inlet: number): void
   writePipe(pipe: number, chunk: string | Bytes): boolean
   endPipe(pipe: number, ...failure: [] | Thrown): void
-  requestBody(context: number): ArrayBuffer
   linger(): void
   beginWork(): number
   endWork(work: number): void
@@ -159,13 +167,12 @@ export interface Handlers {
   plain: (c: Context, name: string, arg?: Tree) => Tree | Promise<Tree>
   alarm: (c: Context, retryCount: number, isRetry: boolean, at: number) => null | Promise<null>
   section: (c: Context, op: number) => Promise<void>
-  fetch: (c: Context, method: string, url: string, lines: string, body: Data | null,
+  fetch: (c: Context, method: string, url: string, lines: string, body: Incoming,
     cf: string | null) => Answer | Promise<Answer>
   request: (c: Context, method: string, url: string, lines: string,
-    body: ArrayBuffer | true | null) => Answer | Promise<Answer>
+    body: Incoming) => Answer | Promise<Answer>
   pump: (c: Context, pipe: number, resumes: boolean) => void
   linger: (c: Context) => Promise<void>
-  leave: (c: Context) => void
   socketUpgraded: (c: Context, name: number | null, link: number, oldest: number) => void
   socketUnwanted: (c: Context, name: number, why: string) => never
   socketMessage: (c: Context, link: number, data: Data) => void

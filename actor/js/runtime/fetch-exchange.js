@@ -1,12 +1,10 @@
 // An exchange is one request under way, and then the body of its response. These are classes,
 // because the engine takes long to make closures and promises, and each request would need several.
-import { call, resultOf } from "./call.js"
+import { resultOf } from "./call.js"
 import { headerIn, withDefault } from "./headers.js"
-import { begin, current, host, nextNumber, origins, unsupported } from "./host.js"
+import { begin, host, nextNumber, unsupported } from "./host.js"
+import { unlessLost } from "./inlet.js"
 import { cfText, headerLines } from "./request.js"
-
-/** The origin of a failed fetch. As in Go, it is an actor.CodeApp without a name. */
-const NETWORK_FAILURE = `{"code":15}`
 
 /**
  * @typedef {import("./request.js").Head} Head
@@ -41,7 +39,7 @@ export class InletExchange {
   /**
    * @param {typeof host.fetch} start
    * @param {Head} head
-   * @param {Whole | null} body
+   * @param {Whole | number | null} body a number names an inlet
    */
   constructor(start, head, body) {
     let lines = headerLines(head)
@@ -58,14 +56,7 @@ export class InletExchange {
    * @template T @param {T | string} reply text if the network has failed
    */
   accept(reply) {
-    if (typeof reply !== "string") return reply
-    const error = new Error("Network connection lost.", { cause: reply })
-    origins.set(error, NETWORK_FAILURE)
-    throw Object.assign(error, { retryable: true })
-  }
-
-  async read() {
-    return this.accept(await begin(host.readInlet, this.inlet))
+    return unlessLost(reply)
   }
 
   /** Gives up the request or the body. */
@@ -74,47 +65,32 @@ export class InletExchange {
   }
 }
 
-/** An exchange with an object: see fetch_object.go. It has the methods of InletExchange. */
+/** An exchange with an object: see fetch_stub.go. It has the methods of InletExchange. */
 export class ObjectExchange {
   /**
    * @param {Target} target
    * @param {Head} head
-   * @param {Whole | null} body
+   * @param {Whole | number | null} body a number names an inlet
    */
   constructor(target, head, body) {
     if (target.plain) throw new TypeError(`${target.cls} is a Go class, which has no fetch()`)
     const lines = headerLines(head)
-    this.target = target
-    /** What names the stream, while it is open. @type {number[] | null} */
-    this.stream = null
+    /** The body of the response, if it stays in Go. @type {number | null} */
+    this.inlet = null
     /** @type {Promise<any>} */
     this.reply = isUpgrade(lines) ? upgrades.open(target, head).then((answer) => [true, answer])
-      : begin(host.call, target.cls, target.key, "fetch", "f",
+      : begin(host.fetchObject, target.cls, target.key,
         [head.method, head.url, lines, body, cfText(head)])
   }
 
   /** @param {import("./border.js").Result} reply */
   accept(reply) {
     const answer = reply[0] ? reply[1] : resultOf(reply)
-    this.stream = answer[4]
-    if (this.stream && current.waitUntil) {
-      (current.pulled ??= new Set()).add(this)
-      host.linger()
-    }
+    this.inlet = answer[4]
     return answer
   }
 
-  /** @returns {Promise<[ArrayBuffer, boolean]>} */
-  async read() {
-    const piece = await call(this.target, "ringfence_pull", "s", [...this.stream ?? [], false])
-    if (piece[1]) this.stream = null
-    return piece
-  }
-
   close() {
-    const { stream } = this
-    this.stream = null
-    current.pulled?.delete(this)
-    if (stream) call(this.target, "ringfence_pull", "s", [...stream, true]).catch(() => {})
+    if (this.inlet) host.closeInlet(this.inlet)
   }
 }

@@ -1,11 +1,12 @@
 // fetch: of the network, of an object's stub, and of the assets. They differ only in their
 // exchange.
 import { onAbort } from "./abort.js"
-import { Source, chunkBytes, readAll, sourceOf } from "./body.js"
+import { Source, chunkBytes, lengthOf, sourceOf } from "./body.js"
 import { atob, encode } from "./encoding.js"
 import { InletExchange, ObjectExchange } from "./fetch-exchange.js"
 import { headerIn, headersOf, linesOf } from "./headers.js"
 import { host, unsupported } from "./host.js"
+import { Inlet, inletOfStream } from "./inlet.js"
 import { describe, headerLines, requestHead } from "./request.js"
 import { hasNoBody, isRedirect, makeResponse } from "./response.js"
 import { ReadableStream } from "./streams.js"
@@ -19,52 +20,7 @@ import { badArgument } from "./webidl.js"
 
 const maxRedirects = 20
 
-/** A stream that never ends must not fill the isolate. This is the limit of a call. */
-const largestBody = 30 << 20
-
 const ignore = () => {}
-
-/**
- * Returns the stream of a body that is not complete. It reads one piece ahead, so a small body
- * frees its connection even if nobody wants it.
- * @param {Exchange} exchange
- * @param {ArrayBuffer | null} first
- * @param {Head["signal"]} signal
- */
-function streamOf(exchange, first, signal) {
-  let detach = ignore, open = true
-  const end = () => {
-    open = false
-    detach()
-    exchange.close()
-  }
-  return new ReadableStream({
-    start(/** @type {any} */ controller) {
-      if (first?.byteLength) controller.enqueue(new Uint8Array(first))
-      const abort = (/** @type {unknown} */ reason) => {
-        end()
-        controller.error(reason)
-      }
-      if (signal?.aborted) abort(signal.reason)
-      else if (signal) detach = onAbort(signal, abort)
-    },
-    async pull(/** @type {any} */ controller) {
-      try {
-        let piece, last
-        do [piece, last] = await exchange.read()
-        while (open && !last && piece.byteLength === 0)
-        if (!open) return
-        if (piece.byteLength > 0) controller.enqueue(new Uint8Array(piece))
-        if (!last) return
-        controller.close()
-      } catch (error) {
-        controller.error(error)
-      }
-      end()
-    },
-    cancel: end,
-  })
-}
 
 /**
  * Returns the reply, unless the signal comes first.
@@ -100,8 +56,8 @@ function checked(head) {
 }
 
 /**
- * Sends a request, and follows its redirects. Unless its body is a stream, it begins before this
- * returns, and so keeps its place among the calls of a stub.
+ * Sends a request, and follows its redirects. It begins before this returns, and so keeps its place
+ * among the calls of a stub.
  * @param {import("./call.js").Target | typeof host.fetch} to an object, or what begins an inlet
  * @param {any} input
  * @param {any} init
@@ -115,15 +71,24 @@ export async function send(to, input, init) {
   signal?.throwIfAborted()
   if (to === host.fetch && head.url.startsWith("data:")) return fromData(head.url)
   head = checked(head)
-  const content = source?.take() ?? null
-  const once = content !== null && content instanceof ReadableStream
-  let body = once ? await readAll(content, requestBytes, signal, largestBody) : content
+  let body = source?.take() ?? null
+  if (body !== null && body instanceof ReadableStream) {
+    body = inletOfStream(body, lengthOf(body), requestBytes)
+  }
   for (const visited = [head.url]; ; visited.push(head.url)) {
-    signal?.throwIfAborted()
-    const exchange = typeof to === "function" ? new InletExchange(to, head, body)
-      : new ObjectExchange(to, head, body)
-    const reply = await (signal ? unlessAborted(exchange, signal) : exchange.reply)
-    const answer = exchange.accept(reply), status = answer[0]
+    const once = body !== null && body instanceof Inlet ? body : null
+    let exchange, answer
+    try {
+      signal?.throwIfAborted()
+      const sent = once ? once.pass() : /** @type {import("./body.js").Whole | null} */ (body)
+      exchange = typeof to === "function" ? new InletExchange(to, head, sent)
+        : new ObjectExchange(to, head, sent)
+      answer = exchange.accept(await (signal ? unlessAborted(exchange, signal) : exchange.reply))
+    } catch (error) {
+      once?.fail(error)
+      throw once?.failure ? once.failure.reason : error // a stream's own error says more
+    }
+    const status = answer[0]
     const location = status > 300 && isRedirect(status) && head.redirect === "follow" &&
       headerIn(answer[2], "location")
     if (!location) return responseOf(exchange, answer, head, visited.length > 1)
@@ -154,7 +119,7 @@ function responseOf(exchange, answer, { method, url, signal }, redirected) {
   let source = null
   if (method === "HEAD" || status !== 200 && hasNoBody(status)) exchange.close()
   else if (typeof body === "string") source = new Source(body) // text is always complete
-  else if (rest) source = new Source(null, "", streamOf(exchange, body, signal))
+  else if (rest) source = new Source(new Inlet(Number(rest), answer[8] ?? -1, signal).peek())
   else source = new Source(new Uint8Array(body ?? []))
   return makeResponse(
     { status, statusText, headers, immutable: true, encoded, webSocket, url, redirected }, source)

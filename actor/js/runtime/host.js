@@ -22,8 +22,6 @@ export class Context {
   waiting
   /** The streams of the responses that it is sending. @type {Map<number, any> | undefined} */
   readers
-  /** The streams of objects that a request has open. @type {Set<{close(): void}> | undefined} */
-  pulled
   /** @type {import("./websocket-end.js").Table | undefined} */
   sockets
 

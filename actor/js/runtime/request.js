@@ -2,6 +2,7 @@
 import { AbortController, AbortSignal } from "./abort.js"
 import { Body, Source, extract, sourceOf } from "./body.js"
 import { headersOf, linesOf, withDefault } from "./headers.js"
+import { Inlet } from "./inlet.js"
 import { URL } from "./url.js"
 import { INTERNAL, badArgument, expose, isObject } from "./webidl.js"
 
@@ -195,11 +196,12 @@ expose(Request)
  * @param {string} method
  * @param {string} url
  * @param {string} headers lines
- * @param {ArrayBuffer | string | null | (() => Uint8Array<ArrayBuffer>)} body
+ * @param {import("./border.js").Incoming} body
  * @param {string | null} cf JSON
  */
 export function incomingRequest(method, url, headers, body, cf) {
   const head = { method, url, headers, redirect: "manual", immutable: true, cf: cf ?? undefined }
-  const whole = body instanceof ArrayBuffer ? new Uint8Array(body) : body
+  const whole = body === null || typeof body === "string" ? body
+    : body instanceof ArrayBuffer ? new Uint8Array(body) : new Inlet(body[0], body[1])
   return new Request(INTERNAL, [head, whole === null ? null : new Source(whole)])
 }

@@ -1,8 +1,9 @@
 // Runs the fetch of the Worker and of objects, and sends their responses.
-import { chunkBytes, sourceOf } from "./body.js"
+import { chunkBytes, lengthOf, sourceOf } from "./body.js"
 import { env, exported, refused } from "./env.js"
 import { upgrades } from "./fetch-exchange.js"
 import { describe, handlers, host, nextNumber, report } from "./host.js"
+import { Inlet } from "./inlet.js"
 import { headerLines, incomingRequest } from "./request.js"
 import { responseHead } from "./response.js"
 import { packThrown } from "./values.js"
@@ -31,14 +32,23 @@ function packResponse(context, response, method) {
   const socket = head.webSocket ? upgrades.pack(context, head.webSocket) : null
   const source = sourceOf(response)
   /** @type {any} */
-  let body = source?.take() ?? null, stream = null
+  let body = source?.take() ?? null, stream = null, length = -1
   if (source?.whole === null) {
     if (method === "HEAD") body.cancel().catch(ignore)
     else (context.readers ??= new Map()).set(stream = nextNumber(), body.getReader())
+    length = lengthOf(body)
     body = null
+  } else if (typeof body === "object" && body instanceof Inlet) {
+    length = body.length
+    if (method === "HEAD") body.close()
+    body = method === "HEAD" ? null : body.pass()
+    if (typeof body === "number") stream = nextNumber()
   }
-  return [head.status, head.statusText, headerLines(head), body, stream, !!head.encoded, socket,
-    context.number]
+  /** @type {import("./border.js").Answer} */
+  const answer = [head.status, head.statusText, headerLines(head), body, stream, !!head.encoded,
+    socket, context.number]
+  if (stream !== null) answer.push(length)
+  return answer
 }
 
 /**
@@ -132,16 +142,13 @@ function waitUntil(promise) {
 
 handlers.request = (context, method, url, lines, body) => {
   context.waitUntil = waitUntil
-  const content = body === true ? () => new Uint8Array(host.requestBody(context.number)) : body
   const main = exported.default
   if (typeof main === "function" && !main.fetch) new main() // WorkerEntrypoint throws
   checkHandler(main)
-  const request = incomingRequest(method, url, lines, content, "{}")
+  const request = incomingRequest(method, url, lines, body, "{}")
   return respond(context, main.fetch(request, env, new ExecutionContext(context)), method)
 }
 
 handlers.linger = async ({ waiting }) => {
   while (waiting?.size) await Promise.all(waiting)
 }
-
-handlers.leave = ({ pulled }) => pulled?.forEach((exchange) => exchange.close())

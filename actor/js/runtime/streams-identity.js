@@ -1,5 +1,6 @@
 // The two streams of workerd that pass bytes on.
 import { bytesOf, encode, isBufferSource } from "./encoding.js"
+import { lengths } from "./streams-readable.js"
 import { TransformStream } from "./streams-transform.js"
 import { INTERNAL, expose } from "./webidl.js"
 
@@ -52,6 +53,7 @@ export class FixedLengthStream extends IdentityTransformStream {
       throw new TypeError("FixedLengthStream requires an integer expected length less than 2^53.")
     }
     super(strategy, INTERNAL, bytes)
+    lengths.set(this.readable, bytes)
   }
 }
 

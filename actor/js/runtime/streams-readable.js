@@ -32,6 +32,9 @@ let sourceOf
  */
 export const isDisturbed = (stream) => !!sourceOf(stream)?.disturbed
 
+/** The bytes that unread streams will have, where known. @type {WeakMap<object, number>} */
+export const lengths = new WeakMap()
+
 /** @param {Source} source */
 export const readableOf = (source) =>
   new ReadableStream(/** @type {any} */ (INTERNAL), /** @type {any} */ (source))

@@ -6,82 +6,177 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js"
 )
 
 const (
-	maxBody = 8 << 20
-	// maxHeld bounds the bodies of all requests that wait for their responses.
-	maxHeld = 256 << 20
-	// firstRead is the first size of a body's buffer. It grows as bytes arrive, so a client cannot
-	// reserve memory by declaring a length. So much is always granted.
+	maxBody = 100 << 20
+	// A body of a declared length below smallBody is read before the Worker runs, which saves steps
+	// and calls. When such bodies hold maxHeld, those above firstRead stream too.
+	smallBody = 64 << 10
 	firstRead = 4 << 10
-	// maxDrained is how much of a refused body is read. Many clients read the response only after
+	maxHeld   = 16 << 20
+	// maxDrained is how much of an unwanted body is read. Many clients read the response only after
 	// they have sent all, and would otherwise see a broken connection.
-	maxDrained = 64 << 20
+	maxDrained = 128 << 20
+	// drainPause is how long such a client may pause. The end of its response may wait meanwhile.
+	drainPause = time.Second
 )
 
-// readBody reads the body of a request, which is nil if there is none. If ok is false, it has
-// responded. Otherwise the caller must take cap(body) off h.held.
-func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
-	if r.ContentLength == 0 && r.Header["Content-Length"] == nil {
-		return nil, true
+var errTooLarge = errors.New("a request's body has 100 MiB at most")
+
+// openBody gives req the body of r. If ok is false, it has responded. Otherwise the caller must take
+// len(req.Body) off h.held, and call finish if the upload is not nil.
+func (h *handler) openBody(w http.ResponseWriter, r *http.Request,
+	req *js.Request) (u *upload, ok bool) {
+	var err error
+	switch n := r.ContentLength; {
+	case n == 0 && r.Header["Content-Length"] == nil:
+	case n > maxBody:
+		err = errTooLarge
+	case r.Method == http.MethodGet || r.Method == http.MethodHead: // no such Request has a body
+		_, err = io.Copy(io.Discard, newUpload(w, r))
+	case n < 0 || n >= smallBody || n > firstRead && h.held.Load()+n > maxHeld:
+		u = newUpload(w, r)
+		req.Stream, req.Length = u, n
+	default:
+		h.held.Add(n)
+		req.Body = make([]byte, n)
+		if _, err = io.ReadFull(r.Body, req.Body); err != nil {
+			h.held.Add(-n)
+		}
 	}
-	body, status := h.read(r)
-	if status == http.StatusOK && r.Method != http.MethodGet && r.Method != http.MethodHead {
-		return body, true
+	if err != nil {
+		u = newUpload(w, r)
+		refuse(w, err)
+		if err == errTooLarge {
+			u.finish()
+		}
 	}
-	h.held.Add(-int64(cap(body)))
-	if status == http.StatusOK { // no Request with such a method has a body
-		return nil, true
+	return u, err == nil
+}
+
+// refuse answers a request whose body has failed, and returns the status.
+func refuse(w http.ResponseWriter, err error) int {
+	status, detail := http.StatusBadRequest, ""
+	if err == errTooLarge {
+		status, detail = http.StatusRequestEntityTooLarge, ": "+err.Error()
+	} else if errors.Is(err, os.ErrDeadlineExceeded) {
+		status = http.StatusRequestTimeout
 	}
-	text := http.StatusText(status)
-	if status == http.StatusRequestEntityTooLarge {
-		text += ": a request's body has 8 MiB at most"
-	}
-	if status == http.StatusServiceUnavailable {
-		w.Header().Set("Retry-After", "1")
-	}
-	rc := http.NewResponseController(w)
-	_ = rc.EnableFullDuplex() // otherwise net/http drains or closes the body before it responds
+	text := http.StatusText(status) + detail
 	w.Header().Set("Connection", "close")
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Content-Length", strconv.Itoa(len(text)))
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, text) // Flush has the error too
-	// A client that has sent Expect waits for 100 Continue, so there is no body to drain.
-	if rc.Flush() == nil && r.Header.Get("Expect") == "" && status != http.StatusRequestTimeout {
-		_, _ = io.CopyN(io.Discard, r.Body, maxDrained)
-	}
-	return nil, false
+	_, _ = io.WriteString(w, text) // the client may have left
+	return status
 }
 
-// read returns what it has read, and the status with which the request is refused, or 200.
-func (h *handler) read(r *http.Request) (body []byte, status int) {
-	if r.ContentLength > maxBody {
-		return nil, http.StatusRequestEntityTooLarge
+// upload is a body that the Worker reads while it arrives, possibly during the response.
+type upload struct {
+	r       *http.Request
+	rc      *http.ResponseController
+	asked   atomic.Bool // the client does not wait for 100 Continue
+	closed  atomic.Bool
+	read    atomic.Int64
+	end     atomic.Pointer[error] // io.EOF, or why the body has failed
+	drained chan struct{}
+
+	reading sync.Mutex // held during each read of the body
+}
+
+func newUpload(w http.ResponseWriter, r *http.Request) *upload {
+	u := &upload{r: r, rc: http.NewResponseController(w), drained: make(chan struct{})}
+	u.asked.Store(r.Header["Expect"] == nil)
+	_ = u.rc.EnableFullDuplex() // otherwise net/http drains or closes the body before it responds
+	return u
+}
+
+func (u *upload) Read(p []byte) (int, error) {
+	u.reading.Lock()
+	defer u.reading.Unlock()
+	if u.closed.Load() {
+		return 0, errResponded
 	}
-	most := maxBody + 1 // the read that returns io.EOF needs room too
-	if r.ContentLength >= 0 {
-		most = int(r.ContentLength) + 1
+	u.asked.Store(true)
+	n, err := u.r.Body.Read(p)
+	if u.read.Add(int64(n)) > maxBody {
+		n, err = 0, errTooLarge
 	}
-	for len(body) < most {
-		if len(body) == cap(body) {
-			size := min(max(2*cap(body), firstRead), most)
-			more := int64(size - cap(body))
-			body = append(make([]byte, 0, size), body...)
-			if h.held.Add(more) > maxHeld && size > firstRead {
-				return body, http.StatusServiceUnavailable
-			}
+	if err != nil {
+		u.end.Store(new(err))
+	}
+	return n, err
+}
+
+var errResponded = errors.New("cannot read the rest of a request after its response; " +
+	"read it before you respond")
+
+// Close discards the rest of the body in the background.
+func (u *upload) Close() error {
+	if !u.closed.Swap(true) {
+		go u.drain()
+	}
+	return nil
+}
+
+func (u *upload) drain() {
+	defer close(u.drained)
+	u.reading.Lock()
+	defer u.reading.Unlock()
+	if end := u.end.Load(); !u.asked.Load() || end != nil && *end != errTooLarge {
+		return
+	}
+	for buffer, limit := make([]byte, 16<<10), u.read.Load()+maxDrained; ; {
+		if n, err := u.r.Body.Read(buffer); err != nil || u.read.Add(int64(n)) > limit {
+			return
 		}
-		n, err := r.Body.Read(body[len(body):cap(body)])
-		switch body = body[:len(body)+n]; {
-		case err == io.EOF && len(body) < most:
-			return body, http.StatusOK
-		case errors.Is(err, os.ErrDeadlineExceeded):
-			return body, http.StatusRequestTimeout
-		case err != nil && err != io.EOF:
-			return body, http.StatusBadRequest
+	}
+}
+
+// failure returns why the body has failed, or nil.
+func (u *upload) failure() error {
+	if end := u.end.Load(); end != nil && *end != io.EOF {
+		return *end
+	}
+	return nil
+}
+
+// prepareResponse must be called before the header of a response is written.
+func (u *upload) prepareResponse(h http.Header, streams bool) {
+	if streams && !u.asked.Load() {
+		_, _ = u.Read(nil) // sends 100 Continue, which cannot follow the header
+	}
+	// If the rest of the body never comes in time, it must not be taken for the next request.
+	if u.end.Load() == nil && u.r.ProtoMajor == 1 {
+		h.Set("Connection", "close")
+	}
+}
+
+// finish sends the response, and then waits for the rest of the request.
+func (u *upload) finish() {
+	_ = u.Close()
+	_ = u.rc.Flush() // if the client has left, the drain ends too
+	u.awaitDrain()
+}
+
+// awaitDrain returns when nothing reads the body any more, as net/http demands of a handler.
+func (u *upload) awaitDrain() {
+	_ = u.Close()
+	for {
+		before := u.read.Load()
+		select {
+		case <-u.drained:
+			return
+		case <-time.After(drainPause):
+		}
+		if u.read.Load() == before {
+			_ = u.rc.SetReadDeadline(time.Now()) // interrupts the read
 		}
 	}
-	return body, http.StatusRequestEntityTooLarge
 }

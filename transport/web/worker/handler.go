@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync/atomic"
 
@@ -36,7 +37,7 @@ type Config struct {
 
 type handler struct {
 	Config
-	held atomic.Int64 // bytes of the bodies of requests
+	held atomic.Int64 // bytes of the small bodies of requests
 }
 
 // New returns the handler.
@@ -54,13 +55,29 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Next.ServeHTTP(w, r)
 		return
 	}
-	body, ok := h.readBody(w, r)
+	req := &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r)}
+	u, ok := h.openBody(w, r, req)
 	if !ok {
 		return
 	}
 	t := h.newTrace(p, r)
-	resp, err := h.fetch(r, p, &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r),
-		Body: body, Logger: slog.New(t)})
+	req.Logger = slog.New(t)
+	resp, err := h.fetch(r, p, req)
+	if u != nil {
+		if err == nil && resp.Socket != nil {
+			u.awaitDrain() // the socket takes the connection
+		} else {
+			defer u.finish()
+			u.prepareResponse(w.Header(), err == nil && resp.Stream != nil)
+			if failure := u.failure(); failure != nil { // whatever the Worker has made of that
+				if err == nil && resp.Stream != nil {
+					resp.Stream.Close()
+				}
+				t.end(r.Context(), refuse(w, failure), nil)
+				return
+			}
+		}
+	}
 	if err != nil {
 		t.end(r.Context(), http.StatusInternalServerError, err)
 		h.fail(w, err)
@@ -82,7 +99,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (h *handler) fetch(r *http.Request, p *program.Program,
 	req *js.Request) (*js.Response, error) {
-	defer h.held.Add(-int64(cap(req.Body)))
+	defer h.held.Add(-int64(len(req.Body)))
 	return h.Runtime.Fetch(r.Context(), p, req)
 }
 
@@ -98,17 +115,22 @@ func upgrade(w http.ResponseWriter, r *http.Request, resp *js.Response) {
 }
 
 func (h *handler) fail(w http.ResponseWriter, err error) {
-	text := http.StatusText(http.StatusInternalServerError)
+	status := http.StatusInternalServerError
+	if e, ok := errors.AsType[*actor.Error](err); ok && e.Overloaded {
+		w.Header().Set("Retry-After", transport.FormatRetryAfter(e.RetryAfter))
+		// If the Worker has run, the status stays 500: proxies would repeat the request after 503.
+		if e.Outcome == actor.DidNotRun {
+			status = http.StatusServiceUnavailable
+		}
+	}
+	text := http.StatusText(status)
 	if h.ShowErrors {
 		text += "\n\n" + err.Error() + "\n"
 	}
-	// The status stays 500: the Worker has run, and proxies would repeat a request after 503.
-	if e, ok := errors.AsType[*actor.Error](err); ok && e.Overloaded {
-		w.Header().Set("Retry-After", transport.FormatRetryAfter(e.RetryAfter))
-	}
+	w.Header().Set("Content-Length", strconv.Itoa(len(text)))
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	w.WriteHeader(http.StatusInternalServerError)
+	w.WriteHeader(status)
 	_, _ = io.WriteString(w, text) // the client may have left
 }
 

@@ -1,12 +1,14 @@
 package worker
 
 import (
+	"bufio"
 	"bytes"
 	"compress/gzip"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -18,6 +20,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const code = `const bytes = text => new TextEncoder().encode(text)
@@ -35,6 +38,8 @@ const routes = {
     r.cf, r.body && (await r.text()).length]),
   headers: () => new Response("abc", { status: 299, headers: [["set-cookie", "a"], ["set-cookie", "b"],
     ["content-length", "10"], ["transfer-encoding", "chunked"], ["x", "é"]] }),
+  mirror: r => new Response(r.body),
+  async skim(r) { for await (const _ of r.body); return new Response() },
   page: () => new Response(bytes("<html>")),
   length: () => new Response(null, { headers: { "content-length": "10" } }),
   empty: () => new Response(null, { status: 204 }),
@@ -148,25 +153,52 @@ func TestWhatTheWorkerSeesOfARequest(t *testing.T) {
 	p.want(p.send("GET /echo", strings.NewReader("x"), "X-Forwarded-Proto", "https"),
 		`200 ["GET","https://site.test/echo","127.0.0.1","site.test",{},null]`)
 	p.want(p.send("GET /other", nil), "404 404 page not found")
-	for _, size := range []int{0, 1, firstRead, maxBody, maxBody + 1} {
+	for _, size := range []int{0, 1, smallBody - 1, smallBody, 1 << 20} {
 		want := fmt.Sprintf(`200 ["PUT","http://site.test/echo","127.0.0.1","site.test",{},%d]`, size)
-		if size > maxBody {
-			want = "413 Request Entity Too Large: a request's body has 8 MiB at most"
-		}
 		p.want(p.send("PUT /echo", bytes.NewReader(make([]byte, size))), want)
 		p.want(p.send("PUT /echo", io.MultiReader(bytes.NewReader(make([]byte, size)))), want) // chunked
 	}
 }
 
-func TestBodiesTogetherAreBounded(t *testing.T) {
+func TestSmallBodiesStreamWhenManyAreHeld(t *testing.T) {
 	h := &handler{}
 	h.held.Store(maxHeld)
-	for size, want := range map[int]bool{100: true, firstRead: false} {
-		w, r := httptest.NewRecorder(), httptest.NewRequest("PUT", "/",
-			bytes.NewReader(make([]byte, size)))
-		if _, ok := h.readBody(w, r); ok != want || !ok && w.Code != http.StatusServiceUnavailable {
-			t.Errorf("%d bytes: %v, status %d", size, ok, w.Code)
+	for size, streams := range map[int]bool{firstRead: false, firstRead + 1: true} {
+		r := httptest.NewRequest("PUT", "/", bytes.NewReader(make([]byte, size)))
+		if u, ok := h.openBody(httptest.NewRecorder(), r, new(js.Request)); !ok || streams != (u != nil) {
+			t.Errorf("%d bytes: %v, %v", size, u, ok)
 		}
+	}
+}
+
+func TestAnUploadHasALimit(t *testing.T) {
+	slowtest.Only(t)
+	p, data := newPort(t, nil), make([]byte, maxBody+1)
+	for size, want := range map[int]string{maxBody: "200",
+		maxBody + 1: "413 Request Entity Too Large: a request's body has 100 MiB at most"} {
+		p.want(p.send("PUT /skim", bytes.NewReader(data[:size])), want)
+		p.want(p.send("PUT /skim", io.MultiReader(bytes.NewReader(data[:size]))), want) // chunked
+	}
+}
+
+func TestAClientMaySendAllBeforeItReads(t *testing.T) {
+	p, data := newPort(t, nil), make([]byte, 8<<20)
+	for path, want := range map[string]string{"/mirror": "200 [8388608] 8388608 bytes",
+		"/page": "200 [6] <html>", "/stream": "200 [] abc", "/throws": "500 [21] Internal Server Error"} {
+		c, err := net.Dial("tcp", p.Listener.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		r := httptest.NewRequest("PUT", path, bytes.NewReader(data))
+		if err := r.Write(c); err != nil {
+			t.Fatal(path, err)
+		}
+		resp, err := http.ReadResponse(bufio.NewReader(c), r)
+		if err != nil {
+			t.Fatal(path, err)
+		}
+		p.want(resp, want, "Content-Length")
 	}
 }
 
@@ -255,7 +287,7 @@ func TestAssets(t *testing.T) {
 		"Cache-Control")
 	p.want(p.send("GET /asset?/docs/", nil, "If-None-Match", `"d0c5"`), "304")
 	p.want(p.send("GET /asset?/docs", nil), "307 [/docs/]", "Location")
-	p.want(p.send("GET /asset?/large.bin", nil), "200 1048576 bytes")
+	p.want(p.send("GET /asset?/large.bin", nil), "200 [1048576] 1048576 bytes", "Content-Length")
 	p.want(p.send("GET /asset?/nothing", nil), "404")
 }
 

@@ -38,7 +38,7 @@ func respond(w http.ResponseWriter, r *http.Request, resp *js.Response) error {
 			return nil
 		}
 		var err error
-		if piece, err = resp.Stream.Next(r.Context()); err != nil && err != io.EOF {
+		if piece, err = resp.Stream.Borrow(r.Context()); err != nil && err != io.EOF {
 			return err
 		}
 		last = err != nil
@@ -68,13 +68,17 @@ func setHeader(h http.Header, method string, resp *js.Response) (zips bool) {
 			h.Del("Content-Encoding") // we have no Brotli, and every client can read plain bytes
 		}
 	}
+	length := int64(len(resp.Body))
+	if resp.Stream != nil {
+		length = resp.Stream.Length()
+	}
 	switch {
 	case method == http.MethodHead && (h["Content-Length"] != nil || !hasBody):
-	case resp.Stream != nil || zips || resp.Status == http.StatusNoContent ||
+	case length < 0 || zips || resp.Status == http.StatusNoContent ||
 		resp.Status == http.StatusNotModified:
 		h.Del("Content-Length")
 	default:
-		h["Content-Length"] = []string{strconv.Itoa(len(resp.Body))}
+		h["Content-Length"] = []string{strconv.FormatInt(length, 10)}
 	}
 	return zips
 }

@@ -1,0 +1,200 @@
+package js
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"io"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/body"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+)
+
+// This file is the caller's side of stub.fetch. fetch_object.go has the object's.
+
+const pullMethod = quietPrefix + "pull"
+
+// stubFetch is one stub.fetch, and then the calls that carry the pieces of its bodies. Those need
+// no event: the fetch has passed the caller's output gate, and writeInlet passes it for each piece
+// that JavaScript makes.
+type stubFetch struct {
+	op     operation
+	ctx    context.Context // only its values count
+	to     actor.Ref       // nil until the fetch has left
+	upload *upload         // nil if the body travels in the call
+}
+
+func (s *step) fetchObject(a engine.Args) (any, error) {
+	if s.sc.inTx {
+		return nil, errInTransaction
+	}
+	f, request, kind := new(stubFetch), a.List(3), string(callFetch)
+	from, err := s.in.inletToPush(request.Any(3))
+	if err != nil {
+		return nil, err
+	}
+	if from != nil {
+		f.upload = &upload{from: from, request: request, secret: rand.Text(),
+			answered: make(chan struct{})}
+		request[3], kind = []any{f.upload.secret, float64(from.Length())}, string(callUpload)
+	}
+	arg, err := encodeArgument(kind, a.Any(3))
+	if err != nil {
+		err = engine.Throw("RangeError", "cannot send the call of fetch: %v", err)
+	} else {
+		f.op, err = s.begin(a)
+	}
+	if err != nil {
+		from.close()
+		return nil, err
+	}
+	if from != nil && from.writer == nil {
+		from.detach() // a call that was made must arrive, even if its request has ended
+	}
+	to := actor.ID{Class: a.Text(1), Key: a.Text(2)}
+	if err := s.sendCall(to, "fetch", arg, f.finish); err != nil {
+		f.finish(nil, err)
+	} else {
+		s.calls[len(s.calls)-1].fetch = f
+	}
+	return nil, nil
+}
+
+// inletToPush returns the inlet of a request's body, or nil if the body travels in the call.
+func (in *instance) inletToPush(content any) (*inlet, error) {
+	if sizeOf(content) <= maxCall-pieceBytes { // the headers need room too
+		return in.iso.takeInlet(content)
+	}
+	l := in.newInlet(in.newNumber())
+	l.openBytes(bodyOf(content))
+	l.use()
+	return l, l.charge(sizeOf(content))
+}
+
+// noteLeft is called when the fetch has left.
+func (f *stubFetch) noteLeft(ctx context.Context, to actor.Ref) {
+	if f.ctx, f.to = ctx, to; f.upload != nil {
+		go f.push()
+	}
+}
+
+// send makes a further call to the object. It gives up when life ends.
+func (f *stubFetch) send(life context.Context, method string, arg []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(f.ctx), callTime)
+	defer cancel()
+	var raw actor.Raw
+	err := f.to.Start(ctx, method, actor.Raw(arg)).Wait(life, &raw)
+	return raw, err
+}
+
+func (f *stubFetch) finish(raw []byte, err error) {
+	if f.upload != nil {
+		raw, err = f.finishUpload(raw, err)
+	}
+	if err != nil {
+		f.op.complete(nil, err)
+		return
+	}
+	f.op.complete(f.receive(raw))
+}
+
+// receive returns the result of the fetch. A stream becomes an inlet. So does a large body in the
+// Worker, which mostly passes it on; an object would keep one that it ignores for minutes.
+func (f *stubFetch) receive(raw []byte) (any, error) {
+	in := f.op.sc.in
+	result, err := decodeResult(string(callFetch), raw)
+	pair, _ := result.([]any)
+	if err != nil || pair[0] == false || in.life.Err() != nil {
+		return result, err
+	}
+	a := readAnswer(pair[1])
+	if a.rest == nil && len(raw) <= heldBody {
+		return result, nil
+	} else if a.rest == nil && in.object != nil {
+		return in.holdResult(string(callFetch), raw)
+	}
+	l, first := in.newInlet(in.newNumber()), bodyOf(a.body)
+	if stream, ok := a.rest.([]any); ok {
+		l.open(&body.Reader{Piece: first, Next: f.newPuller(l, stream, len(first))}, a.length)
+	} else if l.openBytes(first); l.charge(len(first)) != nil {
+		return nil, errResultDropped
+	}
+	pair[1] = a.withInlet(l).list()
+	return result, nil
+}
+
+// newPuller returns the function that pulls the next piece of a stream, after a first piece of held
+// bytes. If l closes before the end, the stream is cancelled.
+func (f *stubFetch) newPuller(l *inlet, stream engine.Args, held int) func() ([]byte, error) {
+	pull := func(life context.Context, cancels bool) ([]byte, error) {
+		arg, _ := encodeArgument(string(callPull), // these types cannot fail
+			[]any{stream.Number(0), stream.Number(1), cancels})
+		return f.send(life, pullMethod, arg)
+	}
+	ended := context.AfterFunc(l.life, func() {
+		_, _ = pull(context.Background(), true) // or else the object gives up after unpulledTime
+	})
+	account := l.in.iso.rt.budget.Account(budget.Bodies)
+	account.Add(held)
+	l.onClose(account.Close)
+	return func() ([]byte, error) {
+		account.Release(held)
+		raw, err := pull(l.life, false)
+		if held = len(raw); err != nil {
+			return nil, err
+		}
+		account.Add(held)
+		piece, end := l.in.iso.version.decodePiece(raw)
+		if end != nil {
+			ended()
+		}
+		return piece, end
+	}
+}
+
+// pulledPiece is the result of a pull. It crosses as the list of its fields. It has a codec of its
+// own, because the general one would copy each piece four more times.
+type pulledPiece struct {
+	data []byte
+	last bool
+}
+
+// Bytes of msgpack.
+const (
+	pieceHead = "\x92\xc6" // a list of two, whose first element is a byte string
+	packedNo  = 0xc2
+	packedYes = 0xc3
+)
+
+func (p pulledPiece) encode() []byte {
+	head := binary.BigEndian.AppendUint32([]byte(string(returned)+pieceHead), uint32(len(p.data)))
+	if p.last {
+		return wrap(string(head), p.data, packedYes)
+	}
+	return wrap(string(head), p.data, packedNo)
+}
+
+// decodePiece returns the piece in the reply of a pull, and the end of its stream.
+func (v *version) decodePiece(raw []byte) (piece []byte, end error) {
+	var last bool
+	if how, b, _ := unwrap(raw, ""); how == returned && len(b) > 6 && string(b[:2]) == pieceHead {
+		piece, last = b[6:len(b)-1], b[len(b)-1] == packedYes
+	} else {
+		result, err := decodeResult(string(callPull), raw)
+		if err != nil {
+			return nil, err
+		}
+		pair := engine.Args(result.([]any))
+		list := pair.List(1)
+		if !pair.Bool(0) { // the tree of an error has its name, message and stack from index 2 on
+			return nil, v.thrown(engine.Args{pair.Any(1), list.Any(2), list.Any(3), list.Any(4)}, 0)
+		}
+		piece, last = list.Bytes(0), list.Bool(1)
+	}
+	if last {
+		end = io.EOF
+	}
+	return piece, end
+}

@@ -1,0 +1,241 @@
+package js
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+)
+
+// This file streams the body of a request to an object. The call of fetch has a secret in place of
+// the body, and the caller pushes the pieces under that secret, one at a time.
+//
+// A push is no event. Otherwise an object that reads its request in a critical section would wait
+// for a piece that waits for the section's end. Its reply says only whether more is wanted.
+
+const (
+	pushMethod = quietPrefix + "push"
+	// keptUpload is the largest upload that Go reads to its end if its response comes first.
+	keptUpload = 8 << 20
+)
+
+// The argument of a push is a byte string: its kind, the piece's offset in 8 bytes, the secret's
+// length in one, the secret, and the piece. Nodes exchange it: add kinds, and change none.
+const (
+	pushMore   = 'm'
+	pushLast   = 'l'
+	pushBroken = 'b'
+)
+
+var (
+	errUploadLost = connectionLost{errors.New("the sender of the request has failed or left")}
+	errOldOwner   = engine.Throw("RangeError", "cannot send the request: its body has more than "+
+		"30 MiB, and the object's node cannot stream it; update that node")
+)
+
+// upload is the caller's side of a streamed request.
+type upload struct {
+	from     *inlet
+	request  []any
+	secret   string
+	answered chan struct{} // closed when the fetch has its reply
+}
+
+// push sends the body. It reads nothing until the object knows the secret, because the fetch may
+// wait in a mailbox, be sent again to a new owner, or meet a node of 0.2.0.
+func (f *stubFetch) push() {
+	u, offset := f.upload, 0
+	put := func(life context.Context, kind byte, piece []byte) (wanted bool) {
+		head := binary.BigEndian.AppendUint64([]byte{kind}, uint64(offset))
+		head = append(head, byte(len(u.secret)))
+		raw, err := f.send(life, pushMethod, wrap(string(head)+u.secret, piece))
+		offset += len(piece)
+		return err == nil && len(raw) == 1 && raw[0] == packedYes
+	}
+	for pause := time.Millisecond; ; pause = min(2*pause, time.Second/4) {
+		answered := closed(u.answered)
+		if put(context.Background(), pushMore, nil) {
+			break
+		} else if answered {
+			u.from.close()
+			return
+		}
+		select {
+		case <-u.answered:
+		case <-time.After(pause):
+		}
+	}
+	defer u.from.close()
+	for life := u.from.life; ; {
+		quiet, cancel := context.WithTimeout(context.Background(), pullTime)
+		piece, end := u.from.Next(quiet)
+		if end == quiet.Err() { // an empty piece shows that the sender lives
+			end = nil
+		}
+		if cancel(); end == io.EOF && put(life, pushLast, piece) {
+			return
+		}
+		if end != nil || !put(life, pushMore, piece) {
+			put(context.Background(), pushBroken, nil)
+			return
+		}
+	}
+}
+
+// finishUpload takes the reply of the fetch. A node of 0.2.0 refuses the call's kind before any
+// code runs, and then gets the whole body in one call.
+func (f *stubFetch) finishUpload(raw []byte, err error) ([]byte, error) {
+	u := f.upload
+	defer close(u.answered)
+	defer u.from.reading.Store(false)
+	if err == nil { // the object may read on while it streams its response
+		stop := context.AfterFunc(u.from.in.life, u.from.close)
+		u.from.onClose(func() { stop() })
+		return raw, nil
+	}
+	defer u.from.close()
+	e, ok := errors.AsType[*actor.Error](err)
+	if !ok || e.Code != actor.CodeBadArgument || f.to == nil {
+		return nil, err
+	}
+	if u.request[3], err = u.from.readWhole(maxCall, errOldOwner); err != nil {
+		return nil, passedOn(err)
+	}
+	arg, err := encodeArgument(string(callFetch), u.request)
+	if err != nil {
+		return nil, errOldOwner
+	}
+	return f.send(context.Background(), "fetch", arg)
+}
+
+// arrival is the object's side of a streamed request.
+type arrival struct {
+	to     *io.PipeWriter
+	silent *time.Timer // ends the upload of a sender that has died
+	offset atomic.Int64
+}
+
+// arrivals has the uploads that the objects of a Runtime receive, by their secrets.
+type arrivals struct{ sync.Map }
+
+// streamBytes is the charge with which a stream begins. So a full budget refuses new streams, and
+// breaks no old ones.
+const streamBytes = 4 << 10
+
+// serveUpload is object.fetch for a request whose body has a secret and a length.
+func (o *object) serveUpload(ctx context.Context, r engine.Args, cf any) (any, error) {
+	in, err := o.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	secret, length := r.List(3).Text(0), int64(r.List(3).Number(1))
+	l := in.newInlet(in.newNumber())
+	from, to := io.Pipe()
+	l.open(from, length)
+	a := &arrival{to: to, silent: time.AfterFunc(unpulledTime, func() {
+		to.CloseWithError(errUploadLost)
+	})}
+	o.rt.arrivals.Store(secret, a)
+	l.onClose(func() {
+		o.rt.arrivals.Delete(secret)
+		a.silent.Stop()
+		_ = from.Close() // it cannot fail
+	})
+	v, err := o.eventOn(ctx, in, "fetch", r.Text(0), r.Text(1), withLength(r.Text(2), int(length)),
+		l.handle(), cf)
+	if err == nil {
+		v, err = o.reply(ctx, v)
+	}
+	if stream, ok := readAnswer(v).rest.([]any); ok {
+		if p := in.iso.pipe(engine.Args(stream).Int(0)); p != nil {
+			p.pulls.upload.Store(l)
+			return v, nil
+		}
+	}
+	return v, o.keepUpload(ctx, l, err)
+}
+
+// keepUpload is inlet.keep within an event. It returns result, unless the event cannot go on.
+func (o *object) keepUpload(ctx context.Context, l *inlet, result error) error {
+	if l == nil || !l.mayBeReadLater() {
+		l.close()
+		return result
+	}
+	defer o.use(l.in)()
+	err := o.state.Await(ctx, func(ctx context.Context) error {
+		l.keep(ctx)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return result
+}
+
+// mayBeReadLater reports whether to keep an upload whose response is complete. Most bodies that
+// nobody has touched are never read, so those are kept only while memory is plentiful.
+func (l *inlet) mayBeReadLater() bool {
+	if l.life.Err() != nil {
+		return false
+	}
+	b := l.in.iso.rt.budget
+	l.in.mu.Lock()
+	defer l.in.mu.Unlock()
+	return l.reading.Load() || l.in.loop.Pending() > 0 && (l.used.Load() || b.Room() > b.Limit()/4)
+}
+
+// keep reads the rest of an upload before its response ends. A sender stops when it has the
+// response, so code that saves the body in the background would lose it.
+func (l *inlet) keep(ctx context.Context) {
+	if l.Length() <= keptUpload {
+		_ = l.ReadAhead(ctx, keptUpload) // the reader gets the error
+	}
+	idle := time.AfterFunc(lingerTime, func() {
+		if !l.used.Load() {
+			l.close()
+		}
+	})
+	l.onClose(func() { idle.Stop() })
+}
+
+// servePush implements family.Family.Direct. It returns when the body has taken the piece.
+func (rt *Runtime) servePush(arg []byte) []byte {
+	kind, b, _ := unwrap(arg, "")
+	if len(b) < 9 || len(b) < 9+int(b[8]) {
+		return []byte{packedNo}
+	}
+	offset, secret, piece := int64(binary.BigEndian.Uint64(b)), b[9:][:b[8]], b[9:][b[8]:]
+	account := rt.budget.Account(budget.Bodies)
+	defer account.Close()
+	account.Add(len(arg))
+	if a, ok := rt.arrivals.Load(string(secret)); ok && a.(*arrival).add(kind, offset, piece) {
+		return []byte{packedYes}
+	}
+	return []byte{packedNo}
+}
+
+// add reports whether the body has taken a piece. One that is missing or repeated ends the upload.
+func (a *arrival) add(kind byte, offset int64, piece []byte) bool {
+	a.silent.Stop()
+	if kind == pushBroken || !a.offset.CompareAndSwap(offset, offset+int64(len(piece))) {
+		a.to.CloseWithError(errUploadLost)
+		return false
+	}
+	if len(piece) > 0 {
+		if _, err := a.to.Write(piece); err != nil {
+			return false
+		}
+	}
+	if kind == pushLast {
+		return a.to.Close() == nil
+	}
+	a.silent.Reset(unpulledTime)
+	return true
+}
