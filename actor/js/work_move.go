@@ -34,6 +34,20 @@ func (t *workTable) Depart(shard int, deadline func(began time.Time) time.Time) 
 	}
 }
 
+// HasAged implements family.Work.
+func (t *workTable) HasAged(shard int, least, most time.Duration) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for in := range t.byShard[shard] {
+		for _, w := range in.work.open {
+			if age := time.Since(w.began); least <= age && age <= most {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // Needs implements family.Work.
 func (t *workTable) Needs(shard int) bool {
 	t.mu.Lock()

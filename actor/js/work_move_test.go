@@ -79,22 +79,29 @@ func TestAShardIsServedWhileEndlessWorkDelaysIt(t *testing.T) {
 // The shard has no moment without work, so the work must finish while the shard is paused.
 func TestAStopLetsOverlappingWorkFinish(t *testing.T) {
 	slowtest.Only(t)
-	withNodes(t, 3, func(s site, c *nodetest.Cluster) {
-		var streams []<-chan string
-		begin := func() {
-			s.want(savesAfter(4), "")
-			streams = append(streams, s.readInBackground(dotsFor(5)))
-		}
-		begin()
-		repeatDuring(func() { c.Stop(c.Owner("Room", "a")) }, begin)
-		for _, stream := range streams {
-			if text := <-stream; text != "....." {
-				s.t.Error(text)
-			}
-		}
-		s.want(saves, fmt.Sprint(len(streams)))
-		s.wantCutOff(0, 0)
-	})
+	for endless := range uint64(2) {
+		t.Run(fmt.Sprint(endless, " endless streams"), func(t *testing.T) {
+			withNodes(t, 3, func(s site, c *nodetest.Cluster) {
+				for range endless {
+					s.readInBackground(feed)
+				}
+				var streams []<-chan string
+				begin := func() {
+					s.want(savesAfter(4), "")
+					streams = append(streams, s.readInBackground(dotsFor(4)))
+				}
+				begin()
+				repeatDuring(func() { c.Stop(c.Owner("Room", "a")) }, begin)
+				for _, stream := range streams {
+					if text := <-stream; text != "...." {
+						s.t.Error(text)
+					}
+				}
+				s.want(saves, fmt.Sprint(len(streams)))
+				s.wantCutOff(0, endless)
+			})
+		})
+	}
 }
 
 func TestTheOnlyNodeLetsWorkFinishAtItsStop(t *testing.T) {

@@ -149,6 +149,9 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 		drained, news := objects.Drained(s)
 		do, again := m.Step(h.now(),
 			move.Facts{Able: to != 0, Hope: hope, Paused: drained.Paused, Quiet: drained.Quiet})
+		if do == move.Drain && h.mustPauseForWork(s, &m) {
+			do = move.DrainNow
+		}
 		switch do {
 		case move.Drain:
 			h.grantGrace(s, &m)

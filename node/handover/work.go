@@ -12,6 +12,7 @@ import (
 // Work is the work of objects that outlasts their events: see Work in actor/internal/family.
 type Work interface {
 	Depart(shard int, deadline func(began time.Time) time.Time)
+	HasAged(shard int, least, most time.Duration) bool
 	Needs(shard int) bool
 }
 
@@ -22,6 +23,11 @@ func (h *Handover) grantGrace(s ring.ShardID, m *move.Move) {
 			return h.began.Add(g.Deadline(began.Sub(h.began)))
 		})
 	}
+}
+
+func (h *Handover) mustPauseForWork(s ring.ShardID, m *move.Move) bool {
+	least, most, ok := m.PausesFor(h.now())
+	return ok && h.cfg.Work != nil && h.cfg.Work.HasAged(int(s), least, most)
 }
 
 func (h *Handover) endGrace(s ring.ShardID) {

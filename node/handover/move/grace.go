@@ -40,3 +40,12 @@ func (m *Move) NextGrace(now time.Duration) (g Grace, begins bool) {
 	m.graced = true
 	return m.grace, true
 }
+
+// PausesFor returns the ages of work for which a Drain becomes a DrainNow, if there are any.
+//
+// One endless stream keeps a shard served until the end of a stop, which would cut off all work
+// that has begun just before. So a shard in which work of some seconds keeps beginning is paused
+// in time. Shorter work ends within stopMargin.
+func (m *Move) PausesFor(now time.Duration) (least, most time.Duration, ok bool) {
+	return stopMargin, lateGrace, m.stop && now >= max(m.half, m.limit-stopMargin-lateGrace)
+}
