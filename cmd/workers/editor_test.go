@@ -79,6 +79,7 @@ func (u user) retype(selector, old, text string) {
 func (u user) deploy(split string) {
 	u.Until(`(window.before = document.querySelector("h1"), true)`)
 	u.click("#deploy")
+	u.click("#confirm")
 	u.Until(`!before.isConnected`)
 	u.shows(".editor", split)
 }
@@ -145,6 +146,60 @@ func TestEditorOfAClusterInBrowser(t *testing.T) {
 	u.Picture("NARROW_WORKERS_PICTURE")
 }
 
+// The console adds up what other nodes have served.
+func TestRolloutIsConfirmedAndJudgedInBrowser(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, tally)
+	u := user{browser.Start(t)}
+	c := startCluster(t, dir, 3, false, "slow")
+	first := c.does("deploy", "--json").deployed().Version
+	u.Do(chromedp.EmulateViewport(1366, 800),
+		chromedp.Navigate("http://"+c.All[0].HTTP+"/ui/#/workers"))
+	u.shows(".traffic", "No requests")
+	u.click("a.edit")
+	u.retype(".source textarea", "tally.add()", "tally.add() + typo")
+
+	u.click("#deploy")
+	u.shows(".review", "to all requests")
+	u.shows(".diff del", `tally.add() + "</h1>"`)
+	u.shows(".diff ins", "+ typo")
+	u.Do(chromedp.KeyEvent("\r")) // Cancel has the focus
+	u.shows(".editor", "Nothing was deployed")
+	c.does("call", "Tally/a", "add").says("^1\n")
+
+	u.retype("#percent", "100", "50")
+	u.deploy("at 50 %")
+	statuses := map[int]int{}
+	for i := range 60 {
+		status, _, err := fetch(c.All[1+i%2], "", "/")
+		check(t, err)
+		statuses[status]++
+	}
+	showsCounts := func() {
+		const next, stable = "[data-kind=request] tr:nth-child(2)", "[data-kind=request] tr:nth-child(3)"
+		u.shows(next+" .bad", fmt.Sprint(statuses[500], " (100 %)"))
+		u.shows(stable, first)
+		u.shows(stable+":not(:has(.bad)) td:nth-child(2)", fmt.Sprint(statuses[200]))
+	}
+	u.click(".offer a")
+	showsCounts()
+	u.Picture("TRAFFIC_PICTURE")
+
+	// Somebody rolls back while the dialog is open.
+	u.click("a.edit")
+	u.click("#deploy")
+	showsCounts()
+	u.Picture("REVIEW_PICTURE")
+	u.Do(chromedp.EmulateViewport(380, 800))
+	u.Picture("NARROW_REVIEW_PICTURE")
+	c.does("rollback")
+	u.click("#confirm")
+	u.shows(".problems", "somebody has deployed it since")
+	u.click(`[data-page=workers]`)
+	u.shows(".traffic tr:has(.bad)", "retired")
+}
+
 func TestEditorInBrowser(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -155,7 +210,7 @@ func TestEditorInBrowser(t *testing.T) {
 
 	shows, click, retype := tab.shows, tab.click, tab.retype
 	const area = `document.querySelector(".source textarea")`
-	tab.Do(chromedp.EmulateViewport(1200, 1000), chromedp.Navigate(d.find(`Console: (\S+)\n`)))
+	tab.Do(chromedp.EmulateViewport(1366, 800), chromedp.Navigate(d.find(`Console: (\S+)\n`)))
 	click(`[data-page=workers]`)
 	click("a.edit")
 
@@ -177,6 +232,9 @@ func TestEditorInBrowser(t *testing.T) {
 	shows(".preview .logs", "now 101")
 	tab.Until(`window.framed === "null shown"`)
 	tab.Picture("EDITOR_PICTURE")
+	// A laptop shows 25 lines of code, the log and the buttons at once.
+	tab.Until(area + `.clientHeight > 25 * 19 && [".preview .logs", "#deploy"].every(s =>
+		document.querySelector(s).getBoundingClientRect().bottom <= innerHeight)`)
 	click("#socket button")
 	retype("#send input", "", "ping")
 	click("#send button")
@@ -198,6 +256,8 @@ func TestEditorInBrowser(t *testing.T) {
 	tab.Picture("WORKERS_PICTURE")
 	click("a.edit")
 	click("#deploy") // without further changes
+	shows(".diff ins", "+ 100")
+	click("#confirm")
 	shows(".editor", "at 100 %")
 	d.calls("101", "Tally/a", "add")
 

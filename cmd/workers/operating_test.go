@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -106,6 +107,21 @@ func TestOperating(t *testing.T) {
 	if m := gateway.get("/metrics"); !strings.Contains(m, "\nringfence_workers_deployment 2\n") {
 		t.Errorf("the gateway's metrics are\n%s", m)
 	}
+
+	for p, kind := range map[*process]string{gateway: "request", node: "call"} {
+		for name, n := range map[string]int{"requests_total": 5, "errors_total": 4,
+			"request_seconds_count": 5} {
+			want := fmt.Sprintf(`ringfence_workers_%s{kind=%q,version="\w+",worker="vault"} %d\n`,
+				name, kind, n)
+			if !regexp.MustCompile(want).MatchString(p.get("/metrics")) {
+				t.Errorf("the metrics lack %s", want)
+			}
+		}
+	}
+	node.until("the gateway's traffic", func() bool {
+		return strings.Contains(node.get("/v1/admin/worker-traffic"),
+			`"kind":"request","requests":5,"errors":4`)
+	})
 
 	run("reader", "objects RingfenceFile", 0, "RingfenceFile/")
 	_, hash, _ := strings.Cut(shown["reader"], "RingfenceFile/")
