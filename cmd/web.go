@@ -196,7 +196,7 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 	return err
 }
 
-// awaitWorkers waits for the waitUntil of requests that have responded. They need the port's client.
+// awaitWorkers waits for the waitUntil of requests that have responded. They need the client.
 func (p *webPort) awaitWorkers(ctx context.Context) {
 	for p.a.workers != nil && p.a.workers.Requests() > 0 {
 		if sleep.For(ctx, 20*time.Millisecond) != nil {

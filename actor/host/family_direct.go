@@ -8,7 +8,7 @@ func serveDirect(sh *ownedShard, cl *class, c *Call) bool {
 		return false
 	}
 	f := cl.Options().Family
-	if f.Direct == nil || c.Method != f.DirectMethod {
+	if f == nil || f.Direct == nil || c.Method != f.DirectMethod {
 		return false
 	}
 	r := &Result{Encoding: uint8(actor.EncodingMsgpack), Epoch: uint64(sh.lease.Epoch()),

@@ -351,10 +351,16 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 		return nil, closedError(c.Object)
 	}
 	r := &run{call: c, kind: k, class: cl, method: m, s: sh}
-	awaited := len(c.Chain) > 0 || cl == h.family && cl.Options().Family.Quiet(c.Method)
+	awaited := len(c.Chain) > 0 || cl == h.family && cl.isQuiet(c.Method)
 	r.Event = tenure.Event{Object: c.Object, Bytes: c.weight(), Inner: inner,
 		Awaited: awaited, Data: r, Callers: c.callers()}
 	return h.charge(r)
+}
+
+// isQuiet reports whether a method is one of a family's own.
+func (cl *class) isQuiet(method string) bool {
+	f := cl.Options().Family
+	return f != nil && f.Quiet(method)
 }
 
 // charge counts the bytes of a call until it is answered.

@@ -238,6 +238,9 @@ func (o *object) nextPiece(ctx context.Context, p *pipe) ([]byte, error) {
 	err := o.state.Await(ctx, func(ctx context.Context) error {
 		return p.pulls.work.await(ctx, p.news, limit.C)
 	})
+	if errors.Is(err, actor.ErrMoved) { // the pull notices that before the instance does
+		p.in.cutOff(errStreamLost, p.pulls.work)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -97,6 +97,7 @@ func TestAStopLetsOverlappingWorkFinish(t *testing.T) {
 						s.t.Error(text)
 					}
 				}
+				time.Sleep(time.Second) // virtual: the last save ends one call later than its stream
 				s.want(saves, fmt.Sprint(len(streams)))
 				s.wantCutOff(0, endless)
 			})

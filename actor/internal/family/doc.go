@@ -24,8 +24,8 @@ type Family struct {
 
 // Work is the work of a family's objects that outlasts their events, such as a stream.
 type Work interface {
-	// Depart says that a shard is to be handed over. When it returns, each piece of work there counts
-	// as an event until its deadline. A nil deadline says that the hand-over has ended.
+	// Depart says that a shard is to be handed over. When it returns, each piece of work there
+	// counts as an event until its deadline. A nil deadline says that the hand-over has ended.
 	Depart(shard int, deadline func(began time.Time) time.Time)
 	// HasAged reports whether a shard has work whose age is between two bounds.
 	HasAged(shard int, least, most time.Duration) bool
