@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -244,9 +245,11 @@ func (al *alarmEvent) retry(err *actor.Error) []shard.Write {
 func (al *alarmEvent) removal() []shard.Write { return alarm.Remove(al.call.Object, al.rec.Due) }
 
 // byClass reports whether the class caused a failure. It did unless the node could not read or
-// write for it.
+// write for it, or the error says otherwise.
 func byClass(err *actor.Error, id actor.ID) bool {
-	return err.Message != textTimeout && !(err.Code == actor.CodeInternal && err.Object == id)
+	_, blameless := err.Unwrap().(seam.Blameless)
+	return err.Message != textTimeout &&
+		!((blameless || err.Code == actor.CodeInternal) && err.Object == id)
 }
 
 // failed counts and logs a failure. It must be logged, because no caller gets the error.

@@ -5,6 +5,7 @@ import (
 	"runtime"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
 // One class may serve many names: see package family. The methods of instance in this file are what
@@ -68,9 +69,12 @@ var alwaysClosed = func() chan struct{} {
 
 // Break is Abort for a cause outside of the object. The callers of all events in progress hear that
 // these may have run.
-func (b *instance) Break(text string) {
+func (b *instance) Break(text string, blameless bool) {
 	f := &fatal{unsure: true, err: &actor.Error{Code: actor.CodeAborted, Remote: true, Reset: true,
 		Object: b.id(), Message: text}}
+	if blameless {
+		f.err = f.err.WithCause(seam.Blameless{})
+	}
 	if b.broken.CompareAndSwap(nil, f) {
 		b.interrupt(f)
 	}

@@ -1,8 +1,12 @@
 package js
 
 import (
+	"errors"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
+	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
@@ -16,7 +20,10 @@ const (
 type faults struct {
 	unloadable bool                   // the last attempt has failed
 	breaks     [oftenBreaks]time.Time // the latest, the oldest first
+	culprit    string                 // the last object that has broken one
 }
+
+func (f *faults) isBreaking() bool { return time.Since(f.breaks[0]) < oftenTime }
 
 func (rt *Runtime) noteLoad(v *version, err error) {
 	rt.mu.Lock()
@@ -24,9 +31,44 @@ func (rt *Runtime) noteLoad(v *version, err error) {
 	v.faults.unloadable = err != nil
 }
 
-func (rt *Runtime) noteBreak(v *version) {
+// findCulprit returns the instance that is to blame for the error of a step of in, or nil.
+func (iso *isolate) findCulprit(in *instance, err error) *instance {
+	if !errors.Is(err, engine.ErrMemory) {
+		return in
+	}
+	all, shares := []*instance{in}, []int{int(in.share.Load()) + iso.memory.limit - iso.memory.before}
+	for _, other := range iso.listInstances() {
+		if other != in {
+			all, shares = append(all, other), append(shares, int(other.share.Load()))
+		}
+	}
+	if i := iso.readHeap().Blame(shares); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
+// noteBreak records that a step of in has broken the isolate, and keeps the culprit apart from now
+// on. Call it with the isolate's lock held.
+func (iso *isolate) noteBreak(in *instance, err error) {
+	rt, v, culprit := iso.rt, iso.version, iso.findCulprit(in, err)
+	iso.culprit.Store(culprit)
+	name := "many instances together"
+	if culprit != nil {
+		name = culprit.name()
+	}
+	rt.cfg.Logger.Error("an isolate has broken", "effect", "its objects are reset",
+		"worker", v.Worker, "in", name, "error", err)
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
+	switch now := rt.readClock(); {
+	case culprit == nil:
+	case culprit.object != nil:
+		v.faults.culprit = name
+		rt.suspects.breakers.Add(culprit.object.id, now, breakerTime, maxBreakers)
+	default:
+		rt.suspects.routes.Add(hashRoute(v, culprit.request.from), now, suspectTime, maxBreakers)
+	}
 	rt.broken++
 	copy(v.faults.breaks[:], v.faults.breaks[1:])
 	v.faults.breaks[oftenBreaks-1] = time.Now()
@@ -41,7 +83,7 @@ func (rt *Runtime) Faults(p *program.Program) (unloadable, breaking bool) {
 	if v == nil {
 		return false, false
 	}
-	return v.faults.unloadable, time.Since(v.faults.breaks[0]) < oftenTime
+	return v.faults.unloadable, v.faults.isBreaking()
 }
 
 // Broken returns how many isolates have broken in a step.
@@ -49,4 +91,10 @@ func (rt *Runtime) Broken() uint64 {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	return rt.broken
+}
+
+// excuse returns a copy of e that does not count against the object's alarm.
+func (o *object) excuse(e actor.Error) error {
+	e.Object = o.id
+	return e.WithCause(seam.Blameless{})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -27,6 +28,9 @@ type instance struct {
 	work    instanceWork
 	resumes int // steps that postResume has posted and that have not run; guarded by owners.mu
 
+	share        atomic.Int64 // of the heap: see place.Heap
+	moves, stays atomic.Bool  // see noteLongStep
+
 	// life ends with the instance or its isolate. Its cause says why.
 	life   context.Context
 	cancel context.CancelCauseFunc
@@ -48,10 +52,10 @@ type callback struct {
 	args   []any
 }
 
-// newInstance returns an instance in an isolate that has loaded p. place is as for Runtime.acquire.
+// newInstance returns an instance in an isolate that has loaded p, for o or else for req.
 // The caller must call end.
-func (rt *Runtime) newInstance(p *program.Program, place int, o *object) (*instance, error) {
-	iso, err := rt.acquire(p, place)
+func (rt *Runtime) newInstance(p *program.Program, o *object, req *Request) (*instance, error) {
+	iso, err := rt.acquire(p, o, req)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +78,7 @@ func (in *instance) end(why error) {
 			in.timer.Stop()
 		}
 		in.mu.Unlock()
-		in.iso.leave(in.number)
+		in.iso.leave(in)
 		in.iso.owners.remove(in)
 		in.cutWork()
 		in.countRequest(-1)

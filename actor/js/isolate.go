@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor/internal/cpu"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/place"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
@@ -18,25 +20,33 @@ import (
 type isolate struct {
 	rt      *Runtime
 	version *version
-	place   int
-	users   int // guarded by Runtime.mu
+
+	// Runtime.mu guards these three.
+	group     group
+	users     int
+	temporary bool // it closes when it has no users
+
+	memory   isolateMemory
+	draining atomic.Bool              // see drain
+	culprit  atomic.Pointer[instance] // set before a break ends life; nil if none stands out
 
 	// life ends when the isolate breaks or closes. Its cause says why.
 	life context.Context
 	end  context.CancelCauseFunc
 
-	numbers  atomic.Int64 // of instances and waits
-	loaded   atomic.Bool
-	stepping atomic.Bool
-	deep     atomic.Int32    // see deepSteps
-	exports  program.Exports // set before loaded
+	numbers   atomic.Int64 // of instances and waits
+	loaded    atomic.Bool
+	stepping  atomic.Pointer[instance] // nil between steps
+	steppedAt atomic.Int64             // when the last step began, by Runtime.readClock
+	deep      atomic.Int32             // see deepSteps
+	exports   program.Exports          // set before loaded
 
 	pipes, inlets sync.Map // of all instances, by their numbers
 
 	left struct { // instances that have ended, and that JavaScript still has
 		sync.Mutex
-		numbers []any
-		some    atomic.Bool
+		instances []*instance
+		some      atomic.Bool
 	}
 
 	owners  owners
@@ -48,8 +58,8 @@ type isolate struct {
 	waits map[int]*wait
 }
 
-func newIsolate(rt *Runtime, v *version, place int) *isolate {
-	iso := &isolate{rt: rt, version: v, place: place, waits: map[int]*wait{}}
+func newIsolate(rt *Runtime, v *version, g group) *isolate {
+	iso := &isolate{rt: rt, version: v, group: g, waits: map[int]*wait{}}
 	iso.life, iso.end = context.WithCancelCause(context.Background())
 	return iso
 }
@@ -67,6 +77,7 @@ func (iso *isolate) load() error {
 	v := iso.version
 	vm, err := engine.New(engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
 		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf, Route: iso.route,
+		Resized: iso.chargeBudget,
 		Stopped: func() bool { return iso.life.Err() != nil }},
 		runtimeModule("main.js"))
 	var exports any
@@ -87,6 +98,7 @@ func (iso *isolate) load() error {
 	}
 	lists := engine.Args(exports.([]any))
 	iso.exports = program.Exports{Classes: texts(lists.List(0)), Handlers: texts(lists.List(1))}
+	iso.memory.base.Store(int64(iso.noteSize()))
 	iso.loaded.Store(true)
 	return nil
 }
@@ -101,21 +113,28 @@ func texts(list engine.Args) (out []string) {
 // run runs one step. w, if not nil, is a wait that the callback begins. The error says that the
 // isolate has ended.
 func (iso *isolate) run(s *step, c callback, w *wait) error {
+	asked := iso.rt.readClock()
 	if s.in.object != nil {
 		iso.waiters.Lock(&iso.mu)
 	} else {
 		iso.mu.Lock()
 	}
 	defer iso.mu.Unlock()
+	now := iso.rt.readClock()
+	iso.rt.waited.Add(int64(now - asked))
 	if s.in.life.Err() != nil { // JavaScript may have forgotten the instance
 		return context.Cause(s.in.life)
 	}
-	iso.stepping.Store(true)
-	defer iso.stepping.Store(false)
+	iso.steppedAt.Store(int64(now))
+	iso.stepping.Store(s.in)
+	defer iso.stepping.Store(nil)
 	if w != nil {
 		iso.waits[w.number] = w
 	}
-	iso.dropLeft()
+	iso.prepareMemory(s.in)
+	if s.in.life.Err() != nil { // it has ended meanwhile, and may be dropped
+		return context.Cause(s.in.life)
+	}
 	iso.step = s
 	iso.vm.SetOwner(s.sc.owner())
 	err := iso.vm.Step(cmp.Or(iso.version.CPU, stepTime), c.export, c.args...)
@@ -125,11 +144,13 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 		if iso.life.Err() != nil { // it was closed during the step, which is no fault of the code
 			return context.Cause(iso.life)
 		}
-		iso.rt.cfg.Logger.Error("an isolate has broken", "effect", "its objects are reset",
-			"worker", iso.version.Worker, "in", s.in.name(), "error", err)
-		iso.rt.noteBreak(iso.version)
+		iso.noteBreak(s.in, err)
 		iso.breakOff(err)
 		return err
+	}
+	iso.addShare(s.in, iso.noteSize())
+	if spent := iso.vm.Spent(); spent >= place.LongStep {
+		s.in.noteLongStep(spent)
 	}
 	if e, ok := errors.AsType[*engine.Exception](err); ok {
 		s.uncaught(e.Text, e.Stack)
@@ -137,14 +158,22 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	return nil
 }
 
+// maxLeft is how many ended instances may wait for the next step.
+const maxLeft = 256
+
 // leave notes that an instance has ended. The next step lets JavaScript forget it, so that the
 // caller need not wait for the lock.
-func (iso *isolate) leave(number int) {
+func (iso *isolate) leave(in *instance) {
+	iso.memory.garbage.Add(in.share.Load())
 	iso.left.Lock()
-	iso.left.numbers = append(iso.left.numbers, number)
+	iso.left.instances = append(iso.left.instances, in)
 	iso.left.some.Store(true)
+	crowded := len(iso.left.instances) >= maxLeft
 	iso.left.Unlock()
 	iso.rt.release(iso, true)
+	if crowded || iso.hasMuchGarbage() {
+		iso.collectSoon(false)
+	}
 }
 
 // dropLeft must be called with the lock held.
@@ -153,14 +182,21 @@ func (iso *isolate) dropLeft() {
 		return
 	}
 	iso.left.Lock()
-	numbers := iso.left.numbers
-	iso.left.numbers = nil
+	numbers := make([]any, len(iso.left.instances))
+	for i, in := range iso.left.instances {
+		numbers[i] = in.number
+		iso.addShare(in, -int(in.share.Load()))
+	}
+	clear(iso.left.instances)
+	iso.left.instances = iso.left.instances[:0]
 	iso.left.some.Store(false)
 	iso.left.Unlock()
+	iso.vm.SetMemory(math.MaxInt) // the last step may have left no room
 	for _, number := range numbers {
 		iso.vm.Abandon(number.(int))
 	}
 	_, _ = iso.vm.Call("drop", numbers) // if the VM breaks, its next use says so
+	iso.memory.garbage.Add(-min(int64(-iso.noteSize()), iso.memory.garbage.Load()))
 }
 
 // breakOff ends the isolate and all its instances. Call it with the lock held.
@@ -181,10 +217,9 @@ func (iso *isolate) close() {
 func (iso *isolate) used() int {
 	iso.mu.Lock()
 	defer iso.mu.Unlock()
-	if !iso.loaded.Load() {
+	if !iso.loaded.Load() || iso.life.Err() != nil {
 		return 0
 	}
-	iso.dropLeft()
-	_ = iso.vm.Collect() // a broken VM uses nothing
+	iso.collectGarbage()
 	return iso.vm.Used()
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"log/slog"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
+	"github.com/ringfence/ringfence/actor/js/internal/place"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/sqlite"
 )
@@ -46,6 +46,11 @@ type object struct {
 	last      chan struct{} // closed when the last event that waits for a new instance has begun
 	lastEvent time.Time     // that was no task
 	replaceAt time.Time     // see awaitOld; zero if no event has waited
+
+	pins         pins
+	pace         place.Pace
+	refusedAt    time.Time // see awaitRoom
+	socketEvents int       // those within enter
 
 	upgrades upgrades
 	closing  map[*actor.Socket]bool // those whose Closed waits for an instance
@@ -150,7 +155,10 @@ func (o *object) enter(ctx context.Context) (*instance, error) {
 	if o.in != nil {
 		o.in.end(errUpdated)
 	}
-	if p == nil {
+	if err := o.awaitRoom(ctx); err != nil {
+		return nil, err
+	}
+	if p = source.ForObject(o.id); p == nil {
 		return nil, o.unknown()
 	}
 	return o.construct(ctx, p)
@@ -168,14 +176,12 @@ func (o *object) awaitClosed(ctx context.Context, c <-chan struct{}, limit <-cha
 	})
 }
 
-var placeSeed = maphash.MakeSeed()
-
 // construct runs the JavaScript constructor, in a critical section. If it throws, the activation is
 // reset.
 func (o *object) construct(ctx context.Context, p *program.Program) (*instance, error) {
 	span := o.rt.beginSpan(p, "construct")
 	defer span.count()
-	in, err := o.rt.newInstance(p, int(maphash.Comparable(placeSeed, o.id)>>33), o)
+	in, err := o.rt.newInstance(p, o, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -251,6 +257,7 @@ func (o *object) eventOn(ctx context.Context, in *instance, name string, args ..
 // ends an instance of an old version whose work has ended or is overdue, and one that only its
 // timers have kept for too long.
 func (o *object) task(ctx context.Context, in *instance) error {
+	defer o.pin().unpin()
 	if in != o.alive() {
 		return nil
 	}
@@ -272,9 +279,14 @@ func (o *object) task(ctx context.Context, in *instance) error {
 
 // Alarm implements the alarm handler of package actor.
 func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
+	defer o.pin().unpin()
 	_, err := o.event(ctx, "alarm", info.RetryCount, info.IsRetry, info.Scheduled.UnixMilli())
 	if t, ok := errors.AsType[*thrown](err); ok {
 		return t.failure()
+	}
+	if e, ok := errors.AsType[*actor.Error](err); ok &&
+		(e == errUpdated || errors.Is(e, family.Refusal{})) {
+		return o.excuse(*e)
 	}
 	return err
 }

@@ -6,14 +6,17 @@ import (
 	"errors"
 	"log/slog"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/assets"
+	"github.com/ringfence/ringfence/actor/js/internal/body"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -23,7 +26,7 @@ import (
 // Limits of isolates.
 const (
 	DefaultMemory = 128 << 20 // bytes of one
-	maxIsolates   = 8         // of one version, for objects; as many for the Worker
+	maxIsolates   = 8         // that are not full, for the objects of a version or for its Worker
 	stepTime      = 30 * time.Second
 	loadTime      = 10 * time.Second
 )
@@ -34,7 +37,7 @@ type Config struct {
 	// Objects makes the references with which the stateless Worker calls objects.
 	Objects  func(actor.ID) actor.Ref
 	Memory   int // bytes of one isolate
-	Isolates int // default: one for each processor, 8 at most
+	Isolates int // before any is full; default: one for each CPU, 8 at most
 	Logger   *slog.Logger
 	// ShowSecrets leaves the values of secrets in logs and errors, as a developer expects.
 	ShowSecrets bool
@@ -54,9 +57,17 @@ type Runtime struct {
 	traffic   traffic.Meter
 	budget    *budget.Budget
 	arrivals  arrivals
+	bodies    body.Shared
 	work      workTable
 
+	born       time.Time // see readClock
+	stopRelief func()
+	searchAt   time.Duration // only relievePressure uses it
+	evicted    atomic.Uint64
+	waited     atomic.Int64 // nanoseconds, for the locks of isolates
+
 	mu       sync.Mutex
+	suspects suspects
 	versions map[*program.Program]*version
 	kept     map[*program.Program]bool // nil: all
 	closed   bool
@@ -74,9 +85,7 @@ type version struct {
 	// redactor gets each text of the code on its way to a log, or to a caller that is no
 	// JavaScript. Otherwise the roles reader and client would learn the secrets that it has.
 	redactor *strings.Replacer
-	// isolates has those for objects, and then those for the Worker. Each is nil until it is
-	// needed. Runtime.mu guards it.
-	isolates []*isolate
+	isolates []*isolate // the oldest first; guarded by Runtime.mu
 }
 
 // New returns a Runtime. It makes isolates when they are needed.
@@ -86,58 +95,21 @@ func New(cfg Config) *Runtime {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	b := newBudget(cfg)
 	files := newAssetCache(cfg.Source, b)
-	return &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow, b), files: files,
-		budget:   b,
+	rt := &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow, b), files: files,
+		budget: b, born: time.Now(), suspects: newSuspects(),
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
+	rt.stopRelief = b.OnPressure(rt.relievePressure)
+	return rt
 }
 
 var errClosed = errors.New("the process is stopping")
-
-// forWorker is the place of an isolate for the stateless Worker.
-const forWorker = -1
-
-// acquire returns an isolate of a Program, which may not have loaded it yet. place is the hash of
-// an object, or forWorker. The caller must call release.
-func (rt *Runtime) acquire(p *program.Program, place int) (*isolate, error) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	if rt.closed {
-		return nil, errClosed
-	}
-	v, n := rt.version(p), rt.cfg.Isolates
-	if place == forWorker {
-		place = v.freeWorker(n)
-	} else {
-		place %= n
-	}
-	if v.isolates[place] == nil {
-		v.isolates[place] = newIsolate(rt, v, place)
-	}
-	v.isolates[place].users++
-	return v.isolates[place], nil
-}
-
-// freeWorker returns the place of the Worker's first isolate in which no step runs, or else of that
-// with the fewest requests. So a Worker with little to do keeps its variables in one.
-func (v *version) freeWorker(n int) int {
-	best := n
-	for i := n; i < 2*n; i++ {
-		switch iso := v.isolates[i]; {
-		case iso == nil || !iso.stepping.Load():
-			return i
-		case iso.users < v.isolates[best].users:
-			best = i
-		}
-	}
-	return best
-}
 
 func (rt *Runtime) version(p *program.Program) *version {
 	v := rt.versions[p]
 	if v == nil {
 		v = &version{Program: p, module: &engine.Module{Name: bundleName, Source: p.Code},
 			ids: map[string]*ids.Class{}, stacks: newStacks(p.Map),
-			isolates: make([]*isolate, 2*rt.cfg.Isolates), redactor: program.Redactor(p.Secrets)}
+			redactor: program.Redactor(p.Secrets)}
 		if rt.cfg.ShowSecrets {
 			v.redactor = program.Redactor(nil)
 		}
@@ -150,30 +122,20 @@ func (rt *Runtime) version(p *program.Program) *version {
 	return v
 }
 
-// release undoes acquire. If sweep is set, an isolate that nobody needs any more closes.
-func (rt *Runtime) release(iso *isolate, sweep bool) {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	if iso.users--; iso.users == 0 && sweep {
-		rt.sweep(iso.version)
-	}
-}
+// isKept must be called with the lock held.
+func (rt *Runtime) isKept(v *version) bool { return rt.kept == nil || rt.kept[v.Program] }
 
 // sweep closes the unused isolates of a version that is not kept. Call it with the lock held.
 func (rt *Runtime) sweep(v *version) {
-	if !rt.closed && (rt.kept == nil || rt.kept[v.Program]) {
+	if !rt.closed && rt.isKept(v) {
 		return
 	}
-	left := false
-	for i, iso := range v.isolates {
-		if iso != nil && (iso.users == 0 || rt.closed) {
-			v.isolates[i] = nil
-			iso.end(errClosed)
-			go iso.close() // a step may still run
+	for _, iso := range slices.Clone(v.isolates) {
+		if iso.users == 0 || rt.closed {
+			iso.discard()
 		}
-		left = left || v.isolates[i] != nil
 	}
-	if !left && rt.versions[v.Program] == v {
+	if len(v.isolates) == 0 && rt.versions[v.Program] == v {
 		delete(rt.versions, v.Program)
 		rt.budget.Add(budget.Programs, -programSize(v.Program))
 	}
@@ -183,9 +145,7 @@ func (rt *Runtime) sweep(v *version) {
 func (rt *Runtime) forget(iso *isolate) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	if iso.version.isolates[iso.place] == iso {
-		iso.version.isolates[iso.place] = nil
-	}
+	iso.version.removeIsolate(iso)
 }
 
 // Keep names the Programs that are in use. The isolates of all others close when their last object
@@ -210,7 +170,7 @@ func (rt *Runtime) Load(ctx context.Context, p *program.Program) (program.Export
 	if err := ctx.Err(); err != nil {
 		return program.Exports{}, err
 	}
-	iso, err := rt.acquire(p, forWorker)
+	iso, err := rt.acquire(p, nil, nil)
 	if err != nil {
 		return program.Exports{}, err
 	}
@@ -221,16 +181,8 @@ func (rt *Runtime) Load(ctx context.Context, p *program.Program) (program.Export
 
 // Used returns how many bytes all isolates use after a collection of their garbage.
 func (rt *Runtime) Used() (n int) {
-	var all []*isolate
-	rt.mu.Lock()
-	for _, v := range rt.versions {
-		all = append(all, v.isolates...)
-	}
-	rt.mu.Unlock()
-	for _, iso := range all {
-		if iso != nil {
-			n += iso.used()
-		}
+	for _, iso := range rt.listIsolates() {
+		n += iso.used()
 	}
 	return n
 }
@@ -238,6 +190,7 @@ func (rt *Runtime) Used() (n int) {
 // Close closes all isolates. Stop the node first: events in progress fail.
 func (rt *Runtime) Close() {
 	rt.cutAllWork()
+	rt.stopRelief()
 	defer rt.transport.CloseIdleConnections()
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

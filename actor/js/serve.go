@@ -40,6 +40,7 @@ func badCall(format string, args ...any) error {
 // serve is the handler of all methods.
 func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg []byte) ([]byte,
 	error) {
+	defer o.pin().unpin()
 	kind, b, ok := unwrap(arg, mark)
 	if !ok || e != actor.EncodingMsgpack {
 		return o.servePlain(ctx, method, e, arg)

@@ -22,7 +22,9 @@ func (o *object) socketOf(s *actor.Socket) *socket {
 // enterSocket is enter for an event of s. The socket is nil if it has ended with an earlier
 // instance.
 func (o *object) enterSocket(ctx context.Context, s *actor.Socket) (*instance, *socket, error) {
+	o.socketEvents++
 	in, err := o.enter(ctx)
+	o.socketEvents--
 	if err != nil {
 		return nil, nil, err
 	}
@@ -40,6 +42,7 @@ func (o *object) enterSocket(ctx context.Context, s *actor.Socket) (*instance, *
 // Message implements actor.SocketHandler. An automatic response runs no JavaScript, not even the
 // constructor.
 func (o *object) Message(ctx context.Context, s *actor.Socket, m actor.Message) error {
+	defer o.pin().unpin()
 	k := o.socketOf(s)
 	now := k.Settings
 	if in := o.alive(); in != nil {
@@ -60,6 +63,7 @@ func (o *object) Message(ctx context.Context, s *actor.Socket, m actor.Message) 
 
 // Closed implements actor.SocketHandler.
 func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseReason) error {
+	defer o.pin().unpin()
 	if k := o.socketOf(s); !k.named || k.number == 0 && !k.Hibernates { // nobody listens
 		return nil
 	}
@@ -84,6 +88,7 @@ func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseRea
 // object in memory for sockets of accept(). After a move or new code, they make the instance that
 // closes those.
 func (o *object) Resumed(ctx context.Context, s *actor.Socket) error {
+	defer o.pin().unpin()
 	k := o.socketOf(s)
 	if !k.Hibernates {
 		_, _, err := o.enterSocket(ctx, s)
@@ -148,6 +153,7 @@ func (in *instance) dropSettled() {
 }
 
 func (o *object) awaitHandlers(ctx context.Context, in *instance) error {
+	defer o.pin().unpin()
 	t := &in.sockets
 	defer func() { t.waiting = false }()
 	for in.dropSettled(); len(t.running) > 0; in.dropSettled() {

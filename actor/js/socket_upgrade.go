@@ -49,6 +49,7 @@ func (s *step) newestUpgrade(engine.Args) (any, error) {
 // Accept implements actor.SocketHandler. It runs the object's fetch, whose whole response goes back
 // to the Worker. A browser that has come to /v1/objects/ gets the headers, or a refusal.
 func (o *object) Accept(ctx context.Context, s *actor.Socket, r *actor.SocketRequest) error {
+	defer o.pin().unpin()
 	h, _ := ctx.Value(event.HandshakeKey{}).(*event.Handshake)
 	if h == nil || h.URL == "" { // a large attachment would break its connection
 		return actor.Refuse(http.StatusNotImplemented,

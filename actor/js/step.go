@@ -254,11 +254,16 @@ func (in *instance) failed(why error) error {
 	if in.object == nil || !errors.Is(why, cause) {
 		return why
 	}
+	blameless := in != in.iso.culprit.Load()
 	if in == in.object.in {
-		in.object.host.Break(brokenText(cause))
+		in.object.host.Break(brokenText(cause), blameless)
 	}
-	return &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Reset: true,
+	e := &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Reset: true,
 		Message: brokenText(cause)}
+	if blameless {
+		return in.object.excuse(*e)
+	}
+	return e
 }
 
 func (sc *scope) startOutward(err error) {

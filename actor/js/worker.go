@@ -48,8 +48,12 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 	if a := p.Assets; a != nil && (len(p.Code) == 0 || !assets.WorkerFirst(a, assetRequest(req))) {
 		return rt.asset(ctx, a, req)
 	}
-	in, err := rt.newInstance(p, forWorker, nil)
+	in, err := rt.newInstance(p, nil, req)
 	if err != nil {
+		return nil, err
+	}
+	if err := in.iso.awaitRoom(ctx); err != nil {
+		in.end(errRequestEnded)
 		return nil, err
 	}
 	if p.Assets != nil && !slices.Contains(in.iso.exports.Handlers, "fetch") {
@@ -67,6 +71,7 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 	}
 	v, err := r.call(ctx, "request", req.Method, req.URL, headerLines(req.Header), body)
 	if err != nil {
+		r.keepUpload(ctx)
 		return nil, in.described(err)
 	}
 	a := readAnswer(v)

@@ -116,6 +116,10 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"workers-exposed": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NoToken: true}
 		},
+		"workers-slow": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{
+				Isolates: ops.WorkersIsolates{Holders: []string{"Room/a of chat"}}}
+		},
 		"workers-budget": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{Memory: ops.WorkersMemory{Refusing: true}}
 		},

@@ -13,6 +13,9 @@ import (
 // budgeted is an Engine that has a memory budget.
 type budgeted interface{ Memory() program.Memory }
 
+// isolateReporter is an Engine that describes its isolates.
+type isolateReporter interface{ Isolates() program.Isolates }
+
 // cutCounter is an Engine that counts the work that it has cut off.
 type cutCounter interface {
 	CutOff() (promises, streams uint64)
@@ -30,6 +33,9 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	}
 	if e, ok := f.engine.(budgeted); ok {
 		s.Memory = ops.WorkersMemory(e.Memory())
+	}
+	if e, ok := f.engine.(isolateReporter); ok {
+		s.Isolates = ops.WorkersIsolates(e.Isolates())
 	}
 	if e, ok := f.engine.(cutCounter); ok {
 		s.WaitUntilCut, s.StreamsCut = e.CutOff()

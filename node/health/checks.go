@@ -68,6 +68,9 @@ var checks = []check{
 	{cause: "workers-broken", find: workersBroken,
 		advice: "find the error with tail --since 10m; then roll back, deploy a fix, or raise " +
 			"--workers-memory or limits.cpu_ms"},
+	{cause: "workers-slow", find: findHeldIsolates,
+		advice: "look for a loop or a slow query in its code; split the work with timers or " +
+			"alarms, or lower limits.cpu_ms"},
 	{cause: "workers-budget", find: findFullBudgets,
 		advice: "find the refused work with tail --since 10m and in the node's log; let it send " +
 			"less at once, raise --workers-budget, or add nodes"},

@@ -78,6 +78,9 @@ func workersBroken(f *Facts) []ops.Finding {
 		for _, version := range c.Workers.Breaking {
 			g.add("isolates of "+version+" keep breaking", c.Node)
 		}
+		for _, object := range c.Workers.Isolates.Culprits {
+			g.add(object+" has broken an isolate", c.Node)
+		}
 	}
 	return g.byNodes()
 }
@@ -88,6 +91,18 @@ func findFullBudgets(f *Facts) []ops.Finding {
 		if w := c.Workers; w != nil && w.Memory.Refusing {
 			g.add(fmt.Sprintf("Workers were refused memory; their budget is %d MiB",
 				w.Memory.Budget>>20), c.Node)
+		}
+	}
+	return g.byNodes()
+}
+
+func findHeldIsolates(f *Facts) []ops.Finding {
+	var g groups
+	for _, c := range f.Checkups {
+		if c.Workers != nil {
+			for _, holder := range c.Workers.Isolates.Holders {
+				g.add(holder+" has held its isolate for seconds", c.Node)
+			}
 		}
 	}
 	return g.byNodes()

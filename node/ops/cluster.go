@@ -181,12 +181,25 @@ type WorkersStatus struct {
 	// Unloadable and Breaking name running versions, as in "version ID of WORKER".
 	Unloadable []string `json:"unloadable,omitempty"`
 	Breaking   []string `json:"breaking,omitempty"`
-	// Memory is zero for a process of 0.2.0.
-	Memory WorkersMemory `json:"memory,omitzero"`
+	// Memory and Isolates are zero for a process of 0.2.0.
+	Memory   WorkersMemory   `json:"memory,omitzero"`
+	Isolates WorkersIsolates `json:"isolates,omitzero"`
 	// FetchUnrestricted says that a node lacks --fetch-allow, and NoToken that it serves the admin
 	// API without a token.
 	FetchUnrestricted bool `json:"fetch_unrestricted,omitempty"`
 	NoToken           bool `json:"no_token,omitempty"`
+}
+
+// WorkersIsolates is the state of the isolates of a process.
+type WorkersIsolates struct {
+	Open         int      `json:"open"`
+	Apart        int      `json:"apart"`     // those for slow objects and for culprits
+	Instances    int      `json:"instances"` // objects and requests
+	LargestBytes int      `json:"largest_bytes"`
+	Evicted      uint64   `json:"evicted"`            // idle instances, so far
+	WaitSeconds  float64  `json:"wait_seconds"`       // of all steps for their isolates
+	Holders      []string `json:"holders,omitempty"`  // their steps have run for seconds
+	Culprits     []string `json:"culprits,omitempty"` // objects, if isolates keep breaking
 }
 
 // WorkersMemory is the state of the budget of --workers-budget.

@@ -65,9 +65,15 @@ type Script interface {
 	Inner(context.Context) bool
 	Check(context.Context) error
 	Moving() <-chan struct{}
-	Break(text string)
+	Break(text string, blameless bool)
 	OnDrop(func())
 }
+
+// Blameless is the cause of an error that the code of its object has not caused, such as a
+// neighbour's loop. It does not count against the retries of that object's alarm.
+type Blameless struct{}
+
+func (Blameless) Error() string { return "the object has not caused the failure" }
 
 // Sender may take the place of the argument of an object's call. The host calls Send when the call
 // has passed the output gate, in the order of the calls of its Ref. Send must not block.

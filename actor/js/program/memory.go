@@ -8,3 +8,15 @@ type Memory struct {
 	Refused  uint64         // operations, so far
 	Refusing bool           // one was refused in the last minutes
 }
+
+// Isolates is the state of the isolates of a process.
+type Isolates struct {
+	Open         int
+	Apart        int // those for slow objects and for culprits
+	Instances    int // objects and requests
+	LargestBytes int
+	Evicted      uint64   // idle instances, so far
+	WaitSeconds  float64  // of all steps for their isolates
+	Holders      []string // their steps have run for seconds
+	Culprits     []string // objects, if isolates keep breaking
+}

@@ -88,6 +88,9 @@ func (l *Loop[C]) EndTask(s *Scope[C]) {
 // Pending returns how many operations and timers have begun and not ended.
 func (l *Loop[C]) Pending() int { return l.pending + len(l.timers) }
 
+// IsIdle reports whether nothing is pending, and no callback waits for a task.
+func (l *Loop[C]) IsIdle() bool { return l.Pending() == 0 && !l.task && len(l.rest) == 0 }
+
 // Begin counts an operation, unless there are too many.
 func (l *Loop[C]) Begin() bool {
 	if l.Pending() >= MaxPending {

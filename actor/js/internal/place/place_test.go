@@ -1,0 +1,81 @@
+package place
+
+import (
+	"testing"
+	"time"
+)
+
+func TestHeap(t *testing.T) {
+	type verdict struct {
+		full, leaked  bool
+		excess, limit int
+	}
+	for name, c := range map[string]struct {
+		used, shares, weight, share int
+		want                        verdict
+	}{
+		"empty":                  {0, 0, 0, 0, verdict{limit: 128}},
+		"many objects":           {64, 64, 64, 0, verdict{full: true, limit: 192}},
+		"they have grown":        {100, 100, 100, 1, verdict{true, false, 36, 227}},
+		"and grown further":      {250, 250, 250, 1, verdict{true, false, 186, 256}},
+		"a cache in the module":  {100, 100, 16, 100, verdict{limit: 128}},
+		"a leaker":               {127, 127, 16, 127, verdict{true, false, 63, 128}},
+		"its neighbour":          {127, 127, 16, 0, verdict{true, false, 63, 255}},
+		"the leaker has left":    {127, 0, 0, 0, verdict{leaked: true, limit: 143}},
+		"shares of mere garbage": {10, 200, 200, 0, verdict{limit: 138}},
+	} {
+		h := Heap{Limit: 128, Used: c.used, Shares: c.shares, Weight: c.weight}
+		got := verdict{h.IsFull(), h.HasLeaked(), h.Excess(), h.StepLimit(c.share)}
+		if got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestBlameGoesToALargeShare(t *testing.T) {
+	for want, shares := range map[int][]int{-1: {9, 20, 20}, 0: {70, 90}, 2: {1, 40, 80}} {
+		if got := (Heap{Limit: 128}).Blame(shares); got != want {
+			t.Errorf("%v: got %d, want %d", shares, got, want)
+		}
+	}
+}
+
+func TestChoose(t *testing.T) {
+	full, busy := Candidate{Full: true}, Candidate{Busy: true, Users: 2}
+	for _, c := range []struct {
+		all     []Candidate
+		hasRoom bool
+		want    int
+	}{
+		{nil, false, -1},
+		{[]Candidate{full, busy, {}}, true, 2},
+		{[]Candidate{full, busy}, true, -1},
+		{[]Candidate{full, busy}, false, 1},
+		{[]Candidate{busy, {Busy: true}, {}}, true, 1},
+	} {
+		if got := Choose(c.all, 2, c.hasRoom); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
+func TestOnlyFrequentLongStepsAreSlow(t *testing.T) {
+	for pause, want := range map[time.Duration]bool{time.Second: true, time.Minute: false} {
+		p, slow := Pace{}, false
+		for i := range time.Duration(10) {
+			slow = p.AddStep(i*pause, 200*time.Millisecond) || slow
+		}
+		if slow != want {
+			t.Errorf("with a pause of %v, slow is %v", pause, slow)
+		}
+	}
+}
+
+func TestSuspectsAreBoundedAndExpire(t *testing.T) {
+	s := Suspects[string]{}
+	got := [...]bool{s.Add("a", 0, 10, 1), s.Add("b", 1, 10, 1), s.Add("a", 5, 10, 1),
+		s.Has("a", 14), s.Has("a", 15), s.Add("b", 15, 10, 1)}
+	if got != [...]bool{true, false, true, true, false, true} {
+		t.Errorf("got %v", got)
+	}
+}
