@@ -68,9 +68,11 @@ func (in *instance) inletToPush(content any) (*inlet, error) {
 		return in.iso.takeInlet(content)
 	}
 	l := in.newInlet(in.newNumber())
-	l.openBytes(bodyOf(content))
+	if err := l.openShared(bodyOf(content)); err != nil {
+		return nil, err
+	}
 	l.use()
-	return l, l.charge(sizeOf(content))
+	return l, nil
 }
 
 // noteLeft is called when the fetch has left.
@@ -118,7 +120,7 @@ func (f *stubFetch) receive(raw []byte) (any, error) {
 	l, first := in.newInlet(in.newNumber()), bodyOf(a.body)
 	if stream, ok := a.rest.([]any); ok {
 		l.open(&body.Reader{Piece: first, Next: f.newPuller(l, stream, len(first))}, a.length)
-	} else if l.openBytes(first); l.charge(len(first)) != nil {
+	} else if l.openShared(first) != nil {
 		return nil, errResultDropped
 	}
 	pair[1] = a.withInlet(l).list()

@@ -200,7 +200,8 @@ func TestSlowReadersAreChargedAndLeaveRoomForSmallResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := jstest.NewWith(t, js.Config{Budget: 32 << 20, Isolates: 1}, jstest.NewProgram(siteCode))
 		s := site{t, w.Runtime, w.Source.Program.Load(), w}
-		const large = `return new Response(new Uint8Array(2 << 20))`
+		const large = `const b = new Uint8Array(2 << 20); b[0] = shared.n = ~~shared.n + 1
+			return new Response(b)`
 		for _, code := range []string{large, "return inside(`" + large + "`)",
 			`return new Response(ReadableStream.from([new Uint8Array(2 << 20)]))`} {
 			var open []*js.Stream
@@ -221,5 +222,36 @@ func TestSlowReadersAreChargedAndLeaveRoomForSmallResponses(t *testing.T) {
 			}
 			s.wantNoBodies()
 		}
+	})
+}
+
+func TestEqualResponsesAreHeldOnce(t *testing.T) {
+	withSite(t, func(s site) {
+		const file = `return new Response(new Uint8Array(1 << 20))`
+		first, second := s.open(file), s.open("return inside(`"+file+"`)")
+		if n := s.rt.Memory().Bytes["bodies"]; n>>20 != 1 {
+			s.t.Errorf("%d bytes are charged", n)
+		}
+		if text := drain(first); len(text) != 1<<20 || drain(second) != text {
+			s.t.Error("the bodies differ")
+		}
+		s.wantNoBodies()
+	})
+}
+
+func TestASignalEndsABodyThatIsPassedOn(t *testing.T) {
+	withSite(t, func(s site) {
+		s.origin()
+		s.want(`return fetch("http://a.test/quiet", { signal: AbortSignal.timeout(10) })`, "a! ...")
+		s.wantNoBodies()
+	})
+}
+
+func TestAnUnreadSmallResponseHoldsNothing(t *testing.T) {
+	withSite(t, func(s site) {
+		s.origin()
+		s.want(feeds(`await fetch("http://a.test/"); this.kept = await fetch("http://a.test/gzip")`), "")
+		s.wantNoBodies()
+		s.want(`return inside("return this.kept")`, "abc")
 	})
 }

@@ -122,6 +122,19 @@ func (l *inlet) open(source io.Reader, length int64) {
 
 func (l *inlet) openBytes(data []byte) { l.open(bytes.NewReader(data), int64(len(data))) }
 
+// openShared is openBytes with a charge for the data. If the budget refuses, it closes the inlet.
+func (l *inlet) openShared(data []byte) error {
+	rt := l.in.iso.rt
+	data, release, err := rt.bodies.Hold(rt.budget, data)
+	if err != nil {
+		l.close()
+		return err
+	}
+	l.onClose(release)
+	l.openBytes(data)
+	return nil
+}
+
 // charge counts n bytes in the budget until the inlet closes, or else closes it.
 func (l *inlet) charge(n int) error {
 	account := l.in.iso.rt.budget.Account(budget.Bodies)

@@ -29,7 +29,7 @@ func (s *Stream) Next(ctx context.Context) ([]byte, error) {
 	return bytes.Clone(piece), err
 }
 
-// Borrow is Next without a copy: the piece is valid only until the next call.
+// Borrow is Next without a copy: the piece is valid only until the next call. Do not change it.
 func (s *Stream) Borrow(ctx context.Context) (piece []byte, end error) {
 	if s.r == nil {
 		piece, s.whole = s.whole, nil
@@ -103,12 +103,12 @@ func (r *request) attachBody(ctx context.Context, resp *Response, a answer) erro
 	number, streams := a.rest.(float64)
 	if !streams {
 		if resp.Body = bodyOf(a.body); len(resp.Body) > heldBody {
-			account := r.in.iso.rt.budget.Account(budget.Bodies)
-			if account.Take(len(resp.Body)) != nil {
+			rt := r.in.iso.rt
+			whole, release, err := rt.bodies.Hold(rt.budget, resp.Body)
+			if err != nil {
 				return r.refuseResponse()
 			}
-			resp.Stream = &Stream{whole: resp.Body, length: int64(len(resp.Body)),
-				release: account.Close}
+			resp.Stream = &Stream{whole: whole, length: int64(len(whole)), release: release}
 			resp.Body = nil
 		}
 		r.keepUpload(ctx)

@@ -71,6 +71,7 @@ export async function send(to, input, init) {
   signal?.throwIfAborted()
   if (to === host.fetch && head.url.startsWith("data:")) return fromData(head.url)
   head = checked(head)
+  /** @type {import("./body.js").Whole | Inlet | ReadableStream | null} */
   let body = source?.take() ?? null
   if (body !== null && body instanceof ReadableStream) {
     body = inletOfStream(body, lengthOf(body), requestBytes)

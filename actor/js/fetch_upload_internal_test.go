@@ -1,0 +1,41 @@
+package js
+
+import (
+	"bytes"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// FuzzPieces feeds the decoders of pushes and pulls. It also checks that the general decoder, which
+// nodes of 0.2.0 use, reads a pulledPiece.
+func FuzzPieces(f *testing.F) {
+	f.Add(pulledPiece{[]byte("a"), true}.encode())
+	f.Add(wrap("m\x00\x00\x00\x00\x00\x00\x00\x00\xffshort", nil))
+	rt, v := New(Config{}), &version{redactor: program.Redactor(nil)}
+	defer rt.Close()
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if rt.servePush(data)[0] != packedNo {
+			t.Error("a push without an upload is accepted")
+		}
+		if piece, _ := v.decodePiece(data); len(piece) > len(data) {
+			t.Errorf("%d bytes give a piece of %d", len(data), len(piece))
+		}
+		result, err := decodeResult(string(callPull), pulledPiece{data, true}.encode())
+		if err != nil || !bytes.Equal(engine.Args(result.([]any)).List(1).Bytes(0), data) {
+			t.Errorf("got %v, %v", result, err)
+		}
+	})
+}
+
+func TestAMissingPieceEndsAnUpload(t *testing.T) {
+	from, to := io.Pipe()
+	a := &arrival{to: to, silent: time.NewTimer(time.Hour)}
+	taken := a.add(pushLast, 1, nil)
+	if _, err := io.ReadAll(from); taken || err != errUploadLost {
+		t.Errorf("taken: %v; the reader gets %v", taken, err)
+	}
+}
