@@ -32,7 +32,8 @@ func (c *outCall) charge() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.window == nil {
-		in.window = &window{turn: make(chan struct{}, 1), replied: make(chan struct{}, 1)}
+		in.window = &window{size: min(callWindow, in.iso.rt.budget.Limit()/8),
+			turn: make(chan struct{}, 1), replied: make(chan struct{}, 1)}
 	}
 	a, n := in.window.newest, callOverhead
 	if a == nil || !bytes.Equal(a.data, c.arg) {

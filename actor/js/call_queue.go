@@ -58,7 +58,8 @@ func (in *instance) unref(to actor.ID, ref *sharedRef) {
 
 // window paces the calls of an instance that have large arguments. instance.mu guards it.
 type window struct {
-	inFlight, extra int           // bytes; extra is the growth beyond callWindow
+	size            int           // callWindow, or less in a small budget: receivers need room too
+	inFlight, extra int           // bytes; extra is the growth beyond size
 	stalled         time.Duration // since a call has last left or been answered
 	newest          *largeArgument
 	turn            chan struct{} // held by the call that waits for room
@@ -93,7 +94,7 @@ func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 func (c *outCall) admit() bool {
 	if a, w := c.large, c.in.window; a != nil {
 		// The client copies the argument. The copy of the last call takes the original's charge.
-		if w.inFlight > 0 && w.inFlight+c.size > callWindow+w.extra ||
+		if w.inFlight > 0 && w.inFlight+c.size > w.size+w.extra ||
 			a.calls > 1 && !c.in.calls.TryTake(c.size) {
 			return false
 		}
@@ -200,7 +201,7 @@ func (c *outCall) awaitWindow(w *window) bool {
 			return false
 		}
 		if !c.in.awaitReply(w.replied, stallTime) {
-			w.extra, w.stalled = w.extra+callWindow, w.stalled+stallTime
+			w.extra, w.stalled = w.extra+w.size, w.stalled+stallTime
 		}
 	}
 	return true
