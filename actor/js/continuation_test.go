@@ -138,3 +138,51 @@ func TestCleanupOfIterators(t *testing.T) {
 			`[1,true]`)
 	})
 }
+
+func TestFetchAfterASharedPromiseWaitsAtItsOwnGate(t *testing.T) {
+	withSite(t, func(s site) {
+		o := s.origin()
+		s.want(`return env.Room.getByName("b").fetch("http://room/", { headers: { run:
+			"shared.keys = scheduler.wait(200).then(() => { fetch('http://a.test/b') });" +
+			"return new Response()" } })`, "")
+		s.want(feeds(`setTimeout(async () => {
+			ctx.storage.put("k", 1); await shared.keys; fetch("http://a.test/a") }, 100)`), "")
+		s.world.Hold()
+		time.Sleep(time.Second) // virtual
+		if seen, _ := o.state(); fmt.Sprint(seen) != "[/b]" {
+			s.t.Errorf("%v has left before the write of a was durable", seen)
+		}
+		s.world.Release()
+		if seen, _ := o.state(); fmt.Sprint(seen) != "[/b /a]" {
+			s.t.Errorf("%v has arrived", seen)
+		}
+	})
+}
+
+func TestSharedWorkGoesOnAfterTheFirstVisitorHasLeft(t *testing.T) {
+	for name, body := range map[string]string{
+		"two promises in a row": `await (shared.keys ??= scheduler.wait(2000))
+			await (shared.settings ??= scheduler.wait(2000))`,
+		"a lock": `await (shared.last = Promise.resolve(shared.last).then(() =>
+			scheduler.wait(2000)))`,
+		"stores": `const s = shared.s ??= new (await import("node:async_hooks")).AsyncLocalStorage()
+			shared.connection ??= scheduler.wait(2000)
+			const got = await s.run(request, () => shared.connection.then(() => s.getStore()))
+			if (got !== request) throw new Error("the store of another request")`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSite(t, func(s site) {
+				body += `; return new Response("a")`
+				ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
+				defer cancel()
+				var requests sync.WaitGroup
+				defer requests.Wait()
+				requests.Go(func() { _, _ = s.rt.Fetch(ctx, s.program, runs(body)) })
+				for range 5 {
+					synctest.Wait()
+					requests.Go(func() { s.want(body, "a") })
+				}
+			})
+		})
+	}
+}

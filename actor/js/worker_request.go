@@ -150,7 +150,7 @@ func (iso *isolate) hasOneUser() bool {
 
 // finish ends the request, at once or when nothing keeps it any more.
 func (r *request) finish() {
-	if r.holds.Load() == 0 && !r.lingers.Load() && !r.mayBeAwaited(r.in.iso.numbers.Load()) {
+	if r.holds.Load() == 0 && !r.lingers.Load() && r.listWaiters() == nil {
 		r.in.end(errRequestEnded)
 		return
 	}

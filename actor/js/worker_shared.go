@@ -1,6 +1,9 @@
 package js
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A request without operations of its own is stalled: it hangs, or it awaits a promise of another
 // request. The engine cannot tell which, so the rules in this file go by the requests' lifetimes.
@@ -43,27 +46,38 @@ func (r *request) endStall() {
 	}
 }
 
-// mayBeAwaited reports whether the request has work left, and another one has stalled between its
-// start and the time when the isolate gave out the number last.
-func (r *request) mayBeAwaited(last int64) bool {
-	in, o := r.in, &r.in.iso.owners
+func (r *request) hasOperations() bool {
+	r.in.mu.Lock()
+	defer r.in.mu.Unlock()
+	return r.in.loop.Pending() > 0 || r.sc.HasNext()
+}
+
+// listWaiters returns the requests that may await an operation of r: they have stalled since it
+// began.
+func (r *request) listWaiters() (waiters []*instance) {
+	if !r.hasOperations() {
+		return nil
+	}
+	o := &r.in.iso.owners
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, since := range o.stalled {
-		if in.number < since && since <= int(last) {
-			in.mu.Lock()
-			defer in.mu.Unlock()
-			return in.loop.Pending() > 0 || r.sc.HasNext()
+	for other, since := range o.stalled {
+		if r.in.number < since {
+			waiters = append(waiters, other)
 		}
 	}
-	return false
+	return waiters
 }
 
 // serveStalled lets a request that is over go on for up to lingerTime while others may await it.
 // Otherwise all requests that share one promise would fail if the first visitor left.
+//
+// A waiter counts until it ends, even if it is woken: its next promise may belong to r as well.
 func (r *request) serveStalled() {
-	last, end := r.in.iso.numbers.Load(), time.Now().Add(lingerTime)
-	for r.mayBeAwaited(last) && time.Now().Before(end) && r.in.life.Err() == nil {
+	waiters, end := r.listWaiters(), time.Now().Add(lingerTime)
+	isAlive := func(in *instance) bool { return in.life.Err() == nil }
+	for slices.ContainsFunc(waiters, isAlive) && isAlive(r.in) && r.hasOperations() &&
+		time.Now().Before(end) {
 		if c, ok := r.sc.next(true); !ok {
 			select {
 			case <-r.sc.news:
