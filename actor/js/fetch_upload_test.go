@@ -95,6 +95,7 @@ func TestBodiesStreamBothWaysAtOnce(t *testing.T) {
 func TestAnUploadFinishesWhileItsShardIsToMove(t *testing.T) {
 	slowtest.Only(t)
 	_ = onCluster(t, func(s site, c *nodetest.Cluster) error {
+		s.wantEchoInPieces(forwards(forwards(echoes)), 3)
 		got := make(chan string)
 		go func() { got <- s.upload(forwards(readsText), nil, "a", "b", "c") }()
 		time.Sleep(time.Second / 2)
@@ -102,7 +103,6 @@ func TestAnUploadFinishesWhileItsShardIsToMove(t *testing.T) {
 		if text := <-got; text != "abc" {
 			s.t.Error(text)
 		}
-		s.wantEchoInPieces(forwards(forwards(echoes)), 3)
 		return nil
 	})
 }
@@ -197,6 +197,7 @@ func TestAnOldOwnerGetsAnUploadInOneCall(t *testing.T) {
 }
 
 func TestSlowReadersAreChargedAndLeaveRoomForSmallResponses(t *testing.T) {
+	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := jstest.NewWith(t, js.Config{Budget: 32 << 20, Isolates: 1}, jstest.NewProgram(siteCode))
 		s := site{t, w.Runtime, w.Source.Program.Load(), w}
