@@ -65,7 +65,7 @@ that an object's old instance has not finished 5 s after the first event for the
 		}
 		defer done()
 		f.options.By, f.options.Message = whoAmI(), f.message
-		upload, err := a.chooseUpload(ctx, ops.New(cl, f.servers, f.timeout), built)
+		upload, err := a.chooseUpload(ctx, ops.New(cl, f.servers, f.timeout).CheckHolds, built)
 		if err != nil {
 			return err
 		}

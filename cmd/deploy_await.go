@@ -5,14 +5,13 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
-	"github.com/ringfence/ringfence/node/ops"
 )
 
 // chooseUpload returns a bundle that all members can run. On a node of 0.2.0, AsyncLocalStorage
 // would silently lose its store at an `await` that is not lowered.
-func (a *app) chooseUpload(ctx context.Context, cl *ops.Client,
+func (a *app) chooseUpload(ctx context.Context, checkHolds func(context.Context) error,
 	built *hook.Built) (*deploy.Upload, error) {
-	if built.LowerAwait == nil || cl.CheckHolds(ctx) == nil { // holds also came with 0.3.0
+	if built.LowerAwait == nil || checkHolds(ctx) == nil { // holds also came with 0.3.0
 		return built.Upload, nil
 	}
 	a.warn([]string{"a member may run a version before 0.3.0, so `await` is bundled in a slower " +

@@ -41,7 +41,9 @@ func stored(t *testing.T, u *deploy.Upload) *deploy.Upload {
 
 func rebundle(t *testing.T, u *deploy.Upload, changed map[string][]byte) *deploy.Upload {
 	t.Helper()
-	u, err := Rebundle(stored(t, u), changed)
+	from := stored(t, u)
+	from.Sources.ForOldNodes = u.Sources.ForOldNodes
+	u, err := Rebundle(from, changed)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,5 +300,15 @@ func TestCache(t *testing.T) {
 				t.Fatalf("step %d: got %+v, %v\nwant %+v, %v", i, got, err, want, wantErr)
 			}
 		}
+	}
+}
+
+func TestAStoreThatAnEditAddsWorksOnOldNodes(t *testing.T) {
+	enter(t, files{"src/index.ts": `export default {}`})
+	_, u := build(t, Options{})
+	for _, u.Sources.ForOldNodes = range []bool{false, true} {
+		edited := rebundle(t, u, map[string][]byte{"src/index.ts": []byte(
+			`import * as m from "node:async_hooks"; export default { async fetch() { await m } }`)})
+		same(t, bytes.Contains(edited.Code, []byte("await ")), !u.Sources.ForOldNodes)
 	}
 }

@@ -34,8 +34,8 @@ type codeOptions struct {
 
 	Prelude string `json:"prelude,omitempty"` // an input that runs first
 	Unenv   string `json:"unenv,omitempty"`   // what the names of unenv's inputs begin with
-	// KeepsAwait is false in versions that were bundled by 0.2.0, or for it: see withoutAwait.
-	KeepsAwait bool `json:"keeps_await,omitempty"`
+	// KeepsAwait is false in a bundle for nodes of 0.2.0: see withoutAwait.
+	KeepsAwait bool `json:"-"`
 
 	tsconfig string
 	noBundle bool

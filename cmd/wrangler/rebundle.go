@@ -50,6 +50,7 @@ func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, erro
 	if err := json.Unmarshal(s.Options, &b.c); err != nil {
 		return nil, fmt.Errorf("cannot read the options of this version: %w", err)
 	}
+	b.c.KeepsAwait = !s.ForOldNodes
 	if err := b.change(changed); err != nil {
 		return nil, err
 	}

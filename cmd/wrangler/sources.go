@@ -23,7 +23,7 @@ func (b *bundler) sources(out *output, entry string) (*deploy.Sources, error) {
 		entry = real
 	}
 	s := &deploy.Sources{Entry: b.name(entry), Inputs: map[string]deploy.Input{},
-		ReadOnly: b.p.redirected || b.p.command.line != ""}
+		ReadOnly: b.p.redirected || b.p.command.line != "", ForOldNodes: b.p.LowerAwait}
 	packages := packageFiles{}
 	for _, key := range slices.Sorted(maps.Keys(out.meta.Inputs)) {
 		name := b.loadedAs(key)

@@ -50,6 +50,8 @@ type Sources struct {
 	// Project has the project's own content of each file that the editor has changed since, in any
 	// number of deployments. It is nil for a file that the editor has added.
 	Project map[string][]byte `json:"project,omitempty"`
+	// ForOldNodes asks a Bundler for code that nodes of 0.2.0 can run too. It is not stored.
+	ForOldNodes bool `json:"-"`
 }
 
 // Input is a file that went into a bundle.

@@ -20,11 +20,14 @@ type Editor struct {
 	bundler  deploy.Bundler
 	preview  deploy.Previewer
 	building chan struct{} // semaphore: a version may have hundreds of megabytes of assets
+
+	// NewWork reports whether all members run 0.3.0 or later. If it is nil, some may not.
+	NewWork func() bool
 }
 
 // New returns the Editor of a node. b and p are nil without --workers.
 func New(cluster deploy.Sender, b deploy.Bundler, p deploy.Previewer) *Editor {
-	return &Editor{cluster, b, p, make(chan struct{}, 1)}
+	return &Editor{cluster: cluster, bundler: b, preview: p, building: make(chan struct{}, 1)}
 }
 
 var errNoEngine = errors.New("this node runs without --workers; use the console of one with it")
@@ -194,6 +197,7 @@ func (e *Editor) build(ctx context.Context, d *Draft, use func(*deploy.Upload) e
 	u.Exports.Classes = slices.Sorted(maps.Values(v.Classes))
 	if len(changed) > 0 {
 		project := originals(u.Sources, changed)
+		u.Sources.ForOldNodes = e.NewWork == nil || !e.NewWork()
 		if u, err = e.bundler.Rebundle(ctx, u, changed); err != nil {
 			return err
 		}
