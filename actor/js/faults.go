@@ -36,7 +36,8 @@ func (iso *isolate) findCulprit(in *instance, err error) *instance {
 	if !errors.Is(err, engine.ErrMemory) {
 		return in
 	}
-	all, shares := []*instance{in}, []int{int(in.share.Load()) + iso.memory.limit - iso.memory.before}
+	asked := iso.memory.limit - iso.memory.before // at least
+	all, shares := []*instance{in}, []int{int(in.share.Load()) + asked}
 	for _, other := range iso.listInstances() {
 		if other != in {
 			all, shares = append(all, other), append(shares, int(other.share.Load()))

@@ -36,7 +36,8 @@ type suspects struct {
 }
 
 func newSuspects() suspects {
-	return suspects{place.Suspects[actor.ID]{}, place.Suspects[actor.ID]{}, place.Suspects[uint64]{}}
+	return suspects{slow: place.Suspects[actor.ID]{}, breakers: place.Suspects[actor.ID]{},
+		routes: place.Suspects[uint64]{}}
 }
 
 var placeSeed = maphash.MakeSeed()

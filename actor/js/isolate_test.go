@@ -48,8 +48,8 @@ type tenants struct {
 }
 
 func newTenants(t *testing.T, budgetMiB int) tenants {
-	return tenants{jstest.NewWith(t, js.Config{Memory: 8 << 20, Budget: budgetMiB << 20, Isolates: 1},
-		jstest.NewProgram(tenantCode)), t}
+	cfg := js.Config{Memory: 8 << 20, Budget: budgetMiB << 20, Isolates: 1}
+	return tenants{jstest.NewWith(t, cfg, jstest.NewProgram(tenantCode)), t}
 }
 
 func withTenants(t *testing.T, budgetMiB int, test func(tenants)) {
@@ -244,7 +244,7 @@ func TestASlowObjectIsSeparated(t *testing.T) {
 			first := w.call("neighbour", "where", nil)
 			w.call("slow", method, 1)
 			for i := 0; w.call("slow", "where", nil) == w.call("neighbour", "where", nil); i++ {
-				if w.call("slow", "compute", 2e7); i == 30 {
+				if w.call("slow", "compute", 1e7); i == 60 {
 					t.Fatalf("after %s, they still share an isolate", method)
 				}
 			}
