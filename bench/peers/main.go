@@ -68,6 +68,9 @@ type options struct {
 	quiet     bool
 	shards    int
 	page      string // the page whose tables are written; empty: none
+	compute   bool
+
+	duration, warmup time.Duration
 }
 
 func parse(args []string) (*options, error) {
@@ -99,6 +102,8 @@ func parse(args []string) (*options, error) {
 	f.BoolVar(&o.asJSON, "json", false, "print everything as one JSON object")
 	f.StringVar(&o.page, "write", "",
 		"also measure Ringfence alone, and write the tables and the plot of this `page`")
+	f.BoolVar(&o.compute, "compute", false,
+		"measure the CPU time of JavaScript libraries instead, on one node and in workerd")
 	f.BoolVar(&o.quiet, "quiet", false, "do not print progress on stderr")
 	if err := f.Parse(args); err != nil {
 		if errors.Is(err, pflag.ErrHelp) {
@@ -116,7 +121,10 @@ func parse(args []string) (*options, error) {
 			}
 		}
 	}
+	o.duration, o.warmup = duration, warmup
 	switch {
+	case o.compute && slices.ContainsFunc([]string{"systems", "workloads", "shards"}, f.Changed):
+		return nil, usageError{errors.New("--compute takes no --systems, --workloads or --shards")}
 	case f.NArg() > 0:
 		return nil, usageError{fmt.Errorf("unknown argument %q", f.Arg(0))}
 	case o.runs < 1:
@@ -207,6 +215,9 @@ func compare(ctx context.Context, args []string) error {
 		return err
 	}
 	bench.EaseGC()
+	if o.compute {
+		return compareComputing(ctx, o)
+	}
 	if o.page != "" { // a wrong name must not show only after a quarter of an hour
 		if _, err := fillPage(o.page, &report{}); err != nil {
 			return err

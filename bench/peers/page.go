@@ -27,20 +27,26 @@ func writePage(path string, r *report) error {
 
 // fillPage returns a page with a report's figures between its marks. All other text stays.
 func fillPage(path string, r *report) (string, error) {
+	parts := [][2]string{{"machine", r.machineText()}, {"peers", r.peersTable()},
+		{"costs", costsTable(r.Own.Costs)}, {"growth", growthTable(r.Own.Growth)},
+		{"events", eventsTable(r.Own.Events)}}
+	return fillParts(path, "bench/README.md", parts...)
+}
+
+// fillParts takes pairs of a mark and its text. expected names the page that has those marks.
+func fillParts(path, expected string, parts ...[2]string) (string, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
 		return "", fmt.Errorf("cannot read the page of --write: %w", err)
 	}
 	page := string(b)
-	for _, part := range [][2]string{{"machine", r.machineText()}, {"peers", r.peersTable()},
-		{"costs", costsTable(r.Own.Costs)}, {"growth", growthTable(r.Own.Growth)},
-		{"events", eventsTable(r.Own.Events)}} {
+	for _, part := range parts {
 		begin, end := "<!-- "+part[0]+" -->", "<!-- end -->"
 		before, rest, _ := strings.Cut(page, begin)
 		_, after, ok := strings.Cut(rest, end)
 		if !ok {
 			return "", fmt.Errorf("cannot write %s: it lacks the marks %s and %s; "+
-				"name bench/README.md", path, begin, end)
+				"name %s", path, begin, end, expected)
 		}
 		page = before + begin + "\n\n" + part[1] + "\n" + end + after
 	}

@@ -56,13 +56,21 @@ type ringfence struct {
 	worker *workerd
 }
 
-func startRingfence(ctx context.Context, e env) (_ cluster, err error) {
+func startRingfence(ctx context.Context, e env) (cluster, error) {
+	r, err := startRingfenceNodes(ctx, e, 3)
+	if err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+func startRingfenceNodes(ctx context.Context, e env, n int) (_ *ringfence, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("cannot find this program's executable: %w", err)
 	}
-	const n = 3
-	var listen, gossip, http, web [n]string
+	listen, gossip := make([]string, n), make([]string, n)
+	http, web := make([]string, n), make([]string, n)
 	for i := range n {
 		for _, a := range []*string{&listen[i], &gossip[i], &http[i], &web[i]} {
 			if *a, err = freeport.Addr(); err != nil {
@@ -70,7 +78,7 @@ func startRingfence(ctx context.Context, e env) (_ cluster, err error) {
 			}
 		}
 	}
-	r := &ringfence{web: web[:]}
+	r := &ringfence{web: web}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, r.close())
@@ -82,7 +90,7 @@ func startRingfence(ctx context.Context, e env) (_ cluster, err error) {
 			"node", "--data", filepath.Join(e.dir, strconv.Itoa(i+1)), "--listen", listen[i],
 			"--gossip", gossip[i], "--http", http[i], "--web", web[i], "--web-open",
 			"--web-bench", "--workers", "--join",
-			strings.Join(gossip[:], ","), "--bootstrap-expect", strconv.Itoa(n), "--shards",
+			strings.Join(gossip, ","), "--bootstrap-expect", strconv.Itoa(n), "--shards",
 			strconv.Itoa(e.shards),
 		)
 		if err != nil {
@@ -95,7 +103,7 @@ func startRingfence(ctx context.Context, e env) (_ cluster, err error) {
 			return nil, err
 		}
 	}
-	r.cl, err = client.Dial(ctx, listen[:], nil)
+	r.cl, err = client.Dial(ctx, listen, nil)
 	return r, err
 }
 

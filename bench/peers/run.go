@@ -1,10 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"runtime/debug"
 	"time"
@@ -42,15 +42,11 @@ func run(ctx context.Context, o *options) (*report, error) {
 	if err != nil {
 		return nil, err
 	}
-	log := io.Discard
-	if o.logFile != "" {
-		f, err := os.Create(o.logFile)
-		if err != nil {
-			return nil, err
-		}
-		defer f.Close()
-		log = f
+	log, err := o.openLog()
+	if err != nil {
+		return nil, err
 	}
+	defer log.Close()
 	r := &report{Machine: machine, workloads: o.workloads}
 	for _, s := range o.systems {
 		r.Systems = append(r.Systems, about{Name: s.name, Version: s.version, Settings: s.settings})
@@ -79,6 +75,8 @@ func run(ctx context.Context, o *options) (*report, error) {
 	}
 	return r.finish(), errors.Join(append(failures, bench.Wrong(r.Results))...)
 }
+
+func (o *options) openLog() (*os.File, error) { return os.Create(cmp.Or(o.logFile, os.DevNull)) }
 
 func (o *options) say(format string, args ...any) {
 	if !o.quiet {

@@ -61,7 +61,15 @@ func newWorkerd(addr string) *workerd {
 	}}
 }
 
-func startWorkerd(ctx context.Context, e env) (_ cluster, err error) {
+func startWorkerd(ctx context.Context, e env) (cluster, error) {
+	w, err := serveInWorkerd(ctx, e, workerdConfig, workerJS)
+	if err != nil {
+		return nil, err
+	}
+	return w, nil
+}
+
+func serveInWorkerd(ctx context.Context, e env, template string, code []byte) (*workerd, error) {
 	_, binary, err := fromNPM(ctx, e, "workerd", workerdVersion,
 		"@cloudflare/workerd-*/bin/workerd",
 		"workerd@"+workerdVersion)
@@ -77,9 +85,9 @@ func startWorkerd(ctx context.Context, e env) (_ cluster, err error) {
 		return nil, err
 	}
 	config := filepath.Join(e.dir, "config.capnp")
-	text := strings.NewReplacer("DATA", data, "ADDRESS", addr).Replace(workerdConfig)
+	text := strings.NewReplacer("DATA", data, "ADDRESS", addr).Replace(template)
 	if err := errors.Join(os.WriteFile(config, []byte(text), 0o644),
-		os.WriteFile(filepath.Join(e.dir, "worker.js"), workerJS, 0o644)); err != nil {
+		os.WriteFile(filepath.Join(e.dir, "worker.js"), code, 0o644)); err != nil {
 		return nil, err
 	}
 	p, err := e.family.start("workerd", "", e.log, binary, "serve", config)
@@ -88,9 +96,12 @@ func startWorkerd(ctx context.Context, e env) (_ cluster, err error) {
 	}
 	w := newWorkerd(addr)
 	w.processes = processes{p}
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
 	err = again(ctx, func(ctx context.Context) error {
 		select {
 		case <-p.ended:
+			giveUp()
 			return fmt.Errorf("workerd ended before it served: %w", p.howEnded())
 		default:
 		}

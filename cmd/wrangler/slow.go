@@ -7,12 +7,12 @@ import (
 )
 
 // smallCPU is the limit below which a project is warned. It allows as much computing as 50 ms in
-// V8, at worst.
+// V8, for the slowest libraries.
 const smallCPU = 5 * time.Second
 
 func (p *Project) warnOfSmallCPU(v *value) {
 	if limit := p.upload.CPU; limit > 0 && limit < smallCPU {
-		p.warn(v, "%s allows only %v, and computing takes up to 100 times as long in Ringfence as "+
+		p.warn(v, "%s allows only %v, and computing can take 100 times as long in Ringfence as "+
 			"in V8; raise it to at least %d, or remove it", v.path, limit, smallCPU.Milliseconds())
 	}
 }
