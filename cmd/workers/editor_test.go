@@ -177,7 +177,8 @@ func TestRolloutIsConfirmedAndJudgedInBrowser(t *testing.T) {
 		statuses[status]++
 	}
 	showsCounts := func() {
-		const next, stable = "[data-kind=request] tr:nth-child(2)", "[data-kind=request] tr:nth-child(3)"
+		const next = "[data-kind=request] tr:nth-child(2)"
+		const stable = "[data-kind=request] tr:nth-child(3)"
 		u.shows(next+" .bad", fmt.Sprint(statuses[500], " (100 %)"))
 		u.shows(stable, first)
 		u.shows(stable+":not(:has(.bad)) td:nth-child(2)", fmt.Sprint(statuses[200]))

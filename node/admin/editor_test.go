@@ -12,11 +12,12 @@ func TestEditorChecksItsCaller(t *testing.T) {
 	a := &Admin{}
 	for _, o := range a.editorOperations() {
 		served := a.editorOverHTTP(o)
-		if served.Changes != (o.name != "worker-list") {
+		forReaders := o.name == "worker-list" || o.name == "worker-traffic"
+		if served.Changes == forReaders {
 			t.Errorf("%s: Changes is %v", o.name, served.Changes)
 		}
 		for role, allowed := range map[string]bool{tcp.RoleAdmin: true, tcp.RoleClient: false,
-			tcp.RoleGateway: false, tcp.RoleReader: o.name == "worker-list"} {
+			tcp.RoleGateway: false, tcp.RoleReader: forReaders} {
 			_, err := served.Answer(actor.WithCaller(t.Context(), actor.Principal{Role: role}), nil)
 			if (transport.CodeOf(err) != transport.CodeForbidden) != allowed {
 				t.Errorf("%s for %s: got %v", o.name, role, err)

@@ -1,4 +1,6 @@
 // Package traffic counts the events, errors and latency of each version of a Worker, so that an
 // operator can judge a gradual rollout. The runtime writes the counts, and the metrics and the
-// console read them. It is not for applications.
+// console read them.
+//
+// Not for applications.
 package traffic

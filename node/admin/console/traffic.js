@@ -46,9 +46,10 @@ export function trafficTable(worker, split, {rows, uncounted}) {
     return h('tbody', {'data-kind': kind},
       h('tr', {}, h('th', {scope: 'rowgroup', colspan: 6}, kindNames[kind] ?? kind)),
       versions.map(id => {
-        const share = shareOf(split, id)
+        const share = shareOf(split, id), role = id === split.next ? 'new' : 'stable'
         return h('tr', {}, h('td', {}, text(id), ' ',
-          h('small', {}, share === null ? 'retired' : `at ${share} %`)), figureCells(found.get(id)))
+          h('small', {}, share === null ? 'retired' : `${role}, ${share} %`)),
+        figureCells(found.get(id)))
       }))
   })
   const headings = ['Last 5 minutes', 'Count', 'Errors', 'Mean', 'p50', 'p99']

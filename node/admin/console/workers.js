@@ -82,11 +82,13 @@ export function page([worker, version], query, signal) {
   }
 
   async function refresh() {
-    /** @type {Listing} */
-    const found = await ask('worker-list', {}, signal)
+    // Both are drawn at once, or the buttons would move. A rollback must work without the counts.
+    /** @type {[Listing, import('./traffic.js').Traffic | Error]} */
+    const [found, traffic] = await Promise.all([ask('worker-list', {}, signal),
+      ask('worker-traffic', {}, signal).catch(e => e)])
     draw(found)
+    if (traffic instanceof Error) throw traffic
     const boxes = all.querySelectorAll('.traffic')
-    const traffic = boxes.length && await ask('worker-traffic', {}, signal)
     found.workers.forEach((w, i) =>
       boxes[i].replaceChildren(...trafficTable(w.name, w.split, traffic)))
     tell(trouble, '')

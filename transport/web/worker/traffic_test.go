@@ -1,0 +1,71 @@
+package worker
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"testing/synctest"
+
+	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/js/traffic"
+)
+
+func TestServerErrorsAndBrokenStreamsCountOnce(t *testing.T) {
+	p := jstest.NewProgram(`export default { fetch(request) {
+		const [status, broken] = request.url.split("/").slice(3)
+		const pull = async () => { await new Promise(done => setTimeout(done, 1)); throw "no" }
+		return new Response(broken && new ReadableStream({ pull }), { status: +status })
+	} }`)
+	log := slog.New(slog.DiscardHandler)
+	rt := js.New(js.Config{Logger: log})
+	defer rt.Close()
+	server := httptest.NewServer(New(Config{Runtime: rt, Logger: log,
+		Pick: func(*http.Request) *program.Program { return p }}))
+	for _, path := range []string{"/200", "/404", "/503", "/throws", "/200/broken", "/500/broken"} {
+		if res, err := server.Client().Post(server.URL+path, "", nil); err == nil {
+			_, _ = io.Copy(io.Discard, res.Body)
+			res.Body.Close()
+		}
+	}
+	server.Close()
+	if c := rt.Traffic().Recent()[0].Counts; c.Events != 6 || c.Errors != 4 {
+		t.Errorf("%d of %d requests count as errors, want 4 of 6", c.Errors, c.Events)
+	}
+}
+
+func TestSocketHandlersCountUntilTheirPromisesSettle(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		s.source.Program.Store(jstest.NewProgram(`export class Room {
+			constructor(ctx) { this.ctx = ctx }
+			fetch() {
+				const [webSocket, own] = Object.values(new WebSocketPair())
+				this.ctx.acceptWebSocket(own)
+				return new Response(null, { status: 101, webSocket })
+			}
+			async webSocketMessage(socket, seconds) {
+				if (+seconds) await new Promise(done => setTimeout(done, 1000 * seconds))
+				if (seconds === "1") throw new Error("no")
+				socket.send(seconds)
+			}
+		}
+		export default { fetch: (request, env) => env.Room.getByName("a").fetch(request) }`))
+		b := s.open("/")
+		b.send("3")
+		b.send("1")
+		b.asks("0", "0", "3")
+		synctest.Wait()
+		var c traffic.Counts
+		for _, r := range s.objects.Traffic().Recent() {
+			if r.Kind == traffic.Socket {
+				c = r.Counts
+			}
+		}
+		s.want("errors", fmt.Sprintf("%d of %d in %.0f s", c.Errors, c.Events, c.Seconds),
+			"1 of 3 in 4 s")
+	})
+}
