@@ -73,6 +73,7 @@ func TestSoak(t *testing.T) {
 	}
 	s.running.Wait()
 	s.checkMemory("the load")
+	s.logPressure()
 	s.checkAlarms()
 	s.checkFailures(breaks.checkOffences(t), deployments)
 	s.checkMemory("the last alarm")
@@ -202,6 +203,21 @@ func (s *soak) checkMemory(after string) {
 	if s.t.Logf("peak memory after %s: %v MiB", after, peaks); slices.Max(peaks) >= nodeMiB {
 		s.t.Errorf("a node has passed %d MiB", nodeMiB)
 	}
+}
+
+// logPressure shows whether the machine was fast enough to fill the budgets.
+func (s *soak) logPressure() {
+	evicted := regexp.MustCompile(`(?m)^ringfence_workers_instances_evicted.*`)
+	for _, n := range s.All {
+		r, err := s.client.Get("http://" + n.HTTP + "/metrics")
+		check(s.t, err)
+		text, err := io.ReadAll(r.Body)
+		check(s.t, cmp.Or(err, r.Body.Close()))
+		s.t.Logf("node %d: %s", n.Number, evicted.Find(text))
+	}
+	cpu, err := s.CPU()
+	check(s.t, err)
+	s.t.Logf("the nodes have used %v of CPU time", cpu.Round(time.Second))
 }
 
 func (s *soak) checkAlarms() {

@@ -8,7 +8,7 @@ const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 const leaked = []
 
 export class Tenant extends DurableObject {
-  kept = crypto.getRandomValues(new Uint8Array(50_000))
+  kept = new Uint8Array(50_000).fill(1) // untouched pages would not be resident
   kv = this.ctx.storage.kv
   wakePoll = () => {}
 
