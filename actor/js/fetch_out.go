@@ -42,7 +42,9 @@ func (s *step) fetch(a engine.Args) (any, error) {
 		l.close()
 		return nil, err
 	}
+	record := recordBody(req, from, a.Bool(7))
 	send := func(err error) {
+		defer record.finish()
 		if err != nil {
 			l.close()
 			op.complete(nil, err)
@@ -56,6 +58,15 @@ func (s *step) fetch(a engine.Args) (any, error) {
 			} else {
 				op.complete(err.Error(), nil)
 			}
+			return
+		}
+		if record.isWantedAgain(req.Method, resp) {
+			// The answer has the body of the request in place of its own: see InletExchange.
+			again := answer{status: resp.StatusCode, lines: headerLines(resp.Header),
+				body: record.readRest()}
+			l.close()
+			_ = resp.Body.Close() // nobody could use the error
+			op.complete(again.list(), nil)
 			return
 		}
 		if from != nil {

@@ -68,6 +68,11 @@ func (o *origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	count(1, r.RequestURI)
 	defer count(-1)
+	if r.URL.Path == "/sized" && r.ContentLength < 0 {
+		w.Header().Set("Connection", "close") // so the response does not wait for the body
+		w.WriteHeader(http.StatusLengthRequired)
+		return
+	}
 	body, _ := io.ReadAll(r.Body)
 	switch name := r.URL.Path[1:]; name {
 	case "301", "303", "307":

@@ -35,6 +35,11 @@ func (s *step) fetchObject(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if from != nil && from.whole != nil && len(from.whole) <= keptUpload {
+		request[3] = from.whole // it has arrived already, so one call is enough
+		from.close()
+		from = nil
+	}
 	if from != nil {
 		f.upload = &upload{from: from, request: request, secret: rand.Text(),
 			answered: make(chan struct{})}

@@ -128,6 +128,40 @@ func TestAnUploadArrivesWholeOrFails(t *testing.T) {
 	})
 }
 
+func TestAnUploadIsSentAgainIfTheServerAsks(t *testing.T) {
+	withSite(t, func(s site) {
+		s.origin()
+		for _, c := range [][2]string{{"307?/b", ""}, {"301?/307?/b", ""}, {"sized", ""},
+			{"sized", ".pipeThrough(new TransformStream())"}} {
+			code := `return fetch("http://a.test/` + c[0] + `",
+				{ method: "PUT", body: request.body` + c[1] + ` })`
+			for _, code := range []string{code, forwards(code)} {
+				if got := s.upload(code, nil, "a", "b"); !strings.HasSuffix(got, "Length:[2]] ab") {
+					s.t.Errorf("%s: %s", code, got)
+				}
+				if got := s.upload(code, io.ErrUnexpectedEOF, "a"); strings.HasPrefix(got, "PUT") {
+					s.t.Errorf("%s: a cut upload gives %s", code, got)
+				}
+				s.wantNoBodies()
+			}
+		}
+	})
+}
+
+func TestACompleteResponseIsNoStreamUnlessTheCallerAsks(t *testing.T) {
+	withSite(t, func(s site) {
+		for _, code := range []string{readsText, echoes, forwards(readsText), forwards(echoes)} {
+			r := runs(code)
+			r.Method, r.Body, r.StreamLarge = "PUT", bytes.Repeat([]byte("a"), 100_000), false
+			resp, err := s.rt.Fetch(s.t.Context(), s.program, r)
+			if err != nil || !bytes.Equal(resp.Body, r.Body) {
+				s.t.Errorf("%s: the response lacks its Body; error: %v", code, err)
+			}
+			s.wantNoBodies()
+		}
+	})
+}
+
 func TestAnUploadCanBeSavedAfterItsResponse(t *testing.T) {
 	const saves = `ctx.waitUntil(scheduler.wait(5000).then(() => request.text())
 		.then(text => console.log("saved", text))); return new Response()`

@@ -31,6 +31,7 @@ type inlet struct {
 
 	writer *io.PipeWriter // set if JavaScript writes it: see inlet_write.go
 	zipped *inlet         // set if it decodes another one
+	whole  []byte         // set if it was complete from the start
 }
 
 const (
@@ -120,7 +121,10 @@ func (l *inlet) open(source io.Reader, length int64) {
 	l.onClose(func() { l.unread.Stop() })
 }
 
-func (l *inlet) openBytes(data []byte) { l.open(bytes.NewReader(data), int64(len(data))) }
+func (l *inlet) openBytes(data []byte) {
+	l.whole = data
+	l.open(bytes.NewReader(data), int64(len(data)))
+}
 
 // openShared is openBytes with a charge for the data. If the budget refuses, it closes the inlet.
 func (l *inlet) openShared(data []byte) error {

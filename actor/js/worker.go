@@ -25,6 +25,9 @@ type Request struct {
 	// Fetch has returned, and closes it when the rest is not wanted.
 	Stream io.ReadCloser
 	Length int64
+	// StreamLarge asks for a complete response above 64 KiB as a Stream, which counts in the memory
+	// budget until it is closed. Set it if clients may read slowly.
+	StreamLarge bool
 	// Logger gets the console's lines, also those after the response. Default: Config.Logger.
 	Logger *slog.Logger
 }

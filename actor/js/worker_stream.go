@@ -98,11 +98,11 @@ var errResponseDropped = &actor.Error{Code: actor.CodeOverloaded, Outcome: actor
 	Overloaded: true, Message: "cannot hold the response: the memory budget of Workers has no " +
 		"room for it; send it as a stream of small chunks, or raise --workers-budget"}
 
-// attachBody gives resp the body of an answer. A large one stays charged while its client reads.
+// attachBody gives resp the body of an answer. A Stream stays charged while its client reads.
 func (r *request) attachBody(ctx context.Context, resp *Response, a answer) error {
 	number, streams := a.rest.(float64)
 	if !streams {
-		if resp.Body = bodyOf(a.body); len(resp.Body) > heldBody {
+		if resp.Body = bodyOf(a.body); len(resp.Body) > heldBody && r.from.StreamLarge {
 			rt := r.in.iso.rt
 			whole, release, err := rt.bodies.Hold(rt.budget, resp.Body)
 			if err != nil {
@@ -117,6 +117,12 @@ func (r *request) attachBody(ctx context.Context, resp *Response, a answer) erro
 	from, err := r.in.iso.takeInlet(a.body)
 	if err != nil {
 		return err
+	}
+	if from != nil && from.whole != nil && !r.from.StreamLarge {
+		resp.Body = from.whole
+		from.close()
+		r.keepUpload(ctx)
+		return nil
 	}
 	if from != nil && !a.encoded && resp.Header.Get("Content-Encoding") == "gzip" {
 		if zipped := from.takeZipped(); zipped != nil {

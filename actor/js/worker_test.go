@@ -52,7 +52,7 @@ func withSite(t *testing.T, test func(site)) {
 }
 
 func runs(body string) *js.Request {
-	return &js.Request{Method: "GET", URL: "http://site/",
+	return &js.Request{Method: "GET", URL: "http://site/", StreamLarge: true,
 		Header: http.Header{"Run": {strings.NewReplacer("%", "%25", "\n", "%0A").Replace(body)}}}
 }
 

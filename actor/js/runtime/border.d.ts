@@ -37,6 +37,7 @@ export interface Host {
   mapStack(stack: string): string
   now(): number
   setTimer(id: number, ms: number): void
+  weakenTimer(id: number): void
   clearTimer(id: number): void
   packPlain(value: unknown): ArrayBuffer | undefined
   copyPlain<T>(value: T): T | undefined
@@ -68,7 +69,8 @@ export interface Host {
   sync(op: Op<null>, context: number): void
 
   // A string in place of an answer or a piece describes a network failure.
-  fetch(op: Op<Answer | string>, inlet: number, ...request: [...Sent, keepEncoded: boolean]): void
+  fetch(op: Op<Answer | string>, inlet: number,
+    ...request: [...Sent, keepEncoded: boolean, follows: boolean]): void
   fetchAsset(...args: Parameters<Host["fetch"]>): void
   fetchObject(op: Op<Result<Answer>>, cls: string, key: string,
     request: [...Sent, cf?: string]): void

@@ -34,21 +34,25 @@ export const upgrades = {
 /** @param {string} lines */
 const isUpgrade = (lines) => headerIn(lines, "upgrade")?.toLowerCase() === "websocket"
 
-/** An exchange with the network or the assets: see fetch_out.go. */
+/**
+ * An exchange with the network or the assets: see fetch_out.go. A body from the network is always
+ * an inlet. Bytes in such an answer are the request's body, which the server wants again.
+ */
 export class InletExchange {
   /**
    * @param {typeof host.fetch} start
    * @param {Head} head
    * @param {Whole | number | null} body a number names an inlet
+   * @param {boolean} follows whether a redirect may repeat that inlet
    */
-  constructor(start, head, body) {
+  constructor(start, head, body, follows) {
     let lines = headerLines(head)
     if (start === host.fetch && isUpgrade(lines)) throw unsupported("A WebSocket as a client")
     if (head.cache) {
       lines = withDefault(withDefault(lines, "cache-control", "no-cache"), "pragma", "no-cache")
     }
     this.inlet = nextNumber()
-    this.reply = begin(start, this.inlet, head.method, head.url, lines, body, !!head.raw)
+    this.reply = begin(start, this.inlet, head.method, head.url, lines, body, !!head.raw, follows)
   }
 
   /**

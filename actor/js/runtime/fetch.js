@@ -73,16 +73,17 @@ export async function send(to, input, init) {
   head = checked(head)
   /** @type {import("./body.js").Whole | Inlet | ReadableStream | null} */
   let body = source?.take() ?? null
+  const follows = body !== null && body instanceof Inlet && head.redirect === "follow"
   if (body !== null && body instanceof ReadableStream) {
     body = inletOfStream(body, lengthOf(body), requestBytes)
   }
-  for (const visited = [head.url]; ; visited.push(head.url)) {
-    const once = body !== null && body instanceof Inlet ? body : null
+  for (const visited = [head.url]; ;) {
+    let once = body !== null && body instanceof Inlet ? body : null
     let exchange, answer
     try {
       signal?.throwIfAborted()
       const sent = once ? once.pass() : /** @type {import("./body.js").Whole | null} */ (body)
-      exchange = typeof to === "function" ? new InletExchange(to, head, sent)
+      exchange = typeof to === "function" ? new InletExchange(to, head, sent, follows)
         : new ObjectExchange(to, head, sent)
       answer = exchange.accept(await (signal ? unlessAborted(exchange, signal) : exchange.reply))
     } catch (error) {
@@ -90,6 +91,11 @@ export async function send(to, input, init) {
       throw once?.failure ? once.failure.reason : error // a stream's own error says more
     }
     const status = answer[0]
+    if (once && to === host.fetch && answer[3]) { // see fetch_resend.go
+      body = new Uint8Array(answer[3])
+      once = null
+      if (status === 411) continue
+    }
     const location = status > 300 && isRedirect(status) && head.redirect === "follow" &&
       headerIn(answer[2], "location")
     if (!location) return responseOf(exchange, answer, head, visited.length > 1)
@@ -98,6 +104,7 @@ export async function send(to, input, init) {
       throw new TypeError(`Too many redirects.${visited.join(", ")}`)
     }
     head = redirected(head, status, location)
+    visited.push(head.url)
     if (head.method === "GET") {
       body = null
     } else if (once) {

@@ -55,7 +55,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Next.ServeHTTP(w, r)
 		return
 	}
-	req := &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r)}
+	req := &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r), StreamLarge: true}
 	u, ok := h.openBody(w, r, req)
 	if !ok {
 		return
