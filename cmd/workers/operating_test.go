@@ -101,7 +101,7 @@ func TestOperating(t *testing.T) {
 		m := node.get("/metrics")
 		return strings.Contains(m, "\nringfence_workers_isolates_broken_total 3\n") &&
 			strings.Contains(m, "\nringfence_workers_budget_bytes 1.34217728e+08\n") &&
-			strings.Contains(m, `{cause="workers-broken"} 1`)
+			strings.Contains(m, `{cause="workers-broken"} 2`) // the version and the object
 	})
 	gateway.url = "http://" + at[1].HTTP
 	if m := gateway.get("/metrics"); !strings.Contains(m, "\nringfence_workers_deployment 2\n") {
