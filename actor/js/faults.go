@@ -49,6 +49,21 @@ func (iso *isolate) findCulprit(in *instance, err error) *instance {
 	return nil
 }
 
+// listSuspects returns the objects that have helped to exhaust the memory. If only the largest were
+// kept apart, the others would reset their neighbours again, one after another.
+func (iso *isolate) listSuspects(err error) (suspects []actor.ID) {
+	if !errors.Is(err, engine.ErrMemory) {
+		return nil
+	}
+	h := iso.readHeap()
+	for _, in := range iso.listInstances() {
+		if in.object != nil && h.IsSuspect(int(in.share.Load())) {
+			suspects = append(suspects, in.object.id)
+		}
+	}
+	return suspects
+}
+
 // noteBreak records that a step of in has broken the isolate, and keeps the culprit apart from now
 // on. Call it with the isolate's lock held.
 func (iso *isolate) noteBreak(in *instance, err error) {
@@ -60,9 +75,13 @@ func (iso *isolate) noteBreak(in *instance, err error) {
 	}
 	rt.cfg.Logger.Error("an isolate has broken", "effect", "its objects are reset",
 		"worker", v.Worker, "in", name, "error", err)
+	suspects, now := iso.listSuspects(err), rt.readClock()
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	switch now := rt.readClock(); {
+	for _, id := range suspects {
+		rt.suspects.large.Add(id, now, breakerTime, maxBreakers)
+	}
+	switch {
 	case culprit == nil:
 	case culprit.object != nil:
 		v.faults.culprit = name
@@ -87,7 +106,7 @@ func (rt *Runtime) Faults(p *program.Program) (unloadable, breaking bool) {
 	return v.faults.unloadable, v.faults.isBreaking()
 }
 
-// Broken returns how many isolates have broken in a step.
+// Broken returns how many isolates have broken.
 func (rt *Runtime) Broken() uint64 {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

@@ -32,12 +32,13 @@ const (
 // would let a culprit reset its neighbours again. Runtime.mu guards it.
 type suspects struct {
 	slow, breakers place.Suspects[actor.ID]
+	large          place.Suspects[actor.ID] // see listSuspects; they may be innocent
 	routes         place.Suspects[uint64]
 }
 
 func newSuspects() suspects {
 	return suspects{slow: place.Suspects[actor.ID]{}, breakers: place.Suspects[actor.ID]{},
-		routes: place.Suspects[uint64]{}}
+		large: place.Suspects[actor.ID]{}, routes: place.Suspects[uint64]{}}
 }
 
 var placeSeed = maphash.MakeSeed()
@@ -57,7 +58,8 @@ func (rt *Runtime) findGroup(v *version, o *object, req *Request) group {
 			s.routes.Has(hashRoute(v, req), rt.readClock())}
 	}
 	lane := int(maphash.Comparable(placeSeed, o.id)>>33) % rt.cfg.Isolates
-	if now := rt.readClock(); !s.slow.Has(o.id, now) && !s.breakers.Has(o.id, now) {
+	now := rt.readClock()
+	if !s.slow.Has(o.id, now) && !s.breakers.Has(o.id, now) && !s.large.Has(o.id, now) {
 		return group{lane: lane}
 	}
 	own := 0

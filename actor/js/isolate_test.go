@@ -21,6 +21,7 @@ export class Tenant extends DurableObject {
   kept = []
   keep(kib) { return this.kept.push(new ArrayBuffer(kib << 10)) }
   hold(kib) { setTimeout(() => {}, 40_000); return this.keep(kib) }
+  limit(kib) { AbortSignal.timeout(40_000); return this.keep(kib) }
   leak(kib) { leaked.push(new ArrayBuffer(kib << 10)) }
   wait() { return scheduler.wait(30_000) }
   where() { return isolate[0] ??= crypto.randomUUID() }
@@ -183,6 +184,54 @@ func TestALeakerResetsItsNeighboursOnlyOnce(t *testing.T) {
 		}
 		if got := w.Runtime.Isolates().Culprits; !slices.Equal(got, []string{"Tenant/leaker"}) {
 			t.Errorf("the culprits are %q", got)
+		}
+	})
+}
+
+func TestManyLeakersResetTheirNeighboursOnlyOnce(t *testing.T) {
+	withTenants(t, 256, func(w tenants) {
+		offend := func() {
+			for i := range 12 {
+				w.call(i, "hold", 0)
+			}
+			for i := 0; i < 72 && w.try(i%12, "hold", 256) == nil; i++ {
+			}
+		}
+		offend()
+		synctest.Wait()
+		defer w.startBystander()()
+		if offend(); w.Runtime.Broken() != 1 {
+			t.Errorf("%d isolates have broken", w.Runtime.Broken())
+		}
+	})
+}
+
+func TestKnownLeakersCannotKeepOthersOut(t *testing.T) {
+	withTenants(t, 16, func(w tenants) {
+		for i := range 2 {
+			if w.try(i, "keep", tooMuch) == nil {
+				w.t.Fatal("the isolate has not broken")
+			}
+		}
+		defer w.startBystander()()
+		w.call(0, "hold", 6500)
+		w.call(1, "hold", 6000)
+		w.call("newcomer", "keep", 1)
+		if got := w.call(1, "keep", 1) + w.call(0, "keep", 1); got != "21" {
+			t.Errorf("the smaller and the larger leaker have %s buffers", got)
+		}
+	})
+}
+
+func TestATimeoutSignalPreventsNoEviction(t *testing.T) {
+	withTenants(t, 16, func(w tenants) {
+		w.call("timer", "hold", 1)
+		w.call("timer", "limit", 1)
+		for i := range 30 {
+			w.call(i, "limit", 512)
+		}
+		if got := w.call("timer", "keep", 1); got != "3" {
+			t.Errorf("the object with a timer has %s buffers", got)
 		}
 	})
 }

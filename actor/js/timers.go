@@ -23,6 +23,12 @@ var timerFuncs = map[string]stepFunc{
 		}
 		return nil, nil
 	},
+	"weakenTimer": func(s *step, a engine.Args) (any, error) {
+		s.in.mu.Lock()
+		defer s.in.mu.Unlock()
+		s.in.loop.WeakenTimer(a.Int(0))
+		return nil, nil
+	},
 	"clearTimer": func(s *step, a engine.Args) (any, error) {
 		s.in.mu.Lock()
 		defer s.in.mu.Unlock()

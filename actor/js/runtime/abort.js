@@ -1,5 +1,6 @@
 import { Event, EventTarget, managesHandler, trusted } from "./events.js"
 import { DOMException } from "./exception.js"
+import { host } from "./host.js"
 import { setTimeout } from "./timers.js"
 import { INTERNAL, badArgument, expose, internalOnly } from "./webidl.js"
 
@@ -62,9 +63,11 @@ export class AbortSignal extends EventTarget {
   /** @param {number} milliseconds */
   static timeout(milliseconds) {
     const signal = new AbortSignal(INTERNAL)
-    setTimeout(() => {
+    const timer = setTimeout(() => {
       abort(signal, new DOMException("The operation was aborted due to timeout", "TimeoutError"))
     }, milliseconds)
+    // Nobody can clear this timer. It would prevent an eviction long after its operation has ended.
+    host.weakenTimer(timer)
     return signal
   }
 

@@ -14,6 +14,7 @@ type Loop[C any] struct {
 	rest    []C  // those that wait for a task
 	task    bool // one was asked for, and has not ended
 	pending int  // operations that are no timers
+	weak    int  // timers: see WeakenTimer
 	timers  timers[C]
 	byID    map[int]*timer[C]
 	seq     uint64
@@ -88,8 +89,8 @@ func (l *Loop[C]) EndTask(s *Scope[C]) {
 // Pending returns how many operations and timers have begun and not ended.
 func (l *Loop[C]) Pending() int { return l.pending + len(l.timers) }
 
-// IsIdle reports whether nothing is pending, and no callback waits for a task.
-func (l *Loop[C]) IsIdle() bool { return l.Pending() == 0 && !l.task && len(l.rest) == 0 }
+// IsIdle reports whether only weak timers are pending, and no callback waits for a task.
+func (l *Loop[C]) IsIdle() bool { return l.Pending() == l.weak && !l.task && len(l.rest) == 0 }
 
 // Begin counts an operation, unless there are too many.
 func (l *Loop[C]) Begin() bool {
@@ -121,9 +122,20 @@ func (l *Loop[C]) SetTimer(s *Scope[C], id int, at int64, c C) bool {
 	return true
 }
 
+// WeakenTimer lets the loop be idle while a timer is pending.
+func (l *Loop[C]) WeakenTimer(id int) {
+	if t := l.byID[id]; t != nil && !t.weak {
+		t.weak = true
+		l.weak++
+	}
+}
+
 // ClearTimer removes a timer that has not been posted.
 func (l *Loop[C]) ClearTimer(id int) {
 	if t := l.byID[id]; t != nil {
+		if t.weak {
+			l.weak--
+		}
 		delete(l.byID, id)
 		heap.Remove(&l.timers, t.index)
 	}
@@ -153,6 +165,7 @@ type timer[C any] struct {
 	seq       uint64
 	scope     *Scope[C]
 	callback  C
+	weak      bool
 }
 
 // timers implements heap.Interface.

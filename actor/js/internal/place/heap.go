@@ -57,6 +57,10 @@ func (h Heap) Overdraws(share, room int) bool {
 	return room < -h.Limit && h.IsLarge(share) || room < -h.Limit-h.Limit/2
 }
 
+// IsSuspect reports whether a share has helped to exhaust the memory. An isolate has room for 32 of
+// those.
+func (h Heap) IsSuspect(share int) bool { return share >= h.Limit/16 }
+
 // Blame returns the index of the share that has exhausted the memory, or -1 if none stands out.
 // The first share is that of the step that failed, with the memory that it asked for.
 func (h Heap) Blame(shares []int) int {
