@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/gateway"
@@ -61,6 +62,25 @@ func TestHibernatingSocketsOutliveTheirInstance(t *testing.T) {
 		time.Sleep(time.Second)
 		_ = bob.Close(4000, "why")
 		s.wantNotes("a", "close 4000 why true 2 bob true 2")
+	})
+}
+
+func TestSocketsSurviveAShortageOfMemory(t *testing.T) {
+	slowtest.Only(t)
+	inSiteWith(t, 1, js.Config{Budget: 16 << 20, Isolates: 1}, func(s *site) {
+		ann, bob := s.open("/room/a?name=ann&tag=x"), s.open("/room/a?name=bob")
+		plain := s.open("/room/b?plain")
+		bob.asks("auto ping", "null")
+		for i := range 30 {
+			<-time.After(100 * time.Millisecond)
+			s.open(fmt.Sprint("/room/", i)).asks("keep 1", "null")
+		}
+		ann.asks("ping", "pong")
+		ann.asks("born", "2")
+		ann.asks("state", `[["x"],"ann",true,null,"ping",true,5000,true]`)
+		ann.asks("all 2", "xx", "null")
+		bob.hears("xx")
+		plain.asks("born", "1")
 	})
 }
 

@@ -35,11 +35,15 @@ type site struct {
 	objects *js.Runtime
 }
 
-func inSite(t *testing.T, nodes int, f func(s *site)) {
+func inSite(t *testing.T, nodes int, f func(s *site)) { inSiteWith(t, nodes, js.Config{}, f) }
+
+// inSiteWith takes the configuration of the objects' runtime.
+func inSiteWith(t *testing.T, nodes int, cfg js.Config, f func(s *site)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{t: t}
 		s.source.Program.Store(jstest.NewProgram(socketsCode))
-		s.objects = js.New(js.Config{Source: &s.source, Logger: slog.New(slog.DiscardHandler)})
+		cfg.Source, cfg.Logger = &s.source, slog.New(slog.DiscardHandler)
+		s.objects = js.New(cfg)
 		t.Cleanup(s.objects.Close)
 		s.Cluster = nodetest.StartApp(t, nodes, s)
 		f(s)

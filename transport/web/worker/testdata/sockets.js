@@ -15,6 +15,7 @@ const attempt = (fn) => {
 const commands = {
   version: () => version,
   born: (room) => room.born,
+  keep(room, ws, mib) { room.kept = new ArrayBuffer(mib << 20) },
   restored: (room) => room.restored,
   count: ({ ctx }, ws, tag) => ctx.getWebSockets(tag).length,
   order: ({ ctx }, ws, tag) => ctx.getWebSockets(tag).map((s) => s.deserializeAttachment().name),
