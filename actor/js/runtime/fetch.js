@@ -78,6 +78,7 @@ export async function send(to, input, init) {
     body = inletOfStream(body, lengthOf(body), requestBytes)
   }
   for (const visited = [head.url]; ;) {
+    /** @type {Inlet | null} */
     let once = body !== null && body instanceof Inlet ? body : null
     let exchange, answer
     try {
