@@ -83,6 +83,7 @@ export async function send(to, input, init) {
     let exchange, answer
     try {
       signal?.throwIfAborted()
+      /** @type {import("./body.js").Whole | number | null} */
       const sent = once ? once.pass() : /** @type {import("./body.js").Whole | null} */ (body)
       exchange = typeof to === "function" ? new InletExchange(to, head, sent, follows)
         : new ObjectExchange(to, head, sent)
