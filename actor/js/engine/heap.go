@@ -124,8 +124,8 @@ func (h *heap) releaseTails() {
 	h.tailBytes = 0
 }
 
-// Trim returns free memory to the system. Unlike Collect, it does not look for garbage.
-func (vm *VM) Trim() {
+// trimHeap returns free memory to the system. Unlike Collect, it does not look for garbage.
+func (vm *VM) trimHeap() {
 	vm.mem.releaseTails()
 	_ = vm.mem.Trim() // it only unmaps its own regions
 	vm.mem.peak = vm.mem.used

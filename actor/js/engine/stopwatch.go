@@ -52,7 +52,7 @@ func (vm *VM) endStep() {
 		runtime.UnlockOSThread()
 	}
 	if vm.mem.peak-vm.mem.used > maxFreeBytes && vm.broken == nil {
-		vm.Trim()
+		vm.trimHeap()
 	}
 }
 

@@ -312,7 +312,7 @@ func (vm *VM) Used() int { return vm.mem.used }
 func (vm *VM) Collect() error {
 	return vm.guard(func() error {
 		lib.XJS_RunGC(vm.tls, vm.rt)
-		vm.Trim()
+		vm.trimHeap()
 		return nil
 	})
 }
