@@ -154,7 +154,7 @@ func TestDefaultFollowsTheLowestLimit(t *testing.T) {
 func TestGarbageLeavesRoomForIsolates(t *testing.T) {
 	f := footprint{isolates: 200 * mib, outside: 300 * mib, live: 100 * mib}
 	for want, l := range map[int64]memory.Limits{
-		600: limitsOf(0, 1000, 9000),
+		900: limitsOf(0, 1500, 9000),
 		500: limitsOf(700, 0, 9000),
 		157: limitsOf(0, 400, 9000), // never so low that the collector runs all the time
 		120: limitsOf(120, 0, 0),    // never above GOMEMLIMIT

@@ -21,8 +21,8 @@ type footprint struct {
 
 // chooseGoLimit returns the memory limit for Go's collector. Go does not see the isolates, and
 // would fill their room with garbage. The limit stays above the live memory, or the collector would
-// run all the time.
+// run all the time. A fifth stays free, since a cgroup also counts socket buffers and the binary.
 func chooseGoLimit(l memory.Limits, f footprint) int64 {
-	n := min(l.Go-f.isolates, l.Total()/10*9-max(f.outside, f.isolates))
+	n := min(l.Go-f.isolates, l.Total()/10*8-max(f.outside, f.isolates))
 	return min(max(n, f.live+f.live/4+32<<20), l.Go)
 }
