@@ -15,7 +15,7 @@ import (
 var WalletClass = actor.Define("Wallet", NewWallet, actor.Atomic(),
 	actor.Internal("Credit", "Credited"))
 
-// Wallet holds money. A transfer is never lost or doubled, whichever node dies.
+// Wallet holds money. A transfer is never lost or duplicated, whichever node dies.
 type Wallet struct{ s *actor.State }
 
 func NewWallet(_ context.Context, s *actor.State) (*Wallet, error) { return &Wallet{s}, nil }
@@ -32,7 +32,7 @@ func (w *Wallet) Pay(ctx context.Context, t Transfer) error {
 	if err := w.Credit(ctx, -t.Cents); err != nil {
 		return err
 	}
-	// If Send fails, Atomic takes the debit back.
+	// If Send fails, Atomic rolls back the debit.
 	return w.s.Send(ctx, actor.ID{Class: "Wallet", Key: t.To}, "Credit", t.Cents,
 		actor.ReplyTo("Credited", strconv.Itoa(t.Cents)))
 }
@@ -48,7 +48,7 @@ func (w *Wallet) Credit(ctx context.Context, cents int) error {
 	return w.s.Storage().Put(ctx, "cents", has+cents)
 }
 
-// Credited takes the money back if the other wallet has refused it.
+// Credited refunds the money if the other wallet has refused it.
 func (w *Wallet) Credited(ctx context.Context, r actor.Reply) error {
 	if r.Err == nil {
 		return nil

@@ -21,7 +21,7 @@ type Item struct {
 type Cart struct{ db *sqlite.DB }
 
 func NewCart(ctx context.Context, s *actor.State) (*Cart, error) {
-	db, err := sqlite.Open(ctx, s, // steps that this object has not had yet run now, in order
+	db, err := sqlite.Open(ctx, s, // pending migrations run now, in order
 		`CREATE TABLE item (sku TEXT PRIMARY KEY, n INTEGER NOT NULL CHECK (n > 0))`,
 		`ALTER TABLE item ADD COLUMN note TEXT`)
 	return &Cart{db}, err
