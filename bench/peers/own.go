@@ -43,7 +43,7 @@ func ownPlan() own {
 			{Args: "spread --shards 256", What: "four times the shards"},
 			{Args: "spread --shards 1024", What: "sixteen times the shards"},
 			{Args: "spread --start 5", What: "five nodes, on the same CPUs"},
-			{Args: "single", What: "one node with one copy"},
+			{Args: "single", What: "one node with one replica"},
 			{Args: "spread --tls " + certificate, What: "TLS"},
 			{Args: "spread --tails 1", What: "a tail that reads everything"},
 			{Args: "spread --stalled-tails 10", What: "ten tails that read nothing"},
