@@ -6,7 +6,7 @@ releases=(d2ba972 dd68c7d) # 0.1.0, 0.2.0
 # Tools and the files of releases are kept here.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.
-modules=(.ci/apidiff .ci/deploy .ci/licences bench/peers actor/sqlite/libraries)
+modules=(.ci/apidiff .ci/deploy .ci/licences .ci/release bench/peers actor/sqlite/libraries)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # All checks, less those of style in which this repository differs. node/internal/tree holds where
 # the package comment stands.
@@ -60,7 +60,7 @@ lint() {
   "$@" -tags slow ./... ./.ci/lockorder/{mutex,rewrite}
   # shellcheck disable=SC2046 # one argument per package
   "$@" -tags mutant $(dirs_with '^//go:build mutant' '*.go' | sed 's|^|./|')
-  for m in "${modules[@]}"; do (cd "$m" && "$@" ./...); done
+  for m in "${modules[@]}"; do (cd "$m" && "$@" -tags slow ./...); done
 }
 
 step_vet() { lint go vet; }
@@ -286,6 +286,18 @@ step_deploy() {
   need_promtool
   need 'command -v systemd-analyze' systemd
   go test -C .ci/deploy -count=1 -v -timeout 20m ./...
+}
+
+# Only this machine's binary can run here, so the others are built only with RELEASE_PLATFORMS=all.
+step_release() {
+  local binary
+  need 'command -v npm' npm
+  need 'command -v skopeo && command -v umoci' skopeo umoci
+  if [ "${RELEASE_PLATFORMS:-}" = all ]; then .ci/release/build; else .ci/release/build --host; fi
+  (cd .ci/release && must_run slow_test .)
+  # The other tests' nodes use cgo, and so have another allocator in Pebble and another GOGC.
+  binary=$(echo "$PWD/dist/ringfence_linux_$(go env GOHOSTARCH)"*/ringfence)
+  must_run slow_test ./cmd -run '^TestKill$' -kill.rounds=3 -kill.binary "$binary"
 }
 
 # need_weed installs SeaweedFS into the cache, unless it is on the PATH. Debian does not have it.

@@ -2,7 +2,7 @@ version: 2
 updates:
   # .ci/compat stays as it is: it is a program that was written against an earlier version.
   - package-ecosystem: gomod
-    directories: [/, /.ci/apidiff, /.ci/deploy, /bench/peers]
+    directories: [/, /.ci/apidiff, /.ci/deploy, /.ci/release, /bench/peers]
     schedule: {interval: weekly}
     groups:
       modules:

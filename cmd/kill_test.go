@@ -27,7 +27,10 @@ import (
 // a third.
 const killCounters = 1000
 
-var killRounds = flag.Int("kill.rounds", slowtest.Pick(2, 15), "how many nodes TestKill kills")
+var (
+	killRounds = flag.Int("kill.rounds", slowtest.Pick(2, 15), "how many nodes TestKill kills")
+	killBinary = flag.String("kill.binary", "", "the nodes' binary in TestKill; default: this one")
+)
 
 // TestKill kills node processes while callers increment counters: first one at a time, and at last
 // all at once. The callers' answers must be linearizable, and no acknowledged call may be lost.
@@ -37,7 +40,7 @@ func TestKill(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	choose := rand.New(rand.NewPCG(seed, 0))
-	nodes := startNodes(t, 3)
+	nodes := startNodesOf(t, *killBinary, 3)
 	h := newHistory(t, nodes)
 	h.waitForMore(t, killCounters, "with all nodes there")
 	for round := range *killRounds {

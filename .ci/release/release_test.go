@@ -1,0 +1,72 @@
+//go:build slow
+
+package main
+
+import (
+	"debug/buildinfo"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+)
+
+func TestChecksumsCoverEveryFile(t *testing.T) {
+	m := newMachine(t, "sha256sum")
+	m.wantText(m.runScript("cd dist; sha256sum --strict -c checksums.txt"),
+		strings.Fields(m.runScript("cd dist; echo *.tar.gz *.tar *.tgz"))...)
+}
+
+func TestArchivesHaveTheLicenceOfEveryLinkedModule(t *testing.T) {
+	m := newMachine(t, "tar", "gzip")
+	for file := range strings.FieldsSeq(m.runScript("echo dist/*.tar.gz")) {
+		m.runScript("tar -xf " + file + " ringfence LICENSE THIRD_PARTY_NOTICES")
+		info, err := buildinfo.ReadFile(m.home + "/ringfence")
+		m.check(err)
+		m.wantText(info.String(), "CGO_ENABLED=0", "-trimpath=true", "vcs.revision=")
+		want := []string{"Go: LICENSE", "Mozilla Public License", "Fabrice Bellard",
+			"Bigelow & Holmes", ": internal/arenaskl/LICENSE", ": NOTICE"}
+		for _, dep := range info.Deps {
+			want = append(want, "\n"+dep.Path+"@"+dep.Version+": ")
+		}
+		m.wantText(m.readFile(m.home+"/THIRD_PARTY_NOTICES"), want...)
+	}
+}
+
+func TestArchivedBinaryServesUnderLoad(t *testing.T) {
+	m := newMachine(t, "tar", "gzip")
+	version := strings.Fields(m.followPage("archive"))[1]
+	m.wantText(m.readFile(dist+"/checksums.txt"), "ringfence_"+version+"_linux_"+runtime.GOARCH)
+	var runs []struct {
+		Ops   int
+		Check struct{ OK bool }
+	}
+	m.check(json.Unmarshal([]byte(m.runScript("./ringfence bench spread --short --json")), &runs))
+	if len(runs) != 1 || runs[0].Ops == 0 || !runs[0].Check.OK {
+		t.Errorf("bench spread: %+v", runs)
+	}
+}
+
+// The module comes from a repository without tags, and all others from this machine's cache.
+func TestGoInstallsFromAGitURL(t *testing.T) {
+	m := newMachine(t)
+	checkout, err := filepath.Abs(root)
+	m.check(err)
+	m.env = append(os.Environ(), "CHECKOUT="+checkout)
+	modules := m.runScript(`export GIT_DIR="$PWD/ringfence.git" GIT_WORK_TREE=.
+		cd "$CHECKOUT"
+		git init -q; git add -A; git -c user.name=t -c user.email=t@example.com commit -qm t
+		unset GIT_DIR GIT_WORK_TREE
+		go mod download; go list -m all >/dev/null; go env GOMODCACHE`)
+	m.env = append(m.env, "GOBIN="+m.home+"/bin", "GOMODCACHE="+m.home+"/modules",
+		"GOPROXY=file://"+modules+"/cache/download", "GOSUMDB=off", "GOTOOLCHAIN=local",
+		"GOPRIVATE="+strings.TrimPrefix(repository, "https://"), "GIT_CONFIG_COUNT=1",
+		"GIT_CONFIG_KEY_0=url.file://"+m.home+"/ringfence.git.insteadOf",
+		"GIT_CONFIG_VALUE_0="+repository,
+		// With the release's flags, the dependencies are already compiled.
+		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0")
+	m.followPage("go")
+	m.wantText(m.runScript("bin/ringfence version"), "(module v0.0.0-")
+	m.runScript("bin/ringfence init hello; bin/ringfence init --go shop") // needs embedded files
+}
