@@ -1,0 +1,39 @@
+# Three nodes on one machine, for development and tests. README.md has the commands.
+name: ringfence
+
+x-node: &node
+  image: ${IMAGE:-ringfence:latest}
+  pull_policy: never # load or build the image first
+  command:
+    - node
+    - --data=/var/lib/ringfence/node
+    - --listen=0.0.0.0:7420
+    - --join=node1:7421,node2:7421,node3:7421
+    - --bootstrap-expect=3
+  environment:
+    RINGFENCE_TOKEN: ${RINGFENCE_TOKEN:?set it to the admin token}
+  restart: unless-stopped
+  # Longer than --drain-timeout (25 s) and the 8 s that a node may take after it.
+  stop_grace_period: 40s
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+# Only the consoles are published: without TLS, anyone who reaches port 7420 has full access.
+services:
+  node1:
+    <<: *node
+    volumes: ["node1:/var/lib/ringfence"]
+    ports: ["127.0.0.1:7422:7422"]
+  node2:
+    <<: *node
+    volumes: ["node2:/var/lib/ringfence"]
+    ports: ["127.0.0.1:7432:7422"]
+  node3:
+    <<: *node
+    volumes: ["node3:/var/lib/ringfence"]
+    ports: ["127.0.0.1:7442:7422"]
+
+volumes:
+  node1:
+  node2:
+  node3:
