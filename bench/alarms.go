@@ -23,7 +23,7 @@ func alarmsWorkload() Workload {
 		Default: long,
 		Short:   short,
 		Text: "Each of --objects objects sets one alarm, durably: this gives the rate and the " +
-			"latency. Half of the alarms are due at the same moment. They show how fast " +
+			"latency. Half of the alarms are due at the same time. They show how fast " +
 			"alarms run, and how late the last one is. The others are due one after the " +
 			"other, evenly over --duration. They show how late an alarm is when nothing " +
 			"delays it. Lateness counts from the due time to the start of the handler, by " +

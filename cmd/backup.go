@@ -13,11 +13,13 @@ import (
 func (a *app) backupCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup",
-		Short: "Take a moment of the continuous backup, list what can be restored, or check it",
-		Long: `Take a moment of the continuous backup, list what can be restored, or check it.
+		Short: "Manage the continuous backup and its restore points",
+		Long: `Manage the continuous backup and its restore points.
 
-Nodes that run with --backup URL copy their writes there all the time. A moment is the state of all
-objects at one instant. The commands restore and rewind go back to one. See cmd/docs/backup.md.`,
+Nodes started with --backup URL upload their writes continuously, for
+point-in-time recovery. A restore point is the state of all objects at one
+instant; some output calls it a moment. Use "restore" to recover a cluster, and
+"rewind" to recover one object.`,
 		Example: fmt.Sprintf("  %[1]s backup now\n  %[1]s backup list /mnt/backup", a.name),
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -37,14 +39,16 @@ func (a *app) backupNowCommand() *cobra.Command {
 	var asJSON, full bool
 	c := &cobra.Command{
 		Use:   "now",
-		Short: "Take a moment, wait until it can be restored, and print its name",
-		Long: `Take a moment, wait until it can be restored, and print its name.
+		Short: "Create a restore point, wait until it is uploaded, and print its name",
+		Long: `Create a restore point, wait until it is uploaded, and print its name.
 
-The moment has every write that was acknowledged before the command began. Its name is a bookmark
-for --at of restore and rewind. It is kept as long as any other moment: see --backup-keep.
+The restore point includes every write that was acknowledged before the command
+started. Pass its name to --at of "restore" or "rewind". Like any restore point,
+it expires after --backup-keep.
 
-With --full, all data is copied anew, so this restore point and later ones need no earlier file. Use
-it when verify has found damage, or to begin again after you have emptied the bucket.`,
+--full uploads all data again, so that this restore point and later ones depend
+on no earlier file. Use it if "backup verify" reports damage, or after emptying
+the bucket.`,
 		Example:           fmt.Sprintf("  before=$(%s backup now --server 10.0.0.1:7420)", a.name),
 		Args:              exactly(0),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -52,7 +56,7 @@ it when verify has found damage, or to begin again after you have emptied the bu
 	f.add(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.Flags().BoolVar(&full, "full", false,
-		"store a new copy of all data first; --timeout then defaults to 1h")
+		"upload all data again first; --timeout then defaults to 1h")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		cl, err := f.asker(c)
 		if err != nil {

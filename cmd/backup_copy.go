@@ -29,14 +29,16 @@ func (a *app) backupCopyCommand() *cobra.Command {
 	var at string
 	c := &cobra.Command{
 		Use:   "copy FROM TO",
-		Short: "Copy one restore point to a place where it stays",
-		Long: `Copy one restore point to a place where it stays.
+		Short: "Archive one restore point in another location",
+		Long: `Archive one restore point in another location.
 
-FROM is the URL of a backup. TO is a directory or prefix for copies, and may hold many. A copy has
-the state at its restore point and no history. It keeps its bookmark, and works with list, verify
-and restore. The first key of --backup-key-file encrypts it.
+FROM is the URL of a backup. TO is a directory or S3 prefix, which can hold many
+archived restore points. Each keeps its name, contains no history, and works
+with "backup list", "backup verify" and "restore". The first key in
+--backup-key-file encrypts it.
 
-The command needs no cluster, but room for the data in TMPDIR. If it is interrupted, repeat it.`,
+The command needs no cluster, but TMPDIR must have space for the data. If it is
+interrupted, run it again.`,
 		Example: fmt.Sprintf("  %s backup copy /mnt/backup /mnt/archive --at 2026-03-01T00:00:00Z",
 			a.name),
 	}
@@ -44,8 +46,9 @@ The command needs no cluster, but room for the data in TMPDIR. If it is interrup
 	c.Args = exactly(2)
 	c.ValidArgsFunction = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 	c.Flag("cluster").Usage = "`ID` of the cluster, if FROM has several"
-	c.Flags().StringVar(&at, "at", "", "`when`: a bookmark, a time in RFC 3339, or 10m for ten "+
-		"minutes ago (default: the newest restore point)")
+	c.Flags().StringVar(&at, "at", "",
+		"`when`: a restore point's name, an RFC 3339 time, or 10m for ten minutes ago "+
+			"(default: the latest restore point)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		when, err := backup.ParseWhen(at, time.Now())
 		if err != nil {

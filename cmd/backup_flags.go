@@ -27,9 +27,9 @@ func (f *backupFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.url, "backup", "", "`URL` of the continuous backup, the same on all "+
 		"nodes: a shared directory, or s3://BUCKET/PREFIX?endpoint=HOST&region=REGION")
 	c.Flags().DurationVar(&f.every, "backup-every", node.DefaultBackupEvery,
-		"time between the moments that can be restored")
+		"interval between restore points")
 	c.Flags().Var(&f.keep, "backup-keep",
-		"`time` for which moments are kept, such as 36h or 30d; 0 deletes nothing")
+		"retention `time` for restore points, such as 36h or 30d; 0 keeps them forever")
 }
 
 func (f *backupFlags) check(c *cobra.Command) error {

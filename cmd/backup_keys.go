@@ -54,11 +54,12 @@ func (a *app) backupKeygenCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "keygen",
-		Short: "Print a new key for --backup-key-file",
-		Long: `Print a new key for --backup-key-file.
+		Short: "Generate an encryption key for --backup-key-file",
+		Long: `Generate an encryption key for --backup-key-file.
 
-Give all nodes the same file, and keep a copy away from the cluster and the bucket: nothing can be
-restored without it. To rotate, put a new key above the old one. See cmd/docs/encryption.md.`,
+Give all nodes the same file, and keep a copy outside the cluster and the
+bucket: nothing can be restored without it. To rotate keys, add the new key
+above the old one.`,
 		Example:           fmt.Sprintf("  %s backup keygen > backup.key", a.name),
 		Args:              exactly(0),
 		ValidArgsFunction: cobra.NoFileCompletions,

@@ -49,11 +49,11 @@ func (a *app) backupListCommand() *cobra.Command {
 	var r backupReader
 	c := &cobra.Command{
 		Use:   "list URL",
-		Short: "Show the clusters in a backup, their size, and the times that can be restored",
-		Long: `Show the clusters in a backup, their size, and the times that can be restored.
+		Short: "List the clusters in a backup, with their sizes and restorable times",
+		Long: `List the clusters in a backup, with their sizes and restorable times.
 
-URL is that of the nodes' --backup. The command needs no cluster, and changes nothing. It does not
-read the data: backup verify does.`,
+URL is the nodes' --backup location. The command is read-only and needs no
+cluster. It does not check the data; use "backup verify" for that.`,
 		Example: fmt.Sprintf("  %s backup list 's3://shop-backup/prod?region=eu-central-1'",
 			a.name),
 	}

@@ -37,18 +37,21 @@ func (a *app) backupPruneCommand() *cobra.Command {
 	var keep string
 	c := &cobra.Command{
 		Use:   "prune URL",
-		Short: "Delete the files that no restore point within --keep needs",
-		Long: `Delete the files that no restore point within --keep needs.
+		Short: "Delete restore points that are older than --keep",
+		Long: `Delete restore points that are older than --keep.
 
-The time counts back from each cluster's newest file, and its newest restore point always stays.
-The command needs no cluster, and is safe while one writes there. It does not ask: try --dry-run.`,
+Age is measured from each cluster's newest file. The latest restore point is
+always kept, as are all files that the remaining ones depend on. The command
+needs no cluster, and is safe to run while one writes to the backup. It does not
+ask for confirmation, so try --dry-run first.`,
 		Example: fmt.Sprintf("  %s backup prune /mnt/backup --keep 30d --dry-run", a.name),
 	}
 	r.add(c)
 	c.Flags().StringVar(&keep, "keep", "",
-		"`time` for which restore points stay, such as 30d; 0 deletes nothing (required)")
-	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "count the files, but delete nothing")
-	c.Flags().BoolVar(&o.Copies, "copies", false, "also delete old restore points of backup copy")
+		"retention `time` for restore points, such as 30d; 0 deletes nothing (required)")
+	c.Flags().BoolVar(&o.DryRun, "dry-run", false, "count the files without deleting them")
+	c.Flags().BoolVar(&o.Copies, "copies", false,
+		"also delete old restore points that were archived with backup copy")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if keep == "" {
 			return usagef(c, "--keep is required: for how long restore points stay, such as 30d")

@@ -23,7 +23,7 @@ func (r *backupReader) add(c *cobra.Command) {
 	c.Args = exactly(1)
 	addKeyFlag(c)
 	c.Flags().StringVar(&r.cluster, "cluster", "",
-		"only the backup of the cluster whose `ID` begins with this")
+		"select the cluster with this `ID` or ID prefix")
 	c.Flags().BoolVar(&r.asJSON, "json", false, "print JSON")
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string,
 		_ string) ([]string, cobra.ShellCompDirective) {

@@ -39,14 +39,15 @@ func (a *app) backupVerifyCommand() *cobra.Command {
 	var r backupReader
 	c := &cobra.Command{
 		Use:   "verify URL",
-		Short: "Read all files of a backup, and check that they are whole and agree",
-		Long: `Read all files of a backup, and check that they are whole and agree.
+		Short: "Check the integrity of every file in a backup",
+		Long: `Check the integrity of every file in a backup.
 
-For each shard, the last two bases must lead to the same state.
-That needs room for two copies of the data in TMPDIR.
+The command also checks that each shard's last two base snapshots lead to the
+same state, so TMPDIR must have space for twice the data.
 
-URL is that of the nodes' --backup. The command needs no cluster, and changes nothing. The exit code
-is 1 if a file is damaged, foreign or missing, or if the check could not be finished.`,
+URL is the nodes' --backup location. The command is read-only and needs no
+cluster. It exits with code 1 if a file is damaged, missing or does not belong
+to the backup, or if it cannot finish.`,
 		Example: fmt.Sprintf("  %s backup verify /mnt/backup", a.name),
 	}
 	r.add(c)

@@ -11,22 +11,25 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 )
 
 func (a *app) benchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench WORKLOAD",
-		Short: "Put load on a cluster and measure it",
-		Long: `Put load on a cluster and measure it.
+		Short: "Measure a cluster's throughput and latency",
+		Long: `Measure a cluster's throughput and latency.
 
-A workload starts its own cluster: processes of this binary, with their data on disk. They share
-the CPUs with the callers. --server names a running cluster instead. Every workload compares
-the stored data with the replies to its callers; the exit code is 1 if they differ.`,
+By default, a workload starts a local cluster that stores its data on disk and
+shares the CPUs with the load generator. Use --server to measure a running
+cluster instead. Every workload checks the stored data against the replies it
+received, and exits with code 1 if they differ.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				_, err := bench.Lookup(args[0])
-				return usagef(c, "unknown command %q: %v, counter or all", args[0], err)
+				return usagef(c, "unknown command %q: %v, counter or all%s", args[0], err,
+					cli.SuggestCommand(c, args[0]))
 			}
 			return needCommand(c, args)
 		},
@@ -45,14 +48,14 @@ func (a *app) benchCounterCommand() *cobra.Command {
 	var mode string
 	c := &cobra.Command{
 		Use:   "counter",
-		Short: "Increments, reads or echoes on objects of the stock class Counter",
-		Long: `Callers call objects of the stock class Counter. In a closed loop, each waits for its reply before
-it calls again.
+		Short: "Increments, reads or echoes on the built-in class Counter",
+		Long: `Call objects of the built-in class Counter. In a closed loop, each caller waits
+for its reply before it calls again.
 
---start N starts a cluster for the measurement: N processes on this host, on free ports and in a
-temporary directory. They share the CPUs with the callers. Otherwise, --server names the
-cluster. Afterwards the counters are compared with the acknowledged increments; the exit code is 1
-if they differ.`,
+The command measures the cluster at --server. With --start N, it starts N local
+nodes instead, on free ports and in a temporary directory; they share the CPUs
+with the load generator. It exits with code 1 if the final counters do not match
+the acknowledged increments.`,
 		Args: exactly(0),
 	}
 	l := bench.Load{Callers: 256, Objects: 1000, Payload: 64, Window: 10 * time.Second,
@@ -82,7 +85,7 @@ func (a *app) benchWorkloadCommand(w bench.Workload) *cobra.Command {
 	c := &cobra.Command{
 		Use:   w.Name,
 		Short: upper(w.Summary),
-		Long:  upper(w.Summary) + ".\n\n" + fold(w.Text, 100),
+		Long:  upper(w.Summary) + ".\n\n" + fold(w.Text, 80),
 		Args:  exactly(0),
 	}
 	f.add(c, w)

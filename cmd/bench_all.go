@@ -21,9 +21,9 @@ func (a *app) benchAllCommand() *cobra.Command {
 		Short: "Run all workloads and print one table",
 		Long: `Run all workloads, each with its own load, and print one table.
 
-Each workload has its own cluster, unless --server names one. In that case, the command skips the
-workloads that stop nodes, and names them. If a workload fails, the others still run, and the exit
-code is 1.`,
+Each workload starts its own cluster. With --server, they share that cluster, and
+workloads that stop nodes are reported as skipped. If a workload fails, the
+others still run, and the exit code is 1.`,
 		Args: exactly(0),
 	}
 	f.clientFlags.add(c)

@@ -35,14 +35,14 @@ func (f *benchFlags) add(c *cobra.Command, w bench.Workload) {
 	fl := c.Flags()
 	fl.IntVar(
 		&f.o.Callers, "callers", w.Default.Callers,
-		"maximum number of calls in progress; in a closed loop, always that many",
+		"maximum number of calls in flight; a closed loop always has this many",
 	)
 	fl.IntVar(&f.o.Objects, "objects", w.Default.Objects, "number of objects")
 	fl.DurationVar(&f.o.Window, "duration", w.Default.Window, "how long to measure")
 	fl.DurationVar(&f.o.Warmup, "warmup", w.Default.Warmup, "how long to run before measuring")
 	fl.Float64Var(
 		&f.o.Rate, "rate", w.Default.Rate,
-		"open loop: start this many calls a second, whether or not replies come; 0: closed loop",
+		"calls per second in an open loop, which does not wait for replies; 0: closed loop",
 	)
 	fl.IntVar(
 		&f.o.Tails.Stalled, "stalled-tails", 0,
@@ -81,7 +81,7 @@ func (f *benchFlags) addRun(c *cobra.Command, nodes int) {
 	)
 	fl.IntVar(&f.shards, "shards", 0, "number of shards of the started cluster (default 64)")
 	fl.BoolVar(&f.backup, "backup", false,
-		"give the started cluster a continuous backup, in a directory beside its data")
+		"enable continuous backup on the started cluster, to a local directory")
 	fl.IntVar(&f.runs, "runs", 1, "number of runs")
 	fl.BoolVar(&f.asJSON, "json", false, "print the runs as a JSON array")
 	fl.StringVar(
@@ -111,10 +111,11 @@ func (f *benchFlags) addOwn(c *cobra.Command, w bench.Workload) {
 		)
 		c.Long += `
 
-This command cannot control the processes of a cluster at --server. --fault-cmd does that: sh runs
-it with RINGFENCE_FAULT set to kill, pause, resume, stop, start or add, and RINGFENCE_NODE set to
-the node's --listen address. For kill and stop, it must wait until the node has ended. For add, it
-must print the --listen address of the new node.`
+To inject faults into a cluster at --server, pass --fault-cmd. sh runs it with
+RINGFENCE_FAULT set to kill, pause, resume, stop, start or add, and
+RINGFENCE_NODE set to the node's --listen address. For kill and stop, it must
+wait until the node has exited. For add, it must print the --listen address of
+the new node.`
 	}
 }
 

@@ -25,15 +25,18 @@ func (a *app) callCommand() *cobra.Command {
 		Short: "Call a method of an object and print its result as JSON",
 		Long: `Call a method of an object and print its result as JSON.
 
-The argument is one JSON value; a method without an argument takes none. Strings need their
-double quotes, so quote them for the shell: '"text"'. @FILE reads the argument from a file, and -
-from standard input. Unknown fields are refused, and so is null for a number or a string.
+The argument is a single JSON value; omit it if the method takes none. Protect
+the double quotes of a string from the shell: '"text"'. @FILE reads the argument
+from a file, and - from standard input. Unknown fields are rejected, as is null
+for a number or a string.
 
-Exit code 3 means that the call failed and may have run. With --idempotency-key, you can safely
-repeat it: it takes effect once, and returns the first result again.
+Exit code 3 means that the call failed but may have run. With --idempotency-key
+it is safe to retry: the call takes effect once, and a retry returns the
+original result.
 
-With --as and --as-role, the method and Authorize see the caller that Authenticate would return for
-a user. With --tls, that needs the certificate of a gateway or a node.`,
+--as and --as-role impersonate a user: the method and Authorize see that caller,
+as if Authenticate had returned it. With --tls, this requires a gateway or node
+certificate.`,
 		Example: fmt.Sprintf(
 			"  %s call Counter/hello Increment 1\n"+
 				"  %s call Counter/hello Get --server 127.0.0.1:7430\n"+

@@ -25,7 +25,7 @@ const (
 func (a *app) certCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "cert",
-		Short:   "Create the certificates that --tls needs",
+		Short:   "Create a CA and certificates for mutual TLS (mTLS)",
 		Example: fmt.Sprintf("  %s cert init shop\n  %s cert issue node n1", a.name, a.name),
 		Args:    cobra.ArbitraryArgs,
 		RunE:    needCommand,
@@ -39,18 +39,21 @@ func (a *app) certInitCommand() *cobra.Command {
 	var renew bool
 	c := &cobra.Command{
 		Use:   "init CLUSTER",
-		Short: "Create the certificate authority of a cluster",
-		Long: `Create the certificate authority of a cluster: ca.crt and ca.key in --ca.
+		Short: "Create a cluster's certificate authority (CA)",
+		Long: `Create a cluster's certificate authority (CA): ca.crt and ca.key in the --ca
+directory.
 
-Whoever has ca.key can join the cluster, so keep it away from the nodes: they do not need it.
+Anyone with ca.key can join the cluster. Do not copy it to the nodes, which do
+not need it.
 
---renew adds a new authority. ca.crt then has both, and new certificates come from the new one.`,
+--renew rotates the CA: ca.crt then contains both CAs, and the new one signs new
+certificates.`,
 		Example: fmt.Sprintf("  %s cert init shop", a.name),
 		Args:    exactly(1),
 	}
 	addAuthority(c, &dir)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	c.Flags().BoolVar(&renew, "renew", false, "add a new authority to the existing one")
+	c.Flags().BoolVar(&renew, "renew", false, "add a new CA alongside the existing one")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		old := filepath.Join(dir, "ca.crt")
 		_, err := os.Stat(old)
@@ -89,12 +92,14 @@ func (a *app) certIssueCommand() *cobra.Command {
 	var days int
 	c := &cobra.Command{
 		Use:   "issue ROLE NAME",
-		Short: "Write a directory with a new certificate, ready for --tls",
-		Long: fmt.Sprintf(`Write a directory with a new certificate, ready for --tls, and print its name.
+		Short: "Issue a certificate, in a directory ready for --tls",
+		Long: fmt.Sprintf(`Issue a certificate, in a directory ready for --tls, and print its path.
 
-ROLE is one of %s. NAME is for people and logs; several nodes may share a
-certificate. Issuing a certificate again replaces the old one, and keeps the owner and mode of the
-files. Processes that use the directory load the new one within a second.`, strings.Join(secure.Roles, ", ")),
+ROLE is one of %s.
+NAME identifies the holder in logs; several nodes may share a certificate.
+
+Reissuing a certificate replaces the files, and preserves their owner and mode.
+Running processes reload it within a second.`, strings.Join(secure.Roles, ", ")),
 		Example: fmt.Sprintf("  %s cert issue node n1\n  %s cert issue client shop --days 30",
 			a.name, a.name),
 		Args: exactly(2),
@@ -103,7 +108,7 @@ files. Processes that use the directory load the new one within a second.`, stri
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	c.Flags().StringVar(&out, "out", "", "`directory` to write (default: ROLE/NAME in --ca)")
 	c.Flags().StringVar(&cluster, "cluster", "",
-		"`name` of the cluster, for an authority that another program has made")
+		"cluster `name`, for a CA that was created by another tool")
 	c.Flags().IntVar(&days, "days", certDays, "number of days for which the certificate is valid")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if days < 1 || days > mostDays {
@@ -139,7 +144,7 @@ func (a *app) printDirectory(dir string, asJSON bool) error {
 }
 
 func addAuthority(c *cobra.Command, dir *string) {
-	c.Flags().StringVar(dir, "ca", "certs", "`directory` of the authority")
+	c.Flags().StringVar(dir, "ca", "certs", "`directory` of the CA")
 }
 
 // issueLocal makes certificates for a local cluster, and returns the directory that its nodes and

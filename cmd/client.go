@@ -41,7 +41,7 @@ type clientFlags struct {
 
 func (f *clientFlags) add(c *cobra.Command) {
 	f.addServers(c)
-	c.Flags().DurationVar(&f.timeout, "timeout", 30*time.Second, "how long the command may take")
+	c.Flags().DurationVar(&f.timeout, "timeout", 30*time.Second, "time limit for the command")
 }
 
 // addForEach is add for a command that sends many requests.

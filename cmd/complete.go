@@ -164,29 +164,3 @@ func askServersFor(c *cobra.Command, d time.Duration,
 	defer cl.Close()
 	f(ctx, cl, servers)
 }
-
-// examples are shown in the help of commands that have none of their own.
-var examples = map[string]string{
-	"up":      "up --nodes 3 --data ./cluster",
-	"dev":     "dev --from 10.0.0.1:7420",
-	"node":    "node --data /var/lib/ringfence --listen 10.0.0.1:7420 --join 10.0.0.2:7421",
-	"gateway": "gateway --server 10.0.0.1:7420 --web 0.0.0.0:8080",
-	"status":  "status --server 10.0.0.1:7420",
-	"where":   "where Counter/hello",
-	"verify":  "verify --server 10.0.0.1:7420",
-	"leave":   "leave --server 10.0.0.1:7420",
-	"remove":  "remove a1b2c3d4e5f60718",
-	"bench":   "bench spread",
-	"demo":    "demo",
-	"gen":     "gen",
-	"probe":   "probe http://127.0.0.1:7422/readyz",
-	"version": "version --json",
-}
-
-func (a *app) addExamples(root *cobra.Command) {
-	for _, c := range root.Commands() {
-		if e := examples[c.Name()]; c.Example == "" && e != "" {
-			c.Example = "  " + a.name + " " + e
-		}
-	}
-}

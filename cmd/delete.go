@@ -19,18 +19,19 @@ func (a *app) deleteCommand() *cobra.Command {
 	var all, yes, asJSON bool
 	c := &cobra.Command{
 		Use:   "delete CLASS/KEY | CLASS --all",
-		Short: "Delete an object's data, or all objects of a class that no node serves",
-		Long: `Delete everything that an object has stored: its storage, its alarm, its schedules,
-its expiry, its index entries, the messages that it has sent and that still wait, and the
-idempotency keys that it remembers. The object must be idle, or become so within --timeout.
+		Short: "Delete an object, or all objects of a removed class",
+		Long: `Delete all of an object's data: its storage, alarm, schedules, expiry, index
+entries, pending outgoing messages and idempotency keys. The object must become
+idle within --timeout.
 
-With --all, all objects of a class are deleted. Use it for classes that you have removed: it is
-refused while any node serves the class.
+--all deletes every object of a class that you have removed. It fails while any
+node still serves the class.
 
-A deletion takes effect at most once, and does not begin after the command has given up. If the
-command cannot tell whether it has taken effect, the exit code is 3.
+A deletion takes effect at most once, and never starts after the command has
+timed out. Exit code 3 means that the outcome is unknown.
 
-The command asks for confirmation. --yes skips that, and is required without a terminal.`,
+The command asks for confirmation unless you pass --yes, which is required
+without a terminal.`,
 		Example: fmt.Sprintf("  %s delete Counter/hello\n  %s delete OldClass --all --yes",
 			a.name, a.name),
 		Args: exactly(1),

@@ -14,12 +14,12 @@ func (a *app) demoCommand() *cobra.Command {
 	var keep, asJSON bool
 	c := &cobra.Command{
 		Use:   "demo",
-		Short: "Show what a cluster survives, on this machine, in half a minute",
-		Long: `Show what a cluster survives: nodes are killed, cut off, added and removed under load.
-The demonstration runs on this machine and takes half a minute.
+		Short: "Demonstrate fault tolerance on a local cluster",
+		Long: `Demonstrate fault tolerance: local nodes are killed, partitioned, added and
+removed under load. This takes about half a minute.
 
-Every node is a process of this binary. Each claim is checked as it is printed; one that does not
-hold ends the demonstration with exit code 1.`,
+Each claim is checked as it is printed. If one does not hold, the command exits
+with code 1.`,
 		Args: exactly(0),
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per claim")

@@ -29,12 +29,16 @@ func (a *app) deployCommand() *cobra.Command {
 	var f deployFlags
 	c := &cobra.Command{
 		Use:   "deploy [DIR]",
-		Short: "Bundle a Workers project, and switch the cluster to it without a restart",
-		Long: `Bundle the Workers project in DIR or in this directory, and switch the cluster to it.
+		Short: "Deploy a Workers project without restarting the cluster",
+		Long: `Bundle the Workers project in DIR (default: the current directory) and deploy
+it.
 
-Every node loads the new version first. If one cannot, nothing changes. The command ends when all
-nodes that answer have switched. Hibernating WebSockets stay open. No call fails, except those
-that an object's old instance has not finished 5 s after the first event for the new one.`,
+Every node loads the new version first; if one cannot, nothing changes. The
+command returns when all reachable nodes have switched. Hibernating WebSockets
+stay open. No call fails, unless it is still running on an object's old instance
+5 s after the first event arrives for the new one.
+
+Use --percent for a canary or a gradual rollout.`,
 		Example: fmt.Sprintf("  %[1]s deploy --percent 10 --message 'new prices'\n  %[1]s deploy",
 			a.name),
 		Args: between(0, 1),
@@ -42,12 +46,13 @@ that an object's old instance has not finished 5 s after the first event for the
 	f.addProject(c)
 	f.addMessage(c)
 	c.Flags().StringVar(&f.percent, "percent", "100",
-		"the `share` of objects and requests that get the new version, 0 to 100")
-	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only bundle and check; this needs no cluster")
+		"`percentage` of objects and requests that get the new version, 0 to 100")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false,
+		"bundle and check the project without contacting a cluster")
 	c.Flags().BoolVar(&f.options.AllowMissing, "allow-missing", false,
-		"deploy although the project asks for what Ringfence lacks; each use of that throws")
+		"deploy even if the project needs unsupported features; using one throws an error")
 	c.Flags().StringSliceVar(&f.options.Hosts, "host", nil,
-		"the host `names` whose requests the Worker gets, or * for all others (default: as before)")
+		"host `names` to route to the Worker, or * for all other hosts (default: unchanged)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := f.checkDeploy(c, args); err != nil {
 			return err
@@ -158,11 +163,12 @@ func (a *app) rollbackCommand() *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "rollback [VERSION]",
-		Short: "Send all objects and requests of a Worker to an earlier version",
-		Long: `Send all objects and requests of a Worker to one of its versions. The first digits of
-VERSION will do. The default is the version that had 100 % before the newest.
+		Short: "Roll a Worker back to an earlier version",
+		Long: `Roll all of a Worker's objects and requests back to VERSION, which may be
+abbreviated. The default is the last version that was fully deployed before the
+newest one.
 
-Storage and secrets stay as they are.`,
+Storage and secrets are not rolled back.`,
 		Example: fmt.Sprintf("  %s rollback --name chat", a.name),
 		Args:    between(0, 1),
 	}

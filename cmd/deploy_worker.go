@@ -33,7 +33,7 @@ const workerTime = 5 * time.Minute
 
 func (f *workerFlags) addProject(c *cobra.Command) {
 	f.addServers(c)
-	c.Flags().DurationVar(&f.timeout, "timeout", workerTime, "how long the command may take")
+	c.Flags().DurationVar(&f.timeout, "timeout", workerTime, "time limit for the command")
 	c.Flags().StringVar(&f.project.Config, "config", "",
 		"the Wrangler `file` (default: the one in the project's directory)")
 	c.Flags().StringVar(&f.project.Env, "env", "", "`name` of an environment in the Wrangler file")
@@ -43,11 +43,11 @@ func (f *workerFlags) addProject(c *cobra.Command) {
 func (f *workerFlags) addName(c *cobra.Command) {
 	f.addProject(c)
 	c.Flags().StringVar(&f.name, "name", "",
-		"the Worker's `name` (default: that in the Wrangler file)")
+		"the Worker's `name` (default: from the Wrangler file)")
 }
 
 func (f *workerFlags) addMessage(c *cobra.Command) {
-	c.Flags().StringVar(&f.message, "message", "", "a `text` for the list of deployments")
+	c.Flags().StringVar(&f.message, "message", "", "`text` to record in the deployment history")
 }
 
 // findName sets name from the Wrangler file, unless it is given. Without a file it stays empty.

@@ -22,9 +22,9 @@ func (a *app) deploymentsCommand() *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "deployments",
-		Short: "List the versions of a Worker, its deployments, and what each node runs",
-		Long: `List the versions of a Worker, its deployments, and what each node runs. Without --name and
-without a Wrangler file, it lists all Workers.`,
+		Short: "List a Worker's versions and deployments",
+		Long: `List a Worker's versions and deployments, and the version that each node runs.
+Without --name or a Wrangler file, the command lists all Workers.`,
 		Example: fmt.Sprintf("  %s deployments --name chat", a.name),
 		Args:    exactly(0),
 	}

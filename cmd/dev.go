@@ -41,23 +41,26 @@ func (a *app) devCommand() *cobra.Command {
 	var o devOptions
 	c := &cobra.Command{
 		Use:   "dev",
-		Short: "Run the program or Workers project in this directory, again after each change",
-		Long: `Run one node with the classes of this directory's program, and show events as they end.
-When Go files change, the program is rebuilt and restarted; stored data is kept. If the build
-fails, the old program keeps running. Ctrl-C stops it.
+		Short: "Run the project in this directory, and reload it on changes",
+		Long: `Run the project in this directory on one local node, and print each event as it
+completes. Stored data survives reloads. If a build fails, the previous version
+keeps running. Press Ctrl-C to stop.
 
-Without a main package in this directory, the node has the stock classes.
+A Workers project (a directory with a Wrangler file) is redeployed on each
+change, without a restart. Its secrets come from .dev.vars, or from .env if that
+file does not exist.
 
-With a Wrangler file, the node also runs that Workers project. It is deployed again after each
-change, without a restart. Its secrets come from .dev.vars, or else from .env.
+A Go program is rebuilt and restarted on each change. Without a main package,
+the node serves the built-in classes.
 
-With --from, the node works on copies of a cluster's objects. An object is copied when it is first
-called. Nothing changes in the cluster, and the copies are deleted at the end.`,
+With --from, the node copies each object from a cluster when it is first called,
+and deletes the copies on exit. The cluster is not modified, except by calls to
+the classes listed in --live.`,
 		Args: exactly(0),
 	}
 	c.Flags().StringVar(&o.data, "data", devDir, "`directory` for the objects' data")
 	c.Flags().StringSliceVar(&o.watch, "watch", nil,
-		"also watch the Go files in these `directories` and below (default: those of the program)")
+		"additional `directories` to watch for Go files, recursively")
 	c.Flags().IntVar(&o.basePort, "base-port", local.BasePort,
 		"the node's first port; it also uses the next three; 0: any free ports")
 	c.Flags().BoolVar(&o.asJSON, "json", false,

@@ -16,12 +16,11 @@ import (
 // addFrom adds the flags of a session on the objects of a cluster.
 func (o *devOptions) addFrom(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.from.Servers, "from", nil,
-		"--listen `addresses` of a cluster: work on copies of its objects, "+
-			"and change nothing there")
+		"work on copies of the objects of the cluster at these --listen `addresses`")
 	c.Flags().BoolVar(&o.from.Alarms, "alarms", false,
 		"with --from: let alarms, schedules, messages and expiries of copied objects fire")
 	c.Flags().StringSliceVar(&o.from.Live, "live", nil,
-		"with --from: `classes` whose calls go to the cluster, where they take effect")
+		"with --from: `classes` whose calls go to the cluster and modify its real data")
 	c.Flags().StringVar(&o.from.TLS, "tls", setting(tlsEnv),
 		"with --from: `directory` with the certificates for the cluster; "+tlsEnv+
 			" sets the default")

@@ -22,13 +22,13 @@ func (a *app) doctorCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "doctor",
-		Short: "Diagnose the cluster's problems, and suggest remedies",
-		Long: `Diagnose the cluster's problems, and suggest remedies. The exit code is 0 if there
-is no problem, and 1 otherwise.
+		Short: "Diagnose problems in the cluster, and suggest fixes",
+		Long: `Diagnose problems in the cluster, and suggest fixes. The exit code is 1 if there
+are any.
 
-The command checks each node's disk, certificates and clock, which members it reaches, which
-objects refuse calls, which alarms were dropped, which schedules, messages and flows have been
-failing for 10 minutes, and whether the backup keeps up. See cmd/docs/troubleshooting.md for more.`,
+The command checks each node's disk, certificates, clock and connectivity. It
+also reports objects that reject calls, dropped alarms, a lagging backup, and
+schedules, messages and flows that have been failing for 10 minutes.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.name),
 		Args:    exactly(0),
 	}

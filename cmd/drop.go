@@ -17,26 +17,27 @@ func (a *app) dropCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "drop CLASS/KEY --message ID",
-		Short: "Give up a message that an object has sent, and that still waits",
-		Long: `Give up a message that an object has sent, and that still waits. CLASS/KEY is the
-sender; inspect and doctor show the IDs. The sender's next message to that receiver then leaves. If
-the sender has asked for a reply, it gets the error "dropped".
+		Short: "Discard a pending message from an object's outbox",
+		Long: `Discard a pending message from an object's outbox.
 
-This cannot be undone. It takes back nothing that earlier tries have written, and a try that is
-under way may still succeed.
+CLASS/KEY is the sender; "inspect" and "doctor" show message IDs. Delivery
+continues with the next message to the same receiver. If the sender asked for a
+reply, it gets the error "dropped".
 
-The command is safe to repeat: no other message ever gets the ID. If it cannot tell whether it has
-dropped the message, the exit code is 3.
+This cannot be undone. Writes of earlier delivery attempts are not rolled back,
+and an attempt in flight may still succeed.
 
-With --to in place of --message, it gives up all messages that wait for that receiver. A repetition
-also drops those that were sent since.`,
+Exit code 3 means that the outcome is unknown. With --message it is safe to
+retry, because IDs are never reused. --to discards all pending messages to a
+receiver, so a retry also discards those sent in the meantime.`,
 		Example: fmt.Sprintf("  %s drop Order/17 --message 0-12-3\n"+
 			"  %s drop Order/17 --to Seler/ann", a.name, a.name),
 		Args: exactly(1),
 	}
 	f.add(c)
 	c.Flags().StringVar(&message, "message", "", "the `ID` of the message, as inspect shows it")
-	c.Flags().StringVar(&to, "to", "", "drop all messages to this `receiver`, a CLASS/KEY")
+	c.Flags().StringVar(&to, "to", "",
+		"discard all pending messages to this `receiver` (CLASS/KEY)")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		object, err := objectArgument(c, args)

@@ -26,32 +26,31 @@ func (a *app) exportCommand() *cobra.Command {
 	var o ops.ExportOptions
 	c := &cobra.Command{
 		Use:   "export [CLASS[/KEY]]",
-		Short: "Write objects and their data as JSON lines",
-		Long: `Write objects and their data as JSON lines: one object, all objects of a class, or
-everything. No object wakes up. import restores them.
+		Short: "Export objects as JSON lines",
+		Long: `Export one object, a class or all objects as JSON lines, without waking them.
+Use "import" to load the result.
 
-For a backup, start the nodes with --backup instead: an export can lose messages between objects.
+For backups, start the nodes with --backup instead. Each object is a consistent
+snapshot, but objects are read at different times, so an export can lose
+messages between them. The command warns if messages were in flight; if so, stop
+the callers and export again.
 
-To keep an export, pass --out. That file has a header, and ends with counts and a checksum, so
-import can tell whether it is complete. It replaces the old file only when it is complete. Without
---out, the lines go to standard output, and a truncated export looks like a smaller one.
+Use --out for an export that you want to keep. The file has a header, counts and
+a checksum, so "import" can detect truncation. An export to standard output has
+no such protection.
 
-Each object is a consistent snapshot, however large and busy it is. If an object or a shard cannot
-be read, the command names it, exports the others, and exits with code 1. With --out, they are then
-in FILE.incomplete, and FILE is unchanged.
+If an object or shard cannot be read, the command reports it, exports the rest,
+and exits with code 1. With --out, the result is then in FILE.incomplete: only a
+complete export replaces FILE.
 
-Two objects are not of the same moment, so a message between them may be in neither. The command
-warns if messages were under way. Then stop the callers first, or use the backup.
+An export includes each object's storage, database, state version, idempotency
+keys, alarm, schedules, pending messages, expiry and index entries. A large
+object spans several lines.
 
-A line has the object, its alarm, the version of its state, the idempotency keys that it
-remembers, its storage, the pages of its database, and its schedules, waiting messages, expiry and
-index entries. A large object has several lines.
-
-A value that JSON cannot express is wrapped in an object that names its type: {"$bytes":…} (base64),
-{"$time":…}, {"$float32":…}, {"$float":"NaN"}, {"$map":[[key,value],…]} for a map whose keys are
-not strings, {"$wide":…} for a value that the codec has marked, and {"$raw":…} for other msgpack.
-
-See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backup.`,
+Values that JSON cannot represent are tagged with their type: {"$bytes":…}
+(base64), {"$time":…}, {"$float32":…}, {"$float":"NaN"},
+{"$map":[[key,value],…]} for a map with non-string keys, {"$wide":…} for a value
+that the codec has marked, and {"$raw":…} for other msgpack.`,
 		Example: fmt.Sprintf("  %s export --out export.jsonl\n  %s export Map/settings\n"+
 			"  %s export Notes/ada --db ada.db", a.name, a.name, a.name),
 		Args: between(0, 1),
@@ -59,11 +58,11 @@ See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backu
 	f.addForEach(c)
 	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	c.Flags().StringVar(&db, "db", "",
-		"write the database of CLASS/KEY to a new `file`, in SQLite's own format")
+		"write the database of CLASS/KEY to a new SQLite `file`")
 	c.Flags().StringVar(&out, "out", "",
-		"write a backup with a checksum to this `file`; compressed if the name ends in .gz")
+		"write the export and a checksum to this `file`; compressed if the name ends in .gz")
 	c.Flags().BoolVar(&o.FromCopies, "from-copies", false,
-		"read shards that have no owner from any copy, which may lack the last writes")
+		"read shards that have no owner from any replica, which may lack the latest writes")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			o.Class, o.Key, _ = strings.Cut(args[0], "/")

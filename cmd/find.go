@@ -25,20 +25,22 @@ func (a *app) findCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "find CLASS INDEX",
-		Short: "List the objects of a class in the order of one of its indexes",
-		Long: `List the objects of a class in the order of one of its indexes, each with the value of
-its entry and what that is sorted by. No object wakes up.
+		Short: "Query a secondary index of a class",
+		Long: `Query a secondary index of a class, without waking any object. The command lists
+objects in index order, each with its entry's sort key and value.
 
-A bound is an integer, a time in RFC 3339, or else a string. In double quotes it is always a string.
-Other dates and times are refused: they lack a zone, or could be meant as strings.
-If there may be more, the last line on stderr says how to continue.`,
+A bound is parsed as an integer or an RFC 3339 time, and otherwise as a string.
+Dates and times in other formats are rejected as ambiguous. Use double quotes to
+force a string.
+
+If there may be more results, the last line on stderr shows how to continue.`,
 		Example: fmt.Sprintf("  %s find Lot open --from 2030-01-01T00:00:00Z --limit 10", a.name),
 		Args:    exactly(2),
 	}
 	f.add(c)
-	c.Flags().StringVar(&from, "from", "", "no entries before this `bound`")
-	c.Flags().StringVar(&to, "to", "", "no entries after this `bound`")
-	c.Flags().BoolVar(&q.Reverse, "reverse", false, "in descending order")
+	c.Flags().StringVar(&from, "from", "", "lower `bound`, inclusive")
+	c.Flags().StringVar(&to, "to", "", "upper `bound`, inclusive")
+	c.Flags().BoolVar(&q.Reverse, "reverse", false, "list in descending order")
 	c.Flags().IntVar(&q.Limit, "limit", index.DefaultLimit,
 		fmt.Sprintf("how many to list, at most %d", index.MaxLimit))
 	c.Flags().StringVar(&q.After, "cursor", "",

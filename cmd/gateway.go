@@ -19,14 +19,13 @@ func (a *app) gatewayCommand() *cobra.Command {
 	var drain time.Duration
 	c := &cobra.Command{
 		Use:   "gateway --server HOST:PORT,… --web HOST:PORT",
-		Short: "Serve the web port without being a node",
-		Long: `Serve the web port without being a node: calls over HTTP and WebSockets
-at /v1/, and the application's pages.
+		Short: "Run a stateless HTTP and WebSocket gateway",
+		Long: `Run a stateless gateway that serves the web port: HTTP and WebSocket calls at
+/v1/, and the application's pages.
 
-It keeps no data. It needs the addresses of some nodes and finds the others by itself. WebSockets
-stay open while nodes come and go behind it. If the cluster is not up yet, it waits.
-
-With --http it serves probes and metrics: see cmd/docs/monitoring.md.`,
+The gateway discovers the cluster from the nodes in --server, and waits if it is
+not up yet. WebSockets stay open while nodes join and leave. Use --http to serve
+health probes and metrics.`,
 		Args: exactly(0),
 	}
 	f.addServers(c)
@@ -34,7 +33,7 @@ With --http it serves probes and metrics: see cmd/docs/monitoring.md.`,
 	probes.add(c)
 	workers.add(c)
 	c.Flags().DurationVar(&drain, "drain-timeout", node.DefaultDrainTimeout,
-		"how long requests in progress may take when the gateway stops")
+		"time limit for requests in flight when the gateway stops")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		outliveReaders()
 		a.err = newLogWriter(a.err)

@@ -24,7 +24,7 @@ type probeFlags struct{ addr, secure string }
 func (f *probeFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.addr, "http", "off", "`address` for /healthz, /readyz and /metrics")
 	c.Flags().StringVar(&f.secure, "http-tls", "",
-		"`directory` with tls.crt and tls.key; without it, --http speaks HTTP")
+		"`directory` with tls.crt and tls.key, to serve HTTPS on --http")
 }
 
 func (f *probeFlags) off() bool { return f.addr == "off" || f.addr == "" }

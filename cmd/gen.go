@@ -12,18 +12,21 @@ func (a *app) genCommand() *cobra.Command {
 	var o gen.Options
 	c := &cobra.Command{
 		Use:   "gen",
-		Short: "Write typed stubs for the classes of a Go package",
-		Long: `Write typed stubs for the classes of a Go package. For class Counter, the stub has the type
-CounterRef, a reference with the callable methods of the class, each also as StartNAME, which does
-not wait for the reply. NewCounterRef makes a CounterRef from a client or an object's state.
-CounterSender, CounterScheduler and CounterSteps have the same methods as messages, as schedules and
-as steps of a flow.
+		Short: "Generate typed stubs for the classes of a Go package",
+		Long: `Generate typed stubs for the classes of a Go package.
 
-Without --type and --class, the command writes one file, such as counter_ref.go, for each class that
-the package defines with actor.Define. It prints the names of the files that it has changed. The
-package need not compile yet, but its imports must. If a class cannot have a stub, the command says
-why, writes the files of the others, and fails. If the package has several releases of a class, the
-stub is for the highest StateVersion, and then the highest Version. Put this line into the package:
+For a class Counter, NewCounterRef returns a CounterRef from a client or an
+object's state. It has each callable method, and a StartNAME variant that does
+not wait for the reply. CounterSender, CounterScheduler and CounterSteps offer
+the same methods as messages, schedules and flow steps.
+
+By default, the command writes one file, such as counter_ref.go, for each class
+defined with actor.Define, and prints the names of the files that changed. The
+package need not compile yet, but its imports must. If one stub cannot be
+generated, the command reports why, writes the others, and fails. If a class has
+several releases, it uses the highest StateVersion, then the highest Version.
+
+Add this line to the package:
 
     //go:generate go tool ringfence gen
 

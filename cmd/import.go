@@ -20,25 +20,25 @@ func (a *app) importCommand() *cobra.Command {
 	var asJSON, skip, replace, hold bool
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Restore the objects of an export",
-		Long: `Restore the objects of an export, with their alarms and idempotency keys.
-If FILE is -, the command reads standard input. The file may be compressed with gzip. The numbers of
-nodes and shards may differ from those of the exported cluster.
+		Short: "Import objects from an export",
+		Long: `Import objects from an export, including their alarms and idempotency keys. FILE
+may be compressed with gzip, or - for standard input. The number of nodes and
+shards may differ from the original cluster's.
 
-A file from export --out is checked first: if it is truncated or damaged, nothing is stored.
+A file written by "export --out" is verified first: if it is truncated or
+damaged, nothing is stored.
 
-An object that already equals the file counts as stored, so an import can be repeated. An object
-with different data is reported and left alone, and the exit code is 1, unless you pass
---skip-existing or --replace.
+An import is safe to repeat, because objects that already match the file count
+as imported. An object with different data is reported and left unchanged, and
+the exit code is 1, unless you pass --skip-existing or --replace.
 
-No imported alarm fires before every object is stored or skipped. Keep callers away until the
-command has ended: an object that is called before it is stored starts empty. --replace first holds
-the current alarms of the file's objects. Alarms of other objects still fire. Schedules, messages
-and expiries are held like alarms. An imported message takes effect at least once.
+Stop callers until the import finishes: an object that is called before it is
+imported starts empty.
 
-With --hold, the stored objects stay held after the import, until the command resume ends that.
-
-See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backup.`,
+Imported alarms, schedules, messages and expiries are held until every object is
+stored or skipped, or with --hold until you run "resume". --replace first holds
+those that the file's objects already have. Other objects are not held. An
+imported message takes effect at least once.`,
 		Example: fmt.Sprintf("  %s import export.jsonl\n  %s import export.jsonl.gz "+
 			"--skip-existing",
 			a.name, a.name),
@@ -49,7 +49,7 @@ See cmd/docs/export.md for more, and cmd/docs/backup.md for the continuous backu
 	c.Flags().BoolVar(&skip, "skip-existing", false,
 		"keep objects that have different data, and continue")
 	c.Flags().BoolVar(&replace, "replace", false,
-		"replace the current data of the file's objects with the file's data")
+		"overwrite existing objects with the file's data")
 	c.Flags().BoolVar(&hold, "hold", false,
 		"hold the objects' alarms, schedules, messages, flows and expiries until resume")
 	c.RunE = func(c *cobra.Command, args []string) error {

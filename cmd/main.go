@@ -74,31 +74,33 @@ func (a *app) run(ctx context.Context, args []string) int {
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:           a.name,
-		Short:         "A self-hosted cluster of durable objects",
+		Short:         "Self-hosted Durable Objects: one binary, replicated with Raft",
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          cobra.ArbitraryArgs,
-		RunE:          needCommand,
 
 		PersistentPreRunE: a.checkEnvironment,
 	}
 	root.PersistentFlags().StringVar(
-		&a.level, "log-level", "warn", "what to log on stderr: debug, info, warn or error",
+		&a.level, "log-level", "warn", "minimum level to log on stderr: debug, info, warn or error",
 	)
-	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		return usagef(c, "%v", cli.FlagError(err))
-	})
-	root.AddCommand(
-		a.upCommand(), a.devCommand(), a.nodeCommand(), a.gatewayCommand(), a.callCommand(),
-		a.statusCommand(), a.whereCommand(), a.tailCommand(), a.doctorCommand(),
-		a.objectsCommand(), a.findCommand(), a.inspectCommand(), a.storageCommand(), a.sqlCommand(),
-		a.exportCommand(), a.importCommand(), a.deleteCommand(), a.verifyCommand(),
-		a.dropCommand(), a.rewindCommand(), a.restoreCommand(), a.resumeCommand(),
-		a.deployCommand(), a.rollbackCommand(), a.deploymentsCommand(), a.secretCommand(),
-		a.leaveCommand(), a.removeCommand(), a.benchCommand(), a.demoCommand(), a.genCommand(),
-		a.backupCommand(), a.certCommand(), a.probeCommand(), a.versionCommand())
+	root.SetFlagErrorFunc(explainFlagError)
+	a.addVersionFlag(root)
+	addGroup(root, "Develop", a.initCommand(), a.devCommand(), a.upCommand(), a.callCommand(),
+		a.genCommand(), a.demoCommand())
+	addGroup(root, "Deploy Workers", a.deployCommand(), a.rollbackCommand(),
+		a.deploymentsCommand(), a.secretCommand())
+	addGroup(root, "Run a cluster", a.nodeCommand(), a.gatewayCommand(), a.certCommand(),
+		a.leaveCommand(), a.removeCommand())
+	addGroup(root, "Monitor and diagnose", a.statusCommand(), a.whereCommand(), a.tailCommand(),
+		a.doctorCommand(), a.verifyCommand(), a.benchCommand(), a.probeCommand())
+	addGroup(root, "Manage objects", a.objectsCommand(), a.findCommand(), a.inspectCommand(),
+		a.storageCommand(), a.sqlCommand(), a.deleteCommand(), a.dropCommand())
+	addGroup(root, "Back up and recover", a.backupCommand(), a.restoreCommand(), a.rewindCommand(),
+		a.resumeCommand(), a.exportCommand(), a.importCommand())
+	root.AddCommand(a.versionCommand())
 	a.addCompletion(root)
-	a.addExamples(root)
+	a.addHelp(root)
 	cli.LenientFlags(root)
 	return root
 }
@@ -106,13 +108,22 @@ func (a *app) root() *cobra.Command {
 // needCommand runs a command that only has subcommands: it prints the help and returns an error.
 func needCommand(c *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return usagef(c, "unknown command %q", args[0])
+		return usagef(c, "unknown command %q%s", args[0], cli.SuggestCommand(c, args[0]))
 	}
 	c.SetOut(c.ErrOrStderr())
 	if err := c.Help(); err != nil {
 		return err
 	}
 	return usagef(c, "missing command")
+}
+
+// explainFlagError turns an error of the flag parser into a usage error.
+func explainFlagError(c *cobra.Command, err error) error {
+	// In `stauts --json`, the flag is unknown only because the command is, so report the command.
+	if args := c.Flags().Args(); c.HasSubCommands() && len(args) > 0 {
+		return c.RunE(c, args)
+	}
+	return usagef(c, "%v%s", cli.FlagError(err), cli.SuggestFlag(c, err))
 }
 
 // usageError is a mistake on the command line.

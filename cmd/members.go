@@ -18,11 +18,13 @@ func (a *app) leaveCommand() *cobra.Command {
 	var f changeFlags
 	c := &cobra.Command{
 		Use:   "leave [NODE]",
-		Short: "Take a node out of the cluster: its replicas move elsewhere, then it exits",
-		Long: `Take a node out of the cluster: its replicas move elsewhere, then its process exits.
+		Short: "Decommission a running node",
+		Long: `Decommission a running node: it moves its replicas to other nodes, and then
+exits.
 
-NODE is an ID as status prints it. Without it, --server must name one node, and that node leaves.
-The command waits up to --timeout until the node is gone. After that, the node continues to leave.`,
+NODE is an ID from "status". If you omit it, --server must name exactly one
+node, which then leaves. The command waits for up to --timeout; the node
+continues to leave even after that.`,
 		Args: between(0, 1),
 	}
 	f.add(c)
@@ -40,13 +42,13 @@ func (a *app) removeCommand() *cobra.Command {
 	var f changeFlags
 	c := &cobra.Command{
 		Use:   "remove NODE",
-		Short: "Remove a dead node at once, and replace its replicas on other nodes",
-		Long: `Remove a dead node at once, without waiting for --replace-after.
-Other nodes replace its replicas.
+		Short: "Remove a dead node, and rebuild its replicas on other nodes",
+		Long: `Remove a dead node without waiting for --replace-after, and rebuild its replicas
+on other nodes.
 
-NODE is an ID as status prints it. The command refuses to remove a node that is alive, or one that
-some shard needs for its majority. If the removed node comes back, the cluster refuses it. It can
-join as a new node, with a new, empty --data directory.`,
+NODE is an ID from "status". The command refuses to remove a node that is alive,
+or one that a shard needs for its majority. A removed node can rejoin only as a
+new node, with an empty --data directory.`,
 		Args: exactly(1),
 	}
 	f.add(c)

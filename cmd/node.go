@@ -28,13 +28,15 @@ func (a *app) nodeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "node --data DIR",
 		Short: "Run one node of a cluster",
-		Long: `Run one node of a cluster until SIGTERM or SIGINT, which stop it cleanly.
+		Long: `Run one node of a cluster. SIGTERM or SIGINT shuts it down gracefully.
 
-Without --join, a node with an empty directory forms a cluster of one. With --join, it joins the
-cluster of the listed nodes, and never forms one alone. To form a new cluster of several nodes,
-start all of them with --join and --bootstrap-expect.
+Without --join, a node with an empty directory forms a single-node cluster. With
+--join, it joins the cluster of the listed nodes, and never forms one alone. To
+form a new cluster of several nodes, start all of them with --join and
+--bootstrap-expect.
 
-Read cmd/docs/security.md before you let other machines reach the node's ports.`,
+Without --tls, anyone who can reach the node can read and change all data. Read
+the security guide before you expose its ports.`,
 		Args: exactly(0),
 	}
 	f.add(c)

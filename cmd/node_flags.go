@@ -19,7 +19,7 @@ type nodeFlags struct {
 
 func (f *nodeFlags) add(c *cobra.Command) {
 	fl := c.Flags()
-	fl.StringVar(&f.cfg.Data, "data", "", "`directory` with the data of this node (required)")
+	fl.StringVar(&f.cfg.Data, "data", "", "the node's data `directory` (required)")
 	fl.StringVar(&f.cfg.Listen, "listen", node.DefaultListen,
 		"`address` for calls and for other nodes")
 	fl.StringVar(&f.cfg.Gossip, "gossip", "",
@@ -29,7 +29,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		"`address` for /healthz, /readyz and /metrics, or off (default: two ports after --listen)",
 	)
 	fl.StringVar(&f.cfg.HTTPTLS, "http-tls", "",
-		"`directory` with tls.crt and tls.key; without it, --http speaks HTTP")
+		"`directory` with tls.crt and tls.key, to serve HTTPS on --http")
 	fl.StringVar(
 		&f.cfg.AdvertiseListen, "advertise-listen", "",
 		"the `address` at which others reach --listen, if it differs",
@@ -44,9 +44,9 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		"form a cluster with this many nodes that list each other in --join",
 	)
 	fl.StringVar(&f.cfg.Zone, "zone", "",
-		"`name` of the nodes that may fail together; copies are spread over the zones")
+		"`name` of the node's failure domain; replicas are spread across zones")
 	fl.IntVar(&f.cfg.Replicas, "replicas", 0,
-		"copies of each shard; fixed when the cluster forms (default 3)")
+		"replicas per shard; fixed when the cluster forms (default 3)")
 	fl.IntVar(&f.cfg.Shards, "shards", 0,
 		"number of shards; fixed when the cluster forms (default 64)")
 	fl.StringVar(
@@ -83,7 +83,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	)
 	fl.DurationVar(
 		&f.cfg.Quarantine, "quarantine", node.DefaultQuarantine,
-		"how long the data of a replica is kept after its group has removed it",
+		"how long to keep the data of a removed replica",
 	)
 	f.backup.add(c)
 	addTLS(c, &f.cfg.TLS)

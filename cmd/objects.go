@@ -23,12 +23,13 @@ func (a *app) objectsCommand() *cobra.Command {
 	var asJSON, long bool
 	c := &cobra.Command{
 		Use:   "objects CLASS",
-		Short: "List the objects of a class that have something stored, in the order of their keys",
-		Long: `List the objects of a class that have something stored, in the order of their keys.
-No object wakes up.
+		Short: "List the stored objects of a class",
+		Long: `List the objects of a class that have stored data, in key order, without waking
+them.
 
-If there are more, the last line on stderr says how to continue. A cursor stays valid while objects
-come and go: an object that exists throughout is listed once.`,
+If there are more results, the last line on stderr shows how to continue. A
+cursor stays valid while objects are created and deleted: an object that exists
+throughout is listed exactly once.`,
 		Example: fmt.Sprintf("  %s objects Counter --prefix user/ --limit 100", a.name),
 		Args:    exactly(1),
 	}
@@ -123,10 +124,10 @@ func (a *app) inspectCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "inspect CLASS/KEY",
-		Short: "Show what the cluster knows about an object, without waking it",
-		Long: `Show what the cluster knows about an object, without waking it: its owner, its size, its
-alarm, its expiry and index entries, its schedules, and the messages that it has sent and that still
-wait. Schedules and messages that fail come first, with their tries and last error.`,
+		Short: "Show an object's owner, size and pending work",
+		Long: `Show an object's owner, size, alarm, expiry, index entries, schedules and
+pending outgoing messages, without waking it. Failing schedules and messages
+come first, with their number of attempts and last error.`,
 		Example: fmt.Sprintf("  %s inspect Counter/hello", a.name),
 		Args:    exactly(1),
 	}
@@ -238,11 +239,13 @@ func (a *app) storageCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "storage CLASS/KEY",
-		Short: "Show the keys and values that an object has stored, without waking it",
-		Long: `Show the keys and values that an object has stored, without waking it: one line for
-each key, with a tab before the value in JSON. Values that JSON cannot express are written as in an
-export, for example {"$bytes":"aGk="}. Each 4 MiB is a consistent snapshot; for a snapshot of a
-larger object, use export.`,
+		Short: "Print an object's stored keys and values",
+		Long: `Print an object's stored keys and values, without waking it.
+
+Each line has a key, a tab and a JSON value. Values that JSON cannot represent
+are tagged as in an export, for example {"$bytes":"aGk="}. The data is read in
+consistent snapshots of 4 MiB; use "export" for a single snapshot of a larger
+object.`,
 		Example: fmt.Sprintf("  %s storage Map/settings --prefix user/", a.name),
 		Args:    exactly(1),
 	}

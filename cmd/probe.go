@@ -25,7 +25,7 @@ const (
 func (a *app) probeCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "probe URL",
-		Short:  "Fail unless a URL, such as http://127.0.0.1:7422/readyz, answers 200",
+		Short:  "Check that a URL, such as http://127.0.0.1:7422/readyz, returns status 200",
 		Args:   exactly(1),
 		Hidden: true,
 		RunE: func(c *cobra.Command, args []string) error {

@@ -23,20 +23,21 @@ func (a *app) restoreCommand() *cobra.Command {
 	var f restoreFlags
 	c := &cobra.Command{
 		Use:   "restore",
-		Short: "Make a new cluster from a backup, or from the directories that are left",
-		Long: `Make a new cluster from a backup, or from the directories that are left.
+		Short: "Recover a cluster from a backup or surviving data directories",
+		Long: `Recover a cluster from a backup or surviving data directories.
 
-The command fills an empty directory. Start a node on it, and let the others join with empty
-directories. The new cluster has an ID of its own; the old one is neither stopped nor changed.
+The command restores into an empty directory. Start a node on it, and join the
+other nodes with empty directories. The result is a new cluster with its own ID;
+the old one is neither stopped nor changed.
 
-With --from it restores a moment of the backup: the newest, or that of --at. With --survivors it
-takes each shard from the best copy in the directories of stopped nodes, which it only reads. With
-both, it takes a shard from the backup if that has more. It reports what may be lost.
+--from uses the backup's latest restore point, or the one selected by --at.
+--survivors reads the most complete replica of each shard from the directories
+of stopped nodes, without modifying them. With both, a shard comes from the
+backup if that is more recent. The command reports possible data loss.
 
-With --if-empty it can run before every start of a node, as an init container. If several nodes do
-that, add --pod, --peers and --bootstrap-expect: otherwise each founds a cluster of its own.
-
-See cmd/docs/restore.md.`,
+With --if-empty, it can run before every start of a node, for example as an init
+container. If several nodes do this, add --pod, --peers and --bootstrap-expect;
+otherwise each forms a separate cluster.`,
 		Example: fmt.Sprintf("  %[1]s restore --data new --from /mnt/backup --at 10m\n"+
 			"  %[1]s restore --data new --survivors /var/lib/ringfence", a.name),
 		Args: exactly(0),
@@ -44,23 +45,25 @@ See cmd/docs/restore.md.`,
 	addKeyFlag(c)
 	f.ifEmpty.add(c)
 	fl := c.Flags()
-	fl.StringVar(&f.cfg.Data, "data", "", "the empty or new `directory` to fill (required)")
-	fl.StringVar(&f.from, "from", "", "`URL` of the backup, as the nodes have it in --backup")
-	fl.StringVar(&f.cfg.Cluster, "cluster", "", "`ID` of the old cluster, if the URL has several")
-	fl.StringVar(&f.at, "at", "", "`when`: a moment's name, a time in RFC 3339, 10m for ten "+
-		"minutes ago, or end (default: the newest moment)")
+	fl.StringVar(&f.cfg.Data, "data", "", "empty or new `directory` to restore into (required)")
+	fl.StringVar(&f.from, "from", "", "`URL` of the backup, as given to --backup")
+	fl.StringVar(&f.cfg.Cluster, "cluster", "",
+		"`ID` of the old cluster, if the backup contains several")
+	fl.StringVar(&f.at, "at", "",
+		"`when`: a restore point's name, an RFC 3339 time, 10m for ten minutes ago, or end "+
+			"(default: the latest restore point)")
 	fl.StringSliceVar(&f.cfg.Survivors, "survivors", nil,
 		"data `directories` of stopped nodes of the old cluster")
-	fl.IntVar(&f.cfg.Shards, "shards", 0, "shards of the new cluster (default: as in the old one)")
-	fl.IntVar(&f.cfg.Replicas, "replicas", 0, "copies of each shard (default: as in the old one)")
-	fl.StringVar(&f.cfg.Timing, "timing", "", "lan or slow (default: as in the old one)")
+	fl.IntVar(&f.cfg.Shards, "shards", 0, "number of shards (default: as in the old cluster)")
+	fl.IntVar(&f.cfg.Replicas, "replicas", 0, "replicas per shard (default: as in the old cluster)")
+	fl.StringVar(&f.cfg.Timing, "timing", "", "lan or slow (default: as in the old cluster)")
 	fl.BoolVar(&f.cfg.Hold, "hold", false,
 		"hold all alarms, schedules, messages, flows and expiries until resume")
 	fl.BoolVar(&f.cfg.NoAlarms, "no-alarms", false,
-		"drop all alarms, schedules, waiting messages and expiries; --hold keeps them")
+		"discard all alarms, schedules, pending messages and expiries; --hold keeps them")
 	fl.BoolVar(&f.cfg.AllowMissing, "allow-missing", false,
-		"go on if a shard has no copy; its objects are then empty")
-	fl.BoolVar(&f.cfg.DryRun, "dry-run", false, "read and report, but write nothing")
+		"continue even if no replica of a shard survives; its objects are then empty")
+	fl.BoolVar(&f.cfg.DryRun, "dry-run", false, "print the report without writing anything")
 	fl.BoolVar(&f.asJSON, "json", false, "print JSON")
 	// This fails only for an unknown flag.
 	_ = c.RegisterFlagCompletionFunc("cluster",

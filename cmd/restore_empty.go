@@ -33,8 +33,9 @@ func (f *emptyFlags) add(c *cobra.Command) {
 	fl.StringVar(&f.pod, "pod", "",
 		"with --if-empty: this pod's `name` in its StatefulSet; only NAME-0 restores")
 	fl.StringSliceVar(&f.peers, "peers", nil,
-		"with --pod: --listen `addresses` of the nodes, or a name that leads to all")
-	fl.IntVar(&f.founders, "bootstrap-expect", 0, "with --pod: the `number` that the nodes have")
+		"with --pod: the nodes' --listen `addresses`, or a name that resolves to all of them")
+	fl.IntVar(&f.founders, "bootstrap-expect", 0,
+		"with --pod: the `number` given to the nodes' --bootstrap-expect")
 	addTLS(c, &f.tls)
 }
 

@@ -23,18 +23,18 @@ func (a *app) resumeCommand() *cobra.Command {
 	var f resumeFlags
 	c := &cobra.Command{
 		Use:   "resume [CLASS[/KEY]]",
-		Short: "End the hold of a restore, an import or a rewind's copy",
-		Long: `End the hold of restore --hold, import --hold or rewind --as: for one object, for a
-class, or for everything. Overdue alarms and schedules then fire, waiting messages leave, flows
-continue, and objects whose expiry has passed are deleted.
+		Short: "Resume work that is on hold after a restore, import or rewind",
+		Long: `Resume the work held by "restore --hold", "import --hold" or "rewind --as", for
+one object, a class or all objects. Overdue alarms and schedules fire, pending
+messages are sent, flows continue, and expired objects are deleted.
 
---shift first moves expiries and the limits of flows' Waits by the time since the data was saved, so
-each has as long left as it had then. Alarms, schedules and Sleep keep their times.
+--shift first postpones expiries and flows' Wait timeouts by the time since the
+data was saved, so each has as long left as it had then. It does not affect
+alarms, schedules or Sleep.
 
-The command shows what is overdue, and asks for confirmation. --yes skips that, and is required
-without a terminal. If it is interrupted, repeat it: nothing is shifted twice.
-
-See cmd/docs/restore.md.`,
+The command shows what is overdue, and asks for confirmation unless you pass
+--yes, which is required without a terminal. If it is interrupted, run it again:
+nothing is shifted twice.`,
 		Example: fmt.Sprintf("  %[1]s resume --dry-run\n  %[1]s resume Cart/ann-before\n"+
 			"  %[1]s resume --shift --yes", a.name),
 		Args: func(c *cobra.Command, args []string) error {
@@ -48,8 +48,8 @@ See cmd/docs/restore.md.`,
 	f.addForEach(c)
 	fl := c.Flags()
 	fl.BoolVar(&f.request.Shift, "shift", false,
-		"move expiries and the limits of Wait by the lost time")
-	fl.BoolVar(&f.request.DryRun, "dry-run", false, "report what is overdue, but change nothing")
+		"postpone expiries and Wait timeouts by the time since the data was saved")
+	fl.BoolVar(&f.request.DryRun, "dry-run", false, "report overdue work without resuming it")
 	fl.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
 	fl.BoolVar(&f.asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {

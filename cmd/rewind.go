@@ -20,32 +20,36 @@ func (a *app) rewindCommand() *cobra.Command {
 	var yes, asJSON bool
 	c := &cobra.Command{
 		Use:   "rewind CLASS/KEY --at WHEN",
-		Short: "Put one object back to a moment of the backup",
-		Long: `Put one object back to a moment of the backup: its storage, its database, its alarm,
-its schedules, expiry and index entries, and its idempotency keys. The nodes must run with --backup.
-Other objects stay as they are, and calls of this one fail as not run while it is written. An expiry
-that has passed is dropped. Messages are not rewound, and replies do not come again.
+		Short: "Roll one object back to a restore point",
+		Long: `Roll one object back to a restore point: its storage, database, alarm,
+schedules, expiry, index entries and idempotency keys. The nodes must run with
+--backup. During the rewind, calls to this object fail without running; other
+objects are unaffected. An expiry in the past is dropped. Messages are not
+rolled back, and replies are not delivered again.
 
-WHEN is the name of a moment, a time in RFC 3339, or a duration such as 10m for ten minutes ago. A
-time means the last moment not after it. The command prints that moment, and the one that undoes
-the rewind. If the object did not exist then, it is empty afterwards.
+WHEN is a restore point's name, an RFC 3339 time, or a duration such as 10m for
+ten minutes ago. A time selects the last restore point at or before it. The
+command prints that restore point, and another that undoes the rewind. An object
+that did not exist at the time becomes empty.
 
-With --as, the object stays as it is, and an empty object of its class gets its past, without the
-alarm, schedules, expiry and index entries. Use that to look before you rewind. The copy is held:
-work that it sets up waits for the command resume.
+To preview a rewind, use --as. It leaves the object unchanged, and restores into
+an empty object of the same class, without the alarm, schedules, expiry and
+index entries. Any work that this copy schedules is held until you run "resume".
 
-A rewind takes effect at most once. Once the object is closed, its owner finishes the rewind also
-without the command. If the command cannot tell how it ends, the exit code is 3.
+A rewind takes effect at most once. Once the object is closed to calls, its
+owner finishes the rewind even if the command is interrupted. Exit code 3 means
+that the outcome is unknown.
 
-The command asks for confirmation, unless it has --as. --yes skips that, and is required without a
-terminal.`,
+The command asks for confirmation unless you pass --as or --yes, one of which is
+required without a terminal.`,
 		Example: fmt.Sprintf("  %s rewind Cart/ann --at 10m --as ann-before\n"+
 			"  %[1]s rewind Cart/ann --at 2026-03-01T09:30:00Z --yes", a.name),
 		Args: exactly(1),
 	}
 	f.addForEach(c)
-	c.Flags().StringVar(&at, "at", "", "`when`: a moment's name, a time, or a duration ago")
-	c.Flags().StringVar(&as, "as", "", "fill the empty object with this `key` instead")
+	c.Flags().StringVar(&at, "at", "",
+		"`when`: a restore point's name, an RFC 3339 time, or 10m for ten minutes ago")
+	c.Flags().StringVar(&as, "as", "", "restore into the empty object with this `key` instead")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -21,9 +21,10 @@ import (
 func (a *app) secretCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "secret",
-		Short: "Set, delete or list the secrets of a Worker",
-		Long: `Set, delete or list the secrets of a Worker. A change is a deployment. No command shows a
-value. Secrets are not encrypted on disk or in a backup.`,
+		Short: "Manage a Worker's secrets",
+		Long: `Manage a Worker's secrets. Each change creates a deployment. These commands
+never print a value, but secrets are not encrypted on disk, in an admin's
+export, or in a backup without --backup-key-file.`,
 		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.name),
 		Args:    cobra.ArbitraryArgs,
 		RunE:    needCommand,
@@ -36,7 +37,7 @@ func (a *app) secretPutCommand() *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:     "put NAME",
-		Short:   "Set a secret to what standard input has, without its last line break",
+		Short:   "Set a secret from standard input, without the trailing newline",
 		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.name),
 		Args:    cobra.ArbitraryArgs,
 	}
@@ -121,7 +122,7 @@ func (a *app) secretDeleteCommand() *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:     "delete NAME",
-		Short:   "Remove a secret",
+		Short:   "Delete a secret",
 		Example: fmt.Sprintf("  %s secret delete API_KEY", a.name),
 		Args:    exactly(1),
 	}

@@ -22,17 +22,18 @@ func (a *app) sqlCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "sql CLASS/KEY QUERY",
-		Short: "Read the database of an object with SQL, without waking it",
-		Long: `Read the database of an object with SQL, without waking it. The query sees a
-consistent snapshot of the stored database, and cannot change it.
+		Short: "Run a read-only SQL query on an object's database",
+		Long: `Run a read-only SQL query on a consistent snapshot of an object's database,
+without waking the object.
 
-SQLite runs in this command, and fetches only the parts of the database that the query needs.`,
+SQLite runs locally, and fetches only the parts of the database that the query
+needs.`,
 		Example: fmt.Sprintf("  %s sql Notes/ada 'SELECT title FROM note LIMIT 10'\n"+
 			"  %s sql Notes/ada 'SELECT name, sql FROM sqlite_schema'", a.name, a.name),
 		Args: exactly(2),
 	}
 	f.addForEach(c)
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON: a list of objects, one for each row")
+	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with one object per row")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		object, err := objectArgument(c, args)
 		if err != nil {

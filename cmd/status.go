@@ -23,7 +23,7 @@ func (a *app) statusCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show the cluster and its nodes, as the first server that answers sees them",
+		Short: "Show the cluster's state, as seen by the first node that responds",
 		Args:  exactly(0),
 	}
 	f.add(c)
@@ -108,7 +108,7 @@ func (a *app) whereCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "where CLASS/KEY",
-		Short: "Show which node owns an object, and where its copies are",
+		Short: "Show the nodes that own and replicate an object",
 		Args:  exactly(1),
 	}
 	f.add(c)

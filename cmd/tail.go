@@ -28,13 +28,13 @@ func (a *app) tailCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "tail [CLASS[/KEY]…]",
-		Short: "Show events as they end, on all nodes, until Ctrl-C",
-		Long: `Show events as they end, on all nodes, with what the class logged, until Ctrl-C. It
-follows nodes that come and go.
+		Short: "Stream live events and logs from all nodes",
+		Long: `Stream completed events and their logs from all nodes, including nodes that join
+later. Press Ctrl-C to stop.
 
-It never blocks objects. If the output is read too slowly, events are dropped, and the command says
-how many. With --since, it begins with what each node keeps: its last 1,000 errors, and events that
-took more than a second.`,
+Tailing never blocks objects. If the output is read too slowly, the command
+drops events and reports how many. With --since, it starts with each node's
+history: its last 1,000 errors, and events that took more than a second.`,
 		Example: fmt.Sprintf("  %s tail Stock --outcome error --since 5m", a.name),
 		Args:    cobra.ArbitraryArgs,
 	}
@@ -47,7 +47,7 @@ took more than a second.`,
 	c.Flags().StringVar(&q.Filter.Search, "search", "",
 		"only events with this `text` in their error or logs")
 	c.Flags().DurationVar(&q.Since, "since", 0,
-		"begin with the errors and slow events of this past period, such as 5m")
+		"start with past errors and slow events up to this age, such as 5m")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON lines")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		for _, object := range args {

@@ -29,11 +29,11 @@ func (a *app) upCommand() *cobra.Command {
 	var timing string
 	c := &cobra.Command{
 		Use:   "up",
-		Short: "Start a local cluster in the foreground, and print how to call it",
-		Long: `Start a local cluster in the foreground, and print how to call it. Ctrl-C stops it.
+		Short: "Run a local cluster in the foreground",
+		Long: `Run a local cluster in the foreground, and print how to call it. Press Ctrl-C to
+stop.
 
-Every node is a process of this binary. Without --data, the cluster's directory is temporary and
-removed at the end.`,
+Each node is a separate process. Without --data, all data is deleted on exit.`,
 		Args: exactly(0),
 	}
 	c.Flags().IntVar(&o.Nodes, "nodes", 3, "number of nodes")

@@ -83,7 +83,7 @@ func TestUsageErrors(t *testing.T) {
 func TestNoCommand(t *testing.T) {
 	for _, args := range [][]string{nil, {"bench"}, {"completion"}} {
 		o := runProgram(t, args...)
-		if o.code != 2 || o.stdout != "" || !strings.Contains(o.stderr, "Available Commands:") ||
+		if o.code != 2 || o.stdout != "" || !strings.Contains(o.stderr, "Commands:") ||
 			!strings.Contains(o.stderr, "\nringfence: missing command") {
 			t.Errorf("%q: exit code %d, stdout %q, stderr\n%s", args, o.code, o.stdout, o.stderr)
 		}

@@ -22,20 +22,20 @@ func (a *app) verifyCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "verify",
-		Short: "Check that the guarantee was kept: one owner at a time, and copies that agree",
-		Long: `Check in the records of all replicas that the guarantee was kept:
+		Short: "Check that replicas agree, and that owners never overlapped",
+		Long: `Check the records of all replicas for these invariants:
 
-  - the batches of two owners never interleave
-  - each token had one holder, and none of its batches is missing
-  - epochs never went back, and there was one ring for each epoch
-  - the same batches took effect on all copies
+  - write batches from two owners never interleave
+  - each fencing token had one holder, and none of its batches is missing
+  - epochs never decreased, and each epoch had one ring
+  - all replicas applied the same batches
 
-Without --data, the command checks the running cluster, which keeps serving. With --data, it
-reads the directories of stopped nodes without changing them. Then it also replays what is left of
-the logs, and compares the copies key by key.
+By default, the command checks a running cluster without interrupting it. With
+--data, it reads the directories of stopped nodes without modifying them. It
+then also replays the remaining logs, and compares the replicas key by key.
 
-The exit code is 1 if something is wrong. The command lists what it could not check; that is not
-an error.`,
+The exit code is 1 if a check fails. Checks that could not run are listed, but
+are not errors.`,
 		Args: exactly(0),
 	}
 	f.add(c)

@@ -25,15 +25,31 @@ func (a *app) versionCommand() *cobra.Command {
 	c := &cobra.Command{Use: "version", Short: "Print the version of this binary", Args: exactly(0)}
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(*cobra.Command, []string) error {
-		v := thisVersion()
 		if asJSON {
-			return writeJSON(a.out, v)
+			return writeJSON(a.out, thisVersion())
 		}
-		_, err := fmt.Fprintf(a.out, "ringfence %s%s %s %s%s\n", v.Version, v.commitText(), v.Go,
-			v.Platform, v.moduleText())
-		return err
+		return a.printVersion()
 	}
 	return c
+}
+
+// addVersionFlag adds --version. Cobra's own flag also takes -v and ignores arguments, so
+// `-v status` would print the version and succeed.
+func (a *app) addVersionFlag(root *cobra.Command) {
+	wanted := root.Flags().Bool("version", false, "print the version")
+	root.RunE = func(c *cobra.Command, args []string) error {
+		if *wanted && len(args) == 0 {
+			return a.printVersion()
+		}
+		return needCommand(c, args)
+	}
+}
+
+func (a *app) printVersion() error {
+	v := thisVersion()
+	_, err := fmt.Fprintf(a.out, "ringfence %s%s %s %s%s\n", v.Version, v.commitText(), v.Go,
+		v.Platform, v.moduleText())
+	return err
 }
 
 func thisVersion() versionInfo {

@@ -45,9 +45,9 @@ func (f *webFlags) add(c *cobra.Command, addr string) {
 	c.Flags().StringVar(&f.addr, "web", addr, usage)
 	c.Flags().BoolVar(&f.open, "web-open", false, "let anyone who can reach --web call objects")
 	c.Flags().BoolVar(&f.bench, "web-bench", false,
-		"also serve the classes of the benchmarks at --web")
+		"also serve the benchmark classes on --web")
 	c.Flags().StringVar(&f.secure, "web-tls", "",
-		"`directory` with tls.crt and tls.key for browsers; without it, --web speaks HTTP")
+		"`directory` with tls.crt and tls.key, to serve HTTPS on --web")
 	f.addOrigins(c)
 }
 

@@ -211,6 +211,7 @@ var Commands = map[string]Right{
 	"demo":    Local,
 	"cert":    Local,
 	"gen":     Local,
+	"init":    Local,
 	"probe":   Local,
 	"version": Local,
 }

@@ -1,0 +1,83 @@
+package cmd
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+func TestVersionFlagPrintsTheVersion(t *testing.T) {
+	t.Parallel()
+	o := runProgram(t, "--version")
+	o.want(t, 0)
+	if want := runProgram(t, "version").stdout; o.stdout != want {
+		t.Errorf("got %q, want %q", o.stdout, want)
+	}
+	runProgram(t, "-v", "version").want(t, exitUsage)
+}
+
+func TestTyposGetSuggestions(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"stauts":              "status",
+		"stauts --json":       "status",
+		"STATUS":              "status",
+		"dve":                 "dev",
+		"hlep":                "help",
+		"rolbak":              "rollback",
+		"depl":                "deploy or deployments",
+		"logs":                "tail",
+		"backup lsit":         "list",
+		"secret ptu --name a": "put",
+		"bench spred":         "spread",
+		"completion bsah":     "bash",
+		"--verison":           "--version",
+		"version -json":       "--json",
+		"version --loglevel":  "--log-level",
+		"status --sever=a:1":  "--server",
+		"dev --port 1":        "--base-port",
+		"xy":                  "",
+		"prboe":               "", // hidden
+		"node --control":      "", // hidden
+		"version --colour":    "",
+	} {
+		var out strings.Builder
+		a := &app{name: "ringfence", out: &out, err: &out}
+		code := a.run(t.Context(), strings.Fields(args))
+		got := strings.Join(spans(`did you mean (.*)\?`, out.String()), "")
+		if code != exitUsage || got != want {
+			t.Errorf("%s: want the suggestion %q, got exit code %d and %s", args, want, code, &out)
+		}
+	}
+}
+
+func TestHelpGroupsTheCommands(t *testing.T) {
+	for _, c := range (&app{name: "ringfence"}).root().Commands() {
+		if c.GroupID == "" && c.Name() != "version" && c.Name() != "completion" {
+			t.Errorf("%s is in no group", c.Name())
+		}
+	}
+}
+
+func TestHelpLinksToPagesByURL(t *testing.T) {
+	root := (&app{name: "ringfence"}).root()
+	for queue := []*cobra.Command{root}; len(queue) > 0; queue = queue[1:] {
+		c := queue[0]
+		queue = append(queue, c.Commands()...)
+		for _, link := range spans(`(\S+\.md)\b`, c.Long+"\n"+c.UsageString()) {
+			file, isURL := strings.CutPrefix(link, manualURL)
+			if _, err := os.Stat("../" + file); err != nil || !isURL {
+				t.Errorf("%s: %s is not the URL of a page", c.CommandPath(), link)
+			}
+		}
+	}
+	for _, m := range manualPages {
+		for name := range strings.SplitSeq(m.commands, ",") {
+			if _, rest, err := root.Find(strings.Fields(name)); err != nil || len(rest) > 0 {
+				t.Errorf("%s is linked from the unknown command %q", m.page, name)
+			}
+		}
+	}
+}

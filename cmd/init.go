@@ -1,0 +1,95 @@
+package cmd
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/scaffold"
+)
+
+func (a *app) initCommand() *cobra.Command {
+	var inGo, asJSON bool
+	c := &cobra.Command{
+		Use:   "init DIR",
+		Short: "Create a starter project in JavaScript or Go",
+		Long: `Create a project with one durable object class and a test, ready for "dev".
+DIR must be new or empty. The command downloads nothing.
+
+The default is a Workers project in JavaScript, which has no dependencies.
+
+--go creates a Go module instead; run "go mod tidy" in it before you build. To
+use a checkout of Ringfence, first run:
+
+    go mod edit -replace ` + module + `=PATH`,
+		Example: fmt.Sprintf("  %[1]s init hello\n  %[1]s init shop --go", a.name),
+		Args:    exactly(1),
+	}
+	c.Flags().BoolVar(&inGo, "go", false, "create a Go program instead of a Workers project")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if strings.TrimSpace(args[0]) == "" {
+			return usagef(c, "DIR is empty: name a directory, or . for the current one")
+		}
+		dir := filepath.Clean(args[0])
+		kind, steps := scaffold.Worker, fmt.Sprintf(workerSteps, findWorkersCommand())
+		if inGo {
+			kind, steps = scaffold.Go, goSteps
+		}
+		files, err := scaffold.Write(dir, kind, thisVersion().Module)
+		if err != nil {
+			return fmt.Errorf("cannot create a project in %s: %w; choose a new or empty directory",
+				cli.Shown(dir), err)
+		}
+		if asJSON {
+			return writeJSON(a.out, map[string]any{"dir": dir, "files": files})
+		}
+		_, err = fmt.Fprintf(a.out, "Created in %[1]s:\n  %[2]s\n\nTo run it:\n  cd %[1]s\n%[3]s",
+			quotePath(dir), strings.Join(files, "\n  "), steps)
+		return err
+	}
+	return c
+}
+
+const workerSteps = `  %s dev
+
+From another terminal:
+  curl -X POST localhost:7423/home
+`
+
+const goSteps = `  go mod tidy
+  go test
+  go run . dev
+
+From another terminal, in that directory:
+  go run . call Visits/home Add 1
+`
+
+// findWorkersCommand returns the command that runs a Workers project. Unlike the result of
+// invocation, it must still work after a change of directory.
+func findWorkersCommand() string {
+	if _, err := exec.LookPath("ringfence"); err != nil && hook.Workers != nil && !underGoRun() {
+		if exe, err := os.Executable(); err == nil {
+			return quotePath(exe)
+		}
+	}
+	return "ringfence"
+}
+
+// quotePath returns a path in a form that can be pasted into a shell.
+func quotePath(path string) string {
+	if strings.HasPrefix(path, "-") {
+		path = "./" + path
+	}
+	if regexp.MustCompile(`^[\w./@-]+$`).MatchString(path) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}
