@@ -169,6 +169,20 @@ func (g *Gossip) View() View {
 	return v
 }
 
+// ViewOf is View with only one node. Its cost does not grow with the cluster.
+func (g *Gossip) ViewOf(id ring.NodeID) View {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	v := View{Version: g.version}
+	if m, ok := g.members[id]; ok {
+		v.Members = []Member{m}
+	}
+	if m, ok := g.moved[id]; ok && time.Since(m.heard) < movedTime {
+		v.Moved = []Member{m.Member}
+	}
+	return v
+}
+
 // JoinError returns why no seed has answered. It is nil while another member is in view, or if
 // there are no seeds.
 func (g *Gossip) JoinError() error {
