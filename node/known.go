@@ -41,6 +41,13 @@ func (k *known) View() gossip.View {
 	return gossip.View{}
 }
 
+func (k *known) viewOf(id ring.NodeID) gossip.View {
+	if g := k.gossip.Load(); g != nil {
+		return g.ViewOf(id)
+	}
+	return gossip.View{}
+}
+
 func (k *known) clockIsFar() bool {
 	g := k.gossip.Load()
 	return g != nil && g.ClockIsFar()
@@ -81,6 +88,15 @@ func (k *known) gossipAddrs() (out []string) {
 		}
 	}
 	return out
+}
+
+// controlPeers implements control.Peers with connections that stay open. Reports must not queue
+// behind large responses: a member counts as dead after control.AliveTime without one.
+type controlPeers struct{ *peers.Peers }
+
+func (p controlPeers) Ask(ctx context.Context, id ring.NodeID, name string,
+	body []byte) ([]byte, error) {
+	return p.AskUrgently(ctx, id, name, body)
 }
 
 // inbound passes on what other nodes send. It implements frontend.Members.

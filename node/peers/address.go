@@ -35,7 +35,7 @@ func (p *Peers) addresses(id ring.NodeID) (all []string) {
 		m, _ := r.Member(id)
 		add(m.Addr)
 	}
-	view := p.cfg.Members.View()
+	view := p.cfg.ViewOf(id)
 	for _, m := range append(view.Moved, view.Members...) {
 		if m.ID == id {
 			add(m.Meta.Listen)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -33,6 +34,8 @@ type Config struct {
 	// Unreachable is called when the link for Raft's frames to a node breaks.
 	Unreachable func(ring.NodeID)
 	Logger      *slog.Logger
+	// ViewOf returns gossip's view of one node, for each request. The default is Members.View.
+	ViewOf func(ring.NodeID) gossip.View
 }
 
 // Members is what this node knows about its cluster and the nodes in it.
@@ -72,6 +75,9 @@ type linkKey struct {
 
 // New returns the links of a node, none of which is open. The caller must call Close.
 func New(cfg Config) *Peers {
+	if cfg.ViewOf == nil {
+		cfg.ViewOf = func(ring.NodeID) gossip.View { return cfg.Members.View() }
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	return &Peers{
 		cfg: cfg, log: cfg.Logger, ctx: ctx, stop: stop,
@@ -109,8 +115,15 @@ func (p *Peers) link(k linkKey) *tcp.Link {
 	to, purpose := k.node, k.purpose
 	l := p.links[k]
 	if l == nil {
+		tried := false
 		l = tcp.NewLink(tcp.LinkConfig{
-			Addr:  inTurn(func() []string { return p.addresses(to) }),
+			Addr: inTurn(func() []string {
+				if tried && p.dropIfRemoved(k) {
+					return nil
+				}
+				tried = true
+				return p.addresses(to)
+			}),
 			Hello: func() transport.Hello { return p.hello(purpose, to) },
 			Dial:  p.dialOptions(),
 			Up: func(up bool) {
@@ -125,6 +138,28 @@ func (p *Peers) link(k linkKey) *tcp.Link {
 		p.links[k] = l
 	}
 	return l
+}
+
+// dropIfRemoved closes a broken link if neither the ring nor gossip has its node. Otherwise links
+// to former members would dial forever. Both may be out of date, so the next use makes a new link.
+func (p *Peers) dropIfRemoved(k linkKey) bool {
+	r := p.cfg.Members.Ring()
+	if r == nil {
+		return false
+	}
+	_, member := r.Member(k.node)
+	if member || slices.ContainsFunc(p.cfg.ViewOf(k.node).Members,
+		func(m gossip.Member) bool { return m.ID == k.node }) {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if l := p.links[k]; l != nil {
+		delete(p.links, k)
+		delete(p.found, k.node)
+		p.wg.Go(l.Close)
+	}
+	return true
 }
 
 // inTurn returns a function that cycles through the addresses, starting with the first.
