@@ -43,7 +43,7 @@ func plot(rows []row) string {
 		for _, r := range panel {
 			y += barPitch
 			colour, width := "#a8a8a8", barWidth*r.OpsPerSecond/most
-			if r.System == ringfenceSystem().name {
+			if strings.HasPrefix(r.System, ringfenceSystem().name) {
 				colour = "#1f77b4"
 			}
 			fmt.Fprintf(&b, `<text x="%d" y="%d">%s</text>`+

@@ -23,8 +23,8 @@ import (
 // ringfenceCommand is the hidden first argument that makes this program the Ringfence command line.
 const ringfenceCommand = "ringfence"
 
-// defaultShards is the default number of shards of a cluster. Three nodes need at least
-// leastShards.
+// defaultShards is the default number of shards of a cluster. leastShards gives each of three nodes
+// two.
 const (
 	defaultShards = 64
 	leastShards   = 6
@@ -45,6 +45,21 @@ func ringfenceSystem() *system {
 			"sql": {""}, "sql-read": {""}, "room": {""}, "steps": {""},
 		},
 	}
+}
+
+// fewShardsSystem shows the gain of a cluster that is sized for three nodes. The ratios of other
+// systems still refer to ringfenceSystem.
+func fewShardsSystem() *system {
+	s := ringfenceSystem()
+	s.name = fmt.Sprintf("ringfence-%d-shards", leastShards)
+	s.settings = fmt.Sprintf("as ringfence, but with --shards %d, which is not the default",
+		leastShards)
+	s.does = map[string][]string{"spread": {""}}
+	s.start = func(ctx context.Context, e env) (cluster, error) {
+		e.shards = leastShards
+		return startRingfence(ctx, e)
+	}
+	return s
 }
 
 type ringfence struct {

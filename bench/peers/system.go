@@ -55,5 +55,5 @@ func missingf(format string, args ...any) error { return &missing{fmt.Sprintf(fo
 // systems returns all systems, Ringfence first.
 func systems() []*system {
 	return []*system{ringfenceSystem(), etcdSystem(), natsSystem(), protoActorSystem(),
-		workerdSystem(), restateSystem()}
+		workerdSystem(), restateSystem(), fewShardsSystem()}
 }
