@@ -67,6 +67,9 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 		return err
 	}
 	f.backup.configure(&f.cfg)
+	if f.cfg.MovePause == 0 { // Config would take it for the default
+		return usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")
+	}
 	if f.cfg.Quarantine == 0 {
 		f.cfg.Quarantine = time.Nanosecond // 0 means the default
 	}

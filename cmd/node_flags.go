@@ -82,6 +82,10 @@ func (f *nodeFlags) add(c *cobra.Command) {
 			"it cancels running events",
 	)
 	fl.DurationVar(
+		&f.cfg.MovePause, "move-pause", node.DefaultMovePause,
+		"how long a rebalancing may delay a busy shard's calls, so that running events can finish",
+	)
+	fl.DurationVar(
 		&f.cfg.Quarantine, "quarantine", node.DefaultQuarantine,
 		"how long to keep the data of a removed replica",
 	)

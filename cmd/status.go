@@ -71,6 +71,9 @@ func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 			fmt.Fprintln(w, "the backup is not encrypted yet: all members need the key")
 		}
 	}
+	if s.Rebalancing != nil {
+		writeRebalancing(w, s.Rebalancing)
+	}
 	if h == nil {
 		h = new(health.Diagnose(&health.Facts{Status: *s}))
 	}
@@ -101,6 +104,15 @@ func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 		}
 	}
 	return t.Flush()
+}
+
+func writeRebalancing(w io.Writer, r *ops.Rebalancing) {
+	left := "time left unknown"
+	if r.SecondsLeft > 0 {
+		left = fmt.Sprintf("about %v left", time.Duration(r.SecondsLeft)*time.Second)
+	}
+	fmt.Fprintf(w, "rebalancing: %d of %d replicas, %d of %d hand-overs, %s\n", r.Replicas.Done,
+		r.Replicas.Total, r.HandOvers.Done, r.HandOvers.Total, left)
 }
 
 func (a *app) whereCommand() *cobra.Command {

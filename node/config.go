@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/handover/move"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
@@ -84,6 +85,9 @@ type Config struct {
 	// DrainTimeout is how long this node takes at most to hand its shards over when it stops or
 	// leaves. Then it cancels the events that still run. Default 25 seconds.
 	DrainTimeout time.Duration
+	// MovePause is how long this node may pause a busy shard to hand it over while it keeps
+	// running. Longer events can hold up the move, but are not canceled. Default 4 seconds.
+	MovePause time.Duration
 	// Quarantine is how long the data of a replica is kept after its group has removed it.
 	// Default 1 hour.
 	Quarantine time.Duration
@@ -143,6 +147,7 @@ const (
 	DefaultListen       = "127.0.0.1:7420"
 	DefaultReplaceAfter = 5 * time.Minute
 	DefaultDrainTimeout = 25 * time.Second
+	DefaultMovePause    = 4 * time.Second
 	DefaultQuarantine   = time.Hour
 	DefaultBackupEvery  = 2 * time.Second
 	DefaultBackupKeep   = 7 * 24 * time.Hour
@@ -266,6 +271,13 @@ func (c *Config) fillFormation() error {
 	if c.DrainTimeout < 0 {
 		return fmt.Errorf("--drain-timeout %v: want at least 1ms, "+
 			"which cancels running events at once when the node stops", c.DrainTimeout)
+	}
+	if c.MovePause == 0 {
+		c.MovePause = DefaultMovePause
+	}
+	if c.MovePause < move.Long {
+		return fmt.Errorf("--move-pause %v: want at least %v, or a busy shard could never move",
+			c.MovePause, move.Long)
 	}
 	if c.Quarantine == 0 {
 		c.Quarantine = DefaultQuarantine

@@ -352,6 +352,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Expires:      n.security.expires(),
 		Certificates: n.security.states,
 
+		Rebalancing:   n.reportRebalancing,
+		DelayedMoves:  n.listDelayedMoves,
 		Backup:        n.backup.Status,
 		DroppedAlarms: n.host.DroppedAlarms,
 		Web:           n.cfg.WebMetrics,

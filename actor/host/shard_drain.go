@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -35,6 +36,19 @@ func (h *Host) Drained(s ring.ShardID) (Drained, <-chan struct{}) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	return sh.drained, sh.changed
+}
+
+// OldestEvent names the event that has held up a shard's drain longest. The ID is zero if no event
+// runs.
+func OldestEvent(h *Host, s ring.ShardID) (id actor.ID, method string) {
+	if sh := h.open(s); sh != nil {
+		sh.mu.Lock()
+		defer sh.mu.Unlock()
+		if ev := sh.t.Oldest(); ev != nil {
+			return ev.Object, ev.Data.(*run).calledName()
+		}
+	}
+	return id, ""
 }
 
 // Resume cancels DrainShard. Queued events begin.

@@ -105,6 +105,25 @@ func TestAStopLetsOverlappingWorkFinish(t *testing.T) {
 	}
 }
 
+func TestAMovePausesForOverlappingWork(t *testing.T) {
+	slowtest.Only(t)
+	withNodes(t, 3, func(s site, c *nodetest.Cluster) {
+		var streams []<-chan string
+		begin := func() {
+			s.want(savesAfter(3), "")
+			streams = append(streams, s.readInBackground(dotsFor(3)))
+		}
+		begin()
+		repeatDuring(func() { c.Move("Room", "a") }, begin)
+		for _, stream := range streams {
+			if text := <-stream; text != "..." {
+				s.t.Error(text)
+			}
+		}
+		s.wantCutOff(0, 0)
+	})
+}
+
 func TestTheOnlyNodeLetsWorkFinishAtItsStop(t *testing.T) {
 	withNodes(t, 1, func(s site, c *nodetest.Cluster) {
 		s.want(`ctx.waitUntil(scheduler.wait(2000).then(() => { `+savesAfter(2)+` }))

@@ -143,6 +143,9 @@ type Config struct {
 	// Holds is host.OpenHolds.
 	Holds func(ring.ShardID) (*host.Holds, *actor.Error)
 
+	Rebalancing  func() *ops.Rebalancing  // it or its result may be nil
+	DelayedMoves func() []ops.DelayedMove // may be nil
+
 	Zone  string            // --zone
 	Zones func() ring.Zones // of all members, as far as known; nil: none
 

@@ -58,6 +58,9 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 	if a.cfg.Work != nil {
 		s.MessagesWaiting, s.MessagesDelivered = a.cfg.Work.Messages()
 	}
+	if a.cfg.Rebalancing != nil {
+		s.Rebalancing = a.cfg.Rebalancing()
+	}
 	owned := a.Owned()
 	s.Owned, s.Quarantined = len(owned), a.quarantined()
 	s.Held = sumHolds(&a.cfg, owned)

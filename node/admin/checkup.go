@@ -70,6 +70,9 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 	if a.cfg.Queues != nil {
 		a.cfg.Queues().addTo(&out)
 	}
+	if a.cfg.DelayedMoves != nil {
+		out.DelayedMoves = a.cfg.DelayedMoves()
+	}
 	a.checkWork(&out)
 	out.Unreached = a.unreached(ctx, trust)
 	out.Uptime, out.Now = max(time.Since(a.began), 1), time.Now().UTC()

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -68,6 +69,7 @@ func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 		s.Halted = append(s.Halted, a.Halted...)
 		s.Refused = append(s.Refused, a.Refused...)
 		s.Held = ops.MergeHolds(s.Held, a.Held)
+		s.Rebalancing = cmp.Or(s.Rebalancing, a.Rebalancing)
 		s.Unowned -= a.Owned
 		silent[r.Members()[i].ID] = isSilent(a.NodeStatus)
 		led = append(led, a.Groups)

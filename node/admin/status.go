@@ -22,6 +22,7 @@ type selfStatus struct {
 	Classes     *build.Build      `msgpack:"classes,omitempty"`
 	Backup      *ops.BackupStatus `msgpack:"backup,omitempty"`
 	Held        *ops.Holds        `msgpack:"held,omitempty"`
+	Rebalancing *ops.Rebalancing  `msgpack:"rebalancing,omitempty"`
 }
 
 // NodeRequest encodes the body of the requests "leave" and "remove" for the node with the given ID.

@@ -110,6 +110,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"late-work": func(f facts) {
 			f.Checkups[0].Backlogs = []ops.Backlog{{Kind: host.KindDue, Late: time.Minute}}
 		},
+		"stalled-move": func(f facts) {
+			f.Checkups[0].DelayedMoves = []ops.DelayedMove{{Object: "Job/x", Waited: time.Minute}}
+		},
 		"step-limit": func(f facts) {
 			f.Checkups[0].Backlogs = []ops.Backlog{{Kind: host.KindStep, Late: time.Minute}}
 		},

@@ -38,6 +38,8 @@ type sequencer struct {
 	serving *change   // the change that produced next
 	failed  string    // the planner's last error
 	zones   zoneTable // as this tenure has read or written them
+
+	progress measuredProgress
 }
 
 // change makes the next ring from the present one.
@@ -92,6 +94,7 @@ func (q *sequencer) end() {
 	}
 	q.lease, q.machine, q.next, q.commit, q.asked, q.serving = nil, nil, nil, 0, nil, nil
 	q.zones = zoneTable{}
+	q.progress = measuredProgress{}
 }
 
 // Confirmed implements shard.Owner.
@@ -240,6 +243,7 @@ func (q *sequencer) decide(at time.Time) {
 	if errors.Is(err, errPlacing) {
 		return
 	}
+	q.measureProgress(now)
 	if err != nil && err.Error() != q.failed {
 		q.failed = err.Error() // it is logged once, not at every step
 		q.log.Error("cannot compute the next ring", "error", err)

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/handover/move"
@@ -55,6 +56,11 @@ type Config struct {
 	Ask          askFunc                              // asks another node
 	Logger       *slog.Logger
 	Work         Work // may be nil
+
+	// MovePause is the longest pause of a shard on a node that keeps running; 0 means move.Pause.
+	MovePause time.Duration
+	// OldestEvent is host.OldestEvent. It may be nil.
+	OldestEvent func(ring.ShardID) (id actor.ID, method string)
 }
 
 // Handover gives the shards of one node to others. Its methods are safe for concurrent use.
@@ -67,6 +73,7 @@ type Handover struct {
 
 	mu      sync.Mutex
 	moving  map[ring.ShardID]bool
+	delays  map[ring.ShardID]delay
 	returns map[ring.ShardID]*move.Return
 	given   map[ring.ShardID]time.Duration // when a shard last moved because of a call
 }
@@ -76,10 +83,14 @@ func New(cfg Config) *Handover {
 	return &Handover{cfg: cfg, log: cfg.Logger, began: time.Now(), news: make(chan struct{}, 1),
 		moving: make(map[ring.ShardID]bool), returns: make(map[ring.ShardID]*move.Return),
 		given:    make(map[ring.ShardID]time.Duration),
+		delays:   make(map[ring.ShardID]delay),
 		programs: programs{ask: cfg.Ask, known: make(map[ring.NodeID]*program)}}
 }
 
 func (h *Handover) now() time.Duration { return time.Since(h.began) }
+
+// newMove returns a move that cancels nothing.
+func (h *Handover) newMove() move.Move { return move.Begin(h.now()).UpTo(h.cfg.MovePause) }
 
 // begin claims a shard for one move. It returns false if the shard is already moving.
 func (h *Handover) begin(s ring.ShardID) bool {
@@ -141,14 +152,18 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 	}
 	defer h.end(s)
 	defer h.endGrace(s)
+	defer h.forgetDelay(s)
 	objects := h.cfg.Host
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
 		to, hope := successor()
+		if to == 0 {
+			h.forgetDelay(s)
+		}
 		drained, news := objects.Drained(s)
-		do, again := m.Step(h.now(),
-			move.Facts{Able: to != 0, Hope: hope, Paused: drained.Paused, Quiet: drained.Quiet})
+		do, again := m.Step(h.now(), move.Facts{Able: to != 0, Hope: hope, Paused: drained.Paused,
+			Quiet: drained.Quiet, Lingers: h.hasLingeringWork(s)})
 		if do == move.Drain && h.mustPauseForWork(s, &m) {
 			do = move.DrainNow
 		}
@@ -156,10 +171,13 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 		case move.Drain:
 			h.grantGrace(s, &m)
 			objects.DrainShard(s, m.Calls())
+			h.noteDelay(s, &m)
 		case move.DrainNow:
 			h.grantGrace(s, &m)
 			objects.DrainShard(s, 0)
 		case move.Resume:
+			h.noteDelay(s, &m)
+			h.grantGrace(s, &m)
 			objects.Resume(s)
 		case move.Drop:
 			objects.Resume(s)
@@ -277,7 +295,7 @@ func (h *Handover) Move(ctx context.Context, s ring.ShardID, to ring.NodeID) (ri
 			"cannot hand shard %d to node %s: it needs a replica that is up to date and reachable",
 			s, to)
 	}
-	err := h.move(ctx, s, move.Begin(h.now()), func() (ring.NodeID, bool) {
+	err := h.move(ctx, s, h.newMove(), func() (ring.NodeID, bool) {
 		if h.able(ctx, s.Group(), to) {
 			return to, true
 		}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/handover/build"
-	"github.com/ringfence/ringfence/node/handover/move"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -119,7 +118,7 @@ func (h *Handover) GiveToRunner(ctx context.Context, s ring.ShardID, class, meth
 			sleep.For(ctx, rest)
 			continue
 		}
-		err := h.move(ctx, s, move.Begin(h.now()), runner)
+		err := h.move(ctx, s, h.newMove(), runner)
 		switch {
 		case err == nil:
 			h.gave(s)

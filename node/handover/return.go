@@ -86,12 +86,16 @@ func (h *Handover) Run(ctx context.Context) {
 }
 
 func (h *Handover) giveBack(ctx context.Context, s ring.ShardID) {
-	m := move.Begin(h.now())
-	if h.leaves(h.cfg.Ring()) {
+	m, leaves := h.newMove().Insist(), h.leaves(h.cfg.Ring())
+	if leaves {
 		m = move.Stop(h.now(), h.now()+h.cfg.DrainTimeout)
 	}
 	err := h.move(ctx, s, m, func() (ring.NodeID, bool) {
-		return h.preferred(ctx, h.cfg.Ring(), s)
+		r := h.cfg.Ring()
+		if h.leaves(r) != leaves {
+			return 0, false // Run begins another move, which DrainTimeout bounds
+		}
+		return h.preferred(ctx, r, s)
 	})
 	switch {
 	case err == nil || ctx.Err() != nil:

@@ -2,6 +2,7 @@ package handover
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/ringfence/ringfence/node/handover/move"
@@ -28,6 +29,10 @@ func (h *Handover) grantGrace(s ring.ShardID, m *move.Move) {
 func (h *Handover) mustPauseForWork(s ring.ShardID, m *move.Move) bool {
 	least, most, ok := m.PausesFor(h.now())
 	return ok && h.cfg.Work != nil && h.cfg.Work.HasAged(int(s), least, most)
+}
+
+func (h *Handover) hasLingeringWork(s ring.ShardID) bool {
+	return h.cfg.Work != nil && h.cfg.Work.HasAged(int(s), h.cfg.MovePause, math.MaxInt64)
 }
 
 func (h *Handover) endGrace(s ring.ShardID) {

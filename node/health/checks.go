@@ -89,6 +89,9 @@ var checks = []check{
 		advice: "divide its work among several objects, or call it less often, or make its " +
 			"methods quicker; inspect shows whether its own messages pile up"},
 	{cause: "late-work", find: findLateWork}, // the advice depends on the kind of work
+	{cause: "stalled-move", find: findStalledMoves,
+		advice: "end or shorten those events; or restart the node, which cancels events that " +
+			"outlast --drain-timeout, and set --move-pause above their length for later moves"},
 	{cause: "clocks", find: clocks,
 		advice: "synchronize the clocks with NTP: alarms, schedules and expiry go by their " +
 			"owner's clock"},

@@ -40,6 +40,8 @@ type Status struct {
 	Backup *BackupStatus `json:"backup,omitempty" msgpack:"backup,omitempty"`
 	// Held is nil if nothing is held on the nodes that answer.
 	Held *Holds `json:"held,omitempty" msgpack:"held,omitempty"`
+	// Rebalancing is nil if none is in progress, or if the system shard's leader does not say.
+	Rebalancing *Rebalancing `json:"rebalancing,omitempty" msgpack:"rebalancing,omitempty"`
 }
 
 // NodeStatus is one node as the answering node sees it.
@@ -154,6 +156,8 @@ type Checkup struct {
 	Crowded  []Crowded `json:"crowded,omitempty"` // the worst first
 	CPU      CPUQueue  `json:"cpu,omitzero"`
 	Backlogs []Backlog `json:"backlogs,omitempty"`
+
+	DelayedMoves []DelayedMove `json:"delayed_moves,omitempty"`
 
 	// FailingCount is how much of this node's work has been failing for FailingTime. FailingWork
 	// has the sorts that began first.

@@ -37,6 +37,18 @@ func (t *Tenure) DrainSoon(calls int) {
 	t.drainIfShort()
 }
 
+// Oldest returns the event in progress that DrainSoon has found most often, or nil if none runs.
+// Among equals, it is the one that was delivered first.
+func (t *Tenure) Oldest() (oldest *Event) {
+	t.EachRunning(func(ev *Event) {
+		if oldest == nil || ev.seen > oldest.seen ||
+			ev.seen == oldest.seen && ev.since < oldest.since {
+			oldest = ev
+		}
+	})
+	return oldest
+}
+
 // shorten stops counting ev as a long event.
 func (t *Tenure) shorten(ev *Event) {
 	if ev.long && t.drainSoon {

@@ -2,25 +2,28 @@ import {cluster, silent, watch} from './health.js'
 import {failingTable} from './failing.js'
 import {drawFindings, isUpdate} from './findings.js'
 import {holdView} from './hold.js'
+import {showRebalancing} from './rebalancing.js'
 import {h, plural, text} from './dom.js'
 
 // page shows the nodes, and what is wrong.
 export function page(_, __, signal) {
   const element = h('div', {class: 'cluster'})
   const backup = h('p', {class: 'dim backup'})
+  const rebalancing = h('p', {class: 'rebalancing'})
   const hold = holdView('', () => {}, signal)
   let shown
   watch(() => {
     const {status, error} = cluster
     hold.show(Boolean(status?.held))
     backup.textContent = backupLine(status?.backup) // its age changes with every answer
-    const now = JSON.stringify([status && {...status, backup: !!status.backup}, error?.message,
-      cluster.findings, cluster.unchecked])
+    showRebalancing(rebalancing, status?.rebalancing)
+    const now = JSON.stringify([status && {...status, backup: !!status.backup, rebalancing: null},
+      error?.message, cluster.findings, cluster.unchecked])
     if (now === shown) return // what somebody has marked stays marked
     shown = now
     element.replaceChildren(h('h1', {}, 'Cluster'), ...[
       error && h('p', {class: 'note bad', role: 'alert'}, `${error.message}.`, elsewhere(status)),
-      ...(status ? draw(status, backup, hold.element) :
+      ...(status ? draw(status, backup, rebalancing, hold.element) :
         [!error && h('p', {class: 'dim'}, 'Asking the nodes…')]),
     ].filter(Boolean))
   }, signal)
@@ -44,7 +47,7 @@ function backupLine(b) {
     (b.newest ? `the newest moment is ${age} old.` : `no moment is known after ${age}.`)
 }
 
-function draw(s, backup, hold) {
+function draw(s, backup, rebalancing, hold) {
   const {findings, unchecked, error} = cluster
   const old = findings?.find(isUpdate)?.nodes ?? []
   return [
@@ -56,6 +59,7 @@ function draw(s, backup, hold) {
       ` · ${plural(s.shards, 'shard')}, each on ` +
       `${plural(s.replicas, 'node')} · `, h('span', {class: 'dim'}, 'cluster ', text(s.cluster))),
     s.backup && backup,
+    rebalancing,
     unchecked && !error && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),
     drawFindings(findings ?? []),
     hold,

@@ -24,10 +24,13 @@ func (g Grace) Deadline(began time.Duration) time.Duration {
 	return min(max(end, began+lateGrace), end+lateGrace)
 }
 
-// NextGrace reports whether a Grace begins now. Call it before each Drain and DrainNow.
+// lastDeadline returns the time from which no work counts.
+func (g Grace) lastDeadline() time.Duration { return time.Duration(g) + lateGrace }
+
+// NextGrace reports whether a Grace begins now. Call it before each Drain, DrainNow and Resume.
 //
 // If other events keep the shard beyond a Grace, another one begins. Otherwise every new stream
-// would be cut off at once, for as long as Patience.
+// would be cut off at once, for as long as the move waits.
 func (m *Move) NextGrace(now time.Duration) (g Grace, begins bool) {
 	switch {
 	case m.graced && (m.stop || now < m.grace.Deadline(now)+2*Rest):

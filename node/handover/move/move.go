@@ -8,9 +8,9 @@ const (
 	// unlikely to end within Pause.
 	Long = 100 * time.Millisecond
 	// Pause is the longest time that a shard accepts no new events, except in the second half of a
-	// stop. It bounds the delay that callers see.
+	// stop. It bounds the delay that callers see. Move.UpTo lets Long and Pause grow.
 	Pause = 250 * time.Millisecond
-	// Rest is how long a shard is served after a pause that did not lead to a hand-over.
+	// Rest is how long a shard is served at least after a pause that did not lead to a hand-over.
 	Rest = time.Second
 	// Patience is how long a move is retried if the node is not stopping.
 	Patience = 10 * time.Minute
@@ -30,6 +30,8 @@ type Facts struct {
 	Hope   bool // if not: the shard should still move, and a node may be able to take it soon
 	Paused bool // the shard accepts no new events
 	Quiet  bool // no event runs, and all its writes and replies are safe
+	// Lingers says that a stream or promise has been open for longer than the longest pause.
+	Lingers bool
 }
 
 // Action is a step that the caller performs for a Move.
@@ -60,9 +62,13 @@ type Move struct {
 	calls  int
 	next   time.Duration // when Drain is due
 	paused bool
+	since  time.Duration // start of the pause
 	until  time.Duration // end of the pause
 	grace  Grace
 	graced bool // grace is set
+
+	growth
+	insists bool // see Insist
 }
 
 // Begin begins a move by a node that keeps running. It cancels nothing.
@@ -88,8 +94,9 @@ func (m *Move) Calls() int { return m.calls }
 
 // Step returns what to do now, and when to call Step again if the facts do not change before.
 func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration) {
+	m.noteFacts(now, f)
 	if f.Paused && !m.paused {
-		if m.until = now + Pause; m.flees {
+		if m.since, m.until = now, now+m.growTime(Pause); m.flees {
 			m.until = now + fleePause
 		}
 	}
@@ -97,7 +104,7 @@ func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration)
 	late := m.stop && now >= m.half
 	// A last pause lets short events end by themselves before the limit.
 	last := m.stop && now >= m.limit-Pause
-	m.calls = 1
+	m.calls = m.growCalls()
 	if late || m.flees {
 		m.calls = m.old
 	}
@@ -105,7 +112,7 @@ func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration)
 	case !f.Able && (!f.Hope || now >= m.limit):
 		return Drop, now
 	case f.Paused && (!f.Able || now >= m.until && !late):
-		m.paused, m.next = false, now+Rest
+		m.restAfterPause(now)
 		if m.flees && f.Able {
 			m.next = m.half
 		}
@@ -128,6 +135,7 @@ func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration)
 		return Wait, m.sooner(now, m.next)
 	}
 	m.next = now + Long
+	m.drains++
 	return Drain, m.sooner(now, m.next)
 }
 

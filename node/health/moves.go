@@ -1,0 +1,37 @@
+package health
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// stalledMoveTime is how long events may hold up a hand-over. It exceeds the grace of streams.
+const stalledMoveTime = time.Minute
+
+func findStalledMoves(f *Facts) []ops.Finding {
+	var x ops.Finding
+	var events []string
+	var longest time.Duration
+	for _, c := range f.Checkups {
+		for _, m := range c.DelayedMoves {
+			if m.Waited < stalledMoveTime {
+				continue
+			}
+			place := fmt.Sprint("shard ", m.Shard)
+			if m.Method != "" {
+				place = m.Method + ", " + place
+			}
+			events, longest = append(events, m.Object+" ("+place+")"), max(longest, m.Waited)
+			x.Nodes, x.Objects = with(x.Nodes, c.Node), append(x.Objects, m.Object)
+		}
+	}
+	if len(events) == 0 {
+		return nil
+	}
+	x.Problem = fmt.Sprintf("long events have held up %s from %s for %v: %s",
+		pick(events, "a hand-over", "hand-overs"), nodes(x.Nodes), longest.Truncate(time.Minute),
+		list(events))
+	return []ops.Finding{x}
+}

@@ -1,0 +1,3 @@
+// Package progress counts the moves of a rebalancing, and estimates the time that is left. It is
+// pure.
+package progress

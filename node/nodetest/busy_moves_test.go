@@ -1,0 +1,158 @@
+package nodetest
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+type dawdler struct{ s *actor.State }
+
+// Wait stands for a request to another system.
+func (d *dawdler) Wait(ctx context.Context, takes time.Duration) error {
+	return d.s.Await(ctx, func(ctx context.Context) error {
+		select {
+		case <-time.After(takes):
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	})
+}
+
+const busyShards = 6
+
+// busyCluster has two nodes, and calls that keep all shards busy while a third one joins.
+type busyCluster struct {
+	*Cluster
+	callers sync.WaitGroup
+	stop    atomic.Bool
+}
+
+func runBusyCluster(t *testing.T, pause time.Duration, test func(*testing.T, *busyCluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		class := actor.Define("Dawdler",
+			func(_ context.Context, s *actor.State) (*dawdler, error) { return &dawdler{s}, nil })
+		c := &busyCluster{Cluster: &Cluster{t: t, classes: []actor.Class{class}}}
+		c.prepare = func(m *member) []actor.Class { m.cfg.MovePause = pause; return nil }
+		c.form(2, busyShards)
+		c.Settle()
+		defer c.callers.Wait()
+		defer c.stop.Store(true)
+		test(t, c)
+	})
+}
+
+// keepBusy runs overlapping events of least to most in each shard. No call may fail, or be delayed
+// by much more than pause.
+func (c *busyCluster) keepBusy(callers int, least, most, pause time.Duration) {
+	for i := range callers * busyShards {
+		c.callers.Go(func() {
+			for ref := c.client.Object("Dawdler", fmt.Sprint(i)); !c.stop.Load(); {
+				began, takes := time.Now(), least+rand.N(most-least)
+				err := ref.Call(context.Background(), "Wait", takes, nil)
+				if delay := time.Since(began) - takes; err != nil || delay > pause+time.Second/2 {
+					c.t.Errorf("a call was delayed by %v: %v", delay, err)
+					return
+				}
+			}
+		})
+	}
+}
+
+// awaitRebalancing returns the first progress that satisfies ok.
+func (c *busyCluster) awaitRebalancing(ok func(*ops.Rebalancing) bool) *ops.Rebalancing {
+	c.t.Helper()
+	for began, tick := time.Now(), time.Tick(time.Second/2); ; <-tick {
+		s, err := ops.At(c.client, c.members[2].listen()).Status(context.Background())
+		if err == nil && ok(s.Rebalancing) {
+			return s.Rebalancing
+		}
+		if time.Since(began) > time.Minute {
+			c.t.Fatalf("the status is still %+v, %v", s, err)
+		}
+	}
+}
+
+// awaitStall returns the finding of a stalled move, or waits until there is none.
+func (c *busyCluster) awaitStall(want bool) (found ops.Finding) {
+	c.t.Helper()
+	for began, tick := time.Now(), time.Tick(2*time.Second); ; <-tick {
+		h, err := ops.At(c.client, c.members[2].listen()).Health(context.Background())
+		if err != nil || time.Since(began) > 70*time.Second {
+			c.t.Fatalf("the health is still %+v, %v", h, err)
+		}
+		found = ops.Finding{}
+		for _, f := range h.Findings {
+			if f.Cause == "stalled-move" {
+				found = f
+			}
+		}
+		if want == (found.Cause != "") {
+			return found
+		}
+	}
+}
+
+func TestShardsMoveUnderEventsShorterThanThePause(t *testing.T) {
+	slowtest.Only(t)
+	for longest, pause := range map[time.Duration]time.Duration{
+		1500 * time.Millisecond: 0, 3900 * time.Millisecond: 0, 12 * time.Second: 13 * time.Second,
+	} {
+		runBusyCluster(t, pause, func(t *testing.T, c *busyCluster) {
+			c.keepBusy(12, longest/3, longest, longest)
+			n := c.Node(c.Add())
+			r := c.awaitRebalancing(func(r *ops.Rebalancing) bool {
+				return r != nil && r.SecondsLeft > 0
+			})
+			c.awaitRebalancing(func(r *ops.Rebalancing) bool { return r == nil })
+			if got := len(n.Owned()); got == 0 || r.HandOvers.Total < got ||
+				r.Replicas.Total < busyShards {
+				t.Errorf("events of %v: the new node serves %d shards after %+v", longest, got, r)
+			}
+		})
+	}
+}
+
+func TestDoctorNamesTheObjectThatStallsAMove(t *testing.T) {
+	slowtest.Only(t)
+	for name, remedy := range map[string]func(c *busyCluster, node int){
+		"end the events": func(c *busyCluster, _ int) { c.stop.Store(true) },
+		"restart":        func(c *busyCluster, i int) { c.Stop(i); c.Restart(i) },
+		"leave":          func(c *busyCluster, i int) { c.Leave(i) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runBusyCluster(t, 0, func(t *testing.T, c *busyCluster) {
+				c.keepBusy(24, 6*time.Second, 9*time.Second, node.DefaultDrainTimeout/2)
+				c.Add()
+				began := time.Now()
+				f := c.awaitStall(true)
+				key := strings.TrimPrefix(f.Objects[0], "Dawdler/")
+				if time.Since(began) < 55*time.Second ||
+					!strings.Contains(f.Problem, "Dawdler/"+key+" (Wait, shard ") {
+					t.Errorf("after %v: %+v", time.Since(began), f)
+				}
+				owner := c.Owner("Dawdler", key)
+				remedy(c, owner)
+				c.waitFor(30*time.Second, "the remedy has not helped", func() string {
+					if c.Owner("Dawdler", key) == owner {
+						return "the shard has not moved"
+					}
+					return ""
+				})
+				c.stop.Store(true)
+				c.awaitStall(false)
+			})
+		})
+	}
+}
