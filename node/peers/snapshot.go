@@ -1,6 +1,7 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,12 @@ func (p *Peers) stream(to ring.NodeID, src *replica.SnapshotSource) error {
 	ctx, cancel := context.WithCancelCause(src.Context())
 	defer cancel(nil)
 	defer context.AfterFunc(p.ctx, func() { cancel(tcp.ErrClosed) })()
+	return retryBusy(ctx, func() error { return p.sendInTurn(ctx, to, src) })
+}
+
+// sendInTurn waits for one of this node's places, and sends all chunks. If the receiver is busy, it
+// frees the place for snapshots to other nodes.
+func (p *Peers) sendInTurn(ctx context.Context, to ring.NodeID, src *replica.SnapshotSource) error {
 	select {
 	case p.snapshots <- struct{}{}:
 		defer func() { <-p.snapshots }()
@@ -62,9 +69,14 @@ func (p *Peers) stream(to ring.NodeID, src *replica.SnapshotSource) error {
 		if err != nil || b == nil {
 			return err
 		}
-		if err := retryBusy(ctx, func() error { return p.sendChunk(ctx, c, b) }); err != nil {
+		if err := p.rate.wait(ctx, len(b)); err != nil {
 			return err
 		}
+		began := time.Now()
+		if err := p.sendChunk(ctx, c, b); err != nil {
+			return cmp.Or(src.Postpone(), err)
+		}
+		src.Observe(len(b), time.Since(began))
 	}
 }
 
@@ -82,9 +94,6 @@ func retryBusy(ctx context.Context, send func() error) error {
 }
 
 func (p *Peers) sendChunk(ctx context.Context, c *tcp.Conn, b []byte) error {
-	if err := p.rate.wait(ctx, len(b)); err != nil {
-		return err
-	}
 	p.sent.Add(uint64(len(b)))
 	ctx, cancel := context.WithTimeout(ctx, chunkTime)
 	defer cancel()

@@ -404,11 +404,11 @@ func TestSnapshotHoldsWhatIsStored(t *testing.T) {
 	r.commit(set("a", 2), remove("b"))
 	r.commit(set("c", 2))
 	r.notStored("before the snapshot", before)
-	s, err := r.m.log.Snapshot()
+	frozen, s, err := r.m.freezeState()
 	noErr(t, err)
 	got, payload, err := group.SplitSnapshotData(s.GetData())
 	noErr(t, err)
-	if s.GetMetadata().GetIndex() != before || r.m.frozen.Index != before || got != fence {
+	if s.GetMetadata().GetIndex() != before || frozen.Index != before || got != fence {
 		t.Errorf("the snapshot is of %d, with fence %+v; stored were %d, with %+v",
 			s.GetMetadata().GetIndex(), got, before, fence)
 	}
@@ -417,7 +417,7 @@ func TestSnapshotHoldsWhatIsStored(t *testing.T) {
 		t.Errorf("it carries the history up to %d, %v", head.Index, err)
 	}
 	var state []string
-	noErr(t, r.m.frozen.Export(nil, func(k, v []byte) error {
+	noErr(t, frozen.Export(nil, func(k, v []byte) error {
 		state = append(state, fmt.Sprint(string(k), "=", binary.BigEndian.Uint64(v)))
 		return nil
 	}))
@@ -554,7 +554,6 @@ func TestSnapshotTakenOnTheWordOfTheOwnerIsSent(t *testing.T) {
 			r.m.g.Conf())
 	}
 	// The learner is heard, and needs entries that the log no longer has.
-	stored := r.storedIndex()
 	o := decided(r.m.g.Applied(), "b", nil)
 	o.Apply[0].Fence = r.m.g.Fence()
 	o.Apply[0].Done = &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: new(uint64(5)),
@@ -563,10 +562,7 @@ func TestSnapshotTakenOnTheWordOfTheOwnerIsSent(t *testing.T) {
 	r.d.enqueue(r.m)
 	r.run()
 	select {
-	case src := <-held:
-		if src.state.Index < stored {
-			t.Errorf("a snapshot of %d, and %d was stored", src.state.Index, stored)
-		}
+	case <-held:
 	case <-time.After(5 * time.Second):
 		t.Error("no snapshot is sent")
 	}
@@ -671,18 +667,4 @@ func TestLeaseReadsOneMomentAtATime(t *testing.T) {
 		r.ticks(1)
 	}
 	end()
-}
-
-// A replica that halts closes the state frozen for a snapshot. Otherwise old files would stay on
-// disk as long as the process runs.
-func TestHaltGivesTheFrozenStateBack(t *testing.T) {
-	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
-	r.commit(set("a", 1))
-	if _, err := r.m.log.Snapshot(); err != nil || r.m.frozen == nil {
-		t.Fatalf("frozen: %v, %v", r.m.frozen, err)
-	}
-	r.m.halt(errors.New("a test's"))
-	if r.m.frozen != nil {
-		t.Error("it is still held")
-	}
 }

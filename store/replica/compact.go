@@ -47,7 +47,9 @@ func (d *Driver) logBytes() int {
 	return min(max(share, d.cfg.LogBytes/8), d.cfg.LogBytes)
 }
 
-// compact truncates a log that is too long, or has expired entries, as far as a backup lets it.
+// compact truncates a log that is too long, or has expired entries, as far as a backup and the
+// receivers of snapshots let it.
+//
 // The log is still needed to rebuild state and history after a crash. So both must be handed to the
 // appender first, and the truncation covers only what they include.
 func (d *Driver) compact(m *member) {
@@ -60,7 +62,7 @@ func (d *Driver) compact(m *member) {
 	}
 	size := int(m.log.Bytes())
 	upTo, _ := m.g.LogKeep(first, size, d.logBytes())
-	if upTo = min(max(upTo, m.expired), m.keepAfter); upTo < first {
+	if upTo = min(max(upTo, m.expired), m.keepAfter, m.keepForReceivers()); upTo < first {
 		return
 	}
 	hasHistory := m.g.History() != nil
@@ -70,12 +72,12 @@ func (d *Driver) compact(m *member) {
 			m.due() // the rest stays in the log until next time
 		}
 	}
-	upTo = min(m.keepForSends(upTo, size), m.log.committed(), m.handed)
+	upTo = min(upTo, m.log.committed(), m.handed)
 	if hasHistory {
 		upTo = min(upTo, m.saved)
 	}
 	if upTo >= first {
-		m.compacting = true
+		m.compacting, m.compactTo = true, upTo
 		d.disk.add(appendJob{m: m, compactTo: upTo})
 	}
 }

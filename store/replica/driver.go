@@ -93,6 +93,7 @@ type Driver struct {
 	hints     sync.Map      // GroupID → *atomic.Pointer[Hint]
 	marks     watermarkWriter
 	transfers transfers
+	space     freeSpace
 	filters   filters
 	stats     driverStats
 }
@@ -360,6 +361,7 @@ func (d *Driver) tick(now time.Duration) {
 	d.led = true
 	d.checkDisk()
 	d.tickLinks()
+	d.tickReceivers()
 	if d.holds.holding {
 		d.expireHolds(now)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/ring"
@@ -102,7 +103,7 @@ func (d *Driver) Stop(ctx context.Context, g ring.GroupID) error {
 	}
 	select {
 	case <-flushed:
-		return nil
+		return d.transfers.abandon(g)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -135,7 +136,6 @@ func (d *Driver) drop(g ring.GroupID, done func()) {
 	m.halted = true // late events find the group halted
 	m.dropped.Store(true)
 	m.tasks, m.acked, m.saves = nil, 0, false
-	m.dropFrozen()
 	m.endSends(errors.New("the replica was removed"))
 	m.dropInstall()
 	delete(d.groups, g)
@@ -162,6 +162,7 @@ func (d *Driver) Facts(ctx context.Context) ([]group.Facts, error) {
 		for _, m := range d.order {
 			m.guard(func() {
 				if f, ok := m.g.Facts(); ok {
+					f.Filled = slices.DeleteFunc(f.Filled, m.isCatchingUp)
 					out = append(out, f)
 				}
 			})
@@ -222,7 +223,7 @@ func (d *Driver) add(r *opened, spec *GroupSpec) error {
 	}
 	m.handed = r.applied
 	m.kept.resume, m.keepAfter = m.log.truncated(), keepNothing
-	m.log.SetSnapshot(m.snapshot)
+	m.log.SetSnapshot(m.offerSnapshot)
 	var err error
 	m.g, err = group.New(group.Config{
 		Group:     m.id,

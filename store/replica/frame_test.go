@@ -215,7 +215,7 @@ func FuzzDecodeChunk(f *testing.F) {
 	f.Add([]byte{chunkVersion, 1, 2, 3, chunkData, 1, 'k', 1, 'v'})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bounded(t, len(b), 1, func() { _, _ = decodeChunk(b) })
-		if c, err := decodeChunk(b); err == nil && (c.kind < chunkBegin || c.kind > chunkEnd) {
+		if c, err := decodeChunk(b); err == nil && (c.kind < chunkBegin || c.kind > chunkPart) {
 			t.Fatal(c)
 		}
 		_, _, _ = group.SplitSnapshotData(b)

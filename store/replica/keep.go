@@ -19,7 +19,7 @@ const (
 	keepCacheBytes = 32 << 20
 )
 
-// keepNothing is the index after which a log is kept that the backup has no use for.
+// keepNothing is the index after which a log is kept that nobody has a use for.
 const keepNothing = math.MaxUint64
 
 // keepLimits bound the kept log, in bytes.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/store/replica/internal/catchup"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -33,6 +34,7 @@ type lease struct {
 
 	mu      sync.Mutex // keeps batches in the order of their numbers until the inbox has them
 	pos     uint64
+	brake   catchup.Brake // guarded by mu: see member.brakeWriters
 	applied atomic.Uint64 // the lease reads the batches up to this one
 	waiting atomic.Int64  // bytes that have not reached the Group yet
 }
@@ -132,7 +134,7 @@ func (l *lease) Commit(writes []shard.Write) (uint64, error) {
 		return 0, shard.ErrTokenEnded
 	}
 	if w := l.waiting.Load() + l.group.queued.Load(); w > 0 &&
-		w+size > int64(l.d.cfg.Limits.Queue) {
+		w+size > int64(l.d.cfg.Limits.Queue) || !l.brake.Admit(size, size < shard.LargeBatchBytes) {
 		return 0, shard.ErrBusy
 	}
 	l.noteKeys(writes)

@@ -360,5 +360,14 @@ func (l *LogStore) after(index uint64) (entries, bytes uint64) {
 	return l.idx.after(index)
 }
 
+// measureRange returns the size of the entries after one index, up to another.
+func (l *LogStore) measureRange(after, upTo uint64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, all := l.idx.after(after)
+	_, rest := l.idx.after(max(after, upTo))
+	return int64(all - rest)
+}
+
 // SetSnapshot sets the function that Snapshot calls. Call it before Raft starts.
 func (l *LogStore) SetSnapshot(fn func() (*raftpb.Snapshot, error)) { l.snapshot = fn }

@@ -55,11 +55,13 @@ type member struct {
 	kept      keptLog
 	keepAfter uint64 // a backup needs the entries after this one: see Driver.keep
 
+	receivers []*receiver // of this leader's snapshots
+	slowed    bool        // the writers wait for one of them
+
+	compactTo    uint64 // of the last truncation handed to the appender
 	compacting   bool
 	installing   bool // a snapshot is on its way to disk
 	halted       bool
-	frozen       *FrozenState // for Raft's newest snapshot, until it is sent
-	sends        []*SnapshotSource
 	install      *store.Install // a snapshot received; Raft claims it at once or never
 	installIndex uint64
 }
@@ -97,9 +99,6 @@ func (m *member) act(o *group.Output) {
 	for _, msg := range o.Send {
 		m.send(msg)
 	}
-	// If no message has taken the frozen state, drop it now. Later in this method Raft may ask for
-	// a new snapshot. That one leaves with the next Output, so its state must stay.
-	m.dropFrozen()
 	for i := range o.Pings {
 		m.ping(&o.Pings[i])
 	}
@@ -268,7 +267,6 @@ func (m *member) halt(err error) {
 		m.owner.Lost(l.shard, l.token, why)
 	}
 	m.hint.Store(&Hint{Halted: err.Error()})
-	m.dropFrozen()
 	m.endSends(err)
 	m.dropInstall()
 }

@@ -8,7 +8,7 @@ import (
 type driverStats struct {
 	rounds, batches, entries, applied, dropped, frames, led, sent, unsent, installed,
 	refused, shed atomic.Uint64
-	sending, backlog atomic.Int64
+	sending, backlog, keptLog, slowed atomic.Int64
 }
 
 // Stats counts what a driver has done since it started.
@@ -31,6 +31,8 @@ type Stats struct {
 	Unsent    uint64 // snapshots that failed or were cancelled
 	Receiving int    // snapshots being received or installed
 	Installed uint64 // snapshots received and stored
+	KeptLog   int64  // bytes of log that the receivers of snapshots still need
+	Slowed    int64  // shards whose writers are slowed for such a receiver
 
 	Backlog int64  // bytes of appends that wait for the links to other nodes
 	Shed    uint64 // appends that were not sent because too many bytes waited
@@ -56,6 +58,8 @@ func (d *Driver) Stats() Stats {
 		Unsent:    d.stats.unsent.Load(),
 		Receiving: d.transfers.places(),
 		Installed: d.stats.installed.Load(),
+		KeptLog:   d.stats.keptLog.Load(),
+		Slowed:    d.stats.slowed.Load(),
 		Backlog:   d.stats.backlog.Load(),
 		Shed:      d.stats.shed.Load(),
 	}

@@ -1,11 +1,9 @@
 package replica
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
+	"github.com/ringfence/ringfence/store/replica/internal/pace"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -24,16 +23,18 @@ import (
 // version ‖ uvarint(group) ‖ uvarint(transfer) ‖ uvarint(number) ‖ kind ‖ body. Chunk 0 (begin) has
 // Raft's MsgSnap with the fence and no data. Data chunks have uvarint(len) ‖ key ‖ uvarint(len) ‖
 // value, repeated. The last chunk (end) is empty. The receiver loads the data beside its current
-// state, so both sides need little memory.
+// state, so both sides need little memory. On a slow link, the front of a data chunk's body goes
+// ahead in parts, unless the receiver is older than 0.3.0.
 const (
 	chunkVersion = 1
 
 	chunkBegin byte = 1
 	chunkData  byte = 2
 	chunkEnd   byte = 3
+	chunkPart  byte = 4
 
 	// ChunkBytes is the usual size of a chunk. A single key with its value may make it larger.
-	ChunkBytes = 1 << 20
+	ChunkBytes = pace.MaxChunk
 	// ChunkMost is the size of the largest chunk: one key, with the largest value that a batch may
 	// have.
 	ChunkMost = shard.MaxBatchBytes + 2 + 5*binary.MaxVarintLen64
@@ -43,162 +44,6 @@ const (
 	incomingIdle = 30 * time.Second
 )
 
-// snapshot implements raft.Storage.Snapshot: it returns the state as stored now. The log has what
-// was applied since. Raft calls it on the driver's goroutine, within a step of the group.
-func (m *member) snapshot() (*raftpb.Snapshot, error) {
-	f, err := m.state.Freeze()
-	if err != nil {
-		return nil, err
-	}
-	term, err := m.log.Term(f.Index)
-	if err == raft.ErrCompacted || err == nil && !proto.Equal(f.Conf, m.g.Conf()) {
-		// There are two cases. The appender may have just stored more, and truncated the log beyond
-		// this state. Or the newest configuration may be decided and not stored yet. A snapshot
-		// without it may not name its receiver, which would then ignore it.
-		err = raft.ErrSnapshotTemporarilyUnavailable
-	}
-	if err != nil {
-		if other := f.Close(); other != nil {
-			return nil, other
-		}
-		return nil, err // not wrapped: Raft compares with ==, and panics at any error but this one
-	}
-	m.dropFrozen()
-	m.frozen = f
-	return &raftpb.Snapshot{
-		Data: group.SnapshotData(f.Fence, m.historyPayload(f.Index)),
-		Metadata: &raftpb.SnapshotMetadata{
-			Index:     proto.Uint64(f.Index),
-			Term:      proto.Uint64(term),
-			ConfState: f.Conf,
-		},
-	}, nil
-}
-
-func (m *member) dropFrozen() {
-	if m.frozen != nil {
-		_ = m.frozen.Close()
-		m.frozen = nil
-	}
-}
-
-// sendSnapshot passes a MsgSnap and its state to the network. If this replica loses leadership, it
-// stops sending and frees the state, because the new leader sends its own snapshot.
-func (m *member) sendSnapshot(to ring.NodeID, msg *raftpb.Message) {
-	r := ring.ReplicaID(msg.GetTo())
-	if m.frozen == nil || m.frozen.Index != msg.GetSnapshot().GetMetadata().GetIndex() {
-		m.g.ReportSnapshot(r, false) // two messages for one snapshot: Raft asks again
-		return
-	}
-	src := &SnapshotSource{group: m.id, msg: msg, state: m.frozen, id: m.d.transfers.next()}
-	src.ctx, src.cancel = context.WithCancelCause(context.Background())
-	m.frozen = nil
-	m.sends = append(m.sends, src)
-	m.d.stats.sending.Add(1)
-	m.d.cfg.Logger.Info("sending a snapshot", "group", m.id, "to", to, "index", src.state.Index)
-	m.d.cfg.Network.SendSnapshot(to, src, func(err error) {
-		m.d.stats.sending.Add(-1)
-		m.d.inbox.call(func() {
-			src.cancel(nil)
-			m.sends = slices.DeleteFunc(m.sends, func(s *SnapshotSource) bool { return s == src })
-			if err == nil {
-				m.d.stats.sent.Add(1)
-			} else {
-				m.d.stats.unsent.Add(1)
-				m.d.cfg.Logger.Warn("a snapshot was not delivered; it will be tried again",
-					"group", m.id, "to", to, "error", err)
-			}
-			m.guard(func() { m.g.ReportSnapshot(r, err == nil) })
-			m.d.enqueue(m)
-		})
-	})
-}
-
-// endSends stops all snapshots that are being sent.
-func (m *member) endSends(why error) {
-	for _, s := range m.sends {
-		s.cancel(why)
-	}
-}
-
-// sendsKeep is the factor by which a log may exceed its size limit while a snapshot is being sent.
-const sendsKeep = 8
-
-// keepForSends lowers the truncation index to that of the oldest snapshot being sent. After the
-// snapshot, the receiver continues with the log. If the log then began later, the receiver would
-// need another snapshot at once, and under load that might never end.
-func (m *member) keepForSends(upTo uint64, size int) uint64 {
-	if size > sendsKeep*m.d.cfg.LogBytes {
-		return upTo
-	}
-	for _, s := range m.sends {
-		upTo = min(upTo, s.state.Index)
-	}
-	return upTo
-}
-
-var errLeadsNoMore = errors.New("this replica no longer leads the group")
-
-// SnapshotSource returns a snapshot in chunks, for Network.SendSnapshot. One goroutine uses it and
-// closes it.
-type SnapshotSource struct {
-	group  ring.GroupID
-	id     uint64
-	msg    *raftpb.Message
-	state  *FrozenState
-	number uint64
-	after  []byte
-	ended  bool
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-}
-
-// Context ends when the snapshot is no longer needed. Its cause is the reason.
-func (s *SnapshotSource) Context() context.Context { return s.ctx }
-
-var errChunkFull = errors.New("chunk is full")
-
-// Next returns the next chunk, or nil after the last one. The caller owns it.
-func (s *SnapshotSource) Next() ([]byte, error) {
-	if err := context.Cause(s.ctx); err != nil {
-		return nil, err
-	}
-	if s.ended {
-		return nil, nil
-	}
-	b := []byte{chunkVersion}
-	for _, v := range [...]uint64{uint64(s.group), s.id, s.number} {
-		b = binary.AppendUvarint(b, v)
-	}
-	s.number++
-	if s.number == 1 {
-		return proto.MarshalOptions{}.MarshalAppend(append(b, chunkBegin), s.msg)
-	}
-	head := len(b)
-	b = append(b, chunkData)
-	err := s.state.Export(s.after, func(key, value []byte) error {
-		if len(b)+len(key)+len(value) > ChunkBytes && len(b) > head+1 {
-			return errChunkFull
-		}
-		b = binary.AppendUvarint(b, uint64(len(key)))
-		b = append(b, key...)
-		b = binary.AppendUvarint(b, uint64(len(value)))
-		b = append(b, value...)
-		s.after = append(s.after[:0], key...)
-		return nil
-	})
-	if err != nil && !errors.Is(err, errChunkFull) {
-		return nil, err
-	}
-	if len(b) == head+1 {
-		b[head], s.ended = chunkEnd, true
-	}
-	return b, nil
-}
-
-// Close frees the frozen state.
-func (s *SnapshotSource) Close() error { return s.state.Close() }
-
 // incoming is a snapshot that is being received.
 type incoming struct {
 	from   ring.NodeID
@@ -207,6 +52,26 @@ type incoming struct {
 	msg    *raftpb.Message
 	in     *store.Install
 	last   time.Time
+	parts  []byte // the front of the next data chunk
+}
+
+// addData loads the data of a chunk after the first.
+func (in *incoming) addData(c chunk) error {
+	switch {
+	case len(in.parts)+len(c.body) > ChunkMost:
+		return errors.New("replica: a snapshot chunk is too large")
+	case c.kind == chunkEnd && len(in.parts) > 0:
+		return errors.New("replica: a snapshot ends within a chunk")
+	case c.kind == chunkEnd:
+		return nil
+	case c.kind == chunkPart:
+		in.parts = append(in.parts, c.body...)
+		return nil
+	case len(in.parts) > 0:
+		c.body = append(in.parts, c.body...)
+		in.parts = c.body[:0]
+	}
+	return addChunk(in.in, c.body)
 }
 
 // transfers has the snapshots that are being received, by group.
@@ -228,6 +93,18 @@ func (t *transfers) places() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.groups) + int(t.whole.Load())
+}
+
+// abandon discards the incomplete snapshot of a group, if there is one.
+func (t *transfers) abandon(g ring.GroupID) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	in := t.groups[g]
+	if in == nil {
+		return nil
+	}
+	delete(t.groups, g)
+	return in.in.Abort()
 }
 
 // ErrBusy means that a node is already receiving as many snapshots as it may. The sender waits, and
@@ -257,11 +134,11 @@ func (d *Driver) ReceiveChunk(from ring.NodeID, b []byte) error {
 	}
 	in.number++
 	in.last = time.Now()
-	if c.kind == chunkData {
-		if err := addChunk(in.in, c.body); err != nil {
-			delete(d.transfers.groups, c.group)
-			return errors.Join(err, in.in.Abort())
-		}
+	if err := in.addData(c); err != nil {
+		delete(d.transfers.groups, c.group)
+		return errors.Join(err, in.in.Abort())
+	}
+	if c.kind != chunkEnd {
 		return nil
 	}
 	delete(d.transfers.groups, c.group)
@@ -290,7 +167,7 @@ func decodeChunk(b []byte) (c chunk, err error) {
 		}
 		b = b[n:]
 	}
-	if len(b) == 0 || v[0] > 1<<31 || b[0] < chunkBegin || b[0] > chunkEnd {
+	if len(b) == 0 || v[0] > 1<<31 || b[0] < chunkBegin || b[0] > chunkPart {
 		return c, errors.New("replica: a snapshot chunk of an unknown kind")
 	}
 	return chunk{ring.GroupID(v[0]), v[1], v[2], b[0], b[1:]}, nil

@@ -57,9 +57,9 @@ func TestSendEndsWithLeadership(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Fatal("no snapshot is sent to a node that lacks the log")
 	}
-	shard, ok := src.group.Shard()
+	shard, ok := src.m.id.Shard()
 	if !ok {
-		t.Fatal(src.group)
+		t.Fatal(src.m.id)
 	}
 	from, to := nodes[0], nodes[1]
 	if at[shard] == nodes[1] {
@@ -69,13 +69,13 @@ func TestSendEndsWithLeadership(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	unsent := from.d.Stats().Unsent
-	handOver(t, nodes[:2], src.group, to.id)
+	handOver(t, nodes[:2], src.m.id, to.id)
 	select {
 	case <-src.Context().Done():
 	case <-time.After(20 * time.Second):
 		t.Fatal("the sending goes on after the leadership")
 	}
-	if _, err := src.Next(); !errors.Is(err, errLeadsNoMore) {
+	if _, err := src.Next(); err != errLeadsNoMore && err != errNotNeeded {
 		t.Errorf("the next chunk: %v", err)
 	}
 	for deadline := time.Now().Add(20 * time.Second); from.d.Stats().Unsent == unsent; time.Sleep(
@@ -183,63 +183,8 @@ func TestPlacesOfSnapshots(t *testing.T) {
 	<-ended
 }
 
-// While a snapshot is sent, the log after it is kept, within limits.
-func TestLogIsKeptForSnapshots(t *testing.T) {
-	const limit, shard = 64 << 10, 0
-	w, nodes := startDrivers(t, limit)
-	owned(t, nodes...)
-	nodes[2].stop(t, w)
-	n := owned(t, nodes[:2]...)[shard]
-	group := ring.ShardID(shard).Group()
-	log := func() (first uint64, size int) {
-		t.Helper()
-		return truncated(t, n, group)
-	}
-	write := func(until func(first uint64, size int) bool) {
-		t.Helper()
-		for deadline := time.Now().Add(30 * time.Second); ; {
-			first, size := log()
-			if until(first, size) {
-				return
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("the log begins at %d and has grown to %d bytes", first, size)
-			}
-			n.put(t, shard, "a", 100)
-		}
-	}
-	var last uint64 // the stopped node has nothing after it
-	noErr(t, n.d.on(t.Context(), func() (err error) {
-		last, err = n.d.groups[group].log.LastIndex()
-		return err
-	}))
-	write(func(first uint64, _ int) bool { return first > last+1 })
-	w.mu.Lock()
-	w.held = make(chan *SnapshotSource, 100)
-	w.mu.Unlock()
-	startDriver(t, w, nodes[2], limit)
-	var src *SnapshotSource
-	select {
-	case src = <-w.held:
-	case <-time.After(20 * time.Second):
-		t.Fatal("no snapshot is sent to a node that lacks the log")
-	}
-	most := 0
-	write(func(first uint64, size int) bool {
-		if first > src.state.Index+1 {
-			return true
-		}
-		most = max(most, size)
-		return false
-	})
-	if most < sendsKeep*limit/2 {
-		t.Errorf("the log was truncated when it had at most %d bytes, and a snapshot was being sent",
-			most)
-	}
-}
-
 // TestSnapshotWaitsForTheConfiguration: there is no snapshot until the newest configuration is
-// stored. Raft panics at any error except the exact value for that.
+// stored.
 func TestSnapshotWaitsForTheConfiguration(t *testing.T) {
 	_, nodes := startDrivers(t, 16<<10)
 	owner := owned(t, nodes...)[0]
@@ -248,7 +193,7 @@ func TestSnapshotWaitsForTheConfiguration(t *testing.T) {
 		conf := m.g.Conf()
 		defer func() { conf.Learners = nil }()
 		conf.Learners = []uint64{9}
-		if _, err := m.snapshot(); err != raft.ErrSnapshotTemporarilyUnavailable {
+		if _, _, err := m.freezeState(); !errors.Is(err, raft.ErrSnapshotTemporarilyUnavailable) {
 			return fmt.Errorf("got %w", err)
 		}
 		return nil

@@ -134,6 +134,23 @@ func (g *Group) caughtUp(id uint64) (ok bool) {
 	return ok
 }
 
+// Progress is a leader's view of another replica.
+type Progress struct {
+	Match         uint64 // it has the log up to this index
+	NeedsSnapshot bool   // Raft waits for ReportSnapshot
+	Heard         bool   // within an election timeout
+}
+
+// Progress returns how far a replica is. ok is false unless it is a member, and this replica leads.
+func (g *Group) Progress(r ring.ReplicaID) (p Progress, ok bool) {
+	g.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
+		if id == uint64(r) && g.stillLeads() {
+			p, ok = Progress{pr.Match, pr.State == tracker.StateSnapshot, g.hears(id)}, true
+		}
+	})
+	return p, ok
+}
+
 // Facts is what a leader reports about its group, for the decision about the next ring.
 type Facts struct {
 	Group    ring.GroupID
