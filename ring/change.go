@@ -22,9 +22,9 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 			stay++
 		}
 	}
-	if stay > max(1, len(r.shards)/2) {
+	if stay > len(r.shards) {
 		return nil, fmt.Errorf("node %s cannot be admitted: %d members are too many for %d "+
-			"shards, which take at most half as many; the number of shards is fixed when a "+
+			"shards, since each member needs one; the number of shards is fixed when a "+
 			"cluster is created", m.ID, stay, len(r.shards))
 	}
 	n := r.clone()

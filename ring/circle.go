@@ -69,3 +69,20 @@ func (c circle) without(gone []int) []int {
 	}
 	return owners
 }
+
+// measureDistances returns, for each shard, how many points lie clockwise between it and a member.
+// This is the shard's order of candidates.
+func (c circle) measureDistances(member int) []int32 {
+	var own []int
+	for at, m := range c.owner {
+		if m == member {
+			own = append(own, at)
+		}
+	}
+	own = append(own, own[0]+len(c.owner))
+	distances := make([]int32, len(c.begin))
+	for s, at := range c.begin {
+		distances[s] = int32(own[sort.SearchInts(own, at)] - at)
+	}
+	return distances
+}

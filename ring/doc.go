@@ -2,7 +2,7 @@
 // replicas of shards on nodes.
 //
 // Nothing here does I/O, starts a goroutine, reads a clock or depends on map order, so the same
-// members give the same ring on every node. A ring says which node is *preferred* as a shard's
+// inputs give the same ring on every node. A ring says which node is *preferred* as a shard's
 // owner. The fence in the shard's own log decides which node may write (package store/shard).
 //
 // Not for applications.

@@ -12,6 +12,7 @@ type Facts struct {
 	Nodes  map[NodeID]NodeFacts   // by member; a missing one counts as dead
 	Groups map[GroupID]GroupFacts // newest report of each group's leader; missing if there is none
 	Zones  Zones
+	Mixed  bool // a member may be older than 0.3.0: see [PlaceMixed]
 }
 
 // NodeFacts is what is known about a member.
@@ -90,7 +91,7 @@ func (p *Planner) Next(r *Ring, f *Facts) (*Ring, []Step, error) {
 	}
 	p.watch(r)
 	n := r.clone()
-	st := &stepper{p: p, n: n, f: f, filling: map[NodeID]int{},
+	st := &stepper{p: p, n: n, f: f, filling: map[NodeID]int{}, groupsMax: p.limitMoves(r),
 		zones: f.Zones.spreading(r.staying()) != nil}
 	st.count()
 	for g := range want {

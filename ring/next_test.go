@@ -23,6 +23,7 @@ type toy struct {
 	alive  map[NodeID]bool
 	gone   map[NodeID]bool // dead forever
 	zones  Zones
+	mixed  bool
 	groups []*toyGroup
 	used   ReplicaID
 	joins  int
@@ -57,6 +58,7 @@ func newToy(t *testing.T, seed uint64, nodes, shards, replicas int) *toy {
 	if err != nil {
 		t.Fatal(err)
 	}
+	r = LevelOwners(r)
 	c.ring, c.used = r, r.nextReplica
 	for g := range GroupID(shards + 1) {
 		a := r.groupRef(g)
@@ -236,7 +238,7 @@ func sortedIDs(m map[ReplicaID]NodeID) []ReplicaID {
 
 func (c *toy) facts() *Facts {
 	f := &Facts{Now: c.now, Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{},
-		Zones: c.zones}
+		Zones: c.zones, Mixed: c.mixed}
 	for id, ok := range c.alive {
 		f.Nodes[id] = NodeFacts{Alive: ok}
 	}
@@ -384,6 +386,9 @@ func TestNextAgainstAModel(t *testing.T) {
 			if rng.IntN(6) == 0 {
 				c.disturb(&next)
 			}
+			if seed%3 == 0 && rng.IntN(10) == 0 {
+				c.plan, c.mixed = NewPlanner(PlanConfig{}), rng.IntN(4) == 0
+			}
 			for range 1 + rng.IntN(10) {
 				c.work(rng.IntN(len(c.groups)))
 			}
@@ -456,6 +461,9 @@ func (c *toy) wanted(seed uint64) {
 			c.t.Fatalf("seed %d: %s ends on %v, want %v", seed, GroupID(g), got, nodes)
 		}
 	}
+	if _, steps, err := NewPlanner(PlanConfig{}).Next(c.ring, c.facts()); steps != nil || err != nil {
+		c.t.Fatalf("seed %d: the next sequencer goes on with %v, %v", seed, steps, err)
+	}
 }
 
 // TestJoinsMoveTheLeast: a node that joins or leaves costs exactly as many new replicas as the
@@ -463,6 +471,7 @@ func (c *toy) wanted(seed uint64) {
 func TestJoinsMoveTheLeast(t *testing.T) {
 	for n := 3; n <= 6; n++ {
 		c := newToy(t, uint64(n), n, 64, 3)
+		c.settle(uint64(n))
 		before, err := c.plan.Wanted(c.ring, c.facts())
 		if err != nil {
 			t.Fatal(err)
@@ -541,10 +550,10 @@ func TestOwnerDiesAndComesBack(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	c := newToy(t, 1, 3, 6, 3)
+	c := newToy(t, 1, 3, 3, 3)
 	f := c.facts()
 	for what, got := range map[string]func() (*Ring, error){
-		"4 members are too many for 6 shards":                                                        func() (*Ring, error) { return c.ring.Admit(Member{ID: 9, Addr: "a:1"}) },
+		"4 members are too many for 3 shards":                                                        func() (*Ring, error) { return c.ring.Admit(Member{ID: 9, Addr: "a:1"}) },
 		"is alive: let it leave instead":                                                             func() (*Ring, error) { return c.ring.Lose(1, f) },
 		"node 0000000000000009 is not a member of this cluster":                                      func() (*Ring, error) { return c.ring.Lose(9, f) },
 		"node 0000000000000009 is no member of this cluster any more: give it another, empty --data": func() (*Ring, error) { return c.ring.Update(Member{ID: 9, Addr: "a:1"}) },

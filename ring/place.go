@@ -9,7 +9,7 @@ import (
 )
 
 // Parameters of package consistent. Together with the hash and the form of names, they determine
-// every placement. Changing one of them would move nearly all replicas.
+// the result of Place, which must never change.
 const (
 	// load limits each member to ceil(load · floor(shards / members)) shards as preferred owner.
 	load   = 1.25
@@ -28,25 +28,19 @@ func earlierPoints(members int) int {
 	return points / 4
 }
 
-// PlaceFor is Place for the members of the next ring. An earlier version may have placed r with
-// fewer points. PlaceFor computes both placements and returns the one that moves fewer replicas.
-func PlaceFor(r *Ring, members []NodeID) ([][]NodeID, error) {
-	return PlaceInZones(r, members, nil)
-}
-
-// PlaceInZones is PlaceFor for members in zones. Replica 1 stays where it is. Each further one goes
-// to a zone that has the fewest copies of the shard, among those with a free node. Zones count only
-// if every member has one.
-func PlaceInZones(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error) {
-	zones = zones.spreading(members)
-	placed, err := placeChecked(members, zones, len(r.shards), r.replicas)
-	if n := earlierPoints(len(members)); err == nil && n != points {
-		if earlier := place(zones, sorted(members), len(r.shards), r.replicas,
-			n); r.moves(earlier) < r.moves(placed) {
-			return earlier, nil
+// placeByHash places as versions up to 0.2.0 do: like Place, but each replica after the first goes
+// to a zone with the fewest. Version 0.1 may have placed r with fewer points, so it computes both
+// placements and returns the one that moves fewer replicas.
+func placeByHash(r *Ring, members []NodeID, zones Zones) [][]NodeID {
+	ids, zones := sorted(members), zones.spreading(members)
+	placed := place(zones, ids, len(r.shards), r.replicas, points)
+	if n := earlierPoints(len(ids)); n != points {
+		earlier := place(zones, ids, len(r.shards), r.replicas, n)
+		if r.moves(earlier) < r.moves(placed) {
+			return earlier
 		}
 	}
-	return placed, err
+	return placed
 }
 
 // moves counts the replicas of a placement that are not in the ring.
@@ -61,34 +55,38 @@ func (r *Ring) moves(placed [][]NodeID) (n int) {
 	return n
 }
 
-// Place returns the nodes for the replicas of each shard. Replica 1 goes to the node that the
-// consistent hash ring of all members gives. Replica k+1 goes to the node that it would give
-// without the first k nodes. So after a death, the node that the next ring prefers already has a
-// replica. For each shard there are min(replicas, members) different nodes. The order of members
-// does not matter.
+// Place returns the nodes for the replicas of each shard in a cluster's first ring. Replica 1 goes
+// to the node that the consistent hash ring of all members gives. Replica k+1 goes to the node that
+// it would give without the first k nodes. For each shard there are min(replicas, members)
+// different nodes. The order of members does not matter.
+//
+// The result is uneven, and [PlaceFor] levels it. It must never change: founders compute it again
+// at each start, and would disagree about the groups' initial voters.
 //
 // Place never panics. The library does for some arguments, but Place refuses those.
 func Place(members []NodeID, shards, replicas int) ([][]NodeID, error) {
-	return placeChecked(members, nil, shards, replicas)
+	ids := sorted(members)
+	if err := checkPlacement(ids, shards, replicas); err != nil {
+		return nil, err
+	}
+	return place(nil, ids, shards, replicas, points), nil
 }
 
-func placeChecked(members []NodeID, zones Zones, shards, replicas int) ([][]NodeID, error) {
-	ids := sorted(members)
+func checkPlacement(ids []NodeID, shards, replicas int) error {
 	switch {
 	case len(ids) == 0:
-		return nil, fmt.Errorf("ring: no members to place shards on")
+		return fmt.Errorf("ring: no members to place shards on")
 	case shards < 1 || shards > MaxShards:
-		return nil, fmt.Errorf("ring: %d shards; 1 to %d are allowed", shards, MaxShards)
+		return fmt.Errorf("ring: %d shards; 1 to %d are allowed", shards, MaxShards)
 	case replicas < 1 || replicas > MaxReplicas:
-		return nil, fmt.Errorf("ring: %d replicas; 1 to %d are allowed", replicas, MaxReplicas)
-	case len(ids) > max(1, shards/2):
-		return nil, fmt.Errorf("ring: %d members are too many for %d shards: a cluster takes at "+
-			"most half as many members as shards; create it with at least %d shards", len(ids),
-			shards, 2*len(ids))
+		return fmt.Errorf("ring: %d replicas; 1 to %d are allowed", replicas, MaxReplicas)
+	case len(ids) > shards:
+		return fmt.Errorf("ring: %d members are too many for %d shards: each member needs a "+
+			"shard; create the cluster with at least %d shards", len(ids), shards, len(ids))
 	case ids[0] == 0 || len(slices.Compact(slices.Sorted(slices.Values(ids)))) != len(ids):
-		return nil, fmt.Errorf("ring: a member's ID is zero or appears twice")
+		return fmt.Errorf("ring: a member's ID is zero or appears twice")
 	}
-	return place(zones, ids, shards, replicas, points), nil
+	return nil
 }
 
 func sorted(members []NodeID) []NodeID {

@@ -105,9 +105,9 @@ func TestPlaceNeverPanicsAndKeepsItsBounds(t *testing.T) {
 		ids := randomIDs(rng, n)
 		for _, shards := range []int{1, 2, 3, 5, 7, 16, 31, 48, 64, 127} {
 			got, err := Place(ids, shards, 2)
-			if n > max(1, shards/2) {
+			if n > shards {
 				if err == nil ||
-					!strings.Contains(err.Error(), fmt.Sprintf("at least %d shards", 2*n)) {
+					!strings.Contains(err.Error(), fmt.Sprintf("at least %d shards", n)) {
 					t.Fatalf("%d members, %d shards: %v", n, shards, err)
 				}
 				continue
@@ -174,7 +174,7 @@ func TestPlaceRefuses(t *testing.T) {
 		{[]NodeID{1}, 8, 0, "0 replicas"},
 		{[]NodeID{1, 1}, 8, 3, "twice"},
 		{[]NodeID{0, 1}, 8, 3, "zero"},
-		{[]NodeID{1, 2, 3}, 4, 3, "at least 6 shards"},
+		{[]NodeID{1, 2, 3}, 2, 3, "at least 3 shards"},
 	} {
 		if _, err := Place(c.members, c.shards, c.replicas); err == nil ||
 			!strings.Contains(err.Error(), c.want) {
@@ -224,24 +224,7 @@ func writePlacement(b *strings.Builder, placed [][]NodeID) {
 	}
 }
 
-// TestGrowthMovesLittle: a new member gets its share, and little else moves.
-func TestGrowthMovesLittle(t *testing.T) {
-	rng := rand.New(rand.NewPCG(7, 7))
-	for _, m := range []int{8, 16, 17, 32, 33} {
-		ids := randomIDs(rng, m)
-		r := placedRing(t, ids[:m-1], 256, Place)
-		next, err := PlaceFor(r, ids)
-		if err != nil {
-			t.Fatal(err)
-		}
-		least := 256 * 3 / float64(m)
-		if got := float64(r.moves(next)); got > 2*least {
-			t.Errorf("member %d comes: %.0f replicas move, %.1f times the least", m, got, got/least)
-		}
-	}
-}
-
-// TestEarlierPlacementStays: an update of the software moves nothing.
+// TestEarlierPlacementStays: nothing moves during an upgrade from 0.1.0.
 func TestEarlierPlacementStays(t *testing.T) {
 	rng := rand.New(rand.NewPCG(8, 8))
 	for _, m := range []int{3, 16, 17, 40} {
@@ -249,7 +232,7 @@ func TestEarlierPlacementStays(t *testing.T) {
 		r := placedRing(t, ids, 256, func(ids []NodeID, shards, replicas int) ([][]NodeID, error) {
 			return place(nil, sorted(ids), shards, replicas, earlierPoints(len(ids))), nil
 		})
-		next, err := PlaceFor(r, ids)
+		next, err := PlaceMixed(r, ids, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,9 @@ import (
 
 // PlanConfig limits what a Planner does at a time. A zero field means the default.
 type PlanConfig struct {
-	Moves   int // groups with a replica being filled; default 8
+	// Moves is the number of groups with a replica being filled. The default is one for each node
+	// that owns a shard, and at least 8.
+	Moves   int
 	PerNode int // replicas being filled on each node; default 4
 	// Damp is the shortest time between two changes of a shard's preferred owner. It does not apply
 	// to moves to a node that has joined. Default 30 s. It doubles, up to 16 times that, while a
@@ -24,17 +26,26 @@ type PlanConfig struct {
 	// PlaceInZones takes the place of Place if the members are in several zones. Default
 	// [PlaceInZones].
 	PlaceInZones func(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error)
+	// PlaceMixed takes the place of both while [Facts.Mixed] is set. Default [PlaceMixed].
+	PlaceMixed func(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error)
 }
 
 // Planner finds the next safe ring. It is a state machine without goroutines, locks or clocks: the
-// same calls give the same rings. Its state only limits how often shards move, so it is safe to
-// replace it with a new Planner.
+// same calls give the same rings. Its state only limits how often shards move, and picks one of
+// several level placements, so it is safe to replace it with a new Planner.
 type Planner struct {
-	cfg   PlanConfig
-	memo  map[string][][]NodeID
-	moved map[GroupID]movedAt
-	led   map[GroupID]ledSince
-	seen  map[GroupID]seenSince
+	cfg    PlanConfig
+	target target
+	moved  map[GroupID]movedAt
+	led    map[GroupID]ledSince
+	seen   map[GroupID]seenSince
+}
+
+// target is the placement that a planner works towards.
+type target struct {
+	input  string // the members, their zones and Facts.Mixed
+	epoch  Epoch  // of the newest ring for which it holds
+	shards [][]NodeID
 }
 
 // seenSince is a group's assignment, and the epoch of the ring since which the planner has seen it
@@ -56,13 +67,9 @@ type ledSince struct {
 
 // NewPlanner returns a planner that remembers no moves.
 func NewPlanner(cfg PlanConfig) *Planner {
-	def := func(v *int, d int) {
-		if *v == 0 {
-			*v = d
-		}
+	if cfg.PerNode == 0 {
+		cfg.PerNode = 4
 	}
-	def(&cfg.Moves, 8)
-	def(&cfg.PerNode, 4)
 	if cfg.Damp == 0 {
 		cfg.Damp = 30 * time.Second
 	}
@@ -75,9 +82,11 @@ func NewPlanner(cfg PlanConfig) *Planner {
 	if cfg.PlaceInZones == nil {
 		cfg.PlaceInZones = PlaceInZones
 	}
+	if cfg.PlaceMixed == nil {
+		cfg.PlaceMixed = PlaceMixed
+	}
 	return &Planner{
 		cfg:   cfg,
-		memo:  map[string][][]NodeID{},
 		moved: map[GroupID]movedAt{},
 		led:   map[GroupID]ledSince{},
 		seen:  map[GroupID]seenSince{},
@@ -89,24 +98,42 @@ func NewPlanner(cfg PlanConfig) *Planner {
 func (p *Planner) Wanted(r *Ring, f *Facts) ([][]NodeID, error) {
 	stay := r.staying()
 	zones := f.Zones.spreading(stay)
-	key := fmt.Sprint(stay, zones)
-	shards, ok := p.memo[key]
-	if !ok {
-		var err error
-		if zones == nil {
-			shards, err = p.cfg.Place(r, stay)
-		} else {
-			shards, err = p.cfg.PlaceInZones(r, stay, zones)
-		}
+	// The target outlasts failovers. Otherwise a flapping node would be given other shards each
+	// time, and their dampers would not hold them back. But a ring that has become level in another
+	// way is placed again, to save the remaining hand-overs.
+	input, t := fmt.Sprint(stay, zones, f.Mixed), &p.target
+	if t.input != input || t.epoch != r.epoch && r.rivals(t.shards) {
+		shards, err := p.placeShards(r, stay, zones, f.Mixed)
 		if err != nil {
 			return nil, err
 		}
-		if len(p.memo) > 16 {
-			clear(p.memo)
-		}
-		p.memo[key] = shards
+		t.input, t.shards = input, shards
 	}
-	return append([][]NodeID{wantedSystem(r.system, stay, f, zones)}, shards...), nil
+	t.epoch = r.epoch
+	return append([][]NodeID{wantedSystem(r.system, stay, f, zones)}, t.shards...), nil
+}
+
+func (p *Planner) placeShards(r *Ring, stay []NodeID, zones Zones, mixed bool) ([][]NodeID, error) {
+	switch {
+	case mixed:
+		return p.cfg.PlaceMixed(r, stay, zones)
+	case zones != nil:
+		return p.cfg.PlaceInZones(r, stay, zones)
+	}
+	return p.cfg.Place(r, stay)
+}
+
+// limitMoves returns how many groups may fill a replica at a time. It counts owners and not
+// members, because owners send the snapshots: a hundred new nodes must not swamp three old ones.
+func (p *Planner) limitMoves(r *Ring) int {
+	if p.cfg.Moves != 0 {
+		return p.cfg.Moves
+	}
+	owners := map[NodeID]bool{}
+	for s := range r.shards {
+		owners[r.Owner(ShardID(s))] = true
+	}
+	return max(8, len(owners))
 }
 
 // staying returns the members on which shards are placed.

@@ -55,6 +55,7 @@ type Sequencer struct {
 	heard   map[NodeID]time.Duration
 	leaders map[GroupID]leaderReport
 	zones   Zones // replaced, never changed
+	mixed   bool
 }
 
 type leaderReport struct {
@@ -87,6 +88,9 @@ func (q *Sequencer) Committed(now time.Duration, r *Ring) {
 
 // Current returns the committed ring, or nil before the first call of Committed.
 func (q *Sequencer) Current() *Ring { return q.current }
+
+// SetMixed sets [Facts.Mixed].
+func (q *Sequencer) SetMixed(mixed bool) { q.mixed = mixed }
 
 // Hear handles a member's report. It returns ErrBehind if the member knows a newer ring. Then
 // another sequencer has taken over, and this one's decisions no longer count; above all, it must
@@ -133,7 +137,7 @@ func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err erro
 // Facts returns what members have reported recently.
 func (q *Sequencer) Facts(now time.Duration) *Facts {
 	f := &Facts{Now: now, Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{},
-		Zones: q.zones}
+		Zones: q.zones, Mixed: q.mixed}
 	for _, m := range q.current.Members() {
 		f.Nodes[m.ID] = NodeFacts{Alive: now-q.heard[m.ID] < q.cfg.Alive}
 	}

@@ -7,14 +7,15 @@ import (
 
 // stepper builds one next ring.
 type stepper struct {
-	p       *Planner
-	n       *Ring
-	f       *Facts
-	steps   []Step
-	groups  int            // number of groups with a live learner
-	filling map[NodeID]int // number of learners on each node
-	prefers int
-	zones   bool // zones affect placement
+	p         *Planner
+	n         *Ring
+	f         *Facts
+	steps     []Step
+	groups    int // number of groups with a live learner
+	groupsMax int
+	filling   map[NodeID]int // number of learners on each node
+	prefers   int
+	zones     bool // zones affect placement
 }
 
 // prefersMax limits how many shards change their preferred owner in one ring.
@@ -230,7 +231,7 @@ func (s *stepper) join(g GroupID, a *Assignment, want []NodeID) (some bool) {
 	busy := s.fills(a)
 	for _, node := range want {
 		if _, there := a.On(node); there || !s.alive(node) || s.filling[node] >= s.p.cfg.PerNode ||
-			len(a.Replicas) >= maxCopies || (!busy && s.groups >= s.p.cfg.Moves) {
+			len(a.Replicas) >= maxCopies || (!busy && s.groups >= s.groupsMax) {
 			continue
 		}
 		if !busy {

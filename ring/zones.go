@@ -78,14 +78,21 @@ func (z Zones) barred(all, have []NodeID) (out []int) {
 	return out
 }
 
+// free returns the positions in all that are not barred.
+func (z Zones) free(all, have []NodeID) (out []int) {
+	barred := z.barred(all, have)
+	for i := range all {
+		if _, found := slices.BinarySearch(barred, i); !found {
+			out = append(out, i)
+		}
+	}
+	return out
+}
+
 // spread picks n of the candidates, as evenly over the zones as possible, and else the first ones.
 func (z Zones) spread(candidates []NodeID, n int) (out []NodeID) {
 	for len(out) < n {
-		barred, i := z.barred(candidates, out), 0
-		for slices.Contains(barred, i) {
-			i++
-		}
-		out = append(out, candidates[i])
+		out = append(out, candidates[z.free(candidates, out)[0]])
 	}
 	return out
 }
@@ -166,8 +173,15 @@ func (q *Sequencer) Admit(m Member, zone string) (*Ring, error) {
 			"one (%s); start it with --zone", m.ID, strings.Join(names, ", "))
 	}
 	next, err := q.current.Admit(m)
-	if err == nil {
-		q.setZone(m.ID, zone)
+	if err != nil {
+		return nil, err
 	}
-	return next, err
+	// An older sequencer would compute no ring for such a cluster, and so repair nothing.
+	if n := len(next.staying()); q.mixed && n > max(len(q.current.staying()), next.Shards()/2) {
+		return nil, fmt.Errorf("node %s cannot be admitted: %d members are too many for %d "+
+			"shards while a member is older than 0.3.0; upgrade or remove that member first",
+			m.ID, n, next.Shards())
+	}
+	q.setZone(m.ID, zone)
+	return next, nil
 }

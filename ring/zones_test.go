@@ -176,8 +176,6 @@ func TestPlacementInZones(t *testing.T) {
 			want := c.shard
 			if g == 0 {
 				want = c.system
-			} else if nodes[0] != plain[g][0] {
-				t.Errorf("%q: %s has another owner than without zones", c.zones, GroupID(g))
 			}
 			if n := slices.Sorted(maps.Values(toy.zones.count(nodes))); !slices.Equal(n, want) {
 				t.Errorf("%q: %s has %v copies in its zones, want %v", c.zones, GroupID(g), n, want)

@@ -1,0 +1,142 @@
+package ring
+
+import (
+	"cmp"
+	"slices"
+)
+
+// balance spreads one kind of load evenly over the members: the shards' replicas, or their owners.
+// A member is its position among the sorted IDs.
+type balance struct {
+	before [][]int // each shard's members in the ring, the owner first
+	placed [][]int // each shard's members in the plan
+	load   []int   // how many shards each member has in the plan
+
+	allows   func(shift) bool
+	distance func(shard, member int) int // on the hash ring
+}
+
+// shift moves a shard's replica, or its ownership, to another member.
+type shift struct{ shard, from, to int }
+
+func newBalance(before [][]int, members int, distance func(shard, member int) int) *balance {
+	b := &balance{before: before, load: make([]int, members), distance: distance}
+	b.placed = make([][]int, len(before))
+	for s, nodes := range before {
+		b.assign(s, slices.Clone(nodes))
+	}
+	return b
+}
+
+func (b *balance) assign(shard int, members []int) {
+	for _, m := range b.placed[shard] {
+		b.load[m]--
+	}
+	b.placed[shard] = members
+	for _, m := range members {
+		b.load[m]++
+	}
+}
+
+// pickEmptiest returns the candidate with the least load. The hash ring breaks ties.
+func (b *balance) pickEmptiest(shard int, candidates []int) int {
+	return slices.MinFunc(candidates, func(x, y int) int {
+		return cmp.Or(b.load[x]-b.load[y], b.distance(shard, x)-b.distance(shard, y))
+	})
+}
+
+// level shifts load until members differ by at most one, or no allowed shifts bring them closer.
+// It begins with the shifts that add no work: back to a member that has the shard already, and away
+// from one that has yet to get it.
+func (b *balance) level() {
+	b.levelWith(func(x shift) bool { return slices.Contains(b.before[x.shard], x.to) })
+	b.levelWith(func(x shift) bool { return !slices.Contains(b.before[x.shard], x.from) })
+	b.levelWith(func(shift) bool { return true })
+}
+
+// levelWith levels with one kind of shift. Each chain lowers the sum of the squared loads. So the
+// loop ends, and a level placement never changes.
+func (b *balance) levelWith(kind func(shift) bool) {
+	done := make([]bool, len(b.load))
+	for {
+		emptiest := -1
+		for m, load := range b.load {
+			if !done[m] && (emptiest < 0 || load < b.load[emptiest]) {
+				emptiest = m
+			}
+		}
+		if emptiest < 0 || slices.Max(b.load)-b.load[emptiest] < 2 {
+			return
+		}
+		for _, x := range b.findChain(emptiest, kind, done) {
+			b.placed[x.shard][slices.Index(b.placed[x.shard], x.from)] = x.to
+			b.load[x.from]--
+			b.load[x.to]++
+		}
+	}
+}
+
+// findChain returns the fewest shifts that bring the emptiest member one shard from a member with
+// at least two more. Members in between give one shard and get another. If there is no such chain,
+// it marks all the members that it has reached as done.
+//
+// The search must be breadth-first. In a longer chain, two shifts of one shard could each respect
+// its zones, and break them together.
+func (b *balance) findChain(emptiest int, kind func(shift) bool, done []bool) (chain []shift) {
+	reached := slices.Clone(done)
+	reached[emptiest] = true
+	gives := make([]shift, len(b.load))
+	for queue := []int{emptiest}; len(queue) > 0; queue = queue[1:] {
+		offers := b.findOffers(queue[0], kind, reached)
+		if len(offers) == 0 {
+			continue
+		}
+		for _, x := range offers {
+			reached[x.from], gives[x.from] = true, x
+			queue = append(queue, x.from)
+		}
+		if best := slices.MinFunc(offers, b.compare); b.load[best.from]-b.load[emptiest] >= 2 {
+			for m := best.from; m != emptiest; m = gives[m].to {
+				chain = append(chain, gives[m])
+			}
+			return chain
+		}
+	}
+	copy(done, reached)
+	return nil
+}
+
+// findOffers returns the best shift to a member from each member that is not skipped.
+func (b *balance) findOffers(to int, kind func(shift) bool, skip []bool) (offers []shift) {
+	place := make([]int, len(b.load)) // of each member's offer, from 1
+	for s, members := range b.placed {
+		if slices.Contains(members, to) {
+			continue
+		}
+		for _, from := range members {
+			switch x, i := (shift{s, from, to}), place[from]-1; {
+			case skip[from] || !kind(x) || !b.allows(x):
+			case i < 0:
+				offers = append(offers, x)
+				place[from] = len(offers)
+			case b.compare(x, offers[i]) < 0:
+				offers[i] = x
+			}
+		}
+	}
+	return offers
+}
+
+// compare orders the shifts to one member: from the fullest member first, then those that need no
+// hand-over, then by the hash ring.
+func (b *balance) compare(x, y shift) int {
+	return cmp.Or(b.load[y.from]-b.load[x.from], b.countHandovers(x)-b.countHandovers(y),
+		b.distance(x.shard, x.to)-b.distance(y.shard, y.to))
+}
+
+func (b *balance) countHandovers(x shift) int {
+	if before := b.before[x.shard]; len(before) > 0 && before[0] == x.from {
+		return 1
+	}
+	return 0
+}
