@@ -29,9 +29,9 @@ func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
 	s := r.Settings
 	settings := fmt.Sprintf("%s, %s, timing %s", plural(s.Shards, "shard"),
 		plural(s.Replicas, "replica"), s.Timing)
-	if nodes := nodesFor(s); nodes < s.Replicas {
+	if s.Shards < s.Replicas {
 		fmt.Fprintf(&b, "warning: a cluster of %s has at most %s; %d replicas need --shards %d\n",
-			plural(s.Shards, "shard"), plural(nodes, "node"), s.Replicas, 2*s.Replicas)
+			plural(s.Shards, "shard"), plural(s.Shards, "node"), s.Replicas, s.Replicas)
 	}
 	if len(r.Overdue) > 0 {
 		fmt.Fprint(&b, "\n", formatOverdue(r.Overdue, "as soon as a node starts", cfg.Hold))
@@ -117,7 +117,7 @@ func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms 
 	fmt.Fprintf(b, "\nNext:\n  1. Start one node on it: %s node --data %s\n", a.name, r.Data)
 	fmt.Fprintln(b, "     Add the old nodes' flags, such as --backup URL, --backup-key-file "+
 		"and --workers: a restore keeps none.")
-	switch nodes := nodesFor(r.Settings); {
+	switch nodes := r.Settings.Shards; { // at most one node for each shard
 	case min(nodes, r.Settings.Replicas) >= 3:
 		fmt.Fprintln(b, "  2. Start the other nodes on empty directories, with --join.\n"+
 			"  3. Wait until status says \"tolerates 1\". Then restart the clients.")
@@ -128,6 +128,3 @@ func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms 
 		fmt.Fprintln(b, "  2. Restart the clients.")
 	}
 }
-
-// nodesFor returns how many nodes a cluster can have: see ring.Place.
-func nodesFor(s restore.Settings) int { return max(1, s.Shards/2) }

@@ -223,10 +223,9 @@ func (c *Config) fillFormation() error {
 	case c.BootstrapExpect < 0 || c.BootstrapExpect > 64:
 		return fmt.Errorf("--bootstrap-expect %d: want 1 to 64, "+
 			"the number of nodes that form the cluster together", c.BootstrapExpect)
-	case c.BootstrapExpect > 1 && c.BootstrapExpect > c.Shards/2:
+	case c.BootstrapExpect > c.Shards:
 		return fmt.Errorf("--bootstrap-expect %d: with --shards %d at most %d nodes can share "+
-			"the work; create the cluster with more shards", c.BootstrapExpect, c.Shards,
-			max(1, c.Shards/2))
+			"the work; create the cluster with more shards", c.BootstrapExpect, c.Shards, c.Shards)
 	}
 	switch c.Lease {
 	case "":

@@ -143,7 +143,7 @@ func settledRing(t *testing.T, nodes ...*running) *ring.Ring {
 			}
 			ids = append(ids, m.ID)
 		}
-		placed, err := ring.Place(ids, r.Shards(), r.Replicas())
+		placed, err := ring.PlaceFor(r, ids)
 		if err != nil {
 			t.Fatal(err)
 		}

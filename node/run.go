@@ -51,6 +51,7 @@ func (n *Node) Run(ctx context.Context) error {
 		Node:         n.self.ID,
 		Boot:         n.self.Boot,
 		Members:      n.known,
+		ViewOf:       n.known.viewOf,
 		Dial:         n.cfg.dial(),
 		Security:     n.security.connections(),
 		SnapshotRate: n.cfg.SnapshotRate,
@@ -199,6 +200,8 @@ func (n *Node) serve(ctx context.Context) error {
 		Host:         n.host,
 		Redirect:     n.frontend.Redirect,
 		DrainTimeout: n.cfg.DrainTimeout,
+		MovePause:    n.cfg.MovePause,
+		OldestEvent:  n.findOldestEvent,
 		Build:        n.build,
 		Work:         n.work,
 		Ask:          n.inbound.peers.Load().Ask,
@@ -249,7 +252,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 		Zone:         n.cfg.Zone,
 		Engine:       n.engine,
 		Groups:       d,
-		Peers:        p,
+		Peers:        controlPeers{p},
 		Gossip:       g,
 		Owner:        n.frontend.Owner(n.host),
 		First:        first,
@@ -263,6 +266,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 		ReplaceAfter: n.cfg.ReplaceAfter,
 		Quarantine:   n.cfg.Quarantine,
 		Plan:         n.cfg.plan,
+		Mixed:        func() bool { return !n.known.newWork() },
 		Logger:       component(n.log, "control"),
 		Followers: []func(old, r *ring.Ring){
 			// The driver is first: a token that a replica acquires because of the ring carries the

@@ -58,11 +58,14 @@ func Placed(answer []byte, addr string) (placed int, err error) {
 	var self ring.NodeID
 	var members []ring.NodeID
 	for _, m := range r.Members() {
-		if members = append(members, m.ID); m.Addr == addr {
+		if m.State.Stays() {
+			members = append(members, m.ID)
+		}
+		if m.Addr == addr {
 			self = m.ID
 		}
 	}
-	place, err := ring.Place(members, r.Shards(), 1)
+	place, err := ring.PlaceFor(r, members)
 	for _, nodes := range place {
 		if nodes[0] == self {
 			placed++

@@ -74,6 +74,7 @@ type Config struct {
 	ReplaceAfter time.Duration
 	Quarantine   time.Duration // of the data of departed replicas
 	Plan         ring.PlanConfig
+	Mixed        func() bool // reports ring.Facts.Mixed; may be nil
 	Logger       *slog.Logger
 }
 

@@ -2,6 +2,7 @@ package control
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -13,51 +14,68 @@ import (
 // The sequencer calls find under its lock, and the goroutine that renews leases may be waiting for
 // that lock.
 type placement struct {
-	plan ring.PlanConfig // its functions compute; nil ones mean the defaults
-	done func()          // called when a result is ready
+	done func() // called when a result is ready
 
-	mu      sync.Mutex
-	busy    bool
-	members []ring.NodeID // input of the cached result
-	zones   ring.Zones    // likewise
-	placed  [][]ring.NodeID
-	err     error
+	mu     sync.Mutex
+	busy   bool
+	input  string // of the result; "" if there is none
+	placed [][]ring.NodeID
+	err    error
 }
+
+type placeFunc = func(*ring.Ring, []ring.NodeID, ring.Zones) ([][]ring.NodeID, error)
 
 var errPlacing = errors.New("the placement of replicas is being computed")
 
-// find returns the placement for these members, or errPlacing until it is ready.
-func (p *placement) find(r *ring.Ring, members []ring.NodeID) ([][]ring.NodeID, error) {
-	return p.findInZones(r, members, nil)
+// placeInBackground returns the plan for one tenure. Its functions return errPlacing until their
+// result is ready.
+func placeInBackground(plan ring.PlanConfig, done func()) ring.PlanConfig {
+	p := &placement{done: done}
+	wrap := func(kind string, place, standard placeFunc) placeFunc {
+		if place == nil {
+			place = standard
+		}
+		return func(r *ring.Ring, members []ring.NodeID, z ring.Zones) ([][]ring.NodeID, error) {
+			members, z = slices.Clone(members), maps.Clone(z)
+			return p.find(fmt.Sprint(kind, members, z),
+				func() ([][]ring.NodeID, error) { return place(r, members, z) })
+		}
+	}
+	plan.PlaceInZones = wrap("zones", plan.PlaceInZones, ring.PlaceInZones)
+	plan.PlaceMixed = wrap("mixed", plan.PlaceMixed, ring.PlaceMixed)
+	place := plan.Place
+	if place == nil {
+		place = ring.PlaceFor
+	}
+	plan.Place = func(r *ring.Ring, members []ring.NodeID) ([][]ring.NodeID, error) {
+		members = slices.Clone(members)
+		return p.find(fmt.Sprint(members),
+			func() ([][]ring.NodeID, error) { return place(r, members) })
+	}
+	return plan
 }
 
-func (p *placement) findInZones(r *ring.Ring, members []ring.NodeID,
-	zones ring.Zones) ([][]ring.NodeID, error) {
+// find returns the result of compute, or errPlacing until it is ready. It returns each placement
+// only once: a placement starts from a ring, and would undo the moves of a much later one.
+func (p *placement) find(input string,
+	compute func() ([][]ring.NodeID, error)) ([][]ring.NodeID, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.members) > 0 && slices.Equal(p.members, members) && maps.Equal(p.zones, zones) {
+	if p.input == input {
+		if p.err == nil {
+			p.input = ""
+		}
 		return p.placed, p.err
 	}
 	if !p.busy {
 		p.busy = true
-		go p.compute(r, slices.Clone(members), maps.Clone(zones))
+		go func() {
+			placed, err := compute()
+			p.mu.Lock()
+			p.busy, p.input, p.placed, p.err = false, input, placed, err
+			p.mu.Unlock()
+			p.done()
+		}()
 	}
 	return nil, errPlacing
-}
-
-func (p *placement) compute(r *ring.Ring, members []ring.NodeID, zones ring.Zones) {
-	var placed [][]ring.NodeID
-	var err error
-	switch {
-	case zones == nil && p.plan.Place != nil:
-		placed, err = p.plan.Place(r, members)
-	case zones != nil && p.plan.PlaceInZones != nil:
-		placed, err = p.plan.PlaceInZones(r, members, zones)
-	default:
-		placed, err = ring.PlaceInZones(r, members, zones)
-	}
-	p.mu.Lock()
-	p.busy, p.members, p.zones, p.placed, p.err = false, members, zones, placed, err
-	p.mu.Unlock()
-	p.done()
 }

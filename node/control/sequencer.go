@@ -25,7 +25,8 @@ type sequencer struct {
 	log     *slog.Logger
 	start   time.Time
 	cfg     ring.SequencerConfig
-	first   *ring.Ring // the ring of epoch 1; the same on every founder, nil on other nodes
+	first   *ring.Ring  // from ring.First; the same on every founder, nil on other nodes
+	mixed   func() bool // see Config.Mixed
 	publish func(context.Context, *ring.Ring)
 	wake    chan struct{}
 
@@ -38,6 +39,8 @@ type sequencer struct {
 	serving *change   // the change that produced next
 	failed  string    // the planner's last error
 	zones   zoneTable // as this tenure has read or written them
+	planAt  time.Time // the planner does not run before this
+	planDue bool      // a step has skipped the planner
 
 	progress measuredProgress
 }
@@ -60,12 +63,11 @@ func newSequencer(cfg *Config, publish func(context.Context, *ring.Ring)) *seque
 		log:     cfg.Logger,
 		start:   time.Now(),
 		first:   cfg.First,
+		mixed:   cfg.Mixed,
 		publish: publish,
 		wake:    make(chan struct{}, 1),
 	}
-	plan, p := cfg.Plan, &placement{plan: cfg.Plan, done: q.signal}
-	plan.Place, plan.PlaceInZones = p.find, p.findInZones
-	q.cfg = ring.SequencerConfig{Alive: AliveTime, ReplaceAfter: cfg.ReplaceAfter, Plan: plan}
+	q.cfg = ring.SequencerConfig{Alive: AliveTime, ReplaceAfter: cfg.ReplaceAfter, Plan: cfg.Plan}
 	return q
 }
 
@@ -77,7 +79,9 @@ func (q *sequencer) Opened(l shard.Lease) {
 	q.update(func() {
 		q.end()
 		q.lease = l
-		q.machine = ring.NewSequencer(q.cfg)
+		cfg := q.cfg
+		cfg.Plan = placeInBackground(cfg.Plan, q.signal)
+		q.machine = ring.NewSequencer(cfg)
 	})
 }
 
@@ -132,6 +136,11 @@ func (q *sequencer) signal() {
 const (
 	sequencerPause = 200 * time.Millisecond // between two steps, if nothing wakes the sequencer
 	sequencerRest  = 5 * time.Second        // on a node that does not lead the system shard
+
+	// planPause is the least time between two runs of the planner, for each member. Every member
+	// fetches and syncs every ring, and then reports. If each report could cause a ring, that work
+	// would grow with the square of the members.
+	planPause = 2 * time.Millisecond
 )
 
 // run steps until ctx ends, and publishes each ring that was committed.
@@ -147,16 +156,27 @@ func (q *sequencer) run(ctx context.Context) error {
 		case <-q.wake:
 		case <-t.C:
 		}
-		pause := sequencerRest
-		if q.runs() {
-			pause = sequencerPause
-		}
-		t.Reset(pause)
-		if r := q.step(time.Now()); r != nil && r != published {
+		now := time.Now()
+		r := q.step(now)
+		t.Reset(q.pauseAfter(now))
+		if r != nil && r != published {
 			published = r
 			q.publish(ctx, r)
 		}
 	}
+}
+
+// pauseAfter returns the time from a step to the next one, if nothing wakes the sequencer.
+func (q *sequencer) pauseAfter(step time.Time) time.Duration {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.lease == nil {
+		return sequencerRest
+	}
+	if wait := q.planAt.Sub(step); q.planDue && wait > 0 {
+		return wait
+	}
+	return sequencerPause
 }
 
 func (q *sequencer) runs() bool {
@@ -168,6 +188,7 @@ func (q *sequencer) runs() bool {
 // step begins to commit the next ring, if there is one. It returns the ring that is committed, nil
 // if this node does not know it.
 func (q *sequencer) step(now time.Time) *ring.Ring {
+	mixed := q.mixed != nil && q.mixed() // outside our lock, because it takes gossip's
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.lease == nil {
@@ -185,11 +206,12 @@ func (q *sequencer) step(now time.Time) *ring.Ring {
 		}
 		if q.machine.Current() == nil {
 			if q.first != nil {
-				q.put(q.first)
+				q.put(ring.LevelOwners(q.first))
 			}
 			return nil
 		}
 	}
+	q.machine.SetMixed(mixed)
 	q.decide(now)
 	if q.lease == nil {
 		return nil
@@ -239,10 +261,14 @@ func (q *sequencer) decide(at time.Time) {
 		q.put(current)
 		return
 	}
+	if q.planDue = at.Before(q.planAt); q.planDue {
+		return
+	}
 	next, steps, lost, err := q.machine.Next(now)
 	if errors.Is(err, errPlacing) {
 		return
 	}
+	q.planAt = at.Add(min(planPause*time.Duration(len(current.Members())), sequencerPause))
 	q.measureProgress(now)
 	if err != nil && err.Error() != q.failed {
 		q.failed = err.Error() // it is logged once, not at every step

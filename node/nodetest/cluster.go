@@ -61,6 +61,7 @@ type Cluster struct {
 
 	placedFor *ring.Ring // for Settle: the placement of replicas that this ring's members ask for
 	placed    [][]ring.NodeID
+	zoneOf    ring.Zones // of every node that has run with a zone
 }
 
 // member is one machine, with its node if one runs.
@@ -76,7 +77,7 @@ type member struct {
 	left    bool // has left the cluster for good
 }
 
-// Start forms a cluster of 1 to 8 nodes that have the classes, and waits until all of them serve.
+// Start forms a cluster of 1 to 16 nodes that have the classes, and waits until all of them serve.
 // The test's cleanup ends them. In a bubble of testing/synctest, the cluster uses the bubble's
 // time.
 func Start(t testing.TB, n int, c ...actor.Class) *Cluster {
@@ -103,8 +104,8 @@ func start(t testing.TB, n, shards int, c ...actor.Class) *Cluster {
 // form starts the founders, and the client.
 func (c *Cluster) form(n, shards int) {
 	c.t.Helper()
-	if n < 1 || n > shards/2 {
-		c.t.Fatalf("nodetest: %d nodes: want 1 to %d", n, shards/2)
+	if n < 1 || n > shards {
+		c.t.Fatalf("nodetest: %d nodes: want 1 to %d", n, shards)
 	}
 	c.net = inmem.New(1)
 	c.t.Cleanup(c.close)
@@ -125,6 +126,9 @@ func (c *Cluster) form(n, shards int) {
 	}
 	for i := range c.members {
 		c.await(i)
+	}
+	if n > c.ring().Replicas() {
+		c.Settle() // the first ring is uneven, and its levelling would surprise the test
 	}
 	c.client = c.dial()
 	c.gateway = gateway.New(c.client)
@@ -181,6 +185,12 @@ func (c *Cluster) runWith(m *member, classes []actor.Class) {
 	n, err := node.New(m.cfg, classes...)
 	if err != nil {
 		c.t.Fatalf("nodetest: %v", err)
+	}
+	if c.zoneOf == nil {
+		c.zoneOf = ring.Zones{}
+	}
+	if m.cfg.Zone != "" {
+		c.zoneOf[n.ID()] = m.cfg.Zone
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.n, m.cancel, m.done = n, cancel, make(chan struct{})

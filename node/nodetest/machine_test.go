@@ -98,8 +98,8 @@ func record(f func(t testing.TB)) string {
 func TestMisuse(t *testing.T) {
 	t.Parallel()
 	for want, f := range map[string]func(t testing.TB){
-		"nodetest: 0 nodes: want 1 to 8": func(t testing.TB) { Start(t, 0) },
-		"nodetest: 9 nodes: want 1 to 8": func(t testing.TB) { Start(t, 9) },
+		"nodetest: 0 nodes: want 1 to 16":  func(t testing.TB) { Start(t, 0) },
+		"nodetest: 17 nodes: want 1 to 16": func(t testing.TB) { Start(t, 17) },
 		"nodetest: invalid number 0 of a disk change": func(t testing.TB) {
 			Start(t, 1).KillAt(0, 0)
 		},

@@ -144,7 +144,7 @@ func (c *Cluster) unsettled() string {
 		}
 	}
 	if c.placedFor != r { // Placing the replicas is slow, so remember the result.
-		placed, err := ring.Place(stay, r.Shards(), r.Replicas())
+		placed, err := ring.PlaceInZones(r, stay, c.zoneOf)
 		if err != nil {
 			return err.Error()
 		}

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -35,29 +34,7 @@ type changeRequest struct {
 
 // A run is short, so members are given up sooner than in production.
 var sequencerConfig = ring.SequencerConfig{Alive: time.Second, ReplaceAfter: 4 * time.Second,
-	Plan: ring.PlanConfig{Damp: 4 * time.Second, Adopt: 1500 * time.Millisecond, Place: placed}}
-
-// placed is ring.PlaceFor with a cache over all runs. It is a pure function, and takes longer than
-// everything else that a sequencer does.
-func placed(r *ring.Ring, members []ring.NodeID) ([][]ring.NodeID, error) {
-	// with few members the ring makes no difference
-	key := placeKey{fmt.Sprint(members), r.Shards(), r.Replicas()}
-	if p, ok := places[key]; ok {
-		return p, nil
-	}
-	p, err := ring.PlaceFor(r, members)
-	if err == nil {
-		places[key] = p
-	}
-	return p, err
-}
-
-type placeKey struct {
-	members          string
-	shards, replicas int
-}
-
-var places = map[placeKey][][]ring.NodeID{}
+	Plan: ring.PlanConfig{Damp: 4 * time.Second, Adopt: 1500 * time.Millisecond}}
 
 // sequence handles the system group's events in order.
 func (n *node) sequence(r *rep, e *group.Event) {
@@ -95,7 +72,7 @@ func (s *sequencing) read() {
 		return
 	}
 	if s.r.n.founder {
-		s.put(s.r.n.w.first)
+		s.put(ring.LevelOwners(s.r.n.w.first))
 	}
 }
 

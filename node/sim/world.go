@@ -172,7 +172,7 @@ func (w *world) build() {
 	n := w.drawSize()
 	w.members = min(n+1, maxNodes)
 	w.drawCopies()
-	w.groups = 1 + 2*w.members // a ring allows half as many members as shards
+	w.groups = 1 + 2*w.members // the system shard, and two shards for each member
 	w.slots, w.lost, w.going, w.ghosts = map[ring.NodeID]int{}, map[uint64]bool{},
 		map[ring.NodeID]bool{}, map[int]int{}
 	w.gates = make([]uint64, w.groups)
