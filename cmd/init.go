@@ -21,7 +21,8 @@ func (a *app) initCommand() *cobra.Command {
 		Use:   "init DIR",
 		Short: "Create a starter project in JavaScript or Go",
 		Long: `Create a project with one durable object class and a test, ready for "dev".
-DIR must be new or empty. The command downloads nothing.
+DIR must be new or empty, apart from .git, a README and a licence. The command
+downloads nothing.
 
 The default is a Workers project in JavaScript, which has no dependencies.
 
@@ -75,12 +76,19 @@ From another terminal, in that directory:
 // findWorkersCommand returns the command that runs a Workers project. Unlike the result of
 // invocation, it must still work after a change of directory.
 func findWorkersCommand() string {
-	if _, err := exec.LookPath("ringfence"); err != nil && hook.Workers != nil && !underGoRun() {
+	if !isOnUsersPath("ringfence") && hook.Workers != nil && !underGoRun() {
 		if exe, err := os.Executable(); err == nil {
 			return quotePath(exe)
 		}
 	}
 	return "ringfence"
+}
+
+// isOnUsersPath reports whether the user's shell will find a command. npx and npm scripts add
+// node_modules/.bin to PATH only for the process that they start.
+func isOnUsersPath(name string) bool {
+	path, err := exec.LookPath(name)
+	return err == nil && !strings.HasSuffix(filepath.Dir(path), "/node_modules/.bin")
 }
 
 // quotePath returns a path in a form that can be pasted into a shell.

@@ -54,14 +54,18 @@ func Write(dir string, kind Kind, version string) (files []string, err error) {
 	return files, err
 }
 
-// checkEmpty accepts a directory that is missing, or empty except for what Git and Finder add.
+// harmless matches what Finder adds, and what a clone of a new repository contains. No template may
+// have such a name, or Write would fail halfway.
+var harmless = regexp.MustCompile(`^(\.git|\.DS_Store|(README|LICEN[CS]E)(\.md|\.txt)?)$`)
+
+// checkEmpty accepts a directory that is missing, or has only harmless entries.
 func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	for _, e := range entries {
-		if e.Name() != ".git" && e.Name() != ".DS_Store" {
+		if !harmless.MatchString(e.Name()) {
 			return fmt.Errorf("the directory is not empty (it contains %q)", e.Name())
 		}
 	}

@@ -39,3 +39,20 @@ func TestGoModuleMatchesThisBuild(t *testing.T) {
 		}
 	}
 }
+
+func TestNewRepositoryKeepsItsReadmeAndLicence(t *testing.T) {
+	for _, kind := range []Kind{Worker, Go} {
+		for _, name := range []string{"README.md", "LICENSE"} {
+			path := filepath.Join(t.TempDir(), name)
+			if err := createFile(path, "mine"); err != nil {
+				t.Fatal(err)
+			}
+			if _, err := Write(filepath.Dir(path), kind, ""); err != nil {
+				t.Errorf("%s: %v", kind, err)
+			}
+			if got, err := os.ReadFile(path); string(got) != "mine" {
+				t.Errorf("%s: %s has %q, %v", kind, name, got, err)
+			}
+		}
+	}
+}
