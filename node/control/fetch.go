@@ -98,7 +98,7 @@ func (c *Control) systemVoters(r *ring.Ring) (out []ring.Member) {
 }
 
 // ringOf fetches another node's ring. It returns nil if the node has none or is unreachable, or if
-// the ring is invalid or lacks this node.
+// the ring is invalid or has dropped this node.
 func (c *Control) ringOf(ctx context.Context, m ring.Member) *ring.Ring {
 	b, err := c.askMember(ctx, m, requestRing, nil)
 	if err != nil {
@@ -115,7 +115,8 @@ func (c *Control) ringOf(ctx context.Context, m ring.Member) *ring.Ring {
 		c.cfg.Refuse(m.ID, "an invalid ring: "+why)
 		return nil
 	}
-	if _, ok := r.Member(c.cfg.Self.ID); !ok {
+	// A member that lags may have a ring from before this node joined. That is no fault of either.
+	if _, ok := r.Member(c.cfg.Self.ID); !ok && r.Epoch() >= known.Epoch() {
 		c.checkRemoved(ctx, m, known)
 		return nil
 	}

@@ -354,6 +354,9 @@ func (q *sequencer) hear(rep *report) (refused []ring.GroupID, err error) {
 			newChange(func(r *ring.Ring, _ *ring.Facts) (*ring.Ring, error) { return r.Update(m) }))
 	}
 	q.signal()
+	if rep.Epoch < now.Epoch() {
+		return nil, nil // the report was delayed, and its sender may have had these replicas then
+	}
 	return heard.Refused, nil
 }
 
