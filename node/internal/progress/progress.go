@@ -56,7 +56,8 @@ func (m *Meter) Report(now time.Duration) *ops.Rebalancing {
 	r, idle := m.counts, now-m.advanced
 	done := r.Replicas.Done + r.HandOvers.Done
 	if done > 0 && idle < max(stallTime, stallGaps*m.gap) {
-		each := (m.advanced - m.began) / time.Duration(done)
+		// Small shards finish first, so an overdue move must raise the estimate.
+		each := (m.advanced - m.began + max(0, idle-m.gap)) / time.Duration(done)
 		left := each * time.Duration(r.Replicas.Total+r.HandOvers.Total-done)
 		r.SecondsLeft = int(math.Ceil(max(left-min(idle, m.gap), each).Seconds()))
 	}

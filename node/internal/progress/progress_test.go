@@ -18,6 +18,7 @@ func TestMeterEstimatesFromThePaceSoFar(t *testing.T) {
 		{"a third is done", 120, 6, 2, "&{{3 9} {1 3} 40}"},
 		{"time passes", 130, 6, 2, "&{{3 9} {1 3} 30}"},
 		{"a second join", 130, 12, 4, "&{{3 15} {1 5} 70}"},
+		{"an overdue move", 160, 12, 4, "&{{3 15} {1 5} 140}"},
 		{"a stall", 180, 12, 4, "&{{3 15} {1 5} 0}"},
 		{"the last hand-over", 290, 0, 1, "&{{15 15} {4 5} 10}"},
 		{"the end", 300, 0, 0, "<nil>"},
