@@ -89,7 +89,7 @@ func parse(args []string) (*options, error) {
 	f.BoolVar(&short, "short", false, "one round of 1 s each, with 0.5 s of warm-up")
 	f.IntVar(
 		&o.shards, "shards", defaultShards,
-		"shards of Ringfence's cluster; 4 to 16 for each node are a good choice",
+		"shards of Ringfence's cluster",
 	)
 	f.StringVar(
 		&o.dir, "dir", "",
