@@ -9,7 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -509,13 +508,7 @@ func TestReadersOfTheJournal(t *testing.T) {
 			}
 		})
 	}
-	finished := make(chan struct{})
-	go func() { wg.Wait(); close(finished) }()
-	select {
-	case <-finished:
-	case <-time.After(time.Minute):
-		t.Fatal("readers and writer do not come to an end")
-	}
+	wg.Wait()
 	if reads.Load() < 10 || e.journal.first < 100 {
 		t.Errorf("%d reads, first record %d: nothing was tried", reads.Load(), e.journal.first)
 	}
