@@ -135,8 +135,9 @@ func (l *leveler) completeShard(s int, b *balance) (members []int) {
 	var have []NodeID
 	for range min(l.ring.replicas, len(l.ids)) {
 		free := l.zones.free(l.ids, have)
+		i := slices.IndexFunc(keep, func(m int) bool { return slices.Contains(free, m) })
 		var next int
-		if i := slices.IndexFunc(keep, func(m int) bool { return slices.Contains(free, m) }); i < 0 {
+		if i < 0 {
 			next = b.pickEmptiest(s, free)
 		} else {
 			next = keep[i]

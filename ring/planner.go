@@ -123,6 +123,9 @@ func (p *Planner) placeShards(r *Ring, stay []NodeID, zones Zones, mixed bool) (
 	return p.cfg.Place(r, stay)
 }
 
+// minMoves is the default of PlanConfig.Moves in a small cluster.
+const minMoves = 8
+
 // limitMoves returns how many groups may fill a replica at a time. It counts owners and not
 // members, because owners send the snapshots: a hundred new nodes must not swamp three old ones.
 func (p *Planner) limitMoves(r *Ring) int {
@@ -133,7 +136,7 @@ func (p *Planner) limitMoves(r *Ring) int {
 	for s := range r.shards {
 		owners[r.Owner(ShardID(s))] = true
 	}
-	return max(8, len(owners))
+	return max(minMoves, len(owners))
 }
 
 // staying returns the members on which shards are placed.
