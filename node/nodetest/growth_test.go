@@ -125,36 +125,23 @@ func (c *growingCluster) shrinkTo(nodes int) {
 		}
 	}
 	c.awaitRest(nodes)
-	for i := nodes; i < c.Len(); i++ {
-		c.waitEnded(i, c.members[i])
-	}
 }
 
-// awaitRest waits until the first nodes are the only members, and nothing has moved for 3 seconds.
+// awaitRest waits until the first nodes have settled without the others, and watches the backup.
 func (c *growingCluster) awaitRest(nodes int) {
 	c.t.Helper()
-	tick := time.NewTicker(3 * time.Second)
+	tick := time.NewTicker(3 * time.Second) // a status asks every member
 	defer tick.Stop()
 	c.waitFor(settleTime, "the cluster is still changing", func() string {
-		before := c.ring()
 		<-tick.C
 		c.backupAge = max(c.backupAge, c.backupStatus(0).AgeSeconds)
-		r := c.ring()
-		if r.Epoch() != before.Epoch() || len(r.Members()) != nodes {
-			return fmt.Sprintf("ring %d has %d members", r.Epoch(), len(r.Members()))
+		if n := len(c.ring().Members()); n != nodes {
+			return fmt.Sprintf("the ring has %d members", n)
 		}
-		owners, _ := countShares(r)
-		for i, m := range c.members[:nodes] {
-			if got, want := len(m.n.Owned()), owners[m.n.ID()]; got != want || got == 0 {
-				return fmt.Sprintf("node %d serves %d of %d shards", i, got, want)
-			}
+		for i := nodes; i < c.Len(); i++ {
+			c.waitEnded(i, c.members[i])
 		}
-		for s := range ring.ShardID(r.Shards()) {
-			if len(r.Shard(s).Replicas) != r.Replicas() {
-				return fmt.Sprintf("shard %d has the replicas %v", s, r.Shard(s).Replicas)
-			}
-		}
-		return ""
+		return c.unsettled()
 	})
 }
 
