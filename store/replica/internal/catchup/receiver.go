@@ -9,7 +9,6 @@ const (
 	// diskShare divides the free disk space into the budget of all kept logs. Slowed writers may
 	// double a log, and the frozen state keeps overwritten values on disk too.
 	diskShare = 4
-	minBudget = 32 << 20
 	// maxEntries is the budget in entries: each takes four bytes of memory.
 	maxEntries = 8 << 20
 	// giveUpFactor is the multiple of its budget at which a log is no longer kept.
@@ -37,7 +36,7 @@ type Budget struct {
 // logs leave. So a busy shard does not slow a quiet one.
 func (b Budget) Allot(kept int64) int64 {
 	all := (b.Free + b.Kept) / diskShare
-	return max(all/max(b.Logs, 1), all-(b.Kept-kept), minBudget)
+	return max(all/max(b.Logs, 1), all-(b.Kept-kept), 1)
 }
 
 // Sample is the leader's view of a receiver.

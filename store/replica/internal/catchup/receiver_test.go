@@ -53,6 +53,7 @@ func TestTransfersEnd(t *testing.T) {
 		"no progress":            {transfer{gib, gib, 0, 10 * mib}, false, errStalled},
 		"no room":                {transfer{10 * gib, gib, mib, 10 * mib}, true, errNoRoom},
 		"more space":             {transfer{10 * gib, 8 * gib, mib, 10 * mib}, true, nil},
+		"a nearly full disk":     {transfer{gib, 80 * mib, mib, 10 * mib}, true, errNoRoom},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if slowed, err := c.run(t); slowed != c.slowed || err != c.err {
