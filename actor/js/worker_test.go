@@ -242,8 +242,10 @@ func TestRequestsLeaveNoMemory(t *testing.T) {
 			time.Sleep(time.Minute / 2)
 			return s.rt.Used()
 		}
-		// The engine takes memory in blocks of 4 KiB, and a few of them come and go.
-		if before, after := run(25), run(slowtest.Pick(100, 10_000)); after > before+32<<10 {
+		// The engine takes memory in blocks of 4 KiB, and a few of them come and go. Their number
+		// levels off after some thousand requests.
+		room := slowtest.Pick(32, 128) << 10
+		if before, after := run(25), run(slowtest.Pick(100, 10_000)); after > before+room {
 			s.t.Errorf("the isolates have grown from %d to %d bytes", before, after)
 		}
 	})
