@@ -140,7 +140,7 @@ func resolvedBy(resolve value) value {
 // boolean in that place.
 type reactionJob struct {
 	lib.TJSJobEntry
-	resolve, reject, handler, rejected, result value
+	resolve, _, handler, rejected, _ value // the blanks are reject and the result
 }
 
 // findMarked returns the object that may have the mark of a job, or undefined. awaits says that the
