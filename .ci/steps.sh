@@ -12,7 +12,7 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need minutes, other programs or old commits.
-own_step='TestUpgrade($|Of|Drops|Keeps|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
+own_step='TestUpgrade($|Of|Drops|Keeps|Levels|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
 
 slow_test() { go test -tags slow -vet=off -count=1 -timeout 30m "$@"; }
 
