@@ -183,7 +183,7 @@ func TestDeadlineAndChainTravel(t *testing.T) {
 	}
 	long := context.WithValue(t.Context(), key{}, make([]string, transport.MaxChain+1))
 	wantError(t, c.Object("T", "k").Call(long, "Shape", nil, nil), actor.ErrCallCycle,
-		actor.DidNotRun, "65 objects")
+		actor.DidNotRun, "call 65 of a chain")
 }
 
 func TestRedirectIsFollowedAndLearned(t *testing.T) {
