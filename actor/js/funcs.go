@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/compress"
 	"github.com/ringfence/ringfence/actor/js/internal/crypto"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/internal/webapi"
@@ -52,10 +53,15 @@ var errGlobalScope = engine.Throw("Error", "Disallowed operation called within g
 func (iso *isolate) funcs() map[string]engine.Func {
 	all := map[string]engine.Func{"done": iso.done, "log": iso.log, "uncaught": iso.uncaught,
 		"mapStack": func(a engine.Args) (any, error) { return iso.version.stacks.mapped(a.Text(0)), nil }}
+	all["notice"] = iso.notice
 	maps.Copy(all, iso.version.idFuncs())
+	all["listFlags"] = iso.version.listFlags
 	for _, funcs := range pureFuncs {
 		maps.Copy(all, funcs)
 	}
+	findVM := func() *engine.VM { return iso.vm }
+	maps.Copy(all, compress.Funcs(findVM))
+	maps.Copy(all, crypto.CostlyFuncs(findVM))
 	all["pbkdf2"] = crypto.InterruptiblePBKDF2(func() error { return iso.vm.Check() })
 	for _, funcs := range stepFuncs() {
 		for name, f := range funcs {

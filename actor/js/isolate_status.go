@@ -41,6 +41,7 @@ func (rt *Runtime) Isolates() program.Isolates {
 			}
 		}
 	}
+	s.Unsupported = rt.listNotices()
 	slices.Sort(s.Culprits)
 	slices.Sort(s.Holders)
 	s.Culprits, s.Holders = slices.Compact(s.Culprits), slices.Compact(s.Holders)

@@ -86,6 +86,7 @@ type version struct {
 	// JavaScript. Otherwise the roles reader and client would learn the secrets that it has.
 	redactor *strings.Replacer
 	isolates []*isolate // the oldest first; guarded by Runtime.mu
+	notices  []notice   // guarded by Runtime.mu
 }
 
 // New returns a Runtime. It makes isolates when they are needed.

@@ -119,6 +119,10 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"workers-exposed": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NoToken: true}
 		},
+		"workers-unsupported": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{
+				Isolates: ops.WorkersIsolates{Unsupported: []string{"Worker chat: HTMLRewriter"}}}
+		},
 		"workers-slow": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{
 				Isolates: ops.WorkersIsolates{Holders: []string{"Room/a of chat"}}}
@@ -165,6 +169,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		delete(want, "problems step-limit")
 		delete(want, "problems held-objects")
 		delete(want, "problems workers-exposed")
+		delete(want, "problems workers-unsupported")
 		if cause != "" {
 			if harms[cause] == nil || !strings.Contains(string(manual), "\n| `"+cause+"` |") {
 				t.Fatalf("add the cause %s to this test, and to troubleshooting.md", cause)
@@ -181,7 +186,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
-				"held-objects", "backup-beside", "step-limit"}, cause) ||
+				"held-objects", "backup-beside", "step-limit", "workers-unsupported"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

@@ -110,6 +110,9 @@ var checks = []check{
 		advice: "if that is too long, raise flow.ConcurrentSteps"},
 	{cause: "zones", note: true, find: zones}, // each finding has its own advice
 	{cause: "workers-exposed", note: true, find: findExposedWorkers},
+	// A note: the code may have a fallback.
+	{cause: "workers-unsupported", note: true, find: findUnsupportedUses,
+		advice: "deploy code that does without it; the node's log has the stack"},
 	{cause: "unencrypted", note: true, find: unencrypted,
 		advice: "start all nodes with --tls; until then, keep these ports private"},
 	{cause: "backup-beside", note: true, find: findBackupsBeside,

@@ -96,6 +96,18 @@ func findFullBudgets(f *Facts) []ops.Finding {
 	return g.byNodes()
 }
 
+func findUnsupportedUses(f *Facts) []ops.Finding {
+	var g groups
+	for _, c := range f.Checkups {
+		if c.Workers != nil {
+			for _, use := range c.Workers.Isolates.Unsupported {
+				g.add(use, c.Node)
+			}
+		}
+	}
+	return g.byNodes()
+}
+
 func findHeldIsolates(f *Facts) []ops.Finding {
 	var g groups
 	for _, c := range f.Checkups {

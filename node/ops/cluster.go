@@ -204,6 +204,9 @@ type WorkersIsolates struct {
 	WaitSeconds  float64  `json:"wait_seconds"`       // of all steps for their isolates
 	Holders      []string `json:"holders,omitempty"`  // their steps have run for seconds
 	Culprits     []string `json:"culprits,omitempty"` // objects, if isolates keep breaking
+	// Unsupported has the missing features and ignored options that running versions have used,
+	// each with its position in the source. Secrets and quoted values are left out.
+	Unsupported []string `json:"unsupported,omitempty"`
 }
 
 // WorkersMemory is the state of the budget of --workers-budget.

@@ -19,4 +19,5 @@ type Isolates struct {
 	WaitSeconds  float64  // of all steps for their isolates
 	Holders      []string // their steps have run for seconds
 	Culprits     []string // objects, if isolates keep breaking
+	Unsupported  []string // missing features and ignored options that running versions have used
 }

@@ -23,6 +23,8 @@ type Answer = [status: number, statusText: string, lines: string, body: Data | n
   encoded: boolean, socket: unknown, context?: number, length?: number]
 type Form<B> = (Pair | [name: string, content: B, filename: string, type: string])[]
 type Key = [type: KeyType, data: ArrayBuffer, bits?: number, exponent?: ArrayBuffer]
+/** A value of Go: see engine/native.go. */
+type Native = { native: never }
 type Signing = [der: Bytes, data: Bytes, hash: string | undefined, saltSize: number | null]
 
 /** What JavaScript calls: see funcs.go. */
@@ -30,11 +32,14 @@ export interface Host {
   done(wait: number, ...end: [ok: true, result: unknown] | [ok: false, ...Thrown]): void
   log(level: "debug" | "info" | "log" | "warn" | "error", text: string): void
   uncaught(text: string, stack: string): void
+  notice(text: string, stack: string): void
   /** The stores of AsyncLocalStorage. The engine carries them along each continuation. */
   getStores(): Map<object, any> | undefined
   setStores(stores: Map<object, any> | undefined): void
   resume(scope: number): void
   mapStack(stack: string): string
+  /** The compatibility flags that are on, separated by spaces. */
+  listFlags(): string
   now(): number
   setTimer(id: number, ms: number): void
   weakenTimer(id: number): void
@@ -141,10 +146,27 @@ export interface Host {
     tagBits: number): ArrayBuffer
   generateKeys(family: string, bits?: number, exponent?: Bytes): [publicKey: Key, privateKey: Key]
   importKey(format: string, data: Bytes | string[], family: string): Key
-  exportKey(format: "raw", isPrivate: boolean, der: Bytes): ArrayBuffer
+  exportKey(format: "raw" | "traditional", isPrivate: boolean, der: Bytes): ArrayBuffer
   exportKey(format: "jwk", isPrivate: boolean, der: Bytes): Pair[]
-  sign(...args: Signing): ArrayBuffer
-  verify(...args: [...Signing, signature: Bytes]): boolean
+  readKey(label: string, der: Bytes): [family: string, publicKey: Key, privateKey?: Key]
+  sign(...args: [...Signing, asDER?: boolean]): ArrayBuffer
+  verify(...args: [...Signing, signature: Bytes, asDER?: boolean]): boolean
+  aesCTR(key: Bytes, counter: Bytes, counterBits: number, data: Bytes): ArrayBuffer
+  aesKW(wrap: boolean, key: Bytes, data: Bytes): ArrayBuffer
+  chachaPoly(encrypt: boolean, key: Bytes, iv: Bytes, data: Bytes, additional: Bytes): ArrayBuffer
+  cryptRSA(encrypt: boolean, isPrivate: boolean, der: Bytes, data: Bytes,
+    oaepHash: string | undefined, label: Bytes | null): ArrayBuffer
+  openCipher(encrypt: boolean, block: string, mode: string, key: Bytes, iv: Bytes): Native
+  runCipher(cipher: Native, data: Bytes): ArrayBuffer
+  scrypt(password: Bytes, salt: Bytes, n: number, r: number, p: number, size: number): ArrayBuffer
+  isPrime(candidate: Bytes): boolean
+
+  openCodec(compress: boolean, format: string, level: number, windowBits: number,
+    dictionary?: Bytes, checksum?: boolean): Native
+  runCodec(codec: Native, input: Bytes | null, flush: number, level: number):
+    [output: ArrayBuffer, state: string, unused: number]
+  closeCodec(codec: Native): void
+  crc32(data: Bytes, start: number): number
 }
 
 /** What Go calls: the exports of main.js. */

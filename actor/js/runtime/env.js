@@ -1,6 +1,6 @@
 // The bindings of a version, and what its bundle exports.
 import { Fetcher } from "./fetch.js"
-import { current, host, report, unsupported } from "./host.js"
+import { current, host, markRefused, report, unsupported } from "./host.js"
 import { DurableObjectNamespace } from "./namespace.js"
 import { env as processEnv } from "./process.js"
 import { useHostClock } from "./timers.js"
@@ -32,7 +32,7 @@ export function refused(name) {
   const method = () => {
     throw unsupported(name)
   }
-  return new Proxy({}, {
+  return new Proxy(markRefused({}), {
     get: (target, key) => typeof key === "symbol" || key === "then" || key === "toJSON" ||
       key in target ? Reflect.get(target, key) : method,
   })

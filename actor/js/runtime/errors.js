@@ -5,6 +5,11 @@
 const scope = /** @type {any} */ (globalThis)
 const { defineProperty, setPrototypeOf } = Object, textOf = Error.prototype.toString
 
+/** host.js sets note, which gets the refusals of stand-ins in the bundle, such as unenv's. */
+export const refusals = { note: (/** @type {Error} */ error) => error }
+
+const REFUSAL = /^(\[unenv\] [\w.]+ is not implemented|[\w.:/]+ is not supported by Ringfence)/
+
 for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "ReferenceError",
   "SyntaxError", "TypeError", "URIError"]) {
   const Native = scope[name], { prototype } = Native
@@ -16,6 +21,9 @@ for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "Refer
       head = textOf.call(error)
     } catch { /* a getter needs fields that the constructor has yet to set */ }
     error.stack = head + frames.slice(frames.indexOf("\n")).trimEnd() // without this frame
+    const message = args[0]
+    if (typeof message === "string" && message.length < 300 && message.includes(" is not ") &&
+      REFUSAL.test(message)) refusals.note(error)
     return error
   }
   Object.defineProperties(Made, Object.getOwnPropertyDescriptors(Native))
@@ -46,5 +54,3 @@ setPrototypeOf(internal, RangeError.prototype)
 delete internal.name
 delete internal.constructor
 delete scope.InternalError
-
-export {}

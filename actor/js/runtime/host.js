@@ -1,5 +1,6 @@
 // The border to Go. Each step begins with an export of main.js, for one context: an object, or a
 // request to the Worker.
+import { refusals } from "./errors.js"
 import { DOMException } from "./exception.js"
 
 /** The functions of Go. @type {import("./border.js").Host} */
@@ -92,6 +93,7 @@ export const ORIGIN = "ringfence:origin"
 /** Makes the exception for an error of Go. @type {import("./border.js").Exports["failure"]} */
 export function failure(name, message, call) {
   if (call === undefined) {
+    if (name === "NotSupportedError" && message.includes(UNSUPPORTED)) warnOnce(message)
     return Object.hasOwn(errorClasses, name)
       ? new errorClasses[name](message)
       : new DOMException(message, name)
@@ -135,8 +137,42 @@ export function report(thrown, where = "") {
   host.uncaught(`Uncaught ${where}${name}: ${message}`, stack)
 }
 
-/** @param {string} name */
-export const unsupported = (name) => new Error(`${name} is not supported by Ringfence`)
+const UNSUPPORTED = " is not supported by Ringfence"
+
+/** Texts that Go has already got. This only saves time: notices.go decides. @type {Set<string>} */
+const warned = new Set()
+
+/**
+ * Logs a text once for the version, and lets doctor show it. Put values of the program in double
+ * quotes, which hides them from doctor.
+ * @param {string} text
+ */
+export function warnOnce(text) {
+  if (warned.has(text)) return
+  if (warned.size < 256 && text.length < 1000) warned.add(text)
+  host.notice(text, `${new Error().stack}`)
+}
+
+refusals.note = (error) => {
+  warnOnce(error.message)
+  return error
+}
+
+/**
+ * Returns the error for a missing feature, and logs it once, because the code may catch it.
+ * @param {string} name
+ * @param {string} [remedy]
+ */
+export const unsupported = (name, remedy) =>
+  refusals.note(new Error(name + UNSUPPORTED + (remedy ? `; ${remedy}` : "")))
+
+/**
+ * Marks a stand-in that only throws, so that deploy warns of it: see cmd/wrangler/probe.js.
+ * @template {object} T
+ * @param {T} value
+ */
+export const markRefused = (value) =>
+  Object.defineProperty(value, Symbol.for("ringfence.refused"), { value: true })
 
 let storesUsed = false
 

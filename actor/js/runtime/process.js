@@ -1,6 +1,6 @@
 // The global process: the variables of the Worker, and what libraries read to learn where they run.
 // The values are those of workerd, so that libraries take the paths that they take there.
-import { host, report, unsupported } from "./host.js"
+import { host, markRefused, report, unsupported } from "./host.js"
 
 /** The variables and secrets, as text: see configure in env.js. @type {Record<string, any>} */
 export const env = new Proxy({}, {
@@ -55,9 +55,9 @@ function off(name, listener) {
 }
 
 /** @param {string} name */
-const refused = (name) => () => {
+const refused = (name) => markRefused(() => {
   throw unsupported(`process.${name}`)
-}
+})
 
 /** @type {Record<string | symbol, any>} */
 export const process = {

@@ -1,7 +1,7 @@
 // The globals of workerd that Ringfence does not have. Libraries name and extend them while they
 // load, so they exist, and only their use throws. Intl, WebAssembly and URLPattern are undefined
 // instead, because libraries test for them.
-import { unsupported } from "./host.js"
+import { markRefused, unsupported } from "./host.js"
 
 function useCaches() {
   throw unsupported("caches")
@@ -20,3 +20,5 @@ for (const name of ["Cache", "CacheStorage", "CompressionStream", "Decompression
     }
   }, "name", { value: name })
 }
+
+for (const value of Object.values(refused)) markRefused(/** @type {object} */ (value))

@@ -1,5 +1,5 @@
 // What the modules have only so that libraries can import and extend it.
-import { unsupported } from "../host.js"
+import { markRefused, unsupported } from "../host.js"
 
 /**
  * Returns a function that throws when it is called or constructed.
@@ -7,7 +7,7 @@ import { unsupported } from "../host.js"
  * @returns {any}
  */
 export function refusedFunction(name) {
-  return Object.defineProperty(function () {
+  return markRefused(Object.defineProperty(function () {
     throw unsupported(name)
-  }, "name", { value: name })
+  }, "name", { value: name }))
 }
