@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/actor/host/limit"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -134,9 +135,11 @@ func (b *instance) DeleteAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	alarm, err := b.clearAlarm(r)
-	if err != nil {
-		return err
+	var alarm []shard.Write
+	if ctx.Value(seam.KeepAlarmKey{}) == nil {
+		if alarm, err = b.clearAlarm(r); err != nil {
+			return err
+		}
 	}
 	ranges := []shard.Write{b.removal(b.prefix(0))}
 	if pages, _, err := b.pages(r, "", 1, 0); err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // arity is how many arguments a function takes.
@@ -53,7 +54,7 @@ func readDeclared(t *testing.T, name string) map[string]arity {
 }
 
 func TestDeclaredFunctionsExist(t *testing.T) {
-	iso := &isolate{version: new(version)}
+	iso := &isolate{version: &version{Program: new(program.Program)}}
 	vm, err := engine.New(engine.Config{Memory: 64 << 20, Funcs: iso.funcs(),
 		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf},
 		&engine.Module{Name: runtimePrefix + "names.js", Source: []byte(`

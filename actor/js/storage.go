@@ -18,7 +18,7 @@ var storageFuncs = map[string]stepFunc{
 	"list":   own((*step).list),
 	"deleteAll": own(func(s *step, _ engine.Args) (any, error) {
 		return nil,
-			s.storage().DeleteAll(s.ctx)
+			s.storage().DeleteAll(s.deleteAllContext())
 	}),
 	"getAlarm": own((*step).alarm),
 	"setAlarm": own((*step).setAlarm),

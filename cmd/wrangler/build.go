@@ -42,6 +42,7 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 	if err := errors.Join(codeErr, assetsErr); err != nil {
 		return nil, err
 	}
+	p.warnOfOverrides(u.Sources)
 	return &u, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
@@ -28,6 +29,8 @@ type Options struct {
 // Project is the configuration of a Worker in one environment.
 type Project struct {
 	Name string
+	// Compat has compatibility_date and compatibility_flags.
+	Compat compat.Settings
 	// Warnings are about the configuration, and after Build or Bundle also about the code.
 	Warnings []string
 	// Missing names each thing that the project asks for and Ringfence lacks. Build and Bundle add
@@ -47,6 +50,7 @@ type Project struct {
 
 	upload  deploy.Upload // without code and files
 	main    *value
+	date    *value
 	assets  *value
 	command command
 	code    codeOptions

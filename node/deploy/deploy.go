@@ -213,6 +213,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	if err := d.sendFiles(ctx); err != nil {
 		return err
 	}
+	d.warnOfCompat(ctx, u)
 	code.Empty, err = d.emptyClasses(ctx, u)
 	return err
 }

@@ -34,6 +34,10 @@ type manifest struct {
 	Assets    *manifestAssets            `json:"assets,omitempty"`
 	CPUMillis int64                      `json:"cpu_ms,omitempty"`
 
+	// A process of 0.2.0 ignores these two, and still runs the version: see warnOfCompat.
+	Date  string   `json:"compatibility_date,omitempty"`
+	Flags []string `json:"compatibility_flags,omitempty"`
+
 	Migrations []plan.Migration         `json:"migrations,omitempty"`
 	Declared   map[string]plan.Declared `json:"declared,omitempty"`
 }
@@ -133,7 +137,7 @@ func (u *Upload) pack() (*packed, error) {
 	p := &packed{files: map[string][]byte{}}
 	m := manifest{Code: p.add(u.Code), Vars: u.Vars, Required: u.Required, Bindings: u.Bindings,
 		Missing: u.Missing, CPUMillis: u.CPU.Milliseconds(), Migrations: u.Migrations,
-		Declared: u.Declared}
+		Declared: u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags}
 	m.Map = p.addOptional(u.Map, "the source map has", "stacks show the bundle's lines")
 	if u.Sources != nil {
 		b, err := json.Marshal(u.Sources)
@@ -167,7 +171,7 @@ func (a *asker) code(ctx context.Context, hash string) (*program.Program, error)
 		return nil, err
 	}
 	p := &program.Program{Vars: m.Vars, Missing: m.Missing, Assets: (*program.Assets)(m.Assets),
-		CPU: time.Duration(m.CPUMillis) * time.Millisecond}
+		CPU: time.Duration(m.CPUMillis) * time.Millisecond, Compat: m.settings()}
 	if p.Code, err = a.file(ctx, m.Code); err == nil && m.Map != "" {
 		p.Map, err = a.file(ctx, m.Map)
 	}
@@ -189,7 +193,8 @@ func Download(ctx context.Context, s Sender, worker string, v *plan.Version) (*U
 	}
 	u := &Upload{Worker: worker, Code: get(m.Code), Map: get(m.Map), Vars: m.Vars,
 		Required: m.Required, Bindings: m.Bindings, Missing: m.Missing, Migrations: m.Migrations,
-		Declared: m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond}
+		Declared: m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond,
+		Compat: m.settings()}
 	if b := get(m.Sources); b != nil {
 		err = json.Unmarshal(b, &u.Sources)
 	}

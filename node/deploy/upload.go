@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
@@ -25,6 +26,7 @@ type Upload struct {
 
 	Assets *Assets       // nil: none
 	CPU    time.Duration // limits.cpu_ms; 0: the default
+	Compat compat.Settings
 
 	// Exports is what the program has shown when it was loaded: see Trial.
 	Exports program.Exports
@@ -65,7 +67,7 @@ type Input struct {
 // Trial returns a Program that can be loaded, to learn u.Exports. It cannot serve objects.
 func (u *Upload) Trial() *program.Program {
 	p := &program.Program{Worker: u.Worker, Version: "trial", Code: u.Code, Map: u.Map,
-		Vars:     u.Vars,
+		Vars: u.Vars, Compat: u.Compat,
 		Bindings: u.Bindings, Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU}
 	for _, class := range u.Bindings {
 		p.Classes[class] = program.Class{Secret: make([]byte, 32)}

@@ -75,6 +75,7 @@ type member struct {
 	Silent   bool     `json:"silent,omitempty"`
 	Old      bool     `json:"old,omitempty"` // it does not know the request
 	Workers  bool     `json:"workers,omitempty"`
+	Dates    bool     `json:"dates,omitempty"`    // it honours compatibility_date
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
 }

@@ -59,6 +59,9 @@ type Place interface {
 // further ahead than a retry. So the host may pull it in if a wrong clock has set it.
 type SoonKey struct{}
 
+// KeepAlarmKey is a key in the context of Storage.DeleteAll. With any value, the alarm stays.
+type KeepAlarmKey struct{}
+
 // Script is what an object in JavaScript asks its host.
 type Script interface {
 	Tenure() (shard int, token uint64)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/compat"
 )
 
 // Program is one version of a Worker, with all that an isolate needs to load it. It never changes:
@@ -23,6 +24,7 @@ type Program struct {
 	Missing  map[string]string // the kind of each binding that is not supported, by its name in env
 	Assets   *Assets           // nil: none
 	CPU      time.Duration     // the limit of one step; 0: the default
+	Compat   compat.Settings
 }
 
 // Class is a class of objects.

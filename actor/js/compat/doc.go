@@ -1,0 +1,3 @@
+// Package compat derives workerd's compatibility flags from the date and flags of a Wrangler file,
+// and knows which of them the runtime honours. It is pure.
+package compat

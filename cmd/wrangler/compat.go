@@ -1,0 +1,50 @@
+package wrangler
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/node/deploy"
+)
+
+// readCompat reads compatibility_date and compatibility_flags.
+func (p *Project) readCompat(date, flags *value) {
+	s := compat.Settings{Date: date.text(),
+		Flags: slices.Compact(slices.Sorted(slices.Values(flags.texts())))}
+	if _, err := time.Parse(time.DateOnly, s.Date); err != nil && s.Date != "" {
+		date.fail("%s %q is not a date; write it as YYYY-MM-DD", date.path, s.Date)
+	} else if s.Date > compat.LatestDate {
+		p.warn(date, "%s %s is treated as %s, the latest that this version of Ringfence knows",
+			date.path, s.Date, compat.LatestDate)
+	}
+	for _, v := range flags.list() {
+		if err := s.CheckFlag(v.text()); err != nil {
+			p.warn(v, "%v", err)
+		}
+	}
+	p.date, p.Compat, p.upload.Compat = date, s, s
+}
+
+// warnOfOverrides names the flags that do not follow the date. It searches only the project's own
+// files: packages mention nearly every API, and support both sides of a flag.
+func (p *Project) warnOfOverrides(sources *deploy.Sources) {
+	if p.Compat.Date == "" || sources == nil {
+		return
+	}
+	names := p.Compat.ListOverrides(func(word string) bool {
+		for _, in := range sources.Inputs {
+			if in.Own && bytes.Contains(in.Content, []byte(word)) {
+				return true
+			}
+		}
+		return false
+	})
+	if len(names) > 0 {
+		p.warn(p.date, "despite %s %s, Ringfence behaves as with %s; check that the code allows "+
+			"that, then add each to compatibility_flags", p.date.path, p.Compat.Date,
+			strings.Join(names, ", "))
+	}
+}

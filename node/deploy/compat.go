@@ -1,0 +1,53 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/compat"
+)
+
+func (m *manifest) settings() compat.Settings {
+	return compat.Settings{Date: m.Date, Flags: m.Flags}
+}
+
+// warnOfCompat names what the date and flags of u change. A version that 0.2.0 stored has neither,
+// so even an unchanged project can behave differently after its next deployment.
+func (d *deployment) warnOfCompat(ctx context.Context, u *Upload) {
+	warn := func(format string, args ...any) {
+		d.result.Warnings = append(d.result.Warnings, fmt.Sprintf(format, args...))
+	}
+	if old, err := d.readStable(ctx, u.Worker); err != nil {
+		warn("cannot tell what compatibility_date changes: %v", err)
+	} else if old != nil {
+		var lines strings.Builder
+		for _, c := range u.Compat.ListChanges(old.settings()) {
+			fmt.Fprintf(&lines, "\n  %s (%s)", c.Effect, c.Undo)
+		}
+		if lines.Len() > 0 {
+			warn("compatibility_date and compatibility_flags change the Worker's behaviour; to "+
+				"undo a change, set the flag beside it:%s", &lines)
+		}
+	}
+	ignoresDates := func(m member) bool { return !m.Silent && !m.Dates }
+	if slices.ContainsFunc(d.members, ignoresDates) &&
+		len(u.Compat.ListChanges(compat.Settings{})) > 0 {
+		warn("a member runs 0.2.0, which ignores compatibility_date and compatibility_flags, so " +
+			"the Worker behaves differently there; update all nodes")
+	}
+}
+
+// readStable returns the manifest of a Worker's stable version, or nil if it has none.
+func (d *deployment) readStable(ctx context.Context, worker string) (*manifest, error) {
+	r, err := d.ask(ctx, requestList, &request{})
+	if err != nil || r.Table == nil || r.Table.Workers[worker] == nil {
+		return nil, err
+	}
+	w := r.Table.Workers[worker]
+	if v := w.Version(w.Split.Stable); v != nil {
+		return d.manifest(ctx, v.Manifest)
+	}
+	return nil, nil
+}
