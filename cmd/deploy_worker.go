@@ -28,13 +28,27 @@ type workerFlags struct {
 	asJSON        bool
 }
 
+// configFlag is --config. Wrangler runs a Worker for each one, so the last must not silently win.
+type configFlag string
+
+func (f *configFlag) String() string { return string(*f) }
+func (f *configFlag) Type() string   { return "string" }
+
+func (f *configFlag) Set(file string) error {
+	if *f != "" && string(*f) != file {
+		return errors.New("only one --config is supported; run the command once for each Worker")
+	}
+	*f = configFlag(file)
+	return nil
+}
+
 // workerTime has room for an upload, and for both waits of a deployment.
 const workerTime = 5 * time.Minute
 
 func (f *workerFlags) addProject(c *cobra.Command) {
 	f.addServers(c)
 	c.Flags().DurationVar(&f.timeout, "timeout", workerTime, "time limit for the command")
-	c.Flags().StringVar(&f.project.Config, "config", "",
+	c.Flags().Var((*configFlag)(&f.project.Config), "config",
 		"the Wrangler `file` (default: the one in the project's directory)")
 	c.Flags().StringVar(&f.project.Env, "env", "", "`name` of an environment in the Wrangler file")
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print JSON")
@@ -50,13 +64,13 @@ func (f *workerFlags) addMessage(c *cobra.Command) {
 	c.Flags().StringVar(&f.message, "message", "", "`text` to record in the deployment history")
 }
 
-// findName sets name from the Wrangler file, unless it is given. Without a file it stays empty.
-func (f *workerFlags) findName(c *cobra.Command) (err error) {
+// findName sets name from the Wrangler file, unless it is given. Without a project it stays empty.
+func (f *workerFlags) findName(c *cobra.Command, inProject bool) (err error) {
 	p := f.project
 	switch {
 	case f.name != "" && (p.Config != "" || p.Env != ""):
 		return usagef(c, "--name excludes --config and --env: give the whole name")
-	case f.name != "" || p.Config == "" && p.Env == "" && !hasProject():
+	case f.name != "" || p.Config == "" && p.Env == "" && !inProject:
 		return nil
 	case hook.Workers == nil:
 		return usagef(c, "give --name: this program cannot read Wrangler files")
@@ -74,7 +88,7 @@ func (f *workerFlags) dialFor(c *cobra.Command) (context.Context, *client.Client
 }
 
 func (f *workerFlags) needName(c *cobra.Command) error {
-	if err := f.findName(c); err != nil {
+	if err := f.findName(c, hook.FindProject() != ""); err != nil {
 		return err
 	}
 	if f.project = (hook.Project{}); f.name == "" {

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/client"
@@ -30,7 +31,7 @@ Without --name or a Wrangler file, the command lists all Workers.`,
 	}
 	f.addName(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := f.findName(c); err != nil {
+		if err := f.findName(c, hook.FindProject() == "."); err != nil {
 			return err
 		}
 		ctx, cl, done, err := f.dial(c, client.Options{})

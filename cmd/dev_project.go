@@ -21,26 +21,22 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-// projectFiles are the files that make a directory a Workers project.
-var projectFiles = []string{"wrangler.json", "wrangler.jsonc", "wrangler.toml",
-	".wrangler/deploy/config.json", "cloudflare.config.ts"}
-
-func hasProject() bool {
-	return slices.ContainsFunc(projectFiles, func(file string) bool {
-		_, err := os.Stat(file)
-		return err == nil
-	})
-}
-
 func (o *devOptions) addProject(c *cobra.Command) {
-	c.Flags().StringVar(&o.config, "config", "",
-		"the Wrangler `file` of a Workers project (default: the one in this directory)")
+	c.Flags().Var((*configFlag)(&o.config), "config",
+		"the Wrangler `file` of a Workers project (default: the nearest one)")
 	c.Flags().StringVar(&o.env, "env", "", "`name` of an environment in the Wrangler file")
 }
 
 // checkProject decides whether there is a Workers project to run.
 func (o *devOptions) checkProject(c *cobra.Command) error {
-	o.project = o.config != "" || hasProject()
+	home := hook.FindProject()
+	if home != "." && (o.config != "" || hook.Workers == nil || dev.HasProgram(".") ||
+		goRunPackage() != "") {
+		home = "" // a Go program below a project is not part of it
+	}
+	if o.project = o.config != "" || home != ""; !c.Flags().Changed("data") {
+		o.data = filepath.Join(home, o.data) // the same objects from every subdirectory
+	}
 	if st, err := os.Stat(o.config); o.config != "" && (err != nil || st.IsDir()) {
 		return usagef(c, "--config %s: no such file", cli.Shown(o.config))
 	}
@@ -110,7 +106,8 @@ func (p *devProject) update(ctx context.Context) {
 	case result != nil:
 		took := time.Since(began)
 		missing := missingWarnings(slices.Concat(built.Missing, built.Load(ctx)))
-		p.warn(slices.Concat(built.Warnings, missing, result.Warnings))
+		_, unsupported := findUnsupported(ctx, built, false)
+		p.warn(slices.Concat(built.Warnings, missing, unsupported, result.Warnings))
 		p.deployed, p.said = built, ""
 		p.showClasses(result.Classes)
 		fmt.Fprintf(p.say, "Deployed %s in %.1f s.\n", result.Worker, took.Seconds())
@@ -141,7 +138,11 @@ func sameBuild(a, b *hook.Built) bool {
 // watches the whole project.
 func (p *devProject) follow(built *hook.Built, failed bool) {
 	files, trees := slices.Clone(built.Files), slices.Clone(built.Trees)
-	if dir, err := filepath.Abs(filepath.Dir(p.which.Config)); failed && err == nil {
+	home := filepath.Dir(p.which.Config)
+	if p.which.Config == "" {
+		home = hook.FindProject()
+	}
+	if dir, err := filepath.Abs(home); failed && err == nil {
 		if dir, err = filepath.EvalSymlinks(dir); err == nil {
 			trees = append(trees, dir)
 			files = append(files, filepath.Join(dir, "node_modules"))

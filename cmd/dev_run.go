@@ -5,11 +5,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -271,6 +273,19 @@ func dropLogged(records []*node.TailRecord, level string) {
 	}
 }
 
+// unfoldedLog restores the line breaks that slog has escaped, so that a developer can read objects
+// and stacks. Each Write is one record.
+type unfoldedLog struct{ w io.Writer }
+
+var unfold = strings.NewReplacer(`\\`, `\\`, `\n`, "\n        ")
+
+var quotedValue = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+func (l unfoldedLog) Write(b []byte) (int, error) {
+	_, err := io.WriteString(l.w, quotedValue.ReplaceAllStringFunc(string(b), unfold.Replace))
+	return len(b), err
+}
+
 // devPause is the time between two attempts to reach a node that starts.
 const devPause = 10 * time.Millisecond
 
@@ -280,7 +295,11 @@ func (d *developer) introduce(ctx context.Context) {
 	if !slices.Contains(knownServers(), d.addrs.Listen) {
 		server = " --server " + d.addrs.Listen
 	}
-	fmt.Fprintf(d.say, "\n  %s call Counter/hello Increment 1%s\n", invocation(d.a.name), server)
+	example := "call Counter/hello Increment 1"
+	if d.project != nil && d.workers {
+		example = "deployments"
+	}
+	fmt.Fprintf(d.say, "\n  %s %s%s\n", invocation(d.a.name), example, server)
 	_, port, err := net.SplitHostPort(d.addrs.Web)
 	switch {
 	case d.project != nil && d.workers && err != nil:

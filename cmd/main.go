@@ -188,7 +188,11 @@ func (a *app) logger(c *cobra.Command) (*slog.Logger, error) {
 	if err := level.UnmarshalText([]byte(a.level)); err != nil {
 		return nil, usagef(c, "--log-level %s: want debug, info, warn or error", a.level)
 	}
-	return slog.New(slog.NewTextHandler(a.err, &slog.HandlerOptions{Level: level})), nil
+	out := a.err
+	if under := c.Flag("workers-under"); under != nil && under.Value.String() == "dev" {
+		out = unfoldedLog{out}
+	}
+	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level})), nil
 }
 
 // onTerminal reports whether stderr is a terminal, on which a line can be overwritten.

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -29,7 +30,8 @@ export, or in a backup without --backup-key-file.`,
 		Args:    cobra.ArbitraryArgs,
 		RunE:    needCommand,
 	}
-	c.AddCommand(a.secretPutCommand(), a.secretDeleteCommand(), a.secretListCommand())
+	c.AddCommand(a.secretPutCommand(), a.secretBulkCommand(), a.secretDeleteCommand(),
+		a.secretListCommand())
 	return c
 }
 
@@ -84,22 +86,28 @@ func (a *app) readSecret(c *cobra.Command) (string, error) {
 		defer fmt.Fprintln(a.err)
 		read = func() ([]byte, error) { return term.ReadPassword(int(in.Fd())) }
 	}
+	b, err := awaitInput(c.Context(), read)
+	if err != nil {
+		return "", err
+	}
+	return secretText(b)
+}
+
+// awaitInput returns the result of read, unless ctx ends first. A read does not end with it.
+func awaitInput(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
 	var b []byte
 	ended := make(chan error, 1)
-	go func() { // a read does not end with the context
+	go func() {
 		var err error
 		b, err = read()
 		ended <- err
 	}()
 	select {
-	case <-c.Context().Done():
-		return "", c.Context().Err()
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	case err := <-ended:
-		if err != nil {
-			return "", err
-		}
+		return b, err
 	}
-	return secretText(b)
 }
 
 // secretText returns the value in what a file or a pipe had. No error shows a part of it.

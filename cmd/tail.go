@@ -299,7 +299,7 @@ func writeRecord(b *strings.Builder, r *node.TailRecord) {
 		fmt.Fprintf(b, "    %s\n", cli.OnLine(*r.Error))
 	}
 	for _, l := range r.Logs {
-		fmt.Fprintf(b, "    %s: %s", l.Level, withFrames(l.Msg))
+		fmt.Fprintf(b, "    %s: %s", l.Level, indentLines(l.Msg))
 		names := make([]string, 0, len(l.Attrs))
 		for k := range l.Attrs {
 			names = append(names, k)
@@ -312,14 +312,23 @@ func writeRecord(b *strings.Builder, r *node.TailRecord) {
 	}
 }
 
-// withFrames is cli.OnLine, but each frame of a JavaScript stack keeps its line. It is indented, so
-// it cannot pass for an event or a log.
-func withFrames(text string) string {
-	parts := strings.Split(text, "\n    at ")
-	for i, part := range parts {
-		parts[i] = cli.OnLine(part)
+// indentLines is cli.OnLine, but a logged object or stack keeps its lines. They are indented, so
+// they cannot pass for an event or a log.
+func indentLines(text string) string {
+	var b strings.Builder
+	for i, line := range strings.Split(text, "\n") {
+		switch {
+		case i == 0:
+		case strings.HasPrefix(line, "    at "):
+			b.WriteString("\n    ")
+		case strings.IndexAny(line, " }]") == 0:
+			b.WriteString("\n        ")
+		default:
+			b.WriteString(`\n`)
+		}
+		b.WriteString(cli.OnLine(line))
 	}
-	return strings.Join(parts, "\n        at ")
+	return b.String()
 }
 
 // kindOf says what has caused an event that is no call.

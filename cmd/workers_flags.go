@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -19,10 +20,11 @@ const (
 
 // workersFlags are the flags of a process that can run deployed code.
 type workersFlags struct {
-	on     bool
-	memory int
-	budget int
-	fetch  fetchFlag
+	on      bool
+	memory  int
+	budget  int
+	fetch   fetchFlag
+	proxies proxiesFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
 	under string
 }
@@ -34,10 +36,11 @@ func (f *workersFlags) add(c *cobra.Command) {
 	c.Flags().IntVar(&f.budget, "workers-budget", 0, "with --workers: `bytes` for all isolates "+
 		"and their data in flight (default: from the memory limits)")
 	f.fetch.add(c)
+	f.proxies.add(c)
 }
 
 func (f *workersFlags) check(c *cobra.Command) error {
-	if err := f.fetch.check(c); err != nil {
+	if err := cmp.Or(f.fetch.check(c), f.proxies.check(c)); err != nil {
 		return err
 	}
 	switch {
@@ -47,6 +50,8 @@ func (f *workersFlags) check(c *cobra.Command) error {
 		return usagef(c, "--workers-budget needs --workers")
 	case !f.on && c.Flags().Changed("fetch-allow"):
 		return usagef(c, "--fetch-allow needs --workers")
+	case !f.on && c.Flags().Changed("trusted-proxies"):
+		return usagef(c, "--trusted-proxies needs --workers")
 	case f.memory < leastIsolateMemory:
 		return usagef(c, "--workers-memory %d: want at least %dMiB", f.memory,
 			leastIsolateMemory>>20)
@@ -68,7 +73,8 @@ func (f *workersFlags) start(log *slog.Logger) hook.Process {
 		f.fetch.warnIfAbsent(log)
 	}
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
-		Budget: f.budget, FetchAllow: f.fetch.rules, Logger: log.With("component", "workers")})
+		Budget: f.budget, FetchAllow: f.fetch.rules, Proxies: f.proxies.ranges,
+		Logger: log.With("component", "workers")})
 }
 
 // warnOnLoopback warns of --workers without --tls. At other addresses, the node itself does.

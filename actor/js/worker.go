@@ -48,7 +48,8 @@ type Response struct {
 // The text of an exception has the mapped stack. If ctx ends first, the handler is dropped. Calls
 // to objects have the values of ctx.
 func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) (*Response, error) {
-	if a := p.Assets; a != nil && (len(p.Code) == 0 || !assets.WorkerFirst(a, assetRequest(req))) {
+	if a := p.Assets; a != nil && (len(p.Code) == 0 ||
+		!assets.LoadRules(a).WorkerFirst(a, assetRequest(req))) {
 		return rt.asset(ctx, a, req)
 	}
 	in, err := rt.newInstance(p, nil, req)
@@ -74,6 +75,7 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 	}
 	v, err := r.call(ctx, "request", req.Method, req.URL, headerLines(req.Header), body)
 	if err != nil {
+		r.abortSignal(ctx)
 		r.keepUpload(ctx)
 		return nil, in.described(err)
 	}

@@ -19,8 +19,11 @@ func assetRequest(r *Request) assets.Request {
 
 // asset answers a request from the files of a Worker.
 func (rt *Runtime) asset(ctx context.Context, a *program.Assets, r *Request) (*Response, error) {
-	found := assets.Find(a, assetRequest(r))
+	origin, path, _ := splitURL(r.URL)
+	rules := assets.LoadRules(a)
+	found := rules.Find(a, origin, assetRequest(r))
 	resp := &Response{Status: found.Status, Header: http.Header{}}
+	defer rules.SetHeaders(resp.Header, origin, path) // they override the defaults below
 	if found.Location != "" {
 		resp.Header.Set("Location", found.Location)
 	}

@@ -59,7 +59,10 @@ func (p *process) Web(c *web.Config, events *tail.Hub) {
 	p.client.Store(c.Client)
 	w := worker.Config{Runtime: p.Runtime, Pick: p.follower.Pick, Next: c.Pages,
 		ShowErrors: p.cfg.ShowErrors, Logger: p.cfg.Logger, Record: p.logRequest,
-		Watched: func() bool { return p.cfg.Logger.Enabled(context.Background(), slog.LevelInfo) }}
+		TrustedProxies: p.cfg.Proxies,
+		Watched: func() bool {
+			return p.cfg.Logger.Enabled(context.Background(), slog.LevelInfo)
+		}}
 	if c.Pages != nil { // the program's own pages come before a Worker without hosts
 		w.Pick = p.follower.PickByHost
 	}

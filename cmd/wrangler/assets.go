@@ -108,7 +108,6 @@ func (r *assetReader) readDir(way []string, path string) error {
 
 func (r *assetReader) leavesOut(path, file string, isDir bool) bool {
 	if path == "/_headers" || path == "/_redirects" {
-		r.p.Missing = append(r.p.Missing, "the assets' file "+path[1:])
 		return true
 	}
 	return path == "/"+ignoreFile || r.ignore.matches(path[1:], isDir) ||

@@ -30,7 +30,9 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 	var codeErr, assetsErr error
 	if p.assets != nil {
 		a := *u.Assets
-		a.Files, assetsErr = p.readAssetFiles()
+		if a.Files, assetsErr = p.readAssetFiles(); assetsErr == nil {
+			a.Rules, assetsErr = p.readAssetRules()
+		}
 		u.Assets = &a
 	}
 	if p.main.text() != "" {

@@ -21,9 +21,10 @@ import (
 
 // bundler bundles the files of a project. Its plugin runs on many goroutines.
 type bundler struct {
-	p     *Project
-	c     codeOptions
-	unenv string // its directory; empty: not installed
+	p       *Project
+	c       codeOptions
+	unenv   string // its directory; empty: not installed
+	streams string // the same of readable-stream
 
 	mu     sync.Mutex
 	inputs map[string]deploy.Input // all that was loaded, by name
@@ -42,6 +43,7 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	if b.unenv != "" {
 		b.c.Unenv = b.name(b.unenv) + "/"
 	}
+	b.streams = findStreams(p.dir)
 	b.c.KeepsAwait = !p.LowerAwait
 	b.readTSConfig(entry)
 	defer b.noteFiles()
@@ -56,10 +58,13 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	if err := b.check(out); err != nil {
 		return err
 	}
+	p.bundled = b
 	p.warnOfBcrypt(out)
+	b.warnOfURLPattern(out)
 	u.Code, u.Map = out.code, out.sourceMap
 	u.Exports.Classes = slices.DeleteFunc(out.meta.Outputs["worker.js"].Exports,
 		func(name string) bool { return name == "default" })
+	b.c.NewModules = ImportsNewModules(out.code)
 	u.Sources, err = b.sources(out, entry)
 	return err
 }
@@ -96,7 +101,8 @@ func (b *bundler) bundle(entry string) (*output, error) {
 		b.p.Warnings = append(b.p.Warnings, "the code uses Buffer, which is not there: "+needsUnenv)
 	}
 	lower := out.needsLowering(&b.c)
-	if b.c.Prelude == "" && !lower {
+	b.c.URLPattern = b.addsURLPattern(out)
+	if b.c.Prelude == "" && !b.c.URLPattern && !lower {
 		return out, nil
 	}
 	return rebuild(b.options(entry), lower, b.shown)
@@ -104,6 +110,10 @@ func (b *bundler) bundle(entry string) (*output, error) {
 
 func (b *bundler) preludeFor(out *output) string {
 	switch {
+	case !b.p.LowerAwait:
+		if hasWord(out.code, "Buffer") {
+			return builtinBufferShim
+		}
 	// The functions of node:crypto return a Buffer.
 	case !hasWord(out.code, "Buffer") && !bytes.Contains(out.code, []byte(`"node:crypto"`)):
 	case b.unenv != "":
@@ -136,6 +146,9 @@ func (b *bundler) check(out *output) error {
 			"write `export default { fetch }`", b.p.main.place())
 	}
 	var found []string
+	if bytes.Contains(out.code, []byte("makeStreamStandIn()")) {
+		found = append(found, needsStreams)
+	}
 	for name, in := range out.meta.Inputs {
 		for _, i := range in.Imports {
 			if isOwn(name) && slices.Contains(program.Builtin, i.Path) &&
@@ -155,6 +168,9 @@ type aliased struct{}
 
 // resolve returns an empty result for what the bundler resolves by itself.
 func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnResolveResult, error) {
+	if a.PluginData == (probe{}) {
+		return api.OnResolveResult{}, nil
+	}
 	if path, ok := strings.CutPrefix(a.Path, shimPrefix); ok {
 		return api.OnResolveResult{Namespace: shimSpace, Path: path}, nil
 	}
@@ -167,7 +183,14 @@ func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnRes
 		}
 		return api.OnResolveResult{Path: r.Path, Namespace: r.Namespace, External: r.External}, nil
 	}
-	if r, ok, err := resolveOwn(a); ok {
+	a.Path = b.redirectPolyfill(a)
+	if b.isInstalled(build, a) {
+		return api.OnResolveResult{}, nil
+	}
+	if r, ok := b.resolveNodeShim(a); ok {
+		return r, nil
+	}
+	if r, ok, err := resolveOwn(a, b.p.LowerAwait); ok {
 		return r, err
 	}
 	if module := platformModule(a.Path); module != "" {

@@ -59,7 +59,13 @@ func (p *Project) RunCommand(ctx context.Context) error {
 	}
 	c := exec.CommandContext(ctx, "/bin/sh", "-c", p.command.line)
 	c.Dir, c.Stdout, c.Stderr = p.command.dir, p.o.Output, p.o.Output
-	c.Env = append(c.Environ(), "WRANGLER_COMMAND="+purpose,
+	c.Env = c.Environ()
+	for name, value := range p.environ {
+		if os.Getenv(name) == "" && !strings.Contains(value, "\x00") {
+			c.Env = append(c.Env, name+"="+value)
+		}
+	}
+	c.Env = append(c.Env, "WRANGLER_COMMAND="+purpose,
 		"PATH="+strings.Join(append(path, os.Getenv("PATH")), string(os.PathListSeparator)))
 	// The shell's children must end with it.
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

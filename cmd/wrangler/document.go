@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/tailscale/hujson"
@@ -112,6 +113,23 @@ func (d *document) fail(offset int, format string, args ...any) {
 	}
 }
 
+// failSyntax reports a parser's error. It names a character outside ASCII itself: those come from
+// pasted text and are hard to see, and the TOML parser names only their first byte.
+func (d *document) failSyntax(offset int, format, cause string) {
+	switch c, size := utf8.DecodeRune(d.text[min(offset, len(d.text)):]); {
+	case size < 2:
+	case c == '\u00a0':
+		cause = "unexpected no-break space (U+00A0); replace it with a plain space"
+	case unicode.IsSpace(c) || !unicode.IsPrint(c):
+		cause = fmt.Sprintf("unexpected invisible character %U; delete it", c)
+	case unicode.Is(unicode.Quotation_Mark, c):
+		cause = fmt.Sprintf("unexpected %#U; replace it with a straight quote", c)
+	default:
+		cause = fmt.Sprintf("unexpected %#U; put the text in quotes", c)
+	}
+	d.fail(offset, "this is not %s: %s", format, cause)
+}
+
 var jsonError = regexp.MustCompile(`(?s)^hujson: line (\d+), column (\d+): (.*)`)
 
 func (d *document) parseJSON() {
@@ -132,7 +150,7 @@ func (d *document) parseJSON() {
 	} else {
 		line, _ := strconv.Atoi(m[1])
 		column, _ := strconv.Atoi(m[2])
-		d.fail(d.offset(line, column), "this is not JSON: %s", m[3])
+		d.failSyntax(d.offset(line, column), "JSON", m[3])
 	}
 }
 

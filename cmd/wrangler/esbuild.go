@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -26,6 +25,9 @@ type codeOptions struct {
 	Rules       []rule            `json:"rules,omitempty"`
 	JSXFactory  string            `json:"jsx_factory,omitempty"`
 	JSXFragment string            `json:"jsx_fragment,omitempty"`
+	DropsNames  bool              `json:"drops_names,omitempty"` // keep_names is false
+	// PrefersPackages lets an installed package hide Node's module of the same name.
+	PrefersPackages bool `json:"prefers_packages,omitempty"`
 
 	// The bundler takes these from files that are no inputs.
 	Compiler map[string]json.RawMessage `json:"compiler,omitempty"` // of tsconfig.json
@@ -34,6 +36,10 @@ type codeOptions struct {
 
 	Prelude string `json:"prelude,omitempty"` // an input that runs first
 	Unenv   string `json:"unenv,omitempty"`   // what the names of unenv's inputs begin with
+	// URLPattern adds that global: see urlpattern.go.
+	URLPattern bool `json:"url_pattern,omitempty"`
+	// NewModules says that only nodes of 0.3.0 or later can run the version, and so its edits.
+	NewModules bool `json:"new_modules,omitempty"`
 	// KeepsAwait is false in a bundle for nodes of 0.2.0: see withoutAwait.
 	KeepsAwait bool `json:"-"`
 
@@ -41,12 +47,12 @@ type codeOptions struct {
 	noBundle bool
 }
 
-func standardDefines(dev bool) map[string]string {
+func standardDefines(dev bool, nodeEnv string) map[string]string {
 	mode := "production"
 	if dev {
 		mode = "development"
 	}
-	mode = quote(cmp.Or(os.Getenv("NODE_ENV"), mode))
+	mode = quote(cmp.Or(nodeEnv, mode))
 	return map[string]string{"navigator.userAgent": `"Cloudflare-Workers"`,
 		"process.env.NODE_ENV": mode, "global.process.env.NODE_ENV": mode,
 		"globalThis.process.env.NODE_ENV": mode}
@@ -59,13 +65,16 @@ func (c *codeOptions) buildOptions(dir, entry string,
 	o := api.BuildOptions{AbsWorkingDir: dir, EntryPoints: []string{entry}, Outfile: "worker.js",
 		Bundle: true, Format: api.FormatESModule, Target: api.ES2024, Metafile: true,
 		Supported:  withoutForAwait,
-		KeepNames:  true, // libraries read constructor.name
+		KeepNames:  !c.DropsNames, // libraries read constructor.name
 		Conditions: []string{"workerd", "worker", "browser"},
 		Sourcemap:  api.SourceMapExternal, SourcesContent: api.SourcesContentExclude,
 		Define: c.Define, JSXFactory: c.JSXFactory, JSXFragment: c.JSXFragment,
 		Plugins: []api.Plugin{{Name: "ringfence", Setup: plugin}}}
 	if c.Prelude != "" {
 		o.Inject = []string{c.Prelude}
+	}
+	if c.URLPattern {
+		o.Inject = append(o.Inject, urlPatternShim)
 	}
 	return o
 }

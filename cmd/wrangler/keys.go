@@ -3,7 +3,6 @@ package wrangler
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -16,9 +15,10 @@ import (
 
 var (
 	working = strings.Fields(`name main durable_objects migrations exports vars secrets env rules
-		define alias tsconfig no_bundle limits assets build jsx_factory jsx_fragment`)
+		define alias tsconfig no_bundle limits assets build jsx_factory jsx_fragment keep_names`)
 	ignored = strings.Fields(`compatibility_date compatibility_flags $schema observability
-		upload_source_maps account_id route routes workers_dev preview_urls placement minify dev`)
+		upload_source_maps account_id route routes workers_dev preview_urls placement minify dev
+		keep_vars send_metrics`)
 	// generated are the keys that Vite's build adds.
 	generated = strings.Fields(`configPath userConfigPath topLevelName definedEnvironments
 		targetEnvironment legacy_env python_modules`)
@@ -63,6 +63,7 @@ func (p *Project) configure(keys *value) {
 		p.upload.Vars[names.add(v, v.key)] = v.appendJSON(nil)
 	}
 	secrets := keys.get("secrets")
+	p.only(secrets, "required")
 	p.declaresSecrets, p.upload.Required = secrets != nil, secrets.get("required").texts()
 	p.readObjects(keys.get("durable_objects"), names)
 	p.readClasses(keys.get("migrations"), keys.get("exports"))
@@ -70,6 +71,7 @@ func (p *Project) configure(keys *value) {
 	p.readAssets(keys.get("assets"), names)
 	p.readCommand(keys.get("build"))
 	p.readCode(keys)
+	p.warnOfAddress(keys)
 	for _, v := range keys.table() {
 		switch {
 		case v.empty() || slices.Contains(working, v.key) || slices.Contains(ignored, v.key):
@@ -105,19 +107,24 @@ func (p *Project) only(v *value, known ...string) {
 func (p *Project) readObjects(v *value, names bindingNames) {
 	p.only(v, "bindings")
 	for _, b := range v.get("bindings").list() {
-		p.only(b, "name", "class_name", "script_name", "environment")
+		p.only(b, "name", "class_name", "script_name")
 		name, class := names.add(b, b.need("name")), b.need("class_name")
 		if script := b.get("script_name").text(); script != "" && script != p.Name {
-			p.missBinding("script_name", name)
+			p.missBinding(names[name], "script_name", name)
 		} else {
 			p.upload.Bindings[name] = class
 		}
 	}
 }
 
-func (p *Project) missBinding(kind, name string) {
+func (p *Project) missBinding(v *value, kind, name string) {
 	p.upload.Missing[name] = kind
-	p.Missing = append(p.Missing, fmt.Sprintf("the binding %s (%s)", name, kind))
+	p.miss(v, describeBinding(name, kind))
+}
+
+func (p *Project) miss(v *value, what string) {
+	p.Missing = append(p.Missing, what)
+	p.missingAt = append(p.missingAt, Use{v.place(), what})
 }
 
 // readMissing names the bindings in the value of an unsupported key, or else the key.
@@ -130,12 +137,12 @@ func (p *Project) readMissing(kind string, v *value, names bindingNames) {
 	switch {
 	case kind == "wasm_modules" || kind == "text_blobs" || kind == "data_blobs":
 		for _, m := range t {
-			p.missBinding(kind, names.add(m, m.key))
+			p.missBinding(m, kind, names.add(m, m.key))
 		}
 	case t != nil && v.get("binding") != nil:
-		p.missBinding(kind, names.add(v, v.need("binding")))
+		p.missBinding(v, kind, names.add(v, v.need("binding")))
 	case t != nil && v.get("name") != nil && kind != "containers":
-		p.missBinding(kind, names.add(v, v.need("name")))
+		p.missBinding(v, kind, names.add(v, v.need("name")))
 	case t != nil && (kind == "queues" || kind == "unsafe" || kind == "logfwdr") &&
 		v.key == kind:
 		l = list(t)
@@ -147,7 +154,7 @@ func (p *Project) readMissing(kind string, v *value, names bindingNames) {
 	default:
 		what, _, _ := strings.Cut(v.path, "[")
 		if !slices.Contains(p.Missing, what) {
-			p.Missing = append(p.Missing, what)
+			p.miss(v, what)
 		}
 	}
 }
@@ -174,6 +181,7 @@ func (p *Project) readClasses(migrations, exports *value) {
 			p.warn(v, "the key %s has no effect in Ringfence", v.path)
 			continue
 		}
+		p.only(v, "type", "state", "storage", "renamed_to", "transferred_to", "transfer_from")
 		d := plan.Declared{State: v.get("state").oneOf("created", "deleted", "renamed",
 			"transferred", "expecting-transfer")}
 		if d.State == "renamed" {
@@ -248,6 +256,7 @@ func (p *Project) readCode(keys *value) {
 		c.tsconfig = from(p.dir, file)
 	}
 	for _, r := range keys.get("rules").list() {
+		p.only(r, "type", "globs", "fallthrough")
 		kind := cmp.Or(r.get("type"), r).oneOf("Text", "Data", "CompiledWasm", "ESModule",
 			"CommonJS", "PythonModule", "PythonRequirement")
 		for _, glob := range r.get("globs").texts() {
@@ -259,7 +268,11 @@ func (p *Project) readCode(keys *value) {
 	if c.noBundle { // Wrangler uploads the code as it is
 		return
 	}
-	c.Define, c.Alias = standardDefines(p.o.Dev), map[string]string{}
+	if keep := keys.get("keep_names"); keep != nil {
+		c.DropsNames = keep.is == false
+	}
+	c.PrefersPackages = !p.Compat.Has("nodejs_compat_v2")
+	c.Define, c.Alias = standardDefines(p.o.Dev, p.environ["NODE_ENV"]), map[string]string{}
 	for _, v := range keys.get("define").table() {
 		c.Define[v.key] = v.text()
 	}

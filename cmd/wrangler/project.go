@@ -11,14 +11,15 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
 // Options say which project to read, and for what.
 type Options struct {
-	Dir    string // empty: the working directory
+	Dir    string // empty: the working directory, or the nearest project above it
 	Config string // the Wrangler file; empty: the one in Dir
-	Env    string // empty: that of CLOUDFLARE_ENV, or else the top level
+	Env    string // empty: that of CLOUDFLARE_ENV, which .env may set, or else the top level
 	Dev    bool   // the bundle is for `dev`, not for `deploy`
 	// Data is a directory that has no assets, wherever it is.
 	Data string
@@ -40,13 +41,18 @@ type Project struct {
 	Files, Trees []string
 	// Cache, if the caller sets it, is used by Build and Bundle.
 	Cache *Cache
-	// LowerAwait, if the caller sets it, makes AsyncLocalStorage work on nodes of 0.2.0 too.
+	// LowerAwait, if the caller sets it, makes a bundle that nodes of 0.2.0 can run too: it lowers
+	// `await` for AsyncLocalStorage, and takes the modules that they lack from unenv.
 	LowerAwait bool
 
 	o          Options
 	home       string // the user's directory of the project
 	dir        string // that of the file which counts; paths in it begin there
 	redirected bool   // a build wrote that file
+	// environ has the variables of the process and of the .env files.
+	environ map[string]string
+	// secretsEnv is the NAME of .dev.vars.NAME and .env.NAME. As in Wrangler, .env cannot set it.
+	secretsEnv string
 
 	upload  deploy.Upload // without code and files
 	main    *value
@@ -56,6 +62,9 @@ type Project struct {
 	code    codeOptions
 	// declaresSecrets says that only upload.Required are secrets in `dev`.
 	declaresSecrets bool
+
+	missingAt []Use    // the entries of Missing that the configuration has
+	bundled   *bundler // of the last Bundle; nil without code
 }
 
 const (
@@ -68,9 +77,11 @@ var configFiles = []string{"wrangler.json", "wrangler.jsonc", "wrangler.toml"}
 
 // Read reads the configuration. It returns a Project also with an error, for its Files.
 func Read(o Options) (*Project, error) {
-	o.Env = cmp.Or(o.Env, os.Getenv("CLOUDFLARE_ENV"))
 	p := &Project{o: o}
 	file, err := p.find()
+	if err == nil {
+		err = p.loadEnviron()
+	}
 	if err != nil {
 		return p, err
 	}
@@ -88,7 +99,7 @@ func Read(o Options) (*Project, error) {
 
 // find returns the file that counts.
 func (p *Project) find() (file string, err error) {
-	dir := cmp.Or(p.o.Dir, ".")
+	dir := cmp.Or(p.o.Dir, hook.FindProject(), ".")
 	if p.o.Config != "" {
 		dir = filepath.Dir(p.o.Config)
 	}
@@ -204,9 +215,12 @@ func isFile(file string) bool {
 }
 
 func realPath(file string) (string, error) {
-	file, err := filepath.Abs(file)
-	if err != nil {
-		return "", err
+	if !filepath.IsAbs(file) {
+		here, err := os.Getwd()
+		if err != nil {
+			return "", err
+		}
+		file = here + "/" + file // Join would apply ".." before the links are followed
 	}
 	return filepath.EvalSymlinks(file)
 }

@@ -237,7 +237,7 @@ func TestMissingAndUnknownKeys(t *testing.T) {
 	same(t, u.Bindings, map[string]string{"NEAR": "N"})
 	same(t, p.Missing, []string{"the binding FAR (script_name)", "the binding KV (kv_namespaces)",
 		"the binding AI (ai)", "the binding Q (queues)", "queues.consumers", "triggers",
-		"containers", "the assets' file _headers"})
+		"containers"})
 	same(t, p.Warnings, []string{"wrangler.jsonc:2:1: the key colour has no effect in Ringfence"})
 }
 

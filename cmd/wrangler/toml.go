@@ -21,7 +21,7 @@ func (d *document) parseTOML() {
 		if e, ok := errors.AsType[*toml.DecodeError](err); ok {
 			at = d.offset(e.Position())
 		}
-		d.fail(at, "this is not TOML: %s", strings.TrimPrefix(err.Error(), "toml: "))
+		d.failSyntax(at, "TOML", strings.TrimPrefix(err.Error(), "toml: "))
 		return
 	}
 	d.root = d.fromTOML(parsed, "", 0, findPlaces(d.text))

@@ -101,6 +101,14 @@ func DeleteSecret(ctx context.Context, s Sender, worker, name string, o Options)
 	return d.run(ctx, "delete the secret of "+worker, d.change.Check)
 }
 
+// ChangeSecrets sets several secrets of a Worker in one deployment. A nil value deletes one.
+func ChangeSecrets(ctx context.Context, s Sender, worker string, secrets map[string]*string,
+	o Options) (*Result, error) {
+	d := newDeployment(s, plan.KindBulkSecrets, worker, &o)
+	d.change.Secrets = secrets
+	return d.run(ctx, "change the secrets of "+worker, d.change.Check)
+}
+
 // List returns the table, in which all secrets are empty, and what each process runs.
 func List(ctx context.Context, s Sender) (*plan.Table, []plan.Report, error) {
 	r, err := (&asker{sender: s}).ask(ctx, requestList, &request{})
@@ -214,6 +222,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 		return err
 	}
 	d.warnOfCompat(ctx, u)
+	d.warnOfAssetRules(u)
 	code.Empty, err = d.emptyClasses(ctx, u)
 	return err
 }

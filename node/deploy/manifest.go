@@ -48,6 +48,8 @@ type manifestAssets struct {
 	HTMLHandling     string            `json:"html_handling,omitempty"`
 	RunWorkerFirst   []string          `json:"run_worker_first,omitempty"`
 	Files            map[string]string `json:"files"`
+
+	Rules *program.AssetRules `json:"rules,omitempty"` // 0.2.0 ignores them
 }
 
 // files returns all that the manifest names.
@@ -148,7 +150,7 @@ func (u *Upload) pack() (*packed, error) {
 	}
 	if a := u.Assets; a != nil {
 		m.Assets = &manifestAssets{a.Binding, a.NotFoundHandling, a.HTMLHandling, a.RunWorkerFirst,
-			map[string]string{}}
+			map[string]string{}, a.Rules}
 		for path, content := range a.Files {
 			m.Assets.Files[path] = p.add(content)
 		}
@@ -200,7 +202,7 @@ func Download(ctx context.Context, s Sender, worker string, v *plan.Version) (*U
 	}
 	if a := m.Assets; a != nil {
 		u.Assets = &Assets{a.Binding, a.NotFoundHandling, a.HTMLHandling, a.RunWorkerFirst,
-			map[string][]byte{}}
+			map[string][]byte{}, a.Rules}
 		for path, hash := range a.Files {
 			u.Assets.Files[path] = get(hash)
 		}

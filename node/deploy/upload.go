@@ -39,7 +39,8 @@ type Assets struct {
 	NotFoundHandling string
 	HTMLHandling     string
 	RunWorkerFirst   []string
-	Files            map[string][]byte // by the path from "/" on
+	Files            map[string][]byte   // by the path from "/" on
+	Rules            *program.AssetRules // nil: none
 }
 
 // Sources is all that is needed to bundle a version again, without the project's directory.

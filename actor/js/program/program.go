@@ -40,12 +40,16 @@ type Assets struct {
 	HTMLHandling     string
 	RunWorkerFirst   []string          // patterns of paths; true in the file is "/*"
 	Files            map[string]string // the SHA-256 in hexadecimal, by the path from "/" on
+	Rules            *AssetRules       // nil: none
 }
 
 // Builtin are the modules that the runtime has, and so a bundle leaves out.
 var Builtin = []string{"cloudflare:email", "cloudflare:node", "cloudflare:pipelines",
-	"cloudflare:sockets", "cloudflare:workers", "cloudflare:workflows", "node:async_hooks",
-	"node:crypto", "node:process", "node:timers/promises"}
+	"cloudflare:sockets", "cloudflare:workers", "cloudflare:workflows", "node:assert",
+	"node:assert/strict", "node:async_hooks", "node:buffer", "node:crypto",
+	"node:diagnostics_channel", "node:events", "node:internal/overrides", "node:internal/stream",
+	"node:path", "node:path/posix", "node:process", "node:stream/consumers", "node:stream/web",
+	"node:string_decoder", "node:timers/promises", "node:util", "node:util/types"}
 
 // Source says which Program runs an object. It is safe for concurrent use.
 type Source interface {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net/netip"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
@@ -55,8 +56,11 @@ type Built struct {
 	Load     func(context.Context) (missing []string)
 	Warnings []string
 	// Missing names all that the project asks for and Ringfence lacks: the bindings of
-	// Upload.Missing, and also triggers, handlers and files of the assets.
+	// Upload.Missing, and also triggers and handlers.
 	Missing []string
+	// FindUnsupported searches the project for missing bindings and APIs. After an error, the list
+	// is incomplete.
+	FindUnsupported func(context.Context) ([]Use, error)
 	// Files and Trees are what the result depends on: files, and directories with all in them.
 	Files, Trees []string
 
@@ -66,6 +70,12 @@ type Built struct {
 	Cache        any // the bundler's
 }
 
+// Use is a place where a project names something that Ringfence lacks: see wrangler.Use.
+type Use struct {
+	Place string `json:"place"`
+	Name  string `json:"name"`
+}
+
 // Config is that of a process with --workers.
 type Config struct {
 	Memory     int     // of an isolate, in bytes; 0: the default
@@ -73,6 +83,7 @@ type Config struct {
 	Parent     Process // for a preview: the engine whose budget it shares
 	ShowErrors bool    // in the pages, and with the secrets that they have; for `dev`
 	FetchAllow *egress.Rules
+	Proxies    []netip.Prefix // --trusted-proxies
 	Logger     *slog.Logger
 }
 

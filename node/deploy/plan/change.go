@@ -20,6 +20,7 @@ const (
 	KindRollback     Kind = "rollback"
 	KindPutSecret    Kind = "put-secret"
 	KindDeleteSecret Kind = "delete-secret"
+	KindBulkSecrets  Kind = "bulk-secrets"
 )
 
 // Change asks for a deployment.
@@ -36,6 +37,8 @@ type Change struct {
 	Version string `json:"version"` // of KindRollback: its first digits; empty: the one before
 	Secret  string `json:"secret"`
 	Value   string `json:"value"`
+	// Secrets are those of KindBulkSecrets. A nil value deletes one.
+	Secrets map[string]*string `json:"secrets,omitempty"`
 
 	// The table's owner sets these.
 	At   int64  `json:"-"`
@@ -102,6 +105,14 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 			err = errors.New("it is not set; list the secrets to see their names")
 		}
 		delete(w.Secrets, c.Secret)
+	case KindBulkSecrets:
+		for name, value := range c.Secrets {
+			if value == nil {
+				delete(w.Secrets, name)
+			} else {
+				w.Secrets[name] = *value
+			}
+		}
 	default:
 		err = fmt.Errorf("this node does not know changes of the kind %.40q; update it", c.Kind)
 	}
@@ -119,6 +130,11 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	return d.Pending, nil
 }
 
+func isBadSecretName(name string) bool {
+	return name == "" || len(name) > 255 || !utf8.ValidString(name) ||
+		strings.Contains(name, "=") || strings.ContainsFunc(name, unicode.IsControl)
+}
+
 // Check refuses a change that no table would take.
 func (c *Change) Check() error {
 	secret := c.Kind == KindPutSecret || c.Kind == KindDeleteSecret
@@ -131,8 +147,7 @@ func (c *Change) Check() error {
 	case len(c.Message) > MaxMessage || len(c.By) > MaxMessage:
 		return fmt.Errorf("the message or its author's name has over %d bytes; shorten it",
 			MaxMessage)
-	case secret && (c.Secret == "" || len(c.Secret) > 255 || !utf8.ValidString(c.Secret) ||
-		strings.Contains(c.Secret, "=") || strings.ContainsFunc(c.Secret, unicode.IsControl)):
+	case secret && isBadSecretName(c.Secret), slices.ContainsFunc(keys(c.Secrets), isBadSecretName):
 		// The text is not shown: it may be NAME=VALUE.
 		return errors.New("a secret's name has 1 to 255 bytes, without = and control characters")
 	case c.Code != nil && (c.Code.Percent < 0 || c.Code.Percent > 100):
@@ -273,7 +288,7 @@ func (d *draft) checkSecrets() error {
 			remedy := "set it with secret put " + name
 			if d.dev {
 				remedy = "add it to .dev.vars"
-			} else if d.c.Kind == KindDeleteSecret {
+			} else if d.c.Kind == KindDeleteSecret || d.c.Kind == KindBulkSecrets {
 				remedy = "first deploy a version that does not"
 			}
 			errs = append(errs, d.refuse("version %s requires the secret %s; %s", v.ID, name,

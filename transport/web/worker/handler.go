@@ -5,8 +5,8 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
+	"net/netip"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -33,6 +33,8 @@ type Config struct {
 	// Watched reports true. They fit Add and On of tail.Hub. Default: no records, and always.
 	Record  func(r *tail.Record, keep bool)
 	Watched func() bool
+	// TrustedProxies are the peers whose X-Forwarded-For sets CF-Connecting-IP.
+	TrustedProxies []netip.Prefix
 }
 
 type handler struct {
@@ -55,7 +57,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Next.ServeHTTP(w, r)
 		return
 	}
-	req := &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r), StreamLarge: true}
+	req := &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r, h.TrustedProxies),
+		StreamLarge: true}
 	u, ok := h.openBody(w, r, req)
 	if !ok {
 		return
@@ -147,17 +150,12 @@ func urlOf(r *http.Request) string {
 	return scheme + cmp.Or(r.Host, "localhost") + target
 }
 
-// headerOf returns the headers as a Worker sees them. Workers limit and admit clients by
-// CF-Connecting-IP, so no client may choose it.
-func headerOf(r *http.Request) http.Header {
+// headerOf returns the headers as a Worker sees them.
+func headerOf(r *http.Request, proxies []netip.Prefix) http.Header {
 	h := make(http.Header, len(r.Header)+2)
 	for name, values := range r.Header {
 		h[name] = values
 	}
-	peer, _, err := net.SplitHostPort(r.RemoteAddr)
-	if err != nil {
-		peer = r.RemoteAddr
-	}
-	h["Host"], h["Cf-Connecting-Ip"] = []string{r.Host}, []string{peer}
+	h["Host"], h["Cf-Connecting-Ip"] = []string{r.Host}, []string{findVisitor(r, proxies)}
 	return h
 }

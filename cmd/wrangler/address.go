@@ -1,0 +1,52 @@
+package wrangler
+
+import "strings"
+
+// warnOfAddress warns of the keys that would change where the Worker answers.
+func (p *Project) warnOfAddress(keys *value) {
+	if p.o.Dev {
+		p.warnOfDevServer(keys.get("dev"))
+		return
+	}
+	p.warnOfRoutes(keys.get("route"))
+	p.warnOfRoutes(keys.get("routes"))
+}
+
+func (p *Project) warnOfDevServer(dev *value) {
+	if dev == nil {
+		return
+	}
+	settings, _ := dev.is.(table)
+	for _, v := range settings {
+		switch {
+		case v.empty():
+		case v.key == "port":
+			p.warn(v, "the key %s has no effect in Ringfence; the web port is --base-port plus 3",
+				v.path)
+		case v.key == "host", strings.HasSuffix(v.key, "_protocol") && v.is != "http",
+			v.key == "ip" && v.is != "localhost" && v.is != "127.0.0.1":
+			p.warn(v, "the key %s has no effect in Ringfence; dev serves HTTP on localhost", v.path)
+		}
+	}
+}
+
+// warnOfRoutes warns of each route that covers only some paths of its host.
+func (p *Project) warnOfRoutes(v *value) {
+	if v == nil {
+		return
+	}
+	switch is := v.is.(type) {
+	case list:
+		for _, route := range is {
+			p.warnOfRoutes(route)
+		}
+	case table:
+		p.warnOfRoutes(v.get("pattern"))
+	case string:
+		_, path, _ := strings.Cut(strings.Replace(is, "://", "", 1), "/")
+		if path != "" && path != "*" {
+			p.warn(v, "the route %s has no effect in Ringfence: a Worker gets every path of "+
+				"its --host; route by path in a proxy", is)
+		}
+	}
+}

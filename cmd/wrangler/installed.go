@@ -1,0 +1,23 @@
+package wrangler
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/evanw/esbuild/pkg/api"
+)
+
+// probe marks a path that the bundler must resolve without our plugin.
+type probe struct{}
+
+// isInstalled reports whether an import such as "events" means a package, and not Node's module.
+// Wrangler reserves these names only under nodejs_compat_v2.
+func (b *bundler) isInstalled(build api.PluginBuild, a api.OnResolveArgs) bool {
+	if !b.c.PrefersPackages || !slices.Contains(nodeModules, a.Path) || a.Namespace == shimSpace ||
+		b.unenv != "" && strings.HasPrefix(a.Importer, b.unenv+"/") {
+		return false
+	}
+	r := build.Resolve(a.Path, api.ResolveOptions{ResolveDir: a.ResolveDir, Kind: a.Kind,
+		PluginData: probe{}})
+	return len(r.Errors) == 0 && r.Namespace == "file"
+}
