@@ -319,17 +319,32 @@ step_s3() {
 
 step_space() { must_run slow_test ./cmd -run 'TestSpace$' -space.mb 200 -space.overwrite 200; }
 
-# The packages stay in .cache.
+# Wrangler needs Node 22.
+need_node22() {
+  PATH=$cache/node22/bin:$PATH
+  node -e 'process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)' 2>/dev/null && return
+  micromamba create -y -q -p "$cache/node22" -c conda-forge nodejs=22 >/dev/null 2>&1 &&
+    hash -r && return
+  echo 'cannot install Node 22: put it or micromamba on the PATH'
+  exit 1
+}
+
+# The packages stay in .cache. RECORD=PATTERN first records the projects with such names.
 step_workerd() {
   local pinned=cmd/workers/conform/testdata/libraries/package.json dir=$PWD/.cache/workers
-  need 'command -v npm' npm
+  local conform=(slow_test -exec "$PWD/.ci/offline" ./cmd/workers/conform -conform.npm "$dir")
+  need 'command -v ip' iproute2
+  need_node22
   if ! cmp -s "$pinned" "$dir/installed"; then
     mkdir -p "$dir" && cp "$pinned" "$dir"
     npm install --prefix "$dir" --legacy-peer-deps --ignore-scripts --no-audit --no-fund \
       --no-update-notifier --loglevel error
     cp "$pinned" "$dir/installed"
   fi
-  go test -count=1 -timeout 10m ./cmd/workers/conform -conform.npm "$dir"
+  if [ -n "${RECORD:-}" ]; then
+    must_run "${conform[@]}" -run "Wrangler/^($RECORD)\$" -conform.record
+  fi
+  must_run "${conform[@]}" -run "/^(${RECORD:-.*})\$"
 }
 
 step_peers() { go test -C bench/peers -count=1 -timeout 10m ./...; }

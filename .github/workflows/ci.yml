@@ -44,7 +44,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2 # the step s3 installs SeaweedFS with it
+      - uses: mamba-org/setup-micromamba@v2 # steps install SeaweedFS and Node 22 with it
       # Root installs the tools of the steps, and makes the network namespaces of the step nemesis.
       - run: |
           sudo git config --system --add safe.directory "$PWD"

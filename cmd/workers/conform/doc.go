@@ -1,14 +1,24 @@
-// Package conform compares Ringfence with workerd, Cloudflare's runtime. It has only tests.
+// Package conform compares Ringfence with `wrangler dev`, which reads the configuration and runs
+// workerd, Cloudflare's runtime. It has only tests.
 //
 // Each directory of testdata/own and testdata/libraries is a Workers project with a file
-// transcript.txt. Its lines that are not indented are commands, which one driver sends over HTTP
-// and WebSocket. The indented lines are what workerd answered. Ringfence must answer the same.
+// transcript.txt. Its lines that are not indented are commands, which one driver sends to either
+// program. The indented lines are Wrangler's answers. Ringfence must answer the same.
 //
-//	go test ./cmd/workers/conform                      # our own projects; needs only Go
-//	.ci/run workerd                                    # also the libraries, and workerd itself
-//	go test ./cmd/workers/conform -conform.npm "$PWD/.cache/workers" -conform.record
+//	go test -tags slow ./cmd/workers/conform   # our own projects; needs only Go
+//	.ci/run workerd                            # also the libraries, and Wrangler itself
+//	RECORD=NAME .ci/run workerd                # record the projects that match NAME
 //
-// The last command writes workerd's answers anew; the one before it fills that directory.
+// To add a project, write its files and the commands, and record it. A variable ORIGIN with the
+// value "set by the test" becomes the URL of a server to fetch from. Wrangler only simulates D1,
+// KV, R2 and queues: where it contradicts Cloudflare's manual, follow the manual and mark the line.
+//
+// These lines apply to the whole project:
+//
+//	dates DATE…      also run under these compatibility dates; "under DATE" has the other answers
+//	dev FLAG…        flags of both `dev` commands, such as --env, or --config for each Worker
+//	slow             leave it out of the quick tests
+//	pending REASON   run only Wrangler, because Ringfence lacks a feature
 //
 // The commands are these. The parts of a request are separated by " | ".
 //
@@ -22,7 +32,11 @@
 //	close NAME CODE REASON             close a WebSocket
 //	keep NAME REGEXP                   set ${NAME} to the first group in the last answer
 //	mask REGEXP                        from now on, write * for the first group or the match
-//	differs CASE | REASON              the line "CASE: …" of the next answer is not compared
+//	cron EXPRESSION                    fire a cron trigger; the answer is the status
+//	run ARG…                           run a command such as `d1 execute`; "ok" or "failed"
+//	output ARG…                        the same, with its standard output
+//	differs CASE | REASON              the next answer's line "CASE: …" must differ; * is all of it
+//	differs@DATE CASE | REASON         the same, under one of the further dates
 //
 // Not for applications.
 package conform

@@ -9,6 +9,8 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -22,39 +24,17 @@ import (
 // patience is how long one command may take.
 const patience = 60 * time.Second
 
-// An exchange is a line of a transcript that is not indented, with the indented lines after it.
-type exchange struct {
-	command string
-	answer  []string
-}
-
-func parseTranscript(text string) (all []exchange) {
-	for line := range strings.Lines(text) {
-		line = strings.TrimRight(line, "\r\n")
-		if answer, ok := strings.CutPrefix(line, "  "); ok && len(all) > 0 {
-			all[len(all)-1].answer = append(all[len(all)-1].answer, answer)
-		} else {
-			all = append(all, exchange{command: line})
-		}
-	}
-	return all
-}
-
-func formatTranscript(all []exchange) string {
-	var b strings.Builder
-	for _, e := range all {
-		b.WriteString(e.command + "\n")
-		for _, line := range e.answer {
-			b.WriteString("  " + line + "\n")
-		}
-	}
-	return b.String()
+// A target is Wrangler or Ringfence, serving a project.
+type target struct {
+	url      string
+	cronPath string
+	run      func(args []string) (stdout []byte, _ error) // its command line, on the same data
 }
 
 // A driver sends the commands of a transcript to a server.
 type driver struct {
+	target
 	ctx     context.Context // ends all sockets and streams
-	base    string
 	client  *http.Client
 	sockets map[string]*websocket.Conn
 	inboxes map[string]chan string
@@ -63,19 +43,19 @@ type driver struct {
 	last    string // the last answer, without masks
 }
 
-// drive returns the transcript with the answers of the server at base. It stops at the first
+// drive returns the transcript with the answers of a target. It stops at the first
 // command that cannot be done.
-func drive(ctx context.Context, base string, script []exchange) ([]exchange, error) {
+func drive(ctx context.Context, on target, script transcript) (transcript, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	d := &driver{ctx: ctx, base: base, sockets: map[string]*websocket.Conn{},
+	d := &driver{ctx: ctx, target: on, sockets: map[string]*websocket.Conn{},
 		inboxes: map[string]chan string{}, kept: map[string]string{},
 		client: &http.Client{
 			Transport: &http.Transport{DisableCompression: true, DisableKeepAlives: true},
 			CheckRedirect: func(*http.Request, []*http.Request) error {
 				return http.ErrUseLastResponse
 			}}}
-	var done []exchange
+	var done transcript
 	for _, e := range script {
 		late := time.AfterFunc(patience, cancel)
 		answer, err := d.do(e.command)
@@ -86,7 +66,7 @@ func drive(ctx context.Context, base string, script []exchange) ([]exchange, err
 		for i := range answer {
 			answer[i] = d.mask(answer[i])
 		}
-		if done = append(done, exchange{e.command, answer}); err != nil {
+		if done = append(done, exchange{command: e.command, answer: answer}); err != nil {
 			return done, fmt.Errorf("%s: %w", e.command, err)
 		}
 	}
@@ -94,7 +74,7 @@ func drive(ctx context.Context, base string, script []exchange) ([]exchange, err
 }
 
 func (d *driver) mask(line string) string {
-	line = strings.ReplaceAll(line, strings.TrimPrefix(d.base, "http://"), "HOST")
+	line = strings.ReplaceAll(line, strings.TrimPrefix(d.url, "http://"), "HOST")
 	for _, m := range d.masks {
 		for _, at := range slices.Backward(m.FindAllStringSubmatchIndex(line, -1)) {
 			line = line[:at[len(at)-2]] + "*" + line[at[len(at)-1]:]
@@ -109,9 +89,14 @@ func (d *driver) do(command string) ([]string, error) {
 	}
 	verb, rest, _ := strings.Cut(command, " ")
 	name, arg, _ := strings.Cut(rest, " ")
-	switch verb {
-	case "", "#", "differs":
+	switch verb, _, _ = strings.Cut(verb, "@"); verb {
+	case "", "#", "differs", "dates", "dev", "slow", "pending":
 		return nil, nil
+	case "run", "output":
+		return d.runCommand(rest, verb == "output")
+	case "cron":
+		answer, err := d.request("GET", d.cronPath+"?cron="+url.QueryEscape(rest))
+		return answer[:min(1, len(answer))], err
 	case "mask":
 		d.masks = append(d.masks, regexp.MustCompile(rest))
 		return nil, nil
@@ -145,6 +130,23 @@ func (d *driver) do(command string) ([]string, error) {
 	return d.request(verb, rest)
 }
 
+var argument = regexp.MustCompile(`"(\\.|[^"\\])*"|\S+`)
+
+func (d *driver) runCommand(line string, withOutput bool) ([]string, error) {
+	args := argument.FindAllString(line, -1)
+	for i := range args {
+		args[i] = unquote(args[i])
+	}
+	out, err := d.run(args)
+	if _, ok := errors.AsType[*exec.ExitError](err); ok {
+		return []string{"failed"}, nil
+	}
+	if !withOutput {
+		out = nil
+	}
+	return appendBody([]string{"ok"}, out), err
+}
+
 var headerPart = regexp.MustCompile(`^([A-Z][\w-]*): (.*)`)
 
 func parseRequest(text string) (path string, header http.Header, body string) {
@@ -168,7 +170,7 @@ func unquote(text string) string {
 
 func (d *driver) send(method, text string) (*http.Response, error) {
 	path, header, body := parseRequest(text)
-	req, err := http.NewRequestWithContext(d.ctx, method, d.base+path, strings.NewReader(body))
+	req, err := http.NewRequestWithContext(d.ctx, method, d.url+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -194,15 +196,18 @@ func head(res *http.Response) []string {
 
 func headAndBody(res *http.Response) ([]string, error) {
 	defer res.Body.Close()
-	lines := head(res)
 	body, err := io.ReadAll(res.Body)
+	return appendBody(head(res), body), err
+}
+
+func appendBody(lines []string, body []byte) []string {
 	if !utf8.Valid(body) {
-		return append(lines, "| hex "+hex.EncodeToString(body)), err
+		return append(lines, "| hex "+hex.EncodeToString(body))
 	}
 	for line := range strings.Lines(string(body)) {
 		lines = append(lines, strings.TrimSpace("| "+line))
 	}
-	return lines, err
+	return lines
 }
 
 func (d *driver) request(method, text string) ([]string, error) {
@@ -252,8 +257,8 @@ func (d *driver) stream(name, text string) ([]string, error) {
 
 func (d *driver) open(name, text string) ([]string, error) {
 	path, header, _ := parseRequest(text)
-	c, res, err := websocket.Dial(d.ctx, d.base+path, &websocket.DialOptions{HTTPHeader: header,
-		Subprotocols: header.Values("Sec-WebSocket-Protocol")})
+	c, res, err := websocket.Dial(d.ctx, d.url+path, &websocket.DialOptions{HTTPHeader: header,
+		HTTPClient: d.client, Subprotocols: header.Values("Sec-WebSocket-Protocol")})
 	if err != nil && res != nil && res.StatusCode != http.StatusSwitchingProtocols {
 		return headAndBody(res)
 	} else if err != nil {

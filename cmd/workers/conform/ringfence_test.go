@@ -18,12 +18,16 @@ import (
 	"github.com/ringfence/ringfence/transport/web"
 )
 
-// startRingfence deploys a project to a node in this process, as `dev` would, and returns its URL.
-func startRingfence(t *testing.T, project, origin string) string {
-	built, err := hook.Workers.Build(t.Context(), hook.Project{Dir: project}, nil)
+// startNode deploys a project to a node in this process, as `dev` would. That is much quicker.
+func startNode(t *testing.T, p project) target {
+	dir := p.join()
+	if p.kind != "own" || p.date != "" {
+		dir = p.copyFiles(t)
+	}
+	built, err := hook.Workers.Build(t.Context(), hook.Project{Dir: dir, Dev: true}, nil)
 	must(t, err)
 	if built.Upload.Vars["ORIGIN"] != nil {
-		built.Upload.Vars["ORIGIN"], _ = json.Marshal(origin)
+		built.Upload.Vars["ORIGIN"], _ = json.Marshal(startOrigin(t))
 	}
 
 	log := slog.New(slog.NewTextHandler(newLog(t), &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -53,7 +57,7 @@ func startRingfence(t *testing.T, project, origin string) string {
 	c, err := client.Dial(ctx, []string{n.Addr()}, &client.Options{Logger: log})
 	must(t, err)
 	t.Cleanup(func() { c.Close() })
-	_, err = deploy.Deploy(ctx, c, built.Upload, deploy.Options{})
+	_, err = deploy.Deploy(ctx, c, built.Upload, deploy.Options{Dev: true, Secrets: built.Secrets})
 	must(t, err)
 	config := web.Config{Client: c, Logger: log}
 	workers.Web(&config, n.Tail())
@@ -61,22 +65,21 @@ func startRingfence(t *testing.T, project, origin string) string {
 	must(t, err)
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	return server.URL
+	return target{url: server.URL}
 }
 
 // A testLog is shown if the test fails. It may be written to after the test's end.
 type testLog struct {
-	mu   sync.Mutex
-	text strings.Builder
+	mu    sync.Mutex
+	text  strings.Builder
+	grown chan struct{}
 }
 
 func newLog(t *testing.T) *testLog {
-	l := new(testLog)
+	l := &testLog{grown: make(chan struct{}, 1)}
 	t.Cleanup(func() {
-		l.mu.Lock()
-		defer l.mu.Unlock()
 		if t.Failed() {
-			t.Logf("the log:\n%.4000s", &l.text)
+			t.Logf("the log:\n%.4000s", l)
 		}
 	})
 	return l
@@ -85,5 +88,15 @@ func newLog(t *testing.T) *testLog {
 func (l *testLog) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	select {
+	case l.grown <- struct{}{}:
+	default:
+	}
 	return l.text.Write(b)
+}
+
+func (l *testLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }

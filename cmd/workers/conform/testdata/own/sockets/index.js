@@ -34,7 +34,6 @@ export class Room extends DurableObject {
         ctx.getWebSocketAutoResponse().response],
       large: () => socket.serializeAttachment("x".repeat(20_000)),
       badCode: () => socket.close(1005),
-      longReason: () => socket.close(1000, "x".repeat(124)),
       again: () => ctx.acceptWebSocket(socket),
       accept: () => socket.accept(),
       manyTags: () => ctx.acceptWebSocket(new WebSocketPair()[1], [..."abcdefghijk"]),

@@ -1,0 +1,103 @@
+package conform
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
+)
+
+// A program is Wrangler or Ringfence, in the directory of a project.
+type program struct {
+	t         *testing.T
+	dir       string
+	argv, env []string
+	log       *testLog
+}
+
+func (p *program) makeCommand(args []string) *exec.Cmd {
+	c := exec.CommandContext(p.t.Context(), p.argv[0], slices.Concat(p.argv[1:], args)...)
+	// The user's own variables could select an environment, an account or a cluster.
+	c.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TZ=UTC"}, p.env...)
+	c.Dir, c.Stdout, c.Stderr = p.dir, p.log, p.log
+	local.BindToParent(c)
+	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // so it ends its children
+	c.WaitDelay = 20 * time.Second
+	return c
+}
+
+// serve starts `dev`, and waits until its output matches ready.
+func (p *program) serve(script transcript, ready string, args ...string) {
+	flags, _ := script.find("dev")
+	c, ended := p.makeCommand(slices.Concat([]string{"dev"}, args, flags)), make(chan struct{})
+	must(p.t, c.Start())
+	go func() {
+		_ = c.Wait() // the test's context interrupts it
+		close(ended)
+	}()
+	p.t.Cleanup(func() { <-ended })
+	pattern, limit := regexp.MustCompile(ready), time.After(3*patience)
+	for !pattern.MatchString(p.log.String()) {
+		select {
+		case <-p.log.grown:
+		case <-ended:
+			p.t.Fatal("dev has ended before it served")
+		case <-limit:
+			p.t.Fatal("dev has not started in time")
+		}
+	}
+}
+
+// find returns the group of a pattern in the output so far.
+func (p *program) find(pattern string) string {
+	m := regexp.MustCompile(pattern).FindStringSubmatch(p.log.String())
+	if m == nil {
+		p.t.Fatalf("dev has not printed %s", pattern)
+	}
+	return m[1]
+}
+
+// makeRunner returns a function that runs a command with further flags, and returns its output.
+func (p *program) makeRunner(flags ...string) func([]string) ([]byte, error) {
+	return func(args []string) ([]byte, error) {
+		c := p.makeCommand(slices.Concat(args, flags))
+		c.Stdout = nil
+		return c.Output()
+	}
+}
+
+// startWrangler runs a project under `wrangler dev`, which needs neither network nor account.
+func startWrangler(t *testing.T, p project) target {
+	home := t.TempDir() // also for the registry in which Workers of one machine find each other
+	w := &program{t: t, dir: p.copyFiles(t), log: newLog(t),
+		argv: []string{"node", "--no-warnings",
+			filepath.Join(*npm, "node_modules/wrangler/wrangler-dist/cli.js")},
+		env: []string{"HOME=" + home, "TMPDIR=" + home, "CI=1", "NO_COLOR=1", "DO_NOT_TRACK=1",
+			"WRANGLER_SEND_METRICS=false", "WRANGLER_SEND_ERROR_REPORTS=false",
+			"WRANGLER_HIDE_BANNER=true", "CLOUDFLARE_CF_FETCH_ENABLED=false",
+			"NODE_COMPILE_CACHE=" + filepath.Join(*npm, "compiled")}}
+	state := "--persist-to=" + filepath.Join(home, "state")
+	w.serve(p.script, `Ready on .*\n`, "--local", state, "--ip=127.0.0.1",
+		"--port=0", "--inspector-port=0")
+	return target{url: w.find(`Ready on (\S+)`), cronPath: "/cdn-cgi/local/scheduled",
+		run: w.makeRunner("--local", state)}
+}
+
+// asProgram turns the binary of the slow tests into Ringfence: see TestMain.
+const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
+
+// startDev runs a project under `ringfence dev`.
+func startDev(t *testing.T, p project) target {
+	exe, err := os.Executable()
+	must(t, err)
+	r := &program{t: t, dir: p.copyFiles(t), log: newLog(t), argv: []string{exe},
+		env: []string{"HOME=" + t.TempDir(), asProgram + "=1"}}
+	r.serve(p.script, "tarted in ", "--base-port=0")
+	return target{url: r.find(`Web port: (\S+)/\n`), cronPath: "/cdn-cgi/handler/scheduled",
+		run: r.makeRunner("--server", r.find(`--server (\S+)\n`))}
+}

@@ -1,0 +1,1 @@
+export default { fetch: (request, env) => Response.json(Object.entries(env).sort()) }
