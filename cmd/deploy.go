@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -57,12 +58,15 @@ Use --percent for a canary or a gradual rollout.`,
 		if err := f.checkDeploy(c, args); err != nil {
 			return err
 		}
-		built, err := a.buildProject(c, &f)
-		if err != nil {
+		f.project.Output = a.err
+		built, err := hook.Workers.Build(c.Context(), f.project, nil)
+		uses, warnings := findUnsupported(c.Context(), built, f.dryRun)
+		a.warn(slices.Concat(built.Warnings, warnings))
+		if err := a.checkBuilt(built, err, &f); err != nil {
 			return err
 		}
 		if f.dryRun {
-			return a.writeDryRun(built, f.asJSON)
+			return a.writeDryRun(built, uses, f.asJSON)
 		}
 		ctx, cl, done, err := f.dial(c, client.Options{})
 		if err != nil {
@@ -105,11 +109,24 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 	return f.check(c)
 }
 
-// buildProject bundles the project, and refuses what can be refused without a cluster.
-func (a *app) buildProject(c *cobra.Command, f *deployFlags) (*hook.Built, error) {
-	f.project.Output = a.err
-	built, err := hook.Workers.Build(c.Context(), f.project, nil)
-	a.warn(built.Warnings)
+// findUnsupported also returns a warning for each use. None is an error, because the line may never
+// run. The entries of built.Missing have other warnings, and get one here only if all is set.
+func findUnsupported(ctx context.Context, built *hook.Built,
+	all bool) (uses []hook.Use, warnings []string) {
+	uses, err := built.FindUnsupported(ctx)
+	for _, use := range uses {
+		if all || !slices.Contains(built.Missing, use.Name) {
+			warnings = append(warnings, use.Place+": "+use.Name+" is not supported by Ringfence")
+		}
+	}
+	if err != nil {
+		warnings = append(warnings, "cannot search the code for unsupported APIs: "+err.Error())
+	}
+	return uses, warnings
+}
+
+// checkBuilt takes the results of a build, and refuses what can be refused without a cluster.
+func (a *app) checkBuilt(built *hook.Built, err error, f *deployFlags) error {
 	if err == nil && f.dryRun {
 		err = built.LoadErr // otherwise the nodes decide, which have the secrets
 	}
@@ -119,15 +136,15 @@ func (a *app) buildProject(c *cobra.Command, f *deployFlags) (*hook.Built, error
 			first, _, _ := strings.Cut(text, "\n")
 			err = errors.New(strings.TrimSuffix(first, ":"))
 		}
-		return nil, fmt.Errorf("cannot deploy the project: %w", err)
+		return fmt.Errorf("cannot deploy the project: %w", err)
 	}
 	if err := built.Upload.Check(); err != nil {
-		return nil, fmt.Errorf("cannot deploy %s: %w", built.Upload.Worker, err)
+		return fmt.Errorf("cannot deploy %s: %w", built.Upload.Worker, err)
 	}
 	switch {
 	case len(built.Missing) == 0:
 	case !f.options.AllowMissing:
-		return nil, fmt.Errorf("cannot deploy %s: Ringfence does not have %s; remove that, or pass "+
+		return fmt.Errorf("cannot deploy %s: Ringfence does not have %s; remove that, or pass "+
 			"--allow-missing to let each use throw", built.Upload.Worker,
 			strings.Join(built.Missing, ", "))
 	case f.dryRun:
@@ -135,10 +152,10 @@ func (a *app) buildProject(c *cobra.Command, f *deployFlags) (*hook.Built, error
 	default:
 		a.warn(missingWarnings(built.Missing))
 	}
-	return built, nil
+	return nil
 }
 
-func (a *app) writeDryRun(built *hook.Built, asJSON bool) error {
+func (a *app) writeDryRun(built *hook.Built, uses []hook.Use, asJSON bool) error {
 	u := built.Upload
 	out := struct {
 		Worker  string   `json:"worker"`
@@ -146,13 +163,19 @@ func (a *app) writeDryRun(built *hook.Built, asJSON bool) error {
 		Assets  int      `json:"assets"`
 		Exports []string `json:"exports"`
 		Missing []string `json:"missing"`
+
+		Unsupported []hook.Use `json:"unsupported"`
 	}{Worker: u.Worker, Bytes: len(u.Code), Exports: orEmpty(u.Exports.Classes),
-		Missing: orEmpty(built.Missing)}
+		Missing: orEmpty(built.Missing), Unsupported: append([]hook.Use{}, uses...)}
 	if u.Assets != nil {
 		out.Assets = len(u.Assets.Files)
 	}
 	if asJSON {
 		return writeJSON(a.out, out)
+	}
+	if len(uses) > 0 {
+		fmt.Fprintf(a.out, "%s may fail at run time: it uses unsupported features in %s.\n",
+			out.Worker, plural(len(uses), "place"))
 	}
 	_, err := fmt.Fprintf(a.out, "%s loads: its bundle has %s, and it has %s. Nothing is deployed.\n",
 		out.Worker, plural(out.Bytes, "byte"), plural(out.Assets, "asset"))

@@ -51,9 +51,13 @@ func (linked) Build(ctx context.Context, which hook.Project,
 			b.Upload.Exports = exports
 		}
 		p.Missing = append(p.Missing, wrangler.MissingHandlers(exports)...)
-		if bytes.Contains(b.Upload.Code, []byte(`"node:async_hooks"`)) {
+		if bytes.Contains(b.Upload.Code, []byte(`"node:async_hooks"`)) ||
+			wrangler.ImportsNewModules(b.Upload.Code) {
 			b.LowerAwait = func() (*deploy.Upload, error) { return lowerAwait(p, b.Upload.Exports) }
 		}
+	}
+	b.FindUnsupported = func(ctx context.Context) ([]hook.Use, error) {
+		return findUnsupported(ctx, p, b.Upload)
 	}
 	b.Warnings, b.Missing, b.Files, b.Trees = p.Warnings, p.Missing, p.Files, p.Trees
 	return b, err
@@ -83,6 +87,23 @@ func lowerAwait(p *wrangler.Project, exports program.Exports) (*deploy.Upload, e
 		u.Exports = exports
 	}
 	return u, err
+}
+
+func findUnsupported(ctx context.Context, p *wrangler.Project,
+	u *deploy.Upload) (all []hook.Use, _ error) {
+	if u == nil {
+		return nil, nil
+	}
+	uses, err := p.FindUnsupported(func(code []byte) error {
+		probe := *u
+		probe.Code, probe.Map = code, nil
+		_, err := try(ctx, &probe, nil, nil)
+		return err
+	})
+	for _, use := range uses {
+		all = append(all, hook.Use(use))
+	}
+	return all, err
 }
 
 // try loads the code once. If out is not nil, it gets what the code logs.

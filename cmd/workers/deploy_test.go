@@ -101,3 +101,29 @@ func TestDeployCommands(t *testing.T) {
 		t.Error("the object is still there")
 	}
 }
+
+func TestUnsupportedAPIsAreNamedBeforeAndAfterDeployment(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	const config = "name = 'links'\nmain = 'index.js'\ncompatibility_date = '2026-06-01'\n"
+	save(t, dir, files{"wrangler.toml": config + "ai = { binding = 'AI' }",
+		"index.js": `export default { fetch() {
+			try { return new HTMLRewriter() } catch { return new Response("caught") } } }`})
+	const use = `index.js:2:\d+: HTMLRewriter is not supported`
+	startDev(t, dir).find(use)
+	c := startCluster(t, dir, 1, false, "slow")
+	c.refuses("deploy", "--dry-run").says(use, `wrangler.toml:4:\d+: the binding AI`)
+
+	save(t, dir, files{"wrangler.toml": config})
+	c.does("deploy", "--dry-run").says(use, "may fail at run time")
+	c.does("deploy", "--dry-run", "--json").says(`"place": *"index.js:2:21"`)
+	c.does("deploy").says(use)
+	c.answers("", "/", "caught")
+	c.does("doctor").says("Worker links at " + use)
+
+	save(t, dir, files{"index.js": `export default { fetch: () => new Response("plain") }`})
+	c.does("deploy")
+	if out := c.does("doctor").out; strings.Contains(out, "HTMLRewriter") {
+		t.Errorf("doctor still names the replaced code:\n%s", out)
+	}
+}

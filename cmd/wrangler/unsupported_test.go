@@ -1,0 +1,89 @@
+package wrangler
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Each line that must be reported ends with "//: " and the name.
+var unsupportedProject = files{
+	"wrangler.jsonc": `{"name": "w", "main": "src/index.ts",
+		"ai": {"binding": "AI"}} //: the binding AI (ai)`,
+	"src/index.ts": `import crypto, { setEngine as use, createHash, setFips } from "node:crypto"
+		import * as all from "node:crypto"
+		import { RpcStub, RpcTarget, env } from "cloudflare:workers"
+		import { exec, Child, works } from "node:child_process"
+		import { unused } from "library"
+		import { guarded } from "./guarded.js"
+		import { required } from "./required.cjs"
+		class Stub extends RpcStub {} //: cloudflare:workers.RpcStub
+		function neverCalled() { setFips() }
+		export default { async fetch(request: HTMLRewriter, bindings) {
+			new HTMLRewriter().on("a", {}) //: HTMLRewriter
+			new globalThis.HTMLRewriter //: HTMLRewriter
+			console.log("é new HTMLRewriter() env.AI", request.HTMLRewriter) // new HTMLRewriter()
+			use() //: node:crypto.setEngine
+			crypto.setEngine() //: node:crypto.setEngine
+			request.wrap(all.setFips) //: node:crypto.setFips
+			crypto.absent() //: node:crypto.absent
+			await WebAssembly.compile() //: WebAssembly
+			request.list = [...Math.absent()] //: Math.absent
+			exec() //: node:child_process.exec
+			new Child() //: node:child_process.Child
+			env.AI.run() //: the binding AI (ai)
+			this.env.AI.run() //: the binding AI (ai)
+			const { secureHeapUsed: late } = await import("node:crypto")
+			late() //: node:crypto.secureHeapUsed
+			void (await import("crypto")).setFips() //: node:crypto.setFips
+			request.wrap(await import("crypto")).own()
+			new EventSource(process.env.URL.trim(), process.browser, globalThis.own.call())
+			return [createHash("md5"), new RpcTarget(), works(), guarded, required, unused, Stub]
+		} }`,
+	"src/guarded.js": `export function guarded(HTMLRewriter) {
+			if (typeof WebAssembly !== "undefined") WebAssembly.compile()
+			if ("a" in performance) performance.a()
+			if (performance.b) performance.b()
+			performance.c?.()
+			return new HTMLRewriter()
+		}`,
+	"src/required.cjs": `const whole = require("crypto")
+		exports.required = [() => {
+			const { setFips } = whole
+			whole.setEngine("do not call setFips()") //: node:crypto.setEngine
+			setFips() //: node:crypto.setFips
+		}, (setFips) => {
+			setFips()
+		}]`,
+	"node_modules/library/index.js": `globalThis.EventSource = class {}
+		export const unused = () => new HTMLRewriter()`,
+	"node_modules/unenv/dist/runtime/node/child_process.mjs": `export const works = () => {},
+		exec = Object.assign(() => {}, { __unenv__: true }),
+		Child = (name => class { constructor() { throw ` + "`[unenv] ${name} is not`" + ` } })()`,
+}
+
+func TestUnsupportedUsesHaveTheirLines(t *testing.T) {
+	var got, want []string
+	for file, text := range unsupportedProject {
+		for i, line := range strings.Split(text, "\n") {
+			if _, name, ok := strings.Cut(line, "//: "); ok {
+				want = append(want, fmt.Sprintf("%s:%d %s", file, i+1, name))
+			}
+		}
+	}
+	enter(t, unenvIn("node_modules/unenv", unsupportedProject))
+	p, u := build(t, Options{})
+	uses, err := p.FindUnsupported(func(code []byte) error {
+		u.Code = code
+		_, err := tryLoad(t, u)
+		return err
+	})
+	same(t, err, nil)
+	for _, use := range uses {
+		got = append(got, use.Place[:strings.LastIndex(use.Place, ":")]+" "+use.Name)
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	same(t, got, want)
+}
