@@ -38,8 +38,8 @@ var searchedGlobals = strings.Fields(`globalThis self global AbortSignal Array A
 	ExtendableEvent FetchEvent FinalizationRegistry Float16Array HTMLRewriter Intl Iterator JSON Map
 	Math Navigator Object Performance PerformanceEntry PerformanceMark PerformanceMeasure
 	PerformanceObserver Promise PromiseRejectionEvent ReadableStream ReadableStreamBYOBReader RegExp
-	Response ScheduledEvent SharedArrayBuffer TailEvent TraceEvent URL URLPattern Uint8Array WeakRef
-	WebAssembly caches console crypto navigator performance process scheduler`)
+	Response ScheduledEvent SharedArrayBuffer TailEvent Temporal TraceEvent URL URLPattern
+	Uint8Array WeakRef WebAssembly caches console crypto navigator performance process scheduler`)
 
 // These begin the identifiers of a global, and of a module, whose name follows in hexadecimal.
 const (
