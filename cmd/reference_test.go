@@ -214,12 +214,17 @@ func findConstants(t *testing.T, pattern string) (values []string) {
 
 func TestReferenceHasEveryVariable(t *testing.T) {
 	used := []string{"GOMEMLIMIT", "TMPDIR"} // Go reads these
+	used = append(used, strings.Trim(findConstants(t, "^envVariable$")[0], `"`))
 	own := regexp.MustCompile(`^.(RINGFENCE_[A-Z_]+)(=|.$)`)
 	inspectCommands(t, func(n ast.Node) {
 		switch n := n.(type) {
 		case *ast.BasicLit:
 			if m := own.FindStringSubmatch(n.Value); m != nil {
 				used = append(used, m[1])
+			}
+		case *ast.IndexExpr: // package wrangler adds the .env files to the process's variables
+			if name, ok := n.Index.(*ast.BasicLit); ok && types.ExprString(n.X) == "p.environ" {
+				used = append(used, name.Value[1:len(name.Value)-1])
 			}
 		case *ast.CallExpr:
 			if f := types.ExprString(n.Fun); f == "os.Getenv" || f == "os.LookupEnv" {

@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+	"github.com/tailscale/hujson"
 	"golang.org/x/term"
 
 	"github.com/ringfence/ringfence/cmd/internal/dotenv"
@@ -81,6 +82,10 @@ func (a *app) readSecrets(c *cobra.Command, args []string) (map[string]*string, 
 		return nil, errors.New("the input is not text in UTF-8 or UTF-16; save it as UTF-8")
 	}
 	secrets, skipped, err := parseSecrets(b)
+	if len(secrets) == 0 && len(skipped) > 0 {
+		return nil, fmt.Errorf("line %d is neither NAME=value nor the start of a JSON object; "+
+			"correct or remove it", skipped[0])
+	}
 	if err == nil && len(secrets) == 0 {
 		return nil, errors.New(`the input has none; write {"NAME": "value"}, or NAME=value lines`)
 	}
@@ -92,6 +97,9 @@ func (a *app) readSecrets(c *cobra.Command, args []string) (map[string]*string, 
 
 // parseSecrets also returns the numbers of the lines that it skips. No error shows a value.
 func parseSecrets(text []byte) (secrets map[string]*string, skipped []int, err error) {
+	if plain, err := hujson.Standardize(append(bytes.Clone(text), '\n')); err == nil {
+		text = plain // without comments and trailing commas
+	}
 	if !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		all, skipped := dotenv.Parse(string(text))
 		secrets = map[string]*string{}
@@ -105,8 +113,8 @@ func parseSecrets(text []byte) (secrets map[string]*string, skipped []int, err e
 	}
 	err = json.Unmarshal(text, &secrets)
 	if e, ok := errors.AsType[*json.SyntaxError](err); ok {
-		err = fmt.Errorf("line %d is not valid JSON; use straight double quotes and plain spaces, "+
-			"without comments or trailing commas", findLine(e.Offset))
+		err = fmt.Errorf("line %d is not valid JSON; check its quotes, commas and spaces",
+			findLine(e.Offset))
 	} else if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		err = fmt.Errorf("a value on line %d is not a string or null; put it in quotes",
 			findLine(e.Offset))

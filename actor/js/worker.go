@@ -49,7 +49,7 @@ type Response struct {
 // to objects have the values of ctx.
 func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) (*Response, error) {
 	if a := p.Assets; a != nil && (len(p.Code) == 0 ||
-		!assets.LoadRules(a).WorkerFirst(a, assetRequest(req))) {
+		!assets.LoadRules(a).WorkerFirst(a, routedRequest(p, req))) {
 		return rt.asset(ctx, a, req)
 	}
 	in, err := rt.newInstance(p, nil, req)

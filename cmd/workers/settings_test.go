@@ -50,8 +50,8 @@ func TestSecretBulkChangesAllOrNothing(t *testing.T) {
 	save(t, dir, files{"keys": "\ufeffA=\"$1\"\r\nstray\r\nexport B=2\r\n"})
 	c.does("secret", "bulk", "../keys").says("Changed 2 secrets of echo", "line 2 is ignored")
 	d.answers("/", "$1,2,")
-	c.run(0, `{"A": null, "C": "3", "UNSET": null}`, "secret", "bulk")
-	for input, want := range map[string]string{"": "has none", `["hidden"]`: "has none",
+	c.run(0, `/* c */ {"A": null, "C": "3", "UNSET": null,}`, "secret", "bulk")
+	for input, want := range map[string]string{"": "has none", `["hidden"]`: "line 1 is neither",
 		`{"A": "hidden", "B": 1}`: "not a string", "{\n\"A\": hidden}": "line 2 is not valid",
 		`{"A": "1", "B=hidden": ""}`: "a secret's name",
 
