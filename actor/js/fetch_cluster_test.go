@@ -70,6 +70,8 @@ func shardMovesUnderAStream(s site, c *nodetest.Cluster) error {
 		text = drain(stream)
 		moved <- time.Since(began)
 	}()
+	// The visitor leaves in the end. Otherwise Move would fail the test of the mutant.
+	defer time.AfterFunc(35*time.Second, stream.Close).Stop()
 	c.Move("Room", "a")
 	if took := <-moved; took > 31*time.Second {
 		return fmt.Errorf("the stream has held its shard for %v", took)
