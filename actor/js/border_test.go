@@ -17,6 +17,7 @@ import (
 	"github.com/evanw/esbuild/pkg/api"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/nodeapi"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
@@ -56,7 +57,8 @@ func readDeclared(t *testing.T, name string) map[string]arity {
 func TestDeclaredFunctionsExist(t *testing.T) {
 	iso := &isolate{version: &version{Program: new(program.Program)}}
 	vm, err := engine.New(engine.Config{Memory: 64 << 20, Funcs: iso.funcs(),
-		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf},
+		PlainFuncs: value.PlainFuncs, BorrowFuncs: nodeapi.Funcs,
+		Module: findModule, Failure: failureOf},
 		&engine.Module{Name: runtimePrefix + "names.js", Source: []byte(`
 			import * as Exports from "./main.js"
 			import { host as Host, handlers as Handlers } from "./host.js"
@@ -159,10 +161,24 @@ func TestGoCallsJavaScriptAsDeclared(t *testing.T) {
 	}
 }
 
+// listEntryModules returns the modules that need no importer: see also runtime/lazy.js.
+func listEntryModules() []string {
+	all := []string{"runtime/main.js", "runtime/modules/*.js"}
+	lazy := regexp.MustCompile(`(?:load\(|defineLazily\([^"]*)"\./([\w-]+\.js)"`)
+	for _, m := range runtimeModules() {
+		for _, match := range lazy.FindAllSubmatch(m.Source, -1) {
+			if file := "runtime/" + string(match[1]); !slices.Contains(all, file) {
+				all = append(all, file)
+			}
+		}
+	}
+	return all
+}
+
 // In a cycle, whether a module finds its imports initialized depends on which is loaded first.
 func TestRuntimeHasNoImportCycles(t *testing.T) {
-	built := api.Build(api.BuildOptions{EntryPoints: []string{"runtime/main.js",
-		"runtime/modules/*.js"}, Bundle: true, Format: api.FormatESModule, Metafile: true,
+	built := api.Build(api.BuildOptions{EntryPoints: listEntryModules(), Bundle: true,
+		Format: api.FormatESModule, Metafile: true,
 		Outdir: t.TempDir(), External: []string{"node:*", "cloudflare:*"}})
 	var graph struct {
 		Inputs map[string]struct{ Imports []struct{ Path string } }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/internal/cpu"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/nodeapi"
 	"github.com/ringfence/ringfence/actor/js/internal/place"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -76,7 +77,8 @@ func (iso *isolate) load() error {
 	}
 	v := iso.version
 	vm, err := engine.New(engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
-		PlainFuncs: value.PlainFuncs, Module: findModule, Failure: failureOf, Route: iso.route,
+		PlainFuncs: value.PlainFuncs, BorrowFuncs: nodeapi.Funcs,
+		Module: findModule, Failure: failureOf, Route: iso.route,
 		Resized: iso.chargeBudget,
 		Stopped: func() bool { return iso.life.Err() != nil }},
 		runtimeModule("main.js"))

@@ -23,6 +23,8 @@ type Config struct {
 	// arrays without holes and Objects of these, none of which occurs twice. For any other argument
 	// they are not called, and give undefined.
 	PlainFuncs map[string]Func
+	// BorrowFuncs become properties of __host too.
+	BorrowFuncs map[string]BorrowFunc
 	// Module finds the module that another one, named from, imports. It returns nil if there is
 	// none.
 	Module func(from, name string) *Module
@@ -66,8 +68,11 @@ type VM struct {
 	collectAt lib.Tsize_t // the size of the heap at which the engine collects garbage
 	copied    int         // bytes of the value that is crossing into Go
 	watch     stopwatch
+	natives   natives
 
-	funcs    []Func           // Config.Funcs, and then Config.PlainFuncs
+	funcs    []Func // Config.Funcs, and then Config.PlainFuncs
+	mainName string
+	borrows  []BorrowFunc     // Config.BorrowFuncs
 	main     value            // the namespace of the module whose exports Call calls
 	exports  map[string]value // those that were called
 	modules  map[string]*Module
@@ -87,7 +92,8 @@ var vms struct {
 // New returns a VM that has run the module main. Its exports are what Call calls. It must export
 // failure (see Config.Failure), and unhandled, which gets a rejected promise and its reason.
 func New(cfg Config, main *Module) (*VM, error) {
-	vm := &VM{cfg: cfg, exports: map[string]value{}, modules: map[string]*Module{}}
+	vm := &VM{cfg: cfg, mainName: main.Name, exports: map[string]value{},
+		modules: map[string]*Module{}}
 	if !vm.register() {
 		return nil, fmt.Errorf("cannot make an isolate: this process has %d already", len(vms.all))
 	}
@@ -129,6 +135,8 @@ func (vm *VM) start() {
 	vm.arrayBuffer = lib.XJS_GetClassID(tls, vm.toJS([]byte{}))
 	host := lib.XJS_NewObject(tls, vm.cx)
 	vm.installHooks(host)
+	vm.installBorrowFuncs(host)
+	vm.installReflection(host)
 	for _, funcs := range []map[string]Func{vm.cfg.Funcs, vm.cfg.PlainFuncs} {
 		for name, f := range funcs {
 			vm.withText(name, func(p uintptr) {
@@ -328,6 +336,7 @@ func (vm *VM) Close() {
 	vms.Lock()
 	vms.all[vm.id] = nil // first, because the watchdog writes to the engine's memory
 	vms.Unlock()
+	vm.freeNatives()
 	_ = vm.mem.Close() // it only unmaps what it has mapped
 	vm.tls.Close()
 	vm.tls, vm.mem = nil, heap{}

@@ -36,6 +36,7 @@ export interface Host {
   /** The stores of AsyncLocalStorage. The engine carries them along each continuation. */
   getStores(): Map<object, any> | undefined
   setStores(stores: Map<object, any> | undefined): void
+  loadModule(path: string): { all: any }
   resume(scope: number): void
   mapStack(stack: string): string
   /** The compatibility flags that are on, separated by spaces. */
@@ -94,6 +95,12 @@ export interface Host {
 
   openSocket(op: Op<[Result<Answer>, link: number]>, cls: string, key: string,
     request: [...Sent, cf?: string]): void
+  dialServer(op: Op<Answer | string>, inlet: number, url: string, lines: string,
+    keepEncoded: boolean): void
+  readServer(op: Op<Frame>, inlet: number): void
+  sendToServer(inlet: number, data: string | Bytes): void
+  closeServer(inlet: number, code: number, reason: string): void
+  retryServer(inlet: number): void
   localSocket(): number
   readSocket(op: Op<Frame>, link: number): void
   newestUpgrade(): number
@@ -129,6 +136,21 @@ export interface Host {
   formatQuery(entries: Pair[]): string
   parseForm(contentType: string, body: Bytes): Form<ArrayBuffer> | string
   encodeForm(form: Form<Bytes>): [contentType: string, body: ArrayBuffer]
+
+  /** The name of the engine's class, such as "Map" or "Proxy"; empty for a primitive. */
+  classOf(value: unknown): string
+  /** The state and result of a promise, or the target and handler of a live proxy. */
+  peek(value: unknown): any[]
+  /** The own keys of an array, a typed array or a String, without its indices. */
+  namedKeys(value: unknown): (string | symbol)[]
+  measureText(text: string, encoding: string): number
+  writeText(text: string, encoding: string, target: Bytes): number
+  readText(bytes: Bytes, encoding: string): string | null
+  isEncoded(bytes: Bytes, encoding: string): boolean
+  compareBytes(a: Bytes, b: Bytes): number
+  findBytes(bytes: Bytes, wanted: Bytes, from: number, backward: boolean): number
+  swapBytes(bytes: Bytes, wordSize: number): void
+  ipVersion(text: string): number
 
   randomBytes(size: number): ArrayBuffer
   randomUUID(): string
@@ -196,10 +218,12 @@ export interface Handlers {
   request: (c: Context, method: string, url: string, lines: string,
     body: Incoming) => Answer | Promise<Answer>
   pump: (c: Context, pipe: number, resumes: boolean) => void
+  disconnect: (c: Context) => void
   linger: (c: Context) => Promise<void>
   socketUpgraded: (c: Context, name: number | null, link: number, oldest: number) => void
   socketUnwanted: (c: Context, name: number, why: string) => never
   socketMessage: (c: Context, link: number, data: Data) => void
   socketClosed: (c: Context, link: number, code: number, reason: string) => void
+  socketRetry: (c: Context, inlet: number) => void
   socketGone: (c: Context, link: number) => void
 }

@@ -1,0 +1,5 @@
+// Package nodeapi has the Go side of node:buffer and net.isIP.
+//
+// Its functions work in the engine's memory and allocate none that grows with their input, so the
+// isolate's limit covers them. Their callers in JavaScript check the arguments.
+package nodeapi

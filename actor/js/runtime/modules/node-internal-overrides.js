@@ -1,0 +1,17 @@
+// Replacements for single functions of unenv that answer wrongly. cmd/wrangler lists them.
+import { host } from "../host.js"
+import { refusedFunction } from "./refused.js"
+
+/** @param {unknown} text */
+export const isIP = (text) => host.ipVersion(`${text}`)
+/** @param {unknown} text */
+export const isIPv4 = (text) => isIP(text) === 4
+/** @param {unknown} text */
+export const isIPv6 = (text) => isIP(text) === 6
+
+/** Returns "" for an invalid name. @param {unknown} domain */
+export const domainToASCII = (domain) =>
+  URL.canParse(`ws://${domain}`) ? new URL(`ws://${domain}`).hostname : ""
+
+export const serialize = refusedFunction("v8.serialize")
+export const deserialize = refusedFunction("v8.deserialize")
