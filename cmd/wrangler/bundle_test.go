@@ -54,6 +54,7 @@ func rebundle(t *testing.T, u *deploy.Upload, changed map[string][]byte) *deploy
 func unenvIn(dir string, more files) files {
 	all := files{dir + "/package.json": `{"type": "module", "sideEffects": false}`,
 		dir + "/dist/runtime/node/path.mjs": `export const sep = "/"; export default { sep }`,
+		dir + "/dist/runtime/node/os.mjs":   `export const EOL = "n"; export default { EOL }`,
 		dir + "/dist/runtime/node/events.mjs": `import * as hooks from "node:async_hooks"
 			export default () => hooks`,
 		dir + "/dist/runtime/node/buffer.mjs": `export class Buffer { static from = () => "b" }`}
@@ -111,33 +112,31 @@ func TestBundles(t *testing.T) {
 			const s = new AsyncLocalStorage(), one = 1
 			result = [await s.run(5, async () => { await 0; return s.getStore() }),
 				await (globalThis.x ? 0 : Promise.resolve(one)) + 1]`},
-		"unenv": {want: "/,/,b", code: `import { sep } from "node:path"; import p from "p"
-			result = [sep, p.sep, p.early]`,
+		"unenv": {want: "n,n,b", code: `import { EOL } from "node:os"; import p from "p"
+			result = [EOL, p.EOL, p.early]`,
 			files: unenvIn("node_modules/unenv", files{"node_modules/p/index.js": `
-				module.exports = { sep: require("path").sep, early: Buffer.from() }`})},
-		"a library inherits from stream": {want: "on,1", code: `import p from "p"; result = p`,
-			files: unenvIn("node_modules/unenv", files{
-				"node_modules/unenv/dist/runtime/node/stream.mjs": `export default { Readable: 1 }`,
-				"node_modules/unenv/dist/runtime/node/events.mjs": `
-					export class EventEmitter { on() {} }`,
-				"node_modules/p/index.js": `const Stream = require("stream")
-					module.exports = [new (class extends Stream {})().on.name, Stream.Readable]`})},
-		"unenv under pnpm": {want: "/", code: `import { sep } from "path"; result = sep`,
+				module.exports = { EOL: require("os").EOL, early: Buffer.from("b") }`})},
+		"wrong functions of unenv": {want: "6,true,1",
+			code: `import net, { isIP, Socket } from "node:net"
+				result = [isIP("::1"), net.isIPv4("127.0.0.1"), Socket]`,
+			files: files{"node_modules/unenv/dist/runtime/node/net.mjs": `
+				export const isIP = () => 0, Socket = 1; export default {}`}},
+		"a library inherits from stream": {want: "on,a", code: `import p from "p"; result = p`,
+			files: files{"node_modules/p/index.js": `const Stream = require("stream")
+				module.exports = [new (class extends Stream {})().on.name]
+				new Stream.Writable({ write: (chunk) => module.exports.push(chunk) }).write("a")`}},
+		"unenv under pnpm": {want: "n", code: `import { EOL } from "os"; result = EOL`,
 			files: unenvIn("node_modules/.pnpm/unenv@2/node_modules/unenv", files{
 				"node_modules/.pnpm/w@4/node_modules/wrangler/package.json": "{}",
 
 				"node_modules/.pnpm/w@4/node_modules/unenv": "-> ../../unenv@2/node_modules/unenv",
 
 				"node_modules/wrangler": "-> .pnpm/w@4/node_modules/wrangler"})},
-		"libraries that test for Node": {want: "undefined,none,object",
+		"libraries that test for Node": {want: "function,none,object",
 			code: `import p from "p"; result = p`,
 			files: files{"node_modules/p/package.json": `{"browser": {"os": false}}`,
 				"node_modules/p/index.js": `let fs = "none"; try { fs = require("fs") } catch {}
 					module.exports = [typeof Buffer, fs, typeof require("os")]`}},
-		"node:crypto brings Buffer": {want: "b", files: unenvIn("node_modules/unenv", nil),
-			code: `import { randomBytes } from "node:crypto"; result = randomBytes(0)`},
-		"Buffer without unenv": {want: "Buffer is not defined: it comes from the package unenv",
-			code: `try { Buffer.from("") } catch (e) { result = e.message }`},
 		"package.json": {want: "object,1,",
 			code: `import old from "./old.cjs"; import { a } from "p"
 			result = [typeof old, a, globalThis.effect]`,
@@ -155,9 +154,7 @@ func TestBundles(t *testing.T) {
 			t.Chdir(t.TempDir())
 			for _, u := range []*deploy.Upload{u, rebundle(t, u, nil)} {
 				_, err := tryLoad(t, u)
-				if says(t, err, "<"+c.want); !bytes.Contains(u.Code, []byte("not defined")) {
-					says(t, err, c.want+">")
-				}
+				says(t, err, "<"+c.want+">")
 				says(t, err, "src/index.ts:")
 			}
 		})
@@ -233,7 +230,7 @@ func TestCodeThatIsRefused(t *testing.T) {
 		"\nconst ä = ;":            `src/index.ts:2:11: Unexpected ";"`,
 		`import "./gone"`:          `src/index.ts:1:8: cannot import "./gone": there is no`,
 		`import "@a/b/c"`:          "not installed; run `npm install`, or `npm install @a/b`",
-		`import "node:path"`:       `1:8: cannot import "node:path": it comes from the package`,
+		`import "node:repl"`:       `1:8: cannot import "node:repl": it comes from the package`,
 		`import "cloudflare:test"`: "1:8: cloudflare:test is not supported by Ringfence",
 		`import "./a.wasm?module"`: "1:8: cannot import src/a.wasm: WebAssembly is not supported",
 		`import "./a.md"`:          "add it to rules",

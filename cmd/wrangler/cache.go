@@ -21,18 +21,20 @@ type Cache struct {
 func (b *bundler) key(entry string) string {
 	options, _ := json.Marshal(b.c) // it has only strings
 	return fmt.Sprintf("%q", []string{string(options), b.p.dir, entry, b.unenv, b.c.tsconfig,
-		fmt.Sprint(b.c.noBundle)})
+		b.streams, fmt.Sprint(b.c.noBundle)})
 }
 
 // remember prepares bundles like the one that b has made.
 func (c *Cache) remember(b *bundler, key, entry string) {
-	if c == nil || c.options == key && c.prelude == b.c.Prelude {
+	if c == nil || c.options == key && c.prelude == b.c.Prelude &&
+		c.current.c.URLPattern == b.c.URLPattern {
 		return
 	}
 	if c.context != nil {
 		c.context.Dispose()
 	}
-	*c = Cache{prelude: b.c.Prelude, current: bundler{p: b.p, c: b.c, unenv: b.unenv}}
+	*c = Cache{prelude: b.c.Prelude,
+		current: bundler{p: b.p, c: b.c, unenv: b.unenv, streams: b.streams}}
 	o := c.current.options(entry)
 	if context, err := api.Context(o); err == nil && b.c.Prelude != noBufferShim {
 		c.options, c.context = key, context
@@ -54,7 +56,10 @@ func (c *Cache) bundle(b *bundler, key string) *output {
 	if err != nil || out.needsLowering(&b.c) || c.prelude == "" && b.preludeFor(out) != "" {
 		return nil
 	}
-	b.c.Prelude = c.prelude
+	if b.addsURLPattern(out) != c.current.c.URLPattern {
+		return nil
+	}
+	b.c.Prelude, b.c.URLPattern = c.prelude, c.current.c.URLPattern
 	b.p.Warnings = append(b.p.Warnings, describe(r.Warnings, b.shown)...)
 	return out
 }

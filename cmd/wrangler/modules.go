@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
-
-	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // nodeModules are the modules of Node that can be named without "node:".
@@ -35,6 +33,8 @@ const (
 	shimSpace  = "ringfence"
 	shimPrefix = shimSpace + ":"
 
+	builtinBufferShim = shimPrefix + "builtin/node:buffer"
+	// These two, base64url and requiredStream serve only bundles for nodes of 0.2.0.
 	bufferShim   = shimPrefix + "global/node:buffer"
 	noBufferShim = shimPrefix + "absent/node:buffer"
 )
@@ -67,6 +67,9 @@ func shim(kind, module string) api.OnResolveResult {
 
 // shimText returns the code of a shim, by its name without shimPrefix.
 func shimText(path string) string {
+	if text, ok := nodeShims[path]; ok {
+		return text
+	}
 	kind, module, _ := strings.Cut(path, "/")
 	switch name := quote(module); kind {
 	case "require": // a bundle has no function require for the modules that it leaves out
@@ -74,6 +77,10 @@ func shimText(path string) string {
 			return requiredStream
 		}
 		return "import * as all from " + name + "\nmodule.exports = all.default ?? all"
+	case "urlpattern":
+		return lazyURLPattern
+	case "default":
+		return "import all from " + name + "\nmodule.exports = all"
 	case "import":
 		if strings.HasPrefix(module, "node:") {
 			return "export * from " + name + "\nexport { default } from " + name
@@ -91,10 +98,10 @@ func shimText(path string) string {
 
 // resolveOwn resolves the modules that the runtime has, and those that it refuses. Libraries try
 // import() and require() to learn what there is, so these fail only when they run.
-func resolveOwn(a api.OnResolveArgs) (r api.OnResolveResult, ok bool, err error) {
+func resolveOwn(a api.OnResolveArgs, oldNodes bool) (r api.OnResolveResult, ok bool, err error) {
 	module := platformModule(a.Path)
 	late := a.Kind == api.ResolveJSDynamicImport || a.Kind == api.ResolveJSRequireCall
-	switch builtin := slices.Contains(program.Builtin, module); {
+	switch builtin := isBuiltin(module, oldNodes); {
 	case builtin && a.Kind == api.ResolveJSRequireCall:
 		return shim("require", module), true, nil
 	case builtin && late:

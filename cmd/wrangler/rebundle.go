@@ -118,7 +118,7 @@ func (b *rebundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
 		if to := b.c.Alias[a.Path]; platformModule(to) != "" {
 			a.Path = to
 		}
-		r, ok, err := resolveOwn(a)
+		r, ok, err := resolveOwn(a, !b.c.KeepsAwait && !b.c.NewModules)
 		if ok && r.Namespace != shimSpace {
 			return r, err
 		}

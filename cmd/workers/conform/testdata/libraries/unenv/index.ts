@@ -1,4 +1,4 @@
-// The modules of Node that come from the package unenv.
+// The modules of Node that the runtime or the package unenv provides.
 import assert from "node:assert"
 import { createHash, createHmac, randomBytes } from "node:crypto"
 import { EventEmitter } from "node:events"

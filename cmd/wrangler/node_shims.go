@@ -1,0 +1,135 @@
+package wrangler
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/evanw/esbuild/pkg/api"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// oldNodeModules are the modules of Node that the runtime of 0.2.0 has. A bundle for a cluster with
+// such members takes all others from unenv, or those members could not load it.
+var oldNodeModules = []string{"node:async_hooks", "node:crypto", "node:process",
+	"node:timers/promises"}
+
+func isBuiltin(module string, oldNodes bool) bool {
+	if oldNodes && strings.HasPrefix(module, "node:") {
+		return slices.Contains(oldNodeModules, module)
+	}
+	return slices.Contains(program.Builtin, module)
+}
+
+// ImportsNewModules reports whether a bundle imports a module that the runtime of 0.2.0 lacks.
+func ImportsNewModules(code []byte) bool {
+	for _, start := range []string{` from "node:`, `import "node:`} {
+		for _, rest := range bytes.Split(code, []byte(start))[1:] {
+			name, _, _ := bytes.Cut(rest, []byte(`"`))
+			if m := "node:" + string(name); isBuiltin(m, false) && !isBuiltin(m, true) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// findStreams returns the directory of the project's readable-stream, or "". Other packages often
+// install version 2 or 3, which lack Readable.from and the promises.
+func findStreams(dir string) string {
+	file := findUp(dir, "node_modules/readable-stream/package.json")
+	text, _ := os.ReadFile(file) // without a file, the text is no JSON
+	var pkg struct{ Version string }
+	if json.Unmarshal(text, &pkg) != nil || !strings.HasPrefix(pkg.Version, "4.") {
+		return ""
+	}
+	real, _ := filepath.EvalSymlinks(filepath.Dir(file)) // "" if it has just gone
+	return real
+}
+
+const needsStreams = "node:stream needs the package readable-stream, and reading a stream throws " +
+	"without it; run `npm install readable-stream@4`"
+
+const streamExports = `
+export default all
+export const { Duplex, PassThrough, Readable, Stream, Transform, Writable, _isArrayBufferView,
+  _isUint8Array, _uint8ArrayToBuffer, addAbortSignal, compose, destroy, duplexPair, finished,
+  getDefaultHighWaterMark, isDestroyed, isDisturbed, isErrored, isReadable, isWritable, pipeline,
+  promises, setDefaultHighWaterMark } = all`
+
+// nodeShims has the code of shims, by their names without shimPrefix.
+var nodeShims = map[string]string{
+	"builtin/node:buffer": "import { Buffer } from \"node:buffer\"\nglobalThis.Buffer = Buffer",
+
+	"package/node:stream": `import streams from "readable-stream"
+import { completeStream } from "node:internal/stream"
+const all = completeStream(streams.Stream)` + streamExports,
+
+	"stand-in/node:stream": `import { makeStreamStandIn } from "node:internal/stream"
+const all = makeStreamStandIn()` + streamExports,
+
+	"package/node:stream/promises": `import { promises } from "node:stream"
+export default promises
+export const { finished, pipeline } = promises`,
+
+	"package/node:_stream_duplex":      exportStreamClass("Duplex"),
+	"package/node:_stream_passthrough": exportStreamClass("PassThrough"),
+	"package/node:_stream_readable":    exportStreamClass("Readable"),
+	"package/node:_stream_transform":   exportStreamClass("Transform"),
+	"package/node:_stream_writable":    exportStreamClass("Writable"),
+
+	"override/node:net": overrideExports("node:net", "isIP, isIPv4, isIPv6"),
+	"override/node:url": overrideExports("node:url", "domainToASCII"),
+	"override/node:v8":  overrideExports("node:v8", "deserialize, serialize"),
+}
+
+func exportStreamClass(name string) string {
+	return fmt.Sprintf(`export { %s, %[1]s as default } from "node:stream"`, name)
+}
+
+// overrideExports returns a module of unenv in which the runtime replaces some functions.
+func overrideExports(module, names string) string {
+	return fmt.Sprintf(`import all from %[1]q
+import { %[2]s } from "node:internal/overrides"
+export * from %[1]q
+export { %[2]s }
+export default { ...all, %[2]s }`, module, names)
+}
+
+// resolveNodeShim resolves the modules that combine the runtime with a package of the project.
+func (b *bundler) resolveNodeShim(a api.OnResolveArgs) (r api.OnResolveResult, ok bool) {
+	module, kind := platformModule(a.Path), "package"
+	switch override := "override/" + module; {
+	case b.p.LowerAwait:
+		return r, false
+	case module == "node:stream" && b.streams == "":
+		kind = "stand-in"
+	case nodeShims[override] != "" && a.Importer != override && unenvFile(b.unenv, module) != "":
+		kind = "override"
+	}
+	if nodeShims[kind+"/"+module] == "" {
+		return r, false
+	}
+	if a.Kind == api.ResolveJSRequireCall {
+		return shim("default", module), true
+	}
+	r = shim(kind, module)
+	r.SideEffects = api.SideEffectsFalse
+	return r, true
+}
+
+// redirectPolyfill gives readable-stream the runtime's modules. It asks for npm's, as in
+// require("process/"), whose nextTick is a timer, and whose Buffer is another class.
+func (b *bundler) redirectPolyfill(a api.OnResolveArgs) string {
+	if b.streams != "" && !b.p.LowerAwait && strings.HasPrefix(a.Importer, b.streams+"/") {
+		if module := "node:" + strings.TrimSuffix(a.Path, "/"); isBuiltin(module, false) {
+			return module
+		}
+	}
+	return a.Path
+}
