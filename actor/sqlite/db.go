@@ -34,7 +34,9 @@ type DB struct {
 	dropped  bool    // the activation is gone
 	std      *sql.DB // made by Std
 
-	quotedText bool // see AllowQuotedText
+	quotedText bool      // see AllowQuotedText
+	settings   settings  // nil without AllowPragmas
+	deferred   *deferred // nil without deferral.Enable
 }
 
 // Open returns the object's database.
@@ -110,6 +112,9 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 	if db.dropped {
 		return errDropped
 	}
+	if d := db.deferred; d != nil && d.lost != nil {
+		return d.lost
+	}
 	db.used.Store(ticks())
 	head, err := db.currentHead(u)
 	if err != nil {
@@ -122,6 +127,11 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 		}
 		if db.quotedText {
 			e.allowQuotedText()
+		}
+		e.rules.settings, e.rules.mayDefer = db.settings, db.deferred != nil
+		if err := e.use(context.WithoutCancel(u.ctx), e.restoreSettings); err != nil {
+			e.close()
+			return err
 		}
 		db.engine = e
 		db.open.Store(true)
@@ -138,6 +148,9 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 	e.session, e.interrupt.deadline = db.sessions.of(event, db.host.Running), deadline
 	err = e.use(u.ctx, func() error { return fn(e) })
 	u.byCaller = e.interrupt.byCaller
+	if db.deferred != nil {
+		db.deferred.observe(e, err)
+	}
 	return err
 }
 

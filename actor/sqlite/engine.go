@@ -51,6 +51,7 @@ type engine struct {
 	prepared   map[string]*statement // those not in use, by their text
 	rules      rules
 	streak     streak
+	tx         transaction
 	session    *session
 	keysOff    bool   // in the connection
 	shortTimes bool   // the form in which times are bound
@@ -150,8 +151,8 @@ func (e *engine) internal(text string) error {
 	return e.conn.Exec(text)
 }
 
-// close frees the memory of SQLite. Nothing can be lost: each statement has committed or not. A
-// broken engine may panic once more.
+// close frees the memory of SQLite. An open transaction is rolled back. A broken engine may panic
+// once more.
 func (e *engine) close() {
 	defer func() { _ = recover() }()
 	defer e.conn.Close()

@@ -41,7 +41,7 @@ func (db *DB) settle() (grew bool) {
 		return false
 	}
 	size := e.size()
-	if e.running || size > idleMost && db.reading == nil {
+	if e.running || size > idleMost && db.reading == nil && !e.tx.open {
 		db.close()
 		return false
 	}
@@ -91,7 +91,8 @@ func (p *openDatabases) thin(more int) {
 		tried[db] = true
 		if db.mu.TryLock() {
 			// Nobody reads on after its event.
-			if db.reading == nil || !db.host.Running(db.reading.event) {
+			reads := db.reading != nil && db.host.Running(db.reading.event)
+			if !reads && db.engine != nil && !db.engine.tx.open {
 				db.close()
 			}
 			db.mu.Unlock()

@@ -50,39 +50,47 @@ func (r *result) query(text string, args []any) error {
 	}
 	err = r.db.run(r.ctx, func(e *engine) error {
 		r.db.finishReading()
-		st, err := e.last(text)
-		if err != nil {
-			return err
-		}
-		r.st, r.columns, r.event = st, st.columns, e.session.event
-		if err := st.bind(args, e.shortTimes); err != nil {
-			r.end(nil)
-			return err
-		}
-		for i := 0; !r.all && i < len(r.columns); i++ {
-			r.types = append(r.types, strings.ToUpper(st.ColumnDeclType(i)))
-		}
-		switch e.begin(st); {
-		case !st.ReadOnly():
-			err := r.write(e)
-			r.changed = e.finish(st, err == nil)
-			r.end(nil)
-			return err
-		case r.all:
-			err := r.read(e, cmp.Or(r.most, -1))
-			if r.st != nil {
-				r.end(nil)
-				return ErrTooManyRows
-			}
-			return err
-		}
-		r.db.reading = r
-		return r.read(e, chunkBytes)
+		return r.start(e, text, args)
 	})
 	if p, ok := err.(*scanPanic); ok {
 		panic(p.value)
 	}
 	return err
+}
+
+// start is query within a use of the engine.
+func (r *result) start(e *engine, text string, args []any) error {
+	st, err := e.last(text)
+	if err != nil {
+		return err
+	}
+	r.st, r.columns, r.event = st, st.columns, e.session.event
+	if err := st.bind(args, e.shortTimes); err != nil {
+		r.end(nil)
+		return err
+	}
+	for i := 0; !r.all && i < len(r.columns); i++ {
+		r.types = append(r.types, strings.ToUpper(st.ColumnDeclType(i)))
+	}
+	switch e.begin(st); {
+	case !st.ReadOnly():
+		err := e.retryDeferred(st, r.write(e), func() error {
+			r.ahead, r.size = nil, 0
+			return r.write(e)
+		})
+		r.changed = e.finish(st, err == nil)
+		r.end(nil)
+		return err
+	case r.all:
+		err := r.read(e, cmp.Or(r.most, -1))
+		if r.st != nil {
+			r.end(nil)
+			return ErrTooManyRows
+		}
+		return err
+	}
+	r.db.reading = r
+	return r.read(e, chunkBytes)
 }
 
 var errSeveral = errors.New("sqlite: One wants exactly one row, and the statement returns more; " +

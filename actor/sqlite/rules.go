@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
@@ -14,11 +15,14 @@ import (
 type rules struct {
 	purpose       purpose
 	off           bool
-	inTransaction bool  // a step has run BEGIN
-	denied        error // what was refused last, and what to do instead
+	inTransaction bool     // a step has run BEGIN, or engine.tx is open
+	mayDefer      bool     // see package deferral
+	settings      settings // nil: their pragmas are refused
+	denied        error    // what was refused last, and what to do instead
 
 	// What the statement that is being prepared does.
-	setsKeys, readsRowID bool
+	usesSetting, defersKeys, readsRowID bool
+	keysValue                           string // of PRAGMA foreign_keys
 }
 
 // pragmas that objects may use. They read, but for foreign_keys and optimize.
@@ -79,15 +83,24 @@ const noTemp = "temporary tables, views, indexes and triggers would be lost with
 
 // pragma returns why a pragma is refused, or "". One that would have no effect is refused too.
 func (r *rules) pragma(name, value string) string {
+	on, isSwitch := parseSwitch(value)
+	defers := name == "defer_foreign_keys"
 	switch {
-	case name == "defer_foreign_keys" && r.inTransaction:
-	case name == "defer_foreign_keys":
+	case defers && r.inTransaction && r.purpose == forSteps:
+	case defers && !r.inTransaction && !r.mayDefer:
 		return "PRAGMA defer_foreign_keys has an effect only between BEGIN and COMMIT, in a " +
-			"schema step"
-	case name == "foreign_keys" && value != "" && r.inTransaction:
+			"schema step, or in DB.Batch"
+	case defers || r.settings != nil && slices.Contains(settingNames, name):
+		if value != "" && !isSwitch {
+			return "not authorized: PRAGMA " + name + " takes ON or OFF"
+		}
+		if r.usesSetting, r.defersKeys = true, defers && on; isSwitch && !defers {
+			r.settings[name] = on
+		}
+	case name == "foreign_keys" && value != "" && r.inTransaction && r.purpose == forSteps:
 		return "PRAGMA foreign_keys has no effect after BEGIN: put it first"
 	case name == "foreign_keys":
-		r.setsKeys = true
+		r.usesSetting, r.keysValue = true, value
 	case !pragmas[name] || name == "page_size" && value != "":
 		return "PRAGMA " + name + " is not allowed in objects"
 	}

@@ -58,6 +58,10 @@ func (e *engine) sessionFunctions() error {
 // inserted.
 func (e *engine) begin(st *statement) {
 	e.interrupt.resume(effort{})
+	if e.tx.open && !st.changesRows && !st.ReadOnly() {
+		e.tx.altered = true
+		e.forgetPrepared()
+	}
 	switch {
 	case st.readsRowID:
 		e.conn.SetLastInsertRowID(e.session.lastRowID)

@@ -60,7 +60,9 @@ func (e *engine) exec(text string, args []any) (Result, error) {
 // last runs all statements of a text but the last one, and returns that.
 func (e *engine) last(text string) (*statement, error) {
 	e.interrupt.resume(effort{})
-	if e.purpose != forSteps { // which have transactions of their own, and no rollbacks
+	// Steps have transactions of their own, and no rollbacks. Within a transaction, refresh would
+	// drop the pages that SQLite has written so far.
+	if e.purpose != forSteps && !e.tx.open {
 		if err := e.extendStreak(e.prepared[text]); err != nil {
 			return nil, err
 		}
@@ -78,7 +80,7 @@ func (e *engine) last(text string) (*statement, error) {
 			return nil, err
 		}
 		if isBlank(tail) {
-			if rest == text && !e.rules.setsKeys { // such a pragma takes effect when it is prepared
+			if rest == text && !e.rules.usesSetting { // such a pragma acts when it is prepared
 				st.text = text
 			}
 			return st, nil
@@ -97,10 +99,20 @@ func (e *engine) last(text string) (*statement, error) {
 
 // prepare prepares the first statement of a text.
 func (e *engine) prepare(text string) (_ *statement, tail string, err error) {
-	e.rules.readsRowID, e.rules.setsKeys = false, false
-	e.rules.inTransaction = e.purpose == forSteps && !e.conn.GetAutocommit()
+	e.rules.readsRowID, e.rules.usesSetting, e.rules.defersKeys = false, false, false
+	e.rules.keysValue = ""
+	e.rules.inTransaction = e.tx.open || e.purpose == forSteps && !e.conn.GetAutocommit()
 	prepared, tail, err := e.conn.Prepare(text)
-	if e.rules.setsKeys {
+	if on, ok := parseSwitch(e.rules.keysValue); ok && e.tx.open {
+		// SQLite ignores the pragma here, and rebuilding a table would then cascade to its children.
+		_, _ = e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY, on)
+	}
+	if err == nil && e.rules.defersKeys && !e.tx.open {
+		if err = e.beginTransaction(); err != nil {
+			_ = prepared.Close() // it has not run
+		}
+	}
+	if e.rules.usesSetting {
 		// Which fails only for unknown settings.
 		on, _ := e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY)
 		e.keysOff, e.session.keysOff = !on, !on
@@ -137,13 +149,14 @@ func (e *engine) run(st *statement) (Result, error) {
 		defer func() { e.rules.off = false }()
 	}
 	e.begin(st)
-	err := st.Exec()
+	err := e.retryDeferred(st, st.Exec(), st.Exec)
 	return e.finish(st, err == nil), err
 }
 
 // release keeps a statement for later.
 func (e *engine) release(st *statement) {
-	if st.text == "" || e.prepared[st.text] != nil || st.Reset() != nil && e.file.failure != nil {
+	if st.text == "" || e.tx.altered || e.prepared[st.text] != nil ||
+		st.Reset() != nil && e.file.failure != nil {
 		_ = st.Close()
 		return
 	}

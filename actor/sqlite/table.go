@@ -37,5 +37,9 @@ func (db *DB) Table(ctx context.Context, maxBytes int, query string, args ...any
 	if err := r.query(query, args); err != nil {
 		return Table{}, err
 	}
-	return Table{append([]string(nil), r.columns...), r.ahead, r.changed}, nil
+	return r.table(), nil
+}
+
+func (r *result) table() Table {
+	return Table{append([]string(nil), r.columns...), r.ahead, r.changed}
 }

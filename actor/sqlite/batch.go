@@ -1,0 +1,57 @@
+package sqlite
+
+import (
+	"context"
+	"fmt"
+)
+
+// Statement is one entry of [DB.Batch]. Query and Args are as for [DB.Exec].
+type Statement struct {
+	Query string
+	Args  []any
+}
+
+// BatchResult is the result of one entry of [DB.Batch].
+type BatchResult struct {
+	Table
+	// TotalChanges counts the rows that all statements of the entry have changed, including those
+	// of triggers and foreign key actions.
+	TotalChanges int64
+}
+
+// Batch runs statements in one SQLite transaction: all take effect, or none. DEFERRED foreign keys
+// are checked at its end, as are all keys after PRAGMA defer_foreign_keys = ON. The error of an
+// entry is wrapped with its number.
+//
+// If all rows together have more than about maxBytes, Batch fails with [ErrTooManyRows]. 0 is no
+// limit.
+func (db *DB) Batch(ctx context.Context, maxBytes int, statements ...Statement) ([]BatchResult,
+	error) {
+	args := make([][]any, len(statements))
+	for i, s := range statements {
+		var err error
+		if args[i], err = convert(s.Args); err != nil { // it runs the caller's code
+			return nil, fmt.Errorf("statement %d: %w", i+1, err)
+		}
+	}
+	results := make([]BatchResult, len(statements))
+	err := db.run(ctx, func(e *engine) error {
+		db.finishReading()
+		return e.runAtomically(func() error {
+			size := 0
+			for i, s := range statements {
+				r := &result{db: db, ctx: ctx, all: true, most: max(maxBytes, 0), size: size}
+				before := e.conn.TotalChanges()
+				if err := r.start(e, s.Query, args[i]); err != nil {
+					return fmt.Errorf("statement %d: %w", i+1, e.explain(err))
+				}
+				results[i], size = BatchResult{r.table(), e.conn.TotalChanges() - before}, r.size
+			}
+			return nil
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	return results, nil
+}
