@@ -23,6 +23,8 @@ type instance struct {
 	request *request     // nil for an object
 	logger  *slog.Logger // nil until an object logs
 
+	usesSQL bool // it has run a statement. Guarded by the turn of its object
+
 	links   map[int]link // see addLink
 	sockets socketTable
 	work    instanceWork

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/deferral"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
@@ -39,6 +40,8 @@ type object struct {
 	state *actor.State
 	host  seam.Script
 	db    *sqlite.DB // nil until the first statement
+
+	deferred deferral.Transaction // of db
 
 	in        *instance     // nil until the first event
 	busy      int           // events in progress on in

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
@@ -70,9 +69,7 @@ func (sc *scope) section(ctx context.Context, s section) error {
 	case blocking:
 		err = state.BlockConcurrency(ctx, body)
 	case transaction:
-		err = state.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
-			return body(ctx)
-		})
+		err = sc.in.object.transact(ctx, !sc.inTx, body)
 		if err == nil && sc.needsRoom() {
 			err = sc.sync(ctx)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/cpu/limit"
+	"github.com/ringfence/ringfence/actor/internal/deferral"
 	"github.com/ringfence/ringfence/actor/internal/misuse"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/sqlite"
@@ -35,7 +36,11 @@ func (s *step) sql(a engine.Args) (any, error) {
 			return nil, err
 		}
 		db.AllowQuotedText()
-		o.db = db
+		o.db, o.deferred = db, deferral.Enable(db)
+	}
+	if !s.in.usesSQL {
+		s.in.usesSQL = true
+		o.db.AllowPragmas() // forgets those of an earlier instance
 	}
 	t, err := o.db.Table(statementContext{s}, maxRows, a.Text(0), a.List(1)...)
 	if err != nil {

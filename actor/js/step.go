@@ -228,6 +228,9 @@ func (s *step) run(c callback, w *wait) error {
 	if err := s.runInIsolate(c, w); err != nil {
 		return in.failed(err)
 	}
+	if s.abort == nil {
+		s.abort = s.commitDeferred()
+	}
 	if s.abort != nil { // Abort ends the goroutine, so it must not run within the engine
 		in.end(s.abort)
 		in.object.state.Abort(s.abort)

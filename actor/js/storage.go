@@ -11,17 +11,14 @@ import (
 )
 
 var storageFuncs = map[string]stepFunc{
-	"get":    own((*step).get),
-	"put":    own((*step).put),
-	"delete": own((*step).delete),
-	"room":   own((*step).room),
-	"list":   own((*step).list),
-	"deleteAll": own(func(s *step, _ engine.Args) (any, error) {
-		return nil,
-			s.storage().DeleteAll(s.deleteAllContext())
-	}),
-	"getAlarm": own((*step).alarm),
-	"setAlarm": own((*step).setAlarm),
+	"get":       own((*step).get),
+	"put":       own((*step).put),
+	"delete":    own((*step).delete),
+	"room":      own((*step).room),
+	"list":      own((*step).list),
+	"deleteAll": own((*step).deleteAll),
+	"getAlarm":  own((*step).alarm),
+	"setAlarm":  own((*step).setAlarm),
 	"deleteAlarm": own(func(s *step, _ engine.Args) (any, error) {
 		return nil,
 			s.storage().DeleteAlarm(s.ctx)
@@ -145,7 +142,7 @@ var errRollback = errors.New("the callback has thrown")
 
 // transactionSync calls back into the engine from within the transaction.
 func (s *step) transactionSync(engine.Args) (any, error) {
-	err := s.storage().Transaction(s.ctx, func(context.Context, *actor.Tx) error {
+	err := s.in.object.transact(s.ctx, false, func(context.Context) error {
 		ok, err := s.in.iso.vm.Call("inTransaction")
 		if err == nil && (ok != true || s.abort != nil) {
 			return errRollback

@@ -1,0 +1,59 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/sqlite"
+)
+
+// Deferred foreign keys are checked where workerd commits: at the end of a step, or of the
+// outermost storage.transaction. Package deferral has the rules.
+
+// commitDeferred ends the step's SQLite transaction, if it has one. The code was told that its
+// statements have succeeded, so an error must reset the object.
+func (s *step) commitDeferred() error {
+	if !s.in.usesSQL || s.sc.inTx {
+		return nil
+	}
+	err := s.in.object.deferred.Commit(s.ctx)
+	if err == nil {
+		return nil
+	}
+	why := "its SQL transaction has failed"
+	if errors.Is(err, sqlite.Constraint) {
+		why = "the application left the database in a state where constraints were violated"
+	}
+	return fmt.Errorf("%s because %s: %s", textRolledBack, why,
+		s.in.iso.version.redactor.Replace(inTermsOfJS(sqlFailure(err)).Error()))
+}
+
+const textRolledBack = "Durable Object was reset and rolled back to its last known good state"
+
+// transact runs body in a transaction of the storage, whose rollback also undoes the statements
+// that SQLite has not committed. If checksKeys is set, a violated foreign key rolls it back.
+func (o *object) transact(ctx context.Context, checksKeys bool,
+	body func(context.Context) error) error {
+	saved := o.deferred != nil && o.deferred.Enter(ctx)
+	err := o.state.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
+		if err := body(ctx); err != nil || !checksKeys || o.deferred == nil {
+			return err
+		}
+		return inTermsOfJS(sqlFailure(o.deferred.Commit(ctx)))
+	})
+	if o.deferred != nil {
+		o.deferred.Leave(ctx, saved, err == nil)
+	}
+	return err
+}
+
+func (s *step) deleteAll(engine.Args) (any, error) {
+	remove := func() error { return s.storage().DeleteAll(s.deleteAllContext()) }
+	if d := s.in.object.deferred; d != nil {
+		return nil, d.DeleteAll(remove)
+	}
+	return nil, remove()
+}
