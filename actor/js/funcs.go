@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/charset"
 	"github.com/ringfence/ringfence/actor/js/internal/compress"
 	"github.com/ringfence/ringfence/actor/js/internal/crypto"
+	"github.com/ringfence/ringfence/actor/js/internal/intl"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/internal/webapi"
 )
@@ -15,6 +17,7 @@ import (
 var pureFuncs = []map[string]engine.Func{
 	{"now": func(engine.Args) (any, error) { return time.Now().UnixMilli(), nil }},
 	webapi.Funcs,
+	intl.Funcs,
 	crypto.Funcs,
 	pureSocketFuncs,
 	value.Funcs,
@@ -41,6 +44,7 @@ func stepFuncs() []map[string]stepFunc {
 		socketFuncs,
 		hibernationFuncs,
 		workerSocketFuncs,
+		clientSocketFuncs,
 	}
 }
 
@@ -62,6 +66,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	findVM := func() *engine.VM { return iso.vm }
 	maps.Copy(all, compress.Funcs(findVM))
 	maps.Copy(all, crypto.CostlyFuncs(findVM))
+	maps.Copy(all, charset.Funcs(func() error { return iso.vm.Check() }))
 	all["pbkdf2"] = crypto.InterruptiblePBKDF2(func() error { return iso.vm.Check() })
 	for _, funcs := range stepFuncs() {
 		for name, f := range funcs {

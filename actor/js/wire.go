@@ -24,6 +24,7 @@ const (
 	// method's name.
 	callMethod = 'm'
 	// callNamed is callMethod for a name that a call cannot have. The name comes first in the list.
+	// A list of names in its place reads a nested member, or calls it if a list of arguments follows.
 	callNamed = 'n'
 	// callFetch has a request and its response, and callPull a piece of that: see fetch_object.go.
 	callFetch = 'f'

@@ -126,8 +126,16 @@ export interface Host {
   decodeText(bytes: Bytes, keepBOM: boolean, fatal: false): string
   decodeText(bytes: Bytes, keepBOM: boolean, fatal: boolean): string | null
   openCharacter(bytes: Bytes): number
-  isEncoding(label: string): boolean
-  collate(a: string, b: string, numeric: boolean, sensitivity: string | undefined): number
+  findEncoding(label: string): string
+  decodeLegacy(encoding: string, bytes: Bytes, state: number, last: boolean, fatal: boolean):
+    [text: string | null, open: number, state: number]
+  findCollation(locale: string): number
+  collate(a: string, b: string, collation?: number, numeric?: boolean, sensitivity?: string): number
+  findZone(name: string): string | null
+  readZone(zone: string, time: number): [seconds: number, abbreviation: string]
+  sampleNumbers(locale: string): [decimal: string, percent: string]
+  findCurrency(locale: string, code: string): [symbol: string, narrow: string, digits: number]
+  selectPlural(locale: string, ordinal: boolean, whole: string, fraction: string): string
   atob(text: string): string | null
   btoa(text: string): string | null
   parseURL(url: string, base: string | null): string[] | null

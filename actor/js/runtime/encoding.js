@@ -1,6 +1,7 @@
 // Text as UTF-8 and as base64.
 import { DOMException } from "./exception.js"
-import { host, unsupported } from "./host.js"
+import { host } from "./host.js"
+import { load } from "./lazy.js"
 import { badArgument, expose } from "./webidl.js"
 
 /** Returns text as UTF-8. Half of a surrogate pair becomes U+FFFD. @param {string} text */
@@ -73,9 +74,6 @@ export class TextEncoder {
   }
 }
 
-const labelsOfUTF8 =
-  /^[\t\n\f\r ]*(utf-?8|unicode-1-1-utf-8|unicode(11|20)utf8|x-unicode20utf8)[\t\n\f\r ]*$/i
-
 const NOTHING = new Uint8Array(0)
 
 export class TextDecoder {
@@ -85,24 +83,23 @@ export class TextDecoder {
   #rest = NOTHING
   /** Whether the stream has had a character. Only the first can be a BOM. */
   #begun = false
+  /** Undefined for UTF-8. @type {import("./encoding-legacy.js").LegacyDecoder | undefined} */
+  #legacy
 
   /**
    * @param {string} [label]
    * @param {{fatal?: boolean, ignoreBOM?: boolean} | null} [options]
    */
   constructor(label = "utf-8", options = undefined) {
-    if (label !== "utf-8" && !labelsOfUTF8.test(label)) {
-      // Libraries that try an encoding expect a RangeError.
-      throw new RangeError(host.isEncoding(`${label}`)
-        ? unsupported(`TextDecoder for "${label}"`).message
-        : `"${label}" is not a valid encoding.`)
-    }
+    const name = label === "utf-8" ? label : host.findEncoding(`${label}`)
+    if (name === "") throw new RangeError(`"${label}" is not a valid encoding.`)
+    if (name !== "utf-8") this.#legacy = new (load("./encoding-legacy.js").LegacyDecoder)(name)
     this.#fatal = !!options?.fatal
     this.#ignoreBOM = !!options?.ignoreBOM
   }
 
   get encoding() {
-    return "utf-8"
+    return this.#legacy?.name ?? "utf-8"
   }
 
   get fatal() {
@@ -125,6 +122,7 @@ export class TextDecoder {
         "BufferSource or ArrayBuffer or ArrayBufferView")
     }
     let bytes = input instanceof Uint8Array ? input : bytesOf(input)
+    if (this.#legacy) return this.#legacy.decode(bytes, stream, this.#fatal, this.#ignoreBOM)
     if (this.#rest !== NOTHING) {
       bytes = concat([this.#rest, bytes])
       this.#rest = NOTHING

@@ -1,5 +1,6 @@
 // What V8 has and this QuickJS lacks. It must load first: other modules use Symbol.dispose.
 import { host } from "./host.js"
+import { defineLazily, load } from "./lazy.js"
 
 /**
  * Adds methods as the engine would: for-in does not list them.
@@ -69,49 +70,46 @@ add(Array, {
   },
 })
 
-// There is no Intl. Texts are compared by the rules of Unicode, as libraries that sort expect.
-// Dates and numbers have the usual form of en-US, whatever the locale.
+defineLazily(globalThis, "./intl.js", "Intl")
+
+/** @returns {typeof import("./intl.js")} */
+const loadIntl = () => load("./intl.js")
 
 add(String.prototype, {
-  /**
-   * @param {unknown} other
-   * @param {unknown} [locales]
-   * @param {{numeric?: boolean, sensitivity?: string}} [options]
-   */
+  /** @param {unknown} other */
   localeCompare(other, locales = undefined, options = undefined) {
-    void locales
-    return host.collate(`${this}`, `${other}`, !!options?.numeric, options?.sensitivity)
+    return locales === undefined && options === undefined ? host.collate(`${this}`, `${other}`)
+      : loadIntl().compareTexts(`${this}`, `${other}`, locales, options)
   },
 })
 
-/** @param {string} digits */
-const grouped = (digits) => digits.replace(/\d+/, (whole) => whole.replace(/\B(?=(...)+$)/g, ","))
+for (const { prototype } of [Number, BigInt]) {
+  add(prototype, {
+    toLocaleString(locales = undefined, options = undefined) {
+      return loadIntl().formatNumber(this.valueOf(), locales, options)
+    },
+  })
+}
 
-add(Number.prototype, {
-  /**
-   * @param {unknown} [locales]
-   * @param {{minimumFractionDigits?: number, maximumFractionDigits?: number}} [options]
-   */
-  toLocaleString(locales = undefined, options = undefined) {
-    void locales
-    const least = options?.minimumFractionDigits ?? 0
-    const most = options?.maximumFractionDigits ?? Math.max(least, 3)
-    const [whole, fraction = ""] = this.toFixed(most).split(".")
-    if (!Number.isFinite(+this)) return whole.replace("Infinity", "∞")
-    const rest = fraction.replace(/0+$/, "").padEnd(least, "0")
-    return grouped(whole) + (rest && "." + rest)
-  },
-})
-
-add(BigInt.prototype, {
-  toLocaleString() { return grouped(this.toString()) },
-})
+// The engine would not pass the arguments on.
+for (const { prototype } of [Array, Object.getPrototypeOf(Uint8Array)]) {
+  add(prototype, {
+    toLocaleString(locales = undefined, options = undefined) {
+      return Array.from(/** @type {any[]} */ (this), (e) => e?.toLocaleString(locales, options))
+        .join()
+    },
+  })
+}
 
 for (const name of ["toString", "toTimeString"]) {
   amendDate(name, (text) => text.replace(/GMT\+0000$/, "$& (Coordinated Universal Time)"))
 }
 for (const name of ["toLocaleString", "toLocaleDateString", "toLocaleTimeString"]) {
-  amendDate(name, (text) => text.replace(/(^|[/ ])0(?=\d[/:])/g, "$1"))
+  add(Date.prototype, {
+    [name](locales = undefined, options = undefined) {
+      return loadIntl().formatDate(this.getTime(), name, locales, options)
+    },
+  })
 }
 
 /**

@@ -2,7 +2,7 @@
 import { call, callMethod, returned } from "./call.js"
 import { send } from "./fetch.js"
 import { host, unsupported } from "./host.js"
-import { pack } from "./values.js"
+import { packArguments } from "./values.js"
 
 /** @typedef {import("./call.js").Target} Target */
 
@@ -163,11 +163,38 @@ const stubTraps = {
     if (typeof name === "symbol" || name === "then" || name in stub) return stub[name]
     const target = targetOfStub(stub)
     const member = (/** @type {any[]} */ ...args) => callMethod(target, name, args)
-    // `await stub.name` reads a getter. Its name travels in a list.
-    if (!target.plain) {
-      member.then = (/** @type {any[]} */ ...settlers) =>
-        call(target, "call", "n", pack([[name]])).then(returned).then(...settlers)
-    }
-    return member
+    return target.plain ? member : new Proxy(member, new MemberTraps(target, [name]))
   },
+}
+
+/**
+ * Reads the member at a path of names, or calls it with args.
+ * @param {Target} target @param {string[]} path @param {any[]} [args]
+ */
+const usePath = async (target, path, args) =>
+  returned(await call(target, "call", "n", packArguments(args ? [path, args] : [path])))
+
+/** `await stub.settings` reads a getter, and `await stub.settings.closed` a part of its value. */
+class MemberTraps {
+  /** @param {Target} target @param {string[]} path */
+  constructor(target, path) {
+    this.target = target
+    this.path = path
+  }
+
+  /** @param {any} member @param {string | symbol} name @returns {any} */
+  get(member, name) {
+    const { target, path } = this
+    if (name === "then" || name === "catch" || name === "finally") {
+      return (/** @type {any} */ a, /** @type {any} */ b) => usePath(target, path)[name](a, b)
+    }
+    if (typeof name === "symbol" || name in Object.prototype || name === "toJSON") {
+      return member[name]
+    }
+    const longer = [...path, name]
+    // Unlike in workerd, stub.method.apply(…) calls the method, as it did in version 0.2.0.
+    const use = name === "call" || name === "apply" || name === "bind" ? member[name].bind(member)
+      : (/** @type {any[]} */ ...args) => usePath(target, longer, args)
+    return new Proxy(use, new MemberTraps(target, longer))
+  }
 }

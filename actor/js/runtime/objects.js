@@ -95,8 +95,36 @@ function refusal(self, name, reads = false) {
   // Only what the class declares is public, and not what a constructor assigns.
   if (name in Object.prototype || !(name in Object.getPrototypeOf(self)) ||
     !reads && typeof (/** @type {any} */ (self))[name] !== "function") {
-    return `The RPC receiver does not implement the method "${name}".`
+    return describeMissing(name)
   }
+}
+
+/** @param {string} name */
+const describeMissing = (name) => `The RPC receiver does not implement the method "${name}".`
+
+/**
+ * Reads the member at a path, or calls it with args. After its first name, a path follows only the
+ * own properties of plain objects and functions. Otherwise callers could reach private state.
+ * @param {any} self @param {string[]} path @param {any[]} [args]
+ */
+function followPath(self, path, args) {
+  let holder, member = self
+  for (const [i, name] of path.entries()) {
+    if (i === 0 || reserved.has(name)) {
+      const why = refusal(self, name, true)
+      if (why !== undefined) throw new TypeError(why)
+    } else if (typeof member !== "function" &&
+      (member == null || Object.getPrototypeOf(member) !== Object.prototype)) {
+      throw new TypeError(describeMissing(path[i - 1]))
+    } else if (!Object.hasOwn(member, name)) {
+      throw new TypeError(describeMissing(name))
+    }
+    holder = member
+    member = holder[name]
+  }
+  if (args === undefined) return member
+  if (typeof member !== "function") throw new TypeError(`"${path.join(".")}" is not a function.`)
+  return apply(member, holder, args)
 }
 
 /**
@@ -112,12 +140,14 @@ const packPlain = (/** @type {any} */ value) => pack(value, true, true)
 
 handlers.method = ({ self }, given, tree) => {
   const args = unpack(tree)
-  let name = given ?? args.shift()
-  const reads = typeof name !== "string" // see stubTraps
-  if (reads) name = `${name}`
-  const why = refusal(self, name, reads)
+  const name = given ?? args.shift()
+  if (typeof name !== "string") { // see usePath
+    const [first, ...rest] = name // an empty path must not return the object itself
+    return finish(followPath(self, [first, ...rest].map(String), args[0]), packExact)
+  }
+  const why = refusal(self, name)
   if (why !== undefined) throw new TypeError(why)
-  return finish(reads ? self[name] : apply(self[name], self, args), packExact)
+  return finish(apply(self[name], self, args), packExact)
 }
 
 handlers.plain = ({ self }, name, tree) => {

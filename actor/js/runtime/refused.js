@@ -1,5 +1,5 @@
 // The globals of workerd that Ringfence does not have. Libraries name and extend them while they
-// load, so they exist, and only their use throws. Intl, WebAssembly and URLPattern are undefined
+// load, so they exist, and only their use throws. WebAssembly and URLPattern are undefined
 // instead, because libraries test for them.
 import { markRefused, unsupported } from "./host.js"
 
@@ -13,7 +13,7 @@ export const refused = {
 }
 
 for (const name of ["Cache", "CacheStorage", "CompressionStream", "DecompressionStream",
-  "EventSource", "HTMLRewriter", "ReadableStreamBYOBReader"]) {
+  "EventSource", "HTMLRewriter"]) {
   refused[name] = Object.defineProperty(class {
     constructor() {
       throw unsupported(name)

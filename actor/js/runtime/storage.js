@@ -1,6 +1,6 @@
 // The storage of an object. Go answers within the step, so the promises are settled already, and no
 // other event comes between a read and a write. That also holds for a write that waits for room.
-import { begin, bound, expect, handlers, host, nextNumber, unsupported } from "./host.js"
+import { begin, bound, expect, handlers, host, nextNumber, origins, unsupported } from "./host.js"
 import { SqlStorage } from "./sql.js"
 import { pack, unpack } from "./values.js"
 
@@ -120,6 +120,18 @@ class Operations {
    * @param {PutOptions} [options]
    */
   put(key, value, options) {
+    try {
+      return this.#put(key, value, options)
+    } catch (e) {
+      // Code for Cloudflare need not await a write. If a limit or a failure of Ringfence only
+      // rejected the promise, the reply would report a write that was never made.
+      if (origins.has(/** @type {object} */ (e))) throw e
+      return Promise.reject(e)
+    }
+  }
+
+  /** @param {string | Record<string, any>} key @param {any} value @param {PutOptions} [options] */
+  #put(key, value, options) {
     this.#check?.("put()")
     if (typeof key !== "object" || key === null) {
       if (value === undefined) throw new TypeError("put() called with undefined value.")
@@ -304,8 +316,9 @@ export function inTransaction() {
  */
 export function section(start, context, callback) {
   const number = nextNumber()
-  start(number, context.number)
   return new Promise((resolve, reject) => {
+    if (typeof callback !== "function") throw new TypeError("The callback is not a function.")
+    start(number, context.number)
     /** @type {Work & import("./host.js").Settlers} */
     const work = {
       callback: bound(callback),

@@ -11,8 +11,6 @@ var Funcs = map[string]engine.Func{
 	"encodePrefix":  encodePrefix,
 	"decodeText":    decodeText,
 	"openCharacter": openCharacter,
-	"isEncoding":    isEncoding,
-	"collate":       compare,
 	"atob":          atob,
 	"btoa":          btoa,
 	"parseURL":      parseURL,

@@ -3,7 +3,6 @@ package webapi
 import (
 	"bytes"
 	"encoding/base64"
-	"regexp"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -73,13 +72,6 @@ func openCharacter(a engine.Args) (any, error) {
 	}
 	return 0, nil
 }
-
-// otherEncodings matches the usual labels of the Encoding Standard. It only chooses the text of an
-// error, which is not worth linking the tables of all encodings.
-var otherEncodings = regexp.MustCompile(`(?i)^\s*(utf-16|ucs-2|unicode|(us-)?ascii|l(atin)?\d|` +
-	`iso[-_]?\d|windows-\d|cp\d|ibm\d|koi8|mac|x-|gb|big5|euc-|shift[-_]jis|sjis)`)
-
-func isEncoding(a engine.Args) (any, error) { return otherEncodings.MatchString(a.Text(0)), nil }
 
 func btoa(a engine.Args) (any, error) {
 	b := make([]byte, 0, len(a.Text(0)))

@@ -33,6 +33,28 @@ test("options and inputs of a decoder", async () => {
   is(await thrown(() => new TextDecoder("x")), 'RangeError: "x" is not a valid encoding.')
 })
 
+test("other encodings, also a byte at a time", async () => {
+  for (const [label, hex, want] of [
+    [" Latin1", "8081e4", "€\x81ä"], ["koi8-r", "c4c1", "да"], ["iso-8859-3", "a5", "?"],
+    ["utf-16", "fffe3dd800defffe", "😀\ufeff"], ["utf-16be", "d83d0041dc0000", "?A??"],
+    ["sjis", "93fab18222f040", '日ｱ?"\ue000'], ["euc-jp", "c6fc8fb0a1a4", "日丂?"],
+    ["gbk", "d6d09439fc36813041", "中😀?0A"], ["big5", "a4a48862", "中Ê\u0304"],
+    ["euc-kr", "c7d1", "한"], ["iso-2022-jp", "1b2442467c1b284a5c1b24", "日¥?$"],
+  ]) {
+    const decoder = new TextDecoder(label), input = Uint8Array.fromHex(hex)
+    const pieces = Array.from(input, (b) => decoder.decode(bytes(b), { stream: true }))
+    for (const text of [pieces.join("") + decoder.decode(), decoder.decode(input)]) {
+      is(text.replaceAll("\ufffd", "?"), want)
+    }
+    is(await thrown(() => new TextDecoder(label, { fatal: true }).decode(input)),
+      want.includes("?") ? "TypeError: Failed to decode input." : "nothing")
+  }
+  is(new TextDecoder("ascii").encoding, "windows-1252")
+  for (const label of ["iso-2022-kr", "\vgbk"]) {
+    is((await thrown(() => new TextDecoder(label))).split(":")[0], "RangeError")
+  }
+})
+
 test("base64", async () => {
   is([btoa("\0ÿa"), btoa("a"), atob("AP9h"), atob(" Y Q\r\n"), atob("YR=="), atob("")],
     ["AP9h", "YQ==", "\0ÿa", "a", "a", ""])

@@ -52,3 +52,29 @@ test("dates and numbers as text", () => {
     ["-1,234,567.89", "100", "1,000", "NaN"])
   is(1.5.toLocaleString("en-US", { minimumFractionDigits: 2 }), "1.50")
 })
+
+test("dates in zones and locales", async () => {
+  const date = new Date("2026-01-01T23:30Z"), timeZone = "Asia/Tokyo"
+  is(["en-US", "en-CA", "de", "default"].map((l) => date.toLocaleDateString(l, { timeZone })),
+    ["1/2/2026", "2026-01-02", "2.1.2026", "1/2/2026"])
+  is([date].toLocaleString("sv-SE", { timeZone: "+05:30" }), "2026-01-02 05:00:00")
+  const { format } =
+    Intl.DateTimeFormat("en", { timeZone: "america/new_york", dateStyle: "full", timeStyle: "long" })
+  is(["06:59", "07:00"].map((time) => format(new Date(`2026-03-08T${time}Z`))),
+    ["Sunday, March 8, 2026 at 1:59:00 AM EST", "Sunday, March 8, 2026 at 3:00:00 AM EDT"])
+  for (const timeZone of ["Mars/Base", "Local", "localtime", ""]) {
+    is(await thrown(() => date.toLocaleString("en", { timeZone })),
+      `RangeError: Invalid time zone specified: ${timeZone}`)
+  }
+})
+
+test("numbers, plurals and order in locales", () => {
+  for (const [locale, options, value, want] of [
+    ["de", { style: "currency", currency: "EUR" }, -1234.5, "-1.234,50\xa0€"],
+    ["en", { style: "currency", currency: "JPY" }, 2.5, "¥3"], ["en-IN", {}, 1234567n, "12,34,567"],
+    ["en", { maximumFractionDigits: 2 }, 1.005, "1.01"], ["en", { style: "percent" }, 0.256, "26%"],
+    ["en", { notation: "compact" }, 999999, "1M"], ["es", {}, 1234, "1234"],
+  ]) is(new Intl.NumberFormat(locale, options).format(value), want)
+  is([1, 2, 5].map((n) => new Intl.PluralRules("pl").select(n)), ["one", "few", "many"])
+  is(["de", "sv-SE"].map((locale) => "ä".localeCompare("z", locale)), [-1, 1])
+})

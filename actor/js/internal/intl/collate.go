@@ -1,0 +1,66 @@
+package intl
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"golang.org/x/text/collate"
+	"golang.org/x/text/language"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+)
+
+// collations are the locales that have an order of their own. The first is the root.
+var collations = sync.OnceValue(collate.Supported)
+
+// findCollation returns the index of a locale's order in collations.
+func findCollation(a engine.Args) (any, error) {
+	for tag := language.Make(a.Text(0)); !tag.IsRoot(); tag = tag.Parent() {
+		name := tag.String()
+		matches := func(t language.Tag) bool { return t.String() == name }
+		if i := slices.IndexFunc(collations(), matches); i >= 0 {
+			return i, nil
+		}
+	}
+	return 0, nil
+}
+
+type collatorKey struct {
+	collation                            int
+	numeric, ignoresCase, ignoresAccents bool
+}
+
+// collators has a *sync.Pool for each collatorKey. A Collator is not safe for concurrent use, and
+// too expensive to make for each comparison of a sort.
+var collators sync.Map
+
+func newCollator(k collatorKey) *collate.Collator {
+	var options []collate.Option
+	if k.numeric {
+		options = append(options, collate.Numeric)
+	}
+	if k.ignoresAccents {
+		options = append(options, collate.Loose)
+	} else if k.ignoresCase {
+		options = append(options, collate.IgnoreCase)
+	}
+	return collate.New(collations()[k.collation], options...)
+}
+
+// compare returns -1, 0 or 1, by the Unicode Collation Algorithm.
+func compare(a engine.Args) (any, error) {
+	key := collatorKey{a.Int(2), a.Bool(3), a.Text(4) == "accent", a.Text(4) == "base"}
+	found, ok := collators.Load(key)
+	if !ok {
+		found, _ = collators.LoadOrStore(key, new(sync.Pool))
+	}
+	pool := found.(*sync.Pool)
+	c, ok := pool.Get().(*collate.Collator)
+	if !ok {
+		c = newCollator(key)
+	}
+	defer pool.Put(c)
+	return c.CompareString(strings.ToValidUTF8(a.Text(0), "\ufffd"),
+		strings.ToValidUTF8(a.Text(1), "\ufffd")), nil
+}

@@ -1,0 +1,141 @@
+// Intl, and the methods of the language that depend on a locale. It loads at its first use.
+import { host, warnOnce } from "./host.js"
+import { DateTimeFormat } from "./intl-date.js"
+import { readDigitOptions, roundDigits, toDecimal } from "./intl-digits.js"
+import { NumberFormat } from "./intl-number.js"
+import { chooseLocale, parseLocales, readChoice, warnUnless } from "./intl-options.js"
+import { findLocale } from "./intl-patterns.js"
+
+/** @typedef {import("./intl-options.js").Options} Options */
+
+class Collator {
+  #options
+  #compare
+
+  /** @param {any} [locales] @param {Options} options */
+  constructor(locales, options = {}) {
+    const { name, keys } = chooseLocale(locales), collation = host.findCollation(name)
+    const { numeric, sensitivity, ignorePunctuation, usage } = this.#options = {
+      locale: name,
+      usage: readChoice(options, "usage", "sort search") ?? "sort",
+      sensitivity: readChoice(options, "sensitivity", "base accent case variant") ?? "variant",
+      ignorePunctuation: !!options.ignorePunctuation,
+      collation: "default",
+      numeric: !!(options.numeric ?? keys.kn === "true"),
+      caseFirst: readChoice({ caseFirst: options.caseFirst ?? keys.kf }, "caseFirst",
+        "upper lower false") ?? "false",
+    }
+    const upperFirst = this.#options.caseFirst === "upper"
+    const prepare = (/** @type {string} */ text) => {
+      if (ignorePunctuation) text = text.replace(/[\p{P}\s]/gu, "")
+      return upperFirst ? text.replace(/\p{LC}/gu, swapCase) : text
+    }
+    /** @type {(a: string, b: string, level: string) => number} */
+    const collate = (a, b, level) => host.collate(a, b, collation, numeric, level)
+    this.#compare = (/** @type {any} */ a, /** @type {any} */ b) => {
+      a = prepare(`${a}`)
+      b = prepare(`${b}`)
+      return sensitivity !== "case" ? collate(a, b, sensitivity)
+        : collate(a, b, "base") || collate(dropAccents(a), dropAccents(b), "variant")
+    }
+    warnUnless("Collator", "collation", options.collation ?? keys.co, "default", "pinyin")
+    if (!name.startsWith("en")) warnUnless("Collator", "usage", usage, "sort")
+  }
+
+  get compare() {
+    return this.#compare
+  }
+
+  resolvedOptions() {
+    return { ...this.#options }
+  }
+}
+
+/** @param {string} c */
+const swapCase = (c) => c === c.toLowerCase() ? c.toUpperCase() : c.toLowerCase()
+
+/** @param {string} text */
+const dropAccents = (text) => text.normalize("NFD").replace(/\p{M}/gu, "")
+
+class PluralRules {
+  #options
+
+  /** @param {any} [locales] @param {Options} options */
+  constructor(locales, options = {}) {
+    this.#options = { locale: chooseLocale(locales).name,
+      type: readChoice(options, "type", "cardinal ordinal") ?? "cardinal",
+      ...readDigitOptions(options, 0, 3) }
+  }
+
+  /** @param {number} value */
+  select(value) {
+    if (!Number.isFinite(+value)) return "other"
+    const o = this.#options, [whole, fraction] = roundDigits(toDecimal(+value), o)
+    return host.selectPlural(o.locale, o.type === "ordinal", whole, fraction)
+  }
+
+  resolvedOptions() {
+    const used = [0, 1, 2, 3, 4, 5, 6, 7, 11, 20, 1e6, 0.5].map((n) => this.select(n))
+    const categories = ["zero", "one", "two", "few", "many"].filter((name) => used.includes(name))
+    return { ...this.#options, pluralCategories: [...categories, "other"] }
+  }
+}
+
+/** @param {object} target @param {PropertyKey} name @param {unknown} value */
+const define = (target, name, value) =>
+  Object.defineProperty(target, name, { value, writable: true, configurable: true })
+
+/** @param {{ tag: string }[]} locales */
+const listTags = (locales) => [...new Set(locales.map(({ tag }) => tag))]
+
+// Intl's other classes are undefined, because libraries and polyfills test for them.
+export const Intl = {}
+define(Intl, Symbol.toStringTag, "Intl")
+define(Intl, "getCanonicalLocales", (/** @type {any} */ tags) => listTags(parseLocales(tags)))
+for (const Class of [Collator, DateTimeFormat, NumberFormat, PluralRules]) {
+  // Programs call these without `new`, as in Intl.DateTimeFormat().resolvedOptions().
+  const callable = new Proxy(Class, { apply: (_, __, args) => new Class(args[0], args[1]) })
+  define(Intl, Class.name, callable)
+  define(Class.prototype, "constructor", callable)
+  define(Class.prototype, Symbol.toStringTag, `Intl.${Class.name}`)
+  define(Class, "supportedLocalesOf", (/** @type {any} */ tags) => listTags(parseLocales(tags)
+    .filter((l) => Class === DateTimeFormat ? findLocale(l.regional) : l.language.length <= 3)))
+}
+
+/** The formatters of recent calls: a sort must not make one for each comparison. */
+const recent = new Map(), MOST_RECENT = 32
+
+/**
+ * Returns the formatter for a method such as toLocaleString. Version 0.2.0 ignored its arguments,
+ * so invalid ones only warn. An unknown zone throws, because every answer would be wrong.
+ * @param {any} Class @param {string} method @param {any} locales @param {any} options
+ */
+function getFormatter(Class, method, locales, options) {
+  let key = `${Class.name} ${method} ${String(locales)}`
+  for (const name in options) key += ` ${name} ${typeof options[name]} ${String(options[name])}`
+  let formatter = recent.get(key)
+  if (formatter !== undefined) return formatter
+  for (const tags of [locales, undefined]) {
+    try {
+      formatter ??= new Class(tags, options, method)
+    } catch {
+      warnOnce(`${method} has got an invalid locale or option, which throws on Cloudflare`)
+    }
+  }
+  formatter ??= new Class(undefined, { timeZone: options?.timeZone }, method)
+  if (recent.size >= MOST_RECENT) recent.clear()
+  recent.set(key, formatter)
+  return formatter
+}
+
+/** @param {string} a @param {string} b @param {any} locales @param {any} options */
+export const compareTexts = (a, b, locales, options) =>
+  getFormatter(Collator, "localeCompare", locales, options).compare(a, b)
+
+/** @param {number | bigint} value @param {any} locales @param {any} options */
+export const formatNumber = (value, locales, options) =>
+  getFormatter(NumberFormat, "toLocaleString", locales, options).format(value)
+
+/** @param {number} time @param {string} method @param {any} locales @param {any} options */
+export const formatDate = (time, method, locales, options) => Number.isNaN(time) ? "Invalid Date"
+  : getFormatter(DateTimeFormat, method, locales, options).format(time)
