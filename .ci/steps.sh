@@ -339,7 +339,7 @@ step_workerd() {
     mkdir -p "$dir" && cp "$pinned" "$dir"
     npm install --prefix "$dir" --legacy-peer-deps --ignore-scripts --no-audit --no-fund \
       --no-update-notifier --loglevel error
-    cp "$pinned" "$dir/installed"
+    cp "$dir/package.json" "$dir/installed"
   fi
   if [ -n "${RECORD:-}" ]; then
     must_run "${conform[@]}" -run "Wrangler/^($RECORD)\$" -conform.record
