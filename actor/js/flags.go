@@ -6,12 +6,29 @@ import (
 
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/assets"
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // This file has Go's side of the compatibility flags. runtime/flags.js has JavaScript's.
 
 func (v *version) listFlags(engine.Args) (any, error) {
 	return strings.Join(v.Compat.Enabled(), " "), nil
+}
+
+// routedRequest returns a request as the choice between the Worker and its assets sees it.
+func routedRequest(p *program.Program, req *Request) assets.Request {
+	r := assetRequest(req)
+	r.Navigates = r.Navigates && p.Compat.Has("assets_navigation_prefers_asset_serving")
+	return r
+}
+
+// abortSignal aborts request.signal if the client has left before the response. Afterwards,
+// cancelling the response's stream does that.
+func (r *request) abortSignal(client context.Context) {
+	if client.Err() != nil && r.in.iso.version.Compat.Has("enable_request_signal") {
+		_, _ = r.call(r.ctx, "disconnect") // it fails only if the request has ended
+	}
 }
 
 // deleteAllContext returns the context for DeleteAll. Setting the alarm again afterwards would not

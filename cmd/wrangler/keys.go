@@ -15,8 +15,9 @@ import (
 
 var (
 	working = strings.Fields(`name main durable_objects migrations exports vars secrets env rules
-		define alias tsconfig no_bundle limits assets build jsx_factory jsx_fragment keep_names`)
-	ignored = strings.Fields(`compatibility_date compatibility_flags $schema observability
+		define alias tsconfig no_bundle limits assets build jsx_factory jsx_fragment keep_names
+		compatibility_date compatibility_flags`)
+	ignored = strings.Fields(`$schema observability
 		upload_source_maps account_id route routes workers_dev preview_urls placement minify dev
 		keep_vars send_metrics`)
 	// generated are the keys that Vite's build adds.

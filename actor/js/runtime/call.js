@@ -1,4 +1,6 @@
 // Calls to objects, and their results: see call.go.
+import { DOMException } from "./exception.js"
+import { flags } from "./flags.js"
 import { begin, expect, host, nextNumber, ORIGIN, origins, unsupported } from "./host.js"
 import { dispose } from "./language.js"
 import { pack, packArguments, unpack } from "./values.js"
@@ -20,12 +22,31 @@ export function call(target, method, kind, content) {
 export function resultOf(result) {
   if (result[0]) return result[1]
   const thrown = unpack(result[1])
-  const error = Object(thrown) === thrown ? thrown : new Error(`${thrown}`)
+  let error = Object(thrown) === thrown ? thrown : new Error(`${thrown}`)
   if (ORIGIN in error) {
     origins.set(error, error[ORIGIN])
     delete error[ORIGIN]
+  } else if (!flags.enhanced_error_serialization) {
+    error = reduceError(error)
   }
   throw Object.assign(error, { remote: true })
+}
+
+/**
+ * Returns an exception as old dates deliver it: a custom name joins the message, and only the
+ * properties that the runtime sets remain.
+ * @param {any} thrown
+ */
+function reduceError(thrown) {
+  if (thrown instanceof DOMException) return thrown
+  const { name, message, overloaded } = thrown, type = Object.getPrototypeOf(thrown)
+  if (!(thrown instanceof Error)) return new Error(`#<${type.constructor.name}>`)
+  const kept = ["stack", "durableObjectReset", overloaded ? "overloaded" : "retryable", "message"]
+  for (const key of Object.getOwnPropertyNames(thrown)) {
+    if (!kept.includes(key)) Reflect.deleteProperty(thrown, key)
+  }
+  if (name !== type.name) thrown.message = `${name}: ${message}`
+  return thrown
 }
 
 const disposer = { value() {}, writable: true, configurable: true }

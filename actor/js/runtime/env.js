@@ -1,5 +1,6 @@
 // The bindings of a version, and what its bundle exports.
 import { Fetcher } from "./fetch.js"
+import { flags } from "./flags.js"
 import { current, host, markRefused, report, unsupported } from "./host.js"
 import { DurableObjectNamespace } from "./namespace.js"
 import { env as processEnv } from "./process.js"
@@ -15,8 +16,10 @@ export let exported = {}
 export function configure(vars, secrets, bindings, missing, virtualTime, assets) {
   for (const [name, json] of vars) env[name] = JSON.parse(json)
   for (const [name, text] of secrets) env[name] = text
-  for (const [name, value] of Object.entries(env)) {
-    processEnv[name] = typeof value === "string" ? value : JSON.stringify(value)
+  if (flags.nodejs_compat_populate_process_env) {
+    for (const [name, value] of Object.entries(env)) {
+      processEnv[name] = typeof value === "string" ? value : JSON.stringify(value)
+    }
   }
   for (const [name, cls, plain] of bindings) env[name] = new DurableObjectNamespace(cls, plain)
   for (const [name, kind] of missing) env[name] = refused(`The binding ${name} (${kind})`)

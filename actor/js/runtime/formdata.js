@@ -1,5 +1,6 @@
 import { Blob, File, blobBytes } from "./blob.js"
 import { iterate, withEntry } from "./entries.js"
+import { flags } from "./flags.js"
 import { host } from "./host.js"
 import { badArgument, expose, wellFormed } from "./webidl.js"
 
@@ -106,7 +107,9 @@ export function parseForm(contentType, bytes) {
   if (typeof parsed === "string") throw new TypeError(parsed)
   const form = new FormData(), list = entriesOf(form)
   for (const [name, value, filename = "", type] of parsed) {
-    list.push([name, typeof value === "string" ? value : new File([value], filename, { type })])
+    list.push([name, typeof value === "string" ? value
+      : flags.formdata_parser_supports_files ? new File([value], filename, { type })
+      : host.decodeText(value, true, false)])
   }
   return form
 }

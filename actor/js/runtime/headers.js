@@ -1,6 +1,7 @@
 // Headers. They cross to and from Go as *lines*: one text with names in lower case and values in
 // turn, each on a line of its own. Requests and responses keep that text until somebody asks for
 // their headers, because most pass them on unread.
+import { flags } from "./flags.js"
 import { badArgument, expose } from "./webidl.js"
 
 const token = /^[\w!#$%&'*+.^`|~-]*$/
@@ -194,7 +195,8 @@ export class Headers {
     const pairs = []
     for (const name of [...values.keys()].sort()) {
       const all = values.get(name) ?? []
-      for (const value of name === "set-cookie" ? all : [all.join(", ")]) pairs.push([name, value])
+      const separate = name === "set-cookie" && flags.http_headers_getsetcookie
+      for (const value of separate ? all : [all.join(", ")]) pairs.push([name, value])
     }
     return pairs
   }

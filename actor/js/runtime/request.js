@@ -1,8 +1,10 @@
 // Request.
 import { AbortController, AbortSignal } from "./abort.js"
 import { Body, Source, extract, sourceOf } from "./body.js"
+import { flags } from "./flags.js"
 import { headersOf, linesOf, withDefault } from "./headers.js"
 import { Inlet } from "./inlet.js"
+import { clientsBySignal } from "./request-signal.js"
 import { URL } from "./url.js"
 import { INTERNAL, badArgument, expose, isObject } from "./webidl.js"
 
@@ -16,6 +18,7 @@ import { INTERNAL, badArgument, expose, isObject } from "./webidl.js"
  * @property {boolean} [immutable] of the headers
  * @property {any} [cf] JSON, until it is asked for
  * @property {AbortSignal} [signal]
+ * @property {import("./request-signal.js").Client} [client] has a signal that fetch ignores
  * @property {string} [cache]
  * @property {boolean} [raw] the response's body is not to be decoded
  */
@@ -35,6 +38,7 @@ const copy = (head) => ({ ...head, headers: headerLines(head), cf: cfText(head) 
 
 /** @param {unknown} input */
 function parseURL(input) {
+  if (!flags.fetch_standard_url) return `${input}` // fetch parses it
   const url = URL.parse(`${input}`)
   if (url === null) throw new TypeError(`Invalid URL: ${input}`)
   return url.href
@@ -54,7 +58,8 @@ function configure(head, { method, headers, redirect, cf, signal, cache, integri
   if (headers !== undefined) head.headers = linesOf(headers)
   if (redirect !== undefined) {
     head.redirect = `${redirect}`.toLowerCase()
-    if (head.redirect !== "follow" && head.redirect !== "manual") {
+    if (head.redirect !== "follow" && head.redirect !== "manual" &&
+      !(head.redirect === "error" && flags.fetch_redirect_error)) {
       throw new TypeError('Invalid redirect value. Use "follow" or "manual". To use "error", ' +
         "enable the fetch_redirect_error compatibility flag.")
     }
@@ -65,7 +70,8 @@ function configure(head, { method, headers, redirect, cf, signal, cache, integri
       throw new TypeError("Incorrect type for the 'signal' field on 'RequestInitializerDict': " +
         "the provided value is not of type 'AbortSignal'.")
     }
-    head.signal = signal ?? undefined
+    head.client = clientsBySignal.get(signal)
+    head.signal = head.client ? undefined : signal ?? undefined
   }
   if (cache !== undefined) {
     if (cache !== "no-store" && cache !== "no-cache") {
@@ -168,7 +174,7 @@ export class Request extends Body {
   }
 
   get signal() {
-    return this.#head.signal ??= new AbortController().signal
+    return this.#head.client?.signal ?? (this.#head.signal ??= new AbortController().signal)
   }
 
   get cf() {
@@ -198,9 +204,15 @@ expose(Request)
  * @param {string} headers lines
  * @param {import("./border.js").Incoming} body
  * @param {string | null} cf JSON
+ * @param {Head["client"]} client
  */
-export function incomingRequest(method, url, headers, body, cf) {
+export function incomingRequest(method, url, headers, body, cf, client) {
+  /** @type {Head} */
   const head = { method, url, headers, redirect: "manual", immutable: true, cf: cf ?? undefined }
+  if (client) {
+    if (flags.request_signal_passthrough) head.signal = client.signal
+    else head.client = client
+  }
   const whole = body === null || typeof body === "string" ? body
     : body instanceof ArrayBuffer ? new Uint8Array(body) : new Inlet(body[0], body[1])
   return new Request(INTERNAL, [head, whole === null ? null : new Source(whole)])

@@ -2,9 +2,11 @@
 import { chunkBytes, lengthOf, sourceOf } from "./body.js"
 import { env, exported, refused } from "./env.js"
 import { upgrades } from "./fetch-exchange.js"
+import { flags } from "./flags.js"
 import { describe, handlers, host, nextNumber, report } from "./host.js"
 import { Inlet } from "./inlet.js"
 import { headerLines, incomingRequest } from "./request.js"
+import { Client } from "./request-signal.js"
 import { responseHead } from "./response.js"
 import { packThrown } from "./values.js"
 import { wellFormed } from "./webidl.js"
@@ -13,14 +15,18 @@ import { wellFormed } from "./webidl.js"
 
 const ignore = () => {}
 
+/** The client of each response that streams, by its reader. @type {WeakMap<object, Client>} */
+const clients = new WeakMap()
+
 /**
  * Returns a handler's result as it crosses: see answer in fetch_head.go.
  * @param {Context} context
  * @param {any} response
  * @param {string} method of the request
+ * @param {Client | undefined} client
  * @returns {import("./border.js").Answer}
  */
-function packResponse(context, response, method) {
+function packResponse(context, response, method, client) {
   const head = responseHead(response)
   if (head === undefined) {
     throw new TypeError("Incorrect type for Promise: the Promise did not resolve to 'Response'.")
@@ -36,6 +42,7 @@ function packResponse(context, response, method) {
   if (source?.whole === null) {
     if (method === "HEAD") body.cancel().catch(ignore)
     else (context.readers ??= new Map()).set(stream = nextNumber(), body.getReader())
+    if (client && stream !== null) clients.set(context.readers?.get(stream), client)
     length = lengthOf(body)
     body = null
   } else if (typeof body === "object" && body instanceof Inlet) {
@@ -55,10 +62,11 @@ function packResponse(context, response, method) {
  * @param {Context} context
  * @param {any} result of a fetch handler
  * @param {string} method
+ * @param {Client | undefined} client
  */
-const respond = (context, result, method) => typeof result?.then === "function"
-  ? Promise.resolve(result).then((response) => packResponse(context, response, method))
-  : packResponse(context, result, method)
+const respond = (context, result, method, client) => typeof result?.then === "function"
+  ? Promise.resolve(result).then((response) => packResponse(context, response, method, client))
+  : packResponse(context, result, method, client)
 
 /**
  * Copies a stream to its pipe until that is full: see fetch_pipe.go.
@@ -85,6 +93,7 @@ handlers.pump = ({ readers }, number, resumes) => {
   if (resumes) {
     pump(readers, number)
   } else {
+    clients.get(readers.get(number))?.disconnect()
     readers.get(number).cancel(new Error("Network connection lost.")).catch(ignore)
     readers.delete(number)
   }
@@ -99,7 +108,9 @@ function checkHandler(self) {
 
 handlers.fetch = (context, method, url, lines, body, cf) => {
   checkHandler(context.self)
-  return respond(context, context.self.fetch(incomingRequest(method, url, lines, body, cf)), method)
+  const client = flags.enable_request_signal && new Client()
+  const request = incomingRequest(method, url, lines, body, cf, client)
+  return respond(context, context.self.fetch(request), method, client)
 }
 
 class ExecutionContext {
@@ -145,9 +156,12 @@ handlers.request = (context, method, url, lines, body) => {
   const main = exported.default
   if (typeof main === "function" && !main.fetch) new main() // WorkerEntrypoint throws
   checkHandler(main)
-  const request = incomingRequest(method, url, lines, body, "{}")
-  return respond(context, main.fetch(request, env, new ExecutionContext(context)), method)
+  const client = context.client = flags.enable_request_signal && new Client()
+  const request = incomingRequest(method, url, lines, body, "{}", client)
+  return respond(context, main.fetch(request, env, new ExecutionContext(context)), method, client)
 }
+
+handlers.disconnect = ({ client }) => client?.disconnect()
 
 handlers.linger = async ({ waiting }) => {
   while (waiting?.size) await Promise.all(waiting)

@@ -1,4 +1,5 @@
 import { iterate, withEntry } from "./entries.js"
+import { flags } from "./flags.js"
 import { host, unsupported } from "./host.js"
 import { badArgument, expose, isObject, wellFormed } from "./webidl.js"
 
@@ -252,6 +253,7 @@ export class URLSearchParams {
  */
 function matcher(name, value) {
   name = wellFormed(name)
+  if (!flags.urlsearchparams_delete_has_value_arg) value = undefined
   if (value !== undefined) value = wellFormed(value)
   return (entry) => entry[0] === name && (value === undefined || entry[1] === value)
 }

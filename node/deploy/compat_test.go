@@ -1,0 +1,73 @@
+package deploy
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// storeVersion returns a cluster whose Worker "w" runs a version with the settings. Its files must
+// be read in turn: the manifest, then the code.
+func storeVersion(t *testing.T, s compat.Settings) (senderFunc, *plan.Version) {
+	p, err := (&Upload{Code: []byte("code"), Compat: s}).pack()
+	if err != nil {
+		t.Fatal(err)
+	}
+	v := plan.Version{ID: "v", Manifest: p.manifest}
+	w := &plan.Worker{Split: plan.Split{Stable: v.ID}, Versions: []plan.Version{v}}
+	last, next := []byte("code"), p.files[p.manifest]
+	return func(name string) (*response, error) {
+		if name == requestList {
+			return &response{Table: &plan.Table{Workers: map[string]*plan.Worker{"w": w}}}, nil
+		}
+		last, next = next, last
+		return &response{Data: last, Size: len(last)}, nil
+	}, &v
+}
+
+func TestVersionWithoutADateKeepsItsHash(t *testing.T) {
+	_, v := storeVersion(t, compat.Settings{})
+	if v.Manifest != hashOf(fmt.Appendf(nil, `{"code":%q}`, hashOf([]byte("code")))) {
+		t.Error("the manifest differs from that of 0.2.0")
+	}
+}
+
+func TestVersionKeepsItsDateAndFlags(t *testing.T) {
+	want := compat.Settings{Date: "2025-01-01", Flags: []string{"nodejs_compat"}}
+	s, v := storeVersion(t, want)
+	if u, err := Download(t.Context(), s, "w", v); err != nil || !reflect.DeepEqual(u.Compat, want) {
+		t.Errorf("downloaded %+v, %v", u, err)
+	}
+	p, err := (&asker{sender: s}).code(t.Context(), v.Manifest)
+	if err != nil || !reflect.DeepEqual(p.Compat, want) {
+		t.Errorf("runs %+v, %v", p, err)
+	}
+}
+
+func TestDeploymentNamesWhatTheDateChanges(t *testing.T) {
+	current := member{Dates: true}
+	for _, c := range []struct {
+		worker, from, to string
+		member           member
+		want             string
+	}{
+		{"w", "", "2025-01-01", current, "deleteAll keeps the alarm (delete_all_deletes_alarm)"},
+		{"w", "2025-01-01", "2026-06-01", current, "as Blob (no_websocket_standard_binary_type)"},
+		{"w", "2025-01-01", "2025-01-01", member{Silent: true}, ""},
+		{"w", "", "2026-06-01", member{}, ""},
+		{"new", "", "2025-01-01", current, ""},
+		{"new", "", "2025-01-01", member{}, "a member runs 0.2.0"},
+	} {
+		s, _ := storeVersion(t, compat.Settings{Date: c.from})
+		d := &deployment{asker: asker{sender: s}, members: []member{c.member}}
+		d.warnOfCompat(t.Context(), &Upload{Worker: c.worker, Compat: compat.Settings{Date: c.to}})
+		got := strings.Join(d.result.Warnings, "\n")
+		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
