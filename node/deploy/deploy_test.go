@@ -144,8 +144,8 @@ func sample(t testing.TB) (values map[string][]byte, manifest []byte) {
 		Bindings: map[string]string{"R": "Room"},
 		Missing:  map[string]string{"DB": "D1"}, CPU: time.Second, Sources: &Sources{Entry: "a.js"},
 		Migrations: []plan.Migration{{Tag: "v1", New: []string{"Room"}}},
-		Assets: &Assets{"ASSETS", "404-page", "none", []string{"/*"},
-			map[string][]byte{"/a": {}}},
+		Assets: &Assets{Binding: "ASSETS", NotFoundHandling: "404-page", HTMLHandling: "none",
+			RunWorkerFirst: []string{"/*"}, Files: map[string][]byte{"/a": {}}},
 	}).pack()
 	if err != nil {
 		t.Fatal(err)

@@ -1,9 +1,10 @@
 // The body of a request or a response. It stays text, bytes or an inlet until its stream is read.
 import { Blob, blobBytes } from "./blob.js"
 import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
+import { flags } from "./flags.js"
 import { FormData, encodeForm, parseForm } from "./formdata.js"
 import { Inlet } from "./inlet.js"
-import { lengths } from "./streams-readable.js"
+import { allowByob, lengths } from "./streams-readable.js"
 import { ReadableStream, isDisturbed } from "./streams.js"
 import { URLSearchParams } from "./url.js"
 import { INTERNAL, expose, wellFormed } from "./webidl.js"
@@ -50,6 +51,7 @@ export class Source {
         controller.close()
       },
     }, { highWaterMark: 0 })
+    allowByob(stream)
     wrappers.set(stream, this)
     if (this.taken) stream.getReader().cancel()
     return stream
@@ -115,9 +117,11 @@ const unusable = (why) =>
 /** @param {Whole} whole */
 export const toBytes = (whole) => typeof whole === "string" ? encode(whole) : whole
 
+const keepsBOM = !flags.strip_bom_in_read_all_text
+
 /** @param {Whole} whole */
-const toText = (whole) => typeof whole !== "string" ? decode(whole)
-  : whole[0] === "\ufeff" ? whole.slice(1) : whole
+const toText = (whole) => typeof whole !== "string" ? decode(whole, keepsBOM)
+  : whole[0] === "\ufeff" && !keepsBOM ? whole.slice(1) : whole
 
 /**
  * Returns the source of what a user has given as a body.
@@ -141,11 +145,18 @@ export function extract(body) {
     const { type, bytes } = encodeForm(body)
     return new Source(new Uint8Array(bytes), type)
   }
-  if ((body[Symbol.asyncIterator] ?? body[Symbol.iterator]) && !(body instanceof String)) {
+  if (flags.fetch_iterable_type_support && isIterableBody(body)) {
     return new Source(null, "", ReadableStream.from(body))
   }
   return extract(`${body}`)
 }
+
+/**
+ * An iterable with its own conversion to a string is text, unless it is an array or asynchronous.
+ * @param {any} body
+ */
+const isIterableBody = (body) => body[Symbol.asyncIterator] || Array.isArray(body) ||
+  body[Symbol.iterator] && body.toString === Object.prototype.toString && !body[Symbol.toPrimitive]
 
 /**
  * Reads a stream to its end.
@@ -224,6 +235,9 @@ export class Body {
   }
 
   blob() {
+    if (!flags.blob_standard_mime_type) {
+      return this.#read((whole) => new Blob([whole], { type: this.#type() ?? "" }))
+    }
     return this.#read((whole) =>
       new Blob([whole], { type: this.#type()?.replace(/\s*;\s*/g, ";") ?? "" }))
   }

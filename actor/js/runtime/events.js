@@ -1,5 +1,7 @@
 // Events and their targets. Targets form no tree, so nothing bubbles.
 import { DOMException } from "./exception.js"
+import { flags } from "./flags.js"
+import { report } from "./host.js"
 import { badArgument, constants, expose, isObject } from "./webidl.js"
 
 /**
@@ -98,7 +100,7 @@ export class Event {
       event.#state |= DISPATCHING
       event.#target = target
       try {
-        if (typeof handler === "function" && handler.call(target, event) === true) {
+        if (typeof handler === "function" && invoke(handler, target, event) === true) {
           event.preventDefault()
         }
         // A listener that is added meanwhile stands behind count.
@@ -107,16 +109,28 @@ export class Event {
           const listener = list[i], callback = listener.callback
           if (listener.removed || listener.signal?.aborted) continue
           if (listener.once) remove(target, event.#type, listener)
-          const result = typeof callback === "function"
-            ? callback.call(target, event)
-            : callback.handleEvent(event)
-          if (result === true) event.preventDefault()
+          if (invoke(callback, target, event) === true) event.preventDefault()
         }
       } finally {
         event.#state &= ~(DISPATCHING | STOPPED | STOPPED_AT_ONCE)
       }
       return (event.#state & CANCELED) === 0
     }
+  }
+}
+
+/**
+ * Calls a listener, and returns its result.
+ * @param {any} callback @param {EventTarget} target @param {Event} event
+ */
+function invoke(callback, target, event) {
+  try {
+    return typeof callback === "function"
+      ? callback.call(flags.set_event_target_this ? target : globalThis, event)
+      : callback.handleEvent(event)
+  } catch (thrown) {
+    if (!flags.spec_compliant_dispatch_exceptions) throw thrown
+    report(thrown)
   }
 }
 

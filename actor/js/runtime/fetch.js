@@ -2,11 +2,13 @@
 // exchange.
 import { onAbort } from "./abort.js"
 import { Source, chunkBytes, lengthOf, sourceOf } from "./body.js"
-import { atob, encode } from "./encoding.js"
+import { encode } from "./encoding.js"
 import { InletExchange, ObjectExchange } from "./fetch-exchange.js"
+import { flags } from "./flags.js"
 import { headerIn, headersOf, linesOf } from "./headers.js"
 import { host, unsupported } from "./host.js"
 import { Inlet, inletOfStream } from "./inlet.js"
+import { load } from "./lazy.js"
 import { describe, headerLines, requestHead } from "./request.js"
 import { hasNoBody, isRedirect, makeResponse } from "./response.js"
 import { ReadableStream } from "./streams.js"
@@ -56,6 +58,18 @@ function checked(head) {
 }
 
 /**
+ * Parses a URL that Request has kept as written, without the flag fetch_standard_url.
+ * @param {Head} head
+ * @param {boolean} toObject
+ */
+function resolveURL(head, toObject) {
+  const relative = toObject && !flags.durable_object_fetch_requires_full_url
+  const url = URL.parse(head.url, relative ? "https://fake-host/" : undefined)
+  if (url === null) throw new TypeError(`Fetch API cannot load: ${head.url}`)
+  return { ...head, url: url.href }
+}
+
+/**
  * Sends a request, and follows its redirects. It begins before this returns, and so keeps its place
  * among the calls of a stub.
  * @param {import("./call.js").Target | typeof host.fetch} to an object, or what begins an inlet
@@ -67,9 +81,12 @@ export async function send(to, input, init) {
   let head = init === undefined ? requestHead(input) : undefined
   let source = head ? sourceOf(input) : null
   if (head === undefined || source?.used) [head, source] = describe(input, init)
+  if (!flags.fetch_standard_url) head = resolveURL(head, typeof to !== "function")
   const { signal } = head
   signal?.throwIfAborted()
-  if (to === host.fetch && head.url.startsWith("data:")) return fromData(head.url)
+  if (to === host.fetch && head.url.startsWith("data:")) {
+    return load("./data-url.js").fetchData(head.url)
+  }
   head = checked(head)
   /** @type {import("./body.js").Whole | Inlet | ReadableStream | null} */
   let body = source?.take() ?? null
@@ -97,6 +114,10 @@ export async function send(to, input, init) {
       body = new Uint8Array(answer[3])
       once = null
       if (status === 411) continue
+    }
+    if (status > 300 && head.redirect === "error" && isRedirect(status)) {
+      exchange.close()
+      throw new TypeError('Received a redirect response with redirect mode set to "error".')
     }
     const location = status > 300 && isRedirect(status) && head.redirect === "follow" &&
       headerIn(answer[2], "location")
@@ -144,20 +165,11 @@ function responseOf(exchange, answer, { method, url, signal }, redirected) {
 function redirected(head, status, location) {
   const next = URL.parse(location, head.url), headers = headersOf(headerLines(head), false)
   if (next === null) throw new TypeError("Invalid Location header; unable to follow redirect.")
-  if (next.origin !== URL.parse(head.url)?.origin) headers.delete("authorization")
+  const crosses = next.origin !== URL.parse(head.url)?.origin
+  if (crosses && flags.strip_authorization_on_cross_origin_redirect) headers.delete("authorization")
   const gets = status === 303 && head.method !== "HEAD" || status < 303 && head.method === "POST"
   const method = gets ? "GET" : head.method
   return checked({ ...head, method, url: next.href, headers: linesOf(headers) })
-}
-
-/** @param {string} url */
-function fromData(url) {
-  const [, type, base64, data] = /^data:([^,]*?)(; *base64)?,([^#]*)/i.exec(url) ?? []
-  if (data === undefined) throw new TypeError("Invalid data URL.")
-  const binary = data.replace(/%([\da-f]{2})/gi, (_, hex) => String.fromCharCode(parseInt(hex, 16)))
-  const bytes = Uint8Array.from(base64 ? atob(binary) : binary, (c) => c.charCodeAt(0))
-  const headers = `content-type\n${type || "text/plain;charset=US-ASCII"}`
-  return makeResponse({ status: 200, statusText: "OK", headers }, new Source(bytes))
 }
 
 /**

@@ -25,6 +25,8 @@ export class Context {
   readers
   /** @type {import("./websocket-end.js").Table | undefined} */
   sockets
+  /** Set for a request with a signal. @type {{ disconnect(): void } | undefined} */
+  client
 
   /** @param {number} number */
   constructor(number) {

@@ -2,6 +2,7 @@
 // internal/value/README.md has the kinds of trees and their fields.
 import { Blob, blobBytes, File } from "./blob.js"
 import { DOMException } from "./exception.js"
+import { flags } from "./flags.js"
 import { describe, host, ORIGIN, origins, unsupported } from "./host.js"
 
 const LIST = 0, OBJECT = 1, BYTES = 2, DATE = 3, UNDEFINED = 4, BIGINT = 5, SHARED = 8
@@ -39,6 +40,7 @@ const refusal = (type) => cloneError(
  * @typedef {object} Packing
  * @property {boolean} plain
  * @property {boolean} rpc
+ * @property {boolean} [thrown] the value is an exception, which stays whole under every date
  * @property {boolean} lossy leaves out the properties of errors that cannot be cloned
  * @property {Map<object, any[]>} seen the tree of each object; if plain, only of those still open
  * @property {Map<any[], number>} [shared] the trees that have references, with their numbers
@@ -226,7 +228,10 @@ function shareBuffer(view, earlier, later, p) {
 
 /** @param {any} error @param {any[]} node @param {Packing} p @param {number} depth */
 function packError(error, node, p, depth) {
-  const name = String(error.name), dom = error instanceof DOMException
+  const dom = error instanceof DOMException
+  const whole = flags.enhanced_error_serialization || dom || p.thrown || p.plain
+  let name = String(error.name)
+  if (!whole && (!errors.has(name) || name === "AggregateError")) name = "Error"
   node.push(ERROR, dom ? "DOMException" : errors.has(name) ? name : "Error", name,
     String(error.message), typeof error.stack === "string" ? error.stack : "")
   if (dom) return
@@ -234,7 +239,7 @@ function packError(error, node, p, depth) {
     // The engine has properties for where JSON or a RegExp is wrong. V8 has none.
     const position = /^(fileName|lineNumber|columnNumber)$/.test(key) &&
       !getOwnPropertyDescriptor(error, key)?.enumerable
-    if (key === "message" || key === "stack" || position) continue
+    if (key === "message" || key === "stack" || position || !whole && key !== "cause") continue
     if (!p.lossy || clones(error, key)) node.push(key, packAny(error[key], p, depth))
   }
 }
@@ -265,7 +270,7 @@ function packInstance(value, node, p) {
   for (let at = first; at !== null && at !== objectPrototype; at = getPrototypeOf(at)) {
     const type = hasOwn(at, "constructor") ? at.constructor : undefined, name = type?.name
     const global = getOwnPropertyDescriptor(globalThis, name)
-    const ours = global && !global.enumerable && Reflect.get(globalThis, name) === type
+    const ours = type && global && !global.enumerable && Reflect.get(globalThis, name) === type
     if (ours && name === "Headers") {
       node.push(p.plain ? OBJECT : HEADERS)
       for (const entry of value) node.push(...entry)
@@ -288,7 +293,8 @@ function packInstance(value, node, p) {
 export function packThrown(thrown) {
   for (const lossy of [false, true]) {
     try {
-      const tree = packWith(thrown, { plain: false, rpc: false, lossy, seen: new Map() })
+      const tree = packWith(thrown, { plain: false, rpc: false, thrown: true, lossy,
+        seen: new Map() })
       const origin = origins.get(thrown)
       if (origin) (tree[0] === SHARED ? tree[2] : tree).push(ORIGIN, origin)
       return tree
