@@ -19,11 +19,16 @@ const MONEY = Object.entries({
 /** These locales write 1000, but 10 000. */
 const GROUPS_LATE = /^(es|es-ES|pt-PT|(be|bg|et|hu|it|lv|pl|sl)(-..)?)$/
 
-/** These currencies have gained fraction digits since the data of x/text. */
-const HAS_CENTS = /AMD|GYD|MNT|MUR|RSD|TZS|UZS/
+/** Fraction digits that have changed since the data of x/text. @type {Options} */
+const NEWER_DIGITS = { AMD: 2, GYD: 2, HUF: 0, MNT: 2, MUR: 2, TZS: 2, UZS: 2 }
+/** The same for numbering systems and symbols. @type {Options} */
+const NEWER_SYSTEMS = { ar: "latn", "ar-EG": "arab" }
+/** @type {Options} */
+const NEWER_SYMBOLS = { "zh CNY": "¥", "zh-CN CNY": "¥", "en-IN USD": "$" }
 
 /** @type {Record<string, string[]>} */
-const COMPACT = { short: ["K", "M", "B", "T"], long: ["thousand", "million", "billion", "trillion"] }
+const COMPACT = { short: ["K", "M", "B", "T"],
+  long: ["thousand", "million", "billion", "trillion"] }
 
 /** The numbering systems that are the default of some locale, by their zero. @type {Options} */
 const SYSTEMS = { 0: "latn", "٠": "arab", "۰": "arabext", "०": "deva", "০": "beng", "၀": "mymr" }
@@ -90,7 +95,7 @@ export class NumberFormat {
   /** @param {any} [locales] @param {Options} options */
   constructor(locales, options = {}) {
     const locale = chooseLocale(locales), english = locale.language === "en"
-    const system = options.numberingSystem ?? locale.keys.nu
+    const system = options.numberingSystem ?? locale.keys.nu ?? NEWER_SYSTEMS[locale.regional]
     const symbols = this.#symbols = readSymbols(
       locale.name + (Object.values(SYSTEMS).includes(system) ? `-u-nu-${system}` : ""))
     const style = readChoice(options, "style", "decimal percent currency unit") ?? "decimal"
@@ -102,12 +107,13 @@ export class NumberFormat {
     let least = 0, most = 3
     if (style === "currency") {
       Object.assign(o, readCurrencyOptions(options))
-      const [symbol, narrowSymbol, digits] = host.findCurrency(locale.name, o.currency)
+      const [older, narrowSymbol, digits] = host.findCurrency(locale.name, o.currency)
+      const symbol = NEWER_SYMBOLS[`${locale.regional} ${o.currency}`] ?? older
       this.#label = /** @type {Options} */ ({ symbol, narrowSymbol })[o.currencyDisplay] ??
         o.currency
       this.#pattern = findMoneyPattern(locale, this.#label)
       if ((notation ?? "standard") === "standard") {
-        least = most = HAS_CENTS.test(o.currency) ? 2 : digits
+        least = most = NEWER_DIGITS[o.currency] ?? digits
       }
     } else if (style === "percent") {
       this.#pattern = symbols.percent

@@ -8,12 +8,12 @@
 
 /** dates has the whole date, month and day, year and month, and the short style. */
 const COMMON = { dates: "dd/MM/y|dd/MM|MM/y|dd/MM/y", glue: ", ", cycle: "h23", hour: "hh",
-  twelve: "# a", periods: ["AM", "PM"], hourAlone: "", monthFirst: false }
+  twelve: "# a", periods: ["AM", "PM"], hourAlone: "", units: "", monthFirst: false }
 
 /** @typedef {typeof COMMON} Patterns */
 
 const DOTTED = ["a.m.", "p.m."], CHINESE = { dates: "y/M/d|M/d|y/M|y/M/d", glue: " ", twelve: "a#",
-  periods: ["上午", "下午"] }
+  periods: ["上午", "下午"], units: "年月日" }
 
 /** A language alone stands for its first locale. @type {Record<string, Partial<Patterns>>} */
 const LOCALES = {
@@ -24,13 +24,13 @@ const LOCALES = {
   "en-IN": { dates: "d/M/y|dd/MM|MM/y|dd/MM/yy", cycle: "h12", periods: ["am", "pm"] },
   "cs-CZ": { dates: "d. M. y|d. M.|M/y|dd.MM.yy", glue: " ", hour: "h", periods: ["dop.", "odp."] },
   "de-DE": { dates: "d.M.y|d.M.|M/y|dd.MM.yy", hourAlone: "' Uhr'" },
-  "es-ES": { dates: "d/M/y|d/M|M/y|d/M/yy", hour: "h", periods: ["a.\xa0m.", "p.\xa0m."] },
+  "es-ES": { dates: "d/M/y|d/M|M/y|d/M/yy", hour: "h", periods: ["a. m.", "p. m."] },
   "fr-FR": { glue: " ", hourAlone: "' h'" },
   "it-IT": { dates: "dd/MM/y|dd/MM|MM/y|dd/MM/yy" },
   "ja-JP": { dates: "y/M/d|M/d|y/M|y/MM/dd", glue: " ", hour: "h", twelve: "a#",
-    periods: ["午前", "午後"], hourAlone: "時" },
+    periods: ["午前", "午後"], units: "年月日", hourAlone: "時" },
   "ko-KR": { dates: "y. M. d.|M. d.|y. M.|yy. M. d.", glue: " ", cycle: "h12", twelve: "a #",
-    periods: ["오전", "오후"], hourAlone: "시" },
+    periods: ["오전", "오후"], units: "년월일", hourAlone: "시" },
   "nl-NL": { dates: "d-M-y|d-M|M-y|dd-MM-y", periods: DOTTED },
   "pl-PL": { dates: "d.MM.y|d.MM|MM.y|d.MM.y" },
   "pt-BR": {},
@@ -64,6 +64,7 @@ function buildDate(p, f) {
     date = !f.year ? monthDay : f.day ? whole : yearMonth
   } else {
     date = [f.month && (named ? "N" : "M"), f.day && "d", f.year && "y"].filter(Boolean).join(" ")
+    if (date.length === 1) date += p.units.charAt("yMd".indexOf(date))
   }
   if (f.year === "2-digit") date = date.replace("y", "yy")
   if (f.month === "2-digit") date = date.replace(/M+/, "MM")
@@ -77,7 +78,7 @@ function buildDate(p, f) {
 function buildTime(p, f) {
   let hour = f.hour === "2-digit" ? "hh" : f.hour12 ? "h" : p.hour
   // ICU keeps the locale's leading zero only if the request matches its pattern exactly.
-  if (f.hour === "numeric" && p.cycle === "h23" && !f.timeStyle &&
+  if (f.hour === "numeric" && p.cycle === "h23" && !f.timeStyle && !f.weekday &&
     (f.minute === "2-digit" || f.timeZoneName)) hour = "h"
   let time = [f.hour && hour, f.minute && (f.hour || f.second ? "mm" : "m"),
     f.second && (f.minute ? "ss" : "s")].filter(Boolean).join(":")

@@ -21,7 +21,7 @@ export function readZone(zone, time) {
   return [(zone[0] === "-" ? -60 : 60) * (60 * +zone.slice(1, 3) + +zone.slice(4)), ""]
 }
 
-const AMERICA = /^en(-US|-CA)?$/, EUROPE = /^(en-GB|es|es-ES|(cs|it|nl|pl|sv)(-..)?)$/
+const AMERICA = /^en(-US|-CA)?$/, EUROPE = /^(en-GB|es|es-ES|(it|nl|pl|sv)(-..)?)$/
 
 /**
  * Abbreviations are ambiguous, so each entry has its standard offset in hours. Then come the name,

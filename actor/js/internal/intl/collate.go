@@ -1,6 +1,8 @@
 package intl
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +18,7 @@ var collations = sync.OnceValue(collate.Supported)
 
 // findCollation returns the index of a locale's order in collations.
 func findCollation(a engine.Args) (any, error) {
-	for tag := language.Make(a.Text(0)); !tag.IsRoot(); tag = tag.Parent() {
+	for tag := parseLocale(a.Text(0)); !tag.IsRoot(); tag = tag.Parent() {
 		name := tag.String()
 		matches := func(t language.Tag) bool { return t.String() == name }
 		if i := slices.IndexFunc(collations(), matches); i >= 0 {
@@ -27,8 +29,8 @@ func findCollation(a engine.Args) (any, error) {
 }
 
 type collatorKey struct {
-	collation                            int
-	numeric, ignoresCase, ignoresAccents bool
+	collation                   int
+	ignoresCase, ignoresAccents bool
 }
 
 // collators has a *sync.Pool for each collatorKey. A Collator is not safe for concurrent use, and
@@ -37,9 +39,6 @@ var collators sync.Map
 
 func newCollator(k collatorKey) *collate.Collator {
 	var options []collate.Option
-	if k.numeric {
-		options = append(options, collate.Numeric)
-	}
 	if k.ignoresAccents {
 		options = append(options, collate.Loose)
 	} else if k.ignoresCase {
@@ -50,7 +49,7 @@ func newCollator(k collatorKey) *collate.Collator {
 
 // compare returns -1, 0 or 1, by the Unicode Collation Algorithm.
 func compare(a engine.Args) (any, error) {
-	key := collatorKey{a.Int(2), a.Bool(3), a.Text(4) == "accent", a.Text(4) == "base"}
+	key := collatorKey{a.Int(2), a.Text(4) == "accent", a.Text(4) == "base"}
 	found, ok := collators.Load(key)
 	if !ok {
 		found, _ = collators.LoadOrStore(key, new(sync.Pool))
@@ -61,6 +60,19 @@ func compare(a engine.Args) (any, error) {
 		c = newCollator(key)
 	}
 	defer pool.Put(c)
-	return c.CompareString(strings.ToValidUTF8(a.Text(0), "\ufffd"),
-		strings.ToValidUTF8(a.Text(1), "\ufffd")), nil
+	return c.CompareString(prepareText(a.Text(0), a.Bool(3)), prepareText(a.Text(1), a.Bool(3))), nil
+}
+
+var digitRun = regexp.MustCompile(`[0-9]+`)
+
+// prepareText makes a text valid. If numeric is set, each number gets its length in front, and so
+// sorts by value. The library's own option mishandles zeros: it puts 1.0.5 after 1.1.0.
+func prepareText(text string, numeric bool) string {
+	if text = strings.ToValidUTF8(text, "\ufffd"); !numeric {
+		return text
+	}
+	return digitRun.ReplaceAllStringFunc(text, func(digits string) string {
+		digits = strings.TrimLeft(digits, "0")
+		return fmt.Sprintf("%03d%s", min(len(digits), 999), digits)
+	})
 }

@@ -1,6 +1,7 @@
 package intl
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 	"sync"
@@ -53,8 +54,14 @@ func loadZone(name string) *time.Location {
 	return nil
 }
 
+// zoneAliases are common names that V8 accepts beside those of the zone data.
+var zoneAliases = map[string]string{"PST": "America/Los_Angeles", "CST": "America/Chicago",
+	"AST": "America/Anchorage", "IST": "Asia/Kolkata", "JST": "Asia/Tokyo", "BST": "Asia/Dhaka",
+	"CTT": "Asia/Shanghai", "AET": "Australia/Sydney", "ECT": "Europe/Paris",
+	"EAT": "Africa/Nairobi", "CAT": "Africa/Maputo"}
+
 func findZone(a engine.Args) (any, error) {
-	if zone := loadZone(a.Text(0)); zone != nil {
+	if zone := loadZone(cmp.Or(zoneAliases[strings.ToUpper(a.Text(0))], a.Text(0))); zone != nil {
 		return zone.String(), nil
 	}
 	return nil, nil

@@ -58,8 +58,8 @@ test("dates in zones and locales", async () => {
   is(["en-US", "en-CA", "de", "default"].map((l) => date.toLocaleDateString(l, { timeZone })),
     ["1/2/2026", "2026-01-02", "2.1.2026", "1/2/2026"])
   is([date].toLocaleString("sv-SE", { timeZone: "+05:30" }), "2026-01-02 05:00:00")
-  const { format } =
-    Intl.DateTimeFormat("en", { timeZone: "america/new_york", dateStyle: "full", timeStyle: "long" })
+  const { format } = Intl.DateTimeFormat("en",
+    { timeZone: "america/new_york", dateStyle: "full", timeStyle: "long" })
   is(["06:59", "07:00"].map((time) => format(new Date(`2026-03-08T${time}Z`))),
     ["Sunday, March 8, 2026 at 1:59:00 AM EST", "Sunday, March 8, 2026 at 3:00:00 AM EDT"])
   for (const timeZone of ["Mars/Base", "Local", "localtime", ""]) {
@@ -76,5 +76,6 @@ test("numbers, plurals and order in locales", () => {
     ["en", { notation: "compact" }, 999999, "1M"], ["es", {}, 1234, "1234"],
   ]) is(new Intl.NumberFormat(locale, options).format(value), want)
   is([1, 2, 5].map((n) => new Intl.PluralRules("pl").select(n)), ["one", "few", "many"])
+  is("1.0.5".localeCompare("1.1.0", "en", { numeric: true }), -1)
   is(["de", "sv-SE"].map((locale) => "ä".localeCompare("z", locale)), [-1, 1])
 })
