@@ -84,10 +84,14 @@ const cases = {
     }
     target.addEventListener("a", note)
     target.addEventListener("a", { handleEvent: note })
-    target.ona = note
     target.dispatchEvent(new Event("a"))
     return seen
   },
+  "this in a handler property": () => new Promise((resolve) => {
+    const target = new EventTarget()
+    target.ona = function () { resolve(this === target) }
+    target.dispatchEvent(new Event("a"))
+  }),
   strip_authorization_on_cross_origin_redirect: (room) =>
     text(room.fetch("https://a.test/away", { headers: { authorization: "me" } })),
   strip_bom_in_read_all_text: async () => [(await text(new Response("\ufeffa"))).length,
