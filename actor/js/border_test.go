@@ -135,7 +135,8 @@ func TestGoCallsJavaScriptAsDeclared(t *testing.T) {
 	for table := range crossings {
 		declared := readDeclared(t, table)
 		uncalled := maps.Clone(declared)
-		delete(uncalled, "failure") // the engine calls these two
+		delete(uncalled, "failure") // the engine calls these three
+		delete(uncalled, "handledLate")
 		delete(uncalled, "unhandled")
 		for _, path := range paths {
 			file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)

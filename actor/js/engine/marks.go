@@ -33,7 +33,7 @@ type originals struct {
 	generator func(*libc.TLS, uintptr, value, int32, uintptr, int32) value
 }
 
-// installHooks also adds getStores and setStores to host.
+// installHooks also adds getStores, setStores and loadModule to host.
 func (vm *VM) installHooks(host value) {
 	tls, cx := vm.tls, vm.cx
 	vm.jobs = jobs{now: jobContext{stores: undefined}, mark: undefined, parked: map[int][]job{}}
@@ -45,7 +45,8 @@ func (vm *VM) installHooks(host value) {
 		vm.original.generator = replaceFunc(vm.findMethod(lib.EJS_CLASS_ASYNC_GENERATOR, name),
 			callGenerator)
 	}
-	for name, f := range map[string]any{"getStores": getStores, "setStores": setStores} {
+	for name, f := range map[string]any{"getStores": getStores, "setStores": setStores,
+		"loadModule": loadModule} {
 		vm.withText(name, func(p uintptr) {
 			lib.XJS_SetPropertyStr(tls, cx, host, p,
 				lib.XJS_NewCFunction2(tls, cx, pointer(f), p, 1, lib.EJS_CFUNC_generic, 0))
