@@ -181,6 +181,12 @@ export function chunkBytes(chunk) {
   return bytesOf(chunk)
 }
 
+/** Of several values of Content-Type, the last one counts. @param {string} header */
+function extractType(header) {
+  const types = header.match(/(?:"[^"]*"|[^,])+/g)?.filter((type) => /^\s*[\w.+-]+\//.test(type))
+  return (types?.at(-1) ?? header).trim().replace(/\s*;\s*/g, ";")
+}
+
 /** @type {(body: Body) => Source | null} */
 export let sourceOf
 
@@ -238,8 +244,7 @@ export class Body {
     if (!flags.blob_standard_mime_type) {
       return this.#read((whole) => new Blob([whole], { type: this.#type() ?? "" }))
     }
-    return this.#read((whole) =>
-      new Blob([whole], { type: this.#type()?.replace(/\s*;\s*/g, ";") ?? "" }))
+    return this.#read((whole) => new Blob([whole], { type: extractType(this.#type() ?? "") }))
   }
 
   /** @returns {string | null} */

@@ -12,9 +12,11 @@ import { atob, btoa, TextDecoder, TextEncoder } from "./encoding.js"
 import { CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent } from "./events.js"
 import { DOMException } from "./exception.js"
 import { FormData } from "./formdata.js"
-import { report } from "./host.js"
+import { flags } from "./flags.js"
+import { defineLazily } from "./lazy.js"
 import { process } from "./process.js"
 import { refused } from "./refused.js"
+import { PromiseRejectionEvent, reportError, scope } from "./scope.js"
 import * as streams from "./streams.js"
 import { fetch } from "./fetch.js"
 import { Headers } from "./headers.js"
@@ -33,13 +35,12 @@ function install(values) {
   }
 }
 
-/** Libraries listen to the global scope. The runtime sends no events there. */
-const scope = new EventTarget()
-
 install({
   self: globalThis,
   global: globalThis,
-  navigator: { userAgent: "Cloudflare-Workers", hardwareConcurrency: 1, language: "en" },
+  navigator: {
+    userAgent: "Cloudflare-Workers", hardwareConcurrency: 1, language: "en", languages: ["en"],
+  },
   console,
   DOMException,
   structuredClone,
@@ -56,9 +57,14 @@ install({
   WebSocket, WebSocketPair, WebSocketRequestResponsePair,
   ...streams.globals,
   AsyncDisposableStack, DisposableStack, SuppressedError,
-  reportError: (/** @type {unknown} */ error) => report(error),
+  PromiseRejectionEvent, reportError,
   addEventListener: scope.addEventListener.bind(scope),
   removeEventListener: scope.removeEventListener.bind(scope),
   dispatchEvent: scope.dispatchEvent.bind(scope),
   ...refused,
 })
+defineLazily(globalThis, "./streams-byob.js", "ReadableStreamBYOBReader")
+defineLazily(globalThis, "./cloudflare.js", "Cloudflare")
+if (flags.enable_nodejs_global_timers) {
+  defineLazily(globalThis, "./timer-objects.js", "setTimeout", "setInterval", "setImmediate")
+}

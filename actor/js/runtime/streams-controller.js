@@ -70,12 +70,18 @@ export class ReadableByteStreamController {
   get byobRequest() {
     const source = this.#source
     if (!source.starved) return null
-    return this.#request ??= new ReadableStreamBYOBRequest(INTERNAL, this.#chunkSize, (chunk) => {
-      if (source.open !== chunk.length > 0) {
+    if (this.#request) return this.#request
+    const { fill, demand } = source
+    const view = fill?.rest ?? demand?.rest.slice() ?? new Uint8Array(this.#chunkSize)
+    const atLeast = demand ? demand.min - demand.filled : 1
+    return this.#request = new ReadableStreamBYOBRequest(INTERNAL, view, atLeast, (chunk) => {
+      const cancelled = !source.open && !source.starved
+      if (cancelled || source.open !== chunk.length > 0) {
         throw new TypeError(source.open ? "The response must not be empty." : CLOSED)
       }
+      if (source.open) chunk = fill && fill === source.fill ? fill.reclaim(chunk) : take(chunk)
       this.#forgetRequest()
-      if (source.open) source.enqueue(take(chunk))
+      if (source.open) source.enqueue(chunk)
       else source.starved = false
     })
   }
@@ -88,12 +94,20 @@ export class ReadableByteStreamController {
     const bytes = bytesOf(chunk)
     if (bytes.length === 0) throw new TypeError("Cannot enqueue a zero-length ArrayBuffer.")
     if (!this.#source.open) throw new TypeError(CLOSED)
+    const fill = this.#request && this.#source.fill
+    const taken = bytes.buffer === fill?.buffer ? new Uint8Array(bytes) : take(bytes)
+    fill?.detach()
     this.#forgetRequest()
-    this.#source.enqueue(take(bytes))
+    this.#source.enqueue(taken)
   }
 
   close() {
     if (!this.#source.open) throw new TypeError(CLOSED)
+    const error = this.#source.fill?.checkEnd()
+    if (error) {
+      this.error(error)
+      throw error
+    }
     this.#source.close()
   }
 
@@ -115,24 +129,29 @@ let invalidate
 export class ReadableStreamBYOBRequest {
   /** @type {Uint8Array | null} */
   #view
+  #atLeast
   #respond
 
   /**
    * @param {unknown} key
-   * @param {number} size
+   * @param {Uint8Array} view
+   * @param {number} atLeast the bytes that the read still needs
    * @param {(chunk: Uint8Array) => void} respond
    */
-  constructor(key, size, respond) {
+  constructor(key, view, atLeast, respond) {
     internalOnly(key)
-    this.#view = new Uint8Array(size)
+    this.#view = view
+    this.#atLeast = atLeast
     this.#respond = respond
   }
 
   get view() { return this.#view }
+  get atLeast() { return this.#view && this.#atLeast }
 
   /** @param {number} written */
   respond(written) {
     const view = this.#valid()
+    if (view.length === 0) throw new TypeError("Cannot respond with a zero-length or detached view")
     if (!(written >= 0 && written <= view.length)) {
       throw new RangeError("The number of bytes written does not fit the view.")
     }
@@ -142,6 +161,8 @@ export class ReadableStreamBYOBRequest {
   /** @param {ArrayBufferView} view */
   respondWithNewView(view) {
     this.#valid()
+    const buffer = /** @type {any} */ (view?.buffer ?? view)
+    if (buffer?.detached !== false) throw new TypeError("Unable to use non-detachable ArrayBuffer.")
     this.#respond(bytesOf(view))
   }
 

@@ -71,7 +71,9 @@ export function sourceOfIterable(iterable) {
     }),
     cancel: (reason) => attempt(() => {
       const leave = iterator.return
-      return leave == null ? {} : leave.call(iterator, reason)
+      if (leave == null) return {}
+      if (typeof leave !== "function") throw new TypeError("The iterator's return is no function.")
+      return leave.call(iterator, reason)
     }, undefined).then(object).then(ignore),
   }, { highWaterMark: 0 })
   return source.start()

@@ -30,12 +30,15 @@ export function pipe(source, sink, { preventAbort, preventCancel, preventClose, 
   /** @type {Promise<unknown>} resolves when the newest chunk has been given to sink */
   let handing = writing
 
+  // As in workerd, a signal does not wait until somebody reads from an IdentityTransformStream.
+  const isCut = () => sink.interruptible && signal?.aborted
+
   /** @type {import("./streams-source.js").Read} */
   const read = {
     // The write waits for a job, or the consumer would run within the producer's enqueue.
     chunk(chunk) {
       handing = Promise.resolve().then(() => {
-        if (writer.sink) writing = sink.write(writer, chunk).then(undefined, ignore)
+        if (writer.sink && !isCut()) writing = sink.write(writer, chunk).then(undefined, ignore)
         next()
       })
     },
@@ -65,7 +68,8 @@ export function pipe(source, sink, { preventAbort, preventCancel, preventClose, 
     const act = () => action
       ? action().then(() => finish(failure), (error) => finish({ error }))
       : finish(failure)
-    if (sink.state === "writable" && !sink.closing) flush().then(act)
+    if (isCut()) handing.then(act)
+    else if (sink.state === "writable" && !sink.closing) flush().then(act)
     else act()
   }
 

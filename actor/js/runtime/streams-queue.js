@@ -27,6 +27,16 @@ export class Queue {
     this.total += size
   }
 
+  /**
+   * @param {T} value goes to the front
+   * @param {number} size
+   */
+  unshift(value, size) {
+    this.first = { value, size, next: this.first }
+    this.#last ??= this.first
+    this.total += size
+  }
+
   /** The queue must not be empty. */
   shift() {
     const link = /** @type {Link} */ (this.first)

@@ -1,5 +1,5 @@
 import { AbortSignal } from "./abort.js"
-import { unsupported } from "./host.js"
+import { load } from "./lazy.js"
 import {
   ReadableByteStreamController, ReadableStreamDefaultController,
 } from "./streams-controller.js"
@@ -24,13 +24,21 @@ import { INTERNAL, badArgument, expose, isObject } from "./webidl.js"
  */
 
 /** @type {(value: unknown) => Source | undefined} */
-let sourceOf
+export let sourceOf
 
 /**
  * Reports whether a stream has been read or cancelled.
  * @param {unknown} stream
  */
 export const isDisturbed = (stream) => !!sourceOf(stream)?.disturbed
+
+/**
+ * Lets a stream of the runtime have BYOB readers. All its chunks must be Uint8Arrays.
+ * @param {ReadableStream} stream
+ */
+export function allowByob(stream) {
+  /** @type {Source} */ (sourceOf(stream)).byob = true
+}
 
 /** The bytes that unread streams will have, where known. @type {WeakMap<object, number>} */
 export const lengths = new WeakMap()
@@ -67,7 +75,7 @@ export class ReadableStream {
       pull: () => attempt(pull, underlying, controller),
       cancel: (reason) => attempt(cancel, underlying, reason),
     }, limit)
-    source.bytes = bytes
+    source.bytes = source.byob = bytes
     /** @type {object} */
     const controller = bytes
       ? new ReadableByteStreamController(INTERNAL, source, chunkSize)
@@ -88,7 +96,10 @@ export class ReadableStream {
     return this.#source.reader ? refuse(LOCKED) : this.#source.cancel(reason)
   }
 
-  /** @param {{mode?: string}} [options] */
+  /**
+   * @param {{mode?: string}} [options]
+   * @returns {ReadableStreamDefaultReader} or, with a mode, a BYOB reader
+   */
   getReader(options = undefined) {
     if (options != null && !isObject(options)) {
       throw badArgument("ReadableStream", "getReader", 1, "GetReaderOptions")
@@ -98,8 +109,7 @@ export class ReadableStream {
     if (`${mode}` !== "byob") {
       throw new TypeError("mode must be undefined or 'byob' in getReader().")
     }
-    // Libraries ask for this reader, and take the default one after a TypeError.
-    throw new TypeError(unsupported("ReadableStreamBYOBReader").message)
+    return new (load("./streams-byob.js").ReadableStreamBYOBReader)(this)
   }
 
   /**

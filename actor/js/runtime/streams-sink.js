@@ -13,6 +13,8 @@ export const CLOSED = "This WritableStream has been closed."
  * @property {(chunk: any) => Promise<unknown>} write
  * @property {() => Promise<unknown>} close
  * @property {(reason: unknown) => Promise<unknown>} abort
+ * @property {(chunk: unknown) => unknown} [copy] runs before a chunk is queued
+ * @property {(reason: unknown) => void} [interrupt] ends the running write after an error
  */
 
 export class Sink {
@@ -64,6 +66,11 @@ export class Sink {
     return this.#abortController ??= new AbortController()
   }
 
+  /** Whether an abort takes effect without waiting for the running write. */
+  get interruptible() {
+    return !!this.#consumer.interrupt
+  }
+
   get ended() {
     return this.state === "closed" || this.state === "errored"
   }
@@ -81,6 +88,7 @@ export class Sink {
   write(writer, chunk) {
     let size = 1
     try {
+      if (this.#consumer.copy) chunk = this.#consumer.copy(chunk)
       const measure = this.#limit.size
       if (measure && this.state === "writable" && !this.closing) size = +measure(chunk)
     } catch (error) {
@@ -134,6 +142,7 @@ export class Sink {
     this.state = "erroring"
     this.error = error
     this.writer?.ready.reject(error)
+    this.#consumer.interrupt?.(error)
     this.#advance()
   }
 

@@ -10,6 +10,7 @@ export const RELEASED = "This ReadableStream reader has been released."
  * @property {(chunk: any) => void} chunk
  * @property {() => void} close
  * @property {(error: unknown) => void} fail
+ * @property {Source} [branch] the branch of a tee that has asked for the chunk
  *
  * @typedef {object} Producer
  * @property {() => Promise<unknown>} pull
@@ -26,6 +27,8 @@ export class Source {
   disturbed = false
   /** Whether the stream has the type "bytes". */
   bytes = false
+  /** Whether it takes BYOB readers. All its chunks are Uint8Arrays then. */
+  byob = false
   /** Whether a read has found the queue empty, and no chunk has come since. */
   starved = false
 
@@ -91,6 +94,10 @@ export class Source {
   enqueue(chunk) {
     if (!this.open) return
     const reads = this.reader?.reads
+    if (this.reader?.fillReads) {
+      this.#queue.push(chunk, /** @type {Uint8Array} */ (chunk).length)
+      return this.#fillReads()
+    }
     if (reads?.first) {
       const read = reads.shift()
       this.starved = !!reads.first
@@ -106,6 +113,31 @@ export class Source {
       }
     }
     this.#pull()
+  }
+
+  /**
+   * The oldest read of a BYOB reader.
+   * @returns {import("./streams-byob.js").Fill | undefined}
+   */
+  get fill() {
+    return this.reader?.fillReads && /** @type {any} */ (this.reader.reads.first?.value)
+  }
+
+  /**
+   * The BYOB read for which the next chunk is meant, here or behind a tee.
+   * @returns {import("./streams-byob.js").Fill | undefined}
+   */
+  get demand() {
+    return this.fill ?? this.reader?.reads.first?.value.branch?.demand
+  }
+
+  #fillReads() {
+    const { reads, fillReads } = /** @type {Reader} */ (this.reader)
+    const complete = fillReads?.(reads, this.#queue) ?? []
+    this.starved = !!reads.first
+    for (const read of complete) read.close()
+    if (this.#closing && !this.#queue.first && this.state === "readable") this.#end()
+    else this.#pull()
   }
 
   /** Closes the stream once its queue has been read. */
@@ -153,6 +185,10 @@ export class Source {
     this.disturbed = true
     if (this.state === "closed") return read.close()
     if (this.state === "errored") return read.fail(this.error)
+    if (this.reader?.fillReads) {
+      this.reader.reads.push(read)
+      return this.#fillReads()
+    }
     if (!this.#queue.first) {
       this.reader?.reads.push(read)
       this.starved = true
@@ -172,6 +208,11 @@ export class Reader {
   /** @type {Queue<Read>} */
   reads = new Queue()
   closed = new Latch()
+  /**
+   * Set for a BYOB reader: see streams-byob.js.
+   * @type {((reads: Queue<Read>, chunks: Queue<any>) => Read[]) | undefined}
+   */
+  fillReads
 
   /** @param {Source} source */
   constructor(source) {

@@ -30,7 +30,7 @@ function markOf(owner, init) {
 }
 
 const count = { size: () => 1 }
-const bytes = { size: (/** @type {{byteLength: number}} */ chunk) => chunk.byteLength }
+const bytes = { size: (/** @type {{byteLength: number}} */ chunk) => chunk?.byteLength }
 
 export class CountQueuingStrategy {
   #mark

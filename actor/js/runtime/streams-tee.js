@@ -21,7 +21,7 @@ export function tee(source) {
       branches[0].enqueue(chunk)
       branches[1].enqueue(copy)
       reading = false
-      if (readAgain) pull()
+      if (readAgain) pull(branches.find((branch) => branch.starved))
     }),
     close() {
       reading = false
@@ -32,11 +32,13 @@ export function tee(source) {
     },
   }
 
-  function pull() {
+  /** @param {Source} [branch] */
+  function pull(branch) {
     if (reading) {
       readAgain = true
     } else {
       reading = true
+      read.branch = branch
       reader.read(read)
     }
     return Promise.resolve()
@@ -48,8 +50,11 @@ export function tee(source) {
       reasons[i] = reason
       return --left === 0 ? source.cancel(reasons) : Promise.resolve()
     }
-    const branch = new Source({ pull, cancel }, { highWaterMark: source.bytes ? 0 : 1 })
+    /** @type {Source} */
+    const branch = new Source({ pull: () => pull(branch), cancel },
+      { highWaterMark: source.bytes ? 0 : 1 })
     branch.bytes = source.bytes
+    branch.byob = source.byob
     return branch.start()
   })
 

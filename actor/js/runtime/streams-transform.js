@@ -156,8 +156,12 @@ export class TransformStream {
    * @param {Strategy} [readableStrategy]
    */
   constructor(transformer = {}, writableStrategy = undefined, readableStrategy = undefined) {
-    if (!isObject(transformer)) throw badArgument("TransformStream", "", 1, "Transformer")
-    const link = new Link(transformer, writableStrategy, readableStrategy)
+    const internal = /** @type {unknown} */ (transformer) === INTERNAL // source and sink follow
+    if (!internal && !isObject(transformer)) {
+      throw badArgument("TransformStream", "", 1, "Transformer")
+    }
+    const link = internal ? /** @type {Link} */ (writableStrategy)
+      : new Link(transformer, writableStrategy, readableStrategy)
     this.#readable = readableOf(link.source)
     this.#writable = writableOf(link.sink)
   }

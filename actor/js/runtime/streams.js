@@ -1,5 +1,5 @@
-// The Streams Standard, without BYOB readers. The states of streams are in streams-source.js and
-// streams-sink.js; the classes that users see wrap them.
+// The Streams Standard. The states of streams are in streams-source.js and streams-sink.js; the
+// classes that users see wrap them.
 import { ByteLengthQueuingStrategy, CountQueuingStrategy } from "./streams-strategy.js"
 import {
   ReadableByteStreamController, ReadableStreamBYOBRequest, ReadableStreamDefaultController,
