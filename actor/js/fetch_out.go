@@ -53,11 +53,7 @@ func (s *step) fetch(a engine.Args) (any, error) {
 		resp, err := transport.RoundTrip(req.WithContext(l.life))
 		if err != nil {
 			l.close()
-			if refused, ok := errors.AsType[refusedAddress](err); ok { // no retry can help
-				op.complete(nil, engine.Throw("Error", "%v", refused))
-			} else {
-				op.complete(err.Error(), nil)
-			}
+			op.failFetch(err)
 			return
 		}
 		if record.isWantedAgain(req.Method, resp) {
@@ -80,6 +76,15 @@ func (s *step) fetch(a engine.Args) (any, error) {
 		s.leave(send)
 	}
 	return nil, nil
+}
+
+// failFetch completes an operation whose request has got no response.
+func (op operation) failFetch(err error) {
+	if refused, ok := errors.AsType[refusedAddress](err); ok { // no retry can help
+		op.complete(nil, engine.Throw("Error", "%v", refused))
+	} else {
+		op.complete(err.Error(), nil)
+	}
 }
 
 // attachRequestBody ties the body of a request to l, the inlet of its response. It returns the

@@ -79,6 +79,8 @@ func (o *origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		status, _ := strconv.Atoi(name)
 		w.Header().Set("Location", r.URL.RawQuery)
 		w.WriteHeader(status)
+	case "socket":
+		serveSocket(w, r, func(text string) { count(0, text) })
 	case "gzip":
 		w.Header().Set("Content-Encoding", "gzip")
 		z := gzip.NewWriter(w)
@@ -114,8 +116,6 @@ func TestFetchOfTheNetwork(t *testing.T) {
 		s.is(`return fetch("http://down.test").catch(e => [e.message, e.retryable, e.cause])`,
 			`["Network connection lost.",true,"connection refused"]`)
 		s.is(`await (await fetch("http://a.test/cut")).text()`, "Error: Network connection lost.")
-		s.is(`await fetch("http://a.test", { headers: { upgrade: "WebSocket" } })`,
-			"Error: A WebSocket as a client is not supported by Ringfence")
 		s.is(`await inside("await ctx.storage.transaction(() => fetch('http://a.test'))")`, "Error: calls and fetch() within...")
 	})
 }

@@ -59,6 +59,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 		"mapStack": func(a engine.Args) (any, error) { return iso.version.stacks.mapped(a.Text(0)), nil }}
 	all["notice"] = iso.notice
 	maps.Copy(all, iso.version.idFuncs())
+	all["hasModule"] = hasModule
 	all["listFlags"] = iso.version.listFlags
 	for _, funcs := range pureFuncs {
 		maps.Copy(all, funcs)

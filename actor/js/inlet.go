@@ -31,6 +31,7 @@ type inlet struct {
 
 	writer *io.PipeWriter // set if JavaScript writes it: see inlet_write.go
 	zipped *inlet         // set if it decodes another one
+	socket *clientSocket  // set in place of Body after an upgrade
 	whole  []byte         // set if it was complete from the start
 }
 

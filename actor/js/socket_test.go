@@ -21,7 +21,7 @@ func TestSocketMistakes(t *testing.T) {
 			}
 		}
 		const mistakes = {
-			client: () => new WebSocket("ws://localhost/"),
+			client: () => new WebSocket("ftp://a.test/"),
 			twice(ctx, a) { a.accept(); ctx.acceptWebSocket(a) },
 			peer(ctx, a, b) { b.accept(); ctx.acceptWebSocket(a) },
 			accept(ctx, a) { ctx.acceptWebSocket(a); a.accept() },
@@ -36,7 +36,7 @@ func TestSocketMistakes(t *testing.T) {
 			fine(ctx, a, b) { ctx.acceptWebSocket(a, [1, "", "1"]); return ctx.getTags(a) },
 		}`)
 	for name, want := range map[string]string{
-		"client":  "A WebSocket as a client is not supported by Ringfence",
+		"client":  "The url scheme must be ws or wss.",
 		"twice":   "if the WebSocket was already accepted via `accept()`",
 		"peer":    "its pair has already been accepted or used in a Response.",
 		"accept":  "Can't accept() WebSocket after enabling hibernation.",

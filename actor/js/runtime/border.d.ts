@@ -40,6 +40,7 @@ export interface Host {
   resume(scope: number): void
   mapStack(stack: string): string
   /** The compatibility flags that are on, separated by spaces. */
+  hasModule(name: string): boolean
   listFlags(): string
   now(): number
   setTimer(id: number, ms: number): void
@@ -211,6 +212,7 @@ export interface Exports {
   inTransaction: () => boolean
   drop: (contexts: number[]) => void
   failure: (...args: Failure) => Error
+  handledLate: (promise: Promise<unknown>) => void
   unhandled: (promise: Promise<unknown>, reason: unknown) => void
 }
 

@@ -3,6 +3,7 @@
 import { resultOf } from "./call.js"
 import { headerIn, withDefault } from "./headers.js"
 import { begin, host, nextNumber, unsupported } from "./host.js"
+import { load } from "./lazy.js"
 import { unlessLost } from "./inlet.js"
 import { cfText, headerLines } from "./request.js"
 
@@ -47,11 +48,15 @@ export class InletExchange {
    */
   constructor(start, head, body, follows) {
     let lines = headerLines(head)
-    if (start === host.fetch && isUpgrade(lines)) throw unsupported("A WebSocket as a client")
+    if (start === host.fetch && isUpgrade(lines)) {
+      return new (load("./websocket-client.js").SocketExchange)(head, body)
+    }
     if (head.cache) {
       lines = withDefault(withDefault(lines, "cache-control", "no-cache"), "pragma", "no-cache")
     }
+    /** @type {number} */
     this.inlet = nextNumber()
+    /** @type {Promise<import("./border.js").Answer | string>} */
     this.reply = begin(start, this.inlet, head.method, head.url, lines, body, !!head.raw, follows)
   }
 

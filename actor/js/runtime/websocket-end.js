@@ -2,6 +2,7 @@
 // it by a number: its link. See socket.go.
 import { Blob } from "./blob.js"
 import { CloseEvent, ErrorEvent, EventTarget, MessageEvent, trusted } from "./events.js"
+import { flags } from "./flags.js"
 import { begin, current, host, report } from "./host.js"
 import { setTimeout } from "./timers.js"
 
@@ -37,6 +38,12 @@ let lastText = null
 
 const { dispatchEvent } = EventTarget.prototype
 
+/**
+ * Truncates a reason to the 123 bytes of a close frame. Old dates let close() accept more.
+ * @param {string} reason
+ */
+const fitReason = (reason) => reason.slice(0, host.encodePrefix(reason, 123)[1])
+
 export class End {
   context = current
   use = FRESH
@@ -48,7 +55,12 @@ export class End {
   closedIn = false
   closedOut = false
   halfOpen = false
-  blobs = true
+  // These three are for new WebSocket(url): see websocket-client.js.
+  connecting = false
+  /** @type {string | null} */
+  url = null
+  protocol = ""
+  blobs = !!flags.websocket_standard_binary_type
   /** @type {string[] | null} */
   tags = null
   /** Encoded; undefined while only Go has it. @type {ArrayBuffer | null | undefined} */
@@ -125,7 +137,7 @@ export class End {
   close(code, reason) {
     this.checkContext()
     this.closedOut = true
-    if (this.link !== 0) host.socketClose(this.link, code, reason)
+    if (this.link !== 0) host.socketClose(this.link, code, fitReason(reason))
     else this.peer?.post([code, reason])
   }
 
@@ -178,9 +190,14 @@ export class End {
     else if (peer.use === ACCEPTED) peer.#listen()
     lastText = null
     for (const frame of frames) {
-      if (Array.isArray(frame)) host.socketClose(link, frame[0], frame[1])
+      if (Array.isArray(frame)) host.socketClose(link, frame[0], fitReason(frame[1]))
       else host.socketSend(link, frame)
     }
+  }
+
+  /** Returns the end that a response hands out in place of this one. @returns {End} */
+  relay() {
+    return this
   }
 
   /** Tells the peer that nobody will use this end. */

@@ -27,14 +27,16 @@ upgrades.open = (target, head) => {
 
 // The Worker's result is a link. That of an object is a name, for which Go then has a link or none.
 upgrades.pack = (context, socket) => {
-  const end = /** @type {End} */ (endOf(socket))
+  let end = /** @type {End} */ (endOf(socket))
   if (end.use !== FRESH) {
     throw new TypeError(end.use === RELEASED
       ? "Can't return WebSocket that was already used in a response."
       : `Can't return WebSocket in a Response after calling ${
         end.use === HIBERNATING ? "acceptWebSocket" : "accept"}().`)
   }
+  if (end.connecting) throw new TypeError("Can't return WebSocket that is still connecting.")
   end.checkContext(context)
+  end = end.relay()
   end.use = RELEASED
   if (context.waitUntil === undefined) {
     const name = nextNumber()
@@ -69,6 +71,9 @@ handlers.socketUpgraded = (context, name, link, oldest) => {
     if (end.peer?.use === FRESH) end.peer.abandon()
   }
 }
+
+// See awaitGate in socket_client_write.go.
+handlers.socketRetry = (_, inlet) => host.retryServer(inlet)
 
 handlers.socketUnwanted = (context, name, why) => {
   takeNamed(context, name).abandon()

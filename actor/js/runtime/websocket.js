@@ -3,7 +3,9 @@ import { Blob, blobBytes } from "./blob.js"
 import { bytesOf, encode, isBufferSource } from "./encoding.js"
 import { EventTarget } from "./events.js"
 import { DOMException } from "./exception.js"
-import { host, unsupported } from "./host.js"
+import { flags } from "./flags.js"
+import { host } from "./host.js"
+import { load } from "./lazy.js"
 import { pack, unpack } from "./values.js"
 import { INTERNAL, badArgument, constants, expose, isObject, wellFormed } from "./webidl.js"
 import { ACCEPTED, End, FRESH, HIBERNATING, RELEASED } from "./websocket-end.js"
@@ -16,13 +18,17 @@ const notAccepted = () => new TypeError("You must call one of accept() or " +
 
 /** Libraries put their own properties on sockets, so all of ours are private. */
 export class WebSocket extends EventTarget {
+  /** @type {End} */
   #end
 
-  /** @param {unknown} key */
-  constructor(key) {
-    if (key !== INTERNAL) throw unsupported("A WebSocket as a client")
+  /**
+   * @param {unknown} url or INTERNAL
+   * @param {any} [protocols] after INTERNAL, the class of the end
+   */
+  constructor(url, protocols = undefined) {
     super()
-    this.#end = new End(this)
+    this.#end = url === INTERNAL ? Reflect.construct(protocols, [this])
+      : load("./websocket-client.js").connect(this, url, protocols)
   }
 
   static {
@@ -32,13 +38,18 @@ export class WebSocket extends EventTarget {
   /** @param {{allowHalfOpen?: boolean}} [options] */
   accept(options = undefined) {
     const end = this.#end
+    if (end.connecting) {
+      throw new TypeError("Websockets obtained from the 'new WebSocket()' constructor cannot " +
+        "call accept")
+    }
     if (end.use === RELEASED) {
       throw new TypeError("Can't accept() WebSocket that was already used in a response.")
     }
     if (end.use === HIBERNATING) {
       throw new TypeError("Can't accept() WebSocket after enabling hibernation.")
     }
-    if (end.use === FRESH) end.accept(ACCEPTED, !!options?.allowHalfOpen)
+    const halfOpen = options?.allowHalfOpen ?? !flags.web_socket_auto_reply_to_close
+    if (end.use === FRESH) end.accept(ACCEPTED, !!halfOpen)
   }
 
   /** @param {unknown} message */
@@ -68,7 +79,8 @@ export class WebSocket extends EventTarget {
       }
     }
     if (reason !== undefined) {
-      if (encode(reason = wellFormed(reason)).length > 123) {
+      reason = wellFormed(reason)
+      if (flags.websocket_close_reason_byte_limit && encode(reason).length > 123) {
         throw new DOMException("WebSocket close reason must not be longer than 123 bytes when " +
           "UTF-8 encoded.", "SyntaxError")
       }
@@ -78,7 +90,7 @@ export class WebSocket extends EventTarget {
       }
     }
     if (end.closedOut || end.use === RELEASED) return
-    if (end.use === FRESH) throw notAccepted()
+    if (end.use === FRESH && !end.connecting) throw notAccepted()
     end.close(code ?? 1005, reason ?? "")
   }
 
@@ -93,13 +105,13 @@ export class WebSocket extends EventTarget {
   }
 
   get readyState() {
-    const { closedIn, closedOut } = this.#end
-    return closedIn && closedOut ? 3 : closedIn || closedOut ? 2 : 1
+    const { closedIn, closedOut, connecting } = this.#end
+    return closedIn && closedOut ? 3 : closedIn || closedOut ? 2 : connecting ? 0 : 1
   }
 
   get bufferedAmount() { return 0 }
-  get url() { return null }
-  get protocol() { return "" }
+  get url() { return this.#end.url }
+  get protocol() { return this.#end.protocol }
   get extensions() { return "" }
   get binaryType() { return this.#end.blobs ? "blob" : "arraybuffer" }
 
@@ -109,7 +121,7 @@ export class WebSocket extends EventTarget {
 }
 
 /** Returns the end of a new socket. */
-export const newEnd = () => /** @type {End} */ (endOf(new WebSocket(INTERNAL)))
+export const newEnd = (type = End) => /** @type {End} */ (endOf(new WebSocket(INTERNAL, type)))
 
 export class WebSocketPair {
   constructor() {
