@@ -3,9 +3,6 @@ import { Agent, callable, getAgentByName, getCurrentAgent, routeAgentRequest } f
 import { McpAgent } from "agents/mcp"
 import { z } from "zod"
 
-// Ringfence has no URLPattern, and McpAgent.serve needs one. This Worker has only one path for it.
-globalThis.URLPattern ??= class { test() { return true } }
-
 export class Helper extends Agent<any, { count: number }> {
   initialState = { count: 0 }
 
