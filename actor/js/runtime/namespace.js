@@ -186,7 +186,8 @@ class MemberTraps {
   get(member, name) {
     const { target, path } = this
     if (name === "then" || name === "catch" || name === "finally") {
-      return (/** @type {any} */ a, /** @type {any} */ b) => usePath(target, path)[name](a, b)
+      return (/** @type {any[]} */ ...handlers) =>
+        Reflect.apply(Promise.prototype[name], usePath(target, path), handlers)
     }
     if (typeof name === "symbol" || name in Object.prototype || name === "toJSON") {
       return member[name]
