@@ -39,7 +39,8 @@ func TestVersionWithoutADateKeepsItsHash(t *testing.T) {
 func TestVersionKeepsItsDateAndFlags(t *testing.T) {
 	want := compat.Settings{Date: "2025-01-01", Flags: []string{"nodejs_compat"}}
 	s, v := storeVersion(t, want)
-	if u, err := Download(t.Context(), s, "w", v); err != nil || !reflect.DeepEqual(u.Compat, want) {
+	u, err := Download(t.Context(), s, "w", v)
+	if err != nil || !reflect.DeepEqual(u.Compat, want) {
 		t.Errorf("downloaded %+v, %v", u, err)
 	}
 	p, err := (&asker{sender: s}).code(t.Context(), v.Manifest)
