@@ -49,7 +49,9 @@ var Builtin = []string{"cloudflare:email", "cloudflare:node", "cloudflare:pipeli
 	"node:assert/strict", "node:async_hooks", "node:buffer", "node:crypto",
 	"node:diagnostics_channel", "node:events", "node:internal/overrides", "node:internal/stream",
 	"node:path", "node:path/posix", "node:process", "node:stream/consumers", "node:stream/web",
-	"node:string_decoder", "node:timers/promises", "node:util", "node:util/types"}
+	"node:string_decoder", "node:timers", "node:timers/promises",
+	"node:util", "node:util/types",
+	"node:zlib"}
 
 // Source says which Program runs an object. It is safe for concurrent use.
 type Source interface {

@@ -184,6 +184,7 @@ const methods = {
     at = toOffset(at, "targetStart")
     start = toOffset(start, "sourceStart")
     end = end === undefined ? this.length : toOffset(end, "sourceEnd")
+    if (start !== end) integer(start, "sourceStart", 0, this.length)
     const part = cut(this, start, Math.min(end, start + target.length - at))
     if (part.length > 0) set.call(target, part, at)
     return part.length

@@ -7,6 +7,7 @@ import EventEmitter, { on, once } from "node:events"
 import path from "node:path"
 import consumers from "node:stream/consumers"
 import { StringDecoder } from "node:string_decoder"
+import timers from "node:timers"
 import util, { inspect, isDeepStrictEqual, types } from "node:util"
 
 const hex = (...args) => Buffer.from(...args).toString("hex")
@@ -104,6 +105,11 @@ test("a hash is a stream without node:stream", async () => {
   md5().setEncoding("hex").on("data", (d) => heard.push(d)).on("end", () => heard.push(0)).end("a")
   await turns()
   is(heard, [hex(sum), 0])
+})
+
+test("timers are objects, and can be promisified", async () => {
+  timers.clearTimeout(timers.setTimeout(assert.fail, 0).unref())
+  is(await util.promisify(timers.setTimeout)(1, "a"), "a")
 })
 
 test("paths are those of POSIX", () => {
