@@ -33,7 +33,8 @@ func TestCasesMatchWorkerd(t *testing.T) {
 		t.Fatal(built.Errors[0].Text, built.Errors[0].Location)
 	}
 	code := built.OutputFiles[0].Contents
-	for _, file := range []string{"values", "console", "crypto", "vectors", "node"} {
+	for _, file := range []string{"values", "console", "crypto", "vectors", "node", "ciphers",
+		"zlib"} {
 		t.Run(file, func(t *testing.T) {
 			transcript := "testdata/cases/" + file + ".txt"
 			if *casesWorkerd != "" {

@@ -20,7 +20,7 @@ func TestWhatProjectsTryIsRefusedByName(t *testing.T) {
 			pem() { createSecretKey("\n-----BEGIN PUBLIC KEY-----") }
 		}`)
 	for method, want := range map[string]string{"call": "(pipelining)", "read": "(pipelining)",
-		"pem": "A PEM key in node:crypto"} {
+		"pem": "A PEM key as a secret"} {
 		got := w.Call("Test/a", method, nil)
 		if !strings.Contains(got, want+" is not supported by Ringfence") {
 			t.Errorf("%s: got %s, want %s", method, got, want)

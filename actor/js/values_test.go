@@ -198,14 +198,14 @@ func TestConsoleIsBoundedAndNeverThrows(t *testing.T) {
 
 func TestCryptoRefusesByName(t *testing.T) {
 	w := jstest.New(t, `import { DurableObject } from "cloudflare:workers"
-		import { createSign, randomBytes } from "node:crypto"
+		import { createCipher, randomBytes } from "node:crypto"
 		import { exit } from "node:process"
 		const attempt = async (f) => { try { await f() } catch (e) { return e.message } }
 		const early = attempt(() => crypto.randomUUID())
 		export class Test extends DurableObject {
 			run() {
-				return Promise.all([early, ...[createSign, exit,
-					() => crypto.subtle.generateKey("RSA-OAEP", true, ["encrypt"])].map(attempt)])
+				return Promise.all([early, ...[createCipher, exit,
+					() => crypto.subtle.generateKey("AES-OCB", true, ["encrypt"])].map(attempt)])
 			}
 			buffer() {
 				globalThis.Buffer = { from: (buffer) => buffer.byteLength }
@@ -214,9 +214,9 @@ func TestCryptoRefusesByName(t *testing.T) {
 		}`)
 	got := w.Call("Test/a", "run", nil)
 	for _, want := range []string{"Disallowed operation called within global scope",
-		"crypto.createSign is not supported by Ringfence",
+		"crypto.createCipher is not supported by Ringfence",
 		"process.exit is not supported by Ringfence",
-		`RSA-OAEP\" is not supported by Ringfence`} {
+		`AES-OCB\" is not supported by Ringfence`} {
 		if !strings.Contains(got, want) {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -29,10 +29,10 @@ func (a Args) Text(i int) string { return arg[string](a, i) }
 // Number returns a number.
 func (a Args) Number(i int) float64 { return arg[float64](a, i) }
 
-// Int returns a number without its fraction. It is 0 if a float64 cannot count that far.
+// Int returns a number without its fraction. It clamps to ±2^53, and NaN is 0.
 func (a Args) Int(i int) int {
-	if f := a.Number(i); math.Abs(f) <= 1<<53 {
-		return int(f)
+	if f := a.Number(i); !math.IsNaN(f) {
+		return int(min(max(f, -1<<53), 1<<53))
 	}
 	return 0
 }
@@ -133,6 +133,8 @@ func (vm *VM) toJS(v any) (out value) {
 		out = lib.XJS_NewArrayBufferCopy(vm.tls, vm.cx, p, lib.Tsize_t(len(v)))
 		vm.release(p)
 		return out
+	case *Native:
+		return vm.nativeToJS(v)
 	case Object:
 		return vm.objectToJS(v)
 	case Args:
@@ -187,6 +189,8 @@ func (vm *VM) toGo(v value, depth int) any {
 		switch class := lib.XJS_GetClassID(vm.tls, v); {
 		case class == lib.EJS_CLASS_ARRAY && depth < deepest:
 			return vm.list(v, depth)
+		case class == vm.natives.class:
+			return findNative(v)
 		case class == vm.arrayBuffer:
 			return vm.clone(vm.buffer(v))
 		case class >= lib.EJS_CLASS_UINT8C_ARRAY && class < lib.EJS_CLASS_DATAVIEW:

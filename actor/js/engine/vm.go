@@ -77,6 +77,7 @@ type VM struct {
 	exports  map[string]value // those that were called
 	modules  map[string]*Module
 	rejected []value // promises that nobody handles yet
+	handled  []value // promises that got a handler after they were reported
 	jobs
 
 	length      lib.TJSAtom
@@ -90,7 +91,8 @@ var vms struct {
 }
 
 // New returns a VM that has run the module main. Its exports are what Call calls. It must export
-// failure (see Config.Failure), and unhandled, which gets a rejected promise and its reason.
+// failure (see Config.Failure); unhandled, which gets a rejected promise and its reason; and
+// handledLate, which gets that promise again if a handler is added later.
 func New(cfg Config, main *Module) (*VM, error) {
 	vm := &VM{cfg: cfg, mainName: main.Name, exports: map[string]value{},
 		modules: map[string]*Module{}}
@@ -236,13 +238,11 @@ func (vm *VM) callWith(export string, args ...value) value {
 func (vm *VM) runJobs() (err error) {
 	for {
 		n := vm.runJob()
-		if n == 0 && len(vm.rejected) == 0 {
+		if n == 0 && len(vm.rejected)+len(vm.handled) == 0 {
 			return err
 		}
 		if n == 0 {
-			promise := vm.rejected[0]
-			vm.rejected = vm.rejected[1:]
-			v := vm.callWith("unhandled", promise, lib.XJS_PromiseResult(vm.tls, vm.cx, promise))
+			v := vm.reportPromise()
 			if vm.free(v); v.Ftag == lib.EJS_TAG_EXCEPTION {
 				n = -1
 			}
@@ -253,6 +253,18 @@ func (vm *VM) runJobs() (err error) {
 			}
 		}
 	}
+}
+
+// reportPromise passes the next promise of handled or rejected to the main module.
+func (vm *VM) reportPromise() value {
+	if len(vm.handled) > 0 {
+		promise := vm.handled[0]
+		vm.handled = vm.handled[1:]
+		return vm.callWith("handledLate", promise)
+	}
+	promise := vm.rejected[0]
+	vm.rejected = vm.rejected[1:]
+	return vm.callWith("unhandled", promise, lib.XJS_PromiseResult(vm.tls, vm.cx, promise))
 }
 
 // track is the engine's callback for a promise that is rejected without a handler, or gets one
@@ -270,6 +282,7 @@ func track(tls *libc.TLS, cx uintptr, promise, _ value, handled int32, id uintpt
 			return
 		}
 	}
+	vm.handled = append(vm.handled, lib.XDupValue(tls, cx, promise))
 }
 
 // callFunc is the engine's callback for a property of __host.

@@ -197,6 +197,7 @@ export interface Host {
   runCodec(codec: Native, input: Bytes | null, flush: number, level: number):
     [output: ArrayBuffer, state: string, unused: number]
   closeCodec(codec: Native): void
+  hasRoom(bytes: number): boolean
   crc32(data: Bytes, start: number): number
 }
 

@@ -91,6 +91,18 @@ const signatures = (name, kind, options) => ({
   verify: (p, key, data, signature) => host.verify(key.data, data, ...options(p, key), signature),
 })
 
+/** @param {Params} p @param {Key} key @param {number | null} bits */
+function deriveShared(p, key, bits) {
+  const secret = new Uint8Array(host.ecdh(key.data, p.public.data))
+  bits ??= 8 * secret.length
+  if (bits > 8 * secret.length) {
+    fail("OperationError", `Derived key length (${bits} bits) is too long (should be at most ` +
+      `${8 * secret.length} bits).`)
+  }
+  if (bits % 8 !== 0) secret[bits >> 3] &= 0xff00 >> (bits % 8)
+  return secret.buffer.slice(0, Math.ceil(bits / 8))
+}
+
 /** @type {Algorithm[]} */
 const all = [{
   name: "HMAC", kind: "HMAC", usages: SIGN,
@@ -105,6 +117,17 @@ const all = [{
   name: "AES-CBC", kind: "AES", usages: CRYPT,
   crypt: (p, key, data, encrypt) => host.aesCBC(encrypt, key.data, bytesIn(p, "iv"), data),
 }, {
+  name: "AES-CTR", kind: "AES", usages: CRYPT,
+  crypt: (p, key, data) =>
+    host.aesCTR(key.data, bytesIn(p, "counter"), count(required(p, "length")), data),
+}, {
+  name: "AES-KW", kind: "AES", usages: ["wrapKey", "unwrapKey"],
+  crypt: (_, key, data, wrap) => host.aesKW(wrap, key.data, data),
+}, {
+  name: "RSA-OAEP", kind: "RSA", usages: CRYPT,
+  crypt: (p, key, data, encrypt) => host.cryptRSA(encrypt, !encrypt, key.data, data, key.hash,
+    p.label == null ? null : bytesOf(p.label)),
+}, {
   name: "PBKDF2", kind: "KDF", usages: DERIVE,
   derive: (p, key, bits) => host.pbkdf2(hashIn(p), key.data, bytesIn(p, "salt"),
     count(required(p, "iterations")), wholeBytes("PBKDF2", bits)),
@@ -113,17 +136,9 @@ const all = [{
   derive: (p, key, bits) => host.hkdf(hashIn(p), key.data, bytesIn(p, "salt"), bytesIn(p, "info"),
     wholeBytes("HKDF", bits)),
 }, {
-  name: "ECDH", kind: "EC", usages: DERIVE,
-  derive(p, key, bits) {
-    const secret = new Uint8Array(host.ecdh(key.data, p.public.data))
-    bits ??= 8 * secret.length
-    if (bits > 8 * secret.length) {
-      fail("OperationError", `Derived key length (${bits} bits) is too long (should be at most ` +
-        `${8 * secret.length} bits).`)
-    }
-    if (bits % 8 !== 0) secret[bits >> 3] &= 0xff00 >> (bits % 8)
-    return secret.buffer.slice(0, Math.ceil(bits / 8))
-  },
+  name: "ECDH", kind: "EC", usages: DERIVE, derive: deriveShared,
+}, {
+  name: "X25519", kind: "OKP", usages: DERIVE, derive: deriveShared,
 },
 signatures("ECDSA", "EC", (p) => [hashIn(p), null]),
 signatures("Ed25519", "OKP", () => [undefined, null]),

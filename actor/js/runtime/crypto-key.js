@@ -1,6 +1,7 @@
 // CryptoKey, and how keys are made, imported and exported.
 import { blocks, count, fail, hashIn, refuse, required } from "./crypto-algorithms.js"
 import { bytesOf, isBufferSource } from "./encoding.js"
+import { flags } from "./flags.js"
 import { host } from "./host.js"
 import { expose, INTERNAL, internalOnly, isObject } from "./webidl.js"
 
@@ -35,7 +36,7 @@ export class CryptoKey {
 
 expose(CryptoKey)
 
-const PUBLIC = ["verify"]
+const PUBLIC = ["verify", "encrypt", "wrapKey"]
 const ORDER = ["encrypt", "decrypt", "sign", "verify", "deriveKey", "deriveBits", "wrapKey",
   "unwrapKey"]
 
@@ -50,7 +51,8 @@ function purposeOf(algorithm, params) {
 }
 
 /** Returns what Go calls the keys of a purpose. @param {Purpose} purpose */
-const familyOf = ({ algorithm, curve }) => curve ?? (algorithm.kind === "RSA" ? "RSA" : "Ed25519")
+const familyOf = ({ algorithm, curve }) =>
+  curve ?? (algorithm.kind === "RSA" ? "RSA" : algorithm.derive ? "X25519" : "Ed25519")
 
 /** @param {Algorithm} algorithm */
 const isSecret = ({ kind }) => kind === "HMAC" || kind === "AES" || kind === "KDF"
@@ -84,7 +86,9 @@ function makeKey(purpose, [type, data, bits, exponent], extractable, usages) {
   /** @type {Params} */
   const shown = { name }
   if (kind === "RSA") {
-    Object.assign(shown, { modulusLength: bits, publicExponent: new Uint8Array(exponent ?? []) })
+    shown.modulusLength = bits
+    shown.publicExponent =
+      flags.crypto_preserve_public_exponent ? new Uint8Array(exponent ?? []) : exponent
   }
   if (hash) shown.hash = { name: hash }
   if (kind === "HMAC" || kind === "AES") shown.length = bits
@@ -182,6 +186,7 @@ const ktyOf = (algorithm) => isSecret(algorithm) ? "oct" : algorithm.kind
 /** Returns the "alg" of a JWK. @param {Purpose} purpose @param {ArrayBuffer} data */
 function algOf({ algorithm: { name, kind }, hash = "", curve }, data) {
   const digits = hash.replace("SHA-", "")
+  if (name === "RSA-OAEP") return digits === "1" ? name : `${name}-${digits}`
   switch (kind) {
     case "HMAC": return `HS${digits}`
     case "RSA": return `${name === "RSA-PSS" ? "PS" : "RS"}${digits}`
@@ -196,8 +201,8 @@ function algOf({ algorithm: { name, kind }, hash = "", curve }, data) {
  * @param {boolean} extractable @param {string[]} usages
  */
 function checkJWK({ alg, ext, use, key_ops: operations }, purpose, data, extractable, usages) {
-  const { name, kind, sign } = purpose.algorithm, wanted = algOf(purpose, data)
-  if (alg != null && alg !== wanted && name !== "ECDH" && !(kind === "OKP" && alg === "Ed25519")) {
+  const { name, kind, sign, derive } = purpose.algorithm, wanted = algOf(purpose, data)
+  if (alg != null && alg !== wanted && !derive && !(kind === "OKP" && alg === "Ed25519")) {
     fail("DataError", `JSON Web Key Algorithm parameter "alg" ("${alg}") is not "${wanted}".`)
   }
   if (ext === false && extractable) {
@@ -222,7 +227,7 @@ export function exportKey(format, key) {
     return {
       kty: ktyOf(algorithm),
       key_ops: [...key.usages],
-      ...algorithm.kind === "EC" ? {} : { alg: algOf(key, data) },
+      ...algorithm.kind === "EC" || algorithm.derive ? {} : { alg: algOf(key, data) },
       ext: true,
       ...secret ? { k: host.textFromBytes(data, "base64url") } :
         Object.fromEntries(host.exportKey(format, type === "private", data)),

@@ -46,9 +46,11 @@ function use(usage, identifier, value, position = 2) {
 
 /** @param {ReturnType<use>} used @param {number | null} bits */
 function derive([algorithm, params, key], bits) {
-  if (algorithm.name !== "ECDH") return algorithm.derive(params, key, bits)
+  if (algorithm.kind === "KDF") return algorithm.derive(params, key, bits)
   const theirs = keyArgument(required(params, "public"), "deriveBits", 1)
-  if (theirs.algorithm !== algorithm) fail("InvalidAccessError", "The public key is not for ECDH.")
+  if (theirs.algorithm !== algorithm) {
+    fail("InvalidAccessError", `The public key is not for ${algorithm.name}.`)
+  }
   return algorithm.derive({ public: theirs }, key, bits)
 }
 

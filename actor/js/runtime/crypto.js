@@ -1,5 +1,5 @@
 // The global crypto.
-import { hashName } from "./crypto-algorithms.js"
+import { hashName, paramsOf } from "./crypto-algorithms.js"
 import { CryptoKey } from "./crypto-key.js"
 import { SubtleCrypto } from "./crypto-subtle.js"
 import { bytesOf, encode } from "./encoding.js"
@@ -24,13 +24,18 @@ export function fillRandom(bytes) {
 class DigestStream extends WritableStream {
   #digest
   #progress
+  #fail
 
   /** @param {string | {name: string}} algorithm */
   constructor(algorithm) {
-    const hash = hashName(algorithm)
+    const { name } = paramsOf(algorithm)
+    const hash = ["crc32", "crc32c", "crc64nvme"].includes(name) ? name : hashName(algorithm)
     const progress = { bytes: 0, state: /** @type {ArrayBuffer?} */ (null) }
     const { promise, resolve, reject } = /** @type {any} */ (Promise).withResolvers()
+    /** @type {any} */
+    let controller
     super({
+      start: (/** @type {unknown} */ given) => { controller = given },
       write(/** @type {unknown} */ chunk) {
         try {
           const bytes = typeof chunk === "string" ? encode(chunk) : bytesOf(chunk)
@@ -47,6 +52,14 @@ class DigestStream extends WritableStream {
     promise.catch(() => {}) // the writer hears of it too
     this.#digest = promise
     this.#progress = progress
+    this.#fail = (/** @type {Error} */ error) => {
+      reject(error)
+      controller.error(error)
+    }
+  }
+
+  [/** @type {any} */ (Symbol).dispose]() {
+    this.#fail(new TypeError("The DigestStream was disposed."))
   }
 
   get digest() { return this.#digest }

@@ -64,6 +64,7 @@ install({
   ...refused,
 })
 defineLazily(globalThis, "./streams-byob.js", "ReadableStreamBYOBReader")
+defineLazily(globalThis, "./compression.js", "CompressionStream", "DecompressionStream")
 defineLazily(globalThis, "./cloudflare.js", "Cloudflare")
 if (flags.enable_nodejs_global_timers) {
   defineLazily(globalThis, "./timer-objects.js", "setTimeout", "setInterval", "setImmediate")

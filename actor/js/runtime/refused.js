@@ -12,8 +12,7 @@ export const refused = {
   caches: { open: useCaches, default: { match: useCaches, put: useCaches, delete: useCaches } },
 }
 
-for (const name of ["Cache", "CacheStorage", "CompressionStream", "DecompressionStream",
-  "EventSource", "HTMLRewriter"]) {
+for (const name of ["Cache", "CacheStorage", "EventSource", "HTMLRewriter"]) {
   refused[name] = Object.defineProperty(class {
     constructor() {
       throw unsupported(name)

@@ -12,7 +12,8 @@ import (
 var Funcs = map[string]engine.Func{
 	"hashUpdate": hashUpdate, "hashSum": hashSum, "hmac": hmacSum,
 	"pbkdf2": derivePBKDF2, "hkdf": deriveHKDF, "ecdh": deriveECDH,
-	"aesGCM": aesGCM, "aesCBC": aesCBC,
+	"aesGCM": aesGCM, "aesCBC": aesCBC, "aesCTR": aesCTR, "aesKW": aesKW, "chachaPoly": chachaPoly,
+	"openCipher": openCipher, "runCipher": runCipher, "cryptRSA": cryptRSA, "readKey": readKey,
 	"importKey": importKey, "exportKey": exportKey, "sign": sign, "verify": verify,
 	"bytesFromText": bytesFromText, "textFromBytes": textFromBytes,
 	"equalBytes": func(a engine.Args) (any, error) {

@@ -11,13 +11,16 @@ import (
 	_ "crypto/sha512"
 	"encoding"
 	"hash"
+	"hash/crc32"
+	"hash/crc64"
+	"sync"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
 var hashes = map[string]crypto.Hash{"MD5": crypto.MD5, "SHA-1": crypto.SHA1,
 	"SHA-224": crypto.SHA224, "SHA-256": crypto.SHA256, "SHA-384": crypto.SHA384,
-	"SHA-512": crypto.SHA512}
+	"SHA-512": crypto.SHA512, "SHA-512/256": crypto.SHA512_256}
 
 func hashOf(name string) (crypto.Hash, error) {
 	if h, ok := hashes[name]; ok {
@@ -26,12 +29,30 @@ func hashOf(name string) (crypto.Hash, error) {
 	return 0, unsupported("The hash %q", name)
 }
 
-func resume(a engine.Args) (hash.Hash, error) {
-	kind, err := hashOf(a.Text(0))
+var nvmeTable = sync.OnceValue(func() *crc64.Table { return crc64.MakeTable(0x9a6c9329ac4bc9b5) })
+
+// newDigest also knows the checksums of DigestStream.
+func newDigest(name string) (hash.Hash, error) {
+	switch name {
+	case "crc32":
+		return crc32.NewIEEE(), nil
+	case "crc32c":
+		return crc32.New(crc32.MakeTable(crc32.Castagnoli)), nil
+	case "crc64nvme":
+		return crc64.New(nvmeTable()), nil
+	}
+	kind, err := hashOf(name)
 	if err != nil {
 		return nil, err
 	}
-	h := kind.New()
+	return kind.New(), nil
+}
+
+func resume(a engine.Args) (hash.Hash, error) {
+	h, err := newDigest(a.Text(0))
+	if err != nil {
+		return nil, err
+	}
 	if state := a.Bytes(1); state != nil {
 		err = h.(encoding.BinaryUnmarshaler).UnmarshalBinary(state)
 	}

@@ -1,6 +1,7 @@
 package crypto
 
 import (
+	"crypto/ecdh"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rsa"
@@ -41,8 +42,8 @@ func parseJWK(family string, list engine.Args) (key any, err error) {
 	switch {
 	case family == "RSA":
 		key, err = j.rsa(private)
-	case family == "Ed25519":
-		key, err = j.ed25519(private)
+	case family == "Ed25519", family == "X25519":
+		key, err = j.okp(family, private)
 	case curves[family] != nil:
 		key, err = j.ecdsa(family, private)
 	default:
@@ -71,12 +72,15 @@ func (j *jwk) rsa(private bool) (any, error) {
 	return key, nil
 }
 
-func (j *jwk) ed25519(private bool) (any, error) {
-	if j.fields["crv"] != "Ed25519" {
-		return nil, badData(`Only Ed25519 is supported but %q was requested.`, j.fields["crv"])
+func (j *jwk) okp(family string, private bool) (any, error) {
+	if j.fields["crv"] != family {
+		return nil, badData(`Only %s is supported but %q was requested.`, family, j.fields["crv"])
 	} else if !private {
-		return parseRaw("Ed25519", j.bytes("x"))
+		return parseRaw(family, j.bytes("x"))
 	} else if seed := j.bytes("d"); len(seed) == ed25519.SeedSize {
+		if family == "X25519" {
+			return ecdh.X25519().NewPrivateKey(seed)
+		}
 		return ed25519.NewKeyFromSeed(seed), nil
 	}
 	return nil, badData(`Invalid key in JSON Web Key; "d" must have 32 bytes.`)
@@ -110,6 +114,8 @@ func writeJWK(key any) (pairs []any, err error) {
 		add("e", big.NewInt(int64(k.E)).Bytes())
 	case ed25519.PublicKey:
 		add("x", k)
+	case *ecdh.PublicKey:
+		add("x", k.Bytes())
 	case *ecdsa.PublicKey:
 		point, err := k.Bytes()
 		if err != nil {
@@ -131,6 +137,8 @@ func writeJWK(key any) (pairs []any, err error) {
 		add("qi", k.Precomputed.Qinv.Bytes())
 	case ed25519.PrivateKey:
 		add("d", k.Seed())
+	case *ecdh.PrivateKey:
+		add("d", k.Bytes())
 	case *ecdsa.PrivateKey:
 		var d []byte
 		d, err = k.Bytes()

@@ -2,6 +2,7 @@ package crypto
 
 import (
 	"crypto"
+	"crypto/ecdh"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
@@ -14,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// The family of a key is "RSA", "Ed25519", or the name of one of these.
+// The family of a key is "RSA", "Ed25519", "X25519", or the name of one of these.
 var curves = map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(),
 	"P-521": elliptic.P521()}
 
@@ -25,14 +26,20 @@ const (
 	maxDER            = 10 << 10 // holds a private key of maxRSA bits
 )
 
+const otherFamily = "another algorithm"
+
+type privateKey interface{ Public() crypto.PublicKey }
+
 func generateKeys(a engine.Args) (any, error) {
-	var key crypto.Signer
+	var key privateKey
 	var err error
 	switch family := a.Text(0); {
 	case family == "RSA":
 		key, err = generateRSA(a.Int(1), new(big.Int).SetBytes(a.Bytes(2)))
 	case family == "Ed25519":
 		_, key, err = ed25519.GenerateKey(rand.Reader)
+	case family == "X25519":
+		key, err = ecdh.X25519().GenerateKey(rand.Reader)
 	case curves[family] != nil:
 		key, err = ecdsa.GenerateKey(curves[family], rand.Reader)
 	default:
@@ -85,7 +92,7 @@ func importKey(a engine.Args) (any, error) {
 }
 
 func publicOf(key any) any {
-	if private, ok := key.(crypto.Signer); ok {
+	if private, ok := key.(privateKey); ok {
 		return private.Public()
 	}
 	return key
@@ -99,13 +106,15 @@ func familyOf(key any) string {
 		return k.Params().Name
 	case ed25519.PublicKey:
 		return "Ed25519"
+	case *ecdh.PublicKey:
+		return "X25519"
 	}
-	return "another algorithm"
+	return otherFamily
 }
 
 func describe(key any) ([]any, error) {
 	kind, marshal := "public", x509.MarshalPKIXPublicKey
-	if _, ok := key.(crypto.Signer); ok {
+	if _, ok := key.(privateKey); ok {
 		kind, marshal = "private", x509.MarshalPKCS8PrivateKey
 	}
 	var more []any
@@ -125,7 +134,7 @@ func describe(key any) ([]any, error) {
 }
 
 func parseDER(private bool, der []byte) (any, error) {
-	name, parse := "SPKI", x509.ParsePKIXPublicKey
+	name, parse := "SPKI", parseSPKI
 	if private {
 		name, parse = "PKCS8", x509.ParsePKCS8PrivateKey
 	}
@@ -139,9 +148,12 @@ func parseDER(private bool, der []byte) (any, error) {
 
 // parseRaw reads a public key. A point may be compressed.
 func parseRaw(family string, b []byte) (any, error) {
-	if family == "Ed25519" {
+	if family == "Ed25519" || family == "X25519" {
 		if len(b) != ed25519.PublicKeySize {
-			return nil, badData("Ed25519 raw keys must be exactly 32-bytes (provided %d).", len(b))
+			return nil, badData("%s raw keys must be exactly 32-bytes (provided %d).", family,
+				len(b))
+		} else if family == "X25519" {
+			return ecdh.X25519().NewPublicKey(b)
 		}
 		return ed25519.PublicKey(b), nil
 	}
@@ -172,12 +184,16 @@ func exportKey(a engine.Args) (any, error) {
 		return nil, err
 	} else if a.Text(0) == "jwk" {
 		return writeJWK(key)
+	} else if a.Text(0) == "traditional" {
+		return writeTraditional(key)
 	}
 	switch k := key.(type) {
 	case *ecdsa.PublicKey:
 		return k.Bytes()
 	case ed25519.PublicKey:
 		return []byte(k), nil
+	case *ecdh.PublicKey:
+		return k.Bytes(), nil
 	}
 	return nil, engine.Throw("InvalidAccessError",
 		"Raw export is only allowed for public keys of elliptic curves.")

@@ -2,6 +2,7 @@ package crypto
 
 import (
 	"crypto"
+	"crypto/ecdh"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -16,6 +17,7 @@ type signing struct {
 	digest []byte // for Ed25519, the data
 	hash   crypto.Hash
 	pss    *rsa.PSSOptions
+	noSalt bool
 }
 
 func newSigning(private bool, a engine.Args) (s signing, err error) {
@@ -32,10 +34,13 @@ func newSigning(private bool, a engine.Args) (s signing, err error) {
 	h.Write(s.digest)
 	s.digest = h.Sum(nil)
 	if a.Any(3) != nil {
-		if a.Int(3) <= 0 { // to Go, 0 means a salt of any length
-			return s, unsupported("RSA-PSS without a salt")
+		if s.noSalt = a.Int(3) == 0; s.noSalt && private { // to Go, 0 means any length
+			return s, unsupported("Signing with RSA-PSS without a salt")
 		}
 		s.pss = &rsa.PSSOptions{SaltLength: min(a.Int(3), maxRSA)}
+		if a.Int(3) < rsa.PSSSaltLengthEqualsHash { // Node's RSA_PSS_SALTLEN_AUTO
+			s.pss.SaltLength = rsa.PSSSaltLengthAuto
+		}
 	}
 	return s, nil
 }
@@ -53,7 +58,9 @@ func sign(a engine.Args) (any, error) {
 		signature = ed25519.Sign(k, s.digest)
 	case *ecdsa.PrivateKey:
 		var r, t *big.Int
-		if r, t, err = ecdsa.Sign(rand.Reader, k, s.digest); err == nil {
+		if a.Bool(4) {
+			signature, err = ecdsa.SignASN1(rand.Reader, k, s.digest)
+		} else if r, t, err = ecdsa.Sign(rand.Reader, k, s.digest); err == nil {
 			signature = append(fixed(k.Curve, r), fixed(k.Curve, t)...)
 		}
 	case *rsa.PrivateKey:
@@ -84,12 +91,16 @@ func verify(a engine.Args) (any, error) {
 		}
 		return ed25519.Verify(k, s.digest, signature), nil
 	case *ecdsa.PublicKey:
+		if a.Bool(5) {
+			return ecdsa.VerifyASN1(k, s.digest, signature), nil
+		}
 		n := sizeOf(k.Curve)
 		return len(signature) == 2*n && ecdsa.Verify(k, s.digest,
 			new(big.Int).SetBytes(signature[:n]), new(big.Int).SetBytes(signature[n:])), nil
 	case *rsa.PublicKey:
 		if s.pss != nil {
-			return rsa.VerifyPSS(k, s.hash, s.digest, signature, s.pss) == nil, nil
+			return rsa.VerifyPSS(k, s.hash, s.digest, signature, s.pss) == nil &&
+				(!s.noSalt || hasNoSalt(k, s.hash, s.digest, signature)), nil
 		}
 		return rsa.VerifyPKCS1v15(k, s.hash, s.digest, signature) == nil, nil
 	}
@@ -99,6 +110,13 @@ func verify(a engine.Args) (any, error) {
 func deriveECDH(a engine.Args) (any, error) {
 	first, _ := parseDER(true, a.Bytes(0)) // then it is no key of a curve
 	second, _ := parseDER(false, a.Bytes(1))
+	if private, ok := first.(*ecdh.PrivateKey); ok && familyOf(second) == "X25519" {
+		secret, err := private.ECDH(second.(*ecdh.PublicKey))
+		if err != nil {
+			return nil, failed("Detected small order secure curve points, aborting derivation.")
+		}
+		return secret, nil
+	}
 	ours, _ := first.(*ecdsa.PrivateKey)
 	theirs, _ := second.(*ecdsa.PublicKey)
 	if ours == nil || theirs == nil || ours.Curve != theirs.Curve {

@@ -1,146 +1,83 @@
-// The hashes and random values of node:crypto.
+// node:crypto: its random values, and the names of its other parts.
 import { crypto, CryptoKey, fillRandom } from "../crypto.js"
 import { bytesOf, isBufferSource } from "../encoding.js"
-import { host, unsupported } from "../host.js"
+import { host } from "../host.js"
 import { nextTick } from "../process.js"
-import { INTERNAL, internalOnly } from "../webidl.js"
-import { integer, nodeError, result, toBytes, wrongType } from "./node-bytes.js"
+import { result, toBytes } from "./node-bytes.js"
+import { makeCallable } from "./node-callable.js"
+import * as ciphers from "./node-crypto-cipher.js"
+import * as hashes from "./node-crypto-hash.js"
+import * as keys from "./node-crypto-keys.js"
+import * as signatures from "./node-crypto-sign.js"
 import * as own from "./node-crypto.js"
+import { checkType, integer, outOfRange, wrongType } from "./node-errors.js"
 import { refusedFunction } from "./refused.js"
+
+/** @typedef {import("./node-errors.js").Fn} Fn */
 
 export { crypto as webcrypto, CryptoKey }
 export const { subtle } = crypto
-export const constants = {}
 export const fips = false
 export const getFips = () => 0
 
-export const getHashes = () => ["md5", "sha1", "sha224", "sha256", "sha384", "sha512"]
+export const { getCipherInfo, getCiphers } = ciphers
+export const { getHashes, hash } = hashes
+export const { createPrivateKey, createPublicKey, createSecretKey, diffieHellman,
+  generateKeyPairSync, generateKeySync, getCurves, KeyObject } = keys
+export const { constants, privateDecrypt, privateEncrypt, publicDecrypt,
+  publicEncrypt } = signatures
+const { LARGEST } = hashes
 
-/** Returns the name that Go has for a hash. @param {unknown} algorithm */
-function hashName(algorithm) {
-  if (typeof algorithm !== "string") throw wrongType("algorithm", "string")
-  const found = /^(?:rsa-)?(?:md5|sha-?(1|224|256|384|512))$/i.exec(algorithm)
-  if (found) return found[1] ? `SHA-${found[1]}` : "MD5"
-  throw /^(md4|md5-sha1)$/i.test(algorithm) // workerd has these
-    ? unsupported(`The hash ${algorithm}`) : new Error("Digest method not supported")
-}
+/** Returns a class and its create function. @param {any} type @returns {[any, Fn]} */
+const defineClass = (type) => [makeCallable(type), (...args) => new type(...args)]
 
-const finalized = () => nodeError(Error, "ERR_CRYPTO_HASH_FINALIZED", "Digest already called")
-
-export class Hash {
-  #name
-  /** @type {ArrayBuffer | null} */
-  #state = null
-  #done = false
-
-  /** @param {string} algorithm */
-  constructor(algorithm) {
-    this.#name = hashName(algorithm)
-  }
-
-  /** @param {unknown} data @param {string} [encoding] */
-  update(data, encoding) {
-    if (this.#done) throw finalized()
-    this.#state = host.hashUpdate(this.#name, this.#state, toBytes(data, "data", encoding))
-    return this
-  }
-
-  /** @param {string} [encoding] */
-  digest(encoding) {
-    if (this.#done) throw finalized()
-    this.#done = true
-    return result(host.hashSum(this.#name, this.#state), encoding)
-  }
-
-  copy() {
-    if (this.#done) throw finalized()
-    const copy = new Hash(this.#name)
-    copy.#state = this.#state
-    return copy
-  }
-}
-
-/** Only secret keys exist. Libraries for tokens wrap theirs in one. */
-export class KeyObject {
-  #bytes
-
-  /** @param {unknown} key @param {Uint8Array} bytes */
-  constructor(key, bytes) {
-    internalOnly(key)
-    this.#bytes = bytes
-  }
-
-  get type() { return "secret" }
-  get symmetricKeySize() { return this.#bytes.length }
-
-  /** @param {{format?: string}} [options] */
-  export(options) {
-    const { buffer } = this.#bytes.slice()
-    if (options?.format === "jwk") return { kty: "oct", k: result(buffer, "base64url") }
-    return result(buffer)
-  }
-
-  get [Symbol.toStringTag]() { return "KeyObject" }
-}
-
-/** @param {unknown} key @param {string} [encoding] */
-export function createSecretKey(key, encoding) {
-  const bytes = toBytes(key, "key", encoding)
-  // A library tries createPublicKey first, which is refused, and then takes the key for a secret.
-  // It would accept a token whose HMAC was made with the text of that public key.
-  if (result(bytes.slice().buffer, "latin1").includes("-----BEGIN ")) {
-    throw unsupported("A PEM key in node:crypto")
-  }
-  return new KeyObject(INTERNAL, bytes.slice())
-}
-
-export class Hmac {
-  #name
-  #key
-  /** Go cannot save the state of an HMAC, so the data waits here. @type {Uint8Array[] | null} */
-  #parts = []
-
-  /** @param {string} algorithm @param {unknown} key @param {{encoding?: string}} [options] */
-  constructor(algorithm, key, options) {
-    this.#name = hashName(algorithm)
-    if (key instanceof KeyObject) key = key.export()
-    this.#key = toBytes(key, "key", options?.encoding).slice()
-  }
-
-  /** @param {unknown} data @param {string} [encoding] */
-  update(data, encoding) {
-    if (!this.#parts) throw finalized()
-    this.#parts.push(toBytes(data, "data", encoding).slice())
-    return this
-  }
-
-  /** @param {string} [encoding] */
-  digest(encoding) {
-    const sum = this.#parts ? host.hmac(this.#name, this.#key, this.#parts) : new ArrayBuffer(0)
-    this.#parts = null
-    return result(sum, encoding)
-  }
-}
-
-/** @param {string} algorithm */
-export const createHash = (algorithm) => new Hash(algorithm)
-
-/** @param {string} algorithm @param {unknown} key @param {{encoding?: string}} [options] */
-export const createHmac = (algorithm, key, options) => new Hmac(algorithm, key, options)
-
-/** @param {string} algorithm @param {unknown} data */
-export const hash = (algorithm, data, encoding = "hex") =>
-  result(host.hashSum(hashName(algorithm), null, toBytes(data, "data")), encoding)
-
-const LARGEST = 2 ** 31 - 1
+const [Hash, createHash] = defineClass(hashes.Hash)
+const [Hmac, createHmac] = defineClass(hashes.Hmac)
+const [Cipheriv, createCipheriv] = defineClass(ciphers.Cipheriv)
+const [Decipheriv, createDecipheriv] = defineClass(ciphers.Decipheriv)
+const [Sign, createSign] = defineClass(signatures.Sign)
+const [Verify, createVerify] = defineClass(signatures.Verify)
+const [ECDH, createECDH] = defineClass(keys.ECDH)
 
 /**
- * @param {unknown} password @param {unknown} salt @param {number} iterations
- * @param {number} length @param {string} digest
+ * Returns a function with a callback, and its synchronous form.
+ * @param {Fn} prepare checks the arguments, and returns the work
+ * @returns {[Fn, Fn]}
  */
-export const pbkdf2Sync = (password, salt, iterations, length, digest) =>
-  result(host.pbkdf2(hashName(digest), toBytes(password, "password"), toBytes(salt, "salt"),
-    integer(iterations, "iterations", 1, LARGEST), integer(length, "keylen", 0, LARGEST)))
+const defineWork = (prepare) => [(...args) => {
+  const callback = typeof args.at(-1) === "function" ? args.pop() : undefined
+  const work = prepare(...args)
+  checkType(callback, "callback", "function")
+  try {
+    nextTick(callback, null, work())
+  } catch (error) {
+    nextTick(callback, error)
+  }
+}, (...args) => prepare(...args)()]
+
+const [pbkdf2, pbkdf2Sync] = defineWork(hashes.preparePBKDF2)
+const [hkdf, hkdfSync] = defineWork(hashes.prepareHKDF)
+const [scrypt, scryptSync] = defineWork(hashes.prepareScrypt)
+
+const [checkPrime, checkPrimeSync] = defineWork((n) => {
+  if (typeof n !== "bigint" && !isBufferSource(n)) throw wrongType("candidate", "bigint", n)
+  if (typeof n === "bigint") {
+    if (n < 0n) throw outOfRange("candidate", ">= 0", n)
+    const digits = n.toString(16)
+    n = digits.length % 2 ? `0${digits}` : digits
+  }
+  return () => host.isPrime(toBytes(n, "candidate", "hex"))
+})
+
+/** @type {Fn} */
+export const generateKeyPair = Object.assign((/** @type {any[]} */ ...args) => {
+  const callback = checkType(args.pop(), "callback", "function")
+  const { publicKey, privateKey } = generateKeyPairSync(args[0], args[1])
+  nextTick(callback, null, publicKey, privateKey)
+}, {
+  [Symbol.for("nodejs.util.promisify.custom")]:
+    /** @type {Fn} */ (async (type, options) => generateKeyPairSync(type, options)),
+})
 
 /**
  * Returns a function that gives its result to a callback, if that is its last argument.
@@ -149,7 +86,9 @@ export const pbkdf2Sync = (password, salt, iterations, length, digest) =>
 const withCallback = (fn) => (/** @type {any[]} */ ...args) => typeof args.at(-1) === "function"
   ? nextTick(args.pop(), null, fn(...args)) : fn(...args)
 
-export const pbkdf2 = withCallback(pbkdf2Sync)
+export const generateKey = withCallback(generateKeySync)
+export const sign = withCallback(signatures.signData)
+export const verify = withCallback(signatures.verifyData)
 
 export const randomBytes = withCallback((size) => {
   const bytes = new Uint8Array(integer(size, "size", 0, LARGEST))
@@ -193,16 +132,18 @@ export const timingSafeEqual = (a, b) => subtle.timingSafeEqual(a, b)
 const refused = {}
 
 export const {
-  Certificate, Cipher, Cipheriv, Decipher, Decipheriv, DiffieHellman, DiffieHellmanGroup, ECDH,
-  PrivateKeyObject, PublicKeyObject, SecretKeyObject, Sign, Verify, X509Certificate,
-  argon2, argon2Sync, checkPrime, checkPrimeSync, createCipher, createCipheriv, createDecipher,
-  createDecipheriv, createDiffieHellman, createDiffieHellmanGroup, createECDH, createPrivateKey,
-  createPublicKey, createSign, createVerify, decapsulate, diffieHellman,
-  encapsulate, generateKey, generateKeyPair, generateKeyPairSync, generateKeySync, generatePrime,
-  generatePrimeSync, getCipherInfo, getCiphers, getCurves, getDiffieHellman, hkdf, hkdfSync,
-  privateDecrypt, privateEncrypt, publicDecrypt, publicEncrypt, scrypt, scryptSync, secureHeapUsed,
-  setEngine, setFips, sign, verify,
+  Certificate, Cipher, Decipher, DiffieHellman, DiffieHellmanGroup, PrivateKeyObject,
+  PublicKeyObject, SecretKeyObject, X509Certificate, argon2, argon2Sync, createCipher,
+  createDecipher, createDiffieHellman, createDiffieHellmanGroup, decapsulate, encapsulate,
+  generatePrime, generatePrimeSync, getDiffieHellman, secureHeapUsed, setEngine, setFips,
 } = new Proxy(refused, { get: (_, name) => refusedFunction(`crypto.${String(name)}`) })
+
+// The engine does not export the names of an array pattern.
+export {
+  Hash, createHash, Hmac, createHmac, Cipheriv, createCipheriv, Decipheriv, createDecipheriv, Sign,
+  createSign, Verify, createVerify, ECDH, createECDH, pbkdf2, pbkdf2Sync, hkdf, hkdfSync, scrypt,
+  scryptSync, checkPrime, checkPrimeSync,
+}
 
 /** @type {Record<string, unknown>} */
 const whole = {}

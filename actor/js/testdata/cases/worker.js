@@ -1,15 +1,17 @@
 // Runs a file of cases in an object: see cases_test.go.
 import { DurableObject } from "cloudflare:workers"
+import ciphers from "./ciphers.js"
 import console from "./console.js"
 import crypto from "./crypto.js"
 import node from "./node.js"
 import { run } from "./show.js"
 import values from "./values.js"
 import vectors from "./vectors.js"
+import zlib from "./zlib.js"
 
 export class Cases extends DurableObject {
   run(file) {
-    return run({ console, crypto, node, values, vectors }[file], this.ctx, this.env)
+    return run({ ciphers, console, crypto, node, values, vectors, zlib }[file], this.ctx, this.env)
   }
 
   echo(value) {

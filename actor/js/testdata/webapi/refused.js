@@ -4,7 +4,6 @@ test("use throws", async () => {
   class Mine extends HTMLRewriter {}
   for (const [use, want] of [
     [() => new Mine(), "Error: HTMLRewriter"],
-    [() => new CompressionStream("gzip"), "Error: CompressionStream"],
     [() => caches.default.match("http://a/"), "Error: caches"],
   ]) {
     is(await thrown(use), `${want} is not supported by Ringfence`)

@@ -1,0 +1,143 @@
+package engine
+
+import (
+	"runtime"
+	"unsafe"
+
+	"modernc.org/libc"
+	lib "modernc.org/libquickjs"
+)
+
+// Native is a Go value that JavaScript holds as an opaque object. A Func may return it once.
+type Native struct {
+	Value any // nil after Close
+	// Size estimates the bytes of Value. They count as a part of the heap, so that the memory limit,
+	// the budget and the garbage collector see them. Change it with Grow.
+	Size int
+	// Free, unless it is nil, runs once: at Close, when the object is collected, or when the VM
+	// closes. It must not enter the VM.
+	Free func()
+
+	vm  *VM
+	key uintptr // in natives.open. Its remainder by len(vms.all) is the VM's id
+}
+
+type natives struct {
+	class lib.TJSClassID // 0 until the first use
+	count uintptr
+	open  map[uintptr]*Native
+}
+
+// Native returns a Native that is not closed.
+func (a Args) Native(i int) *Native { return arg[*Native](a, i) }
+
+// Grow raises Size to size, or returns the error of Reserve.
+func (n *Native) Grow(size int) error {
+	if size <= n.Size {
+		return nil
+	} else if err := n.vm.Reserve(size - n.Size); err != nil {
+		return err
+	}
+	n.Size = size
+	return nil
+}
+
+// Close frees the value. It does nothing if n is nil or closed.
+func (n *Native) Close() {
+	if n == nil || n.vm == nil {
+		return
+	}
+	delete(n.vm.natives.open, n.key)
+	n.vm.Unreserve(n.Size)
+	if n.vm, n.Value = nil, nil; n.Free != nil {
+		n.Free()
+	}
+}
+
+var errNoRoom = Throw("RangeError", "Memory limit exceeded")
+
+// Reserve counts n bytes of Go's memory as a part of the heap, until Unreserve. If they do not fit,
+// it returns a RangeError, and the VM stays usable. Only a Func may call it.
+func (vm *VM) Reserve(n int) error {
+	if !vm.HasRoom(n) {
+		return errNoRoom
+	}
+	vm.countOutside(n)
+	return nil
+}
+
+// HasRoom reports whether n more bytes fit the memory limit. It may collect garbage.
+func (vm *VM) HasRoom(n int) bool {
+	const slack = 256 << 10 // lets JavaScript handle a refusal
+	if n > vm.cfg.Memory-vm.mem.used-slack {
+		lib.XJS_RunGC(vm.tls, vm.rt)
+	}
+	return n <= vm.cfg.Memory-vm.mem.used-slack
+}
+
+// Unreserve undoes Reserve.
+func (vm *VM) Unreserve(n int) { vm.countOutside(-n) }
+
+func (vm *VM) countOutside(n int) {
+	vm.mem.used += n
+	vm.mem.peak += n // trimming the heap would not free these bytes
+	state := &at[lib.TJSRuntime](vm.rt).Fmalloc_ctx.Fmalloc_state
+	free(vm.tls, uintptr(unsafe.Pointer(state)), 0) // publishes the size
+}
+
+func (vm *VM) nativeToJS(n *Native) value {
+	all := &vm.natives
+	if all.class == 0 {
+		vm.defineNativeClass()
+	}
+	all.count++
+	n.vm, n.key = vm, all.count*uintptr(len(vms.all))+vm.id
+	all.open[n.key] = n
+	if vm.Reserve(n.Size) != nil {
+		panic(ErrMemory)
+	}
+	v := lib.XJS_NewObjectClass(vm.tls, vm.cx, int32(all.class))
+	lib.XJS_SetOpaque(vm.tls, v, n.key)
+	return v
+}
+
+func (vm *VM) defineNativeClass() {
+	size := int(unsafe.Sizeof(lib.TJSClassDef{}))
+	p := vm.tls.Alloc(size)
+	defer vm.tls.Free(size)
+	class := lib.TJSClassID(at[lib.TJSRuntime](vm.rt).Fclass_count)
+	vm.withText("Native", func(name uintptr) {
+		*at[lib.TJSClassDef](p) = lib.TJSClassDef{Fclass_name: name,
+			Ffinalizer: pointer(finalizeNative)}
+		lib.XJS_NewClass(vm.tls, vm.rt, class, p)
+	})
+	vm.natives = natives{class: class, open: map[uintptr]*Native{}}
+}
+
+// findNative returns the Native of an object of that class, or nil if it is closed.
+func findNative(v value) *Native {
+	key := at[lib.TJSObject](uintptr(v.Fu.Fuint641)).Fu.Fopaque
+	return vms.all[key%uintptr(len(vms.all))].natives.open[key]
+}
+
+func finalizeNative(_ *libc.TLS, _ uintptr, v value) { findNative(v).Close() }
+
+func (vm *VM) freeNatives() {
+	for _, n := range vm.natives.open {
+		if n.vm, n.Value = nil, nil; n.Free != nil {
+			n.Free()
+		}
+	}
+	vm.natives.open = nil
+}
+
+// MeasureHelper adds the CPU time of the calling goroutine to the present step, until it calls
+// stop. It is for a goroutine that works for a Func, which must wait until then.
+func (vm *VM) MeasureHelper() (stop func()) {
+	runtime.LockOSThread()
+	began := readThreadClock()
+	return func() {
+		vm.watch.spent += readThreadClock() - began
+		runtime.UnlockOSThread()
+	}
+}

@@ -1,0 +1,159 @@
+// CompressionStream and DecompressionStream.
+import { Codec, FINISH, NO_FLUSH } from "./codec.js"
+import { bytesOf, encode, isBufferSource } from "./encoding.js"
+import { flags } from "./flags.js"
+import { defer } from "./streams-promise.js"
+import { allowByob, ReadableStream } from "./streams-readable.js"
+import { TransformStream } from "./streams-transform.js"
+import { WritableStream } from "./streams-writable.js"
+import { expose } from "./webidl.js"
+
+/** How many bytes of output are made before anybody reads them. */
+const READ_AHEAD = 256 << 10
+
+/** How many bytes of input a writer may be ahead of a reader that has begun. */
+const WRITE_AHEAD = 16 << 20
+
+/**
+ * Moves data from a writable stream through a codec to a readable one.
+ *
+ * In workerd a write never waits, and programs rely on that: they write, close, and only then read.
+ * So a writer's input is queued. A pipe does wait, or a large body would fill the isolate.
+ */
+class Pump {
+  #codec
+  /** @type {{ output: Generator<ArrayBuffer, void>, size: number, last: boolean }[]} */
+  #queue = []
+  #queued = 0
+  /** How many bytes may be queued before a write waits. */
+  #allowance = 0
+  /** @type {ReturnType<typeof defer> | undefined} */
+  #waiting
+  /** @type {{ reason: unknown } | undefined} */
+  #failure
+  #advancing = false
+  /** @type {any} */
+  #reads
+  /** @type {any} */
+  #writes
+
+  /** @param {unknown} given the format @param {boolean} compress */
+  constructor(given, compress) {
+    const format = `${given}`
+    if (format !== "gzip" && format !== "deflate" && format !== "deflate-raw") {
+      throw new TypeError(
+        "The compression format must be either 'deflate', 'deflate-raw' or 'gzip'.")
+    }
+    this.#codec = new Codec({ compress, format, level: 6, windowBits: 15 })
+    const fail = (/** @type {unknown} */ reason) => this.#fail(reason)
+    this.readable = new ReadableStream({
+      start: (/** @type {any} */ controller) => { this.#reads = controller },
+      pull: () => {
+        if (this.#queue.length > 0) this.#allowance = Math.min(this.#allowance, WRITE_AHEAD)
+        this.#advance()
+      },
+      cancel: fail,
+    }, { highWaterMark: READ_AHEAD, size: (/** @type {Uint8Array} */ chunk) => chunk.length })
+    allowByob(this.readable)
+    this.writable = new WritableStream({
+      start: (/** @type {any} */ controller) => { this.#writes = controller },
+      write: (/** @type {unknown} */ chunk) => this.#write(chunk, false),
+      close: () => this.#write("", true),
+      abort: fail,
+    })
+    Object.defineProperty(this.writable, "getWriter", { writable: true, configurable: true,
+      value: () => {
+        this.#allowance = Infinity
+        return WritableStream.prototype.getWriter.call(this.writable)
+      } })
+  }
+
+  /** @param {unknown} chunk @param {boolean} last */
+  #write(chunk, last) {
+    if (typeof chunk === "string" || isBufferSource(chunk)) {
+      const bytes = typeof chunk === "string" ? encode(chunk) : bytesOf(chunk).slice()
+      const output = this.#codec.run(bytes, last ? FINISH : NO_FLUSH)
+      this.#queue.push({ output, size: bytes.length, last })
+      this.#queued += bytes.length
+      this.#advance()
+    } else {
+      this.#fail(new TypeError("This TransformStream is being used as a byte stream, but " +
+        "received an object of non-ArrayBuffer/ArrayBufferView type on its writable side."))
+    }
+    if (this.#failure) throw this.#failure.reason
+    const waits = this.#queued > (this.readable.locked ? this.#allowance :
+      Math.max(this.#allowance, WRITE_AHEAD)) // a program may await a pipe, and then read
+    return waits ? (this.#waiting = defer()).promise : undefined
+  }
+
+  #advance() {
+    if (this.#advancing) return // enqueue calls pull
+    this.#advancing = true
+    try {
+      while (this.#queue.length > 0 && this.#reads.desiredSize > 0) this.#makePiece()
+      if (this.#queued <= this.#allowance) this.#waiting?.resolve()
+    } catch (error) {
+      this.#fail(error)
+    }
+    this.#advancing = false
+  }
+
+  #makePiece() {
+    const { output, size, last } = this.#queue[0], { value } = output.next()
+    this.#checkData()
+    if (value) return this.#reads.enqueue(new Uint8Array(value))
+    this.#queue.shift()
+    this.#queued -= size
+    if (last) this.#reads.close()
+  }
+
+  #checkData() {
+    const { running, state, unused } = this.#codec
+    if (running) return
+    if (state !== "end" && state !== "truncated") throw new TypeError("Decompression failed.")
+    if (!flags.strict_compression_checks) return
+    if (state === "truncated") {
+      throw new TypeError("Called close() on a decompression stream with incomplete data")
+    }
+    if (unused > 0) throw new TypeError("Trailing bytes after end of compressed data")
+  }
+
+  /** @param {unknown} reason */
+  #fail(reason) {
+    this.#failure ??= { reason }
+    this.#queue = []
+    this.#codec.close()
+    this.#reads.error(reason)
+    this.#writes.error(reason)
+    this.#waiting?.reject(reason)
+  }
+}
+
+export class CompressionStream {
+  #pump
+
+  /** @param {string} format */
+  constructor(format) {
+    this.#pump = new Pump(format, true)
+  }
+
+  get readable() { return this.#pump.readable }
+  get writable() { return this.#pump.writable }
+}
+
+export class DecompressionStream {
+  #pump
+
+  /** @param {string} format */
+  constructor(format) {
+    this.#pump = new Pump(format, false)
+  }
+
+  get readable() { return this.#pump.readable }
+  get writable() { return this.#pump.writable }
+}
+
+for (const type of [CompressionStream, DecompressionStream]) {
+  Object.setPrototypeOf(type.prototype, TransformStream.prototype) // as in workerd
+  expose(type)
+}
