@@ -50,6 +50,10 @@ func findModule(from, name string) *engine.Module {
 	return nil
 }
 
+func hasModule(a engine.Args) (any, error) {
+	return slices.Contains(program.Builtin, a.Text(0)), nil
+}
+
 // configuration returns the arguments of configure in runtime/env.js.
 func (v *version) configuration() []any {
 	var vars, secrets, bindings, missing []any

@@ -1,16 +1,18 @@
 package js
 
 import (
-	"math"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
+// maxDelay is 100 years in milliseconds, as in workerd. A time.Duration holds 292.
+const maxDelay = 100 * 365 * 24 * 3600 * 1000
+
 var timerFuncs = map[string]stepFunc{
 	"setTimer": func(s *step, a engine.Args) (any, error) {
 		in, id := s.in, a.Int(0)
-		delay := time.Duration(min(max(a.Int(1), 0), math.MaxInt32)) * time.Millisecond
+		delay := time.Duration(min(max(a.Int(1), 0), maxDelay)) * time.Millisecond
 		// The timers of one step count from one time. Otherwise a slow step would reorder them.
 		if s.began == 0 {
 			s.began = time.Since(in.born) + 1

@@ -14,7 +14,8 @@ var (
 	testMain    = &Module{Name: "main.js", Source: []byte(`
 import { twice } from "library.js"
 export const failure = (text) => new RangeError(text)
-export const unhandled = (promise, reason) => __host.note("unhandled " + reason)
+export const unhandled = (promise, reason) => __host.note("unhandled " + reason),
+	handledLate = () => {}
 export const echo = (v) => __host.echo(v)
 export const run = (code) => eval(code)
 export const names = (namespace) => Object.keys(namespace)

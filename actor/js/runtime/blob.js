@@ -27,12 +27,12 @@ export class Blob {
    */
   constructor(parts = [], options = undefined) {
     if (!isObject(parts) || !(Symbol.iterator in parts)) throw badArgument("Blob", "", 1, "Array")
-    /** @type {Uint8Array[]} */
+    // A part's toString may resize an earlier buffer, so the views are made last.
     const pieces = Array.from(parts, (part) => {
       if (part instanceof Blob) return part.#bytes
-      return isBufferSource(part) ? bytesOf(part) : encode(`${part}`)
+      return isBufferSource(part) ? part : encode(`${part}`)
     })
-    this.#bytes = concat(pieces)
+    this.#bytes = concat(pieces.map((piece) => bytesOf(piece)))
     this.#type = mediaType(options?.type)
   }
 

@@ -1,6 +1,5 @@
 // MessageChannel. Both ports stay in their isolate: libraries use them to schedule work.
-import { Event, EventTarget, managesHandler, MessageEvent } from "./events.js"
-import { unsupported } from "./host.js"
+import { Event, EventTarget, managesHandler, MessageEvent, trusted } from "./events.js"
 import { queueMicrotask } from "./timers.js"
 import { structuredClone } from "./values.js"
 import { expose, INTERNAL, internalOnly } from "./webidl.js"
@@ -46,7 +45,7 @@ export class MessagePort extends EventTarget {
 
   /** @param {unknown} [data] @param {any} [options] */
   postMessage(data = undefined, options = undefined) {
-    if ((options?.transfer ?? options)?.length) throw unsupported("A transfer list")
+    if ((options?.transfer ?? options)?.length) throw new Error("Transfer list is not supported")
     if (this.#other) this.#other.#receive(structuredClone(data))
   }
 
@@ -62,7 +61,8 @@ export class MessagePort extends EventTarget {
   #receive(data) {
     if (this.#early) this.#early.push(data)
     else queueMicrotask(() => {
-      this.dispatchEvent(Object.assign(new MessageEvent("message"), { data, source: this }))
+      const event = trusted(new MessageEvent("message"))
+      this.dispatchEvent(Object.assign(event, { data, source: this }))
     })
   }
 }

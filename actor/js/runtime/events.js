@@ -61,7 +61,7 @@ export class Event {
   get target() { return this.#target }
   get srcElement() { return this.#target }
   // workerd keeps it after the dispatch, so listeners can use it after an await.
-  get currentTarget() { return this.#target }
+  get currentTarget() { return this.#target ?? undefined }
   get timeStamp() { return 0 }
   get cancelBubble() { return (this.#state & STOPPED) !== 0 }
 

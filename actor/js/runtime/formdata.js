@@ -82,6 +82,9 @@ export class FormData {
    * @param {unknown} [self]
    */
   forEach(callback, self = undefined) {
+    if (typeof callback !== "function") {
+      throw badArgument("FormData", "forEach", 1, "function")
+    }
     for (let i = 0; i < this.#list.length; i++) {
       callback.call(self, this.#list[i][1], this.#list[i][0], this)
     }

@@ -43,30 +43,8 @@ add(Array, {
    * @param {(item: unknown, index: number) => unknown} [map]
    * @param {unknown} [self]
    */
-  async fromAsync(items, map = undefined, self = undefined) {
-    if (map !== undefined && typeof map !== "function") throw new TypeError("not a function")
-    /** @type {unknown[]} */
-    const all = []
-    const mapped = (/** @type {unknown} */ item) => map?.call(self, item, all.length)
-    const iterator = items[Symbol.asyncIterator]?.()
-    if (iterator === undefined) {
-      for (const item of items[Symbol.iterator] ? items : Array.from(items)) {
-        all.push(await (map ? mapped(await item) : item))
-      }
-      return all
-    }
-    // The engine's `for await` would not wait for return(), and would call it at the end too.
-    for (let next; !(next = await iterator.next()).done;) {
-      try {
-        all.push(map ? await mapped(next.value) : next.value)
-      } catch (e) {
-        try {
-          await iterator.return?.()
-        } catch { /* the first error counts */ }
-        throw e
-      }
-    }
-    return all
+  fromAsync(items, map = undefined, self = undefined) {
+    return load("./from-async.js").fromAsync(this, items, map, self)
   },
 })
 

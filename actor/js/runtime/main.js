@@ -1,6 +1,6 @@
 // The functions that Go calls. Each of event, settle, resume and timer begins a step.
 import "./globals.js"
-import { contexts, describe, enter, failure, handlers, host, origins, report } from "./host.js"
+import { contexts, describe, enter, failure, handlers, host, origins } from "./host.js"
 import "./objects.js"
 import "./serve.js"
 import { packThrown } from "./values.js"
@@ -8,6 +8,7 @@ import "./websocket-upgrade.js"
 
 export { configure, loaded } from "./env.js"
 export { failure } from "./host.js"
+export { handledLate, unhandled } from "./scope.js"
 export { inTransaction } from "./storage.js"
 export { timer } from "./timers.js"
 
@@ -56,9 +57,4 @@ export function resume(context, scope) {
 /** @type {import("./border.js").Exports["drop"]} */
 export function drop(ended) {
   for (const number of ended) contexts.delete(number)
-}
-
-/** @type {import("./border.js").Exports["unhandled"]} */
-export function unhandled(promise, reason) {
-  report(reason, "(in promise) ")
 }

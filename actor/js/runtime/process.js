@@ -1,6 +1,7 @@
 // The global process: the variables of the Worker, and what libraries read to learn where they run.
 // The values are those of workerd, so that libraries take the paths that they take there.
-import { host, markRefused, report, unsupported } from "./host.js"
+import { host, markRefused, unsupported, warnOnce } from "./host.js"
+import { load } from "./lazy.js"
 
 /** The variables and secrets, as text: see configure in env.js. @type {Record<string, any>} */
 export const env = new Proxy({}, {
@@ -9,13 +10,20 @@ export const env = new Proxy({}, {
 
 /** @param {Function} callback @param {unknown[]} args */
 export function nextTick(callback, ...args) {
-  queueMicrotask(() => {
-    try {
-      callback(...args)
-    } catch (e) {
-      report(e)
-    }
-  })
+  queueMicrotask(() => callback(...args))
+}
+
+/**
+ * Returns a module of the runtime. It cannot reach the modules that the bundler adds.
+ * @param {string} id
+ */
+function getBuiltinModule(id) {
+  const name = id.includes(":") ? id : `node:${id}`
+  if (!host.hasModule(name) || name.startsWith("node:internal/")) {
+    warnOnce(`process.getBuiltinModule returns undefined for ${name}; import the module instead`)
+    return undefined
+  }
+  return name.startsWith("node:") ? load(name).default : load(name)
 }
 
 /** @param {[number, number]} [since] */
@@ -38,7 +46,7 @@ const output = (fd) => ({
   },
 })
 
-/** The runtime emits nothing. @type {Map<unknown, {listener: Function, once: boolean}[]>} */
+/** @type {Map<unknown, {listener: Function, once: boolean}[]>} */
 const listeners = new Map()
 const listenersOf = (/** @type {unknown} */ name) => listeners.get(name) ?? []
 
@@ -61,7 +69,7 @@ const refused = (name) => markRefused(() => {
 
 /** @type {Record<string | symbol, any>} */
 export const process = {
-  env, nextTick, hrtime,
+  env, nextTick, hrtime, getBuiltinModule,
   title: "workerd", argv: ["workerd"], argv0: "workerd", execArgv: [], execPath: "",
   platform: "linux", arch: "x64", pid: 1, ppid: 0, exitCode: undefined,
   version: "v22.23.4", versions: { node: "22.23.4" }, release: { name: "node", lts: true },

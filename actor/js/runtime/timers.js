@@ -1,11 +1,12 @@
 // Timers, the microtask queue and the clocks.
 import { bound, current, enter, host, nextNumber, report } from "./host.js"
+import { reportError } from "./scope.js"
 
 /**
  * @param {string} name
  * @param {any} callback
  */
-function checkCallback(name, callback) {
+export function checkCallback(name, callback) {
   if (typeof callback !== "function") {
     throw new TypeError(`Failed to execute '${name}' on 'ServiceWorkerGlobalScope': ` +
       "parameter 1 is not of type 'function'.")
@@ -18,8 +19,8 @@ function checkCallback(name, callback) {
  * @param {any[]} args
  * @param {boolean} repeats
  */
-function start(callback, delay, args, repeats) {
-  const id = nextNumber(), ms = Number(delay) || 0, run = bound(callback)
+export function startTimer(callback, delay, args, repeats, id = nextNumber()) {
+  const ms = Number(delay) || 0, run = bound(callback)
   host.setTimer(id, ms)
   const timers = (current.timers ??= new Map())
   timers.set(id, () => {
@@ -46,7 +47,7 @@ export function timer(context, id) {
  */
 export function setTimeout(callback, delay, ...args) {
   checkCallback("setTimeout", callback)
-  return start(callback, delay, args, false)
+  return startTimer(callback, delay, args, false)
 }
 
 /**
@@ -56,7 +57,7 @@ export function setTimeout(callback, delay, ...args) {
  */
 function setInterval(callback, delay, ...args) {
   checkCallback("setInterval", callback)
-  return start(callback, delay, args, true)
+  return startTimer(callback, delay, args, true)
 }
 
 /** @param {any} id */
@@ -71,7 +72,7 @@ export function queueMicrotask(callback) {
     try {
       callback()
     } catch (e) {
-      report(e)
+      reportError(e)
     }
   })
 }

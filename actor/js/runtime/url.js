@@ -226,6 +226,9 @@ export class URLSearchParams {
    * @param {unknown} [self]
    */
   forEach(callback, self = undefined) {
+    if (typeof callback !== "function") {
+      throw badArgument("URLSearchParams", "forEach", 1, "function")
+    }
     for (let i = 0; i < this.#list.length; i++) {
       callback.call(self, this.#list[i][1], this.#list[i][0], this)
     }

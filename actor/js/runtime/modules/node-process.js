@@ -6,13 +6,13 @@ export default process
 export const {
   abort, arch, argv, argv0, chdir, config, cpuUsage, cwd, emitWarning, env, execArgv, execPath,
   exit, exitCode, features, getgid, getuid, hrtime, kill, memoryUsage, nextTick, pid, platform,
-  ppid, release, stderr, stdin, stdout, title, umask, uptime, version, versions,
+  ppid, release, stderr, stdin, stdout, title, umask, uptime, version, versions, getBuiltinModule,
 } = process
 
 // These are not properties of process, because libraries test for them before they call them.
 export const {
   availableMemory, binding, constrainedMemory, dlopen, execve, getActiveResourcesInfo,
-  getBuiltinModule, getegid, geteuid, getgroups, hasUncaughtExceptionCaptureCallback, initgroups,
+  getegid, geteuid, getgroups, hasUncaughtExceptionCaptureCallback, initgroups,
   loadEnvFile, resourceUsage, send, setegid, seteuid, setgid, setgroups, setSourceMapsEnabled,
   setuid, setUncaughtExceptionCaptureCallback,
 } = new Proxy(process, { get: (_, name) => refusedFunction(`process.${String(name)}`) })
