@@ -40,11 +40,11 @@ class Pump {
   /** @param {unknown} given the format @param {boolean} compress */
   constructor(given, compress) {
     const format = `${given}`
-    if (format !== "gzip" && format !== "deflate" && format !== "deflate-raw") {
+    if (!["gzip", "deflate", "deflate-raw", "brotli"].includes(format)) {
       throw new TypeError(
-        "The compression format must be either 'deflate', 'deflate-raw' or 'gzip'.")
+        "The compression format must be either 'deflate', 'deflate-raw', 'gzip' or 'brotli'.")
     }
-    this.#codec = new Codec({ compress, format, level: 6, windowBits: 15 })
+    this.#codec = new Codec({ compress, format, level: 6, windowBits: format === "brotli" ? 20 : 15 })
     const fail = (/** @type {unknown} */ reason) => this.#fail(reason)
     this.readable = new ReadableStream({
       start: (/** @type {any} */ controller) => { this.#reads = controller },

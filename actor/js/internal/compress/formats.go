@@ -57,6 +57,7 @@ func (d *decoder) decode() (err error) {
 		_, err = io.Copy(d, r)
 	}
 	if d.format == "brotli" && errors.Is(err, findExcessError()) {
+		d.in = append(d.in, 0) // stands for the excess, whose length the library does not tell
 		return nil
 	}
 	return err

@@ -116,6 +116,13 @@ export class Hmac extends Updater {
 export const hash = (algorithm, data, encoding = "hex") =>
   result(host.hashSum(hashName(algorithm), null, toBytes(data, "data")), encoding)
 
+/** @param {string} digest @param {number} length of the key to derive */
+function chooseHash(digest, length) {
+  const name = hashName(digest, "digest")
+  if (length <= 255 * host.hashSum(name, null).byteLength) return name
+  throw new RangeError("Invalid key length: it exceeds the maximum for this hash")
+}
+
 // Each of these checks its arguments, and returns a function that does the work. With a callback,
 // the errors of the checks are thrown, and those of the work are passed on.
 
@@ -126,7 +133,7 @@ export function preparePBKDF2(password, salt, iterations, length, digest) {
   salt = toBytes(salt, "salt")
   integer(iterations, "iterations", 1, LARGEST)
   integer(length, "keylen", 0, LARGEST)
-  return () => result(host.pbkdf2(hashName(digest, "digest"), password, salt, iterations, length))
+  return () => result(host.pbkdf2(chooseHash(digest, length), password, salt, iterations, length))
 }
 
 /** @type {Fn} */
@@ -137,13 +144,7 @@ export function prepareHKDF(digest, key, salt, info, length) {
   info = toBytes(info, "info")
   integer(length, "length", 0, LARGEST)
   integer(info.length, "info", 0, 1024)
-  return () => {
-    const name = hashName(digest, "digest")
-    if (length > 255 * host.hashSum(name, null).byteLength) {
-      throw new RangeError("Invalid Hkdf key length")
-    }
-    return host.hkdf(name, key, salt, info, length)
-  }
+  return () => host.hkdf(chooseHash(digest, length), key, salt, info, length)
 }
 
 /** @type {Fn} */

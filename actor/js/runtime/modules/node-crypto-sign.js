@@ -76,7 +76,8 @@ export class Verify extends Signing {
 const defineRSA = (encrypt, isPrivate) => (key, data) => {
   const bytes = toBytes(data, "buffer", key?.encoding)
   const der = readData((isPrivate ? createPrivateKey : createPublicKey)(key))
-  const { padding = encrypt === isPrivate ? PKCS1 : OAEP, oaepHash = "sha1", oaepLabel = "" } = key
+  // These are the defaults of workerd, not of Node: data from Cloudflare must stay readable.
+  const { padding = PKCS1, oaepHash = "sha256", oaepLabel = "" } = key
   if (padding !== PKCS1 && padding !== OAEP) throw unsupported(`The RSA padding ${padding}`)
   if (padding === PKCS1 && oaepLabel) throw new Error("Failed to set the OAEP label")
   const hash = padding === OAEP ? hashName(oaepHash) : undefined

@@ -45,12 +45,12 @@ export default {
     return hex(await subtle.deriveBits({ name, public: theirs }, ours, 256))
   },
   async "RSA"() {
-    const { publicKey, privateKey } = await subtle.generateKey({ name: "RSA-OAEP", hash: "SHA-1",
+    const { publicKey, privateKey } = await subtle.generateKey({ name: "RSA-OAEP", hash: "SHA-256",
       modulusLength: 1024, publicExponent: Uint8Array.of(1, 0, 1) }, true, ["encrypt", "decrypt"])
     const pem = c.KeyObject.from(privateKey).export({ type: "pkcs1", format: "pem" })
     const secret = Buffer.from(await subtle.encrypt("RSA-OAEP", publicKey, bytes(3)))
     const signature = c.createSign("RSA-SHA256").update("a").sign(pem)
-    const plain = c.privateDecrypt({ key: pem, padding: 4, oaepHash: "sha1" }, secret)
+    const plain = c.privateDecrypt({ key: pem, padding: 4 }, secret)
     return [hex(plain), ...["a", "b"].map((text) =>
       c.createVerify("sha256").update(text).verify(c.createPublicKey(pem), signature))]
   },

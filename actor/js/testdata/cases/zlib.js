@@ -39,6 +39,7 @@ export default {
   "byte by byte": () => gunzip(...Array.from(gzipped, (byte) => Uint8Array.of(byte))),
   "trailing bytes!": () => gunzip(gzipped, gzipped),
   "missing bytes!": () => gunzip(gzipped.subarray(0, -1)),
+  "Brotli": () => read(new Response(brotli).body.pipeThrough(new DecompressionStream("brotli"))),
   "another format": () => gunzip(deflated),
   "pipes": async () => long === await read(new Response(long).body
     .pipeThrough(new CompressionStream("deflate")).pipeThrough(new DecompressionStream("deflate"))),
