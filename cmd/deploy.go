@@ -11,9 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -53,7 +55,8 @@ Use --percent for a canary or a gradual rollout.`,
 	c.Flags().BoolVar(&f.options.AllowMissing, "allow-missing", false,
 		"deploy even if the project needs unsupported features; using one throws an error")
 	c.Flags().StringSliceVar(&f.options.Hosts, "host", nil,
-		"host `names` to route to the Worker, or * for all other hosts (default: unchanged)")
+		"host `names` to route to the Worker; * for all other hosts, none for no address "+
+			"(default: unchanged)")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := f.checkDeploy(c, args); err != nil {
 			return err
@@ -95,6 +98,9 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 	f.options.Percent = &n
 	if slices.Equal(f.options.Hosts, []string{"*"}) {
 		f.options.Hosts = []string{}
+	}
+	if len(f.options.Hosts) > 1 && slices.ContainsFunc(f.options.Hosts, plan.IsNoHost) {
+		return usagef(c, "--host %s excludes other hosts", plan.NoHost)
 	}
 	if len(args) == 1 {
 		f.project.Dir = args[0]
@@ -165,13 +171,25 @@ func (a *app) writeDryRun(built *hook.Built, uses []hook.Use, asJSON bool) error
 		Missing []string `json:"missing"`
 
 		Unsupported []hook.Use `json:"unsupported"`
+		// DateChanges has the effect of the date and flags, by the flag that undoes it.
+		DateChanges map[string]string `json:"date_changes"`
 	}{Worker: u.Worker, Bytes: len(u.Code), Exports: orEmpty(u.Exports.Classes),
-		Missing: orEmpty(built.Missing), Unsupported: append([]hook.Use{}, uses...)}
+		Missing: orEmpty(built.Missing), Unsupported: append([]hook.Use{}, uses...),
+		DateChanges: map[string]string{}}
 	if u.Assets != nil {
 		out.Assets = len(u.Assets.Files)
 	}
+	var changes strings.Builder
+	for _, c := range u.Compat.ListChanges(compat.Settings{}) { // a dry run asks no cluster
+		out.DateChanges[c.Undo] = c.Effect
+		fmt.Fprintf(&changes, "  %s (%s)\n", c.Effect, c.Undo)
+	}
 	if asJSON {
 		return writeJSON(a.out, out)
+	}
+	if changes.Len() > 0 {
+		fmt.Fprintf(a.out, "Compared with a version without a date, such as one that 0.2.0 "+
+			"deployed (each flag undoes its change):\n%s", &changes)
 	}
 	if len(uses) > 0 {
 		fmt.Fprintf(a.out, "%s may fail at run time: it uses unsupported features in %s.\n",

@@ -141,12 +141,16 @@ func splitText(s plan.Split) string {
 	return fmt.Sprintf("%s at %d %%, %s at %d %%", s.Next, s.Percent, s.Stable, 100-s.Percent)
 }
 
-// writeDeployed reports a deployment that is complete. what begins the first sentence.
-func (a *app) writeDeployed(what string, r *deploy.Result, f *workerFlags) error {
+func (a *app) warnOfResult(r *deploy.Result) {
 	a.warn(r.Warnings)
 	for _, process := range r.Without {
 		a.warn([]string{process + " has not answered; it switches when it is back"})
 	}
+}
+
+// writeDeployed reports a deployment that is complete. what begins the first sentence.
+func (a *app) writeDeployed(what string, r *deploy.Result, f *workerFlags) error {
+	a.warnOfResult(r)
 	if f.asJSON {
 		return writeJSON(a.out, struct {
 			Worker  string            `json:"worker"`
@@ -156,10 +160,15 @@ func (a *app) writeDeployed(what string, r *deploy.Result, f *workerFlags) error
 			Classes map[string]string `json:"classes"`
 			Deleted []string          `json:"deleted"`
 			Without []string          `json:"without"`
-		}{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted), orEmpty(r.Without)})
+			Private bool              `json:"private"`
+		}{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted), orEmpty(r.Without),
+			r.Private})
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s (deployment %d).\n", what, splitText(r.Split), r.Table)
+	if r.Private {
+		b.WriteString("It has no address: only bindings reach it.\n")
+	}
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
 		fmt.Fprintf(&b, "Class %s is %s in the cluster.\n", class, r.Classes[class])
 	}

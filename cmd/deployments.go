@@ -74,6 +74,7 @@ type deploymentList struct {
 type listedWorker struct {
 	Name        string             `json:"name"`
 	Hosts       []string           `json:"hosts"`
+	Private     bool               `json:"private"`
 	Split       plan.Split         `json:"split"`
 	Versions    []listedVersion    `json:"versions"`
 	Deployments []listedDeployment `json:"deployments"`
@@ -114,7 +115,8 @@ func listDeployments(t *plan.Table, reports []plan.Report, name string) (*deploy
 		if err != nil {
 			return nil, err
 		}
-		l := listedWorker{name, orEmpty(w.Hosts), w.Split, []listedVersion{}, []listedDeployment{}}
+		l := listedWorker{name, orEmpty(w.Hosts), w.Private, w.Split, []listedVersion{},
+			[]listedDeployment{}}
 		share := map[string]int{w.Split.Next: w.Split.Percent, w.Split.Stable: 100 - w.Split.Percent}
 		for _, v := range slices.Backward(w.Versions) {
 			l.Versions = append(l.Versions,
@@ -140,7 +142,7 @@ func (l *deploymentList) text() string {
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, w := range l.Workers {
 		hosts := "all others"
-		if len(w.Versions) == 0 { // it has only secrets
+		if w.Private || len(w.Versions) == 0 { // without versions, it has only secrets
 			hosts = "none"
 		}
 		fmt.Fprintf(t, "%s: %s. Hosts: %s.\n", w.Name, splitText(w.Split),

@@ -19,7 +19,7 @@ var manualPages = []struct{ page, commands string }{
 	{"actor/sqlite/README.md", "sql"},
 	{"bench/README.md", "bench"},
 	{"cmd/README.md", "node, leave, remove"},
-	{"cmd/workers/deploy.md", "deploy, rollback, deployments, secret"},
+	{"cmd/workers/deploy.md", "deploy, rollback, deployments, secret, undeploy"},
 	{"cmd/docs/archive.md", "backup copy, backup prune"},
 	{"cmd/docs/export.md", "export, import"},
 	{"cmd/docs/backup.md", "backup, backup now, backup list, backup verify, export"},

@@ -89,7 +89,7 @@ func (a *app) root() *cobra.Command {
 	addGroup(root, "Develop", a.initCommand(), a.devCommand(), a.upCommand(), a.callCommand(),
 		a.genCommand(), a.demoCommand())
 	addGroup(root, "Deploy Workers", a.deployCommand(), a.rollbackCommand(),
-		a.deploymentsCommand(), a.secretCommand())
+		a.deploymentsCommand(), a.secretCommand(), a.undeployCommand())
 	addGroup(root, "Run a cluster", a.nodeCommand(), a.gatewayCommand(), a.certCommand(),
 		a.leaveCommand(), a.removeCommand())
 	addGroup(root, "Monitor and diagnose", a.statusCommand(), a.whereCommand(), a.tailCommand(),

@@ -109,7 +109,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(access.Commands)) {
-		if name == "deploy" || name == "rollback" || name == "secret" {
+		if name == "deploy" || name == "undeploy" || name == "rollback" || name == "secret" {
 			continue // they need the engine: TestOperating of cmd/workers tries their rights
 		}
 		if c := commands[name]; access.Commands[name] != access.Local && name != "node" {

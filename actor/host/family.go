@@ -40,6 +40,12 @@ func (b *instance) Inner(ctx context.Context) bool {
 	return r != nil && r.Inner
 }
 
+// ByUser reports whether the event of ctx is a call by a gateway's user, with no object in between.
+func (b *instance) ByUser(ctx context.Context) bool {
+	r, _ := ctx.Value(runKey{}).(*run)
+	return r != nil && r.call != nil && r.call.byUser()
+}
+
 // Check returns the error that an access to storage would get now.
 func (b *instance) Check(ctx context.Context) error {
 	_, err := b.enter(ctx)

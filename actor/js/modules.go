@@ -65,7 +65,7 @@ func (v *version) configuration() []any {
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.Bindings)) {
 		class := v.Bindings[name]
-		bindings = append(bindings, []any{name, class, v.Classes[class].Export == ""})
+		bindings = append(bindings, []any{name, class, v.Classes[class].IsGo()})
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.Missing)) {
 		missing = append(missing, []any{name, v.Missing[name]})

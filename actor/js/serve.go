@@ -75,6 +75,9 @@ func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg 
 // servePlain runs a call from Go, a command or HTTP. It has one argument, or none.
 func (o *object) servePlain(ctx context.Context, method string, e actor.Encoding,
 	arg []byte) ([]byte, error) {
+	if err := o.guardPrivate(ctx, e); err != nil {
+		return nil, err
+	}
 	decode, encode := value.Decode, value.Encode
 	if e == actor.EncodingJSON {
 		decode, encode = value.FromJSON, value.ToJSON

@@ -55,6 +55,9 @@ func (o *object) Accept(ctx context.Context, s *actor.Socket, r *actor.SocketReq
 		return actor.Refuse(http.StatusNotImplemented,
 			"cannot open a WebSocket to a JavaScript class: this gateway is too old; update it")
 	}
+	if h.Request == nil && o.isPrivate() {
+		return actor.Refuse(http.StatusForbidden, textPrivate)
+	}
 	request, err := upgradeRequest(h, r)
 	if err != nil {
 		return badCall("cannot read the request for a WebSocket: %v", err)

@@ -127,7 +127,8 @@ func TestOperating(t *testing.T) {
 	_, hash, _ := strings.Cut(shown["reader"], "RingfenceFile/")
 	file := "RingfenceFile/" + hash[:64]
 	for _, role := range []string{"client", "reader"} {
-		for _, args := range []string{"deploy", "rollback", "secret put X", "secret delete KEY"} {
+		for _, args := range []string{"deploy", "rollback", "secret put X", "secret delete KEY",
+			"undeploy shop"} {
 			run(role, args, 1, "may not do that")
 		}
 		for _, object := range []string{table, file} {

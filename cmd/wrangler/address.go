@@ -2,6 +2,12 @@ package wrangler
 
 import "strings"
 
+// prefersPrivate reports whether the Worker would have no address on Cloudflare.
+func prefersPrivate(keys *value) bool {
+	dev := keys.get("workers_dev")
+	return dev != nil && dev.is == false && keys.get("route").empty() && keys.get("routes").empty()
+}
+
 // warnOfAddress warns of the keys that would change where the Worker answers.
 func (p *Project) warnOfAddress(keys *value) {
 	if p.o.Dev {

@@ -40,6 +40,7 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 	} else {
 		u.Assets.Binding = cmp.Or(u.Assets.Binding, "ASSETS")
 		u.Code = fmt.Appendf(nil, onlyAssets, quote(u.Assets.Binding))
+		u.ExportNames = []string{"default"}
 	}
 	if err := errors.Join(codeErr, assetsErr); err != nil {
 		return nil, err

@@ -62,7 +62,8 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	p.warnOfBcrypt(out)
 	b.warnOfURLPattern(out)
 	u.Code, u.Map = out.code, out.sourceMap
-	u.Exports.Classes = slices.DeleteFunc(out.meta.Outputs["worker.js"].Exports,
+	u.ExportNames = out.meta.Outputs["worker.js"].Exports
+	u.Exports.Classes = slices.DeleteFunc(slices.Clone(u.ExportNames),
 		func(name string) bool { return name == "default" })
 	b.c.NewModules = ImportsNewModules(out.code)
 	u.Sources, err = b.sources(out, entry)

@@ -16,16 +16,16 @@ import (
 var (
 	working = strings.Fields(`name main durable_objects migrations exports vars secrets env rules
 		define alias tsconfig no_bundle limits assets build jsx_factory jsx_fragment keep_names
-		compatibility_date compatibility_flags`)
+		compatibility_date compatibility_flags services workers_dev`)
 	ignored = strings.Fields(`$schema observability
-		upload_source_maps account_id route routes workers_dev preview_urls placement minify dev
+		upload_source_maps account_id route routes preview_urls placement minify dev
 		keep_vars send_metrics`)
 	// generated are the keys that Vite's build adds.
 	generated = strings.Fields(`configPath userConfigPath topLevelName definedEnvironments
 		targetEnvironment legacy_env python_modules`)
 	// unsupported are the keys of bindings and events that Ringfence lacks.
 	unsupported = strings.Fields(`kv_namespaces r2_buckets d1_databases queues ai workflows
-		containers worker_loaders services triggers send_email vectorize ai_search
+		containers worker_loaders triggers send_email vectorize ai_search
 		ai_search_namespaces hyperdrive analytics_engine_datasets browser images media stream
 		version_metadata unsafe mtls_certificates tail_consumers streaming_tail_consumers
 		dispatch_namespaces pipelines secrets_store_secrets artifacts flagship ratelimits
@@ -35,7 +35,7 @@ var (
 // inherited reports whether an environment without a key has that of the top level.
 func inherited(key string) bool {
 	switch key {
-	case "vars", "secrets", "define", "durable_objects":
+	case "vars", "secrets", "define", "durable_objects", "services":
 		return false
 	case "triggers", "logfwdr", "site", "wasm_modules", "text_blobs", "data_blobs":
 		return true
@@ -67,11 +67,13 @@ func (p *Project) configure(keys *value) {
 	p.only(secrets, "required")
 	p.declaresSecrets, p.upload.Required = secrets != nil, secrets.get("required").texts()
 	p.readObjects(keys.get("durable_objects"), names)
+	p.readServices(keys.get("services"), names)
 	p.readClasses(keys.get("migrations"), keys.get("exports"))
 	p.readLimits(keys.get("limits"))
 	p.readAssets(keys.get("assets"), names)
 	p.readCommand(keys.get("build"))
 	p.readCode(keys)
+	p.upload.PrefersPrivate = prefersPrivate(keys)
 	p.warnOfAddress(keys)
 	for _, v := range keys.table() {
 		switch {
@@ -101,19 +103,6 @@ func (p *Project) only(v *value, known ...string) {
 	for _, m := range v.table() {
 		if !m.empty() && !slices.Contains(known, m.key) {
 			p.warn(m, "the key %s has no effect in Ringfence", m.path)
-		}
-	}
-}
-
-func (p *Project) readObjects(v *value, names bindingNames) {
-	p.only(v, "bindings")
-	for _, b := range v.get("bindings").list() {
-		p.only(b, "name", "class_name", "script_name")
-		name, class := names.add(b, b.need("name")), b.need("class_name")
-		if script := b.get("script_name").text(); script != "" && script != p.Name {
-			p.missBinding(names[name], "script_name", name)
-		} else {
-			p.upload.Bindings[name] = class
 		}
 	}
 }

@@ -148,7 +148,7 @@ func TestFormatsAsPeopleSaveThem(t *testing.T) {
 					Vars: map[string]json.RawMessage{"TEXT": []byte(`"größer"`),
 						"DEEP": []byte(`{"z":1,"a":[true,2.5]}`)},
 					Bindings: map[string]string{"ROOM": "Room"}, Missing: map[string]string{},
-					CPU: 50 * time.Second,
+					CPU: 50 * time.Second, ExportNames: []string{"default"},
 					Migrations: []plan.Migration{{Tag: "v1", New: []string{"Old"}}, {Tag: "v2",
 						Renamed: map[string]string{"Old": "Room"}, Deleted: []string{"X"}}}})
 				secrets, err := p.Secrets()
@@ -232,10 +232,9 @@ func TestMissingAndUnknownKeys(t *testing.T) {
 	p, u := build(t, Options{})
 	same(t, MissingHandlers(program.Exports{Handlers: []string{"fetch", "scheduled"}}),
 		[]string{"the handler scheduled"})
-	same(t, u.Missing, map[string]string{"KV": "kv_namespaces", "AI": "ai", "Q": "queues",
-		"FAR": "script_name"})
+	same(t, u.Missing, map[string]string{"KV": "kv_namespaces", "AI": "ai", "Q": "queues"})
 	same(t, u.Bindings, map[string]string{"NEAR": "N"})
-	same(t, p.Missing, []string{"the binding FAR (script_name)", "the binding KV (kv_namespaces)",
+	same(t, p.Missing, []string{"the binding KV (kv_namespaces)",
 		"the binding AI (ai)", "the binding Q (queues)", "queues.consumers", "triggers",
 		"containers"})
 	same(t, p.Warnings, []string{"wrangler.jsonc:2:1: the key colour has no effect in Ringfence"})

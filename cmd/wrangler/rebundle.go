@@ -83,6 +83,7 @@ func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, erro
 	next, sources := *u, *s
 	sources.Inputs = b.inputs
 	next.Code, next.Sources, next.Exports = out.code, &sources, deploy.Upload{}.Exports
+	next.ExportNames = out.meta.Outputs["worker.js"].Exports
 	next.Map = bytes.ReplaceAll(out.sourceMap, []byte(storedSpace+":"), nil)
 	next.Map = bytes.ReplaceAll(next.Map, []byte(moduleMark), nil)
 	return &next, nil

@@ -203,6 +203,7 @@ var Commands = map[string]Right{
 	"deployments": See,
 	"deploy":      Change,
 	"rollback":    Change,
+	"undeploy":    Change,
 	"secret":      Change, // list needs See
 
 	"restore": Local,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -40,7 +41,9 @@ func (a *asker) ask(ctx context.Context, name string, q *request) (r *response, 
 }
 
 func (a *asker) once(ctx context.Context, name string, q *request) (*response, error) {
-	body, err := actor.Marshal(q)
+	sent := *q
+	sent.Format = plan.Format
+	body, err := actor.Marshal(&sent)
 	if err != nil {
 		return nil, transport.Refuse(transport.CodeOther, "cannot encode the request: %v", err)
 	}

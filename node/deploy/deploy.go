@@ -28,11 +28,12 @@ type Options struct {
 	Over *plan.Split
 
 	Percent      *int     // nil: 100
-	Hosts        []string // nil: as before
+	Hosts        []string // nil: as before; only plan.NoHost: no address
 	AllowMissing bool
 	// Dev is for `dev`: missing bindings, missing secrets and classes that are gone give warnings,
-	// and the Worker becomes the cluster's only one.
-	Dev bool
+	// and all other Workers are removed, except those in Keep.
+	Dev  bool
+	Keep []string
 	// Secrets, if not nil, replace all secrets of the Worker.
 	Secrets map[string]string
 }
@@ -44,6 +45,7 @@ type Result struct {
 	Split   plan.Split
 	Table   uint64 // its number
 	Sent    int    // files that the cluster lacked
+	Private bool   // the Worker has no address
 
 	Classes  map[string]string // the names in the cluster, by the names in the code
 	Deleted  []string          // names in the cluster that are no longer served
@@ -78,6 +80,12 @@ func Rollback(ctx context.Context, s Sender, worker, version string, o Options) 
 	d := newDeployment(s, plan.KindRollback, worker, &o)
 	d.change.Version = version
 	return d.run(ctx, "roll back "+worker, d.change.Check)
+}
+
+// Undeploy removes a Worker with its versions and secrets, unless it is bound or has classes.
+func Undeploy(ctx context.Context, s Sender, worker string, o Options) (*Result, error) {
+	d := newDeployment(s, plan.KindUndeploy, worker, &o)
+	return d.run(ctx, "undeploy "+worker, d.change.Check)
 }
 
 // PutSecret sets a secret of a Worker, which need not be deployed yet.
@@ -184,6 +192,10 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 }
 
 func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
+	u, err := d.fitFormat(ctx, u, o)
+	if err != nil {
+		return err
+	}
 	var missing []string
 	for _, name := range slices.Sorted(maps.Keys(u.Missing)) {
 		missing = append(missing, fmt.Sprintf("%s (%s)", name, u.Missing[name]))
@@ -201,7 +213,9 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	d.files, d.result.Warnings = p.files, append(d.result.Warnings, p.warnings...)
 	code := &plan.Code{Manifest: p.manifest, Percent: *cmp.Or(o.Percent, new(100)), Dev: o.Dev,
 		Bindings: u.Bindings, Required: u.Required, VarBytes: u.varBytes(),
-		Exports: u.Exports.Classes, Migrations: u.Migrations, Declared: u.Declared}
+		Exports: u.Exports.Classes, Migrations: u.Migrations, Declared: u.Declared,
+		External: u.External, ExportNames: u.ExportNames, PrefersPrivate: u.PrefersPrivate,
+		AllowMissing: o.AllowMissing, Keep: o.Keep}
 	if o.Hosts != nil {
 		code.Hosts = &o.Hosts
 	}
@@ -322,7 +336,7 @@ func (d *deployment) describe(p *plan.Pending) {
 	r, w := &d.result, p.Worker
 	r.Split, r.Version = w.Split, cmp.Or(w.Split.Next, w.Split.Stable)
 	r.Deleted, r.Warnings = p.Deleted, append(r.Warnings, p.Warnings...)
-	r.Classes = map[string]string{}
+	r.Classes, r.Private = map[string]string{}, w.Private
 	if v := w.Version(r.Version); v != nil {
 		for name, export := range v.Classes {
 			r.Classes[export] = name

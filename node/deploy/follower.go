@@ -57,7 +57,11 @@ type Follower struct {
 	loaded   map[string]string               // as in plan.Report
 }
 
-var _ program.Source = (*Follower)(nil)
+var _ interface {
+	program.Source
+	program.Workers
+	program.Addresses
+} = (*Follower)(nil)
 
 // NewFollower returns a Follower that has no table until Run has read one.
 func NewFollower(log *slog.Logger) *Follower {

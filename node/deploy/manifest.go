@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
@@ -33,10 +34,13 @@ type manifest struct {
 	Missing   map[string]string          `json:"missing,omitempty"`
 	Assets    *manifestAssets            `json:"assets,omitempty"`
 	CPUMillis int64                      `json:"cpu_ms,omitempty"`
+	External  []binding.Binding          `json:"external,omitempty"` // see fitFormat
 
 	// A process of 0.2.0 ignores these two, and still runs the version: see warnOfCompat.
 	Date  string   `json:"compatibility_date,omitempty"`
 	Flags []string `json:"compatibility_flags,omitempty"`
+	// Intl tells a new version without a date from one that 0.2.0 stored: see Program.HidesIntl.
+	Intl bool `json:"intl,omitempty"`
 
 	Migrations []plan.Migration         `json:"migrations,omitempty"`
 	Declared   map[string]plan.Declared `json:"declared,omitempty"`
@@ -129,6 +133,9 @@ func (u *Upload) varBytes() (n int) {
 	for name, v := range u.Vars {
 		n += len(name) + len(v)
 	}
+	for _, b := range u.External {
+		n += len(b.Props)
+	}
 	return n
 }
 
@@ -139,7 +146,8 @@ func (u *Upload) pack() (*packed, error) {
 	p := &packed{files: map[string][]byte{}}
 	m := manifest{Code: p.add(u.Code), Vars: u.Vars, Required: u.Required, Bindings: u.Bindings,
 		Missing: u.Missing, CPUMillis: u.CPU.Milliseconds(), Migrations: u.Migrations,
-		Declared: u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags}
+		Declared: u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
+	m.Intl = m.Date == "" && mentionsIntl(u.Code)
 	m.Map = p.addOptional(u.Map, "the source map has", "stacks show the bundle's lines")
 	if u.Sources != nil {
 		b, err := json.Marshal(u.Sources)
@@ -173,10 +181,12 @@ func (a *asker) code(ctx context.Context, hash string) (*program.Program, error)
 		return nil, err
 	}
 	p := &program.Program{Vars: m.Vars, Missing: m.Missing, Assets: (*program.Assets)(m.Assets),
-		CPU: time.Duration(m.CPUMillis) * time.Millisecond, Compat: m.settings()}
+		CPU: time.Duration(m.CPUMillis) * time.Millisecond, Compat: m.settings(),
+		External: m.External}
 	if p.Code, err = a.file(ctx, m.Code); err == nil && m.Map != "" {
 		p.Map, err = a.file(ctx, m.Map)
 	}
+	p.HidesIntl = m.Date == "" && !m.Intl && mentionsIntl(p.Code)
 	return p, err
 }
 
@@ -196,7 +206,7 @@ func Download(ctx context.Context, s Sender, worker string, v *plan.Version) (*U
 	u := &Upload{Worker: worker, Code: get(m.Code), Map: get(m.Map), Vars: m.Vars,
 		Required: m.Required, Bindings: m.Bindings, Missing: m.Missing, Migrations: m.Migrations,
 		Declared: m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond,
-		Compat: m.settings()}
+		Compat: m.settings(), External: m.External, ExportNames: v.Exports}
 	if b := get(m.Sources); b != nil {
 		err = json.Unmarshal(b, &u.Sources)
 	}

@@ -46,8 +46,10 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 	r := &response{Node: s.node.ID().String()}
 	switch q.Name {
 	case requestTable:
-		s.reports.note(q.Report, q.Traffic)
-		r.Table, err = s.table(ctx, at, q)
+		s.reports.note(q.Report, q.Traffic, q.Format)
+		if r.Table, err = s.table(ctx, at, q); err == nil {
+			err = checkReadable(r.Table, q.Format)
+		}
 	case requestList, requestProgress:
 		err = s.progress(ctx, at, q, r)
 	case requestFile:
@@ -220,7 +222,7 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 		r.Reports = append(r.Reports, report)
 	}
 	if r.Announced = t.Announced(q.ID) != nil; q.Name == requestList {
-		r.Table = t.Redacted()
+		r.Table, r.Outdated = t.Redacted(), s.reports.listOutdated()
 	}
 	if q.WithTraffic {
 		r.Traffic = s.reports.sumTraffic()
@@ -247,9 +249,10 @@ type timedReport struct {
 	plan.Report
 	at      time.Time
 	traffic *Traffic // nil: not counted
+	format  int      // as in the request
 }
 
-func (r *reports) note(report *plan.Report, t *Traffic) {
+func (r *reports) note(report *plan.Report, t *Traffic, format int) {
 	if report == nil {
 		return
 	}
@@ -266,7 +269,7 @@ func (r *reports) note(report *plan.Report, t *Traffic) {
 			return
 		}
 	}
-	r.all[report.Process] = timedReport{*report, time.Now(), t}
+	r.all[report.Process] = timedReport{*report, time.Now(), t, format}
 }
 
 func (r *reports) forget() {

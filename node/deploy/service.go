@@ -44,7 +44,7 @@ type Service struct {
 // those in Go, and reserved those that no binding may name.
 func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
-	s.self = member{Workers: f != nil, Dates: true, Classes: classes,
+	s.self = member{Workers: f != nil, Dates: true, Format: plan.Format, Classes: classes,
 		Reserved: append([]string{access.ClassTable, access.ClassFile}, reserved...)}
 	s.local = &asker{sender: s}
 	return s
@@ -139,6 +139,9 @@ func (s *Service) askMembers(ctx context.Context) []member {
 				is = s.self
 			} else if slices.Contains(alive, m.ID) {
 				is = memberOf(s.node.Ask(ctx, m.ID, requestHere, body))
+			}
+			if is.Silent {
+				is.Format = s.findSharedFormat()
 			}
 			is.Node, is.Addr = m.ID.String(), m.Addr
 			all[i] = is

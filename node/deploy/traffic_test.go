@@ -27,7 +27,7 @@ func TestTrafficAddsUpTheLatestReportOfEachProcess(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all.note(q.Report, q.Traffic)
+		all.note(q.Report, q.Traffic, q.Format)
 	}
 	row := []traffic.Row{{Worker: "w", Version: "a", Counts: traffic.Counts{Events: 1}}}
 	poll("node", &Traffic{Rows: row})

@@ -2,8 +2,10 @@ package deploy
 
 import (
 	"encoding/json"
+	"maps"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
@@ -19,6 +21,9 @@ type Upload struct {
 	Required []string          // the secrets that must be set
 	Bindings map[string]string // class_name by the name in env
 	Missing  map[string]string // the kind of each binding that is not supported, by its name in env
+	External []binding.Binding // the bindings to targets outside the Worker
+	// PrefersPrivate says that the project asks for no address. It is not part of the version.
+	PrefersPrivate bool
 
 	// A project has Migrations or Declared, not both.
 	Migrations []plan.Migration
@@ -30,7 +35,9 @@ type Upload struct {
 
 	// Exports is what the program has shown when it was loaded: see Trial.
 	Exports program.Exports
-	Sources *Sources // nil: the version cannot be edited
+	// ExportNames are all names that Code exports, including "default". Empty means unknown.
+	ExportNames []string
+	Sources     *Sources // nil: the version cannot be edited
 }
 
 // Assets are the static files of a Worker. The strings are those of program.Assets.
@@ -68,9 +75,15 @@ type Input struct {
 // Trial returns a Program that can be loaded, to learn u.Exports. It cannot serve objects.
 func (u *Upload) Trial() *program.Program {
 	p := &program.Program{Worker: u.Worker, Version: "trial", Code: u.Code, Map: u.Map,
-		Vars: u.Vars, Compat: u.Compat,
-		Bindings: u.Bindings, Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU}
-	for _, class := range u.Bindings {
+		Vars: u.Vars, Compat: u.Compat, External: u.External, Bindings: map[string]string{},
+		Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU}
+	maps.Copy(p.Bindings, u.Bindings)
+	for _, b := range u.External {
+		if b.Kind == binding.Object { // the top level of the code may make IDs
+			p.Bindings[b.Name] = b.Export
+		}
+	}
+	for _, class := range p.Bindings {
 		p.Classes[class] = program.Class{Secret: make([]byte, 32)}
 	}
 	if a := u.Assets; a != nil {

@@ -22,7 +22,8 @@ type view struct {
 	programs map[programKey]*program.Program // that run
 	keys     map[programKey]bool             // of those, and of the announced ones
 	classes  map[string]*route
-	hosts    map[string]*route // "" has the Worker without hosts
+	workers  map[string]*route
+	hosts    map[string]*route // "" has the default Worker
 	coming   map[string]bool   // classes of announcements
 }
 
@@ -30,6 +31,7 @@ type view struct {
 type route struct {
 	split        plan.Split
 	stable, next *program.Program
+	private      bool
 }
 
 func (r *route) pick(bucket func() int) *program.Program {
@@ -37,6 +39,14 @@ func (r *route) pick(bucket func() int) *program.Program {
 		return r.next
 	}
 	return r.stable
+}
+
+// bucketOf returns the bucket of a request with a version key, or a random one without a key.
+func bucketOf(versionKey string) int {
+	if versionKey != "" {
+		return plan.Bucket(versionKey)
+	}
+	return rand.IntN(100)
 }
 
 // programKey is equal for equal programs.
@@ -47,7 +57,7 @@ type programKey struct {
 
 func keyOf(w *plan.Worker, v *plan.Version, n plan.Names) programKey {
 	sum := sha256.New() // %q prints maps sorted, and keeps bytes that are not UTF-8
-	fmt.Fprintf(sum, "%q %q %q %q", w.Name, w.Secrets, v.Bindings, classesOf(v, n))
+	fmt.Fprintf(sum, "%q %q %q %q %#v", w.Name, w.Secrets, v.Bindings, classesOf(v, n), v.External)
 	return programKey{v.Manifest, [sha256.Size]byte(sum.Sum(nil))}
 }
 
@@ -56,6 +66,12 @@ func classesOf(v *plan.Version, n plan.Names) map[string]program.Class {
 	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(v.Classes)),
 		maps.Values(v.Bindings)) {
 		all[name] = program.Class{Export: v.Classes[name], Secret: n.Classes[name].Secret}
+	}
+	for _, b := range v.External {
+		if name := v.Bindings[b.Name]; name != "" {
+			all[name] = program.Class{Export: v.Classes[name], Secret: n.Classes[name].Secret,
+				Worker: b.Target}
+		}
 	}
 	return all
 }
@@ -87,9 +103,11 @@ func (f *Follower) build(ctx context.Context, w *plan.Worker, n plan.Names,
 
 func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 	out := &view{table: t, programs: programs, keys: map[programKey]bool{},
-		classes: map[string]*route{}, hosts: map[string]*route{}, coming: map[string]bool{}}
+		classes: map[string]*route{}, hosts: map[string]*route{}, coming: map[string]bool{},
+		workers: map[string]*route{}}
 	for _, w := range t.Workers {
-		r := &route{split: w.Split}
+		r := &route{split: w.Split, private: w.Private}
+		out.workers[w.Name] = r
 		for _, v := range w.Running() {
 			key := keyOf(w, v, t.Names)
 			if out.keys[key] = true; r.stable == nil {
@@ -104,7 +122,7 @@ func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 		for _, h := range w.Hosts {
 			out.hosts[h] = r
 		}
-		if len(w.Hosts) == 0 && r.stable != nil {
+		if w.IsDefault() {
 			out.hosts[""] = r
 		}
 	}
@@ -144,6 +162,20 @@ func (f *Follower) ForObject(id actor.ID) *program.Program {
 	return nil
 }
 
+// ForWorker implements program.Workers.
+func (f *Follower) ForWorker(name, versionKey string) *program.Program {
+	if v := f.view.Load(); v != nil && v.workers[name] != nil {
+		return v.workers[name].pick(func() int { return bucketOf(versionKey) })
+	}
+	return nil
+}
+
+// IsPrivate implements program.Addresses.
+func (f *Follower) IsPrivate(class string) bool {
+	v := f.view.Load()
+	return v != nil && v.classes[class] != nil && v.classes[class].private
+}
+
 // firstTime is how long after its start a process lets requests wait for the first table. They
 // would get a 404, or the pages of the program.
 const firstTime = 10 * time.Second
@@ -176,12 +208,7 @@ func (f *Follower) pick(r *http.Request, others bool) *program.Program {
 	if to == nil {
 		return nil
 	}
-	return to.pick(func() int {
-		if key := r.Header.Get("Cloudflare-Workers-Version-Key"); key != "" {
-			return plan.Bucket(key)
-		}
-		return rand.IntN(100)
-	})
+	return to.pick(func() int { return bucketOf(r.Header.Get("Cloudflare-Workers-Version-Key")) })
 }
 
 // Secrets returns those of a Worker in the process's table, for a preview. Do not change them.

@@ -33,6 +33,7 @@ type request struct {
 	Revision uint64       `json:"revision,omitempty"`
 	Fresh    bool         `json:"fresh,omitempty"` // see Follower.Refresh
 	Report   *plan.Report `json:"report,omitempty"`
+	Format   int          `json:"format,omitempty"` // the highest that the sender reads; 0 in 0.2.0
 	// Traffic comes with a Report. WithTraffic adds the sum to a list. 0.2.0 ignores both.
 	Traffic     *Traffic `json:"traffic,omitempty"`
 	WithTraffic bool     `json:"with_traffic,omitempty"`
@@ -57,7 +58,9 @@ type response struct {
 	Members []member      `json:"members,omitempty"`
 	// Unheard are the members that may be alive, and have not reported. Their Reports are empty.
 	Unheard []string `json:"unheard,omitempty"`
-	Traffic *Traffic `json:"traffic,omitempty"`
+	// Outdated are the processes of Reports that do not read plan.Format.
+	Outdated []string `json:"outdated,omitempty"`
+	Traffic  *Traffic `json:"traffic,omitempty"`
 
 	Data     []byte `json:"data,omitempty"`
 	Size     int    `json:"size,omitempty"`
@@ -76,6 +79,7 @@ type member struct {
 	Old      bool     `json:"old,omitempty"` // it does not know the request
 	Workers  bool     `json:"workers,omitempty"`
 	Dates    bool     `json:"dates,omitempty"`    // it honours compatibility_date
+	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
 }

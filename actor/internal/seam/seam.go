@@ -66,6 +66,7 @@ type KeepAlarmKey struct{}
 type Script interface {
 	Tenure() (shard int, token uint64)
 	Inner(context.Context) bool
+	ByUser(context.Context) bool
 	Check(context.Context) error
 	Moving() <-chan struct{}
 	Break(text string, blameless bool)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/compat"
 )
 
@@ -25,13 +26,23 @@ type Program struct {
 	Assets   *Assets           // nil: none
 	CPU      time.Duration     // the limit of one step; 0: the default
 	Compat   compat.Settings
+	// External are the bindings to targets outside the Worker. One to a class is also in Bindings,
+	// unless that class is not deployed.
+	External []binding.Binding
+	// HidesIntl leaves the global Intl undefined, for a version that 0.2.0 stored. Its libraries
+	// would otherwise give up working fallbacks and polyfills for a partial Intl.
+	HidesIntl bool
 }
 
 // Class is a class of objects.
 type Class struct {
-	Export string // its name in Code; empty for a Go class
+	Export string // its name in Code; empty for a Go class, and for that of another Worker
 	Secret []byte // makes the text of its IDs
+	Worker string // the other Worker that exports it, if any
 }
+
+// IsGo reports whether the class is written in Go.
+func (c Class) IsGo() bool { return c.Export == "" && c.Worker == "" }
 
 // Assets are the static files of a Worker. The strings have the values of a Wrangler file.
 type Assets struct {

@@ -9,7 +9,8 @@ import {trafficTable} from './traffic.js'
 /** @typedef {import('./drafts.js').Split} Split */
 /** @typedef {{id: string, by: string, at: number, message: string}} Version */
 /**
- * @typedef {{name: string, hosts: string[], secrets: string[], split: Split, versions: Version[]}}
+ * @typedef {{name: string, hosts: string[], private: boolean, secrets: string[], split: Split,
+ *   versions: Version[]}}
  *   Worker
  */
 /** @typedef {{name: string, number: number, runs: Record<string, Split>}} Process */
@@ -67,7 +68,7 @@ export function page([worker, version], query, signal) {
     return h('section', {},
       h('div', {class: 'head'}, h('h2', {}, text(w.name, '')),
         current && h('a', {class: 'edit', href: editorLink(w.name, current)}, 'Edit the code')),
-      h('p', {class: 'dim'}, `Hosts: ${w.hosts.join(', ') || 'all others'}. `,
+      h('p', {class: 'dim'}, `Hosts: ${w.hosts.join(', ') || (w.private ? 'none' : 'all others')}. `,
         `Secrets: ${w.secrets.map(visible).join(', ') || 'none'}.`),
       h('div', {class: 'traffic'}),
       h('table', {class: 'versions'},

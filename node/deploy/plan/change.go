@@ -9,6 +9,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
 // Kind is what a deployment does.
@@ -21,6 +23,7 @@ const (
 	KindPutSecret    Kind = "put-secret"
 	KindDeleteSecret Kind = "delete-secret"
 	KindBulkSecrets  Kind = "bulk-secrets"
+	KindUndeploy     Kind = "undeploy"
 )
 
 // Change asks for a deployment.
@@ -55,6 +58,13 @@ type Code struct {
 	Required []string           `json:"required"`
 	VarBytes int                `json:"var_bytes"`
 
+	External    []binding.Binding `json:"external,omitempty"`
+	ExportNames []string          `json:"export_names,omitempty"` // see Version.Exports
+	// AllowMissing lets a binding name a class that is not deployed.
+	AllowMissing bool `json:"allow_missing,omitempty"`
+	// PrefersPrivate makes a new Worker without Hosts private, if another one is the default.
+	PrefersPrivate bool `json:"prefers_private,omitempty"`
+
 	Exports    []string            `json:"exports"`
 	Migrations []Migration         `json:"migrations"`
 	Declared   map[string]Declared `json:"declared"`
@@ -62,12 +72,15 @@ type Code struct {
 	Reserved   []string            `json:"reserved"`   // other names that no class may get
 	Empty      []string            `json:"empty"`      // classes of the cluster without objects
 
-	// Dev makes warnings of the refusals that only protect a cluster's data, and the Worker becomes
-	// the only one. A developer renames things and changes branches all day.
-	Dev bool `json:"dev"`
+	// Dev makes warnings of the refusals that only protect a cluster's data, and removes all other
+	// Workers except those in Keep. A developer renames things and changes branches all day.
+	Dev  bool     `json:"dev"`
+	Keep []string `json:"keep,omitempty"`
 }
 
 const versionDigits = 12
+
+var errNotDeployed = errors.New("it is not deployed; check its name")
 
 // VersionOf returns the ID of the version with a manifest.
 func VersionOf(manifest string) string { return manifest[:min(len(manifest), versionDigits)] }
@@ -92,12 +105,17 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	}
 	d.Pending = &Pending{ID: c.ID, Expires: c.At + PendingTime.Milliseconds(), Worker: w,
 		Names: t.Names.clone(), Alone: d.dev}
+	if d.dev {
+		d.Keep = c.Code.Keep
+	}
 	var err error
 	switch c.Kind {
 	case KindDeploy:
 		err = d.deploy(c.Code)
 	case KindRollback:
 		err = d.rollback()
+	case KindUndeploy:
+		err = d.undeploy()
 	case KindPutSecret:
 		w.Secrets[c.Secret] = c.Value
 	case KindDeleteSecret:
@@ -188,11 +206,14 @@ func (d *draft) deploy(code *Code) error {
 	if code.Secrets != nil {
 		w.Secrets = clone(*code.Secrets)
 	}
-	if err := d.setHosts(code.Hosts); err != nil {
+	if err := d.setAddress(code); err != nil {
 		return err
 	}
 	migrated, err := d.migrate(code, &v)
 	if err != nil {
+		return err
+	}
+	if err := errors.Join(d.bindExternal(code, &v), d.checkDependents(&v)); err != nil {
 		return err
 	}
 	if old := w.Version(w.Split.Stable); old == nil || migrated || !maps.Equal(old.Classes,
@@ -216,7 +237,7 @@ func (d *draft) deploy(code *Code) error {
 		w.Split.Next, w.Split.Percent = v.ID, code.Percent
 	}
 	w.keep(v)
-	return nil
+	return d.checkTargets(&v)
 }
 
 func (w *Worker) sendAllTo(version string) {
@@ -246,7 +267,7 @@ func (d *draft) rollback() error {
 	w, want := d.Worker, strings.ToLower(d.c.Version)
 	switch {
 	case w.Split.Stable == "":
-		return errors.New("it is not deployed; check its name")
+		return errNotDeployed
 	case want != "":
 	case w.Split.Next != "":
 		want = w.Split.Stable
@@ -264,12 +285,18 @@ func (d *draft) rollback() error {
 			MaxVersions)
 	case len(found) > 1:
 		return fmt.Errorf("several versions begin with %s; give more digits", want)
-	case found[0].Era != w.Era && !mutRollsOverMigrations():
-		return fmt.Errorf("a migration has changed the classes since version %s; deploy its code "+
-			"with today's classes instead", found[0].ID)
 	}
-	w.sendAllTo(found[0].ID)
-	return nil
+	v := &found[0]
+	err := d.checkDependents(v)
+	if v.Era != w.Era && !mutRollsOverMigrations() {
+		err = errors.Join(fmt.Errorf("a migration has changed the classes since version %s; deploy "+
+			"its code with today's classes instead", v.ID), err)
+	}
+	if err != nil {
+		return err
+	}
+	w.sendAllTo(v.ID)
+	return d.checkTargets(v)
 }
 
 // checkSecrets holds the secrets against each version that is to run. No error shows a value.
@@ -294,8 +321,9 @@ func (d *draft) checkSecrets() error {
 			errs = append(errs, d.refuse("version %s requires the secret %s; %s", v.ID, name,
 				remedy))
 		}
-		for _, name := range keys(v.Bindings) {
-			if _, set := w.Secrets[name]; set {
+		for _, name := range keys(w.Secrets) {
+			named := func(b binding.Binding) bool { return b.Name == name }
+			if v.Bindings[name] != "" || slices.ContainsFunc(v.External, named) {
 				errs = append(errs, d.refuse("%s is both a secret and a binding of version %s; "+
 					"rename one", name, v.ID))
 			}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
 const maxClassName = 64 // as actor.MaxClassBytes
@@ -68,15 +70,19 @@ func (d *draft) secret(class string) []byte {
 	return mac.Sum(nil)
 }
 
-// takeOver gives the only Worker of dev the classes of others that it exports. So its objects stay
-// when the project gets another name, or when `dev --from` reads those of another environment.
+// takeOver gives a Worker of dev the classes of others that it exports. So its objects stay when
+// the project gets another name, or when `dev --from` reads those of another environment. A Worker
+// that stays or is bound is a different project, and keeps its classes.
 func (d *draft) takeOver(code *Code) {
 	if !d.Alone {
 		return
 	}
-	own := d.Names.live(d.Worker.Name)
+	own, bound := d.Names.live(d.Worker.Name), binding.ListWorkers(code.External)
 	for _, name := range keys(d.Names.Classes) {
 		c := d.Names.Classes[name]
+		if !d.removes(c.Worker) || slices.Contains(bound, c.Worker) {
+			continue
+		}
 		if c.Worker != "" && !c.Deleted && own[c.Export] == "" &&
 			slices.Contains(code.Exports, c.Export) {
 			if tag := d.Names.Tags[c.Worker]; len(own) == 0 && tag != "" {

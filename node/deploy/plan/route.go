@@ -40,32 +40,61 @@ func isHost(s string) bool {
 		!slices.ContainsFunc(strings.Split(s, "."), func(l string) bool { return !isName(l) })
 }
 
-// setHosts holds that each request has at most one Worker.
-func (d *draft) setHosts(hosts *[]string) error {
-	w := d.Worker
-	if hosts != nil {
-		w.Hosts = nil
-		for _, given := range *hosts {
-			h := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(given), "."))
-			if !isHost(h) {
-				return fmt.Errorf("%.100q is no host; give a name such as chat.example.com, in "+
-					"ASCII, without scheme, port, path or *", given)
-			}
-			w.Hosts = append(w.Hosts, h)
+// NoHost in place of a Worker's hosts makes it private.
+const NoHost = "none"
+
+// IsNoHost reports whether a host, as a user has typed it, is NoHost.
+func IsNoHost(given string) bool { return strings.EqualFold(strings.TrimSpace(given), NoHost) }
+
+// IsDefault reports whether w gets the requests for hosts that no Worker has.
+func (w *Worker) IsDefault() bool { return len(w.Hosts) == 0 && !w.Private && w.Split.Stable != "" }
+
+func (w *Worker) setHosts(hosts []string) error {
+	if w.Hosts, w.Private = nil, slices.ContainsFunc(hosts, IsNoHost); w.Private {
+		if len(hosts) > 1 {
+			return fmt.Errorf("--host %s excludes other hosts; give one or the other", NoHost)
 		}
-		slices.Sort(w.Hosts)
-		if w.Hosts = slices.Compact(w.Hosts); len(w.Hosts) > MaxHosts {
-			return fmt.Errorf("a Worker has at most %d hosts", MaxHosts)
+		return nil
+	}
+	for _, given := range hosts {
+		h := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(given), "."))
+		if !isHost(h) {
+			return fmt.Errorf("%.100q is no host; give a name such as chat.example.com, in "+
+				"ASCII, without scheme, port, path or *", given)
+		}
+		w.Hosts = append(w.Hosts, h)
+	}
+	slices.Sort(w.Hosts)
+	if w.Hosts = slices.Compact(w.Hosts); len(w.Hosts) > MaxHosts {
+		return fmt.Errorf("a Worker has at most %d hosts", MaxHosts)
+	}
+	return nil
+}
+
+// setAddress holds that each request has at most one Worker.
+func (d *draft) setAddress(code *Code) error {
+	w := d.Worker
+	if code.Hosts != nil {
+		if err := w.setHosts(*code.Hosts); err != nil {
+			return err
 		}
 	}
+	if d.dev { // the switch takes the port from the others
+		w.Private = w.Private && code.Hosts != nil
+		return nil
+	}
+	prefersPrivate := code.PrefersPrivate && code.Hosts == nil && w.Split.Stable == ""
 	for _, name := range keys(d.table.Workers) {
 		other := d.table.Workers[name]
-		if name == w.Name || other.Split.Stable == "" || d.Alone {
+		if name == w.Name || other.Split.Stable == "" {
 			continue
 		}
-		if len(w.Hosts) == 0 && len(other.Hosts) == 0 {
-			return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one of "+
-				"the two a --host", name)
+		if len(w.Hosts) == 0 && !w.Private && other.IsDefault() {
+			if !prefersPrivate {
+				return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one of "+
+					"the two a --host, or --host %s if only bindings should reach it", name, NoHost)
+			}
+			w.Private = true
 		}
 		for _, h := range w.Hosts {
 			if slices.Contains(other.Hosts, h) {
@@ -73,6 +102,10 @@ func (d *draft) setHosts(hosts *[]string) error {
 					"another --host", name, h)
 			}
 		}
+	}
+	if prefersPrivate && !w.Private {
+		d.warn("%s is public despite workers_dev = false, because no other Worker is the default; "+
+			"to make it private, deploy it with --host %s", w.Name, NoHost)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/ring/script"
 )
 
@@ -20,7 +21,7 @@ func TestScripts(t *testing.T) {
 //	put WORKER NAME VALUE             delete WORKER NAME
 //	announce ID COMMAND…              switch ID, abort ID, expire MINUTES
 //	repeat N COMMAND…                 # in it counts
-//	versions WORKER, manifests, names, import
+//	versions WORKER, manifests, names, import, workers, undeploy WORKER
 func play(text string) string {
 	p := player{}
 	for line := range strings.Lines(text) {
@@ -74,6 +75,8 @@ func (p *player) do(w []string) {
 			ids = append(ids, v.ID)
 		}
 		p.say("%s", trim(fmt.Sprint(ids)))
+	case "workers":
+		p.listWorkers()
 	case "manifests":
 		p.say("%s", trim(fmt.Sprint(p.t.Manifests())))
 	case "names":
@@ -93,6 +96,15 @@ func (p *player) do(w []string) {
 	}
 }
 
+func (p *player) listWorkers() {
+	p.say("format %d", p.t.Head.Format)
+	for _, name := range keys(p.t.Workers) {
+		w := p.t.Workers[name]
+		p.say("%s: default %v, private %v, env %v", name, w.IsDefault(), w.Private,
+			cmp.Or(w.stable(), new(Version)).Bindings)
+	}
+}
+
 func (p *player) announce(id string, w []string) bool {
 	c := &Change{ID: id, Worker: w[1], Seed: []byte(id)}
 	switch w = append(w, ""); w[0] {
@@ -100,6 +112,8 @@ func (p *player) announce(id string, w []string) bool {
 		c.Kind, c.Code = KindDeploy, parseCode(w[2], w[3:len(w)-1])
 	case "rollback":
 		c.Kind, c.Version = KindRollback, w[2]
+	case "undeploy":
+		c.Kind = KindUndeploy
 	case "put":
 		c.Kind, c.Secret, c.Value = KindPutSecret, w[2], w[3]
 		if kib, err := strconv.Atoi(strings.TrimSuffix(w[3], "KiB")); err == nil {
@@ -166,7 +180,19 @@ func parseCode(version string, options []string) *Code {
 		case "percent":
 			c.Percent, _ = strconv.Atoi(value)
 		case "code":
-			c.Exports = list
+			c.Exports, c.ExportNames = list, list
+		case "keep":
+			c.Keep = list
+		case "allow-missing":
+			c.AllowMissing = true
+		case "prefers-private":
+			c.PrefersPrivate = true
+		case "services", "script_name", "teleport": // WORKER or WORKER.Export
+			for _, e := range list {
+				target, export, _ := strings.Cut(e, ".")
+				c.External = append(c.External, binding.Binding{Kind: binding.Kind(name),
+					Name: strings.ToUpper(cmp.Or(export, target)), Target: target, Export: export})
+			}
 		case "hosts":
 			c.Hosts = &list
 		case "require":

@@ -45,13 +45,7 @@ func (t *Table) Switch(id string) (uint64, error) {
 	if p == nil {
 		return 0, ErrOvertaken
 	}
-	if t.Workers == nil || p.Alone {
-		t.Workers = map[string]*Worker{}
-	}
-	t.Workers[p.Worker.Name], t.Names = p.Worker, p.Names
-	if len(p.Worker.Versions) == 0 && len(p.Worker.Secrets) == 0 {
-		delete(t.Workers, p.Worker.Name)
-	}
+	t.apply(p)
 	t.Head.Number++
 	t.Head.Done = last(append(t.Head.Done, id), maxDone)
 	// The other announcements end: they were computed from the table before. To switch to one would
@@ -60,6 +54,22 @@ func (t *Table) Switch(id string) (uint64, error) {
 		func(other *Pending) bool { return other == p || !mutKeepsPending() })
 	t.changed()
 	return t.Head.Number, nil
+}
+
+func (t *Table) apply(p *Pending) {
+	t.Workers = clone(t.Workers)
+	for name, other := range t.Workers {
+		if p.removes(name) {
+			delete(t.Workers, name)
+		} else if p.Alone && p.Worker.IsDefault() && other.IsDefault() {
+			other.Private = true // it had the port in an earlier session of dev
+		}
+	}
+	t.Workers[p.Worker.Name], t.Names = p.Worker, p.Names
+	if len(p.Worker.Versions) == 0 && len(p.Worker.Secrets) == 0 {
+		delete(t.Workers, p.Worker.Name)
+	}
+	t.resolveBindings()
 }
 
 // Abort ends an announcement. It returns the deployment's number if that is complete already. If it
@@ -79,7 +89,16 @@ func (t *Table) drop(ends func(*Pending) bool) {
 	}
 }
 
-func (t *Table) changed() { t.Head.Format, t.Head.Revision = Format, t.Head.Revision+1 }
+func (t *Table) changed() {
+	t.Head.Revision++
+	t.Head.Format = FirstFormat
+	for _, w := range t.Workers {
+		t.Head.Format = max(t.Head.Format, w.findFormat())
+	}
+	for _, p := range t.Pending {
+		t.Head.Format = max(t.Head.Format, p.Worker.findFormat())
+	}
+}
 
 // Announced returns a pending deployment, or nil.
 func (t *Table) Announced(id string) *Pending {

@@ -3,6 +3,8 @@ package plan
 import (
 	"maps"
 	"slices"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
 // Limits of a table.
@@ -15,8 +17,13 @@ const (
 	MaxHosts     = 100       // of each Worker
 )
 
-// Format is that of the tables that this version writes. It cannot read a higher one.
-const Format = 1
+// A table has the lowest format that can express it, so that older processes can share it for as
+// long as possible.
+const (
+	FirstFormat = 1 // of 0.2.0
+	// Format adds Version.External and Worker.Private. This version cannot read a higher one.
+	Format = 2
+)
 
 // Table says what a cluster runs. It and its parts are stored and sent under the names in the tags,
 // so those never change. Times are Unix milliseconds.
@@ -56,7 +63,9 @@ type Class struct {
 // Worker is a deployed project.
 type Worker struct {
 	Name  string   `json:"name"`
-	Hosts []string `json:"hosts"` // none: it gets all other requests
+	Hosts []string `json:"hosts"` // none: it gets all other requests, unless it is private
+	// Private says that the Worker has no address: only bindings reach it.
+	Private bool `json:"private,omitempty"`
 	// Secrets belong to no version. So a rollback does not bring back one that has leaked.
 	Secrets  map[string]string `json:"secrets"`
 	Versions []Version         `json:"versions"` // the one that was deployed last is last
@@ -86,6 +95,10 @@ type Version struct {
 	Bindings map[string]string `json:"bindings"` // names in the cluster, by those in env
 	Required []string          `json:"required"` // secrets
 	VarBytes int               `json:"var_bytes"`
+
+	External []binding.Binding `json:"external,omitempty"` // without their Props
+	// Exports are all names that the code exports. If it is empty, as in 0.2.0, they are unknown.
+	Exports []string `json:"exports,omitempty"`
 }
 
 // Deployment is an entry of a Worker's history.
@@ -101,14 +114,28 @@ type Deployment struct {
 
 // Pending is a deployment that is announced.
 type Pending struct {
-	ID      string  `json:"id"`
-	Expires int64   `json:"expires"`
-	Worker  *Worker `json:"worker"`
-	Names   Names   `json:"names"`
-	Alone   bool    `json:"alone"` // all other Workers go
+	ID      string   `json:"id"`
+	Expires int64    `json:"expires"`
+	Worker  *Worker  `json:"worker"`
+	Names   Names    `json:"names"`
+	Alone   bool     `json:"alone"` // all other Workers go, except those in Keep
+	Keep    []string `json:"keep,omitempty"`
 
 	Deleted  []string `json:"deleted"` // classes, by their names in the cluster
 	Warnings []string `json:"warnings"`
+}
+
+// removes reports whether the switch removes another Worker.
+func (p *Pending) removes(worker string) bool { return p.Alone && !slices.Contains(p.Keep, worker) }
+
+// findFormat returns the lowest format that can express w. Versions that do not run count too,
+// because a rollback needs their bindings.
+func (w *Worker) findFormat() int {
+	binds := func(v Version) bool { return len(v.External) > 0 }
+	if w.Private || slices.ContainsFunc(w.Versions, binds) {
+		return Format
+	}
+	return FirstFormat
 }
 
 // Version returns a version that is kept, or nil.

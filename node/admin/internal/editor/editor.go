@@ -43,6 +43,7 @@ type Listing struct {
 type Worker struct {
 	Name     string     `json:"name"`
 	Hosts    []string   `json:"hosts"`
+	Private  bool       `json:"private"` // it has no address
 	Secrets  []string   `json:"secrets"` // their names
 	Split    plan.Split `json:"split"`
 	Versions []Version  `json:"versions"` // the newest is first
@@ -72,7 +73,7 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 	l := &Listing{t.Head.Number, []Worker{}, []Process{}}
 	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {
 		w := t.Workers[name]
-		shown := Worker{name, append([]string{}, w.Hosts...),
+		shown := Worker{name, append([]string{}, w.Hosts...), w.Private,
 			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, []Version{}}
 		for _, v := range slices.Backward(w.Versions) {
 			shown.Versions = append(shown.Versions, Version{v.ID, v.By, v.At, v.Message})

@@ -1,0 +1,40 @@
+package binding
+
+import "slices"
+
+// Kind is the key of a Wrangler file that declares a binding.
+type Kind string
+
+// The kinds. One that is added after a release needs a new plan.Format.
+const (
+	Service Kind = "services"    // an entrypoint of a Worker
+	Object  Kind = "script_name" // a class of another Worker
+)
+
+// IsKnown reports whether this version can run bindings of the kind.
+func (k Kind) IsKnown() bool { return k.NamesWorker() }
+
+// NamesWorker reports whether the Target of such a binding is a Worker.
+func (k Kind) NamesWorker() bool { return k == Service || k == Object }
+
+// Binding is a name in env with its target. Its JSON is part of the hash that names a version, so
+// the tags never change, and a new field needs omitempty.
+type Binding struct {
+	Kind   Kind   `json:"kind"`
+	Name   string `json:"name"`
+	Target string `json:"target"`
+	// Export is a class or an entrypoint in the target's code. Empty means the default export.
+	Export string `json:"export,omitempty"`
+	Props  string `json:"props,omitempty"` // ctx.props of the entrypoint, in JSON
+}
+
+// ListWorkers returns the Workers that the bindings name, sorted and without duplicates.
+func ListWorkers(all []Binding) (names []string) {
+	for _, b := range all {
+		if b.Kind.NamesWorker() {
+			names = append(names, b.Target)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

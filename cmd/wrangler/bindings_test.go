@@ -1,0 +1,51 @@
+package wrangler
+
+import (
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+)
+
+func TestBindingsToOtherWorkers(t *testing.T) {
+	enter(t, files{"src/index.ts": "export default {}; export const Named = {}",
+		"wrangler.jsonc": config(`"env": {"staging": {}}, "services": [
+		{"binding": "SELF", "service": "app", "entrypoint": "default", "remote": true},
+		{"binding": "PAY", "service": "b", "entrypoint": "Pay", "props": {"admin": false}},
+		{"binding": "OLD", "service": "b", "environment": "staging"}],
+		"durable_objects": {"bindings": [
+			{"name": "FAR", "class_name": "F", "script_name": "b", "environment": "production"}]}`)})
+	p, u := build(t, Options{})
+	same(t, u.External, []binding.Binding{
+		{Kind: binding.Object, Name: "FAR", Target: "b", Export: "F"},
+		{Kind: binding.Service, Name: "SELF", Target: "app"},
+		{Kind: binding.Service, Name: "PAY", Target: "b", Export: "Pay", Props: `{"admin":false}`}})
+	same(t, p.Missing, []string{"the binding OLD (services)"})
+	same(t, len(p.Warnings), 1)
+	same(t, u.ExportNames, []string{"Named", "default"})
+
+	edited, err := Rebundle(u, map[string][]byte{"src/index.ts": []byte("export default {}")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	same(t, edited.ExportNames, []string{"default"})
+	same(t, edited.External, u.External)
+
+	p, err = Read(Options{Env: "staging"}) // it must not inherit the targets of production
+	same(t, []any{len(p.upload.External), err}, []any{0, nil})
+}
+
+func TestProjectWithoutAnAddressPrefersPrivate(t *testing.T) {
+	for keys, want := range map[string]bool{
+		``:                                   false,
+		`"workers_dev": true`:                false,
+		`"workers_dev": false`:               true,
+		`"workers_dev": false, "routes": []`: true,
+		`"workers_dev": false, "routes": ["a.test/*"]`: false,
+		`"workers_dev": false, "route": "a.test/*"`:    false,
+	} {
+		enter(t, files{"wrangler.jsonc": config(keys)})
+		if p, err := Read(Options{}); err != nil || p.upload.PrefersPrivate != want {
+			t.Errorf("%s: got %v, %v", keys, p.upload.PrefersPrivate, err)
+		}
+	}
+}

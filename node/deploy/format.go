@@ -1,0 +1,118 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// A process of 0.2.0 drops the fields that it does not know. It would run a version without its
+// external bindings, and serve a private Worker to all hosts. So no deployment raises the table's
+// format while such a process runs, and one that starts later gets no such table.
+
+// fitFormat returns u in a form that all processes can run, or refuses it.
+func (d *deployment) fitFormat(ctx context.Context, u *Upload, o *Options) (*Upload, error) {
+	private := slices.ContainsFunc(o.Hosts, plan.IsNoHost)
+	if len(u.External) == 0 && !private && !u.PrefersPrivate {
+		return u, nil
+	}
+	outdated, raised, err := d.findOutdated(ctx)
+	if err != nil || len(outdated) == 0 {
+		return u, err
+	}
+	refuse := func(what string) error {
+		return fmt.Errorf("%s needs 0.3.0 on all nodes and gateways, but %s; update or remove "+
+			"each one, and deploy again", what, strings.Join(outdated, ", and "))
+	}
+	if private {
+		return nil, refuse("--host " + plan.NoHost)
+	}
+	old := *u
+	old.External, old.PrefersPrivate, old.Missing = nil, false, map[string]string{}
+	maps.Copy(old.Missing, u.Missing)
+	for _, b := range u.External {
+		err := refuse(fmt.Sprintf("the binding %s (%s)", b.Name, b.Kind))
+		if !o.AllowMissing || raised { // once the format has risen, the binding may be in use
+			return nil, err
+		}
+		d.result.Warnings = append(d.result.Warnings, err.Error())
+		old.Missing[b.Name] = string(b.Kind)
+	}
+	return &old, nil
+}
+
+// findOutdated describes the processes that may not read plan.Format. raised reports whether the
+// table has that format already. Old gateways then no longer count, since they get no table.
+func (d *deployment) findOutdated(ctx context.Context) (all []string, raised bool, _ error) {
+	for _, m := range d.members {
+		switch {
+		case m.Format >= plan.Format:
+		case m.Silent:
+			all = append(all, d.nameOf(m.Node)+" does not answer and may run 0.2.0")
+		default:
+			all = append(all, d.nameOf(m.Node)+" runs 0.2.0")
+		}
+	}
+	r, err := d.ask(ctx, requestList, &request{})
+	if err != nil {
+		return nil, false, err
+	}
+	raised = r.Table != nil && r.Table.Head.Format >= plan.Format
+	if raised || len(all) > 0 || len(r.Outdated) == 0 {
+		return all, raised, nil
+	}
+	// A gateway that was just updated has a new name, and its old report must expire first.
+	if sleep.For(ctx, reportTime) != nil {
+		return nil, false, context.Cause(ctx)
+	}
+	if r, err = d.ask(ctx, requestList, &request{}); err != nil {
+		return nil, false, err
+	}
+	for _, process := range r.Outdated {
+		all = append(all, d.nameOf(process)+" runs 0.2.0")
+	}
+	return all, false, nil
+}
+
+// checkReadable refuses to send a table to a process that reads only a lower format. t may be nil.
+func checkReadable(t *plan.Table, reads int) error {
+	if t == nil || t.Head.Format <= max(reads, plan.FirstFormat) {
+		return nil
+	}
+	return transport.Refuse(transport.CodeOther, "the table of deployments has format %d, which "+
+		"this process cannot read; update it", t.Head.Format)
+}
+
+// versionTracker is a Node that remembers the versions of members, even of dead ones.
+type versionTracker interface {
+	// AllUpdated reports whether every member runs 0.3.0 or later.
+	AllUpdated() bool
+}
+
+// findSharedFormat returns the highest format that all members are known to read.
+func (s *Service) findSharedFormat() int {
+	if n, ok := s.node.(versionTracker); ok && n.AllUpdated() {
+		return plan.Format
+	}
+	return plan.FirstFormat
+}
+
+// listOutdated returns the processes that have recently asked for a lower format, sorted.
+func (r *reports) listOutdated() (processes []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.forget()
+	for name, t := range r.all {
+		if t.format < plan.Format {
+			processes = append(processes, name)
+		}
+	}
+	slices.Sort(processes)
+	return processes
+}

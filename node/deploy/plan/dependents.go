@@ -1,0 +1,94 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+)
+
+// A dependent is a binding to the draft's Worker, in a running version of another Worker.
+type dependent struct {
+	binding.Binding
+	worker  string
+	version *Version
+}
+
+func (b dependent) String() string {
+	return fmt.Sprintf("the binding %s of the Worker %s (version %s)", b.Name, b.worker,
+		b.version.ID)
+}
+
+func (b dependent) worksWith(target *Version) bool {
+	return target.satisfies(b.Binding, b.version.Bindings[b.Name])
+}
+
+func (d *draft) listDependents() (all []dependent) {
+	for _, name := range keys(d.table.Workers) {
+		if name == d.Worker.Name || d.removes(name) {
+			continue
+		}
+		for _, v := range d.table.Workers[name].Running() {
+			for _, b := range v.External {
+				if b.Kind.NamesWorker() && b.Target == d.Worker.Name {
+					all = append(all, dependent{b, name, v})
+				}
+			}
+		}
+	}
+	return all
+}
+
+// checkDependents refuses a version that would break another Worker's binding. Call it before the
+// split changes. A binding that is broken already only gives a warning: otherwise a typing error in
+// one Worker would block all deployments of another.
+func (d *draft) checkDependents(v *Version) error {
+	var broken []string
+	for _, b := range d.listDependents() {
+		needs := fmt.Sprintf("%v needs %s", b, describeExport(b.Binding))
+		switch {
+		case b.Kind == binding.Service && len(v.Exports) == 0:
+			d.warn("%s, and the exports of version %s are unknown", needs, v.ID)
+		case b.worksWith(v):
+		case slices.ContainsFunc(d.Worker.Running(), b.worksWith) && !d.dev:
+			broken = append(broken, needs)
+		case b.Kind == binding.Service || !slices.Contains(listClasses(v), b.Export):
+			d.warn("%s, which version %s does not have", needs, v.ID)
+		}
+	}
+	if len(broken) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s, which version %s does not have; first remove the binding, and deploy "+
+		"its Worker at 100 %%", strings.Join(broken, ", and "), v.ID)
+}
+
+// listClasses returns the names in the code of the classes that v serves, sorted.
+func listClasses(v *Version) []string { return slices.Sorted(maps.Values(v.Classes)) }
+
+// undeploy leaves the Worker without versions and secrets, so that Switch removes it.
+func (d *draft) undeploy() error {
+	w := d.Worker
+	if d.table.Workers[w.Name] == nil {
+		return errNotDeployed
+	}
+	var errs []error
+	if v := w.stable(); v != nil {
+		for _, b := range d.listDependents() {
+			errs = append(errs, fmt.Errorf("%v names it; first deploy %s without that binding", b,
+				b.worker))
+		}
+		if len(v.Classes) > 0 {
+			errs = append(errs, fmt.Errorf("it has classes (%s); first deploy it with a migration "+
+				"that deletes them", strings.Join(listClasses(v), ", ")))
+		}
+	}
+	if len(d.Names.live(w.Name)) == 0 {
+		delete(d.Names.Tags, w.Name) // or a new Worker of this name would skip its migrations
+	}
+	*w = Worker{Name: w.Name}
+	return errors.Join(errs...)
+}
