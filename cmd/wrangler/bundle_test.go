@@ -201,6 +201,9 @@ func TestForAwaitWaitsForCleanup(t *testing.T) {
 		for (const fails of [true, false]) {
 			try { for await (const _ of rows("try")) if (fails) throw "bad" } catch (e) { log.push(e) }
 		}
+		let closed = false
+		function* jobs() { try { yield Promise.reject("bad") } finally { closed = true } }
+		try { for await (const _ of jobs()); } catch (e) { if (!closed || e !== "bad") log.push(e) }
 		outer: for await (const _ of [1, 2]) for await (const _ of rows("next")) continue outer
 		for (const next of [() => ({}), () => Promise.reject("no"), () => ({ done: true })]) {
 			const it = { [Symbol.asyncIterator]: () => ({ next, return: () => log.push("return") }) }

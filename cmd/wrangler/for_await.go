@@ -24,6 +24,14 @@ var (
 	loopCleanup  = regexp.MustCompile(`(?s)(more\d*) && \((.*throw )(error\d*)\[0\]`)
 )
 
+// syncAdapter matches the bundler's wrapper of a synchronous iterator. If an item is a rejected
+// promise, it leaves the iterator open, and a generator's `finally` never runs.
+var syncAdapter = regexp.MustCompile(`(?m)^(var __forAwait\d* = \((obj\d*),.* = \((key\d*),.*` +
+	`, (done\d*) = .*\}\), )(no\d*)\)`)
+
+const closingAdapter = `$1(e) => { try { if ($3 === "next" && !$4) $2.return?.() } catch {} ` +
+	`$5(e) })`
+
 // repairLoops corrects two mistakes in the bundler's lowered loops. They never clear their
 // variables, so a loop that is tried again throws its earlier error even if it succeeds. And at the
 // top level, those variables clash with others of the same name. No line moves, so the source map
@@ -31,7 +39,9 @@ var (
 func repairLoops(code []byte) []byte {
 	heads := loopParts[0].FindAllIndex(code, -1)
 	if heads != nil {
-		code = slices.Clone(code) // a Cache's bundler may keep its output
+		// This makes a copy, as it must: a Cache's bundler may keep its output.
+		code = syncAdapter.ReplaceAll(code, []byte(closingAdapter))
+		heads = loopParts[0].FindAllIndex(code, -1)
 	}
 	// Inner loops come first, and do not match any more once they have new names.
 	for i, head := range slices.Backward(heads) {

@@ -19,6 +19,14 @@ Object.defineProperties(Symbol, {
   asyncDispose: { value: asyncDispose },
 })
 
+const { getPrototypeOf } = Object
+add(getPrototypeOf(getPrototypeOf([].values())), {
+  [dispose]() { this.return?.() },
+})
+add(getPrototypeOf(getPrototypeOf(async function* () {}).prototype), {
+  async [asyncDispose]() { await this.return?.() },
+})
+
 add(Error, {
   stackTraceLimit: 10,
 
@@ -48,7 +56,7 @@ add(Array, {
   },
 })
 
-defineLazily(globalThis, "./intl.js", "Intl")
+if (!host.hidesIntl()) defineLazily(globalThis, "./intl.js", "Intl")
 
 /** @returns {typeof import("./intl.js")} */
 const loadIntl = () => load("./intl.js")

@@ -105,6 +105,13 @@ test("Array.fromAsync makes subclasses, and checks the length first", async () =
   is((await thrown(Array.fromAsync({ length: 2 ** 32 }))).startsWith("RangeError"), true)
 })
 
+test("disposing of an iterator ends it", async () => {
+  const sync = (function* () { yield 1 })(), async = (async function* () { yield 1 })()
+  sync[Symbol.dispose]()
+  await async[Symbol.asyncDispose]()
+  is([sync.next().done, (await async.next()).done], [true, true])
+})
+
 test("data URLs", async () => {
   for (const [url, type] of [["data:;charset=utf-8,a", "text/plain;charset=utf-8"],
     ["data:Text/CSV ; A=b;base64 ,YQ#x", "text/csv;a=b"],
