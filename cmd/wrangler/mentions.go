@@ -45,6 +45,11 @@ var searchedGlobals = strings.Fields(`globalThis self global AbortSignal Array A
 const (
 	globalMark = "ringfence_global_"
 	importMark = "ringfence_module_"
+
+	// packageStub replaces a package's file, and has every export. It cannot be CommonJS itself: the
+	// bundler takes a .mjs file, or one in a package of the type "module", for an ES module.
+	packageStub = `export * from "` + anyExports + `"; export default {}`
+	anyExports  = "ringfence_any_exports"
 )
 
 // markPlatform bundles the project's own files, and renames globals and the platform's modules. The
@@ -59,6 +64,9 @@ func (b *bundler) markPlatform(entry string) (*output, error) {
 	o.Plugins = slices.Insert(o.Plugins, 0, api.Plugin{Name: "mark", Setup: func(p api.PluginBuild) {
 		p.OnResolve(api.OnResolveOptions{Filter: "."},
 			func(a api.OnResolveArgs) (none api.OnResolveResult, _ error) {
+				if a.Path == anyExports {
+					return api.OnResolveResult{Namespace: shimSpace, Path: anyExports}, nil
+				}
 				module := platformModule(a.Path)
 				if module == "" || b.c.Alias[a.Path] != "" || a.PluginData != nil {
 					return none, nil
@@ -70,10 +78,13 @@ func (b *bundler) markPlatform(entry string) (*output, error) {
 					Path: importMark + hex.EncodeToString([]byte(module))}, nil
 			})
 		p.OnLoad(api.OnLoadOptions{Filter: "."}, func(a api.OnLoadArgs) (api.OnLoadResult, error) {
-			if a.Namespace == "file" && isOwn(b.name(a.Path)) {
+			switch {
+			case a.Namespace != "file":
+				return api.OnLoadResult{Contents: new(`module.exports = {}`)}, nil
+			case isOwn(b.name(a.Path)) || a.With["type"] == "json":
 				return api.OnLoadResult{}, nil
 			}
-			return api.OnLoadResult{Contents: new(`module.exports = {}`)}, nil
+			return api.OnLoadResult{Contents: new(packageStub)}, nil
 		})
 	}})
 	return rebuild(o, false, b.shown)

@@ -16,6 +16,9 @@ var unsupportedProject = files{
 		import { RpcStub, RpcTarget, env } from "cloudflare:workers"
 		import { exec, Child, works } from "node:child_process"
 		import { unused } from "library"
+		import main, { named } from "modern"
+		import data from "modern/package.json" with { type: "json" }
+		main(named(), data)
 		import { guarded } from "./guarded.js"
 		import { required } from "./required.cjs"
 		class Stub extends RpcStub {} //: cloudflare:workers.RpcStub
@@ -56,6 +59,8 @@ var unsupportedProject = files{
 		}, (setFips) => {
 			setFips()
 		}]`,
+	"node_modules/modern/package.json": `{"type": "module"}`,
+	"node_modules/modern/index.js":     `export function named() {}; export default named`,
 	"node_modules/library/index.js": `globalThis.EventSource = class {}
 		export const unused = () => new HTMLRewriter()`,
 	"node_modules/unenv/dist/runtime/node/child_process.mjs": `export const works = () => {},
