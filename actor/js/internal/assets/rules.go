@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -161,7 +162,8 @@ func compilePattern(text string) pattern {
 	return p
 }
 
-// match returns the names and values of the variables, in pairs.
+// match returns the names and values of the variables, in pairs. Longer names come first, or
+// fillIn would take the start of :id2 for :id.
 func (p *pattern) match(text string) (values []string, ok bool) {
 	rest, ok := strings.CutPrefix(text, p.prefix)
 	if !ok || p.rest == nil || len(rest) > maxMatched {
@@ -172,7 +174,11 @@ func (p *pattern) match(text string) (values []string, ok bool) {
 		return nil, false
 	}
 	for i, name := range p.names {
-		values = append(values, name, groups[i+1])
+		at := 0
+		for at < len(values) && len(values[at]) > len(name) {
+			at += 2
+		}
+		values = slices.Insert(values, at, name, groups[i+1])
 	}
 	return values, true
 }

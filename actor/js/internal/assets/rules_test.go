@@ -18,13 +18,14 @@ func TestRedirectsComeBeforeFilesAndTheWorker(t *testing.T) {
 			{From: "/go/hidden", To: "/never", Status: 302},
 			{From: "/own/*", To: "https://site.test/:splat", Status: 302},
 			{From: "/u/:id", To: "https://other.test/?id=:id", Status: 308},
+			{From: "/p/:id/:id2", To: "/:id2/:id/:id_x", Status: 302},
 			{From: "/files/*", To: "/pub/:splat", Status: 200}}}}
 	for path, want := range map[string]string{
 		"/old": "{301  /new?q#top}", "/go/hidden": "{302  /hidden?q}", "/go/api": "worker",
 		"/u/7": "{308  https://other.test/?id=7}", "/u/7/8": "worker", "/files/a": "{200 /pub/a }",
 		"/files/b": "{404  }", "/files/../private": "{404  }",
 		"/go//other.test": "{302  /other.test?q}", `/go/\other.test`: "{302  /other.test?q}",
-		"/own//other.test": "{302  /other.test?q}",
+		"/own//other.test": "{302  /other.test?q}", "/p/a/b": "{302  /b/a/a_x?q}",
 
 		strings.Repeat("/", maxMatched) + "pub/a": "{414  }",
 	} {
