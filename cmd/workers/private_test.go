@@ -51,7 +51,8 @@ func TestPrivateWorkerFromDeployToUndeploy(t *testing.T) {
 	}
 
 	// A gateway without --workers has no table.
-	gateway := start(t, "", "gateway", "--server", c.Servers()[0], "--web", "127.0.0.1:0")
+	gateway := start(t, "", "gateway", "--server", c.Servers()[0], "--web", "127.0.0.1:0",
+		"--web-open")
 	ports := []string{c.All[0].Web, gateway.find(`web port at (\S+)\n`)}
 	wantObjectStatuses := func(call, socket int) {
 		t.Helper()

@@ -13,7 +13,8 @@ func TestBindingsToOtherWorkers(t *testing.T) {
 		{"binding": "PAY", "service": "b", "entrypoint": "Pay", "props": {"admin": false}},
 		{"binding": "OLD", "service": "b", "environment": "staging"}],
 		"durable_objects": {"bindings": [
-			{"name": "FAR", "class_name": "F", "script_name": "b", "environment": "production"}]}`)})
+			{"name": "FAR", "class_name": "F", "script_name": "b", "environment": "production"}
+		]}`)})
 	p, u := build(t, Options{})
 	same(t, u.External, []binding.Binding{
 		{Kind: binding.Object, Name: "FAR", Target: "b", Export: "F"},

@@ -144,11 +144,12 @@ func TestFormatsAsPeopleSaveThem(t *testing.T) {
 					"src/index.ts": save("export default {}")})
 				p, u := build(t, Options{})
 				u.Code, u.Map, u.Sources, u.Exports.Classes = nil, nil, nil, nil
+				same(t, u.Compat.Date, "2026-01-01")
 				same(t, u, &deploy.Upload{Worker: "app", Required: []string{"KEY"},
 					Vars: map[string]json.RawMessage{"TEXT": []byte(`"größer"`),
 						"DEEP": []byte(`{"z":1,"a":[true,2.5]}`)},
 					Bindings: map[string]string{"ROOM": "Room"}, Missing: map[string]string{},
-					CPU: 50 * time.Second, ExportNames: []string{"default"},
+					CPU: 50 * time.Second, ExportNames: []string{"default"}, Compat: u.Compat,
 					Migrations: []plan.Migration{{Tag: "v1", New: []string{"Old"}}, {Tag: "v2",
 						Renamed: map[string]string{"Old": "Room"}, Deleted: []string{"X"}}}})
 				secrets, err := p.Secrets()

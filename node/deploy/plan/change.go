@@ -289,8 +289,8 @@ func (d *draft) rollback() error {
 	v := &found[0]
 	err := d.checkDependents(v)
 	if v.Era != w.Era && !mutRollsOverMigrations() {
-		err = errors.Join(fmt.Errorf("a migration has changed the classes since version %s; deploy "+
-			"its code with today's classes instead", v.ID), err)
+		err = errors.Join(fmt.Errorf("a migration has changed the classes since version %s; "+
+			"deploy its code with today's classes instead", v.ID), err)
 	}
 	if err != nil {
 		return err

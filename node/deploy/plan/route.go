@@ -91,8 +91,9 @@ func (d *draft) setAddress(code *Code) error {
 		}
 		if len(w.Hosts) == 0 && !w.Private && other.IsDefault() {
 			if !prefersPrivate {
-				return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one of "+
-					"the two a --host, or --host %s if only bindings should reach it", name, NoHost)
+				return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one "+
+					"of the two a --host, or --host %s if only bindings should reach it",
+					name, NoHost)
 			}
 			w.Private = true
 		}
