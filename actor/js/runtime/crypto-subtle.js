@@ -60,6 +60,7 @@ function derive([algorithm, params, key], bits) {
  */
 function importAs(format, data, identifier, extractable, usages) {
   const params = paramsOf(identifier)
+  required(params, "name")
   return importKey(`${format}`, data, algorithmOf(params), params, !!extractable, usages)
 }
 

@@ -79,6 +79,7 @@ func (j *jwk) okp(family string, private bool) (any, error) {
 		return parseRaw(family, j.bytes("x"))
 	} else if seed := j.bytes("d"); len(seed) == ed25519.SeedSize {
 		if family == "X25519" {
+			j.bytes("x") // required. Ed25519 keys without it have worked, and so still must
 			return ecdh.X25519().NewPrivateKey(seed)
 		}
 		return ed25519.NewKeyFromSeed(seed), nil
