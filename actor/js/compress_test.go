@@ -22,6 +22,10 @@ const begin = () => {
   const writer = new DecompressionStream("gzip").writable.getWriter()
   return writer.write(megabyte.subarray(0, 20)).then(() => writer)
 }
+const compressAll = async (length, size) => [...new Set(await Promise.all(Array.from({ length },
+  () => new Response(new Blob([new Uint8Array(size)]).stream()
+    .pipeThrough(new CompressionStream("gzip"))).bytes()
+    .then((b) => zlib.gunzipSync(b).length, (e) => e.name))))].sort()
 export class Test extends DurableObject {
   whole() { return attempt(() => zlib.gunzipSync(repeat(64))) }
   scrypt() { return attempt(() => scryptSync("", "", 8, { N: 1 << 16, maxmem: 1e9 })) }
@@ -31,6 +35,8 @@ export class Test extends DurableObject {
       .on("data", (chunk) => { size += chunk.length }).on("end", () => done(size >> 20)))
   }
   async drop(n) { for (let i = 0; i < 4 * n; i++) this.last = await begin(); return n }
+  async small(n) { return (await compressAll(n, 100)).join() }
+  async large(n) { return (await compressAll(n / 2, 70_000)).at(-1) }
   async keep(n) {
     const all = []
     try { while (all.length < 4 * n) all.push(await begin()) } catch (e) { return e.name }
@@ -44,7 +50,7 @@ func TestCompressionAndScryptKeepToTheMemoryLimit(t *testing.T) {
 		w := jstest.NewWith(t, js.Config{Memory: 16 << 20}, jstest.NewProgram(compressing))
 		const refused = `"RangeError"`
 		for _, c := range [][2]string{{"whole", refused}, {"scrypt", refused}, {"stream", "64"},
-			{"drop", "64"}, {"keep", refused}} {
+			{"small", `"100"`}, {"large", refused}, {"drop", "64"}, {"keep", refused}} {
 			if got := w.Call("Test/a", c[0], 64); got != c[1] {
 				t.Errorf("%s: got %s, want %s", c[0], got, c[1])
 			}

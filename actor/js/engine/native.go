@@ -66,9 +66,13 @@ func (vm *VM) Reserve(n int) error {
 	return nil
 }
 
+// findSlack returns the bytes that Reserve leaves free, so that JavaScript can handle many refusals
+// while other requests go on.
+func (vm *VM) findSlack() int { return vm.cfg.Memory / 16 }
+
 // HasRoom reports whether n more bytes fit the memory limit. It may collect garbage.
 func (vm *VM) HasRoom(n int) bool {
-	const slack = 256 << 10 // lets JavaScript handle a refusal
+	slack := vm.findSlack()
 	if n > vm.cfg.Memory-vm.mem.used-slack {
 		lib.XJS_RunGC(vm.tls, vm.rt)
 	}
@@ -93,9 +97,10 @@ func (vm *VM) nativeToJS(n *Native) value {
 	all.count++
 	n.vm, n.key = vm, all.count*uintptr(len(vms.all))+vm.id
 	all.open[n.key] = n
-	if vm.Reserve(n.Size) != nil {
+	if !vm.HasRoom(n.Size - vm.findSlack()) { // it may use the slack, as any object does
 		panic(ErrMemory)
 	}
+	vm.countOutside(n.Size)
 	v := lib.XJS_NewObjectClass(vm.tls, vm.cx, int32(all.class))
 	lib.XJS_SetOpaque(vm.tls, v, n.key)
 	return v

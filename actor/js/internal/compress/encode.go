@@ -30,21 +30,31 @@ type writer interface {
 type encoder struct {
 	options
 	w       writer // nil at the beginning, and after a full flush
+	held    []byte // see canHold
 	out     bytes.Buffer
 	sum     hash.Hash32 // nil if the format needs none from us
 	total   int
 	started bool
 }
 
+// canHold reports whether input can wait without a writer. A writer takes over a megabyte, so a
+// hundred small values that are compressed side by side would fill an isolate.
+func (e *encoder) canHold(input []byte, f flush) bool {
+	return e.w == nil && f == noFlush && len(e.held)+len(input) <= pieceSize
+}
+
 func (e *encoder) estimateSize(input []byte, f flush) int {
-	window, total := 1<<min(e.window, maxWindow), e.total+len(input)
+	if e.canHold(input, f) {
+		return 2*(len(e.held)+len(input)) + len(e.dictionary)
+	}
+	window, total := 1<<min(e.window, maxWindow), e.total+len(e.held)+len(input)
 	switch e.format {
 	case "zstd":
 		tables := map[zstd.EncoderLevel]int{zstd.SpeedBetterCompression: 4 << 20,
 			zstd.SpeedBestCompression: 34 << 20}
 		return 3<<20 + 2*window + tables[zstd.EncoderLevelFromZstd(e.level)] + len(e.dictionary)
 	case "brotli":
-		if !e.started && f == finish { // the library sizes its tables by the input
+		if e.w == nil && f == finish { // the library sizes its tables by the input
 			window = min(window, total)
 		}
 		tables := 0
@@ -74,7 +84,12 @@ func (e *encoder) write(input []byte, f flush) (err error) {
 		e.started = true
 		e.writeHeader()
 	}
+	if e.canHold(input, f) {
+		e.held = append(e.held, input...)
+		return nil
+	}
 	if e.w == nil {
+		input, e.held = append(e.held, input...), nil
 		if e.w, err = e.newWriter(); err != nil {
 			return err
 		}
