@@ -11,7 +11,7 @@ class Timeout {
 
   /** @param {Function} callback @param {unknown} delay @param {unknown[]} args */
   constructor(callback, delay, args, repeats = false) {
-    const run = bound(callback)
+    const run = bound(callback.bind(this))
     this.#start = () => startTimer(run, delay, args, repeats, this.#id)
     this.#start()
   }

@@ -1,6 +1,7 @@
 // Deep equality, for node:assert and node:util.
 import { bytesOf } from "../encoding.js"
 import { host } from "../host.js"
+import { load } from "../lazy.js"
 
 const { propertyIsEnumerable, toString } = Object.prototype
 /** @type {Record<string, any>} */
@@ -66,6 +67,10 @@ class Comparison {
     // These classes have their state in private fields.
     if (a instanceof URL || a instanceof URLSearchParams) return `${a}` === `${b}`
     if (a instanceof Headers) return this.equal([...a], [...b])
+    if (a[Symbol.toStringTag] === "CryptoKey") {
+      const { keyOf } = load("./crypto-key.js")
+      return this.equal(keyOf(a)?.data, keyOf(b)?.data)
+    }
     return a[Symbol.toStringTag] !== "KeyObject" || a.equals(b)
   }
 

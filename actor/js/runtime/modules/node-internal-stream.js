@@ -136,6 +136,18 @@ export function completeStream(Stream) {
       readFromWeb(pair?.readable), writeToWeb(pair?.writable)),
     toWeb: (both) => ({ readable: Readable.toWeb(both), writable: Writable.toWeb(both) }),
   })
+  // The package is Node 18's code. Since then, destroying a Duplex calls back its queued writes,
+  // and the callback of end gets null for success.
+  const { destroy, end } = Writable.prototype
+  for (const { prototype } of [Duplex, Writable]) {
+    add(prototype, {
+      destroy,
+      end(...args) {
+        return end.apply(this, args.map((arg) =>
+          typeof arg === "function" ? (error = null) => arg(error) : arg))
+      },
+    })
+  }
   add(Stream, { _isArrayBufferView: ArrayBuffer.isView, duplexPair: (o) => makePair(Duplex, o) })
   Stream.setDefaultHighWaterMark?.(false, 64 * 1024) // as since Node 22
   inheritTransform(Stream.Transform)

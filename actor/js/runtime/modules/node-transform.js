@@ -23,6 +23,9 @@ class Pump {
   /** Undefined until a reader comes. @type {boolean | undefined} */ flowing
   /** @type {any} */ decoder
   /** @type {unknown} */ error
+  /** The callbacks of end. @type {Fn[]} */ enders = []
+  room = HIGH_WATER // for output. It grows to the size of a read, which would otherwise starve
+  paused = false // by pause, and not only by a read
   inputSize = 0
   outputSize = 0
   busy = false // a callback of _transform or _flush is due
@@ -49,7 +52,7 @@ class Pump {
     this.running = true
     try {
       while (!this.busy && !this.destroyed && !this.flushed) {
-        if (this.input.length > 0 ? this.outputSize >= HIGH_WATER : !this.ending) break
+        if (this.input.length > 0 ? this.outputSize >= this.room : !this.ending) break
         this.passChunk()
       }
     } finally {
@@ -86,7 +89,8 @@ class Pump {
   emitEvents() {
     const { stream, output } = this
     this.scheduled = false
-    if (!this.destroyed && output.length > 0) stream.emit("readable")
+    const readable = output.length > 0 || (this.outputEnded && !this.ended)
+    if (!this.destroyed && readable) stream.emit("readable")
     while (!this.destroyed && this.flowing && output.length > 0) stream.read(output[0].length)
     stream.emit(changed)
     if (this.destroyed) return
@@ -96,6 +100,7 @@ class Pump {
     }
     if (this.flushed && !this.finished) {
       this.finished = true
+      for (const callback of this.enders.splice(0)) callback(null)
       stream.emit("finish")
     }
     if (this.outputEnded && output.length === 0 && !this.ended && this.flowing !== undefined) {
@@ -142,7 +147,13 @@ const methods = {
   },
   end(...args) {
     const pump = getPump(this)
-    if (typeof args.at(-1) === "function") this.once("finish", args.pop())
+    const callback = typeof args.at(-1) === "function" && args.pop()
+    if (callback && (pump.finished || pump.destroyed)) {
+      const code = pump.finished ? "ERR_STREAM_ALREADY_FINISHED" : "ERR_STREAM_DESTROYED"
+      nextTick(callback, nodeError(Error, code, "The stream has already ended"))
+    } else if (callback) {
+      pump.enders.push(callback)
+    }
     if (args[0] != null) this.write(args[0], args[1])
     pump.ending = true
     pump.run()
@@ -158,10 +169,15 @@ const methods = {
       pump.outputSize += chunk.length
     }
     pump.schedule()
-    return pump.outputSize < HIGH_WATER
+    return pump.outputSize < pump.room
   },
   read(size) {
     const pump = getPump(this), { output } = pump
+    if (size > pump.room) {
+      pump.room = size
+      this._read(size)
+      pump.run()
+    }
     size ??= pump.outputSize
     if (size === 0 || output.length === 0) return null
     if (size > pump.outputSize && !pump.outputEnded) return null
@@ -172,7 +188,7 @@ const methods = {
     pump.outputSize -= chunk.length
     pump.flowing ??= false
     this.emit("data", chunk)
-    if (pump.outputSize < HIGH_WATER) this._read(HIGH_WATER)
+    if (pump.outputSize < pump.room) this._read(pump.room)
     pump.run()
     return chunk
   },
@@ -186,18 +202,17 @@ const methods = {
     return this
   },
   on(name, listener) {
-    if (name === "data" && getPump(this).flowing === undefined) this.resume()
-    if (name === "readable") getPump(this.pause()).schedule()
+    if (name === "data" && !getPump(this).paused && !this.listenerCount("readable")) this.resume()
+    if (name === "readable") Object.assign(getPump(this), { flowing: false }).schedule()
     return EventEmitter.prototype.on.call(this, name, listener)
   },
   addListener(name, listener) { return this.on(name, listener) },
   pause() {
-    getPump(this).flowing = false
+    Object.assign(getPump(this), { flowing: false, paused: true })
     return this
   },
   resume() {
-    getPump(this).flowing = true
-    getPump(this).schedule()
+    Object.assign(getPump(this), { flowing: true, paused: false }).schedule()
     return this
   },
   pipe(to, options) {
@@ -219,6 +234,7 @@ const methods = {
     pump.error = cause
     const lost = cause ?? nodeError(Error, "ERR_STREAM_DESTROYED", "The stream was destroyed")
     for (const { callback } of pump.input.splice(0)) if (callback) nextTick(callback, lost)
+    for (const callback of pump.enders.splice(0)) nextTick(callback, lost)
     this._destroy(cause ?? null, (/** @type {unknown} */ error) => {
       if (error) nextTick(() => this.emit("error", error))
       nextTick(() => this.emit("close"))

@@ -9,6 +9,7 @@ import consumers from "node:stream/consumers"
 import { StringDecoder } from "node:string_decoder"
 import timers from "node:timers"
 import util, { inspect, isDeepStrictEqual, types } from "node:util"
+import zlib, { Z_MIN_CHUNK } from "node:zlib"
 
 const hex = (...args) => Buffer.from(...args).toString("hex")
 
@@ -121,4 +122,38 @@ test("a tracing channel reaches subscribers by name", () => {
   const heard = []
   channels.subscribe("tracing:a:end", ({ result }) => heard.push(result))
   is([channels.tracingChannel("a").traceSync(() => 1), heard], [1, [1]])
+})
+
+test("a stream without node:stream serves a reader that pulls", async () => {
+  const unzip = (size) => zlib.createGunzip().end(zlib.gzipSync(Buffer.alloc(size)))
+  const large = unzip(300_000), sizes = []
+  await once(large.on("readable", () => {
+    for (let chunk; (chunk = large.read(200_000));) sizes.push(chunk.length)
+  }), "end")
+  is(sizes, [200_000, 100_000])
+  await once(unzip(0), "readable")
+  const peeked = unzip(3)
+  await once(peeked, "readable")
+  is([peeked.read(1).length, (await once(peeked, "data"))[0].length], [1, 2])
+})
+
+test("zlib exports its older constants by name", () => is(Z_MIN_CHUNK, 64))
+
+test("the callback of end always runs", async () => {
+  const end = (stream, data) => new Promise((done) => stream.end(data, (e) => done(e && e.code)))
+  const bad = zlib.createGunzip().on("error", () => {}), good = createHash("md5")
+  is([await end(bad, "junk"), await end(bad), await end(good), await end(good)],
+    ["Z_DATA_ERROR", "ERR_STREAM_DESTROYED", null, "ERR_STREAM_ALREADY_FINISHED"])
+})
+
+test("CryptoKeys are compared by their bytes", async () => {
+  const [a, same, other] = await Promise.all([1, 1, 2].map((n) =>
+    crypto.subtle.importKey("raw", Buffer.alloc(16, n), "AES-GCM", false, ["encrypt"])))
+  is([isDeepStrictEqual(a, same), isDeepStrictEqual(a, other)], [true, false])
+})
+
+test("a timer is the this of its callback", async () => {
+  is(await new Promise((done) => {
+    const timer = timers.setTimeout(function () { done(this === timer) })
+  }), true)
 })

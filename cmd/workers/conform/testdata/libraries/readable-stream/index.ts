@@ -23,6 +23,14 @@ const cases = {
     new Response("a").body.pipeTo(Writable.toWeb(
       new Writable({ write: (_, __, done) => done(new Error("sink")) }))),
   ].map(failing => failing.catch(message))),
+  callbacks: () => Promise.all([
+    new Promise(done => new PassThrough().end(error => done(String(error)))),
+    new Promise(done => {
+      const corked = new PassThrough()
+      corked.cork()
+      corked.write("a", error => done(error.code))
+      corked.destroy()
+    })]),
   pair() {
     const [one, other] = duplexPair()
     letters().pipe(one)
