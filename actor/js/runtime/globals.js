@@ -4,9 +4,7 @@ import "./language.js"
 import { AbortController, AbortSignal } from "./abort.js"
 import { Blob, File } from "./blob.js"
 import { Body } from "./body.js"
-import { MessageChannel, MessagePort } from "./channel.js"
 import { console } from "./console.js"
-import { Crypto, crypto, CryptoKey, SubtleCrypto } from "./crypto.js"
 import { AsyncDisposableStack, DisposableStack, SuppressedError } from "./disposable.js"
 import { atob, btoa, TextDecoder, TextEncoder } from "./encoding.js"
 import { CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent } from "./events.js"
@@ -45,12 +43,10 @@ install({
   DOMException,
   structuredClone,
   process,
-  crypto, Crypto, CryptoKey, SubtleCrypto,
   ...timers.globals,
   AbortController, AbortSignal,
   atob, btoa, TextDecoder, TextEncoder,
   CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent,
-  MessageChannel, MessagePort,
   URL, URLSearchParams,
   Body, fetch, Headers, Request, Response,
   Blob, File, FormData,
@@ -65,6 +61,8 @@ install({
 })
 defineLazily(globalThis, "./streams-byob.js", "ReadableStreamBYOBReader")
 defineLazily(globalThis, "./compression.js", "CompressionStream", "DecompressionStream")
+defineLazily(globalThis, "./channel.js", "MessageChannel", "MessagePort")
+defineLazily(globalThis, "./crypto.js", "crypto", "Crypto", "CryptoKey", "SubtleCrypto")
 defineLazily(globalThis, "./cloudflare.js", "Cloudflare")
 if (flags.enable_nodejs_global_timers) {
   defineLazily(globalThis, "./timer-objects.js", "setTimeout", "setInterval", "setImmediate")
