@@ -39,7 +39,9 @@ export class Test extends DurableObject {
   async large(n) { return (await compressAll(n / 2, 70_000)).at(-1) }
   async keep(n) {
     const all = []
-    try { while (all.length < 4 * n) all.push(await begin()) } catch (e) { return e.name }
+    try { while (all.length < 4 * n) all.push(await begin()) } catch (e) {
+      return new Uint8Array(600 << 10) && e.name // there is room to handle the refusal
+    }
   }
 }`
 

@@ -1,15 +1,18 @@
 // CompressionStream and DecompressionStream.
 import { Codec, FINISH, NO_FLUSH } from "./codec.js"
-import { bytesOf, encode, isBufferSource } from "./encoding.js"
+import { bytesOf, concat, encode, isBufferSource } from "./encoding.js"
 import { flags } from "./flags.js"
 import { defer } from "./streams-promise.js"
-import { allowByob, ReadableStream } from "./streams-readable.js"
+import { allowByob, ReadableStream, sourceOf } from "./streams-readable.js"
 import { TransformStream } from "./streams-transform.js"
 import { WritableStream } from "./streams-writable.js"
 import { expose } from "./webidl.js"
 
 /** How many bytes of output are made before anybody reads them. */
 const READ_AHEAD = 256 << 10
+
+/** Smaller pieces of output are joined until a read comes. */
+const SMALL = 16 << 10
 
 /** How many bytes of input a writer may be ahead of a reader that has begun. */
 const WRITE_AHEAD = 16 << 20
@@ -25,6 +28,8 @@ class Pump {
   /** @type {{ output: Generator<ArrayBuffer, void>, size: number, last: boolean }[]} */
   #queue = []
   #queued = 0
+  /** Output that is not enqueued yet. @type {Uint8Array | undefined} */
+  #output
   /** How many bytes may be queued before a write waits. */
   #allowance = 0
   /** @type {ReturnType<typeof defer> | undefined} */
@@ -44,7 +49,8 @@ class Pump {
       throw new TypeError(
         "The compression format must be either 'deflate', 'deflate-raw', 'gzip' or 'brotli'.")
     }
-    this.#codec = new Codec({ compress, format, level: 6, windowBits: format === "brotli" ? 20 : 15 })
+    const windowBits = format === "brotli" ? 20 : 15
+    this.#codec = new Codec({ compress, format, level: 6, windowBits })
     const fail = (/** @type {unknown} */ reason) => this.#fail(reason)
     this.readable = new ReadableStream({
       start: (/** @type {any} */ controller) => { this.#reads = controller },
@@ -90,6 +96,7 @@ class Pump {
     if (this.#advancing) return // enqueue calls pull
     this.#advancing = true
     try {
+      this.#deliverOutput(false)
       while (this.#queue.length > 0 && this.#reads.desiredSize > 0) this.#makePiece()
       if (this.#queued <= this.#allowance) this.#waiting?.resolve()
     } catch (error) {
@@ -101,10 +108,26 @@ class Pump {
   #makePiece() {
     const { output, size, last } = this.#queue[0], { value } = output.next()
     this.#checkData()
-    if (value) return this.#reads.enqueue(new Uint8Array(value))
+    if (value) {
+      const piece = new Uint8Array(value)
+      this.#output = this.#output ? concat([this.#output, piece]) : piece
+      return this.#deliverOutput(false)
+    }
     this.#queue.shift()
     this.#queued -= size
+    this.#deliverOutput(last)
     if (last) this.#reads.close()
+  }
+
+  /**
+   * In workerd, one read after the close returns all of a small result, and not only its header.
+   * @param {boolean} last
+   */
+  #deliverOutput(last) {
+    const output = this.#output
+    if (!output || !(last || output.length >= SMALL || sourceOf(this.readable)?.starved)) return
+    this.#output = undefined
+    this.#reads.enqueue(output)
   }
 
   #checkData() {

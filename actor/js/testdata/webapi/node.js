@@ -157,3 +157,15 @@ test("a timer is the this of its callback", async () => {
     const timer = timers.setTimeout(function () { done(this === timer) })
   }), true)
 })
+
+test("one read returns all the output that is ready", async () => {
+  const convert = async ({ readable, writable }, data, closes) => {
+    const writer = writable.getWriter()
+    await writer.write(data)
+    await (closes ? writer.close() : turns())
+    return (await readable.getReader().read()).value
+  }
+  const zipped = await convert(new CompressionStream("gzip"), bytes(1, 2), true)
+  is([...zlib.gunzipSync(zipped)], [1, 2])
+  is(await convert(new DecompressionStream("gzip"), zipped, false), [1, 2])
+})
