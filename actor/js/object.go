@@ -270,6 +270,10 @@ func (o *object) task(ctx context.Context, in *instance) error {
 		in.end(errUpdated)
 		return nil
 	case time.Since(o.lastEvent) > keptFor:
+		if in.closeIdleSockets() {
+			o.lastEvent = time.Now() // so that their close events run
+			break
+		}
 		in.end(errDropped)
 		return nil
 	}

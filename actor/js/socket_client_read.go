@@ -34,7 +34,7 @@ func (s *step) readServer(a engine.Args) (any, error) {
 		op.complete(closeFrameOf(nil), nil)
 		return nil, nil
 	}
-	c.inlet.unread.Stop()
+	c.inlet.use()
 	if o := s.in.object; o != nil { // a message keeps the object in memory, as a call does
 		o.lastEvent = time.Now()
 	}

@@ -188,7 +188,7 @@ func TestClientSocketEndsWithItsInstance(t *testing.T) {
 		s.passTime(34 * time.Minute)
 		o.wantSeen(t, "/socket,x,x,x")
 		s.passTime(2 * time.Minute)
-		o.wantSeen(t, "closed:1012")
+		o.wantSeen(t, "closed:1001")
 
 		s.want(feeds(`await fetch("http://a.test/socket", { headers: { upgrade: "websocket" } })
 			setInterval(() => {}, 1000)`), "")
@@ -199,6 +199,20 @@ func TestClientSocketEndsWithItsInstance(t *testing.T) {
 		s.want(feeds(connected), "")
 		s.rt.Close() // as at the end of a preview
 		o.wantSeen(t, "/socket,closed:1012")
+	})
+}
+
+func TestObjectHearsThatItsIdleClientSocketsClose(t *testing.T) {
+	slowtest.Only(t)
+	withSite(t, func(s site) {
+		o := s.origin()
+		s.want(feeds(connected+`end().then(async ([code]) => { await scheduler.wait(1000)
+			`+connected+`ws.send("note " + code) })`), "")
+		s.passTime(16 * time.Minute)
+		o.wantSeen(t, "/socket,closed:1001,/socket,note 1001")
+		s.passTime(16 * time.Minute)
+		o.wantSeen(t, "closed:1001")
+		s.wantNoSocketMemory()
 	})
 }
 

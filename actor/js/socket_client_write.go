@@ -80,19 +80,49 @@ func (s *step) closeServer(a engine.Args) (any, error) {
 	return nil, nil
 }
 
+// closeIdleSockets closes the accepted sockets of an object that is about to be dropped, and reports
+// whether it had any. Without a close event, it could not reconnect to a quiet server.
+func (in *instance) closeIdleSockets() (found bool) {
+	for _, v := range in.iso.inlets.Range {
+		if l := v.(*inlet); l.in == in && l.used.Load() && l.socket != nil {
+			found = l.socket.closeAsIdle() || found
+		}
+	}
+	return found
+}
+
+func (c *clientSocket) closeAsIdle() (wasOpen bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closing {
+		return false
+	}
+	c.closing = true
+	b := &parcel{gate: make(chan error, 1),
+		close: &websocket.CloseError{Code: websocket.StatusGoingAway, Reason: "idle"}}
+	b.gate <- nil // it reveals no write
+	c.queueParcel(b)
+	return true
+}
+
 // openParcel returns the parcel of a step. Call it with the lock held.
 func (c *clientSocket) openParcel(s *step) *parcel {
 	if n := len(c.queue); n > 0 && c.queue[n-1].step == s {
 		return c.queue[n-1]
 	}
 	b := &parcel{step: s, gate: make(chan error, 1)}
-	c.queue = append(c.queue, b)
 	s.leave(func(err error) { b.gate <- err })
+	c.queueParcel(b)
+	return b
+}
+
+// queueParcel also wakes the writer. Call it with the lock held.
+func (c *clientSocket) queueParcel(b *parcel) {
+	c.queue = append(c.queue, b)
 	select {
 	case c.news <- struct{}{}:
 	default:
 	}
-	return b
 }
 
 // peekParcel returns the oldest parcel, or nil.
