@@ -114,6 +114,10 @@ func TestUnsupportedAPIsAreNamedBeforeAndAfterDeployment(t *testing.T) {
 	c := startCluster(t, dir, 1, false, "slow")
 	c.refuses("deploy", "--dry-run").says(use, `wrangler.toml:4:\d+: the binding AI`)
 
+	save(t, dir, files{"wrangler.toml": strings.Replace(config, "2026", "2025", 1)})
+	c.does("deploy", "--dry-run").says("deleteAll keeps the alarm")
+	c.does("deploy", "--dry-run", "--json").says(`"delete_all_deletes_alarm": *"deleteAll keeps`)
+
 	save(t, dir, files{"wrangler.toml": config})
 	c.does("deploy", "--dry-run").says(use, "may fail at run time")
 	c.does("deploy", "--dry-run", "--json").says(`"place": *"index.js:2:21"`)
