@@ -16,6 +16,8 @@ func (v *version) listFlags(engine.Args) (any, error) {
 	return strings.Join(v.Compat.Enabled(), " "), nil
 }
 
+func (v *version) hidesIntl(engine.Args) (any, error) { return v.HidesIntl, nil }
+
 // routedRequest returns a request as the choice between the Worker and its assets sees it.
 func routedRequest(p *program.Program, req *Request) assets.Request {
 	r := assetRequest(req)

@@ -60,6 +60,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	all["notice"] = iso.notice
 	maps.Copy(all, iso.version.idFuncs())
 	all["hasModule"] = hasModule
+	all["hidesIntl"] = iso.version.hidesIntl
 	all["listFlags"] = iso.version.listFlags
 	for _, funcs := range pureFuncs {
 		maps.Copy(all, funcs)

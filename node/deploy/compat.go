@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -12,6 +13,8 @@ import (
 func (m *manifest) settings() compat.Settings {
 	return compat.Settings{Date: m.Date, Flags: m.Flags}
 }
+
+func mentionsIntl(code []byte) bool { return bytes.Contains(code, []byte("Intl")) }
 
 // warnOfCompat names what the date and flags of u change. A version that 0.2.0 stored has neither,
 // so even an unchanged project can behave differently after its next deployment.

@@ -72,3 +72,23 @@ func TestDeploymentNamesWhatTheDateChanges(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyVersionsStoredBeforeIntlHideIt(t *testing.T) {
+	code := []byte("typeof Intl")
+	packed, err := (&Upload{Code: code}).pack()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, stored := range map[bool][]byte{false: packed.files[packed.manifest],
+		true: fmt.Appendf(nil, `{"code":%q}`, hashOf(code))} {
+		last, next := code, stored
+		s := senderFunc(func(string) (*response, error) {
+			last, next = next, last
+			return &response{Data: last, Size: len(last)}, nil
+		})
+		p, err := (&asker{sender: s}).code(t.Context(), hashOf(stored))
+		if err != nil || p.HidesIntl != want {
+			t.Errorf("%s runs as %+v, %v", stored, p, err)
+		}
+	}
+}

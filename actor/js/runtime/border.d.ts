@@ -42,6 +42,7 @@ export interface Host {
   /** The compatibility flags that are on, separated by spaces. */
   hasModule(name: string): boolean
   listFlags(): string
+  hidesIntl(): boolean
   now(): number
   setTimer(id: number, ms: number): void
   weakenTimer(id: number): void
@@ -130,6 +131,7 @@ export interface Host {
   findEncoding(label: string): string
   decodeLegacy(encoding: string, bytes: Bytes, state: number, last: boolean, fatal: boolean):
     [text: string | null, open: number, state: number]
+  guessSubtags(locale: string): string[]
   findCollation(locale: string): number
   collate(a: string, b: string, collation?: number, numeric?: boolean, sensitivity?: string): number
   findZone(name: string): string | null

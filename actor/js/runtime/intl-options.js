@@ -18,20 +18,21 @@ export function parseLocale(tag) {
   const match = TAG.exec(`${tag}`.toLowerCase())
   if (match === null) throw new RangeError("Incorrect locale information provided")
   const [, language, script = "", region = "", variants, extensions] = match
-  const name = language + script.replace(/\w/, (c) => c.toUpperCase()) + region.toUpperCase() +
-    variants
+  const titled = script.replace(/\w/, (c) => c.toUpperCase()), upper = region.toUpperCase()
+  const name = language + titled + upper + variants
   /** The keys of the Unicode extension, as in en-u-hc-h23. @type {Options} */
   const keys = {}
   const unicode = /-u((-\w{2,})+)/.exec(extensions)?.[1] ?? ""
   for (const [, key, value] of unicode.matchAll(/-(\w\w)\b((?:-\w{3,})*)/g)) {
     keys[key] = value.slice(1) || "true"
   }
-  return { language, regional: language + region.toUpperCase(), name, tag: name + extensions, keys }
+  return { language, script: titled.slice(1), region: upper.slice(1), variants,
+    regional: language + upper, name, tag: name + extensions, keys }
 }
 
 /** @param {any} locales */
 export const parseLocales = (locales = []) =>
-  Array.from(typeof locales === "string" ? [locales] : locales, parseLocale)
+  Array.from(typeof locales === "string" || locales.baseName ? [locales] : locales, parseLocale)
 
 /** Returns the first of the locales. Programs write "default" for none. @param {any} locales */
 export const chooseLocale = (locales) =>

@@ -2,9 +2,12 @@
 import { host, warnOnce } from "./host.js"
 import { DateTimeFormat } from "./intl-date.js"
 import { readDigitOptions, roundDigits, toDecimal } from "./intl-digits.js"
+import { Locale } from "./intl-locale.js"
 import { NumberFormat } from "./intl-number.js"
 import { chooseLocale, parseLocales, readChoice, warnUnless } from "./intl-options.js"
 import { findLocale } from "./intl-patterns.js"
+import { ListFormat, RelativeTimeFormat } from "./intl-phrases.js"
+import { Segmenter } from "./intl-segments.js"
 
 /** @typedef {import("./intl-options.js").Options} Options */
 
@@ -88,18 +91,27 @@ const define = (target, name, value) =>
 /** @param {{ tag: string }[]} locales */
 const listTags = (locales) => [...new Set(locales.map(({ tag }) => tag))]
 
+/** @param {unknown} Class @param {import("./intl-options.js").Locale} locale */
+function supportsLocale(Class, { language, regional }) {
+  if (Class === ListFormat || Class === RelativeTimeFormat) return language === "en"
+  return Class === DateTimeFormat ? !!findLocale(regional) : language.length <= 3
+}
+
 // Intl's other classes are undefined, because libraries and polyfills test for them.
 export const Intl = {}
 define(Intl, Symbol.toStringTag, "Intl")
 define(Intl, "getCanonicalLocales", (/** @type {any} */ tags) => listTags(parseLocales(tags)))
-for (const Class of [Collator, DateTimeFormat, NumberFormat, PluralRules]) {
+define(Intl, "Locale", Locale)
+define(Locale.prototype, Symbol.toStringTag, "Intl.Locale")
+for (const Class of [Collator, DateTimeFormat, ListFormat, NumberFormat, PluralRules,
+  RelativeTimeFormat, Segmenter]) {
   // Programs call these without `new`, as in Intl.DateTimeFormat().resolvedOptions().
   const callable = new Proxy(Class, { apply: (_, __, args) => new Class(args[0], args[1]) })
   define(Intl, Class.name, callable)
   define(Class.prototype, "constructor", callable)
   define(Class.prototype, Symbol.toStringTag, `Intl.${Class.name}`)
   define(Class, "supportedLocalesOf", (/** @type {any} */ tags) => listTags(parseLocales(tags)
-    .filter((l) => Class === DateTimeFormat ? findLocale(l.regional) : l.language.length <= 3)))
+    .filter((l) => supportsLocale(Class, l))))
 }
 
 /** The formatters of recent calls: a sort must not make one for each comparison. */

@@ -9,6 +9,7 @@ var Funcs = map[string]engine.Func{
 	"collate":       compare,
 	"findCollation": findCollation,
 	"findZone":      findZone,
+	"guessSubtags":  guessSubtags,
 	"readZone":      readZone,
 	"sampleNumbers": sampleNumbers,
 	"findCurrency":  findCurrency,

@@ -79,3 +79,20 @@ test("numbers, plurals and order in locales", () => {
   is("1.0.5".localeCompare("1.1.0", "en", { numeric: true }), -1)
   is(["de", "sv-SE"].map((locale) => "ä".localeCompare("z", locale)), [-1, 1])
 })
+
+test("the classes that code expects once it has found Intl", () => {
+  const relative = new Intl.RelativeTimeFormat("en", { numeric: "auto" })
+  is([-1, -2, 1000].map((n) => relative.format(n, "days")),
+    ["yesterday", "2 days ago", "in 1,000 days"])
+  is(["", "ab", "abc"].map((s) => new Intl.ListFormat().format(s)), ["", "a and b", "a, b, and c"])
+  for (const [granularity, want] of Object.entries({
+    grapheme: ["e\u0301", "🇩🇪", "🇫🇷", "👩🏽\u200d🚀", "\r\n"], word: ["It's", " ", "3.5", "!"],
+    sentence: ["It is 3.5 m. long. ", "Why?\n", "So"],
+  })) {
+    const segments = new Intl.Segmenter("en", { granularity }).segment(want.join(""))
+    is(Array.from(segments, (s) => s.segment), want)
+  }
+  const locale = new Intl.Locale("de-u-kn", { hourCycle: "h12" }).maximize()
+  is([`${locale}`, locale.minimize().baseName, 1.5.toLocaleString(locale)],
+    ["de-Latn-DE-u-hc-h12-kn", "de", "1,5"])
+})
