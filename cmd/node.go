@@ -173,6 +173,7 @@ func (a *app) runNode(c *cobra.Command, f *nodeFlags) error {
 		return errors.Join(err, port.close())
 	}
 	if a.workers != nil {
+		a.workers.Node(n.Client(), n.Tail())
 		defer a.runPreviews(c.Context(), previews, f, n.Addr())()
 	}
 	if port != nil {

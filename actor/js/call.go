@@ -21,43 +21,69 @@ const plainCall = "p"
 
 var errCallSize = errors.New("it has more than 30 MiB")
 
-var callFuncs = map[string]stepFunc{
-	"call": (*step).call,
-	// namesCall reports whether a call can have the name of a method.
-	"namesCall": func(_ *step, a engine.Args) (any, error) {
-		name := a.Text(0)
-		return len(name) <= 100 && name != "Alarm" && !isQuiet(name) &&
-			(token.IsIdentifier(name) || token.IsKeyword(name)), nil
-	},
+// callFuncs cannot be a variable: a service loads an isolate, which lists these functions.
+func callFuncs() map[string]stepFunc {
+	return map[string]stepFunc{
+		"call": (*step).call,
+		// namesCall reports whether a call can have the name of a method.
+		"namesCall": func(_ *step, a engine.Args) (any, error) {
+			name := a.Text(0)
+			return len(name) <= 100 && name != "Alarm" && !isQuiet(name) &&
+				(token.IsIdentifier(name) || token.IsKeyword(name)), nil
+		},
+	}
 }
 
-func (s *step) call(a engine.Args) (any, error) {
-	to, method, kind := actor.ID{Class: a.Text(1), Key: a.Text(2)}, a.Text(3), a.Text(4)
-	if s.sc.inTx {
-		return nil, errInTransaction
-	}
+// methodCall is the caller's side of RPC, with an object or an entrypoint.
+type methodCall struct {
+	stubFetch // pulls the streams of an object's result
+	kind      string
+	gathering *gathering // nil unless the arguments have streams
+}
+
+func (s *step) call(a engine.Args) (_ any, err error) {
+	to, method := actor.ID{Class: a.Text(1), Key: a.Text(2)}, a.Text(3)
+	m := &methodCall{kind: a.Text(4)}
 	var arg []byte
-	if len(a) > 5 {
-		var err error
-		if arg, err = encodeArgument(kind, a.Any(5)); err != nil {
-			return nil, engine.Throw("RangeError", "cannot send the call of %s: %v", method, err)
+	if isPayload(a.Any(5)) {
+		arg, m.gathering, err = s.in.takeArguments(a.Any(5), m.kind == string(callNamed))
+	} else if len(a) > 5 {
+		if arg, err = encodeArgument(m.kind, a.Any(5)); err != nil {
+			err = engine.Throw("RangeError", "cannot send the call of %s: %v", method, err)
 		}
 	}
-	op, err := s.begin(a)
+	if s.sc.inTx {
+		err = errInTransaction
+	}
+	if err == nil {
+		m.op, err = s.begin(a)
+	}
 	if err != nil {
+		m.gathering.close()
 		return nil, err
 	}
-	err = s.sendCall(to, method, arg, func(raw []byte, err error) {
-		if err != nil {
-			op.complete(nil, err)
-			return
-		}
-		op.complete(op.sc.in.holdResult(kind, raw))
-	})
+	if to.Class == "" { // the key names a service binding
+		err = s.callService(to.Key, method, arg, m.gathering, m.finish)
+	} else if err = s.sendCall(to, method, arg, m.finish); err == nil {
+		c := s.calls[len(s.calls)-1]
+		c.fetch, c.gathering = &m.stubFetch, m.gathering
+	}
 	if err != nil {
-		op.complete(nil, err)
+		m.finish(nil, err)
 	}
 	return nil, nil
+}
+
+func (m *methodCall) finish(raw []byte, err error) {
+	m.gathering.close()
+	switch how, content, _ := unwrap(raw, ""); {
+	case err != nil:
+		m.op.complete(nil, err)
+	case how == returnedPayload && m.kind != plainCall:
+		m.op.complete(m.receivePayload(content))
+	default:
+		m.op.complete(m.op.sc.in.holdResult(m.kind, raw))
+	}
 }
 
 // outCall is a call of a stub, from its step until its reply.
@@ -67,7 +93,9 @@ type outCall struct {
 	ref    *sharedRef
 	method string
 	done   func(raw []byte, err error)
-	fetch  *stubFetch // nil unless the call is a stub.fetch
+	fetch  *stubFetch // makes the further calls for its bodies; may be nil
+
+	gathering *gathering // set in place of arg while the streams of the arguments are read
 
 	arg      []byte         // nil once the call has left
 	size     int            // of arg
@@ -106,7 +134,7 @@ func (c *outCall) start(ctx context.Context) {
 		// was made must arrive, also if its request has ended.
 		err := pending.Wait(context.Background(), &raw)
 		c.finish(len(raw))
-		c.done(raw, err)
+		c.done(c.in.screenObjectReply(c.id, raw), err)
 	}()
 }
 

@@ -35,12 +35,12 @@ func (in *instance) ref(to actor.ID) *sharedRef {
 	ref := in.refs[to]
 	if ref == nil {
 		if in.refs == nil {
-			in.refs, in.calls = map[actor.ID]*sharedRef{}, in.iso.rt.budget.Account(budget.Calls)
+			in.refs = map[actor.ID]*sharedRef{}
 		}
 		if in.object != nil {
 			ref = &sharedRef{Ref: in.object.state.Object(to.Class, to.Key)}
 		} else {
-			ref = &sharedRef{Ref: in.iso.rt.cfg.Objects(to)}
+			ref = &sharedRef{Ref: in.request.findObject(to)}
 		}
 		in.refs[to] = ref
 	}
@@ -77,7 +77,7 @@ func notify(c chan struct{}) {
 func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 	in, ref := c.in, c.ref
 	in.mu.Lock()
-	if ref.last == nil && ref.inFlight < maxStubCalls && c.enterBurst() &&
+	if ref.last == nil && c.gathering == nil && ref.inFlight < maxStubCalls && c.enterBurst() &&
 		(c.large == nil || len(in.window.turn) == 0) && c.admit() {
 		in.mu.Unlock()
 		return c.leave(ctx, to)
@@ -155,20 +155,34 @@ func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 	if q.before != nil {
 		<-q.before
 	}
+	if q.gathering != nil && !q.gathering.endsInTime() {
+		q.leaveQueue()
+		if err := q.gatherArgument(q.ctx); err != nil {
+			return err
+		}
+		return q.Send(q.ctx, q.to).Wait(ctx, reply)
+	}
 	var pending *actor.Pending
-	err := q.awaitRoom()
+	err := q.gatherArgument(q.ctx)
+	if err == nil {
+		err = q.awaitRoom()
+	}
 	if err == nil {
 		pending = q.leave(q.ctx, q.to)
 	}
-	q.in.mu.Lock()
-	if close(q.left); q.ref.last == q.left {
-		q.ref.last = nil
-	}
-	q.in.mu.Unlock()
-	if err != nil {
+	if q.leaveQueue(); err != nil {
 		return err
 	}
 	return pending.Wait(ctx, reply)
+}
+
+// leaveQueue lets the next call of the stub go on.
+func (q *queuedCall) leaveQueue() {
+	q.in.mu.Lock()
+	defer q.in.mu.Unlock()
+	if close(q.left); q.ref.last == q.left {
+		q.ref.last = nil
+	}
 }
 
 // awaitRoom admits the first queued call of a stub, or returns why it cannot.

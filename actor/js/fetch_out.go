@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -15,10 +16,14 @@ import (
 
 // This file sends the requests of the global fetch. runtime/fetch.js follows their redirects.
 
-var fetchFuncs = map[string]stepFunc{
-	"fetch":       (*step).fetch,
-	"fetchAsset":  (*step).fetchAsset,
-	"fetchObject": (*step).fetchObject,
+// fetchFuncs cannot be a variable: a service loads an isolate, which lists these functions.
+func fetchFuncs() map[string]stepFunc {
+	return map[string]stepFunc{
+		"fetch":        (*step).fetch,
+		"fetchAsset":   (*step).fetchAsset,
+		"fetchObject":  (*step).fetchObject,
+		"fetchService": (*step).fetchService,
+	}
 }
 
 // fetch sends its request only when the object's earlier writes are durable, and its lease is valid.
@@ -165,13 +170,18 @@ func (l *inlet) receive(resp *http.Response, raw bool) answer {
 		l.open(source, resp.ContentLength)
 		return a.withInlet(l)
 	}
+	l.openZipped(source, resp.ContentLength)
+	return a.withInlet(l)
+}
+
+// openZipped is open for a source in gzip, which JavaScript reads decoded.
+func (l *inlet) openZipped(source io.Reader, length int64) {
 	l.zipped = l.in.newInlet(l.in.newNumber())
-	l.zipped.open(source, resp.ContentLength)
+	l.zipped.open(source, length)
 	l.zipped.unread.Stop()
 	l.zipped.onClose(l.close)
 	l.onClose(l.zipped.close)
 	l.open(networkReader{&gunzipper{of: l}}, -1)
-	return a.withInlet(l)
 }
 
 // takeZipped returns the encoded form of a body, once. It returns nil if there is none.

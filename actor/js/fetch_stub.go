@@ -93,7 +93,7 @@ func (f *stubFetch) send(life context.Context, method string, arg []byte) ([]byt
 	defer cancel()
 	var raw actor.Raw
 	err := f.to.Start(ctx, method, actor.Raw(arg)).Wait(life, &raw)
-	return raw, err
+	return f.op.sc.in.screenObjectReply(f.to.ID(), raw), err
 }
 
 func (f *stubFetch) finish(raw []byte, err error) {
@@ -122,14 +122,24 @@ func (f *stubFetch) receive(raw []byte) (any, error) {
 	} else if a.rest == nil && in.object != nil {
 		return in.holdResult(string(callFetch), raw)
 	}
+	l, err := f.openBody(a)
+	if err != nil {
+		return nil, err
+	}
+	pair[1] = a.withInlet(l).list()
+	return result, nil
+}
+
+// openBody returns an inlet for the body of an object's answer.
+func (f *stubFetch) openBody(a answer) (*inlet, error) {
+	in := f.op.sc.in
 	l, first := in.newInlet(in.newNumber()), bodyOf(a.body)
 	if stream, ok := a.rest.([]any); ok {
 		l.open(&body.Reader{Piece: first, Next: f.newPuller(l, stream, len(first))}, a.length)
 	} else if l.openShared(first) != nil {
 		return nil, errResultDropped
 	}
-	pair[1] = a.withInlet(l).list()
-	return result, nil
+	return l, nil
 }
 
 // newPuller returns the function that pulls the next piece of a stream, after a first piece of held

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
-	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // FuzzPieces feeds the decoders of pushes and pulls. It also checks that the general decoder, which
@@ -15,7 +14,7 @@ import (
 func FuzzPieces(f *testing.F) {
 	f.Add(pulledPiece{[]byte("a"), true}.encode())
 	f.Add(wrap("m\x00\x00\x00\x00\x00\x00\x00\x00\xffshort", nil))
-	rt, v := New(Config{}), &version{redactor: program.Redactor(nil)}
+	rt, v := New(Config{}), new(version)
 	defer rt.Close()
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if rt.servePush(data)[0] != packedNo {

@@ -35,8 +35,8 @@ func stepFuncs() []map[string]stepFunc {
 		continuationFuncs,
 		sectionFuncs,
 		storageFuncs,
-		callFuncs,
-		fetchFuncs,
+		callFuncs(),
+		fetchFuncs(),
 		inletFuncs,
 		pipeFuncs,
 		workerFuncs,
@@ -61,6 +61,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	maps.Copy(all, iso.version.idFuncs())
 	all["hasModule"] = hasModule
 	all["hidesIntl"] = iso.version.hidesIntl
+	all["nameVersion"] = iso.version.nameVersion
 	all["listFlags"] = iso.version.listFlags
 	for _, funcs := range pureFuncs {
 		maps.Copy(all, funcs)

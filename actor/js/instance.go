@@ -44,8 +44,8 @@ type instance struct {
 	born    time.Time   // timers count from it
 	keeping bool        // keepAlive has set a timer
 	refs    map[actor.ID]*sharedRef
-	calls   budget.Account // set with refs
-	window  *window        // nil until a call has a large argument
+	calls   budget.Account
+	window  *window // nil until a call has a large argument
 }
 
 // callback is what a step begins with: an export of runtime/main.js.
@@ -65,7 +65,8 @@ func (rt *Runtime) newInstance(p *program.Program, o *object, req *Request) (*in
 		rt.release(iso, true)
 		return nil, err
 	}
-	in := &instance{iso: iso, number: int(iso.numbers.Add(1)), object: o, born: time.Now()}
+	in := &instance{iso: iso, number: int(iso.numbers.Add(1)), object: o, born: time.Now(),
+		calls: rt.budget.Account(budget.Calls)}
 	in.life, in.cancel = context.WithCancelCause(iso.life)
 	in.countRequest(1)
 	return in, nil

@@ -50,6 +50,10 @@ func findModule(from, name string) *engine.Module {
 	return nil
 }
 
+func (v *version) nameVersion(engine.Args) (any, error) {
+	return "the Worker " + v.Worker + " (version " + v.Version + ")", nil
+}
+
 func hasModule(a engine.Args) (any, error) {
 	return slices.Contains(program.Builtin, a.Text(0)), nil
 }
@@ -74,7 +78,7 @@ func (v *version) configuration() []any {
 	if v.Assets != nil {
 		assets = v.Assets.Binding
 	}
-	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets}
+	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets, v.listExternal()}
 }
 
 // timeIsVirtual reports whether Go's clock is not the engine's, as in a test with package synctest.

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,6 +46,11 @@ type Config struct {
 	Budget int
 	// Parent is another Runtime of the process, whose budget this one shares in place of Budget.
 	Parent *Runtime
+	// NodeObjects replaces Objects for requests that have no web port, such as an object's call of
+	// a service. Its references should pass the chain of objects on, which bounds loops.
+	NodeObjects func(actor.ID) actor.Ref
+	// Trace observes requests through service bindings. Default: their lines go to Logger.
+	Trace Tracer
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
@@ -84,7 +88,7 @@ type version struct {
 	faults faults
 	// redactor gets each text of the code on its way to a log, or to a caller that is no
 	// JavaScript. Otherwise the roles reader and client would learn the secrets that it has.
-	redactor *strings.Replacer
+	redactor redactor
 	isolates []*isolate // the oldest first; guarded by Runtime.mu
 	notices  []notice   // guarded by Runtime.mu
 }
@@ -109,11 +113,8 @@ func (rt *Runtime) version(p *program.Program) *version {
 	v := rt.versions[p]
 	if v == nil {
 		v = &version{Program: p, module: &engine.Module{Name: bundleName, Source: p.Code},
-			ids: map[string]*ids.Class{}, stacks: newStacks(p.Map),
-			redactor: program.Redactor(p.Secrets)}
-		if rt.cfg.ShowSecrets {
-			v.redactor = program.Redactor(nil)
-		}
+			ids: map[string]*ids.Class{}, stacks: newStacks(p.Map)}
+		rt.updateRedactor(v)
 		for name, c := range p.Classes {
 			v.ids[name] = ids.New(c.Secret)
 		}
@@ -161,6 +162,7 @@ func (rt *Runtime) Keep(programs []*program.Program) {
 		rt.kept[p] = true
 	}
 	for _, v := range rt.versions {
+		rt.updateRedactor(v)
 		rt.sweep(v)
 	}
 }

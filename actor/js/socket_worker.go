@@ -201,7 +201,7 @@ func (l *localLink) Closed(code int, text string) {
 	l.release()
 }
 
-// remoteLink connects the Worker to a socket of an object.
+// remoteLink connects the Worker to a socket of an object or of another Worker.
 type remoteLink struct {
 	inbox
 	end    handshake.End // set before JavaScript knows the link
@@ -211,6 +211,19 @@ type remoteLink struct {
 	outMu   sync.Mutex
 	out     actions
 	sending bool
+}
+
+func newRemoteLink(in *instance) *remoteLink {
+	l := new(remoteLink)
+	in.openSocketAccount(&l.queue.account)
+	l.out.account = in.iso.rt.budget.Account(budget.Sockets) // it outlives the request
+	return l
+}
+
+// connect sets the far end, which closes with the instance unless a response hands it out.
+func (l *remoteLink) connect(in *instance, end handshake.End) {
+	l.end = end
+	l.unused = context.AfterFunc(in.life, func() { l.put(closeAction(codeLost, "")) })
 }
 
 // openSocket settles its operation with the link 0 if the object has not accepted.
@@ -228,17 +241,15 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := new(remoteLink)
-	in.openSocketAccount(&l.queue.account)
-	l.out.account = in.iso.rt.budget.Account(budget.Sockets) // it outlives the request
+	l := newRemoteLink(in)
 	number, ctx := in.addLink(l), s.ctx
 	go func() {
 		end, opened, err := port.Open(ctx, to,
 			subscription.Open{URL: a.List(3).Text(1), Request: request})
-		if l.end = end; end == nil {
+		if end == nil {
 			number = 0
 		} else {
-			l.unused = context.AfterFunc(in.life, func() { l.put(closeAction(codeLost, "")) })
+			l.connect(in, end)
 		}
 		var result any
 		switch {
@@ -247,7 +258,7 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 			result = []any{true, answer{status: opened.Status, body: opened.Text}.list()}
 		default:
 			f := &stubFetch{op: op, ctx: ctx, to: in.iso.rt.cfg.Objects(to)}
-			result, err = f.receive(opened.Response)
+			result, err = f.receive(in.screenObjectReply(to, opened.Response))
 		}
 		op.complete([]any{result, number}, err)
 	}()

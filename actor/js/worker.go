@@ -30,6 +30,9 @@ type Request struct {
 	StreamLarge bool
 	// Logger gets the console's lines, also those after the response. Default: Config.Logger.
 	Logger *slog.Logger
+
+	service *serviceUse // nil unless the request comes through a service binding
+	cf      string      // JSON; only with service
 }
 
 // Response is what a Worker answers.
@@ -42,45 +45,45 @@ type Response struct {
 	Encoded bool
 	// Socket is set with status 101. The caller must give it to the port's Upgrade.
 	Socket handshake.End
+
+	statusText string
+	fromCode   bool // and not from the assets
 }
 
 // Fetch answers a request from the assets of a Program, or runs the fetch of its default export.
 // The text of an exception has the mapped stack. If ctx ends first, the handler is dropped. Calls
 // to objects have the values of ctx.
 func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) (*Response, error) {
-	if a := p.Assets; a != nil && (len(p.Code) == 0 ||
+	hasAssets := p.Assets != nil && (req.service == nil || req.service.nameExport() == "default")
+	if a := p.Assets; hasAssets && (len(p.Code) == 0 ||
 		!assets.LoadRules(a).WorkerFirst(a, routedRequest(p, req))) {
 		return rt.asset(ctx, a, req)
 	}
-	in, err := rt.newInstance(p, nil, req)
+	r, err := rt.newRequest(ctx, p, req)
 	if err != nil {
 		return nil, err
 	}
-	if err := in.iso.awaitRoom(ctx); err != nil {
-		in.end(errRequestEnded)
-		return nil, err
-	}
-	if p.Assets != nil && !slices.Contains(in.iso.exports.Handlers, "fetch") {
+	in := r.in
+	if hasAssets && !slices.Contains(in.iso.exports.Handlers, "fetch") {
 		in.end(errRequestEnded)
 		return rt.asset(ctx, p.Assets, req)
 	}
-	r := &request{in: in, sc: in.newScope(nil), ctx: context.WithoutCancel(ctx), from: req}
-	r.sc.news = make(chan struct{}, 1)
-	in.logger, in.request = req.Logger, r
 	defer r.finish()
 
 	body, err := r.openUpload(ctx)
 	if err != nil {
 		return nil, err
 	}
-	v, err := r.call(ctx, "request", req.Method, req.URL, headerLines(req.Header), body)
+	v, err := r.call(ctx, "request", req.Method, req.URL, headerLines(req.Header), body,
+		req.service.describeEntrypoint(), req.cf)
 	if err != nil {
 		r.abortSignal(ctx)
 		r.keepUpload(ctx)
 		return nil, in.described(err)
 	}
 	a := readAnswer(v)
-	resp := &Response{Status: a.status, Header: parseLines(a.lines), Encoded: a.encoded}
+	resp := &Response{Status: a.status, Header: parseLines(a.lines), Encoded: a.encoded,
+		statusText: a.statusText, fromCode: true}
 	if number, ok := a.socket.(float64); ok {
 		if resp.Socket, err = r.socket(int(number)); err != nil {
 			return nil, err
@@ -92,10 +95,35 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 	return resp, nil
 }
 
-// described gives an exception its mapped stack.
+// newRequest returns a request with its instance. The caller must call finish.
+func (rt *Runtime) newRequest(ctx context.Context, p *program.Program, req *Request) (*request,
+	error) {
+	in, err := rt.newInstance(p, nil, req)
+	if err != nil {
+		return nil, err
+	}
+	if err := in.iso.awaitRoom(ctx); err != nil {
+		in.end(errRequestEnded)
+		return nil, err
+	}
+	r := &request{in: in, sc: in.newScope(nil), ctx: context.WithoutCancel(ctx), from: req}
+	r.sc.news = make(chan struct{}, 1)
+	in.logger, in.request = req.Logger, r
+	return r, nil
+}
+
+// described returns an error for the sender of a request. Another Worker gets the exception itself.
 func (in *instance) described(err error) error {
+	if in.findServiceUse() != nil {
+		return err
+	}
+	return in.iso.version.describeError(err)
+}
+
+// describeError gives an exception its mapped stack.
+func (v *version) describeError(err error) error {
 	if t, ok := errors.AsType[*thrown](err); ok {
-		text := in.iso.version.stacks.after(t.Error(), t.stack)
+		text := v.stacks.after(t.Error(), t.stack)
 		if e := t.failure(); e.Overloaded { // the port tells its client when to come again
 			e.Message, e.Object = text, actor.ID{}
 			return e

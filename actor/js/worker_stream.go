@@ -15,6 +15,7 @@ import (
 // than Next has returned. One goroutine may use it.
 type Stream struct {
 	r       *request // nil if the body is complete
+	pipe    *pipe    // set with r
 	whole   []byte
 	length  int64
 	release func()
@@ -35,7 +36,7 @@ func (s *Stream) Borrow(ctx context.Context) (piece []byte, end error) {
 		piece, s.whole = s.whole, nil
 		return piece, io.EOF
 	}
-	for p := s.r.pipe; ; {
+	for p := s.pipe; ; {
 		switch piece, end = p.take(); {
 		case end == io.EOF:
 			s.r.keepUpload(ctx)
@@ -43,12 +44,13 @@ func (s *Stream) Borrow(ctx context.Context) (piece []byte, end error) {
 		case len(piece) > 0:
 			return piece, nil
 		case end != nil:
-			if e, ok := errors.AsType[*actor.Error](end); ok && p.from != nil {
+			if e, ok := errors.AsType[*actor.Error](end); ok && p.from != nil &&
+				s.r.from.service == nil {
 				end = &thrown{message: (&actor.Error{Code: e.Code, Message: e.Message}).Error()}
 			}
 			return nil, p.in.described(end)
 		}
-		s.r.resume()
+		s.r.resume(p)
 		select {
 		case <-p.news:
 		case <-ctx.Done():
@@ -59,8 +61,8 @@ func (s *Stream) Borrow(ctx context.Context) (piece []byte, end error) {
 
 // Close cancels the stream unless it has ended, and lets the request end.
 func (s *Stream) Close() {
-	if s.r != nil && s.r.pipe.close() {
-		s.r.post(s.r.pipe.pump(false))
+	if s.r != nil && s.pipe.close() {
+		s.r.post(s.pipe.pump(false))
 	}
 	s.release()
 }
@@ -130,7 +132,7 @@ func (r *request) attachBody(ctx context.Context, resp *Response, a answer) erro
 		}
 	}
 	r.pipe = r.in.newPipe(int(number), nil, from)
-	resp.Stream = &Stream{r: r, length: a.length, release: r.hold()}
+	resp.Stream = &Stream{r: r, pipe: r.pipe, length: a.length, release: r.hold()}
 	if r.pipe.account.Take(streamBytes) != nil {
 		resp.Stream.Close()
 		return r.refuseResponse()

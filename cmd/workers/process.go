@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -23,6 +24,8 @@ type process struct {
 	cfg      hook.Config
 	follower *deploy.Follower
 	client   atomic.Pointer[client.Client] // of the web port; set before its first request
+	node     atomic.Pointer[client.Client] // nil in a gateway
+	tracer   atomic.Pointer[js.Tracer]
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -35,8 +38,9 @@ func (linked) Start(c hook.Config) hook.Process {
 		parent = c.Parent.(*process).Runtime
 	}
 	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
-		Budget: c.Budget, Parent: parent,
+		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow})
+	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
 	p.follower.SetEngine(p.Runtime)
 	ctx, stop := context.WithCancel(context.Background())
 	if p.stop = stop; parent == nil {
@@ -55,19 +59,36 @@ func (p *process) object(id actor.ID) actor.Ref { return p.client.Load().Object(
 
 func (p *process) Follower() *deploy.Follower { return p.follower }
 
+func (p *process) Node(c *client.Client, events *tail.Hub) {
+	p.node.Store(c)
+	p.tracer.Store(new(worker.NewTracer(p.configureTraces(events))))
+}
+
+func (p *process) findNodeObject(id actor.ID) actor.Ref {
+	return cmp.Or(p.node.Load(), p.client.Load()).Object(id.Class, id.Key)
+}
+
+func (p *process) trace(e js.ServiceEvent) (*slog.Logger, func(context.Context, int, error)) {
+	return (*p.tracer.Load())(e)
+}
+
+// configureTraces sends the records of requests to a node's tail, or to the log if events is nil.
+func (p *process) configureTraces(events *tail.Hub) worker.Config {
+	log := p.cfg.Logger
+	if events != nil {
+		return worker.Config{Logger: log, Record: events.Add, Watched: events.On}
+	}
+	return worker.Config{Logger: log, Record: p.logRequest,
+		Watched: func() bool { return log.Enabled(context.Background(), slog.LevelInfo) }}
+}
+
 func (p *process) Web(c *web.Config, events *tail.Hub) {
 	p.client.Store(c.Client)
-	w := worker.Config{Runtime: p.Runtime, Pick: p.follower.Pick, Next: c.Pages,
-		ShowErrors: p.cfg.ShowErrors, Logger: p.cfg.Logger, Record: p.logRequest,
-		TrustedProxies: p.cfg.Proxies,
-		Watched: func() bool {
-			return p.cfg.Logger.Enabled(context.Background(), slog.LevelInfo)
-		}}
+	w := p.configureTraces(events)
+	w.Runtime, w.Pick, w.Next = p.Runtime, p.follower.Pick, c.Pages
+	w.ShowErrors, w.TrustedProxies = p.cfg.ShowErrors, p.cfg.Proxies
 	if c.Pages != nil { // the program's own pages come before a Worker without hosts
 		w.Pick = p.follower.PickByHost
-	}
-	if events != nil {
-		w.Record, w.Watched = events.Add, events.On
 	}
 	c.Pages = worker.New(w)
 	c.IsPage = func(r *http.Request) bool { return w.Pick(r) != nil }
@@ -75,7 +96,7 @@ func (p *process) Web(c *web.Config, events *tail.Hub) {
 
 // logRequest stands for the tail in a gateway. The log has the console's lines already.
 func (p *process) logRequest(r *tail.Record, _ bool) {
-	if r.Kind == "request" {
+	if r.Kind == "request" || r.Kind == "call" {
 		p.cfg.Logger.Info("a request has ended", "worker", r.Class, "method", r.Method,
 			"path", "/"+r.Key, "outcome", r.Outcome, "run_us", r.Run)
 	}

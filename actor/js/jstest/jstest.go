@@ -18,10 +18,32 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
-// Source is a program.Source with one Program for all objects.
+// Source is a program.Source with one Program for all objects, and those of SetWorker.
 type Source struct {
 	Program atomic.Pointer[program.Program]
 	Files   map[string][]byte // by their hashes
+
+	others sync.Map // Programs by the names of their Workers
+}
+
+// SetWorker adds or replaces a further Worker.
+func (s *Source) SetWorker(p *program.Program) { s.others.Store(p.Worker, p) }
+
+func (s *Source) findProgram(matches func(*program.Program) bool) *program.Program {
+	if p := s.Program.Load(); p != nil && matches(p) {
+		return p
+	}
+	for _, other := range s.others.Range {
+		if p := other.(*program.Program); matches(p) {
+			return p
+		}
+	}
+	return nil
+}
+
+// ForWorker implements program.Workers.
+func (s *Source) ForWorker(name, _ string) *program.Program {
+	return s.findProgram(func(p *program.Program) bool { return p.Worker == name })
 }
 
 // Serves implements program.Source.
@@ -38,10 +60,7 @@ func (s *Source) Refresh(context.Context) error { return nil }
 
 // ForObject implements program.Source.
 func (s *Source) ForObject(id actor.ID) *program.Program {
-	if p := s.Program.Load(); p != nil && p.Classes[id.Class].Export != "" {
-		return p
-	}
-	return nil
+	return s.findProgram(func(p *program.Program) bool { return p.Classes[id.Class].Export != "" })
 }
 
 // File implements program.Source.

@@ -21,6 +21,10 @@ type Sent = [method: string, url: string, lines: string, body: string | Bytes | 
 type Incoming = Data | [inlet: number, length: number] | null
 type Answer = [status: number, statusText: string, lines: string, body: Data | null, rest: unknown,
   encoded: boolean, socket: unknown, context?: number, length?: number]
+type Entrypoint = [exported: string, jsonProps: string]
+type External = [name: string, kind: "service"] | [name: string, kind: "absent", why: Failure]
+/** A number as content names an inlet. rest names a pipe for Go, and an inlet for JavaScript. */
+type PayloadBody = [content: string | Bytes | number | null, rest: number | null, length: number]
 type Form<B> = (Pair | [name: string, content: B, filename: string, type: string])[]
 type Key = [type: KeyType, data: ArrayBuffer, bits?: number, exponent?: ArrayBuffer]
 /** A value of Go: see engine/native.go. */
@@ -43,6 +47,7 @@ export interface Host {
   hasModule(name: string): boolean
   listFlags(): string
   hidesIntl(): boolean
+  nameVersion(): string
   now(): number
   setTimer(id: number, ms: number): void
   weakenTimer(id: number): void
@@ -82,6 +87,8 @@ export interface Host {
   fetchAsset(...args: Parameters<Host["fetch"]>): void
   fetchObject(op: Op<Result<Answer>>, cls: string, key: string,
     request: [...Sent, cf?: string]): void
+  fetchService(op: Op<Result<Answer>>, inlet: number, binding: string,
+    request: [...Sent, cf?: string], keepEncoded: boolean): void
   readInlet(op: Op<Result<[piece: ArrayBuffer, last: boolean]> | string>, inlet: number,
     context: number, whole: boolean): void
   peekInlet(op: Op<ArrayBuffer | null>, inlet: number): void
@@ -206,7 +213,8 @@ export interface Host {
 /** What Go calls: the exports of main.js. */
 export interface Exports {
   configure: (jsonVars: Pair[], secrets: Pair[], bindings: [name: string, cls: string,
-    isGo: boolean][], missingKinds: Pair[], virtualTime: boolean, assetsBinding: string) => void
+    isGo: boolean][], missingKinds: Pair[], virtualTime: boolean, assetsBinding: string,
+    external: External[]) => void
   loaded: (namespace: Record<string, any>) => [classes: string[], handlers: string[]]
   event: (context: number, wait: number, name: keyof Handlers, ...args: unknown[]) => void
   settle: (context: number, op: number, ok: boolean, resultOrFailure: any) => void
@@ -229,7 +237,8 @@ export interface Handlers {
   fetch: (c: Context, method: string, url: string, lines: string, body: Incoming,
     cf: string | null) => Answer | Promise<Answer>
   request: (c: Context, method: string, url: string, lines: string,
-    body: Incoming) => Answer | Promise<Answer>
+    body: Incoming, entrypoint: Entrypoint | null, cf: string) => Answer | Promise<Answer>
+  entrypoint: (c: Context, entrypoint: Entrypoint) => void
   pump: (c: Context, pipe: number, resumes: boolean) => void
   disconnect: (c: Context) => void
   linger: (c: Context) => Promise<void>

@@ -5,7 +5,13 @@ import { begin, expect, host, nextNumber, ORIGIN, origins, unsupported } from ".
 import { dispose } from "./language.js"
 import { pack, packArguments, unpack } from "./values.js"
 
-/** @typedef {{ cls: string, key: string, plain: boolean }} Target plain: the class is a Go class */
+/**
+ * @typedef {object} Target
+ * @property {string} cls empty for a service, whose binding is the key
+ * @property {string} key
+ * @property {boolean} plain the class is a Go class
+ * @property {typeof import("./fetch-exchange.js").ObjectExchange} [Exchange] only for a service
+ */
 
 /**
  * Makes a call of a kind of wire.go, and returns the content of its result.
@@ -15,21 +21,52 @@ import { pack, packArguments, unpack } from "./values.js"
  * @param {import("./border.js").Tree} content
  */
 export function call(target, method, kind, content) {
-  return begin(host.call, target.cls, target.key, method, kind, content).then(resultOf)
+  return begin(host.call, target.cls, target.key, method, kind, content)
+    .then((result) => resultOf(result, target))
 }
 
-/** @template T @param {import("./border.js").Result<T>} result */
-export function resultOf(result) {
+/**
+ * @template T
+ * @param {import("./border.js").Result<T>} result
+ * @param {Target} [target] of RPC; an object's own exceptions get its ID
+ */
+export function resultOf(result, target = undefined) {
   if (result[0]) return result[1]
   const thrown = unpack(result[1])
   let error = Object(thrown) === thrown ? thrown : new Error(`${thrown}`)
   if (ORIGIN in error) {
-    origins.set(error, error[ORIGIN])
+    if (`${error[ORIGIN]}`.startsWith(RECEIVER)) nameVersions(error)
+    else origins.set(error, error[ORIGIN])
     delete error[ORIGIN]
   } else if (!flags.enhanced_error_serialization) {
     error = reduceError(error)
+  } else if (target?.cls && error === thrown && !(error instanceof DOMException)) {
+    error.durableObjectId = host.textOfKey(target.cls, target.key)
   }
   throw Object.assign(error, { remote: true })
+}
+
+/** Begins the origin of an error of refuseMissing. The receiver's version follows. */
+const RECEIVER = "receiver:"
+
+/**
+ * Returns the error for a member that this version lacks. The version travels with it, because the
+ * caller's table of deployments may be older or newer than the receiver's.
+ * @param {string} message
+ */
+export function refuseMissing(message) {
+  const error = new TypeError(message)
+  origins.set(error, RECEIVER + host.nameVersion())
+  return error
+}
+
+/** Adds both versions to an error of refuseMissing, if they differ. @param {any} error */
+function nameVersions(error) {
+  const caller = host.nameVersion(), receiver = error[ORIGIN].slice(RECEIVER.length)
+  if (caller === receiver) return
+  const { message } = error
+  error.message += ` The caller is ${caller}, and the receiver is ${receiver}.`
+  error.stack = `${error.stack}`.replace(message, () => error.message)
 }
 
 /**
@@ -78,7 +115,8 @@ Pending.prototype = Object.create(new Proxy(Object.create(Promise.prototype), {
  * @param {string} name
  * @param {any[]} args
  */
-export function callMethod({ cls, key, plain }, name, args) {
+export function callMethod(target, name, args) {
+  const { cls, key, plain } = target
   /** @type {ConstructorParameters<PromiseConstructor>[0]} */
   const start = (resolve, reject) => {
     const number = nextNumber()
@@ -95,7 +133,7 @@ export function callMethod({ cls, key, plain }, name, args) {
     }
     expect(number, { reject, resolve(result) {
       try {
-        resolve(returned(resultOf(result)))
+        resolve(returned(resultOf(result, target)))
       } catch (thrown) {
         reject(thrown)
       }

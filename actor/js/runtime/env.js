@@ -2,6 +2,7 @@
 import { Fetcher } from "./fetch.js"
 import { flags } from "./flags.js"
 import { current, host, markRefused, report, unsupported } from "./host.js"
+import { load } from "./lazy.js"
 import { DurableObjectNamespace } from "./namespace.js"
 import { env as processEnv } from "./process.js"
 import { useHostClock } from "./timers.js"
@@ -13,7 +14,7 @@ export const env = {}
 export let exported = {}
 
 /** Fills env before the bundle runs. @type {import("./border.js").Exports["configure"]} */
-export function configure(vars, secrets, bindings, missing, virtualTime, assets) {
+export function configure(vars, secrets, bindings, missing, virtualTime, assets, external) {
   for (const [name, json] of vars) env[name] = JSON.parse(json)
   for (const [name, text] of secrets) env[name] = text
   if (flags.nodejs_compat_populate_process_env) {
@@ -23,6 +24,10 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets)
   }
   for (const [name, cls, plain] of bindings) env[name] = new DurableObjectNamespace(cls, plain)
   for (const [name, kind] of missing) env[name] = refused(`The binding ${name} (${kind})`)
+  for (const [name, kind, detail] of external) {
+    if (kind === "service") env[name] = load("./services.js").bindService(name)
+    if (kind === "absent") env[name] = load("./services.js").bindAbsent(detail)
+  }
   if (assets) env[assets] = new Fetcher()
   if (virtualTime) useHostClock()
 }

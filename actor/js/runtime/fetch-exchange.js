@@ -33,7 +33,7 @@ export const upgrades = {
 }
 
 /** @param {string} lines */
-const isUpgrade = (lines) => headerIn(lines, "upgrade")?.toLowerCase() === "websocket"
+export const isUpgrade = (lines) => headerIn(lines, "upgrade")?.toLowerCase() === "websocket"
 
 /**
  * An exchange with the network or the assets: see fetch_out.go. A body from the network is always

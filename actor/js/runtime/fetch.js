@@ -1,5 +1,5 @@
-// fetch: of the network, of an object's stub, and of the assets. They differ only in their
-// exchange.
+// fetch: of the network, of an object's stub, of a service, and of the assets. They differ only in
+// their exchange.
 import { onAbort } from "./abort.js"
 import { Source, chunkBytes, lengthOf, sourceOf } from "./body.js"
 import { encode } from "./encoding.js"
@@ -103,7 +103,7 @@ export async function send(to, input, init) {
       /** @type {import("./body.js").Whole | number | null} */
       const sent = once ? once.pass() : /** @type {import("./body.js").Whole | null} */ (body)
       exchange = typeof to === "function" ? new InletExchange(to, head, sent, follows)
-        : new ObjectExchange(to, head, sent)
+        : new (to.Exchange ?? ObjectExchange)(to, head, sent)
       answer = exchange.accept(await (signal ? unlessAborted(exchange, signal) : exchange.reply))
     } catch (error) {
       once?.fail(error)

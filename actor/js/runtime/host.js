@@ -15,7 +15,7 @@ export class Context {
   operations
   /** @type {Map<number, () => void> | undefined} */
   timers
-  /** The object, once its constructor has returned. @type {any} */
+  /** The object or RPC entrypoint, once its constructor has returned. @type {any} */
   self
   /** Set for a request. @type {((promise: any) => void) | undefined} */
   waitUntil

@@ -161,10 +161,14 @@ export const targetOfStub = (stub) => /** @type {Target} */ (targetOf(stub.id))
 const stubTraps = {
   get(stub, name) {
     if (typeof name === "symbol" || name === "then" || name in stub) return stub[name]
-    const target = targetOfStub(stub)
-    const member = (/** @type {any[]} */ ...args) => callMethod(target, name, args)
-    return target.plain ? member : new Proxy(member, new MemberTraps(target, [name]))
+    return bindMember(targetOfStub(stub), name)
   },
+}
+
+/** Returns a remote method or getter. @param {Target} target @param {string} name */
+export function bindMember(target, name) {
+  const member = (/** @type {any[]} */ ...args) => callMethod(target, name, args)
+  return target.plain ? member : new Proxy(member, new MemberTraps(target, [name]))
 }
 
 /**

@@ -1,4 +1,5 @@
 // Durable Objects: their state, their constructor, their methods and their alarm.
+import { refuseMissing } from "./call.js"
 import { env, exported, refused, waitUntil } from "./env.js"
 import { handlers, host } from "./host.js"
 import { DurableObjectId } from "./namespace.js"
@@ -12,6 +13,17 @@ const { apply } = Reflect
 export class DurableObject {
   /**
    * @param {DurableObjectState} ctx
+   * @param {any} env
+   */
+  constructor(ctx, env) {
+    this.ctx = ctx
+    this.env = env
+  }
+}
+
+export class WorkerEntrypoint {
+  /**
+   * @param {any} ctx
    * @param {any} env
    */
   constructor(ctx, env) {
@@ -85,7 +97,7 @@ const reserved = new Set(["fetch", "connect", "alarm", "webSocketMessage", "webS
  * @param {boolean} [reads] a getter is good, too
  */
 function refusal(self, name, reads = false) {
-  if (!(self instanceof DurableObject)) {
+  if (!(self instanceof DurableObject || self instanceof WorkerEntrypoint)) {
     return "The receiving Durable Object does not support RPC, because its class was not " +
       "declared with `extends DurableObject`. In order to enable RPC, make sure your class " +
       "extends the special class `DurableObject`, which can be imported from the module " +
@@ -102,6 +114,9 @@ function refusal(self, name, reads = false) {
 /** @param {string} name */
 const describeMissing = (name) => `The RPC receiver does not implement the method "${name}".`
 
+/** @param {string} why a result of refusal @param {string} name */
+const refuse = (why, name) => reserved.has(name) ? new TypeError(why) : refuseMissing(why)
+
 /**
  * Reads the member at a path, or calls it with args. After its first name, a path follows only the
  * own properties of plain objects and functions. Otherwise callers could reach private state.
@@ -112,12 +127,12 @@ function followPath(self, path, args) {
   for (const [i, name] of path.entries()) {
     if (i === 0 || reserved.has(name)) {
       const why = refusal(self, name, true)
-      if (why !== undefined) throw new TypeError(why)
+      if (why !== undefined) throw refuse(why, name)
     } else if (typeof member !== "function" &&
       (member == null || Object.getPrototypeOf(member) !== Object.prototype)) {
-      throw new TypeError(describeMissing(path[i - 1]))
+      throw refuseMissing(describeMissing(path[i - 1]))
     } else if (!Object.hasOwn(member, name)) {
-      throw new TypeError(describeMissing(name))
+      throw refuseMissing(describeMissing(name))
     }
     holder = member
     member = holder[name]
@@ -135,7 +150,7 @@ function followPath(self, path, args) {
 const finish = (result, packed) =>
   typeof result?.then === "function" ? Promise.resolve(result).then(packed) : packed(result)
 
-const packExact = (/** @type {any} */ value) => pack(value, false, true)
+const packExact = (/** @type {any} */ value) => pack(value, false, true, true)
 const packPlain = (/** @type {any} */ value) => pack(value, true, true)
 
 handlers.method = ({ self }, given, tree) => {
@@ -146,7 +161,7 @@ handlers.method = ({ self }, given, tree) => {
     return finish(followPath(self, [first, ...rest].map(String), args[0]), packExact)
   }
   const why = refusal(self, name)
-  if (why !== undefined) throw new TypeError(why)
+  if (why !== undefined) throw refuse(why, name)
   return finish(apply(self[name], self, args), packExact)
 }
 

@@ -5,6 +5,7 @@ import { upgrades } from "./fetch-exchange.js"
 import { flags } from "./flags.js"
 import { describe, handlers, host, nextNumber, report } from "./host.js"
 import { Inlet } from "./inlet.js"
+import { load } from "./lazy.js"
 import { headerLines, incomingRequest } from "./request.js"
 import { Client } from "./request-signal.js"
 import { responseHead } from "./response.js"
@@ -151,14 +152,23 @@ function waitUntil(promise) {
   waiting.add(settled)
 }
 
-handlers.request = (context, method, url, lines, body) => {
+handlers.request = (context, method, url, lines, body, entrypoint, cf) => {
   context.waitUntil = waitUntil
-  const main = exported.default
-  if (typeof main === "function" && !main.fetch) new main() // WorkerEntrypoint throws
+  const ctx = new ExecutionContext(context)
+  let main = exported.default
+  if (entrypoint || typeof main === "function" && !main.fetch) {
+    main = load("./entrypoint.js").openEntrypoint(entrypoint ?? ["default", ""], ctx)
+  }
   checkHandler(main)
   const client = context.client = flags.enable_request_signal && new Client()
-  const request = incomingRequest(method, url, lines, body, "{}", client)
-  return respond(context, main.fetch(request, env, new ExecutionContext(context)), method, client)
+  const request =
+    incomingRequest(method, url, lines, body, entrypoint ? cf || null : "{}", client)
+  return respond(context, main.fetch(request, env, ctx), method, client)
+}
+
+handlers.entrypoint = (context, entrypoint) => {
+  context.waitUntil = waitUntil
+  context.self = load("./entrypoint.js").openReceiver(entrypoint, new ExecutionContext(context))
 }
 
 handlers.disconnect = ({ client }) => client?.disconnect()

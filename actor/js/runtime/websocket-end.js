@@ -74,7 +74,7 @@ export class End {
   /** Refuses a step of another context: its messages would pass the wrong output gate. */
   checkContext(context = current) {
     if (this.context === context && context === current) return
-    const other = current.self === undefined ? "request" : "Durable Object"
+    const other = current.self === undefined || current.waitUntil ? "request" : "Durable Object"
     throw new Error(`Cannot perform I/O on behalf of a different ${other}. I/O objects (such as ` +
       `streams, request/response bodies, and others) created in the context of one ${other} ` +
       `cannot be accessed from a different ${other}.`)

@@ -11,7 +11,7 @@ import (
 
 // The kinds of events.
 const (
-	Request     = "request"     // to the stateless Worker or its assets
+	Request     = "request"     // to the stateless Worker, its entrypoints or its assets
 	Call        = "call"        // of an object's method, including fetch
 	Alarm       = "alarm"       // one attempt
 	Socket      = "socket"      // a message or the close of an object's WebSocket

@@ -9,8 +9,10 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
 )
 
@@ -26,6 +28,8 @@ var Workers interface {
 	deploy.Bundler
 	// Name returns the name of a project's Worker.
 	Name(Project) (string, error)
+	// ReadOutline reads a project's configuration.
+	ReadOutline(Project) (*Outline, error)
 	// Build bundles a project, and loads the result once. It returns a Built also with an error.
 	// last is the Built before, or nil: work whose inputs are as they were then is not repeated.
 	Build(ctx context.Context, p Project, last *Built) (*Built, error)
@@ -39,10 +43,20 @@ type Project struct {
 	Dev              bool
 	Data             string
 	Output           io.Writer
+	Auxiliary        bool
+}
+
+// Outline relates a Worker to others. Its fields are those of wrangler.Outline.
+type Outline struct {
+	Worker    string
+	Bindings  map[string]string
+	External  []binding.Binding
+	Auxiliary []string
 }
 
 // Built is a project after a build.
 type Built struct {
+	Outline *Outline          // nil after an error in the configuration
 	Upload  *deploy.Upload    // nil after an error
 	Secrets map[string]string // only for Project.Dev
 	// LoadErr is what the code has thrown when it was loaded here. It is no error of Build: the
@@ -92,6 +106,9 @@ type Process interface {
 	Follower() *deploy.Follower
 	// Class serves the classes of all Workers.
 	Class() actor.Class
+	// Node gives the engine its node's client and tail, for requests that have no web port. Call it
+	// before the node runs.
+	Node(c *client.Client, events *tail.Hub)
 	// Web adds the Workers to the configuration of a web port, whose Pages are set already.
 	// events is the node's tail, or nil in a gateway.
 	Web(c *web.Config, events *tail.Hub)

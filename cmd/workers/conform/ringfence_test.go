@@ -39,6 +39,7 @@ func startNode(t *testing.T, p project) target {
 		Shards: 1, Replicas: 1, Timing: "slow", Workers: workers.Follower(), Logger: log},
 		workers.Class())
 	must(t, err)
+	workers.Node(n.Client(), n.Tail())
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {

@@ -23,7 +23,9 @@ type trace struct {
 	h                    *handler
 	worker, method, path string
 	came                 time.Time
-	program              *program.Program
+	program              *program.Program // nil for a service, whose requests the runtime counts
+	chain                []string         // the caller of a service
+	rpc                  bool
 
 	mu    sync.Mutex // nothing is locked under it
 	ended bool
@@ -40,9 +42,14 @@ const (
 )
 
 func (h *handler) newTrace(p *program.Program, r *http.Request) *trace {
-	path := r.URL.EscapedPath()
-	return &trace{h: h, worker: p.Worker, method: r.Method[:min(len(r.Method), tracePath)],
-		path: path[:min(len(path), tracePath)], came: time.Now(), program: p}
+	t := h.beginTrace(p.Worker, r.Method, r.URL.EscapedPath())
+	t.program = p
+	return t
+}
+
+func (h *handler) beginTrace(worker, method, path string) *trace {
+	return &trace{h: h, worker: worker, method: method[:min(len(method), tracePath)],
+		path: path[:min(len(path), tracePath)], came: time.Now(), chain: []string{}}
 }
 
 func (t *trace) watched() bool {
@@ -90,7 +97,7 @@ func (t *trace) add(l tail.Log) bool {
 
 func (t *trace) record(kind string) *tail.Record {
 	return &tail.Record{At: t.came.UTC(), Class: t.worker, Key: strings.TrimPrefix(t.path, "/"),
-		Kind: kind, Method: t.method, Outcome: tail.OK, Chain: []string{}, Logs: []tail.Log{}}
+		Kind: kind, Method: t.method, Outcome: tail.OK, Chain: t.chain, Logs: []tail.Log{}}
 }
 
 // countBrokenStream counts the request as an error, unless end has done so for its status.
@@ -102,21 +109,30 @@ func (t *trace) countBrokenStream(status int) {
 
 // end notes the status of the response, or why there is none.
 func (t *trace) end(ctx context.Context, status int, err error) {
+	left := err != nil && ctx.Err() != nil
+	t.h.Runtime.Traffic().Count(t.program, traffic.Request, time.Since(t.came),
+		!left && status >= http.StatusInternalServerError)
+	t.report(ctx, status, err)
+}
+
+// report logs a failure, and makes the first record.
+func (t *trace) report(ctx context.Context, status int, err error) {
 	t.mu.Lock()
 	t.ended = true
 	t.mu.Unlock()
 	left := err != nil && ctx.Err() != nil
 	failed := err != nil && !left
-	t.h.Runtime.Traffic().Count(t.program, traffic.Request, time.Since(t.came),
-		!left && status >= http.StatusInternalServerError)
+	kind, level, text := "request", slog.LevelError, "a request has failed"
+	if t.rpc { // as for an object, an exception may be an ordinary result
+		kind, level, text = "call", slog.LevelInfo, "a call has failed"
+	}
 	if failed {
-		t.h.Logger.ErrorContext(ctx, "a request has failed", "worker", t.worker, "path", t.path,
-			"error", err)
+		t.h.Logger.Log(ctx, level, text, "worker", t.worker, "path", t.path, "error", err)
 	}
 	if t.h.Record == nil || !failed && !t.watched() {
 		return
 	}
-	r := t.record("request")
+	r := t.record(kind)
 	r.Run, r.Logs = time.Since(t.came).Microseconds(), append(r.Logs, t.logs...)
 	note := func(level, text string, attrs map[string]any) {
 		r.Logs = append(r.Logs,

@@ -1,13 +1,12 @@
 import { env, refused, waitUntil } from "../env.js"
-import { DurableObject } from "../objects.js"
+import { DurableObject, WorkerEntrypoint } from "../objects.js"
 import { refusedFunction } from "./refused.js"
 
-export { DurableObject, env, waitUntil }
+export { DurableObject, WorkerEntrypoint, env, waitUntil }
 
 /** Libraries make instances for their own use. Only passing one in a call is refused. */
 export class RpcTarget {}
 
-export const WorkerEntrypoint = refusedFunction("WorkerEntrypoint")
 export const WorkflowEntrypoint = refusedFunction("WorkflowEntrypoint")
 export const RpcStub = refusedFunction("RpcStub")
 export const RpcPromise = refusedFunction("RpcPromise")

@@ -1,0 +1,44 @@
+// The receiving side of a service binding. This module loads at its first use.
+import { refuseMissing } from "./call.js"
+import { env, exported } from "./env.js"
+import { DurableObject, WorkerEntrypoint } from "./objects.js"
+
+/**
+ * Returns the object that has the handlers of an export. A class gets a new instance each time.
+ * @param {import("./border.js").Entrypoint} entrypoint
+ * @param {{ props: unknown }} ctx
+ */
+export function openEntrypoint([name, props], ctx) {
+  const found = exported[name]
+  if (props) ctx.props = JSON.parse(props)
+  if (Object(found) !== found || found.prototype instanceof DurableObject) {
+    throw refuseMissing(`The Worker has no entrypoint named "${name}".`)
+  }
+  if (found.prototype instanceof WorkerEntrypoint) return new found(ctx, env)
+  if (typeof found === "function" && !found.fetch) {
+    throw new TypeError(`The entrypoint "${name}" must extend WorkerEntrypoint, which can be ` +
+      "imported from the module \"cloudflare:workers\".")
+  }
+  return found
+}
+
+/**
+ * Returns the receiver of an RPC call. The functions of a plain object take one argument, followed
+ * by env and ctx. With any other count, a caller could pass an env of its own.
+ * @param {import("./border.js").Entrypoint} entrypoint
+ * @param {{ props: unknown }} ctx
+ */
+export function openReceiver(entrypoint, ctx) {
+  const found = openEntrypoint(entrypoint, ctx)
+  if (found instanceof WorkerEntrypoint) return found
+  const methods = Object.create(WorkerEntrypoint.prototype)
+  for (const name of Object.keys(found)) {
+    if (typeof found[name] !== "function") continue
+    methods[name] = (/** @type {unknown[]} */ ...args) => {
+      if (args.length === 1) return found[name](args[0], env, ctx)
+      throw new TypeError(`Attempted to call RPC function "${name}" with the wrong number of ` +
+        "arguments. A function outside a WorkerEntrypoint class takes exactly one.")
+    }
+  }
+  return Object.create(methods)
+}

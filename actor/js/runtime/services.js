@@ -1,0 +1,101 @@
+// Bindings to other Workers: see service.go. This module loads only if the Worker has one.
+import { resultOf } from "./call.js"
+import { isUpgrade } from "./fetch-exchange.js"
+import { send } from "./fetch.js"
+import { begin, current, failure, host, nextNumber, unsupported } from "./host.js"
+import { bindMember } from "./namespace.js"
+import { cfText, headerLines } from "./request.js"
+import { newEnd } from "./websocket.js"
+
+/** @typedef {import("./call.js").Target} Target */
+
+/** An exchange with a service. It has the methods of InletExchange. */
+class ServiceExchange {
+  inlet = nextNumber()
+
+  /**
+   * @param {Target} target
+   * @param {import("./request.js").Head} head
+   * @param {import("./body.js").Whole | number | null} body a number names an inlet
+   */
+  constructor(target, head, body) {
+    const lines = headerLines(head)
+    if (current.number !== 0 && current.waitUntil === undefined && isUpgrade(lines)) {
+      throw unsupported("A WebSocket from a Durable Object to a service")
+    }
+    this.reply = begin(host.fetchService, this.inlet, target.key,
+      [head.method, head.url, lines, body, cfText(head)], !!head.raw)
+  }
+
+  /** @param {import("./border.js").Result} reply */
+  accept(reply) {
+    const answer = resultOf(reply)
+    if (answer[6]) {
+      const end = newEnd()
+      end.link = answer[6]
+      answer[6] = end.socket
+    }
+    return answer
+  }
+
+  close() {
+    host.closeInlet(this.inlet)
+  }
+}
+
+/** @type {WeakMap<object, Target>} */
+const targets = new WeakMap()
+
+class Fetcher {
+  /**
+   * @param {any} input
+   * @param {any} [init]
+   */
+  fetch(input, init = undefined) {
+    const target = targets.get(this)
+    if (target === undefined) {
+      throw new TypeError("Illegal invocation: function called with incorrect `this` reference.")
+    }
+    return send(target, input, init)
+  }
+
+  connect() {
+    throw unsupported("connect")
+  }
+
+  get [Symbol.toStringTag]() {
+    return "Fetcher"
+  }
+}
+
+/**
+ * Reports whether a name is no remote method. Logging or awaiting env must call nothing.
+ * @param {object} binding
+ * @param {string} name
+ */
+const isLocal = (binding, name) => name === "then" || name === "toJSON" || name in binding
+
+/**
+ * @param {object} binding
+ * @param {(name: string) => unknown} findMember
+ */
+const addMembers = (binding, findMember) => new Proxy(binding, {
+  get: (_, name) => typeof name === "symbol" || isLocal(binding, name)
+    ? Reflect.get(binding, name) : findMember(name),
+})
+
+/** @param {string} name */
+export function bindService(name) {
+  const target = { cls: "", key: name, plain: false, Exchange: ServiceExchange }
+  const service = addMembers(new Fetcher(), (member) => bindMember(target, member))
+  targets.set(service, target)
+  return service
+}
+
+/**
+ * Returns the stand-in for the namespace of a Worker that is not running.
+ * @param {import("./border.js").Failure} why
+ */
+export const bindAbsent = (why) => addMembers({}, () => () => {
+  throw failure(...why)
+})

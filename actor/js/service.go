@@ -1,0 +1,216 @@
+package js
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/transport/web/handshake"
+)
+
+// Each use of a service binding is a request to the other Worker, in this process. This file has
+// the parts that fetch (service_fetch.go) and RPC (service_call.go) share.
+
+const (
+	maxServiceDepth = 32
+	// serviceOverhead is about the memory that Go needs for a request. Most of it is the stack.
+	serviceOverhead  = 16 << 10
+	versionKeyHeader = "Cloudflare-Workers-Version-Key"
+)
+
+var errServiceDepth = engine.Throw("Error", "Subrequest depth limit exceeded: calls of services "+
+	"nest at most %d deep; look for Workers that call each other in a loop", maxServiceDepth)
+
+// ServiceEvent describes a request or an RPC call that arrives through a service binding.
+type ServiceEvent struct {
+	Worker string
+	Caller string // a Worker, or the ID of an object
+	RPC    bool
+	Method string
+	Path   string // for RPC, a slash and the name of the entrypoint
+}
+
+// Tracer returns the logger of an event, and a function that takes its HTTP status or its error.
+type Tracer func(ServiceEvent) (log *slog.Logger, end func(context.Context, int, error))
+
+// serviceUse is one use of a service binding.
+type serviceUse struct {
+	binding.Binding
+	caller     *instance
+	target     *program.Program
+	depth      int
+	versionKey string
+	counted    atomic.Bool // as an error of the target
+	// account is that of the outermost caller, so that one tree of calls cannot use up the budget.
+	account *budget.Account
+	charge  int
+}
+
+func (u *serviceUse) release() { u.account.Release(u.charge) }
+
+// openService resolves a binding, and charges size bytes. The caller must call start or release.
+// Without a versionKey it inherits one, so a visitor or an object stays on one side of a split.
+func (s *step) openService(name, versionKey string, size int) (*serviceUse, error) {
+	in, rt, own := s.in, s.in.iso.rt, s.in.iso.version.Program
+	i := slices.IndexFunc(own.External, func(b binding.Binding) bool {
+		return b.Kind == binding.Service && b.Name == name
+	})
+	if i < 0 {
+		return nil, engine.Throw("TypeError", "%s is not a service binding", name)
+	}
+	u := &serviceUse{Binding: own.External[i], caller: in, depth: 1,
+		versionKey: cmp.Or(versionKey, in.findVersionKey()),
+		account:    &in.calls, charge: serviceOverhead + size}
+	if outer := in.findServiceUse(); outer != nil {
+		u.depth, u.account = outer.depth+1, outer.account
+	}
+	if u.depth > maxServiceDepth {
+		return nil, errServiceDepth
+	}
+	if u.Target == own.Worker {
+		u.target = own
+	} else if workers, ok := rt.cfg.Source.(program.Workers); ok {
+		u.target = workers.ForWorker(u.Target, u.versionKey)
+	}
+	if u.target == nil {
+		return nil, explainAbsence(u.Binding)
+	}
+	return u, u.account.Take(u.charge)
+}
+
+// explainAbsence returns an error of the system, so that a message waits for the deployment.
+func explainAbsence(b binding.Binding) error {
+	cause := "is not running"
+	if b.Kind == binding.Object {
+		cause += ", or has no class " + b.Export
+	}
+	return &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun,
+		Message: fmt.Sprintf("cannot use the binding %s: the Worker %s %s; deploy it, or add its "+
+			"--config to dev", b.Name, b.Target, cause)}
+}
+
+// listExternal returns the bindings that runtime/services.js makes.
+func (v *version) listExternal() (all []any) {
+	for _, b := range v.External {
+		switch {
+		case b.Kind == binding.Service:
+			all = append(all, []any{b.Name, "service"})
+		case b.Kind == binding.Object && v.Bindings[b.Name] == "":
+			all = append(all, []any{b.Name, "absent", failureOf(explainAbsence(b))})
+		}
+	}
+	return all
+}
+
+// findServiceUse returns the use that the instance serves, or nil.
+func (in *instance) findServiceUse() *serviceUse {
+	if in.request == nil {
+		return nil
+	}
+	return in.request.from.service
+}
+
+func (in *instance) findVersionKey() string {
+	if in.object != nil {
+		return in.object.id.String()
+	}
+	if u := in.findServiceUse(); u != nil {
+		return u.versionKey
+	}
+	return in.request.from.Header.Get(versionKeyHeader)
+}
+
+// findObject returns the reference with which a request calls an object.
+func (r *request) findObject(id actor.ID) actor.Ref {
+	cfg := &r.in.iso.rt.cfg
+	if cfg.NodeObjects != nil && handshake.PortOf(r.ctx) == nil {
+		return cfg.NodeObjects(id)
+	}
+	return cfg.Objects(id)
+}
+
+// start calls run after the step, or fail if the request must not leave. The context of run ends
+// with life, and has the values of the step: the visitor, the web port and the chain of objects.
+//
+// A request leaves an object only when its earlier writes are durable and its lease is valid. The
+// other Worker has no output gate, and could tell the world of a write that is lost.
+func (u *serviceUse) start(life context.Context, s *step, run func(context.Context),
+	fail func(error)) {
+	values := context.WithoutCancel(s.ctx)
+	s.leave(func(err error) {
+		defer u.release()
+		if err != nil {
+			fail(err)
+			return
+		}
+		ctx, cancel := context.WithCancel(values)
+		defer cancel()
+		defer context.AfterFunc(life, cancel)()
+		run(ctx)
+	})
+}
+
+// describeEntrypoint returns the entrypoint as runtime/entrypoint.js takes it. u may be nil.
+func (u *serviceUse) describeEntrypoint() any {
+	if u == nil {
+		return nil
+	}
+	return []any{u.nameExport(), u.Props}
+}
+
+func (u *serviceUse) nameExport() string { return cmp.Or(u.Export, "default") }
+
+// observe gives req its logger. Call the result at the end, which counts and traces the request.
+func (u *serviceUse) observe(ctx context.Context, req *Request,
+	e ServiceEvent) func(status int, err error) {
+	rt, began := u.caller.iso.rt, time.Now()
+	if e.Worker, e.Caller = u.Target, u.caller.iso.version.Worker; u.caller.object != nil {
+		e.Caller = u.caller.name()
+	}
+	e.Path = u.caller.iso.version.redactor.Replace(e.Path)
+	end := func(context.Context, int, error) {}
+	if rt.cfg.Trace != nil {
+		req.Logger, end = rt.cfg.Trace(e)
+	} else {
+		req.Logger = rt.cfg.Logger.With("worker", u.Target)
+	}
+	return func(status int, err error) {
+		failed := status >= http.StatusInternalServerError || err != nil && ctx.Err() == nil
+		rt.traffic.Count(u.target, traffic.Request, time.Since(began), failed)
+		u.counted.Store(failed)
+		if err != nil {
+			err = rt.viewVersion(u.target).describeError(err)
+		}
+		end(ctx, status, err)
+	}
+}
+
+// encodeFailure returns the reply for an exception of the other Worker, or else the caller's error.
+func (u *serviceUse) encodeFailure(err error) ([]byte, error) {
+	if t, ok := errors.AsType[*thrown](err); ok {
+		b, err := encodeContent(callMethod, t.tree)
+		if err != nil || len(b) > maxCall || t.tree == nil {
+			return nil, t.failure()
+		}
+		return u.caller.screenReply(u.target, wrap(string(threw), b)), nil
+	}
+	if _, ok := errors.AsType[*actor.Error](err); ok {
+		return nil, err
+	}
+	// A neighbour may have broken the isolate. Without a code, that would end a message for good.
+	return nil, &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun,
+		Message: fmt.Sprintf("the Worker %s (version %s) has failed: %v", u.Target,
+			u.target.Version, err)}
+}

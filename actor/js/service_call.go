@@ -1,0 +1,98 @@
+package js
+
+import (
+	"context"
+	"net/http"
+)
+
+// callService is sendCall for the entrypoint of a binding. Argument and reply are encoded as for an
+// object, so they have the same values and limits.
+func (s *step) callService(name, method string, arg []byte, streams *gathering,
+	done func([]byte, error)) error {
+	u, err := s.openService(name, "", len(arg))
+	if err != nil {
+		return err
+	}
+	u.start(s.in.life, s, func(ctx context.Context) {
+		if streams != nil {
+			var err error
+			if arg, err = u.gatherArgument(ctx, streams); err != nil {
+				done(nil, err)
+				return
+			}
+		}
+		path := "/" + u.nameExport()
+		req := &Request{Method: method, URL: path, service: u}
+		end := u.observe(ctx, req, ServiceEvent{RPC: true, Method: method, Path: path})
+		raw, err := u.serveCall(ctx, req, arg)
+		if end(http.StatusOK, err); err != nil {
+			raw, err = u.encodeFailure(err)
+		}
+		done(raw, err)
+	}, func(err error) { done(nil, err) })
+	return nil
+}
+
+// gatherArgument returns the argument of a call with streams, and charges it.
+func (u *serviceUse) gatherArgument(ctx context.Context, streams *gathering) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	arg, err := streams.awaitArgument(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := u.account.Take(len(arg)); err != nil {
+		return nil, err
+	}
+	u.charge += len(arg)
+	return arg, nil
+}
+
+// serveCall runs a call on a new instance of the entrypoint.
+func (u *serviceUse) serveCall(ctx context.Context, req *Request, arg []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	r, err := u.caller.iso.rt.newRequest(ctx, u.target, req)
+	if err != nil {
+		return nil, err
+	}
+	defer r.finish()
+	if _, err := r.call(ctx, "entrypoint", u.describeEntrypoint()); err != nil {
+		return nil, err
+	}
+	kind, b, _ := unwrap(arg, mark)
+	content, err := decodeContent(kind, b)
+	if err != nil {
+		return nil, badCall("cannot read the arguments of %s: %v", req.Method, err)
+	}
+	if kind == callPayload {
+		if kind, content, err = openArguments(req.Method, content); err != nil {
+			return nil, err
+		}
+	}
+	if content, err = r.serveKind(ctx, kind, req.Method, content); err != nil {
+		return nil, err
+	}
+	if isPayload(content) {
+		return u.replyPayload(r, content)
+	}
+	if b, err = encodeContent(kind, content); len(b) > maxCall {
+		err = errCallSize
+	}
+	if err != nil {
+		return nil, refuseResult(req.Method, err)
+	}
+	return wrap(string(returned), b), nil
+}
+
+// serveKind is object.serveKind for an entrypoint.
+func (r *request) serveKind(ctx context.Context, kind byte, method string, content any) (any,
+	error) {
+	switch kind {
+	case callMethod:
+		return r.call(ctx, "method", method, content)
+	case callNamed:
+		return r.call(ctx, "method", nil, content)
+	}
+	return nil, badCall("an entrypoint takes no calls of the kind %q", kind)
+}

@@ -1,0 +1,21 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+
+	"github.com/ringfence/ringfence/actor/js"
+)
+
+// NewTracer returns the tracer for requests that come through service bindings. It uses only
+// Logger, Record and Watched.
+func NewTracer(c Config) js.Tracer {
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	h := &handler{Config: c}
+	return func(e js.ServiceEvent) (*slog.Logger, func(context.Context, int, error)) {
+		t := h.beginTrace(e.Worker, e.Method, e.Path)
+		t.chain, t.rpc = []string{e.Caller}, e.RPC
+		return slog.New(t), t.report
+	}
+}
