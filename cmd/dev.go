@@ -33,8 +33,9 @@ type devOptions struct {
 	from     node.From
 	yes      bool
 
-	config, env string
-	project     bool // there is a Workers project
+	configs []string
+	env     string
+	project bool // there is a Workers project
 }
 
 func (a *app) devCommand() *cobra.Command {
@@ -48,14 +49,15 @@ keeps running. Press Ctrl-C to stop.
 
 A Workers project (a directory with a Wrangler file) is redeployed on each
 change, without a restart. Its secrets come from .dev.vars, or from .env if that
-file does not exist.
+file does not exist. Repeat --config to run several Workers together.
 
 A Go program is rebuilt and restarted on each change. Without a main package,
 the node serves the built-in classes.
 
 With --from, the node copies each object from a cluster when it is first called,
 and deletes the copies on exit. The cluster is not modified, except by calls to
-the classes listed in --live.`,
+the classes listed in --live. A bound Worker without a --config is copied too,
+without its secrets.`,
 		Args: exactly(0),
 	}
 	c.Flags().StringVar(&o.data, "data", devDir, "`directory` for the objects' data")

@@ -4,12 +4,13 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -20,7 +21,9 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 	c.Flags().BoolVar(&o.from.Alarms, "alarms", false,
 		"with --from: let alarms, schedules, messages and expiries of copied objects fire")
 	c.Flags().StringSliceVar(&o.from.Live, "live", nil,
-		"with --from: `classes` whose calls go to the cluster and modify its real data")
+		"with --from: `classes` or bindings whose calls go to the cluster and modify its real data")
+	c.Flags().IntVar(&o.from.CopyLimit, "copy-limit", overlay.DefaultCopyLimit,
+		"with --from: maximum `bytes` of a copied object")
 	c.Flags().StringVar(&o.from.TLS, "tls", setting(tlsEnv),
 		"with --from: `directory` with the certificates for the cluster; "+tlsEnv+
 			" sets the default")
@@ -52,20 +55,29 @@ func (o *devOptions) fromArgs() (args []string) {
 	if o.from.Alarms {
 		args = append(args, "--alarms")
 	}
+	if o.from.CopyLimit != overlay.DefaultCopyLimit { // an older program lacks the flag
+		args = append(args, "--copy-limit", strconv.Itoa(o.from.CopyLimit))
+	}
 	return args
 }
 
 // checkFrom checks that the cluster answers and has the live classes, and asks whether their calls
-// may go there.
+// may go there. It replaces the bindings in --live with their classes.
 func (o *devOptions) checkFrom(c *cobra.Command) error {
 	if !o.session() {
 		if len(o.from.Live) > 0 || o.from.Alarms {
 			return usagef(c, "--live and --alarms need --from")
 		}
+		if c.Flags().Changed("copy-limit") {
+			return usagef(c, "--copy-limit needs --from")
+		}
 		return nil
 	}
+	if o.from.CopyLimit < 1<<20 {
+		return usagef(c, "--copy-limit %d: want at least 1MiB", o.from.CopyLimit)
+	}
 	for _, class := range o.from.Live {
-		if err := actor.ValidateClass(class); err != nil {
+		if err := actor.ValidateClass(class); err != nil && !o.project {
 			return usagef(c, "--live: %v", err)
 		}
 	}
@@ -80,20 +92,18 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 			"set --from to the --listen address of a running node:\n%w", err)
 	}
 	defer dialed.Close()
-	cl := ops.New(dialed, o.from.Servers, dialTimeout)
 	s, err := statusFrom(ctx, dialed, o.from.Servers)
 	if err != nil {
 		return err
 	}
-	for _, class := range o.from.Live {
-		page, err := cl.Objects(c.Context(), ops.ObjectsRequest{Class: class, Limit: 1})
-		if err != nil {
+	for i, name := range o.from.Live {
+		if o.from.Live[i], err = o.resolveLive(c.Context(), dialed, name); err != nil {
 			return err
 		}
-		if len(page.Serving) == 0 {
+		if o.from.Live[i] == "" {
 			return fmt.Errorf(
 				"--live %s: no node of cluster %s has this class: check its name, or "+
-					"deploy it first", class, s.Cluster)
+					"deploy it first", name, s.Cluster)
 		}
 	}
 	if len(o.from.Live) == 0 {

@@ -1,72 +1,38 @@
 package cmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/dev"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/bound"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (o *devOptions) addProject(c *cobra.Command) {
-	c.Flags().Var((*configFlag)(&o.config), "config",
-		"the Wrangler `file` of a Workers project (default: the nearest one)")
-	c.Flags().StringVar(&o.env, "env", "", "`name` of an environment in the Wrangler file")
-}
-
-// checkProject decides whether there is a Workers project to run.
-func (o *devOptions) checkProject(c *cobra.Command) error {
-	home := hook.FindProject()
-	if home != "." && (o.config != "" || hook.Workers == nil || dev.HasProgram(".") ||
-		goRunPackage() != "") {
-		home = "" // a Go program below a project is not part of it
-	}
-	if o.project = o.config != "" || home != ""; !c.Flags().Changed("data") {
-		o.data = filepath.Join(home, o.data) // the same objects from every subdirectory
-	}
-	if st, err := os.Stat(o.config); o.config != "" && (err != nil || st.IsDir()) {
-		return usagef(c, "--config %s: no such file", cli.Shown(o.config))
-	}
-	switch {
-	case !o.project && o.env != "":
-		return usagef(c, "--env needs a Wrangler file in this directory, or --config")
-	case !o.project || hook.Workers != nil:
-	case o.config != "" || o.env != "" || !dev.HasProgram(".") && goRunPackage() == "":
-		return fmt.Errorf("cannot run the Workers project: %w", hook.ErrNotLinked)
-	default: // the Go program beside it runs, as it always has
-		o.project = false
-		fmt.Fprintf(c.ErrOrStderr(), "The Workers project is left out: %v.\n", hook.ErrNotLinked)
-	}
-	return nil
-}
-
-// devProject keeps the node of `dev` on the newest good version of a Workers project.
+// devProject keeps the node of `dev` on the newest good version of each Worker.
 type devProject struct {
-	which   hook.Project
+	given   []hook.Project // by the flags
+	from    *node.From     // nil without --from
 	say     io.Writer
 	watcher *dev.Watcher
 	node    string // its --listen address
 	data    string // the real path of --data
 
-	followed [2][]string // the files and the trees
-	last     *hook.Built
-	deployed *hook.Built // the last that the node has taken; nil: none in this session
-	classes  map[string]string
-	said     string // the last failure; empty after a success
-	warned   []string
+	followed [2][]string  // the files and the trees
+	workers  []*devWorker // the first has the web port
+	bound    map[string]*boundWorker
 }
 
 func newDevProject(o *devOptions, say io.Writer, node string) (*devProject, error) {
@@ -81,43 +47,148 @@ func newDevProject(o *devOptions, say io.Writer, node string) (*devProject, erro
 	if err != nil {
 		return nil, unwatched(err)
 	}
-	return &devProject{say: say, watcher: w, node: node, data: data, which: hook.Project{
-		Config: o.config, Env: o.env, Dev: true, Data: data, Output: say}}, nil
+	p := &devProject{given: o.listProjects(), say: say, watcher: w, node: node, data: data,
+		bound: map[string]*boundWorker{}}
+	if o.session() {
+		p.from = &o.from
+	}
+	return p, nil
+}
+
+// update builds the Workers, and deploys those that have changed. It says nothing twice in a row:
+// its own output may be in a file that it watches.
+func (p *devProject) update(ctx context.Context) {
+	p.buildAll(ctx)
+	p.followInputs()
+	named := p.checkNames()
+	for _, w := range p.workers {
+		if w.err != nil {
+			p.reportFailure(ctx, w, w.err)
+		}
+	}
+	if !named {
+		return
+	}
+	names := p.gatherWorkers(ctx)
+	for _, name := range names {
+		if w := p.findWorker(name); w == nil {
+			p.deployBound(ctx, p.bound[name], p.listKept(names, nil))
+		} else if w.err == nil {
+			p.deployWorker(ctx, w, names)
+		}
+	}
+}
+
+func (p *devProject) buildAll(ctx context.Context) {
+	known := map[string]*devWorker{}
+	for _, w := range p.workers {
+		known[w.which.Config] = w
+	}
+	p.workers = nil
+	projects := slices.Clone(p.given)
+	for i := 0; i < len(projects); i++ {
+		which := projects[i]
+		which.Data, which.Output = p.data, p.say
+		w := cmp.Or(known[which.Config], &devWorker{which: which, devReport: devReport{say: p.say}})
+		p.workers = append(p.workers, w)
+		if w.build(ctx); w.outline != nil {
+			projects = append(projects, listAuxiliary(which, w.outline)...)
+		}
+	}
+}
+
+// checkNames reports whether each Worker has a name of its own. Until then nothing may be deployed:
+// a deployment removes the Workers that it is not told to keep, and may take over their classes.
+func (p *devProject) checkNames() bool {
+	for _, w := range p.workers {
+		if w.outline == nil {
+			return false
+		}
+		if first := p.findWorker(w.outline.Worker); first != w {
+			w.err = cmp.Or(w.err, fmt.Errorf("cannot run %s: %s also has the name %s; give each "+
+				"Worker its own", w.which.Config, cmp.Or(first.which.Config, "the first Worker"),
+				w.outline.Worker))
+			return false
+		}
+	}
+	return true
+}
+
+// findWorker returns the Worker whose Wrangler file has a name, or nil.
+func (p *devProject) findWorker(name string) *devWorker {
+	for _, w := range p.workers {
+		if w.outline != nil && w.outline.Worker == name {
+			return w
+		}
+	}
+	return nil
+}
+
+// gatherWorkers returns the Workers of the session in the order of deployment. With --from, that
+// includes the bound ones, which it fetches.
+func (p *devProject) gatherWorkers(ctx context.Context) []string {
+	var own []string
+	for _, w := range p.workers {
+		own = append(own, w.outline.Worker)
+	}
+	used := map[string]bool{}
+	names := bound.ListWorkers(own, func(name string) []binding.Binding {
+		if w := p.findWorker(name); w != nil {
+			return w.listBindings()
+		}
+		if p.from == nil {
+			return nil
+		}
+		used[name] = true
+		return p.fetchBound(ctx, name)
+	})
+	maps.DeleteFunc(p.bound, func(name string, _ *boundWorker) bool { return !used[name] })
+	return slices.DeleteFunc(names, func(name string) bool {
+		return !used[name] && !slices.Contains(own, name)
+	})
+}
+
+// listKept returns the Workers that a deployment must keep. A renamed Worker keeps its old name
+// until its own deployment, which takes over the classes.
+func (p *devProject) listKept(names []string, deploying *devWorker) []string {
+	keep := slices.Clone(names)
+	for _, w := range p.workers {
+		if w != deploying && w.deployed != nil {
+			keep = append(keep, w.deployed.Upload.Worker)
+		}
+	}
+	return keep
+}
+
+// deployWorker deploys w if it has changed, or if Workers have joined or left the session.
+func (p *devProject) deployWorker(ctx context.Context, w *devWorker, names []string) {
+	names = slices.Sorted(slices.Values(names))
+	if sameBuild(w.last, w.deployed) && slices.Equal(names, w.beside) {
+		if w.said != "" {
+			w.said = ""
+			fmt.Fprintf(p.say, "Deployed %s: it is the last good version again.\n", w.outline.Worker)
+		}
+		return
+	}
+	began := time.Now()
+	o := deploy.Options{Keep: p.listKept(names, w), Secrets: w.last.Secrets}
+	if w != p.workers[0] {
+		o.Hosts = []string{plan.NoHost}
+	}
+	result, err := p.deploy(ctx, w.last.Upload, o)
+	if err != nil || ctx.Err() != nil {
+		p.reportFailure(ctx, w, err)
+		return
+	}
+	w.deployed, w.beside, w.said = w.last, names, ""
+	w.reportDeployed(ctx, result, w.took+time.Since(began))
 }
 
 // deployTime bounds a deployment to the node of `dev`.
 const deployTime = 2 * time.Minute
 
-// update builds the project, and deploys it if it has changed. It says nothing twice in a row:
-// its own output may be in a file that it watches.
-func (p *devProject) update(ctx context.Context) {
-	began := time.Now()
-	built, err := hook.Workers.Build(ctx, p.which, p.last)
-	p.last = built
-	p.follow(built, err != nil)
-	var result *deploy.Result
-	if err == nil && !sameBuild(built, p.deployed) {
-		result, err = p.deploy(ctx, built)
-	}
-	switch {
-	case ctx.Err() != nil:
-	case err != nil:
-		p.failed(ctx, err)
-	case result != nil:
-		took := time.Since(began)
-		missing := missingWarnings(slices.Concat(built.Missing, built.Load(ctx)))
-		_, unsupported := findUnsupported(ctx, built, false)
-		p.warn(slices.Concat(built.Warnings, missing, unsupported, result.Warnings))
-		p.deployed, p.said = built, ""
-		p.showClasses(result.Classes)
-		fmt.Fprintf(p.say, "Deployed %s in %.1f s.\n", result.Worker, took.Seconds())
-	case p.said != "":
-		p.said = ""
-		fmt.Fprintf(p.say, "Deployed %s: it is the last good version again.\n", built.Upload.Worker)
-	}
-}
-
-func (p *devProject) deploy(ctx context.Context, built *hook.Built) (*deploy.Result, error) {
+func (p *devProject) deploy(ctx context.Context, u *deploy.Upload,
+	o deploy.Options) (*deploy.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, deployTime)
 	defer cancel()
 	cl, err := client.Dial(ctx, []string{p.node}, &client.Options{})
@@ -125,28 +196,16 @@ func (p *devProject) deploy(ctx context.Context, built *hook.Built) (*deploy.Res
 		return nil, err
 	}
 	defer cl.Close()
-	return deploy.Deploy(ctx, cl, built.Upload, deploy.Options{Dev: true, Secrets: built.Secrets})
+	o.Dev = true
+	return deploy.Deploy(ctx, cl, u, o)
 }
 
-func sameBuild(a, b *hook.Built) bool {
-	return b != nil &&
-		reflect.DeepEqual(a.Upload, b.Upload) && maps.Equal(a.Secrets, b.Secrets) &&
-		slices.Equal(a.Missing, b.Missing) && slices.Equal(a.Warnings, b.Warnings)
-}
-
-// follow watches what a build has read. What would mend a failed one is not known, so then it
-// watches the whole project.
-func (p *devProject) follow(built *hook.Built, failed bool) {
-	files, trees := slices.Clone(built.Files), slices.Clone(built.Trees)
-	home := filepath.Dir(p.which.Config)
-	if p.which.Config == "" {
-		home = hook.FindProject()
-	}
-	if dir, err := filepath.Abs(home); failed && err == nil {
-		if dir, err = filepath.EvalSymlinks(dir); err == nil {
-			trees = append(trees, dir)
-			files = append(files, filepath.Join(dir, "node_modules"))
-		}
+// followInputs watches the inputs of all builds.
+func (p *devProject) followInputs() {
+	var files, trees []string
+	for _, w := range p.workers {
+		f, t := w.listInputs()
+		files, trees = append(files, f...), append(trees, t...)
 	}
 	slices.Sort(files)
 	slices.Sort(trees)
@@ -160,21 +219,21 @@ func (p *devProject) follow(built *hook.Built, failed bool) {
 	p.watcher.Signal() // nothing watched the new ones during the build
 }
 
-func (p *devProject) failed(ctx context.Context, err error) {
-	if err.Error() == p.said {
+func (p *devProject) reportFailure(ctx context.Context, w *devWorker, err error) {
+	if ctx.Err() != nil || err.Error() == w.said {
 		return
 	}
-	p.said = err.Error()
-	fmt.Fprintln(p.say, strings.TrimSpace(p.said))
-	if p.deployed != nil || p.hasEarlier(ctx) {
+	w.said = err.Error()
+	fmt.Fprintln(p.say, strings.TrimSpace(w.said))
+	if w.deployed != nil || p.hasEarlier(ctx, w) {
 		fmt.Fprintln(p.say, "The build failed. The last good version keeps running.")
 	} else {
 		fmt.Fprintln(p.say, "The build failed. The project is deployed when you have fixed it.")
 	}
 }
 
-// hasEarlier reports whether the node runs a version of an earlier session.
-func (p *devProject) hasEarlier(ctx context.Context) bool {
+// hasEarlier reports whether the node runs a version of w from an earlier session.
+func (p *devProject) hasEarlier(ctx context.Context, w *devWorker) bool {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	cl, err := client.Dial(ctx, []string{p.node}, &client.Options{})
@@ -183,35 +242,8 @@ func (p *devProject) hasEarlier(ctx context.Context) bool {
 	}
 	defer cl.Close()
 	table, _, err := deploy.List(ctx, cl)
+	if err == nil && len(p.workers) > 1 && w.outline != nil {
+		return table.Workers[w.outline.Worker] != nil
+	}
 	return err == nil && len(table.Workers) > 0
-}
-
-// missingWarnings leaves out the bindings, which the deployment names.
-func missingWarnings(missing []string) (all []string) {
-	for _, what := range missing {
-		if !strings.HasPrefix(what, "the binding ") {
-			all = append(all, what+" is not supported by Ringfence")
-		}
-	}
-	return all
-}
-
-// warn prints the warnings that the last version did not have.
-func (p *devProject) warn(all []string) {
-	for _, text := range all {
-		if !slices.Contains(p.warned, text) {
-			fmt.Fprintf(p.say, "Warning: %s\n", text)
-		}
-	}
-	p.warned = all
-}
-
-// showClasses prints the names in the cluster that are new.
-func (p *devProject) showClasses(classes map[string]string) {
-	for _, class := range slices.Sorted(maps.Keys(classes)) {
-		if p.classes[class] != classes[class] {
-			fmt.Fprintf(p.say, "Class %s is %s in the cluster.\n", class, classes[class])
-		}
-	}
-	p.classes = classes
 }

@@ -102,9 +102,11 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		"with --from: classes whose calls go to the cluster")
 	fl.BoolVar(&f.from.Alarms, "alarms", false,
 		"with --from: let alarms, schedules, messages and expiries of copied objects fire")
+	fl.IntVar(&f.from.CopyLimit, "copy-limit", 0, "with --from: maximum `bytes` of a copied object")
 	fl.BoolVar(&f.controlled, "control-stdin", false, "read the commands of `demo` from stdin")
 	for _, name := range []string{
 		"control-stdin", "web-loopback", "from", "from-tls", "live", "alarms", "workers-under",
+		"copy-limit",
 	} {
 		_ = fl.MarkHidden(name) // fails only for an unknown flag
 	}

@@ -23,6 +23,14 @@ func (linked) Name(which hook.Project) (string, error) {
 	return p.Name, err
 }
 
+func (linked) ReadOutline(which hook.Project) (*hook.Outline, error) {
+	p, err := wrangler.Read(wrangler.Options(which))
+	if err != nil {
+		return nil, err
+	}
+	return (*hook.Outline)(p.Outline()), nil
+}
+
 func (linked) Build(ctx context.Context, which hook.Project,
 	last *hook.Built) (*hook.Built, error) {
 	if last == nil {
@@ -32,6 +40,7 @@ func (linked) Build(ctx context.Context, which hook.Project,
 		Cache: last.Cache}
 	p, err := wrangler.Read(wrangler.Options(which))
 	if err == nil {
+		b.Outline = (*hook.Outline)(p.Outline())
 		b.Upload, err = build(ctx, p, which.Dev, b)
 	}
 	switch {

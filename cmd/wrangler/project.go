@@ -25,6 +25,8 @@ type Options struct {
 	Data string
 	// Output gets what build.command prints. If it is nil, that is dropped.
 	Output io.Writer
+	// Auxiliary says that Config is one of Outline.Auxiliary.
+	Auxiliary bool
 }
 
 // Project is the configuration of a Worker in one environment.
@@ -49,6 +51,7 @@ type Project struct {
 	home       string // the user's directory of the project
 	dir        string // that of the file which counts; paths in it begin there
 	redirected bool   // a build wrote that file
+	auxiliary  []string
 	// environ has the variables of the process and of the .env files.
 	environ map[string]string
 	// secretsEnv is the NAME of .dev.vars.NAME and .env.NAME. As in Wrangler, .env cannot set it.
@@ -90,6 +93,9 @@ func Read(o Options) (*Project, error) {
 	d, err := readDocument(file)
 	if err != nil {
 		return p, err
+	}
+	if o.Auxiliary {
+		p.redirected, p.home = true, p.findSourceDir(d.root)
 	}
 	if keys := p.environment(d.root); d.err == nil {
 		p.configure(keys)
@@ -142,9 +148,7 @@ func (p *Project) follow(redirect string) (string, error) {
 	if d.err == nil && !p.looksFor(file) {
 		d.root.get("configPath").fail("%s does not exist; run the project's build", shown(file))
 	}
-	if others := d.root.get("auxiliaryWorkers"); !others.empty() {
-		p.warn(others, "auxiliaryWorkers are left out; deploy each with --config")
-	}
+	p.readAuxiliary(d.root.get("auxiliaryWorkers"), filepath.Dir(redirect))
 	p.redirected = true
 	return file, d.err
 }

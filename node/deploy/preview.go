@@ -39,7 +39,7 @@ type Previewer interface {
 // PreviewInfo describes a preview that runs.
 type PreviewInfo struct {
 	Worker  string    `json:"worker"`
-	Classes []string  `json:"classes"` // the Worker's, by their names in the cluster, sorted
+	Classes []string  `json:"classes"` // names in the cluster; those of bound Workers are last
 	Ends    time.Time `json:"ends"`
 }
 

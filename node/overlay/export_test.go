@@ -4,7 +4,6 @@ import "github.com/ringfence/ringfence/transport/client"
 
 // Of returns an overlay on a client's cluster, which copies objects up to a limit.
 func Of(cl *client.Client, cfg Config, limit int) *Overlay {
-	o := newOverlay(cfg, nil, cl)
-	o.limit = limit
-	return o
+	cfg.CopyLimit = limit
+	return newOverlay(cfg, nil, cl)
 }

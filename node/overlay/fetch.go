@@ -17,9 +17,13 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
+// DefaultCopyLimit is the default size limit of a copied object, in bytes of keys and values.
+const DefaultCopyLimit = 64 << 20
+
+// A copy may take fetchTime for each DefaultCopyLimit of the limit, up to maxFetchTimes of them.
 const (
-	maxObject = 64 << 20 // size limit of a copied object: bytes of keys and values
-	fetchTime = 30 * time.Second
+	fetchTime     = 30 * time.Second
+	maxFetchTimes = 120
 )
 
 // never is the due time of a copied alarm that must not fire. The object still sees the time for
@@ -32,7 +36,8 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 	if id.Class == access.ClassFile { // a session deploys its own code
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, fetchTime)
+	times := min(1+(o.limit-1)/DefaultCopyLimit, maxFetchTimes)
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(times)*fetchTime)
 	defer cancel()
 	parts, err := o.read(ctx, id)
 	if err != nil {
@@ -101,8 +106,9 @@ func (o *Overlay) readOnce(ctx context.Context, q ops.ExportRequest) (*objectCop
 				return nil, err
 			}
 			if object.add(c); object.size() > o.limit {
-				return nil, fmt.Errorf("it stores more than the limit of %d MiB: "+
-					"--live %s sends its calls to the cluster instead", o.limit>>20, q.Class)
+				return nil, fmt.Errorf("it stores more than the limit of %d MiB; run `dev "+
+					"--from` with a higher --copy-limit, or let --live %s send its calls to the "+
+					"cluster", o.limit>>20, q.Class)
 			}
 		}
 	}

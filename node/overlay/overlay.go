@@ -1,6 +1,7 @@
 package overlay
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -20,6 +21,8 @@ type Config struct {
 	TLS     string   // directory with certificates for the cluster; empty: nothing is encrypted
 	Live    []string // classes whose calls go to the cluster, where they take effect
 	Alarms  bool     // alarms, schedules, messages and expiries of copied objects fire here
+	// CopyLimit is the size limit of a copied object, in bytes. 0 means DefaultCopyLimit.
+	CopyLimit int
 }
 
 // dialTime is how long the cluster may take to answer when the node starts.
@@ -53,7 +56,7 @@ func New(cfg Config, has func(class string) bool, opts *client.Options) (*Overla
 func newOverlay(cfg Config, has func(class string) bool, cl *client.Client) *Overlay {
 	servers := append(slices.Clone(cfg.Servers), "") // any other node of the ring, if these fail
 	return &Overlay{cfg: cfg, has: has, client: cl, ops: ops.New(cl, servers, fetchTime),
-		limit: maxObject, lines: map[lineKey]*line{}}
+		limit: cmp.Or(cfg.CopyLimit, DefaultCopyLimit), lines: map[lineKey]*line{}}
 }
 
 // Close ends the connections. Calls that are on their way to the cluster may have run. Close does

@@ -109,7 +109,7 @@ func (p *Previewer) Start(ctx context.Context, u *deploy.Upload) (*deploy.Previe
 
 func (p *Previewer) begin() *session {
 	s := &session{events: &p.events, ready: make(chan struct{}), done: make(chan struct{}),
-		sockets: map[int]*socket{}}
+		sockets: map[int]*socket{}, bound: map[string]boundWorker{}}
 	s.ctx, s.end = context.WithCancelCause(context.Background())
 	life := cmp.Or(p.cfg.Lifetime, lifetime)
 	s.ends = time.Now().Add(life)
@@ -140,23 +140,27 @@ func (p *Previewer) update(ctx context.Context, s *session,
 	case <-ctx.Done():
 		return nil, fmt.Errorf("cannot start the preview: %w", ctx.Err())
 	}
-	secrets := map[string]string{}
-	maps.Copy(secrets, p.cfg.Secrets(u.Worker))
-	p.events.addSecrets(secrets)
-	code := *u
-	code.Sources = nil // nobody edits a preview's version
-	r, err := deploy.Deploy(ctx, s.client, &code, deploy.Options{AllowMissing: true,
+	classes, err := p.deployAll(ctx, s, *u)
+	if err != nil {
+		return nil, err
+	}
+	info := &deploy.PreviewInfo{Worker: u.Worker, Ends: s.ends,
+		Classes: append([]string{}, classes...)}
+	s.info.Store(info)
+	return info, nil
+}
+
+// deploy deploys one Worker, and returns the names in the cluster of its classes, sorted.
+func (s *session) deploy(ctx context.Context, u *deploy.Upload, hosts []string,
+	secrets map[string]string) ([]string, error) {
+	r, err := deploy.Deploy(ctx, s.client, u, deploy.Options{AllowMissing: true, Hosts: hosts,
 		Secrets: secrets})
 	if e, ok := errors.AsType[*plan.LoadError](err); ok { // its process is no node of the cluster
 		return nil, errors.New(e.Why)
 	} else if err != nil {
 		return nil, err
 	}
-	info := &deploy.PreviewInfo{Worker: u.Worker, Ends: s.ends,
-		Classes: slices.AppendSeq([]string{}, maps.Values(r.Classes))}
-	slices.Sort(info.Classes)
-	s.info.Store(info)
-	return info, nil
+	return slices.Sorted(maps.Values(r.Classes)), nil
 }
 
 // running returns the preview, if it has code and has not ended.

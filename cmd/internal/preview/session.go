@@ -45,6 +45,7 @@ type session struct {
 	done   chan struct{} // closed when nothing is left of it
 	info   atomic.Pointer[deploy.PreviewInfo]
 	events *events
+	bound  map[string]boundWorker // by name; only Start uses it
 
 	ready  chan struct{} // closed when the next two are set
 	client *client.Client
@@ -85,6 +86,7 @@ func (s *session) run(c *Config) error {
 	if err != nil {
 		return err
 	}
+	engine.Node(n.Client(), n.Tail())
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.end(n.Run(s.ctx)) })

@@ -1,0 +1,78 @@
+package cmd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/cmd/internal/bound"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// resolveLive returns the class that a value of --live means, or "". The name of a class in the
+// cluster takes precedence over that of a binding.
+func (o *devOptions) resolveLive(ctx context.Context, cluster ops.Sender,
+	name string) (string, error) {
+	if actor.ValidateClass(name) == nil {
+		page, err := ops.New(cluster, o.from.Servers, dialTimeout).Objects(ctx,
+			ops.ObjectsRequest{Class: name, Limit: 1})
+		if err != nil || len(page.Serving) > 0 {
+			return name, err
+		}
+	}
+	bindings, err := o.findBindings(name)
+	if err != nil || len(bindings) == 0 {
+		return "", err
+	}
+	table, _, err := deploy.List(ctx, cluster)
+	if err != nil {
+		return "", err
+	}
+	var classes []string
+	for _, b := range bindings {
+		if b.Kind != binding.Object {
+			return "", fmt.Errorf("--live %s: a service always runs in the session; name classes "+
+				"of the Worker %s instead", name, b.Target)
+		}
+		class := bound.FindClass(table, b.Target, b.Export)
+		if class == "" {
+			return "", fmt.Errorf("--live %s: the cluster has no Worker %s with class %s; deploy "+
+				"it first, or give the class's name in the cluster", name, b.Target, b.Export)
+		}
+		if !slices.Contains(classes, class) {
+			classes = append(classes, class)
+		}
+	}
+	if len(classes) > 1 {
+		return "", fmt.Errorf("--live %s: several Workers have this binding; name its class "+
+			"instead: %s", name, strings.Join(classes, " or "))
+	}
+	return classes[0], nil
+}
+
+// findBindings returns the bindings with a name in all Wrangler files of the session.
+func (o *devOptions) findBindings(name string) (found []binding.Binding, _ error) {
+	projects := o.listProjects()
+	for i := 0; i < len(projects); i++ {
+		outline, err := hook.Workers.ReadOutline(projects[i])
+		if err != nil {
+			return nil, err
+		}
+		projects = append(projects, listAuxiliary(projects[i], outline)...)
+		if class := outline.Bindings[name]; class != "" {
+			found = append(found, binding.Binding{Kind: binding.Object, Name: name,
+				Target: outline.Worker, Export: class})
+		}
+		for _, b := range outline.External {
+			if b.Name == name {
+				found = append(found, b)
+			}
+		}
+	}
+	return found, nil
+}
