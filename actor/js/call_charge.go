@@ -68,10 +68,17 @@ type heldResult func() (any, error)
 
 // holdResult returns the value that completes the operation of a call.
 func (in *instance) holdResult(kind string, raw []byte) (any, error) {
-	size := len(raw)
+	if len(raw) <= smallValue {
+		return decodeResult(kind, raw)
+	}
+	return in.holdUntilStep(len(raw), func() (any, error) { return decodeResult(kind, raw) })
+}
+
+// holdUntilStep charges a result of size bytes until the step that gets it.
+func (in *instance) holdUntilStep(size int, decode func() (any, error)) (any, error) {
 	switch {
 	case size <= smallValue:
-		return decodeResult(kind, raw)
+		return decode()
 	case in.calls.Take(size) != nil:
 		return nil, errResultDropped
 	}
@@ -80,7 +87,7 @@ func (in *instance) holdResult(kind string, raw []byte) (any, error) {
 		if stop() {
 			defer in.calls.Release(size)
 		}
-		return decodeResult(kind, raw)
+		return decode()
 	}), nil
 }
 

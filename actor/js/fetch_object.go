@@ -104,7 +104,22 @@ func (o *object) reply(ctx context.Context, response any) (any, error) {
 	if in == nil || list.Int(7) != in.number {
 		return nil, errStreamLost
 	}
-	number := list.Int(4)
+	p, err := in.openPipe(&a)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.takeFirstPiece(ctx, &a); err != nil {
+		return nil, err
+	}
+	if a.rest == nil {
+		a = decoded(a)
+	}
+	return a.list(), nil
+}
+
+// openPipe moves the body of a into a pipe. In an object, a then names the pipe for pulls.
+func (in *instance) openPipe(a *answer) (*pipe, error) {
+	number := engine.Args{a.rest}.Int(0)
 	if a.rest == nil {
 		number, a.length = in.newNumber(), int64(sizeOf(a.body))
 	}
@@ -112,23 +127,33 @@ func (o *object) reply(ctx context.Context, response any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := in.newPipe(number, &pulls{secret: float64(rand.Uint64() >> 11),
-		work: in.beginWork(streamWork)}, from)
+	var pulled *pulls
+	if in.object != nil {
+		pulled = &pulls{secret: float64(rand.Uint64() >> 11), work: in.beginWork(streamWork)}
+	}
+	p := in.newPipe(number, pulled, from)
 	if a.rest == nil {
 		p.write(bodyOf(a.body))
 		p.finish(io.EOF)
 	}
-	p.pulls.unpulled = time.AfterFunc(unpulledTime, p.giveUp)
+	if a.body = nil; pulled != nil {
+		pulled.unpulled = time.AfterFunc(unpulledTime, p.giveUp)
+		a.rest = []any{float64(number), pulled.secret}
+	}
+	return p, nil
+}
+
+// takeFirstPiece gives a the bytes of one step of the pump. So a short stream needs no pull.
+func (p *pipe) takeFirstPiece(ctx context.Context, a *answer) error {
 	if err := p.resume(ctx); err != nil {
-		return nil, err
+		return err
 	}
 	piece, end := p.take()
-	if a.body, a.rest = append([]byte{}, piece...), nil; end == io.EOF {
+	if a.body = append([]byte{}, piece...); end == io.EOF {
 		p.closePulled()
-		return decoded(a).list(), nil
+		a.rest = nil
 	}
-	a.rest = []any{float64(number), p.pulls.secret}
-	return a.list(), nil
+	return nil
 }
 
 // decoded undoes gzip in a complete body that its handler has encoded itself, as any fetch does.

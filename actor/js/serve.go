@@ -49,7 +49,15 @@ func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg 
 	if err != nil {
 		return nil, badCall("cannot read the arguments of %s: %v", method, err)
 	}
+	if kind == callPayload {
+		if kind, content, err = openArguments(method, content); err != nil {
+			return nil, err
+		}
+	}
 	if content, err = o.serveKind(ctx, kind, method, content); err == nil {
+		if isPayload(content) {
+			return o.replyPayload(ctx, method, content)
+		}
 		if piece, ok := content.(pulledPiece); ok {
 			return piece.encode(), nil
 		}
@@ -59,7 +67,7 @@ func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg 
 		if err == nil {
 			err = errCallSize
 		}
-		return nil, actor.Fail("RangeError", "cannot send the result of %s: %v", method, err)
+		return nil, refuseResult(method, err)
 	}
 	t, ok := errors.AsType[*thrown](err)
 	if !ok {

@@ -31,12 +31,16 @@ const (
 	callPull  = 's'
 	// callUpload is callFetch for a request whose body follows: see fetch_upload.go.
 	callUpload = 'u'
+	// callPayload is callMethod or callNamed for arguments that have bodies: see payload.go.
+	callPayload = 'b'
 )
 
 // The first byte of a result.
 const (
 	returned = 'r'
 	threw    = 't' // the content is a value
+	// returnedPayload answers any kind of a method's call with a result that has bodies.
+	returnedPayload = 'b'
 )
 
 // maxCall bounds the content of a call, and of its result.

@@ -55,13 +55,13 @@ func (r *request) post(c callback) {
 	r.in.wake(r.in.loop.Post(&r.sc.Scope, c))
 }
 
-// resume resumes the pump of the response if it has paused. Both happen under the lock: in between,
+// resume resumes the pump of a stream if it has paused. Both happen under the lock: in between,
 // the request would look hung.
-func (r *request) resume() {
+func (r *request) resume(p *pipe) {
 	r.in.mu.Lock()
 	defer r.in.mu.Unlock()
-	if r.pipe.resumes() {
-		r.in.loop.Post(&r.sc.Scope, r.pipe.pump(true))
+	if p.resumes() {
+		r.in.loop.Post(&r.sc.Scope, p.pump(true))
 		r.sc.signal()
 	}
 }

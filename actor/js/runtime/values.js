@@ -3,12 +3,13 @@
 import { Blob, blobBytes, File } from "./blob.js"
 import { DOMException } from "./exception.js"
 import { flags } from "./flags.js"
-import { describe, host, ORIGIN, origins, unsupported } from "./host.js"
+import { current, describe, host, ORIGIN, origins, unsupported } from "./host.js"
+import { load } from "./lazy.js"
 
 const LIST = 0, OBJECT = 1, BYTES = 2, DATE = 3, UNDEFINED = 4, BIGINT = 5, SHARED = 8
 const REFERENCE = 9, SPARSE = 10, MAP = 11, SET = 12, REGEXP = 13, BUFFER = 14, VIEW = 15
-const BOXED = 16, INVALID_DATE = 17, ERROR = 18, HEADERS = 19, BLOB = 20
-const INTEGER = -1, READY = -2
+const BOXED = 16, INVALID_DATE = 17, ERROR = 18, HEADERS = 19, BLOB = 20, BODY = 21
+const INTEGER = -1, READY = -2, PAYLOAD = -3
 
 const DEEPEST = 1000
 
@@ -33,7 +34,7 @@ const boxes = [Number, String, Boolean, BigInt]
 const cloneError = (message) => new DOMException(message, "DataCloneError")
 
 /** @param {string} type */
-const refusal = (type) => cloneError(
+export const refusal = (type) => cloneError(
   `Could not serialize object of type "${type}". This type does not support serialization.`)
 
 /**
@@ -45,6 +46,8 @@ const refusal = (type) => cloneError(
  * @property {Map<object, any[]>} seen the tree of each object; if plain, only of those still open
  * @property {Map<any[], number>} [shared] the trees that have references, with their numbers
  * @property {Map<object, [Uint8Array, any[]] | null>} [buffers] see packView
+ * @property {import("./payload.js").Payload} [payload] the bodies in a value of RPC
+ * @property {boolean} [isResult]
  */
 
 /**
@@ -53,12 +56,14 @@ const refusal = (type) => cloneError(
  * @param {unknown} value
  * @param {boolean} [plain] for readers in Go and of JSON: no undefined, no shared references
  * @param {boolean} [rpc] refuses instances of classes, which else become ordinary objects
+ * @param {boolean} [isResult] of a method, whose streams flow after the reply
  * @returns {any}
  */
-export function pack(value, plain = false, rpc = false) {
+export function pack(value, plain = false, rpc = false, isResult = false) {
   const type = typeof value
   if (type === "number" || type === "string" || type === "boolean" || value === null) return value
-  return host.packPlain(value) ?? packWith(value, { plain, rpc, lossy: false, seen: new Map() })
+  return host.packPlain(value) ??
+    packWith(value, { plain, rpc, isResult, lossy: false, seen: new Map() })
 }
 
 /**
@@ -78,7 +83,7 @@ export function packArguments(args) {
 function packWith(value, p) {
   const tree = packAny(value, p, 0)
   p.shared?.forEach((number, node) => node.push(SHARED, number, node.splice(0)))
-  return tree
+  return p.payload ? [PAYLOAD, tree, p.payload.takeBodies(!!p.isResult), current.number] : tree
 }
 
 /** @param {any} value @param {Packing} p @param {number} depth @returns {any} */
@@ -257,9 +262,8 @@ function clones(object, key) {
 /** The classes of the runtime that are no globals. */
 const internal = new Set(["DurableObjectId", "DurableObjectNamespace", "DurableObjectState",
   "DurableObjectStorage", "DurableObjectTransaction", "DurableObject", "SqlStorage"])
-/** What the original passes by reference or as a stream. A stub has the name DurableObject. */
-const remote = new Set(["DurableObject", "Fetcher", "RpcTarget", "ReadableStream",
-  "WritableStream", "Request", "Response", "AbortSignal"])
+/** The classes that workerd passes by reference. A stub has the name DurableObject. */
+const remote = new Set(["DurableObject", "Fetcher", "RpcTarget", "WritableStream", "AbortSignal"])
 
 /**
  * Refuses an object whose state is private, because its copy would be empty.
@@ -274,6 +278,11 @@ function packInstance(value, node, p) {
     if (ours && name === "Headers") {
       node.push(p.plain ? OBJECT : HEADERS)
       for (const entry of value) node.push(...entry)
+      return true
+    }
+    if (p.rpc && (name === "Request" || name === "Response" || name === "ReadableStream")) {
+      if (p.plain) throw unsupported(`Passing a ${name} in RPC`, "only JavaScript can receive one")
+      node.push(BODY, ...(p.payload ??= new (load("./payload.js").Payload)()).add(value))
       return true
     }
     if (p.rpc && remote.has(name)) throw unsupported(`Passing a ${name} in RPC`)
@@ -316,6 +325,10 @@ function define(on, name, value, enumerable) {
 export function unpack(tree) {
   if (typeof tree !== "object" || tree === null) return tree
   if (tree[0] === READY) return tree[1]
+  if (tree[0] === PAYLOAD) {
+    const createBody = load("./payload.js").openPayload(tree[2])
+    return unpackAny(host.decodeValue(tree[1]), Object.assign([], { createBody }), -1)
+  }
   return isArray(tree) ? unpackAny(tree, [], -1) : unpack(host.decodeValue(tree))
 }
 
@@ -359,7 +372,10 @@ function unpackAny(tree, shared, number) {
   return value
 }
 
-/** Returns the value of a tree, without its items. @param {any[]} tree @param {any[]} shared */
+/**
+ * Returns the value of a tree, without its items.
+ * @param {any[]} tree @param {any[] & {createBody?: Function}} shared
+ */
 function create(tree, shared) {
   const [kind, first] = tree
   switch (kind) {
@@ -386,6 +402,9 @@ function create(tree, shared) {
       if (View && buffer instanceof ArrayBuffer) return new View(buffer, tree[2], tree[3])
       break
     }
+    case BODY:
+      if (shared.createBody) return shared.createBody(first, tree[2], tree[3])
+      break
     case REFERENCE:
       if (first in shared) return shared[first]
   }

@@ -3,7 +3,7 @@ package value
 import "errors"
 
 // The kinds of trees. runtime/values.js has the same numbers. Those from kindUndefined to
-// kindBlob are stored: they keep their meaning.
+// kindBody are stored or sent: they keep their meaning.
 const (
 	kindList   = 0
 	kindObject = 1
@@ -27,6 +27,7 @@ const (
 	kindError       = 18
 	kindHeaders     = 19
 	kindBlob        = 20
+	kindBody        = 21 // only in calls
 
 	kindInteger = -1 // a BigInt for a reader in Go; msgpack has it as an integer
 	kindReady   = -2 // plain data that the engine builds; only Decode and FromJSON make it
@@ -52,6 +53,7 @@ var shapes = map[int]struct{ first, rest string }{
 	kindError:       {"ssss", "sv"},
 	kindHeaders:     {"", "ss"},
 	kindBlob:        {first: "bs"},
+	kindBody:        {first: "ssv"},
 }
 
 // field returns the letter of field i of n. It is 0 if the kind cannot have n fields.
@@ -116,7 +118,7 @@ func only[T any](fields []any) (v T, ok bool) {
 func node(kind, n int) []any { return append(make([]any, 0, 1+n), kinds[kind]) }
 
 // kinds saves an allocation for each list and object.
-var kinds = func() (all [kindBlob + 1]any) {
+var kinds = func() (all [kindBody + 1]any) {
 	for i := range all {
 		all[i] = float64(i)
 	}

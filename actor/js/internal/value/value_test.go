@@ -82,6 +82,7 @@ var samples = []struct {
 		n(kindError, "Error", "N", "m", "s", "x", 1), `{"name":"N","message":"m"}`},
 	{"c7064a 9313 a161 a162", n(kindHeaders, "a", "b"), `{"a":"b"}`},
 	{"c7074a 9314 c40107 a174", n(kindBlob, []byte{7}, "t"), `"Bw=="`},
+	{"c7074a 9415 a174 a168 00", n(kindBody, "t", "h", 0.0), ""},
 	{strings.Repeat("91", 90) + "c7044a 9207 9101", nested(91), strings.Repeat("[", 91) + "1" +
 		strings.Repeat("]", 91)},
 	{"c9000001054a 920e c50100" + strings.Repeat("00", 256), n(kindBuffer, make([]byte, 256)),

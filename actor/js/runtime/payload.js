@@ -1,0 +1,113 @@
+// Requests, responses and streams as values of RPC: see payload.go.
+import { Source, chunkBytes, extract, lengthOf, sourceOf } from "./body.js"
+import { encode } from "./encoding.js"
+import { current, nextNumber, origins, warnOnce } from "./host.js"
+import { Inlet, inletOfStream } from "./inlet.js"
+import { Request, cfText, headerLines, requestHead } from "./request.js"
+import { makeResponse, responseHead } from "./response.js"
+import { ReadableStream, isDisturbed } from "./streams.js"
+import { refusal } from "./values.js"
+import { INTERNAL } from "./webidl.js"
+
+/**
+ * @typedef {import("./border.js").PayloadBody} PayloadBody
+ * @typedef {[type: string, head: string, body: number | null]} Fields of a value of the kind BODY
+ */
+
+/** How many streams of a result are read ahead. Each of them keeps a pull in flight. */
+const MAX_PEEKS = 64
+
+const refuseLocked = () => new TypeError("The ReadableStream has been locked to a reader.")
+
+/** Collects the bodies of one value. They stay usable if another part of the value is refused. */
+export class Payload {
+  /** @type {Map<Source | ReadableStream, number>} */
+  #indexes = new Map()
+
+  /** @param {any} value @returns {Fields} */
+  add(value) {
+    if (value instanceof ReadableStream) return ["ReadableStream", "", this.#addBody(value)]
+    const request = requestHead(value), response = responseHead(value), head = request ?? response
+    if (head === undefined) throw refusal(value.constructor.name)
+    if (response?.webSocket) throw refusal("WebSocket")
+    const source = sourceOf(value)
+    if (source?.taken) throw refuseLocked()
+    const fields = request ? ["method", "url", "redirect", "cache", "raw"]
+      : ["status", "statusText", "encoded"]
+    const text = JSON.stringify({ ...head, headers: headerLines(head), cf: cfText(head) },
+      [...fields, "headers", "cf"])
+    return [request ? "Request" : "Response", text,
+      source && this.#addBody(source.stream ?? source)]
+  }
+
+  /** @param {Source | ReadableStream} body */
+  #addBody(body) {
+    if (body instanceof ReadableStream && body.locked) throw refuseLocked()
+    const index = this.#indexes.get(body) ?? this.#indexes.size
+    this.#indexes.set(body, index)
+    return index
+  }
+
+  /** Takes the bodies from their owners. @param {boolean} isResult */
+  takeBodies(isResult) {
+    return [...this.#indexes.keys()].map((body) => takeBody(body, isResult))
+  }
+}
+
+/** @param {Source | ReadableStream} body @param {boolean} isResult @returns {PayloadBody} */
+function takeBody(body, isResult) {
+  const content = body instanceof Source ? body.take()
+    : isDisturbed(body) ? body : extract(body).take()
+  if (content instanceof Inlet) {
+    const passed = content.pass()
+    return [passed, typeof passed === "number" ? nextNumber() : null, content.length]
+  }
+  if (!(content instanceof ReadableStream)) return [content, null, -1]
+  const length = isDisturbed(content) ? -1 : lengthOf(content), pipe = nextNumber()
+  if (!isResult) return [inletOfStream(content, length, convertChunk).pass(), null, length]
+  current.readers ??= new Map()
+  current.readers.set(pipe, content.getReader())
+  return [null, pipe, length]
+}
+
+/** @param {unknown} chunk */
+function convertChunk(chunk) {
+  try {
+    return typeof chunk === "string" ? encode(chunk) : chunkBytes(chunk)
+  } catch (error) { // the call's own error names no cause
+    warnOnce("cannot pass a stream in RPC: a chunk is neither bytes nor text; encode the chunks")
+    throw error
+  }
+}
+
+/** A stream in a result. An exception of its source becomes the cause of workerd's error. */
+class ResultInlet extends Inlet {
+  /** @override @param {boolean} whole */
+  read(whole) {
+    return super.read(whole).catch((cause) => {
+      if (!cause.remote || origins.has(cause)) throw cause
+      throw new Error("ReadableStream received over RPC disconnected prematurely.", { cause })
+    })
+  }
+}
+
+/**
+ * Returns the function that undoes Payload.add.
+ * @param {PayloadBody[]} bodies
+ * @returns {(...fields: Fields) => Request | ReturnType<makeResponse> | ReadableStream | undefined}
+ */
+export function openPayload(bodies) {
+  let streams = 0
+  const sources = bodies.map(([content, number, length]) => {
+    if (typeof content === "string") return new Source(content)
+    if (number === null) return new Source(new Uint8Array(/** @type {ArrayBuffer} */ (content)))
+    const inlet = new ResultInlet(number, length)
+    return new Source(++streams <= MAX_PEEKS ? inlet.peek() : inlet)
+  })
+  return (type, text, index) => {
+    const source = typeof index === "number" && sources[index] || null
+    if (type === "ReadableStream") return source?.open()
+    const head = JSON.parse(text)
+    return type === "Request" ? new Request(INTERNAL, [head, source]) : makeResponse(head, source)
+  }
+}
