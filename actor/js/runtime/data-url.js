@@ -24,6 +24,6 @@ export function fetchData(url) {
     throw new TypeError("Invalid data URL.", { cause })
   }
   const headers = `content-type\n${normalizeType(type)}`
-  return makeResponse({ status: 200, statusText: "OK", headers, url: url.split("#")[0] },
+  return makeResponse({ status: 200, statusText: "OK", headers },
     new Source(Uint8Array.from(binary, (c) => c.charCodeAt(0))))
 }
