@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
@@ -26,6 +27,7 @@ type deployFlags struct {
 	options deploy.Options
 	percent string
 	dryRun  bool
+	yes     bool
 }
 
 func (a *app) deployCommand() *cobra.Command {
@@ -54,6 +56,8 @@ Use --percent for a canary or a gradual rollout.`,
 		"bundle and check the project without contacting a cluster")
 	c.Flags().BoolVar(&f.options.AllowMissing, "allow-missing", false,
 		"deploy even if the project needs unsupported features; using one throws an error")
+	c.Flags().BoolVar(&f.yes, "yes", false,
+		"do not ask for confirmation if a binding leaves a store that has data")
 	c.Flags().StringSliceVar(&f.options.Hosts, "host", nil,
 		"host `names` to route to the Worker; * for all other hosts, none for no address "+
 			"(default: unchanged)")
@@ -81,9 +85,15 @@ Use --percent for a canary or a gradual rollout.`,
 		if err != nil {
 			return err
 		}
+		if err := a.confirmLeaving(ctx, c, cl, &f, upload); err != nil {
+			return err
+		}
 		result, err := deploy.Deploy(ctx, cl, upload, f.options)
 		if err != nil {
 			return a.showStack(err)
+		}
+		if len(result.Stores) > 0 {
+			a.warn(hook.Workers.CheckStores(ctx, cl, built.Outline))
 		}
 		return a.writeDeployed("Deployed "+result.Worker, result, &f.workerFlags)
 	}
@@ -173,9 +183,10 @@ func (a *app) writeDryRun(built *hook.Built, uses []hook.Use, asJSON bool) error
 		Unsupported []hook.Use `json:"unsupported"`
 		// DateChanges has the effect of the date and flags, by the flag that undoes it.
 		DateChanges map[string]string `json:"date_changes"`
+		Stores      map[string]string `json:"stores"`
 	}{Worker: u.Worker, Bytes: len(u.Code), Exports: orEmpty(u.Exports.Classes),
 		Missing: orEmpty(built.Missing), Unsupported: append([]hook.Use{}, uses...),
-		DateChanges: map[string]string{}}
+		DateChanges: map[string]string{}, Stores: binding.MapStores(u.External)}
 	if u.Assets != nil {
 		out.Assets = len(u.Assets.Files)
 	}
@@ -191,6 +202,7 @@ func (a *app) writeDryRun(built *hook.Built, uses []hook.Use, asJSON bool) error
 		fmt.Fprintf(a.out, "Compared with a version without a date, such as one that 0.2.0 "+
 			"deployed (each flag undoes its change):\n%s", &changes)
 	}
+	writeStores(a.out, out.Stores, nil)
 	if len(uses) > 0 {
 		fmt.Fprintf(a.out, "%s may fail at run time: it uses unsupported features in %s.\n",
 			out.Worker, plural(len(uses), "place"))

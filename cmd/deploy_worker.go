@@ -48,10 +48,14 @@ const workerTime = 5 * time.Minute
 func (f *workerFlags) addProject(c *cobra.Command) {
 	f.addServers(c)
 	c.Flags().DurationVar(&f.timeout, "timeout", workerTime, "time limit for the command")
-	c.Flags().Var((*configFlag)(&f.project.Config), "config",
-		"the Wrangler `file` (default: the one in the project's directory)")
-	c.Flags().StringVar(&f.project.Env, "env", "", "`name` of an environment in the Wrangler file")
+	addProjectFlags(c, &f.project)
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print JSON")
+}
+
+func addProjectFlags(c *cobra.Command, p *hook.Project) {
+	c.Flags().Var((*configFlag)(&p.Config), "config",
+		"the Wrangler `file` (default: the one in the project's directory)")
+	c.Flags().StringVar(&p.Env, "env", "", "`name` of an environment in the Wrangler file")
 }
 
 func (f *workerFlags) addName(c *cobra.Command) {
@@ -161,8 +165,9 @@ func (a *app) writeDeployed(what string, r *deploy.Result, f *workerFlags) error
 			Deleted []string          `json:"deleted"`
 			Without []string          `json:"without"`
 			Private bool              `json:"private"`
+			Stores  map[string]string `json:"stores"`
 		}{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted), orEmpty(r.Without),
-			r.Private})
+			r.Private, r.Stores})
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s (deployment %d).\n", what, splitText(r.Split), r.Table)
@@ -172,6 +177,7 @@ func (a *app) writeDeployed(what string, r *deploy.Result, f *workerFlags) error
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
 		fmt.Fprintf(&b, "Class %s is %s in the cluster.\n", class, r.Classes[class])
 	}
+	writeStores(&b, r.Stores, nil)
 	for _, class := range r.Deleted {
 		fmt.Fprintf(&b, "Class %s is deleted. To remove its data: %s delete %s --all\n", class,
 			a.name, class)

@@ -49,8 +49,8 @@ func (o *devOptions) fromArgs() (args []string) {
 	if o.session() && o.from.TLS != "" {
 		args = append(args, "--from-tls", o.from.TLS)
 	}
-	if len(o.from.Live) > 0 {
-		args = append(args, "--live", strings.Join(o.from.Live, ","))
+	for _, name := range o.from.Live { // the flag takes CSV, and a store's key may have a comma
+		args = append(args, "--live", `"`+strings.ReplaceAll(name, `"`, `""`)+`"`)
 	}
 	if o.from.Alarms {
 		args = append(args, "--alarms")
@@ -62,7 +62,7 @@ func (o *devOptions) fromArgs() (args []string) {
 }
 
 // checkFrom checks that the cluster answers and has the live classes, and asks whether their calls
-// may go there. It replaces the bindings in --live with their classes.
+// may go there. It replaces the bindings in --live with their classes or stores.
 func (o *devOptions) checkFrom(c *cobra.Command) error {
 	if !o.session() {
 		if len(o.from.Live) > 0 || o.from.Alarms {

@@ -14,13 +14,17 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-// resolveLive returns the class that a value of --live means, or "". The name of a class in the
+// resolveLive returns the class or the store that a value of --live means, or "". A name in the
 // cluster takes precedence over that of a binding.
 func (o *devOptions) resolveLive(ctx context.Context, cluster ops.Sender,
 	name string) (string, error) {
-	if actor.ValidateClass(name) == nil {
+	class, key, _ := strings.Cut(name, "/")
+	if class == binding.ClassBlob || class == binding.ClassCron {
+		return "", fmt.Errorf("--live %s: no binding has this class; name a binding instead", name)
+	}
+	if actor.ValidateClass(name) == nil || binding.IsStoreClass(class) && key != "" {
 		page, err := ops.New(cluster, o.from.Servers, dialTimeout).Objects(ctx,
-			ops.ObjectsRequest{Class: name, Limit: 1})
+			ops.ObjectsRequest{Class: class, Limit: 1})
 		if err != nil || len(page.Serving) > 0 {
 			return name, err
 		}
@@ -35,11 +39,14 @@ func (o *devOptions) resolveLive(ctx context.Context, cluster ops.Sender,
 	}
 	var classes []string
 	for _, b := range bindings {
-		if b.Kind != binding.Object {
+		if b.Kind == binding.Service {
 			return "", fmt.Errorf("--live %s: a service always runs in the session; name classes "+
 				"of the Worker %s instead", name, b.Target)
 		}
-		class := bound.FindClass(table, b.Target, b.Export)
+		class := b.Object()
+		if b.Kind == binding.Object {
+			class = bound.FindClass(table, b.Target, b.Export)
+		}
 		if class == "" {
 			return "", fmt.Errorf("--live %s: the cluster has no Worker %s with class %s; deploy "+
 				"it first, or give the class's name in the cluster", name, b.Target, b.Export)
@@ -50,7 +57,7 @@ func (o *devOptions) resolveLive(ctx context.Context, cluster ops.Sender,
 	}
 	if len(classes) > 1 {
 		return "", fmt.Errorf("--live %s: several Workers have this binding; name its class "+
-			"instead: %s", name, strings.Join(classes, " or "))
+			"or store instead: %s", name, strings.Join(classes, " or "))
 	}
 	return classes[0], nil
 }
@@ -69,7 +76,7 @@ func (o *devOptions) findBindings(name string) (found []binding.Binding, _ error
 				Target: outline.Worker, Export: class})
 		}
 		for _, b := range outline.External {
-			if b.Name == name {
+			if b.Name == name && name != "" {
 				found = append(found, b)
 			}
 		}

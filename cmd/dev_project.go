@@ -181,7 +181,24 @@ func (p *devProject) deployWorker(ctx context.Context, w *devWorker, names []str
 		return
 	}
 	w.deployed, w.beside, w.said = w.last, names, ""
-	w.reportDeployed(ctx, result, w.took+time.Since(began))
+	took := w.took + time.Since(began)
+	result.Warnings = append(result.Warnings, p.checkStores(ctx, w.outline)...)
+	w.reportDeployed(ctx, result, took)
+}
+
+// checkStores returns the warnings about a Worker's databases in the node of `dev`.
+func (p *devProject) checkStores(ctx context.Context, outline *hook.Outline) []string {
+	if len(outline.Databases) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, deployTime)
+	defer cancel()
+	cl, err := client.Dial(ctx, []string{p.node}, &client.Options{})
+	if err != nil {
+		return []string{"cannot check the databases: " + err.Error()}
+	}
+	defer cl.Close()
+	return hook.Workers.CheckStores(ctx, cl, outline)
 }
 
 // deployTime bounds a deployment to the node of `dev`.

@@ -80,6 +80,8 @@ func (w *devWorker) reportDeployed(ctx context.Context, r *deploy.Result, took t
 	}
 	w.warn(slices.Concat(built.Warnings, missing, unsupported, r.Warnings))
 	w.showClasses(r.Classes)
+	writeStores(w.say, r.Stores, w.stores)
+	w.stores = r.Stores
 	fmt.Fprintf(w.say, "Deployed %s in %.1f s.\n", r.Worker, took.Seconds())
 }
 
@@ -97,6 +99,7 @@ func missingWarnings(missing []string) (all []string) {
 type devReport struct {
 	say     io.Writer
 	classes map[string]string
+	stores  map[string]string
 	warned  []string
 }
 

@@ -90,6 +90,7 @@ func (a *app) root() *cobra.Command {
 		a.genCommand(), a.demoCommand())
 	addGroup(root, "Deploy Workers", a.deployCommand(), a.rollbackCommand(),
 		a.deploymentsCommand(), a.secretCommand(), a.undeployCommand())
+	a.addStoreCommands(root)
 	addGroup(root, "Run a cluster", a.nodeCommand(), a.gatewayCommand(), a.certCommand(),
 		a.leaveCommand(), a.removeCommand())
 	addGroup(root, "Monitor and diagnose", a.statusCommand(), a.whereCommand(), a.tailCommand(),

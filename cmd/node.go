@@ -106,7 +106,7 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 	if err := f.workers.check(c); err != nil {
 		return err
 	}
-	if a.workers = f.workers.start(log); a.workers == nil {
+	if a.workers = f.workers.start(log, f.from); a.workers == nil {
 		return nil
 	}
 	f.cfg.Workers = a.workers.Follower()
@@ -165,7 +165,7 @@ func (a *app) runNode(c *cobra.Command, f *nodeFlags) error {
 	}
 	classes, previews := a.classes, preview.New()
 	if a.workers != nil {
-		classes = append(slices.Clip(classes), a.workers.Class())
+		classes = append(slices.Clip(classes), a.workers.Classes()...)
 		cfg.Preview = previews
 	}
 	n, err := node.New(cfg, classes...)

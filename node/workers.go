@@ -7,6 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -23,7 +24,7 @@ func isFamily(c actor.Class) bool { return c.Err() == nil && c.Options().Family 
 func (n *Node) newWorkers(classes []actor.Class) *deploy.Service {
 	var inGo, reserved []string
 	for _, c := range classes {
-		if isFamily(c) {
+		if isFamily(c) || binding.IsStoreClass(c.Name()) {
 			reserved = append(reserved, c.Name())
 		} else {
 			inGo = append(inGo, c.Name())

@@ -24,7 +24,8 @@ var errCallSize = errors.New("it has more than 30 MiB")
 // callFuncs cannot be a variable: a service loads an isolate, which lists these functions.
 func callFuncs() map[string]stepFunc {
 	return map[string]stepFunc{
-		"call": (*step).call,
+		"call":      (*step).call,
+		"callStore": (*step).callStore,
 		// namesCall reports whether a call can have the name of a method.
 		"namesCall": func(_ *step, a engine.Args) (any, error) {
 			name := a.Text(0)
@@ -94,6 +95,8 @@ type outCall struct {
 	method string
 	done   func(raw []byte, err error)
 	fetch  *stubFetch // makes the further calls for its bodies; may be nil
+	// startStore replaces Ref.Start in a call to a store.
+	startStore func(ctx context.Context, to actor.Ref, method string, arg any) *actor.Pending
 
 	gathering *gathering // set in place of arg while the streams of the arguments are read
 

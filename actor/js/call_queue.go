@@ -27,6 +27,9 @@ type sharedRef struct {
 	calls, inFlight int
 	last            chan struct{} // closed when the last queued call has left; nil: no queue
 	replied         chan struct{} // wakes the first queued call; nil until a call is queued
+
+	isOld  bool      // the object has an old ID, so each call is queued
+	target actor.Ref // see redirect
 }
 
 func (in *instance) ref(to actor.ID) *sharedRef {
@@ -42,7 +45,7 @@ func (in *instance) ref(to actor.ID) *sharedRef {
 		} else {
 			ref = &sharedRef{Ref: in.request.findObject(to)}
 		}
-		in.refs[to] = ref
+		in.refs[to], ref.isOld = ref, in.iso.version.isOldID(to)
 	}
 	ref.calls++
 	return ref
@@ -77,8 +80,8 @@ func notify(c chan struct{}) {
 func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 	in, ref := c.in, c.ref
 	in.mu.Lock()
-	if ref.last == nil && c.gathering == nil && ref.inFlight < maxStubCalls && c.enterBurst() &&
-		(c.large == nil || len(in.window.turn) == 0) && c.admit() {
+	if ref.last == nil && !ref.isOld && c.gathering == nil && ref.inFlight < maxStubCalls &&
+		c.enterBurst() && (c.large == nil || len(in.window.turn) == 0) && c.admit() {
 		in.mu.Unlock()
 		return c.leave(ctx, to)
 	}
@@ -113,6 +116,9 @@ func (c *outCall) leave(ctx context.Context, to actor.Ref) *actor.Pending {
 	}
 	if c.fetch != nil {
 		defer c.fetch.noteLeft(ctx, to)
+	}
+	if c.startStore != nil {
+		return c.startStore(ctx, to, c.method, arg)
 	}
 	return to.Start(ctx, c.method, arg)
 }
@@ -164,6 +170,9 @@ func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 	}
 	var pending *actor.Pending
 	err := q.gatherArgument(q.ctx)
+	if err == nil && q.ref.isOld {
+		err = q.redirect()
+	}
 	if err == nil {
 		err = q.awaitRoom()
 	}

@@ -33,7 +33,8 @@ const (
 var errServiceDepth = engine.Throw("Error", "Subrequest depth limit exceeded: calls of services "+
 	"nest at most %d deep; look for Workers that call each other in a loop", maxServiceDepth)
 
-// ServiceEvent describes a request or an RPC call that arrives through a service binding.
+// ServiceEvent describes a request or an RPC call that arrives through a service binding, or
+// a run of Runtime.Event.
 type ServiceEvent struct {
 	Worker string
 	Caller string // a Worker, or the ID of an object
@@ -101,7 +102,7 @@ func explainAbsence(b binding.Binding) error {
 			"--config to dev", b.Name, b.Target, cause)}
 }
 
-// listExternal returns the bindings that runtime/services.js makes.
+// listExternal returns the bindings to other Workers and to stores, for runtime/env.js.
 func (v *version) listExternal() (all []any) {
 	for _, b := range v.External {
 		switch {
@@ -109,6 +110,9 @@ func (v *version) listExternal() (all []any) {
 			all = append(all, []any{b.Name, "service"})
 		case b.Kind == binding.Object && v.Bindings[b.Name] == "":
 			all = append(all, []any{b.Name, "absent", failureOf(explainAbsence(b))})
+		case storeModules[b.Kind] != "":
+			all = append(all, []any{b.Name, "store",
+				[]any{storeModules[b.Kind], b.Kind.Class(), b.Target, cmp.Or(b.Props, "{}")}})
 		}
 	}
 	return all

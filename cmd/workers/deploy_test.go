@@ -14,19 +14,19 @@ func TestDeployCommands(t *testing.T) {
 	dir := shop(t)
 	c := startCluster(t, dir, 1, false, "slow")
 	text := func(code string) { save(t, dir, files{"src/text.ts": code}) }
-	config := strings.Replace(shopConfig, `"kv_namespaces": [{"binding": "KV", "id": "1"}]`,
+	config := strings.Replace(shopConfig, `"vectorize": [{"binding": "INDEX"}]`,
 		`"secrets": {"required": ["KEY"]}`, 1)
 
 	// What is missing.
 	c.refuses("deployments").says("has no Worker shop")
 	c.refuses("rollback").says("not deployed")
-	c.refuses("deploy", "--dry-run").says("KV", "--allow-missing")
-	c.refuses("deploy").says("KV", "--allow-missing")
-	c.does("deploy", "--dry-run", "--allow-missing").says("KV", "1 asset. Nothing is deployed")
+	c.refuses("deploy", "--dry-run").says("INDEX", "--allow-missing")
+	c.refuses("deploy").says("INDEX", "--allow-missing")
+	c.does("deploy", "--dry-run", "--allow-missing").says("INDEX", "1 asset. Nothing is deployed")
 	c.does("deploy", "--dry-run", "--allow-missing", "--json").says(`"Counter"`)
 	if r := c.does("deploy", "--allow-missing").says("at 100 %",
-		"Class Counter is shop_Counter"); strings.Count(r.errors, "KV") != 1 {
-		t.Error("want one warning about KV")
+		"Class Counter is shop_Counter"); strings.Count(r.errors, "INDEX") != 1 {
+		t.Error("want one warning about INDEX")
 	}
 	c.answers("", "/add", "1")
 

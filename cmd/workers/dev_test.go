@@ -13,7 +13,7 @@ import (
 
 const shopConfig = `{
   "name": "shop", "main": "src/index.ts", "vars": {"WORD": "one"},
-  "assets": {"directory": "public"}, "kv_namespaces": [{"binding": "KV", "id": "1"}],
+  "assets": {"directory": "public"}, "vectorize": [{"binding": "INDEX"}],
   "durable_objects": {"bindings": [{"name": "COUNTER", "class_name": "Counter"}]},
   "migrations": [{"tag": "v1", "new_sqlite_classes": ["Counter"]}],
 }`
@@ -37,7 +37,7 @@ export default {
       return Response.json(await env.COUNTER.get(env.COUNTER.idFromString(search.slice(1))).add(1))
     }
     if (pathname === "/log") console.log("from the Worker")
-    if (pathname === "/kv") await env.KV.get("k")
+    if (pathname === "/index") await env.INDEX.query([1])
     return new Response([text, env.WORD, env.KEY].join())
   },
 }`
@@ -54,13 +54,13 @@ func TestDevFollowsEveryChange(t *testing.T) {
 	dir := shop(t)
 	d := startDev(t, dir)
 	d.find("Class Counter is shop_Counter in the cluster")
-	d.find(`Warning: .*KV \(kv_namespaces\)`)
+	d.find(`Warning: .*INDEX \(vectorize\)`)
 	d.answers("/add", "1")
 	d.calls("3", "shop_Counter/a", "add", "2")
 	d.find(`shop_Counter/a add ok.*\n.*the sum is 3`)
 	d.answers("/log", "a,one,")
 	d.find("from the Worker")
-	if page := d.get("/kv"); !strings.Contains(page, "src/index.ts:20") {
+	if page := d.get("/index"); !strings.Contains(page, "src/index.ts:20") {
 		t.Errorf("the page of an error lacks its stack: %s", page)
 	}
 
@@ -113,9 +113,9 @@ console.log("at the top")`), 0o644))
 	d.comesTo("/", "c,three,env")
 	d.answers("/add", "6")
 	save(t, dir, files{"wrangler.jsonc": `{"name": "store", "main": "src/bare.ts"}`,
-		"src/bare.ts": `export default { fetch: () => new Response("bare"), scheduled() {} }`})
+		"src/bare.ts": `export default { fetch: () => new Response("bare"), email() {} }`})
 	d.comesTo("/", "bare")
-	d.find("Warning: the handler scheduled is not supported by Ringfence")
+	d.find("Warning: the handler email is not supported by Ringfence")
 	save(t, dir, files{"wrangler.jsonc": shopConfig})
 	d.comesTo("/", "c,one,env")
 	d.answers("/add", "7")
@@ -157,10 +157,10 @@ func TestDevFromAndGateway(t *testing.T) {
 	gateway.url = "http://" + addr
 	gateway.answers("/add", "2")
 	gateway.answers("/page.txt", "page")
-	if page := gateway.get("/kv"); strings.Contains(page, "index.ts") {
+	if page := gateway.get("/index"); strings.Contains(page, "index.ts") {
 		t.Errorf("a gateway shows the stack: %s", page)
 	}
-	gateway.find(`level=ERROR.*KV`)
+	gateway.find(`level=ERROR.*INDEX`)
 	gateway.stop()
 
 	d := startDev(t, shop(t), "--from", cluster.server)

@@ -16,7 +16,8 @@ import (
 var (
 	working = strings.Fields(`name main durable_objects migrations exports vars secrets env rules
 		define alias tsconfig no_bundle limits assets build jsx_factory jsx_fragment keep_names
-		compatibility_date compatibility_flags services workers_dev`)
+		compatibility_date compatibility_flags services workers_dev
+		d1_databases kv_namespaces r2_buckets queues triggers`)
 	ignored = strings.Fields(`$schema observability
 		upload_source_maps account_id route routes preview_urls placement minify dev
 		keep_vars send_metrics`)
@@ -24,9 +25,8 @@ var (
 	generated = strings.Fields(`configPath userConfigPath topLevelName definedEnvironments
 		targetEnvironment legacy_env python_modules`)
 	// unsupported are the keys of bindings and events that Ringfence lacks.
-	unsupported = strings.Fields(`kv_namespaces r2_buckets d1_databases queues ai workflows
-		containers worker_loaders triggers send_email vectorize ai_search
-		ai_search_namespaces hyperdrive analytics_engine_datasets browser images media stream
+	unsupported = strings.Fields(`ai workflows containers worker_loaders send_email vectorize
+		ai_search ai_search_namespaces hyperdrive analytics_engine_datasets browser images media stream
 		version_metadata unsafe mtls_certificates tail_consumers streaming_tail_consumers
 		dispatch_namespaces pipelines secrets_store_secrets artifacts flagship ratelimits
 		vpc_services vpc_networks logfwdr site wasm_modules text_blobs data_blobs agent_memory`)
@@ -35,9 +35,10 @@ var (
 // inherited reports whether an environment without a key has that of the top level.
 func inherited(key string) bool {
 	switch key {
-	case "vars", "secrets", "define", "durable_objects", "services":
+	case "vars", "secrets", "define", "durable_objects", "services", "d1_databases",
+		"kv_namespaces", "r2_buckets", "queues":
 		return false
-	case "triggers", "logfwdr", "site", "wasm_modules", "text_blobs", "data_blobs":
+	case "logfwdr", "site", "wasm_modules", "text_blobs", "data_blobs":
 		return true
 	}
 	return !slices.Contains(unsupported, key)
@@ -68,6 +69,7 @@ func (p *Project) configure(keys *value) {
 	p.declaresSecrets, p.upload.Required = secrets != nil, secrets.get("required").texts()
 	p.readObjects(keys.get("durable_objects"), names)
 	p.readServices(keys.get("services"), names)
+	p.readStores(keys, names)
 	p.readClasses(keys.get("migrations"), keys.get("exports"))
 	p.readLimits(keys.get("limits"))
 	p.readAssets(keys.get("assets"), names)
@@ -133,8 +135,7 @@ func (p *Project) readMissing(kind string, v *value, names bindingNames) {
 		p.missBinding(v, kind, names.add(v, v.need("binding")))
 	case t != nil && v.get("name") != nil && kind != "containers":
 		p.missBinding(v, kind, names.add(v, v.need("name")))
-	case t != nil && (kind == "queues" || kind == "unsafe" || kind == "logfwdr") &&
-		v.key == kind:
+	case t != nil && (kind == "unsafe" || kind == "logfwdr") && v.key == kind:
 		l = list(t)
 		fallthrough
 	case l != nil:

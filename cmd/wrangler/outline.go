@@ -14,11 +14,12 @@ type Outline struct {
 	External []binding.Binding
 	// Auxiliary are the Wrangler files of the other Workers that Vite has built, for Options.Dev.
 	Auxiliary []string
+	Databases []binding.Database
 }
 
 // Outline returns the outline of a project that was read without an error.
 func (p *Project) Outline() *Outline {
-	return &Outline{p.Name, p.upload.Bindings, p.upload.External, p.auxiliary}
+	return &Outline{p.Name, p.upload.Bindings, p.upload.External, p.auxiliary, p.databases}
 }
 
 // readAuxiliary reads Vite's auxiliaryWorkers, whose paths begin in dir.

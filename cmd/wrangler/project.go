@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -52,6 +53,7 @@ type Project struct {
 	dir        string // that of the file which counts; paths in it begin there
 	redirected bool   // a build wrote that file
 	auxiliary  []string
+	databases  []binding.Database
 	// environ has the variables of the process and of the .env files.
 	environ map[string]string
 	// secretsEnv is the NAME of .dev.vars.NAME and .env.NAME. As in Wrangler, .env cannot set it.

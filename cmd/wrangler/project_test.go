@@ -231,13 +231,11 @@ func TestMissingAndUnknownKeys(t *testing.T) {
 		"durable_objects": {"bindings": [{"name": "FAR", "class_name": "F", "script_name": "b"},
 			{"name": "NEAR", "class_name": "N", "script_name": "app"}]}`)})
 	p, u := build(t, Options{})
-	same(t, MissingHandlers(program.Exports{Handlers: []string{"fetch", "scheduled"}}),
-		[]string{"the handler scheduled"})
-	same(t, u.Missing, map[string]string{"KV": "kv_namespaces", "AI": "ai", "Q": "queues"})
+	same(t, MissingHandlers(program.Exports{Handlers: []string{"email", "scheduled"}}),
+		[]string{"the handler email"})
+	same(t, u.Missing, map[string]string{"AI": "ai"})
 	same(t, u.Bindings, map[string]string{"NEAR": "N"})
-	same(t, p.Missing, []string{"the binding KV (kv_namespaces)",
-		"the binding AI (ai)", "the binding Q (queues)", "queues.consumers", "triggers",
-		"containers"})
+	same(t, p.Missing, []string{"the binding AI (ai)", "containers"})
 	same(t, p.Warnings, []string{"wrangler.jsonc:2:1: the key colour has no effect in Ringfence"})
 }
 

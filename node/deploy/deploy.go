@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
@@ -48,6 +49,7 @@ type Result struct {
 	Private bool   // the Worker has no address
 
 	Classes  map[string]string // the names in the cluster, by the names in the code
+	Stores   map[string]string // Class/Key, by the names of their bindings
 	Deleted  []string          // names in the cluster that are no longer served
 	Without  []string          // the processes that did not report in time
 	Warnings []string
@@ -337,7 +339,9 @@ func (d *deployment) describe(p *plan.Pending) {
 	r.Split, r.Version = w.Split, cmp.Or(w.Split.Next, w.Split.Stable)
 	r.Deleted, r.Warnings = p.Deleted, append(r.Warnings, p.Warnings...)
 	r.Classes, r.Private = map[string]string{}, w.Private
+	r.Stores = map[string]string{}
 	if v := w.Version(r.Version); v != nil {
+		r.Stores = binding.MapStores(v.External)
 		for name, export := range v.Classes {
 			r.Classes[export] = name
 		}

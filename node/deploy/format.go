@@ -37,12 +37,14 @@ func (d *deployment) fitFormat(ctx context.Context, u *Upload, o *Options) (*Upl
 	old.External, old.PrefersPrivate, old.Missing = nil, false, map[string]string{}
 	maps.Copy(old.Missing, u.Missing)
 	for _, b := range u.External {
-		err := refuse(fmt.Sprintf("the binding %s (%s)", b.Name, b.Kind))
+		err := refuse(b.Describe())
 		if !o.AllowMissing || raised { // once the format has risen, the binding may be in use
 			return nil, err
 		}
 		d.result.Warnings = append(d.result.Warnings, err.Error())
-		old.Missing[b.Name] = string(b.Kind)
+		if b.Name != "" {
+			old.Missing[b.Name] = string(b.Kind)
+		}
 	}
 	return &old, nil
 }

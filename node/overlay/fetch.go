@@ -108,7 +108,7 @@ func (o *Overlay) readOnce(ctx context.Context, q ops.ExportRequest) (*objectCop
 			if object.add(c); object.size() > o.limit {
 				return nil, fmt.Errorf("it stores more than the limit of %d MiB; run `dev "+
 					"--from` with a higher --copy-limit, or let --live %s send its calls to the "+
-					"cluster", o.limit>>20, q.Class)
+					"cluster", o.limit>>20, nameLive(actor.ID{Class: q.Class, Key: q.Key}))
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -19,7 +20,7 @@ import (
 type Config struct {
 	Servers []string // --listen addresses of the cluster's nodes
 	TLS     string   // directory with certificates for the cluster; empty: nothing is encrypted
-	Live    []string // classes whose calls go to the cluster, where they take effect
+	Live    []string // classes, or stores as Class/Key, whose calls take effect in the cluster
 	Alarms  bool     // alarms, schedules, messages and expiries of copied objects fire here
 	// CopyLimit is the size limit of a copied object, in bytes. 0 means DefaultCopyLimit.
 	CopyLimit int
@@ -76,6 +77,32 @@ func unknown(c *host.Call) *actor.Error {
 }
 
 func (o *Overlay) live(class string) bool { return slices.Contains(o.cfg.Live, class) }
+
+// relays reports whether the calls of an object go to the cluster. A blob goes with its bucket, or
+// the cluster's bucket would name files that exist only in the session.
+func (o *Overlay) relays(id actor.ID) bool {
+	if len(o.cfg.Live) == 0 {
+		return false
+	}
+	id = findStore(id)
+	return o.live(id.Class) || slices.Contains(o.cfg.Live, id.Class+"/"+id.Key)
+}
+
+// findStore returns the bucket of a blob, and any other object itself.
+func findStore(id actor.ID) actor.ID {
+	if id.Class != binding.ClassBlob {
+		return id
+	}
+	return actor.ID{Class: binding.ClassR2, Key: id.Key[:max(0, strings.LastIndex(id.Key, "/"))]}
+}
+
+// nameLive returns the narrowest value of --live that covers an object.
+func nameLive(id actor.ID) string {
+	if id = findStore(id); binding.IsStoreClass(id.Class) {
+		return id.Class + "/" + id.Key
+	}
+	return id.Class
+}
 
 // Fires reports whether the user lets objects of the cluster run here without a call. If not,
 // Autostart must do nothing: its constructors may declare schedules, or call live classes.

@@ -24,13 +24,13 @@ type lineKey struct {
 	object actor.ID
 }
 
-// Relay sends a call to the cluster if its class is live. It refuses calls of unknown classes, and
+// Relay sends a call to the cluster if its object is live. It refuses calls of unknown classes, and
 // WebSockets and messages for live ones. It reports whether it has done either. It does not block.
 //
 // The chain of waiting objects is not sent. In the cluster, the same names belong to other objects,
 // which are not waiting.
 func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
-	if !o.live(c.Object.Class) {
+	if !o.relays(c.Object) {
 		if o.has(c.Object.Class) {
 			return false
 		}

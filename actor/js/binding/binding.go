@@ -1,6 +1,9 @@
 package binding
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // Kind is the key of a Wrangler file that declares a binding.
 type Kind string
@@ -9,10 +12,20 @@ type Kind string
 const (
 	Service Kind = "services"    // an entrypoint of a Worker
 	Object  Kind = "script_name" // a class of another Worker
+
+	// The Target of these is the key of a store.
+	D1    Kind = "d1_databases"
+	KV    Kind = "kv_namespaces"
+	R2    Kind = "r2_buckets"
+	Queue Kind = "queues" // a producer
+
+	// These are triggers, which have no Name.
+	Consumer Kind = "consumers" // Target is the queue
+	Cron     Kind = "crons"     // Target is the expression, as it was written
 )
 
 // IsKnown reports whether this version can run bindings of the kind.
-func (k Kind) IsKnown() bool { return k.NamesWorker() }
+func (k Kind) IsKnown() bool { return k.NamesWorker() || k.Class() != "" || k == Cron }
 
 // NamesWorker reports whether the Target of such a binding is a Worker.
 func (k Kind) NamesWorker() bool { return k == Service || k == Object }
@@ -25,7 +38,19 @@ type Binding struct {
 	Target string `json:"target"`
 	// Export is a class or an entrypoint in the target's code. Empty means the default export.
 	Export string `json:"export,omitempty"`
-	Props  string `json:"props,omitempty"` // ctx.props of the entrypoint, in JSON
+	// Props is JSON: ctx.props of an entrypoint, or the settings of a producer or consumer.
+	Props string `json:"props,omitempty"`
+}
+
+// Describe names the binding for a message.
+func (b Binding) Describe() string {
+	switch b.Kind {
+	case Consumer:
+		return "the consumer of the queue " + b.Target
+	case Cron:
+		return fmt.Sprintf("the cron trigger %q", b.Target)
+	}
+	return fmt.Sprintf("the binding %s (%s)", b.Name, b.Kind)
 }
 
 // ListWorkers returns the Workers that the bindings name, sorted and without duplicates.

@@ -22,7 +22,8 @@ type Incoming = Data | [inlet: number, length: number] | null
 type Answer = [status: number, statusText: string, lines: string, body: Data | null, rest: unknown,
   encoded: boolean, socket: unknown, context?: number, length?: number]
 type Entrypoint = [exported: string, jsonProps: string]
-type External = [name: string, kind: "service"] | [name: string, kind: "absent", why: Failure]
+type External = [name: string, kind: "service"] | [name: string, kind: "absent", why: Failure] |
+  [name: string, kind: "store", store: [module: string, cls: string, key: string, props: string]]
 /** A number as content names an inlet. rest names a pipe for Go, and an inlet for JavaScript. */
 type PayloadBody = [content: string | Bytes | number | null, rest: number | null, length: number]
 type Form<B> = (Pair | [name: string, content: B, filename: string, type: string])[]
@@ -30,6 +31,10 @@ type Key = [type: KeyType, data: ArrayBuffer, bits?: number, exponent?: ArrayBuf
 /** A value of Go: see engine/native.go. */
 type Native = { native: never }
 type Signing = [der: Bytes, data: Bytes, hash: string | undefined, saltSize: number | null]
+
+/** A message of a queue. Its type says whether text or data has the body. */
+export type Delivery = [id: string, sent: number, attempts: number, type: string, text: string,
+  data: ArrayBuffer | null]
 
 /** What JavaScript calls: see funcs.go. */
 export interface Host {
@@ -62,6 +67,8 @@ export interface Host {
   namesCall(method: string): boolean
   call(op: Op<Result>, cls: string, key: string, method: string, kind: string,
     content?: Tree): void
+  callStore(op: Op<[ok: true, reply: Tree] | [ok: false, code: string, message: string]>,
+    cls: string, key: string, method: string, once: boolean, arg: Tree): void
 
   get(context: number, key: string): [Tree] | null
   put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): void
@@ -99,6 +106,10 @@ export interface Host {
   writePipe(pipe: number, chunk: string | Bytes): boolean
   endPipe(pipe: number, ...failure: [] | Thrown): void
   linger(): void
+  decideMessage(context: number, index: number, retry: boolean, delaySeconds: number): void
+  declineRetry(context: number): void
+  encodeMessage(value: Tree): ArrayBuffer
+  decodeMessage(body: Bytes): Tree
   beginWork(): number
   endWork(work: number): void
 
@@ -239,6 +250,9 @@ export interface Handlers {
   request: (c: Context, method: string, url: string, lines: string,
     body: Incoming, entrypoint: Entrypoint | null, cf: string) => Answer | Promise<Answer>
   entrypoint: (c: Context, entrypoint: Entrypoint) => void
+  scheduled: (c: Context, cron: string, time: number) => Promise<void>
+  queue: (c: Context, queue: string, deliveries: Delivery[], count: number, bytes: number,
+    oldest: number) => Promise<void>
   pump: (c: Context, pipe: number, resumes: boolean) => void
   disconnect: (c: Context) => void
   linger: (c: Context) => Promise<void>

@@ -27,6 +27,10 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets,
   for (const [name, kind, detail] of external) {
     if (kind === "service") env[name] = load("./services.js").bindService(name)
     if (kind === "absent") env[name] = load("./services.js").bindAbsent(detail)
+    if (kind === "store") {
+      const [module, cls, key, props] = detail, { Store } = load("./store.js")
+      env[name] = load(module).bind(new Store(cls, key), JSON.parse(props))
+    }
   }
   if (assets) env[assets] = new Fetcher()
   if (virtualTime) useHostClock()

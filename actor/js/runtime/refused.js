@@ -3,16 +3,10 @@
 // instead, because libraries test for them.
 import { markRefused, unsupported } from "./host.js"
 
-function useCaches() {
-  throw unsupported("caches")
-}
-
 /** @type {Record<string, unknown>} */
-export const refused = {
-  caches: { open: useCaches, default: { match: useCaches, put: useCaches, delete: useCaches } },
-}
+export const refused = {}
 
-for (const name of ["Cache", "CacheStorage", "EventSource", "HTMLRewriter"]) {
+for (const name of ["EventSource", "HTMLRewriter"]) {
   refused[name] = Object.defineProperty(class {
     constructor() {
       throw unsupported(name)

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net/netip"
 
+	"github.com/spf13/cobra"
+
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/binding"
@@ -35,6 +37,10 @@ var Workers interface {
 	Build(ctx context.Context, p Project, last *Built) (*Built, error)
 	// Start makes the engine of a node or gateway.
 	Start(Config) Process
+	// Commands returns the commands of the stores.
+	Commands(Shell) []*cobra.Command
+	// CheckStores returns warnings about the stores of a project that has just been deployed.
+	CheckStores(context.Context, *client.Client, *Outline) []string
 }
 
 // Project says which project to read, and for what. Its fields are those of wrangler.Options.
@@ -52,6 +58,7 @@ type Outline struct {
 	Bindings  map[string]string
 	External  []binding.Binding
 	Auxiliary []string
+	Databases []binding.Database
 }
 
 // Built is a project after a build.
@@ -96,6 +103,8 @@ type Config struct {
 	Budget     int     // of the process, in bytes; 0: the default
 	Parent     Process // for a preview: the engine whose budget it shares
 	ShowErrors bool    // in the pages, and with the secrets that they have; for `dev`
+	Dev        bool    // cron triggers fire only by request
+	SkipCopied bool    // a queue that is copied from a cluster delivers none of its old messages
 	FetchAllow *egress.Rules
 	Proxies    []netip.Prefix // --trusted-proxies
 	Logger     *slog.Logger
@@ -104,8 +113,8 @@ type Config struct {
 // Process is the engine of a node or gateway.
 type Process interface {
 	Follower() *deploy.Follower
-	// Class serves the classes of all Workers.
-	Class() actor.Class
+	// Classes returns the classes of the stores, and the one that serves those of all Workers.
+	Classes() []actor.Class
 	// Node gives the engine its node's client and tail, for requests that have no web port. Call it
 	// before the node runs.
 	Node(c *client.Client, events *tail.Hub)

@@ -100,7 +100,7 @@ func newRig(t *testing.T, lifetime time.Duration) *rig {
 	engine := hook.Workers.Start(hook.Config{Logger: quiet})
 	t.Cleanup(engine.Close)
 	n, err := node.New(node.Config{Data: data, Listen: "127.0.0.1:0", TLS: certs, Shards: 2,
-		Logger: quiet, Workers: engine.Follower()}, engine.Class())
+		Logger: quiet, Workers: engine.Follower()}, engine.Classes()...)
 	check(t, err)
 	var nodes, previews sync.WaitGroup
 	nodes.Go(func() { _ = n.Run(t.Context()) })

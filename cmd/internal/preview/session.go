@@ -82,7 +82,7 @@ func (s *session) run(c *Config) error {
 	defer engine.Close()
 	n, err := node.New(node.Config{Data: c.Dir, Listen: nodeAddr, Shards: shards, Replicas: 1,
 		DrainTimeout: graceTime, From: &c.From, Workers: engine.Follower(), Machine: machine(host),
-		Authorize: c.Authorize, Logger: log}, append(slices.Clip(c.Classes), engine.Class())...)
+		Authorize: c.Authorize, Logger: log}, slices.Concat(c.Classes, engine.Classes())...)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@ test("use throws", async () => {
   class Mine extends HTMLRewriter {}
   for (const [use, want] of [
     [() => new Mine(), "Error: HTMLRewriter"],
-    [() => caches.default.match("http://a/"), "Error: caches"],
+    [() => new EventSource("http://a/"), "Error: EventSource"],
   ]) {
     is(await thrown(use), `${want} is not supported by Ringfence`)
   }

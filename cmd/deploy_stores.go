@@ -1,0 +1,67 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+// confirmLeaving asks before a binding leaves a store that has data. Nobody creates a store, so a
+// changed id would otherwise give the application an empty one without any error.
+func (a *app) confirmLeaving(ctx context.Context, c *cobra.Command, cl *client.Client,
+	f *deployFlags, u *deploy.Upload) error {
+	table, _, err := deploy.List(ctx, cl)
+	if transport.UnknownRequest(err) || transport.CodeOf(err) == transport.CodeForbidden {
+		return nil // the deployment is refused too, with a better explanation
+	} else if err != nil {
+		return err
+	}
+	w := table.Workers[u.Worker]
+	if w == nil || w.Split.Stable == "" {
+		return nil
+	}
+	var warnings []string
+	newest := w.Version(cmp.Or(w.Split.Next, w.Split.Stable))
+	for _, b := range binding.ListLeaving(newest.External, u.External) {
+		page, err := ops.New(cl, f.servers, f.timeout).Objects(ctx,
+			ops.ObjectsRequest{Class: b.Kind.Class(), Prefix: b.Target, Limit: 1})
+		state := "has data"
+		if err != nil {
+			state = fmt.Sprintf("may have data (%v)", err)
+		} else if len(page.Objects) == 0 || page.Objects[0].Key != b.Target {
+			continue
+		}
+		warnings = append(warnings, fmt.Sprintf("the binding %s leaves %s, which %s; the data "+
+			"stays there, and %[1]s is now %[4]s", b.Name, b.Object(), state,
+			cmp.Or(binding.MapStores(u.External)[b.Name], "unbound")))
+	}
+	if a.warn(warnings); len(warnings) == 0 || f.yes {
+		return nil
+	}
+	if in, ok := c.InOrStdin().(*os.File); !ok || !isTerminal(in) {
+		return usagef(c, "cannot deploy %s: a binding would leave its data behind; undo that "+
+			"change in the Wrangler file, or pass --yes", u.Worker)
+	}
+	return confirm(c, "Deploy anyway?", "nothing was deployed")
+}
+
+// writeStores prints the stores of bindings, except those that known has already.
+func writeStores(w io.Writer, stores, known map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(stores)) {
+		if known[name] != stores[name] {
+			fmt.Fprintf(w, "Binding %s is %s in the cluster.\n", name, stores[name])
+		}
+	}
+}

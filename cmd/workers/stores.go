@@ -1,0 +1,32 @@
+package workers
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/stores/cron"
+	"github.com/ringfence/ringfence/actor/stores/kv"
+	"github.com/ringfence/ringfence/actor/stores/queue"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/storecmd"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+func (p *process) Classes() []actor.Class { return append(p.listStoreClasses(), p.Class()) }
+
+func (p *process) listStoreClasses() []actor.Class {
+	return []actor.Class{
+		// Each name is one of binding.ListClasses.
+		kv.Class,
+		cron.NewClass(p.triggers),
+		queue.NewClass(p.triggers),
+	}
+}
+
+func (linked) Commands(sh hook.Shell) []*cobra.Command { return storecmd.Commands(sh) }
+
+func (linked) CheckStores(ctx context.Context, cl *client.Client, o *hook.Outline) []string {
+	return storecmd.ListWarnings(ctx, cl, o)
+}
