@@ -31,7 +31,7 @@ var neverLinked = map[string][]string{
 	"node/ops": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist"},
 	// Every program has the command line, and only some have SQL or Workers.
-	"cmd": {"github.com/ncruces/go-sqlite3", jsEngine, bundler},
+	"cmd": {"github.com/ncruces/go-sqlite3", jsEngine, bundler, module + "/actor/stores"},
 	"actor": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist", module + "/store", module + "/node",
 		module + "/transport", module + "/ring"},
