@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stores/cron"
 	"github.com/ringfence/ringfence/actor/stores/kv"
 	"github.com/ringfence/ringfence/actor/stores/queue"
+	"github.com/ringfence/ringfence/actor/stores/r2"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
 	"github.com/ringfence/ringfence/transport/client"
@@ -20,6 +21,7 @@ func (p *process) listStoreClasses() []actor.Class {
 	return []actor.Class{
 		// Each name is one of binding.ListClasses.
 		kv.Class,
+		r2.Class, r2.BlobClass,
 		cron.NewClass(p.triggers),
 		queue.NewClass(p.triggers),
 	}

@@ -15,6 +15,7 @@ func Commands(sh hook.Shell) []*cobra.Command {
 	all := []*cobra.Command{
 		// They have Wrangler's names.
 		newKVCommand(sh),
+		newR2Command(sh),
 	}
 	addRemedies(all)
 	return all

@@ -1,0 +1,71 @@
+package storecmd
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+)
+
+func newKVCommand(sh hook.Shell) *cobra.Command {
+	return sh.NewGroup("kv", "Read and write a Worker's KV namespaces",
+		sh.NewGroup("key", "Read and write single keys", newKVGetCommand(sh), newKVPutCommand(sh),
+			newKVDeleteCommand(sh), newKVListCommand(sh)),
+		sh.NewGroup("bulk", "Write many keys", newKVBulkPutCommand(sh)))
+}
+
+// kvTarget has the flags that select a namespace.
+type kvTarget struct {
+	*target
+	shell       hook.Shell
+	command     *cobra.Command
+	binding, id string
+}
+
+func addKVTarget(sh hook.Shell, c *cobra.Command) *kvTarget {
+	t := &kvTarget{target: addTarget(sh, c), shell: sh, command: c}
+	c.Flags().StringVar(&t.binding, "binding", "", "the `name` of the namespace's binding")
+	c.Flags().StringVar(&t.id, "namespace-id", "", "the namespace's `ID`, instead of --binding")
+	return t
+}
+
+func (t *kvTarget) findNamespace() (string, error) {
+	if (t.binding == "") == (t.id == "") {
+		return "", t.shell.Usagef(t.command, "give either --binding or --namespace-id")
+	}
+	if key, ok := binding.NormalizeID(t.id); ok {
+		return key, nil
+	}
+	return t.findKey(binding.KV, t.binding+t.id)
+}
+
+// useNamespace connects to the namespace, and runs use. Its errors begin with "cannot ACTION".
+func (t *kvTarget) useNamespace(action string, use func(context.Context, actor.Ref) error) error {
+	key, err := t.findNamespace()
+	if err != nil {
+		return err
+	}
+	ctx, cl, done, err := t.Dial()
+	if err != nil {
+		return err
+	}
+	defer done()
+	if err := use(ctx, cl.Object(binding.ClassKV, key)); err != nil {
+		return fmt.Errorf("cannot %s: %w", action, err)
+	}
+	return nil
+}
+
+// reportChange prints a sentence that ends with the namespace, or with --json the fields.
+func (t *kvTarget) reportChange(namespace actor.Ref, sentence string, fields map[string]any) error {
+	if t.JSON {
+		fields["namespace"] = namespace.ID().Key
+		return t.shell.WriteJSON(fields)
+	}
+	_, err := fmt.Fprintf(t.shell.Out(), "%s %v.\n", sentence, namespace.ID())
+	return err
+}

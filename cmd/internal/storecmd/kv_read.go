@@ -1,0 +1,111 @@
+package storecmd
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/stores"
+	"github.com/ringfence/ringfence/actor/stores/kv"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+)
+
+func newKVGetCommand(sh hook.Shell) *cobra.Command {
+	c := &cobra.Command{Use: "get KEY", Short: "Print a key's value", Args: sh.Exactly(1),
+		Example: "  " + sh.Name + " kv key get theme --binding SETTINGS"}
+	t := addKVTarget(sh, c)
+	asText := c.Flags().Bool("text", false, "print the value as a line of text, not as raw bytes")
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		if *asText && t.JSON {
+			return sh.Usagef(c, "give either --text or --json")
+		}
+		return t.useNamespace("read the key", func(ctx context.Context, namespace actor.Ref) error {
+			var entries []*kv.Entry
+			err := stores.Read(ctx, namespace, "Get", args, &entries)
+			switch {
+			case err != nil:
+			case entries[0] == nil:
+				err = fmt.Errorf("%q was not found in %v; `%s kv key list` shows its keys", args[0],
+					namespace.ID(), sh.Name)
+			case t.JSON:
+				err = sh.WriteJSON(makeBulkItem(args[0], entries[0]))
+			case *asText:
+				_, err = fmt.Fprintln(sh.Out(), strings.ToValidUTF8(string(entries[0].Value), "\uFFFD"))
+			default:
+				_, err = cli.Unfiltered(sh.Out()).Write(entries[0].Value)
+			}
+			return err
+		})
+	}
+	return c
+}
+
+// makeBulkItem returns an entry in the form that `kv bulk put` reads.
+func makeBulkItem(key string, e *kv.Entry) map[string]any {
+	item := map[string]any{"key": key, "value": string(e.Value)}
+	if !utf8.Valid(e.Value) {
+		item["value"], item["base64"] = e.Value, true
+	}
+	if e.Expiration != 0 {
+		item["expiration"] = e.Expiration
+	}
+	if e.Metadata != "" {
+		item["metadata"] = json.RawMessage(e.Metadata)
+	}
+	return item
+}
+
+func newKVListCommand(sh hook.Shell) *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List keys as JSON", Args: sh.Exactly(0),
+		Example: "  " + sh.Name + " kv key list --prefix user/ --binding SETTINGS"}
+	t := addKVTarget(sh, c)
+	prefix := c.Flags().String("prefix", "", "list only the keys that begin with this `text`")
+	c.RunE = func(*cobra.Command, []string) error {
+		return t.useNamespace("list the keys", func(ctx context.Context, namespace actor.Ref) error {
+			return writeKVKeys(ctx, sh.Out(), namespace, kv.Query{Prefix: *prefix})
+		})
+	}
+	return c
+}
+
+type listedKVKey struct {
+	Name       string          `json:"name"`
+	Expiration int64           `json:"expiration,omitempty"`
+	Metadata   json.RawMessage `json:"metadata,omitempty"`
+}
+
+// writeKVKeys prints one JSON array as Wrangler does, with a page in memory at a time.
+func writeKVKeys(ctx context.Context, out io.Writer, namespace actor.Ref, q kv.Query) error {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetIndent("  ", "  ")
+	encoder.SetEscapeHTML(false)
+	for separator, end := "[\n  ", "[]\n"; ; {
+		var page kv.Page
+		if err := stores.Read(ctx, namespace, "List", q, &page); err != nil {
+			return err
+		}
+		for _, k := range page.Keys {
+			text.WriteString(separator)
+			if err := encoder.Encode(listedKVKey{k.Name, k.Expiration, []byte(k.Metadata)}); err != nil {
+				return err
+			}
+			text.Truncate(text.Len() - len("\n"))
+			separator, end = ",\n  ", "\n]\n"
+		}
+		if q.Cursor = page.Cursor; q.Cursor == "" {
+			text.WriteString(end)
+		}
+		if _, err := text.WriteTo(out); err != nil || q.Cursor == "" {
+			return err
+		}
+	}
+}
