@@ -31,13 +31,13 @@ func startNode(t *testing.T, p project) target {
 	}
 
 	log := slog.New(slog.NewTextHandler(newLog(t), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	workers := hook.Workers.Start(hook.Config{ShowErrors: true, Logger: log})
+	workers := hook.Workers.Start(hook.Config{ShowErrors: true, Dev: true, Logger: log})
 	t.Cleanup(workers.Close)
 	listen, err := freeport.Addr()
 	must(t, err)
 	n, err := node.New(node.Config{Data: t.TempDir(), Listen: listen, Gossip: "127.0.0.1:0",
 		Shards: 1, Replicas: 1, Timing: "slow", Workers: workers.Follower(), Logger: log},
-		workers.Class())
+		workers.Classes()...)
 	must(t, err)
 	workers.Node(n.Client(), n.Tail())
 	ctx, stop := context.WithCancel(context.Background())
