@@ -69,11 +69,20 @@ var inletFuncs = map[string]stepFunc{
 	"openInlet":  (*step).openInlet,
 	"writeInlet": (*step).writeInlet,
 	"awaitInlet": (*step).awaitInlet,
+	// checkBodySize throws if a body is too large to be read at once.
+	"checkBodySize": func(s *step, a engine.Args) (any, error) {
+		if a.Int(0) > s.in.iso.rt.maxWholeBody() {
+			return nil, errBodySize
+		}
+		return nil, nil
+	},
 	"closeInlet": func(s *step, a engine.Args) (any, error) {
 		s.in.iso.inlet(a.Int(0)).close()
 		return nil, nil
 	},
 }
+
+func (rt *Runtime) maxWholeBody() int { return rt.cfg.Memory - rt.cfg.Memory/8 }
 
 // newNumber returns a number for an inlet or a pipe. Those that JavaScript chooses are positive.
 func (in *instance) newNumber() int { return -int(in.iso.numbers.Add(1)) }
@@ -219,8 +228,8 @@ func (s *step) readInlet(a engine.Args) (any, error) {
 	go func() {
 		var piece []byte
 		var err error
-		if memory := l.in.iso.rt.cfg.Memory; whole {
-			piece, err = l.readWhole(memory-memory/8, errBodySize)
+		if whole {
+			piece, err = l.readWhole(l.in.iso.rt.maxWholeBody(), errBodySize)
 		} else if piece, err = l.Next(context.Background()); err == nil {
 			l.unread.Reset(unreadTime)
 		}

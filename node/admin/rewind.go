@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -33,6 +34,11 @@ func ofRewind(body []byte) (t target, err error) {
 	}
 	if t.object, err = actor.ParseID(q.Object); err != nil {
 		return t, err
+	}
+	if class := t.object.Class; class == binding.ClassR2 || class == binding.ClassBlob {
+		// An old bucket would name blobs that are gone, and forget those of newer files.
+		return t, fmt.Errorf("cannot rewind %v: an R2 bucket and its files are several objects; "+
+			"restore the backup to a new cluster, and fetch the files with r2 object get", t.object)
 	}
 	t.access = []actor.Access{{Object: t.object, Action: actor.ActionRewind}}
 	if q.Ticket == "" {

@@ -62,7 +62,10 @@ func TestSuggestedFlagsEndTheWarnings(t *testing.T) {
 
 func TestTablesAreConsistent(t *testing.T) {
 	for _, f := range known {
-		if *byName[f.name] != f || f.opposite == "" || max(f.since, f.parentSince) > LatestDate ||
+		if f.opposite == "" && f.name != "r2_list_honor_include" { // workerd has none for it
+			t.Errorf("%s has no opposite", f.name)
+		}
+		if *byName[f.name] != f || max(f.since, f.parentSince) > LatestDate ||
 			f.parent != "" && byName[f.parent] == nil {
 			t.Errorf("%+v", f)
 		}

@@ -9,7 +9,7 @@ import (
 // Change is a difference in behaviour between two Settings.
 type Change struct {
 	Effect string // the new behaviour
-	Undo   string // the flag that restores the old one
+	Undo   string // the flag that restores the old one, if there is one
 }
 
 // ListChanges returns what the runtime does differently under s than under old.

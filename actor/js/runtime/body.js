@@ -53,6 +53,7 @@ export class Source {
     }, { highWaterMark: 0 })
     allowByob(stream)
     wrappers.set(stream, this)
+    lengths.set(stream, whole instanceof Inlet ? whole.length : -1)
     if (this.taken) stream.getReader().cancel()
     return stream
   }

@@ -102,6 +102,7 @@ export interface Host {
   openInlet(length: number): number
   writeInlet(op: Op<boolean>, inlet: number, piece: Bytes, last: boolean): void
   awaitInlet(op: Op<null>, inlet: number): void
+  checkBodySize(bytes: number): void
   closeInlet(inlet: number): void
   writePipe(pipe: number, chunk: string | Bytes): boolean
   endPipe(pipe: number, ...failure: [] | Thrown): void

@@ -40,7 +40,11 @@ export function allowByob(stream) {
   /** @type {Source} */ (sourceOf(stream)).byob = true
 }
 
-/** The bytes that unread streams will have, where known. @type {WeakMap<object, number>} */
+/**
+ * The bytes that unread streams will have. R2 takes only these streams, so -1 marks one whose length
+ * workerd may know, although we do not.
+ * @type {WeakMap<object, number>}
+ */
 export const lengths = new WeakMap()
 
 /** @param {Source} source */
@@ -76,6 +80,7 @@ export class ReadableStream {
       cancel: (reason) => attempt(cancel, underlying, reason),
     }, limit)
     source.bytes = source.byob = bytes
+    if ("expectedLength" in underlying) lengths.set(this, -1)
     /** @type {object} */
     const controller = bytes
       ? new ReadableByteStreamController(INTERNAL, source, chunkSize)
@@ -139,7 +144,9 @@ export class ReadableStream {
   }
 
   tee() {
-    return tee(this.#source).map(readableOf)
+    const branches = tee(this.#source).map(readableOf)
+    if (lengths.has(this)) for (const branch of branches) lengths.set(branch, -1)
+    return branches
   }
 
   /** @param {{preventCancel?: boolean}} [options] */

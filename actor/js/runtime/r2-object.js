@@ -1,0 +1,124 @@
+// The results of R2's methods. Class names and the order of properties are those of workerd.
+import { Blob } from "./blob.js"
+import { Source, chunkBytes } from "./body.js"
+import { decode } from "./encoding.js"
+import { flags } from "./flags.js"
+import { Headers } from "./headers.js"
+import { host } from "./host.js"
+import { readPieces } from "./r2-body.js"
+import { HASHES, HTTP_FIELDS } from "./r2-options.js"
+import { allowByob, lengths } from "./streams-readable.js"
+import { ReadableStream } from "./streams.js"
+import { badArgument, expose } from "./webidl.js"
+
+/** @typedef {Record<string, any>} StoredFile a File of actor/stores/r2 */
+/** @typedef {{offset: number, length: number}} Span */
+
+class Checksums {
+  #texts
+
+  /** @param {Record<string, string>} texts */
+  constructor(texts = {}) {
+    this.#texts = texts
+    for (const [field] of [...HASHES].reverse()) {
+      Reflect.set(this, field, texts[field] && host.bytesFromText(texts[field], "hex"))
+    }
+  }
+
+  toJSON() {
+    return Object.fromEntries(HASHES.map(([field]) => [field, this.#texts[field]]))
+  }
+}
+
+/** R2Object in Cloudflare's manual. */
+export class HeadResult {
+  /** @param {StoredFile} file @param {Span} [range] */
+  constructor(file, range = undefined) {
+    /** @type {undefined} */
+    this.ssecKeyMd5 = undefined
+    this.storageClass = file.storageClass ?? "Standard"
+    this.range = range
+    this.customMetadata = Object.fromEntries(file.custom ?? [])
+    /** @type {Record<string, any>} */
+    this.httpMetadata = {}
+    for (const [field] of HTTP_FIELDS) this.httpMetadata[field] = file.http?.[field]
+    this.httpMetadata.cacheExpiry = file.expires === undefined ? undefined : new Date(file.expires)
+    this.uploaded = new Date(file.uploaded)
+    this.checksums = new Checksums(file.checksums)
+    this.httpEtag = `"${file.etag}"`
+    this.etag = file.etag
+    this.size = file.size
+    this.version = file.version
+    this.key = file.key
+  }
+
+  /** @param {unknown} headers */
+  writeHttpMetadata(headers) {
+    if (!(headers instanceof Headers)) {
+      throw badArgument("HeadResult", "writeHttpMetadata", 1, "Headers")
+    }
+    const metadata = this.httpMetadata
+    for (const [field, header] of HTTP_FIELDS) {
+      if (metadata[field] !== undefined) headers.set(header, metadata[field])
+    }
+    if (metadata.cacheExpiry) headers.set("expires", metadata.cacheExpiry.toUTCString())
+  }
+}
+
+/** R2ObjectBody in Cloudflare's manual. */
+export class GetResult extends HeadResult {
+  #source
+  #length
+
+  /**
+   * @param {import("./store.js").Store} bucket
+   * @param {{file: StoredFile, body?: Uint8Array}} found
+   * @param {Span} range
+   */
+  constructor(bucket, { file, body = new Uint8Array() }, range) {
+    super(file, range)
+    const { offset, length } = range
+    this.#length = length
+    this.#source = file.blobs
+      ? new Source(null, "", openStream(readPieces(bucket, file.blobs, range), length))
+      : new Source(body.slice(offset, offset + length))
+  }
+
+  get body() { return this.#source.open() }
+  get bodyUsed() { return this.#source.used }
+
+  /** The length is known, so the body is in memory only once. */
+  async bytes() {
+    const content = this.#source.take()
+    if (!(content instanceof ReadableStream)) return /** @type {Uint8Array} */ (content)
+    host.checkBodySize(this.#length)
+    const whole = new Uint8Array(this.#length), reader = content.getReader()
+    for (let at = 0, next; !(next = await reader.read()).done;) {
+      const piece = chunkBytes(next.value)
+      whole.set(piece, at)
+      at += piece.length
+    }
+    return whole
+  }
+
+  async arrayBuffer() { return (await this.bytes()).buffer }
+  async text() { return decode(await this.bytes(), !flags.strip_bom_in_read_all_text) }
+  async json() { return JSON.parse(await this.text()) }
+  async blob() { return new Blob([await this.bytes()], { type: this.httpMetadata.contentType }) }
+}
+
+/** @param {AsyncGenerator<Uint8Array, void>} pieces @param {number} length */
+function openStream(pieces, length) {
+  const stream = new ReadableStream({
+    async pull(controller) {
+      const { value, done } = await pieces.next()
+      if (done) controller.close()
+      else controller.enqueue(value)
+    },
+  }, { highWaterMark: 0 })
+  allowByob(stream)
+  lengths.set(stream, length)
+  return stream
+}
+
+expose(Checksums, HeadResult, GetResult)

@@ -1,0 +1,225 @@
+package storecmd
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/stores/r2"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+)
+
+func newR2Command(sh hook.Shell) *cobra.Command {
+	return sh.NewGroup("r2", "Work with the R2 buckets of Workers",
+		sh.NewGroup("object", "Get, put or delete a file", newR2Get(sh), newR2Put(sh), newR2Delete(sh)))
+}
+
+// r2Command is a command for one file.
+type r2Command struct {
+	*cobra.Command
+	sh     hook.Shell
+	target *target
+	file   string
+	pipe   bool
+	key    string    // set by run
+	bucket r2.Client // likewise
+}
+
+func newR2FileCommand(sh hook.Shell, verb, short, example string) *r2Command {
+	c := &cobra.Command{Use: verb + " BUCKET/KEY", Short: short, Args: sh.Exactly(1),
+		Long:    short + ". BUCKET is a bucket's name, or its binding in the Wrangler file.",
+		Example: fmt.Sprintf("  %s r2 object %s photos/cat.png%s", sh.Name, verb, example)}
+	return &r2Command{Command: c, sh: sh, target: addTarget(sh, c)}
+}
+
+var r2BucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$`)
+
+// run connects to the bucket, calls action, and reports the file that it returns, if any.
+func (c *r2Command) run(path, verb string, action func(context.Context) (*r2.File, error)) error {
+	name, key, _ := strings.Cut(path, "/")
+	if name == "" || key == "" {
+		return c.sh.Usagef(c.Command, "cannot use %q as a file's name; write BUCKET/KEY", path)
+	}
+	bucket, err := c.target.findKey(binding.R2, name)
+	if err != nil {
+		if c.Flags().Changed("config") || c.Flags().Changed("env") || !r2BucketName.MatchString(name) {
+			return err
+		}
+		bucket = name // as with Wrangler, a bucket's own name needs no project
+	}
+	ctx, cl, done, err := c.target.Dial()
+	if err != nil {
+		return err
+	}
+	defer done()
+	c.key, c.bucket = key, r2.Client{Objects: cl, Bucket: bucket}
+	f, err := action(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot %s %s: %w", c.Name(), cli.Shown(path), err)
+	}
+	result, size := map[string]any{"bucket": bucket, "key": key}, ""
+	if f != nil {
+		result["size"], result["etag"], size = f.Size, f.ETag, fmt.Sprintf(" (%d bytes)", f.Size)
+	}
+	switch {
+	case c.target.JSON:
+		return c.sh.WriteJSON(result)
+	case !c.pipe:
+		_, err = fmt.Fprintf(c.sh.Out(), "%s %s%s.\n", verb, cli.Shown(bucket+"/"+key), size)
+	}
+	return err
+}
+
+func newR2Delete(sh hook.Shell) *cobra.Command {
+	c := newR2FileCommand(sh, "delete", "Delete a file", "")
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		return c.run(args[0], "Deleted", func(ctx context.Context) (*r2.File, error) {
+			return nil, c.bucket.Delete(ctx, c.key)
+		})
+	}
+	return c.Command
+}
+
+func newR2Put(sh hook.Shell) *cobra.Command {
+	c := newR2FileCommand(sh, "put", "Upload a file", " --file cat.png --content-type image/png")
+	flags := c.Flags()
+	flags.StringVarP(&c.file, "file", "f", "", "the `file` to upload")
+	flags.BoolVarP(&c.pipe, "pipe", "p", false, "upload standard input")
+	headers := map[string]string{"content-type": "contentType", "cache-control": "cacheControl",
+		"content-disposition": "contentDisposition", "content-encoding": "contentEncoding",
+		"content-language": "contentLanguage"}
+	for header := range headers {
+		flags.String(header, "", "the `value` of the file's "+http.CanonicalHeaderKey(header))
+	}
+	expires := flags.String("expires", "", "the `time` in the file's Expires; it deletes nothing")
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		if c.pipe == (c.file != "") {
+			return sh.Usagef(c.Command, "cannot tell what to upload; give either --file or --pipe")
+		}
+		f := r2.File{HTTP: map[string]string{}}
+		for header, field := range headers {
+			if flag := flags.Lookup(header); flag.Changed {
+				f.HTTP[field] = flag.Value.String()
+			}
+		}
+		if f.Expires = parseR2Expires(*expires); f.Expires == nil && *expires != "" {
+			return sh.Usagef(c.Command, "cannot read --expires %q; write 2030-01-31T12:00:00Z", *expires)
+		}
+		return c.run(args[0], "Uploaded", func(ctx context.Context) (*r2.File, error) {
+			return c.upload(ctx, f)
+		})
+	}
+	return c.Command
+}
+
+// parseR2Expires returns Unix milliseconds, or nil.
+func parseR2Expires(text string) *int64 {
+	for _, layout := range []string{time.RFC3339, http.TimeFormat, time.DateOnly} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return new(t.UnixMilli())
+		}
+	}
+	return nil
+}
+
+func (c *r2Command) upload(ctx context.Context, f r2.File) (*r2.File, error) {
+	f.Key = c.key
+	body := c.InOrStdin()
+	if !c.pipe {
+		file, err := os.Open(c.file)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		info, err := file.Stat()
+		if err != nil {
+			return nil, err
+		}
+		body, f.Size = file, info.Size()
+	}
+	set, stop := c.sh.ShowSteps("uploading")
+	defer stop()
+	f, err := c.bucket.Put(ctx, f, io.TeeReader(body, &r2Progress{set: set}))
+	return &f, err
+}
+
+func newR2Get(sh hook.Shell) *cobra.Command {
+	c := newR2FileCommand(sh, "get", "Download a file", " --file cat.png")
+	c.Flags().StringVarP(&c.file, "file", "f", "", "the `file` to write; KEY unless given")
+	c.Flags().BoolVarP(&c.pipe, "pipe", "p", false, "write to standard output")
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		if c.pipe && (c.file != "" || c.target.JSON) {
+			return sh.Usagef(c.Command, "cannot combine --pipe with --file or --json; leave one out")
+		}
+		return c.run(args[0], "Downloaded", c.download)
+	}
+	return c.Command
+}
+
+func (c *r2Command) download(ctx context.Context) (*r2.File, error) {
+	found, err := c.bucket.Get(ctx, c.key)
+	switch {
+	case err != nil:
+		return nil, err
+	case found == nil:
+		return nil, errors.New("the key does not exist; check it and the bucket's name")
+	case c.pipe:
+		return &found.File, c.bucket.Copy(ctx, cli.Unfiltered(c.sh.Out()), found)
+	case c.file == "" && !filepath.IsLocal(c.key): // visitors often choose keys
+		return nil, errors.New("the key is a path outside this directory; give --file")
+	case c.file == "":
+		c.file = c.key
+	}
+	set, stop := c.sh.ShowSteps("downloading")
+	defer stop()
+	return &found.File, saveDownload(c.file, func(w io.Writer) error {
+		return c.bucket.Copy(ctx, io.MultiWriter(w, &r2Progress{set: set}), found)
+	})
+}
+
+// saveDownload replaces a regular file only once write has succeeded. It writes to a device or
+// through a link directly.
+func saveDownload(path string, write func(io.Writer) error) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
+		return err
+	}
+	draft, mode := filepath.Join(filepath.Dir(path), ".download-"+rand.Text()), os.FileMode(0o666)
+	defer os.Remove(draft)
+	if old, err := os.Lstat(path); err == nil && old.Mode().IsRegular() {
+		mode = old.Mode().Perm()
+	} else if err == nil {
+		draft = path
+	}
+	f, err := os.OpenFile(draft, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(write(f), f.Close()); err != nil || draft == path {
+		return err
+	}
+	return os.Rename(draft, path)
+}
+
+// r2Progress shows how much was written to it.
+type r2Progress struct {
+	set   func(format string, args ...any)
+	bytes int
+}
+
+func (p *r2Progress) Write(b []byte) (int, error) {
+	p.bytes += len(b)
+	p.set("transferring: %d MiB", p.bytes>>20)
+	return len(b), nil
+}
