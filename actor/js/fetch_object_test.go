@@ -82,6 +82,16 @@ func TestAStreamOfAnObject(t *testing.T) {
 	})
 }
 
+// Otherwise the stream would delay deployments and the stop of its node.
+func TestAStreamIsCancelledIfItsCallerHasEndedBeforeTheResponse(t *testing.T) {
+	withSite(t, func(s site) {
+		s.is("inside(`await scheduler.wait(100); return new Response(new ReadableStream({ "+
+			"cancel: () => console.log('unwanted') }))`); return 1", "1")
+		s.world.Advance(time.Second)
+		s.logged("unwanted", 1)
+	})
+}
+
 func TestAPieceOfAStreamPassesTheOutputGate(t *testing.T) {
 	withSite(t, func(s site) {
 		stream := s.open(feed)
@@ -111,7 +121,9 @@ func TestAStreamThatNobodyPullsIsCancelled(t *testing.T) {
 		s.logged("cancelled", 1)
 		s.want(unread+`; await r.body.cancel(); await scheduler.wait(1); return new Response()`, "")
 		s.logged("cancelled", 2)
-		s.want(strings.Replace(feed, "return", "", 1)+`; return new Response()`, "") // it never hears of it
+		s.want(feeds(`this.unread = await inside("return new Response(new ReadableStream({" +
+			"pull: c => c.enqueue(new Uint8Array(9999))," +
+			"cancel: () => console.log('cancelled') }))")`), "")
 		s.logged("cancelled", 2)
 		time.Sleep(55 * time.Second)
 		s.logged("cancelled", 3)

@@ -113,11 +113,12 @@ func (f *stubFetch) receive(raw []byte) (any, error) {
 	in := f.op.sc.in
 	result, err := decodeResult(string(callFetch), raw)
 	pair, _ := result.([]any)
-	if err != nil || pair[0] == false || in.life.Err() != nil {
+	if err != nil || pair[0] == false {
 		return result, err
 	}
 	a := readAnswer(pair[1])
-	if a.rest == nil && len(raw) <= heldBody {
+	// A stream gets its inlet even if the caller has ended, because closing that cancels it.
+	if a.rest == nil && (len(raw) <= heldBody || in.life.Err() != nil) {
 		return result, nil
 	} else if a.rest == nil && in.object != nil {
 		return in.holdResult(string(callFetch), raw)
