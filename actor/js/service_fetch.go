@@ -22,7 +22,7 @@ type serviceFetch struct {
 	response    *inlet // JavaScript closes it to abort
 	keepEncoded bool
 
-	link       *remoteLink // nil unless the request is an upgrade
+	link       *remoteLink // nil unless the request is an upgrade by a stateless Worker
 	linkNumber int
 }
 
@@ -46,7 +46,7 @@ func (s *step) fetchService(a engine.Args) (_ any, err error) {
 		return nil, err
 	}
 	f.req.service, f.response = f.serviceUse, in.newInlet(a.Int(1))
-	if strings.EqualFold(f.req.Header.Get("Upgrade"), "websocket") {
+	if in.object == nil && strings.EqualFold(f.req.Header.Get("Upgrade"), "websocket") {
 		f.link = newRemoteLink(in)
 		f.linkNumber = in.addLink(f.link)
 	}
@@ -102,6 +102,10 @@ func (f *serviceFetch) receive(resp *Response) answer {
 	l := f.response
 	a := answer{status: resp.Status, statusText: resp.statusText, lines: headerLines(resp.Header),
 		encoded: resp.Encoded}
+	if resp.Socket != nil && f.link == nil {
+		l.openSocket(newServiceConn(l, resp.Socket))
+		return a
+	}
 	if resp.Socket != nil {
 		f.link.connect(f.caller, resp.Socket)
 		a.socket = f.linkNumber

@@ -53,7 +53,8 @@ func withServices(t *testing.T, test func(site)) {
 		w.Runtime.Keep([]*program.Program{front, back})
 		test(site{t, w.Runtime, front, w})
 		synctest.Wait()
-		if m := w.Runtime.Memory().Bytes; m["calls"]+m["bodies"]+w.Runtime.Requests() != 0 {
+		m := w.Runtime.Memory().Bytes
+		if m["calls"]+m["bodies"]+m["sockets"]+w.Runtime.Requests() != 0 {
 			t.Errorf("%d requests are left, with %v", w.Runtime.Requests(), m)
 		}
 	})
@@ -212,9 +213,56 @@ func TestAnUnusedSocketOfAServiceCloses(t *testing.T) {
 			`headers: { upgrade: "websocket" }`)
 		s.is("return (await "+upgrade+").status", "101")
 		s.logged("code 1006", 1)
-		if got := s.world.Call("Till/a", "run", "await "+upgrade); !strings.Contains(got,
-			"is not supported") {
-			s.t.Errorf("from an object: %s", got)
+		s.world.Call("Till/a", "run", "await "+upgrade)
+		s.world.Advance(6 * time.Minute)
+		s.logged("code 10", 2)
+	})
+}
+
+func TestASocketToAServiceWaitsForTheWritesOfItsObject(t *testing.T) {
+	withServices(t, func(s site) {
+		call := func(body string) string { return s.world.Call("Till/a", "run", body) }
+		open := `ctx.ws = (await ` + fetchOf("env.BACK", `const [a, b] = new WebSocketPair()
+			b.accept(); b.send("hello"); b.binaryType = "arraybuffer"
+			b.onmessage = e => { console.log("heard"); b.send(e.data) }
+			b.onclose = e => console.log("service closed", e.code)
+			return new Response(null, { status: 101, webSocket: a })`,
+			`headers: { upgrade: "websocket" }`) + `).webSocket; ctx.ws.accept()
+			ctx.ws.onmessage = e => console.log("got", e.data.size ?? e.data)
+			ctx.ws.onclose = e => console.log("object closed", e.code)`
+		call(open)
+		s.logged("got hello", 1)
+		s.world.Advance(6 * time.Minute)
+		s.world.Hold()
+		go call(`ctx.storage.put("k", 1); ctx.ws.send(new Uint8Array(1e5))`)
+		s.logged("heard", 0)
+		s.world.Release()
+		s.logged("got 100000", 1)
+		call(`ctx.ws.close(4000)`)
+		s.logged("closed 4000", 2)
+
+		call(open)
+		s.world.FailCommit()
+		call(`ctx.storage.put("k", 2); ctx.ws.send("lost")`)
+		s.logged("service closed", 2)
+		s.logged("heard", 1)
+	})
+}
+
+// An open stream keeps its request, and delays the stop of a node.
+func TestAShortUnreadStreamInAResultEnds(t *testing.T) {
+	withServices(t, func(s site) {
+		const short = `return new Response(new ReadableStream({
+			async pull(c) { await scheduler.wait(1); c.enqueue(new Uint8Array(9)); c.close() } }))`
+		for _, use := range []string{fetchOf("env.BACK", short, ""), "env.BACK.run(`" + short + "`)"} {
+			s.world.Call("Till/a", "run", "ctx.kept = await "+use)
+			s.world.Advance(time.Second)
+			if synctest.Wait(); s.rt.Requests() != 0 {
+				s.t.Errorf("%.14s has left its request open", use)
+			}
+			if got := s.world.Call("Till/a", "run", "return (await ctx.kept.text()).length"); got != "9" {
+				s.t.Errorf("%.14s: got %s", use, got)
+			}
 		}
 	})
 }

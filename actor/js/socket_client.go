@@ -3,6 +3,7 @@ package js
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -25,11 +26,19 @@ var clientSocketFuncs = map[string]stepFunc{
 	"retryServer":  (*step).retryServer,
 }
 
+// serverConn is a *websocket.Conn or a *serviceConn.
+type serverConn interface {
+	Reader(context.Context) (websocket.MessageType, io.Reader, error)
+	Write(context.Context, websocket.MessageType, []byte) error
+	Close(code websocket.StatusCode, reason string) error
+	CloseNow() error
+}
+
 // clientSocket is a WebSocket to a server. It takes the place of the body of its response: it has
 // the number of that inlet, and ends with it.
 type clientSocket struct {
 	inlet *inlet
-	conn  *websocket.Conn
+	conn  serverConn
 
 	// See socket_client_read.go.
 	reads    chan operation // has capacity 1: JavaScript reads one frame at a time
@@ -87,6 +96,7 @@ func (s *step) dialServer(a engine.Args) (any, error) {
 		case conn == nil:
 			op.complete(l.receive(resp, keepEncoded).list(), nil)
 		default:
+			conn.SetReadLimit(maxServerMessage)
 			l.openSocket(conn)
 			op.complete(answer{status: resp.StatusCode, lines: headerLines(resp.Header)}.list(), nil)
 		}
@@ -94,9 +104,8 @@ func (s *step) dialServer(a engine.Args) (any, error) {
 	return nil, nil
 }
 
-func (l *inlet) openSocket(conn *websocket.Conn) {
+func (l *inlet) openSocket(conn serverConn) {
 	b := l.in.iso.rt.budget
-	conn.SetReadLimit(maxServerMessage)
 	ctx, cancel := context.WithCancel(context.Background())
 	l.socket = &clientSocket{inlet: l, conn: conn, reads: make(chan operation, 1),
 		received: b.Account(budget.Sockets), unsent: b.Account(budget.Sockets),

@@ -1,8 +1,8 @@
 // Bindings to other Workers: see service.go. This module loads only if the Worker has one.
 import { resultOf } from "./call.js"
-import { isUpgrade } from "./fetch-exchange.js"
 import { send } from "./fetch.js"
-import { begin, current, failure, host, nextNumber, unsupported } from "./host.js"
+import { begin, failure, host, nextNumber, unsupported } from "./host.js"
+import { load } from "./lazy.js"
 import { bindMember } from "./namespace.js"
 import { cfText, headerLines } from "./request.js"
 import { newEnd } from "./websocket.js"
@@ -12,6 +12,8 @@ import { newEnd } from "./websocket.js"
 /** An exchange with a service. It has the methods of InletExchange. */
 class ServiceExchange {
   inlet = nextNumber()
+  #signal
+  #hasSocket = false
 
   /**
    * @param {Target} target
@@ -19,12 +21,9 @@ class ServiceExchange {
    * @param {import("./body.js").Whole | number | null} body a number names an inlet
    */
   constructor(target, head, body) {
-    const lines = headerLines(head)
-    if (current.number !== 0 && current.waitUntil === undefined && isUpgrade(lines)) {
-      throw unsupported("A WebSocket from a Durable Object to a service")
-    }
+    this.#signal = head.signal
     this.reply = begin(host.fetchService, this.inlet, target.key,
-      [head.method, head.url, lines, body, cfText(head)], !!head.raw)
+      [head.method, head.url, headerLines(head), body, cfText(head)], !!head.raw)
   }
 
   /** @param {import("./border.js").Result} reply */
@@ -34,12 +33,15 @@ class ServiceExchange {
       const end = newEnd()
       end.link = answer[6]
       answer[6] = end.socket
+    } else if (answer[0] === 101) { // in an object: see service_socket.go
+      this.#hasSocket = true
+      answer[6] = load("./websocket-client.js").adoptSocket(this.inlet)
     }
     return answer
   }
 
   close() {
-    host.closeInlet(this.inlet)
+    if (!this.#hasSocket || this.#signal?.aborted) host.closeInlet(this.inlet)
   }
 }
 

@@ -115,6 +115,12 @@ function forward(from, to, lostCode) {
   from.accept(ACCEPTED, true)
 }
 
+/**
+ * Returns the WebSocket for a connection that Go has opened.
+ * @param {number} inlet
+ */
+export const adoptSocket = (inlet) => Object.assign(newEnd(ClientEnd), { inlet }).socket
+
 /** A fetch with Upgrade: websocket. It has the methods of InletExchange. */
 export class SocketExchange {
   #end = /** @type {ClientEnd} */ (newEnd(ClientEnd))

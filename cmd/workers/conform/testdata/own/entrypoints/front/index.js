@@ -1,4 +1,4 @@
-import { WorkerEntrypoint } from "cloudflare:workers"
+import { DurableObject, WorkerEntrypoint } from "cloudflare:workers"
 import { bytes, outcome, run, thrown } from "../../cases.js"
 
 const get = async (service, path, init) => (await service.fetch(`http://b/${path}`, init)).text()
@@ -14,6 +14,22 @@ async function talk(service, path) {
   const { data } = await new Promise(resolve => webSocket.addEventListener("message", resolve))
   webSocket.close(1000)
   return data
+}
+
+export class Desk extends DurableObject {
+  fetch(request) { return this.env.BACK.fetch(request) }
+  talk() { return talk(this.env.BACK, "socket") }
+  async repeat() {
+    let sum = 0
+    for (let i = 0; i < 50; i++) sum += (await this.env.NAMED.echo(i))[0]
+    return sum
+  }
+  async refused() {
+    const init = { headers: { upgrade: "websocket" } }
+    const response = await this.env.PLAIN.fetch("http://b/", init)
+    return [response.status, response.webSocket, await response.text()]
+  }
+  upgrade() { return this.env.BACK.fetch("http://b/socket", { headers: { upgrade: "websocket" } }) }
 }
 
 const cases = {
@@ -50,10 +66,15 @@ const cases = {
   signal: env => thrown(() => get(env.BACK, "slow", { signal: AbortSignal.timeout(10) })),
   assets: env => get(env.FILES, "file.txt"),
   sockets: async env => [await talk(env.BACK, "socket"), await talk(env.BACK, "room")],
+  "calls of an object": env => env.DESK.getByName("a").repeat(),
+  "socket of an object": env => env.DESK.getByName("a").talk(),
+  "no upgrade for an object": env => env.DESK.getByName("a").refused(),
+  "a socket in RPC": env => thrown(() => env.DESK.getByName("b").upgrade()),
 }
 
 export default class extends WorkerEntrypoint {
   fetch(request) {
+    if (request.url.endsWith("?desk")) return this.env.DESK.getByName("a").fetch(request)
     return request.url.endsWith("/") ? run(cases, this.env) : this.env.BACK.fetch(request)
   }
   async descend(n) { return n && 1 + await this.env.SELF.descend(n - 1) }
