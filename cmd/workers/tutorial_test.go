@@ -18,25 +18,33 @@ import (
 var tutorialStep = regexp.MustCompile("(Replace |Create )?`(\\S+)`:\n\n```js\n((?s).*?)```" +
 	`|(?m)^    (\w.*?)(?: +# prints (.*))?$`)
 
-// TestTutorial follows tutorial.md on free ports. A file that the page only shows must be the one
-// that init writes.
-func TestTutorial(t *testing.T) {
-	for _, tool := range []string{"npm", "curl"} {
+func TestTutorial(t *testing.T) { followPage(t, "tutorial.md", t.TempDir(), 19, "npm", "curl") }
+
+func TestPageOfTheShopExample(t *testing.T) {
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, os.DirFS("../../actor/examples/workers-shop")))
+	followPage(t, filepath.Join(dir, "README.md"), dir, 11, "curl")
+}
+
+// followPage takes the steps of a page in dir, on free ports. A file that the page only shows must
+// be there already.
+func followPage(t *testing.T, name, dir string, minSteps int, tools ...string) {
+	for _, tool := range tools {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skip(err)
 		}
 	}
-	page, err := os.ReadFile("tutorial.md")
+	page, err := os.ReadFile(name)
 	check(t, err)
 	steps := tutorialStep.FindAllStringSubmatch(string(page), -1)
-	if len(steps) < 19 {
+	if len(steps) < minSteps {
 		t.Fatalf("found only %d steps", len(steps))
 	}
 	port, err := freeport.Run(30)
 	check(t, err)
 	exe, err := os.Executable()
 	check(t, err)
-	dir, bin := t.TempDir(), t.TempDir()
+	bin := t.TempDir()
 	check(t, os.Symlink(exe, filepath.Join(bin, "ringfence")))
 	env := append(os.Environ(), asProgram+"=1", "PATH="+bin+":"+os.Getenv("PATH"),
 		fmt.Sprint("RINGFENCE_SERVER=127.0.0.1:", port), "npm_config_update_notifier=false",
@@ -55,8 +63,8 @@ func TestTutorial(t *testing.T) {
 			}
 		case strings.HasPrefix(line, "cd "):
 			dir = filepath.Join(dir, strings.TrimPrefix(line, "cd "))
-		case line == "ringfence dev":
-			dev = start(t, dir, "dev", "--base-port", fmt.Sprint(port))
+		case strings.HasPrefix(line, "ringfence dev"):
+			dev = start(t, dir, append(strings.Fields(line)[1:], "--base-port", fmt.Sprint(port))...)
 			dev.wait("Started in ")
 		case line == "ringfence up":
 			dev.stop()

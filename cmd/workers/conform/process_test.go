@@ -34,7 +34,12 @@ func (p *program) makeCommand(args []string) *exec.Cmd {
 // serve starts `dev`, and waits until its output matches ready.
 func (p *program) serve(script transcript, ready string, args ...string) {
 	flags, _ := script.find("dev")
-	c, ended := p.makeCommand(slices.Concat([]string{"dev"}, args, flags)), make(chan struct{})
+	p.start(ready, slices.Concat([]string{"dev"}, args, flags)...)
+}
+
+// start runs a command until the test ends, and waits until its output matches ready.
+func (p *program) start(ready string, args ...string) {
+	c, ended := p.makeCommand(args), make(chan struct{})
 	must(p.t, c.Start())
 	go func() {
 		_ = c.Wait() // the test's context interrupts it
@@ -46,9 +51,9 @@ func (p *program) serve(script transcript, ready string, args ...string) {
 		select {
 		case <-p.log.grown:
 		case <-ended:
-			p.t.Fatal("dev has ended before it served")
+			p.t.Fatalf("%s has ended before it served", args[0])
 		case <-limit:
-			p.t.Fatal("dev has not started in time")
+			p.t.Fatalf("%s has not started in time", args[0])
 		}
 	}
 }
@@ -91,12 +96,16 @@ func startWrangler(t *testing.T, p project) target {
 // asProgram turns the binary of the slow tests into Ringfence: see TestMain.
 const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
 
-// startDev runs a project under `ringfence dev`.
-func startDev(t *testing.T, p project) target {
+func newRingfence(t *testing.T, p project) *program {
 	exe, err := os.Executable()
 	must(t, err)
-	r := &program{t: t, dir: p.copyFiles(t), log: newLog(t), argv: []string{exe},
+	return &program{t: t, dir: p.copyFiles(t), log: newLog(t), argv: []string{exe},
 		env: []string{"HOME=" + t.TempDir(), asProgram + "=1"}}
+}
+
+// startDev runs a project under `ringfence dev`.
+func startDev(t *testing.T, p project) target {
+	r := newRingfence(t, p)
 	r.serve(p.script, "tarted in ", "--base-port=0")
 	return target{url: r.find(`Web port: (\S+)/\n`), cronPath: "/cdn-cgi/handler/scheduled",
 		run: r.makeRunner("--server", r.find(`--server (\S+)\n`))}
