@@ -165,6 +165,9 @@ func TestGoCallsJavaScriptAsDeclared(t *testing.T) {
 // listEntryModules returns the modules that need no importer: see also runtime/lazy.js.
 func listEntryModules() []string {
 	all := []string{"runtime/main.js", "runtime/modules/*.js"}
+	for _, module := range storeModules {
+		all = append(all, "runtime"+strings.TrimPrefix(module, "."))
+	}
 	lazy := regexp.MustCompile(`(?:load\(|defineLazily\([^"]*)"\./([\w-]+\.js)"`)
 	for _, m := range runtimeModules() {
 		for _, match := range lazy.FindAllSubmatch(m.Source, -1) {
