@@ -43,6 +43,9 @@ type object struct {
 
 	deferred deferral.Transaction // of db
 
+	dataKey string    // the value of program.OldIDKey; empty if there is none
+	aliasOf actor.Ref // set if that key names another object
+
 	in        *instance     // nil until the first event
 	busy      int           // events in progress on in
 	idle      chan struct{} // closed when busy is 0; nil if nobody waits for that
@@ -74,8 +77,12 @@ func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, erro
 	if err := o.readTable(ctx, rt.cfg.Source.ForObject(o.id) == nil); err != nil {
 		return nil, err
 	}
-	if rt.cfg.Source.ForObject(o.id) == nil {
+	p := rt.cfg.Source.ForObject(o.id)
+	if p == nil {
 		return nil, o.unknown()
+	}
+	if err := o.loadOldID(ctx, p); err != nil {
+		return nil, err
 	}
 	var end context.CancelFunc
 	o.life, end = context.WithCancel(context.Background())

@@ -91,6 +91,8 @@ type version struct {
 	redactor redactor
 	isolates []*isolate // the oldest first; guarded by Runtime.mu
 	notices  []notice   // guarded by Runtime.mu
+
+	resolved map[actor.ID]string // the keys that old IDs stand for; guarded by Runtime.mu
 }
 
 // New returns a Runtime. It makes isolates when they are needed.
@@ -117,6 +119,7 @@ func (rt *Runtime) version(p *program.Program) *version {
 		rt.updateRedactor(v)
 		for name, c := range p.Classes {
 			v.ids[name] = ids.New(c.Secret)
+			v.ids[name].AcceptsOld = c.OldIDs
 		}
 		rt.versions[p] = v
 		rt.budget.Add(budget.Programs, programSize(p))

@@ -41,6 +41,11 @@ func badCall(format string, args ...any) error {
 func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg []byte) ([]byte,
 	error) {
 	defer o.pin().unpin()
+	if method == resolveMethod && e == actor.EncodingMsgpack {
+		return actor.Marshal(o.dataKey)
+	} else if o.aliasOf != nil {
+		return o.forward(ctx, method, e, arg)
+	}
 	kind, b, ok := unwrap(arg, mark)
 	if !ok || e != actor.EncodingMsgpack {
 		return o.servePlain(ctx, method, e, arg)

@@ -58,6 +58,10 @@ func (o *object) Accept(ctx context.Context, s *actor.Socket, r *actor.SocketReq
 	if h.Request == nil && o.isPrivate() {
 		return actor.Refuse(http.StatusForbidden, textPrivate)
 	}
+	if o.aliasOf != nil {
+		return actor.Refuse(http.StatusNotFound,
+			"cannot open a WebSocket: this is the old ID of a named object; use its name")
+	}
 	request, err := upgradeRequest(h, r)
 	if err != nil {
 		return badCall("cannot read the request for a WebSocket: %v", err)

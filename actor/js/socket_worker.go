@@ -244,6 +244,15 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 	l := newRemoteLink(in)
 	number, ctx := in.addLink(l), s.ctx
 	go func() {
+		if in.iso.version.isOldID(to) {
+			ctx, cancel := context.WithTimeout(ctx, callTime)
+			defer cancel()
+			var err error
+			if to, err = in.resolveOldID(ctx, in.iso.rt.cfg.Objects(to)); err != nil {
+				op.complete(nil, err)
+				return
+			}
+		}
 		end, opened, err := port.Open(ctx, to,
 			subscription.Open{URL: a.List(3).Text(1), Request: request})
 		if end == nil {

@@ -51,7 +51,12 @@ func (o *object) transact(ctx context.Context, checksKeys bool,
 }
 
 func (s *step) deleteAll(engine.Args) (any, error) {
-	remove := func() error { return s.storage().DeleteAll(s.deleteAllContext()) }
+	remove := func() error {
+		if err := s.storage().DeleteAll(s.deleteAllContext()); err != nil {
+			return err
+		}
+		return s.in.object.keepOldID(s.ctx)
+	}
 	if d := s.in.object.deferred; d != nil {
 		return nil, d.DeleteAll(remove)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 var storageFuncs = map[string]stepFunc{
@@ -113,7 +114,11 @@ func (s *step) delete(a engine.Args) (any, error) {
 
 // list returns keys and values in turn.
 func (s *step) list(a engine.Args) (any, error) {
-	entries, err := s.storage().List(s.ctx, actor.ListOptions{Start: a.Text(0), End: a.Text(1),
+	end := a.Text(1)
+	if end == "" && s.in.object.dataKey != "" {
+		end = program.OldIDKey
+	}
+	entries, err := s.storage().List(s.ctx, actor.ListOptions{Start: a.Text(0), End: end,
 		Prefix: a.Text(2), Reverse: a.Bool(3), Limit: a.Int(4)})
 	pairs := make([]any, 0, 2*len(entries))
 	for i := 0; i < len(entries) && err == nil; i++ {

@@ -23,8 +23,9 @@ type view struct {
 	keys     map[programKey]bool             // of those, and of the announced ones
 	classes  map[string]*route
 	workers  map[string]*route
-	hosts    map[string]*route // "" has the default Worker
-	coming   map[string]bool   // classes of announcements
+	stable   []*program.Program // see ListStable
+	hosts    map[string]*route  // "" has the default Worker
+	coming   map[string]bool    // classes of announcements
 }
 
 // route is what a Worker runs.
@@ -57,7 +58,8 @@ type programKey struct {
 
 func keyOf(w *plan.Worker, v *plan.Version, n plan.Names) programKey {
 	sum := sha256.New() // %q prints maps sorted, and keeps bytes that are not UTF-8
-	fmt.Fprintf(sum, "%q %q %q %q %#v", w.Name, w.Secrets, v.Bindings, classesOf(v, n), v.External)
+	fmt.Fprintf(sum, "%q %q %q %#v %#v", w.Name, w.Secrets, v.Bindings, classesOf(v, n),
+		v.External)
 	return programKey{v.Manifest, [sha256.Size]byte(sum.Sum(nil))}
 }
 
@@ -71,6 +73,12 @@ func classesOf(v *plan.Version, n plan.Names) map[string]program.Class {
 		if name := v.Bindings[b.Name]; name != "" {
 			all[name] = program.Class{Export: v.Classes[name], Secret: n.Classes[name].Secret,
 				Worker: b.Target}
+		}
+	}
+	for _, name := range n.OldIDs {
+		if c, bound := all[name]; bound && !c.IsGo() { // a Go class cannot check an old ID
+			c.OldIDs = true
+			all[name] = c
 		}
 	}
 	return all
@@ -124,6 +132,11 @@ func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 		}
 		if w.IsDefault() {
 			out.hosts[""] = r
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(out.workers)) {
+		if p := out.workers[name].stable; p != nil {
+			out.stable = append(out.stable, p)
 		}
 	}
 	for _, p := range t.Pending {

@@ -39,7 +39,13 @@ type Class struct {
 	Export string // its name in Code; empty for a Go class, and for that of another Worker
 	Secret []byte // makes the text of its IDs
 	Worker string // the other Worker that exports it, if any
+	OldIDs bool   // objects were imported with their IDs from Cloudflare
 }
+
+// OldIDKey is the storage key under which the object #DIGITS records an ID from Cloudflare. Its
+// value is the key of the object with the data: the same one, or a name. It is not UTF-8, so
+// JavaScript cannot use it, and it sorts after all keys of JavaScript.
+const OldIDKey = "\xffid"
 
 // IsGo reports whether the class is written in Go.
 func (c Class) IsGo() bool { return c.Export == "" && c.Worker == "" }

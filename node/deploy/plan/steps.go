@@ -92,6 +92,9 @@ func (t *Table) drop(ends func(*Pending) bool) {
 func (t *Table) changed() {
 	t.Head.Revision++
 	t.Head.Format = FirstFormat
+	if len(t.Names.OldIDs) > 0 {
+		t.Head.Format = Format
+	}
 	for _, w := range t.Workers {
 		t.Head.Format = max(t.Head.Format, w.findFormat())
 	}
@@ -137,10 +140,16 @@ func (t *Table) Adopt(other Names) error {
 			n.Tags[worker] = tag
 		}
 	}
-	if len(n.Classes) > MaxClasses {
+	n.OldIDs = slices.Compact(slices.Sorted(slices.Values(append(n.OldIDs, other.OldIDs...))))
+	if max(len(n.Classes), len(n.OldIDs)) > MaxClasses {
 		return errClasses
 	}
-	if len(n.Classes) > len(t.Names.Classes) || len(n.Tags) > len(t.Names.Tags) {
+	marked := len(n.OldIDs) > len(t.Names.OldIDs)
+	if marked && t.Head.Number > 0 { // the import waits until all processes report this number
+		t.Head.Number++
+		t.Head.Done = last(append(t.Head.Done, "import"), maxDone)
+	}
+	if marked || len(n.Classes) > len(t.Names.Classes) || len(n.Tags) > len(t.Names.Tags) {
 		t.Names, t.Pending = n, nil
 		t.changed()
 	}

@@ -21,7 +21,8 @@ const (
 // long as possible.
 const (
 	FirstFormat = 1 // of 0.2.0
-	// Format adds Version.External and Worker.Private. This version cannot read a higher one.
+	// Format adds Version.External, Worker.Private and Names.OldIDs. This version cannot read a
+	// higher one.
 	Format = 2
 )
 
@@ -49,6 +50,8 @@ type Head struct {
 type Names struct {
 	Classes map[string]Class  `json:"classes"` // by their names in the cluster; none is removed
 	Tags    map[string]string `json:"tags"`    // of each Worker's last migration
+	// OldIDs are the classes that accept imported IDs from Cloudflare, even before they are deployed.
+	OldIDs []string `json:"old_ids,omitempty"`
 }
 
 // Class is a name in the cluster.
@@ -197,7 +200,9 @@ func (w *Worker) clone() *Worker {
 	return &c
 }
 
-func (n Names) clone() Names { return Names{clone(n.Classes), clone(n.Tags)} }
+func (n Names) clone() Names {
+	return Names{clone(n.Classes), clone(n.Tags), slices.Clone(n.OldIDs)}
+}
 
 // clone never returns nil.
 func clone[V any](m map[string]V) map[string]V {

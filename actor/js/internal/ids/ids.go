@@ -15,12 +15,17 @@ import (
 const (
 	macBytes  = 8
 	bodyBytes = 24 // at least
+	oldDigits = 64 // of an ID from Cloudflare
 	// No UTF-8 begins with these, so no key does.
 	hashed, unique = 0xfe, 0xff
 )
 
 // Class makes the IDs of one class.
 type Class struct {
+	// AcceptsOld makes Key take any 64 digits, because IDs from Cloudflare were imported. The
+	// caller must then check each key for which IsOld is true.
+	AcceptsOld bool
+
 	macKey []byte
 	block  cipher.Block
 }
@@ -28,7 +33,7 @@ type Class struct {
 // New returns the Class that has a secret.
 func New(secret []byte) *Class {
 	block, _ := aes.NewCipher(mac(secret, []byte("encryption"))) // it takes 32 bytes
-	return &Class{mac(secret, []byte("authentication")), block}
+	return &Class{macKey: mac(secret, []byte("authentication")), block: block}
 }
 
 func mac(key, b []byte) []byte {
@@ -92,11 +97,29 @@ func (r refusal) Error() string { return string(r) }
 
 const (
 	errDigits refusal = "Invalid Durable Object ID: must be 64 hex digits"
-	errClass  refusal = "Durable Object ID is not valid for this namespace."
+	// ErrClass is the error for an ID that its class has not made.
+	ErrClass refusal = "Durable Object ID is not valid for this namespace."
 )
 
 // Key undoes Text.
 func (c *Class) Key(text string) (string, error) {
+	key, err := c.open(text)
+	if err == ErrClass && c.AcceptsOld && len(text) == oldDigits {
+		return "#" + strings.ToLower(text), nil
+	}
+	return key, err
+}
+
+// IsOld reports whether a key has the digits of an ID that the class has not made.
+func (c *Class) IsOld(key string) bool {
+	if len(key) != 1+oldDigits || key[0] != '#' {
+		return false
+	}
+	_, err := c.open(key[1:])
+	return err == ErrClass
+}
+
+func (c *Class) open(text string) (string, error) {
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) < macBytes+bodyBytes || len(b) > macBytes+actor.MaxKeyBytes {
 		return "", errDigits
@@ -104,7 +127,7 @@ func (c *Class) Key(text string) (string, error) {
 	body := c.crypt(b[:macBytes], b[macBytes:])
 	switch {
 	case !hmac.Equal(mac(c.macKey, body)[:macBytes], b[:macBytes]):
-		return "", errClass
+		return "", ErrClass
 	case body[0] >= hashed:
 		return "#" + strings.ToLower(text), nil
 	}

@@ -25,7 +25,7 @@ func TestStoredForm(t *testing.T) {
 		if key != s.key || c.Text(key) != s.text || back != key || err != nil {
 			t.Errorf("{%q, %q, %q}, back %q, %v", s.name, key, c.Text(key), back, err)
 		}
-		if _, err := New([]byte("other")).Key(s.text); err != errClass {
+		if _, err := New([]byte("other")).Key(s.text); err != ErrClass {
 			t.Errorf("another class takes the ID of %q: %v", s.name, err)
 		}
 	}

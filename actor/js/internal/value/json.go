@@ -15,6 +15,20 @@ import (
 
 // FromJSON returns the tree of what JSON.parse gives. Empty input is null.
 func FromJSON(b []byte) (tree any, err error) {
+	tree, err = parseAll(b)
+	return forEngine(tree), err
+}
+
+// EncodeJSON returns the msgpack of what JSON.parse gives.
+func EncodeJSON(b []byte) ([]byte, error) {
+	tree, err := parseAll(b)
+	if err != nil {
+		return nil, err
+	}
+	return Encode(tree)
+}
+
+func parseAll(b []byte) (tree any, err error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
@@ -28,7 +42,7 @@ func FromJSON(b []byte) (tree any, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the JSON: %w", err)
 	}
-	return forEngine(tree), nil
+	return tree, nil
 }
 
 func parse(d *json.Decoder, depth int) (any, error) {

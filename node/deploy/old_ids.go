@@ -1,0 +1,54 @@
+package deploy
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// AcceptOldIDs marks classes whose objects are imported with their IDs from Cloudflare. They need
+// not be deployed yet. It returns when all processes that answer know the mark.
+func AcceptOldIDs(ctx context.Context, s Sender, classes []string) (warnings []string, _ error) {
+	d := &deployment{asker: asker{sender: s}}
+	if err := d.markClasses(ctx, classes); err != nil {
+		return nil, fmt.Errorf("cannot import old IDs: %w", explain(err))
+	}
+	t, _, err := List(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range classes {
+		if c, known := t.Names.Classes[name]; !known || c.Deleted {
+			warnings = append(warnings, "no Worker has the class "+name+" yet")
+		}
+	}
+	_, err = d.await(ctx, func(r *response) ([]string, error) {
+		return plan.Behind(r.Reports, t.Head.Number), nil
+	})
+	return warnings, err
+}
+
+// markClasses imports the marks as it would the names in an export: see Service.Adopt.
+func (d *deployment) markClasses(ctx context.Context, classes []string) error {
+	if err := d.checkMembers(ctx); err != nil {
+		return err
+	}
+	outdated, _, err := d.findOutdated(ctx)
+	if err != nil {
+		return err
+	}
+	if len(outdated) > 0 {
+		return fmt.Errorf("they need 0.3.0 on all nodes and gateways, but %s; update or remove "+
+			"each one", strings.Join(outdated, ", and "))
+	}
+	names, _ := actor.Marshal(plan.Names{OldIDs: classes}) // these types cannot fail
+	line, _ := json.Marshal(&ops.Exported{Object: TableID.String(),
+		Storage: []ops.Entry{{Key: KeyNames, Value: names}}})
+	return ops.New(d.sender, []string{""}, askTime).Change(ctx,
+		ops.ChangeRequest{Object: TableID.String(), Line: line})
+}
