@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
 	"github.com/ringfence/ringfence/node/ops"
@@ -18,6 +19,7 @@ import (
 func (a *app) importCommand() *cobra.Command {
 	var f clientFlags
 	var asJSON, skip, replace, hold bool
+	var db string
 	c := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Import objects from an export",
@@ -38,7 +40,12 @@ imported starts empty.
 Imported alarms, schedules, messages and expiries are held until every object is
 stored or skipped, or with --hold until you run "resume". --replace first holds
 those that the file's objects already have. Other objects are not held. An
-imported message takes effect at least once.`,
+imported message takes effect at least once.
+
+FILE may also be a dump of objects from Cloudflare, with their SQL and old IDs.
+
+"import --db FILE CLASS/KEY" makes a SQLite file the database of one object.
+With --replace, the object keeps its keys and its alarm.`,
 		Example: fmt.Sprintf("  %s import export.jsonl\n  %s import export.jsonl.gz "+
 			"--skip-existing",
 			a.name, a.name),
@@ -46,6 +53,8 @@ imported message takes effect at least once.`,
 	}
 	f.addForEach(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.Flags().StringVar(&db, "db", "",
+		"import this SQLite `file`; the argument is then CLASS/KEY")
 	c.Flags().BoolVar(&skip, "skip-existing", false,
 		"keep objects that have different data, and continue")
 	c.Flags().BoolVar(&replace, "replace", false,
@@ -62,11 +71,19 @@ imported message takes effect at least once.`,
 		case replace:
 			existing = ops.Replace
 		}
-		in, err := openImport(args[0], c.InOrStdin())
+		var object actor.ID
+		if c.Flags().Changed("db") {
+			var err error
+			if object, err = actor.ParseID(args[0]); err != nil || db == "" {
+				return usagef(c, "--db %s %s: want a SQLite file, and then CLASS/KEY", db, args[0])
+			}
+		}
+		in, err := openImport(cmp.Or(db, args[0]), c.InOrStdin())
 		if err != nil {
 			return err
 		}
 		defer in.close()
+		in.databaseOf = object
 		cl, err := f.asker(c)
 		if err != nil {
 			return err
@@ -101,8 +118,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 	existing ops.Existing, hold bool, late overdue.Tally) (n ops.Imported, _ error) {
 	p := a.newProgress()
 	defer p.clear()
-	// --replace must not delete an object for which the file has only a part.
-	checked, err := in.check(ctx, p, existing == ops.Replace)
+	checked, err := a.prepareImport(ctx, cl, in, p, existing)
 	if err != nil {
 		return n, err
 	}
@@ -117,7 +133,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 		}
 	}
 	if existing == ops.Replace {
-		err := cl.Pause(ctx, exportfile.NewReader(in).Lines(), func(n ops.Imported) {
+		err := cl.Pause(ctx, in.readLines(), func(n ops.Imported) {
 			p.show("held the alarms of %d of %d objects", n.Objects, checked.Objects)
 		})
 		if err = cmp.Or(err, in.rewind()); err != nil {
@@ -129,7 +145,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 	if checked.Objects > 0 {
 		total = fmt.Sprint(" of ", checked.Objects)
 	}
-	n, err = cl.Import(ctx, exportfile.NewReader(in).Lines(), ops.ImportOptions{
+	n, err = cl.Import(ctx, in.readLines(), ops.ImportOptions{
 		Existing:  existing,
 		HoldSince: since,
 		Overdue:   late.Add,
@@ -147,7 +163,9 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 			if last != nil {
 				p.say("%v", last)
 			}
-			last = fmt.Errorf("line %d: cannot import %s: %w", line, cli.OnLine(object), err)
+			if last = fmt.Errorf("cannot import %s: %w", cli.OnLine(object), err); line > 0 {
+				last = fmt.Errorf("line %d: %w", line, last)
+			}
 		},
 	})
 	switch {

@@ -9,6 +9,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/convert"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
 )
 
@@ -20,6 +22,10 @@ type importSource struct {
 	owned []*os.File
 
 	modified time.Time // of the file; zero for a pipe
+	path     string    // empty for standard input
+
+	databaseOf actor.ID        // set if the input is a SQLite file
+	converted  *convert.Export // replaces a database or a dump
 }
 
 // openImport opens the file name, or standard input for "-".
@@ -30,7 +36,7 @@ func openImport(name string, stdin io.Reader) (*importSource, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.Reader, s.owned = f, []*os.File{f}
+		s.Reader, s.owned, s.path = f, []*os.File{f}, name
 	}
 	f, ok := s.Reader.(*os.File)
 	if !ok {
@@ -53,6 +59,9 @@ func openImport(name string, stdin io.Reader) (*importSource, error) {
 }
 
 func (s *importSource) close() {
+	if s.converted != nil {
+		_ = s.converted.Close() // it has no name
+	}
 	for _, f := range s.owned {
 		_ = f.Close() // it was only read
 	}
@@ -65,7 +74,7 @@ func (s *importSource) check(ctx context.Context, p *progress,
 	always bool) (exportfile.Summary, error) {
 	if s.file == nil {
 		s.Reader = untilDone(ctx, s.Reader)
-		if first, err := s.peek(); err != nil || !first.Sealed && !always {
+		if first, err := s.peek(); err != nil || !first.Sealed && !first.Dump && !always {
 			return exportfile.Summary{Plain: true}, err
 		}
 		if err := s.copyToFile(); err != nil {
@@ -89,6 +98,9 @@ func (s *importSource) check(ctx context.Context, p *progress,
 
 // rewind goes back to the start of an input that check has read to its end.
 func (s *importSource) rewind() error {
+	if s.converted != nil {
+		return nil
+	}
 	_, err := s.file.Seek(s.start, io.SeekStart)
 	return err
 }

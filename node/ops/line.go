@@ -141,6 +141,7 @@ type Line struct {
 	// ParseLine also sets these.
 	Number    int  // in its file
 	Continues bool // the next line belongs to the same object
+	Dump      bool // it comes from Cloudflare, and must be converted before a node can store it
 	alarm     json.RawMessage
 	// work: it has or announces what version 0.1.0 cannot store. fires: and an import holds that.
 	work, fires         bool
@@ -159,6 +160,9 @@ func ParseLine(number int, text []byte) (Line, error) {
 		Expiry                       *json.RawMessage
 		Indexes, Schedules, Messages []struct{}
 		MoreWork                     bool `json:"more_work"`
+
+		ID, SQL *json.RawMessage
+		More    bool
 	}
 	if err := json.Unmarshal(text, &l); err != nil {
 		return Line{}, err
@@ -167,7 +171,8 @@ func ParseLine(number int, text []byte) (Line, error) {
 		return Line{}, errors.New(`it has no field "object"`)
 	}
 	out := Line{Object: *l.Object, Part: l.Part, JSON: text, Number: number,
-		Continues: l.Next != nil || l.MorePages || l.MoreWork,
+		Continues: l.Next != nil || l.MorePages || l.MoreWork || l.More,
+		Dump:      l.ID != nil || l.SQL != nil || l.More,
 		schedules: len(l.Schedules), messages: len(l.Messages)}
 	out.fires = l.Expiry != nil || l.MoreWork || out.schedules+out.messages > 0
 	out.work = out.fires || len(l.Indexes) > 0

@@ -23,7 +23,7 @@ var otherKinds = []struct{ magic, advice string }{
 	{"\xfd7zX", "compressed with xz; unpack it first"},
 	{"BZh", "compressed with bzip2; unpack it first"},
 	{"7z\xbc\xaf", "a 7z archive; unpack it first"},
-	{"SQLi", "an SQLite database; import reads only what export writes without --db"},
+	{"SQLi", "an SQLite database; use import --db FILE CLASS/KEY"},
 }
 
 // lineReader splits a file into lines of UTF-8.

@@ -20,6 +20,7 @@ type Summary struct {
 	Objects int
 	Sealed  bool      // it has met the first or the last line of a sealed export
 	Plain   bool      // it has met lines that no seal covers
+	Dump    bool      // it has met a line that must be converted
 	Time    time.Time // when the oldest sealed export began, or its cluster's hold
 	Gaps
 }
@@ -103,7 +104,9 @@ func (r *Reader) add(l *ops.Line) error {
 		}
 		r.Objects++
 	}
-	if r.Thorough {
+	l.Dump = l.Dump || l.Part && r.last.Dump
+	r.Dump = r.Dump || l.Dump
+	if r.Thorough && !l.Dump {
 		e, err := ops.DecodeExported(l.JSON)
 		if err == nil {
 			_, err = e.Content()

@@ -2,7 +2,9 @@ package value
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,7 +58,7 @@ type parser struct{ *json.Decoder }
 
 func (p parser) value(out []byte, depth int) ([]byte, error) {
 	if depth > 3*maxNesting { // a map with $wide and $map takes three levels
-		return nil, errors.New("the value is nested too deeplyly")
+		return nil, errors.New("the value is nested too deeply")
 	}
 	t, err := p.Token()
 	if err != nil {
@@ -149,6 +151,13 @@ func (p parser) special(out []byte, name string, depth int) ([]byte, error) {
 			return nil, errors.New("want text, a list or a map")
 		}
 		return append(msgpack.AppendWideHeader(out, h.Kind, h.Len()), b[h.Start:]...), nil
+	case "$js":
+		b, err := p.value(nil, depth+1)
+		if h, _ := msgpack.ReadHeader(b); err != nil || h.Kind != msgpack.Array || h.Len() == 0 {
+			return nil, cmp.Or(err, errors.New("want a list of a kind and its fields"))
+		}
+		out = binary.BigEndian.AppendUint32(append(out, 0xc9), uint32(len(b))) // ext 32
+		return append(append(out, 'J'), b...), nil
 	case "$map":
 		return p.pairs(out, depth+1)
 	}
