@@ -61,7 +61,7 @@ health probes and metrics.`,
 		if err != nil {
 			return err
 		}
-		if a.workers = workers.start(log); a.workers != nil {
+		if a.workers = workers.start(log, node.From{}); a.workers != nil {
 			defer a.workers.Close()
 		}
 		return port.serveWithProbes(c.Context(), probes, f.servers, drain, log)

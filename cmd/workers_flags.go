@@ -65,14 +65,16 @@ func (f *workersFlags) check(c *cobra.Command) error {
 }
 
 // start returns the engine, or nil without --workers.
-func (f *workersFlags) start(log *slog.Logger) hook.Process {
+func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	if !f.on {
 		return nil
 	}
 	if f.under == "" {
 		f.fetch.warnIfAbsent(log)
 	}
+	copies := len(from.Servers) > 0
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
+		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
 		Budget: f.budget, FetchAllow: f.fetch.rules, Proxies: f.proxies.ranges,
 		Logger: log.With("component", "workers")})
 }

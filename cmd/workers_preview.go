@@ -30,6 +30,7 @@ func (a *app) runPreviews(ctx context.Context, p *preview.Previewer, f *nodeFlag
 			Logger:    f.cfg.Logger.With("component", "workers"),
 			Engine: func(log *slog.Logger) hook.Process {
 				return hook.Workers.Start(hook.Config{Memory: f.workers.memory, ShowErrors: true,
+					Dev: true, SkipCopied: true,
 					Parent: a.workers, FetchAllow: f.workers.fetch.rules, Logger: log})
 			},
 		})

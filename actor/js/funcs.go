@@ -40,6 +40,7 @@ func stepFuncs() []map[string]stepFunc {
 		inletFuncs,
 		pipeFuncs,
 		workerFuncs,
+		triggerFuncs,
 		randomFuncs(),
 		socketFuncs,
 		hibernationFuncs,

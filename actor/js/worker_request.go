@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // request drives the instance of one request to the Worker. All its callbacks go to one scope,
@@ -24,6 +26,8 @@ type request struct {
 	lingers atomic.Bool
 	holds   atomic.Int32
 	stalled bool // see hangs
+
+	outcome *program.Outcome // only for Runtime.Event; instance.mu guards its fields
 }
 
 const lingerTime = 30 * time.Second

@@ -58,6 +58,7 @@ func (linked) Build(ctx context.Context, which hook.Project,
 		var exports program.Exports
 		if exports, b.LoadErr = try(ctx, b.Upload, secrets, nil); b.LoadErr == nil {
 			b.Upload.Exports = exports
+			p.Warnings = append(p.Warnings, listUnhandledTriggers(b.Upload.External, exports)...)
 		}
 		p.Missing = append(p.Missing, wrangler.MissingHandlers(exports)...)
 		if bytes.Contains(b.Upload.Code, []byte(`"node:async_hooks"`)) ||

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/stores/trigger"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
@@ -23,6 +24,7 @@ type process struct {
 	*js.Runtime
 	cfg      hook.Config
 	follower *deploy.Follower
+	triggers *trigger.Process
 	client   atomic.Pointer[client.Client] // of the web port; set before its first request
 	node     atomic.Pointer[client.Client] // nil in a gateway
 	tracer   atomic.Pointer[js.Tracer]
@@ -41,7 +43,9 @@ func (linked) Start(c hook.Config) hook.Process {
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow})
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
-	p.follower.SetEngine(p.Runtime)
+	p.triggers = &trigger.Process{Table: p.follower, Run: p.Event, Dev: c.Dev,
+		SkipCopied: c.SkipCopied}
+	p.follower.SetEngine(p)
 	ctx, stop := context.WithCancel(context.Background())
 	if p.stop = stop; parent == nil {
 		p.running.Go(func() { p.LimitGarbage(ctx) })
@@ -87,6 +91,9 @@ func (p *process) Web(c *web.Config, events *tail.Hub) {
 	w := p.configureTraces(events)
 	w.Runtime, w.Pick, w.Next = p.Runtime, p.follower.Pick, c.Pages
 	w.ShowErrors, w.TrustedProxies = p.cfg.ShowErrors, p.cfg.Proxies
+	if p.cfg.Dev {
+		w.DevWorkers = p.follower
+	}
 	if c.Pages != nil { // the program's own pages come before a Worker without hosts
 		w.Pick = p.follower.PickByHost
 	}

@@ -51,10 +51,8 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 
 // MissingHandlers names the handlers that Ringfence never calls, as Project.Missing would.
 func MissingHandlers(e program.Exports) (missing []string) {
-	for _, name := range []string{"scheduled", "queue", "email"} {
-		if slices.Contains(e.Handlers, name) {
-			missing = append(missing, "the handler "+name)
-		}
+	if slices.Contains(e.Handlers, "email") {
+		missing = append(missing, "the handler email")
 	}
 	return missing
 }

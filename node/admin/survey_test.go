@@ -127,6 +127,14 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{
 				Isolates: ops.WorkersIsolates{Holders: []string{"Room/a of chat"}}}
 		},
+		"workers-queue": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{
+				Triggers: ops.WorkersTriggers{Queues: []ops.QueueStatus{{LateSeconds: 600}}}}
+		},
+		"workers-cron": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{
+				Triggers: ops.WorkersTriggers{FailingCrons: []ops.FailingCron{{Runs: 1}}}}
+		},
 		"workers-budget": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{Memory: ops.WorkersMemory{Refusing: true}}
 		},

@@ -60,6 +60,7 @@ var workersFigures = []figure[ops.WorkersStatus]{
 func (workersCollector) Describe(to chan<- *prometheus.Desc) {
 	describe(to, workersFigures)
 	describeWorkersMemory(to)
+	describeWorkersTriggers(to)
 }
 
 // Collect implements prometheus.Collector.
@@ -67,6 +68,7 @@ func (status workersCollector) Collect(to chan<- prometheus.Metric) {
 	if s := status(); s != nil {
 		collect(to, workersFigures, *s)
 		collectWorkersMemory(to, s.Memory)
+		collectWorkersTriggers(to, s.Triggers)
 	}
 }
 

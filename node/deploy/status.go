@@ -40,6 +40,9 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	if e, ok := f.engine.(cutCounter); ok {
 		s.WaitUntilCut, s.StreamsCut = e.CutOff()
 	}
+	if e, ok := f.engine.(triggerReporter); ok {
+		s.Triggers = e.DescribeTriggers()
+	}
 	if v == nil || f.engine == nil {
 		return s
 	}

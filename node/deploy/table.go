@@ -27,10 +27,13 @@ const (
 )
 
 // tableObject has no method that can be called: see Service.visit.
-type tableObject struct{ storage *actor.Storage }
+type tableObject struct {
+	state   *actor.State
+	storage *actor.Storage
+}
 
 func newTableObject(_ context.Context, s *actor.State) (*tableObject, error) {
-	return &tableObject{s.Storage()}, nil
+	return &tableObject{s, s.Storage()}, nil
 }
 
 // Alarm ends the announcements of senders that have died, so that their files can go.
@@ -54,12 +57,15 @@ func (o *tableObject) update(ctx context.Context, change func(*plan.Table) error
 	if err != nil {
 		return err
 	}
-	revision := t.Head.Revision
+	revision, triggers := t.Head.Revision, listTriggers(t)
 	if err := change(t); err != nil {
 		return err
 	}
 	if t.Head.Revision != revision {
 		err := o.storage.Transaction(ctx, func(ctx context.Context, tx *actor.Tx) error {
+			if err := o.notifyTriggers(ctx, triggers, listTriggers(t)); err != nil {
+				return err
+			}
 			return write(ctx, tx, t, old)
 		})
 		if err != nil {

@@ -71,6 +71,11 @@ var checks = []check{
 	{cause: "workers-slow", find: findHeldIsolates,
 		advice: "look for a loop or a slow query in its code; split the work with timers or " +
 			"alarms, or lower limits.cpu_ms"},
+	{cause: "workers-queue", find: findStuckQueues,
+		advice: "find the consumer's errors with tail --since 10m, and deploy a fix; if it is only " +
+			"slow, raise max_batch_size, or spread the messages over several queues"},
+	{cause: "workers-cron", find: findFailingCrons,
+		advice: "find the stack in the node's log, and deploy a fix; a failed run is not repeated"},
 	{cause: "workers-budget", find: findFullBudgets,
 		advice: "find the refused work with tail --since 10m and in the node's log; let it send " +
 			"less at once, raise --workers-budget, or add nodes"},

@@ -185,9 +185,10 @@ type WorkersStatus struct {
 	// Unloadable and Breaking name running versions, as in "version ID of WORKER".
 	Unloadable []string `json:"unloadable,omitempty"`
 	Breaking   []string `json:"breaking,omitempty"`
-	// Memory and Isolates are zero for a process of 0.2.0.
+	// Memory, Isolates and Triggers are zero for a process of 0.2.0.
 	Memory   WorkersMemory   `json:"memory,omitzero"`
 	Isolates WorkersIsolates `json:"isolates,omitzero"`
+	Triggers WorkersTriggers `json:"triggers,omitzero"`
 	// FetchUnrestricted says that a node lacks --fetch-allow, and NoToken that it serves the admin
 	// API without a token.
 	FetchUnrestricted bool `json:"fetch_unrestricted,omitempty"`

@@ -171,6 +171,12 @@ handlers.entrypoint = (context, entrypoint) => {
   context.self = load("./entrypoint.js").openReceiver(entrypoint, new ExecutionContext(context))
 }
 
+handlers.scheduled = (context, cron, time) =>
+  load("./triggers.js").runScheduled(context, new ExecutionContext(context), cron, time)
+
+handlers.queue = (context, queue, deliveries, count, bytes, oldest) => load("./triggers.js")
+  .runQueue(context, new ExecutionContext(context), queue, deliveries, { count, bytes, oldest })
+
 handlers.disconnect = ({ client }) => client?.disconnect()
 
 handlers.linger = async ({ waiting }) => {

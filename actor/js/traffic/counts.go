@@ -16,9 +16,11 @@ const (
 	Alarm       = "alarm"       // one attempt
 	Socket      = "socket"      // a message or the close of an object's WebSocket
 	Constructor = "constructor" // of an object
+	Scheduled   = "scheduled"   // one run of a cron trigger
+	Queue       = "queue"       // one batch
 )
 
-var kinds = [...]string{Request, Call, Alarm, Socket, Constructor}
+var kinds = [...]string{Request, Call, Alarm, Socket, Constructor, Scheduled, Queue}
 
 const ms = time.Millisecond
 

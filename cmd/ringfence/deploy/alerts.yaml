@@ -79,6 +79,19 @@ groups:
         annotations:
           summary: Calls keep waiting for over a second in the queue "{{ $labels.queue }}".
           description: Run ringfence doctor, and ringfence tail --since 10m for the slow events.
+      - alert: RingfenceQueueDropsMessages
+        expr: sum by (job, namespace) (increase(ringfence_workers_queue_dropped_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A Worker's queue has deleted messages after their last retry.
+          description: The log names the queue. Fix its consumer, and set dead_letter_queue.
+      - alert: RingfenceQueueNearlyFull
+        expr: max by (job, namespace, queue) (ringfence_workers_queue_messages) > 80000
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: The queue {{ $labels.queue }} will soon refuse messages.
+          description: Speed up its consumer, or spread the messages over several queues.
       - alert: RingfenceUpdateUnfinished
         expr: max by (job, namespace) (ringfence_problems{cause="mixed-builds"}) > 0
         for: 1h

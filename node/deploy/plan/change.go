@@ -213,7 +213,8 @@ func (d *draft) deploy(code *Code) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(d.bindExternal(code, &v), d.checkDependents(&v)); err != nil {
+	err = errors.Join(d.bindExternal(code, &v), d.checkDependents(&v), d.checkTriggers(&v))
+	if err != nil {
 		return err
 	}
 	if old := w.Version(w.Split.Stable); old == nil || migrated || !maps.Equal(old.Classes,
@@ -287,7 +288,7 @@ func (d *draft) rollback() error {
 		return fmt.Errorf("several versions begin with %s; give more digits", want)
 	}
 	v := &found[0]
-	err := d.checkDependents(v)
+	err := errors.Join(d.checkDependents(v), d.checkTriggers(v))
 	if v.Era != w.Era && !mutRollsOverMigrations() {
 		err = errors.Join(fmt.Errorf("a migration has changed the classes since version %s; "+
 			"deploy its code with today's classes instead", v.ID), err)

@@ -35,6 +35,8 @@ type Config struct {
 	Watched func() bool
 	// TrustedProxies are the peers whose X-Forwarded-For sets CF-Connecting-IP.
 	TrustedProxies []netip.Prefix
+	// DevWorkers lets any visitor fire the cron triggers of these Workers. It is for development.
+	DevWorkers program.Workers
 }
 
 type handler struct {
@@ -55,6 +57,10 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p := h.Pick(r)
 	if p == nil {
 		h.Next.ServeHTTP(w, r)
+		return
+	}
+	if h.DevWorkers != nil && isScheduledPath(r.URL.Path) {
+		h.serveScheduled(w, r, p)
 		return
 	}
 	req := &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r, h.TrustedProxies),

@@ -1,0 +1,63 @@
+package program
+
+import "time"
+
+// The handlers that an Event can run.
+const (
+	Scheduled = "scheduled"
+	Queue     = "queue"
+)
+
+// EventTime bounds an Event, including its promises of waitUntil.
+const EventTime = 15 * time.Minute
+
+// Event is one run of a cron trigger, or one batch of a queue.
+type Event struct {
+	Handler string
+	Name    string // the cron expression, or the queue
+	Origin  string // who starts it, for tail
+
+	Time time.Time // for which the trigger fires
+
+	Messages []Delivery
+	Backlog  Backlog // without Messages
+}
+
+// Message is a message of a queue. Queues store it, so the tags never change.
+type Message struct {
+	ID   string `json:"id"`
+	Sent int64  `json:"sent"` // milliseconds since 1970
+	Type string `json:"type"`
+	Text string `json:"text,omitempty"` // the body for the types "json" and "text"
+	Data []byte `json:"data,omitempty"` // the body for the types "bytes" and "v8"
+}
+
+// Size returns the length of the body in bytes.
+func (m *Message) Size() int { return len(m.Text) + len(m.Data) }
+
+// Delivery is a message in a batch.
+type Delivery struct {
+	Message
+	Attempts int // including this one
+}
+
+// Backlog sums up the messages of a queue.
+type Backlog struct {
+	Count  int   `json:"count"`
+	Bytes  int   `json:"bytes"`
+	Oldest int64 `json:"oldest"` // when the next message to be delivered was sent; 0: none
+}
+
+// Decision is a call of ack or retry.
+type Decision struct {
+	Retry bool
+	Delay int // seconds; negative: the consumer's retry_delay
+}
+
+// Outcome says how an Event has ended.
+type Outcome struct {
+	// Failure is an exception of the Worker's code, or a limit that it has passed.
+	Failure   error
+	Decisions map[int]Decision // by the index of the message
+	NoRetry   bool             // the handler has called controller.noRetry
+}

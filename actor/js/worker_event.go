@@ -1,0 +1,123 @@
+package js
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/internal/value"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+var errEventTime = fmt.Errorf("the handler or its waitUntil has run for more than %.0f minutes",
+	program.EventTime.Minutes())
+
+// Event runs the handler scheduled or queue, and waits for its promises of waitUntil. An error says
+// that the run has not begun, or was interrupted through no fault of its own, so the caller should
+// repeat it. The Outcome then has the decisions so far.
+func (rt *Runtime) Event(ctx context.Context, p *program.Program,
+	e *program.Event) (program.Outcome, error) {
+	req := &Request{Method: e.Handler, URL: "/" + e.Name}
+	end, began := func(context.Context, int, error) {}, time.Now()
+	if rt.cfg.Trace != nil {
+		req.Logger, end = rt.cfg.Trace(ServiceEvent{Worker: p.Worker, Caller: e.Origin,
+			Method: req.Method, Path: req.URL})
+	}
+	out, err := rt.runEvent(ctx, p, req, e)
+	failure := errors.Join(out.Failure, err)
+	rt.traffic.Count(p, e.Handler, time.Since(began), failure != nil && ctx.Err() == nil)
+	end(ctx, http.StatusOK, failure)
+	return out, err
+}
+
+func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Request,
+	e *program.Event) (out program.Outcome, _ error) {
+	r, err := rt.newRequest(ctx, p, req)
+	if err != nil {
+		return out, err
+	}
+	defer r.finish()
+	// As an exception, this mistake would use up the retries of all messages.
+	if e.Handler == program.Queue && !slices.Contains(r.in.iso.exports.Handlers, e.Handler) {
+		return out, fmt.Errorf("the Worker %s has no handler queue; add one to its default export",
+			p.Worker)
+	}
+	r.outcome = &program.Outcome{Decisions: map[int]program.Decision{}}
+	err = r.callTrigger(ctx, e)
+	r.in.mu.Lock()
+	out.Decisions, out.NoRetry = maps.Clone(r.outcome.Decisions), r.outcome.NoRetry
+	r.in.mu.Unlock()
+	switch {
+	case err == nil:
+	case ctx.Err() != nil || r.in.isBlameless(err):
+		r.in.end(errRequestEnded) // or it could go on beside its repetition
+		return out, err
+	default:
+		out.Failure = r.in.described(err)
+	}
+	return out, nil
+}
+
+func (r *request) callTrigger(ctx context.Context, e *program.Event) (err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, program.EventTime, errEventTime)
+	defer cancel()
+	if e.Handler == program.Scheduled {
+		_, err = r.call(ctx, "scheduled", e.Name, float64(e.Time.UnixMilli()))
+	} else {
+		messages, size := []any{}, 0
+		for _, m := range e.Messages {
+			size += m.Size()
+			messages = append(messages,
+				[]any{m.ID, float64(m.Sent), m.Attempts, m.Type, m.Text, m.Data})
+		}
+		r.in.iso.rt.budget.Add(budget.Calls, size)
+		defer r.in.iso.rt.budget.Add(budget.Calls, -size)
+		b := e.Backlog
+		_, err = r.call(ctx, "queue", e.Name, messages, b.Count, float64(b.Bytes), float64(b.Oldest))
+	}
+	if err == errEventTime {
+		r.in.end(err)
+	}
+	return err
+}
+
+// isBlameless reports whether err says that the process stops, or that another request has broken
+// the isolate. A call of a service does not count as another request: the instance may have made
+// it, and would then be repeated forever.
+func (in *instance) isBlameless(err error) bool {
+	culprit := in.iso.culprit.Load()
+	return errors.Is(err, errClosed) || errors.Is(err, context.Cause(in.iso.life)) &&
+		culprit != nil && culprit != in && culprit.findServiceUse() == nil
+}
+
+// changeOutcome does nothing in a step of another instance than the one whose number is a[0].
+func (s *step) changeOutcome(a engine.Args, change func(*program.Outcome)) (any, error) {
+	if r := s.in.request; r != nil && r.outcome != nil && s.in.number == a.Int(0) {
+		s.in.mu.Lock()
+		defer s.in.mu.Unlock()
+		change(r.outcome)
+	}
+	return nil, nil
+}
+
+var triggerFuncs = map[string]stepFunc{
+	// Go keeps each decision, so that it holds if a later message breaks the isolate.
+	"decideMessage": func(s *step, a engine.Args) (any, error) {
+		return s.changeOutcome(a, func(o *program.Outcome) {
+			if _, decided := o.Decisions[a.Int(1)]; !decided {
+				o.Decisions[a.Int(1)] = program.Decision{Retry: a.Bool(2), Delay: a.Int(3)}
+			}
+		})
+	},
+	"declineRetry": func(s *step, a engine.Args) (any, error) {
+		return s.changeOutcome(a, func(o *program.Outcome) { o.NoRetry = true })
+	},
+	"encodeMessage": func(_ *step, a engine.Args) (any, error) { return value.Encode(a.Any(0)) },
+	"decodeMessage": func(_ *step, a engine.Args) (any, error) { return value.Decode(a.Bytes(0)) },
+}

@@ -1,0 +1,171 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/stores"
+	"github.com/ringfence/ringfence/actor/stores/trigger"
+)
+
+const (
+	maxMessages      = 100_000
+	maxMessageBytes  = 128_000
+	maxBatch         = 100
+	maxSendBytes     = 288_000
+	maxDeliveryBytes = 4 << 20 // so that the dead letters of a batch fit into one write
+	maxDelay         = 24 * time.Hour
+)
+
+// idleTime exceeds the longest backoff of a schedule. Otherwise a stuck queue would leave memory,
+// and with that doctor's view, between two tries.
+const idleTime = 10 * time.Minute
+
+// NewClass returns the class for a process.
+func NewClass(p *trigger.Process) actor.Class {
+	construct := func(ctx context.Context, s *actor.State) (q *queue, err error) {
+		q = &queue{process: p, state: s, ledger: stores.NewLedger(s.Storage()),
+			records: records{storage: s.Storage()}}
+		if p.SkipCopied {
+			q.prefix = "copy/"
+		}
+		if q.runner, err = p.NewRunner(s); err != nil {
+			return nil, err
+		}
+		if _, err := q.storage.Get(ctx, q.headKey(), &q.head); err != nil {
+			return nil, err
+		}
+		return q, q.reportStatus(ctx)
+	}
+	return actor.Define(binding.ClassQueue, construct, actor.Interleaved(), actor.Internal(),
+		actor.IdleTimeout(idleTime))
+}
+
+type queue struct {
+	records
+	process *trigger.Process
+	runner  *trigger.Runner
+	state   *actor.State
+	ledger  *stores.Ledger
+
+	consumer *consumer // the last result of lookUpConsumer
+	fresh    bool      // this activation has refreshed the table
+	planned  int64     // the time of the schedule; 0: none, or unknown
+	oldest   int64     // as in program.Backlog
+
+	lastError, deadLetterError string
+}
+
+// Posting is a message on its way into a queue. Only a dead letter has an ID and a time already.
+type Posting struct {
+	program.Message
+	Delay int `json:"delay,omitempty"` // seconds
+}
+
+// Send adds all messages or none, and returns the backlog before them.
+func (q *queue) Send(ctx context.Context, w stores.Write[[]Posting]) (program.Backlog, error) {
+	if err := checkPostings(w.Arg, maxSendBytes); err != nil {
+		return program.Backlog{}, err
+	}
+	return stores.Apply(ctx, q.ledger, w, q.storePostings)
+}
+
+// SendDead is Send for the dead letters of one batch of another queue.
+func (q *queue) SendDead(ctx context.Context, w stores.Write[[]Posting]) (program.Backlog, error) {
+	if err := checkPostings(w.Arg, maxDeliveryBytes); err != nil {
+		return program.Backlog{}, err
+	}
+	return stores.Apply(ctx, q.ledger, w, q.storePostings)
+}
+
+// Measure returns the backlog, which includes the batch that is running.
+func (q *queue) Measure(context.Context) (program.Backlog, error) { return q.sumBacklog(), nil }
+
+// Reload plans the next batch for the newest deployment.
+func (q *queue) Reload(ctx context.Context) error {
+	if err := q.runner.RefreshTable(ctx); err != nil {
+		return err
+	}
+	q.fresh, q.planned, q.lastError, q.deadLetterError = true, 0, "", ""
+	return q.planDelivery(ctx)
+}
+
+func refuse(name, cause string, args ...any) error {
+	return actor.Fail(name, "Queue send failed: "+cause, args...)
+}
+
+func checkPostings(all []Posting, maxBytes int) error {
+	size := 0
+	for _, m := range all {
+		switch size += m.Size(); {
+		case m.Size() > maxMessageBytes:
+			return refuse("too-large", "a message has %d bytes, and the limit is %d; store the "+
+				"data, and send its key", m.Size(), maxMessageBytes)
+		case m.Delay < 0 || float64(m.Delay) > maxDelay.Seconds():
+			return refuse("bad-delay", "delaySeconds is %d; want 0 to %.0f", m.Delay,
+				maxDelay.Seconds())
+		case !slices.Contains([]string{"json", "text", "bytes", "v8"}, m.Type),
+			m.Type == "json" && !json.Valid([]byte(m.Text)):
+			return refuse("bad-message", "the body is not valid for the content type %.20q", m.Type)
+		}
+	}
+	if len(all) > maxBatch || size > maxBytes {
+		return refuse("too-large", "the batch has %d messages and %d bytes, and the limits are %d "+
+			"and %d; send smaller batches", len(all), size, maxBatch, maxBytes)
+	}
+	return nil
+}
+
+func (q *queue) storePostings(ctx context.Context, all []Posting) (program.Backlog, error) {
+	before, now := q.sumBacklog(), time.Now().UnixMilli()
+	if before.Count+len(all) > maxMessages {
+		return before, refuse("full", "the queue %s has %d messages, and the limit is %d; send "+
+			"again when its consumer has caught up", q.state.ID().Key, before.Count, maxMessages)
+	}
+	for i, m := range all {
+		// A restore repeats numbers, and a consumer would then take new messages for duplicates.
+		var id [16]byte
+		rand.Read(id[:])
+		all[i].ID, all[i].Sent = cmp.Or(m.ID, hex.EncodeToString(id[:])), cmp.Or(m.Sent, now)
+	}
+	if err := q.addMessages(ctx, all, now); err != nil {
+		return before, err
+	}
+	return before, q.planDelivery(ctx)
+}
+
+func (q *queue) sumBacklog() program.Backlog {
+	return program.Backlog{Count: q.head.Count, Bytes: q.head.Bytes, Oldest: q.oldest}
+}
+
+// lookUpConsumer reads the table, and not a stored copy of the settings. So a queue keeps its
+// consumer when it is deleted, rewound or imported.
+func (q *queue) lookUpConsumer() *consumer {
+	q.consumer = findConsumer(q.process.Table.ListStable(), q.state.ID().Key, q.consumer)
+	return q.consumer
+}
+
+func (q *queue) reportStatus(ctx context.Context) error {
+	first, err := q.listFirst(ctx, 1)
+	if err != nil {
+		return err
+	}
+	s := &trigger.QueueStatus{Messages: q.head.Count, LastError: q.lastError,
+		DeadLetterError: q.deadLetterError}
+	if c := q.lookUpConsumer(); c != nil {
+		s.Consumer = c.program.Worker
+	}
+	if q.oldest = 0; len(first) > 0 {
+		s.Due, q.oldest = time.UnixMilli(first[0].Due), first[0].Sent
+	}
+	q.runner.Report(&trigger.Status{Queue: s})
+	return nil
+}

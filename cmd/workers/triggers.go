@@ -1,0 +1,51 @@
+package workers
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// DescribeTriggers returns the facts for doctor and the metrics. An object under a hold is neither
+// late nor failing: doctor reports the hold.
+func (p *process) DescribeTriggers() ops.WorkersTriggers {
+	t := ops.WorkersTriggers{Dropped: p.triggers.Dropped.Load(),
+		DeadLetters: p.triggers.DeadLetters.Load()}
+	for _, s := range p.triggers.ListStatus() {
+		if q := s.Queue; q != nil {
+			x := ops.QueueStatus{Name: s.Key, Consumer: q.Consumer, Messages: q.Messages}
+			if !s.Held && !q.Due.IsZero() {
+				x.LateSeconds = max(time.Since(q.Due).Seconds(), 0)
+				x.LastError, x.DeadLetterError = q.LastError, q.DeadLetterError
+			}
+			t.Queues = append(t.Queues, x)
+		} else if !s.Held {
+			for _, cron := range slices.Sorted(maps.Keys(s.Failures)) {
+				f := s.Failures[cron]
+				t.FailingCrons = append(t.FailingCrons, ops.FailingCron{Worker: s.Key, Cron: cron,
+					Since: f.Since, Runs: f.Runs, LastError: f.Error})
+			}
+		}
+	}
+	return t
+}
+
+// listUnhandledTriggers returns a warning for each trigger whose handler the code lacks.
+func listUnhandledTriggers(all []binding.Binding, e program.Exports) (warnings []string) {
+	for _, b := range all {
+		switch {
+		case b.Kind == binding.Cron && !slices.Contains(e.Handlers, program.Scheduled):
+			warnings = append(warnings, fmt.Sprintf("the cron trigger %q will fail: the default "+
+				"export has no handler scheduled", b.Target))
+		case b.Kind == binding.Consumer && !slices.Contains(e.Handlers, program.Queue):
+			warnings = append(warnings, fmt.Sprintf("the messages of the queue %s will wait: the "+
+				"default export has no handler queue", b.Target))
+		}
+	}
+	return warnings
+}

@@ -1,0 +1,65 @@
+package deploy
+
+import (
+	"context"
+	"maps"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// triggerReporter is an Engine that runs queues and cron triggers.
+type triggerReporter interface{ DescribeTriggers() ops.WorkersTriggers }
+
+// ListStable returns the stable version of each Worker, sorted by name. Those versions run the cron
+// triggers and consume the queues. Do not change the result.
+func (f *Follower) ListStable() []*program.Program {
+	if v := f.view.Load(); v != nil {
+		return v.stable
+	}
+	return nil
+}
+
+// listTriggers returns the cron and queue objects that run stable versions, each with the number of
+// its Worker's last deployment.
+func listTriggers(t *plan.Table) map[actor.ID]uint64 {
+	all := map[actor.ID]uint64{}
+	for name, w := range t.Workers {
+		v := w.Version(w.Split.Stable)
+		if v == nil || len(w.History) == 0 {
+			continue
+		}
+		number := w.History[len(w.History)-1].Number
+		for _, b := range v.External {
+			switch b.Kind {
+			case binding.Cron:
+				all[actor.ID{Class: binding.ClassCron, Key: name}] = number
+			case binding.Consumer:
+				id := actor.ID{Class: binding.ClassQueue, Key: b.Target}
+				all[id] = max(all[id], number)
+			}
+		}
+	}
+	return all
+}
+
+// notifyTriggers sends a message to each object whose Worker has changed. It must be in the batch
+// that switches the table, or a crash could leave a cron trigger without its schedule.
+//
+// The message has no settings: its receiver reads the table. So a message that a hold has delayed
+// brings no old settings back, and one from `dev --live` does not reconfigure the cluster.
+func (o *tableObject) notifyTriggers(ctx context.Context, before, after map[actor.ID]uint64) error {
+	all := maps.Clone(before)
+	maps.Copy(all, after)
+	for id := range all {
+		if before[id] != after[id] {
+			if err := o.state.Send(ctx, id, binding.ReloadMethod, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

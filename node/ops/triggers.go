@@ -1,0 +1,32 @@
+package ops
+
+import "time"
+
+// WorkersTriggers describes the queues and cron triggers that a node owns.
+type WorkersTriggers struct {
+	Queues       []QueueStatus `json:"queues,omitempty"`
+	FailingCrons []FailingCron `json:"failing_crons,omitempty"`
+	// Dropped and DeadLetters count the messages that have used up their retries.
+	Dropped     uint64 `json:"dropped,omitempty"`
+	DeadLetters uint64 `json:"dead_letters,omitempty"`
+}
+
+// QueueStatus describes a queue that has messages, or was used recently.
+type QueueStatus struct {
+	Name     string `json:"name"`
+	Consumer string `json:"consumer,omitempty"` // a Worker
+	Messages int    `json:"messages"`
+	// LateSeconds is how long the next message has been due. It is 0 under a hold.
+	LateSeconds     float64 `json:"late_seconds"`
+	LastError       string  `json:"last_error,omitempty"`        // of the last batch
+	DeadLetterError string  `json:"dead_letter_error,omitempty"` // why dead letters have to wait
+}
+
+// FailingCron is a cron trigger whose last run has failed.
+type FailingCron struct {
+	Worker    string    `json:"worker"`
+	Cron      string    `json:"cron"`
+	Since     time.Time `json:"since"`
+	Runs      int       `json:"runs"` // that have failed in a row
+	LastError string    `json:"last_error"`
+}
