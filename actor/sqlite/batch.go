@@ -19,9 +19,20 @@ type BatchResult struct {
 	TotalChanges int64
 }
 
+// BatchError is the error of one entry of [DB.Batch].
+type BatchError struct {
+	Index int // from 0
+	Err   error
+}
+
+func (e *BatchError) Error() string { return fmt.Sprintf("statement %d: %v", e.Index+1, e.Err) }
+
+// Unwrap returns Err.
+func (e *BatchError) Unwrap() error { return e.Err }
+
 // Batch runs statements in one SQLite transaction: all take effect, or none. DEFERRED foreign keys
 // are checked at its end, as are all keys after PRAGMA defer_foreign_keys = ON. The error of an
-// entry is wrapped with its number.
+// entry is wrapped in a [BatchError].
 //
 // If all rows together have more than about maxBytes, Batch fails with [ErrTooManyRows]. 0 is no
 // limit.
@@ -31,7 +42,7 @@ func (db *DB) Batch(ctx context.Context, maxBytes int, statements ...Statement) 
 	for i, s := range statements {
 		var err error
 		if args[i], err = convert(s.Args); err != nil { // it runs the caller's code
-			return nil, fmt.Errorf("statement %d: %w", i+1, err)
+			return nil, &BatchError{i, err}
 		}
 	}
 	results := make([]BatchResult, len(statements))
@@ -43,7 +54,7 @@ func (db *DB) Batch(ctx context.Context, maxBytes int, statements ...Statement) 
 				r := &result{db: db, ctx: ctx, all: true, most: max(maxBytes, 0), size: size}
 				before := e.conn.TotalChanges()
 				if err := r.start(e, s.Query, args[i]); err != nil {
-					return fmt.Errorf("statement %d: %w", i+1, e.explain(err))
+					return &BatchError{i, e.explain(err)}
 				}
 				results[i], size = BatchResult{r.table(), e.conn.TotalChanges() - before}, r.size
 			}

@@ -31,10 +31,12 @@ type DB struct {
 	size     int64   // of the engine, as the pool has counted it
 	sessions sessions
 	reading  *result // the result that a loop has not read to its end
+	script   *Script // nil: none is open
 	dropped  bool    // the activation is gone
 	std      *sql.DB // made by Std
 
 	quotedText bool      // see AllowQuotedText
+	plain      bool      // see ActAsConnection
 	settings   settings  // nil without AllowPragmas
 	deferred   *deferred // nil without deferral.Enable
 }
@@ -128,6 +130,7 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 		if db.quotedText {
 			e.allowQuotedText()
 		}
+		e.plain = db.plain
 		e.rules.settings, e.rules.mayDefer = db.settings, db.deferred != nil
 		if err := e.use(context.WithoutCancel(u.ctx), e.restoreSettings); err != nil {
 			e.close()
@@ -145,6 +148,9 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 	}
 	e.file.ShortTimes = e.shortTimes
 	event, deadline := db.host.Event(u.ctx)
+	if db.plain {
+		db.sessions.current.event = event
+	}
 	e.session, e.interrupt.deadline = db.sessions.of(event, db.host.Running), deadline
 	err = e.use(u.ctx, func() error { return fn(e) })
 	u.byCaller = e.interrupt.byCaller
@@ -214,6 +220,7 @@ func (db *DB) drop() {
 	db.mu.Lock()
 	db.dropped = true
 	db.close()
+	db.closeScript()
 	std := db.std
 	db.mu.Unlock()
 	if std != nil {

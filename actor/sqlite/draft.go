@@ -10,9 +10,9 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
-// draft is a database on which steps run before anything is stored. It reads the object's pages,
-// and keeps what is written in a spill. So a step needs no journal and little memory, and one that
-// fails leaves nothing. It implements pagefile.Store.
+// draft is a database on which steps and scripts run before anything is stored. It reads the
+// object's pages, and keeps what is written in a spill. So a step needs no journal and little
+// memory, and one that fails leaves nothing. It implements pagefile.Store.
 type draft struct {
 	base    pagefile.Store // nil: the draft begins empty
 	head    []byte

@@ -43,19 +43,21 @@ const setup = `PRAGMA temp_store = FILE; PRAGMA foreign_keys = ON; PRAGMA truste
 
 // engine is SQLite with the file of one object.
 type engine struct {
-	conn       *sqlite3.Conn
-	memory     reflect.Value // the bytes of SQLite; not valid if they are not found
-	purpose    purpose
-	file       *file
-	interrupt  interrupt
-	prepared   map[string]*statement // those not in use, by their text
-	rules      rules
-	streak     streak
-	tx         transaction
-	session    *session
-	keysOff    bool   // in the connection
-	shortTimes bool   // the form in which times are bound
-	schema     uint32 // number of the schema that SQLite knows
+	conn        *sqlite3.Conn
+	memory      reflect.Value // the bytes of SQLite; not valid if they are not found
+	purpose     purpose
+	file        *file
+	interrupt   interrupt
+	prepared    map[string]*statement // those not in use, by their text
+	rules       rules
+	streak      streak
+	tx          transaction
+	session     *session
+	keysOff     bool   // in the connection
+	keysWereOff bool   // at any time
+	plain       bool   // see DB.ActAsConnection
+	shortTimes  bool   // the form in which times are bound
+	schema      uint32 // number of the schema that SQLite knows
 	// running is set while SQLite runs. If it is still set after that, SQLite has panicked, and the
 	// engine can only be closed.
 	running bool

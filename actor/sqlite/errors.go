@@ -15,8 +15,10 @@ import (
 type Error struct {
 	Code    Code
 	Message string
-	cause   error
-	misuse  error // what the caller has done wrong, if SQLite has no code for it
+	// Position is that of the offending token in its statement, in bytes from 1. 0: unknown.
+	Position int
+	cause    error
+	misuse   error // what the caller has done wrong, if SQLite has no code for it
 }
 
 func misused(code Code, how error) *Error {
@@ -59,6 +61,21 @@ func (e *Error) Unwrap() error { return e.cause }
 // ErrNoRows says that One has found nothing.
 var ErrNoRows = sql.ErrNoRows
 
+// locatedError is an error of the engine, with the position of the token that has caused it.
+type locatedError struct {
+	error
+	position int
+}
+
+func (e locatedError) Unwrap() error { return e.error }
+
+func locateError(err error, text string) error {
+	if e, ok := errors.AsType[*sqlite3.Error](err); ok && e.SQL() != "" {
+		return locatedError{err, len(text) - len(e.SQL()) + 1}
+	}
+	return err
+}
+
 // explain turns an error of the engine into one for the caller.
 func (e *engine) explain(err error) error {
 	if err == nil {
@@ -72,6 +89,9 @@ func (e *engine) explain(err error) error {
 		return err
 	}
 	out := &Error{Code: Code(code), Message: strings.TrimPrefix(err.Error(), "sqlite3: ")}
+	if located, ok := err.(locatedError); ok {
+		out.Position = located.position
+	}
 	switch out.Code & 0xff {
 	case Full:
 		out.Message = fmt.Sprintf("no space for a temporary file of the statement: "+

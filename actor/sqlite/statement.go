@@ -103,7 +103,7 @@ func (e *engine) prepare(text string) (_ *statement, tail string, err error) {
 	e.rules.keysValue = ""
 	e.rules.inTransaction = e.tx.open || e.purpose == forSteps && !e.conn.GetAutocommit()
 	prepared, tail, err := e.conn.Prepare(text)
-	if on, ok := parseSwitch(e.rules.keysValue); ok && e.tx.open {
+	if on, ok := parseSwitch(e.rules.keysValue); ok && e.tx.open && !e.plain {
 		// SQLite ignores the pragma here, and rebuilding a table would then cascade to its children.
 		_, _ = e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY, on)
 	}
@@ -116,9 +116,10 @@ func (e *engine) prepare(text string) (_ *statement, tail string, err error) {
 		// Which fails only for unknown settings.
 		on, _ := e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY)
 		e.keysOff, e.session.keysOff = !on, !on
+		e.keysWereOff = e.keysWereOff || !on
 	}
 	if err != nil {
-		return nil, "", err
+		return nil, "", locateError(err, text)
 	}
 	if prepared == nil {
 		return nil, "", errNoStatement
@@ -128,6 +129,7 @@ func (e *engine) prepare(text string) (_ *statement, tail string, err error) {
 	st.changesRows = !st.ReadOnly() && slices.ContainsFunc(rowWords,
 		func(word string) bool { return beginsWith(text, word) })
 	st.parameters, st.inOrder = parametersOf(prepared)
+	st.inOrder = st.inOrder || e.plain
 	for i := range st.ColumnCount() {
 		st.columns = append(st.columns, st.ColumnName(i))
 	}

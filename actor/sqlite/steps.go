@@ -124,7 +124,7 @@ func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) 
 
 // commit puts a draft into the event's batch. A large one is staged, so that the event keeps its
 // room.
-func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, steps actor.Entry) error {
+func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, also ...actor.Entry) error {
 	whole := func() error {
 		if len(d.written) > actor.MaxBatchKeys {
 			return actor.ErrBatchTooLarge
@@ -142,7 +142,7 @@ func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, steps actor
 		if err = cmp.Or(err, f.Begin()); err != nil {
 			return err
 		}
-		return f.Replace(db.host, next, d.changed, steps)
+		return f.Replace(db.host, next, d.changed, also...)
 	}
 	first, second := whole, staged
 	if len(d.written) > pagefile.StagedPages {
