@@ -2,7 +2,6 @@ package cmd
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -92,17 +91,7 @@ func (w *rowWriter) row(columns []string, row []any) error {
 	}
 	cells := make([]string, len(row))
 	for i, v := range row {
-		switch v := v.(type) {
-		case nil:
-			cells[i] = "NULL"
-		case float64:
-			text, _ := json.Marshal(v) // %v writes an exponent from a million on
-			cells[i] = cmp.Or(string(text), fmt.Sprint(v))
-		case []byte:
-			cells[i] = fmt.Sprintf("x'%x'", v)
-		default:
-			cells[i] = cli.OnLine(fmt.Sprint(v))
-		}
+		cells[i] = cli.FormatCell(v)
 	}
 	_, err := fmt.Fprintln(w.table, strings.Join(cells, "\t"))
 	return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stores/cron"
+	"github.com/ringfence/ringfence/actor/stores/d1"
 	"github.com/ringfence/ringfence/actor/stores/kv"
 	"github.com/ringfence/ringfence/actor/stores/queue"
 	"github.com/ringfence/ringfence/actor/stores/r2"
@@ -20,6 +21,7 @@ func (p *process) Classes() []actor.Class { return append(p.listStoreClasses(), 
 func (p *process) listStoreClasses() []actor.Class {
 	return []actor.Class{
 		// Each name is one of binding.ListClasses.
+		d1.Class,
 		kv.Class,
 		r2.Class, r2.BlobClass,
 		cron.NewClass(p.triggers),

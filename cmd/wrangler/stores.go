@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path"
 	"slices"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/binding"
@@ -19,7 +21,7 @@ import (
 // Cloudflare's copies of a store are ignored.
 var storeKeys = map[binding.Kind][]string{
 	binding.D1: {"binding", "database_id", "database_name", "migrations_dir", "migrations_table",
-		"preview_database_id"},
+		"migrations_pattern", "preview_database_id"},
 	binding.KV:       {"binding", "id", "preview_id"},
 	binding.R2:       {"binding", "bucket_name", "preview_bucket_name"},
 	binding.Queue:    {"binding", "queue"},
@@ -126,9 +128,24 @@ func (p *Project) readStore(kind binding.Kind, v *value, names bindingNames) {
 	p.upload.External = append(p.upload.External, b)
 	if kind == binding.D1 {
 		p.databases = append(p.databases, binding.Database{Binding: b.Name, Name: name, Key: b.Target,
-			MigrationsDir:   p.findMigrations(cmp.Or(findText(v, "migrations_dir"), "migrations")),
-			MigrationsTable: cmp.Or(findText(v, "migrations_table"), "d1_migrations")})
+			MigrationsDir:     p.findMigrations(cmp.Or(findText(v, "migrations_dir"), "migrations")),
+			MigrationsPattern: p.readMigrationsPattern(v),
+			MigrationsTable:   cmp.Or(findText(v, "migrations_table"), "d1_migrations")})
 	}
+}
+
+// readMigrationsPattern returns migrations_pattern without the directory with which it begins.
+func (p *Project) readMigrationsPattern(v *value) string {
+	pattern := findText(v, "migrations_pattern")
+	if pattern == "" {
+		return ""
+	}
+	dir := path.Clean(cmp.Or(findText(v, "migrations_dir"), "migrations"))
+	pattern, ok := strings.CutPrefix(path.Clean(pattern), dir+"/")
+	if !ok && dir != "." {
+		p.warn(v, "%s.migrations_pattern must begin with %q", v.path, dir+"/")
+	}
+	return pattern
 }
 
 // findMigrations resolves migrations_dir, which a build may have copied from the user's file as is.

@@ -99,5 +99,6 @@ func ChooseKey(id, storeName, worker, bindingName string) string {
 type Database struct {
 	Binding, Name, Key string
 	MigrationsDir      string // absolute
+	MigrationsPattern  string // within MigrationsDir; "" is *.sql
 	MigrationsTable    string
 }

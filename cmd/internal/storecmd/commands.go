@@ -14,6 +14,7 @@ import (
 func Commands(sh hook.Shell) []*cobra.Command {
 	all := []*cobra.Command{
 		// They have Wrangler's names.
+		newD1Command(sh),
 		newKVCommand(sh),
 		newR2Command(sh),
 	}

@@ -1,0 +1,2 @@
+// Package sqlfile splits SQL text into statements, and tells their kind from their keywords.
+package sqlfile

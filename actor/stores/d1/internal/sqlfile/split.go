@@ -1,0 +1,152 @@
+package sqlfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	maxStatement = 16 << 20 // bytes, with the comments before it
+	readBytes    = 256 << 10
+)
+
+// Statement is a statement of a file, without its semicolon and the comments before it.
+type Statement struct {
+	SQL  string `json:"sql"`
+	Line int    `json:"line"` // on which it begins
+}
+
+// Split returns the statements of a text in UTF-8. It keeps about one statement in memory. An error
+// names its line, and is the last item.
+func Split(r io.Reader) iter.Seq2[Statement, error] {
+	return func(yield func(Statement, error) bool) {
+		s := &splitter{r: r, line: 1}
+		for !s.atEnd || s.text != "" {
+			st, err := s.readStatement()
+			if (st.SQL != "" || err != nil) && !yield(st, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+type splitter struct {
+	r     io.Reader
+	text  string // read, but not yet split
+	line  int    // on which text begins
+	atEnd bool
+}
+
+func (s *splitter) failAt(offset int, err error) error {
+	return fmt.Errorf("line %d: %w", s.line+CountLines(s.text[:offset]), err)
+}
+
+func (s *splitter) readStatement() (Statement, error) {
+	b := findBounds(s.text)
+	for ; !b.isComplete && !s.atEnd && b.end <= maxStatement; b = findBounds(s.text) {
+		if err := s.readMore(); err != nil {
+			return Statement{}, s.failAt(len(s.text), err)
+		}
+	}
+	if err := s.checkStatement(b); err != nil {
+		return Statement{}, err
+	}
+	st := Statement{s.text[b.start:b.end], s.line + CountLines(s.text[:b.start])}
+	s.line, s.text = st.Line+CountLines(st.SQL), s.text[min(b.end+1, len(s.text)):]
+	if b.hasOddSpace {
+		st.SQL = normalizeSpaces(st.SQL)
+	}
+	return st, nil
+}
+
+// readMore at least doubles the text, so that a long statement is scanned only a few times.
+func (s *splitter) readMore() error {
+	n := max(readBytes, len(s.text))
+	more, err := io.ReadAll(io.LimitReader(s.r, int64(n)))
+	s.text, s.atEnd = s.text+string(more), len(more) < n
+	return err
+}
+
+func (s *splitter) checkStatement(b bounds) error {
+	text := s.text[b.start:b.end]
+	switch zero := strings.IndexByte(text, 0); {
+	case strings.HasPrefix(text, "SQLite format 3\x00"):
+		return errors.New("it is a SQLite database, not SQL text; use `import --db`")
+	case zero >= 0: // SQLite would stop there, and could run a DELETE without its WHERE
+		return s.failAt(b.start+zero, errors.New("found a zero byte; unpack a compressed file, "+
+			"and write char(0) in a string"))
+	case b.end > maxStatement:
+		return s.failAt(b.start, fmt.Errorf("the statement has more than %d MiB; split it, or "+
+			"look for a missing quote", maxStatement>>20))
+	case b.isUnclosed:
+		return s.failAt(b.start, errors.New("a quote or comment in this statement is never "+
+			"closed; close it, or check whether the file is truncated"))
+	case utf8.ValidString(text):
+		return nil
+	}
+	for i := 0; ; {
+		r, n := utf8.DecodeRuneInString(text[i:])
+		if r == utf8.RuneError && n == 1 {
+			return s.failAt(b.start+i, fmt.Errorf("the byte %#x is not UTF-8; save the file as UTF-8",
+				text[i]))
+		}
+		i += n
+	}
+}
+
+// bounds is the place of the first statement in a text.
+type bounds struct {
+	start, end  int
+	isComplete  bool // its semicolon is at end
+	isUnclosed  bool
+	hasOddSpace bool
+}
+
+func findBounds(text string) (b bounds) {
+	var last [2]string // tokens
+	for b.end < len(text) {
+		kind, n := measureToken(text[b.end:])
+		switch token := text[b.end : b.end+n]; {
+		case (kind == space || kind == comment) && b.start == b.end:
+			b.start += n
+		case kind == space:
+			b.hasOddSpace = b.hasOddSpace || n > 1 || token == "\r"
+		case kind == comment:
+		// The END of a trigger follows a semicolon, and that of a CASE does not.
+		case token == ";" && (!isTrigger(text[b.start:b.end]) ||
+			last[0] == ";" && strings.EqualFold(last[1], "END")):
+			b.isComplete = true
+			return b
+		default:
+			last, b.isUnclosed = [2]string{last[1], token}, kind == unclosed
+		}
+		b.end += n
+	}
+	return b
+}
+
+func isTrigger(text string) bool {
+	return BeginsWith(text, "CREATE TRIGGER") || BeginsWith(text, "CREATE TEMP|TEMPORARY TRIGGER")
+}
+
+// normalizeSpaces gives a statement plain spaces and line breaks, except within quotes.
+func normalizeSpaces(text string) string {
+	var out strings.Builder
+	for text != "" {
+		kind, n := measureToken(text)
+		switch {
+		case kind == space && text[0] == '\r':
+			out.WriteByte('\n')
+		case kind == space && n > 1:
+			out.WriteByte(' ')
+		default:
+			out.WriteString(text[:n])
+		}
+		text = text[n:]
+	}
+	return out.String()
+}

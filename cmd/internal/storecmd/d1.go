@@ -1,0 +1,85 @@
+package storecmd
+
+import (
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/stores/d1"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+)
+
+func newD1Command(sh hook.Shell) *cobra.Command {
+	return sh.NewGroup("d1", "Run SQL and migrations on a D1 database", newD1ExecuteCommand(sh),
+		sh.NewGroup("migrations", "List or apply the migrations of a D1 database",
+			newMigrationsListCommand(sh), newMigrationsApplyCommand(sh)))
+}
+
+func newD1ExecuteCommand(sh hook.Shell) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "execute DB",
+		Short: "Run SQL on a D1 database, or import a dump",
+		Long: `Run SQL on a D1 database as one transaction. DB is a binding or a database_name
+of the Wrangler file.
+
+A file may have any size. If a statement fails, nothing is changed.`,
+		Example: fmt.Sprintf("  %s d1 execute DB --command 'SELECT * FROM users'\n"+
+			"  %s d1 execute DB --file dump.sql", sh.Name, sh.Name),
+		Args: sh.Exactly(1),
+	}
+	t := addTarget(sh, c)
+	text := c.Flags().String("command", "", "`SQL` statements, separated by semicolons")
+	path := c.Flags().String("file", "", "`file` with SQL statements")
+	c.Flags().BoolP("yes", "y", false, "for Wrangler scripts; this command never asks")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if (*text == "") == (*path == "") {
+			return sh.Usagef(c, "give either --command or --file")
+		}
+		db, err := t.findDatabase(args[0])
+		if err != nil {
+			return err
+		}
+		ctx, cl, done, err := t.Dial()
+		if err != nil {
+			return err
+		}
+		defer done()
+		ref := cl.Object(binding.ClassD1, db.Key)
+		var ran d1.FileResult
+		if *path != "" {
+			file, stop := trackSQLFile(sh, *path, cli.Shown(*path))
+			ran, err = d1.RunFile(ctx, ref, file)
+			if stop(); err != nil {
+				return fmt.Errorf("cannot run %s: %w", cli.Shown(*path), err)
+			}
+		} else {
+			if ran.Queries, err = d1.RunText(ctx, ref, *text); err != nil {
+				return fmt.Errorf("cannot run the SQL: %w", err)
+			}
+			ran.Statements = len(ran.Queries)
+		}
+		if t.JSON {
+			return sh.WriteJSON(describeSQLResults(ran.Queries))
+		}
+		return printSQLResults(sh.Out(), ran, ref.ID())
+	}
+	return c
+}
+
+// trackSQLFile returns a file whose progress is shown until stop is called.
+func trackSQLFile(sh hook.Shell, path, name string) (_ d1.File, stop func()) {
+	set, stop := sh.ShowSteps("checking " + name)
+	return d1.File{
+		Open: func() (io.ReadCloser, error) { return openText(path) },
+		Progress: func(done, total int) {
+			if done < total {
+				set("running %s: %d %%", name, 100*done/total)
+			} else {
+				set("storing the changes of %s", name)
+			}
+		},
+	}, stop
+}

@@ -1,0 +1,2 @@
+INSERT INTO log VALUES ('lost');
+INSERT INTO nowhere VALUES (1);

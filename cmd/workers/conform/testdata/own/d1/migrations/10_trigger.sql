@@ -1,0 +1,3 @@
+CREATE TRIGGER logged AFTER INSERT ON orders BEGIN
+  INSERT INTO log VALUES (new.item);
+END;
