@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -71,7 +70,7 @@ func TestEditorRoutes(t *testing.T) {
 	}
 	cfg := node.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", HTTP: addr, Shards: 1,
 		Timing: "slow", Logger: log, Workers: p.Follower(), Bundler: linked{}}
-	must(node.With(t.Context(), cfg, []actor.Class{p.Class()},
+	must(node.With(t.Context(), cfg, p.Classes(),
 		func(ctx context.Context, c *client.Client) error {
 			first, err := deploy.Deploy(ctx, c, built.Upload,
 				deploy.Options{Secrets: map[string]string{"KEY": "hush"}})
