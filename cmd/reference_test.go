@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/storecmd"
 )
 
 // These tests compare the tables of the manual with the code, in both directions. The one for the
@@ -88,17 +89,25 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 	unsetenv(t, serverEnv)
 	unsetenv(t, tlsEnv)
 	all := map[string]*cobra.Command{}
-	for _, c := range (&app{name: "ringfence"}).root().Commands() {
+	a := &app{name: "ringfence"}
+	root := a.root()
+	root.AddCommand(storecmd.Commands(a.newShell())...) // this test does not link Workers
+	var addLeaves func(*cobra.Command)
+	addLeaves = func(c *cobra.Command) {
+		if !c.HasSubCommands() {
+			all[strings.TrimPrefix(c.CommandPath(), a.name+" ")] = c
+		}
+		for _, sub := range c.Commands() {
+			addLeaves(sub)
+		}
+	}
+	for _, c := range root.Commands() {
 		switch {
 		case c.Hidden || c.Name() == "help":
-		case c.Name() == "cert" || c.Name() == "backup" || c.Name() == "secret":
-			for _, sub := range c.Commands() {
-				all[c.Name()+" "+sub.Name()] = sub
-			}
-		case c.HasSubCommands():
+		case c.HasSubCommands() && (c.Name() == "bench" || c.Name() == "completion"):
 			all[c.Name()] = c.Commands()[0]
 		default:
-			all[c.Name()] = c
+			addLeaves(c)
 		}
 	}
 	return all
@@ -106,7 +115,7 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 
 func TestReferenceHasEveryCommand(t *testing.T) {
 	sameSet(t, "command",
-		firstColumn(t, page(t, "docs/reference.md"), "commands", "`([a-z]+(?: [a-z]+)?)[^`]*`"),
+		firstColumn(t, page(t, "docs/reference.md"), "commands", "`([a-z0-9]+(?: [a-z]+)*)[^`]*`"),
 		slices.Collect(maps.Keys(userCommands(t))))
 }
 

@@ -13,10 +13,13 @@ import (
 
 // addStoreCommands adds d1, kv and r2, if the program can run Workers.
 func (a *app) addStoreCommands(root *cobra.Command) {
-	if hook.Workers == nil {
-		return
+	if hook.Workers != nil {
+		addGroup(root, "Manage the stores of Workers", hook.Workers.Commands(a.newShell())...)
 	}
-	addGroup(root, "Manage the stores of Workers", hook.Workers.Commands(hook.Shell{
+}
+
+func (a *app) newShell() hook.Shell {
+	return hook.Shell{
 		Name: a.name, Usagef: usagef, Exactly: exactly, Between: between,
 		NewGroup: newCommandGroup, AddFlags: addStoreFlags,
 		Out:       func() io.Writer { return a.out },
@@ -26,7 +29,7 @@ func (a *app) addStoreCommands(root *cobra.Command) {
 			s := a.showSteps(first)
 			return s.setText, s.stop
 		},
-	})...)
+	}
 }
 
 func newCommandGroup(use, short string, subcommands ...*cobra.Command) *cobra.Command {
