@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -54,7 +53,7 @@ func TestAFullDeadLetterQueueHoldsUpNoOtherMessage(t *testing.T) {
 		p := newProcess(seen)
 		dead := actortest.New[*queue](t, NewClass(p), "dead")
 		setCount := func(n int) {
-			check(t, dead.Inside(t.Context(), func(_ context.Context, q *queue, _ *actor.State) error {
+			check(t, dead.Inside(t.Context(), func(_ context.Context, q *queue) error {
 				q.head.Count = n
 				return nil
 			}))
@@ -79,7 +78,7 @@ func TestAMessageFromAWrongClockIsDelivered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		seen := make(chan string, 100)
 		jobs := actortest.New[*queue](t, NewClass(newProcess(seen)), "jobs")
-		check(t, jobs.Inside(t.Context(), func(ctx context.Context, q *queue, _ *actor.State) error {
+		check(t, jobs.Inside(t.Context(), func(ctx context.Context, q *queue) error {
 			return q.addMessages(ctx, post("a"), time.Now().AddDate(1, 0, 0).UnixMilli())
 		}))
 		check(t, jobs.Call(t.Context(), binding.ReloadMethod, nil, nil))
