@@ -6,6 +6,7 @@ import {holdView} from './hold.js'
 import {badge, brief} from './outcome.js'
 import {rewindForm} from './rewind.js'
 import {sqlBox} from './sql.js'
+import {linkToContents} from './stores.js'
 import {tables} from './tables.js'
 import {workFacts, workView} from './work.js'
 import {clip, date, h, later, note, pause, plural, size, tell, text, visible} from './dom.js'
@@ -64,10 +65,11 @@ export function page([cls, key], _, signal) {
   }}, 'Evict from memory')
   const events = new Events({object, since: '15m'}, signal,
     {ofOne: true, heard: () => { news = true }})
+  const contents = linkToContents(cls, key)
   return h('section', {class: 'page'},
     h('div', {class: 'head'}, h('h1', {},
       h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ', text(key)),
-    evict), said,
+    contents && h('a', {id: 'contents', href: contents}, 'Show the contents'), evict), said,
     h('div', {class: 'columns'},
       h('div', {}, h('h2', {}, 'State'), facts, hold.element, run.element, work.element,
         stored.element, sql.element, database.element),

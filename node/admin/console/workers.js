@@ -4,13 +4,14 @@ import {date, h, note, pause, tell, text, visible} from './dom.js'
 import {buildTime, draftsOf, editorLink, shareOf, splitText} from './drafts.js'
 import {editor} from './editor.js'
 import {cluster} from './health.js'
+import {drawStores} from './stores.js'
 import {trafficTable} from './traffic.js'
 
 /** @typedef {import('./drafts.js').Split} Split */
 /** @typedef {{id: string, by: string, at: number, message: string}} Version */
 /**
  * @typedef {{name: string, hosts: string[], private: boolean, secrets: string[], split: Split,
- *   versions: Version[]}}
+ *   versions: Version[], stores: import('./stores.js').Store[]}}
  *   Worker
  */
 /** @typedef {{name: string, number: number, runs: Record<string, Split>}} Process */
@@ -77,6 +78,7 @@ export function page([worker, version], query, signal) {
         h('tbody', {}, w.versions.map(v => row(w, v)))),
       gone.map(id => h('p', {},
         h('a', {href: editorLink(w.name, id)}, `Your changes to ${id}, which is no longer kept`))),
+      drawStores(w.stores ?? []),
       h('table', {class: 'runs'}, headings(['Node or gateway', 'Runs']),
         h('tbody', {}, processes.map(p => h('tr', {}, h('td', {}, text(addressOf(p.name), '')),
           h('td', {}, Object.hasOwn(p.runs, w.name) ? splitText(p.runs[w.name]) : 'not known',

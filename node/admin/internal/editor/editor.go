@@ -47,6 +47,7 @@ type Worker struct {
 	Secrets  []string   `json:"secrets"` // their names
 	Split    plan.Split `json:"split"`
 	Versions []Version  `json:"versions"` // the newest is first
+	Stores   []Store    `json:"stores"`
 }
 
 // Version says who has deployed one.
@@ -74,7 +75,8 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {
 		w := t.Workers[name]
 		shown := Worker{name, append([]string{}, w.Hosts...), w.Private,
-			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, []Version{}}
+			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, []Version{},
+			listStores(w)}
 		for _, v := range slices.Backward(w.Versions) {
 			shown.Versions = append(shown.Versions, Version{v.ID, v.By, v.At, v.Message})
 		}
