@@ -65,6 +65,7 @@ var alwaysOn = []flag{
 		since: "2025-08-15", signs: "MessageChannel MessagePort"},
 	{name: "enable_nodejs_process_v2", opposite: "disable_nodejs_process_v2",
 		parent: "nodejs_compat", parentSince: "2025-09-15"},
+	// Only the results of R2 follow this flag: see runtime/r2-object.js.
 	{name: "enable_fast_jsg_struct", opposite: "disable_fast_jsg_struct", since: "2025-12-03"},
 	{name: "fetch_iterable_type_support_override_adjustment",
 		opposite: "no_fetch_iterable_type_support_override_adjustment",

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +10,7 @@ import (
 // Change is a difference in behaviour between two Settings.
 type Change struct {
 	Effect string // the new behaviour
-	Undo   string // the flag that restores the old one, if there is one
+	Undo   string // the flag that restores the old one, or a date if no flag does
 }
 
 // ListChanges returns what the runtime does differently under s than under old.
@@ -18,7 +19,7 @@ func (s Settings) ListChanges(old Settings) (changes []Change) {
 		switch on := s.applies(f.name); {
 		case on == old.applies(f.name):
 		case on:
-			changes = append(changes, Change{f.ifOn, f.opposite})
+			changes = append(changes, Change{f.ifOn, cmp.Or(f.opposite, "a date before "+f.since)})
 		default:
 			changes = append(changes, Change{f.ifOff, f.name})
 		}

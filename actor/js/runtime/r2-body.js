@@ -104,7 +104,9 @@ export class BodyWriter {
     const reader = stream.getReader()
     try {
       this.#checkSize(lengthOf(stream))
-      for (let next; !(next = await reader.read()).done;) await this.#addBytes(chunkBytes(next.value))
+      for (let next; !(next = await reader.read()).done;) {
+        await this.#addBytes(chunkBytes(next.value))
+      }
     } catch (error) {
       reader.cancel(error).catch(ignore)
       throw error

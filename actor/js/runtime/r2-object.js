@@ -14,6 +14,16 @@ import { badArgument, expose } from "./webidl.js"
 /** @typedef {Record<string, any>} StoredFile a File of actor/stores/r2 */
 /** @typedef {{offset: number, length: number}} Span */
 
+/**
+ * Removes the undefined properties under old dates, whose programs test `"suffix" in range`.
+ * @template {object} T @param {T} result
+ */
+export function trimResult(result) {
+  if (flags.enable_fast_jsg_struct) return result
+  for (const key in result) if (result[key] === undefined) delete result[key]
+  return result
+}
+
 class Checksums {
   #texts
 
@@ -26,7 +36,7 @@ class Checksums {
   }
 
   toJSON() {
-    return Object.fromEntries(HASHES.map(([field]) => [field, this.#texts[field]]))
+    return trimResult(Object.fromEntries(HASHES.map(([field]) => [field, this.#texts[field]])))
   }
 }
 
@@ -37,12 +47,13 @@ export class HeadResult {
     /** @type {undefined} */
     this.ssecKeyMd5 = undefined
     this.storageClass = file.storageClass ?? "Standard"
-    this.range = range
+    this.range = range && trimResult(range)
     this.customMetadata = Object.fromEntries(file.custom ?? [])
     /** @type {Record<string, any>} */
     this.httpMetadata = {}
     for (const [field] of HTTP_FIELDS) this.httpMetadata[field] = file.http?.[field]
     this.httpMetadata.cacheExpiry = file.expires === undefined ? undefined : new Date(file.expires)
+    trimResult(this.httpMetadata)
     this.uploaded = new Date(file.uploaded)
     this.checksums = new Checksums(file.checksums)
     this.httpEtag = `"${file.etag}"`
@@ -79,7 +90,7 @@ export class GetResult extends HeadResult {
     super(file, range)
     const { offset, length } = range
     this.#length = length
-    this.#source = file.blobs
+    this.#source = file.blobs?.length
       ? new Source(null, "", openStream(readPieces(bucket, file.blobs, range), length))
       : new Source(body.slice(offset, offset + length))
   }

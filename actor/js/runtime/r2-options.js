@@ -180,7 +180,8 @@ export function readRange(options) {
   const offset = readCount(given.offset, "Starting offset")
   const length = readCount(given.length, "Length")
   if (given.suffix !== undefined && (offset ?? length) !== undefined) {
-    throw new TypeError(`Suffix is incompatible with ${offset === undefined ? "length" : "offset"}.`)
+    const other = offset === undefined ? "length" : "offset"
+    throw new TypeError(`Suffix is incompatible with ${other}.`)
   }
   const suffix = readCount(given.suffix, "Suffix", "suffix")
   return [{ offset, length, suffix }, (offset ?? length ?? suffix) !== undefined]

@@ -1,6 +1,6 @@
 // The binding of an R2 bucket: see actor/stores/r2.
 import { BodyWriter, checkBody, nameErrors } from "./r2-body.js"
-import { GetResult, HeadResult } from "./r2-object.js"
+import { GetResult, HeadResult, trimResult } from "./r2-object.js"
 import {
   checkOptions, describeFile, makeError, readChecksum, readCondition, readListing, readPartNumber,
   readRange, resolveRange,
@@ -64,7 +64,7 @@ class R2Bucket {
     const { files = [], folders = [], cursor } =
       await nameErrors("list", this.#store.read("List", request))
     const objects = files.map((/** @type {object} */ file) => new HeadResult(file))
-    return { objects, truncated: cursor !== undefined, cursor, delimitedPrefixes: folders }
+    return trimResult({ objects, truncated: !!cursor, cursor, delimitedPrefixes: folders })
   }
 
   /** @param {unknown} key @param {unknown} [options] */

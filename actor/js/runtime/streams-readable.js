@@ -41,8 +41,8 @@ export function allowByob(stream) {
 }
 
 /**
- * The bytes that unread streams will have. R2 takes only these streams, so -1 marks one whose length
- * workerd may know, although we do not.
+ * The bytes that unread streams will have. R2 takes only these streams, so -1 marks one whose
+ * length workerd may know, although we do not.
  * @type {WeakMap<object, number>}
  */
 export const lengths = new WeakMap()

@@ -24,9 +24,10 @@ const (
 
 // The errors have R2's codes as their names, and its texts, which programs match.
 var (
-	errInternal   = fail(10001, "We encountered an internal error. Please try again.")
-	errNoNote     = fail(10001, "The upload has taken more than a day. Please try again.")
-	errSmallPart  = fail(10011, "Your proposed upload is smaller than the minimum allowed object size.")
+	errInternal  = fail(10001, "We encountered an internal error. Please try again.")
+	errNoNote    = fail(10001, "The upload has taken more than a day. Please try again.")
+	errSmallPart = fail(10011,
+		"Your proposed upload is smaller than the minimum allowed object size.")
 	errMetadata   = fail(10012, "Your metadata headers exceed the maximum allowed metadata size.")
 	errKey        = fail(10020, "The specified object name is not valid.")
 	errListLimit  = fail(10022, "MaxKeys params must be positive integer <= 1000.")

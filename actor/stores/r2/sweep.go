@@ -23,7 +23,9 @@ type cleanup struct {
 	Upload string   `json:"upload,omitempty"` // to remove, with its remaining parts
 }
 
-func formatDueKey(at int64, id string) string { return fmt.Sprintf("%s%015d/%s", duePrefix, at, id) }
+func formatDueKey(at int64, id string) string {
+	return fmt.Sprintf("%s%015d/%s", duePrefix, at, id)
+}
 
 // retireBlobs drops blobs after readTime.
 func (b *bucket) retireBlobs(ctx context.Context, blobs []extent) error {
