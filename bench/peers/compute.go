@@ -3,13 +3,11 @@ package main
 import (
 	"context"
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,39 +51,6 @@ type computed struct {
 	Workerd   float64 `json:"workerd_ms"`
 }
 
-// compareComputing runs --compute.
-func compareComputing(ctx context.Context, o *options) error {
-	if o.page != "" {
-		if _, err := fillParts(o.page, computePage, [2]string{"compute"}); err != nil {
-			return err
-		}
-	}
-	machine, err := bench.ThisMachine(o.dir)
-	if err != nil {
-		return err
-	}
-	rows, err := measureComputing(ctx, o)
-	if err != nil {
-		return err
-	}
-	table := computeTable(rows, machine)
-	if o.asJSON {
-		err = json.NewEncoder(os.Stdout).Encode(map[string]any{"machine": machine, "rows": rows})
-	} else {
-		_, err = fmt.Print(table)
-	}
-	if err != nil || o.page == "" {
-		return err
-	}
-	page, err := fillParts(o.page, computePage, [2]string{"compute", table})
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(o.page, []byte(page), 0o644)
-}
-
-const computePage = "cmd/workers/speed.md"
-
 func computeTable(rows []computed, m bench.Machine) string {
 	t := markdown("CPU time in ms|Ringfence|workerd|ratio", 1)
 	for _, r := range rows {
@@ -96,18 +61,8 @@ func computeTable(rows []computed, m bench.Machine) string {
 }
 
 // measureComputing runs the same bundle in workerd and in one node.
-func measureComputing(ctx context.Context, o *options) (rows []computed, err error) {
-	log, err := o.openLog()
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close()
-	// An idle node uses CPU time for each shard.
-	e := env{cache: o.cache, install: o.install, log: log, family: newFamily(), shards: 2}
-	if e.dir, err = os.MkdirTemp(o.dir, "ringfence-peers-"); err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(e.dir)) }()
+func measureComputing(ctx context.Context, o *options, e env) (rows []computed, _ error) {
+	e.shards = 2 // an idle node uses CPU time for each shard
 	starting, cancel := context.WithTimeout(ctx, startTime+2*installTime)
 	defer cancel()
 	u, err := bundleComputations(starting, e)
@@ -158,34 +113,22 @@ func bundleComputations(ctx context.Context, e env) (*deploy.Upload, error) {
 	return p.Bundle()
 }
 
-// compare measures the systems in turn, so that changes on the machine affect both.
+// compare measures both systems, and checks that their results are equal.
 func (c computation) compare(ctx context.Context, o *options, ours, theirs *workerd) (computed,
 	error) {
-	var times [2][]float64
 	var results [2]string
-	for round := range o.runs + 1 {
-		for i, w := range []*workerd{ours, theirs} {
-			least := o.duration
-			if round == 0 {
-				least = o.warmup
-			}
-			ms, result, err := c.measure(ctx, w, least)
-			if err != nil {
-				return computed{}, err
-			}
-			times[i], results[i] = append(times[i], ms), result
+	times, err := measureInTurn(o, func(system int, least time.Duration) (ms float64, err error) {
+		ms, results[system], err = c.measure(ctx, []*workerd{ours, theirs}[system], least)
+		if err == nil && system == 1 && results[0] != results[1] {
+			err = fmt.Errorf("the result is %q, but %q in workerd", results[0], results[1])
 		}
-		if results[0] != results[1] {
-			return computed{}, fmt.Errorf("the result is %q, but %q in workerd", results[0],
-				results[1])
-		}
+		return ms, err
+	})
+	if err != nil {
+		return computed{}, err
 	}
 	o.say("%s: both return %.60s", c.name, results[0])
-	afterWarmup := func(all []float64) float64 {
-		sorted := slices.Sorted(slices.Values(all[1:]))
-		return (sorted[(o.runs-1)/2] + sorted[o.runs/2]) / 2
-	}
-	return computed{c.what, afterWarmup(times[0]), afterWarmup(times[1])}, nil
+	return computed{c.what, times[0], times[1]}, nil
 }
 
 // measure repeats c until the server has used more than the least CPU time. It returns the

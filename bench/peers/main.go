@@ -69,6 +69,7 @@ type options struct {
 	shards    int
 	page      string // the page whose tables are written; empty: none
 	compute   bool
+	stores    bool
 
 	duration, warmup time.Duration
 }
@@ -104,6 +105,8 @@ func parse(args []string) (*options, error) {
 		"also measure Ringfence alone, and write the tables and the plot of this `page`")
 	f.BoolVar(&o.compute, "compute", false,
 		"measure the CPU time of JavaScript libraries instead, on one node and in workerd")
+	f.BoolVar(&o.stores, "stores", false,
+		"measure KV and D1 instead, on three nodes and under Wrangler")
 	f.BoolVar(&o.quiet, "quiet", false, "do not print progress on stderr")
 	if err := f.Parse(args); err != nil {
 		if errors.Is(err, pflag.ErrHelp) {
@@ -125,6 +128,8 @@ func parse(args []string) (*options, error) {
 	switch {
 	case o.compute && slices.ContainsFunc([]string{"systems", "workloads", "shards"}, f.Changed):
 		return nil, usageError{errors.New("--compute takes no --systems, --workloads or --shards")}
+	case o.stores && slices.ContainsFunc([]string{"systems", "workloads", "compute"}, f.Changed):
+		return nil, usageError{errors.New("--stores takes no --systems, --workloads or --compute")}
 	case f.NArg() > 0:
 		return nil, usageError{fmt.Errorf("unknown argument %q", f.Arg(0))}
 	case o.runs < 1:
@@ -216,7 +221,10 @@ func compare(ctx context.Context, args []string) error {
 	}
 	bench.EaseGC()
 	if o.compute {
-		return compareComputing(ctx, o)
+		return comparePair(ctx, o, "compute", measureComputing, computeTable)
+	}
+	if o.stores {
+		return comparePair(ctx, o, "stores", measureStores, formatStoreRates)
 	}
 	if o.page != "" { // a wrong name must not show only after a quarter of an hour
 		if _, err := fillPage(o.page, &report{}); err != nil {

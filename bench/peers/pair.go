@@ -1,0 +1,84 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/bench"
+)
+
+// speedPage has the tables of --compute and --stores.
+const speedPage = "cmd/workers/speed.md"
+
+// comparePair runs a comparison with one other system. It prints the rows, and with --write puts
+// their table into a part of speedPage.
+func comparePair[Row any](ctx context.Context, o *options, part string,
+	measure func(context.Context, *options, env) ([]Row, error),
+	format func([]Row, bench.Machine) string) error {
+	if o.page != "" {
+		if _, err := fillParts(o.page, speedPage, [2]string{part}); err != nil {
+			return err
+		}
+	}
+	machine, err := bench.ThisMachine(o.dir)
+	if err != nil {
+		return err
+	}
+	log, err := o.openLog()
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	e := env{cache: o.cache, install: o.install, log: log, family: newFamily(), shards: o.shards}
+	if e.dir, err = os.MkdirTemp(o.dir, "ringfence-peers-"); err != nil {
+		return err
+	}
+	rows, err := measure(ctx, o, e)
+	if err := errors.Join(err, os.RemoveAll(e.dir)); err != nil {
+		return err
+	}
+	table := format(rows, machine)
+	if o.asJSON {
+		err = json.NewEncoder(os.Stdout).Encode(map[string]any{"machine": machine, "rows": rows})
+	} else {
+		_, err = fmt.Print(table)
+	}
+	if err != nil || o.page == "" {
+		return err
+	}
+	page, err := fillParts(o.page, speedPage, [2]string{part, table})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(o.page, []byte(page), 0o644)
+}
+
+// measureInTurn returns the medians of two systems after a warm-up. They take turns, so that
+// changes on the machine affect both.
+func measureInTurn(o *options,
+	measure func(system int, least time.Duration) (float64, error)) (medians [2]float64, _ error) {
+	var figures [2][]float64
+	for round := range o.runs + 1 {
+		least := o.duration
+		if round == 0 {
+			least = o.warmup
+		}
+		for system := range figures {
+			figure, err := measure(system, least)
+			if err != nil {
+				return medians, err
+			}
+			figures[system] = append(figures[system], figure)
+		}
+	}
+	for system, all := range figures {
+		sorted := slices.Sorted(slices.Values(all[1:]))
+		medians[system] = (sorted[(o.runs-1)/2] + sorted[o.runs/2]) / 2
+	}
+	return medians, nil
+}
