@@ -56,7 +56,7 @@ func (q *queue) Deliver(ctx context.Context) error {
 	q.planned = time.Now().UnixMilli()
 	if err := q.deliverBatch(ctx); err != nil {
 		q.lastError = trigger.Summarize(err)
-		// Without a sync, the host would discard the acknowledgements of an interrupted batch.
+		// Without a sync, the host could discard the acknowledgements of an interrupted batch.
 		return cmp.Or(q.storage.Sync(ctx), q.reportStatus(ctx), err)
 	}
 	q.planned = 0

@@ -3,6 +3,7 @@ package trigger
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -92,9 +93,9 @@ func (r *Runner) RunEvent(ctx context.Context, p *program.Program,
 		defer cancel(nil)
 		defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
 		if out, err = r.process.Run(own, p, e); err != nil {
-			// An error with a name would end the schedule's run for good.
-			return &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun,
-				Message: "cannot run the handler " + e.Handler + ": " + err.Error()}
+			// Do not wrap it. A named error would end the schedule's run for good, and one of the
+			// system would reset the object.
+			return fmt.Errorf("cannot run the handler %s: %v", e.Handler, err)
 		}
 		return nil
 	})

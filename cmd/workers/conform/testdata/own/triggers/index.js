@@ -15,7 +15,7 @@ export class Log {
 const openLog = env => env.LOG.get(env.LOG.idFromName("log"))
 const note = (env, body) => openLog(env).fetch("http://log/", { method: "POST", body })
 const read = async (env, count) => (await openLog(env).fetch(`http://log/${count}`)).text()
-const listKeys = value => [`${value}`, Object.keys(value).sort()]
+const listKeys = value => [value.constructor.name, Object.keys(value).sort()]
 const repeat = (count, body) => Array.from({ length: count }, () => ({ body }))
 const echo = (...args) => env => env.ECHO.send(...args).then(() => read(env, 1))
 // Wrangler reports each limit as "Unknown Internal Error".
@@ -26,10 +26,10 @@ const sendBatch = (...args) => env => observe(env.SINK.sendBatch(...args))
 
 const producer = {
   binding: env => listKeys(env.ECHO),
-  metrics: env => env.SINK.metrics(),
-  result: env => env.SINK.send(1),
+  metrics: env => env.SINK.metrics().then(JSON.stringify),
+  result: env => env.SINK.send(1).then(JSON.stringify),
   "result of a batch": async env =>
-    Object.keys((await env.SINK.sendBatch(repeat(1, 1))).metadata.metrics),
+    typeof (await env.SINK.sendBatch(repeat(1, 1))).metadata.metrics.backlogCount,
   "default type": echo({ at: new Date(5), map: new Map([[1, 2]]), none: undefined }),
   null: echo(null),
   json: echo([new Date(5), "é"], { contentType: "json" }),
@@ -113,7 +113,7 @@ export default {
     if (queue === "sink") return
     if (first.body === "shapes") {
       return note(env, show([listKeys(batch), listKeys(first), /^[0-9a-f]{32}$/.test(first.id),
-        Date.now() - first.timestamp.getTime() < 60_000, batch.metadata]))
+        Date.now() - first.timestamp.getTime() < 60_000, JSON.stringify(batch.metadata)]))
     }
     if (queue !== "pairs") return note(env, `${queue} ${first.attempts} ${show(first.body)}`)
     await note(env, messages.map(m => m.body[1] + m.attempts).join(" "))
