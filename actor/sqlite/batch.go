@@ -17,6 +17,8 @@ type BatchResult struct {
 	// TotalChanges counts the rows that all statements of the entry have changed, including those
 	// of triggers and foreign key actions.
 	TotalChanges int64
+	// LastRowID is last_insert_rowid() after the entry, even if that has inserted nothing.
+	LastRowID int64
 }
 
 // BatchError is the error of one entry of [DB.Batch].
@@ -56,7 +58,8 @@ func (db *DB) Batch(ctx context.Context, maxBytes int, statements ...Statement) 
 				if err := r.start(e, s.Query, args[i]); err != nil {
 					return &BatchError{i, e.explain(err)}
 				}
-				results[i], size = BatchResult{r.table(), e.conn.TotalChanges() - before}, r.size
+				results[i] = BatchResult{r.table(), e.conn.TotalChanges() - before, e.session.lastRowID}
+				size = r.size
 			}
 			return nil
 		})

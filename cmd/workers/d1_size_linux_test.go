@@ -49,7 +49,7 @@ func TestLargeD1Dump(t *testing.T) {
 	slowtest.Only(t)
 	project := saveD1Example(t, "")
 	rows := writeD1Dump(t, filepath.Join(project, "dump.sql"))
-	c := startCluster(t, project, 3, false, "slow", func(o *local.Options) {
+	c := startCluster(t, project, 1, false, "slow", func(o *local.Options) {
 		o.Flags = append(o.Flags, "--shards", "1")
 	})
 	cl, err := client.Dial(t.Context(), c.Servers(), nil)

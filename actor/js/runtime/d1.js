@@ -17,8 +17,9 @@ const createError = (kind, text, cause = text) =>
   new Error(`${kind}: ${text}`, { cause: new Error(cause) })
 
 /** A guess, which the database checks. @param {Statement} statement */
-const seemsQuery = ({ sql }) => /^\s*select\b/i.test(sql) ||
-  !/\b(insert|into|update|delete|create|alter|drop)\b/i.test(sql)
+const seemsQuery = ({ sql }) => /^\s*select\b/i.test(sql) && !sql.includes(";") ||
+  /^\s*(select|with|values|explain|pragma|--|\/\*)/i.test(sql) &&
+  !/\b(into|update|delete|create|alter|drop|optimize)\b/i.test(sql)
 
 /**
  * @param {Session} session
@@ -128,7 +129,7 @@ class D1PreparedStatement {
   /** @param {string} [column] */
   async first(column) {
     const { columns = [], rows } = (await this.#send())[0]
-    if (!rows) return null
+    if (!rows?.length) return null
     const row = nameCells(columns, rows[0]), value = column === undefined ? row : row[column]
     if (value !== undefined) return value
     throw createError("D1_COLUMN_NOTFOUND", `Column not found (${column})`, "Column not found")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -168,6 +169,17 @@ func TestRepeatedCallsApplyOnce(t *testing.T) {
 			t.Error(ofBatch, ofFile, ofQuery)
 		}
 		db.expect("SELECT count(*) FROM b", "[[3]]")
+	})
+}
+
+func TestValuesKeepTheirTypes(t *testing.T) {
+	withDatabase(t, func(t *testing.T, db testDB) {
+		got, err := Run(t.Context(), repeater{db}, Statement{"DELETE FROM b RETURNING ?, ?, ?, ?, ?, 300",
+			Values{"a", []byte("a"), []byte{}, nil, 300}})
+		want := Values{"a", []byte("a"), []byte{}, nil, 300.0, int64(300)}
+		if err != nil || !reflect.DeepEqual(got[0].Rows[0], want) {
+			t.Errorf("got %#v, %v", got, err)
+		}
 	})
 }
 

@@ -2,12 +2,10 @@ package d1
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
-	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/sqlerror"
@@ -38,13 +36,13 @@ const (
 // Statement is an entry of a batch. If SQL has several statements, Params belong to the last.
 type Statement struct {
 	SQL    string `json:"sql"`
-	Params []any  `json:"params,omitempty"`
+	Params Values `json:"params,omitempty"`
 }
 
 // Result is the result of a Statement.
 type Result struct {
 	Columns   []string `json:"columns,omitempty"`
-	Rows      [][]any  `json:"rows,omitempty"`
+	Rows      []Values `json:"rows,omitempty"`
 	Changes   int64    `json:"changes,omitempty"` // includes the rows of triggers and cascades
 	LastRowID int64    `json:"id,omitempty"`
 	Changed   bool     `json:"changed,omitempty"`
@@ -53,11 +51,10 @@ type Result struct {
 }
 
 type database struct {
-	state     *actor.State
-	db        *sqlite.DB
-	ledger    *stores.Ledger
-	lastRowID int64
-	file      fileRun // the current or last one
+	state  *actor.State
+	db     *sqlite.DB
+	ledger *stores.Ledger
+	file   fileRun // the current or last one
 }
 
 func newDatabase(ctx context.Context, s *actor.State) (*database, error) {
@@ -143,36 +140,12 @@ func (d *database) runStatements(ctx context.Context, all []sqlite.Statement) ([
 	}
 	results := make([]Result, len(tables))
 	for i, t := range tables {
-		d.lastRowID = cmp.Or(t.LastInsertID, d.lastRowID)
 		altered := !bytes.Equal(before, after) && sqlfile.BeginsWith(all[i].Query, "CREATE|ALTER|DROP")
 		results[i] = Result{Columns: t.Columns, Rows: repairTexts(t.Rows), Changes: t.TotalChanges,
-			LastRowID: d.lastRowID, Changed: t.TotalChanges > 0 || altered,
+			LastRowID: t.LastRowID, Changed: t.TotalChanges > 0 || altered,
 			Size: pagefile.SizeOf(after), Millis: millis}
 	}
 	return results, nil
-}
-
-// bindReals converts integers in place, because D1 binds every number as REAL. A TEXT column has
-// "1.0" for 1 there, and imported rows must still match.
-func bindReals(params []any) []any {
-	for i, p := range params {
-		if n, ok := p.(int64); ok {
-			params[i] = float64(n)
-		}
-	}
-	return params
-}
-
-// repairTexts makes texts valid UTF-8 in place. SQLite stores any bytes as text.
-func repairTexts(rows [][]any) [][]any {
-	for _, row := range rows {
-		for i, v := range row {
-			if s, ok := v.(string); ok && !utf8.ValidString(s) {
-				row[i] = string([]rune(s))
-			}
-		}
-	}
-	return rows
 }
 
 // explainFailure makes a failure of the caller's SQL an application error. Other errors stay as
