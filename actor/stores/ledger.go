@@ -94,7 +94,8 @@ type Ledger struct {
 func NewLedger(s *actor.Storage) *Ledger { return &Ledger{storage: s} }
 
 // Apply runs a write, or returns the result of its earlier attempt. The result is stored in the
-// same batch as the writes of run. Do not call it within a transaction or an Atomic method.
+// same batch as the writes of run. Do not call it within a transaction. In an Atomic class,
+// run must not refuse the write, because its error would be dropped from the ledger.
 func Apply[A, R any](ctx context.Context, l *Ledger, w Write[A],
 	run func(context.Context, A) (R, error)) (reply R, err error) {
 	if w.Key == (Key{}) {

@@ -120,26 +120,26 @@ func TestR2StreamsALargeFile(t *testing.T) {
 	}
 	want := sum(generate(size))
 
-	measureR2(c, "r2 object put", func() {
+	measureUse(c, "r2 object put", func() {
 		p := program(t, c.project, append(strings.Fields("r2 object put files/a --pipe"), c.flags...)...)
 		p.Stdin = generate(size)
 		if out, err := p.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 	})
-	measureR2(c, "copy within the Worker", func() {
+	measureUse(c, "copy within the Worker", func() {
 		if _, got, err := fetch(c.All[0], "", "/copy/b"); got != want {
 			t.Fatalf("the copy's ETag is %q, want %s: %v", got, want, err)
 		}
 	})
-	measureR2(c, "GET", func() {
+	measureUse(c, "GET", func() {
 		if r := request("GET", "/b", nil); r.ContentLength != size || sum(r.Body) != want {
 			t.Fatalf("got status %d, and %d wrong bytes", r.StatusCode, r.ContentLength)
 		}
 	})
 	size = min(size, 100e6) // the web port's limit
 	want = sum(generate(size))
-	measureR2(c, fmt.Sprintf("PUT of %d MB", size/1e6), func() {
+	measureUse(c, fmt.Sprintf("PUT of %d MB", size/1e6), func() {
 		if got, err := io.ReadAll(request("PUT", "/c", generate(size)).Body); string(got) != want {
 			t.Fatalf("the ETag is %q, want %s: %v", got, want, err)
 		}
@@ -147,9 +147,8 @@ func TestR2StreamsALargeFile(t *testing.T) {
 	c.answers("", "/whole", "RangeError")
 }
 
-// measureR2 reports the time and memory of a transfer, during which no call of another object may
-// fail.
-func measureR2(c *cluster, name string, transfer func()) {
+// measureUse reports the time and memory of a transfer, during which no other call may fail.
+func measureUse(c *cluster, name string, transfer func()) {
 	ctx, stop := context.WithCancel(c.t.Context())
 	var quiet sync.WaitGroup
 	defer quiet.Wait()

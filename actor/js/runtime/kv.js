@@ -43,7 +43,7 @@ function toInteger(value) {
   return number | 0
 }
 
-/** Returns the type that the options of a read ask for. @param {string} verb @param {any} options */
+/** Returns the type in the options of a read. @param {string} verb @param {any} options */
 function readType(verb, options) {
   if (!isObject(options)) return `${options ?? "text"}`
   const { type = "text", cacheTtl = MIN_CACHE_TTL } = options, seconds = toInteger(cacheTtl)
