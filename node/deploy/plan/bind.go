@@ -73,6 +73,9 @@ func (d *draft) bindClass(b binding.Binding, v *Version, allowMissing bool) erro
 	target := d.findWorker(b.Target)
 	name, before := target.findClass(b.Export), d.Worker.findResolved(b)
 	renamed := target.servedClasses()[before]
+	if renamed != "" && name != before && d.c.Over != nil {
+		name = "" // an edit keeps the objects that its preview has shown
+	}
 	switch {
 	case name != "" && renamed != "" && name != before:
 		d.warn("the binding %s now reaches other objects: the Worker %s has renamed the earlier "+

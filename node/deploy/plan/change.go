@@ -33,7 +33,7 @@ type Change struct {
 	Worker  string `json:"worker"`
 	By      string `json:"by"`
 	Message string `json:"message"`
-	// Over, if not nil, is the split that the Worker must still have.
+	// Over, if not nil, is the split that the Worker must still have. The editor sets it.
 	Over *Split `json:"over,omitempty"`
 
 	Code    *Code  `json:"code"`    // of KindDeploy

@@ -82,7 +82,28 @@ func (m *migrator) applyList() error {
 		}
 		m.Names.Tags[m.Worker.Name] = e.Tag
 	}
+	if m.dev {
+		m.replaceTaken()
+	}
 	return nil
+}
+
+// replaceTaken creates anew the classes that takeOver has given to another Worker. Their migrations
+// count as applied, so nothing else would.
+func (m *migrator) replaceTaken() {
+	var classes []string
+	for _, e := range m.code.Migrations {
+		classes = slices.DeleteFunc(classes, func(class string) bool {
+			return slices.Contains(e.Deleted, class) || e.Renamed[class] != ""
+		})
+		classes = slices.AppendSeq(append(classes, e.New...), maps.Values(e.Renamed))
+	}
+	for _, c := range m.Names.Classes {
+		taken := c.Worker != m.Worker.Name && slices.Contains(classes, c.Export)
+		if _, exists := m.live[c.Export]; taken && !exists && m.exports(c.Export) {
+			m.live[c.Export], m.listed = "", append(m.listed, c.Export)
+		}
+	}
 }
 
 func (m *migrator) apply(e *Migration) error {

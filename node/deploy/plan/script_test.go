@@ -110,6 +110,9 @@ func (p *player) announce(id string, w []string) bool {
 	switch w = append(w, ""); w[0] {
 	case "deploy":
 		c.Kind, c.Code = KindDeploy, parseCode(w[2], w[3:len(w)-1])
+	case "edit": // as the editor deploys
+		c.Kind, c.Code = KindDeploy, parseCode(w[2], w[3:len(w)-1])
+		c.Code.AllowMissing, c.Over = true, &p.t.Workers[c.Worker].Split
 	case "rollback":
 		c.Kind, c.Version = KindRollback, w[2]
 	case "undeploy":
