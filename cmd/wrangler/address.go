@@ -36,7 +36,8 @@ func (p *Project) warnOfDevServer(dev *value) {
 	}
 }
 
-// warnOfRoutes warns of each route that covers only some paths of its host.
+// warnOfRoutes warns of each route that covers only some paths of its host. The deployment
+// checks the others, because only the cluster knows the Worker's hosts.
 func (p *Project) warnOfRoutes(v *value) {
 	if v == nil {
 		return
@@ -49,10 +50,13 @@ func (p *Project) warnOfRoutes(v *value) {
 	case table:
 		p.warnOfRoutes(v.get("pattern"))
 	case string:
-		_, path, _ := strings.Cut(strings.Replace(is, "://", "", 1), "/")
+		bare := strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(is), "https://"), "http://")
+		host, path, _ := strings.Cut(bare, "/")
 		if path != "" && path != "*" {
 			p.warn(v, "the route %s has no effect in Ringfence: a Worker gets every path of "+
 				"its --host; route by path in a proxy", is)
+		} else if host != "" {
+			p.upload.RouteHosts = append(p.upload.RouteHosts, host)
 		}
 	}
 }

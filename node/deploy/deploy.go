@@ -142,6 +142,8 @@ type deployment struct {
 	files   map[string][]byte
 	members []member
 	result  Result
+
+	routeHosts []string // as in Upload
 }
 
 func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
@@ -230,7 +232,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	}
 	code.GoClasses = slices.Compact(slices.Sorted(slices.Values(code.GoClasses)))
 	code.Reserved = slices.Compact(slices.Sorted(slices.Values(code.Reserved)))
-	d.change.Code = code
+	d.change.Code, d.routeHosts = code, u.RouteHosts
 	if err := d.change.Check(); err != nil {
 		return err
 	}
@@ -338,6 +340,7 @@ func (d *deployment) describe(p *plan.Pending) {
 	r, w := &d.result, p.Worker
 	r.Split, r.Version = w.Split, cmp.Or(w.Split.Next, w.Split.Stable)
 	r.Deleted, r.Warnings = p.Deleted, append(r.Warnings, p.Warnings...)
+	d.warnOfRoutes(w.Hosts)
 	r.Classes, r.Private = map[string]string{}, w.Private
 	r.Stores = map[string]string{}
 	if v := w.Version(r.Version); v != nil {

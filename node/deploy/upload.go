@@ -24,6 +24,8 @@ type Upload struct {
 	External []binding.Binding // the bindings to targets outside the Worker
 	// PrefersPrivate says that the project asks for no address. It is not part of the version.
 	PrefersPrivate bool
+	// RouteHosts are the hosts that the project's routes cover whole. They only serve a warning.
+	RouteHosts []string
 
 	// A project has Migrations or Declared, not both.
 	Migrations []plan.Migration
