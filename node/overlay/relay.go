@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/post"
+	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
 // line keeps the order of the calls that one reference makes to one object.
@@ -39,6 +40,10 @@ func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 	}
 	if strings.HasPrefix(c.Method, "socket.") {
 		c.Respond(&host.Result{Err: noSockets(c)})
+		return true
+	}
+	if c.Object.Class == binding.ClassQueue && c.Method == post.MethodPrefix+binding.ReloadMethod {
+		c.Respond(&host.Result{}) // a deployment in the session means nothing to a live queue
 		return true
 	}
 	if _, isMessage := post.Method(c.Method); isMessage {
