@@ -91,3 +91,18 @@ func TestStoredFormatOfBindings(t *testing.T) {
 		t.Errorf("runs %+v, %v", code, err)
 	}
 }
+
+func TestStoresAndTriggersAreMissingBesideOldNodes(t *testing.T) {
+	s := senderFunc(func(string) (*response, error) { return &response{}, nil })
+	d := &deployment{asker: asker{sender: s}, members: []member{{}}}
+	u := &Upload{External: []binding.Binding{{Kind: binding.Cron, Target: "0 3 * * *"},
+		{Kind: binding.KV, Name: "KV", Target: "notes"}}}
+	_, err := d.fitFormat(t.Context(), u, &Options{})
+	if !strings.Contains(fmt.Sprint(err), `the cron trigger "0 3 * * *" needs 0.3.0`) {
+		t.Errorf("got %v", err)
+	}
+	u, err = d.fitFormat(t.Context(), u, &Options{AllowMissing: true})
+	if err != nil || fmt.Sprint(u.External, u.Missing) != "[] map[KV:kv_namespaces]" {
+		t.Errorf("with --allow-missing: got %+v, %v", u, err)
+	}
+}

@@ -1,4 +1,4 @@
-/* global test, is, thrown, caches, Cache */
+/* global test, is, thrown */
 
 test("a cache reads the body and keeps nothing", async () => {
   for (const cache of [caches.default, await caches.open("named")]) {
