@@ -71,7 +71,7 @@ func TestMovingFromCloudflare(t *testing.T) {
 		t.Fatal(ids)
 	}
 	old.answers("/dump?kv=SETTINGS", "Forbidden")
-	save(t, dir, files{"names.txt": "home page\r\n#1", "ids.txt": strings.Join(ids, "\n")})
+	save(t, dir, files{"names.txt": "\ufeffhome page\r\n#1", "ids.txt": strings.Join(ids, "\n")})
 
 	c := startCluster(t, dir, 3, true, "slow")
 	exe, err := os.Executable()
