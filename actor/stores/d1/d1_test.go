@@ -220,7 +220,7 @@ func TestFileMayExceedABatch(t *testing.T) {
 		db.expect(fillTable(90), "use `d1 execute --file`")
 		db.runFile(newFile(fillTable(90)))
 		db.expect("SELECT v, v, v, v FROM big", "use LIMIT")
-		db.expect("SELECT count(*), integrity_check FROM big, pragma_integrity_check", "[[90 ok]]")
+		db.expect("SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM big", "[[90 ok]]")
 	})
 }
 
@@ -237,7 +237,7 @@ func TestLargeFileSurvivesAMoveInItsCommit(t *testing.T) {
 				}
 			}
 			db.runFile(f)
-			db.expect("SELECT count(*), integrity_check FROM big, pragma_integrity_check", "[[25 ok]]")
+			db.expect("SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM big", "[[25 ok]]")
 		})
 	}
 }
