@@ -44,7 +44,7 @@ class Checksums {
 export class HeadResult {
   /** @param {StoredFile} file @param {Span} [range] */
   constructor(file, range = undefined) {
-    /** @type {undefined} */
+    /** @type {string | undefined} */
     this.ssecKeyMd5 = undefined
     this.storageClass = file.storageClass ?? "Standard"
     this.range = range && trimResult(range)
@@ -101,7 +101,7 @@ export class GetResult extends HeadResult {
   /** The length is known, so the body is in memory only once. */
   async bytes() {
     const content = this.#source.take()
-    if (!(content instanceof ReadableStream)) return /** @type {Uint8Array} */ (content)
+    if (!(content instanceof ReadableStream)) return chunkBytes(content)
     host.checkBodySize(this.#length)
     const whole = new Uint8Array(this.#length), reader = content.getReader()
     for (let at = 0, next; !(next = await reader.read()).done;) {
