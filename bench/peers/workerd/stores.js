@@ -2,10 +2,15 @@
 const ROWS = 1000, VALUE = "x".repeat(100)
 
 const pickRow = () => Math.floor(Math.random() * ROWS)
+/** @param {any} DB */
 const increment = DB => DB.prepare("UPDATE items SET n = n + 1 WHERE id = ?").bind(pickRow())
+/** @param {{meta: {changes: number}}} result */
 const changedOne = ({ meta }) => meta.changes === 1
 
-// Each operation reports whether its result is correct.
+/**
+ * Each operation reports whether its result is correct.
+ * @type {Record<string, (env: any) => Promise<boolean>>}
+ */
 const operations = {
   async fill({ KV, DB }) {
     await DB.exec("CREATE TABLE items (id INTEGER PRIMARY KEY, n INTEGER, value TEXT)")
@@ -24,9 +29,10 @@ const operations = {
 }
 
 export default {
+  /** @param {Request} request @param {unknown} env */
   async fetch(request, env) {
     const [, name, count] = new URL(request.url).pathname.split("/")
-    for (let i = 0; i < count; i++) {
+    for (let i = 0; i < Number(count); i++) {
       if (!await operations[name](env)) throw new Error(`${name} has a wrong result`)
     }
     return new Response()
