@@ -313,6 +313,8 @@ func (b *bundler) advise(messages []api.Message) []api.Message {
 			why = "it is not supported by Ringfence"
 		case path[0] == '.' || path[0] == '/':
 			why = "there is no such file"
+		case strings.HasPrefix(path, "virtual:"):
+			why = "a Vite plugin generates it; run the project's build first"
 		case findUp(b.p.home, "node_modules/"+packageOf(path)) != "":
 			why = "the package " + packageOf(path) + " has no such module for Workers"
 		default:

@@ -233,6 +233,7 @@ func TestCodeThatIsRefused(t *testing.T) {
 		"\nconst ä = ;":            `src/index.ts:2:11: Unexpected ";"`,
 		`import "./gone"`:          `src/index.ts:1:8: cannot import "./gone": there is no`,
 		`import "@a/b/c"`:          "not installed; run `npm install`, or `npm install @a/b`",
+		`import "virtual:routes"`:  "run the project's build first",
 		`import "node:repl"`:       `1:8: cannot import "node:repl": it comes from the package`,
 		`import "cloudflare:test"`: "1:8: cloudflare:test is not supported by Ringfence",
 		`import "./a.wasm?module"`: "1:8: cannot import src/a.wasm: WebAssembly is not supported",
