@@ -143,8 +143,10 @@ func findUnsupported(ctx context.Context, built *hook.Built,
 
 // checkBuilt takes the results of a build, and refuses what can be refused without a cluster.
 func (a *app) checkBuilt(built *hook.Built, err error, f *deployFlags) error {
-	if err == nil && f.dryRun {
+	if err == nil && f.dryRun && built.LoadErr != nil {
 		err = built.LoadErr // otherwise the nodes decide, which have the secrets
+		a.warn([]string{"a dry run has no secrets; if the code needs some while it loads, " +
+			"list them in secrets.required, which gives each a placeholder"})
 	}
 	if err != nil {
 		if text := strings.TrimSpace(err.Error()); strings.Contains(text, "\n") {

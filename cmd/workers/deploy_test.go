@@ -131,3 +131,15 @@ func TestUnsupportedAPIsAreNamedBeforeAndAfterDeployment(t *testing.T) {
 		t.Errorf("doctor still names the replaced code:\n%s", out)
 	}
 }
+
+func TestDryRunOfCodeThatNeedsASecretToLoad(t *testing.T) {
+	const config = "name = 'w'\nmain = 'index.js'\ncompatibility_date = '2026-06-01'\n"
+	c := &cluster{t: t, project: t.TempDir()}
+	save(t, c.project, files{"wrangler.toml": config,
+		"index.js": `import { env } from "cloudflare:workers"
+			if (!env.KEY) throw new Error("KEY is unset")
+			export default { fetch: () => new Response() }`})
+	c.refuses("deploy", "--dry-run").says("KEY is unset", "list them in secrets.required")
+	save(t, c.project, files{"wrangler.toml": config + "secrets.required = ['KEY']"})
+	c.does("deploy", "--dry-run").says("w loads")
+}
