@@ -20,7 +20,7 @@ var errEventTime = fmt.Errorf("the handler or its waitUntil has run for more tha
 
 // Event runs the handler scheduled or queue, and waits for its promises of waitUntil. An error says
 // that the run has not begun, or was interrupted through no fault of its own, so the caller should
-// repeat it. The Outcome then has the decisions so far.
+// repeat it. The Outcome then has the decisions so far, which are nil if the run has not begun.
 func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 	e *program.Event) (program.Outcome, error) {
 	req := &Request{Method: e.Handler, URL: "/" + e.Name}

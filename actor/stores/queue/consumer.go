@@ -59,13 +59,20 @@ func (c *consumer) pickBatch(first []ticket, now int64) (batch, spent []ticket) 
 		if size += t.Size; t.Due > now || size > maxDeliveryBytes {
 			break
 		}
-		if t.Failures > c.Retries {
+		if c.isSpent(t) {
 			spent = append(spent, t)
 		} else {
 			batch = append(batch, t)
 		}
 	}
 	return batch, spent
+}
+
+// isSpent reports whether a message gets no further attempt. A message may cause its own
+// interruptions, and would then block the queue forever. It may also be innocent, so interruptions
+// alone never delete it.
+func (c *consumer) isSpent(t ticket) bool {
+	return t.Failures > c.Retries || c.DeadLetters != "" && t.Attempts-t.Failures >= maxInterruptions
 }
 
 // findDelay returns how long a retry waits.

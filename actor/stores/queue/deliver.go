@@ -79,21 +79,23 @@ func (q *queue) deliverBatch(ctx context.Context) error {
 		return err
 	}
 	batch, spent := c.pickBatch(first, now)
-	if len(batch) > 0 {
+	if len(spent) == 0 && len(batch) > 0 { // an interrupted batch must not hold up dead letters
 		e, err := q.beginAttempts(ctx, batch)
 		if err != nil {
 			return err
 		}
-		if rest := first[len(batch)+len(spent):]; len(rest) > 0 {
+		if rest := first[len(batch):]; len(rest) > 0 {
 			e.Backlog.Oldest = rest[0].Sent
 		}
 		out, interruption := q.runner.RunEvent(ctx, c.program, e)
+		if interruption != nil && out.Decisions == nil {
+			return cmp.Or(q.undoAttempts(ctx, batch), interruption)
+		}
 		q.lastError = trigger.Summarize(out.Failure)
-		more, err := q.settleBatch(ctx, c, batch, out, interruption == nil)
+		spent, err = q.settleBatch(ctx, c, batch, out, interruption == nil)
 		if err := cmp.Or(err, interruption); err != nil {
 			return err
 		}
-		spent = append(spent, more...)
 	}
 	return q.retireMessages(ctx, c, spent)
 }
@@ -113,6 +115,18 @@ func (q *queue) beginAttempts(ctx context.Context, batch []ticket) (*program.Eve
 		e.Backlog.Bytes -= m.Size()
 	}
 	return e, nil
+}
+
+// undoAttempts is for a batch whose handler has not begun. Consumers give up on a message, or delay
+// it, by its attempts.
+func (q *queue) undoAttempts(ctx context.Context, batch []ticket) error {
+	for _, t := range batch {
+		t.Attempts--
+		if err := q.saveTicket(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // settleBatch stores an outcome, and returns the tickets that have used up their retries. Unless

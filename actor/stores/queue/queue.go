@@ -23,6 +23,7 @@ const (
 	maxSendBytes     = 288_000
 	maxDeliveryBytes = 4 << 20 // so that the dead letters of a batch fit into one write
 	maxDelay         = 24 * time.Hour
+	maxInterruptions = 10
 )
 
 // idleTime exceeds the longest backoff of a schedule. Otherwise a stuck queue would leave memory,

@@ -1,6 +1,8 @@
 package trigger_test
 
 import (
+	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -106,8 +108,8 @@ func TestOnlyTheConsumersOwnFailuresUseUpRetries(t *testing.T) {
 				r.t.Fatalf("the status is %+v", s)
 			}
 		}
-		r.deploy(`queue: batch => note(batch.messages[0].body)`, jobs)
-		r.expect(0, "a")
+		r.deploy(consumerCode, jobs)
+		r.expect(0, "a1") // no handler has seen it before
 		if n := r.process.Dropped.Load(); n != 1 {
 			r.t.Errorf("%d messages were dropped, want 1", n)
 		}
@@ -153,4 +155,37 @@ func TestTheLargestBatchFitsIntoADeadLetterQueue(t *testing.T) {
 		r.Advance(time.Minute)
 		r.call("RingfenceQueue/dead", "Measure", nil, `"count":100,`)
 	})
+}
+
+func TestAMessageThatAlwaysBreaksTheIsolateBecomesADeadLetter(t *testing.T) {
+	slowtest.Only(t)
+	runRig(t, func(r *rig) {
+		r.deploy(consumerCode, consume("dead", ""),
+			consume("jobs", `"max_retries": 2, "dead_letter_queue": "dead"`))
+		r.send(0, "ack", "leak")
+		r.expect(time.Minute, "ack1,leak1 leak2 leak3 leak1")
+		r.checkEmpty()
+	})
+}
+
+func TestAMessageThatIsAlwaysInterruptedStepsAsideButIsNotDeleted(t *testing.T) {
+	slowtest.Only(t)
+	keepers := map[string]string{`"dead_letter_queue": "dead"`: "dead", "": "jobs"}
+	for settings, keeper := range keepers {
+		runRig(t, func(r *rig) {
+			// As if the handler fetched a page of its own Worker, which breaks their isolate.
+			r.process.Run = func(ctx context.Context, p *program.Program,
+				e *program.Event) (program.Outcome, error) {
+				defer time.AfterFunc(time.Second, func() {
+					_, _ = r.Runtime.Fetch(ctx, p, &js.Request{Method: "GET",
+						URL: fmt.Sprint("http://test/", time.Now().Unix())})
+				}).Stop()
+				return r.Runtime.Event(ctx, p, e)
+			}
+			r.deploy(consumerCode, consume("jobs", settings))
+			r.send(0, "slow")
+			r.Advance(25 * time.Minute)
+			r.call("RingfenceQueue/"+keeper, "Measure", nil, `"count":1,`)
+		})
+	}
 }
