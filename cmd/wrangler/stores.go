@@ -25,7 +25,7 @@ var storeKeys = map[binding.Kind][]string{
 	binding.KV:       {"binding", "id", "preview_id"},
 	binding.R2:       {"binding", "bucket_name", "preview_bucket_name"},
 	binding.Queue:    {"binding", "queue"},
-	binding.Consumer: {"queue", "type", "dead_letter_queue"},
+	binding.Consumer: {"queue", "type", "dead_letter_queue", "max_concurrency"},
 }
 
 // queueSettings has the numbers of producers and consumers, with Cloudflare's ranges.
@@ -175,8 +175,8 @@ func (p *Project) readSettings(kind binding.Kind, v *value) (string, error) {
 		props[s.key], known = n, append(known, s.key)
 	}
 	if kind == binding.Consumer {
-		if t := findText(v, "type"); t != "" && t != "worker" {
-			return "", fmt.Errorf("the type %q is not supported; use a queue handler", t)
+		if err := p.checkConsumer(v); err != nil {
+			return "", err
 		}
 		if v.get("dead_letter_queue") != nil {
 			dead := actor.ID{Class: binding.ClassQueue, Key: findText(v, "dead_letter_queue")}
@@ -191,6 +191,24 @@ func (p *Project) readSettings(kind binding.Kind, v *value) (string, error) {
 	}
 	text, err := json.Marshal(props)
 	return string(text), err
+}
+
+// checkConsumer refuses an entry that would have no effect. Any max_concurrency is obeyed, since it
+// is an upper bound, but one above 1 promises a throughput that the queue does not have.
+func (p *Project) checkConsumer(v *value) error {
+	if t := findText(v, "type"); t != "" && t != "worker" {
+		return fmt.Errorf("the type %q is not supported; use a queue handler", t)
+	}
+	for _, b := range p.upload.External {
+		if b.Kind == binding.Consumer && b.Target == findText(v, "queue") {
+			return fmt.Errorf("the queue %s has a consumer already; merge the entries", b.Target)
+		}
+	}
+	if most := v.get("max_concurrency"); !most.empty() && most.is != json.Number("1") {
+		p.warn(most, "%s counts as 1, because a queue runs one batch at a time; for parallel "+
+			"work, raise max_batch_size and use Promise.all", most.path)
+	}
+	return nil
 }
 
 func (p *Project) readCrons(v *value) {

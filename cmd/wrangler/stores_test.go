@@ -71,3 +71,15 @@ func TestStoresWithBadSettingsAreMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestNoSettingOfAConsumerIsSilentlyIgnored(t *testing.T) {
+	read := func(rest string) *Project {
+		return readConfig(t, `"queues": {"consumers": [{"queue": "q"`+rest+`}]}`, Options{})
+	}
+	same(t, len(read(`, "max_concurrency": 1`).Warnings), 0)
+	same(t, len(read(`, "max_concurrency": null`).Warnings), 0)
+	says(t, read(`, "max_concurrency": 20`).Warnings, "one batch at a time")
+	p := read(`}, {"queue": "q", "dead_letter_queue": "dead"`)
+	says(t, p.Warnings, "merge the entries")
+	same(t, len(p.Missing), 1)
+}

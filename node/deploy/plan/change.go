@@ -143,6 +143,7 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.warnOfRemovedTriggers()
 	w.History = last(append(w.History, Deployment{Number: t.Head.Number + 1, Kind: c.Kind,
 		Secret: c.Secret, By: c.By, At: c.At, Message: c.Message, Split: w.Split}), MaxVersions)
 	return d.Pending, nil

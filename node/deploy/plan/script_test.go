@@ -196,6 +196,11 @@ func parseCode(version string, options []string) *Code {
 				c.External = append(c.External, binding.Binding{Kind: binding.Kind(name),
 					Name: strings.ToUpper(cmp.Or(export, target)), Target: target, Export: export})
 			}
+		case "crons", "consumers": // _ stands for a space
+			for _, e := range list {
+				c.External = append(c.External, binding.Binding{Kind: binding.Kind(name),
+					Target: strings.ReplaceAll(e, "_", " ")})
+			}
 		case "hosts":
 			c.Hosts = &list
 		case "require":

@@ -31,6 +31,22 @@ func (d *draft) checkTriggers(v *Version) error {
 	return errors.Join(errs...)
 }
 
+// warnOfRemovedTriggers names the triggers that the new stable version lacks. Cloudflare keeps the
+// cron triggers if a file has no list of them, and a trigger that stops causes no error.
+func (d *draft) warnOfRemovedTriggers() {
+	old, next := d.table.Workers[d.Worker.Name], d.Worker.stable()
+	if d.dev || old == nil || old.stable() == nil || next == nil {
+		return
+	}
+	for _, b := range old.stable().External {
+		same := func(n binding.Binding) bool { return n.Kind == b.Kind && n.Target == b.Target }
+		isTrigger := b.Kind == binding.Cron || b.Kind == binding.Consumer
+		if isTrigger && !slices.ContainsFunc(next.External, same) {
+			d.warn("%s is removed, because version %s does not have it", b.Describe(), next.ID)
+		}
+	}
+}
+
 func (d *draft) findOtherConsumer(queue string) (worker string) {
 	consumes := func(b binding.Binding) bool { return b.Kind == binding.Consumer && b.Target == queue }
 	for _, name := range keys(d.table.Workers) {
