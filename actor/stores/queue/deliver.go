@@ -39,6 +39,10 @@ func (q *queue) planDelivery(ctx context.Context) error {
 	if q.planned != 0 && q.planned <= at {
 		return nil
 	}
+	return q.scheduleDelivery(ctx, at)
+}
+
+func (q *queue) scheduleDelivery(ctx context.Context, at int64) error {
 	err := q.state.Schedule(context.WithValue(ctx, seam.SoonKey{}, true), q.prefix+"deliver",
 		actor.At(time.UnixMilli(at)), "Deliver", nil)
 	if err == nil {
@@ -52,6 +56,9 @@ func (q *queue) planDelivery(ctx context.Context) error {
 func (q *queue) Deliver(ctx context.Context) error {
 	if actor.Due(ctx).IsZero() { // a call would pass a hold, and overlap with the running batch
 		return actor.Fail("not-scheduled", "only its schedule can deliver the messages of a queue")
+	}
+	if pause, yes := q.runner.GiveWay(ctx); yes {
+		return q.scheduleDelivery(ctx, time.Now().Add(pause).UnixMilli())
 	}
 	q.planned = time.Now().UnixMilli()
 	if err := q.deliverBatch(ctx); err != nil {

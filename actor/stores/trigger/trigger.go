@@ -76,6 +76,12 @@ func (r *Runner) RefreshTable(ctx context.Context) error {
 	})
 }
 
+// GiveWay reports whether the next run should wait, and for how long. A hand-over needs a moment
+// without long events, which two busy queues in one shard would never leave.
+func (r *Runner) GiveWay(ctx context.Context) (pause time.Duration, yes bool) {
+	return r.host.GiveWay(ctx, true)
+}
+
 // RunEvent runs a handler once the writes of the scheduled method are durable. Other events run
 // meanwhile. The results are those of Process.Run.
 func (r *Runner) RunEvent(ctx context.Context, p *program.Program,
