@@ -5,6 +5,8 @@ package workers_test
 import (
 	"flag"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -80,7 +82,7 @@ func TestTriggersFollowTheStableVersion(t *testing.T) {
 	web.comesTo("/log", "one a;")
 	other := savePost(t, t.TempDir(), "other", postConsumer, "")
 	c.refuses("deploy", other, "--host", "none").says("the Worker post consumes the queue jobs")
-	c.does("deploy", "--yes")
+	c.does("deploy", "--yes").says(`cron trigger "1 3 29 2 ." is removed`, "queue jobs is removed")
 	c.awaitOutput(false, "1 3 29", "inspect", "RingfenceCron/post")
 	web.answers("/send/discarded", "fetch")
 	c.visitPort(c.All[0].HTTP).mentions("/metrics", `workers_queue_messages{queue="jobs"} 1`)
@@ -187,4 +189,28 @@ func TestAQueueAtSize(t *testing.T) {
 	}
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", node.PID())) // only Linux has it
 	t.Logf("peak memory: %s", regexp.MustCompile(`VmHWM.*`).Find(status))
+}
+
+func TestAPreviewRunsOnlyItsOwnMessagesAndRequestedCrons(t *testing.T) {
+	t.Parallel()
+	dir := savePost(t, t.TempDir(), "post", postConsumer, `"* * * * *"`)
+	c := startCluster(t, dir, 1, true, "slow")
+	c.does("deploy", savePost(t, t.TempDir(), "post", "", ""))
+	version := c.does("deploy", "--percent", "0", "--json").deployed().Version
+	c.answers("", "/send/old", "fetch")
+	preview := "http://" + c.All[0].HTTP + "/v1/admin/worker-preview"
+	visit := func(path string) string { return fmt.Sprintf(`{"do":"fetch","path":%q}`, path) }
+	wantPostReply(t, preview, `{"do":"start","worker":"post","version":"`+version+`"}`, 200, "")
+	wantPostReply(t, preview, visit("/cdn-cgi/handler/scheduled?cron=x"), 200, `"ok"`)
+	wantPostReply(t, preview, visit("/send/new"), 200, "fetch")
+	(&process{t: t}).until("the delivery", func() bool {
+		r, err := http.Post(preview, "application/json", strings.NewReader(visit("/log")))
+		check(t, err)
+		defer r.Body.Close()
+		body, err := io.ReadAll(r.Body)
+		return err == nil && strings.Contains(string(body), "one new;")
+	})
+	wantPostReply(t, preview, visit("/log"), 200, `"x;one new;"`)
+	c.answers("", "/count", "1")
+	c.answers("", "/log", "")
 }
