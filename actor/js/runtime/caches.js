@@ -1,6 +1,8 @@
 // The Cache API. A cache may forget any entry, and this one forgets each at once.
 import { Request } from "./request.js"
 import { Response } from "./response.js"
+import { sourceOf } from "./streams-readable.js"
+import { teeBranches } from "./streams-tee.js"
 import { URL } from "./url.js"
 
 const internal = Symbol()
@@ -14,6 +16,22 @@ function checkToken(token) {
 function checkKey(key) {
   if (!(key instanceof Request) && !URL.canParse(`${key}`)) {
     throw new TypeError("Invalid URL. Cache API keys must be fully-qualified, valid URLs.")
+  }
+}
+
+const MAX_READ_AHEAD = 1 << 20
+
+/**
+ * Reads a body, so that its writer can finish. A long clone is cancelled instead: the original
+ * would buffer all that its slower client has not taken yet, and exceed the memory limit.
+ * @param {import("./streams.js").ReadableStream} body
+ */
+async function discardBody(body) {
+  const reader = body.getReader(), source = sourceOf(body)
+  let left = source && teeBranches.has(source) ? MAX_READ_AHEAD : Infinity
+  for (let next; !(next = await reader.read()).done;) {
+    left -= next.value?.byteLength ?? `${next.value}`.length
+    if (left <= 0) return reader.cancel()
   }
 }
 
@@ -44,9 +62,7 @@ export class Cache {
     if (response.headers.get("vary")?.includes("*")) {
       throw new TypeError("Cannot cache response with 'Vary: *' header.")
     }
-    // The body is usually a clone, which would buffer all that the original's reader takes.
-    const reader = response.body?.getReader()
-    while (reader && !(await reader.read()).done);
+    if (response.body) await discardBody(response.body)
   }
 
   /** @param {unknown} key */

@@ -1,5 +1,8 @@
 import { Reader, Source } from "./streams-source.js"
 
+/** The results of tee. @type {WeakSet<object>} */
+export const teeBranches = new WeakSet()
+
 /**
  * Returns two streams that both get all chunks of source. The faster one sets the pace, and source
  * is cancelled when both are. As in workerd, the first cancel does not wait for the second, as the
@@ -55,6 +58,7 @@ export function tee(source) {
       { highWaterMark: source.bytes ? 0 : 1 })
     branch.bytes = source.bytes
     branch.byob = source.byob
+    teeBranches.add(branch)
     return branch.start()
   })
 

@@ -15,3 +15,16 @@ test("a cache refuses a POST", async () => {
   is(await thrown(() => caches.default.put(post, new Response())),
     "TypeError: Cannot cache response to non-GET request.")
 })
+
+test("a cache reads a long body to its end, but not far ahead in a clone", async () => {
+  let pulled = 0
+  const respond = () => new Response(new ReadableStream({
+    pull: (c) => ++pulled % 17 ? c.enqueue(new Uint8Array(1 << 18)) : c.close(),
+  }))
+  const response = respond()
+  await caches.default.put("http://a/", response.clone())
+  is(pulled < 10, true)
+  is((await response.arrayBuffer()).byteLength, 4 << 20)
+  await caches.default.put("http://a/", respond())
+  is(pulled, 34)
+})
