@@ -9,6 +9,7 @@ import (
 	"io"
 	"iter"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -160,14 +161,25 @@ func parseItem(item []byte) (e Entry, unknown []string, err error) {
 	return e, slices.Sorted(maps.Keys(fields)), e.Check()
 }
 
-// CompactMetadata removes the spaces from JSON, so that they do not count toward the limit.
-// It leaves other text for Entry.Check to refuse.
+// jsonEscape matches a surrogate pair, or any other escape in valid JSON.
+var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|\\u....|\\.`)
+
+// CompactMetadata removes spaces and needless escapes from JSON, so that they do not count toward
+// the limit: Python escapes all characters outside ASCII. It leaves other text for Entry.Check to
+// refuse.
 func CompactMetadata(text []byte) string {
 	var compact bytes.Buffer
 	if len(text) == 0 || json.Compact(&compact, text) != nil {
 		return string(text)
 	}
-	return compact.String()
+	return jsonEscape.ReplaceAllStringFunc(compact.String(), func(escape string) string {
+		var plain string
+		err := json.Unmarshal([]byte(`"`+escape+`"`), &plain)
+		if err != nil || plain < " " || strings.ContainsAny(plain, "\"\\\uFFFD") {
+			return escape // JSON needs it, or it is a lone surrogate
+		}
+		return plain
+	})
 }
 
 // decodeValue accepts both alphabets of base64, with or without padding, as Wrangler does.

@@ -83,3 +83,12 @@ func FuzzBulk(f *testing.F) {
 		}
 	})
 }
+
+func TestEscapesInMetadataDoNotCountTowardItsLimit(t *testing.T) {
+	const kept = `"\ud800", "\\u00e9", "\u0022\u005c\u000a"`
+	all, _, err := readBulk(strings.NewReader(`[{"key": "a", "value": "", "metadata": ["` +
+		strings.Repeat(`\u65E5\ud83d\ude00\u003c\/`, 100) + `", ` + kept + `]}]`))
+	check(t, err)
+	expect(t, all[0].Metadata,
+		`["`+strings.Repeat("日😀</", 100)+`",`+strings.ReplaceAll(kept, " ", "")+`]`)
+}
