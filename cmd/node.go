@@ -174,6 +174,7 @@ func (a *app) runNode(c *cobra.Command, f *nodeFlags) error {
 	}
 	if a.workers != nil {
 		a.workers.Node(n.Client(), n.Tail())
+		a.workers.SetClockCheck(n.ClockIsFar)
 		defer a.runPreviews(c.Context(), previews, f, n.Addr())()
 	}
 	if port != nil {

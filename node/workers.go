@@ -17,6 +17,10 @@ import (
 // requests of Workers.
 func (n *Node) Tail() *tail.Hub { return n.host.Tail() }
 
+// ClockIsFar reports whether the node's clock is so far from the members' median that it expires
+// nothing.
+func (n *Node) ClockIsFar() bool { return n.known.clockIsFar() }
+
 // isFamily reports whether a class serves those of Workers, and not its own name.
 func isFamily(c actor.Class) bool { return c.Err() == nil && c.Options().Family != nil }
 

@@ -23,7 +23,7 @@ func TestStoreCallsObeyTheGatesOfTheirObject(t *testing.T) {
 		  transact() { return this.ctx.storage.transaction(() => this.env.KV.put("k", "within")) }
 		}`)
 		p.External = []binding.Binding{{Kind: binding.KV, Name: "KV", Target: "notes"}}
-		w := jstest.NewWith(t, js.Config{}, p, kv.Class)
+		w := jstest.NewWith(t, js.Config{}, p, kv.NewClass(nil))
 		w.Call("Room/a", "put", "kept")
 		if got := w.Call("Room/a", "transact", nil); !strings.Contains(got, "transaction") {
 			t.Errorf("within a transaction: got %s", got)

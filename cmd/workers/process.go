@@ -28,6 +28,7 @@ type process struct {
 	client   atomic.Pointer[client.Client] // of the web port; set before its first request
 	node     atomic.Pointer[client.Client] // nil in a gateway
 	tracer   atomic.Pointer[js.Tracer]
+	clock    atomic.Pointer[func() bool] // see SetClockCheck
 
 	stop    context.CancelFunc
 	running sync.WaitGroup

@@ -22,11 +22,18 @@ func (p *process) listStoreClasses() []actor.Class {
 	return []actor.Class{
 		// Each name is one of binding.ListClasses.
 		d1.Class,
-		kv.Class,
-		r2.Class, r2.BlobClass,
+		kv.NewClass(p.isClockFar),
+		r2.NewClass(p.isClockFar), r2.BlobClass,
 		cron.NewClass(p.triggers),
 		queue.NewClass(p.triggers),
 	}
+}
+
+func (p *process) SetClockCheck(isFar func() bool) { p.clock.Store(&isFar) }
+
+func (p *process) isClockFar() bool {
+	isFar := p.clock.Load()
+	return isFar != nil && (*isFar)()
 }
 
 func (linked) Commands(sh hook.Shell) []*cobra.Command { return storecmd.Commands(sh) }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,7 +37,7 @@ type fixture struct {
 
 func runOnNamespace(t *testing.T, test func(*testing.T, fixture)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(t, fixture{actortest.New[*namespace](t, Class, "test"), t})
+		test(t, fixture{actortest.New[*namespace](t, NewClass(nil), "test"), t})
 	})
 }
 
@@ -199,5 +200,20 @@ func TestManyLargeValuesAreFreedInTheBackground(t *testing.T) {
 		f.expectRecords(map[string]int{"key": 5, "expiry": 2, "orphan": 2, "part": 16})
 		f.Advance(2 * time.Minute)
 		f.expectRecords(map[string]int{"key": 3})
+	})
+}
+
+func TestWrongClockDeletesNoKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var far atomic.Bool
+		f := fixture{actortest.New[*namespace](t, NewClass(far.Load), "test"), t}
+		f.put(Entry{Key: "a", TTL: 60})
+		far.Store(true)
+		f.Advance(time.Hour)
+		f.put(Entry{Key: "b"})
+		f.expectRecords(map[string]int{"key": 2, "expiry": 1})
+		far.Store(false)
+		f.Advance(2 * time.Hour)
+		f.expectRecords(map[string]int{"key": 1})
 	})
 }

@@ -26,6 +26,9 @@ func (c *change) scheduleSweep(ctx context.Context, at int64) error {
 
 // Sweep deletes some expired keys and orphans, and schedules itself for the rest.
 func (n *namespace) Sweep(ctx context.Context) error {
+	if err := n.clock.AllowSweep(); err != nil {
+		return err
+	}
 	n.sweepAt = 0
 	c := n.beginChange()
 	if err := c.sweepExpired(ctx); err != nil {

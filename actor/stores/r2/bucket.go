@@ -11,8 +11,13 @@ import (
 	"github.com/ringfence/ringfence/actor/stores"
 )
 
-// Class is the class of buckets.
-var Class = actor.Define(binding.ClassR2, newBucket, actor.Internal())
+// NewClass returns the class of buckets.
+func NewClass(clock stores.ClockCheck) actor.Class {
+	return actor.Define(binding.ClassR2, func(_ context.Context, s *actor.State) (*bucket, error) {
+		ledger := stores.NewLedger(s.Storage())
+		return &bucket{state: s, storage: s.Storage(), ledger: ledger, clock: clock}, nil
+	}, actor.Internal())
+}
 
 // The prefixes of a bucket's storage keys.
 const (
@@ -29,11 +34,8 @@ type bucket struct {
 	state   *actor.State
 	storage *actor.Storage
 	ledger  *stores.Ledger
+	clock   stores.ClockCheck
 	sweepAt int64 // when this activation has scheduled Sweep for; 0 if it has not
-}
-
-func newBucket(_ context.Context, s *actor.State) (*bucket, error) {
-	return &bucket{state: s, storage: s.Storage(), ledger: stores.NewLedger(s.Storage())}, nil
 }
 
 type none = struct{}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -27,7 +28,7 @@ type world struct {
 
 func runWorld(t *testing.T, test func(*testing.T, world)) {
 	synctest.Test(t, func(t *testing.T) {
-		o := actortest.New[*bucket](t, Class, "files", actortest.With(BlobClass))
+		o := actortest.New[*bucket](t, NewClass(nil), "files", actortest.With(BlobClass))
 		test(t, world{o, Client{o, "files"}, t})
 	})
 }
@@ -203,5 +204,21 @@ func TestPagesHaveEachFileAndFolderOnce(t *testing.T) {
 				t.Errorf("pages of %d have %q", limit, got)
 			}
 		}
+	})
+}
+
+func TestWrongClockDropsNoBlob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var far atomic.Bool
+		o := actortest.New[*bucket](t, NewClass(far.Load), "files", actortest.With(BlobClass))
+		w := world{o, Client{o, "files"}, t}
+		old := w.put("a", large)
+		w.expect(w.Delete(t.Context(), "a"), nil)
+		far.Store(true)
+		w.Advance(2 * readTime)
+		w.expect(w.read(old.Blobs), nil)
+		far.Store(false)
+		w.Advance(2 * readTime)
+		w.expect(w.read(old.Blobs), errNoBlob)
 	})
 }

@@ -68,6 +68,9 @@ func (b *bucket) scheduleSweep(ctx context.Context) error {
 
 // Sweep does some of the clean-ups that are due. Calls get their turn before it continues.
 func (b *bucket) Sweep(ctx context.Context) error {
+	if err := b.clock.AllowSweep(); err != nil {
+		return err
+	}
 	due, err := b.storage.List(ctx, actor.ListOptions{Prefix: duePrefix, Limit: sweepBatch,
 		End: formatDueKey(time.Now().UnixMilli()+1, "")})
 	if err != nil {

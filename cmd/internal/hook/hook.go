@@ -118,6 +118,8 @@ type Process interface {
 	// Node gives the engine its node's client and tail, for requests that have no web port. Call it
 	// before the node runs.
 	Node(c *client.Client, events *tail.Hub)
+	// SetClockCheck keeps the stores from deleting expired data while isFar reports true.
+	SetClockCheck(isFar func() bool)
 	// Web adds the Workers to the configuration of a web port, whose Pages are set already.
 	// events is the node's tail, or nil in a gateway.
 	Web(c *web.Config, events *tail.Hub)
