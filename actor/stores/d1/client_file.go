@@ -89,6 +89,7 @@ func readStatements(r io.Reader) iter.Seq2[sqlfile.Statement, error] {
 // outline is the result of the first pass over a file.
 type outline struct {
 	statements int
+	rebuilds   rebuilds
 	// isDump says that the file begins as those of `wrangler d1 export` do, and only adds data.
 	// Such a file may fill a table before it creates the parent table or its unique index, which
 	// SQLite refuses even with deferred foreign keys. So it runs with them off, and the commit
@@ -114,6 +115,7 @@ func outlineFile(f File) (o outline, _ error) {
 			o.isDump = sqlfile.BeginsWith(s.SQL, "INSERT INTO") ||
 				sqlfile.BeginsWith(s.SQL, "CREATE|ANALYZE") || s.SQL == clearsSequences
 		}
+		o.rebuilds.noteStatement(o.statements, s.SQL)
 	}
 	return o, nil
 }
@@ -141,7 +143,7 @@ func (u *upload) sendFile(ctx context.Context) error {
 	}
 	defer r.Close()
 	if u.addStatements(u.file.before...); u.outline.isDump {
-		u.addStatements("PRAGMA foreign_keys = OFF")
+		u.addStatements(turnsKeysOff)
 	}
 	for s, err := range readStatements(r) {
 		if err == nil && u.size >= partBytes {
@@ -155,8 +157,15 @@ func (u *upload) sendFile(ctx context.Context) error {
 			u.addStatements("CREATE TABLE _cf_sequence (id INTEGER PRIMARY KEY AUTOINCREMENT)",
 				"DROP TABLE _cf_sequence")
 		}
-		u.part.Statements, u.size = append(u.part.Statements, s), u.size+len(s.SQL)
 		u.result.Statements++
+		unguarded := u.outline.rebuilds.unguarded[u.result.Statements]
+		if unguarded {
+			u.addStatements(turnsKeysOff)
+		}
+		u.part.Statements, u.size = append(u.part.Statements, s), u.size+len(s.SQL)
+		if unguarded {
+			u.addStatements(turnsKeysOn)
+		}
 	}
 	if u.result.Statements != u.outline.statements {
 		return errors.New("the file changed while it was read; save it completely, and try again")
