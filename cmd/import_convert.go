@@ -35,7 +35,7 @@ func (a *app) prepareImport(ctx context.Context, cl *asker, in *importSource, p 
 	if s.Dump {
 		err = x.AddDump(ctx, exportfile.NewReader(in).Lines(),
 			func(line int) { steps.setText("converted %d lines", line) })
-	} else if err = convertDatabase(ctx, cl, in); err != nil {
+	} else if err = convertDatabase(ctx, cl, in, existing); err != nil {
 		err = fmt.Errorf("cannot import %s into %v: %w", cmp.Or(in.path, "standard input"),
 			in.databaseOf, err)
 	}
@@ -53,7 +53,8 @@ func (a *app) prepareImport(ctx context.Context, cl *asker, in *importSource, p 
 
 // convertDatabase adds the object's keys and alarm to its new database. An import replaces whole
 // objects, and would otherwise delete them.
-func convertDatabase(ctx context.Context, cl *asker, in *importSource) error {
+func convertDatabase(ctx context.Context, cl *asker, in *importSource,
+	existing ops.Existing) error {
 	id := in.databaseOf
 	now, err := cl.Inspect(ctx, id.String())
 	if err != nil {
@@ -66,6 +67,8 @@ func convertDatabase(ctx context.Context, cl *asker, in *importSource) error {
 	o := in.converted.BeginObject(0, ops.Exported{Object: id.String(), Alarm: now.Alarm,
 		StateVersion: now.StateVersion})
 	defer o.Discard()
+	// D1's keys only record writes to the database that is being replaced.
+	o.OnlyCopy = existing == ops.Replace && id.Class != binding.ClassD1
 	if err := o.CopyDatabase(ctx, untilDone(ctx, in), in.path); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -16,7 +17,9 @@ import (
 	_ "github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func check(t *testing.T, err error) {
@@ -124,6 +127,36 @@ func TestDatabaseIsConvertedOrRefused(t *testing.T) {
 				o.Finish(t.Context()))
 		})
 		if check(t, db.Close()); !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
+
+func TestOnlyCopyOfKeysAndAlarmIsNotPutAtRisk(t *testing.T) {
+	slowtest.Only(t)
+	alarm := &ops.Alarm{At: time.Unix(2e9, 0)}
+	for _, c := range []struct {
+		alarm       *ops.Alarm
+		keys, bytes int
+		want        string
+	}{
+		{alarm, 1, 1, "P/a:1 [7]."},
+		{nil, 1, keptBytes, "P/a:1 P/a:0 [7]."},
+		{alarm, 0, keptBytes, "would lose the object's alarm"},
+		{nil, keptKeys + 1, 1, "would lose the object's keys"},
+	} {
+		got := describe(t, func(x *Export) (err error) {
+			o := x.BeginObject(0, ops.Exported{Object: "P/a", Alarm: c.alarm})
+			defer o.Discard()
+			o.OnlyCopy = true
+			for i := range c.keys {
+				err = cmp.Or(err, o.AddKeys(ops.Entry{Key: value.Text(fmt.Sprintf("%04d", i)),
+					Value: []byte{1}}))
+			}
+			return cmp.Or(err, o.runSQL(t.Context(), fmt.Sprintf("CREATE TABLE t AS SELECT 7;"+
+				"CREATE TABLE big AS SELECT randomblob(%d)", c.bytes*9/8)), o.Finish(t.Context()))
+		})
+		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

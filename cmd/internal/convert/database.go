@@ -108,7 +108,7 @@ func (o *Object) addPages(ctx context.Context) error {
 		}
 	}
 	for e, err := range pagefile.Split(f, st.Size(), !o.LongTimes) {
-		if err == nil && o.size >= partBytes {
+		if maxBytes, _ := o.findLimits(); err == nil && o.size >= maxBytes {
 			err = cmp.Or(context.Cause(ctx), o.flushPart())
 		}
 		if err != nil {

@@ -15,6 +15,10 @@ import (
 const (
 	partBytes = 1 << 20
 	partKeys  = 2000
+
+	// The first line of an object with OnlyCopy may be longer.
+	keptBytes = 4 << 20
+	keptKeys  = 8000
 )
 
 // Object writes the lines of one object: its keys, and then its database.
@@ -24,6 +28,9 @@ type Object struct {
 	// HasSteps keeps the database's user_version, which counts the schema steps of a Go class. A
 	// class without steps would refuse to open such a database.
 	HasSteps bool
+	// OnlyCopy says that the keys and the alarm come from the object that the import deletes. They
+	// must return in the batch of that deletion, or an interruption would lose them.
+	OnlyCopy bool
 
 	export  *Export
 	number  int
@@ -46,7 +53,8 @@ func (o *Object) AddKeys(entries ...ops.Entry) error {
 			return fmt.Errorf("the key %.40q is repeated or out of order", string(e.Key))
 		}
 		size := len(e.Key) + len(e.Value)
-		if o.size > 0 && o.size+size > partBytes || len(o.line.Storage) == partKeys {
+		maxBytes, maxKeys := o.findLimits()
+		if o.size > 0 && o.size+size > maxBytes || len(o.line.Storage) == maxKeys {
 			o.line.Next = &e.Key
 			if err := o.flushPart(); err != nil {
 				return err
@@ -57,8 +65,25 @@ func (o *Object) AddKeys(entries ...ops.Entry) error {
 	return nil
 }
 
+// findLimits returns the limits of the current line.
+func (o *Object) findLimits() (bytes, keys int) {
+	if o.OnlyCopy && !o.line.Part {
+		return keptBytes, keptKeys
+	}
+	return partBytes, partKeys
+}
+
 // flushPart writes a line that is not the last.
 func (o *Object) flushPart() error {
+	const remedy = "import under another key, or delete the object first"
+	switch {
+	case o.OnlyCopy && o.line.Next != nil:
+		return fmt.Errorf("an interruption would lose the object's keys, because they exceed "+
+			"%d keys or %d MiB; %s", keptKeys, keptBytes>>20, remedy)
+	case o.OnlyCopy && o.line.Alarm != nil: // a node stores the alarm with the last part
+		return fmt.Errorf("an interruption would lose the object's alarm, because its keys and "+
+			"the file exceed %d MiB; %s", keptBytes>>20, remedy)
+	}
 	o.line.MorePages = true
 	err := o.export.addLine(o.number, &o.line)
 	o.line, o.size = ops.Exported{Object: o.line.Object, Part: true}, 0
