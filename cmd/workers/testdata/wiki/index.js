@@ -21,6 +21,7 @@ export class Page extends DurableObject {
     await storage.put({ title, "😀": 1, "\uffee": null, kinds: {
       $ref: [undefined, 2n ** 70n, 2 ** 60, NaN, -Infinity, 0.1], at: new Date(1234567),
       map: new Map([[1, new Set(["a"])], ["k", [1, [2]]]]), bytes: new Uint8Array([0, 255]),
+      cut: { ["😀"[1]]: "é😀😀".slice(0, 4) },
       buffer: new Uint8Array([1]).buffer, view: new Int16Array([-1, 2]) } })
     storage.sql.exec(`
       CREATE TABLE notes (edit REFERENCES edits, "a ""b""", size AS (length(edit)));
