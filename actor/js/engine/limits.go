@@ -39,7 +39,11 @@ func realloc(_ *libc.TLS, state, p uintptr, n lib.Tsize_t) uintptr {
 			panic(ErrMemory)
 		}
 	}
-	p = vm.mem.resizeBlock(p, int(n))
+	if vm.locator.cx != 0 {
+		p = vm.locator.resizeBlock(&vm.mem, p, int(n))
+	} else {
+		p = vm.mem.resizeBlock(p, int(n))
+	}
 	used := vm.mem.used
 	s.Fmalloc_size = lib.Tsize_t(used) // the collector runs by it
 	// The engine collects when its heap has grown by half, which may be past the limit. Garbage

@@ -77,6 +77,8 @@ func (vm *VM) compile(m *Module) (v value) {
 	source := vm.copyIn(m.Source)
 	defer vm.release(source)
 	vm.withText(m.Name, func(name uintptr) {
+		vm.locator = initializerLocator{cx: cx}
+		defer func() { vm.locator = initializerLocator{} }()
 		v = lib.XJS_Eval(tls, cx, source, lib.Tsize_t(len(m.Source)), name,
 			lib.MJS_EVAL_TYPE_MODULE|lib.MJS_EVAL_FLAG_COMPILE_ONLY)
 	})

@@ -69,6 +69,7 @@ type VM struct {
 	copied    int         // bytes of the value that is crossing into Go
 	watch     stopwatch
 	natives   natives
+	locator   initializerLocator
 
 	funcs    []Func // Config.Funcs, and then Config.PlainFuncs
 	mainName string
