@@ -40,7 +40,7 @@ type ServiceEvent struct {
 	Caller string // a Worker, or the ID of an object
 	RPC    bool
 	Method string
-	Path   string // for RPC, a slash and the name of the entrypoint
+	Path   string // for RPC, a slash and the entrypoint; for Runtime.Event, the cron or the queue
 }
 
 // Tracer returns the logger of an event, and a function that takes its HTTP status or its error.

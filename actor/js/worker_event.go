@@ -27,7 +27,7 @@ func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 	end, began := func(context.Context, int, error) {}, time.Now()
 	if rt.cfg.Trace != nil {
 		req.Logger, end = rt.cfg.Trace(ServiceEvent{Worker: p.Worker, Caller: e.Origin,
-			Method: req.Method, Path: req.URL})
+			Method: req.Method, Path: e.Name})
 	}
 	out, err := rt.runEvent(ctx, p, req, e)
 	failure := errors.Join(out.Failure, err)
