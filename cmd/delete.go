@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -22,7 +24,7 @@ func (a *app) deleteCommand() *cobra.Command {
 		Short: "Delete an object, or all objects of a removed class",
 		Long: `Delete all of an object's data: its storage, alarm, schedules, expiry, index
 entries, pending outgoing messages and idempotency keys. The object must become
-idle within --timeout.
+idle within --timeout. Deleting an R2 bucket also deletes its blobs.
 
 --all deletes every object of a class that you have removed. It fails while any
 node still serves the class.
@@ -61,11 +63,11 @@ without a terminal.`,
 			return err
 		}
 		defer cl.Close()
-		n := 1
+		var n int
 		if all {
 			n, err = a.deleteAll(c, cl, args[0])
 		} else {
-			err = cl.Delete(c.Context(), ops.DeleteRequest{Object: args[0]})
+			n, err = a.deleteObject(c.Context(), cl, args[0])
 		}
 		if errors.Is(err, ops.ErrMayHaveRun) {
 			return fmt.Errorf("%w; run inspect to see what is stored", err)
@@ -79,6 +81,47 @@ without a terminal.`,
 		return err
 	}
 	return c
+}
+
+// deleteObject deletes an object, and the blobs of a bucket. The bucket goes first, so that no file
+// lacks a blob. The blobs are listed before that, because later ones may belong to new files.
+func (a *app) deleteObject(ctx context.Context, cl *asker, object string) (int, error) {
+	blobs, err := listBlobs(ctx, cl, object)
+	if err != nil {
+		return 0, err
+	}
+	if err := cl.Delete(ctx, ops.DeleteRequest{Object: object}); err != nil {
+		return 0, err
+	}
+	p := a.newProgress()
+	defer p.clear()
+	for i, blob := range blobs {
+		if err := cl.Delete(ctx, ops.DeleteRequest{Object: blob}); err != nil {
+			return 0, fmt.Errorf("%w; the bucket is deleted, but has left %s", err,
+				plural(len(blobs)-i, "blob"))
+		}
+		p.show("deleted %d of %d blobs", i+1, len(blobs))
+	}
+	return 1 + len(blobs), nil
+}
+
+// listBlobs returns nothing unless the object is an R2 bucket.
+func listBlobs(ctx context.Context, cl *asker, object string) (blobs []string, _ error) {
+	bucket, more := strings.CutPrefix(object, binding.ClassR2+"/")
+	for q := (ops.ObjectsRequest{Class: binding.ClassBlob, Prefix: bucket + "/"}); more; {
+		page, err := cl.Objects(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range page.Objects {
+			random := strings.TrimPrefix(o.Object, q.Class+"/"+q.Prefix)
+			if !strings.Contains(random, "/") { // or its bucket has a longer name
+				blobs = append(blobs, o.Object)
+			}
+		}
+		q.Cursor, more = page.Cursor, page.Cursor != ""
+	}
+	return blobs, nil
 }
 
 func (a *app) deleteAll(c *cobra.Command, cl *asker, class string) (n int, err error) {

@@ -99,6 +99,15 @@ func TestR2CommandsWorkAsTheManualSays(t *testing.T) {
 	run(2, "r2 object delete files").says("BUCKET/KEY")
 	run(1, "rewind RingfenceR2/files --at 1m --yes").says("several objects")
 	run(0, "objects RingfenceBlob --prefix files/").says("files/[0-9a-f]{32}")
+
+	run(0, "r2 object put files-2/a --pipe")
+	run(0, "delete RingfenceR2/files --yes")
+	if out := run(0, "objects RingfenceBlob").out; strings.Contains(out, "files/") {
+		t.Errorf("the deleted bucket has left blobs:\n%s", out)
+	}
+	if got := run(0, "r2 object get files-2/a --pipe").out; got != picture {
+		t.Errorf("the other bucket's file has %d wrong bytes", len(got))
+	}
 }
 
 func TestR2StreamsALargeFile(t *testing.T) {
