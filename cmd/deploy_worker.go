@@ -54,7 +54,7 @@ func (f *workerFlags) addProject(c *cobra.Command) {
 
 func addProjectFlags(c *cobra.Command, p *hook.Project) {
 	c.Flags().Var((*configFlag)(&p.Config), "config",
-		"the Wrangler `file` (default: the one in the project's directory)")
+		"the Wrangler `file` (default: the nearest one)")
 	c.Flags().StringVar(&p.Env, "env", "", "`name` of an environment in the Wrangler file")
 }
 

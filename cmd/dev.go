@@ -56,8 +56,8 @@ the node serves the built-in classes.
 
 With --from, the node copies each object from a cluster when it is first called,
 and deletes the copies on exit. The cluster is not modified, except by calls to
-the classes listed in --live. A bound Worker without a --config is copied too,
-without its secrets.`,
+the classes and stores listed in --live. A bound Worker without a --config is
+copied too, without its secrets.`,
 		Args: exactly(0),
 	}
 	c.Flags().StringVar(&o.data, "data", devDir, "`directory` for the objects' data")

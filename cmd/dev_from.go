@@ -19,7 +19,7 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 	c.Flags().StringSliceVar(&o.from.Servers, "from", nil,
 		"work on copies of the objects of the cluster at these --listen `addresses`")
 	c.Flags().BoolVar(&o.from.Alarms, "alarms", false,
-		"with --from: let alarms, schedules, messages and expiries of copied objects fire")
+		"with --from: run the alarms, schedules, messages, queues and expiries of the copies")
 	c.Flags().StringSliceVar(&o.from.Live, "live", nil,
 		"with --from: `classes` or bindings whose calls go to the cluster and modify its real data")
 	c.Flags().IntVar(&o.from.CopyLimit, "copy-limit", overlay.DefaultCopyLimit,

@@ -20,8 +20,12 @@ var manualPages = []struct{ page, commands string }{
 	{"bench/README.md", "bench"},
 	{"cmd/README.md", "node, leave, remove"},
 	{"cmd/workers/deploy.md", "deploy, rollback, deployments, secret, undeploy"},
+	{"cmd/workers/d1.md", "d1"},
+	{"cmd/workers/kv.md", "kv"},
+	{"cmd/workers/r2.md", "r2"},
 	{"cmd/docs/archive.md", "backup copy, backup prune"},
 	{"cmd/docs/export.md", "export, import"},
+	{"cmd/workers/moving.md", "import"},
 	{"cmd/docs/backup.md", "backup, backup now, backup list, backup verify, export"},
 	{"cmd/docs/encryption.md", "backup keygen"},
 	{"cmd/docs/monitoring.md", "status, tail, gateway"},
@@ -81,7 +85,8 @@ func (a *app) addHelp(root *cobra.Command) {
 	}
 	for _, m := range manualPages {
 		for name := range strings.SplitSeq(m.commands, ",") {
-			if c, _, err := root.Find(strings.Fields(name)); err == nil {
+			// A program without Workers lacks the commands of the stores.
+			if c, rest, err := root.Find(strings.Fields(name)); err == nil && len(rest) == 0 {
 				linkPage(c, m.page)
 			}
 		}

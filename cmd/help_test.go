@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/storecmd"
 )
 
 func TestVersionFlagPrintsTheVersion(t *testing.T) {
@@ -62,7 +64,9 @@ func TestHelpGroupsTheCommands(t *testing.T) {
 }
 
 func TestHelpLinksToPagesByURL(t *testing.T) {
-	root := (&app{name: "ringfence"}).root()
+	a := &app{name: "ringfence"}
+	root := a.root()
+	root.AddCommand(storecmd.Commands(a.newShell())...)
 	for queue := []*cobra.Command{root}; len(queue) > 0; queue = queue[1:] {
 		c := queue[0]
 		queue = append(queue, c.Commands()...)

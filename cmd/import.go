@@ -22,7 +22,7 @@ func (a *app) importCommand() *cobra.Command {
 	var db string
 	c := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Import objects from an export",
+		Short: "Import objects from an export, a dump or a SQLite file",
 		Long: `Import objects from an export, including their alarms and idempotency keys. FILE
 may be compressed with gzip, or - for standard input. The number of nodes and
 shards may differ from the original cluster's.

@@ -26,7 +26,8 @@ func (a *app) resumeCommand() *cobra.Command {
 		Short: "Resume work that is on hold after a restore, import or rewind",
 		Long: `Resume the work held by "restore --hold", "import --hold" or "rewind --as", for
 one object, a class or all objects. Overdue alarms and schedules fire, pending
-messages are sent, flows continue, and expired objects are deleted.
+messages are sent, flows, queues and cron triggers continue, and expired objects
+are deleted.
 
 --shift first postpones expiries and flows' Wait timeouts by the time since the
 data was saved, so each has as long left as it had then. It does not affect

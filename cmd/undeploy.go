@@ -15,7 +15,7 @@ func (a *app) undeployCommand() *cobra.Command {
 		Use:   "undeploy NAME",
 		Short: "Remove a Worker with its versions and secrets",
 		Long: `Remove the Worker NAME with its versions, secrets and history. This cannot be
-rolled back.
+rolled back. Its D1, KV, R2 and queue data stays.
 
 The command fails while another Worker binds NAME, or while NAME has classes.
 Delete those with a migration first.`,
