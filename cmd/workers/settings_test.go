@@ -1,3 +1,5 @@
+//go:build slow
+
 package workers_test
 
 import (
@@ -7,8 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func saveEcho(t *testing.T) (dir string) {
@@ -23,7 +23,6 @@ func saveEcho(t *testing.T) (dir string) {
 }
 
 func TestDevRunsTheProjectAboveAndPrintsObjects(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	dir := saveEcho(t)
 	d := startDev(t, filepath.Join(dir, "src"))
@@ -42,7 +41,6 @@ func TestDevRunsTheProjectAboveAndPrintsObjects(t *testing.T) {
 }
 
 func TestSecretBulkChangesAllOrNothing(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	dir := saveEcho(t)
 	d := startDev(t, dir)
@@ -66,7 +64,6 @@ func TestSecretBulkChangesAllOrNothing(t *testing.T) {
 }
 
 func TestGatewayTakesTheVisitorFromTrustedProxies(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	d := startDev(t, saveLinks(t))
 	c := &cluster{t: t, flags: []string{"--server", d.server, "--web", "127.0.0.1:0"}}
