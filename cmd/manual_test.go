@@ -127,6 +127,7 @@ func TestManualOfOneNode(t *testing.T) {
 		commandsOf(t, "docs/monitoring.md", "ringfence|curl"),
 		commandsOf(t, "docs/troubleshooting.md", "ringfence"),
 		commandsOf(t, "docs/objects.md", "ringfence"),
+		[]string{"ringfence call Sheet/berlin Fill 0"},
 		commandsOf(t, "docs/export.md", "ringfence"),
 		commandsOf(t, "docs/reference.md", "ringfence"),
 		commandsOf(t, "ringfence/deploy/README.md", "ringfence cert issue"),
@@ -141,7 +142,7 @@ func TestManualOfOneNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	ours := strings.NewReplacer("localhost:7422", at[0].HTTP, "localhost:7423", at[1].HTTP,
-		"Cart/", "Sheet/", "FROM item", "FROM cell")
+		"Cart/", "Sheet/", "Shop/", "Sheet/", "FROM item", "FROM cell")
 	t.Chdir(t.TempDir())
 	t.Setenv("RINGFENCE_SERVER", at[0].Listen)
 	t.Setenv(tlsEnv, "certs/admin/ann")
