@@ -10,8 +10,14 @@ import (
 // Headers cross as lines: see runtime/headers.js.
 
 func headerLines(h http.Header) string {
+	size := 0
+	for name, values := range h {
+		for _, v := range values {
+			size += len(name) + len(v) + 2
+		}
+	}
 	var b strings.Builder
-	b.Grow(64 * len(h))
+	b.Grow(size)
 	for name, values := range h {
 		name = strings.ToLower(name)
 		for _, v := range values {

@@ -206,7 +206,7 @@ func (vm *VM) Step(limit time.Duration, export string, args ...any) error {
 }
 
 func (vm *VM) call(export string, args []any) value {
-	var room [8]value
+	var room [12]value // on the stack; more arguments cost an allocation
 	values := room[:0]
 	for _, a := range args {
 		values = append(values, vm.toJS(a))
