@@ -121,7 +121,14 @@ func ChangeSecrets(ctx context.Context, s Sender, worker string, secrets map[str
 
 // List returns the table, in which all secrets are empty, and what each process runs.
 func List(ctx context.Context, s Sender) (*plan.Table, []plan.Report, error) {
-	r, err := (&asker{sender: s}).ask(ctx, requestList, &request{})
+	d := deployment{asker: asker{sender: s}}
+	r, err := d.ask(ctx, requestList, &request{})
+	if _, refused := transport.Answer(err); refused && !transport.Transient(err) {
+		// If a node of 0.1.0 owns the table, its refusal does not name the cause.
+		if why := d.checkMembers(ctx); why != nil && d.members != nil {
+			err = why
+		}
+	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot list the deployments: %w", explain(err))
 	}
