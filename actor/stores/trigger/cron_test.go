@@ -48,8 +48,8 @@ func TestAFailedCronRunIsReportedAndNotRepeated(t *testing.T) {
 		r.Move() // an interrupted run is repeated, and does not go on
 		r.expect(16*time.Minute, "0 end")
 		failures(0, "")
+		r.process.Dev = true // the next call orders this write before the schedule's read
 		r.call("RingfenceCron/test", "Fire", line, "only its schedule")
-		r.process.Dev = true
 		r.expect(time.Hour, "")
 	})
 }
