@@ -129,8 +129,9 @@ func (b *Body) ReadAhead(ctx context.Context, n int64) error {
 		case <-changed:
 		case <-ctx.Done():
 		}
-		if b.mu.Lock(); ctx.Err() != nil {
-			return context.Cause(ctx)
+		err := context.Cause(ctx) // an event's context takes a lock that must come before ours
+		if b.mu.Lock(); err != nil {
+			return err
 		}
 	}
 	if b.read > n {
