@@ -78,11 +78,7 @@ func TestDashboardQueries(t *testing.T) {
 // TestAlertsFireForRealNodes harms a cluster, and gives promtool what its nodes then serve.
 func TestAlertsFireForRealNodes(t *testing.T) {
 	promtool(t, "--version")
-	dir, disk := t.TempDir(), t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=400m"); err != nil {
-		t.Skipf("a full disk needs a file system of its own, and only root may mount one: %v", err)
-	}
-	t.Cleanup(func() { check(t, syscall.Unmount(disk, syscall.MNT_DETACH)) })
+	dir, disk := t.TempDir(), mountDisk(t)
 	ca := filepath.Join(dir, "ca")
 	check(t, exec.Command(program, "cert", "init", "shop", "--ca", ca).Run())
 	ports := freeAddrs(t, 10) // --listen, --gossip and --http of each node; --http of a gateway
@@ -100,7 +96,7 @@ func TestAlertsFireForRealNodes(t *testing.T) {
 	}
 	var nodes []*exec.Cmd
 	var targets []string
-	for i, data := range []string{disk, t.TempDir(), t.TempDir()} {
+	for i, data := range []string{disk, mountDisk(t), mountDisk(t)} {
 		nodes = append(nodes, start("node", fmt.Sprint("n", i),
 			"--data", filepath.Join(data, "data"),
 			"--listen", ports[3*i], "--gossip", ports[3*i+1], "--http", ports[3*i+2],
@@ -153,6 +149,16 @@ func TestAlertsFireForRealNodes(t *testing.T) {
 	awaitLine(t, gateway, `ringfence_certificate_expiring{kind="own"} 1`)
 	fire("ringfence_gateway_ready 0", []string{gateway}, "MemberDown", "ScrapeFails",
 		"GatewayNotReady", "CertificateExpiring", "CertificateAtItsEnd")
+}
+
+// mountDisk returns an empty file system. The machine's own may be full enough to fire an alert.
+func mountDisk(t *testing.T) string {
+	disk := t.TempDir()
+	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=400m"); err != nil {
+		t.Skipf("a full disk needs a file system of its own, and only root may mount one: %v", err)
+	}
+	t.Cleanup(func() { check(t, syscall.Unmount(disk, syscall.MNT_DETACH)) })
+	return disk
 }
 
 func freeAddrs(t *testing.T, n int) (addrs []string) {
