@@ -48,7 +48,7 @@ func startOldHome(t *testing.T, dir string) (old *process, npx string) {
 // TestMovingFromCloudflare follows moving.md.
 func TestMovingFromCloudflare(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip(err)
+		t.Fatalf("the page's commands need curl: %v", err)
 	}
 	read := func(path ...string) string {
 		b, err := os.ReadFile(filepath.Join(path...))

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -46,9 +45,6 @@ func needPackages(t *testing.T) {
 }
 
 func checkRingfence(t *testing.T, p project) {
-	if reason, ok := p.script.find("pending"); ok {
-		t.Skip(strings.Join(reason, " "))
-	}
 	p.eachDate(t, func(t *testing.T, p project) {
 		needsDev := p.script.has("dev", "run", "output", "cron")
 		if needsDev || p.date != "" || p.script.has("slow") {

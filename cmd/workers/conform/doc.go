@@ -18,7 +18,6 @@
 //	dates DATE…      also run under these compatibility dates; "under DATE" has the other answers
 //	dev FLAG…        flags of both `dev` commands, such as --env, or --config for each Worker
 //	slow             leave it out of the quick tests
-//	pending REASON   run only Wrangler, because Ringfence lacks a feature
 //
 // The commands are these. The parts of a request are separated by " | ".
 //
