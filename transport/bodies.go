@@ -86,6 +86,8 @@ func AppendCall(b []byte, c *Call) []byte {
 		anonymous = 1
 	}
 	switch {
+	case len(c.Trace) > 0:
+		fields = 19
 	case c.NoRetry:
 		fields = 18
 	case c.Cause != 0:
@@ -137,6 +139,11 @@ func AppendCall(b []byte, c *Call) []byte {
 	}
 	if c.NoRetry {
 		b = appendUint(b, 1)
+	} else if fields > 18 {
+		b = appendUint(b, 0)
+	}
+	if fields > 18 {
+		b = appendBytes(b, c.Trace)
 	}
 	return b
 }
@@ -183,6 +190,7 @@ func DecodeCall(b []byte, c *Call) error {
 	}
 	c.Cause = uint32(r.uint("cause", math.MaxUint32))
 	c.NoRetry = r.uint("no retry", math.MaxUint8) != 0
+	c.Trace = r.bytes("trace context", MaxText)
 	return r.end()
 }
 

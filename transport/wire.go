@@ -133,6 +133,9 @@ type Call struct {
 	// NoRetry says that the client treats the call like one without an idempotency key: it does not
 	// send it again if it may have run. Versions before 0.3.0 ignore it.
 	NoRetry bool
+	// Trace is an encoded tracing.Context, or empty. Versions before 0.3.0 ignore it. Like Arg, it
+	// aliases the decoded body.
+	Trace []byte
 }
 
 // Principal is the identity on whose behalf a call or a request is made.

@@ -36,6 +36,8 @@ type Record struct {
 	Schedule string `json:"schedule,omitempty"`
 	// Retried says that a schedule, a message or an autostart has failed without a result.
 	Retried bool `json:"retried,omitempty"`
+	// Trace is the ID of the trace that the event belongs to.
+	Trace string `json:"trace_id,omitempty"`
 }
 
 // Log is one line that the class logged.
@@ -79,11 +81,13 @@ type Filter struct {
 	Method  string   `json:"method,omitempty"`
 	Outcome string   `json:"outcome,omitempty"`
 	Search  string   `json:"search,omitempty"` // in errors and logs, in any case
+	Trace   string   `json:"trace_id,omitempty"`
 }
 
 // Match reports whether the filter selects r.
 func (f *Filter) Match(r *Record) bool {
 	return f.selects(r.Class, r.Key, r.Method) && (f.Outcome == "" || f.Outcome == r.Outcome) &&
+		(f.Trace == "" || f.Trace == r.Trace) &&
 		(f.Search == "" || r.contains(strings.ToLower(f.Search)))
 }
 

@@ -17,7 +17,8 @@ var layers = []struct {
 		"ring/...", "ring/..."},
 	{"the transport knows neither storage nor the host",
 		"transport/... -transport/web/worker",
-		"transport/... ring ring/sleep ring/turns actor actor/codec/... actor/host/index"},
+		"transport/... ring ring/sleep ring/turns actor actor/codec/... actor/host/index " +
+			"actor/tracing"},
 	{"storage knows no classes, and opens no connection to a node",
 		"store/...", "store/... ring ring/decode ring/sleep ring/turns transport transport/saved"},
 	{"objects see only the interface of a shard, and no node",
