@@ -5,7 +5,7 @@
 # shellcheck source=.ci/changes.sh
 . "$(dirname "${BASH_SOURCE[0]}")/changes.sh"
 
-steps=() modules=() failed=() times=() passed=0
+steps=() modules=() second_lane=()
 declare -A kind what inputs
 
 # always NAME WHAT declares a step of the fixed list.
@@ -68,20 +68,53 @@ choose_work() {
   esac
 }
 
-# run_step NAME runs a step if it is due. A failure does not stop the steps after it.
+# run_step NAME runs a step if it is due and no lane has begun it. A failure does not stop the steps
+# after it.
 run_step() {
   local name=$1 began=$SECONDS code result=ok
   choose_work "$name"
   $due || return 0
+  mkdir "$scratch/$name" 2>/dev/null || { [ -d "$scratch/$name" ] && return; } || exit 1
   printf '=== %s: %s\n' "$name" "${what[$name]}"
   # Not `(…) || code=$?`: bash would then ignore -e within the step, and so all failures but the last.
   set +e
   (set -e && "step_${name//-/_}" "${packages[@]}")
   code=$?
   set -e
-  if [ "$code" = 0 ]; then passed=$((passed + 1)); else result=FAILED failed+=("$name"); fi
-  times+=("$(printf '%-7s %-11s %4d s' "$result" "$name" $((SECONDS - began)))")
-  printf -- '--- %s\n\n' "${times[-1]}"
+  [ "$code" = 0 ] || result=FAILED
+  printf -v result '%-7s %-11s %4d s' "$result" "$name" $((SECONDS - began))
+  echo "$result" >>"$scratch/.results"
+  printf -- '--- %s\n\n' "$result"
+}
+
+run_steps() {
+  local name
+  for name; do run_step "$name"; done
+}
+
+# run_in_two_lanes runs the steps of second_lane beside the others, and prints their output last.
+# When the first lane is done, it takes those that are left.
+run_in_two_lanes() {
+  local name first=()
+  for name in "${steps[@]}"; do
+    [[ " ${second_lane[*]} " = *" $name "* ]] || first+=("$name")
+  done
+  # A pipeline and not a background job, which would ignore Ctrl-C.
+  run_steps "${second_lane[@]}" >"$scratch/.log" 2>&1 | run_steps "${first[@]}" "${second_lane[@]}"
+  cat "$scratch/.log"
+}
+
+# report_results fails if a step has failed.
+report_results() {
+  awk -v seconds="$SECONDS" '
+    { print }
+    $1 != "ok" { failed++; names = names " " $2 }
+    END {
+      print "in all: " seconds " s"
+      if (failed) print "failed:" names
+      printf "%d passed, %d failed\n", NR - failed, failed
+      exit failed > 0
+    }' "$scratch/.results"
 }
 
 list_steps() {
@@ -125,9 +158,9 @@ main() {
       exit 2
     fi
   done
-  for name in "${wanted[@]}"; do run_step "$name"; done
-  printf '%s\n' "${times[@]}" "in all: $SECONDS s"
-  [ ${#failed[@]} -eq 0 ] || printf 'failed: %s\n' "${failed[*]}"
-  printf '%d passed, %d failed\n' "$passed" ${#failed[@]}
-  [ ${#failed[@]} -eq 0 ]
+  scratch=$(mktemp -d)
+  trap 'rm -rf "$scratch"' EXIT
+  touch "$scratch/.results"
+  if [ "$*" = all ]; then run_in_two_lanes; else run_steps "${wanted[@]}"; fi
+  report_results
 }

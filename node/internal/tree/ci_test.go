@@ -22,6 +22,7 @@ always quick ''
 each slow ''
 when a '' a '*.yml'
 when c '' c
+second_lane=(c)
 main "$@"`
 
 // threePackages makes a module in which b imports a, and the test of c imports b and reads a page.
