@@ -64,7 +64,8 @@ func ownPlan() own {
 			{Args: "rolling --short"}, {Args: "join --short"}, {Args: "alarms --short"},
 			{Args: "idle --short"}, {Args: "sockets --short"}, {Args: "list --short"},
 			{Args: "schedules --objects 100000"}, {Args: "schedules --objects 1000000"},
-			{Args: "overload"}, {Args: "neighbours"},
+			{Args: "overload --duration 4s --warmup 1s"},
+			{Args: "neighbours --duration 4s --warmup 1s"},
 		},
 	}
 }
