@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/access"
@@ -53,6 +54,7 @@ certificate.`,
 	)
 	c.Flags().StringVar(&user.Name, "as", "", "call as the user with this `name`")
 	c.Flags().StringVar(&user.Role, "as-role", "", "call as a user with this `role`")
+	c.Flags().String("trace", "", "make the call part of the trace with this `ID`")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		id, err := actor.ParseID(args[0])
 		if err != nil {
@@ -74,6 +76,10 @@ certificate.`,
 		if err := checkUser(c, user, f.tls); err != nil {
 			return err
 		}
+		trace, err := readTraceFlag(c)
+		if err != nil {
+			return err
+		}
 		ctx, cl, done, err := f.dial(c, client.Options{Timeout: f.timeout})
 		if err != nil {
 			return err
@@ -92,6 +98,7 @@ certificate.`,
 		if user != (actor.Principal{}) {
 			ctx = actor.WithCaller(ctx, user)
 		}
+		ctx = tracing.With(ctx, trace)
 		result, err := cl.CallJSON(ctx, id.Class, id.Key, args[1], arg, opts...)
 		if err != nil {
 			return trimLease(err)

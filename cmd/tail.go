@@ -46,6 +46,7 @@ history: its last 1,000 errors, and events that took more than a second.`,
 		"only events with this `outcome`: "+strings.Join(node.TailOutcomes, ", "))
 	c.Flags().StringVar(&q.Filter.Search, "search", "",
 		"only events with this `text` in their error or logs")
+	c.Flags().String("trace", "", "only events of the trace with this `ID`")
 	c.Flags().DurationVar(&q.Since, "since", 0,
 		"start with past errors and slow events up to this age, such as 5m")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON lines")
@@ -67,7 +68,11 @@ history: its last 1,000 errors, and events that took more than a second.`,
 			return usagef(c, "--outcome %s: want one of %s", cli.Shown(q.Filter.Outcome),
 				strings.Join(node.TailOutcomes, ", "))
 		}
-		q.Filter.Objects, q.Wait = args, node.TailWait
+		trace, err := readTraceFlag(c)
+		if err != nil {
+			return err
+		}
+		q.Filter.Objects, q.Filter.Trace, q.Wait = args, trace.ID(), node.TailWait
 		f.timeout = dialTimeout
 		cl, err := f.asker(c)
 		if err != nil {
@@ -270,6 +275,9 @@ func (t *follower) ask(ctx context.Context, addr string,
 func (t *follower) print(records []*node.TailRecord) {
 	var b strings.Builder
 	for _, r := range records {
+		if id := t.q.Filter.Trace; id != "" && r.Trace != id {
+			continue // nodes before 0.3.0 ignore this filter
+		}
 		if t.asJSON {
 			e := json.NewEncoder(&b)
 			e.SetEscapeHTML(false)
@@ -293,6 +301,9 @@ func writeRecord(b *strings.Builder, r *node.TailRecord) {
 		cli.OnLine(r.Class+"/"+r.Key), cli.OnLine(r.Method), r.Outcome, us(r.Run))
 	if r.Kind != "call" {
 		fmt.Fprintf(b, " (%s)", cli.OnLine(kindOf(r)))
+	}
+	if r.Trace != "" {
+		fmt.Fprintf(b, " trace_id=%s", cli.OnLine(r.Trace))
 	}
 	b.WriteByte('\n')
 	if r.Error != nil {

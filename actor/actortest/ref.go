@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // ref is an actor.Ref to an object of the test. It does not look for nodes as a client does: it
@@ -71,7 +72,7 @@ func (r *ref) start(ctx context.Context, method string, opts []actor.CallOption)
 	}
 	c.Call = host.Call{Object: r.id, Method: method, Chain: host.Chain(ctx),
 		Waiting: host.Waiting(ctx), Cause: host.Cause(ctx), Idempotent: o.Idempotent,
-		Caller: actor.CallerOf(ctx), Respond: c.finish}
+		Caller: actor.CallerOf(ctx), Trace: tracing.From(ctx), Respond: c.finish}
 	c.Deadline, _ = ctx.Deadline()
 	return c
 }

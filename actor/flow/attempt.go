@@ -140,11 +140,13 @@ func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 	}
 	if !f.ok(f.r.s.Await(f.ctx, func(ctx context.Context) error {
 		began = true
+		ctx, span := f.beginSpan(ctx, name)
 		out = try(f.withCause(ctx, name), o.timeout, interrupted,
 			func(ctx context.Context) (actor.Raw, error) {
 				defer place.Release() // even a function that is left behind loads the other system
 				return fn(ctx)
 			})
+		span.Finish(out.describeFailure())
 		return nil
 	})) {
 		return

@@ -57,7 +57,8 @@ func Define[A any](name string, version int, fn func(*Flow, A) error,
 		newObject = nil // Class.Err reports that
 	}
 	return actor.Define(name, newObject, append(slices.Clip(opts), actor.Interleaved(),
-		actor.StateVersion(version, nil), actor.Internal(wakeMethod, replyMethod), setTraits)...)
+		actor.StateVersion(version, nil), actor.Internal(wakeMethod, replyMethod), setTraits,
+		setReplay(name, version, fn))...)
 }
 
 func setTraits(o *actor.ClassOptions) {
@@ -94,7 +95,7 @@ func (o *object[A]) Start(ctx context.Context, arg A) error {
 		return err
 	}
 	head.State, head.Version, head.Started = journal.Running, o.version, now()
-	head.Nonce = deriveNonce(ctx)
+	head.Nonce, head.Trace = deriveNonce(ctx), formatTrace(ctx)
 	if err := o.save(ctx, head, nil, map[string]any{journal.ArgumentKey: arg}); err != nil {
 		return err
 	}
@@ -201,6 +202,7 @@ func (o *object[A]) Wake(ctx context.Context) error {
 	if err := o.load(ctx); err != nil {
 		return err
 	}
+	o.joinTrace(ctx)
 	o.passing = true
 	defer func() { o.passing = false }()
 	err := o.newPass(ctx).execute(o.callFlow)

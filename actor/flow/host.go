@@ -7,6 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/internal/seam"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 func hostOf(s *actor.State) seam.Flow {
@@ -27,6 +28,7 @@ func (otherHost) Moving() <-chan struct{}                             { return n
 func (otherHost) Run() seam.Run                                       { return otherHost{} }
 func (otherHost) RaiseVersion(context.Context) error                  { return nil }
 func (otherHost) JSONArgument(context.Context) []byte                 { return nil }
+func (otherHost) JoinTrace(context.Context, *tracing.Context)         {}
 func (otherHost) IsHeld() bool                                        { return false }
 func (otherHost) MessageError(string) string                          { return "" }
 func (otherHost) RequestPlace() seam.Place                            { return otherHost{} }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // Call is one call of a method. From Deliver until Respond it belongs to the host, with all that it
@@ -36,6 +37,8 @@ type Call struct {
 	// Caller began the call chain. It is nil if nobody is named, and points to the zero Principal
 	// for an anonymous user of a gateway.
 	Caller *actor.Principal
+	// Trace is the caller's span. If it is nil, the host may store an unsampled one here.
+	Trace *tracing.Context
 	// Visit is for test kits. If it is set, it runs instead of a method, with what the class's
 	// constructor returned. It has no result.
 	Visit func(ctx context.Context, object any) error

@@ -278,9 +278,10 @@ func (a away) Value(key any) any {
 // WaitUntil implements actor.Runtime.
 func (b *instance) WaitUntil(fn func(context.Context) error) {
 	r := &run{kind: task(fn), s: b.s, class: b.s.h.classOf(b),
-		call: &Call{Object: b.id(), Method: "WaitUntil"}}
+		call: &Call{Object: b.id(), Method: "WaitUntil", Trace: findCurrentContext(b)}}
 	r.Event = tenure.Event{Object: b.id(), Data: r}
 	r.watch()
+	beginSpan(r)
 	if l := b.book.Load(); l != nil {
 		l.TaskStarted()
 	}

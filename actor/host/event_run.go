@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/internal/cause"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -128,7 +129,7 @@ func (r *run) exec() (e ending) {
 func (r *run) panicked(p any) *actor.Error {
 	stack := debug.Stack()
 	r.s.h.log.Error("the class's code panicked; the object is reset", "object", r.Object,
-		"method", r.calledName(), "panic", p, "stack", string(stack))
+		"method", r.calledName(), "panic", p, "stack", string(stack), traceAttr(findContext(r)))
 	return &actor.Error{Code: actor.CodePanic, Outcome: actor.Ran, Remote: true, Reset: true,
 		Message: fmt.Sprintf("the object's code panicked: %v", p)}
 }
@@ -340,6 +341,8 @@ func (r *run) Value(key any) any {
 		return r.call.Caller
 	case cause.Key{}:
 		return r.findCause()
+	case tracing.Key{}:
+		return findContext(r)
 	}
 	return nil
 }

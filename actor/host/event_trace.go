@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -24,6 +25,8 @@ type trace struct {
 	measured      bool         // for Options.Measured
 	came          time.Time
 	reads, writes atomic.Int64
+	context       *tracing.Context             // nil: that of the call
+	span          atomic.Pointer[tracing.Span] // nil unless it is sampled and unfinished
 
 	mu           sync.Mutex // a reset answers events while they still run
 	began, ended time.Time
@@ -142,11 +145,15 @@ func (r *run) report(err *actor.Error) {
 	if t != nil && t.measured {
 		t.report(r.s.h)
 	}
+	if t != nil {
+		finishSpan(r, err)
+	}
 	var rec *tail.Record
 	switch {
 	case r.interest == tail.Recorded:
 		rec = t.record(time.Now())
 		rec.Kind, rec.Method = r.names()
+		rec.Trace = findContext(r).ID()
 	case keep:
 		rec = r.described()
 		rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
@@ -212,7 +219,7 @@ func (r *run) described() *tail.Record {
 	}
 	return &tail.Record{Class: r.Object.Class, Key: r.Object.Key, Kind: kind, Method: method,
 		Token: uint64(r.s.lease.Token()), Chain: chain, Caller: nameOf(r.call.Caller),
-		Logs: []tail.Log{}}
+		Trace: findContext(r).ID(), Logs: []tail.Log{}}
 }
 
 // names returns the event's kind and method as records show them.
@@ -252,17 +259,18 @@ func (h *Host) reportLong() {
 		return
 	}
 	var runs []*run
+	var contexts []*tracing.Context // read under the lock, while the calls cannot be reused
 	h.each(func(s *ownedShard) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.t.EachRunning(func(ev *tenure.Event) {
 			if r := ev.Data.(*run); r.trace != nil && r.trace.head != nil {
-				runs = append(runs, r)
+				runs, contexts = append(runs, r), append(contexts, findContext(r))
 			}
 		})
 	})
 	now := time.Now()
-	for _, r := range runs {
+	for i, r := range runs {
 		t := r.trace
 		t.mu.Lock()
 		rec := *t.head
@@ -277,7 +285,7 @@ func (h *Host) reportLong() {
 			if _, late := r.kind.(*scheduleEvent); late {
 				rec.Kind, rec.Method = r.names()
 			}
-			rec.Schedule = r.scheduleName()
+			rec.Schedule, rec.Trace = r.scheduleName(), contexts[i].ID()
 			h.tail.Add(&rec, false)
 		}
 	}
@@ -291,7 +299,7 @@ func (h *Host) reportUnrun(c *Call, err *actor.Error) {
 	rec := &tail.Record{At: time.Now().UTC(), Class: c.Object.Class, Key: c.Object.Key,
 		Kind:   "call",
 		Method: c.Method, Token: err.Token, Chain: chainOf(c), Caller: nameOf(c.Caller),
-		Logs: []tail.Log{}}
+		Trace: c.Trace.ID(), Logs: []tail.Log{}}
 	if isDelivery(c) {
 		describeDelivery(rec, c)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // traceHandler is the handler of an object's logger. It also adds each line to the record of the
@@ -47,7 +48,29 @@ func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
 	if !t.Handler.Enabled(ctx, rec.Level) {
 		return nil
 	}
+	if c := t.findContext(ctx); c != nil {
+		rec = rec.Clone()
+		rec.AddAttrs(traceAttr(c))
+	}
 	return t.Handler.Handle(ctx, rec)
+}
+
+// findContext returns the trace of a line. If ctx says that there is none, that counts.
+func (t *traceHandler) findContext(ctx context.Context) *tracing.Context {
+	if ctx != nil {
+		if c, ok := ctx.Value(tracing.Key{}).(*tracing.Context); ok {
+			return c
+		}
+	}
+	return findCurrentContext(t.b)
+}
+
+// traceAttr returns the attribute that names a trace. For nil it is empty, and handlers omit it.
+func traceAttr(c *tracing.Context) slog.Attr {
+	if c == nil {
+		return slog.Attr{}
+	}
+	return slog.String("trace_id", c.ID())
 }
 
 // event returns the running event: that of ctx, or otherwise the one that has the turn.

@@ -5,6 +5,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // This file adds what the records of package tail say about schedules and messages.
@@ -30,6 +31,7 @@ func describeDelivery(rec *tail.Record, c *Call) {
 	if all, err := post.Unpack(raw); err == nil {
 		env := &all[0]
 		rec.Kind, rec.Method, rec.Chain = KindMessage, env.Method, []string{env.From.String()}
+		rec.Trace = tracing.Decode([]byte(env.Trace)).ID()
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -76,6 +77,7 @@ func (s *ownedShard) messageRun(cl *class, c *Call) (*run, *actor.Error) {
 func (e *messageEvent) newRun(s *ownedShard, cl *class) *run {
 	// With the deadline of the delivery, a method that needs longer could never succeed.
 	e.call = Call{Object: e.Object, Method: e.env.Method,
+		Trace:    tracing.Decode([]byte(e.env.Trace)),
 		Deadline: time.Now().Add(s.h.opts.AlarmTimeout)}
 	r := &run{call: &e.call, kind: e, class: cl, method: cl.methods[e.env.Method], s: s}
 	r.Event = tenure.Event{Object: e.Object, Message: true, Data: r}
@@ -183,6 +185,7 @@ func (e *messageEvent) result(r *run, value []byte, failure *actor.Error) ([]sha
 	}
 	if e.env.ReplyTo != "" {
 		reply := e.env.Reply(e.env.From, r.s.work.office.Origin(), value, failure)
+		reply.Trace = encodeContext(r, r)
 		ws = append(ws, reply.Writes(r.Object, post.ReplyPlace)...)
 	}
 	return ws, nil
@@ -196,7 +199,7 @@ func (e *messageEvent) respond(r *run, res *Result) {
 			r.s.h.counts.unheardErrors.Add(1)
 			r.s.h.log.Warn("a message ended with an error", "effect", "it is not retried",
 				"object", r.Object, "method", e.env.Method, "from", e.env.From,
-				"error", textOf(res.Err))
+				"error", textOf(res.Err), traceAttr(findContext(r)))
 		}
 		res = new(Result)
 	}

@@ -58,6 +58,7 @@ func (s *ownedShard) deliver(r *run) (*tenure.Activation, *run) {
 	var buf acts
 	r.watch()
 	r.measure()
+	beginSpan(r)
 	s.mu.Lock()
 	out := s.t.Deliver(buf[:0], &r.Event, &r.class.policy)
 	s.applyLocked(out)

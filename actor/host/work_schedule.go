@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/actor/internal/event"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -34,6 +35,8 @@ type scheduleEvent struct {
 	tidy  []shard.Write  // work.Turn.Writes
 	ran   bool           // the event's writes say what has become of the schedule
 	after *work.Schedule // what they store
+
+	joined atomic.Pointer[tracing.Context] // see flowRun.JoinTrace
 }
 
 func (e *scheduleEvent) execute(r *run) ending {

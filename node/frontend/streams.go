@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -97,6 +98,7 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 		Arg:        c.Arg,
 		Chain:      c.Chain,
 		Cause:      c.Cause,
+		Trace:      tracing.Decode(c.Trace),
 		Waiting:    int(c.Waiting),
 		Idempotent: c.Idempotent,
 		Repeated:   c.Repeated,

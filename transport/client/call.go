@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -26,6 +27,7 @@ type call struct {
 	chain      []string
 	waiting    int // see transport.Call
 	caller     *transport.Principal
+	trace      *tracing.Context
 	idempotent string
 	deadline   time.Time
 	timed                  // its place in a timerList, if its deadline comes from Options.Timeout

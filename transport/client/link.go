@@ -275,6 +275,7 @@ func (c *call) wire(left time.Duration) transport.Call {
 		Repeated:      c.mayHaveRun,
 		NoRetry:       c.idempotent != "" && !c.repeatable,
 		Caller:        c.caller,
+		Trace:         c.trace.Encode(),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -150,6 +151,7 @@ func (r *ref) enter(
 	c.method, c.encoding, c.arg, c.size, c.chain, c.idempotent =
 		method, enc, arg, len(arg), chain, options.Idempotent
 	c.repeatable, c.caller = c.idempotent != "", (*transport.Principal)(caller)
+	c.trace = tracing.From(ctx)
 	if len(chain) > 0 && cl.opts.Waiting != nil {
 		c.waiting = cl.opts.Waiting(ctx)
 	}

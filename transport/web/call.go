@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
@@ -49,11 +50,15 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 		h.failed(w, r, t, bad)
 		return
 	}
+	ctx, span := beginSpan(ctx, t)
 	result, err := h.Client.CallJSON(ctx, t.class, t.key, t.method, arg, opts...)
 	if err != nil {
-		h.failed(w, r, t, asError(err))
+		e := asError(err)
+		span.Finish(e.Code.String())
+		h.failed(w, r.WithContext(ctx), t, e)
 		return
 	}
+	span.Finish("")
 	if result == nil {
 		w.WriteHeader(http.StatusNoContent)
 		return
@@ -85,19 +90,9 @@ func (h *handler) refuse(w http.ResponseWriter, id actor.ID, e *actor.Error) {
 func (h *handler) failed(w http.ResponseWriter, r *http.Request, t target, e *actor.Error) {
 	if h.Logger.Enabled(r.Context(), slog.LevelInfo) {
 		h.Logger.Info("a call over HTTP failed", "class", t.class, "key", t.key, "method", t.method,
-			"error", e, "trace", traceID(r))
+			"error", e, "trace", tracing.From(r.Context()).ID())
 	}
 	writeError(w, withoutNames(e, t))
-}
-
-var traceparent = regexp.MustCompile(`^[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2}(-.*)?$`)
-
-// traceID returns the trace ID in the W3C traceparent header, or "" if there is no valid one.
-func traceID(r *http.Request) string {
-	if m := traceparent.FindStringSubmatch(r.Header.Get("Traceparent")); m != nil {
-		return m[1]
-	}
-	return ""
 }
 
 func asError(err error) *actor.Error {

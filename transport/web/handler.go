@@ -104,7 +104,7 @@ func NewHandler(c Config) (http.Handler, error) {
 
 func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 	original, path := r, r.URL.EscapedPath()
-	r = origin.HideLoopback(r)
+	r = withTrace(origin.HideLoopback(r))
 	isPage := h.isPage(r, path)
 	if isPage { // its calls are a visitor's: see gate.admit
 		r = r.WithContext(handshake.WithPort(actor.WithCaller(r.Context(), Caller(r)), h.port))

@@ -19,12 +19,16 @@ type Delivery struct {
 	item   *item
 
 	followers []Delivery
-	room      int // bytes of the bundle
+	room      int         // bytes of the bundle
+	allNew    func() bool // see Office.AllowBundles; nil for a follower
 }
 
 // Envelope returns what to send. record is the message's record.
 func (d *Delivery) Envelope(record []byte) (Envelope, error) {
 	m, err := DecodeMessage(record)
+	if m.Trace != "" && d.allNew != nil && !d.allNew() {
+		m.Trace = "" // a member was rolled back since, and may be the receiver
+	}
 	return Envelope{From: d.From, Seq: d.Seq, After: d.after, Again: d.again, Message: m}, err
 }
 

@@ -31,6 +31,15 @@ const (
 
 const format = 1
 
+// A message without ReplyTo has no use for its tag, and keeps its trace context there, after
+// tracePrefix. So version 0.2.0 still delivers it after a rollback. A message with ReplyTo needs
+// tracedFormat, in which the context precedes an ordinary record. Its shard.PostKey stays as it is:
+// if 0.2.0 could not read that, no message of the shard would leave.
+const (
+	tracePrefix  = "trace:"
+	tracedFormat = 2
+)
+
 // Origin is where a message got its number. A restore begins new logs, which give out the same
 // tokens again. So numbers are unique only within their origin.
 type Origin struct {
@@ -151,6 +160,7 @@ type Message struct {
 	ReplyTo string // the sender's method that gets the result; empty: none
 	Tag     string
 	Arg     []byte // msgpack; empty: none
+	Trace   string // an encoded tracing.Context; empty: none
 }
 
 func appendText(b []byte, s string) []byte {
@@ -163,13 +173,22 @@ func readID(d *decode.Reader) actor.ID {
 	return actor.ID{Class: string(d.Bytes()), Key: string(d.Bytes())}
 }
 
-// encode returns the record. Its first head bytes are the value of the shard.PostKey.
-func (m *Message) encode() (b []byte, head int) {
+// encode returns the record, and the part of it that is the value of the shard.PostKey.
+func (m *Message) encode() (b, head []byte) {
 	b = make([]byte, 0, 40+len(m.To.Class)+len(m.To.Key)+len(m.Method)+len(m.ReplyTo)+len(m.Tag)+
-		len(m.Arg))
+		len(m.Arg)+len(m.Trace))
+	tag := m.Tag
+	switch {
+	case m.Trace == "":
+	case m.ReplyTo == "":
+		tag = tracePrefix + m.Trace
+	default:
+		b = appendText(append(b, tracedFormat), m.Trace)
+	}
+	start := len(b)
 	b = appendID(m.Origin.appendWithCause(append(b, format), m.Cause), m.To)
-	head = len(b)
-	b = appendText(appendText(appendText(b, m.Method), m.ReplyTo), m.Tag)
+	head = b[start:len(b):len(b)]
+	b = appendText(appendText(appendText(b, m.Method), m.ReplyTo), tag)
 	return append(b, m.Arg...), head
 }
 
@@ -182,10 +201,17 @@ func readHead(d *decode.Reader) (Origin, actor.ID) {
 // DecodeMessage decodes a message's record. Arg aliases b.
 func DecodeMessage(b []byte) (m Message, _ error) {
 	d := decode.Reader{Rest: b}
+	if len(b) > 0 && b[0] == tracedFormat {
+		d.Byte()
+		m.Trace = string(d.Bytes())
+	}
 	d.Format(format)
 	m.Origin, m.Cause = readOrigin(&d)
 	m.To = readID(&d)
 	m.Method, m.ReplyTo, m.Tag = string(d.Bytes()), string(d.Bytes()), string(d.Bytes())
+	if trace, ok := strings.CutPrefix(m.Tag, tracePrefix); ok && m.ReplyTo == "" {
+		m.Trace, m.Tag = trace, ""
+	}
 	m.Arg = d.Take(uint64(len(d.Rest)))
 	return m, d.End("the record of a message")
 }
@@ -196,7 +222,7 @@ func (m *Message) Writes(from actor.ID, place int) []shard.Write {
 	name := Number{Seq: Seq{Count: uint64(place)}}.key()
 	b, head := m.encode()
 	return []shard.Write{{Key: recordKey(from, name), Value: b},
-		{Key: shard.PostKey(from.Class, from.Key, name), Value: b[:head:head]}}
+		{Key: shard.PostKey(from.Class, from.Key, name), Value: head}}
 }
 
 // IsNew reports whether w is the second of the writes of Message.Writes.

@@ -87,7 +87,8 @@ func (h *Hub) Interest(class, key, method string) Interest {
 	for _, r := range h.readers {
 		switch {
 		case !r.filter.selects(class, key, method):
-		case r.full && r.filter.Search == "": // a search needs the logs even to count its losses
+		// These two filters need the record even to count their losses.
+		case r.full && r.filter.Search == "" && r.filter.Trace == "":
 			interest = Counted
 		default:
 			return Recorded

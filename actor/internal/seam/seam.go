@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // SQL is the object's storage, with what a database must know of events.
@@ -43,6 +44,7 @@ type Run interface {
 	JSONArgument(ctx context.Context) []byte
 	MessageError(tag string) string
 	IsHeld() bool
+	JoinTrace(ctx context.Context, parent *tracing.Context)
 	RequestPlace() Place
 }
 

@@ -53,6 +53,8 @@ type Run struct {
 	Looks   int    `json:"looks,omitempty"`  // passes that have found it stuck since
 
 	Canceled bool `json:"canceled,omitempty"` // Cancel is set, or was
+	// Trace is the traceparent of the Start, and after a space its tracestate.
+	Trace string `json:"trace,omitempty"`
 }
 
 // Active reports whether the run has started and not ended.
