@@ -51,4 +51,6 @@ const (
 	ActionResume        = "resume" // ending the hold of an object, a class or all classes
 	ActionEvict         = "evict"  // dropping an object from memory
 	ActionTail          = "tail"   // reading the records of events
+
+	ActionRunSchedule = "run-schedule" // running one of the object's schedules now
 )

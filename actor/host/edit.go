@@ -212,6 +212,10 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 			err = b.badWork("cannot hold the object: a member of the cluster runs a version " +
 				"before 0.3.0; update all nodes first")
 		}
+		if e.RunSchedule != "" && (o.Closed || o.Importing) {
+			err = b.badWork("cannot run the schedule %.60q: the object is being imported or "+
+				"rewound; let that finish", e.RunSchedule)
+		}
 		if err == nil {
 			e.plan, err = o.Plan(e.Change)
 			e.plan.Writes = append(e.plan.Writes, r.s.work.holds.planChange(r.Object, e.Change)...)

@@ -42,6 +42,10 @@ func ofChange(body []byte) (t target, err error) {
 		return t, err
 	}
 	t.object, err = actor.ParseID(q.Object)
+	if q.RunSchedule != "" { // ChangeRequest.Change then ignores the other fields
+		t.access = []actor.Access{{Object: t.object, Action: actor.ActionRunSchedule}}
+		return t, err
+	}
 	if q.Delete {
 		t.access = append(t.access, actor.Access{Object: t.object, Action: actor.ActionDelete})
 	}

@@ -38,6 +38,8 @@ type ChangeRequest struct {
 	Resume    bool  `msgpack:"resume,omitempty"`
 	HoldSince int64 `msgpack:"hold_since,omitempty"`
 
+	RunSchedule string `msgpack:"run_schedule,omitempty"` // see host.Change
+
 	// See host.Content. With Hold, Alarm is the object's alarm in JSON, if it has one.
 	Import    string `msgpack:"import,omitempty"`
 	Announced bool   `msgpack:"announced,omitempty"`
@@ -51,6 +53,9 @@ type ChangeRequest struct {
 
 // Change returns what the request asks for.
 func (q *ChangeRequest) Change() (*host.Change, error) {
+	if q.RunSchedule != "" {
+		return &host.Change{Ticket: q.Ticket, RunSchedule: q.RunSchedule}, nil
+	}
 	if q.Pause || q.Resume {
 		return &host.Change{Ticket: q.Ticket, Pause: q.Pause, Resume: q.Resume}, nil
 	}

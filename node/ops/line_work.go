@@ -103,6 +103,9 @@ func (w *ExportedWork) AddSchedule(p *work.Planned) {
 	if p.Failure.Tries == 0 {
 		s.Since = time.Time{} // see work.Schedule.MarkSoon
 	}
+	if p.For < p.When.At { // see work.Object.RunEarly; an import refuses a Next before At
+		s.At = exportedTime(p.For)
+	}
 	if p.When.At == 0 && p.For != p.Shown() {
 		s.For = exportedTime(p.For)
 	}

@@ -71,6 +71,34 @@ var stories = map[string]struct {
 	want string
 	tell func(*story)
 }{
+	"an early run keeps a cron's times": {"05:00 27-01-02 27-01-03", func(s *story) {
+		s.repeat("@daily")
+		s.pass(5 * hour)
+		s.apply(s.object().RunEarly("job", s.now))
+		s.set(Occasion{Declared: true}, When{Spec: "@daily"})
+		s.pass(2 * day)
+	}},
+	"an interval counts from an early run": {"01:00 05:00", func(s *story) {
+		s.repeat("every 4h")
+		s.pass(hour)
+		s.apply(s.object().RunEarly("job", s.now))
+		s.pass(5 * hour)
+	}},
+	"an early retry keeps the time that failed": {"01:00 01:00", func(s *story) {
+		s.failOnce()
+		s.repeat("@hourly")
+		s.pass(hour + 1)
+		s.apply(s.object().RunEarly("job", s.now))
+		s.pass(0)
+	}},
+	"an early run repeats no time of a wrong clock": {"27-01-02 27-01-03", func(s *story) {
+		s.repeat("@daily")
+		s.jump(day)
+		s.jump(20 * hour)
+		ws, _ := s.object().RunEarly("job", s.now)
+		s.apply(ws, nil)
+		s.pass(30 * hour)
+	}},
 	"a change keeps the due run": {"27-02-01 27-02-15", func(s *story) {
 		s.repeat("@monthly")
 		s.now += 31 * day

@@ -24,6 +24,8 @@ type Change struct {
 	Pause, Resume bool
 	// HoldSince, if positive, gives the object a shard.Hold, which Resume here does not end.
 	HoldSince int64
+	// RunSchedule names a schedule that is to be due now. It stands alone.
+	RunSchedule string
 }
 
 // Content is the data that an operator imports into an empty object.
@@ -78,6 +80,10 @@ type Plan struct {
 // that differs stays as it is, too: no part is added to it, because that would bring back keys
 // which it has deleted. What an interrupted import has left is replaced.
 func (o *Object) Plan(ch *Change) (p Plan, err error) {
+	if ch.RunSchedule != "" {
+		p.Writes, err = o.Work.RunEarly(ch.RunSchedule, o.Now)
+		return p, err
+	}
 	if o.Closed && !ch.Delete {
 		return p, o.refuseImport("cannot import %v: it is closed for a rewind; wait "+
 			"until that has ended, or delete the object", o.Work.ID)

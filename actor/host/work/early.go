@@ -1,0 +1,45 @@
+package work
+
+import "github.com/ringfence/ringfence/store/shard"
+
+// RunEarly returns the writes that make a schedule due now, for an operator. A failing schedule is
+// retried for the time that has failed. Any other runs for now: a cron then keeps its next time,
+// an interval counts from now, and a one-time schedule is used up.
+//
+// The schedule keeps its When and its Nonce. Otherwise a constructor that declares it would put it
+// back before it runs.
+func (o Object) RunEarly(name string, now int64) ([]shard.Write, error) {
+	const cannot = "cannot run the schedule %.60q: "
+	old, err := o.Schedule(name)
+	if err != nil {
+		return nil, err
+	} else if old == nil {
+		return nil, o.refuse(cannot+"%v has none of that name; inspect lists its schedules",
+			name, o.ID)
+	}
+	s := *old
+	switch held, err := o.Held(); {
+	case err != nil:
+		return nil, err
+	case held || s.Next() == never:
+		return nil, o.refuse(cannot+"the object's work is held; resume it first", name)
+	case s.Next() <= now:
+		return nil, o.refuse(cannot+"it is already running or due", name)
+	case s.Failure.Tries > 0:
+		s.Failure.Retry = now
+		return o.replace(old, &s, false)
+	}
+	if s.For = now; s.When.At == 0 && !s.When.IsInterval() {
+		times, err := s.When.series(now)
+		if err != nil {
+			return nil, o.refuse(cannot+"%v", name, err)
+		}
+		if next, err := o.findNext(times, &s); err != nil {
+			return nil, err
+		} else if next < old.For { // after a clock that was ahead
+			return nil, o.refuse(cannot+"its coming time has run early, and would run again; "+
+				"wait until that time has passed", name)
+		}
+	}
+	return o.replace(old, &s, false)
+}
