@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/internal/traits"
 )
 
 // signal stores an event, and reports whether it counts. want is the type that its Wait takes, or
@@ -156,6 +157,8 @@ func wantedBy(into any) reflect.Type {
 type probe struct {
 	name string
 	want reflect.Type // if that step is the Wait of this name
+
+	replay *traits.Replay // collects lost fields; may be nil
 }
 
 // findType returns the type of the Wait of this name if the run has reached it, and otherwise nil.

@@ -71,6 +71,7 @@ func (f *Flow) checkLost(what string, lost []codec.Lost, version int) {
 				"unrelated", what, l.Field, l.Fits))
 			return
 		}
+		f.probe.noteLost(f.pass.Last(), l, version)
 		if !slices.Contains(f.r.warned, l.Field) && len(f.r.warned) < warnedMost {
 			f.r.warned = append(f.r.warned, l.Field)
 			f.r.s.Logger().Warn("a stored field has no place in its type", "effect",

@@ -11,6 +11,8 @@ type Traits struct {
 	IsFlow bool
 	// ConcurrentSteps is the argument of flow.ConcurrentSteps, or nil.
 	ConcurrentSteps *int
+	// Replay is set for every flow. The command "runs check" calls it.
+	Replay Replayer
 }
 
 // StepLimit returns ConcurrentSteps, and whether it is set.
