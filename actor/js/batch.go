@@ -49,9 +49,10 @@ func (sc *scope) sync(ctx context.Context) error {
 // holds, or an endless loop of writes would keep the object for ever.
 func (sc *scope) makeRoom(ctx context.Context, operation int) callback {
 	if err := sc.sync(ctx); err != nil {
-		return callback{"settle", []any{sc.in.number, operation, false, failureOf(err)}}
+		return callback{export: "settle",
+			args: []any{sc.in.number, operation, false, failureOf(err)}}
 	}
-	return callback{"settle", []any{sc.in.number, operation, true, nil}}
+	return callback{export: "settle", args: []any{sc.in.number, operation, true, nil}}
 }
 
 // inTermsOfJS replaces the advice for Go in the error for a full batch. The code stays, or the

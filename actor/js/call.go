@@ -93,6 +93,7 @@ type outCall struct {
 	id     actor.ID
 	ref    *sharedRef
 	method string
+	trace  traceLabel
 	done   func(raw []byte, err error)
 	fetch  *stubFetch // makes the further calls for its bodies; may be nil
 	// startStore replaces Ref.Start in a call to a store.
@@ -112,7 +113,7 @@ type outCall struct {
 // done gets its reply, on a goroutine of its own.
 func (s *step) sendCall(to actor.ID, method string, arg []byte, done func([]byte, error)) error {
 	c := &outCall{in: s.in, id: to, ref: s.in.ref(to), method: method, done: done, arg: arg,
-		size: len(arg)}
+		size: len(arg), trace: s.findLabel()}
 	if !c.charge() {
 		s.in.unref(to, c.ref)
 		return s.in.iso.rt.budget.Refuse(budget.Calls)
@@ -123,7 +124,7 @@ func (s *step) sendCall(to actor.ID, method string, arg []byte, done func([]byte
 
 func (c *outCall) start(ctx context.Context) {
 	// The call goes on after its event.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.trace.applyTo(ctx)), callTime)
 	var pending *actor.Pending
 	if c.in.object != nil {
 		pending = c.ref.Start(ctx, c.method, seam.Sender(c))

@@ -56,7 +56,7 @@ func (o *owners) postResume(in *instance, number int) {
 		to = &r.sc.Scope
 		r.sc.signal() // under o.mu: see request.hangs
 	}
-	to = in.loop.Post(to, callback{"resume", []any{in.number, number}})
+	to = in.loop.Post(to, callback{export: "resume", args: []any{in.number, number}})
 	o.mu.Unlock()
 	in.wake(to)
 }

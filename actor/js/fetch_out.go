@@ -37,7 +37,7 @@ func (s *step) fetch(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, engine.Throw("TypeError", "Fetch API cannot load: %s", a.Text(3))
 	}
-	l, transport := s.in.newInlet(a.Int(1)), s.in.iso.rt.transport
+	l, transport := s.in.newInlet(a.Int(1)), s.traceTransport(a.Text(3))
 	var op operation
 	from, err := l.attachRequestBody(req, a.Any(5))
 	if err == nil {

@@ -189,5 +189,5 @@ func (p *pipe) close() (open bool) {
 
 // pump returns the callback that resumes the pump, or else cancels its stream. Nobody waits for it.
 func (p *pipe) pump(resume bool) callback {
-	return callback{"event", []any{p.in.number, 0, "pump", p.number, resume}}
+	return callback{export: "event", args: []any{p.in.number, 0, "pump", p.number, resume}}
 }

@@ -52,6 +52,7 @@ type instance struct {
 type callback struct {
 	export string
 	args   []any
+	trace  traceLabel
 }
 
 // newInstance returns an instance in an isolate that has loaded p, for o or else for req.
@@ -135,6 +136,7 @@ func (in *instance) runTask(ctx context.Context) error {
 type operation struct {
 	sc     *scope
 	number int
+	trace  traceLabel
 }
 
 var errPending = engine.Throw("RangeError", "more than 10,000 timers and other operations are "+
@@ -148,13 +150,13 @@ func (s *step) begin(a engine.Args) (operation, error) {
 	if !s.in.loop.Begin() {
 		return operation{}, errPending
 	}
-	return operation{s.sc, a.Int(0)}, nil
+	return operation{s.sc, a.Int(0), s.findLabel()}, nil
 }
 
 // complete settles the operation's promise in a later step. Any goroutine may call it.
 func (op operation) complete(result any, err error) {
 	in := op.sc.in
-	c := callback{"settle", []any{in.number, op.number, true, result}}
+	c := callback{"settle", []any{in.number, op.number, true, result}, op.trace}
 	if err != nil {
 		c.args[2], c.args[3] = false, failureOf(err)
 	}

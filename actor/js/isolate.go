@@ -139,6 +139,7 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	}
 	iso.step = s
 	iso.vm.SetOwner(s.sc.owner())
+	iso.vm.SetLabel(string(c.trace))
 	err := iso.vm.Step(cmp.Or(iso.version.CPU, stepTime), c.export, c.args...)
 	iso.step = nil
 	iso.noteDepth()

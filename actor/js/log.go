@@ -38,7 +38,7 @@ func (iso *isolate) log(a engine.Args) (any, error) {
 func (iso *isolate) write(level slog.Level, text string) {
 	text = strings.ToValidUTF8(iso.version.redactor.Replace(text), "\uFFFD")
 	if s := iso.step; s != nil {
-		s.in.log().Log(s.ctx, level, text)
+		s.in.log().Log(s.findContext(), level, text)
 	} else {
 		iso.rt.cfg.Logger.Log(context.Background(), level, text, "worker", iso.version.Worker)
 	}
@@ -53,7 +53,8 @@ func (iso *isolate) uncaught(a engine.Args) (any, error) {
 
 func (s *step) uncaught(text, stack string) {
 	v := s.in.iso.version
-	s.in.log().ErrorContext(s.ctx, v.redactor.Replace(v.stacks.after("Uncaught "+text, stack)))
+	s.in.log().ErrorContext(s.findContext(),
+		v.redactor.Replace(v.stacks.after("Uncaught "+text, stack)))
 }
 
 // stacks maps the stacks of a bundle to its source.

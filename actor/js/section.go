@@ -56,6 +56,7 @@ func (sc *scope) section(ctx context.Context, s section) error {
 		inner := sc.in.newScope(sc)
 		inner.inTx = inner.inTx || s.kind == transaction
 		c, w := sc.in.handler("section", s.number)
+		c.trace = s.trace
 		_, err := inner.await(ctx, c, w, nil)
 		if t, ok := errors.AsType[*thrown](err); !ok {
 			broken = err

@@ -152,7 +152,7 @@ func (r *request) findObject(id actor.ID) actor.Ref {
 // other Worker has no output gate, and could tell the world of a write that is lost.
 func (u *serviceUse) start(life context.Context, s *step, run func(context.Context),
 	fail func(error)) {
-	values := context.WithoutCancel(s.ctx)
+	values := context.WithoutCancel(s.findContext())
 	s.leave(func(err error) {
 		defer u.release()
 		if err != nil {
@@ -176,9 +176,10 @@ func (u *serviceUse) describeEntrypoint() any {
 
 func (u *serviceUse) nameExport() string { return cmp.Or(u.Export, "default") }
 
-// observe gives req its logger. Call the result at the end, which counts and traces the request.
+// observe gives req its logger, and returns its context. Call the function at the end, which counts
+// and traces the request.
 func (u *serviceUse) observe(ctx context.Context, req *Request,
-	e ServiceEvent) func(status int, err error) {
+	e ServiceEvent) (context.Context, func(status int, err error)) {
 	rt, began := u.caller.iso.rt, time.Now()
 	if e.Worker, e.Caller = u.Target, u.caller.iso.version.Worker; u.caller.object != nil {
 		e.Caller = u.caller.name()
@@ -190,7 +191,13 @@ func (u *serviceUse) observe(ctx context.Context, req *Request,
 	} else {
 		req.Logger = rt.cfg.Logger.With("worker", u.Target)
 	}
-	return func(status int, err error) {
+	begin := traffic.BeginRequest
+	if e.RPC {
+		begin = traffic.BeginCall
+	}
+	ctx, span := begin(ctx, u.target, u.caller.iso.version.redactor.Replace(e.Method))
+	return ctx, func(status int, err error) {
+		span.Finish(status, err)
 		failed := status >= http.StatusInternalServerError || err != nil && ctx.Err() == nil
 		rt.traffic.Count(u.target, traffic.Request, time.Since(began), failed)
 		u.counted.Store(failed)

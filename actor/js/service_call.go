@@ -23,7 +23,7 @@ func (s *step) callService(name, method string, arg []byte, streams *gathering,
 		}
 		path := "/" + u.nameExport()
 		req := &Request{Method: method, URL: path, service: u}
-		end := u.observe(ctx, req, ServiceEvent{RPC: true, Method: method, Path: path})
+		ctx, end := u.observe(ctx, req, ServiceEvent{RPC: true, Method: method, Path: path})
 		raw, err := u.serveCall(ctx, req, arg)
 		if end(http.StatusOK, err); err != nil {
 			raw, err = u.encodeFailure(err)

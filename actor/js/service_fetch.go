@@ -70,7 +70,7 @@ func newServiceRequest(sent engine.Args, upload *inlet) *Request {
 
 func (f *serviceFetch) run(ctx context.Context) {
 	_, path, _ := splitURL(f.req.URL)
-	end := f.observe(ctx, f.req, ServiceEvent{Method: f.req.Method, Path: path})
+	ctx, end := f.observe(ctx, f.req, ServiceEvent{Method: f.req.Method, Path: path})
 	resp, err := f.caller.iso.rt.Fetch(ctx, f.target, f.req)
 	if err != nil {
 		end(0, err)
@@ -149,7 +149,8 @@ func (u *serviceUse) passStream(l *inlet, stream *Stream) io.Reader {
 // reportBrokenStream logs and counts the failure of r's stream, and returns the reader's error.
 func (u *serviceUse) reportBrokenStream(r *request, why error) error {
 	iso := r.in.iso
-	r.in.log().Error("the response has ended early: " + iso.version.describeError(why).Error())
+	r.in.log().ErrorContext(r.ctx,
+		"the response has ended early: "+iso.version.describeError(why).Error())
 	if !u.counted.Swap(true) {
 		iso.rt.traffic.CountLateError(u.target, traffic.Request)
 	}

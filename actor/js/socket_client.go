@@ -83,13 +83,14 @@ func (s *step) dialServer(a engine.Args) (any, error) {
 		return nil, err
 	}
 	l, keepEncoded := s.in.newInlet(a.Int(1)), a.Bool(4)
+	transport := s.traceTransport(a.Text(2))
 	s.leave(func(err error) {
 		if err != nil {
 			l.close()
 			op.complete(nil, err)
 			return
 		}
-		switch conn, resp, err := dialSocket(l.in.iso.rt.transport, req.WithContext(l.life)); {
+		switch conn, resp, err := dialSocket(transport, req.WithContext(l.life)); {
 		case err != nil:
 			l.close()
 			op.failFetch(err)

@@ -118,6 +118,7 @@ func (o *object) handle(ctx context.Context, in *instance, name string, args ...
 	span := o.rt.beginSpan(in.iso.version.Program, name)
 	defer span.count()
 	c, w := in.handler(name, args...)
+	c.trace = makeLabel(ctx)
 	if err := in.newScope(nil).drive(ctx, c, w, nil, nil); err != nil || w.settled() {
 		span.noteWait(w)
 		in.abandon(w)

@@ -242,7 +242,7 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 		return nil, err
 	}
 	l := newRemoteLink(in)
-	number, ctx := in.addLink(l), s.ctx
+	number, ctx := in.addLink(l), s.findContext()
 	go func() {
 		if in.iso.version.isOldID(to) {
 			ctx, cancel := context.WithTimeout(ctx, callTime)

@@ -117,7 +117,7 @@ func (iso *isolate) done(a engine.Args) (any, error) {
 // instance's context and args, and the wait for its result.
 func (in *instance) handler(name string, args ...any) (callback, *wait) {
 	w := &wait{number: int(in.iso.numbers.Add(1)), done: make(chan struct{})}
-	return callback{"event", append([]any{in.number, w.number, name}, args...)}, w
+	return callback{export: "event", args: append([]any{in.number, w.number, name}, args...)}, w
 }
 
 // abandon forgets a wait that nobody needs any more.
@@ -134,6 +134,7 @@ func (in *instance) abandon(w *wait) {
 func (in *instance) event(ctx context.Context, giveUp <-chan struct{}, name string,
 	args ...any) (any, error) {
 	c, w := in.handler(name, args...)
+	c.trace = makeLabel(ctx)
 	return in.newScope(nil).await(ctx, c, w, giveUp)
 }
 

@@ -20,7 +20,7 @@ var timerFuncs = map[string]stepFunc{
 		in.mu.Lock()
 		defer in.mu.Unlock()
 		if !in.loop.SetTimer(&s.sc.Scope, id, int64(s.began-1+delay),
-			callback{"timer", []any{in.number, id}}) {
+			callback{"timer", []any{in.number, id}, s.findLabel()}) {
 			return nil, errPending
 		}
 		return nil, nil

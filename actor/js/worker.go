@@ -106,7 +106,8 @@ func (rt *Runtime) newRequest(ctx context.Context, p *program.Program, req *Requ
 		in.end(errRequestEnded)
 		return nil, err
 	}
-	r := &request{in: in, sc: in.newScope(nil), ctx: context.WithoutCancel(ctx), from: req}
+	r := &request{in: in, sc: in.newScope(nil), ctx: context.WithoutCancel(ctx), from: req,
+		trace: makeLabel(ctx)}
 	r.sc.news = make(chan struct{}, 1)
 	in.logger, in.request = req.Logger, r
 	return r, nil

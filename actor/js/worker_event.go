@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/js/traffic"
 )
 
 var errEventTime = fmt.Errorf("the handler or its waitUntil has run for more than %.0f minutes",
@@ -29,9 +30,11 @@ func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 		req.Logger, end = rt.cfg.Trace(ServiceEvent{Worker: p.Worker, Caller: e.Origin,
 			Method: req.Method, Path: e.Name})
 	}
+	ctx, span := traffic.BeginEvent(ctx, p, e)
 	out, err := rt.runEvent(ctx, p, req, e)
 	failure := errors.Join(out.Failure, err)
 	rt.traffic.Count(p, e.Handler, time.Since(began), failure != nil && ctx.Err() == nil)
+	span.Finish(0, failure)
 	end(ctx, http.StatusOK, failure)
 	return out, err
 }

@@ -20,6 +20,7 @@ type request struct {
 	in      *instance
 	sc      *scope
 	ctx     context.Context // of its steps; it never ends
+	trace   traceLabel      // of ctx
 	from    *Request
 	pipe    *pipe  // of the response; nil if that is complete
 	upload  *inlet // nil unless the request's body is still arriving
@@ -85,6 +86,9 @@ func (r *request) call(ctx context.Context, name string, args ...any) (any, erro
 }
 
 func (r *request) run(c callback, w *wait) error {
+	if c.export == "event" { // other callbacks have the trace of the code that began them
+		c.trace = r.trace
+	}
 	err := r.sc.run(r.ctx, c, w)
 	r.sc.startOutward(err)
 	return err

@@ -105,7 +105,11 @@ func (p *process) Web(c *web.Config, events *tail.Hub) {
 // logRequest stands for the tail in a gateway. The log has the console's lines already.
 func (p *process) logRequest(r *tail.Record, _ bool) {
 	if r.Kind == "request" || r.Kind == "call" {
-		p.cfg.Logger.Info("a request has ended", "worker", r.Class, "method", r.Method,
+		log := p.cfg.Logger
+		if r.Trace != "" {
+			log = log.With("trace_id", r.Trace)
+		}
+		log.Info("a request has ended", "worker", r.Class, "method", r.Method,
 			"path", "/"+r.Key, "outcome", r.Outcome, "run_us", r.Run)
 	}
 }

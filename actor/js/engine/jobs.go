@@ -34,7 +34,8 @@ const maxOrphans = 10_000
 // jobContext is what follows a continuation.
 type jobContext struct {
 	Owner
-	stores value // of AsyncLocalStorage
+	stores value  // of AsyncLocalStorage
+	label  string // see SetLabel
 }
 
 // job is an entry that was taken from the engine's list. It holds a reference to its stores.
@@ -48,6 +49,7 @@ type job struct {
 type jobs struct {
 	original originals
 	owner    Owner      // of the step
+	label    string     // of the step
 	now      jobContext // of the code that runs; it holds a reference to its stores
 	mark     value      // of now; undefined until a promise needs it
 	ready    []job      // from nextJob on; they are older than those in the engine's list
@@ -58,6 +60,13 @@ type jobs struct {
 
 // SetOwner sets the owner of the following steps.
 func (vm *VM) SetOwner(o Owner) { vm.owner = o }
+
+// SetLabel sets the label with which the following steps begin. Unlike its Owner, a continuation
+// keeps its label in whichever step it runs.
+func (vm *VM) SetLabel(label string) { vm.label = label }
+
+// Label tells a Func the label of its caller.
+func (vm *VM) Label() string { return vm.now.label }
 
 // Orphaned tells a Func that its caller does not belong to the step: see Orphan.
 func (vm *VM) Orphaned() bool { return vm.now.Owner == nobody }
@@ -84,17 +93,18 @@ func (vm *VM) Abandon(instance int) {
 	delete(vm.parked, instance)
 }
 
-// resetContext gives the code that follows the step's owner, and no stores.
-func (vm *VM) resetContext() { vm.switchContext(jobContext{vm.owner, undefined}) }
+// resetContext gives the code that follows the step's owner and label, and no stores.
+func (vm *VM) resetContext() { vm.switchContext(jobContext{vm.owner, undefined, vm.label}) }
 
 func (vm *VM) switchContext(to jobContext) {
-	if to.Owner == vm.now.Owner && to.stores.Ftag == vm.now.stores.Ftag &&
+	if to.Owner == vm.now.Owner && to.label == vm.now.label &&
+		to.stores.Ftag == vm.now.stores.Ftag &&
 		to.stores.Fu.Fuint641 == vm.now.stores.Fu.Fuint641 {
 		return
 	}
 	vm.takeJobs()
 	stores, mark := vm.now.stores, vm.mark
-	vm.now, vm.mark = jobContext{to.Owner, vm.dup(to.stores)}, undefined
+	vm.now, vm.mark = jobContext{to.Owner, vm.dup(to.stores), to.label}, undefined
 	vm.free(stores)
 	vm.free(mark)
 }
@@ -109,8 +119,8 @@ func (vm *VM) jobList() (list *lib.Tlist_head, address uintptr) {
 func (vm *VM) takeJobs() {
 	list, end := vm.jobList()
 	for entry := list.Fnext; entry != end; entry = at[lib.Tlist_head](entry).Fnext {
-		vm.ready = append(vm.ready,
-			job{entry: entry, jobContext: jobContext{vm.now.Owner, vm.dup(vm.now.stores)}})
+		vm.ready = append(vm.ready, job{entry: entry,
+			jobContext: jobContext{vm.now.Owner, vm.dup(vm.now.stores), vm.now.label}})
 	}
 	list.Fprev, list.Fnext = end, end
 }
@@ -140,7 +150,7 @@ func (vm *VM) runJob() int32 {
 	marked, awaits := findMarked(j.entry)
 	if c, ok := vm.readMark(marked); ok && !j.wasParked {
 		vm.free(j.stores)
-		j.jobContext = jobContext{c.Owner, vm.dup(c.stores)}
+		j.jobContext = jobContext{c.Owner, vm.dup(c.stores), c.label}
 	}
 	runsFor := vm.owner
 	switch vm.route(j.Owner) {
@@ -154,7 +164,7 @@ func (vm *VM) runJob() int32 {
 			at[lib.TJSJobEntry](j.entry).Fjob_func = pointer(skipJob)
 		}
 	}
-	vm.switchContext(jobContext{runsFor, j.stores})
+	vm.switchContext(jobContext{runsFor, j.stores, j.label})
 	vm.free(j.stores)
 	// A function that goes on in another scope of its instance belongs to that scope from now on,
 	// as the operations do that it begins there.

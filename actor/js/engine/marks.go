@@ -24,6 +24,7 @@ const (
 	markInstance = iota
 	markScope
 	markStores
+	markLabel // only if there is a label
 )
 
 // originals are the engine's functions that the hooks replace.
@@ -184,6 +185,10 @@ func (vm *VM) setMark(object value) {
 			lib.XJS_DefinePropertyValueUint32(vm.tls, vm.cx, vm.mark, uint32(i), v,
 				lib.MJS_PROP_C_W_E)
 		}
+		if vm.now.label != "" {
+			lib.XJS_DefinePropertyValueUint32(vm.tls, vm.cx, vm.mark, markLabel,
+				vm.toJS(vm.now.label), lib.MJS_PROP_C_W_E)
+		}
 	}
 	lib.XJS_DefinePropertyValue(vm.tls, vm.cx, object, markKey, vm.dup(vm.mark),
 		lib.MJS_PROP_WRITABLE)
@@ -205,9 +210,13 @@ func (vm *VM) readMark(object value) (c jobContext, ok bool) {
 		return c, false
 	}
 	array := member(&at[lib.TJSObject](uintptr(mark.Fu.Fuint641)).Fu.Farray)
-	elements := at[[3]value](array.Fu.Fvalues)
+	elements := unsafe.Slice(at[value](array.Fu.Fvalues), array.Fcount)
+	label := ""
+	if len(elements) > markLabel {
+		label = vm.text(elements[markLabel])
+	}
 	return jobContext{Owner{toInt(elements[markInstance]), toInt(elements[markScope])},
-		elements[markStores]}, true
+		elements[markStores], label}, true
 }
 
 func toInt(v value) int {
@@ -232,7 +241,8 @@ func getStores(tls *libc.TLS, cx uintptr, _ value, _ int32, _ uintptr) value {
 
 func setStores(tls *libc.TLS, cx uintptr, _ value, _ int32, argv uintptr) value {
 	vm := vms.all[lib.XJS_GetContextOpaque(tls, cx)]
-	vm.switchContext(jobContext{vm.now.Owner, *at[value](argv)}) // the engine pads the arguments
+	stores := *at[value](argv) // the engine pads the arguments
+	vm.switchContext(jobContext{vm.now.Owner, stores, vm.now.label})
 	return undefined
 }
 

@@ -30,6 +30,8 @@ type Message struct {
 	Type string `json:"type"`
 	Text string `json:"text,omitempty"` // the body for the types "json" and "text"
 	Data []byte `json:"data,omitempty"` // the body for the types "bytes" and "v8"
+
+	Trace []byte `json:"trace,omitempty"` // the sender's tracing.Context, encoded
 }
 
 // Size returns the length of the body in bytes.

@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/trigger"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 const (
@@ -75,6 +76,10 @@ type Posting struct {
 func (q *queue) Send(ctx context.Context, w stores.Write[[]Posting]) (program.Backlog, error) {
 	if err := checkPostings(w.Arg, maxSendBytes); err != nil {
 		return program.Backlog{}, err
+	}
+	trace := tracing.From(ctx).Encode()
+	for i := range w.Arg {
+		w.Arg[i].Trace = trace
 	}
 	return stores.Apply(ctx, q.ledger, w, q.storePostings)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 const (
@@ -95,7 +96,8 @@ func (r *Runner) RunEvent(ctx context.Context, p *program.Program,
 	e.Origin = r.state.ID().String()
 	err = r.state.Await(ctx, func(ctx context.Context) (err error) {
 		// Without the values of the event, the Worker's calls are its own and not this object's.
-		own, cancel := context.WithCancelCause(context.Background())
+		traced := tracing.With(context.Background(), tracing.From(ctx))
+		own, cancel := context.WithCancelCause(traced)
 		defer cancel(nil)
 		defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
 		if out, err = r.process.Run(own, p, e); err != nil {

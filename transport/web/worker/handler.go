@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
@@ -59,6 +60,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Next.ServeHTTP(w, r)
 		return
 	}
+	if parent := tracing.FromHeader(r.Header); parent != nil && tracing.From(r.Context()) == nil {
+		r = r.WithContext(tracing.With(r.Context(), parent))
+	}
 	if h.DevWorkers != nil && isScheduledPath(r.URL.Path) {
 		h.serveScheduled(w, r, p)
 		return
@@ -69,7 +73,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	t := h.newTrace(p, r)
+	t, r := h.newTrace(p, r)
 	req.Logger = slog.New(t)
 	resp, err := h.fetch(r, p, req)
 	if u != nil {
@@ -99,7 +103,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err := respond(w, r, resp); err != nil {
 		if r.Context().Err() == nil {
-			slog.New(t).Error("the response has ended early: " + err.Error())
+			slog.New(t).ErrorContext(r.Context(), "the response has ended early: "+err.Error())
 			t.countBrokenStream(resp.Status)
 		}
 		panic(http.ErrAbortHandler) // the client must not take a part for the whole

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // trace is the handler of a request's logger, and makes its records. The first has the lines up to
@@ -26,6 +27,7 @@ type trace struct {
 	program              *program.Program // nil for a service, whose requests the runtime counts
 	chain                []string         // the caller of a service
 	rpc                  bool
+	span                 *traffic.Span // nil for a service, or if the request is not sampled
 
 	mu    sync.Mutex // nothing is locked under it
 	ended bool
@@ -41,10 +43,14 @@ const (
 	tracePath  = 256
 )
 
-func (h *handler) newTrace(p *program.Program, r *http.Request) *trace {
+// newTrace also returns r with the context of its span.
+func (h *handler) newTrace(p *program.Program, r *http.Request) (*trace, *http.Request) {
 	t := h.beginTrace(p.Worker, r.Method, r.URL.EscapedPath())
-	t.program = p
-	return t
+	ctx, span := traffic.BeginRequest(r.Context(), p, r.Method)
+	if t.program, t.span = p, span; tracing.Enabled() {
+		r = r.WithContext(ctx)
+	}
+	return t, r
 }
 
 func (h *handler) beginTrace(worker, method, path string) *trace {
@@ -64,8 +70,16 @@ func (t *trace) Enabled(ctx context.Context, l slog.Level) bool {
 func (t *trace) WithAttrs([]slog.Attr) slog.Handler { return t }
 func (t *trace) WithGroup(string) slog.Handler      { return t }
 
+func (t *trace) writeLine(ctx context.Context, level slog.Level, text string, more ...any) {
+	attrs := append([]any{"worker", t.worker, "path", t.path}, more...)
+	if c := tracing.From(ctx); c != nil {
+		attrs = append(attrs, "trace_id", c.ID())
+	}
+	t.h.Logger.Log(ctx, level, text, attrs...)
+}
+
 func (t *trace) Handle(ctx context.Context, line slog.Record) error {
-	t.h.Logger.Log(ctx, line.Level, line.Message, "worker", t.worker, "path", t.path)
+	t.writeLine(ctx, line.Level, line.Message)
 	isError := line.Level >= slog.LevelError
 	if t.h.Record == nil || !isError && !t.watched() {
 		return nil
@@ -74,7 +88,7 @@ func (t *trace) Handle(ctx context.Context, line slog.Record) error {
 		Msg:   strings.ToValidUTF8(line.Message[:min(len(line.Message), traceBytes/2)], ""),
 		Attrs: map[string]any{}}
 	if !t.add(l) {
-		r := t.record("task")
+		r := t.record(ctx, "task")
 		r.At, r.Logs = l.At, []tail.Log{l}
 		t.h.Record(r, isError)
 	}
@@ -95,9 +109,10 @@ func (t *trace) add(l tail.Log) bool {
 	return !t.ended
 }
 
-func (t *trace) record(kind string) *tail.Record {
+func (t *trace) record(ctx context.Context, kind string) *tail.Record {
 	return &tail.Record{At: t.came.UTC(), Class: t.worker, Key: strings.TrimPrefix(t.path, "/"),
-		Kind: kind, Method: t.method, Outcome: tail.OK, Chain: t.chain, Logs: []tail.Log{}}
+		Kind: kind, Method: t.method, Outcome: tail.OK, Chain: t.chain, Logs: []tail.Log{},
+		Trace: tracing.From(ctx).ID()}
 }
 
 // countBrokenStream counts the request as an error, unless end has done so for its status.
@@ -112,6 +127,7 @@ func (t *trace) end(ctx context.Context, status int, err error) {
 	left := err != nil && ctx.Err() != nil
 	t.h.Runtime.Traffic().Count(t.program, traffic.Request, time.Since(t.came),
 		!left && status >= http.StatusInternalServerError)
+	t.span.Finish(status, err)
 	t.report(ctx, status, err)
 }
 
@@ -127,12 +143,12 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 		kind, level, text = "call", slog.LevelInfo, "a call has failed"
 	}
 	if failed {
-		t.h.Logger.Log(ctx, level, text, "worker", t.worker, "path", t.path, "error", err)
+		t.writeLine(ctx, level, text, "error", err)
 	}
 	if t.h.Record == nil || !failed && !t.watched() {
 		return
 	}
-	r := t.record(kind)
+	r := t.record(ctx, kind)
 	r.Run, r.Logs = time.Since(t.came).Microseconds(), append(r.Logs, t.logs...)
 	note := func(level, text string, attrs map[string]any) {
 		r.Logs = append(r.Logs,

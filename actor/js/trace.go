@@ -1,0 +1,93 @@
+package js
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/tracing"
+)
+
+// traceLabel is a trace context as the engine carries it along continuations: its expiry, its
+// traceparent and its tracestate, with spaces between them. It is empty if there is no trace.
+//
+// Code has the trace of its label, and never that of its step. One event's step may release a lock
+// that another event awaits, and one task runs the timers of many events. With the step's trace,
+// their calls and logs would appear in a stranger's request.
+type traceLabel string
+
+// labelTime ends the trace of an interval or a loop, which would otherwise grow forever.
+const labelTime = 15 * time.Minute
+
+func makeLabel(ctx context.Context) traceLabel {
+	c := tracing.From(ctx)
+	if c == nil {
+		return ""
+	}
+	expiry := strconv.FormatInt(time.Now().Add(labelTime).Unix(), 10)
+	return traceLabel(expiry + " " + c.Traceparent() + " " + c.State)
+}
+
+// readTrace returns nil if the label is empty or has expired.
+func (l traceLabel) readTrace() *tracing.Context {
+	if l == "" {
+		return nil
+	}
+	expiry, rest, _ := strings.Cut(string(l), " ")
+	if at, _ := strconv.ParseInt(expiry, 10, 64); at < time.Now().Unix() {
+		return nil
+	}
+	parent, state, _ := strings.Cut(rest, " ")
+	return tracing.Parse(parent, state)
+}
+
+// applyTo replaces the trace of ctx, even if the label has none.
+func (l traceLabel) applyTo(ctx context.Context) context.Context {
+	return tracing.With(ctx, l.readTrace())
+}
+
+// findLabel returns the label of the running code. Call it with the isolate's lock held.
+func (s *step) findLabel() traceLabel { return traceLabel(s.in.iso.vm.Label()) }
+
+// findContext returns the step's context with the trace of findLabel.
+func (s *step) findContext() context.Context { return s.findLabel().applyTo(s.ctx) }
+
+// traceTransport returns the transport for a request of the running code to a URL.
+func (s *step) traceTransport(address string) http.RoundTripper {
+	iso, parent := s.in.iso, s.findLabel().readTrace()
+	if parent == nil {
+		return iso.rt.transport
+	}
+	server, _, _ := splitURL(address)
+	return &tracedTrip{iso: iso, parent: parent,
+		hidesHost: !strings.HasPrefix(iso.version.redactor.Replace(address), server)}
+}
+
+// tracedTrip sends one request of fetch within a trace.
+type tracedTrip struct {
+	iso       *isolate
+	parent    *tracing.Context
+	hidesHost bool // the host is part of a secret
+}
+
+func (t *tracedTrip) RoundTrip(req *http.Request) (*http.Response, error) {
+	host := req.URL.Hostname()
+	if t.hidesHost {
+		host = ""
+	}
+	c, span := traffic.BeginFetch(t.parent, t.iso.version.Program, req.Method, host)
+	// The code's own headers stay as they are, because it may have signed them.
+	if req.Header["Traceparent"] == nil && req.Header["Tracestate"] == nil {
+		c.SetHeader(req.Header)
+	}
+	resp, err := t.iso.rt.transport.RoundTrip(req)
+	if err != nil {
+		span.Finish(0, err)
+		return nil, err
+	}
+	span.Finish(resp.StatusCode, nil)
+	return resp, nil
+}

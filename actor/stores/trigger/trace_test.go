@@ -1,0 +1,35 @@
+package trigger_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/tracing"
+)
+
+func TestAMessageKeepsItsTraceThroughRetriesAndOtherQueues(t *testing.T) {
+	runRig(t, func(r *rig) {
+		sender := &tracing.Context{TraceID: [16]byte{1}, SpanID: [8]byte{1}}
+		r.process.Run = func(ctx context.Context, p *program.Program,
+			e *program.Event) (program.Outcome, error) {
+			if got := tracing.Decode(e.Messages[0].Trace).ID(); got != sender.ID() {
+				r.t.Errorf("in the queue %s, the message has the trace %q", e.Name, got)
+			}
+			return r.Runtime.Event(ctx, p, e)
+		}
+		r.deploy(`async queue(batch, env) {
+			note(batch.queue)
+			if (batch.queue === "jobs") batch.retryAll()
+			if (batch.queue === "dead") await env.NEXT.send("b")
+		}`, consume("jobs", `"max_retries": 1, "dead_letter_queue": "dead"`), consume("dead", ""),
+			consume("next", ""), binding.Binding{Kind: binding.Queue, Name: "NEXT", Target: "next"})
+		ctx := tracing.With(r.t.Context(), sender)
+		if err := r.Ref("RingfenceQueue/jobs").Call(ctx, "Send", post(0, "a"), nil); err != nil {
+			r.t.Fatal(err)
+		}
+		r.expect(time.Minute, "jobs jobs dead next")
+	})
+}
