@@ -6,7 +6,7 @@ releases=(d2ba972 dd68c7d) # 0.1.0, 0.2.0
 # Tools and the files of releases are kept here.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.
-modules=(.ci/apidiff .ci/deploy .ci/licences .ci/release bench/peers actor/sqlite/libraries)
+modules=(.ci/{apidiff,collector,deploy,licences,release} bench/peers actor/sqlite/libraries)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # All checks, less those of style in which this repository differs. node/internal/tree holds where
 # the package comment stands.
@@ -114,7 +114,7 @@ detect() { slow_test -race -cpu 1 -parallel 1 -skip "$own_step|WithLongEvents" "
 # With the detector, QuickJS takes over 7 minutes to compile. So the packages that link it have the
 # detector only in the code around it.
 engine='actor/js(/.*)?|cmd/(internal/preview|workers/conform|wrangler)|node/nodetest|transport/web/worker'
-engine+='|actor/stores/trigger'
+engine+='|cmd/otel|actor/stores/trigger'
 detect_around_engine() { detect -gcflags='modernc.org/...=-race=false -d=checkptr=0' "$@"; }
 
 raced=(actor/host store/replica transport/client transport/tcp)
@@ -316,6 +316,12 @@ step_s3() {
   must_run .ci/with-s3 go test -tags slow -vet=off -count=1 -timeout 20m -p 1 \
     ./store/backup/bucket ./store/backup ./actor/examples/bank \
     -run '^Test(Conformance|RestoreWhileATenthOfRequestsFail|MomentsAddUp)$'
+}
+
+# Debian and conda-forge have no collector that accepts OTLP, so it is built from its Go modules.
+step_traces() {
+  go build -C .ci/collector -o "$PWD/.cache/collector" .
+  RINGFENCE_TEST_COLLECTOR=$PWD/.cache/collector must_run slow_test ./cmd/otel -run RealCollector
 }
 
 step_space() { must_run slow_test ./cmd -run 'TestSpace$' -space.mb 200 -space.overwrite 200; }

@@ -56,6 +56,7 @@ health probes and metrics.`,
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(gcPercent)
 		}
+		defer exportSpans(log)()
 		web.tls = f.tls
 		port, err := a.openWeb(web, log)
 		if err != nil {

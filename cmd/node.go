@@ -44,6 +44,7 @@ the security guide before you expose its ports.`,
 		if err := a.configure(c, &f); err != nil {
 			return err
 		}
+		defer exportSpans(f.cfg.Logger)()
 		if a.workers != nil {
 			defer a.workers.Close()
 		}

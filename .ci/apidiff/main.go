@@ -25,7 +25,8 @@ const module = "github.com/ringfence/ringfence/"
 
 // public are the packages that users import: all that they export counts.
 var public = []string{"actor", "actor/actortest", "actor/flow", "actor/sqlite", "actor/stock",
-	"transport/client", "transport/web", "node", "node/nodetest", "cmd", "cmd/workers", "bench"}
+	"transport/client", "transport/web", "node", "node/nodetest", "cmd", "cmd/workers", "bench",
+	"cmd/otel"}
 
 func main() {
 	all := flag.Bool("all", false, "count the names of every package that a program can import")

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd"
+	_ "github.com/ringfence/ringfence/cmd/otel"
 	_ "github.com/ringfence/ringfence/cmd/workers"
 	"github.com/ringfence/ringfence/ring"
 )

@@ -26,6 +26,7 @@ func registry(c certificates, web *WebMetrics, own ...prometheus.Collector) *pro
 	reg.MustRegister(c, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	reg.MustRegister(own...)
+	registerSpanCounters(reg)
 	if web != nil {
 		reg.MustRegister(web.all...)
 	}

@@ -116,7 +116,7 @@ func TestPackageComments(t *testing.T) {
 // forApplications are the packages that users import.
 var forApplications = []string{"actor", "actor/actortest", "actor/sqlite", "actor/stock", "cmd",
 	"transport/client", "transport/web", "node", "node/nodetest", "bench", "actor/flow",
-	"cmd/workers"}
+	"cmd/workers", "cmd/otel"}
 
 // TestOtherPackagesSaySo: code that several top-level folders share cannot be internal.
 func TestOtherPackagesSaySo(t *testing.T) {
@@ -149,7 +149,7 @@ func TestApplicationsLinkNoDatabase(t *testing.T) {
 			t.Fatalf("go list -deps ./%s does not list the package itself", pkg)
 		}
 		for _, dep := range deps {
-			for _, h := range heavy {
+			for _, h := range append(heavy, "go.opentelemetry.io", "google.golang.org/grpc") {
 				if strings.HasPrefix(dep, h) && dep != module+"/"+pkg {
 					t.Errorf("package %s links %s", pkg, dep)
 				}
