@@ -168,6 +168,9 @@ func (a *app) benchRuns(
 			if err == nil && f.backup && !w.Faults {
 				err = e.checkBackup(ctx)
 			}
+			if err == nil && f.traces > 0 && !w.Faults {
+				err = e.checkSpans(ctx)
+			}
 			if err != nil {
 				return results, err
 			}

@@ -27,6 +27,8 @@ type benchEnv struct {
 	bench.Env
 	cl *client.Client
 	l  *local.Cluster // nil if the cluster was running already
+
+	collector *http.Server // nil without --traces
 }
 
 // openBench connects to the cluster. With --start, it starts the cluster first.
@@ -36,7 +38,7 @@ func (a *app) openBench(ctx context.Context, f *benchFlags, w bench.Workload) (*
 	servers, dir := f.servers, ""
 	if f.starts() {
 		if err := e.startNodes(ctx, a, f, w); err != nil {
-			return nil, err
+			return nil, errors.Join(err, e.close())
 		}
 		servers, dir = e.l.Servers(), e.l.Dir
 	} else if f.faultCmd != "" {
@@ -76,6 +78,13 @@ func (e *benchEnv) startNodes(ctx context.Context, a *app, f *benchFlags, w benc
 	}
 	if f.shards > 0 {
 		o.Flags = append(o.Flags, "--shards", strconv.Itoa(f.shards))
+	}
+	if f.traces > 0 {
+		env, err := e.startCollector(f.traces)
+		if err != nil {
+			return err
+		}
+		o.Env = slices.Concat(o.Env, env)
 	}
 	l, err := local.Start(o)
 	if err != nil {
@@ -146,6 +155,9 @@ func (e *benchEnv) checkBackup(ctx context.Context) error {
 }
 
 func (e *benchEnv) close() error {
+	if e.collector != nil {
+		defer e.collector.Close()
+	}
 	if e.cl != nil {
 		e.cl.Close()
 	}

@@ -20,6 +20,7 @@ type benchFlags struct {
 	runs     int
 	short    bool
 	backup   bool
+	traces   float64
 	asJSON   bool
 	plot     string
 	faultCmd string
@@ -82,6 +83,8 @@ func (f *benchFlags) addRun(c *cobra.Command, nodes int) {
 	fl.IntVar(&f.shards, "shards", 0, "number of shards of the started cluster (default 64)")
 	fl.BoolVar(&f.backup, "backup", false,
 		"enable continuous backup on the started cluster, to a local directory")
+	fl.Float64Var(&f.traces, "traces", 0,
+		"`fraction` of traces that the started cluster exports, to a collector that discards them")
 	fl.IntVar(&f.runs, "runs", 1, "number of runs")
 	fl.BoolVar(&f.asJSON, "json", false, "print the runs as a JSON array")
 	fl.StringVar(
@@ -197,6 +200,8 @@ func (f *benchFlags) checkRun(c *cobra.Command) error {
 			f.shards)
 	case f.backup && !f.starts():
 		return usagef(c, "--backup: cannot give a running cluster a backup; use it with --start")
+	case !(f.traces >= 0 && f.traces <= 1) || f.traces > 0 && !f.starts():
+		return usagef(c, "--traces %v: want 0 to 1, and a cluster from --start", f.traces)
 	case f.shards < 0 || f.shards == 0 && c.Flags().Changed("shards"):
 		return usagef(c, "--shards %d: want a number above 0", f.shards)
 	}

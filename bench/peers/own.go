@@ -47,6 +47,8 @@ func ownPlan() own {
 			{Args: "spread --tls " + certificate, What: "TLS"},
 			{Args: "spread --tails 1", What: "a tail that reads everything"},
 			{Args: "spread --stalled-tails 10", What: "ten tails that read nothing"},
+			{Args: "spread --traces 0.01", What: "1 % of calls are traced"},
+			{Args: "spread --traces 1", What: "every call is traced"},
 			{Args: "messages", What: "a message, with the call that sends it"},
 			{Args: "steps", What: "a step, as a fifth of a run", Parts: stepsOfRun},
 		},
