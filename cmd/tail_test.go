@@ -16,6 +16,7 @@ func TestTail(t *testing.T) {
 	c := sharedCluster.get(t)
 	runProgram(t, "tail", "--outcome", "bad", "--server", c.server()).want(t, 2, "--outcome bad",
 		"panic")
+	runProgram(t, "tail", "--trace", "12").want(t, 2, "32 hexadecimal digits")
 	runProgram(t, "tail", "9").want(t, 2, "class")
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -62,6 +63,16 @@ func TestTail(t *testing.T) {
 		if n != 0 {
 			t.Errorf("%s: %d records are missing", key, n)
 		}
+	}
+}
+
+func TestTailFiltersTracesForOldNodes(t *testing.T) {
+	var out strings.Builder
+	f := follower{a: &app{out: &out}}
+	f.q.Filter.Trace = "ab"
+	f.print([]*node.TailRecord{{}, {Trace: "ab"}})
+	if s := out.String(); strings.Count(s, "\n") != 1 || !strings.Contains(s, "trace_id=ab") {
+		t.Errorf("the tail shows %q", s)
 	}
 }
 

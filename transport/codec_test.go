@@ -186,7 +186,11 @@ func TestBodies(t *testing.T) {
 		// Additional fields of a newer version are ignored.
 		longer := append(appendArray(nil, int(s.bytes[0]&0x0f)+1), s.bytes[1:]...)
 		if name == "call" { // the sample lacks the fields after SentMillis
-			longer = append(append(appendArray(nil, 19), s.bytes[1:]...), 0, 0, 0)
+			longer = append(append(appendArray(nil, 20), s.bytes[1:]...), 0, 0, 0)
+			longer = appendBytes(longer, []byte{1})
+			traced := s.in.(Call)
+			traced.Trace = []byte{1}
+			s.in = traced
 		}
 		longer = append(longer, 0xa3, 'n', 'e', 'w')
 		if got, err := s.decode(longer); err != nil || !reflect.DeepEqual(got, s.in) {
@@ -439,6 +443,16 @@ func TestCauseTravelsWithAnyCaller(t *testing.T) {
 		err := DecodeCall(AppendCall(nil, &Call{Caller: p, Cause: math.MaxUint32}), &c)
 		if err != nil || c.Cause != math.MaxUint32 || !reflect.DeepEqual(c.Caller, p) {
 			t.Errorf("with the caller %v: %+v, %v", p, c, err)
+		}
+	}
+}
+
+func TestTraceTravels(t *testing.T) {
+	var c Call
+	for _, want := range []Call{{Trace: []byte{1}, NoRetry: true}, {Trace: []byte{2}}, {}} {
+		err := DecodeCall(AppendCall(nil, &want), &c)
+		if err != nil || string(c.Trace) != string(want.Trace) || c.NoRetry != want.NoRetry {
+			t.Errorf("%+v arrives as %+v: %v", want, c, err)
 		}
 	}
 }

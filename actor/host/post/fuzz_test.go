@@ -15,7 +15,7 @@ func samples() [][]byte {
 		Message: Message{To: object("R", 2), Method: "M", ReplyTo: "R", Tag: "t", Arg: []byte{1}}}
 	record, head := e.encode()
 	f := retry.Failure{}.After(1000, "no", 0)
-	return [][]byte{e.Encode(), record, record[:head], Receipts{}.With(&e).Encode(),
+	return [][]byte{e.Encode(), record, head, Receipts{}.With(&e).Encode(),
 		f.Append([]byte{format}), []byte("0-12-3"), Number{1, e.Seq}.key(),
 		appendEnvelope(appendEnvelope([]byte{bundleFormat}, e.Encode()), e.Encode()),
 		e.Seq.append(e.After.append([]byte{pagedFormat}))}

@@ -180,7 +180,7 @@ func (m *Message) encode() (b, head []byte) {
 	tag := m.Tag
 	switch {
 	case m.Trace == "":
-	case m.ReplyTo == "":
+	case m.ReplyTo == "" && tag == "":
 		tag = tracePrefix + m.Trace
 	default:
 		b = appendText(append(b, tracedFormat), m.Trace)

@@ -1,0 +1,31 @@
+package post
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+func TestTracedMessagesKeepWhatOldNodesRead(t *testing.T) {
+	id := actor.ID{Class: "A", Key: "a"}
+	for _, m := range []Message{{}, {ReplyTo: "Done", Tag: tracePrefix + "mine"}} {
+		m.To, m.Method, m.Arg = id, "Do", []byte{1}
+		plain := m.Writes(id, 0)
+		m.Trace = "context"
+		traced := m.Writes(id, 0)
+		record := traced[0].Value
+		if got, err := DecodeMessage(record); err != nil || !reflect.DeepEqual(got, m) {
+			t.Errorf("%+v reads as %+v, %v", m, got, err)
+		}
+		if !bytes.Equal(traced[1].Value, plain[1].Value) || m.ReplyTo == "" && record[0] != format {
+			t.Errorf("%+v is stored as %q and %q", m, record, traced[1].Value)
+		}
+		d := Delivery{allNew: func() bool { return false }}
+		e, err := d.Envelope(record)
+		if err != nil || !bytes.HasSuffix(e.Encode(), plain[0].Value) {
+			t.Errorf("an old node gets %+v, %v", e, err)
+		}
+	}
+}
