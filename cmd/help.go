@@ -16,6 +16,8 @@ var manualPages = []struct{ page, commands string }{
 	{"actor/docs/tutorial.md", "init"},
 	{"actor/docs/dev.md", "dev, gen"},
 	{"actor/docs/find.md", "find"},
+	{"actor/docs/flows.md", "runs check"},
+	{"actor/docs/schedules.md", "schedule, schedule run"},
 	{"actor/sqlite/README.md", "sql"},
 	{"bench/README.md", "bench"},
 	{"cmd/README.md", "node, leave, remove"},
@@ -32,6 +34,7 @@ var manualPages = []struct{ page, commands string }{
 	{"cmd/docs/objects.md", "objects, inspect, storage, delete, drop"},
 	{"cmd/docs/restore.md", "restore, resume"},
 	{"cmd/docs/rewind.md", "rewind"},
+	{"cmd/docs/runs.md", "runs, runs retry, runs resolve, runs wake, runs cancel"},
 	{"cmd/docs/security.md", "node, cert, cert init, cert issue"},
 	{"cmd/docs/troubleshooting.md", "doctor"},
 }

@@ -96,7 +96,8 @@ func (a *app) root() *cobra.Command {
 	addGroup(root, "Monitor and diagnose", a.statusCommand(), a.whereCommand(), a.tailCommand(),
 		a.doctorCommand(), a.verifyCommand(), a.benchCommand(), a.probeCommand())
 	addGroup(root, "Manage objects", a.objectsCommand(), a.findCommand(), a.inspectCommand(),
-		a.storageCommand(), a.sqlCommand(), a.deleteCommand(), a.dropCommand())
+		a.storageCommand(), a.sqlCommand(), a.deleteCommand(), a.dropCommand(), a.runsCommand(),
+		a.scheduleCommand())
 	addGroup(root, "Back up and recover", a.backupCommand(), a.restoreCommand(), a.rewindCommand(),
 		a.resumeCommand(), a.exportCommand(), a.importCommand())
 	root.AddCommand(a.versionCommand())
@@ -124,6 +125,10 @@ func explainFlagError(c *cobra.Command, err error) error {
 	if args := c.Flags().Args(); c.HasSubCommands() && len(args) > 0 {
 		return c.RunE(c, args)
 	}
+	return describeFlagError(c, err)
+}
+
+func describeFlagError(c *cobra.Command, err error) error {
 	return usagef(c, "%v%s", cli.FlagError(err), cli.SuggestFlag(c, err))
 }
 

@@ -91,10 +91,13 @@ func TestWhoMayRunWhat(t *testing.T) {
 		"find":    {"Counter by", ""},
 		"remove":  {"0000000000000001", "not a member"},
 		"rewind":  {"Map/b --at 1s --yes", "has no backup"},
+		"runs":    {"Counter", "cannot find the flow"},
 		"sql":     {"Sheet/none VALUES(1)", "has no database"},
 		"storage": {"Counter/a", ""},
 		"tail":    {"", "following node"},
 		"where":   {"Counter/a", ""},
+
+		"schedule": {"run Counter/a none", "none of that name"},
 	}
 	m := matrix{t, map[string][]string{}}
 	columns := append(slices.Clone(secure.Roles), "none", "expired", "foreign")

@@ -189,6 +189,7 @@ var Commands = map[string]Right{
 	"export":  See,
 	"sql":     See,
 	"verify":  See,
+	"runs":    See, // repairs call an internal method, which takes the roles of Change
 	"import":  Change,
 	"delete":  Change,
 	"drop":    Change,
@@ -199,6 +200,8 @@ var Commands = map[string]Right{
 	"backup":  Change, // now; list and verify need no cluster
 	"bench":   Change, // it reads the status and calls objects, which only these roles may
 	"node":    Member,
+
+	"schedule": Change,
 
 	"deployments": See,
 	"deploy":      Change,

@@ -1,0 +1,60 @@
+package cmd
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/runcheck"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+func (a *app) runsCheckCommand() *cobra.Command {
+	var f clientFlags
+	var o runcheck.Options
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "check [CLASS[/KEY]]",
+		Short: "Find the stored runs that this build would break",
+		Long: `Replay a cluster's unfinished runs with this build's flows, and name those that
+it would break. Run it with the new build of your program, before the release.
+
+The runs are read as by "export" and replayed in this process. No step begins,
+and nothing in the cluster changes. Code outside of steps does run.
+
+The exit code is 1 if a run would break or could not be read. Runs that are
+already stuck at the same step are listed, but do not fail the check.`,
+		Example: fmt.Sprintf("  %[1]s runs check\n  %[1]s runs check Checkout --json", a.name),
+		Args:    between(0, 1),
+	}
+	f.addForEach(c)
+	c.Flags().BoolVar(&o.AllowRenamed, "allow-renamed", false,
+		"only warn of a field that looks renamed, if the flow's version was raised")
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		if len(args) == 1 {
+			if o.Scope, err = ops.ParseScope(args[0]); err != nil {
+				return usagef(c, "%v", err)
+			}
+		}
+		cl, err := f.asker(c)
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		p := a.newProgress()
+		o.Classes, o.Timeout = a.classes, f.timeout
+		o.Progress = func(n int) { p.show("checked %s", plural(n, "run")) }
+		report, err := runcheck.Check(c.Context(), cl.Client, o)
+		if p.clear(); err != nil {
+			return err
+		}
+		if asJSON {
+			return cmp.Or(writeJSON(a.out, report), report.Err())
+		}
+		_, err = fmt.Fprint(a.out, report.Format())
+		return cmp.Or(err, report.Err())
+	}
+	return c
+}

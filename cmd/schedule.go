@@ -1,0 +1,63 @@
+package cmd
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+)
+
+func (a *app) scheduleCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:     "schedule",
+		Short:   "Run an object's schedule now",
+		Example: fmt.Sprintf("  %s schedule run Report/daily close", a.name),
+		Args:    cobra.ArbitraryArgs,
+		RunE:    needCommand,
+	}
+	c.AddCommand(a.scheduleRunCommand())
+	return c
+}
+
+func (a *app) scheduleRunCommand() *cobra.Command {
+	var f clientFlags
+	var asJSON bool
+	c := &cobra.Command{
+		Use:   "run CLASS/KEY NAME",
+		Short: "Run a schedule now, with its stored argument",
+		Long: `Run a schedule now, with its stored argument. "inspect" lists the names.
+
+A cron schedule runs once more and keeps its times. An interval counts from this
+run. A one-time schedule runs now instead of later. For these, actor.Due is the
+current time. A failing schedule is retried now, for the time that failed.
+
+The command does not wait for the method: "tail" shows how it ends. Exit code 3
+means that the outcome is unknown, so a retry may run the schedule twice.`,
+		Example: fmt.Sprintf("  %s schedule run Report/daily close", a.name),
+		Args:    exactly(2),
+	}
+	f.add(c)
+	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		object, err := objectArgument(c, args)
+		if err != nil {
+			return err
+		}
+		cl, err := f.asker(c)
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		if err := cl.RunSchedule(c.Context(), object, args[1]); err != nil {
+			return err
+		}
+		if asJSON {
+			return writeJSON(a.out, map[string]string{"object": object, "schedule": args[1]})
+		}
+		_, err = fmt.Fprintf(a.out, "the schedule %q of %s is due now\n", args[1],
+			cli.OnLine(object))
+		return err
+	}
+	return c
+}
