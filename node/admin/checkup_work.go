@@ -29,7 +29,7 @@ func (a *Admin) checkWork(out *Checkup) {
 	if a.cfg.Work == nil {
 		return
 	}
-	all := a.cfg.Work.Failing(ops.FailingTime)
+	all := a.addStuckRuns(a.cfg.Work.Failing(ops.FailingTime))
 	out.FailingCount, out.FailingWork = len(all), sortFailing(all, a.methodOf)
 	unserved := a.cfg.Work.Unserved()
 	for _, id := range unserved[:min(len(unserved), workSorts)] {

@@ -17,6 +17,10 @@ type classes struct {
 	Classes []classInfo `json:"classes"`
 	// Schemas holds the referenced schemas, by name.
 	Schemas map[string]*huma.Schema `json:"schemas"`
+	// Flows names the classes whose objects are runs, including those that are not described.
+	Flows []string `json:"flows,omitempty"`
+	// Upgrading says that some member may be older than 0.3.0.
+	Upgrading bool `json:"upgrading,omitempty"`
 }
 
 type classInfo struct {
@@ -38,6 +42,7 @@ type methodInfo struct {
 
 func (a *Admin) answerClasses(context.Context, []byte) ([]byte, error) {
 	out := a.describe()
+	out.Upgrading = a.cfg.NewWork != nil && !a.cfg.NewWork()
 	out.Classes = slices.Clip(out.Classes)
 	for _, name := range a.scriptClasses() {
 		if !slices.ContainsFunc(out.Classes, func(c classInfo) bool { return c.Class == name }) {
@@ -61,6 +66,11 @@ func (a *Admin) describeClasses() classes {
 			info.Methods = append(info.Methods, methodInfo{name, argument, result})
 		}
 		out.Classes = append(out.Classes, info)
+	}
+	for _, c := range a.cfg.Classes {
+		if isFlow(c) {
+			out.Flows = append(out.Flows, c.Name())
+		}
 	}
 	out.Schemas = s.Registry.Map()
 	return out

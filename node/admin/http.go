@@ -28,7 +28,8 @@ func (a *Admin) Handler(draining <-chan struct{}) http.Handler { return a.port(d
 // port returns all that the HTTP port may use of this node.
 func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 	served := map[string]httpport.Operation{
-		callAs: a.overHTTP(&operation{name: callAs, changes: true, answer: a.answerCallAs}),
+		callAs:   a.overHTTP(&operation{name: callAs, changes: true, answer: a.answerCallAs}),
+		listRuns: a.overHTTP(&operation{name: listRuns, answer: a.answerRuns}),
 	}
 	for name, o := range a.operations {
 		if !o.msgpack {

@@ -66,6 +66,11 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 	if out.InspectedWork, err = inspectWork(at, id, q.Limit); err != nil {
 		return nil, err
 	}
+	if a.hasFlow(id.Class) && out.Closed == nil {
+		if out.Run, err = inspectRun(at, id); err != nil {
+			return nil, err
+		}
+	}
 	out.Idempotent = len(records.Replies)
 	head, err := stored.Page(at, id, pagefile.HeadKey)
 	if err != nil {

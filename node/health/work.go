@@ -20,8 +20,9 @@ func (f *Facts) FailingWork() (n int) {
 // remedies has the advice for failing work, by its reason or else by its kind. Other kinds get that
 // of the check.
 var remedies = map[string]string{
-	"stuck": "deploy code that fits the run, since waiting does not help; a failed step of an " +
-		"Undo is not tried again, so let that Undo answer its error with a step of a new name; " +
+	"stuck": "waiting does not help; list the runs with runs CLASS --state stuck; if a step of " +
+		"an Undo has failed, remove the cause and use runs retry CLASS --state stuck, or do its " +
+		"work yourself and use runs resolve; otherwise deploy code that fits the runs; " +
 		"delete gives a run up without undoing it",
 	"newer-state": "a newer release has stored the object's state: finish the update, or after " +
 		"a rollback deploy that release again or a later one; until then the work waits",
@@ -116,6 +117,14 @@ func (s *failingSort) finding() ops.Finding {
 	}
 	if s.Count > 1 {
 		x.Problem += fmt.Sprintf("; %d more like it: %s", s.Count-1, strings.Join(others, "; "))
+	}
+	if s.Reason == "stuck" {
+		class, _, _ := strings.Cut(first.Object, "/")
+		count := fmt.Sprintf("%d runs of %s are stuck: ", s.Count, class)
+		if s.Count == 1 {
+			count = fmt.Sprintf("1 run of %s is stuck: ", class)
+		}
+		x.Problem, x.Advice = count+x.Problem, strings.ReplaceAll(x.Advice, "CLASS", class)
 	}
 	return x
 }

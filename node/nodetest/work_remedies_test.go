@@ -88,7 +88,7 @@ func TestRemedyForAFailedUndo(t *testing.T) {
 		o := startErrand(t, release(false))
 		open.Store(true)
 		o.skipToRetry()
-		o.wantAdvice("a step of a new name", "by itself")
+		o.wantAdvice("deploy code that fits", "by itself")
 		o.Update(0, release(true))
 		if o.wantErrandToEnd("failed"); undone.Load() != 2 {
 			t.Errorf("%d steps were undone, want 2", undone.Load())
@@ -118,7 +118,7 @@ func TestRemedyForAFailingStep(t *testing.T) {
 			return f.Do("print", printer.Break)
 		}))
 		o.skipToRetry()
-		o.wantAdvice("remove the cause", "a step of a new name")
+		o.wantAdvice("remove the cause", "runs resolve")
 		printer.mended.Store(true)
 		o.wantErrandToEnd("done")
 	})

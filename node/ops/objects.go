@@ -84,6 +84,8 @@ type Inspection struct {
 	Rewound time.Time `json:"rewound,omitzero"` // when its last rewind has ended
 	Closed  *Closed   `json:"closed,omitempty"`
 
+	Run *InspectedRun `json:"run,omitempty"` // if the object is a run of a flow
+
 	InspectedWork
 }
 

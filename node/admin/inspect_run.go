@@ -1,0 +1,100 @@
+package admin
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// Keys of a run's storage. Package actor/flow/internal/journal describes the records.
+const (
+	runKey  = "flow"
+	stepKey = "step/"
+)
+
+type runRecord struct {
+	runs.Entry
+	Cancel bool `json:"cancel"`
+	Looks  int  `json:"looks"`
+}
+
+type stepRecord struct {
+	Name     string `json:"-"`
+	Number   int    `json:"number"`
+	Kind     string `json:"kind"`
+	Undo     bool   `json:"undo"`
+	Began    int64  `json:"began"`
+	Due      int64  `json:"due"`
+	Ended    int64  `json:"ended"`
+	Tries    int    `json:"tries"`
+	Trying   bool   `json:"trying"`
+	To       string `json:"to"`
+	App      string `json:"app"`
+	Error    string `json:"error"`
+	Lost     string `json:"lost"`
+	Aside    string `json:"aside"`
+	Repaired string `json:"repaired"`
+	Failures []struct {
+		Error string `json:"error"`
+	} `json:"failures"`
+}
+
+// readRun returns a record without a state if the run has not started. So it does if an import has
+// stored something else, because inspect must still show that object.
+func readRun(r shard.Reader, id actor.ID) (run runRecord, _ error) {
+	b, found, err := r.Get(slices.Concat(shard.ObjectPrefix(id.Class, id.Key), []byte(runKey)))
+	if !found || actor.Unmarshal(b, &run) != nil {
+		return runRecord{}, err
+	}
+	run.Canceled = run.Canceled || run.Cancel
+	return run, nil
+}
+
+// inspectRun returns nil if the run has not started.
+func inspectRun(r shard.Reader, id actor.ID) (*ops.InspectedRun, error) {
+	run, err := readRun(r, id)
+	if run.State == "" {
+		return nil, err
+	}
+	var steps []stepRecord
+	if err := stored.Items(r, id, stepKey, "", func(key string, value []byte) bool {
+		var s stepRecord
+		if err := actor.Unmarshal(value, &s); err != nil {
+			s.Lost = "cannot read the record: " + err.Error()
+		}
+		s.Name = key[len(stepKey):]
+		steps = append(steps, s)
+		return true
+	}); err != nil {
+		return nil, err
+	}
+	slices.SortFunc(steps, func(a, b stepRecord) int { return cmp.Compare(a.Number, b.Number) })
+	out := &ops.InspectedRun{Run: ops.NewRun(id, run.Entry), Steps: []ops.InspectedStep{}}
+	for _, s := range steps {
+		out.Steps = append(out.Steps, describeStep(s))
+	}
+	return out, nil
+}
+
+func describeStep(s stepRecord) ops.InspectedStep {
+	state, problem := "waiting", cmp.Or(s.Lost, s.Aside)
+	if n := len(s.Failures); n > 0 {
+		problem = s.Failures[n-1].Error
+	}
+	switch {
+	case s.App != "":
+		state, problem = "failed", s.App+": "+s.Error
+	case s.Ended != 0:
+		state, problem = "done", s.Lost
+	case s.Trying:
+		state = "running"
+	}
+	return ops.InspectedStep{Name: s.Name, Kind: s.Kind, State: state, Undo: s.Undo, To: s.To,
+		Tries: s.Tries, Began: shownTime(s.Began), Due: shownTime(s.Due), Ended: shownTime(s.Ended),
+		Error: cutText(problem, failureBytes), Repaired: s.Repaired}
+}

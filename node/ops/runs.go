@@ -1,0 +1,136 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/host/index"
+)
+
+// RunsRequest selects runs of a flow. An empty State, Step or Version matches every run.
+type RunsRequest struct {
+	Class   string `json:"class"`
+	State   string `json:"state,omitempty"`
+	Step    string `json:"step,omitempty"`
+	Version int    `json:"version,omitempty"`
+	Cursor  string `json:"cursor,omitempty"`
+}
+
+// Check says what is wrong with the request.
+func (q RunsRequest) Check() error {
+	if !slices.Contains([]string{"", "running", "undoing", "stuck", "done", "failed"}, q.State) {
+		return fmt.Errorf("invalid state %.100q: want running, undoing, stuck, done or failed",
+			q.State)
+	}
+	if q.Version < 0 {
+		return fmt.Errorf("invalid version %d: want 1 or more", q.Version)
+	}
+	return actor.ValidateClass(q.Class)
+}
+
+// Matches reports whether a run passes the filter.
+func (q RunsRequest) Matches(r Run) bool {
+	return (q.State == "" || q.State == r.State) && (q.Step == "" || q.Step == r.Step) &&
+		(q.Version == 0 || q.Version == r.Version)
+}
+
+// Runs is one page of runs, by state and key. It may be empty and still have a Cursor.
+type Runs struct {
+	Runs   []Run  `json:"runs"`
+	Cursor string `json:"cursor,omitempty"`
+}
+
+// Run summarizes a run of a flow.
+type Run struct {
+	Object   string    `json:"object"`
+	Key      string    `json:"key"`
+	State    string    `json:"state"`
+	Step     string    `json:"step,omitempty"`
+	Error    string    `json:"error,omitempty"`
+	Version  int       `json:"version"`
+	Started  time.Time `json:"started"`
+	Ended    time.Time `json:"ended,omitzero"`
+	Since    time.Time `json:"since,omitzero"` // when it got stuck
+	Canceled bool      `json:"canceled,omitempty"`
+}
+
+// NewRun converts a run's index entry.
+func NewRun(id actor.ID, e runs.Entry) Run {
+	r := Run{Object: id.String(), Key: id.Key, State: e.State, Step: e.Step, Error: e.Error,
+		Version: e.Version, Started: time.UnixMilli(e.Started).UTC(), Canceled: e.Canceled}
+	if e.Ended != 0 {
+		r.Ended = time.UnixMilli(e.Ended).UTC()
+	}
+	if e.State == "stuck" {
+		r.Since = time.UnixMilli(e.Since).UTC()
+	}
+	return r
+}
+
+// InspectedRun is a run with its steps, in the order in which they began.
+type InspectedRun struct {
+	Run
+	Steps []InspectedStep `json:"steps"`
+}
+
+// InspectedStep is a step without its value, which only the right to read storage reveals.
+type InspectedStep struct {
+	Name     string    `json:"name"`
+	Kind     string    `json:"kind"`  // step, call, sleep or wait
+	State    string    `json:"state"` // running, waiting, done or failed
+	Undo     bool      `json:"undo,omitempty"`
+	To       string    `json:"to,omitempty"` // of a call: object and method
+	Tries    int       `json:"tries,omitempty"`
+	Began    time.Time `json:"began"`
+	Due      time.Time `json:"due,omitzero"`
+	Ended    time.Time `json:"ended,omitzero"`
+	Error    string    `json:"error,omitempty"`    // its result, or else that of the last attempt
+	Repaired string    `json:"repaired,omitempty"` // retry or resolve
+}
+
+// FindRuns reads one page of the index of a flow's runs.
+func FindRuns(ctx context.Context, from actor.Finder, q RunsRequest) (*Runs, error) {
+	if err := q.Check(); err != nil {
+		return nil, err
+	}
+	query := actor.Query{Class: q.Class, Index: runs.Index, Limit: index.MaxLimit, After: q.Cursor}
+	if q.State != "" {
+		query.From, query.To = q.State, q.State
+	}
+	found, err := from.Find(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	out := &Runs{Runs: []Run{}}
+	for _, f := range found {
+		id := actor.ID{Class: q.Class, Key: f.Key}
+		var e runs.Entry
+		if err := f.Decode(&e); err != nil {
+			return nil, fmt.Errorf("cannot read the index entry of %v: %w", id, err)
+		}
+		if r := NewRun(id, e); q.Matches(r) {
+			out.Runs = append(out.Runs, r)
+		}
+	}
+	if len(found) == query.Limit {
+		out.Cursor = found[len(found)-1].Cursor
+	}
+	return out, nil
+}
+
+// ListFlows returns the flow classes of a node. upgrading says that some member may be older than
+// 0.3.0, so that the index of runs may be incomplete.
+func (c *Client) ListFlows(ctx context.Context) (names []string, upgrading bool, _ error) {
+	all, err := askJSON[struct {
+		Flows     []string
+		Upgrading bool
+	}](ctx, c, "classes", struct{}{})
+	if err != nil {
+		return nil, false, err
+	}
+	return all.Flows, all.Upgrading, nil
+}
