@@ -48,7 +48,7 @@ func (a *app) addCompletion(root *cobra.Command) {
 		}),
 		"leave": first(completeNode), "remove": first(completeNode),
 	}
-	by["find"] = by["objects"]
+	by["find"], by["runs"] = by["objects"], by["objects"]
 	for _, name := range []string{"where", "inspect", "storage", "sql", "export", "delete",
 		"resume", "rewind"} {
 		by[name] = first(a.completeObject)

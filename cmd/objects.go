@@ -127,7 +127,8 @@ func (a *app) inspectCommand() *cobra.Command {
 		Short: "Show an object's owner, size and pending work",
 		Long: `Show an object's owner, size, alarm, expiry, index entries, schedules and
 pending outgoing messages, without waking it. Failing schedules and messages
-come first, with their number of attempts and last error.`,
+come first, with their number of attempts and last error. For a run of a flow,
+it also shows the state and every step.`,
 		Example: fmt.Sprintf("  %s inspect Counter/hello", a.name),
 		Args:    exactly(1),
 	}
@@ -229,7 +230,12 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	if e := i.LastError; e != nil {
 		row("last error", "%s  %s: %s", e.At.Format(time.RFC3339), e.Method, *e.Error)
 	}
-	writeWork(row, &i.InspectedWork)
+	work := i.InspectedWork
+	if i.Run != nil {
+		writeRun(row, i.Run)
+		work.Indexes = nil // its only entry repeats the row "run"
+	}
+	writeWork(row, &work)
 	return t.Flush()
 }
 

@@ -94,7 +94,7 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 	root.AddCommand(storecmd.Commands(a.newShell())...) // this test does not link Workers
 	var addLeaves func(*cobra.Command)
 	addLeaves = func(c *cobra.Command) {
-		if !c.HasSubCommands() {
+		if !c.HasSubCommands() || c.Name() == "runs" {
 			all[strings.TrimPrefix(c.CommandPath(), a.name+" ")] = c
 		}
 		for _, sub := range c.Commands() {

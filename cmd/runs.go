@@ -1,0 +1,226 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// runsFlags are the flags that runs shares with its repairs.
+type runsFlags struct {
+	clientFlags
+	filter ops.RunsRequest
+	asJSON bool
+}
+
+func (f *runsFlags) addTo(c *cobra.Command) {
+	f.addForEach(c)
+	fl := c.Flags()
+	fl.StringVar(&f.filter.State, "state", "",
+		"only runs in this `state`: running, undoing, stuck, done or failed")
+	fl.StringVar(&f.filter.Step, "step", "", "only runs at the step with this `name`")
+	fl.IntVar(&f.filter.Version, "version", 0, "only runs started by this version of the flow")
+	fl.BoolVar(&f.asJSON, "json", false, "print JSON")
+}
+
+// checkFilter refuses empty values too: an unset variable in a script must not select every run.
+func (f *runsFlags) checkFilter(c *cobra.Command) error {
+	for _, name := range []string{"state", "step", "version"} {
+		if fl := c.Flag(name); fl.Changed && fl.Value.String() == fl.DefValue {
+			return usagef(c, "--%s %q: no run has that; omit the flag to match all", name, fl.Value)
+		}
+	}
+	if err := f.filter.Check(); err != nil {
+		return usagef(c, "%v", err)
+	}
+	return nil
+}
+
+func (a *app) runsCommand() *cobra.Command {
+	var f runsFlags
+	c := &cobra.Command{
+		Use:   "runs CLASS",
+		Short: "List, repair and check the runs of a flow",
+		Long: `List the runs of a flow by state and key, without waking them. The last line on
+stderr counts them by state. Use "inspect" to see the steps of one run.`,
+		Example: fmt.Sprintf("  %[1]s runs Order --state stuck\n"+
+			"  %[1]s runs retry Order --state stuck --step refund", a.name),
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return needCommand(c, args)
+			}
+			return exactly(1)(c, args)
+		},
+	}
+	f.addTo(c)
+	// explainFlagError would take CLASS for a subcommand, and run the listing without the flag.
+	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		if args := c.Flags().Args(); c.HasSubCommands() && len(args) > 1 {
+			return needCommand(c, args)
+		}
+		return describeFlagError(c, err)
+	})
+	c.AddCommand(a.repairCommands()...)
+	c.AddCommand(a.runsCheckCommand())
+	c.RunE = func(c *cobra.Command, args []string) error {
+		f.filter.Class = args[0]
+		cl, err := a.dialFlow(c, &f)
+		if err != nil {
+			return err
+		}
+		defer cl.Close()
+		all, err := a.listRuns(c.Context(), cl, &f, f.filter.State)
+		if err != nil {
+			return err
+		}
+		return a.writeRunList(all, f.asJSON, "")
+	}
+	return c
+}
+
+// dialFlow connects to the cluster, and checks that the class is a flow. Any other class may have
+// an index and a method of the same names, which a repair must not call.
+func (a *app) dialFlow(c *cobra.Command, f *runsFlags) (*asker, error) {
+	if err := f.checkFilter(c); err != nil {
+		return nil, err
+	}
+	cl, err := f.asker(c)
+	if err != nil {
+		return nil, err
+	}
+	flows, upgrading, err := cl.ListFlows(c.Context())
+	if err == nil && !slices.Contains(flows, f.filter.Class) {
+		err = fmt.Errorf("cannot find the flow %s: the node has %s", f.filter.Class,
+			cmp.Or(strings.Join(flows, ", "), "no flows, or is older than 0.3.0"))
+	}
+	if err != nil {
+		cl.Close()
+		return nil, err
+	}
+	if upgrading {
+		fmt.Fprintln(a.err, "warning: runs may be missing or stale until every node runs 0.3.0")
+	}
+	return cl, nil
+}
+
+// listRuns returns the runs in these states that pass the filter. A run that changes its state
+// between two pages is listed at most once.
+func (a *app) listRuns(ctx context.Context, cl *asker, f *runsFlags,
+	states ...string) ([]ops.Run, error) {
+	p := a.newProgress()
+	defer p.clear()
+	all, seen, q := []ops.Run{}, map[string]bool{}, f.filter
+	for _, q.State = range states {
+		for more := true; more; more = q.Cursor != "" {
+			ctx, cancel := context.WithTimeout(ctx, f.timeout)
+			page, err := ops.FindRuns(ctx, cl.conn, q)
+			cancel()
+			if err != nil {
+				return nil, err
+			}
+			for _, r := range page.Runs {
+				if !seen[r.Key] {
+					all, seen[r.Key] = append(all, r), true
+				}
+			}
+			q.Cursor = page.Cursor
+			p.show("found %d runs", len(all))
+		}
+	}
+	return all, nil
+}
+
+// writeRunList prints the runs, and on stderr their count and the remark.
+func (a *app) writeRunList(all []ops.Run, asJSON bool, remark string) error {
+	if asJSON {
+		return writeJSON(a.out, map[string]any{"count": len(all), "runs": all})
+	}
+	err := writeRuns(a.out, all)
+	fmt.Fprintln(a.err, countRuns(all)+remark)
+	return err
+}
+
+func writeRuns(w io.Writer, all []ops.Run) error {
+	if len(all) == 0 {
+		return nil
+	}
+	var b strings.Builder
+	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "RUN\tSTATE\tSTEP\tVERSION\tSTARTED\tERROR")
+	for _, r := range all {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%s\t%s\n", cli.OnLine(r.Object), cli.OnLine(r.State),
+			cli.OnLine(cmp.Or(r.Step, "-")), r.Version, r.Started.Format(time.RFC3339),
+			cli.OnLine(cmp.Or(r.Error, "-")))
+	}
+	_ = t.Flush() // a Builder does not fail
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// countRuns returns a text such as "3 runs (2 done, 1 stuck)". all is sorted by state.
+func countRuns(all []ops.Run) string {
+	if len(all) == 0 {
+		return "no run matches"
+	}
+	var parts []string
+	n := 0
+	for i, r := range all {
+		if n++; i == len(all)-1 || all[i+1].State != r.State {
+			parts, n = append(parts, fmt.Sprint(n, " ", cli.OnLine(r.State))), 0
+		}
+	}
+	return fmt.Sprintf("%s (%s)", plural(len(all), "run"), strings.Join(parts, ", "))
+}
+
+// writeRun writes the rows of inspect about a run.
+func writeRun(row func(name, format string, args ...any), r *ops.InspectedRun) {
+	text := r.State
+	if r.Step != "" {
+		text += " at " + r.Step
+	}
+	if r.Canceled {
+		text += ", after a Cancel"
+	}
+	row("run", "%s, version %d, started %s", text, r.Version, r.Started.Format(time.RFC3339))
+	if r.Error != "" {
+		row("", "  %s", r.Error)
+	}
+	for _, s := range r.Steps {
+		label := s.Kind
+		if s.Undo {
+			label = "undo " + label
+		}
+		if row(label, "%s  %s", s.Name, formatStep(s)); s.Error != "" {
+			row("", "  %s", s.Error)
+		}
+	}
+}
+
+func formatStep(s ops.InspectedStep) string {
+	text := s.State
+	if !s.Ended.IsZero() {
+		text += fmt.Sprint(" after ", max(0, s.Ended.Sub(s.Began)))
+	} else if !s.Due.IsZero() {
+		text += " until " + s.Due.Format(time.RFC3339)
+	}
+	if s.Tries > 0 {
+		text += ", " + plural(s.Tries, "attempt")
+	}
+	if s.To != "" {
+		text += ", to " + s.To
+	}
+	if s.Repaired != "" {
+		text += ", after an operator's " + s.Repaired
+	}
+	return text
+}

@@ -1,0 +1,284 @@
+package cmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+const (
+	repairsAtOnce = 16
+	repairsShown  = 10 // runs in a confirmation
+	// repairsUnanswered is how many runs may time out before the command gives up. Without a bound,
+	// a cluster that is down would cost --timeout for each run.
+	repairsUnanswered = 3 * repairsAtOnce
+)
+
+var activeStates = []string{"running", "stuck", "undoing"}
+
+type repairFlags struct {
+	runsFlags
+	repair      runs.Repair
+	yes, dryRun bool
+}
+
+func (a *app) repairCommands() []*cobra.Command {
+	return []*cobra.Command{
+		a.repairCommand(runs.Retry, "Retry the failed step of runs now",
+			`Run a failed compensation step again, or end the backoff of a failing step.`),
+		a.repairCommand(runs.Resolve, "Give a step its result without running it",
+			`Finish the step at which a run is stuck or waiting, without running it. The step
+succeeds with --value, or fails with --fail. All runs must be at the same step.`),
+		a.repairCommand(runs.Wake, "Replay runs now, as after deploying a fix",
+			`Replay runs now. A stuck run continues if the deployed code fits it.`),
+		a.repairCommand(runs.Cancel, "Cancel runs, which starts their compensation",
+			`Cancel runs: the next unfinished step fails, and compensation begins. A stuck
+run compensates only once it can continue.`),
+	}
+}
+
+func (a *app) repairCommand(action, short, long string) *cobra.Command {
+	f := repairFlags{repair: runs.Repair{Action: action}}
+	c := &cobra.Command{
+		Use:   action + " CLASS[/KEY]",
+		Short: short,
+		Long: long + `
+
+Given a class, the command acts on all its unfinished runs that match the flags.
+It shows them, and asks for confirmation unless you pass --yes, which is
+required without a terminal. It does not wait for the runs to continue.`,
+		Example: fmt.Sprintf("  %[1]s runs %[2]s Order/17\n"+
+			"  %[1]s runs %[2]s Order --state stuck --step refund --yes", a.name, action),
+		Args: exactly(1),
+		RunE: func(c *cobra.Command, args []string) error { return a.repairRuns(c, &f, args[0]) },
+	}
+	f.addTo(c)
+	fl := c.Flags()
+	fl.BoolVar(&f.dryRun, "dry-run", false, "list the runs without changing them")
+	fl.BoolVar(&f.yes, "yes", false, "do not ask for confirmation")
+	if action == runs.Resolve {
+		fl.StringVar(&f.repair.Value, "value", "", "the step's result, as `JSON`")
+		fl.StringVar(&f.repair.Fail, "fail", "", "fail the step with an error of this `name`")
+	}
+	return c
+}
+
+func (f *repairFlags) checkRepair(c *cobra.Command) error {
+	hasValue, fails := c.Flags().Changed("value"), c.Flags().Changed("fail")
+	switch {
+	case hasValue && fails:
+		return usagef(c, "want --value or --fail, not both")
+	case hasValue && !json.Valid([]byte(f.repair.Value)):
+		return usagef(c, `--value %.100q: want JSON, such as 17 or '"text"'`, f.repair.Value)
+	case fails && f.repair.Fail == "":
+		return usagef(c, "--fail: want the name of an error")
+	case f.filter.State == "done" || f.filter.State == "failed":
+		return usagef(c, "--state %s: these runs have ended; want running, undoing or stuck",
+			f.filter.State)
+	}
+	return nil
+}
+
+func (a *app) repairRuns(c *cobra.Command, f *repairFlags, scope string) error {
+	var single bool
+	if f.filter.Class, _, single = strings.Cut(scope, "/"); single {
+		if _, err := actor.ParseID(scope); err != nil {
+			return usagef(c, "%v", err)
+		}
+	}
+	if err := f.checkRepair(c); err != nil {
+		return err
+	}
+	cl, err := a.dialFlow(c, &f.runsFlags)
+	if err != nil {
+		return err
+	}
+	defer cl.Close()
+	var chosen []ops.Run
+	switch {
+	case single:
+		chosen, err = chooseRun(c.Context(), cl, f, scope)
+	case f.filter.State != "":
+		chosen, err = a.listRuns(c.Context(), cl, &f.runsFlags, f.filter.State)
+	default:
+		chosen, err = a.listRuns(c.Context(), cl, &f.runsFlags, activeStates...)
+	}
+	if err != nil {
+		return err
+	}
+	for _, r := range chosen {
+		if f.repair.Action == runs.Resolve && r.Step != chosen[0].Step {
+			return fmt.Errorf("cannot resolve the runs: they are at different steps, such as %q "+
+				"and %q; choose one with --step", chosen[0].Step, r.Step)
+		}
+	}
+	if f.dryRun {
+		return a.writeRunList(chosen, f.asJSON, "; dry run: nothing was changed")
+	}
+	if !f.yes && len(chosen) > 0 {
+		question := formatRepairQuestion(f.repair, chosen)
+		if err := confirm(c, question, "nothing was changed"); err != nil {
+			return err
+		}
+	}
+	report := a.sendRepairs(c.Context(), cl, f, chosen)
+	if single && report.Skipped > 0 {
+		return fmt.Errorf("cannot %s %s: the run has moved on, or needs no %[1]s; inspect shows "+
+			"its state", f.repair.Action, cli.OnLine(scope))
+	}
+	return a.writeRepairReport(f, report)
+}
+
+// chooseRun returns one run, if it is unfinished and passes the filter.
+func chooseRun(ctx context.Context, cl *asker, f *repairFlags, object string) ([]ops.Run, error) {
+	i, err := cl.InspectWith(ctx, ops.InspectRequest{Object: object})
+	var why string
+	switch {
+	case err != nil:
+		return nil, err
+	case i.Run == nil:
+		why = "no such run has started, or its owner is older than 0.3.0"
+	case !slices.Contains(activeStates, i.Run.State):
+		why = fmt.Sprintf("the run has ended as %q", i.Run.State)
+	case !f.filter.Matches(i.Run.Run):
+		why = fmt.Sprintf("the run does not match the flags: it is %s at %q, with version %d",
+			i.Run.State, i.Run.Step, i.Run.Version)
+	default:
+		return []ops.Run{i.Run.Run}, nil
+	}
+	return nil, fmt.Errorf("cannot %s %s: %s", f.repair.Action, cli.OnLine(object), why)
+}
+
+func formatRepairQuestion(r runs.Repair, chosen []ops.Run) string {
+	var b strings.Builder
+	_ = writeRuns(&b, chosen[:min(len(chosen), repairsShown)]) // a Builder does not fail
+	if len(chosen) > repairsShown {
+		fmt.Fprintf(&b, "and %d more\n", len(chosen)-repairsShown)
+	}
+	if r.Fail != "" {
+		fmt.Fprintf(&b, "The step will not run, and fails with %q.\n", r.Fail)
+	} else if r.Action == runs.Resolve {
+		b.WriteString("The step will not run, and counts as done.\n")
+	}
+	fmt.Fprintf(&b, "%s%s %s?", strings.ToUpper(r.Action[:1]), r.Action[1:], countRuns(chosen))
+	return b.String()
+}
+
+// buildRepair returns the request for one run. Retry and resolve apply only to the step that the
+// operator has confirmed: if the run has moved on, resolve would skip a step that nobody has seen.
+// Wake and cancel apply to the whole run, so it only has to still match the filter.
+func (f *repairFlags) buildRepair(seen ops.Run) runs.Repair {
+	r := f.repair
+	r.IfState, r.IfStep = f.filter.State, f.filter.Step
+	if r.Action == runs.Retry || r.Action == runs.Resolve {
+		r.IfState, r.IfStep = seen.State, seen.Step
+	}
+	return r
+}
+
+// repairReport is the outcome of a repair command.
+type repairReport struct {
+	Matched  int               `json:"matched"`
+	Accepted int               `json:"accepted"`
+	Skipped  int               `json:"skipped"`
+	Untried  int               `json:"untried"`
+	Failed   map[string]string `json:"failed"` // errors by object
+
+	worst error // of unknown outcome, if there is such an error
+}
+
+func (r *repairReport) add(object string, accepted bool, err error) {
+	switch {
+	case err != nil:
+		r.Failed[object] = err.Error()
+		if r.worst == nil || exitCode(err) == exitUnknown {
+			r.worst = err
+		}
+	case accepted:
+		r.Accepted++
+	default:
+		r.Skipped++
+	}
+}
+
+// sendRepairs continues after an error, so that one bad run does not block the others.
+func (a *app) sendRepairs(ctx context.Context, cl *asker, f *repairFlags,
+	chosen []ops.Run) *repairReport {
+	report := &repairReport{Matched: len(chosen), Failed: map[string]string{}}
+	p := a.newProgress()
+	defer p.clear()
+	type result struct {
+		object             string
+		accepted, timedOut bool
+		err                error
+	}
+	results, once := make(chan result), actor.Idempotent(rand.Text())
+	send := func(r ops.Run) {
+		ctx, cancel := context.WithTimeout(ctx, f.timeout)
+		defer cancel()
+		out := result{object: r.Object}
+		out.err = cl.conn.Object(f.filter.Class, r.Key).Call(ctx, runs.RepairMethod,
+			f.buildRepair(r), &out.accepted, once)
+		deadline, _ := ctx.Deadline()
+		out.timedOut = out.err != nil && time.Until(deadline) < f.timeout/2
+		results <- out
+	}
+	for pending, unanswered := 0, 0; ; pending-- {
+		for ; pending < repairsAtOnce && len(chosen) > 0 && ctx.Err() == nil &&
+			unanswered < repairsUnanswered; pending++ {
+			go send(chosen[0])
+			chosen = chosen[1:]
+		}
+		if pending == 0 {
+			report.Untried, report.worst = len(chosen), cmp.Or(report.worst, ctx.Err())
+			return report
+		}
+		r := <-results
+		if report.add(r.object, r.accepted, r.err); r.timedOut {
+			unanswered++
+		}
+		p.show("%d of %d runs", report.Accepted, report.Matched)
+	}
+}
+
+func (a *app) writeRepairReport(f *repairFlags, r *repairReport) (err error) {
+	text := fmt.Sprintf("%s: accepted by %d of %s", f.repair.Action, r.Accepted,
+		plural(r.Matched, "run"))
+	if r.Skipped > 0 {
+		text += fmt.Sprintf("; %d had moved on or needed none", r.Skipped)
+	}
+	if r.Untried > 0 {
+		text += fmt.Sprintf("; stopped before the last %d", r.Untried)
+	}
+	for _, object := range slices.Sorted(maps.Keys(r.Failed)) {
+		text += "\n" + cli.OnLine(object) + ": " + cli.OnLine(r.Failed[object])
+	}
+	switch {
+	case f.asJSON:
+		err = writeJSON(a.out, r)
+	case r.Matched == 0:
+		_, err = fmt.Fprintln(a.out, countRuns(nil))
+	case r.Matched > 1 || r.worst == nil:
+		_, err = fmt.Fprintln(a.out, text)
+	}
+	switch {
+	case r.worst == nil:
+		return err
+	case exitCode(r.worst) == exitUnknown:
+		return fmt.Errorf("%w; list the runs before you repeat the command", r.worst)
+	}
+	return r.worst
+}
