@@ -278,10 +278,15 @@ func (a away) Value(key any) any {
 // WaitUntil implements actor.Runtime.
 func (b *instance) WaitUntil(fn func(context.Context) error) {
 	r := &run{kind: task(fn), s: b.s, class: b.s.h.classOf(b),
-		call: &Call{Object: b.id(), Method: "WaitUntil", Trace: findCurrentContext(b)}}
+		call: &Call{Object: b.id(), Method: "WaitUntil"}}
 	r.Event = tenure.Event{Object: b.id(), Data: r}
 	r.watch()
-	beginSpan(r)
+	// A script's task runs the callbacks of many events, each in its own trace. The event that is
+	// in progress now may have nothing to do with them.
+	if r.class != b.s.h.family {
+		r.call.Trace = findCurrentContext(b)
+		beginSpan(r)
+	}
 	if l := b.book.Load(); l != nil {
 		l.TaskStarted()
 	}

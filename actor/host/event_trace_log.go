@@ -43,7 +43,7 @@ func (t *traceHandler) WithGroup(name string) slog.Handler {
 
 func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
 	if r := t.event(ctx); r != nil {
-		r.trace.log(t, &rec)
+		t.recordLine(ctx, r, &rec)
 	}
 	if !t.Handler.Enabled(ctx, rec.Level) {
 		return nil
@@ -53,6 +53,21 @@ func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
 		rec.AddAttrs(traceAttr(c))
 	}
 	return t.Handler.Handle(ctx, rec)
+}
+
+// recordLine adds a line to the record of r. A script's event may run code of another trace, whose
+// line gets a record of its own. Otherwise a tail would show it in the wrong trace.
+func (t *traceHandler) recordLine(ctx context.Context, r *run, line *slog.Record) {
+	if r.class != r.s.h.family || t.findContext(ctx).ID() == findContext(r).ID() {
+		r.trace.log(t, line)
+		return
+	}
+	own := &trace{head: r.trace.head, came: line.Time}
+	own.log(t, line)
+	rec := own.record(line.Time)
+	rec.Kind, rec.Method, rec.Chain, rec.Caller = "task", "WaitUntil", []string{}, ""
+	rec.Outcome, rec.Trace = tail.OK, t.findContext(ctx).ID()
+	r.s.h.tail.Add(rec, false)
 }
 
 // findContext returns the trace of a line. If ctx says that there is none, that counts.

@@ -92,6 +92,13 @@ var crossings = map[string]map[string]int{
 	"Handlers": {"event": 1, "handler": 1, "handle": 1, "call": 1},
 }
 
+func dropKey(element ast.Expr) ast.Expr {
+	if pair, ok := element.(*ast.KeyValueExpr); ok {
+		return pair.Value
+	}
+	return element
+}
+
 // findCrossing returns the function of a table that n calls, or "". The count of its arguments is
 // negative if only the running program knows it.
 func findCrossing(n ast.Node, table string) (name string, count int) {
@@ -99,9 +106,9 @@ func findCrossing(n ast.Node, table string) (name string, count int) {
 	known := false
 	switch n := n.(type) {
 	case *ast.CompositeLit:
-		if id, ok := n.Type.(*ast.Ident); ok && id.Name == "callback" && len(n.Elts) == 2 {
-			args = n.Elts[:1:1]
-			if list, ok := n.Elts[1].(*ast.CompositeLit); ok {
+		if id, ok := n.Type.(*ast.Ident); ok && id.Name == "callback" && len(n.Elts) >= 2 {
+			args = []ast.Expr{dropKey(n.Elts[0])}
+			if list, ok := dropKey(n.Elts[1]).(*ast.CompositeLit); ok {
 				args, known = append(args, list.Elts...), true
 			}
 			if table == "Handlers" { // the arguments of the export "event" name one

@@ -44,9 +44,10 @@ func (l traceLabel) readTrace() *tracing.Context {
 	return tracing.Parse(parent, state)
 }
 
-// applyTo replaces the trace of ctx, even if the label has none.
+// applyTo replaces the trace of ctx, even if the label has none. Unlike tracing.With, it never
+// returns ctx: the result outlasts the event, whose call the host may reuse.
 func (l traceLabel) applyTo(ctx context.Context) context.Context {
-	return tracing.With(ctx, l.readTrace())
+	return context.WithValue(ctx, tracing.Key{}, l.readTrace())
 }
 
 // findLabel returns the label of the running code. Call it with the isolate's lock held.
