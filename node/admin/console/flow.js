@@ -1,6 +1,8 @@
 // A run of a flow, step by step. Package actor/flow/internal/journal describes the records.
 import {ask} from './api.js'
 import {clock, date, h, plural, text, took, visible} from './dom.js'
+import {linkTo} from './failing.js'
+import {repairView} from './repair.js'
 
 /**
  * @typedef {object} Run
@@ -32,6 +34,7 @@ import {clock, date, h, plural, text, took, visible} from './dom.js'
  * @property {string} [tag]
  * @property {string} [lost]
  * @property {string} [aside]
+ * @property {string} [repaired]
  * @property {number} [version]
  * @property {string} [error]
  */
@@ -43,27 +46,30 @@ const mostSteps = 2002 // with those of the undoing
 /**
  * flowView shows nothing unless the object is a run.
  * @param {string} object
+ * @param {() => void} changed
  * @param {AbortSignal} signal
  */
-export function flowView(object, signal) {
+export function flowView(object, changed, signal) {
   const element = h('div', {class: 'flow', hidden: true})
-  const head = h('div'), list = h('tbody')
-  element.append(h('h2', {}, 'Run'), head, h('div', {class: 'stored'}, h('table', {}, list)))
+  const head = h('div'), list = h('tbody'), repair = repairView({}, changed)
+  element.append(h('h2', {}, 'Run'), head, repair.element,
+    h('div', {class: 'stored'}, h('table', {}, list)))
   /** @type {Set<string>} */
   const open = new Set() // the steps whose failed attempts are shown
   let shown = ''
 
-  /** @param {{state_version?: number} & import('./work.js').Work} inspected */
+  /** @param {{state_version?: number, run?: object} & import('./work.js').Work} inspected */
   async function load(inspected) {
     const run = inspected.state_version ? await readRun(object, signal) : undefined
     const steps = run ? await readSteps(object, signal) : []
     const call = steps.find(s => s.tag && !s.ended)
     const message = call && inspected.messages?.find(m => m.tag === call.tag)
-    const all = JSON.stringify([run, steps, message?.last_error])
+    const all = JSON.stringify([run, steps, message?.last_error, !inspected.run])
     if (all === shown) return // what somebody has marked stays marked
     shown = all
     element.hidden = !run
     if (!run) return
+    repair.show(inspected.run ? [{object, state: run.state, step: run.step}] : [])
     head.replaceChildren(...summary(run))
     list.replaceChildren(...steps.flatMap((s, i) => [
       ...s.undo && !steps[i - 1]?.undo ?
@@ -134,7 +140,8 @@ function row(s, open, undelivered) {
     h('th', {scope: 'row'}, text(s.name)),
     h('td', {},
       h('span', {class: problem ? 'bad' : ''}, outcome(s)),
-      s.to && [' ', h('small', {}, text(s.to))],
+      s.to && [' ', h('small', {}, linkTo(s.to.replace(/ \S*$/, ''), s.to))],
+      s.repaired && [' ', h('small', {}, `after an operator's ${visible(s.repaired)}`)],
       s.version ? [' ', h('small', {}, `by version ${s.version}`)] : null,
       remark ? h('div', {class: s.ended ? '' : 'bad'}, text(remark, '')) : null,
       problem ? h('div', {class: 'bad'}, text(problem, '')) : null,

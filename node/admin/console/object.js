@@ -16,7 +16,7 @@ export function page([cls, key], _, signal) {
   const object = `${cls}/${key}`
   const facts = h('dl', {class: 'facts'})
   const said = note()
-  const run = flowView(object, signal)
+  const run = flowView(object, () => { news = true }, signal)
   const stored = storage(object, signal)
   const database = tables(object, signal)
   const sql = sqlBox(object, signal)

@@ -2,6 +2,7 @@ import {ask} from './api.js'
 import {listClasses} from './classes.js'
 import {failingLine} from './failing.js'
 import {List} from './list.js'
+import {linkToRuns} from './runs.js'
 import {Summaries} from './summaries.js'
 import {clip, h, later, note, objectLink, plural, tell, text} from './dom.js'
 
@@ -75,6 +76,6 @@ export function page([cls], query, signal) {
             search()
           }})),
       h('button', {}, 'Open this key')),
-      cls && failingLine(cls, signal), said,
+      cls && linkToRuns(cls, signal), cls && failingLine(cls, signal), said,
       h('div', {class: 'listing'}, headings, list.element))))
 }

@@ -1,0 +1,100 @@
+// Retries, resolves, wakes or cancels runs of a flow, after a confirmation.
+import {ask} from './api.js'
+import {clip, h, note, plural, tell, text, visible} from './dom.js'
+
+/** @typedef {{object: string, state: string, step?: string}} Target */
+/** @typedef {{action: string, value?: string, fail?: string}} Repair */
+
+const atOnce = 3 // a browser has only six connections to a host
+
+/** @type {Record<string, string>} */
+const effects = {
+  Retry: 'A failed compensation step runs again, and a failing step skips its backoff.',
+  Resolve: 'The step gets this result and will not run. This cannot be undone.',
+  Wake: 'A stuck run continues if the deployed code fits it.',
+  Cancel: 'The next unfinished step fails, and compensation begins. This cannot be undone.',
+}
+
+/**
+ * repairView offers the repairs for the unfinished runs among those given to show.
+ * @param {{state?: string, step?: string}} filter which has selected the runs
+ * @param {() => void} changed
+ * @returns {{element: HTMLElement, show: (runs: Target[]) => void}}
+ */
+export function repairView(filter, changed) {
+  /** @type {Target[]} */
+  let targets = []
+  let busy = false
+  const said = note(), offer = h('div', {class: 'offer'})
+  const buttons = h('p', {hidden: true}, Object.keys(effects).map(verb =>
+    [h('button', {name: verb.toLowerCase(), onclick: () => busy || propose(verb, targets)},
+      verb + '…'), ' ']))
+
+  /**
+   * @param {string} verb
+   * @param {Target[]} chosen stays the same if the page is refreshed meanwhile
+   */
+  function propose(verb, chosen) {
+    const [{object, step}] = chosen, resolves = verb === 'Resolve'
+    const sameStep = chosen.every(r => r.step === step)
+    offer.replaceChildren()
+    if (resolves && !sameStep) {
+      tell(said, 'These runs are at different steps. Filter by one step to resolve it.', true)
+      return
+    }
+    const value = h('input', {name: 'value'}), fail = h('input', {name: 'fail'})
+    const back = h('button', {onclick: () => offer.replaceChildren()}, 'Back')
+    const what = plural(chosen.length, 'run')
+    tell(said, '')
+    offer.append(
+      h('p', {}, verb, ' ', chosen.length > 1 ? what : text(clip(object, 300)),
+        sameStep && step ? [' at ', text(step)] : null, '? ', effects[verb]),
+      ...resolves ? [h('p', {class: 'fields'}, h('label', {}, 'Result as JSON, if any', value),
+        h('label', {}, 'Or the name of an error', fail))] : [],
+      h('button', {class: 'main', onclick: () => repairAll(chosen,
+        {action: verb.toLowerCase(), value: value.value, fail: fail.value})}, `${verb} ${what}`),
+      back)
+    back.focus()
+  }
+
+  /**
+   * repairAll takes no signal: leaving the page must not leave half of the runs out.
+   * @param {Target[]} chosen
+   * @param {Repair} repair
+   */
+  async function repairAll(chosen, repair) {
+    offer.replaceChildren()
+    busy = true
+    const left = [...chosen].reverse()
+    let accepted = 0, skipped = 0, problem = ''
+    const count = () => `Accepted by ${accepted} of ${plural(chosen.length, 'run')}`
+    await Promise.all(Array.from({length: atOnce}, async () => {
+      for (let run; (run = left.pop());) {
+        tell(said, count() + '…')
+        // Retry and resolve must not reach a step that the operator has not seen.
+        const guard = ['retry', 'resolve'].includes(repair.action) ? run : filter
+        const answer = await ask('call', {object: run.object, method: 'Repair',
+          argument: {...repair, if_state: guard.state, if_step: guard.step}})
+          .catch(e => ({outcome: 'may-have-run', error: e.message}))
+        if (answer.outcome === 'may-have-run') {
+          left.length = 0
+          problem = `Stopped at ${run.object}, which may have accepted: ${answer.error}`
+        } else if (answer.error) problem ||= `${run.object}: ${answer.error}`
+        else if (answer.result) accepted++
+        else skipped++
+      }
+    }))
+    busy = false
+    tell(said, count() + (skipped ? `; ${skipped} had moved on or needed none. ` : '. ') +
+      visible(clip(problem, 2000)), Boolean(problem))
+    changed()
+  }
+
+  return {
+    element: h('div', {class: 'repair'}, buttons, offer, said),
+    show(runs) {
+      targets = runs.filter(r => ['running', 'undoing', 'stuck'].includes(r.state))
+      buttons.hidden = !targets.length
+    },
+  }
+}

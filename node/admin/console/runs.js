@@ -1,0 +1,135 @@
+// Lists the runs of a flow by state, step and version.
+import {ask} from './api.js'
+import {clip, date, h, note, plural, tell, text, visible} from './dom.js'
+import {linkTo} from './failing.js'
+import {repairView} from './repair.js'
+
+/**
+ * @typedef {import('./repair.js').Target &
+ *   {key: string, version: number, started: string, error?: string}} Run
+ */
+
+const states = ['stuck', 'undoing', 'running', 'failed', 'done'] // the most urgent first
+const mostRead = 20_000
+const rowsAtOnce = 200
+
+/** @param {string} cls */
+const address = cls => '#/runs/' + encodeURIComponent(cls)
+
+/**
+ * readRuns returns the runs that match a filter. cut says that there may be more.
+ * @param {{class: string, state?: string, step?: string, version?: number}} filter
+ * @param {AbortSignal} signal
+ */
+async function readRuns(filter, signal) {
+  /** @type {Map<string, Run>} */
+  const found = new Map() // a run that changes its state may be on two pages
+  for (const state of filter.state ? [filter.state] : states) {
+    let cursor
+    do {
+      if (found.size >= mostRead) return {runs: [...found.values()], cut: true}
+      /** @type {{runs: Run[], cursor?: string}} */
+      const part = await ask('runs', {...filter, state, cursor}, signal)
+      for (const run of part.runs) found.set(run.key, run)
+      cursor = part.cursor
+    } while (cursor)
+  }
+  return {runs: [...found.values()], cut: false}
+}
+
+/**
+ * linkToRuns shows nothing unless the class is a flow.
+ * @param {string} cls
+ * @param {AbortSignal} signal
+ */
+export function linkToRuns(cls, signal) {
+  const line = h('p', {class: 'note to-runs', hidden: true},
+    h('a', {href: address(cls)}, 'List the runs by state'))
+  ask('classes', {}, signal).then(async ({flows}) => {
+    if (!flows?.includes(cls)) return
+    line.hidden = false
+    const {runs, cut} = await readRuns({class: cls, state: 'stuck'}, signal)
+    if (!runs.length) return
+    line.append(' · ', h('a', {class: 'bad', href: address(cls) + '?state=stuck'},
+      (cut ? 'at least ' : '') + plural(runs.length, 'stuck run')))
+  }).catch(() => {}) // the page of runs shows the error
+  return line
+}
+
+/**
+ * @param {string[]} path
+ * @param {URLSearchParams} query
+ * @param {AbortSignal} signal
+ */
+export function page([cls = ''], query, signal) {
+  const filter = {class: cls, state: query.get('state') ?? '', step: query.get('step') ?? '',
+    version: Number(query.get('version')) || 0}
+  const said = note(), rows = h('tbody')
+  const more = h('button', {hidden: true, onclick: addRows}, 'Show more')
+  const repair = repairView(filter, () => setTimeout(load, 500)) // runs continue in the background
+  /** @type {Run[]} */
+  let all = []
+
+  function addRows() {
+    const shown = rows.children.length
+    rows.append(...all.slice(shown, shown + rowsAtOnce).map(drawRun))
+    more.hidden = shown + rowsAtOnce >= all.length
+  }
+
+  async function load() {
+    tell(said, 'Counting…')
+    try {
+      const [{runs, cut}, {upgrading}] =
+        await Promise.all([readRuns(filter, signal), ask('classes', {}, signal)])
+      all = runs
+      tell(said, (cut ? 'Only the first ' : '') + countRuns(runs) +
+        (upgrading ? '. Runs may be missing or stale until every node runs 0.3.0' : ''))
+      rows.replaceChildren()
+      addRows()
+      repair.show(runs)
+    } catch (e) {
+      if (!signal.aborted) tell(said, /** @type {Error} */ (e).message, true)
+    }
+  }
+
+  /** @param {Event} e */
+  function applyFilter(e) {
+    e.preventDefault()
+    const fields = [...new FormData(form)].filter(([, v]) => v).map(([k, v]) => [k, String(v)])
+    const wanted = String(new URLSearchParams(fields))
+    if (wanted === String(query)) load()
+    else location.hash = `${address(cls)}?${wanted}`
+  }
+
+  const form = h('form', {class: 'fields', onsubmit: applyFilter},
+    h('label', {}, 'State', h('select', {name: 'state', value: filter.state, onchange: applyFilter},
+      ['', ...states].map(s => h('option', {value: s}, s || 'any')))),
+    h('label', {}, 'Step', h('input', {name: 'step', value: filter.step})),
+    h('label', {}, 'Version',
+      h('input', {name: 'version', type: 'number', min: 1, value: filter.version || ''})),
+    h('button', {}, 'Show'))
+  load()
+  return h('section', {class: 'page runs'},
+    h('h1', {}, 'Runs of ', h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls))),
+    form, said, repair.element,
+    h('div', {class: 'found'}, h('table', {}, h('thead', {}, h('tr', {},
+      ['Key', 'State', 'Step', 'Version', 'Started', 'Error'].map(s => h('th', {}, s)))), rows)),
+    h('p', {}, more))
+}
+
+/** @param {Run[]} runs */
+function countRuns(runs) {
+  const parts = states.flatMap(state => {
+    const n = runs.filter(r => r.state === state).length
+    return n ? [`${n.toLocaleString('en')} ${state}`] : []
+  })
+  return runs.length ? `${plural(runs.length, 'run')} (${parts.join(', ')})` : 'No run matches'
+}
+
+/** @param {Run} run */
+function drawRun(run) {
+  return h('tr', {}, h('td', {}, linkTo(run.object, run.key)),
+    h('td', {class: run.state === 'stuck' ? 'bad' : ''}, visible(run.state)),
+    h('td', {}, text(run.step ?? '')), h('td', {}, run.version), h('td', {}, date(run.started)),
+    h('td', {}, text(clip(run.error ?? '', 300), '')))
+}
