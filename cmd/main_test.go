@@ -25,7 +25,7 @@ const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
 		App{
-			Classes: append(saleClasses(),
+			Classes: append(append(saleClasses(), tripClasses()...),
 				actor.Define("Stuck", newStuck), actor.Define("Relay", newRelay),
 				actor.Define("Diary", newDiary), actor.Define("Sheet", newSheet),
 				actor.Define("Several", newSeveral), actor.Define("Books", newBooks)),

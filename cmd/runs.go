@@ -100,6 +100,8 @@ func (a *app) dialFlow(c *cobra.Command, f *runsFlags) (*asker, error) {
 	}
 	flows, upgrading, err := cl.ListFlows(c.Context())
 	if err == nil && !slices.Contains(flows, f.filter.Class) {
+		flows = slices.DeleteFunc(flows,
+			func(name string) bool { return slices.Contains(a.benchNames(), name) })
 		err = fmt.Errorf("cannot find the flow %s: the node has %s", f.filter.Class,
 			cmp.Or(strings.Join(flows, ", "), "no flows, or is older than 0.3.0"))
 	}

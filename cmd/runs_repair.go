@@ -232,6 +232,7 @@ func (a *app) sendRepairs(ctx context.Context, cl *asker, f *repairFlags,
 		out := result{object: r.Object}
 		out.err = cl.conn.Object(f.filter.Class, r.Key).Call(ctx, runs.RepairMethod,
 			f.buildRepair(r), &out.accepted, once)
+		// A node may refuse a call somewhat before its deadline.
 		deadline, _ := ctx.Deadline()
 		out.timedOut = out.err != nil && time.Until(deadline) < f.timeout/2
 		results <- out
@@ -247,7 +248,7 @@ func (a *app) sendRepairs(ctx context.Context, cl *asker, f *repairFlags,
 			return report
 		}
 		r := <-results
-		if report.add(r.object, r.accepted, r.err); r.timedOut {
+		if report.add(r.object, r.accepted, trimLease(r.err)); r.timedOut {
 			unanswered++
 		}
 		p.show("%d of %d runs", report.Accepted, report.Matched)
