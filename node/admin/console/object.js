@@ -95,7 +95,7 @@ function factsOf(i) {
     i.alarm && ['Alarm', date(i.alarm.at) + (i.alarm.failures ?
       `, failed ${plural(i.alarm.failures, 'time')}, again at ${date(i.alarm.due)}` : ''),
     i.alarm.failures > 0],
-    ...workFacts(i),
+    ...workFacts(i.run ? {...i, indexes: []} : i), // a run's entry repeats the section Run
     sockets > 0 && ['Sockets', plural(sockets, 'open socket')],
     i.state_version > 0 && ['State version', i.state_version],
     i.idempotent > 0 && ['Remembers', plural(i.idempotent, 'idempotency key')],

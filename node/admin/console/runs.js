@@ -109,10 +109,10 @@ export function page([cls = ''], query, signal) {
       h('input', {name: 'version', type: 'number', min: 1, value: filter.version || ''})),
     h('button', {}, 'Show'))
   load()
-  return h('section', {class: 'page runs'},
+  return h('section', {class: 'page run-list'},
     h('h1', {}, 'Runs of ', h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls))),
     form, said, repair.element,
-    h('div', {class: 'found'}, h('table', {}, h('thead', {}, h('tr', {},
+    h('div', {class: 'matches'}, h('table', {}, h('thead', {}, h('tr', {},
       ['Key', 'State', 'Step', 'Version', 'Started', 'Error'].map(s => h('th', {}, s)))), rows)),
     h('p', {}, more))
 }

@@ -60,11 +60,11 @@ func TestStuckRunsAreCountedAndRepairedInBrowser(t *testing.T) {
 	b.do(chromedp.Navigate(m.url + "#/objects/Order"))
 	b.await(".to-runs", "40 stuck runs")
 	b.do(chromedp.Click(".to-runs a"))
-	b.await(".runs", "50 runs (40 stuck, 10 running)", "<img src=x>")
+	b.await(".run-list", "50 runs (40 stuck, 10 running)", "<img src=x>")
 	b.do(chromedp.Click("[name=resolve]"))
 	b.await(".repair", "at different steps")
 
-	b.do(chromedp.Click(".found a"))
+	b.do(chromedp.Click(".matches a"))
 	b.await(".flow .state", "stuck at refund")
 	b.do(chromedp.Click("[name=resolve]"))
 	b.await(".repair .offer", "Resolve Order/0 at refund?")
@@ -75,7 +75,7 @@ func TestStuckRunsAreCountedAndRepairedInBrowser(t *testing.T) {
 
 	open.Store(true)
 	b.do(chromedp.Navigate(m.url + "#/runs/Order?state=stuck"))
-	b.await(".runs", "39 runs (39 stuck)")
+	b.await(".run-list", "39 runs (39 stuck)")
 	b.do(chromedp.Click("[name=retry]"))
 	b.await(".repair .offer", "Retry 39 runs at refund?")
 	b.picture("runs")
