@@ -183,5 +183,6 @@ func (c *checker) checkOrphan(run storedRun) {
 	}
 	r.Checked++
 	r.Broken = append(r.Broken, Finding{run.id.String(), head.Version, head.Step,
-		"this build has no flow " + run.id.Class + "; keep it until its runs have ended"})
+		"this build has no flow " + run.id.Class + "; run the check with your own program, " +
+			"and keep the flow until its runs have ended"})
 }
