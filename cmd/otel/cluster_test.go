@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	_ "github.com/ringfence/ringfence/cmd/workers"
 )
 
@@ -264,4 +265,27 @@ func TestHangingCollectorBlocksNoCallOrShutdown(t *testing.T) {
 	}
 	s.stopGateway()
 	check(t, s.Stop(t.Context()))
+}
+
+func TestManualFollowsATraceWithoutACollector(t *testing.T) {
+	page, err := os.ReadFile("../docs/tracing.md")
+	check(t, err)
+	configure(t, "", "")
+	t.Setenv("RINGFENCE_SERVER", startShop(t, 1).Servers()[0])
+	var commands []*exec.Cmd
+	for line := range strings.Lines(strings.TrimSpace(pagetest.FindPart(t, string(page), "follow"))) {
+		commands = append(commands, local.Command(os.Args[0], strings.Fields(line)[1:]...))
+	}
+	events, notes := make(chan string, 100), make(chan string, 100)
+	tail, err := local.StartProcess(commands[0], func(line string) { events <- line },
+		func(line string) { notes <- line })
+	check(t, err)
+	t.Cleanup(func() { tail.WaitOrKill(t.Context()) })
+	waitFor(t, "tail to follow the node", func() bool { return len(notes) > 0 })
+	check(t, local.Command(os.Args[0], "call", "Counter/other", "Get").Run())
+	check(t, commands[1].Run())
+	waitFor(t, "an event", func() bool { return len(events) > 0 })
+	if got := <-events; !strings.Contains(got, "trace_id="+traceID) {
+		t.Errorf("tail printed %q", got)
+	}
 }
