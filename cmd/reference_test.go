@@ -265,7 +265,8 @@ func TestReferenceHasEveryExitCode(t *testing.T) {
 // TestManualHasEveryMetric in node/admin covers those that a plain, healthy node leaves out.
 func checkMetrics(t *testing.T, text, served string) {
 	t.Helper()
-	leftOut := regexp.MustCompile(`^ringfence_(gateway|backup|workers|member_messages|work_late)_`)
+	leftOut := regexp.MustCompile(
+		`^ringfence_(gateway|backup|runs|workers|member_messages|work_late)_`)
 	var documented []string
 	for _, table := range tablesOf(t, text, "metrics") {
 		for _, row := range table[1:] {

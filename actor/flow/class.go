@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/internal/traits"
 )
 
@@ -36,13 +37,15 @@ type Status struct {
 //	Start(A)              stores the argument, and lets the run begin; a second Start does nothing
 //	TryStart(A) bool      is Start, and reports whether this call has started the run
 //	Status() Status       says how far the run has come
+//	Result() Outcome      waits a few seconds for the end; Await waits longer
 //	Signal(Event)         stores an event for Flow.Wait; the first of a name that fits wins
 //	TrySignal(Event) bool is Signal, and reports whether the event counts
 //	Cancel()              lets the next step that is not finished fail with ErrCanceled
 //
 // Cancel lets a Call end first, and a running attempt unless that is [Interruptible]. It does not
 // stop the undoing. A Signal or a Cancel that comes before Start is kept. [actor.Internal] and
-// Authorize take TryStart for Start, and TrySignal for Signal. The other methods are internal.
+// Authorize take TryStart for Start, TrySignal for Signal, and Result for Status. The other methods
+// are internal.
 //
 // version is positive. It is also the class's [actor.StateVersion]: older code leaves a run alone
 // once newer code has started it, or has stored a step of it.
@@ -57,8 +60,8 @@ func Define[A any](name string, version int, fn func(*Flow, A) error,
 		newObject = nil // Class.Err reports that
 	}
 	return actor.Define(name, newObject, append(slices.Clip(opts), actor.Interleaved(),
-		actor.StateVersion(version, nil), actor.Internal(wakeMethod, replyMethod), setTraits,
-		setReplay(name, version, fn))...)
+		actor.StateVersion(version, nil), actor.Internal(wakeMethod, replyMethod, runs.RepairMethod),
+		setTraits, setReplay(name, version, fn))...)
 }
 
 func setTraits(o *actor.ClassOptions) {
@@ -67,8 +70,10 @@ func setTraits(o *actor.ClassOptions) {
 	}
 	o.Traits.IsFlow, o.Traits.OwnVersion = true, !journal.Mutated("raises-at-activation")
 	if !journal.Mutated("opens-twins") {
-		o.Traits.Twins = map[string]string{"TryStart": "Start", "TrySignal": "Signal"}
+		o.Traits.Twins = map[string]string{"TryStart": "Start", "TrySignal": "Signal",
+			"Result": "Status"}
 	}
+	o.Traits.Index = &traits.Index{Name: runs.Index, Key: journal.RunKey, Derive: deriveEntry}
 }
 
 // Stored schedules and messages name these methods.
@@ -100,6 +105,7 @@ func (o *object[A]) Start(ctx context.Context, arg A) error {
 		return err
 	}
 	o.steps = journal.Steps{}
+	o.host.Run().CountStart()
 	if err := o.host.Run().RaiseVersion(ctx); err != nil {
 		return err
 	}

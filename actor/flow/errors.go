@@ -25,3 +25,6 @@ var (
 	ErrBadEvent      = actor.Fail("bad-event", "the event has a bad name, or is too large")
 	ErrTooManyEvents = actor.Fail("too-many-events", "the run has too many events")
 )
+
+// ErrFailed is the error of [Await] for a run that has failed. Its text has the run's error.
+var ErrFailed = actor.Fail("run-failed", "the run has failed")

@@ -158,6 +158,9 @@ type probe struct {
 	name string
 	want reflect.Type // if that step is the Wait of this name
 
+	met        []metStep // since the beginning of the flow's function, or of the last compensation
+	undoFailed bool
+
 	replay *traits.Replay // collects lost fields; may be nil
 }
 

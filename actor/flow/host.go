@@ -35,3 +35,6 @@ func (otherHost) RequestPlace() seam.Place                            { return o
 func (otherHost) Decided() <-chan struct{}                            { return nil }
 func (otherHost) IsGranted() bool                                     { return true }
 func (otherHost) Release()                                            {}
+func (otherHost) IsSending(string) (bool, error)                      { return true, nil }
+func (otherHost) CountStart()                                         {}
+func (otherHost) CountEnd(_, _ bool)                                  {}

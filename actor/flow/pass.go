@@ -35,6 +35,7 @@ type Flow struct {
 	r        *run
 	pass     *journal.Pass
 	undo     []func() error
+	output   *journal.Event // the run's result: see WithResult
 	attempts int
 	stop     *stop  // nil while the pass goes on
 	probe    *probe // nil in a pass that does work
@@ -78,7 +79,9 @@ func (f *Flow) runCode(fn func(*Flow) error) {
 	if cause := f.guard(func() error { return fn(f) }); cause != nil {
 		f.pass.Undo(cause.Error())
 		for i := len(f.undo) - 1; i >= 0 && f.stop == nil; i-- {
+			f.probe.beginUndo()
 			if err := f.guard(f.undo[i]); err != nil {
+				f.probe.failUndo()
 				f.stick(fmt.Errorf("cannot undo: %w; the run had failed with: %w", err, cause))
 			}
 		}
@@ -96,10 +99,11 @@ func (f *Flow) execute(fn func(*Flow) error) error {
 	}
 	if f.stop == nil {
 		head, err := f.pass.End(f.r.head, now())
-		if err == nil {
+		if err != nil {
+			f.stick(err)
+		} else if f.storeOutput(head) {
 			return f.end(head)
 		}
-		f.stick(err)
 	}
 	return f.pause()
 }
@@ -152,6 +156,9 @@ func (f *Flow) end(head journal.Run) error {
 	f.r.host.Label(f.ctx, head.State, failure)
 	f.r.host.FlowFails("", retry.Failure{}, false)
 	err := f.r.save(f.ctx, head, nil, nil)
+	if err == nil {
+		f.r.announceEnd()
+	}
 	f.r.steps = nil // no pass needs them again
 	return err
 }
@@ -231,6 +238,7 @@ func (f *Flow) step(name, kind string, into any, work func(*journal.Step)) error
 		f.stick(err)
 		return ErrSuspended
 	}
+	f.probe.noteStep(name, into)
 	switch {
 	case s.Finished():
 	case f.probe != nil:

@@ -27,6 +27,10 @@ type run struct {
 	news      chan struct{} // ends the wait of a pass that lingers, or waits for a place
 	interrupt func()        // ends the context of a running Interruptible attempt; may be nil
 
+	ended     chan struct{} // closed at the run's end; nil until a caller waits for that
+	waiters   int
+	waitUntil time.Time
+
 	recovered int      // the number of a step that the flow takes when it recovers from a panic
 	warned    []string // lost fields that were logged
 }
@@ -67,6 +71,9 @@ func (r *run) load(ctx context.Context) error {
 func (r *run) save(ctx context.Context, head journal.Run, s *journal.Step,
 	more map[string]any) error {
 	if err := r.write(ctx, head, s, more); err != nil {
+		return err
+	}
+	if err := r.updateEntry(ctx, head); err != nil {
 		return err
 	}
 	if r.head = head; s != nil {

@@ -23,7 +23,7 @@ func (f *Flow) readResult(s journal.Step, into any) {
 	switch {
 	case s.Lost != "":
 		f.stick(fmt.Errorf("cannot read the reply of step %q: %s; deploy code that passes nil "+
-			"as the reply", s.Name, s.Lost))
+			"as the reply, or supply it with `ringfence runs resolve`", s.Name, s.Lost))
 	case s.HasValue:
 		lost, version := f.read(s.ValueKey(), into, what), cmp.Or(s.Version, f.version)
 		if s.Kind != journal.Work {

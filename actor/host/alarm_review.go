@@ -26,6 +26,7 @@ type reviewer struct {
 	h      *Host
 	kick   chan struct{}
 	chores chan struct{} // a semaphore
+	sweep  chan struct{} // a semaphore: one indexer sweeps at a time
 	done   chan struct{}
 	// lead is the most that the wall clock has been ahead of the monotonic one since its last step
 	// back, in milliseconds.
@@ -37,7 +38,7 @@ type reviewer struct {
 
 func newReviewer(h *Host) *reviewer {
 	return &reviewer{h: h, kick: make(chan struct{}, 1), done: make(chan struct{}),
-		chores: make(chan struct{}, reviewChores)}
+		chores: make(chan struct{}, reviewChores), sweep: make(chan struct{}, 1)}
 }
 
 // watchClock notices a step back. The alarm loop calls it: that wakes whenever a time is stored,

@@ -148,6 +148,7 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 			if res.Err != nil {
 				return "", res.Err
 			}
+			indexer{s}.correctEntry(id, func() {})
 			return e.outcome, nil
 		case <-expired.C: // the sender can now learn that the event in the mailbox will do nothing
 			if verdict, _ := e.judge(s, id); verdict == ticket.Void {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/post"
@@ -56,4 +57,46 @@ func (f flowRun) MessageError(tag string) (text string) {
 		return m.Tag != tag
 	})
 	return text
+}
+
+// IsSending reports whether the object's message with this tag still waits for its result.
+func (f flowRun) IsSending(tag string) (found bool, _ error) {
+	err := post.Each(f.b.s.lease, f.b.id(), post.Number{}, func(m *post.Waiting) bool {
+		found = m.Tag == tag
+		return !found
+	})
+	return found, f.b.workFailed(err)
+}
+
+type runCounters struct{ started, done, failed, canceled atomic.Uint64 }
+
+// CountStart counts the run as started.
+func (f flowRun) CountStart() { f.b.s.h.classOf(f.b).runs.started.Add(1) }
+
+// CountEnd counts the run as ended.
+func (f flowRun) CountEnd(failed, canceled bool) {
+	switch c := &f.b.s.h.classOf(f.b).runs; {
+	case !failed:
+		c.done.Add(1)
+	case canceled:
+		c.canceled.Add(1)
+	default:
+		c.failed.Add(1)
+	}
+}
+
+// RunCounts counts the runs of a flow that have started and ended on one host. A run that fails
+// after a Cancel counts only as Canceled.
+type RunCounts struct{ Started, Done, Failed, Canceled uint64 }
+
+// CountRuns returns the counts of each flow, by class.
+func CountRuns(h *Host) map[string]RunCounts {
+	all := map[string]RunCounts{}
+	for name, cl := range h.classes {
+		if t, c := cl.Options().Traits, &cl.runs; t != nil && t.IsFlow {
+			all[name] = RunCounts{c.started.Load(), c.done.Load(), c.failed.Load(),
+				c.canceled.Load()}
+		}
+	}
+	return all
 }

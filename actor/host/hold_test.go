@@ -306,5 +306,8 @@ func TestShiftGivesAWaitItsLostTimeBack(t *testing.T) {
 		}
 		wantAfter(time.Hour-time.Second, "[done running failed running]")
 		wantAfter(2*time.Second, "[done failed failed failed]")
+		if got := CountRuns(h)["Probe"]; got != (RunCounts{Started: 4, Done: 1, Failed: 3}) {
+			t.Errorf("%+v", got)
+		}
 	})
 }

@@ -178,6 +178,7 @@ type class struct {
 
 	reserved bool // see Options.Reserved
 	steps    stepLimiter
+	runs     runCounters
 
 	movesAlarm sync.Once // logs once that a constructor moves its alarm
 	tooOld     sync.Once // logs once that alarms wait because their objects have newer state

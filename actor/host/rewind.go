@@ -177,6 +177,7 @@ func (w *Rewinding) Write(ws []shard.Write) error {
 // Finish stores the alarm, the state version and the time of the rewind, and opens the object, in
 // one batch. work is what work.Object.Reinstate has returned. It stores result with the receipt.
 func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, result []byte) error {
+	defer indexer{w.s}.correctEntry(w.id, func() {})
 	return w.step(func(o *contents.Object) ([]shard.Write, error) {
 		ws, err := o.StateWrites(&Content{Alarm: al, Version: version}, nil)
 		if err != nil {

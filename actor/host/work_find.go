@@ -95,10 +95,15 @@ func (h *Host) allowFind(ctx context.Context, q *index.Request, certified bool) 
 	}
 	c := Call{Caller: actor.CallerOf(ctx), Certified: certified}
 	switch cl := h.class(q.Class); {
-	case cl == nil || !cl.Internal("") || q.Via != "":
-	case c.forUser():
+	case cl == nil || q.Via != "":
+	case cl.Internal("") && c.forUser():
 		return q.UnknownClass()
-	case certified && a.Caller.Role != console.Role && a.Caller.Role != "reader":
+	case !c.forUser() && (!certified || a.Caller.Role == console.Role || a.Caller.Role == "reader"):
+	// The program has not chosen to publish this index, and may have closed the method Status.
+	case cl.Options().Traits.GuardsIndex(q.Index):
+		return index.Refusal(actor.CodeForbidden, "the index %q of %s is internal, for objects "+
+			"and for certificates with the role admin or reader", q.Index, q.Class)
+	case cl.Internal(""):
 		return index.Refusal(actor.CodeForbidden, "class %s is internal, for objects and for "+
 			"certificates with the role admin or reader", q.Class)
 	}

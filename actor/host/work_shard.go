@@ -20,6 +20,7 @@ type shardWork struct {
 	holds holdTable
 
 	reviewed, reviewWaits atomic.Bool // the reviewer has got the shard; it will get it again
+	sweepWaits            atomic.Bool // the indexer will sweep the shard
 
 	// The shard's lock guards the rest.
 	office  *post.Office
@@ -63,6 +64,7 @@ func (s *ownedShard) loadWork() error {
 		s.pausePost(s.drained.Paused)
 		s.mu.Unlock()
 		s.autostart()
+		indexer{s}.planSweep(0)
 	}
 	_, err := s.work.using.load(s.lease)
 	return err

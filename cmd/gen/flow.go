@@ -36,6 +36,8 @@ func (p *pkg) flowMethods(c *class) ([]method, error) {
 	typ := func(name string) types.Type { return c.flow.Scope().Lookup(name).Type() }
 	methods := []method{
 		{name: "Cancel", doc: `Cancel lets the next step that is not finished fail with "canceled".`},
+		{name: "Result", result: typ("Outcome"),
+			doc: "Result waits a few seconds for the run's end. flow.Await waits longer."},
 		{name: "Signal", param: "event", arg: typ("Event"),
 			doc: "Signal stores an event for the Wait of its name. The first of a name wins."},
 		{name: "Start", arg: c.typ,

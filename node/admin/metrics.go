@@ -274,6 +274,8 @@ func (collector) Describe(to chan<- *prometheus.Desc) {
 	to <- buildInfo
 	to <- messagesRefused
 	to <- messagesDropped
+	to <- runsStarted
+	to <- runsEnded
 	describe(to, factFigures)
 	describe(to, driverFigures)
 	describe(to, hostFigures)
@@ -301,6 +303,9 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 	collect(to, factFigures, a.facts())
 	collect(to, hostFigures, a.cfg.Host.Metrics())
+	if h, ok := a.cfg.Host.(*host.Host); ok {
+		collectRunCounts(to, h)
+	}
 	collect(to, sqlFigures, resources.Now())
 	collect(to, storeFigures, a.cfg.Data.Stats())
 	collect(to, diskFigures, a.cfg.Data.Disk())

@@ -3,12 +3,15 @@ package nodetest_test
 import (
 	"context"
 	"errors"
+	"regexp"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -53,6 +56,24 @@ func TestRunSurvivesExportAndImport(t *testing.T) {
 		s := mustCall[flow.Status](t, c.Client().Object("Order", "1"), "Status", nil)
 		if s.State != "done" || charges.Load() != 1 {
 			t.Errorf("%+v after %d charges", s, charges.Load())
+		}
+	})
+}
+
+func TestImportListsARunWhoseExportHasNoEntry(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		order := flow.Define("Order", 1, func(*flow.Flow, int) error { return nil })
+		old, c := nodetest.Start(t, 1, order), nodetest.Start(t, 1, order)
+		mustCall[bool](t, old.Client().Object("Order", "1"), "TryStart", 0)
+		mustCall[flow.Outcome](t, old.Client().Object("Order", "1"), "Result", nil)
+		parts := regexp.MustCompile(`,"indexes":\[.*?\]`).Split(exportText(t, old), 2)
+		for range 2 {
+			n := importText(t, c, parts[0]+parts[1], ops.Refuse, false)
+			found, err := c.Client().Find(t.Context(), actor.Query{Class: "Order", Index: runs.Index})
+			if n.Failed != 0 || len(found) != 1 || err != nil {
+				t.Fatalf("%+v; found %v, %v", n, found, err)
+			}
 		}
 	})
 }

@@ -43,6 +43,9 @@ type Run interface {
 	RaiseVersion(ctx context.Context) error
 	JSONArgument(ctx context.Context) []byte
 	MessageError(tag string) string
+	IsSending(tag string) (bool, error)
+	CountStart()
+	CountEnd(failed, canceled bool)
 	IsHeld() bool
 	JoinTrace(ctx context.Context, parent *tracing.Context)
 	RequestPlace() Place

@@ -11,6 +11,8 @@ type Traits struct {
 	IsFlow bool
 	// ConcurrentSteps is the argument of flow.ConcurrentSteps, or nil.
 	ConcurrentSteps *int
+	// Index is the class's derived index, or nil.
+	Index *Index
 	// Replay is set for every flow. The command "runs check" calls it.
 	Replay Replayer
 }
@@ -32,4 +34,26 @@ func (t *Traits) GuardedAs(method string) string {
 		return t.Twins[method]
 	}
 	return method
+}
+
+// Index is an index whose entries follow from one key of each object's storage. Objects set their
+// entries themselves, and the host corrects those that an older program has not kept. Only objects
+// and operators may read it.
+type Index struct {
+	Name, Key string
+	// Derive returns the entry for a value of Key. by is empty if there is none.
+	Derive func(stored []byte) (by string, value []byte)
+}
+
+// DerivedIndex returns Index.
+func (t *Traits) DerivedIndex() *Index {
+	if t == nil {
+		return nil
+	}
+	return t.Index
+}
+
+// GuardsIndex reports whether name is that of Index.
+func (t *Traits) GuardsIndex(name string) bool {
+	return t.DerivedIndex() != nil && t.Index.Name == name
 }

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"reflect"
 	"slices"
@@ -37,6 +38,25 @@ func (e Event) encodeAs(t reflect.Type) (actor.Raw, error) {
 		return e.Value, nil // it lacks the fields that were not sent, so their defaults stay
 	}
 	return actor.Marshal(typed.Elem().Interface())
+}
+
+// EncodeJSON returns the value that text stands for in msgpack, or says why it does not fit a t.
+func EncodeJSON(text string, t reflect.Type) (actor.Raw, error) {
+	var untyped any
+	if err := decodeJSON(text, &untyped); err != nil {
+		return nil, err
+	}
+	value, err := actor.Marshal(untyped)
+	if err != nil {
+		return nil, err
+	}
+	value, err = Event{value, text}.encodeAs(t)
+	if err == nil && json.Unmarshal([]byte(text), reflect.New(t).Interface()) == nil {
+		strict := json.NewDecoder(bytes.NewBufferString(text))
+		strict.DisallowUnknownFields() // a misspelt field would leave a zero
+		err = strict.Decode(reflect.New(t).Interface())
+	}
+	return value, err
 }
 
 // decodeJSON takes a panic of a type's own decoder for a value that does not fit.

@@ -27,7 +27,13 @@ type Pass struct {
 
 // Begin begins a pass. The caller adds each step to steps when it has stored it.
 func Begin(steps Steps) *Pass {
-	return &Pass{steps: steps, met: make(map[string]bool, len(steps)+1), unmet: len(steps)}
+	p := &Pass{steps: steps, met: make(map[string]bool, len(steps)+1)}
+	for _, s := range steps {
+		if !s.Optional {
+			p.unmet++
+		}
+	}
+	return p
 }
 
 // CheckName returns an error if name cannot be that of a step or an event.
@@ -61,8 +67,10 @@ func (p *Pass) Meet(name, kind string, canceled bool, now int64) (Step, error) {
 			cmp.Or(p.matches(), p.checkRoom(name, canceled))
 	case s.Undo != p.undoing:
 		return Step{}, changed("step %q has moved into or out of an Undo", name)
+	case !s.Optional:
+		p.unmet--
 	}
-	switch p.unmet--; {
+	switch {
 	case s.Finished():
 		return *s, nil
 	case s.Kind != kind:
@@ -96,7 +104,7 @@ func (p *Pass) matches() error {
 	}
 	var first *Step
 	for name, s := range p.steps {
-		if !p.met[name] && (first == nil || s.Number < first.Number) {
+		if !p.met[name] && !s.Optional && (first == nil || s.Number < first.Number) {
 			first = s
 		}
 	}

@@ -6,6 +6,7 @@ import "github.com/ringfence/ringfence/actor/host/retry"
 const (
 	RunKey      = "flow"
 	ArgumentKey = "argument"
+	OutputKey   = "output" // the run's result, in the form of an Event
 	StepKey     = "step/"
 	ResultKey   = "result/"
 	EventKey    = "event/"

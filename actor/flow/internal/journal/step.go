@@ -56,6 +56,12 @@ type Step struct {
 	// Strict says that the value of a Call or a Wait is checked for renamed fields. Another type
 	// has encoded it, so it may look renamed from the start. Then the first read clears Strict.
 	Strict bool `json:"strict,omitempty"`
+
+	// Optional says that a pass need not meet the step. It followed a failure that an operator has
+	// since repaired, so the code may now take another way. Version 0.2.0 is then stuck.
+	Optional bool `json:"optional,omitempty"`
+	// Repaired is what an operator has last done to the step: retry or resolve.
+	Repaired string `json:"repaired,omitempty"`
 }
 
 // Failure is an attempt without a result.
@@ -103,6 +109,11 @@ func (s *Step) Lose(now int64, why string) {
 func (s *Step) Fail(now int64, app, text string) {
 	s.Succeed(now, false)
 	s.App, s.Error = retry.Cut(app), retry.Cut(text)
+}
+
+// Reopen forgets the step's result and its attempts.
+func (s *Step) Reopen() {
+	*s = Step{Name: s.Name, Number: s.Number, Kind: s.Kind, Undo: s.Undo, Began: s.Began}
 }
 
 // Begin counts an attempt.

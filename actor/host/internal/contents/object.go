@@ -24,6 +24,7 @@ type Facts struct {
 	Import       string             // the name of that import
 	Waiting      int                // how many of its messages wait
 	Uses         bool               // the class has a shard.UsesKey
+	DerivedIndex string             // the index whose entry the host corrects, if any
 	ClassVersion int                // the highest state version of the class in the shard
 	Origin       post.Origin        // of the shard's messages
 	Now          int64              // in milliseconds since 1970

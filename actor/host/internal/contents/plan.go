@@ -288,7 +288,7 @@ func (o *Object) sameWork(c *work.Contents, first bool) (same bool, err error) {
 		return true, nil
 	}
 	if c.NeedsUses() || c.SchedulesBefore > 0 || o.Uses {
-		if same, err = o.Work.Matches(c, first); !same || err != nil {
+		if same, err = o.matchesWork(*c, first); !same || err != nil {
 			return false, err
 		}
 	}

@@ -1,0 +1,78 @@
+package flow_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/actor/flow/runs"
+)
+
+// wantListed lets d pass, and checks the states and steps in the index.
+func (r *run) wantListed(d time.Duration, want string) {
+	r.t.Helper()
+	r.Advance(d)
+	found, err := r.Find(r.t.Context(), actor.Query{Class: "F", Index: runs.Index})
+	var got []string
+	for _, f := range found {
+		var e runs.Entry
+		err = errors.Join(err, f.Decode(&e))
+		got = append(got, e.State, e.Step)
+	}
+	if strings.Join(got, " ") != want || err != nil {
+		r.t.Fatalf("the index has %q, %v; want %q", got, err, want)
+	}
+}
+
+func TestIndexFollowsARunUntilItExpires(t *testing.T) {
+	long := strings.Repeat("n", 256)
+	with(t, func(r *run, f *flow.Flow) error {
+		f.Undo(func() error {
+			return r.take(f, long, time.Second, actor.Fail("no", "%s", strings.Repeat("€", 999)))
+		})
+		return f.Wait("packed", time.Hour, nil)
+	}, func(r *run) {
+		r.call("Signal", flow.Event{Name: "early"})
+		r.wantListed(0, "")
+		r.call("Start", 0)
+		r.wantListed(0, "running packed")
+		r.repair(runs.Repair{Action: runs.Cancel})
+		r.wantListed(time.Millisecond, "undoing "+long)
+		r.wantListed(time.Second, "stuck "+long)
+		r.repair(runs.Repair{Action: runs.Resolve})
+		r.wantListed(time.Second, "failed packed")
+		r.wantListed(31*24*time.Hour, "")
+	})
+}
+
+// oldRun changes a run's record as version 0.2.0 does: without its entry.
+type oldRun struct{ s *actor.State }
+
+func (o *oldRun) Set(ctx context.Context, state string) error {
+	return o.s.Storage().Put(ctx, "flow", map[string]string{"state": state, "step": o.s.ID().Key})
+}
+
+func TestNewOwnerListsRunsThatAnOlderProgramHasWritten(t *testing.T) {
+	old := actor.Define("F", func(_ context.Context, s *actor.State) (*oldRun, error) {
+		return &oldRun{s}, nil
+	})
+	with(t, failRefundTwice, func(r *run) {
+		for _, state := range []string{"running", "done"} { // no entries, and then stale ones
+			r.Object = actortest.Update[any](r.Object, old)
+			for _, key := range []string{"a", "ab"} {
+				if err := r.Object.Object("F", key).Call(r.t.Context(), "Set", state, nil); err != nil {
+					r.t.Fatal(err)
+				}
+			}
+			r.release(1, failRefundTwice)
+			if r.wantListed(time.Second, state+" a "+state+" ab"); r.Active() {
+				r.t.Error("the run is in memory")
+			}
+		}
+	})
+}

@@ -1,0 +1,139 @@
+package host
+
+import (
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/contents"
+	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/internal/traits"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+const sweepAgain = 5 * time.Second // after a failure
+
+// indexer corrects a shard's entries in derived indexes: see traits.Index. It runs no code of the
+// class, so it also reaches objects that are held or have newer state.
+//
+// Each owner sweeps its shard once. A stored mark would not do: the owner in between may have been
+// of version 0.2.0, which changes a run and leaves its entry as it was.
+type indexer struct{ s *ownedShard }
+
+// planSweep has the shard swept after d, unless a sweep waits already.
+func (x indexer) planSweep(d time.Duration) {
+	var classes []string
+	for name, cl := range x.s.h.classes {
+		if cl.Options().Traits.DerivedIndex() != nil {
+			classes = append(classes, name)
+		}
+	}
+	if len(classes) == 0 || x.s.over.Load() || x.s.work.sweepWaits.Swap(true) {
+		return
+	}
+	go func() {
+		turn := x.s.h.reviewer.sweep
+		if !x.pauseSweep(d) || !x.takePlace(turn) {
+			return
+		}
+		defer func() { <-turn }()
+		x.s.work.sweepWaits.Store(false)
+		for _, class := range classes {
+			x.sweepClass(class)
+		}
+	}()
+}
+
+// pauseSweep and takePlace report whether the sweep goes on.
+
+func (x indexer) pauseSweep(d time.Duration) bool {
+	select {
+	case <-x.s.h.stop:
+		return false
+	case <-time.After(d):
+		return !x.s.over.Load()
+	}
+}
+
+func (x indexer) takePlace(semaphore chan<- struct{}) bool {
+	select {
+	case <-x.s.h.stop:
+		return false
+	case semaphore <- struct{}{}:
+		return true
+	}
+}
+
+func (x indexer) sweepClass(class string) {
+	chores := x.s.h.reviewer.chores
+	for n, last := 1, (actor.ID{}); n%reviewPage != 0 || x.pauseSweep(reviewPause); n++ {
+		rest, _ := shard.ObjectRanges(class, "", last.Class, last.Key)
+		last = actor.ID{Class: class}
+		if err := x.s.lease.Scan(rest.Start, rest.End, false, func(k, _ []byte) bool {
+			_, key, _, _ := shard.ParseObject(k)
+			last.Key = string(key)
+			return false
+		}); err != nil {
+			x.planSweep(sweepAgain)
+			return
+		}
+		if last.Key == "" || !x.takePlace(chores) {
+			return
+		}
+		x.correctEntry(last, func() { <-chores })
+	}
+}
+
+// correctEntry delivers a chore if the object's entry is wrong, and does not wait for it. It calls
+// ended in any case. An import or a rewind calls it, because its data may be of version 0.2.0.
+func (x indexer) correctEntry(id actor.ID, ended func()) {
+	index := findDerivedIndex(x.s.h, id.Class)
+	// A record that cannot be read is reported when it is used.
+	if ws, _ := planEntry(work.Stored(x.s.lease, id), index); len(ws) == 0 {
+		ended()
+		return
+	}
+	dueEvent{s: x.s}.deliverChore(id, func(r *run) ([]shard.Write, error) {
+		return r.planContents(func(o *contents.Object) ([]shard.Write, error) {
+			if o.Closed { // the rewind may yet be abandoned
+				return nil, closedError(id)
+			}
+			ws, err := planEntry(o.Work, index)
+			if len(ws) == 0 || o.Importing {
+				return nil, err
+			}
+			if !o.Uses {
+				ws = append(ws, shard.Write{Key: shard.UsesKey(id.Class), Value: []byte{}})
+			}
+			return ws, instanceOf(r.a).allowWork("SetIndex")
+		})
+	}, func(result alarm.Result, _ int64) {
+		if ended(); result != alarm.Settled {
+			x.planSweep(sweepAgain)
+		}
+	})
+}
+
+// planEntry returns the writes that correct the object's entry. index may be nil.
+func planEntry(o work.Object, index *traits.Index) ([]shard.Write, error) {
+	if index == nil {
+		return nil, nil
+	}
+	stored, found, err := o.Get(append(shard.ObjectPrefix(o.ID.Class, o.ID.Key), index.Key...))
+	if !found {
+		return nil, err
+	}
+	by, value := index.Derive(stored)
+	e := work.IndexEntry{Index: index.Name, Value: value}
+	if e.By, err = work.EncodeBy(by); by == "" || err != nil {
+		return nil, err
+	}
+	return o.SetIndex(e)
+}
+
+func findDerivedIndex(h *Host, class string) *traits.Index {
+	if cl := h.classes[class]; cl != nil {
+		return cl.Options().Traits.DerivedIndex()
+	}
+	return nil
+}

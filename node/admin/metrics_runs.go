@@ -1,0 +1,28 @@
+package admin
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringfence/ringfence/actor/host"
+)
+
+var (
+	runsStarted = prometheus.NewDesc("ringfence_runs_started_total",
+		"Runs of a flow that have started on this node.", []string{"class"}, nil)
+	runsEnded = prometheus.NewDesc("ringfence_runs_ended_total",
+		"Runs of a flow that have ended on this node: done, failed or canceled.",
+		[]string{"class", "end"}, nil)
+)
+
+// collectRunCounts also sends zeros, or an alert on an increase would miss the first failure.
+func collectRunCounts(to chan<- prometheus.Metric, h *host.Host) {
+	send := func(d *prometheus.Desc, n uint64, labels ...string) {
+		to <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
+	}
+	for class, c := range host.CountRuns(h) {
+		send(runsStarted, c.Started, class)
+		send(runsEnded, c.Done, class, "done")
+		send(runsEnded, c.Failed, class, "failed")
+		send(runsEnded, c.Canceled, class, "canceled")
+	}
+}
