@@ -29,7 +29,8 @@ import (
 
 var (
 	backupObjects = flag.Int("backup.objects", 500, "small objects of TestBackupThroughFaults")
-	backupMB      = flag.Int("backup.mb", 20, "size of its database; its queue has half of that")
+	backupMB      = flag.Int("backup.mb", slowtest.Pick(4, 20),
+		"size of its database; its queue has half of that")
 )
 
 // backupLoad writes to small objects, a database and a queue, and knows what it has written.
@@ -183,7 +184,8 @@ func TestBackupThroughFaults(t *testing.T) {
 	}
 	start := l.calls.Load()
 	peakMiB(nodes...)
-	eventually(t, "the load runs", func() bool { return l.calls.Load() > start+5000 })
+	enough := start + slowtest.Pick[int64](500, 5000)
+	eventually(t, "the load runs", func() bool { return l.calls.Load() > enough })
 	t.Logf("nodes under load: %v MiB", peakMiB(nodes...))
 	before := make([]int64, len(l.numbers))
 	for i := range before {
