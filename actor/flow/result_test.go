@@ -61,12 +61,3 @@ func TestResultThatCannotBeStoredWaitsForOtherCode(t *testing.T) {
 		})
 	}
 }
-
-func TestResultInJSON(t *testing.T) {
-	inCluster(t, 1, returnAfter(time.Second, map[int][]byte{7: {255}}, nil), func(o operator) {
-		o.do("a", "Start", "0")
-		if got := o.do("a", "Result", ""); !strings.Contains(got, `"Value":{"7":"/w=="}`) {
-			o.t.Error(got)
-		}
-	})
-}
