@@ -178,6 +178,16 @@ func (r InvoiceRef) StartCancel(ctx context.Context, opts ...actor.CallOption) *
 	return r.Ref.Start(ctx, "Cancel", nil, opts...)
 }
 
+// Result waits a few seconds for the run's end. flow.Await waits longer.
+func (r InvoiceRef) Result(ctx context.Context, opts ...actor.CallOption) (flow.Outcome, error) {
+	return actor.Call[flow.Outcome](ctx, r.Ref, "Result", nil, opts...)
+}
+
+// StartResult starts Result and does not wait. Wait on the result returns the reply.
+func (r InvoiceRef) StartResult(ctx context.Context, opts ...actor.CallOption) actor.PendingOf[flow.Outcome] {
+	return actor.Start[flow.Outcome](ctx, r.Ref, "Result", nil, opts...)
+}
+
 // Signal stores an event for the Wait of its name. The first of a name wins.
 func (r InvoiceRef) Signal(ctx context.Context, event flow.Event, opts ...actor.CallOption) error {
 	return r.Ref.Call(ctx, "Signal", event, nil, opts...)
@@ -244,6 +254,11 @@ func (r InvoiceSender) Cancel(ctx context.Context, opts ...actor.SendOption) err
 	return r.from.Send(ctx, r.to, "Cancel", nil, opts...)
 }
 
+// Result stores a message that runs the method Result.
+func (r InvoiceSender) Result(ctx context.Context, opts ...actor.SendOption) error {
+	return r.from.Send(ctx, r.to, "Result", nil, opts...)
+}
+
 // Signal stores a message that runs the method Signal.
 func (r InvoiceSender) Signal(ctx context.Context, event flow.Event, opts ...actor.SendOption) error {
 	return r.from.Send(ctx, r.to, "Signal", event, opts...)
@@ -283,6 +298,14 @@ func NewInvoiceSteps(from actor.Steps, key string) InvoiceSteps {
 // Cancel runs the method Cancel as a step.
 func (r InvoiceSteps) Cancel(step string) error {
 	return r.from.Call(step, r.to, "Cancel", nil, nil)
+}
+
+// Result runs the method Result as a step, and stores its result in reply unless that is nil.
+func (r InvoiceSteps) Result(step string, reply *flow.Outcome) error {
+	if reply == nil {
+		return r.from.Call(step, r.to, "Result", nil, nil)
+	}
+	return r.from.Call(step, r.to, "Result", nil, reply)
 }
 
 // Signal runs the method Signal as a step.
