@@ -30,7 +30,7 @@ already stuck at the same step are listed, but do not fail the check.`,
 	}
 	f.addForEach(c)
 	c.Flags().BoolVar(&o.AllowRenamed, "allow-renamed", false,
-		"only warn of a field that looks renamed, if the flow's version was raised")
+		"only warn of a field that looks renamed, unless the run would get stuck")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if len(args) == 1 {

@@ -62,12 +62,16 @@ func (r *run) replay(ctx context.Context, stateVersion int, fn func(*Flow) error
 		out.Problem = err.Error()
 		out.WasStuck = r.head.State == journal.Stuck && r.head.Step == out.Step
 	}
+	// A repair cures a failed compensation, but not a stored step that this build leaves out.
+	if _, err := f.pass.End(r.head, now()); err != nil && out.WasStuck && f.probe.undoFailed {
+		out.Problem, out.WasStuck = err.Error(), false
+	}
 	return out
 }
 
-// noteLost records a stored field that the run would go on without. version is that of
-// Flow.checkLost: it is 0 if the field may never have had a place.
-func (p *probe) noteLost(step string, l codec.Lost, version int) {
+// noteLost records a stored field that the run would go on without. partial says that the value has
+// looked renamed since its first read, so this build is not the cause.
+func (p *probe) noteLost(step string, l codec.Lost, partial bool) {
 	if p == nil || p.replay == nil {
 		return
 	}
@@ -79,7 +83,7 @@ func (p *probe) noteLost(step string, l codec.Lost, version int) {
 	if l.Fits != "" {
 		text += fmt.Sprintf(", and %q gets no value", l.Fits)
 	}
-	if l.Fits != "" && version > 0 {
+	if l.Fits != "" && !partial {
 		out.Renamed = cmp.Or(out.Renamed, text)
 	}
 	if !slices.Contains(out.Warnings, text) && len(out.Warnings) < warnedMost {

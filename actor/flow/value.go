@@ -13,7 +13,7 @@ import (
 // readArgument decodes the run's argument, or stops the pass.
 func (f *Flow) readArgument(into any) bool {
 	const what = "the argument"
-	f.checkLost(what, f.read(journal.ArgumentKey, into, what), f.version)
+	f.checkLost(what, f.read(journal.ArgumentKey, into, what), f.version, false)
 	return f.stop == nil
 }
 
@@ -30,7 +30,7 @@ func (f *Flow) readResult(s journal.Step, into any) {
 			// It is usual to want only a part of another's value.
 			lost = slices.DeleteFunc(lost, func(l codec.Lost) bool { return l.Fits == "" })
 			if len(lost) > 0 && s.Strict && s.Number == len(f.steps) { // no pass has used it yet
-				if s.Strict = false; f.probe == nil {
+				if s.Strict, s.Partial = false, true; f.probe == nil {
 					f.ok(f.r.save(f.ctx, f.r.head, new(s), nil))
 				}
 			}
@@ -38,7 +38,7 @@ func (f *Flow) readResult(s journal.Step, into any) {
 				version = 0
 			}
 		}
-		f.checkLost(what, lost, version)
+		f.checkLost(what, lost, version, s.Partial)
 	case s.Kind != journal.Call: // the method of a Call may return no value
 		f.stick(fmt.Errorf("step %q has finished without a result, and the code wants one", s.Name))
 	}
@@ -63,7 +63,8 @@ func (f *Flow) read(key string, into any, what string) []codec.Lost {
 
 // checkLost stops the pass if a field seems to have been renamed: the run would go on with a zero
 // in its place. version has stored the value. Code of a later one is trusted to expect that.
-func (f *Flow) checkLost(what string, lost []codec.Lost, version int) {
+// partial is journal.Step.Partial.
+func (f *Flow) checkLost(what string, lost []codec.Lost, version int, partial bool) {
 	for _, l := range lost {
 		if l.Fits != "" && f.r.version <= version && !journal.Mutated("ignores-renaming") {
 			f.stick(fmt.Errorf("%s does not fit its type: the stored field %q has no place, and "+
@@ -71,7 +72,7 @@ func (f *Flow) checkLost(what string, lost []codec.Lost, version int) {
 				"unrelated", what, l.Field, l.Fits))
 			return
 		}
-		f.probe.noteLost(f.pass.Last(), l, version)
+		f.probe.noteLost(f.pass.Last(), l, partial)
 		if !slices.Contains(f.r.warned, l.Field) && len(f.r.warned) < warnedMost {
 			f.r.warned = append(f.r.warned, l.Field)
 			f.r.s.Logger().Warn("a stored field has no place in its type", "effect",

@@ -16,6 +16,6 @@ type Replay struct {
 	Problem  string // why the run cannot go on as before; empty: it can
 	// Warnings are about stored fields that the run would go on without.
 	Warnings []string
-	// Renamed is the first of the Warnings that only a raised version keeps from being a Problem.
+	// Renamed is the first of the Warnings about a field that this build may have renamed.
 	Renamed string
 }

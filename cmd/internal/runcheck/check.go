@@ -16,7 +16,7 @@ import (
 type Options struct {
 	Classes []actor.Class // of this build
 	Scope   actor.ID      // a run, only a class, or zero for all flows
-	// AllowRenamed accepts a field that looks renamed, if the flow's version was raised.
+	// AllowRenamed accepts a field that looks renamed, unless the run would get stuck.
 	AllowRenamed bool
 	Timeout      time.Duration // of one replay
 	Progress     func(checked int)

@@ -56,6 +56,9 @@ type Step struct {
 	// Strict says that the value of a Call or a Wait is checked for renamed fields. Another type
 	// has encoded it, so it may look renamed from the start. Then the first read clears Strict.
 	Strict bool `json:"strict,omitempty"`
+	// Partial says that the first read has cleared Strict. A record of 0.2.0 has neither, so a
+	// field that looks renamed there may really be.
+	Partial bool `json:"partial,omitempty"`
 
 	// Optional says that a pass need not meet the step. It followed a failure that an operator has
 	// since repaired, so the code may now take another way. Version 0.2.0 is then stuck.
