@@ -32,6 +32,7 @@ func (d *logbook) Write(ctx context.Context, text string) error {
 	if err != nil || d.down.Load() {
 		return errors.New("the logbook is down")
 	}
+	<-time.After(2 * time.Second)
 	return d.s.Storage().Put(ctx, "lines", append(lines, text+actor.Due(ctx).Format(" Jan 2")))
 }
 
@@ -74,6 +75,8 @@ func TestOperatorRunsAScheduleNow(t *testing.T) {
 		run("Log/a", "corn", "inspect lists")
 		run("Log/a", "", "without a name")
 		run("Log/a", "cron", "")
+		<-time.After(time.Second)
+		run("Log/a", "cron", "already running")
 		want("cron Jan 1")
 
 		c.Move("Log", "a") // so that the constructor declares the schedule again

@@ -128,6 +128,9 @@ func (h *Host) changeNow(ctx context.Context, s ring.ShardID, id actor.ID, c Cha
 const textInUse = "the object is in use: an operator can change it only while it is idle"
 
 func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcome, *actor.Error) {
+	if err := e.refuseRunning(s, id); err != nil {
+		return "", err
+	}
 	verdict, left := e.judge(s, id)
 	if verdict != ticket.Valid && verdict != ticket.Used { // Used waits until the batch is applied
 		return e.ended(s, id, verdict)
@@ -158,6 +161,20 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 			return "", waited(id, ctx.Err(), actor.MayHaveRun, "waiting until the change is stored")
 		}
 	}
+}
+
+// refuseRunning refuses to run a schedule that is running. In the mailbox, the edit would wait for
+// that run's end, and then repeat it. A ticket that is used may have started that very run.
+func (e *edit) refuseRunning(s *ownedShard, id actor.ID) *actor.Error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.Contains(s.work.running[id], e.RunSchedule) ||
+		e.book.Judge(id, e.Ticket, s.h.clock()) != ticket.Valid {
+		return nil
+	}
+	e.book.Cancel(id, e.Ticket)
+	return refused(actor.CodeBadArgument, id, "cannot run the schedule %.60q: it is already running",
+		e.RunSchedule)
 }
 
 // classOrNone returns a class without methods if the name is unknown. Operators can still change
