@@ -57,13 +57,17 @@ func (r *run) replay(ctx context.Context, stateVersion int, fn func(*Flow) error
 		_, err = f.pass.End(r.head, now())
 	} else {
 		err = cmp.Or(f.stop.stuck, f.stop.broken)
+		if r.head.Step != out.Step { // version 0.2.0 stores the last step, not the failed one
+			out.Step = cmp.Or(f.stop.failed, out.Step)
+		}
 	}
 	if err != nil {
 		out.Problem = err.Error()
 		out.WasStuck = r.head.State == journal.Stuck && r.head.Step == out.Step
 	}
 	// A repair cures a failed compensation, but not a stored step that this build leaves out.
-	if _, err := f.pass.End(r.head, now()); err != nil && out.WasStuck && f.probe.undoFailed {
+	undoFailed := f.stop != nil && f.stop.undoFailed
+	if _, err := f.pass.End(r.head, now()); err != nil && out.WasStuck && undoFailed {
 		out.Problem, out.WasStuck = err.Error(), false
 	}
 	return out

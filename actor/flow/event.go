@@ -158,8 +158,7 @@ type probe struct {
 	name string
 	want reflect.Type // if that step is the Wait of this name
 
-	met        []metStep // since the beginning of the flow's function, or of the last compensation
-	undoFailed bool
+	met []metStep // since the beginning of the flow's function, or of the last compensation
 
 	replay *traits.Replay // collects lost fields; may be nil
 }

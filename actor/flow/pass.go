@@ -1,6 +1,7 @@
 package flow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,7 @@ type Flow struct {
 	undo     []func() error
 	output   *journal.Event // the run's result: see WithResult
 	attempts int
+	failed   string // the last failed step of the current compensation
 	stop     *stop  // nil while the pass goes on
 	probe    *probe // nil in a pass that does work
 }
@@ -64,6 +66,9 @@ type stop struct {
 	stuck    error
 	broken   error  // storage has failed; the host retries the pass
 	deferred string // the step that a panic has led to
+
+	undoFailed bool
+	failed     string // the last failed step of that compensation
 }
 
 func (r *run) newPass(ctx context.Context) *Flow {
@@ -80,9 +85,10 @@ func (f *Flow) runCode(fn func(*Flow) error) {
 		f.pass.Undo(cause.Error())
 		for i := len(f.undo) - 1; i >= 0 && f.stop == nil; i-- {
 			f.probe.beginUndo()
+			f.failed = ""
 			if err := f.guard(f.undo[i]); err != nil {
-				f.probe.failUndo()
 				f.stick(fmt.Errorf("cannot undo: %w; the run had failed with: %w", err, cause))
+				f.stop.undoFailed, f.stop.failed = true, f.failed
 			}
 		}
 	}
@@ -164,7 +170,8 @@ func (f *Flow) end(head journal.Run) error {
 }
 
 func (f *Flow) pause() error {
-	stop, step := f.stop, f.pass.Last()
+	// Operators choose and confirm repairs by this step, so it is the one that a repair changes.
+	stop, step := f.stop, cmp.Or(f.stop.failed, f.pass.Last())
 	if stop.broken != nil {
 		return stop.broken
 	}
@@ -260,6 +267,9 @@ func (f *Flow) step(name, kind string, into any, work func(*journal.Step)) error
 	}
 	if f.stop != nil {
 		return ErrSuspended
+	}
+	if s.App != "" {
+		f.failed = name
 	}
 	return s.Err()
 }

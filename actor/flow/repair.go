@@ -71,19 +71,13 @@ func (p *probe) beginUndo() {
 	}
 }
 
-func (p *probe) failUndo() {
-	if p != nil {
-		p.undoFailed = true
-	}
-}
-
 // findObstacle returns a copy of the stored step that holds the run up, or nil, and the type of its
 // result. That is never a failure from before the undoing: compensations have run because of it.
-func (p *probe) findObstacle(steps journal.Steps) (*journal.Step, reflect.Type) {
-	for _, m := range slices.Backward(p.met) {
-		s := steps[m.name]
+func (f *Flow) findObstacle() (*journal.Step, reflect.Type) {
+	for _, m := range slices.Backward(f.probe.met) {
+		s := f.steps[m.name]
 		if s != nil && (!s.Finished() || s.Lost != "" && m.want != nil ||
-			p.undoFailed && s.App != "") {
+			f.stop != nil && f.stop.failed == m.name) {
 			return new(*s), m.want
 		}
 	}
@@ -94,7 +88,7 @@ func (f *Flow) retryObstacle() error {
 	if err := f.r.notify(f.ctx, true); err != nil {
 		return err
 	}
-	switch s, _ := f.probe.findObstacle(f.steps); {
+	switch s, _ := f.findObstacle(); {
 	case s == nil:
 	case s.App != "":
 		s.Reopen()
@@ -107,9 +101,13 @@ func (f *Flow) retryObstacle() error {
 }
 
 func (f *Flow) resolveObstacle(q runs.Repair) error {
-	s, want := f.probe.findObstacle(f.steps)
+	s, want := f.findObstacle()
 	if s == nil {
 		return refuseRepair("no step lacks a result; if the run is stuck, deploy code that fits it")
+	}
+	if cmp.Or(q.IfStep, s.Name) != s.Name {
+		return refuseRepair("it is listed at step %q, but step %q holds it up; use runs wake, "+
+			"and list it again", q.IfStep, s.Name)
 	}
 	value, err := encodeResolution(q, s, want)
 	if err != nil {

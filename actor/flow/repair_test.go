@@ -49,11 +49,11 @@ func failRefundTwice(r *run, f *flow.Flow) error {
 func TestRetryRunsOnlyTheFailedCompensationStepAgain(t *testing.T) {
 	started(t, failRefundTwice, func(r *run) {
 		r.repair(runs.Repair{Action: runs.Wake})
-		r.after(time.Second, "stuck", "alert", "cannot undo", "pay refund alert")
+		r.after(time.Second, "stuck", "refund", "cannot undo", "pay refund alert")
 		r.repair(runs.Repair{Action: runs.Retry})
-		r.after(time.Second, "stuck", "alert", "cannot undo", "pay refund alert refund")
+		r.after(time.Second, "stuck", "refund", "cannot undo", "pay refund alert refund")
 		r.Move()
-		r.repair(runs.Repair{Action: runs.Retry, IfState: "stuck", IfStep: "alert"})
+		r.repair(runs.Repair{Action: runs.Retry, IfState: "stuck", IfStep: "refund"})
 		r.after(time.Second, "failed", "pay", "declined", "pay refund alert refund refund release")
 		r.try(runs.RepairMethod, runs.Repair{Action: runs.Retry}, false)
 	})
@@ -153,4 +153,37 @@ func TestUsersNeitherListNorRepairRuns(t *testing.T) {
 			}
 		}
 	}, actor.Internal("Status"))
+}
+
+func TestResolveActsOnlyOnTheListedStep(t *testing.T) {
+	started(t, func(r *run, f *flow.Flow) error {
+		f.Undo(func() error {
+			return errors.Join(r.take(f, "refund", 0, errNo), r.take(f, "mail", 0, errNo))
+		})
+		return errNo
+	}, func(r *run) {
+		q := runs.Repair{Action: runs.Resolve, IfState: "stuck", IfStep: "mail"}
+		r.repair(q)
+		r.Advance(time.Second)
+		r.try(runs.RepairMethod, q, false) // a script repeats it
+		r.wantListed(time.Second, "stuck refund")
+	})
+}
+
+func TestResolveRefusesAnotherStepThanTheStoredOne(t *testing.T) {
+	undo := func(first, second string) code {
+		return func(r *run, f *flow.Flow) error {
+			f.Undo(func() error {
+				return errors.Join(r.take(f, first, 0, errNo), r.take(f, second, 0, errNo))
+			})
+			return errNo
+		}
+	}
+	started(t, undo("refund", "mail"), func(r *run) {
+		r.release(1, undo("mail", "refund"))
+		r.wantRefusal(runs.Repair{Action: runs.Resolve, IfStep: "mail"}, "runs wake")
+		r.repair(runs.Repair{Action: runs.Wake})
+		r.wantListed(time.Second, "stuck refund")
+		r.repair(runs.Repair{Action: runs.Resolve, IfStep: "refund"})
+	})
 }
