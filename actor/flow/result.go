@@ -114,12 +114,13 @@ func (o *object[A]) Result(ctx context.Context) (out Outcome, err error) {
 }
 
 func (r *run) awaitEnd(ctx context.Context) error {
-	if _, yes := r.host.GiveWay(ctx, false); yes || r.head.Over() || r.waiters >= waitersMost {
+	waiters := r.waiters.Load()
+	if _, yes := r.host.GiveWay(ctx, false); yes || r.head.Over() || waiters >= waitersMost {
 		return nil
 	}
 	// Waits end together. If they overlapped, the run would never be idle, and nobody could
 	// delete it.
-	if r.waiters == 0 {
+	if waiters == 0 {
 		r.waitUntil = time.Now().Add(resultWait)
 	}
 	wait := time.Until(r.waitUntil)
@@ -130,8 +131,8 @@ func (r *run) awaitEnd(ctx context.Context) error {
 		r.ended = make(chan struct{})
 	}
 	ended, moving := r.ended, r.host.Moving()
-	r.waiters++
-	defer func() { r.waiters-- }()
+	r.waiters.Add(1)
+	defer r.waiters.Add(-1)
 	return r.s.Await(ctx, func(ctx context.Context) error {
 		select {
 		case <-ended:

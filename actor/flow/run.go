@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -28,7 +29,7 @@ type run struct {
 	interrupt func()        // ends the context of a running Interruptible attempt; may be nil
 
 	ended     chan struct{} // closed at the run's end; nil until a caller waits for that
-	waiters   int
+	waiters   atomic.Int32  // after a reset, they all return without the object's turn
 	waitUntil time.Time
 
 	recovered int      // the number of a step that the flow takes when it recovers from a panic
