@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/sdk/resource"
@@ -49,9 +50,13 @@ func Start(log *slog.Logger) (stop func(), err error) {
 		return nil, fmt.Errorf("cannot export spans: %w", err)
 	}
 	q := &queue{SpanExporter: exporter, size: int64(s.queueSize), log: cmp.Or(log, slog.Default())}
+	warnAboutIgnored(q.log)
 	provider := sdk.NewTracerProvider(sdk.WithResource(process), sdk.WithIDGenerator(givenIDs{}),
 		sdk.WithSampler(sdk.AlwaysSample()), // only sampled spans reach the SDK
-		sdk.WithBatcher(q, sdk.WithMaxQueueSize(s.queueSize)))
+		sdk.WithBatcher(q, sdk.WithMaxQueueSize(s.queueSize),
+			sdk.WithMaxExportBatchSize(s.batchSize),
+			sdk.WithBatchTimeout(time.Duration(s.delay)*time.Millisecond),
+			sdk.WithExportTimeout(time.Duration(s.timeout)*time.Millisecond)))
 	tracing.Install(&tracer{s.sampler, provider.Tracer("github.com/ringfence/ringfence"), q})
 	return sync.OnceFunc(func() {
 		tracing.Install(nil)
@@ -66,9 +71,16 @@ func Start(log *slog.Logger) (stop func(), err error) {
 
 // describeProcess leaves out the command line, which may have secrets.
 func describeProcess() (*resource.Resource, error) {
-	return resource.New(context.Background(),
+	process, err := resource.New(context.Background(),
 		resource.WithAttributes(attribute.String("service.name", "ringfence"),
 			attribute.String("service.instance.id", rand.Text())),
 		resource.WithHost(), resource.WithProcessPID(), resource.WithTelemetrySDK(),
 		resource.WithFromEnv())
+	for _, a := range process.Attributes() {
+		// Every batch has these attributes, so none could be encoded.
+		if !utf8.ValidString(string(a.Key)) || !utf8.ValidString(a.Value.AsString()) {
+			return nil, fmt.Errorf("the attribute %q is not UTF-8", a.Key)
+		}
+	}
+	return process, err
 }

@@ -150,7 +150,14 @@ func TestExportNeedsAnEndpointAndValidSettings(t *testing.T) {
 		{"EXPORTER_OTLP_HEADERS=key:secret", "NAME=VALUE"},
 		{"TRACES_SAMPLER=some", "always_on"},
 		{"TRACES_SAMPLER=traceidratio TRACES_SAMPLER_ARG=1%", "0 to 1"},
-		{"BSP_MAX_QUEUE_SIZE=-1", "above 0"},
+		{"BSP_MAX_QUEUE_SIZE=-1", "from 1 to"},
+		{"BSP_MAX_QUEUE_SIZE=9223372036854775807", "from 1 to"},
+		{"BSP_MAX_EXPORT_BATCH_SIZE=-1", "from 1 to"},
+		{"BSP_SCHEDULE_DELAY=0", "from 1 to"},
+		{"BSP_SCHEDULE_DELAY=1s", "from 1 to"},
+		{"BSP_EXPORT_TIMEOUT=1s", "from 0 to"},
+		{"EXPORTER_OTLP_HEADERS=Basic/secret==", "NAME=VALUE"},
+		{"RESOURCE_ATTRIBUTES=city=K%F6ln", "UTF-8"},
 	} {
 		configure(t, url, c[0])
 		_, err := otel.Start(nil)
@@ -212,5 +219,31 @@ func TestFailingCollectorIsLoggedOnce(t *testing.T) {
 	finishSpans(3)
 	if log := stop(); strings.Count(log, "\n") != 1 || export.Dropped.Load() != 3 {
 		t.Errorf("dropped %d spans; log: %s", export.Dropped.Load(), log)
+	}
+}
+
+func TestSettingWithoutEffectIsLogged(t *testing.T) {
+	for settings, want := range map[string]string{
+		"TRACES_SAMPLER_ARG=0.01":  "OTEL_TRACES_SAMPLER_ARG",
+		"PROPAGATORS=none":         "OTEL_PROPAGATORS",
+		"PROPAGATORS=tracecontext": "",
+		"TRACES_SAMPLER_ARG=0.01 TRACES_SAMPLER=parentbased_traceidratio": "",
+	} {
+		log := start(t, new(sink), settings)()
+		if !strings.Contains(log, want) || want == "" && log != "" {
+			t.Errorf("%s: got the log %q, want %q", settings, log, want)
+		}
+	}
+}
+
+func TestBatchMayExceedTheSDKsDefaultQueue(t *testing.T) {
+	requests := make(chan bool, 10)
+	stop := start(t, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		requests <- true
+	}), "BSP_MAX_EXPORT_BATCH_SIZE=4096 BSP_SCHEDULE_DELAY=600000")
+	finishSpans(600)
+	if stop(); len(requests) > 1 {
+		t.Errorf("got %d batches, want one", len(requests))
 	}
 }
