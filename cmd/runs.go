@@ -3,6 +3,7 @@ package cmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -124,9 +126,7 @@ func (a *app) listRuns(ctx context.Context, cl *asker, f *runsFlags,
 	all, seen, q := []ops.Run{}, map[string]bool{}, f.filter
 	for _, q.State = range states {
 		for more := true; more; more = q.Cursor != "" {
-			ctx, cancel := context.WithTimeout(ctx, f.timeout)
-			page, err := ops.FindRuns(ctx, cl.conn, q)
-			cancel()
+			page, err := awaitRunsPage(ctx, cl.conn, q, f.timeout)
 			if err != nil {
 				return nil, err
 			}
@@ -140,6 +140,24 @@ func (a *app) listRuns(ctx context.Context, cl *asker, f *runsFlags,
 		}
 	}
 	return all, nil
+}
+
+// awaitRunsPage asks again while a node is indexing old runs, until the timeout.
+func awaitRunsPage(ctx context.Context, from actor.Finder, q ops.RunsRequest,
+	timeout time.Duration) (*ops.Runs, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for {
+		page, err := ops.FindRuns(ctx, from, q)
+		if !errors.Is(err, actor.ErrOverloaded) {
+			return page, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(250 * time.Millisecond):
+		}
+	}
 }
 
 // writeRunList prints the runs, and on stderr their count and the remark.

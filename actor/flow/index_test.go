@@ -3,6 +3,7 @@ package flow_test
 import (
 	"context"
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -73,6 +74,33 @@ func TestNewOwnerListsRunsThatAnOlderProgramHasWritten(t *testing.T) {
 			if r.wantListed(time.Second, state+" a "+state+" ab"); r.Active() {
 				r.t.Error("the run is in memory")
 			}
+		}
+	})
+}
+
+func TestListingWaitsForTheEntriesOfOlderRuns(t *testing.T) {
+	const count = 300 // more than a sweep reads before its first pause
+	old := actor.Define("F", func(_ context.Context, s *actor.State) (*oldRun, error) {
+		return &oldRun{s}, nil
+	})
+	with(t, failRefundTwice, func(r *run) {
+		r.Object = actortest.Update[any](r.Object, old)
+		for i := range count {
+			err := r.Object.Object("F", strconv.Itoa(i)).Call(r.t.Context(), "Set", "done", nil)
+			if err != nil {
+				r.t.Fatal(err)
+			}
+		}
+		r.release(1, failRefundTwice)
+		r.Advance(time.Millisecond)
+		q := actor.Query{Class: "F", Index: runs.Index, Limit: count}
+		ctx, cancel := context.WithTimeout(r.t.Context(), 10*time.Millisecond)
+		defer cancel()
+		if found, err := r.Find(ctx, q); err == nil || !strings.Contains(err.Error(), "try again") {
+			r.t.Errorf("in a hurry: %d runs, %v", len(found), err)
+		}
+		if found, err := r.Find(r.t.Context(), q); len(found) != count || err != nil {
+			r.t.Errorf("%d runs, %v", len(found), err)
 		}
 	})
 }

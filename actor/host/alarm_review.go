@@ -23,6 +23,8 @@ const (
 // They would not fall due for as long as the clock was wrong by, so the scheduler cannot find them.
 // A shard is reviewed once under each token, and again when the clock has stepped back.
 type reviewer struct {
+	backfill backfill
+
 	h      *Host
 	kick   chan struct{}
 	chores chan struct{} // a semaphore

@@ -1,10 +1,13 @@
 package host
 
 import (
+	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/actor/internal/traits"
@@ -20,6 +23,39 @@ const sweepAgain = 5 * time.Second // after a failure
 // of version 0.2.0, which changes a run and leaves its entry as it was.
 type indexer struct{ s *ownedShard }
 
+// backfill knows whether a host's derived indexes are incomplete. A sweep that has found nothing
+// wrong does not count, or every failover would hold up the listings.
+type backfill struct {
+	tasks  atomic.Int64 // sweeps and their corrections that have not ended
+	behind atomic.Bool  // one of those sweeps has found a wrong entry
+}
+
+func (b *backfill) endTask() {
+	if b.tasks.Add(-1) == 0 {
+		b.behind.Store(false)
+	}
+}
+
+// awaitEntries waits briefly for the backfill, and otherwise refuses: a part of the runs would look
+// like all of them.
+func (b *backfill) awaitEntries(ctx context.Context, class string) *actor.Error {
+	wait := 5 * time.Second
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	for b.behind.Load() {
+		select {
+		case <-time.After(reviewPause):
+		case <-ctx.Done():
+			return index.Refusal(actor.CodeOverloaded, "a node is still indexing the runs of %s "+
+				"that version 0.2.0 has stored; try again shortly", class)
+		}
+	}
+	return nil
+}
+
 // planSweep has the shard swept after d, unless a sweep waits already.
 func (x indexer) planSweep(d time.Duration) {
 	var classes []string
@@ -31,7 +67,13 @@ func (x indexer) planSweep(d time.Duration) {
 	if len(classes) == 0 || x.s.over.Load() || x.s.work.sweepWaits.Swap(true) {
 		return
 	}
+	fill := &x.s.h.reviewer.backfill
+	if d > 0 { // one object that keeps failing must not block all listings
+		fill = new(backfill)
+	}
+	fill.tasks.Add(1)
 	go func() {
+		defer fill.endTask()
 		turn := x.s.h.reviewer.sweep
 		if !x.pauseSweep(d) || !x.takePlace(turn) {
 			return
@@ -39,7 +81,7 @@ func (x indexer) planSweep(d time.Duration) {
 		defer func() { <-turn }()
 		x.s.work.sweepWaits.Store(false)
 		for _, class := range classes {
-			x.sweepClass(class)
+			x.sweepClass(class, fill)
 		}
 	}()
 }
@@ -64,7 +106,7 @@ func (x indexer) takePlace(semaphore chan<- struct{}) bool {
 	}
 }
 
-func (x indexer) sweepClass(class string) {
+func (x indexer) sweepClass(class string, fill *backfill) {
 	chores := x.s.h.reviewer.chores
 	for n, last := 1, (actor.ID{}); n%reviewPage != 0 || x.pauseSweep(reviewPause); n++ {
 		rest, _ := shard.ObjectRanges(class, "", last.Class, last.Key)
@@ -80,18 +122,21 @@ func (x indexer) sweepClass(class string) {
 		if last.Key == "" || !x.takePlace(chores) {
 			return
 		}
-		x.correctEntry(last, func() { <-chores })
+		fill.tasks.Add(1)
+		if x.correctEntry(last, func() { <-chores; fill.endTask() }) {
+			fill.behind.Store(true)
+		}
 	}
 }
 
 // correctEntry delivers a chore if the object's entry is wrong, and does not wait for it. It calls
 // ended in any case. An import or a rewind calls it, because its data may be of version 0.2.0.
-func (x indexer) correctEntry(id actor.ID, ended func()) {
+func (x indexer) correctEntry(id actor.ID, ended func()) (wrong bool) {
 	index := findDerivedIndex(x.s.h, id.Class)
 	// A record that cannot be read is reported when it is used.
 	if ws, _ := planEntry(work.Stored(x.s.lease, id), index); len(ws) == 0 {
 		ended()
-		return
+		return false
 	}
 	dueEvent{s: x.s}.deliverChore(id, func(r *run) ([]shard.Write, error) {
 		return r.planContents(func(o *contents.Object) ([]shard.Write, error) {
@@ -112,6 +157,7 @@ func (x indexer) correctEntry(id actor.ID, ended func()) {
 			x.planSweep(sweepAgain)
 		}
 	})
+	return true
 }
 
 // planEntry returns the writes that correct the object's entry. index may be nil.

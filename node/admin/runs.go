@@ -47,7 +47,7 @@ func (a *Admin) answerRuns(ctx context.Context, body []byte) ([]byte, error) {
 		switch e.Code {
 		case actor.CodeForbidden, actor.CodeUnauthenticated:
 			err = transport.Refuse(transport.CodeForbidden, "%v", e)
-		case actor.CodeDeadline:
+		case actor.CodeDeadline, actor.CodeOverloaded:
 			err = transport.Refuse(transport.CodeBusy, "%v", e)
 		}
 	}
