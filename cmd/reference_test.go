@@ -266,7 +266,7 @@ func TestReferenceHasEveryExitCode(t *testing.T) {
 func checkMetrics(t *testing.T, text, served string) {
 	t.Helper()
 	leftOut := regexp.MustCompile(
-		`^ringfence_(gateway|backup|runs|workers|member_messages|work_late)_`)
+		`^ringfence_(gateway|backup|workers|member_messages|work_late)_`)
 	var documented []string
 	for _, table := range tablesOf(t, text, "metrics") {
 		for _, row := range table[1:] {
