@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	chromium "github.com/ringfence/ringfence/actor/examples/browser"
 )
 
 // browser is a page of Chromium. An action that fails ends the test.
@@ -48,7 +50,7 @@ func startBrowser(t *testing.T, more ...chromedp.ExecAllocatorOption) browser {
 
 func (b browser) do(actions ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	if err := chromedp.Do(b.ctx, actions...); err != nil {
+	if err := chromium.PerformActions(b.ctx, actions...); err != nil {
 		b.t.Fatal(err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"regexp"
 	"testing"
 	"time"
 
@@ -75,9 +76,28 @@ func (b Tab) New() Tab {
 // Do performs user actions in the tab.
 func (b Tab) Do(actions ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	if err := chromedp.Do(b.Ctx, actions...); err != nil {
+	if err := PerformActions(b.Ctx, actions...); err != nil {
 		b.t.Fatal(err)
 	}
+}
+
+// elementGone matches Chromium's errors for an element that has left the page. Their code is that
+// of most other errors too.
+var elementGone = regexp.MustCompile(`node with given id|Node is detached`)
+
+// PerformActions is chromedp.Do, but looks for an element again if the page has redrawn it between
+// the query and the action. Without that, a click fails now and then on pages that refresh.
+func PerformActions(ctx context.Context, actions ...chromedp.Action[chromedp.Void]) error {
+	for _, action := range actions {
+		err := chromedp.Do(ctx, action)
+		for try := 0; try < 10 && err != nil && elementGone.MatchString(err.Error()); try++ {
+			err = chromedp.Do(ctx, action)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Text returns the text of an element.

@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor"
+	chromium "github.com/ringfence/ringfence/actor/examples/browser"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
@@ -220,7 +221,7 @@ type browser struct {
 
 func (b browser) do(actions ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	if err := chromedp.Do(b.ctx, actions...); err != nil {
+	if err := chromium.PerformActions(b.ctx, actions...); err != nil {
 		b.t.Fatalf("%v; the page shows %q", err, b.eval("document.body.innerText"))
 	}
 }
