@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
 )
@@ -20,9 +21,11 @@ func unsetenv(t *testing.T, name string) {
 
 // runHere runs a command in this process.
 func runHere(t *testing.T, args ...string) outcome {
+	began := time.Now()
 	var stdout, stderr strings.Builder
 	code := (&app{name: "ringfence", out: &stdout, err: &stderr}).run(t.Context(), args)
-	return outcome{code, stdout.String(), stderr.String(), strings.Join(args, " ")}
+	return outcome{code, stdout.String(), stderr.String(), strings.Join(args, " "),
+		time.Since(began)}
 }
 
 func TestEmptyVariablesAreRefused(t *testing.T) {

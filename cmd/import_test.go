@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
@@ -101,13 +102,14 @@ func TestImportSetsAlarmLast(t *testing.T) {
 // importPipe imports text from standard input.
 func importPipe(t *testing.T, text string, flags ...string) outcome {
 	t.Helper()
+	began := time.Now()
 	args := append([]string{"import", "-", "--server", sharedCluster.get(t).server()}, flags...)
 	c := program(t.Context(), args...)
 	var stdout, stderr strings.Builder
 	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(text), &stdout, &stderr
 	_ = c.Run() // the exit code says how it has ended
 	return outcome{c.ProcessState.ExitCode(), stdout.String(), stderr.String(),
-		strings.Join(args, " ")}
+		strings.Join(args, " "), time.Since(began)}
 }
 
 // TestBackupFile follows a file of export --out: it is replaced only by a whole one, and nothing of

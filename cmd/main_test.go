@@ -71,6 +71,7 @@ type outcome struct {
 	code             int
 	stdout, stderr   string
 	commandLineAsRun string
+	took             time.Duration
 }
 
 func runProgram(t *testing.T, args ...string) outcome {
@@ -80,6 +81,7 @@ func runProgram(t *testing.T, args ...string) outcome {
 	c := program(ctx, args...)
 	var stdout, stderr bytes.Buffer
 	c.Stdout, c.Stderr = &stdout, &stderr
+	began := time.Now()
 	err := c.Run()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
 		t.Fatalf("%q: %v", args, err)
@@ -92,6 +94,7 @@ func runProgram(t *testing.T, args ...string) outcome {
 		stdout.String(),
 		stderr.String(),
 		strings.Join(args, " "),
+		time.Since(began),
 	}
 }
 
@@ -107,7 +110,11 @@ func (o outcome) want(t *testing.T, code int, texts ...string) {
 		if o.stdout != "" {
 			t.Errorf("%s: an error, and yet on stdout: %s", o.commandLineAsRun, o.stdout)
 		}
-		if strings.Count(o.stderr, "\n") != 1 || !strings.HasPrefix(o.stderr, "ringfence: ") {
+		line := o.stderr
+		if o.took >= progressPause { // on a busy machine, lines of progress may come first
+			line = line[max(0, strings.Index("\n"+line, "\nringfence: ")):]
+		}
+		if strings.Count(line, "\n") != 1 || !strings.HasPrefix(line, "ringfence: ") {
 			t.Errorf("%s: want one line that begins with ringfence:, got\n%s", o.commandLineAsRun,
 				o.stderr)
 		}
