@@ -36,6 +36,13 @@ func (d *logbook) Write(ctx context.Context, text string) error {
 	return d.s.Storage().Put(ctx, "lines", append(lines, text+actor.Due(ctx).Format(" Jan 2")))
 }
 
+func (d *logbook) Delay(ctx context.Context) error {
+	err := errors.Join(d.s.Schedule(ctx, "often", actor.Every(3*time.Second), "Read", nil),
+		d.s.Storage().Sync(ctx))
+	<-time.After(4 * time.Second)
+	return err
+}
+
 func TestOperatorRunsAScheduleNow(t *testing.T) {
 	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -96,5 +103,10 @@ func TestOperatorRunsAScheduleNow(t *testing.T) {
 		want("cron Jan 1", "once Jan 1")
 		c.Skip(72 * time.Hour)
 		want("cron Jan 1", "once Jan 1", "cron Jan 2")
+
+		// A call keeps the object busy, so that the run which is due waits in the mailbox.
+		go c.Client().Object("Log", "a").Call(ctx, "Delay", nil, nil)
+		<-time.After(3500 * time.Millisecond)
+		run("Log/a", "often", "already running or due")
 	})
 }

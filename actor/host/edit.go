@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/shard"
@@ -163,18 +164,22 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 	}
 }
 
-// refuseRunning refuses to run a schedule that is running. In the mailbox, the edit would wait for
-// that run's end, and then repeat it. A ticket that is used may have started that very run.
+// refuseRunning refuses to run a schedule that is running or due. In the mailbox, the edit would
+// wait for that run's end, and then repeat it. A ticket that is used may have started that very run.
 func (e *edit) refuseRunning(s *ownedShard, id actor.ID) *actor.Error {
+	if e.RunSchedule == "" {
+		return nil
+	}
+	due := work.Stored(s.lease, id).IsDue(e.RunSchedule, nowMilli())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !slices.Contains(s.work.running[id], e.RunSchedule) ||
+	if !due && !slices.Contains(s.work.running[id], e.RunSchedule) ||
 		e.book.Judge(id, e.Ticket, s.h.clock()) != ticket.Valid {
 		return nil
 	}
 	e.book.Cancel(id, e.Ticket)
-	return refused(actor.CodeBadArgument, id, "cannot run the schedule %.60q: it is already running",
-		e.RunSchedule)
+	return refused(actor.CodeBadArgument, id,
+		"cannot run the schedule %.60q: it is already running or due", e.RunSchedule)
 }
 
 // classOrNone returns a class without methods if the name is unknown. Operators can still change

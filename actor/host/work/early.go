@@ -2,6 +2,15 @@ package work
 
 import "github.com/ringfence/ringfence/store/shard"
 
+// IsDue reports whether a schedule is to run now. It reports false if it cannot tell.
+func (o Object) IsDue(name string, now int64) bool {
+	if s, _ := o.Schedule(name); s == nil || s.Next() > now {
+		return false
+	}
+	held, err := o.Held()
+	return !held && err == nil
+}
+
 // RunEarly returns the writes that make a schedule due now, for an operator. A failing schedule is
 // retried for the time that has failed. Any other runs for now: a cron then keeps its next time,
 // an interval counts from now, and a one-time schedule is used up.
