@@ -78,6 +78,7 @@ type depot struct {
 	t       *testing.T
 	cl      *client.Client
 	servers string
+	trace   string // the traceparent of all calls; may be empty
 }
 
 // depotObjects is how many objects of each kind a round uses: enough for each node to own some.
@@ -101,7 +102,7 @@ func dialDepot(t *testing.T, nodes []*nodeProcess) *depot {
 			}
 		}
 	})
-	return &depot{t, cl, strings.Join(servers, ",")}
+	return &depot{t: t, cl: cl, servers: strings.Join(servers, ",")}
 }
 
 // restoreDepot starts a single node from a restore point.
@@ -123,6 +124,7 @@ func (d *depot) call(class, key, method string, arg, result any) {
 	d.t.Helper()
 	ctx, cancel := context.WithTimeout(d.t.Context(), time.Minute)
 	defer cancel()
+	ctx = actor.WithTraceparent(ctx, d.trace)
 	if err := d.cl.Object(class, key).Call(ctx, method, arg, result); err != nil {
 		d.t.Errorf("%s %s: %v", actor.ID{Class: class, Key: key}, method, err)
 	}

@@ -24,6 +24,7 @@ func testWaitingWorkFinishes(t *testing.T, from, to string, forward bool) {
 	t.Setenv("DEPOT_CLOSED", "1")
 	nodes := startNodesOf(t, from, 3, "--shards", "6", "--timing", "slow")
 	d := dialDepot(t, nodes)
+	d.trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	for _, stop := range []string{"step", "call", "undo", "wait"} {
 		for i := range depotObjects {
 			d.call("Shipment", fmt.Sprint(stop, i), "Start", stop, nil)

@@ -23,16 +23,16 @@ const (
 	saveEvery = 50 * time.Millisecond
 )
 
-// stamp numbers the new messages of a batch, and reports whether it has any key of the office. Call
-// it with the lock held, just before the batch is submitted.
-func (s *ownedShard) stamp(writes []shard.Write) bool {
+// stamp numbers the new messages of a batch. It returns what to store, and whether that has any key
+// of the office. Call it with the lock held, just before the batch is submitted.
+func (s *ownedShard) stamp(writes []shard.Write) (stored []shard.Write, posts bool) {
 	for i := range writes {
 		if shard.IsPostKey(writes[i].Key) {
 			s.work.office.Stamp(writes)
-			return true
+			return post.StripTraces(writes), true
 		}
 	}
-	return false
+	return writes, false
 }
 
 // postApplied lets the messages of batches up to pos leave. Call it with the lock held.

@@ -221,8 +221,8 @@ func (s *ownedShard) serve(a *tenure.Activation, r *run) {
 // ended, the Tenure is lost when commit returns.
 func (s *ownedShard) commit(out []tenure.Action, writes []shard.Write) ([]tenure.Action, error) {
 	s.keepHighestVersions(writes)
-	posts := s.stamp(writes)
-	pos, err := s.lease.Commit(writes)
+	stored, posts := s.stamp(writes)
+	pos, err := s.lease.Commit(stored)
 	switch {
 	case err == nil && pos == s.t.Submitted()+1:
 		s.noteShared(writes, pos)

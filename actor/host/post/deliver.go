@@ -1,6 +1,7 @@
 package post
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
@@ -26,6 +27,7 @@ type Delivery struct {
 // Envelope returns what to send. record is the message's record.
 func (d *Delivery) Envelope(record []byte) (Envelope, error) {
 	m, err := DecodeMessage(record)
+	m.Trace = cmp.Or(m.Trace, d.item.trace)
 	if m.Trace != "" && d.allNew != nil && !d.allNew() {
 		m.Trace = "" // a member was rolled back since, and may be the receiver
 	}

@@ -53,6 +53,7 @@ type item struct {
 	Ref
 	line    *line
 	record  []byte // nil: read it from the shard
+	trace   string // the context that StripTraces has kept out of the shard; it never changes
 	weight  int    // bytes of its record; see weighStored
 	failure retry.Failure
 	indexed int64         // its time in the due index; 0: it has none
@@ -228,8 +229,9 @@ func (o *Office) Submitted(writes []shard.Write, pos uint64) {
 				o.changes.Push(change{pos: pos, item: it, removes: true})
 			}
 		default:
-			it := &item{Ref: ref, weight: len(writes[i-1].Value), own: true}
-			if record := writes[i-1].Value; o.cached+len(record) <= maxCached {
+			trace, record := cutTrace(writes[i-1].Value)
+			it := &item{Ref: ref, trace: string(trace), weight: len(writes[i-1].Value), own: true}
+			if o.cached+len(record) <= maxCached {
 				it.record, o.cached = record, o.cached+len(record)
 			}
 			_, to := readHead(&decode.Reader{Rest: w.Value})

@@ -31,15 +31,6 @@ const (
 
 const format = 1
 
-// A message without ReplyTo has no use for its tag, and keeps its trace context there, after
-// tracePrefix. So version 0.2.0 still delivers it after a rollback. A message with ReplyTo needs
-// tracedFormat, in which the context precedes an ordinary record. Its shard.PostKey stays as it is:
-// if 0.2.0 could not read that, no message of the shard would leave.
-const (
-	tracePrefix  = "trace:"
-	tracedFormat = 2
-)
-
 // Origin is where a message got its number. A restore begins new logs, which give out the same
 // tokens again. So numbers are unique only within their origin.
 type Origin struct {
@@ -200,11 +191,9 @@ func readHead(d *decode.Reader) (Origin, actor.ID) {
 
 // DecodeMessage decodes a message's record. Arg aliases b.
 func DecodeMessage(b []byte) (m Message, _ error) {
+	trace, b := cutTrace(b)
+	m.Trace = string(trace)
 	d := decode.Reader{Rest: b}
-	if len(b) > 0 && b[0] == tracedFormat {
-		d.Byte()
-		m.Trace = string(d.Bytes())
-	}
 	d.Format(format)
 	m.Origin, m.Cause = readOrigin(&d)
 	m.To = readID(&d)

@@ -15,14 +15,19 @@ func TestTracedMessagesKeepWhatOldNodesRead(t *testing.T) {
 		plain := m.Writes(id, 0)
 		m.Trace = "context"
 		traced := m.Writes(id, 0)
-		record := traced[0].Value
-		if got, err := DecodeMessage(record); err != nil || !reflect.DeepEqual(got, m) {
+		record := StripTraces(traced)[0].Value
+		if got, err := DecodeMessage(traced[0].Value); err != nil || !reflect.DeepEqual(got, m) {
 			t.Errorf("%+v reads as %+v, %v", m, got, err)
 		}
-		if !bytes.Equal(traced[1].Value, plain[1].Value) || m.ReplyTo == "" && record[0] != format {
+		if !bytes.Equal(traced[1].Value, plain[1].Value) || record[0] != format {
 			t.Errorf("%+v is stored as %q and %q", m, record, traced[1].Value)
 		}
-		d := Delivery{allNew: func() bool { return false }}
+		trace, _ := cutTrace(traced[0].Value)
+		d := Delivery{item: &item{trace: string(trace)}}
+		if e, err := d.Envelope(record); err != nil || !reflect.DeepEqual(e.Message, m) {
+			t.Errorf("a new node gets %+v, %v", e, err)
+		}
+		d.allNew = func() bool { return false }
 		e, err := d.Envelope(record)
 		if err != nil || !bytes.HasSuffix(e.Encode(), plain[0].Value) {
 			t.Errorf("an old node gets %+v, %v", e, err)
