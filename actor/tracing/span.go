@@ -15,8 +15,8 @@ type Tracer interface {
 	Sample(parent *Context, traceID [16]byte) bool
 	// Export takes over a sampled span that has ended.
 	Export(*Span)
-	// FindParent returns a span that the application has begun in ctx, or otherwise own, which is
-	// the value of Key.
+	// FindParent returns own, which is the value of Key. If ctx has no such value, it returns a span
+	// that the application has begun in ctx.
 	FindParent(ctx context.Context, own *Context) *Context
 }
 
