@@ -158,6 +158,8 @@ func (w *Rewinding) Abandon(result []byte) error {
 // Clear adds the undo to the record and deletes the object, in one batch. Its sockets stay open.
 func (w *Rewinding) Clear(undo string) error {
 	return w.step(func(o *contents.Object) ([]shard.Write, error) {
+		// Otherwise doctor would report the failure of a rewound run until its next pass.
+		w.s.recovers(failingKey{id: w.id, kind: KindFlow})
 		ws, err := o.Deletion()
 		if o.Importing {
 			ws = append(ws, shard.Write{Key: shard.ImportKey(w.id.Class, w.id.Key), Delete: true})
