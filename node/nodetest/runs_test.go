@@ -1,0 +1,165 @@
+package nodetest_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/restore"
+)
+
+// agency has the flow Trip. A run waits for a seat, and gets stuck at its refund if it is canceled
+// before the bank opens.
+type agency struct {
+	*nodetest.Cluster
+	t        *testing.T
+	class    actor.Class
+	bucket   bucket.Bucket
+	bankOpen atomic.Bool
+	refunds  atomic.Int32
+}
+
+func withAgency(t *testing.T, test func(*testing.T, *agency)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := &agency{t: t, bucket: bucket.NewMemory()}
+		a.class = flow.Define("Trip", 1, func(f *flow.Flow, _ int) error {
+			f.Undo(func() error { return f.Do("refund", a.refund, flow.Tries(1)) })
+			return f.Wait("seat", time.Hour, nil)
+		})
+		a.Cluster = nodetest.StartWithBucket(t, 1, a.bucket, a.class)
+		test(t, a)
+	})
+}
+
+func (a *agency) refund(context.Context) error {
+	if !a.bankOpen.Load() {
+		return errors.New("the bank is shut")
+	}
+	a.refunds.Add(1)
+	return nil
+}
+
+func (a *agency) start(keys ...string) {
+	a.t.Helper()
+	for _, key := range keys {
+		mustCall[bool](a.t, a.Client().Object("Trip", key), "TryStart", 0)
+	}
+	<-time.After(time.Second)
+}
+
+func (a *agency) repair(action, key string) {
+	a.t.Helper()
+	run := a.Client().Object("Trip", key)
+	if !mustCall[bool](a.t, run, runs.RepairMethod, runs.Repair{Action: action}) {
+		a.t.Fatalf("%v has skipped the %s", run.ID(), action)
+	}
+	<-time.After(time.Second)
+}
+
+func (a *agency) wantListed(want string) {
+	a.t.Helper()
+	page, err := ops.FindRuns(a.t.Context(), a.Client(), ops.RunsRequest{Class: "Trip"})
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	var all []string
+	for _, r := range page.Runs {
+		all = append(all, strings.TrimSpace(r.Key+" "+r.State+" "+r.Step))
+	}
+	if got := strings.Join(all, ", "); got != want {
+		a.t.Errorf("the index has %q, want %q", got, want)
+	}
+}
+
+func (a *agency) wantDoctorToName(key string, want bool) {
+	a.t.Helper()
+	if got := findings(a.t, a.Cluster); strings.Contains(got, "Trip/"+key) != want {
+		a.t.Errorf("doctor says %q; want it to name Trip/%s: %v", got, key, want)
+	}
+}
+
+func TestRunsAreListedAfterRewindsAndARestore(t *testing.T) {
+	withAgency(t, func(t *testing.T, a *agency) {
+		a.start("a", "b")
+		a.repair(runs.Cancel, "b")
+		point := mustMoment(t, a.Cluster)
+		a.repair(runs.Cancel, "a")
+		a.repair(runs.Resolve, "b")
+		a.start("late")
+		a.wantListed("b failed seat, late running seat, a stuck refund")
+
+		mustRewind(t, a.Cluster, "Trip", "a", point, "copy")
+		a.wantListed("b failed seat, copy running seat, late running seat, a stuck refund")
+		for _, key := range []string{"a", "b", "late"} {
+			mustRewind(t, a.Cluster, "Trip", key, point, "")
+		}
+		const rewound = "a running seat, copy running seat, b stuck refund"
+		a.wantListed(rewound)
+
+		last := mustMoment(t, a.Cluster)
+		for at, want := range map[string]string{
+			point: "a running seat, b stuck refund", last: rewound} {
+			a.Kill(0)
+			a.Cluster = restoreMoment(t, a.bucket, nil, at, a.class)
+			a.wantListed(want)
+		}
+	})
+}
+
+func TestDoctorForgetsAStuckRunThatWasRewound(t *testing.T) {
+	withAgency(t, func(t *testing.T, a *agency) {
+		a.start("a")
+		point := mustMoment(t, a.Cluster)
+		a.repair(runs.Cancel, "a")
+		undo := mustRewind(t, a.Cluster, "Trip", "a", point, "").Undo
+		a.wantDoctorToName("a", false)
+		mustRewind(t, a.Cluster, "Trip", "a", undo, "")
+		a.wantDoctorToName("a", true)
+	})
+}
+
+func TestHeldStuckRunIsRetriedOnlyAfterResume(t *testing.T) {
+	for _, key := range []string{"original", "copy"} {
+		t.Run(key, func(t *testing.T) {
+			withAgency(t, func(t *testing.T, a *agency) {
+				a.start("original")
+				a.repair(runs.Cancel, "original")
+				a.wantDoctorToName("original", true)
+				point, source := mustMoment(t, a.Cluster), ""
+				if key == "copy" {
+					mustRewind(t, a.Cluster, "Trip", "original", point, key)
+					source = ", original stuck refund"
+				} else {
+					a.Kill(0)
+					cfg := restore.Config{Bucket: a.bucket, Hold: true}
+					a.Cluster = nodetest.StartRestored(t, cfg, nil, a.class)
+				}
+				a.wantListed(key + " stuck refund" + source)
+				a.wantDoctorToName(key, false)
+
+				a.bankOpen.Store(true)
+				a.repair(runs.Retry, key)
+				if a.refunds.Load() != 0 {
+					t.Error("the step has run during the hold")
+				}
+				_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{}, nil)
+				<-time.After(5 * time.Second)
+				if n := a.refunds.Load(); n != 1 || err != nil {
+					t.Errorf("%d refunds, %v; want 1", n, err)
+				}
+				a.wantListed(key + " failed seat" + source)
+			})
+		})
+	}
+}
