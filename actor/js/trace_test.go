@@ -103,3 +103,28 @@ func TestInterleavedRequestsKeepTheirOwnTraces(t *testing.T) {
 		}
 	})
 }
+
+func TestClientSocketCarriesTheTrace(t *testing.T) {
+	withSite(t, func(s site) {
+		s.origin()
+		const parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+		const echo = `return new Response([await ask("header traceparent"),
+			await ask("header tracestate")].join())`
+		upgrade := func(headers string) string {
+			return client + `const { webSocket: ws } = await fetch("http://a.test/socket",
+				{ headers: { upgrade: "websocket", ` + headers + ` } }); ws.accept(); `
+		}
+		ctx := tracing.With(s.t.Context(), tracing.Parse(parent, "a=b"))
+		for open, want := range map[string]string{connected: parent + ",a=b",
+			upgrade(""): parent + ",a=b", upgrade(`traceparent: "own"`): "own,"} {
+			resp, err := s.rt.Fetch(ctx, s.program, runs(open+echo))
+			if err != nil {
+				s.t.Fatal(err)
+			}
+			if string(resp.Body) != want {
+				s.t.Errorf("%s\nthe server got %q, want %q", open, resp.Body, want)
+			}
+		}
+		s.want(connected+echo, ",")
+	})
+}
