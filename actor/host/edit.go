@@ -152,6 +152,9 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 			if res.Err != nil {
 				return "", res.Err
 			}
+			if e.Delete && e.outcome == Done { // an imported run must not inherit the failure
+				s.recovers(failingKey{id: id, kind: KindFlow})
+			}
 			indexer{s}.correctEntry(id, func() {})
 			return e.outcome, nil
 		case <-expired.C: // the sender can now learn that the event in the mailbox will do nothing

@@ -117,15 +117,21 @@ func TestRunsAreListedAfterRewindsAndARestore(t *testing.T) {
 	})
 }
 
-func TestDoctorForgetsAStuckRunThatWasRewound(t *testing.T) {
+func TestDoctorForgetsAStuckRunThatWasRewoundOrReplaced(t *testing.T) {
 	withAgency(t, func(t *testing.T, a *agency) {
 		a.start("a")
+		text := exportText(t, a.Cluster)
 		point := mustMoment(t, a.Cluster)
 		a.repair(runs.Cancel, "a")
 		undo := mustRewind(t, a.Cluster, "Trip", "a", point, "").Undo
 		a.wantDoctorToName("a", false)
 		mustRewind(t, a.Cluster, "Trip", "a", undo, "")
 		a.wantDoctorToName("a", true)
+
+		a.repair(runs.Retry, "a")
+		a.wantDoctorToName("a", true)
+		importText(t, a.Cluster, text, ops.Replace, false)
+		a.wantDoctorToName("a", false)
 	})
 }
 
