@@ -127,8 +127,9 @@ func TestNodeAndDoctorAskForFetchAllowAndAToken(t *testing.T) {
 		n.wait("serving at")
 		var notes []byte
 		n.until("doctor to end with 0", func() bool {
-			notes, err = program(t, dir, "doctor", "--server", at[0].Listen).Output()
-			return err == nil
+			doctor := program(t, dir, "doctor", "--server", at[0].Listen)
+			notes, _ = doctor.CombinedOutput()
+			return readExitCode(doctor, string(notes)) == 0
 		})
 		n.stop()
 		for _, text := range []string{n.output(), string(notes)} {
