@@ -11,51 +11,41 @@ import (
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
-// The additions to stored data, as gossip.Meta.Formats counts them.
-const (
-	formatTimes   = 1 // databases with times as SQLite writes them
-	formatClosed  = 2 // records of objects that are closed for a rewind
-	formatWork    = 3 // schedules, messages, expiry and index entries
-	formatNewWork = 4 // what 0.3.0 has added to those
+// formats is the ring.Format of this build, as gossip.Meta carries it.
+const formats = uint8(ring.Format040)
 
-	formats = formatNewWork // of this build
-)
+// hasFormat reports whether every member reads f. For a member that this process has not heard, it
+// believes the other members or its own record. Otherwise a restart, or a new node, while a member
+// is dead would stop all messages.
+func (k *known) hasFormat(f ring.Format) bool { return k.clusterReads() > uint8(f) }
 
-func (k *known) newFormats() bool { return k.allRead(formatTimes) }
-
-// newWork implements host.Options.NewWork. Like allowWork, it stays true while a member is dead.
-func (k *known) newWork() bool { return k.clusterReads() > formatNewWork }
-
-// allRead reports whether every member is known to read a format. A member that this process has
-// never heard may be of 0.1.0.
-func (k *known) allRead(format uint8) bool {
-	r, g := k.Ring(), k.gossip.Load()
-	return r != nil && g != nil && !slices.ContainsFunc(r.Members(), func(m ring.Member) bool {
-		return g.Formats(m.ID) < format
-	})
-}
-
-// allowWork implements host.Options.AllowWork. Unlike allRead, it does not take every member that
-// it has not heard for one of 0.1.0. Otherwise a restart, or a new node, while a member is dead
-// would stop all messages.
-func (k *known) allowWork() error {
-	if k.clusterReads() > formatWork {
+// checkFormat implements host.Options.CheckFormat.
+func (k *known) checkFormat(f ring.Format) error {
+	if k.hasFormat(f) {
 		return nil
 	}
 	if r, g := k.Ring(), k.gossip.Load(); r != nil && g != nil {
 		for _, m := range r.Members() {
-			if g.Formats(m.ID) >= formatWork {
+			if g.Formats(m.ID) >= uint8(f) {
 				continue
 			}
-			is := "runs an older version, such as 0.1.0,"
+			is := "runs an older version"
 			if heard, _ := g.Heard(m.ID); !heard {
-				is = "does not answer, may run version 0.1.0,"
+				is = "does not answer, may run an older version,"
 			}
 			return fmt.Errorf("the member at %s %s and could lose it; update or remove that member",
 				m.Addr, is)
 		}
 	}
 	return errors.New("this node does not know the other members yet; try again")
+}
+
+// heardFormat is a stricter hasFormat: this process has heard from every member that it reads f.
+func (k *known) heardFormat(f ring.Format) bool {
+	r, g := k.Ring(), k.gossip.Load()
+	return r != nil && g != nil && !slices.ContainsFunc(r.Members(), func(m ring.Member) bool {
+		return g.Formats(m.ID) < uint8(f)
+	})
 }
 
 // clusterReads returns this node's gossip.Meta.AllRead.
@@ -92,13 +82,14 @@ func (e *evidence) add(heard bool, reads, says uint8) {
 }
 
 // allRead concludes. For members that this process has not heard, it believes the others, who may
-// have run while this node did not. Without them it believes what it has stored.
+// have run while this node did not. Without them it believes what it has stored. With neither it
+// knows nothing, unless it has heard a member of 0.1.0, than which none is older.
 func (e *evidence) allRead(stored uint8) uint8 {
 	heard := lower(e.least, formats+1)
 	switch {
 	case e.unheard && e.said != 0:
 		return min(heard, e.said)
-	case e.unheard && (stored != 0 || heard > formats):
+	case e.unheard && (stored != 0 || heard > 1):
 		return min(heard, stored)
 	}
 	return heard

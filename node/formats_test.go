@@ -24,6 +24,9 @@ func TestWhatAllMembersRead(t *testing.T) {
 		"joined while one is dead": {[]member{{true, formats, current}, silent}, unknown,
 			current},
 		"one went back while this slept": {[]member{{true, formats, old}, silent}, current, old},
+		"one is of the last release":     {[]member{{true, formats - 1, formats}}, current, formats},
+		"nobody knows, in an update": {[]member{{true, formats - 1, unknown}, silent}, unknown,
+			unknown},
 		"nobody knows": {[]member{{true, formats, unknown}, silent}, unknown,
 			unknown},
 	} {

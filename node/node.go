@@ -91,12 +91,10 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		MaxActivations: cfg.MaxActivations,
 		Processes:      processes{n},
 		Measured:       n.times.Event,
-		NewFormats:     func() bool { return n.known.newFormats() },
 		Cluster:        func() ring.ClusterID { return n.known.Cluster() },
 		ShardOf:        func(id actor.ID) ring.ShardID { return n.known.shardOf(id) },
 		ClockIsFar:     func() bool { return n.known.clockIsFar() },
-		AllowWork:      func() error { return n.known.allowWork() },
-		NewWork:        func() bool { return n.known.newWork() },
+		CheckFormat:    func(f ring.Format) error { return n.known.checkFormat(f) },
 	}
 	opts.Find = func(ctx context.Context, q actor.Query) ([]actor.Found, error) {
 		return n.client.Find(ctx, q)
@@ -234,7 +232,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.inbound = &inbound{known: n.known, refusals: n.refusals}
 	b.Node, b.Boot, b.Ring, b.Logger = n.self.ID, n.self.Boot, n.known.Ring,
 		component(n.log, "backup")
-	b.AllNew = n.known.newWork
+	b.AllNew = func() bool { return n.known.hasFormat(ring.Format030) }
 	n.backup = backup.New(b)
 	n.rewinds = n.newRewinds()
 	n.build = build.New(program(), classes)
@@ -299,7 +297,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		HTTPTLS:     n.security.site.Config(),
 		Origins:     pages,
 		ClockIsFar:  n.known.clockIsFar,
-		NewWork:     func() bool { return n.known.newWork() },
+		CheckFormat: func(f ring.Format) error { return n.known.checkFormat(f) },
 		Build:       n.build,
 		Expect:      n.cfg.BootstrapExpect,
 		Classes:     classes,

@@ -1,6 +1,9 @@
 package node
 
-import "github.com/ringfence/ringfence/node/internal/rewind"
+import (
+	"github.com/ringfence/ringfence/node/internal/rewind"
+	"github.com/ringfence/ringfence/ring"
+)
 
 // newRewinds returns the service that rewinds this node's objects.
 func (n *Node) newRewinds() *rewind.Service {
@@ -8,7 +11,7 @@ func (n *Node) newRewinds() *rewind.Service {
 		Host:       n.host,
 		Backup:     n.backup,
 		Cluster:    n.known.Cluster,
-		Understood: func() bool { return n.known.allRead(formatClosed) },
+		Understood: func() bool { return n.known.heardFormat(ring.FormatClosed) },
 		DiskLow:    func() bool { return n.engine.Disk().Low() },
 		Logger:     component(n.log, "rewind"),
 	}

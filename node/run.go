@@ -266,7 +266,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 		ReplaceAfter: n.cfg.ReplaceAfter,
 		Quarantine:   n.cfg.Quarantine,
 		Plan:         n.cfg.plan,
-		Mixed:        func() bool { return !n.known.newWork() },
+		Mixed:        func() bool { return !n.known.hasFormat(ring.Format030) },
 		Logger:       component(n.log, "control"),
 		Followers: []func(old, r *ring.Ring){
 			// The driver is first: a token that a replica acquires because of the ring carries the

@@ -50,7 +50,7 @@ type forWorkers struct{ *Node }
 
 func (w forWorkers) Alive() []ring.NodeID { return w.known.alive() }
 
-func (w forWorkers) AllUpdated() bool { return w.known.newWork() }
+func (w forWorkers) AllUpdated() bool { return w.known.hasFormat(ring.Format030) }
 
 func (w forWorkers) Ask(ctx context.Context, id ring.NodeID, name string,
 	body []byte) ([]byte, error) {

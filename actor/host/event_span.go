@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/tracing"
+	"github.com/ringfence/ringfence/ring"
 )
 
 // This file gives events their trace context and their spans: see package tracing.
@@ -130,7 +131,7 @@ func finishSpan(r *run, err *actor.Error) {
 
 // encodeContext returns the post.Message.Trace of a message that r sends with ctx.
 func encodeContext(ctx context.Context, r *run) string {
-	if c := tracing.From(ctx); c != nil && r.s.h.opts.NewWork() {
+	if c := tracing.From(ctx); c != nil && r.s.h.hasFormat(ring.Format030) {
 		return string(c.Encode())
 	}
 	return ""

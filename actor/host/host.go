@@ -40,19 +40,25 @@ type Options struct {
 	// event is queued and delays other calls, so it must not block. If it is nil, nothing is
 	// refused.
 	Authorize func(context.Context, actor.Access) error
-	// NewFormats reports whether every member of the cluster reads the formats that came after
-	// version 0.1.0. If it is nil, they do.
+	// CheckFormat returns nil if every member of the cluster reads a format, and otherwise an error
+	// that names one that may not. It must not block. If it is nil, all members read all formats.
+	CheckFormat func(ring.Format) error
+	// NewFormats reports whether every member reads ring.FormatTimes. It may be nil.
+	//
+	// Deprecated: Use CheckFormat.
 	NewFormats func() bool
 	// Cluster returns the cluster's ID, which is part of each message's origin. It must be known
 	// before a shard is opened. If it is nil, the ID is zero.
 	Cluster func() ring.ClusterID
 	// ShardOf returns the shard of an object, for actor.Autostart. If it is nil, that is shard 0.
 	ShardOf func(actor.ID) ring.ShardID
-	// AllowWork says why no schedule, message, expiry or index entry may be stored now: a member
-	// could lose it. If it is nil, they may.
+	// AllowWork says why a member may not read ring.Format020. It may be nil.
+	//
+	// Deprecated: Use CheckFormat.
 	AllowWork func() error
-	// NewWork reports whether every member knows what version 0.3.0 has added to the records of
-	// work and to the delivery of messages. If it is nil, they do.
+	// NewWork reports whether every member reads ring.Format030. It may be nil.
+	//
+	// Deprecated: Use CheckFormat.
 	NewWork func() bool
 	// ClockIsFar reports whether this node's clock is far from those of the other members. Nothing
 	// expires while it is. It must not block, and may be nil.
@@ -97,8 +103,8 @@ func (o *Options) fill() {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	if o.NewWork == nil {
-		o.NewWork = func() bool { return true }
+	if o.CheckFormat == nil {
+		o.CheckFormat = o.askDeprecated
 	}
 	def(&o.IdleTimeout, time.Minute)
 	def(&o.MailboxLimit, 4096)

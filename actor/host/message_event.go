@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/tracing"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -176,7 +177,7 @@ func (e *messageEvent) stillRuns(r *run) (runs bool) {
 // other messages may have run while the method was outside.
 func (e *messageEvent) result(r *run, value []byte, failure *actor.Error) ([]shard.Write, error) {
 	book := e.receipts(r)
-	if r.s.h.opts.NewWork() {
+	if r.s.h.hasFormat(ring.Format030) {
 		book.Spans = post.MaxSpans
 	}
 	ws, err := book.Add(&e.env)

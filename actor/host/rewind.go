@@ -214,7 +214,7 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 
 // HoldsCopy reports whether Finish holds the object, because it is a copy. Its constructor would
 // otherwise set alarms and schedules, and the copy would act beside its source.
-func (w *Rewinding) HoldsCopy() bool { return w.rec.From != "" && w.s.h.opts.NewWork() }
+func (w *Rewinding) HoldsCopy() bool { return w.rec.From != "" && w.s.h.hasFormat(ring.Format030) }
 
 // opening returns the writes that open the object. Call it with the lock held.
 func (w *Rewinding) opening(result []byte) []shard.Write {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/ring"
 )
 
 // A database does long work, and has state of its own during an event. These methods tell it what
@@ -127,6 +128,4 @@ func (b *instance) MaySync(ctx context.Context) bool {
 }
 
 // NewFormats reports whether every member of the cluster reads the formats that came after 0.1.0.
-func (b *instance) NewFormats() bool {
-	return b.s.h.opts.NewFormats == nil || b.s.h.opts.NewFormats()
-}
+func (b *instance) NewFormats() bool { return b.s.h.hasFormat(ring.FormatTimes) }

@@ -40,8 +40,7 @@ func (s *ownedShard) start(cl *class, id actor.ID) {
 		if _, started, _ := s.lease.Get(shard.StartedKey(id.Class, id.Key)); started {
 			return
 		}
-		allow := s.h.opts.AllowWork
-		if !s.work.holds.isHeld(id) && (allow == nil || allow() == nil) {
+		if !s.work.holds.isHeld(id) && s.h.hasFormat(ring.Format020) {
 			e := &startEvent{call: Call{Object: id, Method: "Autostart"},
 				ended: make(chan *actor.Error, 1)}
 			s.deliverOwn(cl, e, &e.call)

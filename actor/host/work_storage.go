@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/actor/internal/seam"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -52,10 +53,8 @@ func (b *instance) badWork(format string, args ...any) error {
 
 // allowWork refuses what a member of the cluster could lose.
 func (b *instance) allowWork(what string) error {
-	if allow := b.s.h.opts.AllowWork; allow != nil {
-		if err := allow(); err != nil {
-			return b.badWork("cannot use %s: %v", what, err)
-		}
+	if err := b.s.h.opts.CheckFormat(ring.Format020); err != nil {
+		return b.badWork("cannot use %s: %v", what, err)
 	}
 	return nil
 }

@@ -138,7 +138,11 @@ type Config struct {
 	Bundler deploy.Bundler // nil without --workers
 	// FetchUnrestricted says that Workers run without --fetch-allow.
 	FetchUnrestricted bool
-	// NewWork is as in host.Options.
+	// CheckFormat is as in host.Options. If it is nil, the members' formats are unknown.
+	CheckFormat func(ring.Format) error
+	// NewWork reports whether every member reads ring.Format030.
+	//
+	// Deprecated: Use CheckFormat.
 	NewWork func() bool
 	// Holds is host.OpenHolds.
 	Holds func(ring.ShardID) (*host.Holds, *actor.Error)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -51,7 +52,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 		Workers:      a.workersStatus(),
 		Slow:         listSlowNodes(a.cfg.Groups()),
 		ClockIsFar:   a.clockIsFar(),
-		CanHold:      a.cfg.NewWork != nil && a.cfg.NewWork(),
+		CanHold:      a.hasFormat(ring.Format030),
 	}
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
 	if w := out.Workers; w != nil {

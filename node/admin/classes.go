@@ -6,6 +6,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/web/schema"
 )
 
@@ -42,7 +43,7 @@ type methodInfo struct {
 
 func (a *Admin) answerClasses(context.Context, []byte) ([]byte, error) {
 	out := a.describe()
-	out.Upgrading = a.cfg.NewWork != nil && !a.cfg.NewWork()
+	out.Upgrading = a.lacksFormat(ring.Format030)
 	out.Classes = slices.Clip(out.Classes)
 	for _, name := range a.scriptClasses() {
 		if !slices.ContainsFunc(out.Classes, func(c classInfo) bool { return c.Class == name }) {

@@ -26,7 +26,7 @@ type editorOperation struct {
 
 func (a *Admin) editorOperations() []editorOperation {
 	e := editor.New(a.cfg.Workers, a.cfg.Bundler, a.cfg.Preview)
-	e.NewWork = a.cfg.NewWork
+	e.HasFormat = a.hasFormat
 	return []editorOperation{
 		{name: "worker-list", right: access.See, answer: withoutBody(e.List)},
 		{name: "worker-traffic", right: access.See, answer: withoutBody(e.Traffic)},

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 )
 
@@ -121,7 +122,7 @@ func (x *exporter) add(from *ExportCursor) error {
 	if !x.q.KeepGoing {
 		room = oldExportBytes
 	}
-	causes := x.q.Causes && x.a.cfg.NewWork != nil && x.a.cfg.NewWork()
+	causes := x.q.Causes && x.a.hasFormat(ring.Format030)
 	lines, next, err := exportLines(at, from, x.a.readExpiryClock(), room, causes)
 	if err == nil && next != nil && next.Work != nil && !x.q.KeepGoing {
 		err = errOldCommand(at.object)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -21,8 +22,8 @@ type Editor struct {
 	preview  deploy.Previewer
 	building chan struct{} // semaphore: a version may have hundreds of megabytes of assets
 
-	// NewWork reports whether all members run 0.3.0 or later. If it is nil, some may not.
-	NewWork func() bool
+	// HasFormat reports whether all members read a format. If it is nil, some may not.
+	HasFormat func(ring.Format) bool
 }
 
 // New returns the Editor of a node. b and p are nil without --workers.
@@ -200,7 +201,7 @@ func (e *Editor) build(ctx context.Context, d *Draft, use func(*deploy.Upload) e
 	u.Exports.Classes = slices.Sorted(maps.Values(v.Classes))
 	if len(changed) > 0 {
 		project := originals(u.Sources, changed)
-		u.Sources.ForOldNodes = e.NewWork == nil || !e.NewWork()
+		u.Sources.ForOldNodes = e.HasFormat == nil || !e.HasFormat(ring.Format030)
 		if u, err = e.bundler.Rebundle(ctx, u, changed); err != nil {
 			return err
 		}
