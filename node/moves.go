@@ -2,7 +2,6 @@ package node
 
 import (
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 )
@@ -25,5 +24,5 @@ func (n *Node) listDelayedMoves() []ops.DelayedMove {
 
 // findOldestEvent implements handover.Config.OldestEvent.
 func (n *Node) findOldestEvent(s ring.ShardID) (id actor.ID, method string) {
-	return host.OldestEvent(n.host, s)
+	return n.host.OldestEvent(s)
 }

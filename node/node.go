@@ -310,7 +310,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Rewinds:     n.rewinds,
 		Work:        n.host,
 		Holds: func(s ring.ShardID) (*host.Holds, *actor.Error) {
-			return host.OpenHolds(n.host, s)
+			return n.host.OpenHolds(s)
 		},
 		Workers:  n.workers,
 		Preview:  n.cfg.Preview,
@@ -358,8 +358,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 
 		FetchUnrestricted: n.cfg.FetchUnrestricted,
 		Queues: func() admin.Queues {
-			return admin.Queues{Mailboxes: host.Mailboxes(n.host), CPU: host.CPU(n.host),
-				Backlogs: host.Backlogs(n.host)}
+			return admin.Queues{Mailboxes: n.host.Mailboxes(), CPU: n.host.CPU(),
+				Backlogs: n.host.Backlogs()}
 		},
 	}), nil
 }

@@ -29,7 +29,7 @@ type Backlog struct {
 }
 
 // Backlogs returns the backlogs of h by class and kind. It takes each shard's lock for a moment.
-func Backlogs(h *Host) []Backlog {
+func (h *Host) Backlogs() []Backlog {
 	var all backlogs
 	limited := map[string]bool{}
 	for name, cl := range h.classes {

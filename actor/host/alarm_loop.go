@@ -134,7 +134,7 @@ func (s *ownedShard) deliverOwn(cl *class, k kind, c *Call) {
 
 // noteAwait tells the scheduler that r waits for another system, if it has delivered r. A call to
 // an object is no such wait: it is work for the cluster, and thousands would fill mailboxes.
-func noteAwait(r *run) {
+func (r *run) noteAwait() {
 	slot := r.Object
 	switch e := r.kind.(type) {
 	case *alarmEvent:

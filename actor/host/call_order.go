@@ -15,7 +15,7 @@ type Order interface {
 }
 
 // noteRefusal tells the Order of r, if it has one, that r will not run.
-func noteRefusal(r *run) {
+func (r *run) noteRefusal() {
 	if c, ok := r.kind.(*Call); ok && c.Order != nil {
 		c.Order.NoteRefusal()
 	}

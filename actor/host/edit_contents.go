@@ -29,7 +29,7 @@ func (r *run) planContents(
 		ClassVersion: versions[id.Class], Origin: s.work.office.Origin(), Now: nowMilli(),
 		Nonce: rand.Uint64, CheckReply: new(ledger.Record).Decode}
 	f.Import, f.Importing = unfinished[id]
-	if index := findDerivedIndex(s.h, id.Class); index != nil {
+	if index := s.h.findDerivedIndex(id.Class); index != nil {
 		f.DerivedIndex = index.Name
 	}
 	if hasAlarm {

@@ -47,7 +47,7 @@ func (r *run) findCause() cause.Cause {
 
 // ensureCause returns the cause for work that r stores. An event without one draws one: a backup
 // may hold that work, and each restore must give it the same cause.
-func ensureCause(ctx context.Context, r *run) cause.Cause {
+func (r *run) ensureCause(ctx context.Context) cause.Cause {
 	if c := Cause(ctx); c != 0 {
 		return c
 	}
@@ -56,12 +56,12 @@ func ensureCause(ctx context.Context, r *run) cause.Cause {
 }
 
 // drawNonce returns the nonce of a schedule that r sets. at is 0 for a cron.
-func drawNonce(ctx context.Context, r *run, name string, at int64) uint64 {
+func (r *run) drawNonce(ctx context.Context, name string, at int64) uint64 {
 	if at == 0 {
 		return rand.Uint64()
 	}
 	now := time.Now()
-	e := cause.Event{Object: r.Object, Cause: ensureCause(ctx, r), Constructs: !r.b.constructed(),
+	e := cause.Event{Object: r.Object, Cause: r.ensureCause(ctx), Constructs: !r.b.constructed(),
 		Began: now.Add(r.start - r.s.h.clock()).UnixMilli(), Now: afterMilli()}
 	var running uint64
 	if due, ok := r.kind.(*scheduleEvent); ok {

@@ -17,38 +17,38 @@ const messageCPUWait = 10 * time.Second
 type CPUStats = queue.Stats
 
 // CPU reports on the events of h that wait for a CPU.
-func CPU(h *Host) CPUStats { return h.cpu.Stats() }
+func (h *Host) CPU() CPUStats { return h.cpu.Stats() }
 
 // awaitCPU waits until r may begin, or returns its refusal. The Pass is nil if r did not wait.
-func awaitCPU(r *run) (*cpu.Pass, *actor.Error) {
-	if !mustAwaitCPU(r) || r.expired() {
+func (r *run) awaitCPU() (*cpu.Pass, *actor.Error) {
+	if !r.mustAwaitCPU() || r.expired() {
 		return nil, nil
 	}
-	pass, retryAfter := r.s.h.cpu.Await(cpuLineOf(r), cpuBudgetOf(r))
+	pass, retryAfter := r.s.h.cpu.Await(r.cpuLine(), r.cpuBudget())
 	if pass != nil {
 		return pass, nil
 	}
-	noteRefusal(r)
+	r.noteRefusal()
 	err := overloaded(r.Object, textCPU)
 	err.RetryAfter = retryAfter
 	return nil, err
 }
 
 // regainCPU waits until r, which was blocked, may compute again.
-func regainCPU(r *run) {
-	if mustAwaitCPU(r) {
-		r.s.h.cpu.Resume(cpuLineOf(r))
+func (r *run) regainCPU() {
+	if r.mustAwaitCPU() {
+		r.s.h.cpu.Resume(r.cpuLine())
 	}
 }
 
 // mustAwaitCPU spares events on lanes, which cost less than their refusal, and the node's own work.
-func mustAwaitCPU(r *run) bool {
+func (r *run) mustAwaitCPU() bool {
 	_, isChore := r.kind.(*chore)
 	return r.lane.Load() == nil && !isChore && r.class != nil && !r.class.reserved &&
 		r.s.h.cpu.IsShort() && !r.s.over.Load()
 }
 
-func cpuLineOf(r *run) queue.Key {
+func (r *run) cpuLine() queue.Key {
 	k := queue.Key{Class: r.Object.Class, Method: r.call.Method, Source: queue.Background,
 		Scripted: r.class == r.s.h.family}
 	switch r.kind.(type) {
@@ -60,8 +60,8 @@ func cpuLineOf(r *run) queue.Key {
 	return k
 }
 
-// cpuBudgetOf returns the time that r has, or 0 if it must not be refused.
-func cpuBudgetOf(r *run) time.Duration {
+// cpuBudget returns the time that r has, or 0 if it must not be refused.
+func (r *run) cpuBudget() time.Duration {
 	switch r.kind.(type) {
 	case *messageEvent:
 		return messageCPUWait

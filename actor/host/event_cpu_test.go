@@ -55,7 +55,7 @@ func TestCallThatGetsNoCPUDidNotRun(t *testing.T) {
 		time.Sleep(40 * time.Millisecond)
 		close(engine)
 		e := hasty.fails(actor.ErrOverloaded, actor.DidNotRun)
-		if s := CPU(w.h); e.RetryAfter <= 0 || s.Refused != 1 || s.Class != "Probe" {
+		if s := w.h.CPU(); e.RetryAfter <= 0 || s.Refused != 1 || s.Class != "Probe" {
 			t.Errorf("retry after %v; %+v", e.RetryAfter, s)
 		}
 		time.Sleep(30 * time.Second)

@@ -20,7 +20,7 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 	if _, unheard := r.kind.(task); unheard {
 		r.report(r.res.Err)
 	}
-	paceBatch(r, measureBatch(writes), nil)
+	r.paceBatch(measureBatch(writes), nil)
 	var full spaceWait
 	for {
 		s.mu.Lock()

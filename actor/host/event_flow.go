@@ -90,7 +90,7 @@ func (f flowRun) CountEnd(failed, canceled bool) {
 type RunCounts struct{ Started, Done, Failed, Canceled uint64 }
 
 // CountRuns returns the counts of each flow, by class.
-func CountRuns(h *Host) map[string]RunCounts {
+func (h *Host) CountRuns() map[string]RunCounts {
 	all := map[string]RunCounts{}
 	for name, cl := range h.classes {
 		if t, c := cl.Options().Traits, &cl.runs; t != nil && t.IsFlow {

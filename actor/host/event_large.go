@@ -19,7 +19,7 @@ func measureBatch(writes []shard.Write) (bytes int) {
 // paceBatch holds a large batch of r back while the links to other nodes are full, so that the
 // small batches of its shard go first. It never fails the event: after half of the time that is
 // left, the batch goes without a turn. Call it without a lock. done may be nil.
-func paceBatch(r *run, bytes int, done <-chan struct{}) {
+func (r *run) paceBatch(bytes int, done <-chan struct{}) {
 	if bytes < shard.LargeBatchBytes {
 		return
 	}

@@ -41,7 +41,7 @@ func (b *instance) push(ctx context.Context, r *run, waiter any, outward bool) e
 	r.mu.Lock()
 	bytes := measureBatch(r.pending.Writes)
 	r.mu.Unlock()
-	paceBatch(r, bytes, ctx.Done())
+	r.paceBatch(bytes, ctx.Done())
 	var full spaceWait
 	for {
 		space, err := b.submit(r, waiter, outward)
@@ -136,7 +136,7 @@ func (b *instance) settled(ctx context.Context, r *run, wait chan tenure.Why) er
 	r.waits()
 	select {
 	case why := <-wait:
-		regainCPU(r)
+		r.regainCPU()
 		return b.refused(r, why)
 	case <-ctx.Done():
 		e := waited(b.id(), context.Cause(ctx), actor.Ran, "waiting for writes to be durable")
@@ -214,7 +214,7 @@ func (b *instance) comeBack(r *run) error {
 	r.mu.Unlock()
 	b.s.do(out)
 	why := <-wait
-	regainCPU(r)
+	r.regainCPU()
 	if r.onProbation {
 		r.movesOnProbation(false)
 	}
@@ -255,7 +255,7 @@ func (b *instance) Await(ctx context.Context, fn func(context.Context) error) er
 		}
 	}()
 	if err == nil {
-		noteAwait(r)
+		r.noteAwait()
 		err = fn(away{ctx})
 	}
 	back = true
@@ -284,8 +284,8 @@ func (b *instance) WaitUntil(fn func(context.Context) error) {
 	// A script's task runs the callbacks of many events, each in its own trace. The event that is
 	// in progress now may have nothing to do with them.
 	if r.class != b.s.h.family {
-		r.call.Trace = findCurrentContext(b)
-		beginSpan(r)
+		r.call.Trace = b.findCurrentContext()
+		r.beginSpan()
 	}
 	if l := b.book.Load(); l != nil {
 		l.TaskStarted()

@@ -91,7 +91,7 @@ func (r *run) fail(e ending, err *actor.Error) ending {
 // exec runs the code of the event. If the code ends its goroutine, as Abort does, exec does not
 // return, and another goroutine continues with the activation.
 func (r *run) exec() (e ending) {
-	pass, refusal := awaitCPU(r)
+	pass, refusal := r.awaitCPU()
 	defer pass.End()
 	r.codeBegins()
 	if refusal != nil {
@@ -129,7 +129,7 @@ func (r *run) exec() (e ending) {
 func (r *run) panicked(p any) *actor.Error {
 	stack := debug.Stack()
 	r.s.h.log.Error("the class's code panicked; the object is reset", "object", r.Object,
-		"method", r.calledName(), "panic", p, "stack", string(stack), traceAttr(findContext(r)))
+		"method", r.calledName(), "panic", p, "stack", string(stack), traceAttr(r.findContext()))
 	return &actor.Error{Code: actor.CodePanic, Outcome: actor.Ran, Remote: true, Reset: true,
 		Message: fmt.Sprintf("the object's code panicked: %v", p)}
 }
@@ -188,7 +188,7 @@ func (r *run) awaitLease() error {
 	switch {
 	case err == nil:
 		r.proved = r.s.lease.Proves()
-		regainCPU(r)
+		r.regainCPU()
 		return nil
 	case errors.As(err, &why):
 		r.s.lose(why)
@@ -342,7 +342,7 @@ func (r *run) Value(key any) any {
 	case cause.Key{}:
 		return r.findCause()
 	case tracing.Key{}:
-		return findContext(r)
+		return r.findContext()
 	}
 	return nil
 }

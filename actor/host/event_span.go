@@ -14,7 +14,7 @@ import (
 // This file gives events their trace context and their spans: see package tracing.
 
 // findContext returns the parent of the calls and messages of r, or nil.
-func findContext(r *run) *tracing.Context {
+func (r *run) findContext() *tracing.Context {
 	if e, ok := r.kind.(*scheduleEvent); ok {
 		if c := e.joined.Load(); c != nil {
 			return c
@@ -28,7 +28,7 @@ func findContext(r *run) *tracing.Context {
 
 // findCurrentContext is findContext for code that has no ctx. It takes the event that has the turn,
 // or otherwise the only one in progress.
-func findCurrentContext(b *instance) *tracing.Context {
+func (b *instance) findCurrentContext() *tracing.Context {
 	b.s.mu.Lock()
 	defer b.s.mu.Unlock()
 	var current *run
@@ -42,11 +42,11 @@ func findCurrentContext(b *instance) *tracing.Context {
 	if count == 0 || count > 1 && current.out.Load() {
 		return nil
 	}
-	return findContext(current)
+	return current.findContext()
 }
 
 // beginSpan begins the span of an arriving event. No other goroutine may know r yet.
-func beginSpan(r *run) {
+func (r *run) beginSpan() {
 	if !tracing.Enabled() {
 		return
 	}
@@ -92,7 +92,7 @@ func (flowRun) JoinTrace(ctx context.Context, parent *tracing.Context) {
 }
 
 // finishSpan exports the span of an event that is answered now, if it has one.
-func finishSpan(r *run, err *actor.Error) {
+func (r *run) finishSpan(err *actor.Error) {
 	t := r.trace
 	span := t.span.Swap(nil)
 	if span == nil {
@@ -130,7 +130,7 @@ func finishSpan(r *run, err *actor.Error) {
 }
 
 // encodeContext returns the post.Message.Trace of a message that r sends with ctx.
-func encodeContext(ctx context.Context, r *run) string {
+func (r *run) encodeContext(ctx context.Context) string {
 	if c := tracing.From(ctx); c != nil && r.s.h.hasFormat(ring.Format030) {
 		return string(c.Encode())
 	}

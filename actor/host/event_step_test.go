@@ -45,7 +45,7 @@ func TestBacklogOfStepsEndsWithAHigherLimit(t *testing.T) {
 		Late: time.Second, Object: actor.ID{Class: "Probe", Key: "1"}, Waiting: 2, Running: 1,
 		Limit: 1}}} {
 		inLimitedFlows(t, limit, func(w *world) {
-			if got := Backlogs(w.h); !slices.Equal(got, want) {
+			if got := w.h.Backlogs(); !slices.Equal(got, want) {
 				t.Errorf("limit %d: %+v", limit, got)
 			}
 		})

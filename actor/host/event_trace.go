@@ -146,14 +146,14 @@ func (r *run) report(err *actor.Error) {
 		t.report(r.s.h)
 	}
 	if t != nil {
-		finishSpan(r, err)
+		r.finishSpan(err)
 	}
 	var rec *tail.Record
 	switch {
 	case r.interest == tail.Recorded:
 		rec = t.record(time.Now())
 		rec.Kind, rec.Method = r.names()
-		rec.Trace = findContext(r).ID()
+		rec.Trace = r.findContext().ID()
 	case keep:
 		rec = r.described()
 		rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
@@ -219,7 +219,7 @@ func (r *run) described() *tail.Record {
 	}
 	return &tail.Record{Class: r.Object.Class, Key: r.Object.Key, Kind: kind, Method: method,
 		Token: uint64(r.s.lease.Token()), Chain: chain, Caller: nameOf(r.call.Caller),
-		Trace: findContext(r).ID(), Logs: []tail.Log{}}
+		Trace: r.findContext().ID(), Logs: []tail.Log{}}
 }
 
 // names returns the event's kind and method as records show them.
@@ -265,7 +265,7 @@ func (h *Host) reportLong() {
 		defer s.mu.Unlock()
 		s.t.EachRunning(func(ev *tenure.Event) {
 			if r := ev.Data.(*run); r.trace != nil && r.trace.head != nil {
-				runs, contexts = append(runs, r), append(contexts, findContext(r))
+				runs, contexts = append(runs, r), append(contexts, r.findContext())
 			}
 		})
 	})

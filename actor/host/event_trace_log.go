@@ -58,7 +58,7 @@ func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
 // recordLine adds a line to the record of r. A script's event may run code of another trace, whose
 // line gets a record of its own. Otherwise a tail would show it in the wrong trace.
 func (t *traceHandler) recordLine(ctx context.Context, r *run, line *slog.Record) {
-	if r.class != r.s.h.family || t.findContext(ctx).ID() == findContext(r).ID() {
+	if r.class != r.s.h.family || t.findContext(ctx).ID() == r.findContext().ID() {
 		r.trace.log(t, line)
 		return
 	}
@@ -77,7 +77,7 @@ func (t *traceHandler) findContext(ctx context.Context) *tracing.Context {
 			return c
 		}
 	}
-	return findCurrentContext(t.b)
+	return t.b.findCurrentContext()
 }
 
 // traceAttr returns the attribute that names a trace. For nil it is empty, and handlers omit it.

@@ -3,7 +3,7 @@ package host
 import "github.com/ringfence/ringfence/actor"
 
 // serveDirect answers a call of the family's DirectMethod, and reports whether c is one.
-func serveDirect(sh *ownedShard, cl *class, c *Call) bool {
+func (sh *ownedShard) serveDirect(cl *class, c *Call) bool {
 	if cl != sh.h.family {
 		return false
 	}

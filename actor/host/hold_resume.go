@@ -32,7 +32,7 @@ type Holds struct {
 }
 
 // OpenHolds returns the holds of a shard that h owns.
-func OpenHolds(h *Host, id ring.ShardID) (*Holds, *actor.Error) {
+func (h *Host) OpenHolds(id ring.ShardID) (*Holds, *actor.Error) {
 	s := h.open(id)
 	if s == nil || s.over.Load() {
 		return nil, h.elsewhere(actor.ID{}, "this node does not own the shard")

@@ -36,7 +36,7 @@ func (w *world) restoreHeld() {
 
 func (w *world) openHolds() *Holds {
 	w.t.Helper()
-	hs, err := OpenHolds(w.h, fakeShard)
+	hs, err := w.h.OpenHolds(fakeShard)
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -306,7 +306,7 @@ func TestShiftGivesAWaitItsLostTimeBack(t *testing.T) {
 		}
 		wantAfter(time.Hour-time.Second, "[done running failed running]")
 		wantAfter(2*time.Second, "[done failed failed failed]")
-		if got := CountRuns(h)["Probe"]; got != (RunCounts{Started: 4, Done: 1, Failed: 3}) {
+		if got := h.CountRuns()["Probe"]; got != (RunCounts{Started: 4, Done: 1, Failed: 3}) {
 			t.Errorf("%+v", got)
 		}
 	})

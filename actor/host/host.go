@@ -325,7 +325,7 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	if err := h.guardInternal(cl, c); err != nil {
 		return nil, err
 	}
-	if serveDirect(sh, cl, c) {
+	if sh.serveDirect(cl, c) {
 		return nil, nil
 	}
 	m, k := cl.method(c.Method), kind(c)

@@ -91,7 +91,7 @@ type MailboxStats struct {
 type Crowded = tenure.Crowd
 
 // Mailboxes returns the state of h's mailboxes. It takes each shard's lock for a moment.
-func Mailboxes(h *Host) MailboxStats {
+func (h *Host) Mailboxes() MailboxStats {
 	c := &h.counts.mailbox
 	m := MailboxStats{Full: c.full.Load(), Early: c.early.Load(), Expired: c.expired.Load(),
 		Busy: c.busy.Load()}

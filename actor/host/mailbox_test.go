@@ -21,7 +21,7 @@ func TestRefusedCallSucceedsAfterItsHint(t *testing.T) {
 		}
 		w.pass(600 * time.Millisecond)
 		e := last.fails(actor.ErrOverloaded, actor.DidNotRun)
-		m := Mailboxes(w.h)
+		m := w.h.Mailboxes()
 		if e.RetryAfter <= 0 || e.Retryable || len(m.Crowded) != 1 ||
 			m.Crowded[0].Method != "Do" || m.Crowded[0].Cost != 60*time.Millisecond {
 			return fmt.Errorf("refused with %+v; %+v", *e, m)
@@ -30,7 +30,7 @@ func TestRefusedCallSucceedsAfterItsHint(t *testing.T) {
 		again := w.send("hot", "Do", "slow", dueIn(time.Second))
 		w.pass(3 * time.Second)
 		again.want("")
-		if m := Mailboxes(w.h); w.ran.Load() != 17 || m.Early != 24 || len(m.Crowded) > 0 {
+		if m := w.h.Mailboxes(); w.ran.Load() != 17 || m.Early != 24 || len(m.Crowded) > 0 {
 			return fmt.Errorf("%d calls ran, want 17; %+v", w.ran.Load(), m)
 		}
 		return nil
@@ -63,7 +63,7 @@ func TestBusyReceiverServesCallersAndFailsNoMessage(t *testing.T) {
 				time.Sleep(takes + takes/20)
 				read.want(point{})
 			}
-			m, busy := w.h.Metrics(), Mailboxes(w.h).Busy
+			m, busy := w.h.Metrics(), w.h.Mailboxes().Busy
 			if w.ran.Load() != senders*each || m.MessagesFailed > 0 || busy == 0 {
 				return fmt.Errorf("%d ran, %d failed, %d were told to come again", w.ran.Load(),
 					m.MessagesFailed, busy)

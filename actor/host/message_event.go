@@ -186,7 +186,7 @@ func (e *messageEvent) result(r *run, value []byte, failure *actor.Error) ([]sha
 	}
 	if e.env.ReplyTo != "" {
 		reply := e.env.Reply(e.env.From, r.s.work.office.Origin(), value, failure)
-		reply.Trace = encodeContext(r, r)
+		reply.Trace = r.encodeContext(r)
 		ws = append(ws, reply.Writes(r.Object, post.ReplyPlace)...)
 	}
 	return ws, nil
@@ -200,7 +200,7 @@ func (e *messageEvent) respond(r *run, res *Result) {
 			r.s.h.counts.unheardErrors.Add(1)
 			r.s.h.log.Warn("a message ended with an error", "effect", "it is not retried",
 				"object", r.Object, "method", e.env.Method, "from", e.env.From,
-				"error", textOf(res.Err), traceAttr(findContext(r)))
+				"error", textOf(res.Err), traceAttr(r.findContext()))
 		}
 		res = new(Result)
 	}

@@ -23,7 +23,7 @@ func (b *instance) SendMessage(ctx context.Context, to actor.ID, method string, 
 		return err
 	}
 	m := post.Message{To: to, Method: method, ReplyTo: replyTo, Tag: tag, Arg: arg,
-		Cause: ensureCause(ctx, r), Trace: encodeContext(ctx, r)}
+		Cause: r.ensureCause(ctx), Trace: r.encodeContext(ctx)}
 	if err := r.class.checkMessage(&m); err != nil {
 		return b.badWork("cannot send %.60q to %v: %v", method, to, err)
 	}

@@ -58,7 +58,7 @@ func (s *ownedShard) deliver(r *run) (*tenure.Activation, *run) {
 	var buf acts
 	r.watch()
 	r.measure()
-	beginSpan(r)
+	r.beginSpan()
 	s.mu.Lock()
 	out := s.t.Deliver(buf[:0], &r.Event, &r.class.policy)
 	s.applyLocked(out)
@@ -151,7 +151,7 @@ func (s *ownedShard) applyLocked(out []tenure.Action) {
 			s.lease.Confirm(out[i].Round)
 			s.h.counts.confirms.Add(1)
 		case tenure.ActRefuse:
-			noteRefusal(out[i].Event.Data.(*run))
+			out[i].Event.Data.(*run).noteRefusal()
 		case tenure.ActDrop:
 			s.dropped(out[i].Activation)
 		case tenure.ActRespond, tenure.ActWake:

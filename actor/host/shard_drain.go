@@ -40,7 +40,7 @@ func (h *Host) Drained(s ring.ShardID) (Drained, <-chan struct{}) {
 
 // OldestEvent names the event that has held up a shard's drain longest. The ID is zero if no event
 // runs.
-func OldestEvent(h *Host, s ring.ShardID) (id actor.ID, method string) {
+func (h *Host) OldestEvent(s ring.ShardID) (id actor.ID, method string) {
 	if sh := h.open(s); sh != nil {
 		sh.mu.Lock()
 		defer sh.mu.Unlock()

@@ -34,7 +34,7 @@ func (h *Host) Find(ctx context.Context, q *index.Request, certified bool) index
 	if err := h.allowFind(ctx, q, certified); err != nil {
 		return index.Refuse(err)
 	}
-	if derived := findDerivedIndex(h, q.Class); derived != nil && derived.Name == q.Index {
+	if derived := h.findDerivedIndex(q.Class); derived != nil && derived.Name == q.Index {
 		if err := h.reviewer.backfill.awaitEntries(ctx, q.Class); err != nil {
 			return index.Refuse(err)
 		}

@@ -132,7 +132,7 @@ func (x indexer) sweepClass(class string, fill *backfill) {
 // correctEntry delivers a chore if the object's entry is wrong, and does not wait for it. It calls
 // ended in any case. An import or a rewind calls it, because its data may be of version 0.2.0.
 func (x indexer) correctEntry(id actor.ID, ended func()) (wrong bool) {
-	index := findDerivedIndex(x.s.h, id.Class)
+	index := x.s.h.findDerivedIndex(id.Class)
 	// A record that cannot be read is reported when it is used.
 	if ws, _ := planEntry(work.Stored(x.s.lease, id), index); len(ws) == 0 {
 		ended()
@@ -177,7 +177,7 @@ func planEntry(o work.Object, index *traits.Index) ([]shard.Write, error) {
 	return o.SetIndex(e)
 }
 
-func findDerivedIndex(h *Host, class string) *traits.Index {
+func (h *Host) findDerivedIndex(class string) *traits.Index {
 	if cl := h.classes[class]; cl != nil {
 		return cl.Options().Traits.DerivedIndex()
 	}

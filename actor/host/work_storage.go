@@ -140,7 +140,7 @@ func (b *instance) Schedule(ctx context.Context, name string, at int64, spec, zo
 	if _, _, bad := r.decode(method, arg); bad != nil {
 		return b.badWork("cannot schedule %.60q: %s", name, bad.Message)
 	}
-	s := work.Schedule{Name: name, Method: method, Nonce: drawNonce(ctx, r, name, at),
+	s := work.Schedule{Name: name, Method: method, Nonce: r.drawNonce(ctx, name, at),
 		When: work.When{At: at, Spec: spec, Zone: zone}}
 	if ctx.Value(seam.SoonKey{}) != nil {
 		s.MarkSoon()

@@ -144,7 +144,7 @@ type Config struct {
 	//
 	// Deprecated: Use CheckFormat.
 	NewWork func() bool
-	// Holds is host.OpenHolds.
+	// Holds is host.Host.OpenHolds.
 	Holds func(ring.ShardID) (*host.Holds, *actor.Error)
 
 	Rebalancing  func() *ops.Rebalancing  // it or its result may be nil

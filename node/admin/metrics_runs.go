@@ -19,7 +19,7 @@ func collectRunCounts(to chan<- prometheus.Metric, h *host.Host) {
 	send := func(d *prometheus.Desc, n uint64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
 	}
-	for class, c := range host.CountRuns(h) {
+	for class, c := range h.CountRuns() {
 		send(runsStarted, c.Started, class)
 		send(runsEnded, c.Done, class, "done")
 		send(runsEnded, c.Failed, class, "failed")
