@@ -2,7 +2,7 @@
 # The commands of the steps of .ci/run. A step ends at its first command that fails.
 
 # The releases, by commit: a clone may lack the tags.
-releases=(d2ba972 dd68c7d) # 0.1.0, 0.2.0
+releases=(d2ba972 dd68c7d 6d8dae89) # 0.1.0, 0.2.0, 0.3.0
 # Tools and the files of releases are kept here.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.
@@ -76,7 +76,7 @@ step_costs() { must_run slow_test ./node/nodetest -run '^TestCosts$'; }
 # checkout COMMIT prints a directory with the files of a commit. Its place is fixed, so that the
 # compiler's cache knows it in the next run and in other clones.
 checkout() {
-  local dir=$cache/$1 new
+  local dir=$cache/${1:0:7} new
   if [ ! -d "$dir" ]; then
     git cat-file -e "$1^{commit}" ||
       { echo "commit $1 is missing from this clone: git fetch --unshallow" >&2 && return 1; }

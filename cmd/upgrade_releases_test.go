@@ -22,9 +22,10 @@ import (
 const (
 	release010 = "d2ba972"
 	release020 = "dd68c7d"
+	release030 = "6d8dae89"
 )
 
-var upgradeFrom = flag.String("upgrade.from", release010+","+release020,
+var upgradeFrom = flag.String("upgrade.from", release010+","+release020+","+release030,
 	"the revisions that the upgrade tests begin with: ancestors of HEAD, separated by commas")
 
 // A revisionFilter reports whether an upgrade test applies to a revision.
