@@ -145,16 +145,11 @@ func TestSlowAlarmsKeepNoCallWaiting(t *testing.T) {
 				}
 			}
 			c.Kill(dead)
-			ctx, cancel := context.WithCancel(t.Context())
+			ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 			defer cancel()
-			x, reply := c.Client().Object("Settler", "x"), make(chan error, 1)
-			go func() { reply <- x.Call(ctx, "Look", nil, nil, actor.Idempotent("k")) }()
-			// The time counts from the last election, since votes may split any number of times.
-			for i := range alarms {
-				c.Owner("Settler", fmt.Sprint(where, "/", i))
-			}
-			time.AfterFunc(3*time.Second, cancel)
-			if err := <-reply; err != nil {
+			err := c.Client().Object("Settler", "x").Call(ctx, "Look", nil, nil,
+				actor.Idempotent("k"))
+			if err != nil {
 				t.Errorf("%s: %v", where, err)
 			}
 			if <-ctx.Done(); where == "outside" && len(began) != orphans {
