@@ -71,7 +71,13 @@ step_macos() { GOOS=darwin GOARCH=arm64 go vet -tags slow ./...; }
 
 step_test() { go test ./...; }
 
-step_costs() { must_run slow_test ./node/nodetest -run '^TestCosts$'; }
+# The test also compares with the last release's table, which must stay as that release has it.
+step_costs() {
+  local release
+  release=$(checkout "${releases[-1]}")
+  cmp "$release/node/nodetest/testdata/costs.txt" node/nodetest/testdata/costs-[0-9]*.txt
+  must_run slow_test ./node/nodetest -run '^TestCosts$'
+}
 
 # checkout COMMIT prints a directory with the files of a commit. Its place is fixed, so that the
 # compiler's cache knows it in the next run and in other clones.

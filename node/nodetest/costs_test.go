@@ -79,7 +79,7 @@ func TestCosts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	wanted := readCosts(t)
+	wanted := readCosts(t, costsFile)
 	if !slices.EqualFunc(rows, wanted, func(a, b costRow) bool { return a.name == b.name }) {
 		t.Fatalf("%s has other rows; run %s", costsFile, costsCommand)
 	}
@@ -95,6 +95,7 @@ func TestCosts(t *testing.T) {
 	if t.Failed() {
 		t.Logf("if the change is intended, run %s", costsCommand)
 	}
+	compareWithRelease(t, rows, columns)
 }
 
 func measureCosts(t *testing.T) []costRow {
@@ -174,8 +175,8 @@ func formatCosts(rows []costRow) string {
 	return b.String() + "\n"
 }
 
-func readCosts(t *testing.T) (rows []costRow) {
-	text, err := os.ReadFile(costsFile)
+func readCosts(t *testing.T, file string) (rows []costRow) {
+	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -185,14 +186,14 @@ func readCosts(t *testing.T) (rows []costRow) {
 		}
 		cells := strings.Split(line, "|")
 		if len(cells) != 1+len(costColumns) {
-			t.Fatalf("%s has other columns; run %s", costsFile, costsCommand)
+			t.Fatalf("%s has other columns; run %s", file, costsCommand)
 		}
 		row := costRow{name: strings.TrimSpace(cells[0])}
 		for i, cell := range cells[1:] {
 			if cell = strings.TrimSpace(cell); cell == "-" {
 				row.cost[i] = noCost
 			} else if row.cost[i], err = strconv.ParseFloat(cell, 64); err != nil {
-				t.Fatalf("cannot read %s: %v", costsFile, err)
+				t.Fatalf("cannot read %s: %v", file, err)
 			}
 		}
 		rows = append(rows, row)
