@@ -26,8 +26,9 @@ downloads nothing.
 
 The default is a Workers project in JavaScript, which has no dependencies.
 
---go creates a Go module instead; run "go mod tidy" in it before you build. To
-use a checkout of Ringfence, first run:
+--go creates a Go module instead; run "go mod tidy" in it before you build. It
+uses the clone or the version of Ringfence that this program was built from. To
+use another clone, first run:
 
     go mod edit -replace ` + module + `=PATH`,
 		Example: fmt.Sprintf("  %[1]s init hello\n  %[1]s init shop --go", a.name),
@@ -41,10 +42,13 @@ use a checkout of Ringfence, first run:
 		}
 		dir := filepath.Clean(args[0])
 		kind, steps := scaffold.Worker, fmt.Sprintf(workerSteps, findWorkersCommand())
+		from := scaffold.FindSource(thisVersion().Module)
 		if inGo {
-			kind, steps = scaffold.Go, goSteps
+			if kind, steps = scaffold.Go, goSteps; from == (scaffold.Source{}) {
+				steps = replaceStep + steps
+			}
 		}
-		files, err := scaffold.Write(dir, kind, thisVersion().Module)
+		files, err := scaffold.Write(dir, kind, from)
 		if err != nil {
 			return fmt.Errorf("cannot create a project in %s: %w; choose a new or empty directory",
 				cli.Shown(dir), err)
@@ -64,6 +68,9 @@ const workerSteps = `  %s dev
 From another terminal:
   curl -X POST localhost:7423/home
 `
+
+// replaceStep comes first if the program knows neither its clone nor its module's version.
+const replaceStep = "  go mod edit -replace " + module + "=PATH   # of your clone\n"
 
 const goSteps = `  go mod tidy
   go test

@@ -25,19 +25,16 @@ const (
 )
 
 // Write creates a project in dir, and returns the relative paths of its files. It never overwrites
-// a file. A Go project requires the given version of Ringfence, unless that is empty.
-func Write(dir string, kind Kind, version string) (files []string, err error) {
+// a file.
+func Write(dir string, kind Kind, from Source) (files []string, err error) {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return nil, err
 	}
 	if err := checkEmpty(dir); err != nil {
 		return nil, err
 	}
-	require := ""
-	if version != "" {
-		require = "\nrequire github.com/ringfence/ringfence " + version + "\n"
-	}
-	fill := strings.NewReplacer("{{name}}", deriveName(dir), "{{require}}\n", require)
+	fill := strings.NewReplacer("{{name}}", deriveName(dir), "{{require}}\n",
+		from.formatDirective())
 	root := "templates/" + string(kind)
 	err = fs.WalkDir(templates, root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

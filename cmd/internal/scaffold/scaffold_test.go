@@ -26,12 +26,20 @@ func TestGoModuleMatchesThisBuild(t *testing.T) {
 		t.Fatal(err)
 	}
 	head := "module example.com/shop\n" + string(regexp.MustCompile(`\ngo .*\n`).Find(own))
-	for version, want := range map[string]string{
-		"":       head,
-		"v0.3.0": head + "\nrequire github.com/ringfence/ringfence v0.3.0\n",
+	clone, err := filepath.Abs("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := FindSource(""); got.Clone != clone && got != (Source{}) { // none under -trimpath
+		t.Errorf("the source of a program without a version is %+v, want %s", got, clone)
+	}
+	for from, want := range map[Source]string{
+		{}:                   head,
+		FindSource("v0.3.0"): head + "\nrequire " + module + " v0.3.0\n",
+		{Clone: "/my clone"}: head + "\nreplace " + module + " => \"/my clone\"\n",
 	} {
 		dir := filepath.Join(t.TempDir(), "shop")
-		if _, err := Write(dir, Go, version); err != nil {
+		if _, err := Write(dir, Go, from); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(filepath.Join(dir, "go.mod")); string(got) != want {
@@ -47,7 +55,7 @@ func TestNewRepositoryKeepsItsReadmeAndLicence(t *testing.T) {
 			if err := createFile(path, "mine"); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := Write(filepath.Dir(path), kind, ""); err != nil {
+			if _, err := Write(filepath.Dir(path), kind, Source{}); err != nil {
 				t.Errorf("%s: %v", kind, err)
 			}
 			if got, err := os.ReadFile(path); string(got) != "mine" {
