@@ -32,7 +32,8 @@ Add this line to the package:
 
 Then ` + "`go generate`" + ` runs the command, once the module has the tool:
 
-    go get -tool github.com/ringfence/ringfence/cmd/ringfence`,
+    go mod edit -tool github.com/ringfence/ringfence/cmd/ringfence
+    go mod tidy`,
 		Example: fmt.Sprintf(
 			"  %s gen\n  %s gen --package ./shop --type Cart,Stock --out shop/refs.go", a.name,
 			a.name,

@@ -91,6 +91,11 @@ func (m *machine) runScript(script string) string {
 // followPage runs a marked part of the installation page, for this machine's CPU.
 func (m *machine) followPage(part string) string {
 	m.Helper()
+	return m.runScript(m.readPart(part))
+}
+
+func (m *machine) readPart(part string) string {
+	m.Helper()
 	_, script, found := strings.Cut(m.readFile(root+"/cmd/docs/install.md"),
 		"<!-- test: "+part+" -->")
 	if !found {
@@ -98,7 +103,7 @@ func (m *machine) followPage(part string) string {
 	}
 	script, _, _ = strings.Cut(script, "<!-- end -->")
 	forCPU := strings.NewReplacer("amd64", runtime.GOARCH, "x64", npmCPU[runtime.GOARCH])
-	return m.runScript(forCPU.Replace(script))
+	return forCPU.Replace(script)
 }
 
 // startServer starts a command and waits for a line that matches. It returns the pattern's group,

@@ -48,6 +48,16 @@ func TestArchivedBinaryServesUnderLoad(t *testing.T) {
 	}
 }
 
+func TestGoInstallsFromAClone(t *testing.T) {
+	m := newMachine(t)
+	checkout, err := filepath.Abs(root)
+	m.check(err)
+	m.env = append(os.Environ(), "CHECKOUT="+checkout, "GOBIN="+m.home+"/bin")
+	m.runScript(`cd "$CHECKOUT"` + m.readPart("go"))
+	m.runScript("bin/ringfence init --go shop")
+	m.wantText(m.readFile(m.home+"/shop/go.mod"), checkout)
+}
+
 // The module comes from a repository without tags, and all others from this machine's cache.
 func TestGoInstallsFromAGitURL(t *testing.T) {
 	m := newMachine(t)
@@ -66,7 +76,7 @@ func TestGoInstallsFromAGitURL(t *testing.T) {
 		"GIT_CONFIG_VALUE_0="+repository,
 		// With the release's flags, the dependencies are already compiled.
 		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0")
-	m.followPage("go")
+	m.runScript("go install " + strings.TrimPrefix(repository, "https://") + "/cmd/ringfence@latest")
 	m.wantText(m.runScript("bin/ringfence version"), "(module v0.0.0-")
 	m.runScript("bin/ringfence init hello; bin/ringfence init --go shop") // needs embedded files
 }

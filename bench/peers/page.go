@@ -59,8 +59,8 @@ func (r *report) machineText() string {
 	if m.Modified {
 		changes = " with changes"
 	}
-	text := fmt.Sprintf("Version %s, commit %.7s%s, %s. Callers and all servers share %d CPUs "+
-		"(%s). Writing and\nsyncing 4 KiB takes %v.\n", m.Version, m.Commit, changes, m.Go, m.CPUs,
+	text := fmt.Sprintf("Version %s%s, %s. Callers and all servers share %d CPUs "+
+		"(%s). Writing and\nsyncing 4 KiB takes %v.\n", m.Version, changes, m.Go, m.CPUs,
 		m.CPU, m.Fsync.Median)
 	for _, s := range r.Systems {
 		if s.Skipped != "" {

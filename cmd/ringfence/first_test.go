@@ -22,13 +22,13 @@ import (
 const module = "github.com/ringfence/ringfence"
 
 // TestFirstProgram runs the first program of the README as it is printed there.
-func TestFirstProgram(t *testing.T) { firstProgram(t, nil, useCheckout) }
+func TestFirstProgram(t *testing.T) { firstProgram(t, nil, fromClone) }
 
 // TestFirstProgramOfTutorial runs the whole tutorial, and with it the commands of dev.md that need
 // no other cluster and no second build.
 func TestFirstProgramOfTutorial(t *testing.T) {
 	tutorial := read(t, "../../actor/docs/tutorial.md")
-	follow(t, tutorial, 4, 16, nil, useCheckout)
+	follow(t, tutorial, 4, 19, nil, fromClone)
 	for _, c := range command.FindAllStringSubmatch(read(t, "../../actor/docs/dev.md"), -1) {
 		if strings.HasPrefix(c[1], "go run ") && !strings.Contains(c[1], "--from") &&
 			!strings.Contains(tutorial, "\n    "+c[1]) {
@@ -37,21 +37,7 @@ func TestFirstProgramOfTutorial(t *testing.T) {
 	}
 }
 
-// useCheckout stands in for `go get`, which would need the module files of all indirect
-// dependencies. The program in dir gets the versions of this checkout.
-func useCheckout(t *testing.T, dir string) {
-	checkout, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	name, _, _ := strings.Cut(read(t, filepath.Join(dir, "go.mod")), "\n")
-	mod := strings.Replace(read(t, "../../go.mod"), "module "+module, name, 1)
-	mod += "require " + module + " v0.0.0\nreplace " + module + " => " + checkout + "\n"
-	write(t, filepath.Join(dir, "go.mod"), mod)
-	write(t, filepath.Join(dir, "go.sum"), read(t, "../../go.sum"))
-}
-
-// TestFirstProgramInstalled runs all lines, including `go get`: first from a git URL, and then from
+// TestFirstProgramInstalled runs that program without a clone: first from a git URL, and then from
 // the zip file that go has made of it, as a proxy would serve it. All other modules come from this
 // machine's cache. It takes minutes if nothing is compiled yet.
 func TestFirstProgramInstalled(t *testing.T) {
@@ -81,30 +67,40 @@ func TestFirstProgramInstalled(t *testing.T) {
 		forget(t)
 		firstProgram(t, append(env, "GOPROXY="+machine, "GOPRIVATE="+module,
 			"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+repo+".insteadOf",
-			"GIT_CONFIG_VALUE_0=https://"+module), nil)
+			"GIT_CONFIG_VALUE_0=https://"+module), published)
 		shell(t, cache+"/cache/download", nil, "cp -r --parents github.com/ringfence "+proxy)
 	})
 	t.Run("zip", func(t *testing.T) {
 		forget(t)
-		firstProgram(t, append(env, "GOPROXY=file://"+proxy+","+machine), nil)
+		firstProgram(t, append(env, "GOPROXY=file://"+proxy+","+machine), published)
 	})
 }
 
 var (
 	codeBlock = regexp.MustCompile("(?s)`([a-z_/]+\\.go)`[^`]*(?:`[a-z]+`[^`]*)*```go\n(.*?)```")
-	command   = regexp.MustCompile(`(?m)^    ((?:go|\./\w+|kill) [^#\n]*)(?:# prints (.*))?$`)
+	command   = regexp.MustCompile(`(?m)^    ((?:go|\./\w+|kill|mkdir|cd) [^#\n]*)(?:# prints (.*)|#.*)?$`)
 	address   = regexp.MustCompile(`127\.0\.0\.1:74\d\d`)
 )
 
-func firstProgram(t *testing.T, env []string, get func(t *testing.T, dir string)) {
-	follow(t, pagetest.FindPart(t, read(t, "../../README.md"), "first program"), 1, 5, env, get)
+// origin says where a program gets Ringfence from.
+type origin int
+
+const (
+	fromClone origin = iota
+	published        // the page's line with -replace is left out
+)
+
+func firstProgram(t *testing.T, env []string, from origin) {
+	follow(t, pagetest.FindPart(t, read(t, "../../README.md"), "first program"), 1, 7, env, from)
 }
 
-// follow writes the files of a page into an empty directory and runs its commands there, in their
-// order. It moves the ports, because other programs may use the usual ones. If get is not nil, it
-// replaces `go get`.
-func follow(t *testing.T, page string, wantFiles, wantCommands int, env []string,
-	get func(t *testing.T, dir string)) {
+// follow writes the files of a page and runs its commands, in their order. It moves the ports,
+// because other programs may use the usual ones. It works outside the clone, to leave that clean.
+func follow(t *testing.T, page string, wantFiles, wantCommands int, env []string, from origin) {
+	clone, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
 	port, err := freeport.Run(30)
 	if err != nil {
 		t.Fatal(err)
@@ -122,14 +118,19 @@ func follow(t *testing.T, page string, wantFiles, wantCommands int, env []string
 			len(commands), wantFiles, wantCommands)
 	}
 	dir := t.TempDir()
-	for _, f := range files {
-		write(t, filepath.Join(dir, f[1]), f[2])
-	}
 	stopDev := func() {}
 	for _, c := range commands {
 		switch line := strings.TrimSpace(c[1]); {
-		case get != nil && strings.HasPrefix(line, "go get "):
-			get(t, dir)
+		case strings.HasPrefix(line, "cd "):
+			sub := strings.TrimPrefix(line, "cd ")
+			dir = filepath.Join(dir, sub)
+			for _, f := range files {
+				write(t, filepath.Join(dir, strings.TrimPrefix(f[1], sub+"/")), f[2])
+			}
+		case line == "go mod edit -replace "+module+"=..":
+			if from == fromClone {
+				shell(t, dir, append(env, "CLONE="+clone), strings.TrimSuffix(line, "..")+`"$CLONE"`)
+			}
 		case line == "go run . up", line == "go run . dev":
 			// Compile first: that may take longer than next waits.
 			shell(t, dir, env, "go list -export -deps . >/dev/null")

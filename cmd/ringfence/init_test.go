@@ -22,8 +22,6 @@ func TestFirstProgramOfInit(t *testing.T) {
 	var out string
 	for _, line := range regexp.MustCompile(`(?m)^  go .*`).FindAllString(printed, -1) {
 		switch line = strings.TrimSpace(line); line {
-		case "go mod tidy":
-			useCheckout(t, dir)
 		case "go run . dev":
 			lines, _ := background(t, dir, env, fmt.Sprint(line, " --base-port ", port))
 			next(t, lines, "Built and started")

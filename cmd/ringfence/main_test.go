@@ -16,23 +16,20 @@ import (
 )
 
 // TestFirstCommands runs the README's command that starts nodes, and the call that it prints. A
-// SIGTERM ends only `go run`, and the cluster must end with it. The README's other commands install
-// this package, and run these tests.
+// SIGTERM ends only `go run`, and the cluster must end with it. The README's other command runs
+// these tests.
 func TestFirstCommands(t *testing.T) {
 	intro := pagetest.FindPart(t, read(t, "../../README.md"), "first commands")
 	commands := command.FindAllStringSubmatch(regexp.MustCompile(`#.*`).ReplaceAllString(intro, ""),
 		-1)
-	if len(commands) != 3 ||
-		strings.TrimSpace(commands[0][1]) != "go install "+module+"/cmd/ringfence@latest" ||
-		strings.TrimSpace(commands[2][1]) != "go test ./..." {
-		t.Fatalf("the README begins with %q: want commands that install, start nodes, and test",
-			commands)
+	if len(commands) != 2 || strings.TrimSpace(commands[1][1]) != "go test ./..." {
+		t.Fatalf("the README begins with %q: want commands that start nodes and test", commands)
 	}
 	if regexp.MustCompile(`(?m)^(replace|exclude)\b`).MatchString(read(t, "../../go.mod")) {
 		t.Error("go.mod has replace or exclude, so `go install …@latest` refuses the module")
 	}
 	shell(t, ".", nil, "go list -export -deps . >/dev/null") // may take longer than next waits
-	up := exec.Command("go", append(strings.Fields(commands[1][1])[1:], "--base-port", "0")...)
+	up := exec.Command("go", append(strings.Fields(commands[0][1])[1:], "--base-port", "0")...)
 	up.Dir, up.Stderr = filepath.Join("..", ".."), t.Output()
 	lines := start(t, up)
 	if line := next(t, lines, "cluster "); !strings.Contains(line, "3 nodes") {

@@ -12,7 +12,7 @@ func TestReadmeQuotesTheBenchmarks(t *testing.T) {
 	pages, _ := readPages(t)
 	readme := strings.Join(strings.Fields(pages["README.md"]), " ")
 	for _, f := range []struct{ measured, quoted string }{
-		{`Version \S+, commit (\w+)`, "at commit %s,"},
+		{`Version ([^\s,]+)`, "on version %s,"},
 		{`servers share (\d+) CPUs`, "sharing %s CPUs"},
 		{"\\| `kill .*\n\\|  \\| outage p50 \\| (\\S+ ms)", "a median of %s"},
 		{"\\| `spread` \\| ringfence \\| (\\S+)", " %s writes per second"},

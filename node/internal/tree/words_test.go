@@ -60,8 +60,9 @@ func TestManualUsesTheFieldsTerms(t *testing.T) {
 func TestManualDescribesOneVersion(t *testing.T) {
 	const upgrading = "cmd/docs/upgrading.md"
 	version := regexp.MustCompile(`[ (](0\.[1-9]\d*\.\d+)`)
+	measured := regexp.MustCompile(`Measured… on version \S+`) // a figure names its version
 	for name, prose := range readManual(t) {
-		m := version.FindStringSubmatch(prose)
+		m := version.FindStringSubmatch(measured.ReplaceAllString(prose, ""))
 		if m != nil && name != upgrading && name != "CHANGELOG.md" {
 			t.Errorf("%s has a note on version %s; move it to %s", name, m[1], upgrading)
 		}
