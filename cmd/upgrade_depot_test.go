@@ -36,6 +36,9 @@ func testUpgradeKeepsWorkRunning(t *testing.T, rev string) {
 	d.runCommand(older, "", "deploy", worker)
 	d.call("Box", "kept", "fill", "kept", nil)
 	gateways := []string{d.startGateway(older), d.startGateway(newer)}
+	for _, gateway := range gateways {
+		awaitPageText(t, gateway+"/env", "a text module")
+	}
 
 	var points []string
 	for round, binary := range []string{newer, newer, newer, older, older, older} {
@@ -73,7 +76,7 @@ func testUpgradeKeepsWorkRunning(t *testing.T, rev string) {
 	}
 }
 
-// depot is a client of a cluster that runs .ci/compat/depot, a program of 0.2.0.
+// depot is a client of a cluster that runs a program of .ci/compat, usually depot.
 type depot struct {
 	t       *testing.T
 	cl      *client.Client
@@ -130,7 +133,7 @@ func (d *depot) call(class, key, method string, arg, result any) {
 	}
 }
 
-// startGateway returns the URL of a new gateway that serves the Worker.
+// startGateway returns the URL of a new gateway for Workers.
 func (d *depot) startGateway(binary string) string {
 	d.t.Helper()
 	at, err := local.FreeAddrs(1)
@@ -140,9 +143,7 @@ func (d *depot) startGateway(binary string) string {
 	gateway := &nodeProcess{binary: binary, err: newLines(),
 		args: []string{"gateway", "--server", d.servers, "--workers", "--web", at[0].Listen}}
 	gateway.start(d.t)
-	url := "http://" + at[0].Listen
-	awaitPageText(d.t, url+"/env", "a text module")
-	return url
+	return "http://" + at[0].Listen
 }
 
 func awaitPageText(t *testing.T, url, want string) {
