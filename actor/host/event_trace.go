@@ -335,10 +335,6 @@ func outcomeOf(err *actor.Error) (outcome string, text *string) {
 	if err == nil {
 		return tail.OK, nil
 	}
-	s := err.Error()
-	if len(s) > traceBytes {
-		s = s[:traceBytes]
-	}
 	outcome = tail.Failed
 	switch err.Code {
 	case actor.CodePanic:
@@ -358,7 +354,7 @@ func outcomeOf(err *actor.Error) (outcome string, text *string) {
 			outcome = tail.Refused
 		}
 	}
-	return outcome, &s
+	return outcome, new(err.Error())
 }
 
 // reportRefused is report for an event that the Tenure refused.

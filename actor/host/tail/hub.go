@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/redact"
 )
 
 // MaxReader is the length of a reader's name in bytes.
@@ -29,12 +31,14 @@ const (
 // use.
 type Hub struct {
 	Node, Build string // set in each record; do not change them after the first one
+	// Secrets are hidden in all fields of all records. Set it before the first one; it may be nil.
+	Secrets *redact.Secrets
 
 	on atomic.Int32 // number of readers
 
 	// mu is taken last, and held only for a moment, so that no event waits for a reader.
 	mu      sync.Mutex
-	kept    [keptRecords]*Record
+	kept    [keptRecords]keptRecord
 	next    int // next place to use in kept
 	readers []*reader
 }
@@ -55,10 +59,11 @@ type reader struct {
 
 // Kept returns the errors and slow events since a time, oldest first, as far as they are kept.
 func (h *Hub) Kept(since time.Time) (out []*Record) {
+	h.cleanKept()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i := range h.kept {
-		if r := h.kept[(h.next+i)%keptRecords]; r != nil && !r.At.Before(since) {
+		if r := h.kept[(h.next+i)%keptRecords].Record; r != nil && !r.At.Before(since) {
 			out = append(out, r)
 		}
 	}
@@ -81,12 +86,15 @@ const (
 // a durable call. Without this check, one stalled reader, or one that watches a single object,
 // would make every event of the node pay that.
 func (h *Hub) Interest(class, key, method string) Interest {
+	// Readers may also ask for the names that records show.
+	shownKey, shownMethod := h.Secrets.Text(class, key), h.Secrets.Text(class, method)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	interest := Unwatched
 	for _, r := range h.readers {
 		switch {
-		case !r.filter.selects(class, key, method):
+		case !r.filter.selects(class, key, method) &&
+			!r.filter.selects(class, shownKey, shownMethod):
 		// These two filters need the record even to count their losses.
 		case r.full && r.filter.Search == "" && r.filter.Trace == "":
 			interest = Counted
@@ -113,15 +121,17 @@ func (h *Hub) Skip(class, key, method string) {
 // for which it has no room. keep says that the record is of an error or a slow event.
 func (h *Hub) Add(r *Record, keep bool) {
 	r.Node, r.Build = h.Node, h.Build
+	clean := h.cleanRecord(r)
+	r = clean.Record
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if keep {
-		h.kept[h.next] = r
+		h.kept[h.next] = clean
 		h.next = (h.next + 1) % keptRecords
 	}
 	size := 0
 	for _, to := range h.readers {
-		if !to.filter.Match(r) {
+		if !h.matchClean(to.filter, r) {
 			continue
 		}
 		if size == 0 {
@@ -191,6 +201,9 @@ func (h *Hub) Read(ctx context.Context, q *Question) (*Answer, error) {
 	if q.Node != "" && q.Node != h.Node {
 		return nil, fmt.Errorf("this is node %s, not %.16s", h.Node, q.Node)
 	}
+	if q.Since > 0 {
+		h.cleanKept()
+	}
 	r, isNew, err := h.reader(q)
 	if err != nil {
 		return nil, err
@@ -251,8 +264,9 @@ func (h *Hub) reader(q *Question) (r *reader, isNew bool, err error) {
 	}
 	r = &reader{name: q.Reader, filter: q.Filter, first: q.After + 1, news: make(chan struct{}, 1)}
 	for i := range h.kept {
-		old := h.kept[(h.next+i)%keptRecords]
-		if old != nil && q.Since > 0 && time.Since(old.At) <= q.Since && r.filter.Match(old) {
+		old := h.kept[(h.next+i)%keptRecords].Record
+		if old != nil && q.Since > 0 && time.Since(old.At) <= q.Since &&
+			h.matchClean(r.filter, old) {
 			r.records, r.size = append(r.records, old), r.size+old.size()
 		}
 	}
