@@ -76,7 +76,7 @@ func (a *Admin) quarantined() (out []Quarantined) {
 			Quarantined{Object: q.Object.String(), Method: q.Method, Until: q.Until.UTC()})
 	}
 	slices.SortFunc(out, func(a, b Quarantined) int { return strings.Compare(a.Object, b.Object) })
-	return out[:min(len(out), quarantinedMax)]
+	return hideSecrets(a, out[:min(len(out), quarantinedMax)])
 }
 
 func (a *Admin) refused() (out []RefusedMessages) {

@@ -77,7 +77,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 	a.checkWork(&out)
 	out.Unreached = a.unreached(ctx, trust)
 	out.Uptime, out.Now = max(time.Since(a.began), 1), time.Now().UTC()
-	return out
+	return hideSecrets(a, out)
 }
 
 // unreached pings the other members, and returns those that do not answer.

@@ -30,6 +30,9 @@ func (a *Admin) checkWork(out *Checkup) {
 		return
 	}
 	all := a.addStuckRuns(a.cfg.Work.Failing(ops.FailingTime))
+	for i, f := range all { // before the text is cut, or a part of a secret would stay
+		all[i].Error = a.cfg.Host.Tail().Secrets.Text(f.Object.Class, f.Error)
+	}
 	out.FailingCount, out.FailingWork = len(all), sortFailing(all, a.methodOf)
 	unserved := a.cfg.Work.Unserved()
 	for _, id := range unserved[:min(len(unserved), workSorts)] {

@@ -42,11 +42,7 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 	for _, rep := range a.cfg.Ring().Shard(at.shard).Replicas {
 		out.Copies = append(out.Copies, a.info(rep.Node))
 	}
-	for _, r := range a.cfg.Host.Tail().Kept(time.Time{}) {
-		if r.Error != nil && r.Class == id.Class && r.Key == id.Key {
-			out.LastError = r
-		}
-	}
+	out.LastError = findLastErrors(a.cfg.Host.Tail(), id)[id]
 	var running []string
 	out.Active, running = a.cfg.Host.Look(at.shard, id)
 	out.Running = append(out.Running, running...)
@@ -87,7 +83,10 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	return encodeJSON(&out)
+	shown := hideSecrets(a, out)
+	// The sender has named the object, and may go on to call its nodes.
+	shown.Object, shown.Owner, shown.Copies = out.Object, out.Owner, out.Copies
+	return encodeJSON(&shown)
 }
 
 // storageBytes bounds a response, not counting its last value.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"time"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
@@ -95,11 +95,7 @@ func (a *Admin) answerSummariesHere(ctx context.Context, body []byte) ([]byte, e
 			return nil, err
 		}
 	}
-	for _, rec := range a.cfg.Host.Tail().Kept(time.Time{}) {
-		id := actor.ID{Class: rec.Class, Key: rec.Key}
-		if rec.Error == nil || !ids[id] {
-			continue
-		}
+	for id, rec := range findLastErrors(a.cfg.Host.Tail(), slices.Collect(maps.Keys(ids))...) {
 		if s := out.Summaries[id.String()]; s != nil {
 			s.LastError = new(failureOf(rec))
 		}
