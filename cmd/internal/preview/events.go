@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
@@ -27,7 +26,7 @@ const (
 type events struct {
 	// secrets has those of each update: old code may still run, and its objects may have stored
 	// them. Only Start writes it.
-	secrets atomic.Pointer[[]map[string]string]
+	secrets atomic.Pointer[redact.Secrets]
 
 	mu   sync.Mutex
 	last int
@@ -35,21 +34,12 @@ type events struct {
 }
 
 func (l *events) addSecrets(secrets map[string]string) {
-	all := []map[string]string{secrets}
-	if old := l.secrets.Load(); old != nil {
-		all = append(all, slices.DeleteFunc(slices.Clone(*old),
-			func(m map[string]string) bool { return maps.Equal(m, secrets) })...)
-	}
-	l.secrets.Store(&all)
+	l.secrets.CompareAndSwap(nil, new(redact.Secrets))
+	l.secrets.Load().Update([]redact.Worker{{Secrets: secrets}})
 }
 
 func (l *events) redact(text string) string {
-	if all := l.secrets.Load(); all != nil {
-		for _, secrets := range *all {
-			text = program.Redactor(secrets).Replace(text)
-		}
-	}
-	return text
+	return l.secrets.Load().Text(redact.Anyone, text)
 }
 
 // hide returns err, or a copy of its text if that has a secret.
