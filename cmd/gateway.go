@@ -41,6 +41,7 @@ health probes and metrics.`,
 		if err != nil {
 			return err
 		}
+		log = workers.redactLog(log)
 		if err := f.checkServers(c); err != nil {
 			return err
 		}
@@ -56,7 +57,7 @@ health probes and metrics.`,
 		if os.Getenv("GOGC") == "" {
 			debug.SetGCPercent(gcPercent)
 		}
-		defer exportSpans(log)()
+		defer exportSpans(log, workers.secrets)()
 		web.tls = f.tls
 		port, err := a.openWeb(web, log)
 		if err != nil {

@@ -44,7 +44,7 @@ the security guide before you expose its ports.`,
 		if err := a.configure(c, &f); err != nil {
 			return err
 		}
-		defer exportSpans(f.cfg.Logger)()
+		defer exportSpans(f.cfg.Logger, f.workers.secrets)()
 		if a.workers != nil {
 			defer a.workers.Close()
 		}
@@ -61,6 +61,7 @@ func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
 	if err != nil {
 		return err
 	}
+	log = f.workers.redactLog(log)
 	if f.cfg.Data == "" {
 		return usagef(c, "--data is missing: a node needs a directory of its own")
 	}

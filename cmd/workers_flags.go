@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node"
 )
@@ -27,6 +28,8 @@ type workersFlags struct {
 	proxies proxiesFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
 	under string
+
+	secrets *redact.Secrets // see redactLog; nil hides nothing
 }
 
 func (f *workersFlags) add(c *cobra.Command) {
@@ -64,6 +67,15 @@ func (f *workersFlags) check(c *cobra.Command) error {
 	return nil
 }
 
+// redactLog returns the logger for all parts of the process, which hides the secrets of Workers
+// except under dev. Call it before start.
+func (f *workersFlags) redactLog(log *slog.Logger) *slog.Logger {
+	if f.on && f.under != "dev" {
+		f.secrets = new(redact.Secrets)
+	}
+	return f.secrets.Logger(log)
+}
+
 // start returns the engine, or nil without --workers.
 func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	if !f.on {
@@ -76,7 +88,7 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
 		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
 		Budget: f.budget, FetchAllow: f.fetch.rules, Proxies: f.proxies.ranges,
-		Logger: log.With("component", "workers")})
+		Logger: log.With("component", "workers"), Secrets: f.secrets})
 }
 
 // warnOnLoopback warns of --workers without --tls. At other addresses, the node itself does.

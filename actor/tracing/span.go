@@ -31,6 +31,11 @@ func Install(t Tracer) {
 	}
 }
 
+var filter atomic.Pointer[func(*Span) *Span]
+
+// SetFilter makes the process export f(s) in place of each span s. f must leave s unchanged.
+func SetFilter(f func(*Span) *Span) { filter.Store(&f) }
+
 // Enabled reports whether the process has a tracer.
 func Enabled() bool { return installed.Load() != nil }
 
@@ -113,6 +118,9 @@ func (s *Span) AddPhase(name string, start, end time.Time) {
 
 func export(s *Span) {
 	if t := installed.Load(); t != nil {
+		if f := filter.Load(); f != nil && *f != nil {
+			s = (*f)(s)
+		}
 		(*t).Export(s)
 	}
 }

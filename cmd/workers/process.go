@@ -44,7 +44,7 @@ func (linked) Start(c hook.Config) hook.Process {
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow})
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
-	p.triggers = &trigger.Process{Table: p.follower, Run: p.Event, Dev: c.Dev,
+	p.triggers = &trigger.Process{Table: p.follower, Run: p.runTrigger, Dev: c.Dev,
 		SkipCopied: c.SkipCopied}
 	p.follower.SetEngine(p)
 	ctx, stop := context.WithCancel(context.Background())
@@ -66,6 +66,7 @@ func (p *process) Follower() *deploy.Follower { return p.follower }
 
 func (p *process) Node(c *client.Client, events *tail.Hub) {
 	p.node.Store(c)
+	events.Secrets = p.cfg.Secrets
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(events))))
 }
 
@@ -81,9 +82,10 @@ func (p *process) trace(e js.ServiceEvent) (*slog.Logger, func(context.Context, 
 func (p *process) configureTraces(events *tail.Hub) worker.Config {
 	log := p.cfg.Logger
 	if events != nil {
-		return worker.Config{Logger: log, Record: events.Add, Watched: events.On}
+		return worker.Config{Logger: log, Secrets: p.cfg.Secrets, Record: events.Add,
+			Watched: events.On}
 	}
-	return worker.Config{Logger: log, Record: p.logRequest,
+	return worker.Config{Logger: log, Secrets: p.cfg.Secrets, Record: p.logRequest,
 		Watched: func() bool { return log.Enabled(context.Background(), slog.LevelInfo) }}
 }
 

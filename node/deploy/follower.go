@@ -34,6 +34,9 @@ type Engine interface {
 	Broken() uint64
 }
 
+// secretHider is an Engine that keeps secrets out of the records of its process.
+type secretHider interface{ HideSecrets([]*program.Program) }
+
 // Follower keeps a process on the newest table. It is a program.Source, and safe for concurrent
 // use.
 type Follower struct {
@@ -285,6 +288,10 @@ func (f *Follower) share(built map[programKey]*program.Program) {
 		} else {
 			f.programs[key] = p
 		}
+	}
+	// Keep would be too late: by then the programs have been loaded, or get requests.
+	if e, ok := f.engine.(secretHider); ok {
+		e.HideSecrets(slices.Collect(maps.Values(f.programs)))
 	}
 }
 

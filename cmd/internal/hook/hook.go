@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/egress"
+	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
@@ -108,6 +109,7 @@ type Config struct {
 	FetchAllow *egress.Rules
 	Proxies    []netip.Prefix // --trusted-proxies
 	Logger     *slog.Logger
+	Secrets    *redact.Secrets // the engine adds those of its Workers; nil hides nothing
 }
 
 // Process is the engine of a node or gateway.

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/web/handshake"
@@ -34,6 +35,8 @@ type Config struct {
 	// Watched reports true. They fit Add and On of tail.Hub. Default: no records, and always.
 	Record  func(r *tail.Record, keep bool)
 	Watched func() bool
+	// Secrets are hidden in a text before it is cut. Logger and Record must hide them in the rest.
+	Secrets *redact.Secrets
 	// TrustedProxies are the peers whose X-Forwarded-For sets CF-Connecting-IP.
 	TrustedProxies []netip.Prefix
 	// DevWorkers lets any visitor fire the cron triggers of these Workers. It is for development.

@@ -54,8 +54,16 @@ func (h *handler) newTrace(p *program.Program, r *http.Request) (*trace, *http.R
 }
 
 func (h *handler) beginTrace(worker, method, path string) *trace {
-	return &trace{h: h, worker: worker, method: method[:min(len(method), tracePath)],
-		path: path[:min(len(path), tracePath)], came: time.Now(), chain: []string{}}
+	return &trace{h: h, worker: worker, method: method, path: path, came: time.Now(),
+		chain: []string{}}
+}
+
+// cutText returns at most n bytes. It redacts first: a secret that is cut would not be found.
+func (t *trace) cutText(text string, n int) string {
+	if text = t.h.Secrets.Text(t.worker, text); len(text) > n {
+		text = strings.Clone(text[:n]) // a kept record must not hold the rest in memory
+	}
+	return strings.ToValidUTF8(text, "")
 }
 
 func (t *trace) watched() bool {
@@ -71,7 +79,10 @@ func (t *trace) WithAttrs([]slog.Attr) slog.Handler { return t }
 func (t *trace) WithGroup(string) slog.Handler      { return t }
 
 func (t *trace) writeLine(ctx context.Context, level slog.Level, text string, more ...any) {
-	attrs := append([]any{"worker", t.worker, "path", t.path}, more...)
+	if !t.h.Logger.Enabled(ctx, level) {
+		return
+	}
+	attrs := append([]any{"worker", t.worker, "path", t.cutText(t.path, tracePath)}, more...)
 	if c := tracing.From(ctx); c != nil {
 		attrs = append(attrs, "trace_id", c.ID())
 	}
@@ -85,8 +96,7 @@ func (t *trace) Handle(ctx context.Context, line slog.Record) error {
 		return nil
 	}
 	l := tail.Log{At: line.Time.UTC(), Level: strings.ToLower(line.Level.String()),
-		Msg:   strings.ToValidUTF8(line.Message[:min(len(line.Message), traceBytes/2)], ""),
-		Attrs: map[string]any{}}
+		Msg: t.cutText(line.Message, traceBytes/2), Attrs: map[string]any{}}
 	if !t.add(l) {
 		r := t.record(ctx, "task")
 		r.At, r.Logs = l.At, []tail.Log{l}
@@ -110,9 +120,10 @@ func (t *trace) add(l tail.Log) bool {
 }
 
 func (t *trace) record(ctx context.Context, kind string) *tail.Record {
-	return &tail.Record{At: t.came.UTC(), Class: t.worker, Key: strings.TrimPrefix(t.path, "/"),
-		Kind: kind, Method: t.method, Outcome: tail.OK, Chain: t.chain, Logs: []tail.Log{},
-		Trace: tracing.From(ctx).ID()}
+	return &tail.Record{At: t.came.UTC(), Class: t.worker, Kind: kind,
+		Key:    strings.TrimPrefix(t.cutText(t.path, tracePath), "/"),
+		Method: t.cutText(t.method, tracePath), Outcome: tail.OK, Chain: t.chain,
+		Logs: []tail.Log{}, Trace: tracing.From(ctx).ID()}
 }
 
 // countBrokenStream counts the request as an error, unless end has done so for its status.
@@ -164,8 +175,7 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 	case left:
 		r.Outcome, r.Error = tail.Deadline, new("the client has left")
 	case failed:
-		text := err.Error()
-		text = strings.ToValidUTF8(text[:min(len(text), traceBytes/2)], "")
+		text := t.cutText(err.Error(), traceBytes/2)
 		first, _, more := strings.Cut(text, "\n")
 		r.Outcome, r.Error = tail.Failed, &first
 		if more {

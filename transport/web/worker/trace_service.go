@@ -9,7 +9,7 @@ import (
 )
 
 // NewTracer returns the tracer for requests that come through service bindings. It uses only
-// Logger, Record and Watched.
+// Logger, Record, Watched and Secrets.
 func NewTracer(c Config) js.Tracer {
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	h := &handler{Config: c}
