@@ -1,6 +1,7 @@
 package js_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/stores/kv"
+	"github.com/ringfence/ringfence/actor/stores/r2"
 )
 
 func TestStoreCallsObeyTheGatesOfTheirObject(t *testing.T) {
@@ -34,5 +36,79 @@ func TestStoreCallsObeyTheGatesOfTheirObject(t *testing.T) {
 		if got := w.Call("Room/a", "get", nil); got != `"kept"` {
 			t.Errorf("after the object has lost its write, the store has %s", got)
 		}
+	})
+}
+
+// Wrangler throws the same errors, but also for the rest of a stream, on which programs may rely.
+func TestUsedUpStreamIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
+		const read = async (stream, bytes) => {
+		  const reader = stream.getReader({ mode: "byob" })
+		  await reader.read(new Uint8Array(bytes))
+		  reader.releaseLock()
+		}
+		const uses = {
+		  empty() {},
+		  drained: (stream) => stream.pipeTo(new WritableStream()),
+		  cancelled: (stream) => stream.cancel(),
+		  begun: (stream) => read(stream, 2),
+		  exhausted: (stream) => read(stream, 6), // but it has not ended yet
+		}
+		async function makeResponse(use) {
+		  if (use === "empty") return new Response("")
+		  const { readable, writable } = new FixedLengthStream(6), writer = writable.getWriter()
+		  const response = new Response(readable)
+		  writer.write("abcdef").catch(() => {})
+		  if (use === "drained") writer.close()
+		  await uses[use](response.body)
+		  if (use !== "drained") writer.close().catch(() => {})
+		  return response
+		}
+		const readText = (body) => (body instanceof Response ? body : new Response(body)).text()
+		const sinks = {
+		  put: ({ FILES }, r) => FILES.put("k", r.body).then(() => FILES.get("k")).then(f => f.text()),
+		  async uploadPart({ FILES }, r) {
+		    const upload = await FILES.createMultipartUpload("k")
+		    await upload.complete([await upload.uploadPart(1, r.body)])
+		    return (await FILES.get("k")).text()
+		  },
+		  kv: ({ KV }, r) => KV.put("k", r.body).then(() => KV.get("k")),
+		  cache: (_, r) => caches.default.put("http://a/", r).then(() => "kept"),
+		  argument: ({ Room }, r) => Room.getByName("b").take(r.body),
+		  response: ({ Room }, r) => Room.getByName("b").take(r),
+		  result: ({ Room }, _, use) => Room.getByName("b").give(use).then(readText),
+		}
+		export class Room extends DurableObject {
+		  take(body) { return readText(body) }
+		  async give(use) { return (await makeResponse(use)).body }
+		  async pass([sink, use]) {
+		    const { FILES, KV } = this.env
+		    await Promise.all([FILES.put("k", "old"), KV.put("k", "old")])
+		    return sinks[sink](this.env, await makeResponse(use), use).catch(async (e) =>
+		      e + " " + await (await FILES.get("k")).text() + " " + await KV.get("k"))
+		  }
+		}`)
+		p.External = []binding.Binding{{Kind: binding.KV, Name: "KV", Target: "notes"},
+			{Kind: binding.R2, Name: "FILES", Target: "files"}}
+		w := jstest.NewWith(t, js.Config{}, p, kv.NewClass(nil), r2.NewClass(nil), r2.BlobClass)
+		const disturbed = `^"TypeError: This ReadableStream is disturbed. old old"`
+		expect := func(sink, use, pattern string) {
+			got := w.Call("Room/a", "pass", []string{sink, use})
+			if !regexp.MustCompile(pattern).MatchString(got) {
+				t.Errorf("%s, %s stream: got %s, want %s", sink, use, got, pattern)
+			}
+		}
+		for _, sink := range []string{"put", "uploadPart", "kv", "argument", "response", "result"} {
+			expect(sink, "drained", disturbed)
+			expect(sink, "cancelled", disturbed)
+			expect(sink, "exhausted", `Error: .* old old"`)
+			expect(sink, "begun", `^"cdef"`)
+			expect(sink, "empty", `^""`)
+		}
+		expect("cache", "drained", "TypeError: Body has already been used")
+		expect("cache", "cancelled", "TypeError: Body has already been used")
+		expect("cache", "begun", "kept")
+		expect("cache", "empty", "kept")
 	})
 }

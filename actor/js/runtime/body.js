@@ -4,7 +4,7 @@ import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
 import { flags } from "./flags.js"
 import { FormData, encodeForm, parseForm } from "./formdata.js"
 import { Inlet } from "./inlet.js"
-import { allowByob, lengths } from "./streams-readable.js"
+import { allowByob, isUsedUp, lengths } from "./streams-readable.js"
 import { ReadableStream, isDisturbed } from "./streams.js"
 import { URLSearchParams } from "./url.js"
 import { INTERNAL, expose, wellFormed } from "./webidl.js"
@@ -61,10 +61,7 @@ export class Source {
   /** Returns the content to the one who will read it. */
   take() {
     const stream = this.stream
-    if (stream === null ? this.taken : this.used) {
-      throw new TypeError("Body has already been used. It can only be used once. Use tee() first " +
-        "if you need to read it twice.")
-    }
+    if (stream === null ? this.taken : this.used) throw refuseUsedBody()
     if (stream?.locked) throw new TypeError("This ReadableStream is currently locked to a reader.")
     this.taken = true
     if (stream !== null && this.whole === null) return stream
@@ -114,6 +111,35 @@ export const lengthOf = (stream) => lengths.get(stream) ?? -1
 /** @param {string} why */
 const unusable = (why) =>
   new TypeError(`This ReadableStream is ${why}, and cannot be used as a body.`)
+
+export const refuseUsedBody = () => new TypeError("Body has already been used. It can only be " +
+  "used once. Use tee() first if you need to read it twice.")
+
+export const refuseDisturbed = () => new TypeError("This ReadableStream is disturbed.")
+
+/**
+ * Returns what is left of a stream, for code that stores or sends it. A stream that somebody has
+ * read must have something left: otherwise a program's mistake would silently replace its data with
+ * nothing. workerd refuses a rest too, but programs for version 0.3.0 may rely on it.
+ * @param {ReadableStream} stream
+ * @returns {ReadableStream}
+ */
+export function takeRest(stream) {
+  if (!isDisturbed(stream)) return stream
+  const reader = stream.getReader()
+  if (isUsedUp(stream)) throw refuseDisturbed()
+  let empty = true // a stream whose last byte was read may not have ended yet
+  return new ReadableStream({
+    async pull(controller) {
+      const { value, done } = await reader.read()
+      if (done && empty) throw refuseDisturbed()
+      if (done) return controller.close()
+      empty &&= value === "" || value?.byteLength === 0
+      controller.enqueue(value)
+    },
+    cancel: (reason) => reader.cancel(reason),
+  }, { highWaterMark: 0 })
+}
 
 /** @param {Whole} whole */
 export const toBytes = (whole) => typeof whole === "string" ? encode(whole) : whole

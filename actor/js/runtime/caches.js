@@ -1,7 +1,8 @@
 // The Cache API. A cache may forget any entry, and this one forgets each at once.
+import { refuseUsedBody } from "./body.js"
 import { Request } from "./request.js"
 import { Response } from "./response.js"
-import { sourceOf } from "./streams-readable.js"
+import { isUsedUp, sourceOf } from "./streams-readable.js"
 import { teeBranches } from "./streams-tee.js"
 import { URL } from "./url.js"
 
@@ -62,6 +63,7 @@ export class Cache {
     if (response.headers.get("vary")?.includes("*")) {
       throw new TypeError("Cannot cache response with 'Vary: *' header.")
     }
+    if (isUsedUp(response.body)) throw refuseUsedBody()
     if (response.body) await discardBody(response.body)
   }
 

@@ -1,10 +1,13 @@
 // Requests, responses and streams as values of RPC: see payload.go.
-import { Source, chunkBytes, extract, lengthOf, sourceOf } from "./body.js"
+import {
+  Source, chunkBytes, extract, lengthOf, refuseDisturbed, sourceOf, takeRest,
+} from "./body.js"
 import { encode } from "./encoding.js"
 import { current, nextNumber, origins, warnOnce } from "./host.js"
 import { Inlet, inletOfStream } from "./inlet.js"
 import { Request, cfText, headerLines, requestHead } from "./request.js"
 import { makeResponse, responseHead } from "./response.js"
+import { isUsedUp } from "./streams-readable.js"
 import { ReadableStream, isDisturbed } from "./streams.js"
 import { refusal } from "./values.js"
 import { INTERNAL } from "./webidl.js"
@@ -43,6 +46,7 @@ export class Payload {
   /** @param {Source | ReadableStream} body */
   #addBody(body) {
     if (body instanceof ReadableStream && body.locked) throw refuseLocked()
+    if (isUsedUp(body)) throw refuseDisturbed()
     const index = this.#indexes.get(body) ?? this.#indexes.size
     this.#indexes.set(body, index)
     return index
@@ -57,13 +61,13 @@ export class Payload {
 /** @param {Source | ReadableStream} body @param {boolean} isResult @returns {PayloadBody} */
 function takeBody(body, isResult) {
   const content = body instanceof Source ? body.take()
-    : isDisturbed(body) ? body : extract(body).take()
+    : isDisturbed(body) ? takeRest(body) : extract(body).take()
   if (content instanceof Inlet) {
     const passed = content.pass()
     return [passed, typeof passed === "number" ? nextNumber() : null, content.length]
   }
   if (!(content instanceof ReadableStream)) return [content, null, -1]
-  const length = isDisturbed(content) ? -1 : lengthOf(content), pipe = nextNumber()
+  const length = lengthOf(content), pipe = nextNumber()
   if (!isResult) return [inletOfStream(content, length, convertChunk).pass(), null, length]
   current.readers ??= new Map()
   current.readers.set(pipe, content.getReader())

@@ -1,6 +1,6 @@
 // Moves the bodies of R2 files to and from their blobs, piece by piece: see actor/stores/r2.
 import { Blob, blobBytes } from "./blob.js"
-import { chunkBytes, lengthOf } from "./body.js"
+import { chunkBytes, lengthOf, takeRest } from "./body.js"
 import { bytesOf, encode, isBufferSource } from "./encoding.js"
 import { host } from "./host.js"
 import { makeError } from "./r2-options.js"
@@ -101,7 +101,7 @@ export class BodyWriter {
 
   /** @param {ReadableStream} stream */
   async #addStream(stream) {
-    const reader = stream.getReader()
+    const reader = takeRest(stream).getReader()
     try {
       this.#checkSize(lengthOf(stream))
       for (let next; !(next = await reader.read()).done;) {

@@ -33,6 +33,12 @@ export let sourceOf
 export const isDisturbed = (stream) => !!sourceOf(stream)?.disturbed
 
 /**
+ * Reports whether a stream has been read to its end or cancelled.
+ * @param {unknown} stream
+ */
+export const isUsedUp = (stream) => isDisturbed(stream) && sourceOf(stream)?.state === "closed"
+
+/**
  * Lets a stream of the runtime have BYOB readers. All its chunks must be Uint8Arrays.
  * @param {ReadableStream} stream
  */
