@@ -47,6 +47,9 @@ An export includes each object's storage, database, state version, idempotency
 keys, alarm, schedules, pending messages, expiry and index entries. A large
 object spans several lines.
 
+An R2 bucket is exported with the blobs of its files, and may be written to
+meanwhile. A file whose blob is gone counts as an object that cannot be read.
+
 Values that JSON cannot represent are tagged with their type: {"$bytes":…}
 (base64), {"$time":…}, {"$float32":…}, {"$float":"NaN"},
 {"$map":[[key,value],…]} for a map with non-string keys, {"$wide":…} for a value

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -52,10 +53,16 @@ var errUnowned = errors.New("it has no owner")
 
 // Export returns the lines of an export. Each object is as it was at one moment, and has all its
 // lines or none. The export goes on after a *Missing, and ends with any other error.
+//
+// An R2 bucket is followed by its blobs, and the table of deployments by their code. A blob that a
+// file needs and the export lacks is a *Missing.
 func (c *Client) Export(ctx context.Context, o ExportOptions) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
-		x := exporter{c: c, o: o, yield: yield, held: spool{dir: o.Dir}}
+		x := exporter{c: c, o: o, yield: yield, held: spool{dir: o.Dir},
+			lost: map[int]bool{}, copied: map[int]bool{},
+			dependents: dependents{needed: spool{dir: o.Dir}}}
 		defer x.held.reset()
+		defer x.dependents.needed.reset()
 		if err := x.run(ctx); err != nil && !errors.Is(err, errStopped) {
 			yield(Line{}, err)
 		}
@@ -69,10 +76,16 @@ type exporter struct {
 	o     ExportOptions
 	yield func(Line, error) bool
 
+	ring     *ring.Ring
 	progress ExportProgress
-	unowned  []int // shards that had no owner when the status was last read
-	held     spool // lines since the last whole chunk
+	unowned  []int        // shards that had no owner when the status was last read
+	lost     map[int]bool // shards that are reported as missing
+	copied   map[int]bool // shards of which a copy was read
+	held     spool        // lines since the last whole chunk
 	torn     string
+
+	dependents dependents
+	late       bool // only dependents are left to read
 }
 
 func (x *exporter) give(l Line, err error) error {
@@ -82,41 +95,62 @@ func (x *exporter) give(l Line, err error) error {
 	return nil
 }
 
-func (x *exporter) run(ctx context.Context) error {
-	r, err := x.c.Ring(ctx)
+func (x *exporter) run(ctx context.Context) (err error) {
+	if x.ring, err = x.c.Ring(ctx); err != nil {
+		return err
+	}
+	if class, key := x.o.Class, x.o.Key; key == "" {
+		err = x.readClass(ctx, class)
+	} else {
+		x.progress.Shard, x.progress.Shards = 1, 1
+		s := int(x.ring.ShardOf(class, key))
+		err = x.read(ctx, ExportRequest{Shard: s, Class: class, Key: key}, false)
+	}
 	if err != nil {
 		return err
 	}
-	from, to := 0, r.Shards()
-	if x.o.Key != "" {
-		from = int(r.ShardOf(x.o.Class, x.o.Key))
-		to = from + 1
-	}
-	x.progress.Shards = to - from
-	for s := from; s < to; s++ {
-		x.progress.Shard++
-		copies, unowned := x.progress.Copied, slices.Contains(x.unowned, s)
-		err := errUnowned
-		if !unowned || x.o.FromCopies {
-			err = x.shard(ctx, ExportRequest{Shard: s, Class: x.o.Class, Key: x.o.Key,
-				Causes: true,
-				Copy:   x.o.FromCopies, Unowned: unowned})
-		}
-		if err != nil && !errors.Is(err, errUnowned) && (!answered(err) || ctx.Err() != nil ||
-			transport.CodeOf(err) == transport.CodeForbidden) {
-			return err // the next shard would fail in the same way
-		}
-		// Waiting for each shard that has lost its majority would take hours.
-		if !unowned && (err != nil || x.progress.Copied > copies) && s+1 < to {
-			if status, err := x.c.Status(ctx); err == nil {
-				x.unowned = status.UnownedShards
-			}
-		}
+	return x.readDependents(ctx)
+}
+
+// readClass reads a class from all shards. An empty name means all classes.
+func (x *exporter) readClass(ctx context.Context, class string) error {
+	x.progress.Shards = x.ring.Shards()
+	for s := range x.progress.Shards {
+		x.progress.Shard = s + 1
+		err := x.read(ctx, ExportRequest{Shard: s, Class: class}, s+1 < x.progress.Shards)
 		if err != nil {
-			if err := x.give(Line{}, &Missing{Shard: s, Err: err}); err != nil {
-				return err
-			}
+			return err
 		}
+	}
+	return nil
+}
+
+// read exports what q asks for, or reports its shard as missing, once. more says that other shards
+// follow.
+func (x *exporter) read(ctx context.Context, q ExportRequest, more bool) error {
+	s := q.Shard
+	if x.lost[s] {
+		return nil
+	}
+	copies, unowned := x.progress.Copied, slices.Contains(x.unowned, s) || x.copied[s]
+	err := errUnowned
+	if !unowned || x.o.FromCopies {
+		q.Causes, q.Copy, q.Unowned = true, x.o.FromCopies, unowned
+		err = x.shard(ctx, q)
+	}
+	if err != nil && !errors.Is(err, errUnowned) && (!answered(err) || ctx.Err() != nil ||
+		transport.CodeOf(err) == transport.CodeForbidden) {
+		return err // the next shard would fail in the same way
+	}
+	// Waiting for each shard that has lost its majority would take hours.
+	if !unowned && (err != nil || x.progress.Copied > copies) && more {
+		if status, err := x.c.Status(ctx); err == nil {
+			x.unowned = status.UnownedShards
+		}
+	}
+	if err != nil {
+		x.lost[s] = true
+		return x.give(Line{}, &Missing{Shard: s, Err: err})
 	}
 	return nil
 }
@@ -124,7 +158,6 @@ func (x *exporter) run(ctx context.Context) error {
 func (x *exporter) shard(ctx context.Context, q ExportRequest) error {
 	defer x.held.reset()
 	var failed []Failure
-	copied := false
 	for chunk, err := range x.c.ExportShard(ctx, q) {
 		if err != nil {
 			return err
@@ -133,8 +166,8 @@ func (x *exporter) shard(ctx context.Context, q ExportRequest) error {
 			x.held.reset()
 			failed = nil
 		}
-		if failed = append(failed, chunk.Failed...); chunk.Copied && !copied {
-			copied = true
+		if failed = append(failed, chunk.Failed...); chunk.Copied && !x.copied[q.Shard] {
+			x.copied[q.Shard] = true
 			x.progress.Copied++
 		}
 		if chunk.Torn != "" && chunk.Torn != x.torn && x.o.Torn != nil {
@@ -150,17 +183,26 @@ func (x *exporter) shard(ctx context.Context, q ExportRequest) error {
 		if x.progress.NoCode = x.progress.NoCode || chunk.NoCode; x.o.Progress != nil {
 			x.o.Progress(x.progress)
 		}
-		if chunk.Whole {
+		var last string
+		if n := len(chunk.Lines); n > 0 {
+			last = chunk.Lines[n-1].Object
+		}
+		if chunk.Whole || x.postpones(last) {
 			if err := x.release(q.Shard, failed); err != nil {
 				return err
 			}
 			failed = nil
 		}
+		if x.postpones(last) {
+			// Jump over the class. "!" sorts before all characters of a name.
+			q.After = ExportCursor{Class: classOf(last) + "!"}
+			return x.shard(ctx, q)
+		}
 	}
 	return nil
 }
 
-// release passes the held lines on, except those of objects that have failed.
+// release passes the held lines on, except those of objects that have failed or must wait.
 func (x *exporter) release(shard int, failed []Failure) error {
 	defer x.held.reset()
 	for text, err := range x.held.lines() {
@@ -168,15 +210,21 @@ func (x *exporter) release(shard int, failed []Failure) error {
 		if err == nil {
 			l, err = lineOf(text)
 		}
-		if err == nil &&
+		if err == nil && x.admit(l.Object) &&
 			!slices.ContainsFunc(failed, func(f Failure) bool { return f.Object == l.Object }) {
-			err = x.give(l, nil)
+			if err = x.noteLine(&l); err == nil {
+				err = x.give(l, nil)
+			}
 		}
 		if err != nil {
 			return err
 		}
 	}
 	for _, f := range failed {
+		if !x.admit(f.Object) {
+			continue
+		}
+		x.dependents.setSize(f.Object, blobFailed)
 		if err := x.give(Line{}, &Missing{f.Object, shard, errors.New(f.Error)}); err != nil {
 			return err
 		}
