@@ -42,6 +42,8 @@ stored or skipped, or with --hold until you run "resume". --replace first holds
 those that the file's objects already have. Other objects are not held. An
 imported message takes effect at least once.
 
+Afterwards, a warning names each R2 file whose blobs the cluster lacks.
+
 FILE may also be a dump of objects from Cloudflare, with their SQL and old IDs.
 
 "import --db FILE CLASS/KEY" makes a SQLite file the database of one object.
@@ -90,7 +92,8 @@ With --replace, the object keeps its keys and its alarm.`,
 		}
 		defer cl.Close()
 		late := overdue.Tally{}
-		n, err := a.importFrom(c.Context(), cl, in, existing, hold, late)
+		var files bucketCheck
+		n, err := a.importFrom(c.Context(), cl, in, existing, hold, late, &files)
 		if err != nil {
 			return fmt.Errorf("%w; %s", err, importedText(&n))
 		}
@@ -98,6 +101,9 @@ With --replace, the object keeps its keys and its alarm.`,
 			counts := map[string]any{"objects": n.Objects}
 			if len(late) > 0 {
 				counts["overdue"] = late.List()
+			}
+			if files.broken > 0 {
+				counts["unreadable_files"] = files.broken
 			}
 			if skip {
 				counts["skipped"] = n.Skipped
@@ -115,7 +121,8 @@ With --replace, the object keeps its keys and its alarm.`,
 }
 
 func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
-	existing ops.Existing, hold bool, late overdue.Tally) (n ops.Imported, _ error) {
+	existing ops.Existing, hold bool, late overdue.Tally,
+	files *bucketCheck) (n ops.Imported, _ error) {
 	p := a.newProgress()
 	defer p.clear()
 	checked, err := a.prepareImport(ctx, cl, in, p, existing)
@@ -145,7 +152,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 	if checked.Objects > 0 {
 		total = fmt.Sprint(" of ", checked.Objects)
 	}
-	n, err = cl.Import(ctx, in.readLines(), ops.ImportOptions{
+	n, err = cl.Import(ctx, files.noteBuckets(in.readLines()), ops.ImportOptions{
 		Existing:  existing,
 		HoldSince: since,
 		Overdue:   late.Add,
@@ -168,6 +175,9 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 			}
 		},
 	})
+	if err == nil {
+		files.reportFiles(ctx, cl, p)
+	}
 	switch {
 	case err == nil && last == nil:
 		warnAbout(p, &checked)

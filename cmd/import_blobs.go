@@ -1,0 +1,58 @@
+package cmd
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// bucketCheck finds the R2 files that cannot be read after an import. It asks the cluster, which
+// may have blobs that the input lacks, or may have kept others than those of the input.
+type bucketCheck struct {
+	buckets map[string]bool
+	broken  int
+}
+
+// noteBuckets passes lines on, and remembers the buckets that they belong to.
+func (b *bucketCheck) noteBuckets(lines iter.Seq2[ops.Line, error]) iter.Seq2[ops.Line, error] {
+	b.buckets = map[string]bool{}
+	return func(yield func(ops.Line, error) bool) {
+		for l, err := range lines {
+			class, key, _ := strings.Cut(l.Object, "/")
+			if slash := strings.LastIndex(key, "/"); class == binding.ClassBlob && slash > 0 {
+				b.buckets[key[:slash]] = true
+			} else if class == binding.ClassR2 {
+				b.buckets[key] = true
+			}
+			if !yield(l, err) {
+				return
+			}
+		}
+	}
+}
+
+// reportFiles names each file that lacks a blob. That is no failure of the import: scripts for
+// version 0.3.0 import a bucket with one command, and its blobs with the next.
+func (b *bucketCheck) reportFiles(ctx context.Context, cl *asker, p *progress) {
+	for _, bucket := range slices.Sorted(maps.Keys(b.buckets)) {
+		p.show("checking the files of bucket %q", bucket)
+		for file, err := range cl.FindBrokenFiles(ctx, bucket) {
+			if err != nil {
+				p.say("warning: cannot check that the files of bucket %q have their blobs: %v",
+					bucket, err)
+				break
+			}
+			b.broken++
+			p.say("warning: %s lacks a blob", file)
+		}
+	}
+	if b.broken > 0 {
+		p.say("warning: %s cannot be read; export the bucket again with this version and import "+
+			"it with --replace, or put the files again", plural(b.broken, "R2 file"))
+	}
+}
