@@ -27,8 +27,9 @@ func (a *app) doctorCommand() *cobra.Command {
 are any.
 
 The command checks each node's disk, certificates, clock and connectivity. It
-also reports objects that reject calls, dropped alarms, a lagging backup, and
-schedules, messages and flows that have been failing for 10 minutes.`,
+also reports a second cluster at a member's address, objects that reject calls,
+dropped alarms, a lagging backup, and schedules, messages and flows that have
+been failing for 10 minutes.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.name),
 		Args:    exactly(0),
 	}
@@ -46,7 +47,9 @@ schedules, messages and flows that have been failing for 10 minutes.`,
 		if err != nil {
 			return err
 		}
-		d := health.Diagnose(examine(ctx, cl, &s))
+		facts := examine(ctx, cl, &s)
+		addOtherClusters(ctx, cl, f.tls, facts)
+		d := health.Diagnose(facts)
 		wrong := 0
 		for _, x := range d.Findings {
 			if !x.Note {

@@ -26,6 +26,7 @@ import (
 	"github.com/ringfence/ringfence/node/frontend"
 	"github.com/ringfence/ringfence/node/handover"
 	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/internal/overlap"
 	"github.com/ringfence/ringfence/node/internal/rewind"
 	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/node/peers"
@@ -56,6 +57,7 @@ type Node struct {
 	rewinds   *rewind.Service
 	workers   *deploy.Service
 	refusals  *peers.Refusals
+	overlaps  *overlap.Watcher
 	times     *admin.Times
 	build     *build.Build
 	work      handover.Work    // nil without Workers
@@ -229,6 +231,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		}
 	}
 	n.known = &known{engine: n.engine, bootstrap: n.bootstrap}
+	n.overlaps = overlap.NewWatcher(n.self.ID, n.known, component(n.log, "node"))
 	n.inbound = &inbound{known: n.known, refusals: n.refusals}
 	b.Node, b.Boot, b.Ring, b.Logger = n.self.ID, n.self.Boot, n.known.Ring,
 		component(n.log, "backup")
@@ -280,6 +283,10 @@ func newBoot() (ring.BootID, error) {
 
 func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 	pages, err := origin.New(n.cfg.Origins)
+	if err != nil {
+		return nil, err
+	}
+	restored, err := bootstrap.WasRestored(n.engine)
 	if err != nil {
 		return nil, err
 	}
@@ -355,6 +362,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Backup:        n.backup.Status,
 		DroppedAlarms: n.host.DroppedAlarms,
 		Web:           n.cfg.WebMetrics,
+		OtherClusters: n.overlaps.List,
+		Restored:      restored || n.engine.Restored(), // the latter until Run has founded it
 
 		FetchUnrestricted: n.cfg.FetchUnrestricted,
 		Queues: func() admin.Queues {

@@ -104,6 +104,7 @@ func (n *Node) startGossip() (*gossip.Gossip, error) {
 		Advertise: n.cfg.AdvertiseGossip,
 		Seeds:     n.cfg.Join,
 		Known:     n.known.gossipAddrs,
+		Refused:   n.overlaps.RecordGossip,
 		Logger:    component(n.log, "gossip"),
 		Meta: gossip.Meta{
 			Boot:     n.self.Boot,
@@ -128,6 +129,7 @@ func (n *Node) startGossip() (*gossip.Gossip, error) {
 }
 
 func (n *Node) handshake(h transport.Hello) transport.HelloReply {
+	n.overlaps.RecordHello(h)
 	return frontend.Handshake(n.self, n.engine.Identity().Cluster, h)
 }
 

@@ -157,6 +157,9 @@ type Config struct {
 	Certificates  func() []secure.State
 	DroppedAlarms func(since time.Time) []host.DroppedAlarm // nil: none
 	Web           *WebMetrics                               // nil without a web port
+	// OtherClusters and Restored fill those fields of a checkup; nil: none.
+	OtherClusters func() []ops.OtherCluster
+	Restored      bool
 	// Backup returns what this node knows of the backup. It or its result is nil without --backup.
 	Backup func() *ops.BackupStatus
 }

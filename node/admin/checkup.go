@@ -74,6 +74,9 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 	if a.cfg.DelayedMoves != nil {
 		out.DelayedMoves = a.cfg.DelayedMoves()
 	}
+	if a.cfg.OtherClusters != nil {
+		out.OtherClusters, out.Restored = a.cfg.OtherClusters(), a.cfg.Restored
+	}
 	a.checkWork(&out)
 	out.Unreached = a.unreached(ctx, trust)
 	out.Uptime, out.Now = max(time.Since(a.began), 1), time.Now().UTC()

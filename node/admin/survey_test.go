@@ -55,6 +55,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 	harms := map[string]func(facts){
 		"unchecked":   func(f facts) { f.Unchecked = "no ring" },
 		"no-majority": func(f facts) { f.Status.Unowned = 1 },
+		"other-cluster": func(f facts) {
+			f.Checkups[0].OtherClusters = []ops.OtherCluster{{ID: "x", Expects: true}}
+		},
 		"node-down": func(f facts) {
 			f.Status.Nodes[1].State, f.Checkups[1].Failure = "dead", "silent"
 			f.Checkups[0].Unreached = []string{"b"}

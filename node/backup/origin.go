@@ -34,7 +34,8 @@ func (w *writer) warnOfOthers(ctx context.Context) {
 	if len(others) == 0 {
 		return
 	}
-	advice := "if it should have their data, stop it and run restore with --cluster"
+	advice := "if this server belongs to a cluster that still runs, restart it with --join and " +
+		"an empty --data; if that cluster is lost, stop this one and run restore with --cluster"
 	if w.Origin.Restored {
 		advice = "if this is a test, give it another --backup"
 	} else {

@@ -77,6 +77,9 @@ func backupKeys(f *Facts) []ops.Finding {
 }
 
 func findBackupsBeside(f *Facts) []ops.Finding {
+	if len(f.listOverlaps()) > 0 {
+		return nil // the other cluster runs, so a restore would make a third
+	}
 	return backupTexts(f, "this cluster was founded empty, and began its backup beside those of ",
 		func(b *ops.BackupStatus) string { return b.Beside })
 }

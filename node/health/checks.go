@@ -4,6 +4,7 @@ package health
 var checks = []check{
 	{cause: "unchecked", find: unchecked,
 		advice: "see /readyz and the log of that node, and ask another one"},
+	{cause: "other-cluster", find: findOtherClusters}, // the advice depends on who has the address
 	{cause: "no-majority", find: noMajority,
 		advice: "start the nodes that are down, or repair the network between them: " +
 			"a shard needs a majority"},
@@ -121,5 +122,7 @@ var checks = []check{
 	{cause: "unencrypted", note: true, find: unencrypted,
 		advice: "start all nodes with --tls; until then, keep these ports private"},
 	{cause: "backup-beside", note: true, find: findBackupsBeside,
-		advice: "if it should have their data, stop it and run restore with --cluster"},
+		advice: "if this server belongs to a cluster that still runs, restart it with --join and " +
+			"an empty --data; if that cluster is lost, stop this one and run restore with " +
+			"--cluster"},
 }

@@ -36,29 +36,32 @@ func noMajority(f *Facts) []ops.Finding {
 }
 
 func nodesDown(f *Facts) []ops.Finding {
-	var ids, places []string
-	late := f.listLateNodes()
+	var ids []string
+	late, down := f.listLateNodes(), 0
 	for _, n := range f.Status.Nodes {
 		if silent(n) && !slices.Contains(late, n.ID) {
-			ids, places = append(ids, n.ID), append(places, n.ID+" at "+n.Addr)
+			down++
+			if !f.isDisplaced(n.ID) && f.findSuccessor(n) == "" {
+				ids = append(ids, n.ID)
+			}
 		}
 	}
 	if len(ids) == 0 {
-		return nil
+		return findReplacedNodes(f)
 	}
 	it := pick(ids, "it", "them")
 	advice := "start " + it + " again"
 	switch all := len(f.Status.Nodes); {
-	case 2*(all-len(ids)) <= all: // no node can join without a majority
+	case 2*(all-down) <= all: // no node can join without a majority
 		advice += "; if the majority is lost for good, restore --survivors makes a new cluster " +
 			"from the directories that are left"
-	case all-len(ids) >= f.Status.Replicas:
+	case all-down >= f.Status.Replicas:
 		advice += ", or the cluster will replace " + it + "; the command remove does that at once"
 	default:
 		advice += ", or let another node join: too few nodes are left to replace " + it
 	}
-	return []ops.Finding{{Problem: nodes(places) + pick(ids, " does", " do") + " not answer",
-		Advice: advice, Nodes: ids}}
+	return append(findReplacedNodes(f), ops.Finding{Advice: advice, Nodes: ids,
+		Problem: nodes(f.listPlaces(ids)) + pick(ids, " does", " do") + " not answer"})
 }
 
 func disks(f *Facts) []ops.Finding {

@@ -141,6 +141,10 @@ type Checkup struct {
 	// Unreached are the members that do not answer this node, though they may answer others.
 	Unreached []string `json:"unreached"`
 	Hot       []Hot    `json:"hot"`
+	// OtherClusters count on the same addresses as this one.
+	OtherClusters []OtherCluster `json:"other_clusters,omitempty"`
+	// Restored says that this node founded its cluster from a restored directory.
+	Restored bool `json:"restored,omitempty"`
 	// AwaitsImport names one object of this node that is half imported, or whose alarm is held.
 	AwaitsImport string `json:"awaits_import,omitempty"`
 	// Closed are objects of this node whose rewind has not ended.

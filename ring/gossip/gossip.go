@@ -36,6 +36,9 @@ type Config struct {
 	// shuts it down, even if Start fails, and maybe twice.
 	Transport memberlist.NodeAwareTransport
 	Rejoin    time.Duration // pause between attempts while other members are in view. Default 10 s.
+	// Refused is called after each attempt of this node or of another cluster to join the other. It
+	// gets that cluster's live nodes, at least one, and the numeric addresses of Seeds. May be nil.
+	Refused func(nodes []Member, seeds []string)
 }
 
 // Member is a node in the view.
@@ -119,6 +122,7 @@ func begin(cfg Config) (*Gossip, error) {
 			ever:     make(map[string]bool),
 			trying:   make(map[string]bool),
 			tried:    make(map[string]bool),
+			resolved: make(map[string][]string),
 			allTried: make(chan struct{}),
 		},
 	}

@@ -36,6 +36,8 @@ type joiner struct {
 	allTried  chan struct{}   // closed when tried has all seeds
 	err       error           // of the last failed attempt
 	contested time.Time       // when another node last had an old address of this one
+
+	resolved map[string][]string // the numeric addresses of each seed
 }
 
 // SeedsTried returns a channel that is closed when every seed has answered or failed to answer
@@ -155,6 +157,11 @@ func (g *Gossip) inView(addr string) bool {
 // that a silent one does not delay the others.
 func (g *Gossip) try(ctx context.Context, target string) {
 	addrs, err := resolve(ctx, target)
+	if slices.Contains(g.cfg.Seeds, target) {
+		g.mu.Lock()
+		g.join.resolved[target] = addrs
+		g.mu.Unlock()
+	}
 	errs := make([]error, len(addrs))
 	var wg sync.WaitGroup
 	for i, a := range addrs {

@@ -1,11 +1,14 @@
 package gossip
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -131,7 +134,30 @@ func (d delegate) NotifyMerge(peers []*memberlist.Node) error {
 		}
 		refused = errors.Join(refused, err)
 	}
+	d.g.reportRefusal(peers)
 	return refused
+}
+
+// reportRefusal passes the live nodes of another cluster to Config.Refused. It also forgets their
+// addresses, so that only Seeds and Known lead there again. Otherwise a cluster would forever dial
+// a server that has left it for another, which would take that for a claim to its address.
+func (g *Gossip) reportRefusal(peers []*memberlist.Node) {
+	var nodes []Member
+	g.mu.Lock()
+	for _, n := range peers {
+		m, err := member(n)
+		if err == nil && n.State == memberlist.StateAlive && !m.Meta.Cluster.IsZero() &&
+			!g.meta.Cluster.IsZero() {
+			nodes = append(nodes, m)
+			delete(g.join.ever, m.Gossip)
+		}
+	}
+	seeds := slices.Concat(slices.Collect(maps.Values(g.join.resolved))...)
+	g.mu.Unlock()
+	if len(nodes) > 0 && g.cfg.Refused != nil {
+		slices.SortFunc(nodes, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
+		g.cfg.Refused(nodes, seeds)
+	}
 }
 
 func (d delegate) NotifyConflict(existing, other *memberlist.Node) { d.g.conflict(existing, other) }

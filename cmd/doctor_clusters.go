@@ -1,0 +1,55 @@
+package cmd
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+// strangerTimeout is how long doctor waits for an answer at the address of a silent member.
+const strangerTimeout = 2 * time.Second
+
+// addOtherClusters asks which cluster answers at the addresses of silent members. Nodes report that
+// too, but only after some seconds, and those before 0.4.0 never do.
+func addOtherClusters(ctx context.Context, cl *asker, tls string, f *health.Facts) {
+	ctx, cancel := context.WithTimeout(ctx, strangerTimeout)
+	defer cancel()
+	silent := f.Silent()
+	var wg sync.WaitGroup
+	for i, n := range f.Status.Nodes {
+		if !slices.Contains(silent, n.ID) {
+			continue
+		}
+		wg.Go(func() {
+			// The connection of cl names its cluster, so a node of another one refuses it.
+			other, err := client.Dial(ctx, []string{n.Addr}, &client.Options{TLS: tls})
+			if err != nil {
+				return
+			}
+			defer other.Close()
+			r, err := ops.At(other, n.Addr).Ring(ctx)
+			if err == nil && r.Cluster().String() != f.Status.Cluster {
+				f.Checkups[i].OtherClusters = []ops.OtherCluster{{ID: r.Cluster().String(),
+					Displaced: []string{n.ID}, Join: findJoinAddress(ctx, cl, silent)}}
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// findJoinAddress returns the --gossip address of a member that is not silent, or "".
+func findJoinAddress(ctx context.Context, cl *asker, silent []string) string {
+	if r, err := cl.Ring(ctx); err == nil {
+		for _, m := range r.Members() {
+			if !slices.Contains(silent, m.ID.String()) {
+				return m.GossipAddr
+			}
+		}
+	}
+	return ""
+}
