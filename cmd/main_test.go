@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/disktest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
@@ -24,6 +25,7 @@ const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
+		disktest.FakeFreeSpace()
 		App{
 			Classes: append(append(saleClasses(), tripClasses()...),
 				actor.Define("Stuck", newStuck), actor.Define("Relay", newRelay),

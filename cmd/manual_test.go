@@ -164,11 +164,6 @@ func TestManualOfOneNode(t *testing.T) {
 			if !json.Valid([]byte(body)) || strings.Contains(body, `"detail"`) {
 				t.Errorf("%s: %s", line, body)
 			}
-		case args[0] == "doctor": // the disk of this machine may be nearly full
-			if o := runProgram(t, args...); !strings.Contains(o.stderr, ": 1 problem found") ||
-				!strings.Contains(o.stdout, "the disk is nearly full") {
-				o.want(t, 0)
-			}
 		default:
 			runProgram(t, args...).want(t, 0)
 		}

@@ -80,7 +80,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 		"bench":   {"echo --callers 1 --objects 1 --warmup 0s --duration 500ms", ""},
 		"call":    {"Counter/a Increment 1", ""},
 		"delete":  {"Map/b --yes", ""},
-		"doctor":  {"", "the disk"}, // of this machine may be nearly full
+		"doctor":  {"", ""},
 		"drop":    {"Counter/a --message 0-1-1", "no such message waits"},
 		"resume":  {"--yes", ""},
 		"gateway": {"--web 127.0.0.1:0 --web-open", "web port at "},

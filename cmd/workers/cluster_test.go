@@ -83,7 +83,7 @@ func (c *cluster) run(code int, input string, args ...string) ran {
 	p.Stdin, p.Stdout, p.Stderr = strings.NewReader(input), &out, &errors
 	err := p.Run()
 	r := ran{c.t, args, out.String(), errors.String()}
-	if got := readExitCode(p, r.out+r.errors); got != code {
+	if got := p.ProcessState.ExitCode(); got != code {
 		c.t.Fatalf("%s: got code %d (%v), want %d:\n%s%s", args, got, err, code, r.errors, r.out)
 	}
 	return r

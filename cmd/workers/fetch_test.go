@@ -127,9 +127,8 @@ func TestNodeAndDoctorAskForFetchAllowAndAToken(t *testing.T) {
 		n.wait("serving at")
 		var notes []byte
 		n.until("doctor to end with 0", func() bool {
-			doctor := program(t, dir, "doctor", "--server", at[0].Listen)
-			notes, _ = doctor.CombinedOutput()
-			return readExitCode(doctor, string(notes)) == 0
+			notes, err = program(t, dir, "doctor", "--server", at[0].Listen).Output()
+			return err == nil
 		})
 		n.stop()
 		for _, text := range []string{n.output(), string(notes)} {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd"
+	"github.com/ringfence/ringfence/cmd/internal/disktest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	_ "github.com/ringfence/ringfence/cmd/workers"
 )
@@ -24,6 +25,7 @@ const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
+		disktest.FakeFreeSpace()
 		cmd.Main()
 	}
 	os.Exit(m.Run())

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -47,16 +46,6 @@ var vault = files{
 		if (env.KEY) throw new Error("wrong key " + env.KEY)`,
 }
 
-// readExitCode returns the exit code of c, or 0 if doctor has found only that the disk of this
-// machine is nearly full. No test can prevent that.
-func readExitCode(c *exec.Cmd, output string) int {
-	disks := strings.Count(output, "the disk is nearly full")
-	if disks > 0 && strings.Contains(output, fmt.Sprintf(": %d problem", disks)) {
-		return 0
-	}
-	return c.ProcessState.ExitCode()
-}
-
 // TestOperating gives a node with certificates a Worker with a secret. It checks what the roles
 // client and reader may do, that no output has the secret, and that doctor sees isolates break.
 func TestOperating(t *testing.T) {
@@ -84,7 +73,7 @@ func TestOperating(t *testing.T) {
 		c.Stdin = strings.NewReader(secretValue + "\n")
 		out, err := c.CombinedOutput()
 		shown[role] += string(out)
-		if readExitCode(c, string(out)) != code || !strings.Contains(string(out), want) {
+		if c.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
 			t.Errorf("%s: %s: %v; want code %d and %q in\n%s", role, args, err, code, want, out)
 		}
 	}
