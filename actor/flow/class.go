@@ -100,7 +100,8 @@ func (o *object[A]) Start(ctx context.Context, arg A) error {
 		return err
 	}
 	head.State, head.Version, head.Started = journal.Running, o.version, now()
-	head.Nonce, head.Trace = deriveNonce(ctx), formatTrace(ctx)
+	head.Nonce = deriveNonce(ctx)
+	head.Trace, head.Deferrals = formatTrace(ctx)
 	if err := o.save(ctx, head, nil, map[string]any{journal.ArgumentKey: arg}); err != nil {
 		return err
 	}

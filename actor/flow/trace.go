@@ -7,20 +7,22 @@ import (
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
-// A run stays in the trace of its Start, whatever wakes it.
+// A run stays in the trace of its Start, whatever wakes it. If that trace is too deep, the run gets
+// a new one: see tracing.Context.Defer.
 
-// formatTrace returns the journal.Run.Trace of a run that starts in the event of ctx.
-func formatTrace(ctx context.Context) string {
-	if c := tracing.From(ctx); c != nil {
-		return strings.TrimSpace(c.Traceparent() + " " + c.State)
+// formatTrace returns Trace and Deferrals for the record of a run that starts in the event of ctx.
+func formatTrace(ctx context.Context) (string, uint8) {
+	if c := tracing.From(ctx).Defer(); c != nil {
+		return strings.TrimSpace(c.Traceparent() + " " + c.State), c.Deferrals
 	}
-	return ""
+	return "", 0
 }
 
 // joinTrace moves the pass of ctx into the run's trace.
 func (r *run) joinTrace(ctx context.Context) {
 	parent, state, _ := strings.Cut(r.head.Trace, " ")
 	if c := tracing.Parse(parent, state); c != nil {
+		c.Deferrals = r.head.Deferrals
 		r.host.Run().JoinTrace(ctx, c)
 	}
 }

@@ -132,7 +132,7 @@ func (r *run) finishSpan(err *actor.Error) {
 // encodeContext returns the post.Message.Trace of a message that r sends with ctx.
 func (r *run) encodeContext(ctx context.Context) string {
 	if c := tracing.From(ctx); c != nil && r.s.h.hasFormat(ring.Format030) {
-		return string(c.Encode())
+		return string(c.Defer().Encode())
 	}
 	return ""
 }

@@ -12,7 +12,8 @@ import (
 )
 
 // traceLabel is a trace context as the engine carries it along continuations: its expiry, its
-// traceparent and its tracestate, with spaces between them. It is empty if there is no trace.
+// Deferrals, its traceparent and its tracestate, with spaces between them. It is empty if there is
+// no trace.
 //
 // Code has the trace of its label, and never that of its step. One event's step may release a lock
 // that another event awaits, and one task runs the timers of many events. With the step's trace,
@@ -28,7 +29,8 @@ func makeLabel(ctx context.Context) traceLabel {
 		return ""
 	}
 	expiry := strconv.FormatInt(time.Now().Add(labelTime).Unix(), 10)
-	return traceLabel(expiry + " " + c.Traceparent() + " " + c.State)
+	return traceLabel(expiry + " " + strconv.Itoa(int(c.Deferrals)) + " " + c.Traceparent() + " " +
+		c.State)
 }
 
 // readTrace returns nil if the label is empty or has expired.
@@ -40,8 +42,13 @@ func (l traceLabel) readTrace() *tracing.Context {
 	if at, _ := strconv.ParseInt(expiry, 10, 64); at < time.Now().Unix() {
 		return nil
 	}
+	deferrals, rest, _ := strings.Cut(rest, " ")
 	parent, state, _ := strings.Cut(rest, " ")
-	return tracing.Parse(parent, state)
+	c := tracing.Parse(parent, state)
+	if n, _ := strconv.Atoi(deferrals); c != nil {
+		c.Deferrals = uint8(n)
+	}
+	return c
 }
 
 // applyTo replaces the trace of ctx, even if the label has none. Unlike tracing.With, it never

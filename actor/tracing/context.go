@@ -13,6 +13,8 @@ type Context struct {
 	SpanID  [8]byte
 	Sampled bool
 	State   string // the header tracestate
+	// Deferrals counts the calls of Defer that have led here. Headers do not carry it.
+	Deferrals uint8
 }
 
 const (
@@ -126,8 +128,8 @@ func (c *Context) Encode() []byte {
 	b := make([]byte, encodedSize, encodedSize+len(c.State))
 	copy(b, c.TraceID[:])
 	copy(b[16:], c.SpanID[:])
-	if c.Sampled {
-		b[24] = 1
+	if b[24] = c.Deferrals << 1; c.Sampled { // version 0.3.0 reads only the lowest bit
+		b[24] |= 1
 	}
 	return append(b, c.State...)
 }
@@ -139,7 +141,7 @@ func Decode(b []byte) *Context {
 		return nil
 	}
 	c := &Context{TraceID: [16]byte(b), SpanID: [8]byte(b[16:]), Sampled: b[24]&1 != 0,
-		State: cleanState(string(b[encodedSize:]))}
+		State: cleanState(string(b[encodedSize:])), Deferrals: b[24] >> 1}
 	if !c.isValid() {
 		return nil
 	}

@@ -77,7 +77,7 @@ func (q *queue) Send(ctx context.Context, w stores.Write[[]Posting]) (program.Ba
 	if err := checkPostings(w.Arg, maxSendBytes); err != nil {
 		return program.Backlog{}, err
 	}
-	trace := tracing.From(ctx).Encode()
+	trace := tracing.From(ctx).Defer().Encode()
 	for i := range w.Arg {
 		w.Arg[i].Trace = trace
 	}

@@ -33,3 +33,28 @@ func TestAMessageKeepsItsTraceThroughRetriesAndOtherQueues(t *testing.T) {
 		r.expect(time.Minute, "jobs jobs dead next")
 	})
 }
+
+func TestTraceOfAConsumerThatSendsToItsOwnQueueEnds(t *testing.T) {
+	runRig(t, func(r *rig) {
+		var ids []string
+		r.process.Run = func(ctx context.Context, p *program.Program,
+			e *program.Event) (program.Outcome, error) {
+			ids = append(ids, tracing.Decode(e.Messages[0].Trace).ID())
+			return r.Runtime.Event(ctx, p, e)
+		}
+		r.deploy(`async queue(batch, env) {
+			globalThis.count = (globalThis.count ?? 0) + 1
+			if (count < 20) await env.JOBS.send("again")
+			else note("done")
+		}`, consume("jobs", `"max_batch_timeout": 0`),
+			binding.Binding{Kind: binding.Queue, Name: "JOBS", Target: "jobs"})
+		sender := &tracing.Context{TraceID: [16]byte{1}, SpanID: [8]byte{1}}
+		ctx := tracing.With(r.t.Context(), sender)
+		if err := r.Ref("RingfenceQueue/jobs").Call(ctx, "Send", post(0, "a"), nil); err != nil {
+			r.t.Fatal(err)
+		}
+		if r.expect(time.Minute, "done"); ids[5] != sender.ID() || ids[19] != "" {
+			r.t.Errorf("the traces are %q", ids)
+		}
+	})
+}

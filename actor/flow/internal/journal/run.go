@@ -55,7 +55,8 @@ type Run struct {
 
 	Canceled bool `json:"canceled,omitempty"` // Cancel is set, or was
 	// Trace is the traceparent of the Start, and after a space its tracestate.
-	Trace string `json:"trace,omitempty"`
+	Trace     string `json:"trace,omitempty"`
+	Deferrals uint8  `json:"deferrals,omitempty"` // of that trace context
 }
 
 // Active reports whether the run has started and not ended.
