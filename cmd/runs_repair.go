@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node/ops"
@@ -26,6 +28,9 @@ const (
 	// a cluster that is down would cost --timeout for each run.
 	repairsUnanswered = 3 * repairsAtOnce
 )
+
+const compensationAdvice = "compensation has begun, and is stuck; fix the cause and use runs " +
+	"retry, or finish the step with runs resolve"
 
 var activeStates = []string{"running", "stuck", "undoing"}
 
@@ -46,7 +51,8 @@ succeeds with --value, or fails with --fail. All runs must be at the same step.`
 			`Replay runs now. A stuck run continues if the deployed code fits it.`),
 		a.repairCommand(runs.Cancel, "Cancel runs, which starts their compensation",
 			`Cancel runs: the next unfinished step fails, and compensation begins. A stuck
-run compensates only once it can continue.`),
+run compensates only once it can continue. A run whose compensation has begun
+cannot be canceled; if it is stuck, use retry or resolve.`),
 	}
 }
 
@@ -135,7 +141,9 @@ func (a *app) repairRuns(c *cobra.Command, f *repairFlags, scope string) error {
 		}
 	}
 	report := a.sendRepairs(c.Context(), cl, f, chosen)
-	if single && report.Skipped > 0 {
+	if single && report.compensating > 0 {
+		return fmt.Errorf("cannot cancel %s: %s", cli.OnLine(scope), compensationAdvice)
+	} else if single && report.Skipped > 0 {
 		return fmt.Errorf("cannot %s %s: the run has moved on, or needs no %[1]s; inspect shows "+
 			"its state", f.repair.Action, cli.OnLine(scope))
 	}
@@ -197,11 +205,15 @@ type repairReport struct {
 	Untried  int               `json:"untried"`
 	Failed   map[string]string `json:"failed"` // errors by object
 
-	worst error // of unknown outcome, if there is such an error
+	worst        error // of unknown outcome, if there is such an error
+	compensating int   // skipped runs that have refused a cancel
 }
 
 func (r *repairReport) add(object string, accepted bool, err error) {
 	switch {
+	case errors.Is(err, flow.ErrCompensating):
+		r.Skipped++
+		r.compensating++
 	case err != nil:
 		r.Failed[object] = err.Error()
 		if r.worst == nil || exitCode(err) == exitUnknown {
@@ -258,11 +270,15 @@ func (a *app) sendRepairs(ctx context.Context, cl *asker, f *repairFlags,
 func (a *app) writeRepairReport(f *repairFlags, r *repairReport) (err error) {
 	text := fmt.Sprintf("%s: accepted by %d of %s", f.repair.Action, r.Accepted,
 		plural(r.Matched, "run"))
-	if r.Skipped > 0 {
-		text += fmt.Sprintf("; %d had moved on or needed none", r.Skipped)
+	if n := r.Skipped - r.compensating; n > 0 {
+		text += fmt.Sprintf("; %d had moved on or needed none", n)
 	}
 	if r.Untried > 0 {
 		text += fmt.Sprintf("; stopped before the last %d", r.Untried)
+	}
+	if r.compensating > 0 {
+		text += fmt.Sprintf("\ncannot cancel %s: %s", plural(r.compensating, "run"),
+			compensationAdvice)
 	}
 	for _, object := range slices.Sorted(maps.Keys(r.Failed)) {
 		text += "\n" + cli.OnLine(object) + ": " + cli.OnLine(r.Failed[object])

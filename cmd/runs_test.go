@@ -129,6 +129,8 @@ func TestStuckRunsAreCountedAfterARestartAndRepaired(t *testing.T) {
 		t.Errorf("the console gets %d runs: %.300s", n, body)
 	}
 	want("inspect Trip/7", 0, "stuck at refund", "pay  done", "refund  failed", "not in memory")
+	want("runs cancel Trip/7 --yes", 1, "cannot cancel Trip/7", "runs retry", "runs resolve")
+	want("runs cancel Trip --state stuck --yes", 0, "accepted by 0 of 40", "cannot cancel 40 runs")
 
 	if err := os.Mkdir(bank, 0o700); err != nil {
 		t.Fatal(err)

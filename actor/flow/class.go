@@ -2,6 +2,7 @@ package flow
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -42,10 +43,10 @@ type Status struct {
 //	TrySignal(Event) bool is Signal, and reports whether the event counts
 //	Cancel()              lets the next step that is not finished fail with ErrCanceled
 //
-// Cancel lets a Call end first, and a running attempt unless that is [Interruptible]. It does not
-// stop the undoing. A Signal or a Cancel that comes before Start is kept. [actor.Internal] and
-// Authorize take TryStart for Start, TrySignal for Signal, and Result for Status. The other methods
-// are internal.
+// Cancel lets a Call end first, and a running attempt unless that is [Interruptible]. It has no
+// effect once the undoing has begun, even if that is stuck. A Signal or a Cancel that comes before
+// Start is kept. [actor.Internal] and Authorize take TryStart for Start, TrySignal for Signal, and
+// Result for Status. The other methods are internal.
 //
 // version is positive. It is also the class's [actor.StateVersion]: older code leaves a run alone
 // once newer code has started it, or has stored a step of it.
@@ -151,19 +152,12 @@ func (o *object[A]) TrySignal(ctx context.Context, e Event) (bool, error) {
 }
 
 func (o *object[A]) Cancel(ctx context.Context) error {
-	head := o.head
-	if !head.Cancelable() {
-		return nil
-	}
-	if err := o.notify(ctx, true); err != nil {
+	// A Cancel that comes too late is no error. It may be a step of another run's compensation,
+	// which would get stuck too.
+	if _, err := o.cancel(ctx, o.callFlow); !errors.Is(err, ErrCompensating) {
 		return err
 	}
-	head.Cancel, head.Canceled = true, true
-	err := o.save(ctx, head, nil, nil)
-	if err == nil && o.interrupt != nil {
-		o.interrupt()
-	}
-	return err
+	return nil
 }
 
 // Replied stores the result of a Call.

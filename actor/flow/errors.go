@@ -26,5 +26,9 @@ var (
 	ErrTooManyEvents = actor.Fail("too-many-events", "the run has too many events")
 )
 
+// ErrCompensating is the error of an operator's cancel for a run that is stuck in its compensation.
+var ErrCompensating = actor.Fail("compensating", "cannot cancel the run: its compensation has "+
+	"begun, and is stuck; fix the cause and use runs retry, or finish the step with runs resolve")
+
 // ErrFailed is the error of [Await] for a run that has failed. Its text has the run's error.
 var ErrFailed = actor.Fail("run-failed", "the run has failed")

@@ -25,7 +25,7 @@ func (o *object[A]) Repair(ctx context.Context, q runs.Repair) (bool, error) {
 		cmp.Or(q.IfStep, head.Step) != head.Step:
 		return false, nil
 	case q.Action == runs.Cancel:
-		return head.Cancelable(), o.Cancel(ctx)
+		return o.cancel(ctx, o.callFlow)
 	case q.Action == runs.Wake, q.Action == runs.Retry && o.passing:
 		return true, o.notify(ctx, true)
 	case o.passing: // the attempt would have its effect beside the operator's, and replace it

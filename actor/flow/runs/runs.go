@@ -25,7 +25,7 @@ const (
 	Retry   = "retry"   // runs a failed compensation step again, or ends a back-off; then wakes
 	Resolve = "resolve" // gives a step its result without running it
 	Wake    = "wake"
-	Cancel  = "cancel"
+	Cancel  = "cancel" // fails with flow.ErrCompensating if the run is stuck in its compensation
 )
 
 // Repair is an operator's request to one run.

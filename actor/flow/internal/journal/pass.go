@@ -11,6 +11,16 @@ import (
 // Steps are the stored steps of a run, by name.
 type Steps map[string]*Step
 
+// HasUndo reports whether a step of the undoing is stored.
+func (all Steps) HasUndo() bool {
+	for _, s := range all {
+		if s.Undo {
+			return true
+		}
+	}
+	return false
+}
+
 // Pass compares one pass over a run's function with the stored steps. Its errors say why the run is
 // stuck.
 type Pass struct {
@@ -134,6 +144,10 @@ func (p *Pass) Undo(cause string) {
 	p.undoing, p.failed, p.cause = true, p.last, retry.Cut(cause)
 	p.forward = len(p.met)
 }
+
+// Undoes reports whether the run has failed, and the pass has begun to undo it. Code that fails
+// before a stored step does not fit the run, which goes on once that is corrected.
+func (p *Pass) Undoes() bool { return p.undoing && p.unmet == 0 }
 
 // At returns the run while the pass works on s.
 func (p *Pass) At(r Run, s *Step) Run {

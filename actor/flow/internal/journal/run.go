@@ -65,7 +65,7 @@ func (r Run) Active() bool { return r.State != "" && !r.Over() }
 // Over reports whether the run has ended.
 func (r Run) Over() bool { return r.State == Done || r.State == Failed }
 
-// Cancelable reports whether Cancel would change the run.
+// Cancelable reports whether Cancel would change the run, unless that is stuck in its undoing.
 func (r Run) Cancelable() bool { return !r.Cancel && !r.Over() && r.State != Undoing }
 
 // Stick returns the run after a pass has found it stuck, and how it fails. Retry is its next look.
