@@ -3,9 +3,12 @@ package cmd
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -50,6 +53,10 @@ already stuck at the same step are listed, but do not fail the check.`,
 		if p.clear(); err != nil {
 			return err
 		}
+		if !slices.ContainsFunc(a.classes, isOwnFlow) {
+			fmt.Fprintln(a.err, "warning: this program has no flows of its own; run the command "+
+				"with the new build of your own program")
+		}
 		if asJSON {
 			return cmp.Or(writeJSON(a.out, report), report.Err())
 		}
@@ -57,4 +64,11 @@ already stuck at the same step are listed, but do not fail the check.`,
 		return cmp.Or(err, report.Err())
 	}
 	return c
+}
+
+// isOwnFlow reports whether c is a flow, other than that of the benchmarks.
+func isOwnFlow(c actor.Class) bool {
+	t := c.Options().Traits
+	return t != nil && t.IsFlow && !slices.ContainsFunc(bench.Classes(),
+		func(b actor.Class) bool { return b.Name() == c.Name() })
 }

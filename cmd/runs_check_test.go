@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -116,4 +117,11 @@ func TestRunsCheckNamesWhatABuildWouldBreakAndChangesNothing(t *testing.T) {
 		<-time.After(5 * time.Second)
 		check(same(n, 2, "pay"), false, "cannot read shard")
 	})
+}
+
+func TestTheFlowOfTheBenchmarksIsNotTheProgramsOwn(t *testing.T) {
+	own := defineRelease[int, int](nil, 1)
+	if slices.ContainsFunc(withStock(nil), isOwnFlow) || !isOwnFlow(own) {
+		t.Error("runs check would not say that the stock program has no flows, or would always")
+	}
 }
