@@ -19,6 +19,7 @@ type class struct {
 	name    string         // empty if it is not a constant
 	typ     types.Type     // result type of its constructor, or argument of its flow; nil if unknown
 	flow    *types.Package // package flow, if the class is made by its Define
+	result  types.Type     // of a flow made with WithResult, if that is known
 	pos     token.Pos      // position of the call of Define
 	release [2]int64       // its StateVersion and Version, as far as they are constants
 	methods []method
@@ -309,6 +310,8 @@ func calledName(e ast.Expr) *ast.Ident {
 	case *ast.ParenExpr:
 		return calledName(e.X)
 	case *ast.IndexExpr:
+		return calledName(e.X)
+	case *ast.IndexListExpr:
 		return calledName(e.X)
 	}
 	return nil

@@ -18,7 +18,7 @@ func (p *pkg) defineFlow(call *ast.CallExpr) *class {
 		return nil
 	}
 	c := &class{pos: call.Pos(), name: p.text(call.Args[0]), flow: fn.Pkg(),
-		release: p.release(call.Args[3:])}
+		result: p.findResult(call.Args[2]), release: p.release(call.Args[3:])}
 	if v := p.info.Types[call.Args[1]].Value; v != nil && v.Kind() == constant.Int {
 		c.release[0], _ = constant.Int64Val(v)
 	}
@@ -37,7 +37,7 @@ func (p *pkg) flowMethods(c *class) ([]method, error) {
 	methods := []method{
 		{name: "Cancel", doc: `Cancel lets the next step that is not finished fail with "canceled".`},
 		{name: "Result", result: typ("Outcome"),
-			doc: "Result waits a few seconds for the run's end. flow.Await waits longer."},
+			doc: "Result waits a few seconds for the run's end. Await waits longer."},
 		{name: "Signal", param: "event", arg: typ("Event"),
 			doc: "Signal stores an event for the Wait of its name. The first of a name wins."},
 		{name: "Start", arg: c.typ,

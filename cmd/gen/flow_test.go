@@ -14,6 +14,8 @@ func TestFlows(t *testing.T) {
 			"}\n" + body
 	}
 	const start = "Start(ctx context.Context, arg Sale, opts ...actor.CallOption) error"
+	const quote = "func quote(*flow.Flow, int) ([]Sale, error) { return nil, nil }\n"
+	const await = "Await(ctx context.Context) ([]Sale, error)"
 	cases := map[string]struct{ src, stub, err string }{
 		"plain": {src: `var C = flow.Define("C", 1, settle)`, stub: start},
 		"status": {src: `var C = flow.Define[Sale]("C", 1, settle)`,
@@ -28,6 +30,23 @@ func TestFlows(t *testing.T) {
 		"variable": {src: `var n = "C"
 			var C = flow.Define(n, 1, settle)`, err: "passed to flow.Define is not a constant"},
 		"unknown": {src: `var C = flow.Define("C", 1, missing)`, err: "argument of flow C"},
+		"noresult": {src: `var C = flow.Define("C", 1, settle)`,
+			stub: "Await(ctx context.Context) error"},
+		"result": {src: quote + `var C = flow.Define("C", 1, flow.WithResult(quote))`, stub: await},
+		"resultvariable": {src: quote + `var fn = (flow.WithResult[int, []Sale](quote))
+			func define() { g := fn; _ = flow.Define("C", 1, g) }`, stub: await},
+		"resultunexported": {src: `type ctx int
+			var C = flow.Define("C", 1, flow.WithResult(func(*flow.Flow, int) (ctx, error) {
+				return 0, nil
+			}))`, stub: "Await(ctx_ context.Context) (ctx, error)"},
+		"resultlocal": {src: `func define() {
+				type local int
+				flow.Define("C", 1, flow.WithResult(func(*flow.Flow, int) (local, error) {
+					return 0, nil
+				}))
+			}`, stub: "Await(ctx context.Context) error"},
+		"ownawait": {src: quote + `var C = flow.Define("C", 1, flow.WithResult(quote))
+			func (CRef) Await() {}`, stub: "Status(ctx"},
 	}
 	files := map[string]string{}
 	for name, c := range cases {
@@ -40,6 +59,9 @@ func TestFlows(t *testing.T) {
 		if (err != nil) != (c.err != "") || err != nil && !strings.Contains(err.Error(), c.err) ||
 			!strings.Contains(string(stub), c.stub) || strings.Contains(string(stub), "Wake") {
 			t.Errorf("%s: %v; want %q and %q in\n%s", name, err, c.err, c.stub, stub)
+		}
+		if name == "ownawait" && strings.Contains(string(stub), ") Await(") {
+			t.Errorf("the stub declares the package's own method again:\n%s", stub)
 		}
 	}
 	// A flow has no type of its own, so --type does not choose it by its argument.

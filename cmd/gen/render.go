@@ -95,6 +95,7 @@ func New%[1]s(from %[3]s.Objects, key string) %[1]s {
 			w.method(stub, m)
 		}
 	}
+	w.writeAwait(c)
 	w.writeSenders(c)
 }
 

@@ -39,6 +39,9 @@ func TestSendersReachTheirMethods(t *testing.T) {
 		if s, err := billing.NewInvoiceRef(o, "ann/2000-02").Status(ctx); s.State != "done" {
 			t.Errorf("%+v, %v", s, err)
 		}
+		if err := billing.NewInvoiceRef(o, "ann/2000-02").Await(ctx); err != nil {
+			t.Error(err)
+		}
 		extra := billing.NewInvoiceRef(o, "extra")
 		for _, want := range []bool{true, false} {
 			if got, err := extra.TrySignal(ctx, flow.Event{Name: "e"}); got != want || err != nil {

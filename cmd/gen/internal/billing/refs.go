@@ -178,7 +178,7 @@ func (r InvoiceRef) StartCancel(ctx context.Context, opts ...actor.CallOption) *
 	return r.Ref.Start(ctx, "Cancel", nil, opts...)
 }
 
-// Result waits a few seconds for the run's end. flow.Await waits longer.
+// Result waits a few seconds for the run's end. Await waits longer.
 func (r InvoiceRef) Result(ctx context.Context, opts ...actor.CallOption) (flow.Outcome, error) {
 	return actor.Call[flow.Outcome](ctx, r.Ref, "Result", nil, opts...)
 }
@@ -236,6 +236,13 @@ func (r InvoiceRef) TryStart(ctx context.Context, arg Bill, opts ...actor.CallOp
 // StartTryStart starts TryStart and does not wait. Wait on the result returns the reply.
 func (r InvoiceRef) StartTryStart(ctx context.Context, arg Bill, opts ...actor.CallOption) actor.PendingOf[bool] {
 	return actor.Start[bool](ctx, r.Ref, "TryStart", arg, opts...)
+}
+
+// Await waits until the run has ended.
+// If the run has failed, the error is flow.ErrFailed. Give ctx a deadline.
+func (r InvoiceRef) Await(ctx context.Context) error {
+	_, err := flow.Await[actor.Raw](ctx, r.Ref)
+	return err
 }
 
 // InvoiceSender sends messages to an object of class Invoice: see actor.State.Send.
