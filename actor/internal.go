@@ -11,7 +11,8 @@ import (
 //
 // A call on behalf of a user (see [WithCaller]) fails with [ErrUnknownMethod], unless an object
 // makes it. A program with the certificate of a client gets [ErrForbidden]. Without certificates,
-// whoever reaches the nodes' own port and names no user counts as an operator.
+// whoever reaches the nodes' own port and names no user counts as an operator. So does a gateway
+// that names no user, except for the methods that a flow keeps to itself.
 func Internal(methods ...string) ClassOption {
 	names := slices.Clone(methods)
 	if len(names) == 0 {

@@ -189,7 +189,8 @@ func TestWhoMayListAndRepairRuns(t *testing.T) {
 	for _, role := range secure.Roles {
 		tls := "--tls=" + certs.issue(role, "one")
 		for line, right := range map[string]access.Right{"runs Trip": access.See,
-			"runs wake Trip --yes": access.Change, "runs wake Trip/a --yes": access.Change} {
+			"runs wake Trip --yes": access.Change, "runs wake Trip/a --yes": access.Change,
+			`call Trip/a Repair {"action":"wake"}`: access.Change} {
 			o := runProgram(t, append(strings.Fields(line), server, tls)...)
 			if (o.code == 0) != right.Allows(role) {
 				t.Errorf("%s: %+v", role, o)

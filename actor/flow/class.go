@@ -74,6 +74,7 @@ func setTraits(o *actor.ClassOptions) {
 		o.Traits.Twins = map[string]string{"TryStart": "Start", "TrySignal": "Signal",
 			"Result": "Status"}
 	}
+	o.Traits.NotForGateways = []string{wakeMethod, replyMethod, runs.RepairMethod}
 	o.Traits.Index = &traits.Index{Name: runs.Index, Key: journal.RunKey, Derive: deriveEntry}
 }
 

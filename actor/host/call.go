@@ -24,6 +24,8 @@ type Call struct {
 	Repeated bool
 	// Certified: Caller is the role and name of a program's certificate, and not a user.
 	Certified bool
+	// FromGateway: the call's connection has a gateway's certificate, whatever Caller says.
+	FromGateway bool
 	// Cause says why the calling object runs. If it is 0, the host may store a random one here.
 	Cause    uint32
 	Arg      []byte    // must not be modified

@@ -42,7 +42,9 @@ func (h *Host) guardInternal(cl *class, c *Call) *actor.Error {
 		return h.noClass(c)
 	case c.byUser():
 		return h.noMethod(cl, c)
-	case c.Certified && c.Caller.Role != console.Role:
+	// A gateway chooses its Caller, and could pass for an operator by naming none or the console.
+	case c.FromGateway && cl.Options().Traits.RefusesGateways(c.Method),
+		c.Certified && c.Caller.Role != console.Role:
 		return refused(actor.CodeForbidden, c.Object, "cannot call %s.%.100s: it is internal, for "+
 			"objects and for certificates with the role admin", cl.Name(), c.Method)
 	}

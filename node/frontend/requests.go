@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // request answers a request on a goroutine of its own, because some of them ask other nodes. Their
@@ -38,7 +39,7 @@ func (s *session) request(id uint64, body []byte) {
 		return
 	}
 	ctx := transport.WithAttemptTimeout(s.f.ctx, time.Duration(q.PatienceMillis)*time.Millisecond)
-	if p := access.Caller(s.who, q.Caller); p != nil {
+	if p := s.findCaller(q.Name, q.Caller); p != nil {
 		ctx = actor.WithCaller(ctx, actor.Principal(*p))
 	}
 	ctx = s.running.begin(context.WithValue(ctx, peerRoleKey{}, s.who.Role), id)
@@ -48,6 +49,19 @@ func (s *session) request(id uint64, body []byte) {
 		b, err := s.f.cfg.Request(ctx, q)
 		s.respond(id, b, err)
 	})
+}
+
+// findCaller returns the caller of a request, or nil.
+//
+// For the request "call", this node calls the object itself, so the owner never sees the sender's
+// role. A gateway must therefore always act for a user there. Otherwise it could repair runs, by
+// naming nobody or the console.
+func (s *session) findCaller(request string, claimed *transport.Principal) *transport.Principal {
+	isOperator := claimed == nil || *claimed == transport.Principal{Role: tcp.RoleAdmin}
+	if request == "call" && s.who.Role == tcp.RoleGateway && isOperator {
+		return new(transport.Principal)
+	}
+	return access.Caller(s.who, claimed)
 }
 
 type peerRoleKey struct{}

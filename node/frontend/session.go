@@ -107,5 +107,6 @@ func (s *session) call(h transport.Header, body []byte) {
 	if s.who.Role != "" && s.who.Role != tcp.RoleNode {
 		c.Chain, c.Waiting, c.Cause = nil, 0, 0 // no object makes the call, whatever its sender says
 	}
-	s.streams.call(&c, &delivery{from: s, id: h.ID, certified: c.Caller != claimed}, s.lane)
+	s.streams.call(&c, &delivery{from: s, id: h.ID, certified: c.Caller != claimed,
+		gateway: s.who.Role == tcp.RoleGateway}, s.lane)
 }

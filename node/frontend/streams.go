@@ -81,6 +81,7 @@ type delivery struct {
 	event      host.Call
 	shard      ring.ShardID
 	certified  bool      // see host.Call
+	gateway    bool      // see host.Call.FromGateway
 	noRetry    bool      // see transport.Call
 	late       bool      // it arrived after its deadline
 	until      time.Time // while it waits for an owner: when it is refused
@@ -92,18 +93,19 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 	object := actor.ID{Class: c.Class, Key: c.Key}
 	d.streams, d.stream, d.generation = b, c.Stream, c.Generation
 	d.event = host.Call{
-		Object:     object,
-		Method:     c.Method,
-		Encoding:   uint8(c.Encoding),
-		Arg:        c.Arg,
-		Chain:      c.Chain,
-		Cause:      c.Cause,
-		Trace:      tracing.Decode(c.Trace),
-		Waiting:    int(c.Waiting),
-		Idempotent: c.Idempotent,
-		Repeated:   c.Repeated,
-		Certified:  d.certified,
-		Caller:     (*actor.Principal)(c.Caller),
+		Object:      object,
+		Method:      c.Method,
+		Encoding:    uint8(c.Encoding),
+		Arg:         c.Arg,
+		Chain:       c.Chain,
+		Cause:       c.Cause,
+		Trace:       tracing.Decode(c.Trace),
+		Waiting:     int(c.Waiting),
+		Idempotent:  c.Idempotent,
+		Repeated:    c.Repeated,
+		Certified:   d.certified,
+		FromGateway: d.gateway,
+		Caller:      (*actor.Principal)(c.Caller),
 	}
 	if d.place, d.noRetry = b.calls.Add(1), c.NoRetry; d.stream != 0 {
 		d.event.Order = d

@@ -1,5 +1,7 @@
 package traits
 
+import "slices"
+
 // Traits are settings of a class. Most classes have none, so the methods accept nil.
 type Traits struct {
 	// OwnVersion says that an object stores its state version itself: see seam.Run.
@@ -7,6 +9,9 @@ type Traits struct {
 	// Twins maps a method to an older one with the same effect, whose rules of access it follows.
 	// Otherwise it would open what a program has closed before the method existed.
 	Twins map[string]string
+	// NotForGateways are internal methods that no gateway may call, even without naming a user.
+	// The others stay open to it, because its Workers call stores, and a program its own classes.
+	NotForGateways []string
 	// IsFlow says that flow.Define has made the class.
 	IsFlow bool
 	// ConcurrentSteps is the argument of flow.ConcurrentSteps, or nil.
@@ -34,6 +39,11 @@ func (t *Traits) GuardedAs(method string) string {
 		return t.Twins[method]
 	}
 	return method
+}
+
+// RefusesGateways reports whether a method is one of NotForGateways.
+func (t *Traits) RefusesGateways(method string) bool {
+	return t != nil && slices.Contains(t.NotForGateways, method)
 }
 
 // Index is an index whose entries follow from one key of each object's storage. Objects set their
