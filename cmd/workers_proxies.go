@@ -15,7 +15,7 @@ type proxiesFlag struct {
 
 func (f *proxiesFlag) add(c *cobra.Command) {
 	c.Flags().StringArrayVar(&f.list, "trusted-proxies", nil,
-		"with --workers: `ranges` of the proxies whose X-Forwarded-For sets CF-Connecting-IP")
+		"with --workers: `ranges` of the proxies that may set X-Forwarded-For and CF-* headers")
 }
 
 func (f *proxiesFlag) check(c *cobra.Command) error {

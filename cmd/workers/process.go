@@ -100,7 +100,7 @@ func (p *process) Web(c *web.Config, events *tail.Hub) {
 	if c.Pages != nil { // the program's own pages come before a Worker without hosts
 		w.Pick = p.follower.PickByHost
 	}
-	c.Pages = worker.New(w)
+	c.Pages, c.TrustedProxies = worker.New(w), p.cfg.Proxies
 	c.IsPage = func(r *http.Request) bool { return w.Pick(r) != nil }
 }
 

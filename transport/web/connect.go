@@ -3,6 +3,7 @@ package web
 import (
 	"errors"
 	"net/http"
+	"slices"
 
 	"github.com/coder/websocket"
 
@@ -60,7 +61,8 @@ func (h *handler) connect(w http.ResponseWriter, r *http.Request, id actor.ID) {
 	}
 	caller := Caller(r)
 	to, err := h.open(r.Context(), id, subscription.Open{Path: r.URL.Path, Query: r.URL.RawQuery,
-		Header: r.Header, Role: caller.Role, Name: caller.Name, URL: wholeURL(r)}, s.send)
+		Header: h.chooseHeader(r, id.Class), Role: caller.Role, Name: caller.Name,
+		URL: wholeURL(r)}, s.send)
 	if err != nil {
 		done()
 		h.refuseSocket(w, r, id, err)
@@ -70,6 +72,16 @@ func (h *handler) connect(w http.ResponseWriter, r *http.Request, id actor.ID) {
 		addHeader(w, a.header)
 	}
 	s.begin(w, r, chooseProtocol(w, r), to, done)
+}
+
+// chooseHeader returns the headers that an object sees. A class that is not the program's own may
+// be a Worker's, which trusts the edge's headers here as it does in a request from its Worker.
+func (h *handler) chooseHeader(r *http.Request, class string) http.Header {
+	isNamed := func(c actor.Class) bool { return c.Name() == class }
+	if !h.edge.Applies(r) || slices.ContainsFunc(h.Classes, isNamed) {
+		return r.Header
+	}
+	return h.edge.CleanHeader(r)
 }
 
 // accepted is a socket of an object, with the headers that the object adds to the upgrade.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"strings"
 	"sync"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web/handshake"
+	"github.com/ringfence/ringfence/transport/web/internal/edge"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
@@ -37,6 +39,9 @@ type Config struct {
 	Open, Loopback bool
 	// Origins lists other origins whose pages may call, such as https://shop.example.com.
 	Origins []string
+	// TrustedProxies are the peers that may set the headers of Cloudflare's edge for a WebSocket to
+	// a Worker's object. If there are any, or a request comes over TLS, no other peer can.
+	TrustedProxies []netip.Prefix
 	// Logger gets failed calls at info level. Default: nothing is logged.
 	Logger *slog.Logger
 	// Meter counts requests and WebSockets. Default: nothing is counted.
@@ -53,6 +58,7 @@ type handler struct {
 	gate    *gate
 	budget  budget
 	sockets *sockets
+	edge    edge.Filter
 	// open asks an object to accept a WebSocket, see gateway.Gateway.
 	open func(context.Context, actor.ID, subscription.Open,
 		func(*subscription.Action)) (events, error)
@@ -94,7 +100,7 @@ func NewHandler(c Config) (http.Handler, error) {
 		return accepted{s, answer.Header}, nil
 	}
 	h := &handler{Config: c, gate: g, budget: budget{most: maxHeld}, sockets: newSockets(),
-		open: open, openAPI: openAPI}
+		open: open, openAPI: openAPI, edge: edge.Filter{Proxies: c.TrustedProxies, Logger: c.Logger}}
 	h.port = &port{h, sockets}
 	if c.Meter != nil {
 		h.sockets.meter = c.Meter

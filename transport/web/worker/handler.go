@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/web/handshake"
+	"github.com/ringfence/ringfence/transport/web/internal/edge"
 )
 
 // Config configures the handler.
@@ -37,7 +38,8 @@ type Config struct {
 	Watched func() bool
 	// Secrets are hidden in a text before it is cut. Logger and Record must hide them in the rest.
 	Secrets *redact.Secrets
-	// TrustedProxies are the peers whose X-Forwarded-For sets CF-Connecting-IP.
+	// TrustedProxies are the peers that may name the visitor, and set the headers of Cloudflare's
+	// edge. If there are any, or a request comes over TLS, no other peer can set those headers.
 	TrustedProxies []netip.Prefix
 	// DevWorkers lets any visitor fire the cron triggers of these Workers. It is for development.
 	DevWorkers program.Workers
@@ -45,6 +47,7 @@ type Config struct {
 
 type handler struct {
 	Config
+	edge edge.Filter
 	held atomic.Int64 // bytes of the small bodies of requests
 }
 
@@ -54,7 +57,7 @@ func New(c Config) http.Handler {
 		c.Next = http.NotFoundHandler()
 	}
 	c.Logger = cmp.Or(c.Logger, slog.Default())
-	return &handler{Config: c}
+	return &handler{Config: c, edge: edge.Filter{Proxies: c.TrustedProxies, Logger: c.Logger}}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -70,8 +73,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.serveScheduled(w, r, p)
 		return
 	}
-	req := &js.Request{Method: r.Method, URL: urlOf(r), Header: headerOf(r, h.TrustedProxies),
-		StreamLarge: true}
+	req := h.newRequest(r)
 	u, ok := h.openBody(w, r, req)
 	if !ok {
 		return
@@ -150,25 +152,23 @@ func (h *handler) fail(w http.ResponseWriter, err error) {
 	_, _ = io.WriteString(w, text) // the client may have left
 }
 
-// urlOf returns the URL that the client has asked for. A proxy that ends TLS says so in a header. A
-// client that lies there changes only its own request.
-func urlOf(r *http.Request) string {
+// newRequest returns a request as a Worker sees it, without its body.
+func (h *handler) newRequest(r *http.Request) *js.Request {
+	header := h.edge.CleanHeader(r)
+	header["Host"] = []string{r.Host}
+	return &js.Request{Method: r.Method, URL: urlOf(r, header), Header: header, StreamLarge: true}
+}
+
+// urlOf returns the URL that the client has asked for. A proxy that ends TLS says so in a header,
+// and the edge's filter does for the port's own TLS. Where that filter does not apply, a client
+// that lies changes only its own request.
+func urlOf(r *http.Request, cleaned http.Header) string {
 	scheme, target := "http://", r.RequestURI
-	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
+	if cleaned.Get("X-Forwarded-Proto") == "https" {
 		scheme = "https://"
 	}
 	if !strings.HasPrefix(target, "/") {
 		target = "/" + strings.TrimPrefix(r.URL.RequestURI(), "/")
 	}
 	return scheme + cmp.Or(r.Host, "localhost") + target
-}
-
-// headerOf returns the headers as a Worker sees them.
-func headerOf(r *http.Request, proxies []netip.Prefix) http.Header {
-	h := make(http.Header, len(r.Header)+2)
-	for name, values := range r.Header {
-		h[name] = values
-	}
-	h["Host"], h["Cf-Connecting-Ip"] = []string{r.Host}, []string{findVisitor(r, proxies)}
-	return h
 }

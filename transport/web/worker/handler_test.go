@@ -57,6 +57,8 @@ const routes = {
     ctx.waitUntil(scheduler.wait(1).then(() => { throw new Error("late") }))
     return new Response(null, { status: 404 })
   },
+  visitor: r => Response.json([new URL(r.url).protocol,
+    ...["x-real-ip", "cf-ipcountry"].map(name => String(r.headers.get(name)))].join(" ")),
   asset: (r, env) => env.ASSETS.fetch(new URL(new URL(r.url).search.slice(1), r.url), r),
 }
 export default { fetch: (r, env, ctx) => routes[new URL(r.url).pathname.slice(1)](r, env, ctx) }`

@@ -1,4 +1,4 @@
-package worker
+package edge
 
 import (
 	"net/http"

@@ -1,0 +1,79 @@
+package edge
+
+import (
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+
+	"github.com/ringfence/ringfence/transport/web/origin"
+)
+
+// Filter does for a web port what the edge does. It is safe for concurrent use.
+type Filter struct {
+	Proxies []netip.Prefix // the trusted ones
+	Logger  *slog.Logger
+
+	logged atomic.Bool
+}
+
+// Applies reports whether the port can tell visitors from proxies: it ends TLS itself, or knows its
+// proxies. Otherwise any peer may be a proxy, whose headers a program needs.
+func (f *Filter) Applies(r *http.Request) bool { return r.TLS != nil || len(f.Proxies) > 0 }
+
+// CleanHeader returns a copy of the request's headers, as a Worker may see them. It always sets
+// CF-Connecting-IP. If the filter applies, it also sets the other headers with the visitor's
+// address and scheme, and drops the rest of the edge's unless a trusted proxy has sent them.
+func (f *Filter) CleanHeader(r *http.Request) http.Header {
+	h := make(http.Header, len(r.Header)+2)
+	maps.Copy(h, r.Header)
+	visitor := findVisitor(r, f.Proxies)
+	if f.Applies(r) {
+		// A Worker may share a proxy's address, and pass on a visitor's headers.
+		if origin.FromWorker(r) || !isProxy(parseHop(findPeer(r)), f.Proxies) {
+			f.dropControlled(h, r)
+		}
+		scheme := findScheme(r, f.Proxies)
+		h["X-Real-Ip"], h["X-Forwarded-For"] = []string{visitor}, []string{visitor}
+		h["X-Forwarded-Proto"] = []string{scheme}
+		h["Cf-Visitor"] = []string{`{"scheme":"` + scheme + `"}`}
+		if h["True-Client-Ip"] != nil { // most proxies pass the visitor's on
+			h["True-Client-Ip"] = []string{visitor}
+		}
+	}
+	h["Cf-Connecting-Ip"] = []string{visitor}
+	return h
+}
+
+// dropControlled removes the edge's headers. It logs only once, or visitors could fill the log.
+func (f *Filter) dropControlled(h http.Header, r *http.Request) {
+	var first string
+	for name := range h {
+		if isControlled(name) {
+			if delete(h, name); first == "" || name < first {
+				first = name
+			}
+		}
+	}
+	// No flag makes a Worker's request trusted, so the advice would not help.
+	if first != "" && !origin.FromWorker(r) && !f.logged.Swap(true) {
+		f.Logger.Warn("dropped a request header that only a trusted proxy may set; further ones "+
+			"are not logged", "header", first[:min(len(first), 100)], "from", findPeer(r),
+			"advice", "if the sender is your proxy, add its address to --trusted-proxies")
+	}
+}
+
+// isControlled reports whether only the edge may set a header. Cloudflare reserves two prefixes,
+// and keeps adding names with them, so a list of names would fall behind.
+func isControlled(name string) bool {
+	switch name = http.CanonicalHeaderKey(name); name {
+	case "Cf-Access-Jwt-Assertion", "Cf-Access-Token", "Cf-Turnstile-Response":
+		return false // tokens that the Worker verifies itself
+	case "X-Real-Ip", "True-Client-Ip", "X-Forwarded-For", "X-Forwarded-Proto", "Cdn-Loop",
+		"Exposed-Credential-Check", "Malicious-Uploads-Detection":
+		return true
+	}
+	return strings.HasPrefix(name, "Cf-") || strings.HasPrefix(name, "X-Cf-")
+}

@@ -1,0 +1,129 @@
+package edge
+
+import (
+	"crypto/tls"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"os"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/transport/web/origin"
+)
+
+const proxy, stranger = "10.0.0.1", "198.51.100.7"
+
+var (
+	proxies = []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}
+	discard = slog.New(slog.DiscardHandler)
+)
+
+// newRequest takes names and values in turn, and leaves the names' case alone.
+func newRequest(peer string, secure bool, header ...string) *http.Request {
+	r := &http.Request{RemoteAddr: peer + ":5", Header: http.Header{}}
+	if secure {
+		r.TLS = new(tls.ConnectionState)
+	}
+	for i := 0; i < len(header); i += 2 {
+		r.Header[header[i]] = append(r.Header[header[i]], header[i+1])
+	}
+	return r
+}
+
+func buildOwnHeaders(visitor, scheme string) http.Header {
+	return http.Header{"Cf-Connecting-Ip": {visitor}, "X-Real-Ip": {visitor},
+		"X-Forwarded-For": {visitor}, "X-Forwarded-Proto": {scheme},
+		"Cf-Visitor": {`{"scheme":"` + scheme + `"}`}}
+}
+
+func TestVisitorsCannotChooseTheEdgesHeaders(t *testing.T) {
+	for _, name := range []string{"X-Real-Ip", "x-real-ip", "X-Forwarded-For", "X-Forwarded-Proto",
+		"True-Client-Ip", "Cf-Connecting-Ip", "CF-IPCOUNTRY", "cf-ray", "Cf-Visitor", "Cf-Worker",
+		"Cf-Access-Authenticated-User-Email", "Cf-Access-Client-Id", "Cf-Cert-Verified", "X-Cf-New",
+		"Cdn-Loop", "Exposed-Credential-Check", "Malicious-Uploads-Detection"} {
+		for scheme, f := range map[string]*Filter{"https": {Logger: discard},
+			"http": {Proxies: proxies, Logger: discard}} {
+			r := newRequest(stranger, scheme == "https", name, "192.0.2.9", name, "https")
+			if got := f.CleanHeader(r); !reflect.DeepEqual(got, buildOwnHeaders(stranger, scheme)) {
+				t.Errorf("%s over %s: got %v", name, scheme, got)
+			}
+			if len(r.Header) != 1 {
+				t.Errorf("the request itself has changed: %v", r.Header)
+			}
+		}
+	}
+}
+
+func TestTokensAndOrdinaryHeadersPass(t *testing.T) {
+	for _, name := range []string{"Cf-Access-Jwt-Assertion", "Cf-Access-Token", "Cookie", "Cfg",
+		"Cf-Turnstile-Response", "Cloudflare-Workers-Version-Key"} {
+		f := Filter{} // a line in the log would panic
+		if f.CleanHeader(newRequest(stranger, true, name, "x")).Get(name) != "x" {
+			t.Errorf("%s is lost", name)
+		}
+	}
+}
+
+func TestTrustedProxiesSetTheEdgesHeaders(t *testing.T) {
+	f := Filter{Proxies: proxies}
+	r := newRequest(proxy, false, "Cf-Ipcountry", "DE", "X-Real-Ip", "192.0.2.9",
+		"True-Client-Ip", "192.0.2.9", "X-Forwarded-For", "192.0.2.9, 192.0.2.1",
+		"X-Forwarded-Proto", "http", "X-Forwarded-Proto", "HTTPS")
+	want := buildOwnHeaders("192.0.2.1", "https")
+	want["Cf-Ipcountry"], want["True-Client-Ip"] = []string{"DE"}, []string{"192.0.2.1"}
+	if got := f.CleanHeader(r); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v", got)
+	}
+
+	origin.MarkWorker(r.Header) // it may pass on a visitor's headers
+	want = buildOwnHeaders(unknownVisitor, "https")
+	origin.MarkWorker(want)
+	for _, peer := range []string{proxy, unknownVisitor} {
+		r.RemoteAddr = peer + ":5"
+		if got := f.CleanHeader(r); !reflect.DeepEqual(got, want) {
+			t.Errorf("a Worker at %s: got %v", peer, got)
+		}
+	}
+}
+
+func TestPlainPortWithoutProxiesSetsOnlyTheConnectingAddress(t *testing.T) {
+	var f Filter
+	got := f.CleanHeader(newRequest(stranger, false, "X-Real-Ip", "a", "Cf-Ray", "b",
+		"Cf-Connecting-Ip", "c"))
+	want := http.Header{"X-Real-Ip": {"a"}, "Cf-Ray": {"b"}, "Cf-Connecting-Ip": {stranger}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestOnlyTheFirstDroppedHeaderIsLogged(t *testing.T) {
+	var log strings.Builder
+	f := Filter{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	f.CleanHeader(newRequest(proxy, true, "Cf-Access-Client-Secret", "hush"))
+	f.CleanHeader(newRequest(proxy, true, "Cf-Ray", "1"))
+	want := regexp.MustCompile(`^.*Cf-Access-Client-Secret from=10.0.0.1 .*--trusted-proxies"\n$`)
+	if got := log.String(); !want.MatchString(got) || strings.Contains(got, "hush") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestNginxPageClearsTheEdgesHeaders(t *testing.T) {
+	page, err := os.ReadFile("../../../../cmd/docs/nginx.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cleared := map[string]bool{}
+	for _, m := range regexp.MustCompile(`proxy_set_header (\S+) "";`).FindAllSubmatch(page, -1) {
+		if cleared[string(m[1])] = true; !isControlled(string(m[1])) {
+			t.Errorf("nginx clears %s, which the port lets pass", m[1])
+		}
+	}
+	for _, name := range []string{"CF-IPCountry", "CF-Ray", "Cf-Access-Authenticated-User-Email"} {
+		if !cleared[name] {
+			t.Errorf("nginx passes a visitor's %s", name)
+		}
+	}
+}
