@@ -43,7 +43,10 @@ command returns when all reachable nodes have switched. Hibernating WebSockets
 stay open. No call fails, unless it is still running on an object's old instance
 5 s after the first event arrives for the new one.
 
-Use --percent for a canary or a gradual rollout.`,
+Use --percent for a canary or a gradual rollout.
+
+A new Worker with workers_dev = false, no routes and no --host is private,
+except while no other Worker has an address.`,
 		Example: fmt.Sprintf("  %[1]s deploy --percent 10 --message 'new prices'\n  %[1]s deploy",
 			a.name),
 		Args: between(0, 1),

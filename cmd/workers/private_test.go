@@ -102,3 +102,19 @@ func wantUpgradeStatus(t *testing.T, url string, want int) {
 		t.Errorf("WebSocket to %s: got %v, want status %d", url, err, want)
 	}
 }
+
+func TestLoneServiceIsPublicUntilAnotherWorkerHasAnAddress(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, privateProjects)
+	c := startCluster(t, dir, 1, false, "slow")
+	const note = "back is public despite workers_dev = false"
+	c.does("deploy", "--config", "back.json").says(note)
+	c.answers("", "/", "back")
+	c.does("doctor").says(note, "--host none")
+	c.does("deploy", "--config", "front.json").says("back is now private")
+	c.answers("", "/", "front: back got 2")
+	c.does("deployments", "--name", "back").says("Hosts: none")
+	c.does("deploy", "--config", "back.json", "--host", "back.test")
+	c.answers("back.test", "/", "back")
+}

@@ -14,6 +14,10 @@ func (p *Project) warnOfAddress(keys *value) {
 		p.warnOfDevServer(keys.get("dev"))
 		return
 	}
+	if v := keys.get("workers_dev"); v != nil && v.is != true && v.is != false {
+		p.warn(v, "the key %s has no effect, so the Worker may be public; write true or false, "+
+			"without quotes", v.path)
+	}
 	p.warnOfRoutes(keys.get("route"))
 	p.warnOfRoutes(keys.get("routes"))
 }

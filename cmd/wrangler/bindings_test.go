@@ -1,6 +1,7 @@
 package wrangler
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
@@ -47,6 +48,30 @@ func TestProjectWithoutAnAddressPrefersPrivate(t *testing.T) {
 		enter(t, files{"wrangler.jsonc": config(keys)})
 		if p, err := Read(Options{}); err != nil || p.upload.PrefersPrivate != want {
 			t.Errorf("%s: got %v, %v", keys, p.upload.PrefersPrivate, err)
+		}
+	}
+}
+
+func TestEnvironmentsInheritTheWishForNoAddress(t *testing.T) {
+	enter(t, files{"wrangler.toml": `name = "back"
+		main = "index.js"
+		workers_dev = false
+		[env.same]
+		[env.open]
+		workers_dev = true
+		[env.routed]
+		routes = [{ pattern = "a.test", custom_domain = true }]
+		[env.quoted]
+		workers_dev = "false"`})
+	for env, want := range map[string]bool{"": true, "same": true, "open": false, "routed": false,
+		"quoted": false} {
+		p, err := Read(Options{Env: env})
+		if err != nil {
+			t.Fatal(err)
+		}
+		warns := strings.Contains(strings.Join(p.Warnings, " "), "may be public")
+		if p.upload.PrefersPrivate != want || warns != (env == "quoted") {
+			t.Errorf("%q: got %v, %q", env, p.upload.PrefersPrivate, p.Warnings)
 		}
 	}
 }

@@ -203,6 +203,9 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 }
 
 func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
+	if err := d.fitAddress(ctx, u, o); err != nil {
+		return err
+	}
 	u, err := d.fitFormat(ctx, u, o)
 	if err != nil {
 		return err
@@ -328,6 +331,11 @@ func (d *deployment) announce(ctx context.Context) error {
 	}
 	if r.Pending == nil || r.Pending.Worker == nil {
 		return plan.ErrOvertaken
+	}
+	if hidden := r.Pending.Hides; hidden != "" {
+		if err := d.checkPrivacy(ctx, hidden); err != nil {
+			return err
+		}
 	}
 	d.describe(r.Pending)
 	if err := d.sendFiles(ctx); err != nil { // once more: see fileObject.Alarm

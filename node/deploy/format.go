@@ -19,25 +19,21 @@ import (
 // fitFormat returns u in a form that all processes can run, or refuses it.
 func (d *deployment) fitFormat(ctx context.Context, u *Upload, o *Options) (*Upload, error) {
 	private := slices.ContainsFunc(o.Hosts, plan.IsNoHost)
-	if len(u.External) == 0 && !private && !u.PrefersPrivate {
+	if len(u.External) == 0 && !private {
 		return u, nil
 	}
 	outdated, raised, err := d.findOutdated(ctx)
 	if err != nil || len(outdated) == 0 {
 		return u, err
 	}
-	refuse := func(what string) error {
-		return fmt.Errorf("%s needs 0.3.0 on all nodes and gateways, but %s; update or remove "+
-			"each one, and deploy again", what, strings.Join(outdated, ", and "))
-	}
 	if private {
-		return nil, refuse("--host " + plan.NoHost)
+		return nil, refuseOutdated("--host "+plan.NoHost, outdated)
 	}
 	old := *u
-	old.External, old.PrefersPrivate, old.Missing = nil, false, map[string]string{}
+	old.External, old.Missing = nil, map[string]string{}
 	maps.Copy(old.Missing, u.Missing)
 	for _, b := range u.External {
-		err := refuse(b.Describe())
+		err := refuseOutdated(b.Describe(), outdated)
 		if !o.AllowMissing || raised { // once the format has risen, the binding may be in use
 			return nil, err
 		}
@@ -47,6 +43,11 @@ func (d *deployment) fitFormat(ctx context.Context, u *Upload, o *Options) (*Upl
 		}
 	}
 	return &old, nil
+}
+
+func refuseOutdated(what string, outdated []string) error {
+	return fmt.Errorf("%s needs 0.3.0 on all nodes and gateways, but %s; update or remove each "+
+		"one, and deploy again", what, strings.Join(outdated, ", and "))
 }
 
 // findOutdated describes the processes that may not read plan.Format. raised reports whether the

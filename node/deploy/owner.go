@@ -85,7 +85,7 @@ func step(ctx context.Context, t *plan.Table, q *request, r *response) (err erro
 		if p, err = t.Announce(c); p != nil {
 			shown := plan.Table{Workers: map[string]*plan.Worker{"": p.Worker}}
 			r.Pending = &plan.Pending{ID: p.ID, Worker: shown.Redacted().Workers[""],
-				Deleted: p.Deleted, Warnings: p.Warnings}
+				Hides: p.Hides, Deleted: p.Deleted, Warnings: p.Warnings}
 		}
 	default:
 		err = fmt.Errorf("the request %.40q is not known here", q.Name)

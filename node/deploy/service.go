@@ -44,8 +44,8 @@ type Service struct {
 // those in Go, and reserved those that no binding may name.
 func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
-	s.self = member{Workers: f != nil, Dates: true, Format: plan.Format, Classes: classes,
-		Reserved: append([]string{access.ClassTable, access.ClassFile}, reserved...)}
+	s.self = member{Workers: f != nil, Dates: true, Hides: true, Format: plan.Format,
+		Classes: classes, Reserved: append([]string{access.ClassTable, access.ClassFile}, reserved...)}
 	s.local = &asker{sender: s}
 	return s
 }

@@ -29,7 +29,7 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	polled, v := f.polled.Load(), f.view.Load()
 	s := &ops.WorkersStatus{Behind: polled != nil && time.Since(*polled) > warnAfter}
 	if v != nil {
-		s.Deployment = v.table.Head.Number
+		s.Deployment, s.Exposed = v.table.Head.Number, findExposed(v.table)
 	}
 	if e, ok := f.engine.(budgeted); ok {
 		s.Memory = ops.WorkersMemory(e.Memory())

@@ -87,7 +87,7 @@ func valuesOf(t *plan.Table) map[string]any {
 		values[prefixWorker+name] = w
 	}
 	for _, p := range t.Pending {
-		values[prefixPending+p.ID] = p
+		values[prefixPending+p.ID] = encodePending(p)
 	}
 	return values
 }
@@ -130,7 +130,7 @@ func decodeTable(values map[string][]byte) (*plan.Table, error) {
 			t.Workers[name], err = decode[plan.Worker](b)
 		case strings.HasPrefix(key, prefixPending):
 			var p *plan.Pending
-			if p, err = decode[plan.Pending](b); err == nil && p.Worker != nil {
+			if p, err = decodePending(b); err == nil && p != nil {
 				t.Pending = append(t.Pending, p)
 			}
 		}

@@ -79,6 +79,7 @@ type member struct {
 	Old      bool     `json:"old,omitempty"` // it does not know the request
 	Workers  bool     `json:"workers,omitempty"`
 	Dates    bool     `json:"dates,omitempty"`    // it honours compatibility_date
+	Hides    bool     `json:"hides,omitempty"`    // it honours plan.ExposedAlone
 	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses

@@ -52,7 +52,7 @@ func findExposedWorkers(f *Facts) (all []ops.Finding) {
 			Problem: nodes(noToken) + ": any local program can deploy Workers and read their secrets",
 			Advice:  "give all nodes a token, with --admin-token-file or RINGFENCE_TOKEN"})
 	}
-	return all
+	return append(all, findPublicServices(f)...)
 }
 
 func workersBehind(f *Facts) []ops.Finding {

@@ -197,6 +197,8 @@ type WorkersStatus struct {
 	// API without a token.
 	FetchUnrestricted bool `json:"fetch_unrestricted,omitempty"`
 	NoToken           bool `json:"no_token,omitempty"`
+	// Exposed is the Worker that answers visitors despite workers_dev = false, if one is known to.
+	Exposed string `json:"exposed,omitempty"`
 }
 
 // WorkersIsolates is the state of the isolates of a process.

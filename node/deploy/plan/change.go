@@ -62,7 +62,7 @@ type Code struct {
 	ExportNames []string          `json:"export_names,omitempty"` // see Version.Exports
 	// AllowMissing lets a binding name a class that is not deployed.
 	AllowMissing bool `json:"allow_missing,omitempty"`
-	// PrefersPrivate makes a new Worker without Hosts private, if another one is the default.
+	// PrefersPrivate makes a new Worker without Hosts private, once another one has an address.
 	PrefersPrivate bool `json:"prefers_private,omitempty"`
 
 	Exports    []string            `json:"exports"`

@@ -71,6 +71,9 @@ func (w *Worker) setHosts(hosts []string) error {
 	return nil
 }
 
+// HasAddress reports whether any request of the web port can reach w.
+func (w *Worker) HasAddress() bool { return len(w.Hosts) > 0 || w.IsDefault() }
+
 // setAddress holds that each request has at most one Worker.
 func (d *draft) setAddress(code *Code) error {
 	w := d.Worker
@@ -80,33 +83,30 @@ func (d *draft) setAddress(code *Code) error {
 		}
 	}
 	if d.dev { // the switch takes the port from the others
-		w.Private = w.Private && code.Hosts != nil
+		w.Private, w.Exposed = w.Private && code.Hosts != nil, ""
 		return nil
 	}
-	prefersPrivate := code.PrefersPrivate && code.Hosts == nil && w.Split.Stable == ""
-	for _, name := range keys(d.table.Workers) {
-		other := d.table.Workers[name]
-		if name == w.Name || other.Split.Stable == "" {
-			continue
-		}
-		if len(w.Hosts) == 0 && !w.Private && other.IsDefault() {
-			if !prefersPrivate {
-				return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one "+
-					"of the two a --host, or --host %s if only bindings should reach it",
-					name, NoHost)
-			}
-			w.Private = true
-		}
-		for _, h := range w.Hosts {
-			if slices.Contains(other.Hosts, h) {
-				return fmt.Errorf("the Worker %s has the host %s; first deploy that one with "+
-					"another --host", name, h)
-			}
-		}
+	if d.limitExposure(code); w.Private {
+		return nil
 	}
-	if prefersPrivate && !w.Private {
-		d.warn("%s is public despite workers_dev = false, because no other Worker is the default; "+
-			"to make it private, deploy it with --host %s", w.Name, NoHost)
+	for _, name := range keys(d.table.Workers) {
+		switch other := d.table.Workers[name]; {
+		case name == w.Name || !other.HasAddress():
+		case other.Exposed == ExposedAlone:
+			d.Hides = name
+			d.warn("%s is now private: it has workers_dev = false, and was public only while no "+
+				"other Worker had an address; if visitors need it, deploy it with a --host", name)
+		case len(w.Hosts) == 0 && other.IsDefault():
+			return fmt.Errorf("the Worker %s gets the requests of all other hosts; give one of "+
+				"the two a --host, or --host %s if only bindings should reach it", name, NoHost)
+		default:
+			for _, h := range w.Hosts {
+				if slices.Contains(other.Hosts, h) {
+					return fmt.Errorf("the Worker %s has the host %s; first deploy that one with "+
+						"another --host", name, h)
+				}
+			}
+		}
 	}
 	return nil
 }

@@ -100,8 +100,12 @@ func (p *player) listWorkers() {
 	p.say("format %d", p.t.Head.Format)
 	for _, name := range keys(p.t.Workers) {
 		w := p.t.Workers[name]
-		p.say("%s: default %v, private %v, env %v", name, w.IsDefault(), w.Private,
+		line := fmt.Sprintf("%s: default %v, private %v, env %v", name, w.IsDefault(), w.Private,
 			cmp.Or(w.stable(), new(Version)).Bindings)
+		if w.Exposed != "" {
+			line += ", exposed " + string(w.Exposed)
+		}
+		p.say("%s", line)
 	}
 }
 

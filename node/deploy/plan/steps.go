@@ -63,6 +63,8 @@ func (t *Table) apply(p *Pending) {
 			delete(t.Workers, name)
 		} else if p.Alone && p.Worker.IsDefault() && other.IsDefault() {
 			other.Private = true // it had the port in an earlier session of dev
+		} else if name == p.Hides {
+			other.Private, other.Exposed = true, ""
 		}
 	}
 	t.Workers[p.Worker.Name], t.Names = p.Worker, p.Names

@@ -69,6 +69,9 @@ type Worker struct {
 	Hosts []string `json:"hosts"` // none: it gets all other requests, unless it is private
 	// Private says that the Worker has no address: only bindings reach it.
 	Private bool `json:"private,omitempty"`
+	// Exposed says why the Worker is the default, though its project asks for no address. 0.3.0
+	// drops the field, and the Worker then keeps its address.
+	Exposed Exposure `json:"exposed,omitempty"`
 	// Secrets belong to no version. So a rollback does not bring back one that has leaked.
 	Secrets  map[string]string `json:"secrets"`
 	Versions []Version         `json:"versions"` // the one that was deployed last is last
@@ -123,6 +126,7 @@ type Pending struct {
 	Names   Names    `json:"names"`
 	Alone   bool     `json:"alone"` // all other Workers go, except those in Keep
 	Keep    []string `json:"keep,omitempty"`
+	Hides   string   `json:"hides,omitempty"` // another Worker, which the switch makes private
 
 	Deleted  []string `json:"deleted"` // classes, by their names in the cluster
 	Warnings []string `json:"warnings"`
