@@ -125,11 +125,11 @@ func buildProgram(t *testing.T, tree string) string {
 	return buildMain(t, tree, "./cmd/ringfence")
 }
 
-// buildMain builds a main package, or a file from anywhere, with the packages of a tree.
-func buildMain(t *testing.T, tree, main string) string {
+// buildMain builds a main package, or files from anywhere, with the packages of a tree.
+func buildMain(t *testing.T, tree string, main ...string) string {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "ringfence")
-	c := exec.Command("go", "build", "-ldflags=-w", "-o", binary, main)
+	c := exec.Command("go", append([]string{"build", "-ldflags=-w", "-o", binary}, main...)...)
 	c.Dir = tree
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Fatalf("go build in %s: %v\n%s", tree, err, out)

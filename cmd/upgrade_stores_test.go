@@ -19,9 +19,11 @@ func TestUpgradeKeepsStores(t *testing.T) {
 
 func testUpgradeKeepsStores(t *testing.T, rev string) {
 	source := filepath.Join(checkout(t), ".ci", "compat", "harbour")
-	main, front, yard := filepath.Join(source, "main.go"), filepath.Join(source, "front"),
-		filepath.Join(source, "yard")
-	older, newer := buildMain(t, unpackRevision(t, rev), main), buildMain(t, checkout(t), main)
+	front, yard := filepath.Join(source, "front"), filepath.Join(source, "yard")
+	main, _ := filepath.Glob(filepath.Join(source, "*_ref.go")) // the pattern is valid
+	main = append(main, filepath.Join(source, "main.go"))
+	older := buildMain(t, unpackRevision(t, rev), main...)
+	newer := buildMain(t, checkout(t), main...)
 	flags := []string{"--shards", "6", "--timing", "slow", "--workers"}
 	nodes := startNodesOf(t, older, 3, flags...)
 	d := dialDepot(t, nodes)
