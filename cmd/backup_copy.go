@@ -35,7 +35,8 @@ func (a *app) backupCopyCommand() *cobra.Command {
 FROM is the URL of a backup. TO is a directory or S3 prefix, which can hold many
 archived restore points. Each keeps its name, contains no history, and works
 with "backup list", "backup verify" and "restore". The first key in
---backup-key-file encrypts it.
+--backup-key-file encrypts it. An existing copy is never encrypted again: the
+command fails if that has no key, and warns if it has another one.
 
 The command needs no cluster, but TMPDIR must have space for the data. If it is
 interrupted, run it again.`,
@@ -65,7 +66,8 @@ interrupted, run it again.`,
 
 func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
 	when backup.When) (*copiedBackup, error) {
-	if _, err := readKeyFlag(c); err != nil {
+	keys, err := readKeyFlag(c)
+	if err != nil {
 		return nil, err
 	}
 	from, err := openBucket(c, fromURL)
@@ -98,6 +100,10 @@ func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
 			err = fmt.Errorf("%w; to finish it, repeat the command with --at %s", err, p.Bookmark)
 		}
 		return nil, fmt.Errorf("cannot make the copy: %w", err)
+	}
+	if ids := keys.IDs(); len(ids) > 0 && done.Key != ids[0] {
+		step.say("warning: the copy keeps key %s; to encrypt it with key %s, copy it from %v to a "+
+			"new place, and delete the old copy", done.Key, ids[0], to)
 	}
 	return &copiedBackup{URL: to.String(), Cluster: p.Cluster.String(),
 		listedMoment: listedMoment{p.Bookmark, p.Time.UTC()}, Files: done.Files, Bytes: done.Bytes,

@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,6 +38,38 @@ func TestArchivePageWorksBesideAWriter(t *testing.T) {
 	n.start(t)
 	n.waitServing(t)
 	wantAnswer(ctx, t, "call Counter/a Get --server "+n.listen, 0, "777")
+}
+
+func TestExistingCopyIsNotReportedAsEncrypted(t *testing.T) {
+	slowtest.Only(t)
+	t.Chdir(t.TempDir())
+	n := startNodes(t, 1, "--shards", "2", "--timing", "slow", "--backup", "backups")[0]
+	runProgram(t, "backup", "now", "--server", n.listen).want(t, 0)
+	n.kill(t)
+	for _, name := range []string{"old", "new"} {
+		key := runProgram(t, "backup", "keygen").stdout
+		if err := os.WriteFile(name, []byte(key), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const old, both = " --backup-key-file old", " --backup-key-file new --backup-key-file old"
+	const remedy = "to a new place"
+	for _, c := range []struct {
+		line string
+		code int
+		text string
+	}{
+		{"backup copy backups plain", 0, "not encrypted"},
+		{"backup copy backups plain" + old, 1, remedy},
+		{"backup list plain" + old, 0, remedy},
+		{"backup copy plain first" + old, 0, "encrypted with key"},
+		{"restore --data a --from first", 1, "no key"},
+		{"backup copy backups first" + both, 0, "warning: the copy keeps key"},
+		{"backup copy first second" + both, 0, "was copied"},
+		{"restore --data b --from second --backup-key-file new", 0, "restored"},
+	} {
+		wantAnswer(t.Context(), t, c.line, c.code, c.text)
+	}
 }
 
 func TestProgressInALogIsSparse(t *testing.T) {

@@ -83,6 +83,7 @@ type listedKeys struct {
 	Key         string      `json:"key,omitempty"`  // ID of the newest file's key
 	Keys        []listedKey `json:"keys,omitempty"` // all that were given
 	Unencrypted int         `json:"unencrypted_files,omitempty"`
+	archive     bool        // no node writes there, and no file ever changes its key
 }
 
 type listedKey struct {
@@ -90,12 +91,12 @@ type listedKey struct {
 	Files int    `json:"files"`
 }
 
-func listKeys(given backup.Keys, uses []backup.KeyUse) listedKeys {
+func listKeys(given backup.Keys, uses []backup.KeyUse, archive bool) listedKeys {
 	files := map[string]int{}
 	for _, u := range uses {
 		files[u.ID] = u.Files
 	}
-	l := listedKeys{Key: uses[0].ID, Unencrypted: files[""]}
+	l := listedKeys{Key: uses[0].ID, Unencrypted: files[""], archive: archive}
 	for _, id := range given.IDs() {
 		l.Keys = append(l.Keys, listedKey{id, files[id]})
 	}
@@ -105,7 +106,7 @@ func listKeys(given backup.Keys, uses []backup.KeyUse) listedKeys {
 func (l listedKeys) writeKeys(b *strings.Builder) {
 	for _, k := range l.Keys {
 		switch files := plural(k.Files, "file"); {
-		case k.ID == l.Key:
+		case k.ID == l.Key && !l.archive:
 			fmt.Fprintf(b, "key %s: %s; new files are encrypted with it\n", k.ID, files)
 		case k.Files > 0:
 			fmt.Fprintf(b, "key %s: %s; keep it until they are pruned\n", k.ID, files)
@@ -113,7 +114,10 @@ func (l listedKeys) writeKeys(b *strings.Builder) {
 			fmt.Fprintf(b, "key %s: no file of this cluster needs it\n", k.ID)
 		}
 	}
-	if l.Key != "" && l.Unencrypted > 0 {
+	if l.archive && l.Unencrypted > 0 && len(l.Keys) > 0 {
+		fmt.Fprintf(b, "not encrypted: %s; to encrypt a copy, run backup copy with the key from "+
+			"here to a new place\n", plural(l.Unencrypted, "file"))
+	} else if l.Key != "" && l.Unencrypted > 0 {
 		fmt.Fprintf(b, "not encrypted: %s; earlier files stay unencrypted until they are pruned\n",
 			plural(l.Unencrypted, "file"))
 	} else if l.Key == "" && len(l.Keys) > 0 {

@@ -103,7 +103,7 @@ func listBackup(ctx context.Context, b bucket.Bucket, id ring.ClusterID) (listed
 	l.Shards, l.Replicas, l.Timing = s.Shards, s.Replicas, s.Timing
 	l.Files, l.Bytes, l.Notes = s.Files, s.Bytes, s.Notes
 	l.Origin = opened.Origin().String()
-	l.listedKeys = listKeys(backup.KeysOf(b), s.Keys)
+	l.listedKeys = listKeys(backup.KeysOf(b), s.Keys, opened.HoldsCopies())
 	for _, span := range s.Spans {
 		l.Spans = append(l.Spans, listedSpan{
 			listedMoment{opened.Bookmark(span.First.Name), span.First.Time.UTC()},

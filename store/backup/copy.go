@@ -39,6 +39,9 @@ type copier struct {
 
 // CopyTo stores the state at a restore point in another bucket, under the same bookmark, and reads
 // it back. The first key of the source's bucket encrypts it. After an error it may be repeated.
+//
+// An intact copy stays as it is, so it keeps its key. If it has none although one is given, CopyTo
+// fails. Replacing it in place would risk the only copy, and a write-once bucket would refuse that.
 func (p *Point) CopyTo(ctx context.Context, to bucket.Bucket, o CopyOptions) (Copied, error) {
 	if !p.IsMoment || slices.ContainsFunc(p.Shards, func(s ShardPoint) bool { return s.Missing }) {
 		return Copied{}, errors.New("that is not a restore point; give --at a bookmark or a time")
@@ -57,6 +60,11 @@ func (p *Point) CopyTo(ctx context.Context, to bucket.Bucket, o CopyOptions) (Co
 	}
 	if done, err := c.readBack(ctx); !isFault(err) {
 		done.Existed = true
+		if err == nil && c.key != nil && done.Key == "" {
+			err = fmt.Errorf("%v has restore point %s already, without encryption; to encrypt it, "+
+				"copy it from there to a new place with --at and the key, and delete the old copy",
+				to, p.Bookmark)
+		}
 		return done, err
 	}
 	if err := c.storeBases(ctx); err != nil {

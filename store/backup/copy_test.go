@@ -120,6 +120,21 @@ func TestInterruptedCopyGoesOnEncryptedAndReplacesNoFile(t *testing.T) {
 	}
 }
 
+func TestExistingCopyWithoutAKeyDoesNotPassForEncrypted(t *testing.T) {
+	m, plain, sealed, key := newModel(t, 1, 0), newModel(t, 1, 0), newModel(t, 1, 0), newKeyText(t)
+	m.writeWith(3)
+	_, err := m.copyTo(plain.bucket, 2)
+	m.must(err)
+	_, err = m.copyTo(plain.bucket, 2, key)
+	wantText(t, err, "without encryption", "to a new place")
+
+	plain.moments = m.moments
+	if done, err := plain.copyTo(sealed.bucket, 2, key); err != nil || done.Key == "" {
+		t.Fatalf("the remedy: %+v, %v", done, err)
+	}
+	m.checkCopy(sealed, 2, key)
+}
+
 func TestLargeCopyHasOnlyTheState(t *testing.T) {
 	slowtest.Only(t)
 	m, archive, random := newModel(t, 1, 0), newModel(t, 1, 0), rand.NewChaCha8([32]byte{})
