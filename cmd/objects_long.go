@@ -51,6 +51,9 @@ func writeSummaries(w io.Writer, objects []ops.Object) {
 		size, alarm, failure := "?", "?", "?"
 		if s := o.Summary; s != nil {
 			size, alarm, failure = strconv.FormatInt(s.Bytes+s.Database, 10), alarmCell(s), "-"
+			if s.HeldCopy {
+				alarm += heldCopyMark
+			}
 			if s.Partial {
 				size = ">" + size
 			}

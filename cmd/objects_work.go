@@ -11,7 +11,10 @@ import (
 
 // writeWork writes the rows of inspect about schedules, messages, expiry and index entries.
 func writeWork(row func(name, format string, args ...any), w *ops.InspectedWork) {
-	if !w.HeldSince.IsZero() {
+	if w.HeldCopy {
+		row("held", "as of %s, as a copy from rewind --as: its alarm, schedules, messages and "+
+			"expiry wait until resume names it", w.HeldSince.Format(time.RFC3339))
+	} else if !w.HeldSince.IsZero() {
 		row("held", "as of %s: its alarm, schedules, messages and expiry wait for the command "+
 			"resume", w.HeldSince.Format(time.RFC3339))
 	} else if w.Held {

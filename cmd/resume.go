@@ -24,10 +24,10 @@ func (a *app) resumeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "resume [CLASS[/KEY]]",
 		Short: "Resume work that is on hold after a restore, import or rewind",
-		Long: `Resume the work held by "restore --hold", "import --hold" or "rewind --as", for
-one object, a class or all objects. Overdue alarms and schedules fire, pending
-messages are sent, flows, queues and cron triggers continue, and expired objects
-are deleted.
+		Long: `Resume the work held by "restore --hold" or "import --hold", for one object, a
+class or all objects. Overdue alarms and schedules fire, pending messages are
+sent, flows, queues and cron triggers continue, and expired objects are deleted.
+A copy from "rewind --as" stays held unless you name it as CLASS/KEY.
 
 --shift first postpones expiries and flows' Wait timeouts by the time since the
 data was saved, so each has as long left as it had then. It does not affect
@@ -86,13 +86,12 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 	}
 	what := cli.OnLine(cmp.Or(f.request.Scope, "everything"))
 	text := formatHeld(&r, f.request.Shift)
-	if !strings.Contains(f.request.Scope, "/") {
-		text += "This includes any copies from rewind --as.\n"
-	}
 	if f.request.Scope != "" && r.Waits > 0 {
 		text += "Objects that stay held send no messages, so a Wait for one may still time out.\n"
 	}
 	switch {
+	case !r.Held && r.CopyCount > 0:
+		text = "nothing was resumed: only copies are held"
 	case !r.Held && f.request.Scope != "":
 		text = "nothing of " + what + " is held"
 	case !r.Held:
@@ -118,8 +117,25 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 	if f.asJSON {
 		return writeJSON(a.out, r)
 	}
-	_, err = fmt.Fprintln(a.out, text)
+	_, err = fmt.Fprint(a.out, text, "\n", a.formatHeldCopies(&r))
 	return err
+}
+
+// formatHeldCopies names the copies that stay held, each with the command that releases it.
+func (a *app) formatHeldCopies(r *ops.Resumed) string {
+	if r.CopyCount == 0 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("Copies from rewind --as stay held, because they would repeat the work of " +
+		"their sources.\nDelete those that you no longer need. To release one:\n")
+	for _, object := range r.Copies {
+		fmt.Fprintf(&b, "  %s resume %s\n", a.name, cli.OnLine(quotePath(object)))
+	}
+	if more := r.CopyCount - len(r.Copies); more > 0 {
+		fmt.Fprintf(&b, "and %d more\n", more)
+	}
+	return b.String()
 }
 
 // checkScope refuses a misspelt class. The hold of a cluster covers every name, so the command

@@ -34,7 +34,8 @@ that did not exist at the time becomes empty.
 
 To preview a rewind, use --as. It leaves the object unchanged, and restores into
 an empty object of the same class, without the alarm, schedules, expiry and
-index entries. Any work that this copy schedules is held until you run "resume".
+index entries. Its work is held until you name it in "resume CLASS/KEY". "runs"
+lists the copy of a run, but repairs of the whole class leave it out.
 
 A rewind takes effect at most once. Once the object is closed to calls, its
 owner finishes the rewind even if the command is interrupted. Exit code 3 means

@@ -54,7 +54,8 @@ func (a *app) runsCommand() *cobra.Command {
 		Use:   "runs CLASS",
 		Short: "List, repair and check the runs of a flow",
 		Long: `List the runs of a flow by state and key, without waking them. The last line on
-stderr counts them by state. Use "inspect" to see the steps of one run.`,
+stderr counts them by state. Held runs and copies from "rewind --as" are marked.
+Use "inspect" to see the steps of one run.`,
 		Example: fmt.Sprintf("  %[1]s runs Order --state stuck\n"+
 			"  %[1]s runs retry Order --state stuck --step refund", a.name),
 		Args: func(c *cobra.Command, args []string) error {
@@ -170,6 +171,9 @@ func (a *app) writeRunList(all []ops.Run, asJSON bool, remark string) error {
 	return err
 }
 
+// heldCopyMark marks a copy from rewind --as in a table.
+const heldCopyMark = " (held copy)"
+
 func writeRuns(w io.Writer, all []ops.Run) error {
 	if len(all) == 0 {
 		return nil
@@ -178,7 +182,13 @@ func writeRuns(w io.Writer, all []ops.Run) error {
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "RUN\tSTATE\tSTEP\tVERSION\tSTARTED\tERROR")
 	for _, r := range all {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%s\t%s\n", cli.OnLine(r.Object), cli.OnLine(r.State),
+		state := cli.OnLine(r.State)
+		if r.Copy {
+			state += heldCopyMark
+		} else if r.Held {
+			state += " (held)"
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%s\t%s\n", cli.OnLine(r.Object), state,
 			cli.OnLine(cmp.Or(r.Step, "-")), r.Version, r.Started.Format(time.RFC3339),
 			cli.OnLine(cmp.Or(r.Error, "-")))
 	}

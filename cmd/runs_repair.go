@@ -63,9 +63,10 @@ func (a *app) repairCommand(action, short, long string) *cobra.Command {
 		Short: short,
 		Long: long + `
 
-Given a class, the command acts on all its unfinished runs that match the flags.
-It shows them, and asks for confirmation unless you pass --yes, which is
-required without a terminal. It does not wait for the runs to continue.`,
+Given a class, the command acts on all its unfinished runs that match the flags,
+except held copies from "rewind --as". It shows them, and asks for confirmation
+unless you pass --yes, which is required without a terminal. It does not wait
+for the runs to continue.`,
 		Example: fmt.Sprintf("  %[1]s runs %[2]s Order/17\n"+
 			"  %[1]s runs %[2]s Order --state stuck --step refund --yes", a.name, action),
 		Args: exactly(1),
@@ -125,6 +126,9 @@ func (a *app) repairRuns(c *cobra.Command, f *repairFlags, scope string) error {
 	if err != nil {
 		return err
 	}
+	if !single {
+		chosen = a.leaveOutCopies(chosen)
+	}
 	for _, r := range chosen {
 		if f.repair.Action == runs.Resolve && r.Step != chosen[0].Step {
 			return fmt.Errorf("cannot resolve the runs: they are at different steps, such as %q "+
@@ -148,6 +152,18 @@ func (a *app) repairRuns(c *cobra.Command, f *repairFlags, scope string) error {
 			"its state", f.repair.Action, cli.OnLine(scope))
 	}
 	return a.writeRepairReport(f, report)
+}
+
+// leaveOutCopies removes the held copies, and names them on stderr. A repair is meant for the
+// source. A copy would store it, and repeat the step under another key once it is resumed.
+func (a *app) leaveOutCopies(all []ops.Run) []ops.Run {
+	return slices.DeleteFunc(all, func(r ops.Run) bool {
+		if r.Copy {
+			fmt.Fprintf(a.err, "note: left out %s, a copy from rewind --as; to repair it, name it\n",
+				cli.OnLine(r.Object))
+		}
+		return r.Copy
+	})
 }
 
 // chooseRun returns one run, if it is unfinished and passes the filter.

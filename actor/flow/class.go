@@ -75,7 +75,8 @@ func setTraits(o *actor.ClassOptions) {
 			"Result": "Status"}
 	}
 	o.Traits.NotForGateways = []string{wakeMethod, replyMethod, runs.RepairMethod}
-	o.Traits.Index = &traits.Index{Name: runs.Index, Key: journal.RunKey, Derive: deriveEntry}
+	o.Traits.Index = &traits.Index{Name: runs.Index, Key: journal.RunKey, Derive: deriveEntry,
+		MarkHeld: markHeld}
 }
 
 // Stored schedules and messages name these methods.

@@ -38,3 +38,14 @@ func deriveEntry(stored []byte) (by string, value []byte) {
 	value, _ = actor.Marshal(makeEntry(head)) // it has only strings and numbers
 	return head.State, value
 }
+
+// markHeld implements traits.Index.MarkHeld.
+func markHeld(value []byte, isCopy bool) []byte {
+	var e runs.Entry
+	if actor.Unmarshal(value, &e) != nil {
+		return value // its reader reports that
+	}
+	e.Held, e.Copy = true, isCopy
+	value, _ = actor.Marshal(e) // it has only strings and numbers
+	return value
+}

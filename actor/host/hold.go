@@ -6,7 +6,9 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/internal/traits"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -99,12 +101,12 @@ func (t *holdTable) find(scope actor.ID) shard.Hold {
 
 func (t *holdTable) isHeld(scope actor.ID) bool { return t.find(scope).Holds() }
 
-// list returns up to limit scopes within scope, other than itself, whose records hold or do not.
-func (t *holdTable) list(scope actor.ID, holding bool, limit int) (ids []actor.ID) {
+// list returns up to limit scopes within scope, other than itself, whose records match.
+func (t *holdTable) list(scope actor.ID, match func(shard.Hold) bool, limit int) (ids []actor.ID) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for id, h := range t.records {
-		if id != scope && work.InScope(scope, id) && h.Holds() == holding {
+		if id != scope && work.InScope(scope, id) && match(h) {
 			if ids = append(ids, id); len(ids) == limit {
 				break
 			}
@@ -112,6 +114,10 @@ func (t *holdTable) list(scope actor.ID, holding bool, limit int) (ids []actor.I
 	}
 	return ids
 }
+
+func holdsNothing(h shard.Hold) bool  { return !h.Holds() }
+func holdsCopy(h shard.Hold) bool     { return h.Copy }
+func holdsOriginal(h shard.Hold) bool { return h.Holds() && !h.Copy }
 
 // planEnd returns the write after which a scope is not held, apart from narrower holds.
 func (t *holdTable) planEnd(scope actor.ID) shard.Write {
@@ -141,6 +147,16 @@ func (t *holdTable) planChange(id actor.ID, c *Change) []shard.Write {
 		return []shard.Write{shard.Hold{}.Write(id.Class, id.Key)}
 	}
 	return nil
+}
+
+// markHeld marks the entries of held objects in a derived index.
+func (t *holdTable) markHeld(class string, x *traits.Index, entries []index.Entry) {
+	for i := range entries {
+		e := &entries[i]
+		if h := t.find(actor.ID{Class: class, Key: index.KeyAt(e.Position)}); h.Holds() {
+			e.Value = x.MarkHeld(e.Value, h.Copy)
+		}
+	}
 }
 
 // FindHold implements work.HoldFinder.

@@ -64,7 +64,7 @@ type HoldSummary struct {
 // Summarize describes the holds. It reads only memory.
 func (hs *Holds) Summarize() HoldSummary {
 	t := hs.t
-	sum := HoldSummary{Examples: t.list(actor.ID{}, true, holdExamples)}
+	sum := HoldSummary{Examples: t.list(actor.ID{}, shard.Hold.Holds, holdExamples)}
 	slices.SortFunc(sum.Examples, compareScopes)
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -84,9 +84,16 @@ func compareScopes(a, b actor.ID) int {
 	return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.Key, b.Key))
 }
 
-// Covers reports whether anything within scope is held.
+// Covers reports whether anything within scope is held that Resume would release.
 func (hs *Holds) Covers(scope actor.ID) bool {
-	return hs.t.isHeld(scope) || scope.Key == "" && len(hs.t.list(scope, true, 1)) > 0
+	return hs.t.isHeld(scope) || scope.Key == "" && len(hs.t.list(scope, holdsOriginal, 1)) > 0
+}
+
+// ListCopies returns the held copies within scope that Resume leaves out, sorted.
+func (hs *Holds) ListCopies(scope actor.ID) []actor.ID {
+	ids := hs.t.list(scope, holdsCopy, math.MaxInt)
+	slices.SortFunc(ids, compareScopes)
+	return ids
 }
 
 // Resumed says what one call of Resume has done.
@@ -99,6 +106,8 @@ type Resumed struct {
 // Resume ends the holds within scope. With shift, it moves expiries and the limits of flows' Waits
 // by the lost time. It may be repeated after any error: the batch that shifts an object also ends
 // its hold, and a wider hold ends only after all its objects are shifted.
+//
+// It releases a copy only if scope names it: see shard.Hold.Copy.
 func (hs *Holds) Resume(ctx context.Context, scope actor.ID, shift bool) (Resumed, *actor.Error) {
 	if scope.Key != "" {
 		return hs.resumeObject(ctx, scope, shift)
@@ -125,7 +134,7 @@ func (hs *Holds) Resume(ctx context.Context, scope actor.ID, shift bool) (Resume
 // scan, because a call may move an entry behind the cursor of a second one.
 func (hs *Holds) listObjects(scope actor.ID, shift bool) ([]actor.ID, error) {
 	found, scheduled := map[actor.ID]bool{}, []actor.ID(nil)
-	for _, id := range hs.t.list(scope, true, math.MaxInt) {
+	for _, id := range hs.t.list(scope, holdsOriginal, math.MaxInt) {
 		found[id] = true
 	}
 	start, end := alarm.HeldRange()
@@ -135,7 +144,7 @@ func (hs *Holds) listObjects(scope actor.ID, shift bool) ([]actor.ID, error) {
 	err := hs.s.lease.Scan(start, end, false, func(key, _ []byte) bool {
 		e, ok := work.ParseEntry(key)
 		switch id, part := work.Split(e.ID); {
-		case !ok || !work.InScope(scope, id):
+		case !ok || !work.InScope(scope, id) || hs.t.get(id).Copy:
 		case e.At == alarm.HeldDue, part == work.PartExpiry && hs.t.isHeld(id):
 			found[id] = true
 		case part == work.PartSchedules && hs.t.isHeld(id):
@@ -174,7 +183,8 @@ func (hs *Holds) resumePage(ctx context.Context, ids []actor.ID, shift bool,
 func (hs *Holds) endScope(scope actor.ID) (err error) {
 	for more := true; more && err == nil; {
 		err = hs.s.noteDurably(scope, func() ([]shard.Write, error) {
-			ws, ids := []shard.Write{hs.t.planEnd(scope)}, hs.t.list(scope, false, dropAtOnce)
+			ws := []shard.Write{hs.t.planEnd(scope)}
+			ids := hs.t.list(scope, holdsNothing, dropAtOnce)
 			for _, id := range ids {
 				ws = append(ws, shard.Hold{}.Write(id.Class, id.Key))
 			}

@@ -195,7 +195,7 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 			}
 		}
 		if w.HoldsCopy() {
-			ws = append(ws, shard.Hold{Since: o.Now}.Write(w.id.Class, w.id.Key))
+			ws = append(ws, shard.Hold{Since: o.Now, Copy: true}.Write(w.id.Class, w.id.Key))
 		}
 		// The time must grow whatever this owner's clock says, because tokens of locks rest on it.
 		at, own := time.Now(), shard.MetaKey(w.id.Class, w.id.Key, shard.MetaRestored)
@@ -215,6 +215,12 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 // HoldsCopy reports whether Finish holds the object, because it is a copy. Its constructor would
 // otherwise set alarms and schedules, and the copy would act beside its source.
 func (w *Rewinding) HoldsCopy() bool { return w.rec.From != "" && w.s.h.hasFormat(ring.Format030) }
+
+// IsRun reports whether the object's class is a flow.
+func (w *Rewinding) IsRun() bool {
+	cl := w.s.h.class(w.id.Class)
+	return cl != nil && cl.Options().Traits != nil && cl.Options().Traits.IsFlow
+}
 
 // opening returns the writes that open the object. Call it with the lock held.
 func (w *Rewinding) opening(result []byte) []shard.Write {

@@ -133,7 +133,14 @@ func (s *ownedShard) find(q *index.Request, page *index.Page) ([]index.Entry, er
 	if s.h.opts.doubtsClock() {
 		now = 0 // before every expiry
 	}
-	return work.Find(r, q, page, now)
+	entries, err := work.Find(r, q, page, now)
+	cl := s.h.class(q.Class)
+	if err == nil && cl != nil && cl.Options().Traits.GuardsIndex(q.Index) {
+		// Without the table of holds, a copy would look like its source, and be repaired with it.
+		err = s.loadWork()
+		s.work.holds.markHeld(q.Class, cl.Options().Traits.Index, entries)
+	}
+	return entries, err
 }
 
 // awaitRead puts a read at the output gate. The lease must have been valid just before the read.

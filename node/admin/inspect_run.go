@@ -61,6 +61,11 @@ func inspectRun(r shard.Reader, id actor.ID) (*ops.InspectedRun, error) {
 	if run.State == "" {
 		return nil, err
 	}
+	hold, err := shard.FindHold(r.Get, id.Class, id.Key)
+	if err != nil {
+		return nil, err
+	}
+	run.Held, run.Copy = hold.Holds(), hold.Copy
 	var steps []stepRecord
 	if err := stored.Items(r, id, stepKey, "", func(key string, value []byte) bool {
 		var s stepRecord

@@ -28,7 +28,7 @@ func inspectWork(r shard.Reader, id actor.ID, limit int) (out ops.InspectedWork,
 	if err != nil {
 		return out, err
 	}
-	out.HeldSince = shownTime(hold.Since)
+	out.HeldSince, out.HeldCopy = shownTime(hold.Since), hold.Copy
 	expiry, err := o.Expiry()
 	if err != nil {
 		return out, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
@@ -59,17 +60,28 @@ func (a *Admin) resume(ctx context.Context, at place, body []byte) ([]byte, erro
 			return nil, err
 		}
 		out.Held = out.Held || holds.Covers(scope)
+		out.Add(reportCopies(holds, scope))
 		return encodeJSON(&out)
 	}
 	done, failed := holds.Resume(ctx, scope, q.Shift)
 	if failed != nil {
 		return nil, refusal(failed)
 	}
+	out.Resumed = ops.Resumed{Held: done.Ended, Expiries: done.Expiries, Waits: done.Waits}
 	if done.More {
 		out.Next = q.Shard
+	} else {
+		out.Add(reportCopies(holds, scope))
 	}
-	out.Resumed = ops.Resumed{Held: done.Ended, Expiries: done.Expiries, Waits: done.Waits}
 	return encodeJSON(&out)
+}
+
+// reportCopies names the copies in one shard that resuming a scope leaves out.
+func reportCopies(holds *host.Holds, scope actor.ID) (r ops.Resumed) {
+	for _, id := range holds.ListCopies(scope) {
+		r.CopyCount, r.Copies = r.CopyCount+1, append(r.Copies, id.String())
+	}
+	return r
 }
 
 // countHeld counts what resuming a scope would release in one shard.

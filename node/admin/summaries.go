@@ -105,7 +105,11 @@ func (a *Admin) answerSummariesHere(ctx context.Context, body []byte) ([]byte, e
 
 // summaryOf reads the stored part of a summary.
 func summaryOf(r shard.Reader, id actor.ID) (*ops.Summary, error) {
-	out := new(ops.Summary)
+	hold, err := shard.FindHold(r.Get, id.Class, id.Key)
+	if err != nil {
+		return nil, err
+	}
+	out := &ops.Summary{HeldCopy: hold.Copy}
 	b, _, err := r.Get(alarm.RecordKey(id))
 	if err != nil {
 		return nil, err

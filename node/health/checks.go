@@ -109,8 +109,8 @@ var checks = []check{
 		advice: "finish the update: restart the nodes that still run the older program"},
 	// A note: looking at the copy of a rewind must not page anybody.
 	{cause: "held-objects", note: true, find: findHeldObjects,
-		advice: "end the hold with resume CLASS[/KEY] --shift, or delete a copy that you no " +
-			"longer need"},
+		advice: "end the hold of an import with resume --shift; delete a copy that you no " +
+			"longer need, or let it act with resume CLASS/KEY"},
 	// A note: the class has asked for this wait.
 	{cause: "step-limit", note: true, find: findLimitedSteps,
 		advice: "if that is too long, raise flow.ConcurrentSteps"},

@@ -3,6 +3,7 @@ package nodetest_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -143,7 +144,9 @@ func TestHeldStuckRunIsRetriedOnlyAfterResume(t *testing.T) {
 				a.repair(runs.Cancel, "original")
 				a.wantDoctorToName("original", true)
 				point, source := mustMoment(t, a.Cluster), ""
+				var resume ops.ResumeRequest
 				if key == "copy" {
+					resume.Scope = "Trip/copy"
 					mustRewind(t, a.Cluster, "Trip", "original", point, key)
 					source = ", original stuck refund"
 				} else {
@@ -159,7 +162,7 @@ func TestHeldStuckRunIsRetriedOnlyAfterResume(t *testing.T) {
 				if a.refunds.Load() != 0 {
 					t.Error("the step has run during the hold")
 				}
-				_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{}, nil)
+				_, err := operator(a.Cluster).Resume(t.Context(), resume, nil)
 				<-time.After(5 * time.Second)
 				if n := a.refunds.Load(); n != 1 || err != nil {
 					t.Errorf("%d refunds, %v; want 1", n, err)
@@ -168,4 +171,44 @@ func TestHeldStuckRunIsRetriedOnlyAfterResume(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCopyIsResumedOnlyByItsName(t *testing.T) {
+	withAgency(t, func(t *testing.T, a *agency) {
+		a.bankOpen.Store(true)
+		a.start("a")
+		mustRewind(t, a.Cluster, "Trip", "a", mustMoment(t, a.Cluster), "copy")
+		a.repair(runs.Cancel, "copy")
+		wantLeftOut := func(after string) {
+			t.Helper()
+			for _, q := range []ops.ResumeRequest{{DryRun: true}, {Scope: "Trip", Shift: true}, {}} {
+				r, err := operator(a.Cluster).Resume(t.Context(), q, nil)
+				if err != nil || !slices.Equal(r.Copies, []string{"Trip/copy"}) {
+					t.Errorf("after %s, %+v: %+v, %v", after, q, r, err)
+				}
+			}
+			<-time.After(5 * time.Second)
+			page, err := ops.FindRuns(t.Context(), a.Client(), ops.RunsRequest{Class: "Trip"})
+			if err != nil || len(page.Runs) != 2 || a.refunds.Load() != 0 {
+				t.Fatalf("after %s: %d refunds, %+v, %v", after, a.refunds.Load(), page, err)
+			}
+			for _, r := range page.Runs {
+				if isCopy := r.Key == "copy"; r.Held != isCopy || r.Copy != isCopy {
+					t.Errorf("after %s: %+v", after, r)
+				}
+			}
+		}
+		wantLeftOut("the rewind")
+
+		mustMoment(t, a.Cluster)
+		a.Kill(0)
+		a.Cluster = nodetest.StartRestored(t, restore.Config{Bucket: a.bucket, Hold: true}, nil,
+			a.class)
+		wantLeftOut("a restore")
+
+		_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{Scope: "Trip/copy"}, nil)
+		if <-time.After(5 * time.Second); err != nil || a.refunds.Load() != 1 {
+			t.Errorf("%d refunds, %v; want 1", a.refunds.Load(), err)
+		}
+	})
 }

@@ -90,7 +90,14 @@ type Resumed struct {
 	Since        time.Time       `json:"since,omitzero"` // of the oldest hold
 	Overdue      []overdue.Count `json:"overdue,omitempty"`
 	OverdueWaits int             `json:"overdue_waits,omitempty"`
+
+	// CopyCount counts the copies from rewind --as that stay held, because the scope does not name
+	// them. Copies names up to 100.
+	CopyCount int      `json:"copy_count,omitempty"`
+	Copies    []string `json:"copies,omitempty"`
 }
+
+const namedCopies = 100
 
 // Add adds the result of other objects.
 func (r *Resumed) Add(o Resumed) {
@@ -98,8 +105,11 @@ func (r *Resumed) Add(o Resumed) {
 	for _, c := range slices.Concat(r.Overdue, o.Overdue) {
 		tally.Add(c)
 	}
+	copies := slices.Concat(r.Copies, o.Copies)
+	slices.Sort(copies)
 	*r = Resumed{r.Held || o.Held, r.Expiries + o.Expiries, r.Waits + o.Waits,
-		pickEarlier(r.Since, o.Since), tally.List(), r.OverdueWaits + o.OverdueWaits}
+		pickEarlier(r.Since, o.Since), tally.List(), r.OverdueWaits + o.OverdueWaits,
+		r.CopyCount + o.CopyCount, copies[:min(len(copies), namedCopies)]}
 }
 
 // ResumeResponse is the response to a ResumeRequest.

@@ -30,6 +30,7 @@ type Summary struct {
 	Alarm     *Alarm       `json:"alarm,omitempty"`
 	AlarmHeld bool         `json:"alarm_held,omitempty"` // it does not fire until its import ends
 	LastError *FailedEvent `json:"last_error,omitempty"`
+	HeldCopy  bool         `json:"held_copy,omitempty"` // see InspectedWork
 }
 
 // FailedEvent is an event that has failed. The fields are those of its record in the tail.

@@ -39,6 +39,8 @@ type InspectedWork struct {
 	Held bool `json:"held,omitempty"`
 	// HeldSince is when the lost time began, if the object is held until it is resumed.
 	HeldSince time.Time `json:"held_since,omitzero"`
+	// HeldCopy says that it is a copy from rewind --as, which resume releases only by its name.
+	HeldCopy bool `json:"held_copy,omitempty"`
 }
 
 // Attempts says how work has failed.

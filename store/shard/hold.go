@@ -14,6 +14,9 @@ type Hold struct {
 	Resumed bool  // wider holds do not apply
 	// ExpirySet is when the object last set its expiry under a hold. No earlier time is lost to it.
 	ExpirySet int64
+	// Copy marks the hold of a copy from rewind --as. Only a command that names the object ends
+	// it: the copy would repeat what its source does, under other idempotency keys.
+	Copy bool
 }
 
 // Holds reports whether the record holds work back.
@@ -38,6 +41,12 @@ func HoldRange() (start, end []byte) { return []byte{kindHold}, []byte{kindHold 
 
 const holdFormat = 1
 
+// Values of a record's second byte. Version 0.3.0 reads holdCopy as an ordinary hold.
+const (
+	holdResumed = 1
+	holdCopy    = 2
+)
+
 // Write returns the write that stores h under HoldKey. The zero Hold removes the record.
 func (h Hold) Write(class, key string) Write {
 	w := Write{Key: HoldKey(class, key), Delete: h == Hold{}}
@@ -45,7 +54,9 @@ func (h Hold) Write(class, key string) Write {
 		w.Value = appendUvarints([]byte{holdFormat, 0}, uint64(h.Since), uint64(h.ExpirySet))
 	}
 	if h.Resumed {
-		w.Value[1] = 1
+		w.Value[1] = holdResumed
+	} else if h.Copy {
+		w.Value[1] = holdCopy
 	}
 	return w
 }
@@ -59,7 +70,9 @@ const holdUnknown = 253402214400000
 func DecodeHold(b []byte) Hold {
 	d := decode.Reader{Rest: b}
 	d.Format(holdFormat)
-	h := Hold{Resumed: d.Byte() == 1, Since: int64(d.Uvarint()), ExpirySet: int64(d.Uvarint())}
+	kind := d.Byte()
+	h := Hold{Resumed: kind == holdResumed, Copy: kind == holdCopy, Since: int64(d.Uvarint()),
+		ExpirySet: int64(d.Uvarint())}
 	if d.End("the record of a hold") != nil {
 		return Hold{Since: holdUnknown}
 	}

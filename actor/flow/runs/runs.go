@@ -14,6 +14,10 @@ type Entry struct {
 	Ended    int64  `json:"ended,omitempty"`
 	Since    int64  `json:"since,omitempty"` // when it got stuck
 	Canceled bool   `json:"canceled,omitempty"`
+
+	// The owner sets these when it reads the entry. Copy marks a held copy from rewind --as.
+	Held bool `json:"held,omitempty"`
+	Copy bool `json:"copy,omitempty"`
 }
 
 // RepairMethod is the internal method of a run that takes a [Repair]. It reports whether it has

@@ -41,7 +41,7 @@ func CountDue(r shard.Reader, scope actor.ID, now int64, onlyHeld bool) (map[str
 		if err != nil {
 			return nil, err
 		}
-		if onlyHeld && !hold.Holds() && !o.paused {
+		if onlyHeld && (!hold.Holds() && !o.paused || hold.Copy && id != scope) {
 			continue
 		}
 		d := cmp.Or(all[id.Class], new(Due))

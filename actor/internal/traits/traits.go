@@ -53,6 +53,8 @@ type Index struct {
 	Name, Key string
 	// Derive returns the entry for a value of Key. by is empty if there is none.
 	Derive func(stored []byte) (by string, value []byte)
+	// MarkHeld returns the value that readers get while the object is held. It is never stored.
+	MarkHeld func(value []byte, isCopy bool) []byte
 }
 
 // DerivedIndex returns Index.

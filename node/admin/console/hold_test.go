@@ -9,7 +9,10 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport/client"
 )
 
 // An operator sees the holds, resumes one object with a shift, and the rest without.
@@ -49,4 +52,40 @@ func TestResumeInBrowser(t *testing.T) {
 	b.pictures("hold-cluster")
 	b.do(chromedp.Click(".hold .offer .main + button"))
 	b.await(".hold:has(> p[hidden]) .note", "has ended")
+}
+
+func TestCopyIsLeftOutInBrowser(t *testing.T) {
+	b, backup := startBrowser(t), t.TempDir()
+	m := start(t, 1, "", func(c *node.Config) { c.Backup = backup })[0]
+	m.stop()
+	m.run(t, flow.Define("Order", 1, func(f *flow.Flow, _ int) error {
+		return f.Wait("packed", time.Hour, nil)
+	}))
+	select {
+	case <-m.Serving():
+	case <-time.After(time.Minute):
+		t.Fatal("the node does not serve")
+	}
+	ctx, c := t.Context(), m.Client()
+	if err := c.Object("Order", "17").Call(ctx, "Start", 0, nil); err != nil {
+		t.Fatal(err)
+	}
+	point, err := c.Moment(ctx)
+	if err == nil {
+		_, err = c.Rewind(ctx, "Order", "17", point, &client.RewindOptions{As: "look"})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	b.do(chromedp.Navigate(m.url))
+	b.await(".findings.notes", "Order/look is held")
+	b.do(chromedp.Click(".hold > p button"))
+	b.await(".hold", "Only copies are held", "Order/look")
+	b.do(chromedp.Click(".hold .copies a"))
+	b.await(".facts", "as a copy from a rewind")
+
+	b.do(chromedp.Navigate(m.url + "#/runs/Order"))
+	b.await(".run-list", "2 runs", "running (held copy)")
+	b.do(chromedp.Click("[name=cancel]"))
+	b.await(".repair .offer", "Cancel Order/17", "Cancel 1 run")
 }

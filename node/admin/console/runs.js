@@ -6,7 +6,8 @@ import {repairView} from './repair.js'
 
 /**
  * @typedef {import('./repair.js').Target &
- *   {key: string, version: number, started: string, error?: string}} Run
+ *   {key: string, version: number, started: string, error?: string, held?: boolean,
+ *   copy?: boolean}} Run
  */
 
 const states = ['stuck', 'undoing', 'running', 'failed', 'done'] // the most urgent first
@@ -82,11 +83,14 @@ export function page([cls = ''], query, signal) {
       const [{runs, cut}, {upgrading}] =
         await Promise.all([readRuns(filter, signal), ask('classes', {}, signal)])
       all = runs
+      // A copy would repeat the step of its source, under another key.
+      const originals = runs.filter(r => !r.copy)
       tell(said, (cut ? 'Only the first ' : '') + countRuns(runs) +
+        (originals.length < runs.length ? '. Repairs on this page leave out held copies' : '') +
         (upgrading ? '. Runs may be missing or stale until every node runs 0.3.0' : ''))
       rows.replaceChildren()
       addRows()
-      repair.show(runs)
+      repair.show(originals)
     } catch (e) {
       if (!signal.aborted) tell(said, /** @type {Error} */ (e).message, true)
     }
@@ -129,7 +133,8 @@ function countRuns(runs) {
 /** @param {Run} run */
 function drawRun(run) {
   return h('tr', {}, h('td', {}, linkTo(run.object, run.key)),
-    h('td', {class: run.state === 'stuck' ? 'bad' : ''}, visible(run.state)),
+    h('td', {class: run.state === 'stuck' ? 'bad' : ''}, visible(run.state),
+      run.copy ? ' (held copy)' : run.held ? ' (held)' : ''),
     h('td', {}, text(run.step ?? '')), h('td', {}, run.version), h('td', {}, date(run.started)),
     h('td', {}, text(clip(run.error ?? '', 300), '')))
 }

@@ -11,6 +11,7 @@ import {badge, brief} from './outcome.js'
  * @property {number} [database]
  * @property {{at: string, due?: string, failures?: number}} [alarm]
  * @property {boolean} [alarm_held]
+ * @property {boolean} [held_copy]
  * @property {import('./outcome.js').Failure} [last_error]
  */
 
@@ -85,7 +86,8 @@ export class Summaries {
 const none = () => h('span', {class: 'dim'}, '–')
 
 /** @param {Summary} s */
-function alarm({alarm, alarm_held}) {
+function alarm({alarm, alarm_held, held_copy}) {
+  if (held_copy) return h('span', {class: 'system'}, 'held copy')
   if (!alarm) return none()
   const trouble = alarm_held ? 'held by an import' :
     alarm.failures ? `failed ${alarm.failures}×` : alarm.due && 'retry'

@@ -28,6 +28,7 @@ import {linkTo} from './failing.js'
  * @property {{index: string, by: unknown, value?: unknown}[]} [indexes]
  * @property {boolean} [held]
  * @property {string} [held_since]
+ * @property {boolean} [held_copy]
  */
 
 const long = 300 // characters of a name or a value
@@ -43,10 +44,11 @@ const named = name => typeof name === 'string' ? text(clip(name, long)) : json(n
  * @param {Work} work
  * @returns {unknown[][]}
  */
-export function workFacts({held, held_since, expiry, indexes = []}) {
+export function workFacts({held, held_since, held_copy, expiry, indexes = []}) {
   return [
     ...held ? [['Held', held_since ?
-      `as of ${date(held_since)}: its alarm, schedules, messages and expiry wait` :
+      `as of ${date(held_since)}${held_copy ? ', as a copy from a rewind' : ''}: its alarm, ` +
+      'schedules, messages and expiry wait' :
       'schedules, messages and expiry wait until its import is repeated and ' +
       'succeeds; in a copy of dev --from, they need --alarms', true]] : [],
     ...expiry ? [['Expires', date(expiry)]] : [],

@@ -197,7 +197,7 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 		return result, err
 	}
 	result.Empty = result.Empty && last.Alarm == nil && last.Work == work.Roots{}
-	result.Notes = last.Notes(passed, posts, j.rec.From != "")
+	result.Notes = last.Notes(passed, posts, j.rec.From != "", j.w.IsRun())
 	result.Notes = append(result.Notes, last.NoteOverdue(ws, time.Now().UnixMilli())...)
 	if j.rec.From != "" {
 		result.Notes = append(result.Notes, plan.NoteHold(j.id, j.w.HoldsCopy()))

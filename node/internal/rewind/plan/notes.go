@@ -17,15 +17,18 @@ func NoteHold(id actor.ID, held bool) string {
 }
 
 // Notes tells the operator what a rewind has not put back. passed is the expiry that it has
-// dropped, or 0. posts says that the object has messages or receipts now, and isCopy that it is not
-// the source.
-func (l *Last) Notes(passed int64, posts, isCopy bool) (notes []string) {
+// dropped, or 0. posts says that the object has messages or receipts now, isCopy that it is not
+// the source, and isRun that its class is a flow.
+func (l *Last) Notes(passed int64, posts, isCopy, isRun bool) (notes []string) {
 	if passed != 0 {
 		notes = append(notes, "the object's expiry of "+
 			time.UnixMilli(passed).UTC().Format(time.RFC3339)+" has passed, and was dropped: "+
 			"the object stays until it sets a new one")
 	}
-	if l.LeftOut {
+	if isCopy && isRun { // the host derives a run's index entry from its storage
+		notes = append(notes, "the copy has none of the schedules and expiry; runs lists it "+
+			"beside its source")
+	} else if l.LeftOut {
 		notes = append(notes, "the copy has none of the schedules, expiry and index entries")
 	}
 	if !isCopy && (posts || l.Posted) {
