@@ -234,7 +234,7 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 		if e.Content != nil && e.Content.Work.Any() {
 			err = b.allowWork("the schedules, messages, expiry or index entries of an export")
 		}
-		if e.HoldSince > 0 && !r.s.h.hasFormat(ring.Format030) {
+		if max(e.HoldSince, e.CopySince) > 0 && !r.s.h.hasFormat(ring.Format030) {
 			err = b.badWork("cannot hold the object: a member of the cluster runs a version " +
 				"before 0.3.0; update all nodes first")
 		}
@@ -244,7 +244,8 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 		}
 		if err == nil {
 			e.plan, err = o.Plan(e.Change)
-			e.plan.Writes = append(e.plan.Writes, r.s.work.holds.planChange(r.Object, e.Change)...)
+			hold := r.s.work.holds.planChange(r.Object, e.Change, e.plan.NeedsIdle)
+			e.plan.Writes = append(e.plan.Writes, hold...)
 		}
 		return e.plan.Writes, err
 	})

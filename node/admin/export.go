@@ -123,7 +123,8 @@ func (x *exporter) add(from *ExportCursor) error {
 		room = oldExportBytes
 	}
 	causes := x.q.Causes && x.a.hasFormat(ring.Format030)
-	lines, next, err := exportLines(at, from, x.a.readExpiryClock(), room, causes)
+	copies := x.q.HeldCopies && x.a.hasFormat(ring.Format040)
+	lines, next, err := exportLines(at, from, x.a.readExpiryClock(), room, causes, copies)
 	if err == nil && next != nil && next.Work != nil && !x.q.KeepGoing {
 		err = errOldCommand(at.object)
 	}

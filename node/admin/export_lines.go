@@ -44,7 +44,7 @@ const (
 // then its schedules and messages. They have about room bytes. next is nil after the last line. r
 // must not change meanwhile.
 func exportLines(r shard.Reader, from *ExportCursor, now int64,
-	room int, causes bool) (lines []json.RawMessage, next *ExportCursor, err error) {
+	room int, causes, copies bool) (lines []json.RawMessage, next *ExportCursor, err error) {
 	id := actor.ID{Class: from.Class, Key: from.Key}
 	if err := checkFinished(r, id); err != nil {
 		return nil, nil, err
@@ -65,6 +65,9 @@ func exportLines(r shard.Reader, from *ExportCursor, now int64,
 		if err == nil {
 			w, err = firstWork(r, id, expired, causes)
 		}
+	}
+	if err == nil && copies {
+		w.CopySince, err = readCopySince(r, id)
 	}
 	switch {
 	case err != nil:

@@ -101,7 +101,7 @@ func TestExportWhileDatabaseChanges(t *testing.T) {
 		answers := 0
 		for after := (&ExportCursor{Class: pageOwner.Class,
 			Key: pageOwner.Key}); after != nil; answers++ {
-			lines, next, err := exportLines(from, after, 0, partBytes, true)
+			lines, next, err := exportLines(from, after, 0, partBytes, true, true)
 			if err != nil {
 				t.Fatal(err)
 			}

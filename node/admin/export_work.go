@@ -3,6 +3,7 @@ package admin
 import (
 	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/post"
@@ -36,6 +37,18 @@ func firstWork(r shard.Reader, id actor.ID, expired, causes bool) (ops.ExportedW
 		err = w.AddEntry(entries[i])
 	}
 	return w, err
+}
+
+// readCopySince returns when a held copy was made, or the zero time for any other object. Without
+// it, an import would let the copy act beside its source.
+func readCopySince(r shard.Reader, id actor.ID) (time.Time, error) {
+	b, found, err := r.Get(shard.HoldKey(id.Class, id.Key))
+	if !found {
+		return time.Time{}, err
+	} else if hold := shard.DecodeHold(b); hold.Copy {
+		return shownTime(hold.Since), nil
+	}
+	return time.Time{}, nil
 }
 
 // readWork reads schedules and then messages, until an import would write about room bytes for

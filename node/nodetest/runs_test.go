@@ -206,6 +206,13 @@ func TestCopyIsResumedOnlyByItsName(t *testing.T) {
 			a.class)
 		wantLeftOut("a restore")
 
+		text := exportText(t, a.Cluster)
+		a.Kill(0)
+		a.Cluster = nodetest.Start(t, 1, a.class)
+		a.Settle()
+		importText(t, a.Cluster, text, ops.Refuse, false)
+		wantLeftOut("an import")
+
 		_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{Scope: "Trip/copy"}, nil)
 		if <-time.After(5 * time.Second); err != nil || a.refunds.Load() != 1 {
 			t.Errorf("%d refunds, %v; want 1", a.refunds.Load(), err)

@@ -27,6 +27,8 @@ type ExportRequest struct {
 	// Causes asks for the field "cause" of schedules and messages, which version 0.2.0 cannot
 	// import. It is left out while a member runs that version.
 	Causes bool `json:"causes,omitempty"`
+	// HeldCopies asks for the field "copy_since", which version 0.3.0 cannot read.
+	HeldCopies bool `json:"held_copies,omitempty"`
 }
 
 // ExportCursor is the position of an export in a shard.

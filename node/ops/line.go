@@ -161,6 +161,8 @@ func ParseLine(number int, text []byte) (Line, error) {
 		Indexes, Schedules, Messages []struct{}
 		MoreWork                     bool `json:"more_work"`
 
+		CopySince *json.RawMessage `json:"copy_since"`
+
 		ID, SQL *json.RawMessage
 		More    bool
 	}
@@ -175,7 +177,7 @@ func ParseLine(number int, text []byte) (Line, error) {
 		Dump:      l.ID != nil || l.SQL != nil || l.More,
 		schedules: len(l.Schedules), messages: len(l.Messages)}
 	out.fires = l.Expiry != nil || l.MoreWork || out.schedules+out.messages > 0
-	out.work = out.fires || len(l.Indexes) > 0
+	out.work = out.fires || len(l.Indexes) > 0 || l.CopySince != nil
 	if l.Alarm != nil {
 		out.alarm = *l.Alarm
 	}

@@ -24,6 +24,9 @@ type ExportedWork struct {
 	Schedules []ExportedSchedule `json:"schedules,omitempty"`
 	Messages  []ExportedMessage  `json:"messages,omitempty"`
 	MoreWork  bool               `json:"more_work,omitempty"` // a later line has the last two
+	// CopySince marks a held copy from rewind --as, and is the time at which it was made. Version
+	// 0.3.0 refuses it, and so does not let the copy act.
+	CopySince time.Time `json:"copy_since,omitzero"`
 }
 
 // ExportedEntry is an object's entry in an index.
@@ -125,6 +128,10 @@ func (w *ExportedWork) AddMessage(m *post.Message) {
 func (w *ExportedWork) contents(part bool) (c work.Contents, err error) {
 	if c.More = w.MoreWork; part && (w.Expiry != nil || len(w.Indexes) > 0) {
 		return c, errors.New("expiry and indexes belong into the first line of their object")
+	}
+	if !w.CopySince.IsZero() && (part || w.CopySince.UnixMilli() <= 0) {
+		return c, errors.New("copy_since is invalid: want a time after 1970, in the first line " +
+			"of its object")
 	}
 	if w.Expiry != nil {
 		if c.Expiry = w.Expiry.UnixMilli(); c.Expiry <= 0 {

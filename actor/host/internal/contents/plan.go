@@ -24,6 +24,8 @@ type Change struct {
 	Pause, Resume bool
 	// HoldSince, if positive, gives the object a shard.Hold, which Resume here does not end.
 	HoldSince int64
+	// CopySince, if positive, makes an object that is stored a held copy: see shard.Hold.Copy.
+	CopySince int64
 	// RunSchedule names a schedule that is to be due now. It stands alone.
 	RunSchedule string
 }
