@@ -81,7 +81,7 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := checkScope(c.Context(), cl, f.request.Scope, &r); err != nil {
+	if err := a.checkScope(c.Context(), cl, f.request.Scope, &r); err != nil {
 		return err
 	}
 	what := cli.OnLine(cmp.Or(f.request.Scope, "everything"))
@@ -138,20 +138,30 @@ func (a *app) formatHeldCopies(r *ops.Resumed) string {
 	return b.String()
 }
 
-// checkScope refuses a misspelt class. The hold of a cluster covers every name, so the command
-// would report success while the intended class stays held. r is the result of a dry run.
-func checkScope(ctx context.Context, cl *asker, scope string, r *ops.Resumed) error {
+// checkScope refuses a misspelt class, and warns of a key that may be misspelt. The hold of a
+// cluster covers every name, so the command would report success while the intended class or object
+// stays held. r is the result of a dry run.
+func (a *app) checkScope(ctx context.Context, cl *asker, scope string, r *ops.Resumed) error {
 	if scope == "" || !r.Since.IsZero() || len(r.Overdue) > 0 {
 		return nil
 	}
-	class, _, _ := strings.Cut(scope, "/")
+	class, key, _ := strings.Cut(scope, "/")
 	found, err := cl.Objects(ctx, ops.ObjectsRequest{Class: class, Limit: 1})
-	// Authorize may allow resume and forbid the listing.
-	if err != nil || len(found.Objects) > 0 || len(found.Serving) > 0 {
+	if err != nil { // Authorize may allow resume and forbid the listing
+		return nil
+	} else if len(found.Objects) == 0 && len(found.Serving) == 0 {
+		return fmt.Errorf("cannot resume %s: no node serves the class %s, and it has no objects; "+
+			"check its spelling and capitals", cli.OnLine(scope), class)
+	} else if key == "" {
 		return nil
 	}
-	return fmt.Errorf("cannot resume %s: no node serves the class %s, and it has no objects; "+
-		"check its spelling and capitals", cli.OnLine(scope), class)
+	// A key sorts before all others that begin with it.
+	found, err = cl.Objects(ctx, ops.ObjectsRequest{Class: class, Prefix: key, Limit: 1})
+	if err == nil && (len(found.Objects) == 0 || found.Objects[0].Object != scope) {
+		fmt.Fprintf(a.err, "warning: %s has nothing stored; check the spelling of its key\n",
+			cli.OnLine(scope))
+	}
+	return nil
 }
 
 // formatHeld says what resuming will do. r is the result of a dry run.

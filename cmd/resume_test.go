@@ -68,6 +68,10 @@ func TestResumeEndsHoldsOfImportAndSurvivors(t *testing.T) {
 	want(runProgram(t, "resume", "--dry-run", "--yes", server), 0, "nothing was resumed")
 	want(runProgram(t, "resume", "map", "--yes", server), 1, "check its spelling")
 	want(runProgram(t, "resume", "Maps/a", "--yes", server), 1, "check its spelling")
+	want(runProgram(t, "resume", "Counter/anne", "--yes", server), 0, "has nothing stored")
+	if o := runProgram(t, "resume", "Map/a", "--dry-run", server); o.stderr != "" {
+		t.Errorf("an object with data: %+v", o)
+	}
 	want(runProgram(t, "resume", "Counter", "--dry-run", server), 0, "nothing was resumed")
 	// An export of held data keeps its lost time.
 	want(runProgram(t, "export", "Map/a", "--out", file, server), 0, "held as of 2020-01-01")
