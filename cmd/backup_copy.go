@@ -83,6 +83,11 @@ func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
 	}
 	ctx, step := c.Context(), a.showSteps("finding the restore point")
 	defer step.stop()
+	var choice backup.Choice
+	if cluster == "" && when == (backup.When{}) {
+		choice, _ = backup.ChooseLatest(ctx, from) // after an error, ChooseAt says what is there
+		cluster = choice.Only()
+	}
 	b, err := backup.ChooseAt(ctx, from, cluster, when)
 	if err != nil {
 		return nil, err
@@ -107,7 +112,7 @@ func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
 	}
 	return &copiedBackup{URL: to.String(), Cluster: p.Cluster.String(),
 		listedMoment: listedMoment{p.Bookmark, p.Time.UTC()}, Files: done.Files, Bytes: done.Bytes,
-		Key: done.Key, Existed: done.Existed, Notes: p.Notes}, nil
+		Key: done.Key, Existed: done.Existed, Notes: append(choice.Notes(), p.Notes...)}, nil
 }
 
 func (c *copiedBackup) String() string {

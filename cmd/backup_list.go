@@ -67,6 +67,10 @@ cluster. It does not check the data; use "backup verify" for that.`,
 		}
 		list, unread := backupList{URL: b.String()}, 0
 		var cause string
+		var choice backup.Choice
+		if len(ids) > 1 {
+			choice, _ = backup.ChooseLatest(c.Context(), b) // listBackup reports what is unreadable
+		}
 		for _, id := range ids {
 			l, err := listBackup(c.Context(), b, id)
 			if err != nil {
@@ -75,6 +79,9 @@ cluster. It does not check the data; use "backup verify" for that.`,
 			}
 			if errors.Is(err, backup.ErrKey) {
 				cause = ": it is encrypted, and its key is missing or wrong; see --" + keyFlag
+			}
+			if why := choice.Passed[id]; why != "" {
+				l.Notes = append(l.Notes, "unattended commands pass over this cluster "+why)
 			}
 			list.Clusters = append(list.Clusters, l)
 		}

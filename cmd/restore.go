@@ -17,6 +17,7 @@ type restoreFlags struct {
 	from, at string
 	asJSON   bool
 	ifEmpty  emptyFlags
+	notes    []string // about the choice of the cluster
 }
 
 func (a *app) restoreCommand() *cobra.Command {
@@ -28,7 +29,8 @@ func (a *app) restoreCommand() *cobra.Command {
 
 The command restores into an empty directory. Start a node on it, and join the
 other nodes with empty directories. The result is a new cluster with its own ID;
-the old one is neither stopped nor changed.
+the old one is neither stopped nor changed. For a restore test, pass --hold, and
+start the node without --backup.
 
 --from uses the backup's latest restore point, or the one selected by --at.
 --survivors reads the most complete replica of each shard from the directories
@@ -139,7 +141,9 @@ func (a *app) restore(c *cobra.Command, f *restoreFlags) error {
 		step.say("ringfence: cannot restore: %s; no node starts on it until you repeat this", msg)
 	}
 	r, err := restore.Run(c.Context(), f.cfg)
-	step.stop()
+	if step.stop(); err == nil {
+		r.Notes = append(f.notes, r.Notes...)
+	}
 	switch {
 	case err != nil && c.Context().Err() != nil:
 		return fmt.Errorf("the restore into %s was interrupted: repeat the command", f.cfg.Data)

@@ -90,7 +90,7 @@ func (a *app) restoreIfEmpty(c *cobra.Command, f *restoreFlags) error {
 		return err
 	}
 	if f.cfg.Cluster == "" && f.at == "" && len(f.cfg.Survivors) == 0 {
-		f.cfg.Cluster, err = backup.FindLatest(c.Context(), f.cfg.Bucket)
+		choice, err := backup.ChooseLatest(c.Context(), f.cfg.Bucket)
 		if url := f.cfg.Bucket.String(); errors.Is(err, backup.ErrUnused) {
 			if err := checkMounted(url); err != nil {
 				return err
@@ -99,6 +99,7 @@ func (a *app) restoreIfEmpty(c *cobra.Command, f *restoreFlags) error {
 		} else if err != nil {
 			return err
 		}
+		f.cfg.Cluster, f.notes = choice.Only(), choice.Notes()
 	}
 	return a.restore(c, f)
 }

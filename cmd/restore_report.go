@@ -127,4 +127,11 @@ func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms 
 	default:
 		fmt.Fprintln(b, "  2. Restart the clients.")
 	}
+	fmt.Fprintln(b, "\nFor a test, omit --backup and its key, or the test writes beside the real "+
+		"backup.")
+	if held {
+		fmt.Fprintln(b, "Leave the clients alone, and do not resume, or work runs twice.")
+	} else {
+		fmt.Fprintln(b, "Leave the clients alone, and restore with --hold, or work runs twice.")
+	}
 }

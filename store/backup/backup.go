@@ -16,6 +16,7 @@ type Backup struct {
 	*chain
 	bases [][]*base       // by shard; nil until they are listed
 	whole map[string]bool // files that were read in full, and are intact
+	notes []string        // why Choose has taken this cluster
 }
 
 // Clusters returns the clusters that have a directory in a bucket.
@@ -56,7 +57,8 @@ func open(ctx context.Context, f files) (*Backup, error) {
 	return b, nil
 }
 
-// Choose opens the cluster whose ID begins as given. If that is empty, there must be only one.
+// Choose opens the cluster whose ID begins as given. If that is empty, there must be only one
+// apart from restore tests, which the notes of each [Point] then name.
 func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, error) {
 	all, err := Clusters(ctx, b)
 	if err != nil {
@@ -65,6 +67,15 @@ func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, erro
 	cluster = strings.ToLower(strings.TrimSpace(cluster))
 	match := slices.DeleteFunc(slices.Clone(all),
 		func(c ring.ClusterID) bool { return !strings.HasPrefix(c.String(), cluster) })
+	if cluster == "" && len(all) > 1 {
+		// After an error, the list below shows what can be read.
+		opened, c, _ := passOverTests(ctx, b, all)
+		if len(c.Left) == 1 {
+			k := opened[slices.Index(all, c.Left[0])]
+			k.notes = c.Notes()
+			return k, nil
+		}
+	}
 	var text string
 	switch {
 	case len(match) == 1:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -99,7 +100,8 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 		if p, failed := b.newestWorking(ctx, b.head.Log.File.Number, nil); failed != nil {
 			return nil, failed
 		} else if p != nil {
-			p.Notes = append(p.Notes, fmt.Sprintf("later moments cannot be restored: %v", err))
+			p.Notes = append(slices.Concat(newest.notes, p.Notes),
+				fmt.Sprintf("later moments cannot be restored: %v", err))
 			return p, nil
 		}
 	}
@@ -117,6 +119,7 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 		}
 		return nil, b.explain(ctx, err, upTo, sel)
 	}
+	p.Notes = slices.Concat(newest.notes, p.Notes)
 	if w.name.Number != 0 && w.cluster == "" {
 		p.Bookmark = p.Name.String() // scripts compare it with what they gave
 	}
