@@ -360,6 +360,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Rebalancing:   n.reportRebalancing,
 		DelayedMoves:  n.listDelayedMoves,
 		Backup:        n.backup.Status,
+		CheckBackup:   n.backup.CheckChoice,
 		DroppedAlarms: n.host.DroppedAlarms,
 		Web:           n.cfg.WebMetrics,
 		OtherClusters: n.overlaps.List,

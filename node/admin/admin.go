@@ -162,6 +162,8 @@ type Config struct {
 	Restored      bool
 	// Backup returns what this node knows of the backup. It or its result is nil without --backup.
 	Backup func() *ops.BackupStatus
+	// CheckBackup refreshes the parts of Backup that need a look at the bucket. It may be nil.
+	CheckBackup func(context.Context)
 }
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.

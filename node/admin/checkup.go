@@ -37,6 +37,8 @@ func (a *Admin) answerCheckup(ctx context.Context, body []byte) ([]byte, error) 
 	var trust time.Duration
 	if json.Unmarshal(body, &q) == nil && q.Often {
 		trust = reachLife
+	} else if a.cfg.CheckBackup != nil {
+		a.cfg.CheckBackup(ctx)
 	}
 	return encodeJSON(a.checkup(ctx, trust))
 }

@@ -96,6 +96,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"backup-flags":   func(f facts) { f.Checkups[0].Backup = &ops.BackupStatus{} },
 		"backup-gone":    func(f facts) { backUp(f, ops.BackupStatus{Gone: "x"}) },
 		"backup-beside":  func(f facts) { backUp(f, ops.BackupStatus{Beside: "x"}) },
+		"backup-ambiguous": func(f facts) {
+			backUp(f, ops.BackupStatus{Ambiguous: "x"})
+		},
 		"backup-key":     func(f facts) { backUp(f, ops.BackupStatus{Locked: "x"}) },
 		"backup-tidy":    func(f facts) { backUp(f, ops.BackupStatus{Untidy: "x"}) },
 		"backup-unseen":  func(f facts) { backUp(f, ops.BackupStatus{Unseen: "x"}) },
@@ -176,6 +179,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		for _, other := range health.Causes() {
 			want["problems "+other] = bit(other == cause)
 		}
+		delete(want, "problems backup-ambiguous")
 		delete(want, "problems backup-beside")
 		delete(want, "problems step-limit")
 		delete(want, "problems held-objects")
@@ -197,6 +201,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
+				"backup-ambiguous",
 				"held-objects", "backup-beside", "step-limit", "workers-unsupported"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)

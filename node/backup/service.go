@@ -177,7 +177,7 @@ func (b *Service) startWriter(ctx context.Context, c *Cluster, l shard.Lease) (s
 	return func() {
 		cancel()
 		<-w.ended
-		b.update(func(st *ops.BackupStatus) { st.Key, st.Locked = "", "" })
+		b.update(func(st *ops.BackupStatus) { st.Key, st.Locked, st.Ambiguous = "", "", "" })
 		b.update(func(st *ops.BackupStatus) {
 			b.writer, st.Stuck, st.Foreign, st.Gone, st.Untidy = nil, "", "", "", ""
 		})

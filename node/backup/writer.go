@@ -46,6 +46,8 @@ type writer struct {
 	sawFiles    atomic.Bool
 	fullWishes  atomic.Int32 // requests for a full backup that wait now
 
+	choiceWishes chan chan struct{} // each is closed when watchChoice has looked
+
 	// Only the goroutine of run changes these.
 	files   *backup.Writer
 	hold    time.Duration // see nextHold
@@ -60,7 +62,7 @@ func newWriter(b *Service, c *Cluster, l shard.Lease) *writer {
 	return &writer{Cluster: c, service: b, lease: l, log: b.cfg.Logger, wishes: make(chan wish),
 		due: make(chan struct{}, baseCopies), based: make(chan struct{}, 1),
 		ended: make(chan struct{}), remembering: make(chan struct{}, 1),
-		troubled: make(chan struct{}, 1)}
+		troubled: make(chan struct{}, 1), choiceWishes: make(chan chan struct{})}
 }
 
 func (w *writer) run(ctx context.Context) {
@@ -73,6 +75,7 @@ func (w *writer) run(ctx context.Context) {
 		w.wg.Go(func() { w.storeBases(ctx) })
 	}
 	w.wg.Go(func() { w.keepTidy(ctx) })
+	w.wg.Go(func() { w.watchChoice(ctx) })
 	for ctx.Err() == nil {
 		began, every := time.Now(), w.service.cfg.Every
 		pause, ok := w.round(ctx)

@@ -41,6 +41,9 @@ type BackupStatus struct {
 	Locked string `json:"locked,omitempty" msgpack:"locked,omitempty"`
 	// Beside names the clusters whose backups this node found when it began that of an empty one.
 	Beside string `json:"beside,omitempty" msgpack:"beside,omitempty"`
+	// Ambiguous says what a restore without --cluster would do in place of taking this cluster.
+	// Only the writer reports it.
+	Ambiguous string `json:"ambiguous,omitempty" msgpack:"ambiguous,omitempty"`
 }
 
 // Moment takes a moment of the backup, waits until it can be restored, and returns its name.

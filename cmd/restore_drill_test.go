@@ -1,0 +1,66 @@
+package cmd
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+func TestRestoreTestBesideTheBackupIsPassedOverUntilItIsResumed(t *testing.T) {
+	slowtest.Only(t)
+	t.Chdir(t.TempDir())
+	n := startNodes(t, 1, "--shards", "2", "--timing", "slow", "--backup", "backups")[0]
+	server := " --server " + n.listen
+	want := func(line string, code int, text string) {
+		t.Helper()
+		wantAnswer(t.Context(), t, line, code, text)
+	}
+	switchTo := func(data string) {
+		want("backup now"+server, 0, "-")
+		n.kill(t)
+		n.args[2] = data
+		n.start(t)
+		n.waitServing(t)
+		want("backup now"+server, 0, "-")
+	}
+	production := n.args[2]
+	want("call Counter/n Increment 500"+server, 0, "500")
+	want("backup now"+server, 0, "-")
+	want("restore --data test --from backups --hold", 0, "omit --backup")
+	want("call Counter/n Increment 1"+server, 0, "501")
+	switchTo("test")
+	want("call Counter/n Get"+server, 0, "500")
+	test, _, _ := strings.Cut(runProgram(t, "backup", "now", "--server", n.listen).stdout, "-")
+	const passed = "as a restore test"
+	for _, line := range []string{"backup copy backups archive", "backup list backups",
+		"restore --if-empty --data new --from backups",
+		"restore --dry-run --data none --from backups --at now"} {
+		want(line, 0, passed)
+	}
+	switchTo("new")
+	want("call Counter/n Get"+server, 0, "501")
+	want("backup copy backups archive", 0, "was restored from its last restore point")
+
+	switchTo("test")
+	want("resume Counter --yes"+server, 0, "resumed")
+	switchTo(production)
+	want("backup copy backups archive", 1, "choose one with --cluster")
+	diagnose := func() string { return runProgram(t, "doctor", "--server", n.listen).stdout }
+	eventually(t, "doctor reports it", func() bool { return strings.Contains(diagnose(), test) })
+
+	// The remedy: only the directory of this cluster stays.
+	own, _, _ := strings.Cut(runProgram(t, "backup", "now", "--server", n.listen).stdout, "-")
+	dirs, _ := filepath.Glob("backups/*")
+	for _, dir := range dirs {
+		if name := filepath.Base(dir); !strings.HasPrefix(name, own) {
+			if err := os.Rename(dir, name); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	eventually(t, "doctor is content", func() bool { return !strings.Contains(diagnose(), test) })
+	want("backup copy backups archive", 0, "was copied")
+}
