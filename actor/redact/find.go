@@ -16,6 +16,7 @@ const (
 	// So the start of a secret counts if it has longStart bytes, or shortestStart before a cut.
 	longStart      = 32
 	shortestStart  = 8
+	startBlock     = 16 // see addBlock
 	shortestQuoted = 40 // of a quoted text that may have been cut
 )
 
@@ -25,10 +26,22 @@ const maxDecodings = 3
 // finder finds secrets in texts. It decodes the text, because a secret has too many encodings to
 // list: clients differ in which bytes they escape, and in the case of the digits.
 type finder struct {
-	forms  map[uint32][]form // by their first four bytes
-	filter [1 << 14]bool     // by the hash of those; it saves most lookups
-	marks  map[string]bool   // the names of the secrets
+	starts map[string]start // by the first blocks of each form: see addBlock
+	filter [1 << 14]bool    // by the hash of the first four bytes; it saves most lookups
+	marks  map[string]bool  // the names of the secrets
 }
+
+// start describes the forms that begin with the same blocks. A search follows the blocks of the
+// text, so it stays fast if many secrets begin alike, as URLs and the keys of one service do.
+type start struct {
+	ending  []form // those without another whole block
+	longest form
+}
+
+// addBlock returns the length of the next longer start. Only whole blocks of a start are compared.
+// Otherwise a reader of records could find a secret letter by letter: by putting each guess into a
+// request's path, and looking which one is hidden.
+func addBlock(n int) int { return n + min(n, startBlock) }
 
 // form is a text that reveals a secret.
 type form struct {
@@ -45,20 +58,33 @@ type match struct {
 const markStart = "[secret "
 
 func newFinder(all []secret) *finder {
-	f := &finder{forms: map[uint32][]form{}, marks: map[string]bool{}}
+	f := &finder{starts: map[string]start{}, marks: map[string]bool{}}
 	for i := range all {
 		f.marks[all[i].name] = true
 		for _, text := range listForms(all[i].value) {
-			head := readHead(text)
-			f.forms[head] = append(f.forms[head], form{text, &all[i]})
-			f.filter[hashHead(head)] = true
+			f.addForm(form{text, &all[i]})
 		}
 	}
 	return f
 }
 
-func readHead(text string) uint32 { return binary.LittleEndian.Uint32([]byte(text[:4])) }
-func hashHead(head uint32) uint32 { return head * 2654435761 >> 18 }
+func (f *finder) addForm(x form) {
+	f.filter[hashHead(x.text)] = true
+	for n := shortestSecret; n <= len(x.text); n = addBlock(n) {
+		s := f.starts[x.text[:n]]
+		if addBlock(n) > len(x.text) {
+			s.ending = append(s.ending, x)
+		}
+		if len(x.text) > len(s.longest.text) {
+			s.longest = x
+		}
+		f.starts[x.text[:n]] = s
+	}
+}
+
+func hashHead(text string) uint32 {
+	return binary.LittleEndian.Uint32([]byte(text[:4])) * 2654435761 >> 18
+}
 
 // listForms returns the texts to look for. The console prints the lines of a key apart, SQL doubles
 // quotes, and the names of hosts and headers are in lower case. A value may have escapes of its
@@ -129,19 +155,47 @@ func (f *finder) findPlain(text string, hides func(*secret) bool) (found []match
 		if text[i] == '[' {
 			markEnd = max(markEnd, i+f.measureMark(text[i:]))
 		}
-		head := readHead(text[i:])
-		if !f.filter[hashHead(head)] {
+		if !f.filter[hashHead(text[i:])] {
 			continue
 		}
-		for _, x := range f.forms[head] {
-			n := countCommon(text[i:], x.text)
-			if (n == len(x.text) || n >= longStart || n >= shortestStart && isCut(text, i, i+n)) &&
-				i+n > markEnd && hides(x.secret) {
-				found = append(found, match{i, i + n, x.secret.name})
-			}
+		if m := f.findAt(text, i, hides); m.end > max(i, markEnd) {
+			found = append(found, m)
 		}
 	}
 	return found
+}
+
+// findAt returns the longest secret, or start of one, at text[at:]. Without one, it is empty.
+func (f *finder) findAt(text string, at int, hides func(*secret) bool) (m match) {
+	var longest form
+	known := 0
+	for n := shortestSecret; at+n <= len(text); n = addBlock(n) {
+		s, ok := f.starts[text[at:at+n]]
+		if !ok {
+			break
+		}
+		longest, known = s.longest, n
+		for _, x := range s.ending {
+			if at+len(x.text) > m.end && strings.HasPrefix(text[at:], x.text) && hides(x.secret) {
+				m = match{at, at + len(x.text), x.secret.name}
+			}
+		}
+	}
+	if known < shortestStart || m.end >= at+known || !hides(longest.secret) {
+		return m
+	}
+	// What may be a part of the next block is hidden too, without being compared.
+	end, limit := at+known, min(len(text), at+min(len(longest.text), addBlock(known))-1)
+	for ; end < limit && !isCut(text, at, end); end++ {
+		c := text[end : end+1]
+		if strings.Contains(" \n\"'", c) && !strings.Contains(longest.text, c) {
+			break
+		}
+	}
+	if known < longStart && !isCut(text, at, end) {
+		return m
+	}
+	return match{at, end, longest.secret.name}
 }
 
 // measureMark returns the length of "[secret NAME" if text begins with that, or else 0.
@@ -152,13 +206,6 @@ func (f *finder) measureMark(text string) int {
 		}
 	}
 	return 0
-}
-
-func countCommon(a, b string) (n int) {
-	for n < len(a) && n < len(b) && a[n] == b[n] {
-		n++
-	}
-	return n
 }
 
 // isCut reports whether text[start:end] ends where a longer value may have been cut.

@@ -78,6 +78,32 @@ func TestTextLosesOnlyItsSecrets(t *testing.T) {
 	}
 }
 
+// Whoever can put a text into a record, and read the record, learns whether that text was hidden.
+func TestHidingDoesNotConfirmAGuessLetterByLetter(t *testing.T) {
+	const value = "sk_live_Q7x9Zk2Lm4Np6Rs8Tv0WyAb3Cd5Ef1Gh_iJkLmNoPqRsTuVwXyZ"
+	s := newSecrets(map[string]string{"KEY": value})
+	for _, format := range []string{"%s…", "%s…?", "%s and", strings.Repeat(".", 40) + `%s"`} {
+		confirmed := 0 // how many letters in a row can be found by trying each
+		for n := len("sk_live"); n < len(value); n++ {
+			show := func(letter string) string {
+				got := s.Text("shop", fmt.Sprintf(format, value[:n]+letter))
+				return strings.ReplaceAll(got, "~", value[n:n+1])
+			}
+			if confirmed++; show(value[n:n+1]) == show("~") {
+				confirmed = 0
+			}
+			if confirmed > 1 {
+				t.Fatalf("%s confirms letter %d and the one before it", format, n)
+			}
+		}
+	}
+	for n := shortestStart; n < len(value); n++ {
+		if got := s.Text("shop", value[:n]+"…"); got != "[secret KEY]…" {
+			t.Errorf("a cut after %d bytes: got %s", n, got)
+		}
+	}
+}
+
 func TestShortSecretsAreHiddenOnlyWhereBindingsLead(t *testing.T) {
 	const long = "0123456789abcdef"
 	s := new(Secrets)
