@@ -41,6 +41,8 @@ const (
 	traceLogs  = 100
 	traceBytes = 64 << 10
 	tracePath  = 256
+	// Each line searches so much of the path for secrets. A visitor may send far more.
+	searchedPath = 4 << 10
 )
 
 // newTrace also returns r with the context of its span.
@@ -54,8 +56,8 @@ func (h *handler) newTrace(p *program.Program, r *http.Request) (*trace, *http.R
 }
 
 func (h *handler) beginTrace(worker, method, path string) *trace {
-	return &trace{h: h, worker: worker, method: method, path: path, came: time.Now(),
-		chain: []string{}}
+	return &trace{h: h, worker: worker, method: method[:min(len(method), searchedPath)],
+		path: path[:min(len(path), searchedPath)], came: time.Now(), chain: []string{}}
 }
 
 // cutText returns at most n bytes. It redacts first: a secret that is cut would not be found.
