@@ -45,8 +45,9 @@ func encodeOrigin(e *actor.Error) string {
 
 // thrown returns the exception that five arguments from i on describe. Only its tree keeps secrets.
 func (v *version) thrown(a engine.Args, i int) *thrown {
-	return &thrown{tree: a.Any(i), name: a.Text(i + 1), message: v.redactor.Replace(a.Text(i + 2)),
-		stack: v.redactor.Replace(a.Text(i + 3)), origin: a.Text(i + 4)}
+	return &thrown{tree: a.Any(i), name: v.redactor.replaceLong(a.Text(i + 1)),
+		message: v.redactor.Replace(a.Text(i + 2)), stack: v.redactor.Replace(a.Text(i + 3)),
+		origin: a.Text(i + 4)}
 }
 
 func (t *thrown) Error() string { return cmp.Or(t.name, "Error") + ": " + t.message }

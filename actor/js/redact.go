@@ -3,34 +3,29 @@ package js
 import (
 	"maps"
 	"slices"
-	"strings"
-	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/redact"
 )
 
 // This file keeps the secrets of one Worker out of the logs and the exceptions of another.
 
 // redactor replaces secrets with their names. Its zero value hides nothing.
-type redactor struct {
-	current atomic.Pointer[strings.Replacer]
-}
+type redactor struct{ secrets redact.Secrets }
 
-func (r *redactor) Replace(text string) string {
-	if current := r.current.Load(); current != nil {
-		return current.Replace(text)
-	}
-	return text
-}
+func (r *redactor) Replace(text string) string { return r.secrets.Text(redact.Anyone, text) }
+
+// replaceLong leaves short secrets in a text by which programs decide. One may be "Error".
+func (r *redactor) replaceLong(text string) string { return r.secrets.Text("", text) }
 
 // updateRedactor must be called with the lock held.
 func (rt *Runtime) updateRedactor(v *version) {
 	if !rt.cfg.ShowSecrets {
 		secrets := gatherSecrets(v.Program, slices.Collect(maps.Keys(rt.kept)))
-		v.redactor.current.Store(program.Redactor(secrets))
+		v.redactor.secrets.Update([]redact.Worker{{Name: redact.Anyone, Secrets: secrets}})
 	}
 }
 

@@ -26,6 +26,8 @@ var leaks = map[string]string{
 	"JSON":        `console.warn(JSON.stringify([env.QUOTED, env.PEM]))`,
 	"thrown":      `throw new Error("wrong key " + env.KEY)`,
 	"thrown text": `throw env.KEY`,
+	"in a URL":    `throw new Error("cannot reach /?key=" + encodeURIComponent(env.QUOTED))`,
+	"a name":      `throw Object.assign(new Error("no"), { name: env.PEM })`,
 	"a stack":     `throw new Error("a\n    at " + env.KEY)`,
 	"a rejection": `Promise.reject(new Error(env.KEY)); await scheduler.wait(5)`,
 	"a timer":     `setTimeout(() => { throw new Error(env.KEY) }); await scheduler.wait(5)`,

@@ -229,7 +229,7 @@ func TestNoRecordOfAnEventShowsASecret(t *testing.T) {
 		"the gateway's log": {"/thrown/[secret ODD]", "/fine/[secret KEY]",
 			"a call over HTTP failed"},
 		"tail": {"fine/[secret ODD]", "missing/[secret KEY]", "late/[secret KEY]",
-			"no such table: [secret ODD]", "cannot serve http://back/[secret ODD]"},
+			"no such table: [secret ODD]", "cannot serve http://back/[secret ODD of front]"},
 		"tail --since":                  {"early/[secret KEY]", "Box", "[secret ODD]"},
 		"failing":                       {"front/thrown/[secret KEY]", "RingfenceD1/db"},
 		"inspect?object=RingfenceD1/db": {"no such table: [secret "},
