@@ -65,8 +65,9 @@ func (f *Filter) dropControlled(h http.Header, r *http.Request) {
 	}
 }
 
-// isControlled reports whether only the edge may set a header. Cloudflare reserves two prefixes,
-// and keeps adding names with them, so a list of names would fall behind.
+// isControlled reports whether only the edge may set a header. Cloudflare keeps adding names
+// that begin with CF-, so a list of them would fall behind. Those with X-CF- are applications' own,
+// and clients of AI Gateway send those with CF-AIG-.
 func isControlled(name string) bool {
 	switch name = http.CanonicalHeaderKey(name); name {
 	case "Cf-Access-Jwt-Assertion", "Cf-Access-Token", "Cf-Turnstile-Response":
@@ -75,5 +76,5 @@ func isControlled(name string) bool {
 		"Exposed-Credential-Check", "Malicious-Uploads-Detection":
 		return true
 	}
-	return strings.HasPrefix(name, "Cf-") || strings.HasPrefix(name, "X-Cf-")
+	return strings.HasPrefix(name, "Cf-") && !strings.HasPrefix(name, "Cf-Aig-")
 }

@@ -42,7 +42,7 @@ func buildOwnHeaders(visitor, scheme string) http.Header {
 func TestVisitorsCannotChooseTheEdgesHeaders(t *testing.T) {
 	for _, name := range []string{"X-Real-Ip", "x-real-ip", "X-Forwarded-For", "X-Forwarded-Proto",
 		"True-Client-Ip", "Cf-Connecting-Ip", "CF-IPCOUNTRY", "cf-ray", "Cf-Visitor", "Cf-Worker",
-		"Cf-Access-Authenticated-User-Email", "Cf-Access-Client-Id", "Cf-Cert-Verified", "X-Cf-New",
+		"Cf-Access-Authenticated-User-Email", "Cf-Access-Client-Id", "Cf-Cert-Verified",
 		"Cdn-Loop", "Exposed-Credential-Check", "Malicious-Uploads-Detection"} {
 		for scheme, f := range map[string]*Filter{"https": {Logger: discard},
 			"http": {Proxies: proxies, Logger: discard}} {
@@ -59,7 +59,8 @@ func TestVisitorsCannotChooseTheEdgesHeaders(t *testing.T) {
 
 func TestTokensAndOrdinaryHeadersPass(t *testing.T) {
 	for _, name := range []string{"Cf-Access-Jwt-Assertion", "Cf-Access-Token", "Cookie", "Cfg",
-		"Cf-Turnstile-Response", "Cloudflare-Workers-Version-Key"} {
+		"Cf-Turnstile-Response", "Cloudflare-Workers-Version-Key", "X-Cf-Signature",
+		"Cf-Aig-Authorization"} {
 		f := Filter{} // a line in the log would panic
 		if f.CleanHeader(newRequest(stranger, true, name, "x")).Get(name) != "x" {
 			t.Errorf("%s is lost", name)
