@@ -21,12 +21,13 @@ func (n *Node) answerFind(ctx context.Context, body []byte) ([]byte, error) {
 	if !trusted {
 		q.Via = "" // no object asks, whatever the sender says
 	}
+	q.FromGateway = role == tcp.RoleGateway
 	if q.Anonymous && actor.CallerOf(ctx) == nil {
 		ctx = actor.WithCaller(ctx, actor.Principal{})
 	}
 	a, relayed := n.overlay.Find(ctx, &q, n.engine.Identity().Shards)
 	if !relayed {
-		a = n.host.Find(ctx, &q, !trusted && role != tcp.RoleGateway)
+		a = n.host.Find(ctx, &q, !trusted && !q.FromGateway)
 	}
 	return actor.Marshal(&a)
 }

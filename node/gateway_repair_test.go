@@ -17,7 +17,7 @@ import (
 )
 
 // A gateway may name any caller, or none. So only the role of its connection can refuse it.
-func TestOnlyOperatorsRepairRuns(t *testing.T) {
+func TestOnlyOperatorsListAndRepairRuns(t *testing.T) {
 	t.Parallel()
 	authority := t.TempDir()
 	if err := secure.NewAuthority(authority, "shop", time.Hour); err != nil {
@@ -54,6 +54,10 @@ func TestOnlyOperatorsRepairRuns(t *testing.T) {
 	for _, role := range []string{tcp.RoleGateway, tcp.RoleClient} {
 		cl := dial(role)
 		for claim, ctx := range claims {
+			_, err := ops.FindRuns(ctx, cl, ops.RunsRequest{Class: "Trip"})
+			if !errors.Is(err, actor.ErrForbidden) {
+				t.Errorf("a %s lists runs as %s: got %v", role, claim, err)
+			}
 			for _, q := range calls {
 				_, err := cl.CallJSON(ctx, "Trip", "a", q.Method, q.Argument)
 				if !errors.Is(err, actor.ErrForbidden) && !errors.Is(err, actor.ErrUnknownMethod) {
@@ -70,6 +74,10 @@ func TestOnlyOperatorsRepairRuns(t *testing.T) {
 		if err != nil {
 			t.Errorf("the role %s cannot repair: %v", role, err)
 		}
+	}
+	_, err := ops.FindRuns(t.Context(), dial(tcp.RoleReader), ops.RunsRequest{Class: "Trip"})
+	if err != nil {
+		t.Errorf("a reader cannot list runs: %v", err)
 	}
 	// A program's own code in a gateway still reaches what the program has made internal.
 	gateway := dial(tcp.RoleGateway)

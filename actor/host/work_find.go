@@ -99,16 +99,18 @@ func (h *Host) allowFind(ctx context.Context, q *index.Request, certified bool) 
 		return err
 	}
 	c := Call{Caller: actor.CallerOf(ctx), Certified: certified}
+	isOperator := !c.forUser() &&
+		(!certified || a.Caller.Role == console.Role || a.Caller.Role == "reader")
 	switch cl := h.class(q.Class); {
 	case cl == nil || q.Via != "":
 	case cl.Internal("") && c.forUser():
 		return q.UnknownClass()
-	case !c.forUser() && (!certified || a.Caller.Role == console.Role || a.Caller.Role == "reader"):
-	// The program has not chosen to publish this index, and may have closed the method Status.
-	case cl.Options().Traits.GuardsIndex(q.Index):
+	// The program has not chosen to publish this index, and may have closed the method Status. A
+	// gateway chooses its caller, and could pass for an operator.
+	case cl.Options().Traits.GuardsIndex(q.Index) && (!isOperator || q.FromGateway):
 		return index.Refusal(actor.CodeForbidden, "the index %q of %s is internal, for objects "+
 			"and for certificates with the role admin or reader", q.Index, q.Class)
-	case cl.Internal(""):
+	case cl.Internal("") && !isOperator:
 		return index.Refusal(actor.CodeForbidden, "class %s is internal, for objects and for "+
 			"certificates with the role admin or reader", q.Class)
 	}

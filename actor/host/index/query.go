@@ -37,6 +37,8 @@ type Request struct {
 	Via  string   `msgpack:"via,omitempty"`  // the object that asks, as Class/Key
 	// Anonymous: the caller is a user who has not logged in. A transport.Request cannot say so.
 	Anonymous bool `msgpack:"anonymous,omitempty"`
+	// FromGateway: the request's connection has a gateway's certificate. The receiver sets it.
+	FromGateway bool `msgpack:"-"`
 }
 
 // NewRequest checks a query.
