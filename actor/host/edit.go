@@ -234,7 +234,8 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 		if e.Content != nil && e.Content.Work.Any() {
 			err = b.allowWork("the schedules, messages, expiry or index entries of an export")
 		}
-		if max(e.HoldSince, e.CopySince) > 0 && !r.s.h.hasFormat(ring.Format030) {
+		holds := e.HoldSince > 0 || e.Content != nil && e.Content.CopySince > 0
+		if holds && !r.s.h.hasFormat(ring.Format030) {
 			err = b.badWork("cannot hold the object: a member of the cluster runs a version " +
 				"before 0.3.0; update all nodes first")
 		}

@@ -138,12 +138,17 @@ func (t *holdTable) planExpirySet(id actor.ID) []shard.Write {
 	return []shard.Write{own.Write(id.Class, id.Key)}
 }
 
+// holdCopy returns the write that makes an object a held copy.
+func holdCopy(id actor.ID, since int64) shard.Write {
+	return shard.Hold{Since: since, Copy: true}.Write(id.Class, id.Key)
+}
+
 // planChange returns what an operator's change does to the object's own hold. stores is false if
 // the object has the data already: a copy that was resumed since the export is not held again.
 func (t *holdTable) planChange(id actor.ID, c *Change, stores bool) []shard.Write {
 	switch held := t.get(id).Holds(); {
-	case c.CopySince > 0 && stores:
-		return []shard.Write{shard.Hold{Since: c.CopySince, Copy: true}.Write(id.Class, id.Key)}
+	case stores && c.Content != nil && c.Content.CopySince > 0:
+		return []shard.Write{holdCopy(id, c.Content.CopySince)}
 	case c.HoldSince > 0 && (c.Delete || !held):
 		return []shard.Write{shard.Hold{Since: c.HoldSince}.Write(id.Class, id.Key)}
 	case c.Delete && held:

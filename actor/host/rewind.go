@@ -195,7 +195,7 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 			}
 		}
 		if w.HoldsCopy() {
-			ws = append(ws, shard.Hold{Since: o.Now, Copy: true}.Write(w.id.Class, w.id.Key))
+			ws = append(ws, holdCopy(w.id, o.Now))
 		}
 		// The time must grow whatever this owner's clock says, because tokens of locks rest on it.
 		at, own := time.Now(), shard.MetaKey(w.id.Class, w.id.Key, shard.MetaRestored)

@@ -47,6 +47,9 @@ func (r *run) copyObject() error {
 		if err != nil {
 			return err
 		}
+		if c.CopySince > 0 { // or a mere look at the copy would let it act
+			ws = append(ws, holdCopy(r.Object, c.CopySince))
+		}
 		return r.store(ws)
 	})
 }

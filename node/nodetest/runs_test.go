@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -213,6 +214,25 @@ func TestCopyIsResumedOnlyByItsName(t *testing.T) {
 		importText(t, a.Cluster, text, ops.Refuse, false)
 		wantLeftOut("an import")
 
+		_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{Scope: "Trip/copy"}, nil)
+		if <-time.After(5 * time.Second); err != nil || a.refunds.Load() != 1 {
+			t.Errorf("%d refunds, %v; want 1", a.refunds.Load(), err)
+		}
+	})
+}
+
+func TestCopyStaysHeldInADevSession(t *testing.T) {
+	withAgency(t, func(t *testing.T, a *agency) {
+		a.bankOpen.Store(true)
+		a.start("a")
+		mustRewind(t, a.Cluster, "Trip", "a", mustMoment(t, a.Cluster), "copy")
+		a.repair(runs.Cancel, "copy")
+		source := a.Cluster
+		a.Cluster = source.StartSession(node.From{Alarms: true}, a.class)
+		mustCall[flow.Status](t, a.Client().Object("Trip", "copy"), "Status", nil)
+		if <-time.After(5 * time.Second); a.refunds.Load() != 0 {
+			t.Fatal("a look at the copy has paid its refund")
+		}
 		_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{Scope: "Trip/copy"}, nil)
 		if <-time.After(5 * time.Second); err != nil || a.refunds.Load() != 1 {
 			t.Errorf("%d refunds, %v; want 1", a.refunds.Load(), err)

@@ -82,9 +82,6 @@ func (q *ChangeRequest) Change() (*host.Change, error) {
 	c.Import, c.Announced, c.Hold, c.OnlyHeld = q.Import, q.Announced, q.Hold, q.OnlyHeld
 	c.Work.SchedulesBefore, c.Work.MessagesBefore = q.Schedules, q.Messages
 	change.Content, change.HoldSince = c, q.HoldSince
-	if !e.CopySince.IsZero() {
-		change.CopySince = e.CopySince.UnixMilli()
-	}
 	return change, nil
 }
 

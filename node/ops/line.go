@@ -53,6 +53,9 @@ func (e *Exported) Content() (_ *host.Content, err error) {
 	if c.Work, err = e.contents(e.Part); err != nil {
 		return nil, transport.Refuse(transport.CodeOther, "%v", err)
 	}
+	if !e.CopySince.IsZero() {
+		c.CopySince = e.CopySince.UnixMilli()
+	}
 	if c.Version < 0 || c.Version > math.MaxInt32 {
 		return nil, transport.Refuse(transport.CodeOther, "the state version %d is invalid",
 			c.Version)

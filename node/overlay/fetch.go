@@ -68,7 +68,7 @@ func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error
 		return nil, err
 	}
 	q := ops.ExportRequest{Shard: int(r.ShardOf(id.Class, id.Key)), Class: id.Class, Key: id.Key,
-		NoCode: true} // of the deployments, only what stored IDs need
+		HeldCopies: true, NoCode: true} // of the deployments, only what stored IDs need
 	for last := []byte(nil); ; {
 		object, err := o.readOnce(ctx, q)
 		if err != nil {

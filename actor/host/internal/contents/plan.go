@@ -24,8 +24,6 @@ type Change struct {
 	Pause, Resume bool
 	// HoldSince, if positive, gives the object a shard.Hold, which Resume here does not end.
 	HoldSince int64
-	// CopySince, if positive, makes an object that is stored a held copy: see shard.Hold.Copy.
-	CopySince int64
 	// RunSchedule names a schedule that is to be due now. It stands alone.
 	RunSchedule string
 }
@@ -40,6 +38,8 @@ type Content struct {
 	Version  int           // state version
 	Replies  []actor.Entry // stored replies, by idempotency key
 	Work     work.Contents // schedules, messages, expiry and index entries
+	// CopySince, if positive, makes the object a held copy: see shard.Hold.Copy.
+	CopySince int64
 	// An object may come in parts: its storage in the order of the keys, then its pages, then its
 	// schedules and messages. Follows: this is not the first part. Next is the key at which the
 	// next part of the storage begins, empty for the last. MorePages: a later part has pages.
