@@ -308,7 +308,7 @@ func (g *Gossip) SetAllRead(n uint8) { g.update(func(m *Meta) { m.AllRead = n })
 const everMax = 1024
 
 func (g *Gossip) remember(addr string) {
-	if len(g.join.ever) < everMax {
+	if _, seen := g.join.ever[addr]; !seen && len(g.join.ever) < everMax {
 		g.join.ever[addr] = true
 	}
 }

@@ -3,7 +3,6 @@ package gossip
 import (
 	"context"
 	"errors"
-	"maps"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -30,7 +29,9 @@ const (
 
 // joiner tracks which addresses are being tried. The mutex of Gossip guards its fields.
 type joiner struct {
-	ever      map[string]bool // all gossip addresses seen so far
+	// ever has all gossip addresses seen so far. One that Config.Known has named is false, and is
+	// tried only while Known names it: a server that has left may found a cluster of its own.
+	ever      map[string]bool
 	trying    map[string]bool // addresses being tried now
 	tried     map[string]bool // seeds that were tried at least once
 	allTried  chan struct{}   // closed when tried has all seeds
@@ -119,13 +120,20 @@ func (g *Gossip) alone() bool {
 
 // targets returns the addresses to try now, and marks them as being tried.
 func (g *Gossip) targets() []string {
-	known := slices.Clone(g.cfg.Seeds)
+	var members []string
 	if g.cfg.Known != nil {
-		known = append(known, g.cfg.Known()...)
+		members = g.cfg.Known()
 	}
+	known := slices.Concat(g.cfg.Seeds, members)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	known = slices.AppendSeq(known, maps.Keys(g.join.ever))
+	for a, tries := range g.join.ever {
+		if slices.Contains(members, a) {
+			g.join.ever[a] = false
+		} else if tries {
+			known = append(known, a)
+		}
+	}
 	// In a fixed order, the addresses after the first joinAtOnce might never get their turn.
 	rand.Shuffle(len(known), func(i, j int) { known[i], known[j] = known[j], known[i] })
 	contested := time.Since(g.join.contested) <= 2*joinAlone

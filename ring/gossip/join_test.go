@@ -239,3 +239,23 @@ func TestEverySeedGetsItsTurn(t *testing.T) {
 		t.Errorf("%d of %d seeds were tried", len(tried), len(g.cfg.Seeds))
 	}
 }
+
+// A server that has left may found a cluster of its own, which would report each attempt.
+func TestAddressOfAFormerMemberIsNotTried(t *testing.T) {
+	const member, stranger = "10.0.0.2:7421", "10.0.0.3:7421"
+	known := []string{member}
+	g := &Gossip{cfg: Config{Known: func() []string { return known }},
+		join: joiner{ever: map[string]bool{}}}
+	wantTargets := func(want ...string) {
+		t.Helper()
+		g.remember(member)
+		g.remember(stranger)
+		g.join.trying = map[string]bool{}
+		if got := slices.Sorted(slices.Values(g.targets())); !slices.Equal(got, want) {
+			t.Errorf("it tries %v, want %v", got, want)
+		}
+	}
+	wantTargets(member, stranger)
+	known = nil
+	wantTargets(stranger)
+}
