@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -12,9 +14,15 @@ func NoteHold(id actor.ID, held bool) string {
 		return "warning: the copy is not held, because a member runs a version before 0.3.0: " +
 			"alarms and schedules that a call sets will fire; read it with inspect"
 	}
+	name := id.String()
+	if !plainWord.MatchString(name) {
+		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
+	}
 	return "the copy is held: calls run, but its alarms, schedules, messages and expiry wait " +
-		"until you run: ringfence resume " + id.String()
+		"until you run: ringfence resume " + name
 }
+
+var plainWord = regexp.MustCompile(`^[\w./@-]+$`)
 
 // Notes tells the operator what a rewind has not put back. passed is the expiry that it has
 // dropped, or 0. posts says that the object has messages or receipts now, isCopy that it is not

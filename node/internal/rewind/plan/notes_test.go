@@ -1,0 +1,17 @@
+package plan
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+func TestHintToResumeACopySuitsAShell(t *testing.T) {
+	for key, want := range map[string]string{
+		"ann-2": " resume Cart/ann-2", "it's a; copy": ` resume 'Cart/it'\''s a; copy'`} {
+		if got := NoteHold(actor.ID{Class: "Cart", Key: key}, true); !strings.HasSuffix(got, want) {
+			t.Errorf("%q does not end with %q", got, want)
+		}
+	}
+}
