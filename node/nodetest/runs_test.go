@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/overdue"
 	"github.com/ringfence/ringfence/store/restore"
 )
 
@@ -236,6 +237,27 @@ func TestCopyStaysHeldInADevSession(t *testing.T) {
 		_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{Scope: "Trip/copy"}, nil)
 		if <-time.After(5 * time.Second); err != nil || a.refunds.Load() != 1 {
 			t.Errorf("%d refunds, %v; want 1", a.refunds.Load(), err)
+		}
+	})
+}
+
+func TestImportDoesNotReportTheWorkOfACopyAsOverdue(t *testing.T) {
+	withAgency(t, func(t *testing.T, a *agency) {
+		a.start("a")
+		mustRewind(t, a.Cluster, "Trip", "a", mustMoment(t, a.Cluster), "copy")
+		a.repair(runs.Cancel, "copy")
+		text := exportText(t, a.Cluster)
+		lines := func(yield func(ops.Line, error) bool) {
+			for line := range strings.Lines(text) {
+				if !yield(ops.ParseLine(1, []byte(strings.TrimSpace(line)))) {
+					return
+				}
+			}
+		}
+		done, err := operator(a.Cluster).Import(t.Context(), lines, ops.ImportOptions{
+			Existing: ops.Replace, Overdue: func(c overdue.Count) { t.Errorf("overdue: %+v", c) }})
+		if err != nil || done.Objects != 2 {
+			t.Errorf("%+v, %v", done, err)
 		}
 	})
 }

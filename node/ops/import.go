@@ -126,6 +126,7 @@ type importer struct {
 type importedObject struct {
 	alarm               json.RawMessage
 	overdue             overdue.Count
+	isCopy              bool // it stays held, so its overdue work does not run
 	fires               bool // it has schedules, messages or an expiry
 	schedules, messages int  // in the lines before
 	announced           bool // the line before has said that another follows
@@ -211,7 +212,9 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	if l.alarm != nil {
 		o.alarm = l.alarm
 	}
-	l.countOverdue(&o.overdue, time.Now())
+	if o.isCopy = o.isCopy || l.isCopy; !o.isCopy {
+		l.countOverdue(&o.overdue, time.Now())
+	}
 	var holdSince int64
 	if !im.o.HoldSince.IsZero() && !isReserved(l.Object) {
 		holdSince = max(im.o.HoldSince.UnixMilli(), 1)

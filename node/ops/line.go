@@ -148,6 +148,7 @@ type Line struct {
 	alarm     json.RawMessage
 	// work: it has or announces what version 0.1.0 cannot store. fires: and an import holds that.
 	work, fires         bool
+	isCopy              bool // it begins a held copy
 	schedules, messages int
 }
 
@@ -180,7 +181,8 @@ func ParseLine(number int, text []byte) (Line, error) {
 		Dump:      l.ID != nil || l.SQL != nil || l.More,
 		schedules: len(l.Schedules), messages: len(l.Messages)}
 	out.fires = l.Expiry != nil || l.MoreWork || out.schedules+out.messages > 0
-	out.work = out.fires || len(l.Indexes) > 0 || l.CopySince != nil
+	out.isCopy = l.CopySince != nil
+	out.work = out.fires || len(l.Indexes) > 0 || out.isCopy
 	if l.Alarm != nil {
 		out.alarm = *l.Alarm
 	}
