@@ -84,6 +84,10 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 	if err := a.checkScope(c.Context(), cl, f.request.Scope, &r); err != nil {
 		return err
 	}
+	if r.IncludesCopies {
+		fmt.Fprintln(a.err, "warning: a member runs version 0.3.0, and also resumes any copies "+
+			"from rewind --as that it owns; to prevent that, delete them or update all nodes first")
+	}
 	what := cli.OnLine(cmp.Or(f.request.Scope, "everything"))
 	text := formatHeld(&r, f.request.Shift)
 	if f.request.Scope != "" && r.Waits > 0 {
@@ -127,8 +131,8 @@ func (a *app) formatHeldCopies(r *ops.Resumed) string {
 		return ""
 	}
 	var b strings.Builder
-	b.WriteString("Copies from rewind --as stay held, because they would repeat the work of " +
-		"their sources.\nDelete those that you no longer need. To release one:\n")
+	b.WriteString("These copies from rewind --as stay held, because they would repeat the work " +
+		"of their sources.\nDelete those that you no longer need. To release one:\n")
 	for _, object := range r.Copies {
 		fmt.Fprintf(&b, "  %s resume %s\n", a.name, cli.OnLine(quotePath(object)))
 	}

@@ -216,6 +216,9 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 // otherwise set alarms and schedules, and the copy would act beside its source.
 func (w *Rewinding) HoldsCopy() bool { return w.rec.From != "" && w.s.h.hasFormat(ring.Format030) }
 
+// KeepsCopy reports whether every member would leave a held copy out of a wider resume.
+func (w *Rewinding) KeepsCopy() bool { return w.s.h.hasFormat(ring.Format040) }
+
 // IsRun reports whether the object's class is a flow.
 func (w *Rewinding) IsRun() bool {
 	cl := w.s.h.class(w.id.Class)

@@ -46,7 +46,7 @@ func (a *Admin) resume(ctx context.Context, at place, body []byte) ([]byte, erro
 	if failed != nil {
 		return nil, refusal(failed)
 	}
-	var out ops.ResumeResponse
+	out := ops.ResumeResponse{KeepsCopies: true}
 	if next := int(at.shard) + 1; scope.Key == "" && next < a.cfg.Ring().Shards() {
 		out.Next = &next
 	}

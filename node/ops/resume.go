@@ -95,6 +95,9 @@ type Resumed struct {
 	// them. Copies names up to 100.
 	CopyCount int      `json:"copy_count,omitempty"`
 	Copies    []string `json:"copies,omitempty"`
+	// IncludesCopies says that an owner of version 0.3.0 has holds in the scope. It cannot tell
+	// whether some are those of copies, and ends them all. Only Client.Resume sets it.
+	IncludesCopies bool `json:"includes_copies,omitempty"`
 }
 
 const namedCopies = 100
@@ -109,13 +112,16 @@ func (r *Resumed) Add(o Resumed) {
 	slices.Sort(copies)
 	*r = Resumed{r.Held || o.Held, r.Expiries + o.Expiries, r.Waits + o.Waits,
 		pickEarlier(r.Since, o.Since), tally.List(), r.OverdueWaits + o.OverdueWaits,
-		r.CopyCount + o.CopyCount, copies[:min(len(copies), namedCopies)]}
+		r.CopyCount + o.CopyCount, copies[:min(len(copies), namedCopies)],
+		r.IncludesCopies || o.IncludesCopies}
 }
 
 // ResumeResponse is the response to a ResumeRequest.
 type ResumeResponse struct {
 	Resumed
 	Next *int `json:"next,omitempty"` // the Shard of the next request; nil at the end
+	// KeepsCopies says that the owner releases a copy only if the scope names it.
+	KeepsCopies bool `json:"keeps_copies,omitempty"`
 }
 
 // Resume ends the holds of a scope in all shards. progress may be nil.
@@ -136,6 +142,7 @@ func (c *Client) Resume(ctx context.Context, q ResumeRequest,
 		case err != nil:
 			return sum, err
 		}
+		part.IncludesCopies = part.Held && !part.KeepsCopies && !strings.Contains(q.Scope, "/")
 		sum.Add(part.Resumed)
 		q.Shard = part.Next
 	}

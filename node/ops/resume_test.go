@@ -34,3 +34,29 @@ func TestClassIsResumedOnlyIfNoShardHoldsIt(t *testing.T) {
 		t.Errorf("got %+v", sum)
 	}
 }
+
+// heldShard responds to resume with the given JSON.
+type heldShard string
+
+func (s heldShard) Request(context.Context, string, string, []byte) ([]byte, error) {
+	return []byte(s), nil
+}
+
+func TestResumeSaysThatAnOldOwnerReleasesCopies(t *testing.T) {
+	for _, c := range []struct {
+		owner heldShard
+		scope string
+		want  bool
+	}{
+		{`{"held":true}`, "", true},
+		{`{"held":true}`, "Order", true},
+		{`{"held":true}`, "Order/17", false},
+		{`{"held":false}`, "", false},
+		{`{"held":true,"keeps_copies":true}`, "", false},
+	} {
+		r, err := At(c.owner, "a").Resume(t.Context(), ResumeRequest{Scope: c.scope}, nil)
+		if err != nil || r.IncludesCopies != c.want {
+			t.Errorf("%+v: %+v, %v", c, r, err)
+		}
+	}
+}

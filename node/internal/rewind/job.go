@@ -200,7 +200,7 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	result.Notes = last.Notes(passed, posts, j.rec.From != "", j.w.IsRun())
 	result.Notes = append(result.Notes, last.NoteOverdue(ws, time.Now().UnixMilli())...)
 	if j.rec.From != "" {
-		result.Notes = append(result.Notes, plan.NoteHold(j.id, j.w.HoldsCopy()))
+		result.Notes = append(result.Notes, plan.NoteHold(j.id, j.w.HoldsCopy(), j.w.KeepsCopy()))
 	}
 	return result, j.w.Finish(last.Alarm, last.Version, ws, j.encode(result))
 }
