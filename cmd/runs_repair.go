@@ -157,13 +157,22 @@ func (a *app) repairRuns(c *cobra.Command, f *repairFlags, scope string) error {
 // leaveOutCopies removes the held copies, and names them on stderr. A repair is meant for the
 // source. A copy would store it, and repeat the step under another key once it is resumed.
 func (a *app) leaveOutCopies(all []ops.Run) []ops.Run {
-	return slices.DeleteFunc(all, func(r ops.Run) bool {
-		if r.Copy {
+	const maxNamed = 10
+	copies := 0
+	all = slices.DeleteFunc(all, func(r ops.Run) bool {
+		if !r.Copy {
+			return false
+		}
+		if copies++; copies <= maxNamed {
 			fmt.Fprintf(a.err, "note: left out %s, a copy from rewind --as; to repair it, name it\n",
 				cli.OnLine(r.Object))
 		}
-		return r.Copy
+		return true
 	})
+	if copies > maxNamed {
+		fmt.Fprintf(a.err, "note: left out %d copies in all; runs marks them\n", copies)
+	}
+	return all
 }
 
 // chooseRun returns one run, if it is unfinished and passes the filter.
