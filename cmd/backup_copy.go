@@ -1,6 +1,7 @@
 package cmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -91,6 +92,14 @@ func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
 	b, err := backup.ChooseAt(ctx, from, cluster, when)
 	if err != nil {
 		return nil, err
+	}
+	if len(choice.Passed) > 0 {
+		// A test's changes must not become the archive of its source.
+		if unsure, err := b.MayBeChangedTest(ctx); unsure || err != nil {
+			return nil, fmt.Errorf("cannot choose a cluster: %w; name one with --cluster, as "+
+				"backup list shows them", cmp.Or(err, fmt.Errorf("%s was never resumed, so its "+
+				"changes may be those of a restore test", cluster)))
+		}
 	}
 	p, err := b.Find(ctx, when)
 	if err != nil {

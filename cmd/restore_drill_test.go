@@ -64,3 +64,33 @@ func TestRestoreTestBesideTheBackupIsPassedOverUntilItIsResumed(t *testing.T) {
 	eventually(t, "doctor is content", func() bool { return !strings.Contains(diagnose(), test) })
 	want("backup copy backups archive", 0, "was copied")
 }
+
+// Beside an idle source, a restore test looks like the recovery that succeeds it.
+func TestChangesOfARestoreTestAreNotArchived(t *testing.T) {
+	slowtest.Only(t)
+	t.Chdir(t.TempDir())
+	n := startNodes(t, 1, "--shards", "2", "--timing", "slow", "--backup", "backups")[0]
+	server := " --server " + n.listen
+	want := func(line string, code int, text string) {
+		t.Helper()
+		wantAnswer(t.Context(), t, line, code, text)
+	}
+	want("call Counter/n Increment 5"+server, 0, "5")
+	source, _, _ := strings.Cut(runProgram(t, "backup", "now", "--server", n.listen).stdout, "-")
+	n.kill(t)
+	want("restore --data test --from backups --hold", 0, "omit --backup")
+	n.args[2] = "test"
+	n.start(t)
+	n.waitServing(t)
+	want("backup now"+server, 0, "-")
+	want("backup copy backups unchanged", 0, "was copied")
+
+	want("call Counter/n Increment 1"+server, 0, "6")
+	want("backup now"+server, 0, "-")
+	want("backup copy backups archive", 1, "name one with --cluster")
+	want("backup copy backups archive --cluster "+source, 0, source)
+
+	want("resume --yes"+server, 0, "resumed") // so it was a recovery
+	want("backup now"+server, 0, "-")
+	want("backup copy backups recovered", 0, "was restored from its last restore point")
+}

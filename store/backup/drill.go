@@ -26,6 +26,23 @@ func (b *Backup) isRestoreTest(ctx context.Context, source *Backup) (bool, error
 	if changed || err != nil {
 		return false, err
 	}
+	return b.isHeldSince(ctx, last.time())
+}
+
+// MayBeChangedTest reports whether the cluster was restored with a hold, was never resumed, and has
+// changed objects. Beside an idle source, a restore test with calls looks just like a recovery.
+func (b *Backup) MayBeChangedTest(ctx context.Context) (bool, error) {
+	if !b.Origin().Restored {
+		return false, nil
+	}
+	if held, err := b.isHeldSince(ctx, b.head.Log.Last.time()); !held {
+		return false, err
+	}
+	return b.changedSince(ctx, time.Time{})
+}
+
+// isHeldSince reports whether the cluster was restored before t, and is still held whole.
+func (b *Backup) isHeldSince(ctx context.Context, t time.Time) (bool, error) {
 	p, err := b.Find(ctx, When{end: true})
 	if err != nil || slices.ContainsFunc(p.Shards, func(s ShardPoint) bool { return s.Missing }) {
 		return false, err
@@ -36,7 +53,7 @@ func (b *Backup) isRestoreTest(ctx context.Context, source *Backup) (bool, error
 			return false, err
 		}
 		for _, r := range records {
-			if !r.isUntouchedSince(last.time()) {
+			if !r.isUntouchedSince(t) {
 				return false, nil
 			}
 		}
