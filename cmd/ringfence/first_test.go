@@ -78,8 +78,9 @@ func TestFirstProgramInstalled(t *testing.T) {
 
 var (
 	codeBlock = regexp.MustCompile("(?s)`([a-z_/]+\\.go)`[^`]*(?:`[a-z]+`[^`]*)*```go\n(.*?)```")
-	command   = regexp.MustCompile(`(?m)^    ((?:go|\./\w+|kill|mkdir|cd) [^#\n]*)(?:# prints (.*)|#.*)?$`)
-	address   = regexp.MustCompile(`127\.0\.0\.1:74\d\d`)
+	command   = regexp.MustCompile(
+		`(?m)^    ((?:go|\./\w+|kill|mkdir|cd) [^#\n]*)(?:# prints (.*)|#.*)?$`)
+	address = regexp.MustCompile(`127\.0\.0\.1:74\d\d`)
 )
 
 // origin says where a program gets Ringfence from.
