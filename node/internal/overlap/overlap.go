@@ -63,6 +63,16 @@ func (w *Watcher) record(id ring.ClusterID, update func(*contact)) {
 	if r == nil || id.IsZero() || id == r.Cluster() {
 		return
 	}
+	if w.updateContact(id, r, update) {
+		w.log.Error("this cluster and another one count on the same address; "+
+			"run doctor for the remedy", "cluster", r.Cluster(), "other", id,
+			"advice", "a server that has lost its disk needs --join and an empty --data")
+	}
+}
+
+// updateContact reports whether a log line is due. The caller writes it, so that a slow log does
+// not hold the lock.
+func (w *Watcher) updateContact(id ring.ClusterID, r *ring.Ring, update func(*contact)) bool {
 	view, now := w.local.View(), time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -72,18 +82,17 @@ func (w *Watcher) record(id ring.ClusterID, update func(*contact)) {
 	c := w.contacts[id]
 	if c == nil {
 		if len(w.contacts) == maxClusters {
-			return
+			return false
 		}
 		c = &contact{cluster: id}
 		w.contacts[id] = c
 	}
 	update(c)
-	if _, overlaps := c.findOverlap(r, view, now); overlaps && now.Sub(c.warned) >= warnPause {
-		c.warned = now
-		w.log.Error("this cluster and another one count on the same address; "+
-			"run doctor for the remedy", "cluster", r.Cluster(), "other", id,
-			"advice", "a server that has lost its disk needs --join and an empty --data")
+	if _, overlaps := c.findOverlap(r, view, now); !overlaps || now.Sub(c.warned) < warnPause {
+		return false
 	}
+	c.warned = now
+	return true
 }
 
 // List returns the clusters that overlap with this node's, ordered by ID.
