@@ -72,7 +72,9 @@ func (s *ownedShard) loadInquiry(remarks []remark) (culprits map[actor.ID]string
 		}
 		q.files[id] = file
 		for _, c := range file {
-			s.h.trials.noteUser(id, c.Method)
+			if s.h.trials.noteUser(id, c.Method); c.Usual { // a restarted node knows no method yet
+				putBounded(&s.h.trials.usual, methodName{id.Class, c.Method}, true, methodsMost)
+			}
 		}
 	}
 	for id, file := range q.files {

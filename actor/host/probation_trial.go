@@ -202,7 +202,7 @@ func (r *run) notePhase(phase blame.Phase) {
 		delete(r.s.inquiry.runs, r)
 	}
 	before := x.Stake
-	x.Phase, x.Since, x.Usual = phase, nowMilli(), t.usual[x.name.methodName()]
+	x.Phase, x.Since = phase, nowMilli()
 	if phase == blame.Returned {
 		x.s.inquiry.files[r.Object].NoteReturn(x.Method)
 	}
@@ -237,6 +237,7 @@ func (t *trials) review(x *recordedCall) (stored []<-chan struct{}) {
 		q.setFile(x.name.object, slices.DeleteFunc(q.files[x.name.object],
 			func(c *blame.Call) bool { return c == x.Call }))
 	}
+	x.Usual = x.Usual || t.usual[x.name.methodName()]
 	t.planReview(x, now)
 	if !x.IsOnTrial() || x.Phase == blame.Absent {
 		x.setStake(x.StakeAlone(now))
@@ -253,6 +254,7 @@ func (t *trials) weigh(now int64) (stored []<-chan struct{}) {
 		func(x *recordedCall) bool { return x.Phase == blame.Absent || x.s.over.Load() })
 	calls, shards := make([]*blame.Call, len(t.calls)), map[*ownedShard]bool{}
 	for i, x := range t.calls {
+		x.Usual = x.Usual || t.usual[x.name.methodName()]
 		calls[i], shards[x.s] = x.Call, true
 	}
 	for i, stake := range blame.Weigh(calls, now) {

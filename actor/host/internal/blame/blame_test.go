@@ -11,6 +11,9 @@ func TestAtMostOneCallGetsTheFullStake(t *testing.T) {
 		return &Call{Phase: p, Began: now - age, Since: now - age}
 	}
 	usual := &Call{Phase: Outside, Began: now, Since: now, Usual: true}
+	common := &Call{Phase: Inside, Began: now, Since: now, Usual: true}
+	back := &Call{Phase: Inside, Began: now - 4000, Since: now}
+	worked := &Call{Phase: Returned, Began: now - 800, Since: now - 100}
 	crowd := slices.Repeat([]*Call{call(Inside, 1)}, 3)
 	for name, tc := range map[string]struct {
 		calls []*Call
@@ -24,6 +27,10 @@ func TestAtMostOneCallGetsTheFullStake(t *testing.T) {
 		"in doubt":      {[]*Call{call(Outside, 500), call(Returned, 10)}, []int{slight, half}},
 		"a long poll":   {[]*Call{call(Outside, pollTime)}, []int{slight}},
 		"beside usual":  {[]*Call{call(Outside, 500), usual}, []int{full, 0}},
+		"usual yields":  {[]*Call{common, call(Inside, 10)}, []int{0, full}},
+		"usual alone":   {[]*Call{common, call(Inside, 500)}, []int{full, 0}},
+		"after a wait":  {[]*Call{common, back}, []int{0, full}},
+		"work survived": {[]*Call{worked}, []int{half}},
 		"a crowd":       {crowd, []int{slight, slight, slight}},
 	} {
 		if got := Weigh(tc.calls, now); !slices.Equal(got, tc.want) {
@@ -47,6 +54,17 @@ func TestArgumentsShareStrikesUntilOneReturns(t *testing.T) {
 	f[0].Stake = full
 	if _, culprit = f.Settle(true); culprit == nil {
 		t.Error("the second death does not convict")
+	}
+}
+
+func TestDoubtfulDeathsConvictLate(t *testing.T) {
+	f := File{{Method: "M"}}
+	for death := 1; death <= 9; death++ {
+		var culprit *Call
+		f[0].Stake = half
+		if f, culprit = f.Settle(true); (culprit != nil) != (death >= 8) {
+			t.Errorf("death %d convicts %+v", death, culprit)
+		}
 	}
 }
 

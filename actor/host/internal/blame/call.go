@@ -14,13 +14,13 @@ type Call struct {
 	// Exact says that the method has since returned with another argument. Until then, all
 	// arguments share the strikes: a caller may put the time or a counter into each attempt.
 	Exact bool `json:"exact,omitempty"`
+	// Usual says that a process has survived the method, or that several objects run it. Long
+	// polls and calls that have just returned are there at every death, and look like its cause.
+	Usual bool `json:"usual,omitempty"`
 
 	Phase Phase `json:"-"`
 	Began int64 `json:"-"`
 	Since int64 `json:"-"` // when the phase began
-	// Usual says that this process has survived the method, or that several objects run it. Long
-	// polls and calls that have just returned are there at every death, and look like its cause.
-	Usual bool `json:"-"`
 }
 
 // Phase is how far the first event of a Call has come under this owner.
@@ -39,7 +39,10 @@ const (
 	slight = 1
 	half   = 2
 	full   = 4
-	guilty = 2 * full
+	guilty = 2 * full // if the last stake was full
+	// Lesser stakes convict much later. While nodes die every few seconds for another reason, some
+	// harmless call has just returned at four deaths in a row.
+	guiltyInDoubt = 4 * full
 )
 
 const (
@@ -62,12 +65,19 @@ func (c *Call) HoldsUp(method string, now int64) bool {
 
 func (c *Call) isFresh(now int64) bool { return now >= c.Began && now-c.Began < turnTime }
 
+// hasJustEntered reports whether the code of c has just begun, or gone on after a wait for I/O.
+func (c *Call) hasJustEntered(now int64) bool {
+	return c.Phase == Inside && now >= c.Since && now-c.Since < turnTime
+}
+
 // NextChange returns how long it takes until time alone changes a verdict on c, or 0 if it never
 // does.
 func (c *Call) NextChange(now int64) int64 {
 	switch {
 	case c.Phase != Absent && c.IsOnTrial() && c.isFresh(now):
 		return c.Began + turnTime - now
+	case c.IsOnTrial() && c.hasJustEntered(now):
+		return c.Since + turnTime - now
 	case c.Phase == Outside:
 		return max(c.Since+pollTime-now, 0)
 	case c.Phase == Returned:
@@ -84,6 +94,8 @@ func (c *Call) StakeAlone(now int64) int {
 	case c.Phase == Outside && now-c.Since >= pollTime:
 		return slight
 	case c.Phase != Inside && c.Usual:
+		return half
+	case c.Phase == Returned && c.Since-c.Began >= turnTime: // the process has survived its work
 		return half
 	}
 	return full
@@ -107,7 +119,7 @@ func (c *Call) rank(now int64) int {
 		return rankNone
 	case c.Phase != Inside && c.Usual:
 		return rankUsual
-	case c.Phase == Inside && fresh:
+	case c.hasJustEntered(now):
 		return rankFreshInside
 	case c.Phase == Inside, c.Phase == Outside && fresh:
 		return rankRunning
@@ -120,22 +132,27 @@ func (c *Call) rank(now int64) int {
 }
 
 // Weigh returns the stakes of the calls that are on trial on one node. At most one gets the full
-// stake, so one death never convicts a bystander together with the cause.
+// stake, so one death never convicts a bystander together with the cause. Among calls of one rank,
+// those of a usual method yield: a caller with a fixed period can be there at every death.
 func Weigh(calls []*Call, now int64) []int {
-	var count [rankFreshInside + 1]int
+	var count, unusual [rankFreshInside + 1]int
 	top := rankNone
 	for _, c := range calls {
 		rank := c.rank(now)
-		count[rank]++
+		if count[rank]++; !c.Usual {
+			unusual[rank]++
+		}
 		top = max(top, rank)
 	}
+	rivals := cmp.Or(unusual[top], count[top])
 	stakes := make([]int, len(calls))
 	for i, c := range calls {
 		switch rank := c.rank(now); {
 		case rank < top && (top >= rankRunning || rank <= rankUsual):
-		case rank < top, count[top] > 2:
+		case rank == top && top > rankUsual && c.Usual && unusual[top] > 0:
+		case rank < top, rivals > 2:
 			stakes[i] = slight
-		case count[top] == 2, top == rankFreshReturned && count[rankOutside] > 0:
+		case rivals == 2, top == rankFreshReturned && count[rankOutside] > 0:
 			stakes[i] = half
 		default:
 			stakes[i] = full
@@ -159,9 +176,10 @@ func (f File) Settle(died bool) (_ File, culprit *Call) {
 		if died && c.Stake > 0 {
 			c.Strikes, c.Exact = c.Strikes+c.Stake, false
 		}
-		if c.Stake = 0; c.Strikes >= guilty {
-			c.Strikes, culprit = guilty-1, c
+		if c.Strikes >= guiltyInDoubt || died && c.Stake == full && c.Strikes >= guilty {
+			c.Strikes, culprit = guiltyInDoubt-1, c
 		}
+		c.Stake = 0
 	}
 	f = slices.DeleteFunc(f, func(c *Call) bool { return c.Strikes <= 0 })
 	slices.Reverse(f) // among equals, keep those that began last

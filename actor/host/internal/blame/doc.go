@@ -8,7 +8,7 @@
 //
 // The third death gives strikes to all calls that ran, most of them innocent. When those come
 // again they are on trial: they take turns, and [Weigh] gives the full stake only to one that
-// stands out. The fourth death convicts that one. In doubt, it takes another death instead: a
+// stands out. The fourth death convicts that one. In doubt, it takes more deaths instead: a
 // quarantine fails calls, and so it must not hit an object that merely ran at the same time.
 //
 // The package is pure: it has no clock, lock or I/O. Times are in milliseconds since the epoch.
