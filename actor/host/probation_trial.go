@@ -74,6 +74,7 @@ func (r *run) recordCall() {
 	if c.IsOnTrial() && began >= q.rests[r.Object] {
 		t.awaitTurn(r, name)
 	}
+	c.Interleaved = r.class.policy.Interleaved
 	x := t.begin(s, name, c)
 	stored := t.review(x)
 	q.runs[r] = x

@@ -14,6 +14,7 @@ func TestAtMostOneCallGetsTheFullStake(t *testing.T) {
 	common := &Call{Phase: Inside, Began: now, Since: now, Usual: true}
 	back := &Call{Phase: Inside, Began: now - 4000, Since: now}
 	worked := &Call{Phase: Returned, Began: now - 800, Since: now - 100}
+	poll := &Call{Phase: Outside, Began: now - 500, Since: now - 500, Interleaved: true}
 	crowd := slices.Repeat([]*Call{call(Inside, 1)}, 3)
 	for name, tc := range map[string]struct {
 		calls []*Call
@@ -31,6 +32,7 @@ func TestAtMostOneCallGetsTheFullStake(t *testing.T) {
 		"usual alone":   {[]*Call{common, call(Inside, 500)}, []int{full, 0}},
 		"after a wait":  {[]*Call{common, back}, []int{0, full}},
 		"work survived": {[]*Call{worked}, []int{half}},
+		"a young poll":  {[]*Call{poll}, []int{half}},
 		"a crowd":       {crowd, []int{slight, slight, slight}},
 	} {
 		if got := Weigh(tc.calls, now); !slices.Equal(got, tc.want) {

@@ -21,6 +21,8 @@ type Call struct {
 	Phase Phase `json:"-"`
 	Began int64 `json:"-"`
 	Since int64 `json:"-"` // when the phase began
+	// Interleaved says that the class is made for long waits. See isPolling.
+	Interleaved bool `json:"-"`
 }
 
 // Phase is how far the first event of a Call has come under this owner.
@@ -70,11 +72,17 @@ func (c *Call) hasJustEntered(now int64) bool {
 	return c.Phase == Inside && now >= c.Since && now-c.Since < turnTime
 }
 
+// isPolling reports whether c looks like a long poll. Usual does not find them all: a node that
+// has just restarted may own only one of their objects.
+func (c *Call) isPolling(now int64) bool {
+	return c.Interleaved && c.Phase == Outside && !c.isFresh(now)
+}
+
 // NextChange returns how long it takes until time alone changes a verdict on c, or 0 if it never
 // does.
 func (c *Call) NextChange(now int64) int64 {
 	switch {
-	case c.Phase != Absent && c.IsOnTrial() && c.isFresh(now):
+	case c.isFresh(now) && (c.Phase != Absent && c.IsOnTrial() || c.Phase == Outside):
 		return c.Began + turnTime - now
 	case c.IsOnTrial() && c.hasJustEntered(now):
 		return c.Since + turnTime - now
@@ -93,7 +101,7 @@ func (c *Call) StakeAlone(now int64) int {
 		return 0
 	case c.Phase == Outside && now-c.Since >= pollTime:
 		return slight
-	case c.Phase != Inside && c.Usual:
+	case c.Phase != Inside && c.Usual, c.isPolling(now):
 		return half
 	case c.Phase == Returned && c.Since-c.Began >= turnTime: // the process has survived its work
 		return half
@@ -117,7 +125,7 @@ func (c *Call) rank(now int64) int {
 	switch {
 	case c.StakeAlone(now) <= slight:
 		return rankNone
-	case c.Phase != Inside && c.Usual:
+	case c.Phase != Inside && c.Usual, c.isPolling(now):
 		return rankUsual
 	case c.hasJustEntered(now):
 		return rankFreshInside
