@@ -18,6 +18,7 @@ type trials struct {
 	calls []*recordedCall              // on trial, in the order in which they began
 	lines map[methodName]chan struct{} // full while a call of the method is the next to begin
 	users map[methodName]actor.ID      // the first object that was recorded with each
+	first map[methodName]*recordedCall // of each method, until it is usual
 	usual map[methodName]bool          // see blame.Call.Usual
 }
 
@@ -32,7 +33,12 @@ type recordedCall struct {
 	s     *ownedShard
 	name  callName
 	timer *time.Timer
+
+	repeats int // events of its method that have begun since it returned
 }
+
+// usualRepeats is more than the calls of one sender that pile up during a failover.
+const usualRepeats = 3
 
 func (n callName) methodName() methodName { return methodName{n.object.Class, n.method} }
 
@@ -59,6 +65,7 @@ func (r *run) recordCall() {
 	name, began := callName{r.Object, r.calledName(), r.sumArgument()}, nowMilli()
 	t.mu.Lock()
 	s.endInquiry(began)
+	t.noteEvent(name)
 	c := q.chooseCall(name, r.onProbation, began)
 	if c == nil {
 		// The log must have the last death before any code runs, or the next owner would take the
@@ -168,6 +175,10 @@ func (t *trials) begin(s *ownedShard, name callName, c *blame.Call) *recordedCal
 	now, x := nowMilli(), &recordedCall{Call: c, s: s, name: name}
 	c.Phase, c.Began, c.Since = blame.Inside, now, now
 	t.noteUser(name.object, name.method)
+	m := name.methodName()
+	if first := t.first[m]; !t.usual[m] && (first == nil || first.Phase == blame.Absent) {
+		putBounded(&t.first, m, x, methodsMost)
+	}
 	if file := s.inquiry.files[name.object]; !slices.Contains(file, c) {
 		s.inquiry.setFile(name.object, append(file, c))
 	}
@@ -184,6 +195,27 @@ func (t *trials) noteUser(id actor.ID, method string) {
 		putBounded(&t.users, name, id, methodsMost)
 	} else if first != id {
 		putBounded(&t.usual, name, true, methodsMost)
+	}
+}
+
+// noteEvent makes a method usual if an event of it begins in a second object, or if several do
+// after one has returned, and lowers the earlier call's stake. Otherwise kills that each come within
+// a second of the start would convict a busy object, whose first call is then never cleared.
+func (t *trials) noteEvent(name callName) {
+	x := t.first[name.methodName()]
+	if x == nil {
+		return
+	}
+	if x.Phase == blame.Returned {
+		x.repeats++
+	}
+	if x.name.object == name.object && x.repeats < usualRepeats {
+		return
+	}
+	delete(t.first, name.methodName())
+	putBounded(&t.usual, name.methodName(), true, methodsMost)
+	if x.Phase != blame.Absent && !x.s.over.Load() {
+		t.review(x)
 	}
 }
 

@@ -65,6 +65,7 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 		nodes, size int
 		gap         time.Duration
 		alone       bool // there are no bystanders
+		extra       int  // deaths that the shard misses if it is handed over just after the reply
 	}{
 		{name: "plain", call: callMine("bad", "Parse", 50*ms)},
 		{name: "at once", call: callMine("bad", "Parse", 0)},
@@ -76,10 +77,11 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 		{name: "in Await", call: callMine("bad", "Fetch", 50*ms)},
 		{name: "soon in Await", call: callMine("bad", "Fetch", 500*ms)},
 		{name: "late in Await", call: callMine("bad", "Fetch", 1500*ms)},
-		{name: "late after the reply", call: callMine("bad", "Spawn", 500*ms)},
+		{name: "late after the reply", call: callMine("bad", "Spawn", 500*ms), extra: 1},
 		{name: "after a long Await", call: callMine("bad", "Download", 4000*ms), gap: 6000 * ms},
 		{name: "after the reply", call: callMine("bad", "Spawn", 50*ms)},
-		{name: "after the reply, alone", call: callMine("bad", "Spawn", 500*ms), alone: true},
+		{name: "after the reply, alone", call: callMine("bad", "Spawn", 500*ms), alone: true,
+			extra: 1},
 		{name: "task", call: callMine("bad", "Defer", 50*ms)},
 		{name: "web port", call: callOverWeb},
 		{name: "socket", call: sendOverSocket},
@@ -111,7 +113,8 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 					func(ctx context.Context, i int) { tc.call(ctx, f, i) })
 				f.supervise(end)
 				t.Logf("deaths after %v; bystanders: %v", f.deaths, f.results)
-				if n := len(f.deaths); n < 2 || n > 5 || n == 5 && f.deaths[4] < time.Minute {
+				n, most := len(f.deaths), 4+tc.extra
+				if n < 2 || n > most+1 || n > most && f.deaths[most] < time.Minute {
 					t.Error("want 2 to 4 deaths in the first minute, and one more at most")
 				}
 				if n := f.results[actor.CodeQuarantined.String()]; n > 0 {
@@ -134,8 +137,10 @@ func TestOrdinaryDeathsFailNoLaterCall(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				f := startMinefield(t, 3)
+				// The callers go on through the kills. If they began anew after each, the same slow
+				// call would run at every death, and nothing tells that from a deadly one.
+				f.addBystanders(tc.size, time.Duration(tc.kills)*(tc.pause+time.Second))
 				for range tc.kills {
-					f.addBystanders(tc.size, time.Since(f.began)+tc.pause)
 					time.Sleep(tc.pause)
 					owner := f.Owner("Mine", "busy")
 					f.Kill(owner)
@@ -162,4 +167,24 @@ func TestOrdinaryDeathsFailNoLaterCall(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A process that is killed within a second of its start has cleared no call. The first call of a
+// busy object has then just returned at each death.
+func TestQuickKillsQuarantineNoBusyObject(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := startMinefield(t, 1)
+		for range 6 {
+			for range 5 {
+				f.noteResult(f.client.Object("Mine", "busy").Call(t.Context(), "Add", mineOrder{}, nil))
+				time.Sleep(20 * time.Millisecond)
+			}
+			f.Kill(0)
+			f.Restart(0)
+		}
+		if len(f.results) != 1 || f.results["ok"] == 0 {
+			t.Errorf("the calls: %v", f.results)
+		}
+	})
 }

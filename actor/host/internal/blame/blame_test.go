@@ -33,6 +33,7 @@ func TestAtMostOneCallGetsTheFullStake(t *testing.T) {
 		"after a wait":  {[]*Call{common, back}, []int{0, full}},
 		"work survived": {[]*Call{worked}, []int{half}},
 		"a young poll":  {[]*Call{poll}, []int{half}},
+		"in a line":     {[]*Call{usual, usual, common}, []int{0, 0, half}},
 		"a crowd":       {crowd, []int{slight, slight, slight}},
 	} {
 		if got := Weigh(tc.calls, now); !slices.Equal(got, tc.want) {

@@ -14,8 +14,9 @@ type Call struct {
 	// Exact says that the method has since returned with another argument. Until then, all
 	// arguments share the strikes: a caller may put the time or a counter into each attempt.
 	Exact bool `json:"exact,omitempty"`
-	// Usual says that a process has survived the method, or that several objects run it. Long
-	// polls and calls that have just returned are there at every death, and look like its cause.
+	// Usual says that a process has survived the method, keeps running it after it has returned,
+	// or runs it in several objects. Long polls and calls that have just returned are there at every
+	// death, and look like its cause.
 	Usual bool `json:"usual,omitempty"`
 
 	Phase Phase `json:"-"`
@@ -60,8 +61,12 @@ func (c *Call) IsOnTrial() bool { return c.Strikes+full >= guilty }
 func (c *Call) IsCleared(now int64) bool { return c.Phase == Returned && now-c.Since >= lingerTime }
 
 // HoldsUp reports whether c, the last call to begin its trial, keeps one of a method waiting. Calls
-// of one method follow each other closely, because there may be hundreds.
+// of one method follow each other closely, because there may be hundreds. A rare call keeps its
+// turn until it is cleared, or the next one would be blamed for the crash of its goroutine.
 func (c *Call) HoldsUp(method string, now int64) bool {
+	if c.Phase == Returned && !c.Usual && c.Method != method {
+		return true
+	}
 	return c.isFresh(now) && (c.Phase == Inside || c.Phase != Absent && c.Method != method)
 }
 
@@ -142,10 +147,14 @@ func (c *Call) rank(now int64) int {
 // Weigh returns the stakes of the calls that are on trial on one node. At most one gets the full
 // stake, so one death never convicts a bystander together with the cause. Among calls of one rank,
 // those of a usual method yield: a caller with a fixed period can be there at every death.
+//
+// Nor does a call stand out in a line of one method. While hundreds take turns, one of them runs at
+// any death, whatever its cause.
 func Weigh(calls []*Call, now int64) []int {
 	var count, unusual [rankFreshInside + 1]int
-	top := rankNone
+	top, line := rankNone, map[string]int{}
 	for _, c := range calls {
+		line[c.Method]++
 		rank := c.rank(now)
 		if count[rank]++; !c.Usual {
 			unusual[rank]++
@@ -160,7 +169,8 @@ func Weigh(calls []*Call, now int64) []int {
 		case rank == top && top > rankUsual && c.Usual && unusual[top] > 0:
 		case rank < top, rivals > 2:
 			stakes[i] = slight
-		case rivals == 2, top == rankFreshReturned && count[rankOutside] > 0:
+		case rivals == 2, c.Usual && line[c.Method] > 2,
+			top == rankFreshReturned && count[rankOutside] > 0:
 			stakes[i] = half
 		default:
 			stakes[i] = full
