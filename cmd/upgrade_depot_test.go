@@ -148,7 +148,7 @@ func (d *depot) startGateway(binary string) string {
 
 func awaitPageText(t *testing.T, url, want string) {
 	t.Helper()
-	eventually(t, url+" shows "+want, func() bool {
+	awaitDepot(t, url+" shows "+want, func() bool {
 		r, err := (&http.Client{Timeout: 20 * time.Second}).Get(url)
 		if err != nil {
 			return false
@@ -194,7 +194,7 @@ func (d *depot) awaitLog(shelf string, times int, lines ...string) {
 	d.t.Helper()
 	var got []string
 	want := slices.Repeat(lines, times)
-	eventually(d.t, fmt.Sprintf("Shelf/%s has %d lines", shelf, len(want)), func() bool {
+	awaitDepot(d.t, fmt.Sprintf("Shelf/%s has %d lines", shelf, len(want)), func() bool {
 		d.call("Shelf", shelf, "Log", nil, &got)
 		return len(got) >= len(want) || d.t.Failed()
 	})
@@ -234,4 +234,11 @@ func (d *depot) checkBox() {
 	if got := fmt.Sprint(box); got != want {
 		d.t.Errorf("Box/kept has %s, want %s", got, want)
 	}
+}
+
+// awaitDepot waits for work that may first have to change its owner. After a restart, the ring may
+// keep a shard from its node for 30 s, and by then the pause between two attempts is as long.
+func awaitDepot(t *testing.T, what string, cond func() bool) {
+	t.Helper()
+	eventuallyWithin(t, 3*time.Minute, what, cond)
 }

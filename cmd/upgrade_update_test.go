@@ -55,7 +55,11 @@ func testUpgradeIgnoresNoSettingOfUpdatesSilently(t *testing.T, rev string) {
 	expectNoSupport := func(blamed string) {
 		t.Helper()
 		expect(newer, "deploy", "ignores code_update_strategy", "Deployed vault")
-		run(newer, "deploy --sockets close", exitError, "cannot deploy", blamed)
+		// The command asks any node about the members, and an old one cannot tell them apart.
+		eventually(t, "the refusal names "+blamed, func() bool {
+			out := run(newer, "deploy --sockets close", exitError, "cannot deploy", "before 0.4.0")
+			return strings.Contains(out, blamed)
+		})
 	}
 	expect(older, "deploy", "Deployed vault")
 	expectNoSupport("before 0.4.0")

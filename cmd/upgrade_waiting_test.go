@@ -45,7 +45,7 @@ func testWaitingWorkFinishes(t *testing.T, from, to string, forward bool) {
 	for k, n := range nodes {
 		// In a rollback, shards stay with the newer program as long as it runs.
 		if forward && k == len(nodes)-1 {
-			eventually(t, "a run and a message finish while both versions run", func() bool {
+			awaitDepot(t, "a run and a message finish while both versions run", func() bool {
 				for i := range depotObjects {
 					if len(readLog(fmt.Sprint("to", i))) > 1 {
 						return len(readLog("step")) > 0
@@ -75,7 +75,7 @@ func testWaitingWorkFinishes(t *testing.T, from, to string, forward bool) {
 	d.awaitLog("undo", depotObjects, "undone [old]")
 	want := slices.Repeat([]string{"called", "ended [old true true 3 called]"}, depotObjects)
 	slices.Sort(want)
-	eventually(t, "each Call takes effect once, and its run ends", func() bool {
+	awaitDepot(t, "each Call takes effect once, and its run ends", func() bool {
 		return slices.Equal(slices.Sorted(slices.Values(readLog("call"))), want)
 	})
 }
