@@ -88,7 +88,9 @@ func copies(t *testing.T, nodes []*nodeProcess) []map[string]string {
 		found := map[string]string{}
 		for s := range ring.ShardID(64) {
 			err := e.StateReader(s.Group()).Scan(nil, nil, false, func(k, v []byte) bool {
-				if class, _, _, ok := shard.ParseObject(k); !ok || string(class) != "Counter" {
+				// The load changes counters, and each shard notes the restart of all nodes.
+				class, _, _, _ := shard.ParseObject(k)
+				if string(class) != "Counter" && !strings.Contains(string(k), "/inquiry\x00") {
 					found[fmt.Sprint(s, " ", shard.DescribeKey(k), " ", string(k))] = string(v)
 				}
 				return true

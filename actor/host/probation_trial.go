@@ -18,7 +18,6 @@ type trials struct {
 	calls []*recordedCall              // on trial, in the order in which they began
 	lines map[methodName]chan struct{} // full while a call of the method is the next to begin
 	users map[methodName]actor.ID      // the first object that was recorded with each
-	first map[methodName]*recordedCall // of each method, until it is usual
 	usual map[methodName]bool          // see blame.Call.Usual
 }
 
@@ -33,12 +32,7 @@ type recordedCall struct {
 	s     *ownedShard
 	name  callName
 	timer *time.Timer
-
-	repeats int // events of its method that have begun since it returned
 }
-
-// usualRepeats is more than the calls of one sender that pile up during a failover.
-const usualRepeats = 3
 
 func (n callName) methodName() methodName { return methodName{n.object.Class, n.method} }
 
@@ -65,7 +59,6 @@ func (r *run) recordCall() {
 	name, began := callName{r.Object, r.calledName(), r.sumArgument()}, nowMilli()
 	t.mu.Lock()
 	s.endInquiry(began)
-	t.noteEvent(name)
 	c := q.chooseCall(name, r.onProbation, began)
 	if c == nil {
 		// The log must have the last death before any code runs, or the next owner would take the
@@ -175,10 +168,6 @@ func (t *trials) begin(s *ownedShard, name callName, c *blame.Call) *recordedCal
 	now, x := nowMilli(), &recordedCall{Call: c, s: s, name: name}
 	c.Phase, c.Began, c.Since = blame.Inside, now, now
 	t.noteUser(name.object, name.method)
-	m := name.methodName()
-	if first := t.first[m]; !t.usual[m] && (first == nil || first.Phase == blame.Absent) {
-		putBounded(&t.first, m, x, methodsMost)
-	}
 	if file := s.inquiry.files[name.object]; !slices.Contains(file, c) {
 		s.inquiry.setFile(name.object, append(file, c))
 	}
@@ -198,28 +187,8 @@ func (t *trials) noteUser(id actor.ID, method string) {
 	}
 }
 
-// noteEvent makes a method usual if an event of it begins in a second object, or if several do
-// after one has returned, and lowers the earlier call's stake. Otherwise kills that each come within
-// a second of the start would convict a busy object, whose first call is then never cleared.
-func (t *trials) noteEvent(name callName) {
-	x := t.first[name.methodName()]
-	if x == nil {
-		return
-	}
-	if x.Phase == blame.Returned {
-		x.repeats++
-	}
-	if x.name.object == name.object && x.repeats < usualRepeats {
-		return
-	}
-	delete(t.first, name.methodName())
-	putBounded(&t.usual, name.methodName(), true, methodsMost)
-	if x.Phase != blame.Absent && !x.s.over.Load() {
-		t.review(x)
-	}
-}
-
 // notePhase tells the inquiry how far r has come. If that raises its stake, r waits for the log.
+// So does the reply of a call on trial: a kill right after it must not find the full stake.
 func (r *run) notePhase(phase blame.Phase) {
 	if !r.s.inquiry.active.Load() {
 		return
@@ -240,9 +209,10 @@ func (r *run) notePhase(phase blame.Phase) {
 		x.s.inquiry.files[r.Object].NoteReturn(x.Method)
 	}
 	stored := t.review(x)
-	raised := x.Stake > before
+	raised := phase == blame.Inside && x.Stake > before
+	spared := phase == blame.Returned && x.Stake < before && x.IsOnTrial()
 	t.mu.Unlock()
-	if raised && phase == blame.Inside {
+	if raised || spared {
 		r.awaitRecords(stored...)
 	}
 }

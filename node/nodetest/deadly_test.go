@@ -65,7 +65,6 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 		nodes, size int
 		gap         time.Duration
 		alone       bool // there are no bystanders
-		extra       int  // deaths that the shard misses if it is handed over just after the reply
 	}{
 		{name: "plain", call: callMine("bad", "Parse", 50*ms)},
 		{name: "at once", call: callMine("bad", "Parse", 0)},
@@ -77,11 +76,7 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 		{name: "in Await", call: callMine("bad", "Fetch", 50*ms)},
 		{name: "soon in Await", call: callMine("bad", "Fetch", 500*ms)},
 		{name: "late in Await", call: callMine("bad", "Fetch", 1500*ms)},
-		{name: "late after the reply", call: callMine("bad", "Spawn", 500*ms), extra: 1},
 		{name: "after a long Await", call: callMine("bad", "Download", 4000*ms), gap: 6000 * ms},
-		{name: "after the reply", call: callMine("bad", "Spawn", 50*ms)},
-		{name: "after the reply, alone", call: callMine("bad", "Spawn", 500*ms), alone: true,
-			extra: 1},
 		{name: "task", call: callMine("bad", "Defer", 50*ms)},
 		{name: "web port", call: callOverWeb},
 		{name: "socket", call: sendOverSocket},
@@ -113,8 +108,7 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 					func(ctx context.Context, i int) { tc.call(ctx, f, i) })
 				f.supervise(end)
 				t.Logf("deaths after %v; bystanders: %v", f.deaths, f.results)
-				n, most := len(f.deaths), 4+tc.extra
-				if n < 2 || n > most+1 || n > most && f.deaths[most] < time.Minute {
+				if n := len(f.deaths); n < 2 || n > 5 || n == 5 && f.deaths[4] < time.Minute {
 					t.Error("want 2 to 4 deaths in the first minute, and one more at most")
 				}
 				if n := f.results[actor.CodeQuarantined.String()]; n > 0 {
@@ -169,22 +163,43 @@ func TestOrdinaryDeathsFailNoLaterCall(t *testing.T) {
 	}
 }
 
-// A process that is killed within a second of its start has cleared no call. The first call of a
-// busy object has then just returned at each death.
-func TestQuickKillsQuarantineNoBusyObject(t *testing.T) {
+// A test or a demonstration kills the owner right after each reply. The call has then just returned
+// at every death, and no process lives long enough to clear it.
+func TestKillAfterEachReplyQuarantinesNothing(t *testing.T) {
+	for _, tc := range []struct {
+		nodes  int
+		method string
+	}{{1, "Add"}, {1, "Parse"}, {3, "Parse"}} {
+		t.Run(fmt.Sprint(tc), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				f := startMinefield(t, tc.nodes)
+				for range slowtest.Pick(5, 12) {
+					o := f.client.Object("Mine", "a")
+					if err := o.Call(t.Context(), tc.method, mineOrder{}, nil); err != nil {
+						t.Fatal(err)
+					}
+					owner := f.Owner("Mine", "a")
+					f.Kill(owner)
+					f.Restart(owner)
+				}
+			})
+		})
+	}
+}
+
+// A goroutine that crashes after the reply looks just like that, so it is stopped much later.
+func TestCrashAfterTheReplyIsQuarantinedLate(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		f := startMinefield(t, 1)
-		for range 6 {
-			for range 5 {
-				f.noteResult(f.client.Object("Mine", "busy").Call(t.Context(), "Add", mineOrder{}, nil))
-				time.Sleep(20 * time.Millisecond)
-			}
-			f.Kill(0)
-			f.Restart(0)
+		const end = 3 * time.Minute
+		f, call := startMinefield(t, 3), callMine("bad", "Spawn", 50*time.Millisecond)
+		f.addBystanders(1, 20*time.Second)
+		f.repeat(2*time.Second, end, 3*time.Second, func(ctx context.Context, i int) { call(ctx, f, i) })
+		if f.supervise(end); len(f.deaths) > 25 || f.results[actor.CodeQuarantined.String()] > 0 {
+			t.Errorf("deaths after %v; bystanders: %v", f.deaths, f.results)
 		}
-		if len(f.results) != 1 || f.results["ok"] == 0 {
-			t.Errorf("the calls: %v", f.results)
-		}
+		t.Log(f.deaths)
 	})
 }

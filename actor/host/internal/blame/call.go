@@ -11,12 +11,11 @@ type Call struct {
 	Sum     uint32 `json:"sum"` // of the argument
 	Strikes int    `json:"strikes,omitempty"`
 	Stake   int    `json:"stake,omitempty"`
-	// Exact says that the method has since returned with another argument. Until then, all
+	// Exact says that the method has since returned, with any argument. Until then, all
 	// arguments share the strikes: a caller may put the time or a counter into each attempt.
 	Exact bool `json:"exact,omitempty"`
-	// Usual says that a process has survived the method, keeps running it after it has returned,
-	// or runs it in several objects. Long polls and calls that have just returned are there at every
-	// death, and look like its cause.
+	// Usual says that a process has survived the method, or that several objects run it. Their
+	// waits for I/O are there at every death, and look like its cause.
 	Usual bool `json:"usual,omitempty"`
 
 	Phase Phase `json:"-"`
@@ -61,12 +60,8 @@ func (c *Call) IsOnTrial() bool { return c.Strikes+full >= guilty }
 func (c *Call) IsCleared(now int64) bool { return c.Phase == Returned && now-c.Since >= lingerTime }
 
 // HoldsUp reports whether c, the last call to begin its trial, keeps one of a method waiting. Calls
-// of one method follow each other closely, because there may be hundreds. A rare call keeps its
-// turn until it is cleared, or the next one would be blamed for the crash of its goroutine.
+// of one method follow each other closely, because there may be hundreds.
 func (c *Call) HoldsUp(method string, now int64) bool {
-	if c.Phase == Returned && !c.Usual && c.Method != method {
-		return true
-	}
 	return c.isFresh(now) && (c.Phase == Inside || c.Phase != Absent && c.Method != method)
 }
 
@@ -106,9 +101,9 @@ func (c *Call) StakeAlone(now int64) int {
 		return 0
 	case c.Phase == Outside && now-c.Since >= pollTime:
 		return slight
-	case c.Phase != Inside && c.Usual, c.isPolling(now):
-		return half
-	case c.Phase == Returned && c.Since-c.Began >= turnTime: // the process has survived its work
+	case c.Phase == Returned: // whoever kills a node after each reply must not convict the call
+		return slight
+	case c.Phase == Outside && c.Usual, c.isPolling(now):
 		return half
 	}
 	return full
@@ -118,30 +113,23 @@ func (c *Call) StakeAlone(now int64) int {
 const (
 	rankNone = iota
 	rankUsual
-	rankReturned
 	rankOutside
-	rankFreshReturned
 	rankRunning // long inside, or just gone outside
 	rankFreshInside
 )
 
 func (c *Call) rank(now int64) int {
-	fresh := c.isFresh(now)
 	switch {
 	case c.StakeAlone(now) <= slight:
 		return rankNone
-	case c.Phase != Inside && c.Usual, c.isPolling(now):
+	case c.StakeAlone(now) == half:
 		return rankUsual
 	case c.hasJustEntered(now):
 		return rankFreshInside
-	case c.Phase == Inside, c.Phase == Outside && fresh:
+	case c.Phase == Inside, c.isFresh(now):
 		return rankRunning
-	case c.Phase == Outside:
-		return rankOutside
-	case fresh:
-		return rankFreshReturned
 	}
-	return rankReturned
+	return rankOutside
 }
 
 // Weigh returns the stakes of the calls that are on trial on one node. At most one gets the full
@@ -165,12 +153,11 @@ func Weigh(calls []*Call, now int64) []int {
 	stakes := make([]int, len(calls))
 	for i, c := range calls {
 		switch rank := c.rank(now); {
-		case rank < top && (top >= rankRunning || rank <= rankUsual):
+		case rank < top:
 		case rank == top && top > rankUsual && c.Usual && unusual[top] > 0:
-		case rank < top, rivals > 2:
+		case rivals > 2:
 			stakes[i] = slight
-		case rivals == 2, c.Usual && line[c.Method] > 2,
-			top == rankFreshReturned && count[rankOutside] > 0:
+		case rivals == 2, c.Usual && line[c.Method] > 2:
 			stakes[i] = half
 		default:
 			stakes[i] = full
@@ -192,7 +179,7 @@ const fileMost = 8
 func (f File) Settle(died bool) (_ File, culprit *Call) {
 	for _, c := range f {
 		if died && c.Stake > 0 {
-			c.Strikes, c.Exact = c.Strikes+c.Stake, false
+			c.Strikes += c.Stake
 		}
 		if c.Strikes >= guiltyInDoubt || died && c.Stake == full && c.Strikes >= guilty {
 			c.Strikes, culprit = guiltyInDoubt-1, c
