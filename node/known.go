@@ -28,6 +28,7 @@ type known struct {
 	clock     *clockwatch.Watch
 	gossip    atomic.Pointer[gossip.Gossip]  // nil before Run
 	ring      atomic.Pointer[ring.Ring]      // the newest one; package control sets it
+	atStart   atomic.Pointer[ring.Ring]      // the one with which this process began
 	driver    atomic.Pointer[replica.Driver] // nil before the node belongs to a cluster
 	stored    atomic.Uint32                  // gossip.Meta.AllRead, as this node has stored it
 }

@@ -278,6 +278,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 			// The driver is first: a token that a replica acquires because of the ring carries the
 			// ring's epoch.
 			func(_, r *ring.Ring) { d.SetEpoch(r.Epoch()) },
+			func(_, r *ring.Ring) { n.known.atStart.CompareAndSwap(nil, r) },
 			h.FollowRing,
 			// The links and the client learn the members' new addresses before anything is sent
 			// because of the ring.

@@ -77,7 +77,12 @@ func (s *ownedShard) loadInquiry(remarks []remark) (culprits map[actor.ID]string
 			}
 		}
 	}
+	outages, _ := s.h.opts.Processes.(Outages)
+	shared := died && len(q.files) > 0 && outages != nil && outages.EndedWithAll(q.Owner)
 	for id, file := range q.files {
+		if shared {
+			file.Doubt()
+		}
 		staked := slices.ContainsFunc(file, func(c *blame.Call) bool { return c.Stake > 0 })
 		if !staked && q.KeepsStrikes(now) {
 			continue

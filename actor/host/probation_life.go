@@ -19,6 +19,12 @@ type Processes interface {
 	Lives(ctx context.Context, p Process) bool
 }
 
+// Outages is implemented by Processes that can tell an outage of the cluster from a crash.
+type Outages interface {
+	// EndedWithAll reports whether all other processes ended at about the same time as p.
+	EndedWithAll(p Process) bool
+}
+
 // presumedDead returns the objects in quarantine by the owner whose silence has put them there.
 // Call it with the lock held.
 func (s *ownedShard) presumedDead() map[Process][]actor.ID {

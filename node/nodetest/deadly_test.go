@@ -203,3 +203,26 @@ func TestCrashAfterTheReplyIsQuarantinedLate(t *testing.T) {
 		t.Log(f.deaths)
 	})
 }
+
+// A call cannot end all nodes at once, so it matters little that it ran at each power loss.
+func TestPowerLossOfAllQuarantinesNothing(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := startMinefield(t, 3)
+		o := f.client.Object("Mine", "a")
+		for range slowtest.Pick(4, 7) {
+			ctx, cancel := context.WithCancel(t.Context())
+			f.calls.Go(func() { _ = o.Call(ctx, "Report", mineOrder{Takes: time.Minute}, nil) })
+			time.Sleep(2 * time.Second)
+			cancel()
+			for i := range f.Len() {
+				f.Kill(i)
+			}
+			f.Restart(0, 1, 2)
+			if err := o.Call(t.Context(), "Add", mineOrder{}, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		f.calls.Wait()
+	})
+}

@@ -173,6 +173,14 @@ type File []*Call
 // fileMost bounds the calls of a file that have strikes, and those of one method that have begun.
 const fileMost = 8
 
+// Doubt lowers the stakes after all nodes have died together, as in a power loss. One call cannot
+// cause that. Calls on each node can, so some stake remains.
+func (f File) Doubt() {
+	for _, c := range f {
+		c.Stake = min(c.Stake, half)
+	}
+}
+
 // Settle returns the file that a new owner continues with. died says that the last one has gone
 // silent. culprit is the call that this death convicts, or nil. It stays one strike short, so that
 // any later death during it convicts it again.
