@@ -56,16 +56,21 @@ func (q *inquiry) hasRoom(now int64) bool {
 // convicts, and its process. It writes nothing: a token under which nothing is written passes a
 // death on.
 func (s *ownedShard) loadInquiry(remarks []remark) (culprits map[actor.ID]string, dead Process) {
+	var last blame.Inquiry
+	for _, m := range remarks {
+		if m.kind == remarkInquiry {
+			m.decode(&last)
+		}
+	}
+	outages, _ := s.h.opts.Processes.(Outages)
+	shared := outages != nil && outages.EndedWithAll(last.Owner) // it takes a lock of gossip
 	s.h.trials.mu.Lock()
 	defer s.h.trials.mu.Unlock()
 	q, now, died := &s.inquiry, nowMilli(), s.probation.orphan != 0
 	q.files, culprits = map[actor.ID]blame.File{}, map[actor.ID]string{}
-	q.runs = map[*run]*recordedCall{}
+	q.Inquiry, q.runs = last, map[*run]*recordedCall{}
 	for _, m := range remarks {
 		var file blame.File
-		if m.kind == remarkInquiry {
-			m.decode(&q.Inquiry)
-		}
 		id, err := actor.ParseID(m.name)
 		if m.kind != remarkCalls || err != nil || !m.decode(&file) || slices.Contains(file, nil) {
 			continue
@@ -77,8 +82,6 @@ func (s *ownedShard) loadInquiry(remarks []remark) (culprits map[actor.ID]string
 			}
 		}
 	}
-	outages, _ := s.h.opts.Processes.(Outages)
-	shared := died && len(q.files) > 0 && outages != nil && outages.EndedWithAll(q.Owner)
 	for id, file := range q.files {
 		if shared {
 			file.Doubt()
