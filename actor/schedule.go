@@ -62,8 +62,8 @@ func (s *State) Schedule(ctx context.Context, name string, w When, method string
 	}
 	var at int64
 	if w.cron && strings.HasPrefix(strings.TrimPrefix(w.spec, "@"), event.EveryPrefix) {
-		return inEvent(CodeBadArgument, "cannot schedule %.60q: the cron line %.60q is invalid; "+
-			"use actor.Every for an interval", name, w.spec)
+		return inEvent(CodeBadArgument, "cannot schedule %.60q: the cron expression %.60q is "+
+			"invalid; use actor.Every for an interval", name, w.spec)
 	}
 	if !w.cron && !w.every {
 		if at, err = alarmTime(w.at); err != nil {

@@ -80,7 +80,7 @@ func runIdle(ctx context.Context, e *Env, o Options) (*Result, error) {
 		return r, nil
 	}
 	percent, err := e.idleCPU(ctx, o.Window)
-	r.Figures = append(r.Figures, Figure{"processor of a node with them", percent, "% of one"})
+	r.Figures = append(r.Figures, Figure{idleCPUFigure, percent, "% of one"})
 	return r, err
 }
 

@@ -85,6 +85,9 @@ type Result struct {
 	Curves []Curve `json:"curves,omitempty"`
 }
 
+// idleCPUFigure is a name that programs match in the JSON. Tables say "CPU" instead.
+const idleCPUFigure = "processor of a node with them"
+
 // Figure is a further measurement of a workload, besides rate and latencies.
 type Figure struct {
 	Name  string  `json:"name"`

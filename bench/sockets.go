@@ -106,7 +106,7 @@ func runSockets(ctx context.Context, e *Env, o Options) (*Result, error) {
 		if err != nil {
 			return r, err
 		}
-		r.Figures = append(r.Figures, Figure{"processor of a node with them", percent, "% of one"})
+		r.Figures = append(r.Figures, Figure{idleCPUFigure, percent, "% of one"})
 	}
 	r.Check = &Check{OK: true, What: "the objects have every socket", Acknowledged: r.Ops}
 	for i := range rooms {

@@ -195,6 +195,9 @@ func writeFigures(b *strings.Builder, all []Summary) {
 	for _, s := range all {
 		names, units, spreads := s.Figures()
 		for i, v := range spreads {
+			if names[i] == idleCPUFigure {
+				names[i] = "CPU of a node with them"
+			}
 			g.row(
 				s.Runs[0].name(), s.Runs[0].System, names[i], number(v.Median), number(v.Min),
 				number(v.Max), units[i],

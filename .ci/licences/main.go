@@ -86,7 +86,7 @@ func licencesIn(dir string) (found []string, err error) {
 		}
 		cover := licensecheck.Scan(text)
 		if cover.Percent < 50 {
-			return nil, fmt.Errorf("%s is no licence that is known", e.Name())
+			return nil, fmt.Errorf("%s is not a known licence", e.Name())
 		}
 		for _, m := range cover.Match {
 			if !slices.Contains(allowed, m.ID) {

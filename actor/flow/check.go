@@ -83,7 +83,7 @@ func (p *probe) noteLost(step string, l codec.Lost, partial bool) {
 	if step != "" {
 		where = fmt.Sprintf("the result of step %q", step)
 	}
-	text := fmt.Sprintf("the stored field %q of %s has no place", l.Field, where)
+	text := fmt.Sprintf("the stored field %q of %s matches no field of the type", l.Field, where)
 	if l.Fits != "" {
 		text += fmt.Sprintf(", and %q gets no value", l.Fits)
 	}

@@ -8,7 +8,7 @@ var (
 	// ErrCanceled is the result of the step that a Cancel meets. Return it, or the run goes on.
 	ErrCanceled = actor.Fail("canceled", "the run was canceled")
 	// ErrTimeout is the result of a [Flow.Wait] without an event.
-	ErrTimeout = actor.Fail("timeout", "the event has not come in time")
+	ErrTimeout = actor.Fail("timeout", "timed out waiting for the event")
 	// ErrGaveUp is the result of a step that has used up its [Tries]. It may have had effect.
 	ErrGaveUp = actor.Fail("gave-up", "the step has no result after its last attempt")
 	// ErrResultTooLarge says that a [Step] has had its effect, but its value has no room.

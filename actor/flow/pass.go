@@ -15,7 +15,7 @@ import (
 
 // ErrSuspended is the error of a step that must wait, and of every later one of the pass. Return it
 // like any error. What the function returns is then ignored, so swallowing it does no harm.
-var ErrSuspended = errors.New("the run goes on later")
+var ErrSuspended = errors.New("the run continues later")
 
 var errNested = errors.New("cannot use the Flow in a step's function or on another goroutine, " +
 	"except for Has, ID, Key, Logger, Renamed and Version: later passes would not do the same")

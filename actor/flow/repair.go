@@ -29,7 +29,7 @@ func (o *object[A]) Repair(ctx context.Context, q runs.Repair) (bool, error) {
 	case q.Action == runs.Wake, q.Action == runs.Retry && o.passing:
 		return true, o.notify(ctx, true)
 	case o.passing: // the attempt would have its effect beside the operator's, and replace it
-		return false, refuseRepair("step %q is under way; try again when its attempt has ended",
+		return false, refuseRepair("step %q is in progress; try again when its attempt has ended",
 			head.Step)
 	}
 	if err := o.load(ctx); err != nil {

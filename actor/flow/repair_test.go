@@ -118,7 +118,7 @@ func TestRepairsOfAStepThatKeepsFailing(t *testing.T) {
 		r.try(runs.RepairMethod, q, false)
 		r.try(runs.RepairMethod, runs.Repair{Action: runs.Cancel, IfState: "stuck"}, false)
 		q = runs.Repair{Action: runs.Resolve, Fail: "no"}
-		r.wantRefusal(q, "under way")
+		r.wantRefusal(q, "in progress")
 		r.Advance(time.Second)
 		r.repair(q)
 		r.after(time.Second, "failed", "hi", "an operator", "get get hi")

@@ -86,7 +86,7 @@ func (f *Flow) Wait(name string, limit time.Duration, into any) error {
 		default:
 			s.Due = cmp.Or(s.Due, after(limit))
 			f.await(s, func() {
-				s.Fail(now(), "timeout", fmt.Sprintf("the event %q has not come in time", name))
+				s.Fail(now(), "timeout", fmt.Sprintf("timed out waiting for the event %q", name))
 			})
 		}
 	})

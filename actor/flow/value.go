@@ -67,16 +67,16 @@ func (f *Flow) read(key string, into any, what string) []codec.Lost {
 func (f *Flow) checkLost(what string, lost []codec.Lost, version int, partial bool) {
 	for _, l := range lost {
 		if l.Fits != "" && f.r.version <= version && !journal.Mutated("ignores-renaming") {
-			f.stick(fmt.Errorf("%s does not fit its type: the stored field %q has no place, and "+
-				"%q gets no value; restore the field, or raise the flow's version if the two are "+
-				"unrelated", what, l.Field, l.Fits))
+			f.stick(fmt.Errorf("%s does not fit its type: the stored field %q matches no field "+
+				"of the type, and %q gets no value; restore the field, or raise the flow's "+
+				"version if the two are unrelated", what, l.Field, l.Fits))
 			return
 		}
 		f.probe.noteLost(f.pass.Last(), l, partial)
 		if !slices.Contains(f.r.warned, l.Field) && len(f.r.warned) < warnedMost {
 			f.r.warned = append(f.r.warned, l.Field)
-			f.r.s.Logger().Warn("a stored field has no place in its type", "effect",
-				"the run goes on without it", "step", f.pass.Last(), "in", what, "field", l.Field,
+			f.r.s.Logger().Warn("a stored field matches no field of the type", "effect",
+				"the run continues without it", "step", f.pass.Last(), "in", what, "field", l.Field,
 				"missing", l.Fits)
 		}
 	}

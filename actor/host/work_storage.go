@@ -149,7 +149,7 @@ func (b *instance) Schedule(ctx context.Context, name string, at int64, spec, zo
 		return r.planSchedule(o, s, arg)
 	})
 	if doubt := s.When.FindDoubt(); doubt != "" && err == nil {
-		b.Notice(fmt.Sprintf("in the cron line %.60q of %s, %s", spec, r.Object.Class, doubt))
+		b.Notice(fmt.Sprintf("in the cron expression %.60q of %s, %s", spec, r.Object.Class, doubt))
 	}
 	return err
 }

@@ -18,9 +18,9 @@ import (
 )
 
 // ErrNoGo says that there is nothing to build a program with.
-var ErrNoGo = errors.New("cannot build the program in this directory: " +
-	"the go command is not installed; install Go from https://go.dev/dl, " +
-	"or start in a directory without Go files to run the stock classes")
+var ErrNoGo = errors.New("cannot build the program in this directory: the go command is not " +
+	"installed; install Go from https://go.dev/dl, or start in a directory without Go files to " +
+	"run the built-in classes")
 
 // Source is a main package and the program that is built from it.
 type Source struct {

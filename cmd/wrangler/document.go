@@ -282,7 +282,7 @@ func (v *value) appendJSON(b []byte) []byte {
 	}
 	text, err := json.Marshal(v.is)
 	if err != nil {
-		v.fail("%s is no value of JSON", v.path)
+		v.fail("%s is not a JSON value", v.path)
 	}
 	return append(b, text...)
 }

@@ -187,7 +187,7 @@ func TestMistakesHaveTheirPlace(t *testing.T) {
 			"both exports and migrations"},
 		{toml, start + "vars = {", "wrangler.toml:3:"},
 		{toml, start + "name = 'b'", "wrangler.toml:3:1: this is not TOML"},
-		{toml, start + "vars.N = nan", "wrangler.toml:3:6: vars.N is no value of JSON"},
+		{toml, start + "vars.N = nan", "wrangler.toml:3:6: vars.N is not a JSON value"},
 		{toml, start + "[[migrations]]\ntag = 'a'\n[[migrations]]\n  tag = 2",
 			"wrangler.toml:6:3: migrations[1].tag must be a string"},
 		{toml, start + "[durable_objects]\nbindings = [\n{ name = 'A', class_name = 1 }]",

@@ -25,12 +25,12 @@ func backupOf(answers []selfStatus) (best *ops.BackupStatus) {
 }
 
 var backupFigures = []figure[ops.BackupStatus]{
-	gauge("backup_age_seconds", "Age of the newest moment that can be restored.",
+	gauge("backup_age_seconds", "Age of the newest usable restore point.",
 		func(b *ops.BackupStatus) float64 { return b.AgeSeconds }),
 	counter("backup_gaps_total", "Times that a shard's log was gone before the backup had it.",
 		func(b *ops.BackupStatus) float64 { return float64(b.Gaps) }),
 	counter("backup_errors_total", "Steps of the backup that failed on this node.",
 		func(b *ops.BackupStatus) float64 { return float64(b.Errors) }),
-	gauge("backup_hold_seconds", "How long the last moment held replies back.",
+	gauge("backup_hold_seconds", "How long the last restore point held replies back.",
 		func(b *ops.BackupStatus) float64 { return b.HoldSeconds }),
 }

@@ -18,8 +18,8 @@ import (
 )
 
 var (
-	errNoBackup = errors.New("cannot take a moment: this node has no backup; " +
-		"start all nodes with --backup URL")
+	errNoBackup = errors.New("cannot create a restore point: this node has no backup; start all " +
+		"nodes with --backup URL")
 	errNoWriter = transport.Refuse(transport.CodeNotSequencer,
 		"no node writes the backup: the leader of the system shard is not known, "+
 			"or has no --backup")
@@ -82,7 +82,7 @@ func (b *Service) awaitMoment(ctx context.Context, full string) (name string, er
 			case err == nil:
 				return a.Name, nil
 			case code == transport.CodeMismatch:
-				return "", fmt.Errorf("cannot take a moment: %v", err)
+				return "", fmt.Errorf("cannot create a restore point: %v", err)
 			case code == transport.CodeOther && answered && full != "" && !b.allNew():
 				return "", fmt.Errorf("cannot take a full backup: %v; update all nodes", err)
 			case code == transport.CodeBusy:
@@ -96,7 +96,7 @@ func (b *Service) awaitMoment(ctx context.Context, full string) (name string, er
 			}
 		}
 		if sleep.For(ctx, askAgain) != nil {
-			return "", transport.Refuse(transport.CodeBusy, "no moment can be restored yet: %v",
+			return "", transport.Refuse(transport.CodeBusy, "no restore point is ready yet: %v",
 				why)
 		}
 	}

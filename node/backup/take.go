@@ -133,7 +133,8 @@ type cut struct {
 	pause time.Duration    // before the next try
 }
 
-var errVoid = errors.New("the moment is void: an owner has changed, or has not answered in time")
+var errVoid = errors.New("the restore point was abandoned: an owner has changed, or has not " +
+	"answered in time")
 
 // take tries to take a moment.
 func (w *writer) take(ctx context.Context, s *survey) cut {

@@ -187,7 +187,8 @@ func (w *writer) round(ctx context.Context) (pause time.Duration, ok bool) {
 func (w *writer) publish(ctx context.Context) bool {
 	st := w.files.State()
 	if st.Lacking > 0 {
-		w.stuck(fmt.Sprintf("%d of %d shards have no base yet", st.Lacking, w.Settings.Shards))
+		w.stuck(fmt.Sprintf("%d of %d shards have no base snapshot yet",
+			st.Lacking, w.Settings.Shards))
 		return false
 	}
 	// The file is stored. If the lease still holds, every later writer finds it. Else it may be a
@@ -200,8 +201,8 @@ func (w *writer) publish(ctx context.Context) bool {
 	w.stuck("")
 	w.waiting = slices.DeleteFunc(w.waiting, func(x wish) bool {
 		if x.full != "" && st.Stale > 0 {
-			w.stuck(fmt.Sprintf("%d of %d shards have no new base yet; the copy goes on", st.Stale,
-				w.Settings.Shards))
+			w.stuck(fmt.Sprintf("%d of %d shards have no new base snapshot yet; copying continues",
+				st.Stale, w.Settings.Shards))
 			return false
 		}
 		x.name <- name
@@ -300,5 +301,6 @@ func (w *writer) warn(err error) {
 func (w *writer) gap(s ring.ShardID, why error) {
 	w.service.update(func(st *ops.BackupStatus) { st.Gaps++ })
 	w.log.Warn("the backup has a gap", "shard", s, "cause", why,
-		"effect", "earlier moments stay; later ones count once the shard has a new base")
+		"effect", "earlier restore points remain; later ones are usable once the shard has a new "+
+			"base snapshot")
 }

@@ -43,7 +43,7 @@ func hashOf(content []byte) string {
 
 func fileID(hash string) (actor.ID, error) {
 	if len(hash) != 2*sha256.Size || strings.Trim(hash, "0123456789abcdef") != "" {
-		return actor.ID{}, fmt.Errorf("%.80q is no SHA-256", hash)
+		return actor.ID{}, fmt.Errorf("%.80q is not a SHA-256 hash", hash)
 	}
 	return actor.ID{Class: access.ClassFile, Key: hash}, nil
 }

@@ -39,22 +39,23 @@ var checks = []check{
 		advice: "if another cluster runs from copies of these nodes' directories, stop it; " +
 			"then restart all nodes with another prefix or directory in --backup"},
 	{cause: "backup-gone", find: backupGone,
-		advice: "bring the mount or the files back, and the backup goes on by itself; if they " +
+		advice: "bring the mount or the files back, and the backup continues by itself; if they " +
 			"are gone for good, begin a new one with backup now --full"},
 	{cause: "backup-key", find: backupKeys,
 		advice: "restart the nodes with the same --backup-key-file, with the newest key first; " +
 			"if a key is lost, give --backup another prefix"},
 	{cause: "backup-tidy", find: backupUntidy,
 		advice: "remove that cause, and the writer deletes them within ten minutes; if nodes " +
-			"must not delete, give them --backup-keep 0, and run backup prune with other keys"},
+			"must not delete, give them --backup-keep 0, and run backup prune with " +
+			"other credentials"},
 	{cause: "backup-age", find: backupAge,
 		advice: "remove that cause, and the backup catches up by itself; until then a restore " +
-			"lacks all writes since that moment"},
+			"lacks all writes since that restore point"},
 	{cause: "backup-flags", find: backupFlags,
 		advice: "restart the nodes with the same flags: any of them may become the writer"},
 	{cause: "backup-unseen", find: backupUnseen,
-		advice: "give all nodes the same mount, or keys for the same bucket: " +
-			"any of them may become the writer"},
+		advice: "give all nodes the same mount, or credentials for the same bucket: any of them " +
+			"may become the writer"},
 	{cause: "held", find: findHeldShards,
 		advice: "see what is overdue with resume --dry-run; unless this is a restore test, " +
 			"end the hold with resume --shift"},
@@ -63,7 +64,7 @@ var checks = []check{
 			"--replace overwrites them, and --skip-existing leaves out the file's data for them"},
 	{cause: "rewind", find: closedObjects,
 		advice: "wait if it makes progress; otherwise repair the backup, rewind the object to " +
-			"another moment, or delete it"},
+			"another restore point, or delete it"},
 	{cause: "workers-flag", find: workersFlag,
 		advice: "start every node with --workers: one without it serves no Worker, and deploy " +
 			"refuses"},
@@ -97,7 +98,7 @@ var checks = []check{
 		advice: "add nodes or CPUs, make the method cheaper, or call it less often"},
 	{cause: "hot-object", find: findHotObjects,
 		advice: "divide its work among several objects, or call it less often, or make its " +
-			"methods quicker; inspect shows whether its own messages pile up"},
+			"methods faster; inspect shows whether its own messages pile up"},
 	{cause: "late-work", find: findLateWork}, // the advice depends on the kind of work
 	{cause: "stalled-move", find: findStalledMoves,
 		advice: "end or shorten those events; or restart the node, which cancels events that " +

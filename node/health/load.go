@@ -155,7 +155,7 @@ func findLateWork(f *Facts) (all []ops.Finding) {
 		all = append(all, ops.Finding{Nodes: b.nodes, Objects: with([]string{b.Object}, b.To),
 			Problem: fmt.Sprintf("messages of class %s are up to %v late (at least %d waiting); "+
 				"the oldest is from %s to %s", b.Class, roundWait(b.Late), b.Waiting, b.Object, b.To),
-			Advice: "make the receiver's method quicker, or spread the messages over more " +
+			Advice: "make the receiver's method faster, or spread the messages over more " +
 				"receivers; they are not lost"})
 	}
 	return all

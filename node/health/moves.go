@@ -47,7 +47,7 @@ func findLaggards(f *Facts) (all []ops.Finding) {
 	for _, id := range g.keys {
 		if id == "" {
 			all = append(all, ops.Finding{Problem: fmt.Sprintf(
-				"%s %s too few copies until the cluster has rebuilt the lost ones",
+				"%s %s too few replicas until the cluster has rebuilt the lost ones",
 				list(g.values[id]), pick(g.values[id], "has", "have")),
 				Advice: "stop no node until then; if that takes long, check the network and " +
 					"disks of the nodes that status shows as filling, or raise --snapshot-rate"})

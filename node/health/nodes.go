@@ -85,14 +85,14 @@ func halted(f *Facts) (all []ops.Finding) {
 		}
 	}
 	for _, id := range g.keys {
-		format := pick(g.values[id], "node %s: its copy of %s has halted: %s",
-			"node %s: its copies of %s have halted; the first: %s")
+		format := pick(g.values[id], "node %s: its replica of %s has halted: %s",
+			"node %s: its replicas of %s have halted; the first: %s")
 		x := ops.Finding{Nodes: []string{id},
 			Problem: fmt.Sprintf(format, id, list(g.values[id]), first[id])}
 		if strings.HasSuffix(first[id], "waits to be rebuilt") {
 			x.Advice = "check its disk, and finish any update; then keep the other nodes running " +
-				"until they have rebuilt it; if they are no majority, restore --survivors makes " +
-				"a new cluster"
+				"until they have rebuilt it; if they are not a majority, restore --survivors " +
+				"makes a new cluster"
 		}
 		all = append(all, x)
 	}

@@ -64,7 +64,8 @@ func findSlowNetworks(f *Facts) (all []ops.Finding) {
 	}
 	return append(all, ops.Finding{Nodes: far,
 		Problem: fmt.Sprintf("round trips of %s take up to %v, which is longer than a lease, and "+
-			"too few nodes are quicker to take over", nodes(far), longest.Round(time.Millisecond)),
+			"there are too few faster nodes to take over", nodes(far),
+			longest.Round(time.Millisecond)),
 		Advice: "repair the network between the nodes"})
 }
 
@@ -89,5 +90,5 @@ func describeSickNode(s ops.SlowNode, part, sign string) ops.Finding {
 	}
 	return ops.Finding{Nodes: []string{s.Node},
 		Problem: fmt.Sprintf("the %s of node %s is slow: %s, so it leaves its shards to "+
-			"quicker nodes", part, s.Node, sign)}
+			"faster nodes", part, s.Node, sign)}
 }

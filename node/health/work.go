@@ -96,10 +96,13 @@ func mergeFailing(f *Facts) (sorts []*failingSort) {
 
 // finding describes the oldest item in full, and the others by how they differ from it.
 func (s *failingSort) finding() ops.Finding {
-	first := s.Oldest[0]
+	first, kind := s.Oldest[0], s.Kind
+	if kind == "flow" && first.Name != "" {
+		kind = "step" // the name is the step's, and the class is the flow
+	}
 	x := ops.Finding{Nodes: s.nodes, Objects: []string{first.Object},
 		Advice: cmp.Or(remedies[s.Reason], remedies[s.Kind]),
-		Problem: fmt.Sprintf("%s %s has been failing since %s%s: %s", s.Kind,
+		Problem: fmt.Sprintf("%s %s has been failing since %s%s: %s", kind,
 			workName(s.Kind, first), stamp(first.Since), triesOf(first), first.LastError)}
 	var others []string
 	for _, item := range s.Oldest[1:] {

@@ -39,12 +39,12 @@ func zones(f *Facts) (all []ops.Finding) {
 	case len(names) == 2:
 		all = append(all, ops.Finding{
 			Problem: "the cluster has two zones (" + list(names) + "), and they tolerate the " +
-				"loss of none: each shard needs a majority of its copies",
+				"loss of none: each shard needs a majority of its replicas",
 			Advice: "add nodes in a third zone"})
 	case copies-most <= copies/2:
 		x := ops.Finding{
 			Problem: fmt.Sprintf("the cluster tolerates the loss of no zone: one zone has %d of "+
-				"a shard's %d copies", most, copies),
+				"a shard's %d replicas", most, copies),
 			Advice: "add nodes to the smallest zones, or in another zone"}
 		if f.Status.Replicas < 3 {
 			x.Advice = "restore a backup into a cluster with --replicas 3"

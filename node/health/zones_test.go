@@ -25,9 +25,9 @@ func TestZones(t *testing.T) {
 		{"aab", 3, []string{"two zones", "unequal"}},
 		{"aabc", 3, []string{"(2 in a, 1 in b, 1 in c): each zone holds all data"}},
 		{"aabcd", 3, []string{"1 in d): the nodes of small zones"}},
-		{"aaabc", 5, []string{"one zone has 3 of a shard's 5 copies", "unequal"}},
-		{"aabbcc", 4, []string{"one zone has 2 of a shard's 4 copies"}},
-		{"abc", 1, []string{"one zone has 1 of a shard's 1 copies"}},
+		{"aaabc", 5, []string{"one zone has 3 of a shard's 5 replicas", "unequal"}},
+		{"aabbcc", 4, []string{"one zone has 2 of a shard's 4 replicas"}},
+		{"abc", 1, []string{"one zone has 1 of a shard's 1 replicas"}},
 	} {
 		f := &Facts{Status: ops.Status{Replicas: c.replicas}}
 		for i, letter := range c.nodes {

@@ -166,7 +166,7 @@ func TestNothingSaysFineDuringARebuild(t *testing.T) {
 			time.Sleep(3 * time.Second)
 		})
 		c.Restart(2)
-		c.awaitDiagnosis(0, `lagging: .* too few copies`)
+		c.awaitDiagnosis(0, `lagging: .* too few replicas`)
 		c.waitFor(2*time.Minute, "node 2 is not ready", func() string {
 			select {
 			case <-c.Node(2).Ready():

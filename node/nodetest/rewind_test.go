@@ -200,7 +200,9 @@ func TestRewindPutsBack(t *testing.T) {
 		}
 		_, err = c.Client().Rewind(ctx, "Memmo", "m", good, nil)
 		wantFailure(t, err, actor.DidNotRun, `no class "Memmo"`)
-		for at, text := range map[string]string{"": "needs a moment", "end": "needs a moment",
+		for at, text := range map[string]string{"": "needs a restore point",
+			"end": "needs a restore " +
+				"point",
 			"soon": "soon", "1h": "too old", "2100-01-01T00:00:00Z": "future"} {
 			_, err := c.Client().Rewind(ctx, "Memo", "m", at, nil)
 			wantFailure(t, err, actor.DidNotRun, text)
@@ -270,7 +272,7 @@ func TestInterruptedRewindIsWithdrawn(t *testing.T) {
 		first := startRewind(ctx, c, "Memo", "slow", unborn)
 		awaitClosed(t, c, "Memo", "slow", false, first.done)
 		wantFailure(t, startRewind(ctx, c, "Memo", "m", unborn).wait(), actor.DidNotRun, "deadline")
-		wantFailure(t, first.wait(), actor.MayHaveRun, "its owner goes on")
+		wantFailure(t, first.wait(), actor.MayHaveRun, "its owner continues")
 		time.Sleep(5 * time.Second)
 		wantMemo(t, c, "slow", "")
 		wantMemo(t, c, "m", "a")
@@ -381,7 +383,7 @@ func TestRewindWithBucketThatHangs(t *testing.T) {
 
 		mustCall[bool](t, m, "Remind", 5*time.Second)
 		wantFailure(t, startRewind(t.Context(), c, "Memo", "m", good).wait(), actor.DidNotRun,
-			"no moment for the undo")
+			"no restore point for the undo")
 		wantMemo(t, c, "m", "a")
 		if time.Sleep(2 * time.Second); fired.Load() != 1 {
 			t.Errorf("the alarm that has waited fired %d times", fired.Load())

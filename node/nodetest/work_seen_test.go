@@ -434,7 +434,7 @@ func TestDoctorNamesFlowsAndAutostarts(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(ops.FailingTime)
-		o.wantFinding("failing-work", `flow "pay" of Errand/1`, "tries", "is shut", "delete")
+		o.wantFinding("failing-work", `step "pay" of Errand/1`, "tries", "is shut", "delete")
 		o.wantFinding("failing-work", "autostart Daily/job", "no settings", "fix the constructor")
 		if err := o.operator().Delete(t.Context(),
 			ops.DeleteRequest{Object: "Errand/1"}); err != nil {

@@ -17,7 +17,7 @@ func TestEditedWorkIsChecked(t *testing.T) {
 		{schedule(at), ""},
 		{schedule(`"method":"M","cron":"0 8 * * *"`), ""},
 		{schedule(`"method":"M"`), `either "at" or "cron"`},
-		{schedule(`"method":"M","cron":"8 *"`), "cron line"},
+		{schedule(`"method":"M","cron":"8 *"`), "cron expression"},
 		{schedule(`"method":"M","cron":"0 8 * * *","zone":"Mars"`), "Mars"},
 		{schedule(`"at":"2030-01-01T00:00:00Z"`), "cannot name a method"},
 		{schedule(`"method":"M","at":"1960-01-01T00:00:00Z"`), "1970"},

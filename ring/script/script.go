@@ -10,7 +10,7 @@ import (
 
 // Update is the flag -update of go test. With it, tests write their output to the files in place of
 // comparing it.
-var Update = flag.Bool("update", false, "write the files in testdata anew; look at the diff")
+var Update = flag.Bool("update", false, "rewrite the files in testdata; look at the diff")
 
 // Play calls play with the text of each file that matches the pattern. play must return the
 // commands with their output. The result must equal the text.

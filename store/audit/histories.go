@@ -90,7 +90,7 @@ func Histories(g ring.GroupID, replicas []shard.ReplicaHistory) Result {
 	}
 	for i := range replicas {
 		if pairs > 1 && differ[i] == pairs {
-			a.bad("the history of %s differs from %d others, which agree: its copy is wrong",
+			a.bad("the history of %s differs from %d others, which agree: its replica is wrong",
 				nameOf(&replicas[i]), pairs)
 		}
 	}
@@ -264,7 +264,7 @@ func (a *auditor) missing(t *shard.Tenure, saw, other *shard.ReplicaHistory) {
 	case t.Token > firstToken(other):
 		// A copy begins with the fence of a snapshot. If that fence is older than the snapshot's
 		// index, the copy would accept writes of a superseded owner.
-		a.bad("%s saw token %d acquired by node %v, and the copy of %s begins after entry %d "+
+		a.bad("%s saw token %d acquired by node %v, and the replica of %s begins after entry %d "+
 			"with token %d: its fence went back", nameOf(saw), t.Token, t.Holder.Node,
 			nameOf(other), reachOf(other), firstToken(other))
 	}

@@ -159,18 +159,19 @@ func (d *Diff) compare(g ring.GroupID, streams []*stream,
 		}
 		if wrong++; wrong <= diffsMost {
 			d.Violations = append(d.Violations,
-				fmt.Sprintf("%v: at index %d the copies differ in %s: node %v has %d bytes %.40x%s",
+				fmt.Sprintf("%v: at index %d the replicas differ in %s: node %v has %d "+
+					"bytes %.40x%s",
 					g, d.Index, shard.DescribeKey(key), least.node, len(value), value, differ))
 		}
 	}
 	if wrong > diffsMost {
 		d.Violations = append(d.Violations,
-			fmt.Sprintf("%v: the copies differ in %d more keys", g, wrong-diffsMost))
+			fmt.Sprintf("%v: the replicas differ in %d more keys", g, wrong-diffsMost))
 	}
 	for node, n := range odd {
 		if node != 0 && n == wrong {
 			d.Violations[first] += fmt.Sprintf(
-				"; the other copies agree, so that of node %v is wrong", node)
+				"; the other replicas agree, so that of node %v is wrong", node)
 		}
 	}
 	return nil

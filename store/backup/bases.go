@@ -48,7 +48,7 @@ func (b *Backup) readIndex(ctx context.Context, x *base) error {
 	}
 	o, err := b.open(ctx, x.dir+"/"+indexName, 0)
 	if err == nil && (o.Index == nil || o.Index.Start.name() != x.start) {
-		err = &fileError{o.Path, damaged("it is not the index of this base")}
+		err = &fileError{o.Path, damaged("it is not the index of this base snapshot")}
 	}
 	switch {
 	case err == nil:

@@ -96,7 +96,7 @@ func TestOlderBaseReplacesFaultyOne(t *testing.T) {
 
 			m.change(m.baseFile(1, file), damage)
 			_, _, err = restore(t.Context(), m.open(), When{})
-			wantText(t, err, "/base/0001/", "no moment of cluster")
+			wantText(t, err, "/base/0001/", "has no usable restore point")
 			p, err = m.open().Salvage(t.Context(), When{})
 			m.must(err)
 			if p.Shards[0].Missing || !p.Shards[1].Missing {
@@ -176,8 +176,8 @@ func TestWhen(t *testing.T) {
 	const spans = "from 0000000001-0000000001 (2026-01-01T01:00:00.000Z) to 0000000001-0000000012"
 	for when, want := range map[string][]string{
 		"2h30m": {"gap", spans}, "90m": {"gap", spans}, "1d": {"too old", spans},
-		"2027-01-01T00:00:00Z": {"future", spans}, "7-7": {"no moment 0000000007", spans},
-		"1-15": {"does not end at a moment"}, "yesterday": {"want a name"},
+		"2027-01-01T00:00:00Z": {"future", spans}, "7-7": {"no restore point 0000000007", spans},
+		"1-15": {"does not end at a restore point"}, "yesterday": {"want a name"},
 		"2026-01-01T05:00:00": {"with its zone"}, "2026-01-01": {"with its zone"},
 		"1e99d": {"want a name"}, "nand": {"want a name"},
 	} {

@@ -53,7 +53,7 @@ func (f files) open(ctx context.Context, path string, size int64) (*file, error)
 func (f files) openLog(ctx context.Context, r ref, size int64) (*file, error) {
 	o, err := f.open(ctx, logPath(f.cluster, r), size)
 	if err == nil && o.Log == nil {
-		return nil, &fileError{o.Path, damaged("it is no log file")}
+		return nil, &fileError{o.Path, damaged("it is not a log file")}
 	}
 	return o, err
 }

@@ -39,7 +39,7 @@ type need struct {
 }
 
 // errNoBase means that all files are intact, but a shard has no base yet.
-var errNoBase = errors.New("has no base there: the backup had just begun, or had a gap")
+var errNoBase = errors.New("has no base snapshot there: the backup had just begun, or had a gap")
 
 // Find returns the point that is wanted. It never returns an earlier one in place of one that a
 // fault has spoiled: it fails, and says what there is.
@@ -101,7 +101,7 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 			return nil, failed
 		} else if p != nil {
 			p.Notes = append(slices.Concat(newest.notes, p.Notes),
-				fmt.Sprintf("later moments cannot be restored: %v", err))
+				fmt.Sprintf("later restore points are unusable: %v", err))
 			return p, nil
 		}
 	}
@@ -124,8 +124,8 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 		p.Bookmark = p.Name.String() // scripts compare it with what they gave
 	}
 	if after := w.time.Sub(p.Time); !w.time.IsZero() && after > idleEvery*3/2 {
-		p.Notes = append(p.Notes, fmt.Sprintf("moment %v is %v before the time that was "+
-			"asked for: the backup took none in between", p.Moment, after.Round(time.Second)))
+		p.Notes = append(p.Notes, fmt.Sprintf("restore point %v is %v before the time that was "+
+			"asked for: the backup created none in between", p.Moment, after.Round(time.Second)))
 	}
 	if w.end {
 		for _, why := range b.beyond {
@@ -160,7 +160,8 @@ func (b *Backup) locate(ctx context.Context, w When) (*header, error) {
 
 func (b *Backup) lastMoment(ctx context.Context, h *header) (*header, error) {
 	if h.Log.Last.Number == 0 {
-		return nil, refuse("no moment had been taken by %s", h.Log.File.time().Format(timeShown))
+		return nil, refuse("no restore point had been created by %s",
+			h.Log.File.time().Format(timeShown))
 	}
 	return b.read(ctx, h.Log.Last)
 }
@@ -169,7 +170,7 @@ func (b *Backup) named(ctx context.Context, n Name) (*header, error) {
 	e, err := b.entry(ctx, n)
 	if errors.Is(err, errMissing) {
 		if low, failed := b.lowest(ctx); failed == nil && (!b.has(n) || n.Number < low) {
-			return nil, refuse("cluster %v has no moment %v", b.cluster, n)
+			return nil, refuse("cluster %v has no restore point %v", b.cluster, n)
 		}
 		return nil, b.withTime(ctx, n.Number, err)
 	} else if err != nil {
@@ -180,7 +181,7 @@ func (b *Backup) named(ctx context.Context, n Name) (*header, error) {
 	case err != nil:
 		return nil, err
 	case !h.Log.isMoment():
-		return nil, refuse("file %s does not end at a moment", h.Path)
+		return nil, refuse("file %s does not end at a restore point", h.Path)
 	}
 	return h, nil
 }
@@ -314,7 +315,7 @@ func (p *Point) lose(s int, why error) {
 }
 
 func (p *Point) noteOlder(why error) {
-	p.Notes = append(p.Notes, fmt.Sprintf("%v; an older base takes its place", why))
+	p.Notes = append(p.Notes, fmt.Sprintf("%v; an older base snapshot is used instead", why))
 }
 
 // spansShown bounds the spans in an error.
@@ -330,11 +331,11 @@ func (b *Backup) explain(ctx context.Context, cause error, upTo uint64, sel Sele
 			return cause
 		}
 		if p != nil {
-			return fmt.Errorf("%w; the newest moment before it that works is %v: choose it with "+
-				"--at %v", cause, p.Moment, p.Bookmark)
+			return fmt.Errorf("%w; the newest usable restore point before it is %v: choose it "+
+				"with --at %v", cause, p.Moment, p.Bookmark)
 		}
 		if errors.Is(cause, errMissing) {
-			cause = fmt.Errorf("%w: it is lost, or the moment is too old", cause)
+			cause = fmt.Errorf("%w: it is lost, or the restore point is too old", cause)
 		}
 	} else if _, ok := errors.AsType[refusal](cause); !ok {
 		return cause
@@ -344,13 +345,13 @@ func (b *Backup) explain(ctx context.Context, cause error, upTo uint64, sel Sele
 		return cause
 	}
 	if len(spans) == 0 {
-		return fmt.Errorf("%w; no moment of cluster %v can be restored", cause, b.cluster)
+		return fmt.Errorf("%w; cluster %v has no usable restore point", cause, b.cluster)
 	}
 	var list strings.Builder
 	for _, s := range spans {
 		fmt.Fprintf(&list, "\n  from %v to %v", s.First, s.Last)
 	}
-	return fmt.Errorf("%w; choose one of these moments:%s", cause, &list)
+	return fmt.Errorf("%w; choose one of these restore points:%s", cause, &list)
 }
 
 // newestWorking returns the newest moment up to a number that can be restored, or nil. With prove,

@@ -74,8 +74,8 @@ func (w *Writer) checkBases(ctx context.Context, b *Backup, head *header,
 		return err
 	}
 	if lost := w.forget(head.Log, believed, found); lost > 0 {
-		return fmt.Errorf("%d shards need a new base, because %w: %w; "+
-			"let nothing but the cluster delete there", lost, ErrLost, faults)
+		return fmt.Errorf("%d shards need a new base snapshot, because %w: %w; let nothing but "+
+			"the cluster delete there", lost, ErrLost, faults)
 	}
 	return nil
 }

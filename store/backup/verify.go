@@ -75,10 +75,11 @@ func (b *Backup) Verify(ctx context.Context, tempDir string,
 	case err != nil:
 		return r, err
 	case p == nil:
-		r.fault(errors.New("no moment can be restored"))
+		r.fault(errors.New("there is no usable restore point"))
 		return r, nil
 	case p.Name != b.head.Log.Last.name():
-		r.Notes = append(r.Notes, fmt.Sprintf("no moment after %v can be restored", p.Moment))
+		r.Notes = append(r.Notes, fmt.Sprintf("there is no usable restore point after %v",
+			p.Moment))
 	}
 	r.Newest = p.Moment
 	err = b.compareBases(ctx, p, tempDir, &r)
@@ -95,7 +96,7 @@ func (b *Backup) verifyEarlier(ctx context.Context, tempDir string, r *Report) e
 	if err != nil || p == nil || b.HoldsCopies() {
 		return err
 	}
-	r.Notes = append(r.Notes, fmt.Sprintf("the backup began anew after %v, as it does when a "+
+	r.Notes = append(r.Notes, fmt.Sprintf("the backup started over after %v, as it does when a "+
 		"mount is missing; the earlier files were checked too", p.Moment))
 	compared := r.Compared // it counts shards, not chains
 	err = b.compareBases(ctx, p, tempDir, r)
@@ -226,7 +227,7 @@ func (b *Backup) compareBases(ctx context.Context, p *Point, tempDir string, r *
 			return err
 		}
 		if r.Compared++; differ {
-			r.fault(fmt.Errorf("bases %s and %s lead to different states, first at %s",
+			r.fault(fmt.Errorf("base snapshots %s and %s lead to different states, first at %s",
 				older.needs[s].base.dir, p.needs[s].base.dir, shard.DescribeKey(key)))
 		}
 	}

@@ -104,7 +104,7 @@ func (w *Writer) StoreBase(ctx context.Context, s ring.ShardID) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.running[s] = false; err != nil {
-		return fmt.Errorf("cannot store a base of shard %d: %w", s, err)
+		return fmt.Errorf("cannot store a base snapshot of shard %d: %w", s, err)
 	}
 	if x.Start.Number < w.lost {
 		return nil

@@ -115,8 +115,8 @@ func (w *Writer) checkLink(ctx context.Context, h *header) {
 	clear(w.bases)
 	w.mu.Unlock()
 	w.gone.Store(w.cfg.HadFiles != nil && w.cfg.HadFiles()) // h may be all that is there
-	w.cfg.Failed(fmt.Errorf("all shards need a new base, because %w from %v: check its mount, and "+
-		"let nothing but the cluster delete there", err, w.bucket))
+	w.cfg.Failed(fmt.Errorf("all shards need a new base snapshot, because %w from %v: check its "+
+		"mount, and let nothing but the cluster delete there", err, w.bucket))
 }
 
 // logCopy is one shard's part of a round.

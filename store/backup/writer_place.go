@@ -74,7 +74,7 @@ func (w *Writer) refuseWrongPlace(ctx context.Context, b *Backup, landmark Name)
 		return err
 	}
 	return fmt.Errorf("cannot write to %v: %w; check its mount, or run `ringfence backup now "+
-		"--full` to begin anew there", w.bucket, ErrGone)
+		"--full` to start over there", w.bucket, ErrGone)
 }
 
 // isVacant reports whether the bucket has nothing but single files, such as were on their way when

@@ -20,7 +20,7 @@ import (
 
 var (
 	// ErrBehind means that this node has no replica of the shard, or one that is not that far.
-	ErrBehind = errors.New("replica: this node has no copy of the shard that has come that far")
+	ErrBehind = errors.New("replica: this node has no replica of the shard that has come that far")
 	// ErrTruncated means that this node's log no longer has the entries.
 	ErrTruncated = errors.New("replica: the log no longer has these entries")
 )

@@ -187,8 +187,8 @@ func (r *run) planShard(ctx context.Context, s ring.ShardID) (err error) {
 		}
 	}
 	if result.State == Complete {
-		r.note("the backup has more of shard %d than a majority of its copies: the survivors are "+
-			"not what their nodes last had", s)
+		r.note("the backup has more of shard %d than a majority of its replicas: the survivors "+
+			"are not what their nodes last had", s)
 	}
 	r.copies[s], result.Source, result.State = nil, FromBackup, MayLack
 	if r.point.IsMoment {

@@ -83,10 +83,10 @@ func (r *run) chooseCopy(ctx context.Context, s ring.ShardID) (*replica.Survivor
 			if damage := store.Damage(err); damage != nil {
 				err = damage
 			}
-			r.note("the copy of shard %d in %s is damaged, and is left out: %v", s, e.Dir(), err)
+			r.note("the replica of shard %d in %s is damaged, and is left out: %v", s, e.Dir(), err)
 		case c != nil:
 			if c.Regressed {
-				r.note("the copy of shard %d in %s has lost the end of its log, and does not "+
+				r.note("the replica of shard %d in %s has lost the end of its log, and does not "+
 					"count for a majority", s, e.Dir())
 			}
 			copies, dirs = append(copies, c), append(dirs, e.Dir())

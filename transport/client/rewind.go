@@ -146,7 +146,8 @@ func (r *rewinder) giveUp(ctx context.Context, cause error) *actor.Error {
 	if a.State == transport.RewindVoid {
 		return r.failed(cause)
 	}
-	return r.inDoubt(fmt.Errorf("%w; the object is closed, and its owner goes on", cause))
+	return r.inDoubt(fmt.Errorf("%w; the object is closed, and its owner continues the rewind",
+		cause))
 }
 
 func (r *rewinder) failed(cause error) *actor.Error {

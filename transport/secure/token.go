@@ -22,7 +22,7 @@ type token struct {
 // OpenToken reads a token from a regular file.
 func OpenToken(path string, log *slog.Logger) (*Token, error) {
 	if i, err := os.Stat(path); err == nil && !i.Mode().IsRegular() {
-		return nil, fmt.Errorf("cannot watch %s: it is no regular file", path)
+		return nil, fmt.Errorf("cannot watch %s: it is not a regular file", path)
 	}
 	w, err := watch(source[token]{paths: []string{path}, parse: parseToken, settle: true}, log)
 	if err != nil {

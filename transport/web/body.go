@@ -101,7 +101,7 @@ func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte,
 
 func full() *actor.Error {
 	e := refusal(actor.CodeOverloaded,
-		"too many large arguments and results are under way: call again later")
+		"too many large arguments and results are in flight: call again later")
 	e.Overloaded = true
 	return e
 }

@@ -56,7 +56,7 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 		defer cancel()
 		err := srv.Shutdown(ending)
 		if err != nil {
-			err = errors.Join(fmt.Errorf("requests were still under way after %v", grace),
+			err = errors.Join(fmt.Errorf("requests were still in progress after %v", grace),
 				srv.Close())
 		}
 		if err == nil { // no request is left that could open another WebSocket

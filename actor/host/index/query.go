@@ -85,7 +85,7 @@ func (r *Request) Check() *actor.Error {
 		}
 	}
 	if r.After != "" && r.position(r.After) == nil {
-		return bad("Query.After %.60q is no cursor of this index; pass the Cursor of an entry "+
+		return bad("Query.After %.60q is not a cursor of this index; pass the Cursor of an entry "+
 			"that Find has returned for it", r.After)
 	}
 	return nil

@@ -276,7 +276,7 @@ func Each(r shard.Reader, from actor.ID, first Number, fn func(*Waiting) bool) e
 		n, failure, ok := parseName(k[len(prefix):])
 		switch {
 		case !ok || failure && (last == nil || last.Number != n):
-			bad = fmt.Errorf("%s is no record of a message", shard.DescribeKey(k))
+			bad = fmt.Errorf("%s is not a message record", shard.DescribeKey(k))
 		case failure:
 			last.Failure, bad = decodeFailure(v)
 		case last != nil && !fn(last):

@@ -121,8 +121,8 @@ func (o Object) findFirst(s *Schedule, now int64) (int64, error) {
 	}
 	first := times.after(now)
 	if first == 0 {
-		return 0, o.refuse("cannot schedule %.60q: the cron line %.60q names no day that exists",
-			s.Name, s.When.Spec)
+		return 0, o.refuse("cannot schedule %.60q: the cron expression %.60q names no day "+
+			"that exists", s.Name, s.When.Spec)
 	}
 	return first, nil
 }

@@ -80,8 +80,8 @@ func (w When) parse() (crontab, error) {
 		}
 	}
 	if err != nil {
-		return crontab{}, fmt.Errorf("the cron line %.60q is invalid: %.200v; want five fields: "+
-			"minute, hour, day, month and weekday, such as \"0 8 * * 1-5\"", w.Spec, err)
+		return crontab{}, fmt.Errorf("the cron expression %.60q is invalid: %.200v; want five "+
+			"fields: minute, hour, day, month and weekday, such as \"0 8 * * 1-5\"", w.Spec, err)
 	}
 	line.Location = time.UTC
 	return crontab{line, zone, wildLine.MatchString(tidy(w.Spec))}, nil

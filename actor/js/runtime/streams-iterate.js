@@ -72,7 +72,9 @@ export function sourceOfIterable(iterable) {
     cancel: (reason) => attempt(() => {
       const leave = iterator.return
       if (leave == null) return {}
-      if (typeof leave !== "function") throw new TypeError("The iterator's return is no function.")
+      if (typeof leave !== "function") {
+        throw new TypeError("The iterator's return is not a function.")
+      }
       return leave.call(iterator, reason)
     }, undefined).then(object).then(ignore),
   }, { highWaterMark: 0 })

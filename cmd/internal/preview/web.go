@@ -31,7 +31,7 @@ const (
 func address(path string) (string, error) {
 	path = cmp.Or(strings.TrimSpace(path), "/")
 	if _, err := url.Parse("http://localhost" + path); err != nil || path[0] != '/' {
-		return "", fmt.Errorf("%.100q is no path; give one such as /rooms/a?name=b", path)
+		return "", fmt.Errorf("%.100q is not a path; give one such as /rooms/a?name=b", path)
 	}
 	before, query, has := strings.Cut(path, "?")
 	if has { // a browser does so, and a request with a space is malformed

@@ -106,7 +106,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: The newest moment of the backup is {{ $value | humanizeDuration }} old.
+          summary: The newest restore point is {{ $value | humanizeDuration }} old.
           description: A restore would lack all writes since. ringfence doctor says why.
       - alert: RingfenceBackupGap
         expr: sum by (job, namespace) (increase(ringfence_backup_gaps_total[15m])) > 0

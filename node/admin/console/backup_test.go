@@ -14,5 +14,5 @@ func TestBackupAgeInBrowser(t *testing.T) {
 	b, dir := startBrowser(t), t.TempDir()
 	nodes := start(t, 1, "", func(c *node.Config) { c.Backup = dir })
 	b.do(chromedp.Navigate(nodes[0].url))
-	b.await(".cluster .backup", dir, "the newest moment is ", " old.")
+	b.await(".cluster .backup", dir, "the newest restore point is ", " old.")
 }

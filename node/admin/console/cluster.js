@@ -44,7 +44,8 @@ function backupLine(b) {
   if (!b) return ''
   const age = plural(Math.round(b.age_seconds), 'second')
   return `Backup in ${b.url}: ` +
-    (b.newest ? `the newest moment is ${age} old.` : `no moment is known after ${age}.`)
+    (b.newest ? `the newest restore point is ${age} old.` :
+      `no restore point is known after ${age}.`)
 }
 
 function draw(s, backup, rebalancing, hold) {

@@ -85,8 +85,8 @@ function factsOf(i) {
   const others = i.copies.filter(c => c.id !== i.owner?.id)
   const e = i.last_error
   return [
-    ['Owner', i.owner ? node(i.owner) : 'none: showing the data of a copy', !i.owner],
-    others.length > 0 && ['Other copies',
+    ['Owner', i.owner ? node(i.owner) : 'none: showing the data of a replica', !i.owner],
+    others.length > 0 && ['Other replicas',
       others.map((c, n) => [n > 0 && h('br'), ...node(c)]).flat().filter(Boolean)],
     ['Shard', `${i.shard}, token ${i.token}`],
     ['Memory', running ? `running ${running}` : i.active ? 'in memory, idle' : 'not in memory'],

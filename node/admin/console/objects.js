@@ -38,7 +38,7 @@ export function page([cls], query, signal) {
       asking = null
       tell(said, (keys.length ? plural(keys.length, 'object') : 'No object is stored') +
         (cursor ? ' so far, by key' : keys.length ? ', by key' : prefix ? ' with this key prefix' :
-          '') + (found.copied ? '. Some shards have no owner: their copies may be stale' : ''))
+          '') + (found.copied ? '. Some shards have no owner: their replicas may be stale' : ''))
       list.show(keys.length)
     } catch (e) {
       if (mine !== asking || signal.aborted) return

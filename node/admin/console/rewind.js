@@ -31,7 +31,7 @@ const patience = 30_000 // milliseconds without a response
 const steps = {
   waiting: 'Waiting for the owner, or for another rewind',
   reading: 'Reading the backup',
-  closing: 'Waiting for the events to end, and for a moment as the undo',
+  closing: 'Waiting for the events to end, and for a restore point as the undo',
   writing: 'Writing the object',
   stuck: 'The object is closed, and its owner tries again',
 }
@@ -87,9 +87,9 @@ export function rewindForm(cls, key, changed, signal) {
   const offer = h('div', {class: 'offer'})
   const field = {autocomplete: 'off', spellcheck: 'false', oninput: () => offer.replaceChildren()}
   const at = h('input', {...field, name: 'at', required: true,
-    placeholder: '10m, 2026-03-01T09:30:00Z, or a moment'})
+    placeholder: '10m, 2026-03-01T09:30:00Z, or a restore point'})
   const as = h('input', {...field, name: 'as', placeholder: 'optional'})
-  const find = h('button', {}, 'Find the moment')
+  const find = h('button', {}, 'Find the restore point')
 
   /** @param {() => Promise<void>} work */
   async function busy(work) {
@@ -109,7 +109,7 @@ export function rewindForm(cls, key, changed, signal) {
     const request = {object, at: at.value, as: as.value}
     const found = await send({...request, dry_run: true}, signal)
     tell(said, '')
-    const moment = ['the moment ', text(found.moment), ` of ${date(found.time)}`]
+    const moment = ['the restore point ', text(found.moment), ` of ${date(found.time)}`]
     offer.replaceChildren(
       h('p', {}, request.as ?
         ['Fill ', text(`${cls}/${request.as}`), ' with what this object had at ', moment, '?'] :
@@ -142,7 +142,7 @@ export function rewindForm(cls, key, changed, signal) {
       }}, 'Undo…'))
   })
 
-  return h('details', {class: 'rewind'}, h('summary', {}, 'Rewind to a moment of the backup'),
+  return h('details', {class: 'rewind'}, h('summary', {}, 'Rewind to a restore point'),
     h('form', {onsubmit: (/** @type {Event} */ e) => {
       e.preventDefault()
       propose()

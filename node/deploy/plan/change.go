@@ -184,7 +184,7 @@ func (c *Change) Check() error {
 		// The text is not shown: it may be NAME=VALUE.
 		return errors.New("a secret's name has 1 to 255 bytes, without = and control characters")
 	case c.Code != nil && (c.Code.Percent < 0 || c.Code.Percent > 100):
-		return fmt.Errorf("%d is no percentage; use 0 to 100", c.Code.Percent)
+		return fmt.Errorf("%d is not a percentage; use 0 to 100", c.Code.Percent)
 	case c.Code != nil && len(c.Code.Manifest) < versionDigits:
 		return errors.New("the request names no manifest")
 	case c.Code != nil:

@@ -59,8 +59,8 @@ func (w *Worker) setHosts(hosts []string) error {
 	for _, given := range hosts {
 		h := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(given), "."))
 		if !isHost(h) {
-			return fmt.Errorf("%.100q is no host; give a name such as chat.example.com, in "+
-				"ASCII, without scheme, port, path or *", given)
+			return fmt.Errorf("%.100q is not a host name; give a name such as chat.example.com, "+
+				"in ASCII, without scheme, port, path or *", given)
 		}
 		w.Hosts = append(w.Hosts, h)
 	}

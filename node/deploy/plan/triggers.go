@@ -15,7 +15,7 @@ func (d *draft) checkTriggers(v *Version) error {
 		switch b.Kind {
 		case binding.Cron:
 			if _, err := binding.ParseCron(b.Target); err != nil {
-				errs = append(errs, fmt.Errorf("the cron trigger %.60q: %w", b.Target, err))
+				errs = append(errs, fmt.Errorf("invalid cron expression %.60q: %w", b.Target, err))
 			}
 		case binding.Consumer:
 			other := d.findOtherConsumer(b.Target)

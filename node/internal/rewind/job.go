@@ -251,7 +251,7 @@ func (s *Service) takeMoment(ctx context.Context) (string, error) {
 	defer cancel()
 	name, err := s.cfg.Backup.Now(ctx)
 	if err != nil {
-		err = fmt.Errorf("the backup has no moment for the undo (%v); run doctor", err)
+		err = fmt.Errorf("the backup has no restore point for the undo (%v); run doctor", err)
 	}
 	return name, err
 }

@@ -19,8 +19,8 @@ import (
 
 var (
 	errNoBackup = errors.New("the object's owner has no backup; start all nodes with --backup")
-	errNoMoment = errors.New("a rewind needs a moment; give its name, a time, or a duration " +
-		"such as 10m")
+	errNoMoment = errors.New("a rewind needs a restore point; give its name, a time, or a " +
+		"duration such as 10m")
 )
 
 // point returns a moment of an object in a cluster's backup. A relative time counts from now.

@@ -129,7 +129,7 @@ func conform(t *testing.T, b Bucket, many int) {
 	for _, name := range []string{"", "/a", "a/", "a//b", "../a", "a/../b", ".", "a/.hidden"} {
 		_, err := b.Get(ctx, name, 0, 1)
 		for _, err := range []error{err, b.Put(ctx, name, nil), b.Delete(ctx, name)} {
-			wantError(t, err, "is no name")
+			wantError(t, err, "is not the name")
 		}
 	}
 	_, err = b.Get(ctx, "ab", -1, 1)

@@ -14,7 +14,7 @@ func hidden(name string) bool { return name == "" || name[0] == '.' }
 // checkName refuses a name that could lead out of the bucket, or that no listing would show.
 func checkName(name string) error {
 	if !fs.ValidPath(name) || slices.ContainsFunc(strings.Split(name, "/"), hidden) {
-		return fmt.Errorf("%q is no name of a backup's file", name)
+		return fmt.Errorf("%q is not the name of a backup file", name)
 	}
 	return nil
 }

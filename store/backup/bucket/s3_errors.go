@@ -79,10 +79,10 @@ func remedyFor(e minio.ErrorResponse) string {
 	case "InvalidAccessKeyId", "SignatureDoesNotMatch":
 		return "check AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or ~/.aws/credentials"
 	case "ExpiredToken", "InvalidToken":
-		return "renew the keys and AWS_SESSION_TOKEN"
+		return "renew the credentials and AWS_SESSION_TOKEN"
 	case "AccessDenied":
-		return "check the keys, and allow them s3:ListBucket, s3:GetObject, s3:PutObject and " +
-			"s3:DeleteObject; if the bucket's policy demands encryption, put sse=AES256 or " +
+		return "check the credentials, and allow them s3:ListBucket, s3:GetObject, s3:PutObject " +
+			"and s3:DeleteObject; if the bucket's policy demands encryption, put sse=AES256 or " +
 			"sse=aws:kms into the URL"
 	case "AuthorizationHeaderMalformed", "InvalidRegion", "PermanentRedirect",
 		"IllegalLocationConstraintException":

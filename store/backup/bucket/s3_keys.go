@@ -38,8 +38,8 @@ func (k *keys) RetrieveWithCredContext(c *credentials.CredContext) (credentials.
 	if k.role != nil {
 		v, err := k.role.RetrieveWithCredContext(c)
 		if err != nil {
-			return v, keyError{fmt.Errorf("the machine's role gave no keys: %w; attach a role, "+
-				"or leave credentials=role out", err)}
+			return v, keyError{fmt.Errorf("the machine's role gave no credentials: %w; attach a "+
+				"role, or leave credentials=role out", err)}
 		}
 		return v, nil
 	}
@@ -69,12 +69,12 @@ func ownKeys(c *credentials.CredContext) (credentials.Value, error) {
 	case err == nil && v.AccessKeyID != "":
 		return v, nil
 	case errors.Is(err, fs.ErrPermission):
-		return v, fmt.Errorf("%w; let this user read the keys", err)
+		return v, fmt.Errorf("%w; let this user read the credentials", err)
 	case errors.Is(err, fs.ErrNotExist):
-		return v, errors.New("there are no keys; set AWS_ACCESS_KEY_ID and " +
+		return v, errors.New("there are no credentials; set AWS_ACCESS_KEY_ID and " +
 			"AWS_SECRET_ACCESS_KEY, write ~/.aws/credentials, or add credentials=role to the URL")
 	}
 	// The parser's error may quote a line with a secret.
-	return v, errors.New("the profile in ~/.aws or AWS_SHARED_CREDENTIALS_FILE gives no keys; " +
-		"check AWS_PROFILE, and its lines aws_access_key_id and aws_secret_access_key")
+	return v, errors.New("the profile in ~/.aws or AWS_SHARED_CREDENTIALS_FILE gives no " +
+		"credentials; check AWS_PROFILE, and its lines aws_access_key_id and aws_secret_access_key")
 }

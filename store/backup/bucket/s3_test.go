@@ -206,7 +206,7 @@ func TestS3Keys(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
 	wantError(t, put(""), "set both")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "")
-	wantError(t, put(""), "there are no keys", "credentials=role")
+	wantError(t, put(""), "there are no credentials", "credentials=role")
 
 	file := filepath.Join(os.Getenv("HOME"), ".aws", "credentials")
 	must(t, os.Mkdir(filepath.Dir(file), 0o700))

@@ -37,7 +37,7 @@ var styles = map[string]minio.BucketLookupType{
 }
 
 var (
-	errKeysInURL = errors.New("it has keys, which process lists and logs would show; " +
+	errKeysInURL = errors.New("it contains credentials, which process lists and logs would show; " +
 		"put them into AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or into ~/.aws/credentials")
 
 	keyParameter = regexp.MustCompile(`(?i)key|secret|token|password|signature`)
@@ -119,8 +119,8 @@ func (s *s3URL) setParameters(query string) error {
 	}
 	switch {
 	case all.Has("credentials") && !s.role:
-		return errors.New("credentials can only be role; leave it out to use the keys of " +
-			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or of ~/.aws/credentials")
+		return errors.New("credentials can only be role; leave it out to use the credentials in " +
+			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or in ~/.aws/credentials")
 	case s.region != "" && !regionName.MatchString(s.region):
 		return errors.New("its region is malformed; give a name such as eu-central-1")
 	case endpoint != "":

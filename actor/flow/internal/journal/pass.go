@@ -119,13 +119,13 @@ func (p *Pass) matches() error {
 		}
 	}
 	return fmt.Errorf("the code does not reach the stored step %q; if that was renamed, name it "+
-		"with Flow.Renamed; otherwise deploy code that takes this run's old way: by "+
-		"Flow.Version if the change came with a new version, and else by Flow.Has", first.Name)
+		"with Flow.Renamed; otherwise keep the old code path for this run: use Flow.Version if "+
+		"the change came with a new version, and Flow.Has if not", first.Name)
 }
 
 func changed(format string, args ...any) error {
-	return fmt.Errorf(format+"; deploy code that takes this run's old way, by Flow.Version or "+
-		"Flow.Has", args...)
+	return fmt.Errorf(format+"; keep the old code path for this run, using Flow.Version "+
+		"or Flow.Has", args...)
 }
 
 // Cancel finishes s if the run was canceled, and reports that. A Call that has left must end first,

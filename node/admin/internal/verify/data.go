@@ -168,7 +168,7 @@ func (s *dataAudit) verify(ctx context.Context, g ring.GroupID, said func(keys u
 		}
 		i, ok, err := replica.Inspect(e, g)
 		if err != nil {
-			bad(fmt.Sprintf("%v: node %v: cannot read its copy: %v", g, e.Identity().Node, err))
+			bad(fmt.Sprintf("%v: node %v: cannot read its replica: %v", g, e.Identity().Node, err))
 			continue
 		}
 		if !ok {

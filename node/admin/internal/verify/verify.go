@@ -89,7 +89,8 @@ func (v *verifier) finish() *ops.Verification {
 	v.bad(bad...)
 	v.Rings = ops.VerifiedRings{From: from, To: to}
 	if v.departed > 0 {
-		v.skip("%d copies that were removed from their groups and are kept for a while", v.departed)
+		v.skip("%d replicas that were removed from their groups and are kept for a while",
+			v.departed)
 	}
 	if v.truncated > 0 {
 		v.skip("tenures of %d shards up to the index in the column FROM: no replica remembers "+
@@ -101,8 +102,8 @@ func (v *verifier) finish() *ops.Verification {
 		if n > 3 {
 			some = append(some[:3], "…")
 		}
-		v.skip("whether the copies of %d shards agree on their latest entries (%s): "+
-			"they were not read at one index", n, strings.Join(some, ", "))
+		v.skip("whether the replicas of %d shards agree on their latest entries (%s): they were "+
+			"not read at one index", n, strings.Join(some, ", "))
 	}
 	v.OK = len(v.Violations) == 0
 	for _, s := range []*[]string{&v.Violations, &v.Unchecked} {

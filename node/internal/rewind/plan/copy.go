@@ -176,8 +176,8 @@ type Last struct {
 }
 
 // ErrHalfWritten means that a moment is no source: the object never had that state.
-var ErrHalfWritten = errors.New("the object was half written at that moment, " +
-	"by a rewind or an import; choose another moment")
+var ErrHalfWritten = errors.New("the object was half written at that restore point, by a rewind " +
+	"or an import; choose another restore point")
 
 // End emits the last batches, and returns what must wait until the object opens.
 func (c *Copy) End() (last Last, _ error) {
