@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/egress"
@@ -48,12 +47,6 @@ func newTransport(rules *egress.Rules, b *budget.Budget) *fetchTransport {
 		MaxResponseHeaderBytes: 256 << 10,
 	}
 	return t
-}
-
-func readFileLimit() int64 {
-	files := syscall.Rlimit{Cur: 1024}
-	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) // after an error, assume the usual limit
-	return int64(min(files.Cur, 1<<30))
 }
 
 // RoundTrip never repeats a request that may have had an effect. If a server hangs up, net/http

@@ -3,7 +3,6 @@ package engine
 import (
 	"os"
 
-	"golang.org/x/sys/unix"
 	"modernc.org/memory"
 )
 
@@ -117,8 +116,7 @@ func (h *heap) forgetTail(p uintptr) {
 // larger ones would occupy three times the memory that is counted.
 func (h *heap) releaseTails() {
 	for p, n := range h.tails {
-		// After an error the pages only stay resident.
-		_ = unix.Madvise(bytesAt(p+uintptr(blockSize(p)), n), unix.MADV_DONTNEED)
+		releasePages(p+uintptr(blockSize(p)), n)
 	}
 	clear(h.tails)
 	h.tailBytes = 0

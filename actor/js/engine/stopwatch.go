@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sys/unix"
 	"modernc.org/libc"
 )
 
@@ -110,12 +109,6 @@ func (vm *VM) readClock() {
 		w.spent += now - w.last
 	}
 	w.last = now
-}
-
-func readThreadClock() time.Duration {
-	var t unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &t) // it fails only for an unknown clock
-	return time.Duration(t.Nano())
 }
 
 // interrupt is the engine's callback after 10,000 calls and jumps, or when the watchdog asks.
