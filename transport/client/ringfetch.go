@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
@@ -123,7 +122,7 @@ func untrusted(failures map[string]error) (yes bool) {
 		switch {
 		case transport.CodeOf(err) == transport.CodeUntrusted:
 			yes = true
-		case !errors.Is(err, syscall.ECONNREFUSED):
+		case !errors.Is(err, errNoListener):
 			return false
 		}
 	}
