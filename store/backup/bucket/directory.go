@@ -139,7 +139,7 @@ func makeDirs(dir string) error {
 }
 
 func syncDir(dir string) error {
-	f, err := os.Open(dir)
+	f, err := openForSync(dir)
 	if err != nil {
 		return err
 	}

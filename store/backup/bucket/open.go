@@ -36,6 +36,8 @@ func open(text string) (Bucket, error) {
 		return nil, errors.New("it is empty; " + forms)
 	case text[0] == '"' || text[0] == '\'':
 		return nil, errors.New("it begins with a quotation mark; leave the marks out")
+	case filepath.IsAbs(text): // C:/backup has no scheme
+		return openPath(text)
 	case scheme == "s3":
 		return openS3(text)
 	case scheme == "file":
@@ -45,7 +47,7 @@ func open(text string) (Bucket, error) {
 			"s3://BUCKET/PREFIX?endpoint=%[1]s://HOST", scheme)
 	case m != nil && m[2] != "":
 		return nil, fmt.Errorf("%s: is not supported; %s", scheme, forms)
-	case looksRemote(text):
+	case looksRemote(filepath.ToSlash(text)):
 		return openDoubtfulPath(text)
 	}
 	return openPath(text)
@@ -58,12 +60,15 @@ func openFileURL(text string) (Bucket, error) {
 		return nil, errors.New("a file URL has three slashes and a path, as in " +
 			"file:///mnt/backup; or give the path alone")
 	}
+	if path := u.Path[1:]; filepath.VolumeName(path) != "" { // file:///C:/backup
+		return openPath(path)
+	}
 	return openPath(u.Path)
 }
 
 func openPath(path string) (Bucket, error) {
 	// No shell expands the tilde of --backup=~/backup, or of a variable in a file.
-	if path == "~" || strings.HasPrefix(path, "~/") {
+	if path == "~" || strings.HasPrefix(filepath.ToSlash(path), "~/") {
 		home, err := os.UserHomeDir()
 		if err != nil {
 			return nil, fmt.Errorf("%w; write the path without ~", err)
