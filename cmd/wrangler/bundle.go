@@ -261,9 +261,9 @@ func hasMark(in deploy.Input) bool {
 // name returns the name of an input.
 func (b *bundler) name(file string) string {
 	if rel, err := filepath.Rel(b.p.dir, file); err == nil {
-		return filepath.ToSlash(rel)
+		file = rel
 	}
-	return file
+	return filepath.ToSlash(file)
 }
 
 // shown returns the file of an input for a message.

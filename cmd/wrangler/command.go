@@ -11,8 +11,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 // command is the key build.
@@ -57,7 +58,7 @@ func (p *Project) RunCommand(ctx context.Context) error {
 	if p.o.Dev {
 		purpose = "dev"
 	}
-	c := exec.CommandContext(ctx, "/bin/sh", "-c", p.command.line)
+	c := system.ShellCommand(ctx, p.command.line)
 	c.Dir, c.Stdout, c.Stderr = p.command.dir, p.o.Output, p.o.Output
 	c.Env = c.Environ()
 	for name, value := range p.environ {
@@ -67,11 +68,8 @@ func (p *Project) RunCommand(ctx context.Context) error {
 	}
 	c.Env = append(c.Env, "WRANGLER_COMMAND="+purpose,
 		"PATH="+strings.Join(append(path, os.Getenv("PATH")), string(os.PathListSeparator)))
-	// The shell's children must end with it.
-	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
 	c.WaitDelay = time.Second // a daemon that it has started may keep the output open
-	if err := c.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
+	if err := system.RunTree(c); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		return fmt.Errorf("cannot build the project: build.command `%s`: %w", p.command.line, err)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -98,7 +99,7 @@ type metaImport struct {
 func newOutput(r api.BuildResult) (*output, error) {
 	out := &output{}
 	for _, f := range r.OutputFiles {
-		switch path.Base(f.Path) {
+		switch filepath.Base(f.Path) {
 		case "worker.js":
 			out.code = repairLoops(f.Contents)
 		case "worker.js.map":

@@ -2,7 +2,6 @@ package wrangler
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
 )
@@ -14,7 +13,7 @@ type probe struct{}
 // Wrangler reserves these names only under nodejs_compat_v2.
 func (b *bundler) isInstalled(build api.PluginBuild, a api.OnResolveArgs) bool {
 	if !b.c.PrefersPackages || !slices.Contains(nodeModules, a.Path) || a.Namespace == shimSpace ||
-		b.unenv != "" && strings.HasPrefix(a.Importer, b.unenv+"/") {
+		isBelow(a.Importer, b.unenv) {
 		return false
 	}
 	r := build.Resolve(a.Path, api.ResolveOptions{ResolveDir: a.ResolveDir, Kind: a.Kind,

@@ -126,7 +126,7 @@ func (b *bundler) resolveNodeShim(a api.OnResolveArgs) (r api.OnResolveResult, o
 // redirectPolyfill gives readable-stream the runtime's modules. It asks for npm's, as in
 // require("process/"), whose nextTick is a timer, and whose Buffer is another class.
 func (b *bundler) redirectPolyfill(a api.OnResolveArgs) string {
-	if b.streams != "" && !b.p.LowerAwait && strings.HasPrefix(a.Importer, b.streams+"/") {
+	if !b.p.LowerAwait && isBelow(a.Importer, b.streams) {
 		if module := "node:" + strings.TrimSuffix(a.Path, "/"); isBuiltin(module, false) {
 			return module
 		}

@@ -220,13 +220,22 @@ func isFile(file string) bool {
 	return err == nil && !info.IsDir()
 }
 
+// isBelow reports whether a file is in dir or its subdirectories. An empty dir has no files.
+func isBelow(file, dir string) bool {
+	return dir != "" && strings.HasPrefix(file, dir+string(filepath.Separator))
+}
+
 func realPath(file string) (string, error) {
 	if !filepath.IsAbs(file) {
 		here, err := os.Getwd()
 		if err != nil {
 			return "", err
 		}
-		file = here + "/" + file // Join would apply ".." before the links are followed
+		if filepath.VolumeName(here) == "" {
+			file = here + "/" + file // Abs would apply ".." before the links are followed
+		} else if file, err = filepath.Abs(file); err != nil { // Windows does, and has \a and C:a
+			return "", err
+		}
 	}
 	return filepath.EvalSymlinks(file)
 }

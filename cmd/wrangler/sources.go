@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -102,12 +103,13 @@ func (pkg *packageFile) isPure(file string) bool {
 	if !ok {
 		return pkg.SideEffects == false
 	}
+	name := strings.TrimPrefix(filepath.ToSlash(file), filepath.ToSlash(pkg.dir)+"/")
 	return !slices.ContainsFunc(globs, func(g any) bool {
 		glob, _ := g.(string)
 		if !strings.Contains(glob, "/") {
 			glob = "**/" + glob
 		}
-		ok, _ := doublestar.Match(filepath.Clean(glob), strings.TrimPrefix(file, pkg.dir+"/"))
+		ok, _ := doublestar.Match(path.Clean(glob), name)
 		return ok
 	})
 }
