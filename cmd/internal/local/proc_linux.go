@@ -9,6 +9,12 @@ import (
 	"time"
 )
 
+// These signals halt a process, and let it continue.
+const (
+	PauseSignal  = syscall.SIGSTOP
+	ResumeSignal = syscall.SIGCONT
+)
+
 // childAttr gives a child its own process group. The kernel kills it when this process ends, even
 // if it is halted.
 func childAttr() *syscall.SysProcAttr {

@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build unix && !linux
 
 package local
 
@@ -6,6 +6,12 @@ import (
 	"errors"
 	"syscall"
 	"time"
+)
+
+// These signals halt a process, and let it continue.
+const (
+	PauseSignal  = syscall.SIGSTOP
+	ResumeSignal = syscall.SIGCONT
 )
 
 // childAttr gives a child its own process group.
