@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -113,15 +114,15 @@ func TestAuthorizeOfTheManual(t *testing.T) {
 				t.Errorf("%+v: %d", c, got)
 			}
 		}
-		eventually(t, "the call and the alarm have counted", func() bool {
-			return runProgram(t, "call", "Counter/paid", "Get", "--server", server).stdout == "2\n"
+		cmdtest.Eventually(t, "the call and the alarm have counted", func() bool {
+			return cmdtest.Run(t, "call", "Counter/paid", "Get", "--server", server).Stdout == "2\n"
 		})
-		runProgram(t, "call", "Cart/ann", "Pay", "--as", "ben", "--server", server).
-			want(t, 1, "somebody else")
+		cmdtest.Run(t, "call", "Cart/ann", "Pay", "--as", "ben", "--server", server).
+			Want(t, 1, "somebody else")
 		for _, command := range []string{"call Cart/ann Refund", "objects Cart", "export",
 			"inspect Cart/ann", "delete Cart/ann --yes"} {
-			if o := runProgram(t, append(strings.Fields(command), "--server",
-				server)...); o.code != 0 {
+			if o := cmdtest.Run(t, append(strings.Fields(command), "--server",
+				server)...); o.Code != 0 {
 				t.Errorf("%+v", o)
 			}
 		}

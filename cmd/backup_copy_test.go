@@ -8,16 +8,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestArchivePageWorksBesideAWriter(t *testing.T) {
 	slowtest.Only(t)
 	ctx, dir := t.Context(), t.TempDir()
-	n := startNodes(t, 1, "--shards", "4", "--timing", "slow",
+	n := cmdtest.StartNodes(t, 1, "--shards", "4", "--timing", "slow",
 		"--backup", filepath.Join(dir, "backups"))[0]
-	wantAnswer(ctx, t, "call Counter/a Increment 777 --server "+n.listen, 0, "777")
-	at := " --at " + runProgram(t, "backup", "now", "--server", n.listen).stdout
+	wantAnswer(ctx, t, "call Counter/a Increment 777 --server "+n.Listen, 0, "777")
+	at := " --at " + cmdtest.Run(t, "backup", "now", "--server", n.Listen).Stdout
 	lines := commandsOf(t, "docs/archive.md", "ringfence ")
 	t.Run("commands", func(t *testing.T) {
 		t.Chdir(dir)
@@ -33,21 +34,21 @@ func TestArchivePageWorksBesideAWriter(t *testing.T) {
 		wantAnswer(ctx, t, "backup prune archive --keep 1s", 0, "only --copies")
 		wantAnswer(ctx, t, "restore --data marked --from archive"+at, 0, "restored")
 	})
-	n.kill(t)
-	n.args[2] = filepath.Join(dir, "marked")
-	n.start(t)
-	n.waitServing(t)
-	wantAnswer(ctx, t, "call Counter/a Get --server "+n.listen, 0, "777")
+	n.Kill(t)
+	n.Args[2] = filepath.Join(dir, "marked")
+	n.Start(t)
+	n.WaitServing(t)
+	wantAnswer(ctx, t, "call Counter/a Get --server "+n.Listen, 0, "777")
 }
 
 func TestExistingCopyIsNotReportedAsEncrypted(t *testing.T) {
 	slowtest.Only(t)
 	t.Chdir(t.TempDir())
-	n := startNodes(t, 1, "--shards", "2", "--timing", "slow", "--backup", "backups")[0]
-	runProgram(t, "backup", "now", "--server", n.listen).want(t, 0)
-	n.kill(t)
+	n := cmdtest.StartNodes(t, 1, "--shards", "2", "--timing", "slow", "--backup", "backups")[0]
+	cmdtest.Run(t, "backup", "now", "--server", n.Listen).Want(t, 0)
+	n.Kill(t)
 	for _, name := range []string{"old", "new"} {
-		key := runProgram(t, "backup", "keygen").stdout
+		key := cmdtest.Run(t, "backup", "keygen").Stdout
 		if err := os.WriteFile(name, []byte(key), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
@@ -34,16 +35,16 @@ func TestBackupDrill(t *testing.T) {
 			if started++; started == 1 {
 				args = append(args, "--shards", "2")
 			}
-			if !startNode(t, args).wait(time.After(time.Minute), nil, "serving at") {
+			if !startNode(t, args).Wait(time.After(time.Minute), nil, "serving at") {
 				t.Fatalf("%s does not serve", c[2])
 			}
 			continue
 		}
-		o := runProgram(t, args...)
-		if o.want(t, 0); c[1] != "" {
-			moment = strings.TrimSpace(o.stdout)
-		} else if c[3] != "" && strings.TrimSpace(o.stdout) != c[3] {
-			t.Errorf("%s printed %q, want %q", c[2], o.stdout, c[3])
+		o := cmdtest.Run(t, args...)
+		if o.Want(t, 0); c[1] != "" {
+			moment = strings.TrimSpace(o.Stdout)
+		} else if c[3] != "" && strings.TrimSpace(o.Stdout) != c[3] {
+			t.Errorf("%s printed %q, want %q", c[2], o.Stdout, c[3])
 		}
 	}
 	if started != 2 || !regexp.MustCompile(`^[0-9a-f]{8}-\d+-\d+$`).MatchString(moment) {
@@ -51,13 +52,14 @@ func TestBackupDrill(t *testing.T) {
 	}
 
 	var s node.Status
-	runProgram(t, "status", "--json").result(t, &s)
+	cmdtest.Run(t, "status", "--json").Decode(t, &s)
 	if b := s.Backup; b == nil || b.Newest == "" || b.EverySeconds != 2 ||
 		b.KeepSeconds != 7*86400 {
 		t.Fatalf("the status has the backup %+v", b)
 	}
-	if o := runProgram(t, "status"); !strings.Contains(o.stdout, "backups  the newest moment is ") {
-		t.Errorf("status prints\n%s", o.stdout)
+	if o := cmdtest.Run(t, "status"); !strings.Contains(o.Stdout,
+		"backups  the newest moment is ") {
+		t.Errorf("status prints\n%s", o.Stdout)
 	}
 	served, without := get(t, "http://"+at[0].HTTP+"/metrics"),
 		get(t, "http://"+at[1].HTTP+"/metrics")
@@ -66,17 +68,17 @@ func TestBackupDrill(t *testing.T) {
 			t.Errorf("a node must have the metric %s if, and only if, it has --backup", name)
 		}
 	}
-	runProgram(t, "backup", "now", "--server", at[1].Listen).want(t, 1, "--backup")
+	cmdtest.Run(t, "backup", "now", "--server", at[1].Listen).Want(t, 1, "--backup")
 
 	var list backupList
-	runProgram(t, "backup", "list", "backups/", "--json", "--cluster", s.Cluster).result(t, &list)
+	cmdtest.Run(t, "backup", "list", "backups/", "--json", "--cluster", s.Cluster).Decode(t, &list)
 	if l := list.Clusters[0]; l.Shards != 2 || l.Bytes == 0 || len(l.Spans) != 1 {
 		t.Errorf("the list is %+v", l)
 	}
-	runProgram(t, "backup", "list", "backups", "--cluster", "other").want(t, 1, s.Cluster)
-	o := runProgram(t, "__complete", "backup", "verify", "backups", "--cluster", "")
-	if !strings.HasPrefix(o.stdout, s.Cluster+"\n") {
-		t.Errorf("--cluster is completed with %q", o.stdout)
+	cmdtest.Run(t, "backup", "list", "backups", "--cluster", "other").Want(t, 1, s.Cluster)
+	o := cmdtest.Run(t, "__complete", "backup", "verify", "backups", "--cluster", "")
+	if !strings.HasPrefix(o.Stdout, s.Cluster+"\n") {
+		t.Errorf("--cluster is completed with %q", o.Stdout)
 	}
 
 	var cut string
@@ -90,8 +92,8 @@ func TestBackupDrill(t *testing.T) {
 	if err != nil || os.Truncate(cut, 20) != nil {
 		t.Fatalf("cannot cut %q: %v", cut, err)
 	}
-	o = runProgram(t, "backup", "verify", "backups")
-	if name := cut[strings.Index(cut, "base"):]; o.code != 1 || !strings.Contains(o.stdout, name) {
+	o = cmdtest.Run(t, "backup", "verify", "backups")
+	if name := cut[strings.Index(cut, "base"):]; o.Code != 1 || !strings.Contains(o.Stdout, name) {
 		t.Errorf("with %s cut: %+v", name, o)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -28,9 +29,9 @@ func TestBackupUsage(t *testing.T) {
 		{"backup list nowhere", 1, "no backup in"},
 		{"backup verify .", 1, "no backup in"},
 	} {
-		o := runProgram(t, strings.Fields(c.args)...)
-		if o.want(t, c.code, c.want); strings.Contains(o.stderr, "hush") {
-			t.Errorf("%s prints the secret: %s", c.args, o.stderr)
+		o := cmdtest.Run(t, strings.Fields(c.args)...)
+		if o.Want(t, c.code, c.want); strings.Contains(o.Stderr, "hush") {
+			t.Errorf("%s prints the secret: %s", c.args, o.Stderr)
 		}
 	}
 	if left, _ := os.ReadDir("."); len(left) > 0 {

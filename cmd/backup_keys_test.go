@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -13,20 +14,20 @@ func TestCommandsNeedTheBackupKey(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	newKeyFlag := func() string {
-		path, key := filepath.Join(t.TempDir(), "key"), runProgram(t, "backup", "keygen").stdout
+		path, key := filepath.Join(t.TempDir(), "key"), cmdtest.Run(t, "backup", "keygen").Stdout
 		if err := os.WriteFile(path, []byte(key), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return "--backup-key-file=" + path
 	}
 	right, wrong, dir := newKeyFlag(), newKeyFlag(), t.TempDir()
-	runProgram(t, "node", "--data", t.TempDir(), right).want(t, exitUsage, "needs --backup")
-	n := startNodes(t, 1, "--shards", "2", "--backup", dir, right)[0]
-	runProgram(t, "backup", "now", "--server", n.listen).want(t, 0)
-	n.kill(t)
+	cmdtest.Run(t, "node", "--data", t.TempDir(), right).Want(t, exitUsage, "needs --backup")
+	n := cmdtest.StartNodes(t, 1, "--shards", "2", "--backup", dir, right)[0]
+	cmdtest.Run(t, "backup", "now", "--server", n.Listen).Want(t, 0)
+	n.Kill(t)
 
 	var list backupList
-	runProgram(t, "backup", "list", dir, "--json", right).result(t, &list)
+	cmdtest.Run(t, "backup", "list", dir, "--json", right).Decode(t, &list)
 	if l := list.Clusters[0]; l.Unencrypted > 0 || l.Keys[0] != (listedKey{l.Key, l.Files}) {
 		t.Errorf("a new backup is not encrypted throughout: %+v", l)
 	}
@@ -38,13 +39,13 @@ func TestCommandsNeedTheBackupKey(t *testing.T) {
 		{"restore", "--from", dir, "--data", t.TempDir()},
 	} {
 		for want, flags := range map[string][]string{"no key": nil, "wrong key": {wrong}} {
-			o := runProgram(t, append(args, flags...)...)
-			if o.code != exitError || !strings.Contains(o.stdout+o.stderr, want) ||
-				strings.Contains(o.stdout, "fault") {
+			o := cmdtest.Run(t, append(args, flags...)...)
+			if o.Code != exitError || !strings.Contains(o.Stdout+o.Stderr, want) ||
+				strings.Contains(o.Stdout, "fault") {
 				t.Errorf("with %s: %+v", want, o)
 			}
 		}
-		runProgram(t, append(args, right+".none")...).want(t, exitUsage, "key file")
-		runProgram(t, append(args, wrong, right)...).want(t, 0)
+		cmdtest.Run(t, append(args, right+".none")...).Want(t, exitUsage, "key file")
+		cmdtest.Run(t, append(args, wrong, right)...).Want(t, 0)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
@@ -94,10 +95,10 @@ func peakOf(p *os.Process) int {
 }
 
 // peakMiB returns the highest resident memory of nodes since the last call.
-func peakMiB(nodes ...*nodeProcess) (peaks []int) {
+func peakMiB(nodes ...*cmdtest.Node) (peaks []int) {
 	for _, n := range nodes {
-		peaks = append(peaks, peakOf(n.cmd.Process)>>10)
-		_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", n.cmd.Process.Pid), []byte("5"), 0)
+		peaks = append(peaks, peakOf(n.Cmd.Process)>>10)
+		_ = os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", n.Cmd.Process.Pid), []byte("5"), 0)
 	}
 	return peaks
 }
@@ -105,7 +106,7 @@ func peakMiB(nodes ...*nodeProcess) (peaks []int) {
 // measured runs a command beside during, and logs its time and memory.
 func measured(t *testing.T, during func(), args ...string) {
 	t.Helper()
-	c, began := program(t.Context(), args...), time.Now()
+	c, began := cmdtest.Command(t.Context(), args...), time.Now()
 	var out strings.Builder
 	c.Stdout, c.Stderr = &out, &out
 	if err := c.Start(); err != nil {
@@ -132,8 +133,8 @@ func measured(t *testing.T, during func(), args ...string) {
 // in a state that it had.
 func TestBackupThroughFaults(t *testing.T) {
 	slowtest.Only(t)
-	nodes := startNodes(t, 3, "--shards", "16", "--timing", "slow")
-	servers := []string{nodes[0].listen, nodes[1].listen, nodes[2].listen}
+	nodes := cmdtest.StartNodes(t, 3, "--shards", "16", "--timing", "slow")
+	servers := []string{nodes[0].Listen, nodes[1].Listen, nodes[2].Listen}
 	cl, err := client.Dial(t.Context(), servers, nil)
 	if err != nil {
 		t.Fatal(err)
@@ -185,7 +186,7 @@ func TestBackupThroughFaults(t *testing.T) {
 	start := l.calls.Load()
 	peakMiB(nodes...)
 	enough := start + slowtest.Pick[int64](500, 5000)
-	eventually(t, "the load runs", func() bool { return l.calls.Load() > enough })
+	cmdtest.Eventually(t, "the load runs", func() bool { return l.calls.Load() > enough })
 	t.Logf("nodes under load: %v MiB", peakMiB(nodes...))
 	before := make([]int64, len(l.numbers))
 	for i := range before {
@@ -214,15 +215,15 @@ func TestBackupThroughFaults(t *testing.T) {
 		if _, err := io.CopyN(out, in, 1); err != nil {
 			t.Fatal(err)
 		}
-		_ = nodes[1].cmd.Process.Signal(syscall.SIGTERM)
+		_ = nodes[1].Cmd.Process.Signal(syscall.SIGTERM)
 		if _, err := io.CopyN(out, in, int64(*backupMB)<<18); err != nil {
 			t.Fatal(err)
 		}
-		<-nodes[1].ended
-		nodes[1].start(t)
-		nodes[1].waitServing(t)
+		<-nodes[1].Ended
+		nodes[1].Start(t)
+		nodes[1].WaitServing(t)
 		t.Logf("node 1 before it is killed: %v MiB", peakMiB(nodes[0]))
-		_ = nodes[0].cmd.Process.Kill()
+		_ = nodes[0].Cmd.Process.Kill()
 		n, err := io.Copy(out, in)
 		if err != nil || n == 0 {
 			t.Fatalf("%d bytes after the faults: %v", n, err)
@@ -234,18 +235,18 @@ func TestBackupThroughFaults(t *testing.T) {
 	t.Logf("%d MiB, beside %d calls; nodes 2 and 3: %v MiB", st.Size()>>20, l.calls.Load()-start,
 		peakMiB(nodes[1:]...))
 	for _, n := range nodes[1:] {
-		_ = n.cmd.Process.Kill()
+		_ = n.Cmd.Process.Kill()
 	}
 
-	restored := startNodes(t, 3, "--shards", "7", "--timing", "slow")
-	measured(t, func() {}, "import", backup, "--server", restored[0].listen,
+	restored := cmdtest.StartNodes(t, 3, "--shards", "7", "--timing", "slow")
+	measured(t, func() {}, "import", backup, "--server", restored[0].Listen,
 		"--timeout", "2m")
 	t.Logf("nodes: %v MiB", peakMiB(restored...))
-	if l.cl, err = client.Dial(t.Context(), []string{restored[0].listen}, nil); err != nil {
+	if l.cl, err = client.Dial(t.Context(), []string{restored[0].Listen}, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer l.cl.Close()
-	l.checkSmall(ops.New(l.cl, []string{restored[0].listen}, time.Minute), before)
+	l.checkSmall(ops.New(l.cl, []string{restored[0].Listen}, time.Minute), before)
 	got := 0
 	if l.call("Sheet", "s", "Check", nil, &got, "check"); got != rows {
 		t.Errorf("the database is unsound, or has not %d rows: %d", rows, got)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -122,13 +123,14 @@ func TestBackupUnderLoad(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "each object to have some writes", func() bool { return least.Load() == objects })
-	export := runProgram(t, "export", "--server", from.server())
+	cmdtest.Eventually(t, "each object to have some writes",
+		func() bool { return least.Load() == objects })
+	export := cmdtest.Run(t, "export", "--server", from.server())
 	end()
-	export.want(t, 0)
+	export.Want(t, 0)
 
 	numbers := map[string]int64{}
-	for _, line := range linesOf("Several", export.stdout) {
+	for _, line := range linesOf("Several", export.Stdout) {
 		var e exportedSeveral
 		if err := json.Unmarshal([]byte(line), &e); err != nil || e.number() < 20 {
 			t.Errorf("%v: not of one moment: %s", err, line)
@@ -140,16 +142,16 @@ func TestBackupUnderLoad(t *testing.T) {
 	}
 
 	backup := filepath.Join(t.TempDir(), "backup.jsonl")
-	if err := os.WriteFile(backup, []byte(export.stdout), 0o600); err != nil {
+	if err := os.WriteFile(backup, []byte(export.Stdout), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	to := startNodes(t, 1, "--shards", "7")[0].listen
-	runProgram(t, "import", backup, "--server", to).want(t, 0)
+	to := cmdtest.StartNodes(t, 1, "--shards", "7")[0].Listen
+	cmdtest.Run(t, "import", backup, "--server", to).Want(t, 0)
 	same := func(when string) {
 		t.Helper()
-		again := runProgram(t, "export", "Several", "--server", to)
-		if got, want := linesOf("Several", again.stdout),
-			linesOf("Several", export.stdout); !slices.Equal(got, want) {
+		again := cmdtest.Run(t, "export", "Several", "--server", to)
+		if got, want := linesOf("Several", again.Stdout),
+			linesOf("Several", export.Stdout); !slices.Equal(got, want) {
 			t.Errorf("%s: got\n%s\nwant\n%s", when, got, want)
 		}
 	}

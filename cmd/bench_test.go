@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/freeport"
@@ -25,13 +26,13 @@ import (
 // election takes all its time.
 func measure(t *testing.T, args ...string) (results []*bench.Result) {
 	t.Helper()
-	eventually(t, fmt.Sprint(args, " completes an operation"), func() bool {
-		o := runProgram(t, args...)
-		if strings.Contains(o.stderr, "nothing was written") {
+	cmdtest.Eventually(t, fmt.Sprint(args, " completes an operation"), func() bool {
+		o := cmdtest.Run(t, args...)
+		if strings.Contains(o.Stderr, "nothing was written") {
 			return false
 		}
 		results = nil
-		o.result(t, &results)
+		o.Decode(t, &results)
 		return !slices.ContainsFunc(results, func(r *bench.Result) bool { return r.Ops == 0 })
 	})
 	return results
@@ -102,10 +103,10 @@ func TestBenchKill(t *testing.T) {
 	t.Parallel()
 	var results []*bench.Result
 	picture := filepath.Join(t.TempDir(), "kill.svg")
-	runProgram(
+	cmdtest.Run(
 		t, "bench", "kill", "--callers", "32", "--objects", "16", "--rate", "400", "--warmup", "0s",
 		"--duration", "900ms", "--json", "--plot", picture,
-	).result(t, &results)
+	).Decode(t, &results)
 	r := results[0]
 	if r.Nodes != 3 || r.Check == nil || !r.Check.OK || len(r.Phases) != 5 ||
 		len(r.Series.Events) != 2 || runtime.GOOS == "linux" && r.CPUPerOp <= 0 {
@@ -186,17 +187,17 @@ func TestBenchFindsMetrics(t *testing.T) {
 	}
 	go other.Serve(ln)
 	defer other.Close()
-	p := &nodeProcess{
-		number: 1,
-		listen: local.Addr(port),
-		err:    newLines(),
-		args: []string{"node", "--data", t.TempDir(), "--listen", local.Addr(port),
+	p := &cmdtest.Node{
+		Number: 1,
+		Listen: local.Addr(port),
+		Err:    cmdtest.NewOutput(),
+		Args: []string{"node", "--data", t.TempDir(), "--listen", local.Addr(port),
 			"--http", ":" + strconv.Itoa(port+3), "--bootstrap-expect", "1"},
 	}
-	p.start(t)
-	p.waitServing(t)
+	p.Start(t)
+	p.WaitServing(t)
 	results := measure(t, "bench", "read", "--objects", "10", "--callers", "2", "--warmup", "0s",
-		"--duration", "300ms", "--json", "--server", p.listen)
+		"--duration", "300ms", "--json", "--server", p.Listen)
 	if results[0].CPUPerOp <= 0 {
 		t.Errorf("the node's processor time is not known: %+v", results[0])
 	}

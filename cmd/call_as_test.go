@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 )
@@ -60,17 +61,17 @@ func startMirrors(t *testing.T, tls string) (at local.Addrs, calls *atomic.Int64
 	return at, calls
 }
 
-func askMirror(t *testing.T, at local.Addrs, flags ...string) outcome {
+func askMirror(t *testing.T, at local.Addrs, flags ...string) cmdtest.Outcome {
 	t.Helper()
-	return runProgram(t, append([]string{"call", "Mirror/a", "Who", "--server", at.Listen},
+	return cmdtest.Run(t, append([]string{"call", "Mirror/a", "Who", "--server", at.Listen},
 		flags...)...)
 }
 
-func wantSeenAs(t *testing.T, o outcome, want string) {
+func wantSeenAs(t *testing.T, o cmdtest.Outcome, want string) {
 	t.Helper()
 	var got string
-	if o.result(t, &got); got != want {
-		t.Errorf("%s: the method sees %q, want %q", o.commandLineAsRun, got, want)
+	if o.Decode(t, &got); got != want {
+		t.Errorf("%s: the method sees %q, want %q", o.Line, got, want)
 	}
 }
 
@@ -90,12 +91,12 @@ func TestOperatorsActAsAUser(t *testing.T) {
 	wantSeenAs(t, askMirror(t, at, "--as", "a/n:n ü"), ":a/n:n ü")
 	wantSeenAs(t, askMirror(t, at, "--as", "ann", "--as-role", "user"), "user:ann")
 	wantSeenAs(t, askMirror(t, at, "--as-role", "guest"), "guest:")
-	askMirror(t, at, "--as", "eve", "--as-role", "user").want(t, exitError, "eve may not")
-	askMirror(t, at, "--as", "", "--as-role", "user").want(t, exitUsage, "--as")
-	askMirror(t, at, "--as", strings.Repeat("n", 257)).want(t, exitError, "256 bytes")
+	askMirror(t, at, "--as", "eve", "--as-role", "user").Want(t, exitError, "eve may not")
+	askMirror(t, at, "--as", "", "--as-role", "user").Want(t, exitUsage, "--as")
+	askMirror(t, at, "--as", strings.Repeat("n", 257)).Want(t, exitError, "256 bytes")
 	polish := []string{"call", "Mirror/a", "Polish", "--server", at.Listen}
-	runProgram(t, polish...).want(t, 0)
-	runProgram(t, append(polish, "--as", "ann")...).want(t, exitError, "Polish")
+	cmdtest.Run(t, polish...).Want(t, 0)
+	cmdtest.Run(t, append(polish, "--as", "ann")...).Want(t, exitError, "Polish")
 
 	wantAdminCall(t, at, "call", "", 200, `"admin:"`)
 	wantAdminCall(t, at, "call-as", `,"as":{"name":"ann","role":"user"}`, 200, `"user:ann"`)
@@ -113,7 +114,7 @@ func TestOnlyGatewaysAndNodesNameUsersUnderTLS(t *testing.T) {
 	at, calls := startMirrors(t, certs.issue("node", "n"))
 	for _, role := range []string{"admin", "client", "reader"} {
 		askMirror(t, at, "--as", "ann", "--tls", certs.issue(role, "ben")).
-			want(t, exitError, "role "+role, "gateway")
+			Want(t, exitError, "role "+role, "gateway")
 	}
 	wantAdminCall(t, at, "call-as", `,"as":{"name":"ann"}`, 403, "gateway")
 	if n := calls.Load(); n != 0 {

@@ -3,11 +3,13 @@ package cmd
 import (
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 func TestCompletion(t *testing.T) {
 	c := sharedCluster.get(t)
-	runProgram(t, "call", "Counter/complete-me", "Increment", "1", "--server", c.server()).want(t,
+	cmdtest.Run(t, "call", "Counter/complete-me", "Increment", "1", "--server", c.server()).Want(t,
 		0)
 	for _, x := range []struct{ args, want string }{
 		{"inspect Count", "Counter/"},
@@ -19,14 +21,14 @@ func TestCompletion(t *testing.T) {
 		args := append([]string{"__complete"}, strings.Split(x.args, " ")...)
 		args = append(args[:2:2], append([]string{"--server", c.server()}, args[2:]...)...)
 		// Completion prints nothing if the cluster takes longer than a second.
-		eventually(t, x.args+" completes to "+x.want, func() bool {
-			return strings.Contains(runProgram(t, args...).stdout, x.want)
+		cmdtest.Eventually(t, x.args+" completes to "+x.want, func() bool {
+			return strings.Contains(cmdtest.Run(t, args...).Stdout, x.want)
 		})
 	}
 	for _, shell := range []string{"bash", "zsh", "fish"} {
-		if o := runProgram(t, "completion", shell); o.code != 0 ||
-			!strings.Contains(o.stdout, "__complete") {
-			t.Errorf("no script for %s: %s", shell, o.stderr)
+		if o := cmdtest.Run(t, "completion", shell); o.Code != 0 ||
+			!strings.Contains(o.Stdout, "__complete") {
+			t.Errorf("no script for %s: %s", shell, o.Stderr)
 		}
 	}
 }

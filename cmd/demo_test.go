@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -27,7 +28,7 @@ func TestDemo(t *testing.T) {
 	// twenty seconds on an idle machine
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	c := program(ctx, "demo", "--json")
+	c := cmdtest.Command(ctx, "demo", "--json")
 	c.Env = append(c.Env, "TMPDIR="+dir)
 	var stdout, stderr strings.Builder
 	c.Stdout, c.Stderr = &stdout, &stderr
@@ -63,7 +64,7 @@ func TestDemoInterrupted(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	dir := t.TempDir()
-	c := program(t.Context(), "demo")
+	c := cmdtest.Command(t.Context(), "demo")
 	c.Env = append(c.Env, "TMPDIR="+dir)
 	out, err := c.StdoutPipe()
 	if err != nil {

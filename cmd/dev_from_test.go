@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
@@ -66,22 +67,22 @@ func (d *diary) Crash(context.Context) error {
 
 // copies stops the nodes when all their copies have everything, and returns what each copy has
 // stored. Objects of the class Counter are left out: other load runs on them.
-func copies(t *testing.T, nodes []*nodeProcess) []map[string]string {
+func copies(t *testing.T, nodes []*cmdtest.Node) []map[string]string {
 	t.Helper()
 	var servers []string
 	for _, n := range nodes {
-		servers = append(servers, n.listen)
+		servers = append(servers, n.Listen)
 	}
-	eventually(t, "the copies have everything", func() bool {
+	cmdtest.Eventually(t, "the copies have everything", func() bool {
 		v := verify(t, 0, "--server", strings.Join(servers, ","))
 		return !strings.Contains(strings.Join(v.Unchecked, "\n"), "at one index")
 	})
 	for _, n := range nodes {
-		n.terminate(t)
+		n.Terminate(t)
 	}
 	var all []map[string]string
 	for i, n := range nodes {
-		e, err := store.OpenReadOnly(n.args[2], store.Options{})
+		e, err := store.OpenReadOnly(n.Args[2], store.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -115,45 +116,45 @@ func copies(t *testing.T, nodes []*nodeProcess) []map[string]string {
 func TestDevFromChangesNothing(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
-	nodes := startNodes(t, 3, "--timing", "slow")
-	server := nodes[0].listen + "," + nodes[1].listen
-	inCluster := func(args ...string) outcome {
-		return runProgram(t, append([]string{"call", "--server", server}, args...)...)
+	nodes := cmdtest.StartNodes(t, 3, "--timing", "slow")
+	server := nodes[0].Listen + "," + nodes[1].Listen
+	inCluster := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append([]string{"call", "--server", server}, args...)...)
 	}
 	for _, key := range []string{"a", "b", "c"} {
-		inCluster("Diary/"+key, "Write", `"real"`, "--idempotency-key", "first").want(t, 0)
-		inCluster("Diary/"+key, "Remind", "3600000").want(t, 0)
+		inCluster("Diary/"+key, "Write", `"real"`, "--idempotency-key", "first").Want(t, 0)
+		inCluster("Diary/"+key, "Remind", "3600000").Want(t, 0)
 	}
 	before := copies(t, nodes)
 	for _, n := range nodes {
-		n.start(t)
+		n.Start(t)
 	}
 	for _, n := range nodes {
-		n.waitServing(t)
+		n.WaitServing(t)
 	}
-	stopLoad := load(t, nodes[0].listen)
+	stopLoad := load(t, nodes[0].Listen)
 
 	dir := t.TempDir()
 	d := startDev(t, dir, "--from", server)
 	lines := func(want string, args ...string) {
 		t.Helper()
-		if o := d.call(args...); o.code != 0 || strings.TrimSpace(o.stdout) != want {
-			t.Errorf("%q: got %s%s, want %s", args, o.stdout, o.stderr, want)
+		if o := d.call(args...); o.Code != 0 || strings.TrimSpace(o.Stdout) != want {
+			t.Errorf("%q: got %s%s, want %s", args, o.Stdout, o.Stderr, want)
 		}
 	}
 	lines(`["real"]`, "Diary/a", "Write", `"real"`, "--idempotency-key", "first")
 	lines(`["real","draft"]`, "Diary/a", "Write", `"draft"`)
-	d.call("Diary/a", "Remind", "1").want(t, 0)
+	d.call("Diary/a", "Remind", "1").Want(t, 0)
 	d.wait("(alarm)")
 	lines(`["real","draft","alarm"]`, "Diary/a", "Read")
-	d.call("Diary/b", "Burn").want(t, 0)
+	d.call("Diary/b", "Burn").Want(t, 0)
 	lines(`["new"]`, "Diary/b", "Write", `"new"`)
 	lines(`["new"]`, "Diary/nobody", "Write", `"new"`)
-	d.call("Diary/c", "Crash", "--timeout", "20s").want(t, 3)
+	d.call("Diary/c", "Crash", "--timeout", "20s").Want(t, 3)
 	if t.Failed() {
 		return // the session may not end
 	}
-	<-d.ended
+	<-d.Ended
 	if _, err := os.Stat(filepath.Join(dir, ".ringfence",
 		"ringfence-session")); !os.IsNotExist(err) {
 		t.Errorf("the session's data is still there: %v", err)
@@ -211,25 +212,25 @@ func TestDevLive(t *testing.T) {
 	counter, own := c.unused("Counter"), c.unused("Diary")
 	_, key, _ := strings.Cut(counter, "/")
 	d := startDev(t, t.TempDir(), "--from", c.server(), "--live", "Counter", "--yes")
-	if !strings.Contains(d.out.String(), "Warning: calls of Counter go to cluster ") {
-		t.Errorf("no warning:\n%s", d.out)
+	if !strings.Contains(d.Out.String(), "Warning: calls of Counter go to cluster ") {
+		t.Errorf("no warning:\n%s", d.Out)
 	}
 	var n int64
-	if d.call(counter, "Increment", "5").result(t, &n); n != 5 {
+	if d.call(counter, "Increment", "5").Decode(t, &n); n != 5 {
 		t.Errorf("from outside: %d, want 5", n)
 	}
-	if d.call(own, "Count", string(must(json.Marshal(key)))).result(t, &n); n != 6 {
+	if d.call(own, "Count", string(must(json.Marshal(key)))).Decode(t, &n); n != 6 {
 		t.Errorf("from an object: %d, want 6", n)
 	}
-	d.call(own, "Write", `"draft"`).want(t, 0)
-	if runProgram(t, "call", counter, "Get", "--server", c.server()).result(t, &n); n != 6 {
+	d.call(own, "Write", `"draft"`).Want(t, 0)
+	if cmdtest.Run(t, "call", counter, "Get", "--server", c.server()).Decode(t, &n); n != 6 {
 		t.Errorf("the cluster's counter is %d, want 6", n)
 	}
-	if o := runProgram(t, "call", own, "Read", "--server",
-		c.server()); strings.Contains(o.stdout, "draft") {
-		t.Errorf("the cluster has what was written in the session: %s", o.stdout)
+	if o := cmdtest.Run(t, "call", own, "Read", "--server",
+		c.server()); strings.Contains(o.Stdout, "draft") {
+		t.Errorf("the cluster has what was written in the session: %s", o.Stdout)
 	}
-	d.call("Nowhere/x", "Get").want(t, 1, `no class "Nowhere"`, "--live Nowhere")
+	d.call("Nowhere/x", "Get").Want(t, 1, `no class "Nowhere"`, "--live Nowhere")
 	d.stop()
 }
 
@@ -248,19 +249,19 @@ func TestDevFromErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	closed.Close()
-	dev := func(args ...string) outcome {
-		return runProgram(t, append([]string{"dev", "--data", t.TempDir(), "--base-port", "0"},
+	dev := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append([]string{"dev", "--data", t.TempDir(), "--base-port", "0"},
 			args...)...)
 	}
-	dev("--live", "Counter").want(t, 2, "need --from")
-	dev("--from", "nowhere").want(t, 2, "--from", "HOST:PORT")
-	dev("--from", closed.Addr().String()).want(t, 1, "--from", closed.Addr().String(), "refused")
-	dev("--from", c.server(), "--live", "Nowhere", "--yes").want(t, 1, "--live Nowhere",
+	dev("--live", "Counter").Want(t, 2, "need --from")
+	dev("--from", "nowhere").Want(t, 2, "--from", "HOST:PORT")
+	dev("--from", closed.Addr().String()).Want(t, 1, "--from", closed.Addr().String(), "refused")
+	dev("--from", c.server(), "--live", "Nowhere", "--yes").Want(t, 1, "--live Nowhere",
 		"no node of cluster")
 	o := dev("--from", c.server(), "--live", "Counter")
-	if o.code != 2 || !strings.Contains(o.stderr, "calls of Counter go to cluster") ||
-		!strings.Contains(o.stderr, "pass --yes") {
-		t.Errorf("without a terminal: code %d, %s", o.code, o.stderr)
+	if o.Code != 2 || !strings.Contains(o.Stderr, "calls of Counter go to cluster") ||
+		!strings.Contains(o.Stderr, "pass --yes") {
+		t.Errorf("without a terminal: code %d, %s", o.Code, o.Stderr)
 	}
 }
 
@@ -277,13 +278,13 @@ func TestDevFromEncrypted(t *testing.T) {
 		}
 	}()
 	_, tls, _ := strings.Cut(c.calls[0], "--tls ")
-	runProgram(t, "call", "Diary/a", "Write", `"real"`, "--server", c.server(), "--tls",
-		tls).want(t, 0)
+	cmdtest.Run(t, "call", "Diary/a", "Write", `"real"`, "--server", c.server(), "--tls",
+		tls).Want(t, 0)
 	t.Setenv(tlsEnv, tls)
 	d := startDev(t, t.TempDir(), "--from", c.server())
 	unsetenv(t, tlsEnv)
-	if o := d.call("Diary/a", "Read"); strings.TrimSpace(o.stdout) != `["real"]` {
-		t.Errorf("got %s%s", o.stdout, o.stderr)
+	if o := d.call("Diary/a", "Read"); strings.TrimSpace(o.Stdout) != `["real"]` {
+		t.Errorf("got %s%s", o.Stdout, o.Stderr)
 	}
 	d.stop()
 }

@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -62,10 +61,8 @@ func visitors(t *testing.T, dir, step string) {
 
 // devRun is a running `dev`.
 type devRun struct {
+	*cmdtest.Process
 	t      *testing.T
-	cmd    *exec.Cmd
-	out    *lines // stdout and stderr
-	ended  chan struct{}
 	server string
 }
 
@@ -74,45 +71,29 @@ var atServer = regexp.MustCompile(`--server (\S+)`)
 // startDev runs `dev` in a directory, on free ports, until it serves.
 func startDev(t *testing.T, dir string, args ...string) *devRun {
 	t.Helper()
-	d := &devRun{t: t, out: newLines(), ended: make(chan struct{})}
-	d.cmd = program(t.Context(), append([]string{"dev", "--base-port", "0"}, args...)...)
-	d.cmd.Dir, d.cmd.Stdout, d.cmd.Stderr = dir, d.out, d.out
-	if err := d.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		_ = d.cmd.Wait()
-		close(d.ended)
-	}()
-	t.Cleanup(func() { <-d.ended }) // the end of the test's context has killed it
+	c := cmdtest.Command(t.Context(), append([]string{"dev", "--base-port", "0"}, args...)...)
+	c.Dir = dir
+	d := &devRun{Process: cmdtest.Start(t, c, nil), t: t}
 	d.wait("tarted in ")
-	d.server = atServer.FindStringSubmatch(d.out.String())[1]
+	d.server = atServer.FindStringSubmatch(d.Out.String())[1]
 	return d
 }
 
 // wait waits until `dev` has printed a text.
 func (d *devRun) wait(text string) {
 	d.t.Helper()
-	if !d.out.wait(time.After(4*time.Minute), d.ended, text) {
-		d.t.Fatalf("dev did not print %q:\n%s", text, d.out)
-	}
+	d.AwaitLine(d.t, text)
 }
 
-func (d *devRun) call(args ...string) outcome {
+func (d *devRun) call(args ...string) cmdtest.Outcome {
 	d.t.Helper()
-	return runProgram(d.t, append([]string{"call", "--server", d.server}, args...)...)
+	return cmdtest.Run(d.t, append([]string{"call", "--server", d.server}, args...)...)
 }
 
 // stop ends it as Ctrl-C does.
 func (d *devRun) stop() {
 	d.t.Helper()
-	if err := d.cmd.Process.Signal(os.Interrupt); err != nil {
-		d.t.Fatal(err)
-	}
-	<-d.ended
-	if code := d.cmd.ProcessState.ExitCode(); code != 0 {
-		d.t.Errorf("dev ended with code %d:\n%s", code, d.out)
-	}
+	d.Interrupt(d.t)
 }
 
 // TestDev changes a program while it runs. Objects keep their state, and while the program cannot
@@ -124,7 +105,7 @@ func TestDev(t *testing.T) {
 	visitors(t, dir, "1")
 	d := startDev(t, dir)
 	var n int
-	if d.call("Visitors/a", "Come").result(t, &n); n != 1 {
+	if d.call("Visitors/a", "Come").Decode(t, &n); n != 1 {
 		t.Errorf("the first visitor is number %d", n)
 	}
 	d.wait("Visitors/a Come ok")
@@ -133,19 +114,19 @@ func TestDev(t *testing.T) {
 
 	visitors(t, dir, "+")
 	d.wait("The old program keeps running")
-	if d.call("Visitors/a", "Come").result(t, &n); n != 2 {
+	if d.call("Visitors/a", "Come").Decode(t, &n); n != 2 {
 		t.Errorf("with a program that cannot be built: %d, want 2", n)
 	}
 
 	visitors(t, dir, "100")
 	d.wait("Built and started again in")
-	if d.call("Visitors/a", "Come").result(t, &n); n != 102 {
+	if d.call("Visitors/a", "Come").Decode(t, &n); n != 102 {
 		t.Errorf("the new program adds 100 to what the old one stored: %d, want 102", n)
 	}
 	if b, err := os.ReadFile(filepath.Join(dir, ".ringfence", ".gitignore")); string(b) != "*\n" {
 		t.Errorf("git does not ignore the data: %q, %v", b, err)
 	}
-	second := program(t.Context(), "dev", "--base-port", "0")
+	second := cmdtest.Command(t.Context(), "dev", "--base-port", "0")
 	second.Dir = dir
 	if out, err := second.CombinedOutput(); err == nil || !strings.Contains(string(out), "--data") {
 		t.Errorf("a second dev in the directory: %v\n%s", err, out)
@@ -153,8 +134,8 @@ func TestDev(t *testing.T) {
 	d.stop()
 	// A warning, such as that of a changed schema step, is in the node's log and in its event.
 	for _, once := range []string{"Building the program.", "number=1\n"} {
-		if n := strings.Count(d.out.String(), once); n != 1 {
-			t.Errorf("%q is printed %d times:\n%s", once, n, d.out)
+		if n := strings.Count(d.Out.String(), once); n != 1 {
+			t.Errorf("%q is printed %d times:\n%s", once, n, d.Out)
 		}
 	}
 }
@@ -165,11 +146,11 @@ func TestDevStock(t *testing.T) {
 	t.Setenv("PATH", "")
 	for want := 1; want <= 2; want++ {
 		d := startDev(t, dir, "--json")
-		if !strings.Contains(d.out.String(), "Console: http://127.0.0.1:") {
-			t.Errorf("where is the console?\n%s", d.out)
+		if !strings.Contains(d.Out.String(), "Console: http://127.0.0.1:") {
+			t.Errorf("where is the console?\n%s", d.Out)
 		}
 		var n int
-		if d.call("Counter/a", "Increment", "1").result(t, &n); n != want {
+		if d.call("Counter/a", "Increment", "1").Decode(t, &n); n != want {
 			t.Errorf("got %d, want %d", n, want)
 		}
 		d.stop()
@@ -177,38 +158,39 @@ func TestDevStock(t *testing.T) {
 }
 
 func TestDevErrors(t *testing.T) {
-	dev := func(dir, path string, args ...string) outcome {
+	dev := func(dir, path string, args ...string) cmdtest.Outcome {
 		t.Helper()
-		c := program(t.Context(), append([]string{"dev", "--data", t.TempDir()}, args...)...)
+		c := cmdtest.Command(t.Context(), append([]string{"dev", "--data", t.TempDir()},
+			args...)...)
 		var stdout, stderr strings.Builder
 		c.Dir, c.Stdout, c.Stderr = dir, &stdout, &stderr
 		c.Env = append(c.Env, "PATH="+path)
 		_ = c.Run() // want looks at the code
-		return outcome{code: c.ProcessState.ExitCode(), stdout: stdout.String(),
-			stderr: stderr.String(), commandLineAsRun: fmt.Sprint("dev ", args)}
+		return cmdtest.Outcome{Code: c.ProcessState.ExitCode(), Stdout: stdout.String(),
+			Stderr: stderr.String(), Line: fmt.Sprint("dev ", args)}
 	}
 	app := t.TempDir()
 	visitors(t, app, "1")
-	dev(app, "", "--base-port", "0").want(t, 1, "the go command is not installed",
+	dev(app, "", "--base-port", "0").Want(t, 1, "the go command is not installed",
 		"https://go.dev/dl")
-	dev(t.TempDir(), "", "--watch", "nowhere").want(t, 2, "--watch nowhere")
+	dev(t.TempDir(), "", "--watch", "nowhere").Want(t, 2, "--watch nowhere")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
-	dev(t.TempDir(), "", "--base-port", port).want(t, 1, l.Addr().String(), "in use", "--base-port")
+	dev(t.TempDir(), "", "--base-port", port).Want(t, 1, l.Addr().String(), "in use", "--base-port")
 }
 
 // TestDevEndsWithItsNode: the node must not outlive a `dev` that is killed.
 func TestDevEndsWithItsNode(t *testing.T) {
 	d := startDev(t, t.TempDir())
-	if err := d.cmd.Process.Signal(syscall.SIGKILL); err != nil {
+	if err := d.Cmd.Process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	<-d.ended
-	eventually(t, "the node has ended", func() bool {
+	<-d.Ended
+	cmdtest.Eventually(t, "the node has ended", func() bool {
 		c, err := net.Dial("tcp", d.server)
 		if err == nil {
 			c.Close()

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -11,9 +12,9 @@ import (
 // the machine is.
 func TestDoctor(t *testing.T) {
 	c := sharedCluster.get(t)
-	o := runProgram(t, "doctor", "--json", "--server", c.server())
+	o := cmdtest.Run(t, "doctor", "--json", "--server", c.server())
 	var d ops.Health
-	if err := json.Unmarshal([]byte(o.stdout), &d); err != nil || d.OK != (o.code == 0) {
-		t.Errorf("exit code %d, %v\n%s%s", o.code, err, o.stdout, o.stderr)
+	if err := json.Unmarshal([]byte(o.Stdout), &d); err != nil || d.OK != (o.Code == 0) {
+		t.Errorf("exit code %d, %v\n%s%s", o.Code, err, o.Stdout, o.Stderr)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/access"
 )
@@ -45,20 +45,13 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := strings.Split(string(pem), "\n")[1]
-	p := program(t.Context(), "node", "--data", data, "--listen", at.Listen, "--gossip", at.Gossip,
+	p := cmdtest.Command(t.Context(), "node", "--data", data, "--listen", at.Listen, "--gossip",
+		at.Gossip,
 		"--http", at.HTTP, "--web", "127.0.0.1:0", "--admin-token-file", file, "--log-level",
 		"debug", "--tls", tls)
-	stdout, stderr := newLines(), newLines()
-	p.Stdout, p.Stderr = stdout, stderr
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = p.Wait() }) // the end of the test's context has killed it
-	if !stdout.wait(time.After(time.Minute), nil, "web port at") {
-		t.Fatalf("the node does not serve\n%s", stderr)
-	}
-	_, web, _ := strings.Cut(stdout.String(), "web port at ")
-	web, _, _ = strings.Cut(web, "\n")
+	stderr := cmdtest.NewOutput()
+	node := cmdtest.Start(t, p, stderr)
+	stdout, web := node.Out, node.AwaitLine(t, "web port at ")
 	seen := map[string]string{}
 	operators := "http://" + at.HTTP
 	for i, url := range []string{
@@ -78,17 +71,17 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 			seen[fmt.Sprintf("answer %d to %s", i, bearer)] = body
 		}
 	}
-	o := runProgram(t, "gateway", "--server", at.Listen, "--web", "127.0.0.1:0", "--web-origin",
+	o := cmdtest.Run(t, "gateway", "--server", at.Listen, "--web", "127.0.0.1:0", "--web-origin",
 		"https://ann:"+password+"@shop.example.com/cart")
-	seen["error of a command"] = o.stderr
+	seen["error of a command"] = o.Stderr
 	t.Setenv("RINGFENCE_TOKEN", token)
-	seen["help"] = runProgram(t, "node", "--help").stdout
+	seen["help"] = cmdtest.Run(t, "node", "--help").Stdout
 	if err := os.WriteFile(filepath.Join(tls, "tls.crt"), pem, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	o = runProgram(t, "status", "--server", at.Listen, "--tls", tls)
-	o.want(t, exitError)
-	seen["error about a key in place of a certificate"] = o.stderr
+	o = cmdtest.Run(t, "status", "--server", at.Listen, "--tls", tls)
+	o.Want(t, exitError)
+	seen["error about a key in place of a certificate"] = o.Stderr
 	if line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.Process.Pid)); err == nil {
 		seen["command line"] = string(line)
 	}

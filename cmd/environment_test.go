@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
@@ -20,12 +21,12 @@ func unsetenv(t *testing.T, name string) {
 }
 
 // runHere runs a command in this process.
-func runHere(t *testing.T, args ...string) outcome {
+func runHere(t *testing.T, args ...string) cmdtest.Outcome {
 	began := time.Now()
 	var stdout, stderr strings.Builder
 	code := (&app{name: "ringfence", out: &stdout, err: &stderr}).run(t.Context(), args)
-	return outcome{code, stdout.String(), stderr.String(), strings.Join(args, " "),
-		time.Since(began)}
+	return cmdtest.Outcome{Code: code, Stdout: stdout.String(), Stderr: stderr.String(),
+		Line: strings.Join(args, " "), Took: time.Since(began)}
 }
 
 func TestEmptyVariablesAreRefused(t *testing.T) {
@@ -44,7 +45,7 @@ func TestEmptyVariablesAreRefused(t *testing.T) {
 	} {
 		for _, empty := range []string{"", " \r"} {
 			t.Setenv(c.variable, empty)
-			runHere(t, strings.Fields(c.command)...).want(t, exitUsage, c.want)
+			runHere(t, strings.Fields(c.command)...).Want(t, exitUsage, c.want)
 		}
 		unsetenv(t, c.variable)
 	}
@@ -86,20 +87,20 @@ func TestStrayVariablesGetAWarning(t *testing.T) {
 	}
 	t.Setenv("RINGFENCE_TOKN", "sesame")
 	o := runHere(t, "version")
-	if o.want(t, 0, "RINGFENCE_TOKN", "RINGFENCE_TOKEN?"); strings.Contains(o.stderr, "sesame") {
-		t.Errorf("the warning has the value: %s", o.stderr)
+	if o.Want(t, 0, "RINGFENCE_TOKN", "RINGFENCE_TOKEN?"); strings.Contains(o.Stderr, "sesame") {
+		t.Errorf("the warning has the value: %s", o.Stderr)
 	}
-	if o := runHere(t, "__complete", "ver"); strings.Contains(o.stderr, "TOKN") {
-		t.Errorf("completion warns: %s", o.stderr)
+	if o := runHere(t, "__complete", "ver"); strings.Contains(o.Stderr, "TOKN") {
+		t.Errorf("completion warns: %s", o.Stderr)
 	}
 }
 
 func TestIssueForACluster(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "certs")
-	runHere(t, "cert", "init", "shop.", "--ca", ca).want(t, exitError, "no dot at the end")
-	runHere(t, "cert", "init", "shop", "--ca", ca).want(t, 0)
+	runHere(t, "cert", "init", "shop.", "--ca", ca).Want(t, exitError, "no dot at the end")
+	runHere(t, "cert", "init", "shop", "--ca", ca).Want(t, 0)
 	issue := []string{"cert", "issue", "node", "n1", "--ca", ca}
-	runHere(t, append(issue, "--cluster", "bank")...).want(t, 0)
-	runHere(t, append(issue, "--cluster", "Bank")...).want(t, exitUsage, `"Bank"`)
-	runHere(t, append(issue, "--days", "999999")...).want(t, exitUsage, "--days")
+	runHere(t, append(issue, "--cluster", "bank")...).Want(t, 0)
+	runHere(t, append(issue, "--cluster", "Bank")...).Want(t, exitUsage, `"Bank"`)
+	runHere(t, append(issue, "--days", "999999")...).Want(t, exitUsage, "--days")
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 func TestFindCommand(t *testing.T) {
@@ -38,12 +39,12 @@ func TestFindCommand(t *testing.T) {
 		}
 	}
 	c := sharedCluster.get(t)
-	run := func(args ...string) outcome {
-		return runProgram(t, append(args, "--server", c.server())...)
+	run := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append(args, "--server", c.server())...)
 	}
-	run("find", "Map", "all", "--json").want(t, 0)
-	run("find", "Mapp", "all").want(t, 1, "no node has the class", "check CLASS")
-	run("find", "Map", "all", "--to", "2026-12-25").want(t, 2, "--to 2026-12-25", "double quotes")
-	run("find", "Map", "all", "--limit", "0").want(t, 2, "--limit 0")
-	run("find", "Map", "all", "--cursor", "x").want(t, 2, "--cursor")
+	run("find", "Map", "all", "--json").Want(t, 0)
+	run("find", "Mapp", "all").Want(t, 1, "no node has the class", "check CLASS")
+	run("find", "Map", "all", "--to", "2026-12-25").Want(t, 2, "--to 2026-12-25", "double quotes")
+	run("find", "Map", "all", "--limit", "0").Want(t, 2, "--limit 0")
+	run("find", "Map", "all", "--cursor", "x").Want(t, 2, "--cursor")
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -182,26 +183,26 @@ func TestFlowsUnderFaults(t *testing.T) {
 	m := &services{held: map[string]map[int]int64{}}
 	server := httptest.NewServer(m)
 	defer server.Close()
-	nodes := startNodes(t, 3, "--timing", "slow")
+	nodes := cmdtest.StartNodes(t, 3, "--timing", "slow")
 	cl, err := client.Dial(t.Context(),
-		[]string{nodes[0].listen, nodes[1].listen, nodes[2].listen}, nil)
+		[]string{nodes[0].Listen, nodes[1].Listen, nodes[2].Listen}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	restart := func(nodes ...*nodeProcess) {
+	restart := func(nodes ...*cmdtest.Node) {
 		for _, n := range nodes {
-			n.start(t)
+			n.Start(t)
 		}
 		for _, n := range nodes {
-			n.waitServing(t)
+			n.WaitServing(t)
 		}
 	}
 	var faults []func()
-	for _, victims := range [][]*nodeProcess{nodes[:1], nodes[1:2], nodes[2:], nodes, nodes[:1]} {
+	for _, victims := range [][]*cmdtest.Node{nodes[:1], nodes[1:2], nodes[2:], nodes, nodes[:1]} {
 		faults = append(faults, func() {
 			for _, n := range victims {
-				n.kill(t)
+				n.Kill(t)
 			}
 			restart(victims...)
 		})
@@ -210,8 +211,8 @@ func TestFlowsUnderFaults(t *testing.T) {
 		faults = append(faults, func() {
 			t.Setenv(saleVersion, "2")
 			began := time.Now()
-			n.terminate(t)
-			t.Logf("node %d stopped in %v", n.number, time.Since(began).Round(time.Millisecond))
+			n.Terminate(t)
+			t.Logf("node %d stopped in %v", n.Number, time.Since(began).Round(time.Millisecond))
 			restart(n)
 		})
 	}
@@ -244,9 +245,9 @@ func TestFlowsUnderFaults(t *testing.T) {
 	m.check(t, cl)
 	quarantines := 0
 	for _, n := range nodes {
-		quarantines += strings.Count(n.err.String(), "may end the process")
-		if strings.Contains(n.err.String(), "panic") {
-			t.Errorf("node %d: stderr:\n%s", n.number, n.err)
+		quarantines += strings.Count(n.Err.String(), "may end the process")
+		if strings.Contains(n.Err.String(), "panic") {
+			t.Errorf("node %d: stderr:\n%s", n.Number, n.Err)
 		}
 	}
 	t.Logf("after %v: %v; %d requests, of which %d failed and %d were cut off; %d quarantines",

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
@@ -24,7 +25,7 @@ import (
 // hoard is a cluster on small disks, and a user who stores numbered values of 1 MiB there.
 type hoard struct {
 	t      *testing.T
-	nodes  []*nodeProcess
+	nodes  []*cmdtest.Node
 	disks  []string
 	client *client.Client
 
@@ -45,15 +46,15 @@ func startHoard(t *testing.T, nodes int, size string) *hoard {
 	}
 	for i, a := range addrs {
 		disk := smallDisk(t, size)
-		p := &nodeProcess{number: i + 1, listen: a.Listen, err: newLines(),
-			args: []string{"node", "--data", filepath.Join(disk, "data"), "--listen", a.Listen,
+		p := &cmdtest.Node{Number: i + 1, Listen: a.Listen, Err: cmdtest.NewOutput(),
+			Args: []string{"node", "--data", filepath.Join(disk, "data"), "--listen", a.Listen,
 				"--gossip", a.Gossip, "--http", "off", "--join", strings.Join(seeds, ","),
 				"--bootstrap-expect", fmt.Sprint(nodes), "--shards", "8", "--timing", "slow"}}
-		p.start(t)
+		p.Start(t)
 		h.nodes, h.disks = append(h.nodes, p), append(h.disks, disk)
 	}
 	for _, p := range h.nodes {
-		p.waitServing(t)
+		p.WaitServing(t)
 	}
 	if h.client, err = client.Dial(t.Context(), servers, nil); err != nil {
 		t.Fatal(err)
@@ -112,8 +113,8 @@ func (h *hoard) fillUp() {
 		h.next-len(h.stored))
 	for _, p := range h.nodes {
 		select {
-		case <-p.ended:
-			h.t.Fatalf("node %d has ended:\n%s", p.number, p.err)
+		case <-p.Ended:
+			h.t.Fatalf("node %d has ended:\n%s", p.Number, p.Err)
 		default:
 		}
 	}
@@ -163,13 +164,13 @@ func (h *hoard) deleteHalf() {
 	}
 	h.stored = kept
 	deleted := time.Now()
-	eventually(h.t, "writes resume", h.store)
+	cmdtest.Eventually(h.t, "writes resume", h.store)
 	h.t.Logf("deleting half took %v, and writes resumed %v later", deleted.Sub(began),
 		time.Since(deleted))
 	for pace := time.Tick(time.Second / 4); h.measureFree() < free+len(kept)/3; <-pace {
 		if time.Since(deleted) > time.Minute {
 			h.t.Fatalf("%d MiB are free, and %d were before:\n%s", h.measureFree(), free,
-				h.nodes[0].err)
+				h.nodes[0].Err)
 		}
 	}
 	h.t.Logf("the space was back after %v", time.Since(deleted))
@@ -180,9 +181,9 @@ func TestClusterWithFullDisksServesAndRecovers(t *testing.T) {
 	h := startHoard(t, 3, "400m")
 	h.fillUp()
 	full := len(h.stored)
-	if o := runProgram(t, "doctor", "--server", h.nodes[0].listen); o.code != exitError ||
-		!strings.Contains(o.stdout, "nearly full") || !strings.Contains(o.stdout, "delete data") {
-		t.Errorf("doctor says:\n%s", o.stdout)
+	if o := cmdtest.Run(t, "doctor", "--server", h.nodes[0].Listen); o.Code != exitError ||
+		!strings.Contains(o.Stdout, "nearly full") || !strings.Contains(o.Stdout, "delete data") {
+		t.Errorf("doctor says:\n%s", o.Stdout)
 	}
 	h.wantAllStored()
 	h.deleteHalf()
@@ -200,17 +201,17 @@ func TestNodesStartOnDisksWithNoByteLeft(t *testing.T) {
 		h.store()
 	}
 	for i, p := range h.nodes {
-		if err := p.cmd.Process.Signal(os.Kill); err != nil {
+		if err := p.Cmd.Process.Signal(os.Kill); err != nil {
 			t.Fatal(err)
 		}
-		<-p.ended
+		<-p.Ended
 		fill(t, h.disks[i])
 	}
 	for _, p := range h.nodes {
-		p.start(t)
+		p.Start(t)
 	}
 	for _, p := range h.nodes {
-		p.waitServing(t)
+		p.WaitServing(t)
 	}
 	h.wantAllStored()
 	h.deleteHalf()
@@ -223,7 +224,7 @@ func TestSmallDiskTakesEndlessRewrites(t *testing.T) {
 	value := makeHoarded(0)[:20<<10]
 	for pace, n := time.Tick(10*time.Millisecond), 0; n < 3000; n++ {
 		if err := h.call(n, "Put", map[string]any{"k": value}, nil); err != nil {
-			t.Fatalf("write %d: %v\n%s", n, err, h.nodes[0].err)
+			t.Fatalf("write %d: %v\n%s", n, err, h.nodes[0].Err)
 		}
 		<-pace
 	}

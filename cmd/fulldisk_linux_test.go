@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/disktest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -64,13 +65,13 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	data := filepath.Join(disk, "data")
-	p := &nodeProcess{number: 1, listen: addrs[0].Listen, err: newLines(),
-		args: []string{"node", "--data", data, "--listen", addrs[0].Listen,
+	p := &cmdtest.Node{Number: 1, Listen: addrs[0].Listen, Err: cmdtest.NewOutput(),
+		Args: []string{"node", "--data", data, "--listen", addrs[0].Listen,
 			"--gossip", addrs[0].Gossip, "--http", addrs[0].HTTP}}
 	acked := 0
 	increment := func() bool {
-		ok := runProgram(t, "call", "Counter/x", "Increment", "1", "--server", p.listen,
-			"--timeout", "2s").code == 0
+		ok := cmdtest.Run(t, "call", "Counter/x", "Increment", "1", "--server", p.Listen,
+			"--timeout", "2s").Code == 0
 		if ok {
 			acked++
 		}
@@ -86,46 +87,46 @@ func TestFullDisk(t *testing.T) {
 			ballast = fill(t, disk)
 			increment()
 			select {
-			case <-p.ended:
+			case <-p.Ended:
 				running = false
 			case <-deadline: // it takes up to 10 s on a quiet machine
-				t.Fatalf("the node goes on; stderr:\n%s", p.err)
+				t.Fatalf("the node goes on; stderr:\n%s", p.Err)
 			default:
 			}
 		}
 		t.Logf("the node ended %v after its disk was full", time.Since(began))
-		lines := strings.Split(strings.TrimSpace(p.err.String()), "\n")
+		lines := strings.Split(strings.TrimSpace(p.Err.String()), "\n")
 		last := lines[len(lines)-1]
-		if code := p.cmd.ProcessState.ExitCode(); code != exitError ||
+		if code := p.Cmd.ProcessState.ExitCode(); code != exitError ||
 			!strings.Contains(last, data) || !strings.Contains(last, "free some space") {
 			t.Errorf("exit code %d, and the last line should say what to do: %s", code, last)
 		}
-		if len(lines) > 20 || strings.Contains(p.err.String(), "goroutine") ||
-			strings.Contains(p.err.String(), "stack trace") {
-			t.Errorf("too many words on stderr:\n%s", p.err)
+		if len(lines) > 20 || strings.Contains(p.Err.String(), "goroutine") ||
+			strings.Contains(p.Err.String(), "stack trace") {
+			t.Errorf("too many words on stderr:\n%s", p.Err)
 		}
 	}
-	p.start(t)
-	p.waitServing(t)
+	p.Start(t)
+	p.WaitServing(t)
 	for range 3 {
 		if !increment() {
-			t.Fatalf("an increment failed; stderr:\n%s", p.err)
+			t.Fatalf("an increment failed; stderr:\n%s", p.Err)
 		}
 	}
 	wantFull()
-	p.start(t)
+	p.Start(t)
 	wantFull()
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
-	p.start(t)
-	p.waitServing(t)
+	p.Start(t)
+	p.WaitServing(t)
 	var n int
-	if runProgram(t, "call", "Counter/x", "Increment", "0", "--server", p.listen).result(t,
+	if cmdtest.Run(t, "call", "Counter/x", "Increment", "0", "--server", p.Listen).Decode(t,
 		&n); n < acked {
 		t.Errorf("the counter is at %d, and %d increments were acknowledged", n, acked)
 	}
-	p.terminate(t)
+	p.Terminate(t)
 }
 
 // TestDoctorSeesNearlyFullDisk leaves a running node less than a twentieth of its disk.
@@ -137,7 +138,7 @@ func TestDoctorSeesNearlyFullDisk(t *testing.T) {
 	}
 	out := startNode(t, []string{"node", "--data", filepath.Join(disk, "data"),
 		"--listen", at[0].Listen, "--gossip", at[0].Gossip, "--http", "off"})
-	if !out.wait(time.After(time.Minute), nil, "serving at") {
+	if !out.Wait(time.After(time.Minute), nil, "serving at") {
 		t.Fatal("the node does not serve")
 	}
 	var fs unix.Statfs_t
@@ -148,8 +149,8 @@ func TestDoctorSeesNearlyFullDisk(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(disk, "ballast"), ballast, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the doctor names the disk", func() bool {
-		o := runProgram(t, "doctor", "--server", at[0].Listen)
-		return o.code == exitError && strings.Contains(o.stdout, "nearly full")
+	cmdtest.Eventually(t, "the doctor names the disk", func() bool {
+		o := cmdtest.Run(t, "doctor", "--server", at[0].Listen)
+		return o.Code == exitError && strings.Contains(o.Stdout, "nearly full")
 	})
 }

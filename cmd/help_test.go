@@ -7,17 +7,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
 )
 
 func TestVersionFlagPrintsTheVersion(t *testing.T) {
 	t.Parallel()
-	o := runProgram(t, "--version")
-	o.want(t, 0)
-	if want := runProgram(t, "version").stdout; o.stdout != want {
-		t.Errorf("got %q, want %q", o.stdout, want)
+	o := cmdtest.Run(t, "--version")
+	o.Want(t, 0)
+	if want := cmdtest.Run(t, "version").Stdout; o.Stdout != want {
+		t.Errorf("got %q, want %q", o.Stdout, want)
 	}
-	runProgram(t, "-v", "version").want(t, exitUsage)
+	cmdtest.Run(t, "-v", "version").Want(t, exitUsage)
 }
 
 func TestTyposGetSuggestions(t *testing.T) {

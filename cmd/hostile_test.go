@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -55,7 +56,7 @@ func TestHostileTextStaysText(t *testing.T) {
 		if err := os.WriteFile(file, b, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		runProgram(t, "import", file, "--server", c.server()).want(t, 0)
+		cmdtest.Run(t, "import", file, "--server", c.server()).Want(t, 0)
 	}
 	store(line)
 	for _, args := range [][]string{
@@ -65,22 +66,22 @@ func TestHostileTextStaysText(t *testing.T) {
 		{"objects", "Map", "--prefix", "hostile/", "--json"},
 		{"call", object, "Get", `["k\n\u001b[2J"]`},
 	} {
-		o := runProgram(t, append(args, "--server", c.server())...)
-		o.want(t, 0)
-		if len(o.stdout) == 0 || !isText(o.stdout) || !isText(o.stderr) {
-			t.Errorf("%q prints %.300q, %q", args, o.stdout, o.stderr)
+		o := cmdtest.Run(t, append(args, "--server", c.server())...)
+		o.Want(t, 0)
+		if len(o.Stdout) == 0 || !isText(o.Stdout) || !isText(o.Stderr) {
+			t.Errorf("%q prints %.300q, %q", args, o.Stdout, o.Stderr)
 		}
-		if args[len(args)-1] == "--json" && !json.Valid([]byte(o.stdout)) {
-			t.Errorf("%q is not JSON: %.300q", args, o.stdout)
+		if args[len(args)-1] == "--json" && !json.Valid([]byte(o.Stdout)) {
+			t.Errorf("%q is not JSON: %.300q", args, o.Stdout)
 		}
-		if len(args) == 2 && args[0] == "storage" && strings.Count(o.stdout, "\n") != 4 {
-			t.Errorf("%d lines for 4 keys", strings.Count(o.stdout, "\n"))
+		if len(args) == 2 && args[0] == "storage" && strings.Count(o.Stdout, "\n") != 4 {
+			t.Errorf("%d lines for 4 keys", strings.Count(o.Stdout, "\n"))
 		}
 		if args[0] == "export" {
-			store([]byte(o.stdout)) // which succeeds only if the object has exactly that
+			store([]byte(o.Stdout)) // which succeeds only if the object has exactly that
 		}
 	}
-	runProgram(t, "call", object, "No\x1b\n", "--server", c.server()).want(t, 1)
+	cmdtest.Run(t, "call", object, "No\x1b\n", "--server", c.server()).Want(t, 1)
 	for _, args := range [][]string{
 		{"sql", "--server", c.server(), object, "SELECT 1"},
 		{"tail", "--server", c.server(), "Map", "--since", "1h", "--prefix", "hostile/"},
@@ -89,15 +90,15 @@ func TestHostileTextStaysText(t *testing.T) {
 			t.Errorf("%q prints %.300q", args, out)
 		}
 	}
-	o := runProgram(t, "__complete", "inspect", "--server", c.server(), "Map/hostile")
-	if !isText(o.stdout) {
-		t.Errorf("the completion is %.300q", o.stdout)
+	o := cmdtest.Run(t, "__complete", "inspect", "--server", c.server(), "Map/hostile")
+	if !isText(o.Stdout) {
+		t.Errorf("the completion is %.300q", o.Stdout)
 	}
-	runProgram(t, "objects", "Map", "--prefix", "\xff", "--server", c.server()).want(t, 2, "UTF-8")
-	runProgram(t, "tail", "Map", "--prefix", "\xff", "--server", c.server()).want(t, 2, "UTF-8")
+	cmdtest.Run(t, "objects", "Map", "--prefix", "\xff", "--server", c.server()).Want(t, 2, "UTF-8")
+	cmdtest.Run(t, "tail", "Map", "--prefix", "\xff", "--server", c.server()).Want(t, 2, "UTF-8")
 
 	var s node.Status
-	runProgram(t, "status", "--json", "--server", c.server()).result(t, &s)
+	cmdtest.Run(t, "status", "--json", "--server", c.server()).Decode(t, &s)
 	get := func(question string, query url.Values) (int, []byte) {
 		t.Helper()
 		r, err := http.Get("http://" + s.Nodes[0].HTTP + "/v1/admin/" + question +
@@ -140,7 +141,7 @@ func TestHostileTextStaysText(t *testing.T) {
 			t.Errorf("delete of %q: %s", name, r.Status)
 		}
 	}
-	runProgram(t, "delete", object, "--yes", "--server", c.server()).want(t, 0)
+	cmdtest.Run(t, "delete", object, "--yes", "--server", c.server()).Want(t, 0)
 }
 
 // TestNameIsShownInItsCell: no object's name looks like another row of a status.

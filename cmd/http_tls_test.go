@@ -42,12 +42,12 @@ func TestCommandsReachAPortWithTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, scheme := range []string{"http://", "https://"} {
-		runHere(t, "probe", scheme+http+"/healthz").want(t, 0)
-		runHere(t, "probe", scheme+http+"/nothing").want(t, exitError, "404")
+		runHere(t, "probe", scheme+http+"/healthz").Want(t, 0)
+		runHere(t, "probe", scheme+http+"/nothing").Want(t, exitError, "404")
 	}
-	if o := runHere(t, "status", "--json", "--server", listen); !strings.Contains(o.stdout,
+	if o := runHere(t, "status", "--json", "--server", listen); !strings.Contains(o.Stdout,
 		`"http_url": "https://`+http+`"`) {
-		t.Errorf("status: %s%s", o.stdout, o.stderr)
+		t.Errorf("status: %s%s", o.Stdout, o.Stderr)
 	}
 	cl, err := client.Dial(ctx, []string{listen}, nil)
 	if err != nil {

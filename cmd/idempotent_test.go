@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
@@ -28,20 +29,20 @@ const onceCounters = 16
 func TestConformanceIdempotent(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
-	nodes := startNodes(t, 3)
+	nodes := cmdtest.StartNodes(t, 3)
 	o := newOnce(t, nodes)
 	o.waitForMore(t, 500)
 	for round := range 2 {
 		victim := o.owner(t, fmt.Sprintf("once-%d", rand.IntN(onceCounters)))
-		victim.kill(t)
+		victim.Kill(t)
 		o.waitForMore(t, 500)
-		victim.start(t)
-		victim.waitServing(t)
+		victim.Start(t)
+		victim.WaitServing(t)
 		o.waitForMore(t, 500)
 		t.Logf(
 			"round %d: node %d was killed; %d calls answered, %d tries failed and may have run, "+
 				"%d answers asked for again",
-			round+1, victim.number, o.answered.Load(), o.unsure.Load(), o.replayed.Load(),
+			round+1, victim.Number, o.answered.Load(), o.unsure.Load(), o.replayed.Load(),
 		)
 	}
 	o.finish(t)
@@ -50,7 +51,7 @@ func TestConformanceIdempotent(t *testing.T) {
 // once runs callers that repeat their calls.
 type once struct {
 	cl       *client.Client
-	nodes    []*nodeProcess
+	nodes    []*cmdtest.Node
 	stop     chan struct{}
 	end      func()
 	callers  sync.WaitGroup
@@ -62,11 +63,11 @@ type once struct {
 	values map[string][]int64 // the answers to the calls, by counter
 }
 
-func newOnce(t *testing.T, nodes []*nodeProcess) *once {
+func newOnce(t *testing.T, nodes []*cmdtest.Node) *once {
 	t.Helper()
 	var servers []string
 	for _, n := range nodes {
-		servers = append(servers, n.listen)
+		servers = append(servers, n.Listen)
 	}
 	cl, err := client.Dial(t.Context(), servers, nil)
 	if err != nil {
@@ -153,27 +154,27 @@ func (o *once) increment(t *testing.T, s said) (int64, bool) {
 func (o *once) waitForMore(t *testing.T, n int64) {
 	t.Helper()
 	goal := o.answered.Load() + n
-	eventually(
+	cmdtest.Eventually(
 		t, fmt.Sprintf("%d more calls answered", n),
 		func() bool { return t.Failed() || o.answered.Load() >= goal },
 	)
 }
 
 // owner returns the process that owns a counter.
-func (o *once) owner(t *testing.T, key string) (owner *nodeProcess) {
+func (o *once) owner(t *testing.T, key string) (owner *cmdtest.Node) {
 	t.Helper()
 	var servers []string
 	for _, n := range o.nodes {
-		servers = append(servers, n.listen)
+		servers = append(servers, n.Listen)
 	}
-	eventually(t, "the owner of "+key+" is known", func() bool {
+	cmdtest.Eventually(t, "the owner of "+key+" is known", func() bool {
 		where, err := ops.At(o.cl, servers...).Where(t.Context(), actor.ID{Class: "Counter",
 			Key: key})
 		if err != nil {
 			return false
 		}
-		i := slices.IndexFunc(o.nodes, func(n *nodeProcess) bool {
-			return n.listen == where.Owner.Addr
+		i := slices.IndexFunc(o.nodes, func(n *cmdtest.Node) bool {
+			return n.Listen == where.Owner.Addr
 		})
 		if i >= 0 {
 			owner = o.nodes[i]
@@ -214,16 +215,16 @@ func TestCallWithIdempotencyKey(t *testing.T) {
 	c := sharedCluster.get(t)
 	object := c.unused("Counter")
 	for range 2 {
-		o := runProgram(t, "call", object, "Increment", "1", "--idempotency-key", "first",
+		o := cmdtest.Run(t, "call", object, "Increment", "1", "--idempotency-key", "first",
 			"--server", c.server())
-		if o.stdout != "1\n" {
-			t.Errorf("printed %q, %q", o.stdout, o.stderr)
+		if o.Stdout != "1\n" {
+			t.Errorf("printed %q, %q", o.Stdout, o.Stderr)
 		}
 	}
-	call := func(args ...string) outcome {
-		return runProgram(t, append(append([]string{"call"}, args...), "--server", c.server())...)
+	call := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append(append([]string{"call"}, args...), "--server", c.server())...)
 	}
-	call(object, "Increment", "2", "--idempotency-key", "first").want(t, 1,
+	call(object, "Increment", "2", "--idempotency-key", "first").Want(t, 1,
 		"belongs to an earlier call of Increment")
-	call(object, "Increment", "2", "--idempotency-key", "").want(t, 2, "--idempotency-key")
+	call(object, "Increment", "2", "--idempotency-key", "").Want(t, 2, "--idempotency-key")
 }

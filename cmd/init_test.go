@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 // The slow tests of cmd/workers and cmd/ringfence run the projects.
@@ -18,7 +20,7 @@ func TestInitLeavesExistingFilesAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	var created struct{ Files []string }
-	runProgram(t, "init", dir, "--json").result(t, &created)
+	cmdtest.Run(t, "init", dir, "--json").Decode(t, &created)
 	if !slices.Contains(created.Files, "src/index.js") {
 		t.Errorf("created %q", created.Files)
 	}
@@ -28,20 +30,20 @@ func TestInitLeavesExistingFilesAlone(t *testing.T) {
 	}
 	ignore := filepath.Join(dir, ".gitignore") // both kinds of project have one
 	before := page(t, ignore)
-	runProgram(t, "init", dir, "--go").want(t, exitError, "not empty", "choose a new")
-	runProgram(t, "init", ignore).want(t, exitError, "not a directory")
+	cmdtest.Run(t, "init", dir, "--go").Want(t, exitError, "not empty", "choose a new")
+	cmdtest.Run(t, "init", ignore).Want(t, exitError, "not a directory")
 	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil || page(t, ignore) != before {
 		t.Error("a refused init has changed the directory")
 	}
-	runProgram(t, "init", "").want(t, exitUsage, "DIR is empty")
-	runProgram(t, "init").want(t, exitUsage, "init DIR")
+	cmdtest.Run(t, "init", "").Want(t, exitUsage, "DIR is empty")
+	cmdtest.Run(t, "init").Want(t, exitUsage, "init DIR")
 }
 
 func TestInitPrintsAPathForTheShell(t *testing.T) {
 	t.Parallel()
-	o := runProgram(t, "init", filepath.Join(t.TempDir(), "new", "Ann's $shop"))
-	o.want(t, 0)
-	line := strings.Join(spans(`(?m)^  (cd .*)`, o.stdout), "") + " && cat wrangler.jsonc"
+	o := cmdtest.Run(t, "init", filepath.Join(t.TempDir(), "new", "Ann's $shop"))
+	o.Want(t, 0)
+	line := strings.Join(spans(`(?m)^  (cd .*)`, o.Stdout), "") + " && cat wrangler.jsonc"
 	out, err := exec.Command("sh", "-c", line).CombinedOutput()
 	if !strings.Contains(string(out), `"name": "ann-s-shop"`) {
 		t.Errorf("%s: %v\n%s", line, err, out)

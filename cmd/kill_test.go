@@ -7,10 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os/exec"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,7 +15,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -40,128 +37,37 @@ func TestKill(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	choose := rand.New(rand.NewPCG(seed, 0))
-	nodes := startNodesOf(t, *killBinary, 3)
+	nodes := cmdtest.StartNodesOf(t, *killBinary, 3)
 	h := newHistory(t, nodes)
 	h.waitForMore(t, killCounters, "with all nodes there")
 	for round := range *killRounds {
 		victim := nodes[choose.IntN(len(nodes))]
-		t.Logf("round %d: node %d, %d acknowledged so far", round+1, victim.number,
+		t.Logf("round %d: node %d, %d acknowledged so far", round+1, victim.Number,
 			h.acknowledged())
 		killed := time.Since(h.began)
-		victim.kill(t)
+		victim.Kill(t)
 		h.waitForMore(t, 2*killCounters, "with one node of three gone")
-		victim.start(t)
-		victim.waitServing(t)
+		victim.Start(t)
+		victim.WaitServing(t)
 		h.waitForMore(t, 2*killCounters, "with the node back")
 		t.Logf("the longest that a caller waited around the kill: %v",
 			h.longest(killed).Round(time.Millisecond))
 	}
 	for _, n := range nodes {
-		n.kill(t)
+		n.Kill(t)
 	}
 	for _, n := range nodes {
-		n.start(t)
+		n.Start(t)
 	}
 	for _, n := range nodes {
-		n.waitServing(t)
+		n.WaitServing(t)
 	}
 	h.waitForMore(t, 2*killCounters, "after all nodes were killed at once")
 	h.finish(t)
 	for _, n := range nodes {
-		if strings.Contains(n.err.String(), "panic") {
-			t.Errorf("node %d: stderr:\n%s", n.number, n.err)
+		if strings.Contains(n.Err.String(), "panic") {
+			t.Errorf("node %d: stderr:\n%s", n.Number, n.Err)
 		}
-	}
-}
-
-// nodeProcess is one `node` process, which can be killed and started again.
-type nodeProcess struct {
-	number int
-	binary string // empty: this program
-	args   []string
-	listen string
-	err    *lines // of all its runs
-
-	cmd   *exec.Cmd
-	out   *lines
-	ended chan struct{}
-}
-
-func startNodes(t *testing.T, n int, flags ...string) []*nodeProcess {
-	t.Helper()
-	return startNodesOf(t, "", n, flags...)
-}
-
-// startNodesOf starts nodes of another program than this one.
-func startNodesOf(t *testing.T, binary string, n int, flags ...string) []*nodeProcess {
-	t.Helper()
-	addrs, err := local.FreeAddrs(n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := t.TempDir()
-	var nodes []*nodeProcess
-	for i, a := range addrs {
-		var seeds []string
-		for j, other := range addrs {
-			if j != i {
-				seeds = append(seeds, other.Gossip)
-			}
-		}
-		p := &nodeProcess{
-			number: i + 1,
-			binary: binary,
-			listen: a.Listen,
-			err:    newLines(),
-			args: []string{"node", "--data", filepath.Join(dir, strconv.Itoa(i+1)), "--listen",
-				a.Listen,
-				"--gossip", a.Gossip, "--http", a.HTTP, "--bootstrap-expect", strconv.Itoa(n)},
-		}
-		if n > 1 {
-			p.args = append(p.args, "--join", strings.Join(seeds, ","))
-		}
-		p.args = append(p.args, flags...)
-		p.start(t)
-		nodes = append(nodes, p)
-	}
-	for _, p := range nodes {
-		p.waitServing(t)
-	}
-	return nodes
-}
-
-func (p *nodeProcess) start(t *testing.T) {
-	t.Helper()
-	p.cmd, p.out, p.ended = program(context.Background(), p.args...), newLines(),
-		make(chan struct{})
-	if p.binary != "" {
-		p.cmd = exec.Command(p.binary, p.args...)
-		local.BindToParent(p.cmd)
-	}
-	p.cmd.Stdout, p.cmd.Stderr = p.out, p.err
-	if err := p.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	cmd, ended := p.cmd, p.ended
-	go func() {
-		_ = cmd.Wait() // These processes were killed.
-		close(ended)
-	}()
-	t.Cleanup(func() { _ = cmd.Process.Kill(); <-ended })
-}
-
-func (p *nodeProcess) kill(t *testing.T) {
-	t.Helper()
-	if err := p.cmd.Process.Kill(); err != nil {
-		t.Fatalf("node %d was gone before it was killed: %v; stderr:\n%s", p.number, err, p.err)
-	}
-	<-p.ended
-}
-
-func (p *nodeProcess) waitServing(t *testing.T) {
-	t.Helper()
-	if !p.out.wait(time.After(40*time.Second), p.ended, "serving at ") {
-		t.Fatalf("node %d does not serve; stderr:\n%s", p.number, p.err)
 	}
 }
 
@@ -186,11 +92,11 @@ type history struct {
 	ops map[string][]increment // by object, without calls that certainly did not run
 }
 
-func newHistory(t *testing.T, nodes []*nodeProcess) *history {
+func newHistory(t *testing.T, nodes []*cmdtest.Node) *history {
 	t.Helper()
 	var servers []string
 	for _, n := range nodes {
-		servers = append(servers, n.listen)
+		servers = append(servers, n.Listen)
 	}
 	cl, err := client.Dial(t.Context(), servers, nil)
 	if err != nil {
@@ -258,7 +164,7 @@ func (h *history) acknowledged() int64 { return h.acked.Load() }
 func (h *history) waitForMore(t *testing.T, n int64, when string) {
 	t.Helper()
 	goal := h.acked.Load() + n
-	eventually(t, fmt.Sprintf("%d more increments %s", n, when), func() bool {
+	cmdtest.Eventually(t, fmt.Sprintf("%d more increments %s", n, when), func() bool {
 		return h.acked.Load() >= goal
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/transport/freeport"
@@ -48,7 +49,7 @@ func TestManualWorks(t *testing.T) {
 		return fmt.Sprintf("127.0.0.1:%d", n-7420+base)
 	}
 	dir := t.TempDir()
-	var starting []*lines
+	var starting []*cmdtest.Output
 	for _, c := range commands {
 		line := strings.ReplaceAll(port.ReplaceAllStringFunc(c[1], moved), "data/", dir+"/")
 		args := strings.Fields(line)
@@ -57,7 +58,7 @@ func TestManualWorks(t *testing.T) {
 			continue
 		}
 		for _, out := range starting {
-			if !out.wait(time.After(time.Minute), nil, "serving at") {
+			if !out.Wait(time.After(time.Minute), nil, "serving at") {
 				t.Fatalf("before %q: a node does not serve", c[1])
 			}
 		}
@@ -66,24 +67,18 @@ func TestManualWorks(t *testing.T) {
 			args = append(args, "--server", moved("127.0.0.1:7420"))
 		}
 		// On a busy machine, a node may need long to leave.
-		o := runProgram(t, append(args, "--timeout", "55s")...)
-		o.want(t, 0)
-		if c[2] != "" && strings.TrimSpace(o.stdout) != c[2] {
-			t.Errorf("%s printed %q, want %q", c[1], o.stdout, c[2])
+		o := cmdtest.Run(t, append(args, "--timeout", "55s")...)
+		o.Want(t, 0)
+		if c[2] != "" && strings.TrimSpace(o.Stdout) != c[2] {
+			t.Errorf("%s printed %q, want %q", c[1], o.Stdout, c[2])
 		}
 	}
 }
 
 // startNode runs a node until the test ends, and returns its standard output.
-func startNode(t *testing.T, args []string) *lines {
+func startNode(t *testing.T, args []string) *cmdtest.Output {
 	t.Helper()
-	c, out := program(t.Context(), args...), newLines()
-	c.Stdout, c.Stderr = out, t.Output()
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Wait() }) // the end of the test's context has killed it
-	return out
+	return cmdtest.Start(t, cmdtest.Command(t.Context(), args...), t.Output()).Out
 }
 
 // commandsOf returns the command lines of a page that match a pattern, without their comments.
@@ -110,9 +105,9 @@ func shellWords(t *testing.T, line string) []string {
 	words := regexp.MustCompile(`'[^']*'|\$\([^)]*\)|\S+`).FindAllString(line, -1)[1:]
 	for i, w := range words {
 		if words[i] = strings.Trim(w, "'"); strings.HasPrefix(w, "$(") {
-			o := runProgram(t, shellWords(t, w[2:len(w)-1])...)
-			o.want(t, 0)
-			words[i] = strings.TrimSpace(o.stdout)
+			o := cmdtest.Run(t, shellWords(t, w[2:len(w)-1])...)
+			o.Want(t, 0)
+			words[i] = strings.TrimSpace(o.Stdout)
 		}
 	}
 	return words
@@ -165,11 +160,11 @@ func TestManualOfOneNode(t *testing.T) {
 				t.Errorf("%s: %s", line, body)
 			}
 		default:
-			runProgram(t, args...).want(t, 0)
+			cmdtest.Run(t, args...).Want(t, 0)
 		}
 	}
 	if err := os.WriteFile("example.jsonl", []byte(export), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	runProgram(t, "import", "example.jsonl").want(t, 0)
+	cmdtest.Run(t, "import", "example.jsonl").Want(t, 0)
 }

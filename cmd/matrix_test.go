@@ -13,6 +13,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -67,7 +68,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 			"--http", "off", "--shards", "4"}
 	}
 	first := startNode(t, append(nodeAt(at[0]), "--tls", dirs["node"]))
-	if !first.wait(time.After(time.Minute), nil, "serving at") {
+	if !first.Wait(time.After(time.Minute), nil, "serving at") {
 		t.Fatal("the node does not serve")
 	}
 	backup := filepath.Join(t.TempDir(), "backup")
@@ -134,15 +135,10 @@ func getsThrough(
 	t *testing.T, args []string, text string, env ...string,
 ) (allowed bool, output string) {
 	t.Helper()
-	c, out, ended := program(t.Context(), args...), newLines(), make(chan struct{})
-	c.Env, c.Stdout, c.Stderr = append(c.Env, env...), out, out
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		_ = c.Wait() // ProcessState has the result
-		close(ended)
-	}()
+	c := cmdtest.Command(t.Context(), args...)
+	c.Env = append(c.Env, env...)
+	p := cmdtest.Start(t, c, nil)
+	out, ended := p.Out, p.Ended
 	defer func() {
 		_ = c.Process.Kill() // it may have ended
 		if <-ended; output == "" && t.Failed() {
@@ -150,7 +146,7 @@ func getsThrough(
 		}
 	}()
 	has := func(s string) bool { return s != "" && strings.Contains(out.String(), s) }
-	eventually(t, fmt.Sprint(args, " is let in or refused"), func() bool {
+	cmdtest.Eventually(t, fmt.Sprint(args, " is let in or refused"), func() bool {
 		select {
 		case <-ended:
 			allowed = c.ProcessState.Success() || has(text)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/health"
 )
@@ -87,7 +88,7 @@ func TestGatewayProbes(t *testing.T) {
 	awaitPage(t, probes+"/readyz", 503, "no node of the cluster answers yet")
 	awaitPage(t, probes+"/v1/admin/status", 404, "")
 
-	p := program(t.Context(), "node", "--data", t.TempDir(), "--listen", node.Listen, "--gossip",
+	p := cmdtest.Command(t.Context(), "node", "--data", t.TempDir(), "--listen", node.Listen, "--gossip",
 		node.Gossip, "--http", "off", "--shards", "2", "--timing", "slow")
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
@@ -118,8 +119,8 @@ func TestGatewayProbesOverTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	ca := t.TempDir()
-	runProgram(t, "cert", "init", "shop", "--ca", ca).want(t, 0)
-	runProgram(t, "cert", "issue", "gateway", "g", "--ca", ca).want(t, 0)
+	cmdtest.Run(t, "cert", "init", "shop", "--ca", ca).Want(t, 0)
+	cmdtest.Run(t, "cert", "issue", "gateway", "g", "--ca", ca).Want(t, 0)
 	startNode(t, []string{"gateway", "--server", at[0].Listen, "--web", "127.0.0.1:0",
 		"--tls", ca + "/gateway/g", "--http", at[0].HTTP, "--http-tls", ca + "/gateway/g"})
 	awaitPage(t, "http://"+at[0].HTTP+"/healthz", 400, "HTTPS")
@@ -130,7 +131,7 @@ func TestGatewayProbesOverTLS(t *testing.T) {
 }
 
 func TestGatewayHTTPFlags(t *testing.T) {
-	runProgram(t, "gateway", "--http-tls", t.TempDir()).want(t, 2, "--http-tls needs --http")
-	runProgram(t, "gateway", "--web", "127.0.0.1:0",
-		"--http", "nowhere").want(t, 1, "--http nowhere")
+	cmdtest.Run(t, "gateway", "--http-tls", t.TempDir()).Want(t, 2, "--http-tls needs --http")
+	cmdtest.Run(t, "gateway", "--web", "127.0.0.1:0",
+		"--http", "nowhere").Want(t, 1, "--http nowhere")
 }

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 // TestNodeNotifiesSystemd checks that a service of Type=notify counts as started when its node
@@ -16,7 +18,8 @@ func TestNodeNotifiesSystemd(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	c := program(t.Context(), "node", "--data", t.TempDir(), "--listen", "127.0.0.1:0", "--http",
+	c := cmdtest.Command(t.Context(), "node", "--data", t.TempDir(), "--listen", "127.0.0.1:0",
+		"--http",
 		"off")
 	c.Env = append(c.Env, "NOTIFY_SOCKET="+socket)
 	c.Stderr = t.Output()

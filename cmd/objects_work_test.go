@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -61,15 +62,15 @@ func TestTailNamesTheCause(t *testing.T) {
 
 func TestDropRefusesMistakes(t *testing.T) {
 	server := sharedCluster.get(t).server()
-	run := func(args ...string) outcome {
-		return runProgram(t, append(args, "--server",
+	run := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append(args, "--server",
 			server)...)
 	}
-	run("drop", "Counter/a").want(t, 2, "missing --message")
-	run("drop", "Counter/a", "--message", "3").want(t, 2, "is not the ID of a message")
-	run("drop", "Counter/a", "--message", "0-1-1").want(t, 1, "no such message waits")
-	run("drop", "Counter/a", "--to", "Countr/b").want(t, 1, "to Countr/b: none waits")
-	run("drop", "Counter/a", "--to", "Countr").want(t, 2, "--to")
-	run("drop", "Counter/a", "--to", "Countr/b", "--message", "0-1-1").want(t, 2, "not both")
-	run("inspect", "Counter/a", "--limit", "0").want(t, 2, "want 1 to 1000")
+	run("drop", "Counter/a").Want(t, 2, "missing --message")
+	run("drop", "Counter/a", "--message", "3").Want(t, 2, "is not the ID of a message")
+	run("drop", "Counter/a", "--message", "0-1-1").Want(t, 1, "no such message waits")
+	run("drop", "Counter/a", "--to", "Countr/b").Want(t, 1, "to Countr/b: none waits")
+	run("drop", "Counter/a", "--to", "Countr").Want(t, 2, "--to")
+	run("drop", "Counter/a", "--to", "Countr/b", "--message", "0-1-1").Want(t, 2, "not both")
+	run("inspect", "Counter/a", "--limit", "0").Want(t, 2, "want 1 to 1000")
 }

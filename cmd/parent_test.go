@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
@@ -19,20 +20,14 @@ func TestNodeEndsWithItsParent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := program(t.Context(), "node", "--data", t.TempDir(), "--listen", addrs[0].Listen,
+	node := cmdtest.Command(t.Context(), "node", "--data", t.TempDir(), "--listen", addrs[0].Listen,
 		"--gossip", addrs[0].Gossip, "--http", "off", "--shards", "1")
 	shell := exec.Command("sh", append([]string{"-c",
 		local.ParentEnv + `=$$ "$@" & echo "pid $!"; wait`, "sh"}, node.Args...)...)
-	out, ended := newLines(), make(chan struct{})
-	shell.Env, shell.Stdout, shell.Stderr = node.Env, out, out
-	if err := shell.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		_ = shell.Wait() // returns when the node, too, has closed the output
-		close(ended)
-	}()
-	serves := out.wait(time.After(time.Minute), ended, "serving at ")
+	shell.Env = node.Env
+	p := cmdtest.Start(t, shell, nil)
+	out, ended := p.Out, p.Ended // it ends when the node, too, has closed the output
+	serves := out.Wait(time.After(time.Minute), ended, "serving at ")
 	_ = shell.Process.Kill()
 	if !serves {
 		t.Errorf("the node does not serve:\n%s", out)

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 func TestProbe(t *testing.T) {
@@ -13,8 +15,8 @@ func TestProbe(t *testing.T) {
 		}
 	}))
 	defer s.Close()
-	runProgram(t, "probe", s.URL+"/healthz").want(t, 0)
-	runProgram(t, "probe", s.URL+"/readyz").want(t, exitError,
+	cmdtest.Run(t, "probe", s.URL+"/healthz").Want(t, 0)
+	cmdtest.Run(t, "probe", s.URL+"/readyz").Want(t, exitError,
 		"503 Service Unavailable: no ring yet")
-	runProgram(t, "probe", "http://a b").want(t, exitUsage)
+	cmdtest.Run(t, "probe", "http://a b").Want(t, exitUsage)
 }

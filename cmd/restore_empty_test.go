@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store"
 )
@@ -57,15 +58,15 @@ func TestRestoreIfEmptySkipsOnlyWhenSure(t *testing.T) {
 func TestPodsRestoreOneCluster(t *testing.T) {
 	slowtest.Only(t)
 	ctx, from := t.Context(), t.TempDir()
-	nodes := startNodes(t, 3, "--shards", "6", "--timing", "slow", "--backup", from)
-	peers := nodes[0].listen + "," + nodes[1].listen + "," + nodes[2].listen
+	nodes := cmdtest.StartNodes(t, 3, "--shards", "6", "--timing", "slow", "--backup", from)
+	peers := nodes[0].Listen + "," + nodes[1].Listen + "," + nodes[2].Listen
 	initLine := func(i int) string {
 		return fmt.Sprintf("restore --if-empty --data %s --from %s --pod shop-%d --peers %s "+
-			"--bootstrap-expect 3", nodes[i].args[2], from, i, peers)
+			"--bootstrap-expect 3", nodes[i].Args[2], from, i, peers)
 	}
-	loseDisk := func(n *nodeProcess) {
-		n.kill(t)
-		n.args[2] = filepath.Join(t.TempDir(), "node")
+	loseDisk := func(n *cmdtest.Node) {
+		n.Kill(t)
+		n.Args[2] = filepath.Join(t.TempDir(), "node")
 	}
 	for round := 1; round <= 2; round++ {
 		wantAnswer(ctx, t, "call Counter/a Increment 111 --server "+peers, 0, fmt.Sprint(111*round))
@@ -78,16 +79,16 @@ func TestPodsRestoreOneCluster(t *testing.T) {
 		cancel()
 		for i := 1; i < 3; i++ {
 			wantAnswer(ctx, t, initLine(i), 0, "from the other nodes")
-			nodes[i].start(t)
+			nodes[i].Start(t)
 		}
 		wantAnswer(ctx, t, initLine(0), 0, "\nrestored ")
 		wantAnswer(ctx, t, initLine(0), 0, "not empty")
-		nodes[0].start(t)
+		nodes[0].Start(t)
 		for _, n := range nodes {
-			n.waitServing(t)
+			n.WaitServing(t)
 		}
 	}
-	wantAnswer(ctx, t, "call Counter/a Get --server "+nodes[2].listen, 0, "222")
+	wantAnswer(ctx, t, "call Counter/a Get --server "+nodes[2].Listen, 0, "222")
 	wantAnswer(ctx, t, initLine(0), 0, "not empty")
 	loseDisk(nodes[0])
 	wantAnswer(ctx, t, initLine(0), 0, "from the other nodes")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
@@ -98,7 +99,8 @@ func TestRestoreSize(t *testing.T) {
 	}
 
 	dir := filepath.Join(t.TempDir(), "new")
-	c := program(t.Context(), "restore", "--json", "--from", url, "--shards", "48", "--timing",
+	c := cmdtest.Command(t.Context(), "restore", "--json", "--from", url, "--shards", "48",
+		"--timing",
 		"slow",
 		"--data", dir)
 	c.Stderr = t.Output()
@@ -125,9 +127,9 @@ func measureRewind(t *testing.T, dir, object string) {
 	began := time.Now()
 	nodes, servers := backedUpNodes(t, 1, "--data", dir, "--shards", "48")
 	run := func(args ...string) string {
-		o := runProgram(t, append(args, "--server", servers[0], "--timeout", "55s")...)
-		o.want(t, 0)
-		return strings.TrimSpace(o.stdout)
+		o := cmdtest.Run(t, append(args, "--server", servers[0], "--timeout", "55s")...)
+		o.Want(t, 0)
+		return strings.TrimSpace(o.Stdout)
 	}
 	moment := run("backup", "now")
 	before := peakOf(nodes[0]) >> 10

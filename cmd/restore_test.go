@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -90,31 +91,31 @@ func TestRestoreAfterLostMajority(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	const shards = 8
-	nodes := startNodes(t, 3, "--shards", fmt.Sprint(shards), "--timing", "slow")
+	nodes := cmdtest.StartNodes(t, 3, "--shards", fmt.Sprint(shards), "--timing", "slow")
 	var dirs []string
 	for _, n := range nodes {
-		dirs = append(dirs, n.args[2])
+		dirs = append(dirs, n.Args[2])
 	}
 	h := newHistory(t, nodes)
 	h.waitForMore(t, 3*killCounters, "before the loss")
 	into := filepath.Join(t.TempDir(), "new")
-	runProgram(t, "restore", "--data", into, "--survivors", dirs[2]).want(t, 1, "in use")
+	cmdtest.Run(t, "restore", "--data", into, "--survivors", dirs[2]).Want(t, 1, "in use")
 	for _, n := range nodes {
-		n.kill(t)
+		n.Kill(t)
 	}
 	h.cl.Close()
 	h.end()
 
 	restored := func(dir string, want restore.State, survivors ...string) {
 		var r restore.Report
-		runProgram(t, "restore", "--json", "--data", dir, "--survivors",
-			strings.Join(survivors, ",")).result(t, &r)
+		cmdtest.Run(t, "restore", "--json", "--data", dir, "--survivors",
+			strings.Join(survivors, ",")).Decode(t, &r)
 		if n, _ := r.In(want); n != shards {
 			t.Fatalf("from %d survivors, want all shards %q: %+v", len(survivors), want, r.Shards)
 		}
 	}
-	counters := func(n *nodeProcess) map[string]int64 {
-		cl, err := client.Dial(t.Context(), []string{n.listen}, nil)
+	counters := func(n *cmdtest.Node) map[string]int64 {
+		cl, err := client.Dial(t.Context(), []string{n.Listen}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -131,9 +132,9 @@ func TestRestoreAfterLostMajority(t *testing.T) {
 
 	// Any two have all acknowledged writes. --join names nobody who runs.
 	restored(into, restore.Complete, dirs[1:]...)
-	nodes[0].args[2] = into
-	nodes[0].start(t)
-	nodes[0].waitServing(t)
+	nodes[0].Args[2] = into
+	nodes[0].Start(t)
+	nodes[0].WaitServing(t)
 	whole := counters(nodes[0])
 	for key, final := range whole {
 		if err := checkIncrements(h.ops[key], final); err != nil {
@@ -141,7 +142,7 @@ func TestRestoreAfterLostMajority(t *testing.T) {
 				ring.ShardOf("Counter", key, shards), err)
 		}
 	}
-	nodes[0].kill(t)
+	nodes[0].Kill(t)
 
 	for _, dir := range dirs[:2] {
 		if err := os.RemoveAll(dir); err != nil {
@@ -149,15 +150,15 @@ func TestRestoreAfterLostMajority(t *testing.T) {
 		}
 	}
 	before := filesOf(t, dirs[2])
-	nodes[0].args[2], nodes[2].args[2] = dirs[0], filepath.Join(t.TempDir(), "new")
-	restored(nodes[2].args[2], restore.MayLack, dirs[2])
+	nodes[0].Args[2], nodes[2].Args[2] = dirs[0], filepath.Join(t.TempDir(), "new")
+	restored(nodes[2].Args[2], restore.MayLack, dirs[2])
 	if !maps.Equal(before, filesOf(t, dirs[2])) {
 		t.Error("the restore has changed the survivor")
 	}
 	for _, n := range nodes { // the empty ones first: they must wait
-		n.start(t)
+		n.Start(t)
 	}
-	nodes[2].waitServing(t)
+	nodes[2].WaitServing(t)
 	got, lost := counters(nodes[2]), int64(0)
 	for key, v := range got {
 		if lost += whole[key] - v; v > int64(len(h.ops[key])) {
@@ -168,24 +169,24 @@ func TestRestoreAfterLostMajority(t *testing.T) {
 		h.acknowledged()); lost >= h.acknowledged() {
 		t.Error("nothing was restored")
 	}
-	eventually(t, "tolerates 1", func() bool {
+	cmdtest.Eventually(t, "tolerates 1", func() bool {
 		var s node.Status
-		runProgram(t, "status", "--json", "--server", nodes[2].listen).result(t, &s)
+		cmdtest.Run(t, "status", "--json", "--server", nodes[2].Listen).Decode(t, &s)
 		return s.Tolerates == 1
 	})
-	nodes[2].kill(t)
+	nodes[2].Kill(t)
 	if after := counters(nodes[0]); !maps.Equal(after, got) {
 		t.Error("the counters have changed with the death of the first node")
 	}
-	nodes[2].start(t)
-	nodes[2].waitServing(t)
+	nodes[2].Start(t)
+	nodes[2].WaitServing(t)
 	h = newHistory(t, nodes)
 	h.waitForMore(t, killCounters, "in the new cluster")
 	h.end()
 	dirs = nil
 	for _, n := range nodes {
-		n.kill(t)
-		dirs = append(dirs, n.args[2])
+		n.Kill(t)
+		dirs = append(dirs, n.Args[2])
 	}
 	verify(t, 0, "--data", strings.Join(dirs, ","))
 }
@@ -195,35 +196,37 @@ func TestRestoreBesideTheOldCluster(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	bucket, into := t.TempDir(), filepath.Join(t.TempDir(), "new")
-	old := startNodes(t, 1, "--shards", "4", "--timing", "slow", "--backup", bucket)[0]
-	call := func(n *nodeProcess, result any, args ...string) {
+	old := cmdtest.StartNodes(t, 1, "--shards", "4", "--timing", "slow", "--backup", bucket)[0]
+	call := func(n *cmdtest.Node, result any, args ...string) {
 		t.Helper()
-		runProgram(t, slices.Concat([]string{"call", "--server", n.listen}, args)...).result(t,
+		cmdtest.Run(t, slices.Concat([]string{"call", "--server", n.Listen}, args)...).Decode(t,
 			result)
 	}
 	var count int
 	var grant struct{ Token int64 }
 	call(old, &count, "Counter/c", "Increment", "5")
-	moment := runProgram(t, "backup", "now", "--server", old.listen)
-	moment.want(t, 0)
+	moment := cmdtest.Run(t, "backup", "now", "--server", old.Listen)
+	moment.Want(t, 0)
 	call(old, &count, "Counter/c", "Increment", "1")
-	runProgram(t, "backup", "now", "--server", old.listen).want(t, 0)
+	cmdtest.Run(t, "backup", "now", "--server", old.Listen).Want(t, 0)
 	var r restore.Report
-	runProgram(t, "restore", "--json", "--data", into, "--from", bucket, "--shards", "3", "--at",
-		moment.stdout).result(t, &r)
-	runProgram(t, "node", "--data", into, "--shards", "4", "--listen", "127.0.0.1:0", "--http",
-		"off").want(t, 1, "restored with 3 shards")
+	cmdtest.Run(t, "restore", "--json", "--data", into, "--from", bucket, "--shards", "3", "--at",
+		moment.Stdout).Decode(t, &r)
+	cmdtest.Run(t, "node", "--data", into, "--shards", "4", "--listen", "127.0.0.1:0", "--http",
+		"off").Want(t, 1, "restored with 3 shards")
 
 	addrs, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &nodeProcess{number: 2, listen: addrs[0].Listen, err: newLines(), args: []string{"node",
-		"--data", into, "--listen", addrs[0].Listen, "--gossip", addrs[0].Gossip, "--http", "off",
-		"--join", old.args[slices.Index(old.args, "--gossip")+1]}}
+	n := &cmdtest.Node{Number: 2, Listen: addrs[0].Listen, Err: cmdtest.NewOutput(),
+		Args: []string{"node",
+			"--data", into, "--listen", addrs[0].Listen, "--gossip", addrs[0].Gossip, "--http",
+			"off",
+			"--join", old.Args[slices.Index(old.Args, "--gossip")+1]}}
 	for range 2 {
-		n.start(t)
-		n.waitServing(t)
+		n.Start(t)
+		n.WaitServing(t)
 		if call(n, &count, "Counter/c", "Get"); count != 5 {
 			t.Errorf("the counter is %d, want 5", count)
 		}
@@ -232,7 +235,7 @@ func TestRestoreBesideTheOldCluster(t *testing.T) {
 			r.Restored.UnixMicro() {
 			t.Errorf("token %d after a restore at %v", grant.Token, r.Restored)
 		}
-		n.kill(t)
+		n.Kill(t)
 	}
 	if call(old, &count, "Counter/c", "Get"); count != 6 {
 		t.Errorf("the old cluster's counter is %d, want 6", count)

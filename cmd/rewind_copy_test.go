@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -15,10 +16,10 @@ func TestCopyOfARunActsOnlyWhenItIsNamed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	bank, _ := filepath.Abs("bank")
 	t.Setenv(bankEnv, bank)
-	n := startNodes(t, 1, "--shards", "2", "--timing", "slow", "--backup", "backups")[0]
+	n := cmdtest.StartNodes(t, 1, "--shards", "2", "--timing", "slow", "--backup", "backups")[0]
 	run := func(line string) string {
-		o := runProgram(t, append(strings.Fields(line), "--server", n.listen)...)
-		return o.stdout + o.stderr
+		o := cmdtest.Run(t, append(strings.Fields(line), "--server", n.Listen)...)
+		return o.Stdout + o.Stderr
 	}
 	want := func(line string, texts ...string) {
 		t.Helper()
@@ -31,7 +32,10 @@ func TestCopyOfARunActsOnlyWhenItIsNamed(t *testing.T) {
 	}
 	await := func(line, text string) {
 		t.Helper()
-		eventually(t, line+" shows "+text, func() bool { return strings.Contains(run(line), text) })
+		cmdtest.Eventually(t, line+" shows "+text, func() bool {
+			return strings.Contains(run(line),
+				text)
+		})
 	}
 	const release = " resume Trip/look\n"
 	wantCopyHeld := func() {
@@ -60,11 +64,11 @@ func TestCopyOfARunActsOnlyWhenItIsNamed(t *testing.T) {
 	wantCopyHeld()
 
 	want("backup now", "-")
-	n.kill(t)
-	n.args[2] = "new"
+	n.Kill(t)
+	n.Args[2] = "new"
 	wantAnswer(t.Context(), t, "restore --data new --from backups --hold --shards 2", 0, "restored")
-	n.start(t)
-	n.waitServing(t)
+	n.Start(t)
+	n.WaitServing(t)
 	await("runs Trip", "failed (held)")
 	wantCopyHeld()
 

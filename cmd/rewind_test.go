@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
@@ -25,7 +26,7 @@ func TestRewindUsage(t *testing.T) {
 		"Map/a --at 1m --as= ":    "--as",
 		"Map/a --at 1m --as \xff": "--as",
 	} {
-		runProgram(t, strings.Fields("rewind "+args)...).want(t, 2, text)
+		cmdtest.Run(t, strings.Fields("rewind "+args)...).Want(t, 2, text)
 	}
 }
 
@@ -36,7 +37,7 @@ func backedUpNodes(t *testing.T, n int, flags ...string) (nodes []*os.Process, s
 	if err != nil {
 		t.Fatal(err)
 	}
-	var outs []*lines
+	var outs []*cmdtest.Output
 	backup := t.TempDir()
 	for _, a := range at {
 		args := []string{"node", "--data", t.TempDir(), "--listen", a.Listen, "--gossip", a.Gossip,
@@ -44,17 +45,12 @@ func backedUpNodes(t *testing.T, n int, flags ...string) (nodes []*os.Process, s
 		if n > 1 {
 			args = append(args, "--bootstrap-expect", fmt.Sprint(n), "--join", at[0].Gossip)
 		}
-		c, out := program(t.Context(), append(args, flags...)...), newLines()
-		c.Stdout, c.Stderr = out, t.Output()
-		if err := c.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = c.Wait() }) // the end of the test's context has killed it
-		nodes, servers, outs = append(nodes, c.Process), append(servers, a.Listen),
-			append(outs, out)
+		p := cmdtest.Start(t, cmdtest.Command(t.Context(), append(args, flags...)...), t.Output())
+		nodes, servers, outs = append(nodes, p.Cmd.Process), append(servers, a.Listen),
+			append(outs, p.Out)
 	}
 	for _, out := range outs {
-		if !out.wait(time.After(time.Minute), nil, "serving at") {
+		if !out.Wait(time.After(time.Minute), nil, "serving at") {
 			t.Fatal("a node does not serve")
 		}
 	}
@@ -73,9 +69,9 @@ func TestRewindManual(t *testing.T) {
 	good := ""
 	for _, l := range lines {
 		args := strings.Fields(strings.ReplaceAll(l[2], "$GOOD", good))
-		o := runProgram(t, append(args, "--server", servers[0])...)
-		o.want(t, 0)
-		if out := strings.TrimSpace(o.stdout); l[1] != "" {
+		o := cmdtest.Run(t, append(args, "--server", servers[0])...)
+		o.Want(t, 0)
+		if out := strings.TrimSpace(o.Stdout); l[1] != "" {
 			good = out
 		} else if l[3] != "" && out != l[3] {
 			t.Errorf("%s printed %q, want %q", l[2], out, l[3])
@@ -91,8 +87,8 @@ func TestRewindOfDatabase(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	nodes, servers := backedUpNodes(t, 3)
-	run := func(args ...string) outcome {
-		return runProgram(t, append(args, "--server", strings.Join(servers, ","), "--timeout",
+	run := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append(args, "--server", strings.Join(servers, ","), "--timeout",
 			"55s")...)
 	}
 	cl, err := client.Dial(t.Context(), servers, &client.Options{Timeout: time.Minute})
@@ -114,15 +110,15 @@ func TestRewindOfDatabase(t *testing.T) {
 		(SELECT * FROM pragma_integrity_check) FROM cell`
 	contents := func(object string) string {
 		o := run("sql", object, query)
-		o.want(t, 0)
-		return o.stdout
+		o.Want(t, 0)
+		return o.Stdout
 	}
 	rewind := func(at, object, want string, more ...string) (undo string) {
 		t.Helper()
 		var r struct{ Object, Moment, Undo string }
 		began := time.Now()
 		run(append([]string{"rewind", "Sheet/a", "--yes", "--json", "--at", at}, more...)...).
-			result(t, &r)
+			Decode(t, &r)
 		t.Logf("%s, %d MB: %v", object, *rewindMB, time.Since(began).Round(time.Millisecond))
 		if got := contents(object); r.Object != object || got != want {
 			t.Fatalf("%+v has %s, want %s", r, got, want)
@@ -140,10 +136,10 @@ func TestRewindOfDatabase(t *testing.T) {
 	undo := rewind(good, "Sheet/a", before)
 	rows -= 500
 	fill() // these rows are free again
-	run("inspect", "Sheet/a").want(t, 0)
+	run("inspect", "Sheet/a").Want(t, 0)
 
 	var where struct{ Owner struct{ Addr string } }
-	run("where", "Sheet/a", "--json").result(t, &where)
+	run("where", "Sheet/a", "--json").Decode(t, &where)
 	for i, addr := range servers {
 		if addr == where.Owner.Addr {
 			if err := nodes[i].Kill(); err != nil {
@@ -152,10 +148,10 @@ func TestRewindOfDatabase(t *testing.T) {
 		}
 	}
 	rewind(undo, "Sheet/a", after)
-	run("rewind", "Sheet/a", "--at", "24h", "--yes").want(t, 1, "cannot rewind Sheet/a", "too old")
+	run("rewind", "Sheet/a", "--at", "24h", "--yes").Want(t, 1, "cannot rewind Sheet/a", "too old")
 	o := run("rewind", "Sheet/none", "--at", good, "--yes")
-	if o.want(t, 0); !strings.Contains(o.stdout, "it had no data then\nundo: ") {
-		t.Errorf("it prints %q", o.stdout)
+	if o.Want(t, 0); !strings.Contains(o.Stdout, "it had no data then\nundo: ") {
+		t.Errorf("it prints %q", o.Stdout)
 	}
 }
 
@@ -190,14 +186,14 @@ func TestRestoreFinishesRewind(t *testing.T) {
 	var report struct {
 		Rewinds int `json:"unfinished_rewinds"`
 	}
-	runProgram(t, "restore", "--data", data, "--from", backup, "--shards", "3", "--json").
-		result(t, &report)
+	cmdtest.Run(t, "restore", "--data", data, "--from", backup, "--shards", "3", "--json").
+		Decode(t, &report)
 	if report.Rewinds != 1 {
 		t.Fatalf("the newest moment has %d unfinished rewinds", report.Rewinds)
 	}
 	_, servers = backedUpNodes(t, 1, "--backup", backup, "--data", data, "--shards", "3")
-	eventually(t, "the new cluster finishes the rewind", func() bool {
-		o := runProgram(t, "sql", "Sheet/a", "SELECT count(*) FROM cell", "--server", servers[0])
-		return strings.Contains(o.stdout, fmt.Sprint(500*fills))
+	cmdtest.Eventually(t, "the new cluster finishes the rewind", func() bool {
+		o := cmdtest.Run(t, "sql", "Sheet/a", "SELECT count(*) FROM cell", "--server", servers[0])
+		return strings.Contains(o.Stdout, fmt.Sprint(500*fills))
 	})
 }

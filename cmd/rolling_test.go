@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -45,11 +45,11 @@ func (r *relay) Via(ctx context.Context, h hop) error {
 
 // callRelays runs 64 callers, whose objects call other objects, until the returned function is
 // called. Sixteen of them sometimes make a call that takes up to longest. No call may fail.
-func callRelays(t *testing.T, nodes []*nodeProcess,
+func callRelays(t *testing.T, nodes []*cmdtest.Node,
 	longest time.Duration) (end func() (calls int64)) {
 	var seeds []string
 	for _, n := range nodes {
-		seeds = append(seeds, n.listen)
+		seeds = append(seeds, n.Listen)
 	}
 	cl, err := client.Dial(t.Context(), seeds, nil)
 	if err != nil {
@@ -87,22 +87,6 @@ func callRelays(t *testing.T, nodes []*nodeProcess,
 	}
 }
 
-// terminate asks the process to stop. It must end by itself, without an error.
-func (p *nodeProcess) terminate(t *testing.T) {
-	t.Helper()
-	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatalf("node %d was gone before it was stopped: %v; stderr:\n%s", p.number, err, p.err)
-	}
-	select {
-	case <-p.ended:
-	case <-time.After(40 * time.Second):
-		t.Fatalf("node %d does not stop; stderr:\n%s", p.number, p.err)
-	}
-	if code := p.cmd.ProcessState.ExitCode(); code != 0 {
-		t.Fatalf("node %d ended with exit code %d; stderr:\n%s", p.number, code, p.err)
-	}
-}
-
 // TestRollingRestart stops one node process after the other with SIGTERM and starts it again, under
 // load. No call may fail. Events take up to a second.
 func TestRollingRestart(t *testing.T) { restartInTurn(t, 1, time.Second) }
@@ -115,21 +99,21 @@ func TestRollingRestartWithLongEvents(t *testing.T) { restartInTurn(t, 3, 10*tim
 func restartInTurn(t *testing.T, rounds int, longest time.Duration) {
 	slowtest.Only(t)
 	t.Parallel()
-	nodes := startNodes(t, 3, "--timing", "slow")
+	nodes := cmdtest.StartNodes(t, 3, "--timing", "slow")
 	h := newHistory(t, nodes)
 	endRelays := callRelays(t, nodes, longest)
 	h.waitForMore(t, 3*killCounters, "with all nodes there") // by then most objects are in memory
 	for range rounds {
 		for _, n := range nodes {
 			stopped := time.Since(h.began)
-			n.terminate(t)
+			n.Terminate(t)
 			took := time.Since(h.began) - stopped
 			h.waitForMore(t, killCounters, "with one node of three stopped")
-			n.start(t)
-			n.waitServing(t)
+			n.Start(t)
+			n.WaitServing(t)
 			h.waitForMore(t, killCounters, "with the node back")
 			t.Logf(
-				"node %d stopped in %v; the longest that a caller waited around it: %v", n.number,
+				"node %d stopped in %v; the longest that a caller waited around it: %v", n.Number,
 				took.Round(time.Millisecond), h.longest(stopped).Round(time.Millisecond),
 			)
 		}
@@ -140,8 +124,8 @@ func restartInTurn(t *testing.T, rounds int, longest time.Duration) {
 		t.Errorf("%d calls failed, the last one: %v", n, *h.lastErr.Load())
 	}
 	for _, n := range nodes {
-		if n.err.String() != "" {
-			t.Logf("node %d, stderr:\n%s", n.number, n.err)
+		if n.Err.String() != "" {
+			t.Logf("node %d, stderr:\n%s", n.Number, n.Err)
 		}
 	}
 }

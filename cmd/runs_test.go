@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -83,47 +84,47 @@ func TestStuckRunsAreCountedAfterARestartAndRepaired(t *testing.T) {
 	slowtest.Only(t)
 	bank := filepath.Join(t.TempDir(), "bank")
 	t.Setenv(bankEnv, bank)
-	nodes := startNodes(t, 3, "--shards", "8", "--timing", "slow")
-	run := func(line string) outcome {
-		return runProgram(t, append(strings.Fields(line), "--server", nodes[0].listen)...)
+	nodes := cmdtest.StartNodes(t, 3, "--shards", "8", "--timing", "slow")
+	run := func(line string) cmdtest.Outcome {
+		return cmdtest.Run(t, append(strings.Fields(line), "--server", nodes[0].Listen)...)
 	}
 	want := func(line string, code int, texts ...string) {
 		t.Helper()
 		o := run(line)
 		for _, text := range texts {
-			if o.code != code || !strings.Contains(o.stdout+o.stderr, text) {
-				t.Errorf("%s: exit code %d, want %d and %q in\n%.1500s%s", line, o.code, code, text,
-					o.stdout, o.stderr)
+			if o.Code != code || !strings.Contains(o.Stdout+o.Stderr, text) {
+				t.Errorf("%s: exit code %d, want %d and %q in\n%.1500s%s", line, o.Code, code, text,
+					o.Stdout, o.Stderr)
 			}
 		}
 	}
 	await := func(filter string, n int) {
 		t.Helper()
-		eventually(t, fmt.Sprint(n, " runs match ", filter), func() bool {
+		cmdtest.Eventually(t, fmt.Sprint(n, " runs match ", filter), func() bool {
 			var got ops.Runs
-			run("runs Trip --json "+filter).result(t, &got)
+			run("runs Trip --json "+filter).Decode(t, &got)
 			return len(got.Runs) == n
 		})
 	}
-	startTrips(t, nodes[0].listen)
+	startTrips(t, nodes[0].Listen)
 	await("--state done", *runCount-50)
 	await("--state stuck", 40)
 	await("--step seat --version 1", 10)
 	await("--version 2", 0)
 	want("doctor", 1, "40 runs of Trip are stuck")
-	for _, do := range []func(*nodeProcess, *testing.T){
-		(*nodeProcess).kill, (*nodeProcess).start, (*nodeProcess).waitServing} {
+	for _, do := range []func(*cmdtest.Node, *testing.T){
+		(*cmdtest.Node).Kill, (*cmdtest.Node).Start, (*cmdtest.Node).WaitServing} {
 		for _, n := range nodes {
 			do(n, t)
 		}
 	}
 	want("runs Trip", 0, fmt.Sprint(*runCount, " runs"), "10 running, 40 stuck")
 	const advice = "runs retry Trip --state stuck"
-	eventually(t, "doctor counts 40", func() bool { // a shard may be between two owners
-		out := run("doctor").stdout
+	cmdtest.Eventually(t, "doctor counts 40", func() bool { // a shard may be between two owners
+		out := run("doctor").Stdout
 		return strings.Contains(out, "40 runs of Trip are stuck") && strings.Contains(out, advice)
 	})
-	admin := nodes[1].args[slices.Index(nodes[1].args, "--http")+1]
+	admin := nodes[1].Args[slices.Index(nodes[1].Args, "--http")+1]
 	_, body := post(t, "http://"+admin+"/v1/admin/runs", `{"class":"Trip","state":"stuck"}`)
 	if n := strings.Count(body, `"object"`); n != 40 {
 		t.Errorf("the console gets %d runs: %.300s", n, body)
@@ -147,7 +148,7 @@ func TestStuckRunsAreCountedAfterARestartAndRepaired(t *testing.T) {
 	if refunds, _ := os.ReadDir(bank); len(refunds) != 40 {
 		t.Errorf("%d refunds, want 40", len(refunds))
 	}
-	if out := run("doctor").stdout; strings.Contains(out, "Trip") {
+	if out := run("doctor").Stdout; strings.Contains(out, "Trip") {
 		t.Errorf("after the repair: %s", out)
 	}
 	want(`runs resolve Trip --step seat --value "A" --yes`, 1, "0 of 10", "Trip/49: ")
@@ -184,15 +185,15 @@ func TestWhoMayListAndRepairRuns(t *testing.T) {
 	t.Setenv(bankEnv, t.TempDir())
 	certs := newCertificates(t, "shop")
 	t.Setenv(tlsEnv, certs.issue("node", "first"))
-	server := "--server=" + startNodes(t, 1, "--shards", "2")[0].listen
-	runProgram(t, "call", "Trip/a", "Start", "40", server).want(t, 0)
+	server := "--server=" + cmdtest.StartNodes(t, 1, "--shards", "2")[0].Listen
+	cmdtest.Run(t, "call", "Trip/a", "Start", "40", server).Want(t, 0)
 	for _, role := range secure.Roles {
 		tls := "--tls=" + certs.issue(role, "one")
 		for line, right := range map[string]access.Right{"runs Trip": access.See,
 			"runs wake Trip --yes": access.Change, "runs wake Trip/a --yes": access.Change,
 			`call Trip/a Repair {"action":"wake"}`: access.Change} {
-			o := runProgram(t, append(strings.Fields(line), server, tls)...)
-			if (o.code == 0) != right.Allows(role) {
+			o := cmdtest.Run(t, append(strings.Fields(line), server, tls)...)
+			if (o.Code == 0) != right.Allows(role) {
 				t.Errorf("%s: %+v", role, o)
 			}
 		}

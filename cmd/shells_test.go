@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
@@ -36,9 +37,9 @@ _ringfence`,
 func TestShellsComplete(t *testing.T) {
 	slowtest.Only(t)
 	c := sharedCluster.get(t)
-	runProgram(t, "call", "Counter/shell-key", "Increment", "1", "--server", c.server()).want(t, 0)
+	cmdtest.Run(t, "call", "Counter/shell-key", "Increment", "1", "--server", c.server()).Want(t, 0)
 	var s node.Status
-	runProgram(t, "status", "--json", "--server", c.server()).result(t, &s)
+	cmdtest.Run(t, "status", "--json", "--server", c.server()).Decode(t, &s)
 	node1 := s.Nodes[0].ID
 	exe, err := os.Executable()
 	if err != nil {
@@ -48,7 +49,7 @@ func TestShellsComplete(t *testing.T) {
 	if err := os.Symlink(exe, filepath.Join(dir, "ringfence")); err != nil {
 		t.Fatal(err)
 	}
-	env := append(os.Environ(), asProgram+"=1", "PATH="+dir+":"+os.Getenv("PATH"),
+	env := append(os.Environ(), cmdtest.ProgramEnv+"=1", "PATH="+dir+":"+os.Getenv("PATH"),
 		"RINGFENCE_SERVER="+c.server(),
 		"HOME="+dir)
 	for shell, ask := range completions {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -25,9 +26,9 @@ var snapshotMB = flag.Int("snapshot.mb", 50, "size of the shard in TestSnapshotU
 func TestSnapshotUnderLoad(t *testing.T) {
 	slowtest.Only(t)
 	const shards, writers, maxMiB = 4, 10, 1024
-	first := startNodes(t, 1, "--shards", fmt.Sprint(shards), "--timing", "slow",
+	first := cmdtest.StartNodes(t, 1, "--shards", fmt.Sprint(shards), "--timing", "slow",
 		"--log-level", "info")[0]
-	cl, err := client.Dial(t.Context(), []string{first.listen}, nil)
+	cl, err := client.Dial(t.Context(), []string{first.Listen}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,14 +69,15 @@ func TestSnapshotUnderLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	second := &nodeProcess{number: 2, err: newLines(), args: []string{"node", "--timing", "slow",
+	second := &cmdtest.Node{Number: 2, Err: cmdtest.NewOutput(), Args: []string{"node", "--timing",
+		"slow",
 		"--data", t.TempDir(), "--listen", at[0].Listen, "--gossip", at[0].Gossip,
-		"--http", at[0].HTTP, "--join", first.args[slices.Index(first.args, "--gossip")+1]}}
-	second.start(t)
-	second.waitServing(t)
-	countSnapshots := func() int { return strings.Count(first.err.String(), "sending a snapshot") }
+		"--http", at[0].HTTP, "--join", first.Args[slices.Index(first.Args, "--gossip")+1]}}
+	second.Start(t)
+	second.WaitServing(t)
+	countSnapshots := func() int { return strings.Count(first.Err.String(), "sending a snapshot") }
 	const groups = shards + 1
-	awaitStatus(t, ops.At(cl, first.listen), func(s *ops.Status) bool {
+	awaitStatus(t, ops.At(cl, first.Listen), func(s *ops.Status) bool {
 		return countSnapshots() >= groups && len(s.Nodes) == 2 && len(s.Moves) == 0
 	})
 	awaitPage(t, "http://"+at[0].HTTP+"/metrics", http.StatusOK,
@@ -84,6 +86,6 @@ func TestSnapshotUnderLoad(t *testing.T) {
 	t.Logf("copied in %v, during %d MB of writes: memory at most %v MiB",
 		time.Since(began).Round(time.Second/10), int(written.Load())-*snapshotMB, peaks)
 	if n := countSnapshots(); n != groups || slices.Max(peaks) > maxMiB {
-		t.Errorf("%d snapshots, want %d, within %d MiB:\n%s", n, groups, maxMiB, first.err)
+		t.Errorf("%d snapshots, want %d, within %d MiB:\n%s", n, groups, maxMiB, first.Err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -21,10 +22,10 @@ var (
 )
 
 // diskMiB returns the space that the largest data directory takes, as du counts it.
-func diskMiB(nodes []*nodeProcess) (most int) {
+func diskMiB(nodes []*cmdtest.Node) (most int) {
 	for _, n := range nodes {
 		var blocks int64
-		dir := n.args[slices.Index(n.args, "--data")+1]
+		dir := n.Args[slices.Index(n.Args, "--data")+1]
 		_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
 			if err == nil { // files come and go
 				blocks += info.Sys().(*syscall.Stat_t).Blocks
@@ -42,8 +43,8 @@ func TestSpace(t *testing.T) {
 	if slowtest.Only(t); *spaceMB == 0 {
 		t.Skip("it takes minutes, so it needs -space.mb: .ci/run space runs it")
 	}
-	nodes := startNodes(t, 3)
-	cl, err := client.Dial(t.Context(), []string{nodes[0].listen}, nil)
+	nodes := cmdtest.StartNodes(t, 3)
+	cl, err := client.Dial(t.Context(), []string{nodes[0].Listen}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
@@ -24,7 +25,7 @@ var (
 
 // booksNode is one node with one shard, and a client of it.
 type booksNode struct {
-	*nodeProcess
+	*cmdtest.Node
 	t   *testing.T
 	cl  *client.Client
 	web string
@@ -37,9 +38,9 @@ func startBooks(t *testing.T, flags ...string) *booksNode {
 		t.Fatal(err)
 	}
 	n := &booksNode{t: t, web: fmt.Sprint("127.0.0.1:", port)}
-	n.nodeProcess = startNodes(t, 1, append(flags, "--shards", "1", "--timing", "slow", "--web",
+	n.Node = cmdtest.StartNodes(t, 1, append(flags, "--shards", "1", "--timing", "slow", "--web",
 		n.web)...)[0]
-	if n.cl, err = client.Dial(t.Context(), []string{n.listen}, nil); err != nil {
+	if n.cl, err = client.Dial(t.Context(), []string{n.Listen}, nil); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.cl.Close() })
@@ -68,10 +69,10 @@ func (n *booksNode) must(key, method string, arg any) string {
 
 // restart kills the node, and starts it again.
 func (n *booksNode) restart() {
-	n.kill(n.t)
-	n.start(n.t)
-	n.waitServing(n.t)
-	eventually(n.t, "the node answers", func() bool {
+	n.Kill(n.t)
+	n.Start(n.t)
+	n.WaitServing(n.t)
+	cmdtest.Eventually(n.t, "the node answers", func() bool {
 		_, err := n.call("other", "Query", "1")
 		return err == nil
 	})
@@ -128,7 +129,7 @@ func TestLargeStepOnANode(t *testing.T) {
 			t.Errorf("object %s: %s", key, got)
 		}
 	}
-	operator := ops.New(n.cl, []string{n.listen}, time.Minute)
+	operator := ops.New(n.cl, []string{n.Listen}, time.Minute)
 	for _, moment := range []string{"staging", "folding"} {
 		ctx, cancel := context.WithCancel(t.Context())
 		called := make(chan error, 1)
@@ -145,16 +146,16 @@ func TestLargeStepOnANode(t *testing.T) {
 		t.Logf("killed while %s: %v", moment, len(called) == 0)
 		cancel()
 		n.restart()
-		o := runProgram(t, "sql", "Books/killed", "--server", n.listen, "--timeout", "5m",
+		o := cmdtest.Run(t, "sql", "Books/killed", "--server", n.Listen, "--timeout", "5m",
 			`SELECT count(*) || 'ok' FROM entry`)
-		if !strings.Contains(o.stdout, rows+"ok") {
+		if !strings.Contains(o.Stdout, rows+"ok") {
 			t.Errorf("from outside: %+v", o)
 		}
 	}
 	check("killed")
 
 	n.restart()
-	before, began := peakMiB(n.nodeProcess), time.Now()
+	before, began := peakMiB(n.Node), time.Now()
 	done := make(chan error, 1)
 	go func() { _, err := n.call("timed", "Query", "1"); done <- err }()
 	calls, longest := 0, time.Duration(0)
@@ -164,7 +165,7 @@ func TestLargeStepOnANode(t *testing.T) {
 		calls, longest = calls+1, max(longest, time.Since(at))
 	}
 	t.Logf("the step: %v; the node: %v MiB before, %v MiB at most; another object: %d writes, the "+
-		"longest %v", time.Since(began).Round(100*time.Millisecond), before, peakMiB(n.nodeProcess),
+		"longest %v", time.Since(began).Round(100*time.Millisecond), before, peakMiB(n.Node),
 		calls, longest.Round(time.Millisecond))
 	if err := <-done; err != nil || calls < 2 {
 		t.Errorf("%v; another object has answered %d times", err, calls)
@@ -174,7 +175,7 @@ func TestLargeStepOnANode(t *testing.T) {
 	t.Setenv(booksStep, `CREATE UNIQUE INDEX by_text ON entry (text)`)
 	n.restart()
 	n.must("timed", "Query", "1")
-	if o := runProgram(t, "doctor", "--server", n.listen); !strings.Contains(o.stdout,
+	if o := cmdtest.Run(t, "doctor", "--server", n.Listen); !strings.Contains(o.Stdout,
 		"schema step 2 of class Books differs") {
 		t.Errorf("doctor does not name the step that was changed: %+v", o)
 	}
@@ -189,13 +190,13 @@ func TestMemoryOfDatabases(t *testing.T) {
 	}
 	n.restart()
 	env := benchEnv{cl: n.cl}
-	before, most := peakMiB(n.nodeProcess), 0.0
+	before, most := peakMiB(n.Node), 0.0
 	var m map[string]float64
 	for i := range *sqlDatabases {
 		n.must(fmt.Sprint(i), "Query", `SELECT length(group_concat(id)) FROM
 			(SELECT id FROM entry ORDER BY text LIMIT -1 OFFSET 0)`)
 		var err error
-		if m, err = env.nodeMetrics(t.Context(), n.listen); err != nil {
+		if m, err = env.nodeMetrics(t.Context(), n.Listen); err != nil {
 			t.Fatal(err)
 		}
 		most = max(most, m["ringfence_sql_memory_bytes"])
@@ -204,7 +205,7 @@ func TestMemoryOfDatabases(t *testing.T) {
 		"most, "+
 		"of which Go has %.0f MiB", budget>>20, most/(1<<20), m["ringfence_sql_open_databases"],
 		before,
-		peakMiB(n.nodeProcess), m["go_memstats_sys_bytes"]/(1<<20))
+		peakMiB(n.Node), m["go_memstats_sys_bytes"]/(1<<20))
 	if most > float64(budget) || most < float64(budget)/2 {
 		t.Errorf("%.0f bytes are in use", most)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
@@ -37,42 +38,42 @@ func (s *Sheet) Fill(ctx context.Context, after int) error {
 func TestDatabaseFromOutside(t *testing.T) {
 	slowtest.Only(t)
 	c := sharedCluster.get(t)
-	run := func(args ...string) outcome {
+	run := func(args ...string) cmdtest.Outcome {
 		t.Helper()
 		// With the race detector on a busy machine, one large answer takes many seconds.
-		return runProgram(t, append(args, "--server", c.server(), "--timeout", "2m")...)
+		return cmdtest.Run(t, append(args, "--server", c.server(), "--timeout", "2m")...)
 	}
 	const rows = 5000
 	for after := 0; after < rows; after += 500 {
 		n := strconv.Itoa(after) // also the key, so that a slow machine may repeat the call
-		run("call", "Sheet/a", "Fill", n, "--idempotency-key", n).want(t, 0)
+		run("call", "Sheet/a", "Fill", n, "--idempotency-key", n).Want(t, 0)
 	}
 	first := run("sql", "Sheet/a", "SELECT x, note, NULL AS n, x'00ff' AS b FROM cell LIMIT 1")
-	if first.code != 0 || strings.Join(strings.Fields(first.stdout), " ") !=
+	if first.Code != 0 || strings.Join(strings.Fields(first.Stdout), " ") !=
 		`x note n b 1 a\u001b\t\n1 NULL x'00ff'` {
-		t.Errorf("%q %s", first.stdout, first.stderr)
+		t.Errorf("%q %s", first.Stdout, first.Stderr)
 	}
 	var sums []struct{ N, X int }
 	const sum = "SELECT count(*) AS N, sum(x * length(data)) AS X FROM cell"
 	check := func() {
 		t.Helper()
-		run("sql", "Sheet/a", sum, "--json").result(t, &sums)
+		run("sql", "Sheet/a", sum, "--json").Decode(t, &sums)
 		if len(sums) != 1 || sums[0].N != rows || sums[0].X != rows*(rows+1)/2*1000 {
 			t.Errorf("the database has %+v", sums)
 		}
 	}
 	check()
-	run("sql", "Sheet/a", "SELECT 1 WHERE 0", "--json").result(t, &sums)
-	run("sql", "Sheet/a", "DELETE FROM cell").want(t, 1, "readonly")
-	run("sql", "Sheet/a", "SELECT missing").want(t, 1, "no such column")
-	run("sql", "Sheet/none", sum).want(t, 1, "Sheet/none has no database")
-	run("sql", "Sheet/a").want(t, 2, "1 argument:")
+	run("sql", "Sheet/a", "SELECT 1 WHERE 0", "--json").Decode(t, &sums)
+	run("sql", "Sheet/a", "DELETE FROM cell").Want(t, 1, "readonly")
+	run("sql", "Sheet/a", "SELECT missing").Want(t, 1, "no such column")
+	run("sql", "Sheet/none", sum).Want(t, 1, "Sheet/none has no database")
+	run("sql", "Sheet/a").Want(t, 2, "1 argument:")
 
 	file := filepath.Join(t.TempDir(), "a.db")
-	run("export", "Sheet", "--db", file).want(t, 2, "--db")
-	run("export", "Sheet/none", "--db", file).want(t, 1, "no database")
-	run("export", "Sheet/a", "--db", file).want(t, 0)
-	run("export", "Sheet/a", "--db", file).want(t, 1, "exists")
+	run("export", "Sheet", "--db", file).Want(t, 2, "--db")
+	run("export", "Sheet/none", "--db", file).Want(t, 1, "no database")
+	run("export", "Sheet/a", "--db", file).Want(t, 0)
+	run("export", "Sheet/a", "--db", file).Want(t, 1, "exists")
 	db, err := sqlite3.Open(file)
 	if err != nil {
 		t.Fatal(err)
@@ -90,29 +91,29 @@ func TestDatabaseFromOutside(t *testing.T) {
 
 	backup := filepath.Join(t.TempDir(), "backup.jsonl")
 	o := run("export", "Sheet/a")
-	o.want(t, 0)
-	if err := os.WriteFile(backup, []byte(o.stdout), 0o600); err != nil {
+	o.Want(t, 0)
+	if err := os.WriteFile(backup, []byte(o.Stdout), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if n := strings.Count(o.stdout, "\n"); n < 4 {
+	if n := strings.Count(o.Stdout, "\n"); n < 4 {
 		t.Fatalf("a large database is exported in %d lines", n)
 	}
 	for _, lines := range []int{1, 2} { // an export that was interrupted
-		half := strings.Join(strings.SplitAfter(o.stdout, "\n")[:lines], "")
+		half := strings.Join(strings.SplitAfter(o.Stdout, "\n")[:lines], "")
 		other := c.unused("Sheet")
 		importText(t, strings.ReplaceAll(half, `"Sheet/a"`, strconv.Quote(other))).
-			want(t, 1, "is not complete")
-		run("sql", other, "SELECT 1").want(t, 1, "only a part")
-		run("delete", other, "--yes").want(t, 0)
+			Want(t, 1, "is not complete")
+		run("sql", other, "SELECT 1").Want(t, 1, "only a part")
+		run("delete", other, "--yes").Want(t, 0)
 	}
-	run("import", backup).want(t, 0) // it equals the file
-	run("delete", "Sheet/a", "--yes").want(t, 0)
+	run("import", backup).Want(t, 0) // it equals the file
+	run("delete", "Sheet/a", "--yes").Want(t, 0)
 	var i node.Inspection
-	if run("inspect", "Sheet/a", "--json").result(t, &i); i.Database != 0 || i.Active {
+	if run("inspect", "Sheet/a", "--json").Decode(t, &i); i.Database != 0 || i.Active {
 		t.Errorf("after delete: %+v", i)
 	}
-	run("import", backup).want(t, 0)
-	if run("inspect", "Sheet/a", "--json").result(t, &i); i.Database < rows*1000 || i.Active {
+	run("import", backup).Want(t, 0)
+	if run("inspect", "Sheet/a", "--json").Decode(t, &i); i.Database < rows*1000 || i.Active {
 		t.Errorf("after import: %+v", i)
 	}
 	check()

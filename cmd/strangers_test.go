@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport"
@@ -119,23 +120,23 @@ func TestIdleAndSlowConnections(t *testing.T) {
 				}
 				with = files
 			}
-			nodes := startNodes(t, 3, append(flags, "--timing", "slow")...)
+			nodes := cmdtest.StartNodes(t, 3, append(flags, "--timing", "slow")...)
 			one := nodes[0]
-			if !one.out.wait(time.After(time.Minute), one.ended, "web port at ") {
+			if !one.Out.Wait(time.After(time.Minute), one.Ended, "web port at ") {
 				t.Fatal("the web port does not open")
 			}
-			_, web, _ := strings.Cut(one.out.String(), "web port at ")
+			_, web, _ := strings.Cut(one.Out.String(), "web port at ")
 			web, _, _ = strings.Cut(web, "\n")
-			at := func(flag string) string { return one.args[slices.Index(one.args, flag)+1] }
+			at := func(flag string) string { return one.Args[slices.Index(one.Args, flag)+1] }
 
 			before := residentMiB(t, one)
 			c := &crowd{Dialer: net.Dialer{Timeout: 10 * time.Second,
 				LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}}
 			defer c.close()
-			ports := []string{one.listen, at("--gossip"), at("--http"), web}
+			ports := []string{one.Listen, at("--gossip"), at("--http"), web}
 			for i := range *idleConns {
 				if i%10 < 6 { // more than a node takes from one address, at full size
-					c.greet(one.listen, with)
+					c.greet(one.Listen, with)
 				} else {
 					c.connect(ports[i%10-6])
 				}
@@ -152,7 +153,7 @@ func TestIdleAndSlowConnections(t *testing.T) {
 				"%d MiB, and had %d", len(c.callers), len(c.hold), c.refused, residentMiB(t, one),
 				before)
 
-			cl, err := client.Dial(t.Context(), []string{one.listen}, options)
+			cl, err := client.Dial(t.Context(), []string{one.Listen}, options)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -183,16 +184,16 @@ func TestIdleAndSlowConnections(t *testing.T) {
 				}
 			}
 			t.Logf("the longest call took %v", longest)
-			b, err := cl.Request(t.Context(), nodes[1].listen, "ring", nil)
+			b, err := cl.Request(t.Context(), nodes[1].Listen, "ring", nil)
 			if err != nil || len(b) == 0 {
 				t.Errorf("another member: %v", err)
 			}
 			var s node.Status
-			args := []string{"status", "--json", "--server", nodes[1].listen}
+			args := []string{"status", "--json", "--server", nodes[1].Listen}
 			if encrypted {
 				args = append(args, "--tls", at("--tls"))
 			}
-			runProgram(t, args...).result(t, &s)
+			cmdtest.Run(t, args...).Decode(t, &s)
 			for _, n := range s.Nodes {
 				if n.State != "up" {
 					t.Errorf("the others see node %s as %s", n.ID, n.State)
@@ -204,9 +205,9 @@ func TestIdleAndSlowConnections(t *testing.T) {
 
 var resident = regexp.MustCompile(`VmRSS:\s+(\d+) kB`)
 
-func residentMiB(t *testing.T, p *nodeProcess) int {
+func residentMiB(t *testing.T, p *cmdtest.Node) int {
 	t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.Cmd.Process.Pid))
 	m := resident.FindSubmatch(b)
 	if err != nil || m == nil {
 		t.Fatal(err)

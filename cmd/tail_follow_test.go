@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -55,7 +56,7 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
-		said, shown := newLines(), &shownEvents{by: map[[2]string]int{}}
+		said, shown := cmdtest.NewOutput(), &shownEvents{by: map[[2]string]int{}}
 		f := follower{a: &app{out: shown, err: said}, cl: onVirtual(c), asJSON: true,
 			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
 		ctx, stop := context.WithCancel(t.Context())
@@ -63,7 +64,7 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- f.run(ctx) }()
 		follows := func() bool { return strings.Count(said.String(), "following node") == 3 }
-		eventually(t, "the tail to follow all nodes", follows)
+		cmdtest.Eventually(t, "the tail to follow all nodes", follows)
 
 		const calls, callers = 2000, 10
 		answered := make([]time.Time, calls)
@@ -132,8 +133,8 @@ func TestTailOutlivesItsServer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 4, stock.Counter())
-		said := newLines()
-		f := follower{a: &app{out: newLines(), err: said}, cl: onVirtual(c),
+		said := cmdtest.NewOutput()
+		f := follower{a: &app{out: cmdtest.NewOutput(), err: said}, cl: onVirtual(c),
 			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
 		f.cl.servers = f.cl.servers[3:]
 		ctx, stop := context.WithCancel(t.Context())
@@ -143,7 +144,10 @@ func TestTailOutlivesItsServer(t *testing.T) {
 		wg.Go(func() { _ = f.run(ctx) })
 		await := func(text string) {
 			t.Helper()
-			eventually(t, text, func() bool { return strings.Contains(said.String(), text) })
+			cmdtest.Eventually(t, text, func() bool {
+				return strings.Contains(said.String(),
+					text)
+			})
 		}
 		server := c.Node(3).ID().String()
 		await("following node " + server)
@@ -159,8 +163,8 @@ func TestTailAsksTheRightNode(t *testing.T) {
 		c := nodetest.Start(t, 1, stock.Counter())
 		const id = "0123456789abcdef"
 		for _, addr := range []string{c.Node(0).Addr(), ""} {
-			said := newLines()
-			f := follower{a: &app{out: newLines(), err: said}, cl: onVirtual(c),
+			said := cmdtest.NewOutput()
+			f := follower{a: &app{out: cmdtest.NewOutput(), err: said}, cl: onVirtual(c),
 				q:     node.TailQuestion{Wait: node.TailWait},
 				addrs: map[string]string{id: addr}}
 			ctx, stop := context.WithTimeout(t.Context(), 2*tailAsk)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
@@ -39,7 +40,7 @@ func TestTailThatIsRefused(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			out, said := newLines(), newLines()
+			out, said := cmdtest.NewOutput(), cmdtest.NewOutput()
 			f := follower{a: &app{out: out, err: said}, addrs: map[string]string{},
 				cl: &asker{conn: c, servers: []string{s.Nodes[0].Addr}},
 				q:  node.TailQuestion{Wait: node.TailWait}}

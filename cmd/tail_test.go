@@ -8,26 +8,28 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 )
 
 // TestTail: a tail shows each event once, from all nodes, with what failed, and ends with Ctrl-C.
 func TestTail(t *testing.T) {
 	c := sharedCluster.get(t)
-	runProgram(t, "tail", "--outcome", "bad", "--server", c.server()).want(t, 2, "--outcome bad",
+	cmdtest.Run(t, "tail", "--outcome", "bad", "--server", c.server()).Want(t, 2, "--outcome bad",
 		"panic")
-	runProgram(t, "tail", "--trace", "12").want(t, 2, "32 hexadecimal digits")
-	runProgram(t, "tail", "9").want(t, 2, "class")
+	cmdtest.Run(t, "tail", "--trace", "12").Want(t, 2, "32 hexadecimal digits")
+	cmdtest.Run(t, "tail", "9").Want(t, 2, "class")
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	out, said := newLines(), newLines()
-	p := program(ctx, "tail", "Counter", "--prefix", "tail-", "--json", "--server", c.server())
+	out, said := cmdtest.NewOutput(), cmdtest.NewOutput()
+	p := cmdtest.Command(ctx, "tail", "Counter", "--prefix", "tail-", "--json", "--server",
+		c.server())
 	p.Stdout, p.Stderr = out, said
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the tail to follow all nodes", func() bool {
+	cmdtest.Eventually(t, "the tail to follow all nodes", func() bool {
 		return strings.Count(said.String(), "following node") == 3
 	})
 	const calls = 30
@@ -35,9 +37,12 @@ func TestTail(t *testing.T) {
 	for i := range calls {
 		key := "tail-" + string(rune('a'+i%15))
 		keys[key]++
-		runProgram(t, "call", "Counter/"+key, "Increment", "1", "--server", c.server()).want(t, 0)
+		cmdtest.Run(t, "call", "Counter/"+key, "Increment", "1", "--server", c.server()).Want(t, 0)
 	}
-	eventually(t, "all records", func() bool { return strings.Count(out.String(), "\n") >= calls })
+	cmdtest.Eventually(t, "all records", func() bool {
+		return strings.Count(out.String(),
+			"\n") >= calls
+	})
 	if err := p.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -28,7 +29,7 @@ type certificates struct {
 
 func newCertificates(t *testing.T, cluster string) certificates {
 	c := certificates{t, filepath.Join(t.TempDir(), "certs")}
-	runProgram(t, "cert", "init", cluster, "--ca", c.ca).want(t, 0)
+	cmdtest.Run(t, "cert", "init", cluster, "--ca", c.ca).Want(t, 0)
 	if b, err := os.ReadFile(filepath.Join(c.ca, ".gitignore")); err != nil || string(b) != "*\n" {
 		t.Errorf("git may take the keys: %q, %v", b, err)
 	}
@@ -37,9 +38,9 @@ func newCertificates(t *testing.T, cluster string) certificates {
 
 func (c certificates) issue(role, name string, flags ...string) string {
 	c.t.Helper()
-	o := runProgram(c.t, append([]string{"cert", "issue", role, name, "--ca", c.ca}, flags...)...)
-	o.want(c.t, 0)
-	return strings.TrimSpace(o.stdout)
+	o := cmdtest.Run(c.t, append([]string{"cert", "issue", role, name, "--ca", c.ca}, flags...)...)
+	o.Want(c.t, 0)
+	return strings.TrimSpace(o.Stdout)
 }
 
 // TestNewAuthorityByRollingRestarts forms an encrypted cluster, and changes its authority and all
@@ -51,7 +52,8 @@ func TestNewAuthorityByRollingRestarts(t *testing.T) {
 	dirs := []string{certs.issue("node", "n1"), certs.issue("node", "n2"),
 		certs.issue("node", "n3")}
 	l, err := local.Start(local.Options{Nodes: 3, Dir: t.TempDir(), Level: "warn", Log: t.Output(),
-		Env: []string{asProgram + "=1"}, TLS: dirs[0], Flags: []string{"--timing", "slow"}})
+		Env: []string{cmdtest.ProgramEnv + "=1"}, TLS: dirs[0], Flags: []string{"--timing",
+			"slow"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +120,7 @@ func TestNewAuthorityByRollingRestarts(t *testing.T) {
 			}
 		}
 	}
-	runProgram(t, "cert", "init", "shop", "--renew", "--ca", certs.ca).want(t, 0)
+	cmdtest.Run(t, "cert", "init", "shop", "--renew", "--ca", certs.ca).Want(t, 0)
 	ca := filepath.Join(certs.ca, "ca.crt")
 	share(ca)
 	restart(dirs[0]) // with both authorities, and the old certificates
@@ -170,11 +172,12 @@ func TestCommandsHearWhyTLSFails(t *testing.T) {
 		{"node", "--data", t.TempDir(), "--listen", plain, "--gossip", ports[1].Gossip, "--http",
 			"off"},
 	} {
-		if !startNode(t, args).wait(time.After(time.Minute), nil, "serving at") {
+		if !startNode(t, args).Wait(time.After(time.Minute), nil, "serving at") {
 			t.Fatal("a node does not serve")
 		}
 	}
-	runProgram(t, "call", "Counter/c", "Increment", "1", "--server", secret, "--tls", me).want(t, 0)
+	cmdtest.Run(t, "call", "Counter/c", "Increment", "1", "--server", secret, "--tls", me).Want(t,
+		0)
 	for _, c := range []struct {
 		args []string
 		want string
@@ -184,11 +187,11 @@ func TestCommandsHearWhyTLSFails(t *testing.T) {
 		{[]string{"--server", secret, "--tls", stranger}, "not signed by any authority"},
 		{[]string{"--server", secret, "--tls", t.TempDir()}, "cert issue"},
 	} {
-		o := runProgram(t, append([]string{"status"}, c.args...)...)
-		o.want(t, exitError, c.want)
+		o := cmdtest.Run(t, append([]string{"status"}, c.args...)...)
+		o.Want(t, exitError, c.want)
 	}
-	o := runProgram(t, "node", "--data", t.TempDir(), "--tls", me)
-	o.want(t, exitError, "a node needs the role node")
+	o := cmdtest.Run(t, "node", "--data", t.TempDir(), "--tls", me)
+	o.Want(t, exitError, "a node needs the role node")
 }
 
 // TestWebTLS: browsers get the certificate of --web-tls, and Go's client speaks to objects there.
@@ -204,7 +207,7 @@ func TestWebTLS(t *testing.T) {
 		ports[0].Gossip, "--http", "off", "--tls", dir, "--web", ports[1].Listen, "--web-open",
 		"--web-tls",
 		dir})
-	if !out.wait(time.After(time.Minute), nil, "web port at") {
+	if !out.Wait(time.After(time.Minute), nil, "web port at") {
 		t.Fatal("the web port does not open")
 	}
 	// The test's certificate has no host name.
@@ -249,8 +252,8 @@ func TestCertInitKeepsGitignore(t *testing.T) {
 	if err := os.WriteFile(file, []byte("/bin"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	runProgram(t, "cert", "init", "shop", "--ca", dir).want(t, 0)
-	runProgram(t, "cert", "init", "shop", "--ca", dir, "--renew").want(t, 0)
+	cmdtest.Run(t, "cert", "init", "shop", "--ca", dir).Want(t, 0)
+	cmdtest.Run(t, "cert", "init", "shop", "--ca", dir, "--renew").Want(t, 0)
 	if b, err := os.ReadFile(file); string(b) != "/bin\n*.key\n" {
 		t.Errorf(".gitignore has %q, %v", b, err)
 	}

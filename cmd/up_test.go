@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -23,37 +24,17 @@ import (
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
-// eventually polls cond until it holds.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	eventuallyWithin(t, 30*time.Second, what, cond)
-}
-
-func eventuallyWithin(t *testing.T, limit time.Duration, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.After(limit)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("timed out after %v: %s", limit, what)
-		}
-	}
-}
-
 func alive(pid int) bool { return !errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }
 
 // The commands that `up` prints work as printed, and so does a call through every node.
 func TestUpPrintsWhatWorks(t *testing.T) {
 	c := sharedCluster.get(t)
 	if len(c.pids) != 3 || len(c.calls) != 4 {
-		t.Fatalf("want three nodes and four lines to try:\n%s", c.out)
+		t.Fatalf("want three nodes and four lines to try:\n%s", c.Out)
 	}
-	_, console, found := strings.Cut(c.out.String(), "Console: ")
+	_, console, found := strings.Cut(c.Out.String(), "Console: ")
 	if !found || !strings.Contains(get(t, strings.Fields(console)[0]), "<title>") {
-		t.Errorf("no address leads to the console:\n%s", c.out)
+		t.Errorf("no address leads to the console:\n%s", c.Out)
 	}
 	for _, line := range c.calls {
 		f := strings.Fields(line)
@@ -68,13 +49,13 @@ func TestUpPrintsWhatWorks(t *testing.T) {
 		}); i < 1 {
 			t.Errorf("%q: no command in it", line)
 		} else {
-			runProgram(t, f[i:]...).want(t, 0)
+			cmdtest.Run(t, f[i:]...).Want(t, 0)
 		}
 	}
 	var got int64
 	object := c.unused("Counter")
 	for i, s := range c.servers {
-		runProgram(t, "call", object, "Increment", "1", "--server", s).result(t, &got)
+		cmdtest.Run(t, "call", object, "Increment", "1", "--server", s).Decode(t, &got)
 		if got != int64(i+1) {
 			t.Errorf("through node %d: %d, want %d", i+1, got, i+1)
 		}
@@ -91,7 +72,7 @@ func TestFlagsAnywhereAndNegativeNumbers(t *testing.T) {
 		{"--log-level", "error", "call", object, "Increment", "-5", "--timeout=20s",
 			"--server=" + c.server()},
 	} {
-		runProgram(t, args...).result(t, &got)
+		cmdtest.Run(t, args...).Decode(t, &got)
 		if want := int64(-5 * (i + 1)); got != want {
 			t.Errorf("%q: %d, want %d", args, got, want)
 		}
@@ -101,15 +82,15 @@ func TestFlagsAnywhereAndNegativeNumbers(t *testing.T) {
 func TestCallErrors(t *testing.T) {
 	t.Parallel()
 	c := sharedCluster.get(t)
-	call := func(args ...string) outcome {
-		return runProgram(t, append([]string{"call", "--server", c.server()}, args...)...)
+	call := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append([]string{"call", "--server", c.server()}, args...)...)
 	}
-	call("Nothing/a", "Get").want(t, 1, "Nothing")
-	call("Counter/a", "Explode").want(t, 1, "Explode")
-	call("Counter/a", "Increment", `"one"`).want(t, 1, "Counter/a")
-	call("Counter/a", "Increment", `{"by":1}`).want(t, 1, "Counter/a")
-	call("Counter/a", "Get", "1").want(t, 1, "Counter/a")
-	call("Stuck/a", "Wait", "--timeout", "3s").want(t, 3, "Stuck/a")
+	call("Nothing/a", "Get").Want(t, 1, "Nothing")
+	call("Counter/a", "Explode").Want(t, 1, "Explode")
+	call("Counter/a", "Increment", `"one"`).Want(t, 1, "Counter/a")
+	call("Counter/a", "Increment", `{"by":1}`).Want(t, 1, "Counter/a")
+	call("Counter/a", "Get", "1").Want(t, 1, "Counter/a")
+	call("Stuck/a", "Wait", "--timeout", "3s").Want(t, 3, "Stuck/a")
 }
 
 // Invalid calls are refused with a reason: by the command if it needs no node for that (2),
@@ -117,10 +98,10 @@ func TestCallErrors(t *testing.T) {
 func TestCallBadInput(t *testing.T) {
 	c := sharedCluster.get(t)
 	object := c.unused("Counter")
-	call := func(args ...string) outcome {
-		return runProgram(t, append([]string{"call", "--server", c.server()}, args...)...)
+	call := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append([]string{"call", "--server", c.server()}, args...)...)
 	}
-	call(object, "Increment", "7").want(t, 0)
+	call(object, "Increment", "7").Want(t, 0)
 	for _, r := range []struct {
 		code int
 		text string
@@ -148,14 +129,14 @@ func TestCallBadInput(t *testing.T) {
 			[]string{object, "Increment", "9223372036854775807"}},
 	} {
 		o := call(r.args...)
-		o.commandLineAsRun = fmt.Sprintf("%.100s", o.commandLineAsRun)
-		o.want(t, r.code, r.text)
-		if len(o.stderr) > 1000 {
-			t.Errorf("%s: %d bytes on stderr", o.commandLineAsRun, len(o.stderr))
+		o.Line = fmt.Sprintf("%.100s", o.Line)
+		o.Want(t, r.code, r.text)
+		if len(o.Stderr) > 1000 {
+			t.Errorf("%s: %d bytes on stderr", o.Line, len(o.Stderr))
 		}
 	}
 	var n int64
-	if call(object, "Get").result(t, &n); n != 7 {
+	if call(object, "Get").Decode(t, &n); n != 7 {
 		t.Errorf("the counter is %d", n)
 	}
 }
@@ -163,8 +144,8 @@ func TestCallBadInput(t *testing.T) {
 func TestStatusAndWhere(t *testing.T) {
 	c := sharedCluster.get(t)
 	var s node.Status
-	eventually(t, "the nodes own 64 shards and tolerate a failure", func() bool {
-		runProgram(t, "status", "--json", "--server", c.servers[1]).result(t, &s)
+	cmdtest.Eventually(t, "the nodes own 64 shards and tolerate a failure", func() bool {
+		cmdtest.Run(t, "status", "--json", "--server", c.servers[1]).Decode(t, &s)
 		owned := 0
 		for _, n := range s.Nodes {
 			owned += n.Owned
@@ -180,7 +161,7 @@ func TestStatusAndWhere(t *testing.T) {
 		}
 	}
 	var w node.Where
-	runProgram(t, "where", "Counter/hello", "--json", "--server", c.servers[2]).result(t, &w)
+	cmdtest.Run(t, "where", "Counter/hello", "--json", "--server", c.servers[2]).Decode(t, &w)
 	if w.Object != "Counter/hello" || w.Shard >= 64 || w.Token == 0 || w.Epoch == 0 ||
 		len(w.Replicas) != 3 {
 		t.Errorf("where %+v", w)
@@ -188,16 +169,16 @@ func TestStatusAndWhere(t *testing.T) {
 	if !slices.Contains(w.Replicas, w.Owner) {
 		t.Errorf("the owner %v is none of the replicas %v", w.Owner, w.Replicas)
 	}
-	table := runProgram(t, "status", "--server", c.server())
+	table := cmdtest.Run(t, "status", "--server", c.server())
 	for _, text := range append([]string{s.Cluster, "ADDR", "OWNED"}, c.servers...) {
-		if !strings.Contains(table.stdout, text) {
-			t.Errorf("the table lacks %q:\n%s", text, table.stdout)
+		if !strings.Contains(table.Stdout, text) {
+			t.Errorf("the table lacks %q:\n%s", text, table.Stdout)
 		}
 	}
-	if o := runProgram(t, "where", "Counter/hello", "--server",
-		c.server()); !strings.Contains(o.stdout, "owner") ||
-		!strings.Contains(o.stdout, w.Owner.Addr) {
-		t.Errorf("where prints\n%s", o.stdout)
+	if o := cmdtest.Run(t, "where", "Counter/hello", "--server",
+		c.server()); !strings.Contains(o.Stdout, "owner") ||
+		!strings.Contains(o.Stdout, w.Owner.Addr) {
+		t.Errorf("where prints\n%s", o.Stdout)
 	}
 }
 
@@ -220,7 +201,7 @@ func TestGarbageOnEveryPort(t *testing.T) {
 		}
 	}
 	for i, s := range c.servers {
-		runProgram(t, "call", "Counter/after-garbage", "Increment", "1", "--server", s).want(t, 0)
+		cmdtest.Run(t, "call", "Counter/after-garbage", "Increment", "1", "--server", s).Want(t, 0)
 		if !alive(c.pids[i]) {
 			t.Errorf("node %d is gone; stderr:\n%s", i+1, c.err)
 		}
@@ -249,17 +230,17 @@ func TestUpOutlivesANode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	runProgram(t, "call", "Counter/x", "Increment", "1", "--server", c.server()).want(t, 0)
+	cmdtest.Run(t, "call", "Counter/x", "Increment", "1", "--server", c.server()).Want(t, 0)
 	if err := syscall.Kill(c.pids[1], syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	deadline := time.After(30 * time.Second)
-	if !c.err.wait(deadline, c.ended, fmt.Sprintf("node 2 (pid %d) ended", c.pids[1])) {
+	if !c.err.Wait(deadline, c.Ended, fmt.Sprintf("node 2 (pid %d) ended", c.pids[1])) {
 		t.Errorf("up did not say that node 2 ended:\n%s", c.err)
 	}
 	for i := range 10 {
 		var n int64
-		runProgram(t, "call", "Counter/x", "Increment", "1", "--server", c.server()).result(t, &n)
+		cmdtest.Run(t, "call", "Counter/x", "Increment", "1", "--server", c.server()).Decode(t, &n)
 		if n != int64(i+2) {
 			t.Errorf("after the loss of a node: %d, want %d", n, i+2)
 		}
@@ -288,7 +269,7 @@ func TestUpKeepsData(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		runProgram(t, "call", "Counter/kept", "Increment", "1", "--server", c.server()).result(t,
+		cmdtest.Run(t, "call", "Counter/kept", "Increment", "1", "--server", c.server()).Decode(t,
 			&n)
 		if n != want {
 			t.Errorf("start %d: %d, want %d", want, n, want)
@@ -299,18 +280,18 @@ func TestUpKeepsData(t *testing.T) {
 			}
 			break
 		}
-		if err := c.cmd.Process.Kill(); err != nil {
+		if err := c.Cmd.Process.Kill(); err != nil {
 			t.Fatal(err)
 		}
-		<-c.ended
-		eventually(
+		<-c.Ended
+		cmdtest.Eventually(
 			t, "the nodes end with the process that started them",
 			func() bool { return !slices.ContainsFunc(c.pids, alive) },
 		)
 	}
-	runProgram(
+	cmdtest.Run(
 		t, "up", "--base-port", "0", "--data", dir, "--nodes", "2",
-	).want(t, 1, "holds a cluster of 3 nodes", "--nodes 3")
+	).Want(t, 1, "holds a cluster of 3 nodes", "--nodes 3")
 }
 
 // freeBase returns a --base-port from which the ports of n nodes are free.
@@ -326,7 +307,7 @@ func freeBase(t *testing.T, n int) int {
 // TestUpTiming: the nodes get the timing that `up` was given.
 func TestUpTiming(t *testing.T) {
 	t.Parallel()
-	runProgram(t, "up", "--timing", "never").want(t, 2, "--timing never", "lan or slow")
+	cmdtest.Run(t, "up", "--timing", "never").Want(t, 2, "--timing never", "lan or slow")
 	dir := t.TempDir()
 	c, err := startUp("--nodes", "1", "--data", dir, "--timing", "slow")
 	if err != nil {
@@ -356,9 +337,9 @@ func TestUpPortInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	runProgram(
+	cmdtest.Run(
 		t, "up", "--nodes", "1", "--base-port", port,
-	).want(t, 1, addrs[0].Listen, "node 1", "--base-port", "in use")
+	).Want(t, 1, addrs[0].Listen, "node 1", "--base-port", "in use")
 }
 
 func TestNodeErrors(t *testing.T) {
@@ -367,27 +348,27 @@ func TestNodeErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node := func(args ...string) outcome {
-		return runProgram(
+	node := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(
 			t,
 			append([]string{"node", "--listen", free[0].Listen, "--gossip", free[0].Gossip},
 				args...)...)
 	}
 	empty := t.TempDir()
-	node("--data", empty, "--shards", "0").want(t, 1, "--shards 0", "want 1 to")
-	node("--data", empty, "--replicas", "99").want(t, 1, "--replicas 99")
-	node("--data", empty, "--lease", "hope").want(t, 1, "--lease hope")
-	node("--data", empty, "--timing", "never").want(t, 1, "--timing never")
-	node("--data", empty, "--join", "nowhere").want(t, 1, "--join", "HOST:PORT")
-	node("--data", c.dir).want(t, 1, c.dir)
-	runProgram(
+	node("--data", empty, "--shards", "0").Want(t, 1, "--shards 0", "want 1 to")
+	node("--data", empty, "--replicas", "99").Want(t, 1, "--replicas 99")
+	node("--data", empty, "--lease", "hope").Want(t, 1, "--lease hope")
+	node("--data", empty, "--timing", "never").Want(t, 1, "--timing never")
+	node("--data", empty, "--join", "nowhere").Want(t, 1, "--join", "HOST:PORT")
+	node("--data", c.dir).Want(t, 1, c.dir)
+	cmdtest.Run(
 		t, "node", "--data", empty, "--listen", c.servers[0], "--gossip", free[0].Gossip,
-	).want(t, 1, c.servers[0], "--listen", "in use")
+	).Want(t, 1, c.servers[0], "--listen", "in use")
 	file := filepath.Join(empty, "file")
 	if err := os.WriteFile(file, []byte("x"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	node("--data", file).want(t, 1, file)
+	node("--data", file).Want(t, 1, file)
 }
 
 // TestUpCleansUp: when its terminal closes, up ends as with Ctrl-C, and nothing of a temporary
@@ -406,12 +387,12 @@ func TestUpCleansUp(t *testing.T) {
 	if !strings.HasPrefix(c.dir, dir) {
 		t.Fatalf("the cluster's directory is %s", c.dir)
 	}
-	if err := c.cmd.Process.Signal(syscall.SIGHUP); err != nil {
+	if err := c.Cmd.Process.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
-	<-c.ended
+	<-c.Ended
 	left, err := os.ReadDir(dir)
-	if err != nil || len(left) > 0 || c.exit != nil {
-		t.Errorf("%v stay in %s; %v, exit %v\n%s", left, dir, err, c.exit, c.err)
+	if err != nil || len(left) > 0 || !c.Cmd.ProcessState.Success() {
+		t.Errorf("%v stay in %s; %v, exit %v\n%s", left, dir, err, c.Cmd.ProcessState, c.err)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 // runBinary runs another program than this one, which must succeed, and returns its output.
@@ -36,7 +38,7 @@ func testUpgradeOfBackups(t *testing.T, rev string) {
 		`{"object":"Map/small","alarm":{"at":"2100-01-01T00:00:00Z"},"storage":[]}` + "\n"
 	want := ""
 	for _, pair := range [][2]string{{older, older}, {older, newer}, {newer, older}} {
-		server := startNodesOf(t, pair[1], 1, "--shards", "1", "--timing", "slow")[0].listen
+		server := cmdtest.StartNodesOf(t, pair[1], 1, "--shards", "1", "--timing", "slow")[0].Listen
 		run := func(stdin string, args ...string) string {
 			t.Helper()
 			return runBinary(t, pair[0], stdin, append(args, "--server", server)...)
@@ -62,37 +64,37 @@ func TestUpgradeDropsLateRequests(t *testing.T) {
 
 func testUpgradeDropsLateRequests(t *testing.T, rev string) {
 	older := buildRevision(t, rev)
-	nodes := startNodes(t, 3, "--shards", "6", "--timing", "slow")
+	nodes := cmdtest.StartNodes(t, 3, "--shards", "6", "--timing", "slow")
 	stored := func() string {
-		o := runProgram(t, "objects", "Gone", "--server", nodes[1].listen)
-		o.want(t, 0)
-		return o.stdout
+		o := cmdtest.Run(t, "objects", "Gone", "--server", nodes[1].Listen)
+		o.Want(t, 0)
+		return o.Stdout
 	}
 	c := exec.CommandContext(t.Context(), older, "import", "-", "--timeout", "2m", "--server",
-		nodes[0].listen+","+nodes[1].listen)
+		nodes[0].Listen+","+nodes[1].Listen)
 	in, err := c.StdinPipe()
 	if err = cmp.Or(err, c.Start()); err != nil {
 		t.Fatal(err)
 	}
 	const line = `{"object":"Gone/%d","storage":[{"key":"k","value":1}]}` + "\n"
 	fmt.Fprintf(in, line, 0)
-	eventually(t, "the first object is stored", func() bool { return stored() != "" })
-	_ = nodes[0].cmd.Process.Signal(syscall.SIGSTOP)
-	defer nodes[0].cmd.Process.Signal(syscall.SIGCONT)
+	cmdtest.Eventually(t, "the first object is stored", func() bool { return stored() != "" })
+	_ = nodes[0].Cmd.Process.Signal(syscall.SIGSTOP)
+	defer nodes[0].Cmd.Process.Signal(syscall.SIGCONT)
 	for i := range 20 {
 		fmt.Fprintf(in, line, i+1)
 	}
 	if err := cmp.Or(in.Close(), c.Wait()); err != nil {
 		t.Fatal(err)
 	}
-	runProgram(t, "delete", "Gone", "--all", "--yes", "--server", nodes[1].listen).want(t, 0)
-	_ = nodes[0].cmd.Process.Signal(syscall.SIGCONT)
-	eventually(t, "the first node has caught up", func() bool {
+	cmdtest.Run(t, "delete", "Gone", "--all", "--yes", "--server", nodes[1].Listen).Want(t, 0)
+	_ = nodes[0].Cmd.Process.Signal(syscall.SIGCONT)
+	cmdtest.Eventually(t, "the first node has caught up", func() bool {
 		var s struct{ Tolerates int }
-		o := runProgram(t, "status", "--json", "--server", nodes[0].listen)
-		return json.Unmarshal([]byte(o.stdout), &s) == nil && s.Tolerates == 1
+		o := cmdtest.Run(t, "status", "--json", "--server", nodes[0].Listen)
+		return json.Unmarshal([]byte(o.Stdout), &s) == nil && s.Tolerates == 1
 	})
-	nodes[0].terminate(t) // it ends its requests first
+	nodes[0].Terminate(t) // it ends its requests first
 	if got := stored(); got != "" {
 		t.Errorf("deleted objects have come back:\n%s", got)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
@@ -35,19 +36,19 @@ func testUpgradeRefusesBindingsBesideAnOldProcess(t *testing.T, rev string) {
 			t.Fatal(err)
 		}
 	}
-	nodes := startNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--workers")
+	nodes := cmdtest.StartNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--workers")
 	at, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, url := nodes[0].listen, "http://"+at[0].Listen
-	gateway := &nodeProcess{binary: older, err: newLines(),
-		args: []string{"gateway", "--server", server, "--workers", "--web", at[0].Listen}}
-	restart := func(p *nodeProcess, binary string) {
-		p.terminate(t)
-		p.binary = binary
-		if p.start(t); p != gateway {
-			p.waitServing(t)
+	server, url := nodes[0].Listen, "http://"+at[0].Listen
+	gateway := &cmdtest.Node{Binary: older, Err: cmdtest.NewOutput(),
+		Args: []string{"gateway", "--server", server, "--workers", "--web", at[0].Listen}}
+	restart := func(p *cmdtest.Node, binary string) {
+		p.Terminate(t)
+		p.Binary = binary
+		if p.Start(t); p != gateway {
+			p.WaitServing(t)
 		}
 	}
 	deploy := func(flags string, succeeds bool, want string) {
@@ -60,23 +61,23 @@ func testUpgradeRefusesBindingsBesideAnOldProcess(t *testing.T, rev string) {
 	}
 	restart(nodes[0], newer)
 	restart(nodes[1], newer)
-	deploy("front.json", false, nodes[2].listen)
-	deploy("back.json --host none", false, nodes[2].listen)
+	deploy("front.json", false, nodes[2].Listen)
+	deploy("back.json --host none", false, nodes[2].Listen)
 	deploy("front.json --allow-missing", true, "each use throws")
 
 	restart(nodes[2], newer)
-	gateway.start(t)
+	gateway.Start(t)
 	awaitPageText(t, url, "not supported")
 	deploy("back.json --host none", false, "but gateway ")
 	restart(gateway, newer)
-	nodes[2].terminate(t) // an updated member need not answer
+	nodes[2].Terminate(t) // an updated member need not answer
 	deploy("back.json --host none", true, "no address")
 	deploy("front.json", true, "Deployed front")
 	awaitPageText(t, url, "from the back")
 
 	// An old gateway would take the private Worker for the default one.
 	restart(gateway, older)
-	eventually(t, "the old gateway answers", func() bool {
+	cmdtest.Eventually(t, "the old gateway answers", func() bool {
 		r, err := http.Get(url)
 		if err == nil && r.StatusCode != http.StatusNotFound {
 			t.Errorf("the old gateway serves a Worker: %s", r.Status)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -30,7 +31,7 @@ func testUpgradeKeepsWorkRunning(t *testing.T, rev string) {
 	main, worker := filepath.Join(source, "main.go"), filepath.Join(source, "worker")
 	older, newer := buildMain(t, unpackRevision(t, rev), main), buildMain(t, checkout(t), main)
 	backup := t.TempDir()
-	nodes := startNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--workers",
+	nodes := cmdtest.StartNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--workers",
 		"--backup", backup)
 	d := dialDepot(t, nodes)
 	d.runCommand(older, "", "deploy", worker)
@@ -45,11 +46,11 @@ func testUpgradeKeepsWorkRunning(t *testing.T, rev string) {
 		d.startFlows(round)
 		n := nodes[round%len(nodes)]
 		d.runUnderLoad(round, func() {
-			n.terminate(t)
-			n.binary = binary
-			n.start(t)
-			n.waitServing(t)
-			awaitStatus(t, ops.At(d.cl, n.listen),
+			n.Terminate(t)
+			n.Binary = binary
+			n.Start(t)
+			n.WaitServing(t)
+			awaitStatus(t, ops.At(d.cl, n.Listen),
 				func(s *ops.Status) bool { return s.Tolerates == 1 })
 		})
 		command, secret := []string{newer, older}[round%2], fmt.Sprint("secret-", round)
@@ -64,7 +65,7 @@ func testUpgradeKeepsWorkRunning(t *testing.T, rev string) {
 		d.checkBox()
 	}
 	for _, n := range nodes {
-		n.kill(t)
+		n.Kill(t)
 	}
 
 	// Two versions wrote the restore point of round 1, and only the newer one that of round 2.
@@ -87,11 +88,11 @@ type depot struct {
 // depotObjects is how many objects of each kind a round uses: enough for each node to own some.
 const depotObjects = 12
 
-func dialDepot(t *testing.T, nodes []*nodeProcess) *depot {
+func dialDepot(t *testing.T, nodes []*cmdtest.Node) *depot {
 	t.Helper()
 	var servers []string
 	for _, n := range nodes {
-		servers = append(servers, n.listen)
+		servers = append(servers, n.Listen)
 	}
 	cl, err := client.Dial(t.Context(), servers, nil)
 	if err != nil {
@@ -100,8 +101,8 @@ func dialDepot(t *testing.T, nodes []*nodeProcess) *depot {
 	t.Cleanup(func() {
 		cl.Close()
 		for _, n := range nodes {
-			if t.Failed() || strings.Contains(n.err.String(), "panic") {
-				t.Errorf("node %d, stderr:\n%s", n.number, n.err)
+			if t.Failed() || strings.Contains(n.Err.String(), "panic") {
+				t.Errorf("node %d, stderr:\n%s", n.Number, n.Err)
 			}
 		}
 	})
@@ -113,7 +114,8 @@ func restoreDepot(t *testing.T, binary, backup, point string) *depot {
 	t.Helper()
 	data := filepath.Join(t.TempDir(), "restored")
 	runBinary(t, binary, "", "restore", "--data", data, "--from", backup, "--at", point)
-	return dialDepot(t, startNodesOf(t, binary, 1, "--data", data, "--shards", "6", "--timing",
+	return dialDepot(t, cmdtest.StartNodesOf(t, binary, 1, "--data", data, "--shards", "6",
+		"--timing",
 		"slow", "--workers"))
 }
 
@@ -140,9 +142,9 @@ func (d *depot) startGateway(binary string) string {
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	gateway := &nodeProcess{binary: binary, err: newLines(),
-		args: []string{"gateway", "--server", d.servers, "--workers", "--web", at[0].Listen}}
-	gateway.start(d.t)
+	gateway := &cmdtest.Node{Binary: binary, Err: cmdtest.NewOutput(),
+		Args: []string{"gateway", "--server", d.servers, "--workers", "--web", at[0].Listen}}
+	gateway.Start(d.t)
 	return "http://" + at[0].Listen
 }
 
@@ -240,5 +242,5 @@ func (d *depot) checkBox() {
 // keep a shard from its node for 30 s, and by then the pause between two attempts is as long.
 func awaitDepot(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	eventuallyWithin(t, 3*time.Minute, what, cond)
+	cmdtest.EventuallyWithin(t, 3*time.Minute, what, cond)
 }

@@ -3,6 +3,7 @@ package cmd
 import (
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 )
@@ -15,9 +16,9 @@ func TestUpgradeLevelsAfterTheLastNode(t *testing.T) {
 	}
 	runUpgrades(t, is020, func(t *testing.T, rev string) {
 		older, newer := buildRevision(t, rev), buildProgram(t, checkout(t))
-		nodes := startNodesOf(t, older, 5, "--shards", "20", "--timing", "slow")
+		nodes := cmdtest.StartNodesOf(t, older, 5, "--shards", "20", "--timing", "slow")
 		h := newHistory(t, nodes)
-		first := ops.At(h.cl, nodes[0].listen)
+		first := ops.At(h.cl, nodes[0].Listen)
 		readRing := func() *ring.Ring {
 			r, err := first.Ring(t.Context())
 			if err != nil {

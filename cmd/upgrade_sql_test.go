@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -15,20 +16,20 @@ func TestUpgradeKeepsOldDatabaseForm(t *testing.T) {
 }
 
 func testUpgradeKeepsOldDatabaseForm(t *testing.T, rev string) {
-	nodes := startNodesOf(t, buildRevision(t, rev), 3, "--shards", "6", "--timing", "slow")
-	update := func(n *nodeProcess) {
-		n.terminate(t)
-		n.binary = ""
-		n.start(t)
-		n.waitServing(t)
+	nodes := cmdtest.StartNodesOf(t, buildRevision(t, rev), 3, "--shards", "6", "--timing", "slow")
+	update := func(n *cmdtest.Node) {
+		n.Terminate(t)
+		n.Binary = ""
+		n.Start(t)
+		n.WaitServing(t)
 	}
 	form := func(object string) byte {
 		t.Helper()
-		eventually(t, object+" is written", func() bool {
-			return runProgram(t, "call", object, "Transfer", "--server", nodes[0].listen).code == 0
+		cmdtest.Eventually(t, object+" is written", func() bool {
+			return cmdtest.Run(t, "call", object, "Transfer", "--server", nodes[0].Listen).Code == 0
 		})
-		o := runProgram(t, "export", object, "--server", nodes[0].listen)
-		_, pages, _ := strings.Cut(o.stdout, "\n")
+		o := cmdtest.Run(t, "export", object, "--server", nodes[0].Listen)
+		_, pages, _ := strings.Cut(o.Stdout, "\n")
 		e, err := ops.DecodeExported([]byte(pages))
 		if err != nil {
 			t.Fatalf("%v: %+v", err, o)
@@ -42,7 +43,7 @@ func testUpgradeKeepsOldDatabaseForm(t *testing.T, rev string) {
 	}
 	update(nodes[2])
 	n := 0
-	eventually(t, "new databases have the new form", func() bool {
+	cmdtest.Eventually(t, "new databases have the new form", func() bool {
 		n++
 		return form(fmt.Sprint("Books/", n)) == 3
 	})

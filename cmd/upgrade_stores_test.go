@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -25,7 +26,7 @@ func testUpgradeKeepsStores(t *testing.T, rev string) {
 	older := buildMain(t, unpackRevision(t, rev), main...)
 	newer := buildMain(t, checkout(t), main...)
 	flags := []string{"--shards", "6", "--timing", "slow", "--workers"}
-	nodes := startNodesOf(t, older, 3, flags...)
+	nodes := cmdtest.StartNodesOf(t, older, 3, flags...)
 	d := dialDepot(t, nodes)
 	d.runCommand(older, "", "d1", "migrations", "apply", "DB", "--config",
 		filepath.Join(front, "wrangler.jsonc"))
@@ -47,11 +48,11 @@ func testUpgradeKeepsStores(t *testing.T, rev string) {
 
 	for round, binary := range []string{newer, newer, newer, older, older, older} {
 		n := nodes[round%len(nodes)]
-		n.terminate(t)
-		n.binary = binary
-		n.start(t)
-		n.waitServing(t)
-		awaitStatus(t, ops.At(d.cl, n.listen), func(s *ops.Status) bool { return s.Tolerates == 1 })
+		n.Terminate(t)
+		n.Binary = binary
+		n.Start(t)
+		n.WaitServing(t)
+		awaitStatus(t, ops.At(d.cl, n.Listen), func(s *ops.Status) bool { return s.Tolerates == 1 })
 		command, secret := []string{newer, older}[round%2], fmt.Sprint("secret-", round)
 		d.runCommand(command, secret, "secret", "put", "WORD", "--name", "yard")
 		d.runCommand(command, "", "deploy", yard)
@@ -64,7 +65,7 @@ func testUpgradeKeepsStores(t *testing.T, rev string) {
 
 	for from, to := range map[string]string{older: newer, newer: older} {
 		export := d.runCommand(from, "", "export")
-		other := dialDepot(t, startNodesOf(t, to, 1, flags...))
+		other := dialDepot(t, cmdtest.StartNodesOf(t, to, 1, flags...))
 		other.runCommand(to, export, "import", "-", "--replace")
 		checkStores(other.startGateway(to))
 	}

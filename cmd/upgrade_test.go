@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 var upgradeMay = flag.Bool("upgrade.refused", false,
@@ -26,7 +28,7 @@ func TestUpgrade(t *testing.T) {
 
 func testUpgrade(t *testing.T, rev string) {
 	older, newer := buildRevision(t, rev), buildProgram(t, checkout(t))
-	nodes := startNodesOf(t, older, 3)
+	nodes := cmdtest.StartNodesOf(t, older, 3)
 	h := newHistory(t, nodes)
 	h.waitForMore(t, 3*killCounters, "with all nodes of the older version")
 	refused := h.replace(t, nodes, newer)
@@ -46,10 +48,10 @@ func testUpgrade(t *testing.T, rev string) {
 		t.Errorf("%d calls failed, the last one: %v", n, *h.lastErr.Load())
 	}
 	for _, n := range nodes {
-		if strings.Contains(n.err.String(), "panic") ||
-			strings.Contains(n.err.String(), "a version that knows it must run here") ||
+		if strings.Contains(n.Err.String(), "panic") ||
+			strings.Contains(n.Err.String(), "a version that knows it must run here") ||
 			t.Failed() {
-			t.Errorf("node %d, stderr:\n%s", n.number, n.err)
+			t.Errorf("node %d, stderr:\n%s", n.Number, n.Err)
 		}
 	}
 	if refused == "" {
@@ -59,30 +61,30 @@ func testUpgrade(t *testing.T, rev string) {
 
 // replace stops the nodes one after the other and starts them with another program. It ends at a
 // node that refuses: that node says why and goes on with its old program.
-func (h *history) replace(t *testing.T, nodes []*nodeProcess, binary string) (refused string) {
+func (h *history) replace(t *testing.T, nodes []*cmdtest.Node, binary string) (refused string) {
 	t.Helper()
 	for _, n := range nodes {
-		before, stopped := n.binary, time.Since(h.began)
-		n.terminate(t)
+		before, stopped := n.Binary, time.Since(h.began)
+		n.Terminate(t)
 		h.waitForMore(t, killCounters, "with one node of three stopped")
-		n.binary = binary
-		n.start(t)
-		refused := n.waitServingOrRefused(t)
+		n.Binary = binary
+		n.Start(t)
+		refused := waitServingOrRefused(t, n)
 		if refused != "" {
-			n.binary = before
-			n.start(t)
-			n.waitServing(t)
+			n.Binary = before
+			n.Start(t)
+			n.WaitServing(t)
 		}
 		// The first new node learns from old leaders whether it has caught up.
-		eventually(t, "the node is ready", func() bool {
-			resp, err := http.Get("http://" + n.args[slices.Index(n.args, "--http")+1] + "/readyz")
+		cmdtest.Eventually(t, "the node is ready", func() bool {
+			resp, err := http.Get("http://" + n.Args[slices.Index(n.Args, "--http")+1] + "/readyz")
 			return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 		})
 		h.waitForMore(t, killCounters, "with two versions side by side")
-		t.Logf("node %d: the longest that a caller waited: %v", n.number,
+		t.Logf("node %d: the longest that a caller waited: %v", n.Number,
 			h.longest(stopped).Round(time.Millisecond))
 		if refused != "" {
-			t.Logf("node %d was refused: %s", n.number, refused)
+			t.Logf("node %d was refused: %s", n.Number, refused)
 			return refused
 		}
 	}
@@ -90,22 +92,22 @@ func (h *history) replace(t *testing.T, nodes []*nodeProcess, binary string) (re
 }
 
 // waitServingOrRefused waits until the node serves, or has ended because it does not know a format.
-func (p *nodeProcess) waitServingOrRefused(t *testing.T) (refused string) {
+func waitServingOrRefused(t *testing.T, p *cmdtest.Node) (refused string) {
 	t.Helper()
-	if p.out.wait(time.After(40*time.Second), p.ended, "serving at ") {
+	if p.Out.Wait(time.After(40*time.Second), p.Ended, "serving at ") {
 		return ""
 	}
 	select {
-	case <-p.ended:
+	case <-p.Ended:
 	default:
-		t.Fatalf("node %d neither serves nor ends; stderr:\n%s", p.number, p.err)
+		t.Fatalf("node %d neither serves nor ends; stderr:\n%s", p.Number, p.Err)
 	}
-	all := strings.Split(strings.TrimSpace(p.err.String()), "\n")
+	all := strings.Split(strings.TrimSpace(p.Err.String()), "\n")
 	last := all[len(all)-1]
-	if code := p.cmd.ProcessState.ExitCode(); code != exitError || !namesVersions(last) {
+	if code := p.Cmd.ProcessState.ExitCode(); code != exitError || !namesVersions(last) {
 		t.Fatalf(
 			"node %d ended with exit code %d, and not with a line that names the format and the version to run; stderr:\n%s",
-			p.number, code, p.err,
+			p.Number, code, p.Err,
 		)
 	}
 	return last
@@ -121,9 +123,9 @@ func namesVersions(line string) bool {
 // it opens it again.
 func TestOtherFormat(t *testing.T) {
 	t.Parallel()
-	n := startNodes(t, 1)[0]
-	n.terminate(t)
-	format := filepath.Join(n.args[2], "FORMAT")
+	n := cmdtest.StartNodes(t, 1)[0]
+	n.Terminate(t)
+	format := filepath.Join(n.Args[2], "FORMAT")
 	mine, err := os.ReadFile(format)
 	if err != nil {
 		t.Fatal(err)
@@ -138,15 +140,15 @@ func TestOtherFormat(t *testing.T) {
 		}
 	}
 	write(other)
-	n.start(t)
-	refused := n.waitServingOrRefused(t)
-	for _, want := range []string{n.args[2], "format 7", "reads format 2",
+	n.Start(t)
+	refused := waitServingOrRefused(t, n)
+	for _, want := range []string{n.Args[2], "format 7", "reads format 2",
 		"run the version that wrote it"} {
 		if !strings.Contains(refused, want) {
 			t.Errorf("want %q in: %q", want, refused)
 		}
 	}
 	write(mine)
-	n.start(t)
-	n.waitServing(t)
+	n.Start(t)
+	n.WaitServing(t)
 }

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 func TestUpgradeIgnoresNoSettingOfUpdatesSilently(t *testing.T) {
@@ -25,18 +27,18 @@ func testUpgradeIgnoresNoSettingOfUpdatesSilently(t *testing.T, rev string) {
 			t.Fatal(err)
 		}
 	}
-	nodes := startNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--workers")
-	restart := func(binary string, which ...*nodeProcess) {
+	nodes := cmdtest.StartNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--workers")
+	restart := func(binary string, which ...*cmdtest.Node) {
 		for _, n := range which {
-			n.terminate(t)
-			n.binary = binary
-			n.start(t)
-			n.waitServing(t)
+			n.Terminate(t)
+			n.Binary = binary
+			n.Start(t)
+			n.WaitServing(t)
 		}
 	}
 	run := func(binary, args string, code int, texts ...string) string {
 		t.Helper()
-		c := exec.Command(binary, strings.Fields(args+" --server "+nodes[0].listen)...)
+		c := exec.Command(binary, strings.Fields(args+" --server "+nodes[0].Listen)...)
 		out, err := c.CombinedOutput()
 		if c.ProcessState.ExitCode() != code {
 			t.Fatalf("%s: %v, want exit code %d:\n%s", args, err, code, out)
@@ -56,7 +58,7 @@ func testUpgradeIgnoresNoSettingOfUpdatesSilently(t *testing.T, rev string) {
 		t.Helper()
 		expect(newer, "deploy", "ignores code_update_strategy", "Deployed vault")
 		// The command asks any node about the members, and an old one cannot tell them apart.
-		eventually(t, "the refusal names "+blamed, func() bool {
+		cmdtest.Eventually(t, "the refusal names "+blamed, func() bool {
 			out := run(newer, "deploy --sockets close", exitError, "cannot deploy", "before 0.4.0")
 			return strings.Contains(out, blamed)
 		})
@@ -64,8 +66,8 @@ func testUpgradeIgnoresNoSettingOfUpdatesSilently(t *testing.T, rev string) {
 	expect(older, "deploy", "Deployed vault")
 	expectNoSupport("before 0.4.0")
 	restart(newer, nodes[:2]...)
-	expectNoSupport(nodes[2].listen)
-	eventually(t, "the old node is named", func() bool {
+	expectNoSupport(nodes[2].Listen)
+	cmdtest.Eventually(t, "the old node is named", func() bool {
 		return strings.Contains(expect(newer, "deployments"), "A node before 0.4.0")
 	})
 

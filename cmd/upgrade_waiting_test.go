@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -22,7 +23,7 @@ func TestUpgradeFinishesWaitingWork(t *testing.T) {
 
 func testWaitingWorkFinishes(t *testing.T, from, to string, forward bool) {
 	t.Setenv("DEPOT_CLOSED", "1")
-	nodes := startNodesOf(t, from, 3, "--shards", "6", "--timing", "slow")
+	nodes := cmdtest.StartNodesOf(t, from, 3, "--shards", "6", "--timing", "slow")
 	d := dialDepot(t, nodes)
 	d.trace = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 	for _, stop := range []string{"step", "call", "undo", "wait"} {
@@ -54,11 +55,11 @@ func testWaitingWorkFinishes(t *testing.T, from, to string, forward bool) {
 				return false
 			})
 		}
-		n.terminate(t)
-		n.binary = to
-		n.start(t)
-		n.waitServing(t)
-		awaitStatus(t, ops.At(d.cl, n.listen), func(s *ops.Status) bool { return s.Tolerates == 1 })
+		n.Terminate(t)
+		n.Binary = to
+		n.Start(t)
+		n.WaitServing(t)
+		awaitStatus(t, ops.At(d.cl, n.Listen), func(s *ops.Status) bool { return s.Tolerates == 1 })
 	}
 
 	for i := range depotObjects {

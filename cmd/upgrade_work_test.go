@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 // Post increments a counter by a message.
@@ -19,28 +20,31 @@ func TestUpgradeRefusesMessagesBesideAnOldNode(t *testing.T) {
 }
 
 func testUpgradeRefusesMessagesBesideAnOldNode(t *testing.T, rev string) {
-	nodes := startNodesOf(t, buildRevision(t, rev), 3, "--shards", "6", "--timing", "slow")
-	update := func(n *nodeProcess) {
-		n.terminate(t)
-		n.binary = ""
-		n.start(t)
-		n.waitServing(t)
+	nodes := cmdtest.StartNodesOf(t, buildRevision(t, rev), 3, "--shards", "6", "--timing", "slow")
+	update := func(n *cmdtest.Node) {
+		n.Terminate(t)
+		n.Binary = ""
+		n.Start(t)
+		n.WaitServing(t)
 	}
-	call := func(args ...string) outcome {
-		return runProgram(t, append([]string{"call", "--server", nodes[0].listen}, args...)...)
+	call := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append([]string{"call", "--server", nodes[0].Listen}, args...)...)
 	}
 	update(nodes[0])
 	update(nodes[1])
-	eventually(t, "Send is refused, and the old member is named", func() bool {
+	cmdtest.Eventually(t, "Send is refused, and the old member is named", func() bool {
 		o := call("Relay/r", "Post", `"c"`)
-		if o.code == 0 {
+		if o.Code == 0 {
 			t.Fatal("a message was stored beside a node of 0.1.0")
 		}
-		return strings.Contains(o.stderr, "cannot use Send: the member at "+nodes[2].listen)
+		return strings.Contains(o.Stderr, "cannot use Send: the member at "+nodes[2].Listen)
 	})
 	update(nodes[2])
-	eventually(t, "Send works", func() bool { return call("Relay/r", "Post", `"c"`).code == 0 })
-	eventually(t, "the message has arrived", func() bool {
-		return strings.TrimSpace(call("Counter/c", "Get").stdout) == "1"
+	cmdtest.Eventually(t, "Send works", func() bool {
+		return call("Relay/r", "Post",
+			`"c"`).Code == 0
+	})
+	cmdtest.Eventually(t, "the message has arrived", func() bool {
+		return strings.TrimSpace(call("Counter/c", "Get").Stdout) == "1"
 	})
 }

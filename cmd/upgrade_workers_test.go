@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
@@ -52,16 +53,16 @@ func testUpgradeWithWorkers(t *testing.T, rev string) {
 	for _, role := range []string{"node", "gateway", "admin", "client", "reader"} {
 		must(exec.Command(older, "cert", "issue", role, "x", "--out", role).Run())
 	}
-	nodes := startNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--tls", "node")
-	update := func(n *nodeProcess) {
-		n.terminate(t)
-		n.binary, n.args = newer, append(n.args, "--workers")
-		n.start(t)
-		n.waitServing(t)
+	nodes := cmdtest.StartNodesOf(t, older, 3, "--shards", "6", "--timing", "slow", "--tls", "node")
+	update := func(n *cmdtest.Node) {
+		n.Terminate(t)
+		n.Binary, n.Args = newer, append(n.Args, "--workers")
+		n.Start(t)
+		n.WaitServing(t)
 	}
 	var shown strings.Builder
 	run := func(binary, role, args string) (out string, ok bool) {
-		c := exec.Command(binary, append(strings.Fields(args), "--server", nodes[0].listen, "--tls",
+		c := exec.Command(binary, append(strings.Fields(args), "--server", nodes[0].Listen, "--tls",
 			role)...)
 		c.Stdin = strings.NewReader(vaultSecret)
 		b, err := c.CombinedOutput()
@@ -81,7 +82,7 @@ func testUpgradeWithWorkers(t *testing.T, rev string) {
 	expect(newer, "admin", "secret put KEY", false, "update")
 	expect(newer, "admin", "deploy", false, "update")
 	update(nodes[2])
-	eventually(t, "the secret is set", func() bool {
+	cmdtest.Eventually(t, "the secret is set", func() bool {
 		_, ok := run(newer, "admin", "secret put KEY")
 		return ok
 	})
@@ -99,9 +100,10 @@ func testUpgradeWithWorkers(t *testing.T, rev string) {
 
 	at, err := local.FreeAddrs(1)
 	must(err)
-	gateway := &nodeProcess{binary: older, err: newLines(), args: []string{"gateway", "--server",
-		nodes[0].listen, "--tls", "gateway", "--web", at[0].Listen, "--web-open"}}
-	gateway.start(t)
+	gateway := &cmdtest.Node{Binary: older, Err: cmdtest.NewOutput(), Args: []string{"gateway",
+		"--server",
+		nodes[0].Listen, "--tls", "gateway", "--web", at[0].Listen, "--web-open"}}
+	gateway.Start(t)
 	post := func(path string) (status int) {
 		r, err := http.Post("http://"+at[0].Listen+"/v1/objects/"+path, "", strings.NewReader("1"))
 		if err != nil {
@@ -111,7 +113,8 @@ func testUpgradeWithWorkers(t *testing.T, rev string) {
 		_, _ = io.Copy(&shown, r.Body) // the status decides
 		return r.StatusCode
 	}
-	eventually(t, "the gateway calls JavaScript", func() bool { return post("Box/b/add") == 200 })
+	cmdtest.Eventually(t, "the gateway calls JavaScript",
+		func() bool { return post("Box/b/add") == 200 })
 	if status := post("RingfenceWorkers/table/Get"); status/100 != 4 {
 		t.Errorf("a call of the table has the status %d", status)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -16,27 +17,27 @@ func TestUpgradeWithZones(t *testing.T) {
 
 func testUpgradeWithZones(t *testing.T, rev string) {
 	older := buildRevision(t, rev)
-	nodes := startNodesOf(t, older, 3, "--timing", "slow", "--shards", "8")
+	nodes := cmdtest.StartNodesOf(t, older, 3, "--timing", "slow", "--shards", "8")
 	h := newHistory(t, nodes)
-	restart := func(n *nodeProcess, binary string, args []string) {
-		n.terminate(t)
-		n.binary, n.args = binary, args
-		n.start(t)
-		n.waitServing(t)
-		awaitStatus(t, ops.At(h.cl, n.listen), func(s *ops.Status) bool { return s.Tolerates == 1 })
+	restart := func(n *cmdtest.Node, binary string, args []string) {
+		n.Terminate(t)
+		n.Binary, n.Args = binary, args
+		n.Start(t)
+		n.WaitServing(t)
+		awaitStatus(t, ops.At(h.cl, n.Listen), func(s *ops.Status) bool { return s.Tolerates == 1 })
 		h.waitForMore(t, killCounters, "after a restart")
-		out, err := exec.Command(older, "status", "--server", nodes[0].listen).CombinedOutput()
+		out, err := exec.Command(older, "status", "--server", nodes[0].Listen).CombinedOutput()
 		if err != nil {
 			t.Fatalf("the older status: %v\n%s", err, out)
 		}
 	}
 	for i, n := range nodes {
-		restart(n, "", append(n.args, "--zone", string(rune('a'+i))))
+		restart(n, "", append(n.Args, "--zone", string(rune('a'+i))))
 	}
-	awaitStatus(t, ops.At(h.cl, nodes[0].listen),
+	awaitStatus(t, ops.At(h.cl, nodes[0].Listen),
 		func(s *ops.Status) bool { return s.ToleratesZones == 1 })
 	for _, n := range nodes[1:] {
-		restart(n, older, n.args[:slices.Index(n.args, "--zone")])
+		restart(n, older, n.Args[:slices.Index(n.Args, "--zone")])
 	}
 	h.finish(t)
 }

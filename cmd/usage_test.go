@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -74,7 +75,7 @@ func TestUsageErrors(t *testing.T) {
 		{"bench all --only hot,cold", []string{"--only", `"cold"`}},
 		{"bench all --start 99", []string{"99 nodes"}},
 	} {
-		runProgram(t, strings.Fields(c.args)...).want(t, 2, c.want...)
+		cmdtest.Run(t, strings.Fields(c.args)...).Want(t, 2, c.want...)
 	}
 }
 
@@ -82,15 +83,15 @@ func TestUsageErrors(t *testing.T) {
 // stays empty.
 func TestNoCommand(t *testing.T) {
 	for _, args := range [][]string{nil, {"bench"}, {"completion"}} {
-		o := runProgram(t, args...)
-		if o.code != 2 || o.stdout != "" || !strings.Contains(o.stderr, "Commands:") ||
-			!strings.Contains(o.stderr, "\nringfence: missing command") {
-			t.Errorf("%q: exit code %d, stdout %q, stderr\n%s", args, o.code, o.stdout, o.stderr)
+		o := cmdtest.Run(t, args...)
+		if o.Code != 2 || o.Stdout != "" || !strings.Contains(o.Stderr, "Commands:") ||
+			!strings.Contains(o.Stderr, "\nringfence: missing command") {
+			t.Errorf("%q: exit code %d, stdout %q, stderr\n%s", args, o.Code, o.Stdout, o.Stderr)
 		}
 	}
-	if o := runProgram(t, "call", "--help"); o.code != 0 ||
-		!strings.Contains(o.stdout, "CLASS/KEY METHOD [JSON]") ||
-		o.stderr != "" {
+	if o := cmdtest.Run(t, "call", "--help"); o.Code != 0 ||
+		!strings.Contains(o.Stdout, "CLASS/KEY METHOD [JSON]") ||
+		o.Stderr != "" {
 		t.Errorf("call --help: %+v", o)
 	}
 }
@@ -99,7 +100,7 @@ func TestNoCommand(t *testing.T) {
 // date, gen changes and prints nothing.
 func TestGen(t *testing.T) {
 	t.Parallel()
-	runProgram(t, "gen", "--package", "nowhere").want(t, 1, "--package nowhere",
+	cmdtest.Run(t, "gen", "--package", "nowhere").Want(t, 1, "--package nowhere",
 		"directory of a Go package")
 	dir := t.TempDir()
 	for name, src := range map[string]string{
@@ -110,12 +111,12 @@ func TestGen(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runProgram(t, "gen", "--package", dir, "--type", "Nothing").want(t, 1,
+	cmdtest.Run(t, "gen", "--package", dir, "--type", "Nothing").Want(t, 1,
 		"package app has no type Nothing")
 	file := filepath.Join(dir, "basket_ref.go")
 	for _, want := range []string{file + "\n", ""} {
-		o := runProgram(t, "gen", "--package", dir, "--type", "Cart", "--class", "Basket")
-		if o.code != 0 || o.stdout != want || o.stderr != "" {
+		o := cmdtest.Run(t, "gen", "--package", dir, "--type", "Cart", "--class", "Basket")
+		if o.Code != 0 || o.Stdout != want || o.Stderr != "" {
 			t.Errorf("got %+v, want %q on stdout", o, want)
 		}
 	}
@@ -130,12 +131,12 @@ func TestGen(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	var v versionInfo
-	runProgram(t, "version", "--json").result(t, &v)
+	cmdtest.Run(t, "version", "--json").Decode(t, &v)
 	if v.Version != node.Version || v.Go == "" || v.Platform == "" {
 		t.Errorf("got %+v", v)
 	}
-	if o := runProgram(t, "version"); !strings.HasPrefix(o.stdout, "ringfence "+node.Version+" ") {
-		t.Errorf("got %q", o.stdout)
+	if o := cmdtest.Run(t, "version"); !strings.HasPrefix(o.Stdout, "ringfence "+node.Version+" ") {
+		t.Errorf("got %q", o.Stdout)
 	}
 }
 
@@ -172,8 +173,8 @@ func TestNoClusterThere(t *testing.T) {
 		{"where", "Counter/a"}, {"bench", "counter"}} {
 		args = append(args, "--timeout", "600ms", "--server", silent.Addr().String()+
 			","+closed.Addr().String())
-		o := runProgram(t, args...)
-		o.want(t, 1, silent.Addr().String(), closed.Addr().String(), "--server", "refused")
+		o := cmdtest.Run(t, args...)
+		o.Want(t, 1, silent.Addr().String(), closed.Addr().String(), "--server", "refused")
 	}
 }
 

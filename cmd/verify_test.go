@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
@@ -18,16 +19,16 @@ import (
 // verify runs the command and decodes its result, good or bad.
 func verify(t *testing.T, code int, args ...string) *node.Verification {
 	t.Helper()
-	o := runProgram(t, append([]string{"verify", "--json"}, args...)...)
-	if o.code != code {
-		t.Fatalf("%s: exit code %d, want %d\n%s%s", o.commandLineAsRun, o.code, code, o.stdout,
-			o.stderr)
+	o := cmdtest.Run(t, append([]string{"verify", "--json"}, args...)...)
+	if o.Code != code {
+		t.Fatalf("%s: exit code %d, want %d\n%s%s", o.Line, o.Code, code, o.Stdout,
+			o.Stderr)
 	}
 	v := new(node.Verification)
-	o.code, o.stderr = 0, ""
-	o.result(t, v)
+	o.Code, o.Stderr = 0, ""
+	o.Decode(t, v)
 	if v.OK != (code == 0) || v.OK != (len(v.Violations) == 0) || len(v.Groups) == 0 {
-		t.Fatalf("%s: %+v", o.commandLineAsRun, v)
+		t.Fatalf("%s: %+v", o.Line, v)
 	}
 	return v
 }
@@ -64,29 +65,29 @@ func copyDir(t *testing.T, dir string) string {
 func TestVerify(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
-	nodes := startNodes(t, 3)
+	nodes := cmdtest.StartNodes(t, 3)
 	var dirs, servers []string
 	for _, n := range nodes {
-		dirs, servers = append(dirs, n.args[2]), append(servers, n.listen)
+		dirs, servers = append(dirs, n.Args[2]), append(servers, n.Listen)
 	}
 	server := strings.Join(servers, ",")
 	call := func(n int) {
 		t.Helper()
 		for i := range n {
-			runProgram(t, "call", fmt.Sprintf("Counter/c%d", i%4), "Increment", "1", "--server",
-				server).want(t, 0)
+			cmdtest.Run(t, "call", fmt.Sprintf("Counter/c%d", i%4), "Increment", "1", "--server",
+				server).Want(t, 0)
 		}
 	}
 	call(4)
-	nodes[0].kill(t)
+	nodes[0].Kill(t)
 	call(4)
 	v := verify(t, 0, "--server", server)
 	if len(v.Unchecked) == 0 || !strings.Contains(strings.Join(v.Unchecked, "\n"),
-		nodes[0].listen) {
+		nodes[0].Listen) {
 		t.Errorf("a node is dead, and that is not said: %q", v.Unchecked)
 	}
-	nodes[0].start(t)
-	nodes[0].waitServing(t)
+	nodes[0].Start(t)
+	nodes[0].WaitServing(t)
 	call(4)
 	v = verify(t, 0, "--server", server)
 	batches := uint64(0)
@@ -99,15 +100,15 @@ func TestVerify(t *testing.T) {
 	if batches < 12 {
 		t.Errorf("%d batches, and there were 12 calls", batches)
 	}
-	if o := runProgram(t, "verify", "--server", server); o.code != 0 ||
-		!strings.Contains(o.stdout, "kept: in all that was checked") ||
-		strings.Count(o.stdout, "3/3") != len(v.Groups) {
-		t.Errorf("%d\n%s%s", o.code, o.stdout, o.stderr)
+	if o := cmdtest.Run(t, "verify", "--server", server); o.Code != 0 ||
+		!strings.Contains(o.Stdout, "kept: in all that was checked") ||
+		strings.Count(o.Stdout, "3/3") != len(v.Groups) {
+		t.Errorf("%d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}
 
-	runProgram(t, "verify", "--data", dirs[0]).want(t, 1, dirs[0], "in use", "--server")
+	cmdtest.Run(t, "verify", "--data", dirs[0]).Want(t, 1, dirs[0], "in use", "--server")
 	for _, n := range nodes {
-		n.kill(t)
+		n.Kill(t)
 	}
 	data := strings.Join(dirs, ",")
 	v = verify(t, 0, "--data", data)
@@ -123,16 +124,16 @@ func TestVerify(t *testing.T) {
 	) {
 		t.Errorf("%q", v.Unchecked)
 	}
-	runProgram(t, "verify", "--data", dirs[0]+","+copyDir(t, dirs[0])).want(t, 1, "one is a copy")
+	cmdtest.Run(t, "verify", "--data", dirs[0]+","+copyDir(t, dirs[0])).Want(t, 1, "one is a copy")
 
 	// Change a value in a copy of a directory. A killed node replays its log at the next start,
 	// which would restore the value. So the nodes stop cleanly here, when all copies have
 	// everything.
 	for _, n := range nodes {
-		n.start(t)
+		n.Start(t)
 	}
 	for _, n := range nodes {
-		n.waitServing(t)
+		n.WaitServing(t)
 	}
 	for deadline := time.Now().Add(20 * time.Second); ; {
 		v = verify(t, 0, "--server", server)
@@ -141,13 +142,13 @@ func TestVerify(t *testing.T) {
 		}
 		if time.Now().After(deadline) {
 			for _, n := range nodes {
-				t.Logf("node %d:\n%s", n.number, n.err)
+				t.Logf("node %d:\n%s", n.Number, n.Err)
 			}
 			t.Fatalf("copies still differ in how far they are: %q", v.Unchecked)
 		}
 	}
 	for _, n := range nodes {
-		n.terminate(t)
+		n.Terminate(t)
 	}
 	var bent string
 	var damaged ring.ShardID
@@ -186,11 +187,11 @@ func TestVerify(t *testing.T) {
 		!strings.HasPrefix(text, fmt.Sprintf("shard-%d: ", damaged)) {
 		t.Errorf("%q", v.Violations)
 	}
-	if o := runProgram(t, "verify", "--data", strings.Join([]string{dirs[0], bentDir, dirs[2]},
-		",")); o.code != 1 ||
-		!strings.Contains(o.stdout, "1 VIOLATIONS") ||
-		!strings.Contains(o.stderr, "the guarantee was not kept") {
-		t.Errorf("%d\n%s%s", o.code, o.stdout, o.stderr)
+	if o := cmdtest.Run(t, "verify", "--data", strings.Join([]string{dirs[0], bentDir, dirs[2]},
+		",")); o.Code != 1 ||
+		!strings.Contains(o.Stdout, "1 VIOLATIONS") ||
+		!strings.Contains(o.Stderr, "the guarantee was not kept") {
+		t.Errorf("%d\n%s%s", o.Code, o.Stdout, o.Stderr)
 	}
 
 	// The record of a running node says that something else took effect than the others' records
@@ -206,10 +207,10 @@ func TestVerify(t *testing.T) {
 		b.SetHistory(g, &shard.HistoryChange{Head: head})
 	})
 	for _, n := range nodes {
-		n.start(t)
+		n.Start(t)
 	}
 	for _, n := range nodes {
-		n.waitServing(t)
+		n.WaitServing(t)
 	}
 	call(4)
 	v = verify(t, 1, "--server", server)

@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -64,35 +64,13 @@ func post(t *testing.T, url, body string, headers ...string) (status int, answer
 // with the test.
 func startWeb(t *testing.T, args ...string) (addr string) {
 	t.Helper()
-	p := program(context.Background(), args...)
-	out, stderr, ended := newLines(), newLines(), make(chan struct{})
-	p.Stdout, p.Stderr = out, stderr
-	if err := p.Start(); err != nil {
-		t.Fatal(err)
-	}
-	var exit error
-	go func() {
-		exit = p.Wait()
-		close(ended)
-	}()
+	p := cmdtest.Start(t, cmdtest.Command(context.Background(), args...), cmdtest.NewOutput())
 	t.Cleanup(func() {
-		_ = p.Process.Signal(os.Interrupt)
-		select {
-		case <-ended:
-			if exit != nil {
-				t.Errorf("%q ended with %v\n%s", args, exit, stderr)
-			}
-		case <-time.After(time.Minute):
-			_ = p.Process.Kill()
-			t.Errorf("%q did not stop\n%s", args, stderr)
+		if err := p.End(os.Interrupt); err != nil {
+			t.Error(err)
 		}
 	})
-	if !out.wait(time.After(time.Minute), ended, "web port at") {
-		t.Fatalf("%q does not serve\n%s", args, stderr)
-	}
-	_, addr, _ = strings.Cut(out.String(), "web port at ")
-	addr, _, _ = strings.Cut(addr, "\n")
-	return addr
+	return p.AwaitLine(t, "web port at ")
 }
 
 func TestGateway(t *testing.T) {
@@ -129,7 +107,7 @@ func TestKeysOverHTTP(t *testing.T) {
 	for i, key := range []string{"with spaces", "a/b//c", "100%", "%2F", "..", "a/../b", "Grüße",
 		"+", "?x#y"} {
 		n := strconv.Itoa(i + 1)
-		runProgram(t, "call", "Counter/"+key, "Increment", n, "--server", c.server()).want(t, 0)
+		cmdtest.Run(t, "call", "Counter/"+key, "Increment", n, "--server", c.server()).Want(t, 0)
 		if status, body := post(t, at+"/v1/objects/Counter/"+url.PathEscape(key)+"/Get",
 			""); status != 200 || body != n {
 			t.Errorf("%s: %d %s, want %s", key, status, body, n)
@@ -158,9 +136,9 @@ func TestNodeWeb(t *testing.T) {
 
 func TestWebFlags(t *testing.T) {
 	dir := t.TempDir()
-	runProgram(t, "node", "--data", dir, "--web-open").want(t, 2, "--web")
-	runProgram(t, "node", "--data", dir, "--web", "127.0.0.1:0", "--web-origin",
-		"shop.example").want(t, 2, "https://shop.example.com")
-	runProgram(t, "gateway", "--web", "nowhere").want(t, 1, "--web nowhere")
-	runProgram(t, "gateway", "--server", "nowhere").want(t, 2, "--server")
+	cmdtest.Run(t, "node", "--data", dir, "--web-open").Want(t, 2, "--web")
+	cmdtest.Run(t, "node", "--data", dir, "--web", "127.0.0.1:0", "--web-origin",
+		"shop.example").Want(t, 2, "https://shop.example.com")
+	cmdtest.Run(t, "gateway", "--web", "nowhere").Want(t, 1, "--web nowhere")
+	cmdtest.Run(t, "gateway", "--server", "nowhere").Want(t, 2, "--server")
 }

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 // The test binary does not import cmd/workers. That package has the tests with it.
@@ -15,39 +17,39 @@ func TestWorkersWithoutTheImport(t *testing.T) {
 	if err := os.WriteFile(file, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	runProgram(t, "node", "--data", dir, "--workers").want(t, exitError, remedy)
-	runProgram(t, "gateway", "--workers").want(t, exitError, remedy)
-	runProgram(t, "dev", "--config", file).want(t, exitError, remedy)
-	runProgram(t, "dev", "--config", dir).want(t, exitUsage, "no such file")
-	runProgram(t, "dev", "--env", "test").want(t, exitUsage, "--env needs a Wrangler file")
-	runProgram(t, "gateway", "--workers-budget", "1GB").want(t, exitUsage, "needs --workers")
-	runProgram(t, "gateway", "--workers", "--workers-budget", "200MiB").want(t, exitUsage,
+	cmdtest.Run(t, "node", "--data", dir, "--workers").Want(t, exitError, remedy)
+	cmdtest.Run(t, "gateway", "--workers").Want(t, exitError, remedy)
+	cmdtest.Run(t, "dev", "--config", file).Want(t, exitError, remedy)
+	cmdtest.Run(t, "dev", "--config", dir).Want(t, exitUsage, "no such file")
+	cmdtest.Run(t, "dev", "--env", "test").Want(t, exitUsage, "--env needs a Wrangler file")
+	cmdtest.Run(t, "gateway", "--workers-budget", "1GB").Want(t, exitUsage, "needs --workers")
+	cmdtest.Run(t, "gateway", "--workers", "--workers-budget", "200MiB").Want(t, exitUsage,
 		"twice --workers-memory")
-	runProgram(t, "gateway", "--workers-memory", "1GB").want(t, exitUsage, "needs --workers")
-	runProgram(t, "gateway", "--workers", "--workers-memory", "128").want(t, exitUsage,
+	cmdtest.Run(t, "gateway", "--workers-memory", "1GB").Want(t, exitUsage, "needs --workers")
+	cmdtest.Run(t, "gateway", "--workers", "--workers-memory", "128").Want(t, exitUsage,
 		"at least 16MiB")
 }
 
 func TestFetchAllowRefusesMistakes(t *testing.T) {
 	t.Parallel()
-	runProgram(t, "gateway", "--fetch-allow", "none").want(t, exitUsage, "needs --workers")
-	runProgram(t, "gateway", "--workers", "--fetch-allow", "").want(t, exitUsage, "is empty")
-	runProgram(t, "dev", "--fetch-allow", "example.com").want(t, exitUsage, "not an IP address")
-	runProgram(t, "up", "--fetch-allow", "none,public").want(t, exitUsage, "cannot be combined")
-	runProgram(t, "up", "--fetch-allow", "none").want(t, exitError, "cannot run Workers")
+	cmdtest.Run(t, "gateway", "--fetch-allow", "none").Want(t, exitUsage, "needs --workers")
+	cmdtest.Run(t, "gateway", "--workers", "--fetch-allow", "").Want(t, exitUsage, "is empty")
+	cmdtest.Run(t, "dev", "--fetch-allow", "example.com").Want(t, exitUsage, "not an IP address")
+	cmdtest.Run(t, "up", "--fetch-allow", "none,public").Want(t, exitUsage, "cannot be combined")
+	cmdtest.Run(t, "up", "--fetch-allow", "none").Want(t, exitError, "cannot run Workers")
 }
 
 func TestDeployCommandsRefuseMistakes(t *testing.T) {
 	t.Parallel()
-	runProgram(t, "deploy").want(t, exitError, "cannot run Workers")
-	runProgram(t, "deploy", "--percent", "10 %").want(t, exitError, "cannot run Workers")
-	runProgram(t, "deploy", "--percent", "0.5").want(t, exitUsage, "a whole number from 0 to 100")
-	runProgram(t, "deploy", "main.go").want(t, exitUsage, "is no directory")
-	runProgram(t, "rollback").want(t, exitUsage, "give --name or --config")
-	runProgram(t, "rollback", "--name", "w", "").want(t, exitUsage, "VERSION is empty")
-	runProgram(t, "deployments", "--name", "w", "--env", "x").want(t, exitUsage, "--name excludes")
-	runProgram(t, "secret", "put", "K=v").want(t, exitUsage, "from standard input")
-	runProgram(t, "secret", "put", "K", "--name", "w").want(t, exitError, "is empty")
+	cmdtest.Run(t, "deploy").Want(t, exitError, "cannot run Workers")
+	cmdtest.Run(t, "deploy", "--percent", "10 %").Want(t, exitError, "cannot run Workers")
+	cmdtest.Run(t, "deploy", "--percent", "0.5").Want(t, exitUsage, "a whole number from 0 to 100")
+	cmdtest.Run(t, "deploy", "main.go").Want(t, exitUsage, "is no directory")
+	cmdtest.Run(t, "rollback").Want(t, exitUsage, "give --name or --config")
+	cmdtest.Run(t, "rollback", "--name", "w", "").Want(t, exitUsage, "VERSION is empty")
+	cmdtest.Run(t, "deployments", "--name", "w", "--env", "x").Want(t, exitUsage, "--name excludes")
+	cmdtest.Run(t, "secret", "put", "K=v").Want(t, exitUsage, "from standard input")
+	cmdtest.Run(t, "secret", "put", "K", "--name", "w").Want(t, exitError, "is empty")
 }
 
 func TestSecretAsPeopleSaveIt(t *testing.T) {

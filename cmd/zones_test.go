@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -15,12 +16,12 @@ import (
 )
 
 func TestZoneFlag(t *testing.T) {
-	run := func(zone string) outcome {
-		return runProgram(t, "node", "--data", t.TempDir(), "--listen", "127.0.0.1:0",
+	run := func(zone string) cmdtest.Outcome {
+		return cmdtest.Run(t, "node", "--data", t.TempDir(), "--listen", "127.0.0.1:0",
 			"--zone", zone)
 	}
-	run("").want(t, 2, "is empty")
-	run("rack 1").want(t, 1, `--zone "rack 1": want 1 to 63 letters`)
+	run("").Want(t, 2, "is empty")
+	run("rack 1").Want(t, 1, `--zone "rack 1": want 1 to 63 letters`)
 }
 
 func TestStatusShowsZones(t *testing.T) {
@@ -48,21 +49,21 @@ func TestStatusShowsZones(t *testing.T) {
 // zone in turn. All shards must be served without it, and no acknowledged call may be lost.
 func TestKillZones(t *testing.T) {
 	slowtest.Only(t)
-	nodes := startNodes(t, 6, "--timing", "slow")
+	nodes := cmdtest.StartNodes(t, 6, "--timing", "slow")
 	h := newHistory(t, nodes)
 	h.waitForMore(t, killCounters, "without zones")
-	first := ops.At(h.cl, nodes[0].listen)
+	first := ops.At(h.cl, nodes[0].Listen)
 	before, err := first.Ring(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	var began time.Time
 	for i, n := range nodes {
-		n.terminate(t)
+		n.Terminate(t)
 		began = time.Now()
-		n.args = append(n.args, "--zone", string(rune('a'+i/2)))
-		n.start(t)
-		n.waitServing(t)
+		n.Args = append(n.Args, "--zone", string(rune('a'+i/2)))
+		n.Start(t)
+		n.WaitServing(t)
 		awaitStatus(t, first, func(s *ops.Status) bool { return s.Tolerates == 1 })
 	}
 	var after *ring.Ring
@@ -85,17 +86,17 @@ func TestKillZones(t *testing.T) {
 		zone := nodes[2*i : 2*i+2]
 		killed := time.Now()
 		for _, n := range zone {
-			n.kill(t)
+			n.Kill(t)
 		}
 		writeToEachShard(t, h, after.Shards(), int64(i+1))
 		t.Logf("zone %c: all shards had taken a write %v after the kill", 'a'+i,
 			time.Since(killed).Round(10*time.Millisecond))
 		h.waitForMore(t, killCounters, "with one zone gone")
 		for _, n := range zone {
-			n.start(t)
+			n.Start(t)
 		}
 		for _, n := range zone {
-			n.waitServing(t)
+			n.WaitServing(t)
 		}
 		awaitStatus(t, first, func(s *ops.Status) bool { return s.ToleratesZones == 1 })
 	}

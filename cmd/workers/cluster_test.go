@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
@@ -26,9 +27,9 @@ type cluster struct {
 func startCluster(t *testing.T, project string, nodes int, tls bool, timing string,
 	changes ...func(*local.Options)) *cluster {
 	t.Helper()
-	c, log := &cluster{t: t, project: project}, new(process)
+	c, log := &cluster{t: t, project: project}, cmdtest.NewOutput()
 	o := local.Options{Nodes: nodes, Dir: t.TempDir(), Level: "info", Web: true, Log: log,
-		Flags: []string{"--workers", "--timing", timing}, Env: []string{asProgram + "=1"}}
+		Flags: []string{"--workers", "--timing", timing}, Env: []string{cmdtest.ProgramEnv + "=1"}}
 	if tls {
 		dir := t.TempDir()
 		cert := func(args ...string) string {
@@ -51,7 +52,7 @@ func startCluster(t *testing.T, project string, nodes int, tls bool, timing stri
 	t.Cleanup(func() {
 		check(t, c.Kill())
 		if t.Failed() {
-			t.Logf("the nodes:\n%s", log.output())
+			t.Logf("the nodes:\n%s", log)
 		}
 	})
 	c.flags = append(c.flags, "--server", strings.Join(c.Servers(), ","))

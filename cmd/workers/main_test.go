@@ -10,29 +10,23 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/ringfence/ringfence/cmd"
-	"github.com/ringfence/ringfence/cmd/internal/disktest"
-	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	_ "github.com/ringfence/ringfence/cmd/workers"
 )
 
-// The test binary, started with this variable, is a program that imports the package.
-const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
-
+// TestMain also is a program that imports the package.
 func TestMain(m *testing.M) {
-	if os.Getenv(asProgram) != "" {
-		disktest.FakeFreeSpace()
+	if cmdtest.BecomeProgram() {
 		cmd.Main()
 	}
 	os.Exit(m.Run())
 }
 
-// patience is long enough to compile a program on a busy machine.
-const patience = 5 * time.Minute
+const patience = cmdtest.Patience
 
 type files map[string]string
 
@@ -56,40 +50,26 @@ func check(t *testing.T, err error) {
 }
 
 func program(t *testing.T, dir string, args ...string) *exec.Cmd {
-	exe, err := os.Executable()
-	check(t, err)
-	c := exec.CommandContext(t.Context(), exe, args...)
-	c.Dir, c.Env = dir, append(os.Environ(), asProgram+"=1")
-	local.BindToParent(c)
+	c := cmdtest.Command(t.Context(), args...)
+	c.Dir = dir
 	return c
 }
 
-// process is a command that keeps running.
+// process is a command that keeps running, or only the web port of one.
 type process struct {
-	t     *testing.T
-	cmd   *exec.Cmd
-	ended chan struct{}
+	*cmdtest.Process
+	t *testing.T
 
 	server, url string // of `dev`
-
-	mu   sync.Mutex
-	out  strings.Builder
-	seen int // how much of out wait has passed
+	seen        int    // how much of the output wait has passed
 }
 
 func start(t *testing.T, dir string, args ...string) *process {
 	t.Helper()
-	p := &process{t: t, cmd: program(t, dir, args...), ended: make(chan struct{})}
-	p.cmd.Stdout, p.cmd.Stderr = p, p
-	check(t, p.cmd.Start())
-	go func() {
-		_ = p.cmd.Wait() // stop checks the code
-		close(p.ended)
-	}()
+	p := &process{Process: cmdtest.Start(t, program(t, dir, args...), nil), t: t}
 	t.Cleanup(func() {
-		<-p.ended // the end of the test's context has killed it
 		if t.Failed() || testing.Verbose() {
-			t.Logf("%s:\n%s", args, p.output())
+			t.Log(p.Process)
 		}
 	})
 	return p
@@ -103,29 +83,19 @@ func startDev(t *testing.T, dir string, args ...string) *process {
 	return p
 }
 
-func (p *process) Write(b []byte) (int, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.out.Write(b)
-}
-
-func (p *process) output() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.out.String()
-}
+func (p *process) output() string { return p.Out.String() }
 
 func (p *process) until(what string, done func() bool) {
 	p.t.Helper()
-	for limit := time.After(patience); !done(); {
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-p.ended:
-			p.t.Fatalf("the process ended before %s", what)
-		case <-limit:
-			p.t.Fatalf("waited in vain for %s", what)
+	cmdtest.EventuallyWithin(p.t, patience, what, func() bool {
+		if done() {
+			return true
 		}
-	}
+		if p.Process != nil {
+			p.CheckRunning(p.t)
+		}
+		return false
+	})
 }
 
 // find waits for a pattern anywhere in the output, and returns its group.
@@ -184,9 +154,5 @@ func (p *process) calls(want string, args ...string) {
 // stop ends it as Ctrl-C does.
 func (p *process) stop() {
 	p.t.Helper()
-	check(p.t, p.cmd.Process.Signal(os.Interrupt))
-	<-p.ended
-	if code := p.cmd.ProcessState.ExitCode(); code != 0 {
-		p.t.Errorf("it ended with code %d", code)
-	}
+	p.Interrupt(p.t)
 }

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -33,13 +34,13 @@ func startOldHome(t *testing.T, dir string) (old *process, npx string) {
 	}
 	port, err := freeport.Run(1)
 	check(t, err)
-	old = &process{t: t, url: fmt.Sprint("http://127.0.0.1:", port)}
 	c := exec.Command(*movingWrangler, "dev", "--local", "--port", fmt.Sprint(port))
-	c.Dir, c.Stdout, c.Stderr, c.SysProcAttr = dir, old, old, &syscall.SysProcAttr{Setpgid: true}
-	check(t, c.Start())
+	c.Dir, c.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true}
+	old = &process{Process: cmdtest.Start(t, c, nil), t: t, url: fmt.Sprint("http://127.0.0.1:",
+		port)}
 	t.Cleanup(func() {
 		check(t, syscall.Kill(-c.Process.Pid, syscall.SIGKILL))
-		t.Log(c.Wait(), old.output())
+		t.Log(old.output())
 	})
 	old.wait("Ready on")
 	return old, fmt.Sprintf(`shift; %q $(echo "$@" | sed s/--remote/--local/)`, *movingWrangler)
@@ -79,7 +80,7 @@ func TestMovingFromCloudflare(t *testing.T) {
 	script := exec.Command("sh", "-c",
 		fmt.Sprintf("npx() { %s; }\nringfence() { %q \"$@\" %s; }\n%s", npx, exe,
 			strings.Join(c.flags, " "), strings.Join(blocks["sh"], "")))
-	script.Dir, script.Env = dir, append(os.Environ(), asProgram+"=1", "OLD="+old.url,
+	script.Dir, script.Env = dir, append(os.Environ(), cmdtest.ProgramEnv+"=1", "OLD="+old.url,
 		"DUMP_TOKEN=sesame", "no_proxy=*")
 	if out, err := script.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	_ "github.com/ringfence/ringfence/cmd/otel"
 )
@@ -117,8 +118,8 @@ func plantSecrets(t *testing.T, web string) {
 }
 
 // collectSpans makes all processes of the test export their spans, and returns what arrives.
-func collectSpans(t *testing.T) *process {
-	spans := new(process)
+func collectSpans(t *testing.T) *cmdtest.Output {
+	spans := cmdtest.NewOutput()
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the test misses what is lost
 		_, _ = spans.Write(body)
@@ -211,7 +212,7 @@ func TestNoRecordOfAnEventShowsASecret(t *testing.T) {
 	shown["metrics"] = node.get("/metrics")
 	gateway.stop() // each process sends its spans before it ends
 	node.stop()
-	shown["the gateway's log"], shown["spans"] = gateway.output(), spans.output()
+	shown["the gateway's log"], shown["spans"] = gateway.output(), spans.String()
 	// Nobody can take back the line that was written before the value was a secret.
 	shown["the node's log"] = strings.ReplaceAll(node.output(), "early/"+laterSecret, "")
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -46,7 +47,7 @@ func followPage(t *testing.T, name, dir string, minSteps int, tools ...string) {
 	check(t, err)
 	bin := t.TempDir()
 	check(t, os.Symlink(exe, filepath.Join(bin, "ringfence")))
-	env := append(os.Environ(), asProgram+"=1", "PATH="+bin+":"+os.Getenv("PATH"),
+	env := append(os.Environ(), cmdtest.ProgramEnv+"=1", "PATH="+bin+":"+os.Getenv("PATH"),
 		fmt.Sprint("RINGFENCE_SERVER=127.0.0.1:", port), "npm_config_update_notifier=false",
 		"no_proxy=localhost")
 	var dev *process
