@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -44,9 +45,10 @@ func (p App) classes() []actor.Class {
 // class with the name of a stock class, its own class is used.
 func (p App) Main() {
 	local.ExitWithParent()
-	ctx, stop := untilStopped()
+	ctx, stop := shell.UntilStopped()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	a := &app{name: filepath.Base(os.Args[0]), front: p, classes: p.classes(),
-		out: cli.Terminal{W: os.Stdout}, err: cli.Terminal{W: os.Stderr}}
-	os.Exit(a.run(ctx, os.Args[1:]))
+	a := &shell.App{Name: filepath.Base(os.Args[0]), Program: shell.Program(p),
+		Classes: p.classes(),
+		Out:     cli.Terminal{W: os.Stdout}, Err: cli.Terminal{W: os.Stderr}}
+	os.Exit(execute(ctx, a, os.Args[1:]))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
 )
@@ -22,7 +23,8 @@ func (p App) Hosted() ([]actor.Class, func(context.Context, actor.Access) error)
 // It closes ln. For test kits.
 func (p App) ServeWeb(ctx context.Context, ln net.Listener, c *client.Client,
 	log *slog.Logger) error {
-	h, err := newWebPort(&app{front: p, classes: p.classes()}, webFlags{}, log).handler(c)
+	h, err := newWebPort(&shell.App{Program: shell.Program(p), Classes: p.classes()}, webFlags{},
+		log).handler(c)
 	if err != nil {
 		return errors.Join(err, ln.Close())
 	}

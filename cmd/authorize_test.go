@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -59,11 +60,11 @@ func (c *cart) Refund(context.Context) error                       { return nil 
 // status.
 func withApp(t *testing.T, p App, flags webFlags,
 	test func(server string, post func(user, path string) int)) {
-	a := &app{front: p, classes: p.classes()}
+	a := &shell.App{Program: shell.Program(p), Classes: p.classes()}
 	log := slog.New(slog.DiscardHandler)
 	cfg := node.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", Shards: 2, Logger: log,
 		Authorize: p.Authorize, Timing: "slow"}
-	err := node.With(t.Context(), cfg, a.classes, func(ctx context.Context,
+	err := node.With(t.Context(), cfg, a.Classes, func(ctx context.Context,
 		c *client.Client) error {
 		self, err := ops.New(c, []string{""}, time.Minute).Self(ctx)
 		if err != nil {

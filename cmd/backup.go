@@ -7,10 +7,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func (a *app) backupCommand() *cobra.Command {
+func backupCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup",
 		Short: "Manage the continuous backup and its restore points",
@@ -20,22 +21,22 @@ Nodes started with --backup URL upload their writes continuously, for
 point-in-time recovery. A restore point is the state of all objects at one
 instant; some output calls it a moment. Use "restore" to recover a cluster, and
 "rewind" to recover one object.`,
-		Example: fmt.Sprintf("  %[1]s backup now\n  %[1]s backup list /mnt/backup", a.name),
+		Example: fmt.Sprintf("  %[1]s backup now\n  %[1]s backup list /mnt/backup", a.Name),
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 && strings.Contains(args[0], "/") { // a URL may have a secret
-				return usagef(c, "want list or verify before the URL")
+				return shell.Usagef(c, "want list or verify before the URL")
 			}
-			return needCommand(c, args)
+			return shell.NeedCommand(c, args)
 		},
 	}
-	c.AddCommand(a.backupNowCommand(), a.backupListCommand(), a.backupVerifyCommand())
-	c.AddCommand(a.backupCopyCommand(), a.backupPruneCommand(), a.backupKeygenCommand())
+	c.AddCommand(backupNowCommand(a), backupListCommand(a), backupVerifyCommand(a))
+	c.AddCommand(backupCopyCommand(a), backupPruneCommand(a), backupKeygenCommand(a))
 	return c
 }
 
-func (a *app) backupNowCommand() *cobra.Command {
-	var f clientFlags
+func backupNowCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var asJSON, full bool
 	c := &cobra.Command{
 		Use:   "now",
@@ -49,16 +50,16 @@ it expires after --backup-keep.
 --full uploads all data again, so that this restore point and later ones depend
 on no earlier file. Use it if "backup verify" reports damage, or after emptying
 the bucket.`,
-		Example:           fmt.Sprintf("  before=$(%s backup now --server 10.0.0.1:7420)", a.name),
-		Args:              exactly(0),
+		Example:           fmt.Sprintf("  before=$(%s backup now --server 10.0.0.1:7420)", a.Name),
+		Args:              shell.Exactly(0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.Flags().BoolVar(&full, "full", false,
 		"upload all data again first; --timeout then defaults to 1h")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
@@ -68,22 +69,22 @@ the bucket.`,
 			if _, err := cl.Status(c.Context()); err != nil {
 				return err
 			}
-			cl.Client = ops.New(cl.conn, f.servers, time.Hour)
+			cl.Client = ops.New(cl.Conn, f.Servers, time.Hour)
 		}
 		take, what := cl.Moment, "waiting until the moment can be restored"
 		if full {
 			take, what = cl.FullMoment, "waiting until all data is stored anew"
 		}
-		stop := a.showWaiting(what)
+		stop := a.ShowWaiting(what)
 		name, err := take(c.Context())
 		stop()
 		switch {
 		case err != nil:
 			return err
 		case asJSON:
-			return writeJSON(a.out, map[string]string{"name": name})
+			return shell.WriteJSON(a.Out, map[string]string{"name": name})
 		}
-		_, err = fmt.Fprintln(a.out, name)
+		_, err = fmt.Fprintln(a.Out, name)
 		return err
 	}
 	return c

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
@@ -31,19 +32,19 @@ const retryCausePause = 30 * time.Second
 
 // showRetries makes a command say that it waits for its bucket. The cause gets a line that stays,
 // because it is too long to be overwritten.
-func (a *app) showRetries(ctx context.Context) context.Context {
+func showRetries(ctx context.Context, a *shell.App) context.Context {
 	var mu sync.Mutex
 	var said time.Time
-	p := a.newProgress()
+	p := a.NewProgress()
 	return backup.WithRetryReport(ctx, func(r backup.Retry) {
 		mu.Lock()
 		defer mu.Unlock()
 		left := r.Left.Round(time.Second)
 		if time.Since(said) < retryCausePause {
-			p.show("the bucket has failed; retrying for up to %v", left)
+			p.Show("the bucket has failed; retrying for up to %v", left)
 			return
 		}
 		said = time.Now()
-		p.say("retrying for up to %v: %s", left, oneLine(r.Err.Error()))
+		p.Say("retrying for up to %v: %s", left, shell.OneLine(r.Err.Error()))
 	})
 }

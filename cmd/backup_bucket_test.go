@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/backup/bucket/s3test"
@@ -25,10 +26,11 @@ func TestVerifyTellsOfTheBucketAndBlamesNoFile(t *testing.T) {
 		return f
 	})
 	var out, stderr strings.Builder
-	a := &app{name: "ringfence", out: &out, err: &stderr}
-	code := a.run(t.Context(), []string{"backup", "verify", s.URL(), "--json"})
+	a := &shell.App{Name: "ringfence", Out: &out, Err: &stderr}
+	code := execute(t.Context(), a, []string{"backup", "verify", s.URL(), "--json"})
 	var v backupVerdict
-	if err := json.Unmarshal([]byte(out.String()), &v); err != nil || code != exitError || v.OK ||
+	if err := json.Unmarshal([]byte(out.String()), &v); err != nil || code != shell.ExitError ||
+		v.OK ||
 		len(v.Clusters[0].Faults) > 0 || !strings.Contains(v.Clusters[0].Unfinished, "Denied") ||
 		!strings.Contains(stderr.String(), "retrying for up to") {
 		t.Errorf("exit code %d\n%s%s", code, &out, &stderr)

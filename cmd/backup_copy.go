@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store/backup"
 )
 
@@ -25,7 +26,7 @@ type copiedBackup struct {
 	Notes   []string `json:"notes,omitempty"`
 }
 
-func (a *app) backupCopyCommand() *cobra.Command {
+func backupCopyCommand(a *shell.App) *cobra.Command {
 	var r backupReader
 	var at string
 	c := &cobra.Command{
@@ -42,10 +43,10 @@ command fails if that has no key, and warns if it has another one.
 The command needs no cluster, but TMPDIR must have space for the data. If it is
 interrupted, run it again.`,
 		Example: fmt.Sprintf("  %s backup copy /mnt/backup /mnt/archive --at 2026-03-01T00:00:00Z",
-			a.name),
+			a.Name),
 	}
 	r.add(c)
-	c.Args = exactly(2)
+	c.Args = shell.Exactly(2)
 	c.ValidArgsFunction = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
 	c.Flag("cluster").Usage = "`ID` of the cluster, if FROM has several"
 	c.Flags().StringVar(&at, "at", "",
@@ -54,9 +55,9 @@ interrupted, run it again.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		when, err := backup.ParseWhen(at, time.Now())
 		if err != nil {
-			return usagef(c, "--at: %v", err)
+			return shell.Usagef(c, "--at: %v", err)
 		}
-		done, err := a.copyBackup(c, args[0], args[1], r.cluster, when)
+		done, err := copyBackup(a, c, args[0], args[1], r.cluster, when)
 		if err != nil {
 			return err
 		}
@@ -65,7 +66,7 @@ interrupted, run it again.`,
 	return c
 }
 
-func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
+func copyBackup(a *shell.App, c *cobra.Command, fromURL, toURL, cluster string,
 	when backup.When) (*copiedBackup, error) {
 	keys, err := readKeyFlag(c)
 	if err != nil {
@@ -73,17 +74,17 @@ func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
 	}
 	from, err := openBucket(c, fromURL)
 	if err != nil {
-		return nil, usagef(c, "FROM: %v", err)
+		return nil, shell.Usagef(c, "FROM: %v", err)
 	}
 	to, err := openBucket(c, toURL)
 	if err != nil {
-		return nil, usagef(c, "TO: %v", err)
+		return nil, shell.Usagef(c, "TO: %v", err)
 	}
 	if from.String() == to.String() {
-		return nil, usagef(c, "FROM and TO are the same; give copies a place of their own")
+		return nil, shell.Usagef(c, "FROM and TO are the same; give copies a place of their own")
 	}
-	ctx, step := c.Context(), a.showSteps("finding the restore point")
-	defer step.stop()
+	ctx, step := c.Context(), a.ShowSteps("finding the restore point")
+	defer step.Stop()
 	var choice backup.Choice
 	if cluster == "" && when == (backup.When{}) {
 		choice, _ = backup.ChooseLatest(ctx, from) // after an error, ChooseAt says what is there
@@ -105,7 +106,8 @@ func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
 	if err != nil {
 		return nil, err
 	}
-	done, err := p.CopyTo(ctx, to, backup.CopyOptions{TempDir: os.TempDir(), Progress: step.setShare})
+	done, err := p.CopyTo(ctx, to, backup.CopyOptions{TempDir: os.TempDir(),
+		Progress: step.SetShare})
 	if err != nil {
 		if ctx.Err() != nil {
 			err = errors.New("interrupted")
@@ -116,7 +118,7 @@ func (a *app) copyBackup(c *cobra.Command, fromURL, toURL, cluster string,
 		return nil, fmt.Errorf("cannot make the copy: %w", err)
 	}
 	if ids := keys.IDs(); len(ids) > 0 && done.Key != ids[0] {
-		step.say("warning: the copy keeps key %s; to encrypt it with key %s, copy it from %v to a "+
+		step.Say("warning: the copy keeps key %s; to encrypt it with key %s, copy it from %v to a "+
 			"new place, and delete the old copy", done.Key, ids[0], to)
 	}
 	return &copiedBackup{URL: to.String(), Cluster: p.Cluster.String(),
@@ -135,6 +137,6 @@ func (c *copiedBackup) String() string {
 		key = "encrypted with key " + c.Key
 	}
 	fmt.Fprintf(&b, "restore point %s of %s %s %s: %s, %s, %s\n", c.Name, c.Time.Format(momentTime),
-		verb, c.URL, plural(c.Files, "file"), size(c.Bytes), key)
+		verb, c.URL, shell.Plural(c.Files, "file"), size(c.Bytes), key)
 	return b.String()
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -29,8 +30,8 @@ func TestArchivePageWorksBesideAWriter(t *testing.T) {
 		wantAnswer(ctx, t, "backup copy backups archive"+at, 0, "already")
 		wantAnswer(ctx, t, "backup copy archive backups", 1, "continuous backup")
 		wantAnswer(ctx, t, "backup copy backups archive --at end", 1, "not a restore point")
-		wantAnswer(ctx, t, "backup prune archive", exitUsage, "--keep is required")
-		wantAnswer(ctx, t, "backup prune archive --keep 6M", exitUsage, "months")
+		wantAnswer(ctx, t, "backup prune archive", shell.ExitUsage, "--keep is required")
+		wantAnswer(ctx, t, "backup prune archive --keep 6M", shell.ExitUsage, "months")
 		wantAnswer(ctx, t, "backup prune archive --keep 1s", 0, "only --copies")
 		wantAnswer(ctx, t, "restore --data marked --from archive"+at, 0, "restored")
 	})
@@ -76,12 +77,12 @@ func TestExistingCopyIsNotReportedAsEncrypted(t *testing.T) {
 func TestProgressInALogIsSparse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var errs strings.Builder
-		step := (&app{err: &errs}).showSteps("finding")
+		step := (&shell.App{Err: &errs}).ShowSteps("finding")
 		for i := range int64(600) {
-			step.setShare("copying", i, 600)
+			step.SetShare("copying", i, 600)
 			time.Sleep(time.Second)
 		}
-		step.stop()
+		step.Stop()
 		if strings.Count(errs.String(), "\n") != 13 || !strings.Contains(errs.String(), "50 %") {
 			t.Errorf("in ten minutes:\n%s", &errs)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -23,7 +24,7 @@ func TestBackupDrill(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Chdir(t.TempDir())
-	t.Setenv(serverEnv, at[0].Listen)
+	t.Setenv(shell.ServerEnv, at[0].Listen)
 	command := regexp.MustCompile(`(?m)^    (moment=\$\()?ringfence ([^#&)\n]*)(?:# prints (\S+))?`)
 	moment, started := "", 0
 	for _, c := range command.FindAllStringSubmatch(text, -1) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -36,16 +37,16 @@ func (f *backupFlags) check(c *cobra.Command) error {
 	if f.url == "" {
 		for _, name := range []string{"backup-every", "backup-keep", keyFlag} {
 			if c.Flags().Changed(name) {
-				return usagef(c, "--%s needs --backup", name)
+				return shell.Usagef(c, "--%s needs --backup", name)
 			}
 		}
 		return nil
 	}
 	if f.every <= 0 {
-		return usagef(c, "--backup-every %v: want a duration above 0, such as 2s", f.every)
+		return shell.Usagef(c, "--backup-every %v: want a duration above 0, such as 2s", f.every)
 	}
 	if _, err := bucket.Open(f.url); err != nil {
-		return usagef(c, "--backup: %v", err)
+		return shell.Usagef(c, "--backup: %v", err)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store/backup"
 )
 
@@ -43,14 +44,14 @@ func readKeyFlag(c *cobra.Command) (backup.Keys, error) {
 	if k.keys == nil {
 		keys, err := backup.ReadKeys(k.paths...)
 		if err != nil {
-			return keys, usagef(c, "--%s: %v", keyFlag, err)
+			return keys, shell.Usagef(c, "--%s: %v", keyFlag, err)
 		}
 		k.keys = &keys
 	}
 	return *k.keys, nil
 }
 
-func (a *app) backupKeygenCommand() *cobra.Command {
+func backupKeygenCommand(a *shell.App) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "keygen",
@@ -60,17 +61,17 @@ func (a *app) backupKeygenCommand() *cobra.Command {
 Give all nodes the same file, and keep a copy outside the cluster and the
 bucket: nothing can be restored without it. To rotate keys, add the new key
 above the old one.`,
-		Example:           fmt.Sprintf("  %s backup keygen > backup.key", a.name),
-		Args:              exactly(0),
+		Example:           fmt.Sprintf("  %s backup keygen > backup.key", a.Name),
+		Args:              shell.Exactly(0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(*cobra.Command, []string) error {
 			key, err := backup.GenerateKey()
 			if err != nil {
 				return err
 			} else if asJSON {
-				return writeJSON(a.out, map[string]string{"key": key})
+				return shell.WriteJSON(a.Out, map[string]string{"key": key})
 			}
-			_, err = fmt.Fprintln(a.out, key)
+			_, err = fmt.Fprintln(a.Out, key)
 			return err
 		},
 	}
@@ -105,7 +106,7 @@ func listKeys(given backup.Keys, uses []backup.KeyUse, archive bool) listedKeys 
 
 func (l listedKeys) writeKeys(b *strings.Builder) {
 	for _, k := range l.Keys {
-		switch files := plural(k.Files, "file"); {
+		switch files := shell.Plural(k.Files, "file"); {
 		case k.ID == l.Key && !l.archive:
 			fmt.Fprintf(b, "key %s: %s; new files are encrypted with it\n", k.ID, files)
 		case k.Files > 0:
@@ -116,10 +117,10 @@ func (l listedKeys) writeKeys(b *strings.Builder) {
 	}
 	if l.archive && l.Unencrypted > 0 && len(l.Keys) > 0 {
 		fmt.Fprintf(b, "not encrypted: %s; to encrypt a copy, run backup copy with the key from "+
-			"here to a new place\n", plural(l.Unencrypted, "file"))
+			"here to a new place\n", shell.Plural(l.Unencrypted, "file"))
 	} else if l.Key != "" && l.Unencrypted > 0 {
 		fmt.Fprintf(b, "not encrypted: %s; earlier files stay unencrypted until they are pruned\n",
-			plural(l.Unencrypted, "file"))
+			shell.Plural(l.Unencrypted, "file"))
 	} else if l.Key == "" && len(l.Keys) > 0 {
 		b.WriteString("not encrypted: all files; encryption begins when all members have the key\n")
 	}

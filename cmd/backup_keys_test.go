@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -21,7 +22,7 @@ func TestCommandsNeedTheBackupKey(t *testing.T) {
 		return "--backup-key-file=" + path
 	}
 	right, wrong, dir := newKeyFlag(), newKeyFlag(), t.TempDir()
-	cmdtest.Run(t, "node", "--data", t.TempDir(), right).Want(t, exitUsage, "needs --backup")
+	cmdtest.Run(t, "node", "--data", t.TempDir(), right).Want(t, shell.ExitUsage, "needs --backup")
 	n := cmdtest.StartNodes(t, 1, "--shards", "2", "--backup", dir, right)[0]
 	cmdtest.Run(t, "backup", "now", "--server", n.Listen).Want(t, 0)
 	n.Kill(t)
@@ -40,12 +41,12 @@ func TestCommandsNeedTheBackupKey(t *testing.T) {
 	} {
 		for want, flags := range map[string][]string{"no key": nil, "wrong key": {wrong}} {
 			o := cmdtest.Run(t, append(args, flags...)...)
-			if o.Code != exitError || !strings.Contains(o.Stdout+o.Stderr, want) ||
+			if o.Code != shell.ExitError || !strings.Contains(o.Stdout+o.Stderr, want) ||
 				strings.Contains(o.Stdout, "fault") {
 				t.Errorf("with %s: %+v", want, o)
 			}
 		}
-		cmdtest.Run(t, append(args, right+".none")...).Want(t, exitUsage, "key file")
+		cmdtest.Run(t, append(args, right+".none")...).Want(t, shell.ExitUsage, "key file")
 		cmdtest.Run(t, append(args, wrong, right)...).Want(t, 0)
 	}
 }

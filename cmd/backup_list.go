@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -45,7 +46,7 @@ type listedMoment struct {
 	Time time.Time `json:"time"`
 }
 
-func (a *app) backupListCommand() *cobra.Command {
+func backupListCommand(a *shell.App) *cobra.Command {
 	var r backupReader
 	c := &cobra.Command{
 		Use:   "list URL",
@@ -55,11 +56,11 @@ func (a *app) backupListCommand() *cobra.Command {
 URL is the nodes' --backup location. The command is read-only and needs no
 cluster. It does not check the data; use "backup verify" for that.`,
 		Example: fmt.Sprintf("  %s backup list 's3://shop-backup/prod?region=eu-central-1'",
-			a.name),
+			a.Name),
 	}
 	r.add(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		stop := a.showWaiting("reading the list of files")
+		stop := a.ShowWaiting("reading the list of files")
 		b, ids, err := r.open(c, args[0])
 		if err != nil {
 			stop()
@@ -92,7 +93,7 @@ cluster. It does not check the data; use "backup verify" for that.`,
 		if err := r.print(a, list); err != nil || unread == 0 {
 			return err
 		}
-		return fmt.Errorf("cannot read the backup of %s%s", plural(unread, "cluster"), cause)
+		return fmt.Errorf("cannot read the backup of %s%s", shell.Plural(unread, "cluster"), cause)
 	}
 	return c
 }
@@ -130,7 +131,7 @@ func (list backupList) String() string {
 			continue
 		}
 		fmt.Fprintf(&b, "cluster %s  shards %d  replicas %d  %s  %s\n", l.Cluster, l.Shards,
-			l.Replicas, plural(l.Files, "file"), size(l.Bytes))
+			l.Replicas, shell.Plural(l.Files, "file"), size(l.Bytes))
 		writeLines(&b, "origin", l.Origin)
 		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		if len(l.Spans) == 0 {

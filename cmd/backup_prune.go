@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -31,7 +32,7 @@ type prunedBackup struct {
 	Error    string    `json:"error,omitempty"`
 }
 
-func (a *app) backupPruneCommand() *cobra.Command {
+func backupPruneCommand(a *shell.App) *cobra.Command {
 	var r backupReader
 	var o backup.PruneOptions
 	var keep string
@@ -44,7 +45,7 @@ Age is measured from each cluster's newest file. The latest restore point is
 always kept, as are all files that the remaining ones depend on. The command
 needs no cluster, and is safe to run while one writes to the backup. It does not
 ask for confirmation, so try --dry-run first.`,
-		Example: fmt.Sprintf("  %s backup prune /mnt/backup --keep 30d --dry-run", a.name),
+		Example: fmt.Sprintf("  %s backup prune /mnt/backup --keep 30d --dry-run", a.Name),
 	}
 	r.add(c)
 	c.Flags().StringVar(&keep, "keep", "",
@@ -54,23 +55,24 @@ ask for confirmation, so try --dry-run first.`,
 		"also delete old restore points that were archived with backup copy")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if keep == "" {
-			return usagef(c, "--keep is required: for how long restore points stay, such as 30d")
+			return shell.Usagef(c,
+				"--keep is required: for how long restore points stay, such as 30d")
 		} else if err := (*days)(&o.Keep).Set(keep); err != nil {
-			return usagef(c, "--keep: %v", err)
+			return shell.Usagef(c, "--keep: %v", err)
 		}
 		b, ids, err := r.open(c, args[0])
 		if err != nil {
 			return err
 		} else if r.cluster != "" && len(ids) > 1 {
-			return usagef(c, "--cluster matches %v; give more of the ID", ids)
+			return shell.Usagef(c, "--cluster matches %v; give more of the ID", ids)
 		}
 		if o.Keep > 0 && o.Keep < time.Hour {
-			fmt.Fprintf(a.err, "warning: --keep is only %v; m means minutes\n", o.Keep)
+			fmt.Fprintf(a.Err, "warning: --keep is only %v; m means minutes\n", o.Keep)
 		}
 		report := pruneReport{URL: b.String(), DryRun: o.DryRun}
 		var failure error
 		for _, id := range ids {
-			one, err := a.pruneBackup(c.Context(), b, id, o)
+			one, err := pruneBackup(c.Context(), a, b, id, o)
 			if err != nil {
 				one.Error = err.Error()
 				failure = cmp.Or(failure, fmt.Errorf("cannot prune cluster %v: %w", id, err))
@@ -82,10 +84,10 @@ ask for confirmation, so try --dry-run first.`,
 	return c
 }
 
-func (a *app) pruneBackup(ctx context.Context, b bucket.Bucket, id ring.ClusterID,
+func pruneBackup(ctx context.Context, a *shell.App, b bucket.Bucket, id ring.ClusterID,
 	o backup.PruneOptions) (prunedBackup, error) {
-	step := a.showSteps("finding old files")
-	defer step.stop()
+	step := a.ShowSteps("finding old files")
+	defer step.Stop()
 	one := prunedBackup{Cluster: id.String()}
 	opened, err := backup.Open(ctx, b, id)
 	if err != nil {
@@ -95,7 +97,7 @@ func (a *app) pruneBackup(ctx context.Context, b bucket.Bucket, id ring.ClusterI
 		one.Note = "these are copies, which only --copies deletes"
 	}
 	if !o.DryRun {
-		o.Progress = func(done, total int64) { step.setText("deleted %d of %d files", done, total) }
+		o.Progress = func(done, total int64) { step.SetText("deleted %d of %d files", done, total) }
 	}
 	done, err := opened.Prune(ctx, o)
 	one.Files, one.Bytes, one.KeptFrom = done.Files, done.Bytes, done.Before
@@ -109,7 +111,8 @@ func (r pruneReport) String() string {
 		verb = "would delete"
 	}
 	for _, one := range r.Clusters {
-		fmt.Fprintf(&b, "cluster %s  %s %s  %s\n", one.Cluster, verb, plural(one.Files, "file"),
+		fmt.Fprintf(&b, "cluster %s  %s %s  %s\n", one.Cluster, verb, shell.Plural(one.Files,
+			"file"),
 			size(one.Bytes))
 		if !one.KeptFrom.IsZero() {
 			fmt.Fprintf(&b, "restore points since %s stay\n", one.KeptFrom.Format(momentTime))

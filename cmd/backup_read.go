@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -20,7 +21,7 @@ type backupReader struct {
 }
 
 func (r *backupReader) add(c *cobra.Command) {
-	c.Args = exactly(1)
+	c.Args = shell.Exactly(1)
 	addKeyFlag(c)
 	c.Flags().StringVar(&r.cluster, "cluster", "",
 		"select the cluster with this `ID` or ID prefix")
@@ -38,7 +39,7 @@ func (r *backupReader) add(c *cobra.Command) {
 // completeCluster completes the clusters under the URL that is the command's argument.
 func completeCluster(_ *cobra.Command, args []string,
 	typed string) (out []string, _ cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(context.Background(), completeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), shell.CompleteTime)
 	defer cancel()
 	if b, err := bucket.Open(strings.Join(args, "")); err == nil {
 		ids, _ := backup.Clusters(ctx, b) // after an error, nothing is completed
@@ -58,7 +59,7 @@ func (r *backupReader) open(c *cobra.Command, url string) (bucket.Bucket, []ring
 	}
 	b, err := openBucket(c, url)
 	if err != nil {
-		return nil, nil, usagef(c, "%v", err)
+		return nil, nil, shell.Usagef(c, "%v", err)
 	}
 	ids, err := backup.Clusters(c.Context(), b)
 	switch {
@@ -83,11 +84,11 @@ func (r *backupReader) open(c *cobra.Command, url string) (bucket.Bucket, []ring
 }
 
 // print prints a result as JSON, or its text.
-func (r *backupReader) print(a *app, result fmt.Stringer) error {
+func (r *backupReader) print(a *shell.App, result fmt.Stringer) error {
 	if r.asJSON {
-		return writeJSON(a.out, result)
+		return shell.WriteJSON(a.Out, result)
 	}
-	_, err := fmt.Fprint(a.out, result.String())
+	_, err := fmt.Fprint(a.Out, result.String())
 	return err
 }
 
@@ -100,7 +101,7 @@ func writeLines(b *strings.Builder, word string, texts ...string) {
 			return
 		}
 		if text != "" {
-			fmt.Fprintf(b, "%s: %s\n", word, cli.OnLine(oneLine(text)))
+			fmt.Fprintf(b, "%s: %s\n", word, cli.OnLine(shell.OneLine(text)))
 		}
 	}
 }
@@ -110,5 +111,5 @@ func size(bytes int64) string {
 	if bytes < 1<<20 {
 		return fmt.Sprintf("%.1f KiB", float64(bytes)/(1<<10))
 	}
-	return mib(bytes)
+	return shell.MiB(bytes)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -35,7 +36,7 @@ type verifiedBackup struct {
 	Unfinished string `json:"unfinished,omitempty"`
 }
 
-func (a *app) backupVerifyCommand() *cobra.Command {
+func backupVerifyCommand(a *shell.App) *cobra.Command {
 	var r backupReader
 	c := &cobra.Command{
 		Use:   "verify URL",
@@ -48,7 +49,7 @@ same state, so TMPDIR must have space for twice the data.
 URL is the nodes' --backup location. The command is read-only and needs no
 cluster. It exits with code 1 if a file is damaged, missing or does not belong
 to the backup, or if it cannot finish.`,
-		Example: fmt.Sprintf("  %s backup verify /mnt/backup", a.name),
+		Example: fmt.Sprintf("  %s backup verify /mnt/backup", a.Name),
 	}
 	r.add(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -59,7 +60,7 @@ to the backup, or if it cannot finish.`,
 		v, faults := backupVerdict{URL: b.String()}, 0
 		var unfinished error
 		for _, id := range ids {
-			report, err := a.verifyBackup(c.Context(), b, id)
+			report, err := verifyBackup(c.Context(), a, b, id)
 			if c.Context().Err() != nil {
 				return errors.New("interrupted: the backup is not verified")
 			}
@@ -82,7 +83,8 @@ to the backup, or if it cannot finish.`,
 		err = unfinished
 		for _, one := range v.Clusters {
 			if len(one.Faults) > 0 {
-				err = fmt.Errorf("%s found; the first: %s", plural(faults, "fault"), one.Faults[0])
+				err = fmt.Errorf("%s found; the first: %s", shell.Plural(faults, "fault"),
+					one.Faults[0])
 				break
 			}
 		}
@@ -91,19 +93,19 @@ to the backup, or if it cannot finish.`,
 	return c
 }
 
-func (a *app) verifyBackup(ctx context.Context, b bucket.Bucket,
+func verifyBackup(ctx context.Context, a *shell.App, b bucket.Bucket,
 	id ring.ClusterID) (backup.Report, error) {
-	step := a.showSteps("reading the list of files")
-	defer step.stop()
+	step := a.ShowSteps("reading the list of files")
+	defer step.Stop()
 	opened, err := backup.Open(ctx, b, id)
 	if err != nil {
 		return backup.Report{}, err
 	}
 	return opened.Verify(ctx, os.TempDir(), func(done, total int64) {
 		if done < total {
-			step.setText("cluster %.8s: verified %s of %s", id, mib(done), mib(total))
+			step.SetText("cluster %.8s: verified %s of %s", id, shell.MiB(done), shell.MiB(total))
 		} else {
-			step.setText("cluster %.8s: comparing bases", id)
+			step.SetText("cluster %.8s: comparing bases", id)
 		}
 	})
 }
@@ -112,7 +114,7 @@ func (v backupVerdict) String() string {
 	var b strings.Builder
 	for _, one := range v.Clusters {
 		fmt.Fprintf(&b, "cluster %s  %s  %s  bases of %s compared\n", one.Cluster,
-			plural(one.Files, "file"), size(one.Bytes), plural(one.Compared, "shard"))
+			shell.Plural(one.Files, "file"), size(one.Bytes), shell.Plural(one.Compared, "shard"))
 		if !one.Newest.IsZero() {
 			fmt.Fprintf(&b, "newest restore point: %s, %v old\n", one.Newest.Format(momentTime),
 				max(time.Since(one.Newest), 0).Round(time.Second))

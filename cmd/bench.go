@@ -12,9 +12,10 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func (a *app) benchCommand() *cobra.Command {
+func benchCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench WORKLOAD",
 		Short: "Measure a cluster's throughput and latency",
@@ -28,22 +29,22 @@ received, and exits with code 1 if they differ.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				_, err := bench.Lookup(args[0])
-				return usagef(c, "unknown command %q: %v, counter or all%s", args[0], err,
+				return shell.Usagef(c, "unknown command %q: %v, counter or all%s", args[0], err,
 					cli.SuggestCommand(c, args[0]))
 			}
-			return needCommand(c, args)
+			return shell.NeedCommand(c, args)
 		},
 	}
-	c.AddCommand(a.benchCounterCommand(), a.benchAllCommand())
+	c.AddCommand(benchCounterCommand(a), benchAllCommand(a))
 	for _, w := range bench.Workloads() {
-		c.AddCommand(a.benchWorkloadCommand(w))
+		c.AddCommand(benchWorkloadCommand(a, w))
 	}
 	return c
 }
 
 // benchCounterCommand is the oldest workload. All its settings are flags, and it starts a cluster
 // only with --start.
-func (a *app) benchCounterCommand() *cobra.Command {
+func benchCounterCommand(a *shell.App) *cobra.Command {
 	var f benchFlags
 	var mode string
 	c := &cobra.Command{
@@ -56,7 +57,7 @@ The command measures the cluster at --server. With --start N, it starts N local
 nodes instead, on free ports and in a temporary directory; they share the CPUs
 with the load generator. It exits with code 1 if the final counters do not match
 the acknowledged increments.`,
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
 	l := bench.Load{Callers: 256, Objects: 1000, Payload: 64, Window: 10 * time.Second,
 		Warmup: 2 * time.Second}
@@ -70,23 +71,23 @@ the acknowledged increments.`,
 		switch bench.Mode(mode) {
 		case bench.Increment, bench.Get, bench.Echo:
 		default:
-			return usagef(c, "--mode %q: want increment, get or echo", mode)
+			return shell.Usagef(c, "--mode %q: want increment, get or echo", mode)
 		}
 		if err := f.check(c); err != nil {
 			return err
 		}
-		return a.benchOne(c, &f, bench.NewCounterWorkload("Counter", bench.Mode(mode)))
+		return benchOne(a, c, &f, bench.NewCounterWorkload("Counter", bench.Mode(mode)))
 	}
 	return c
 }
 
-func (a *app) benchWorkloadCommand(w bench.Workload) *cobra.Command {
+func benchWorkloadCommand(a *shell.App, w bench.Workload) *cobra.Command {
 	var f benchFlags
 	c := &cobra.Command{
 		Use:   w.Name,
 		Short: upper(w.Summary),
 		Long:  upper(w.Summary) + ".\n\n" + fold(w.Text, 80),
-		Args:  exactly(0),
+		Args:  shell.Exactly(0),
 	}
 	f.add(c, w)
 	f.addOwn(c, w)
@@ -96,13 +97,13 @@ func (a *app) benchWorkloadCommand(w bench.Workload) *cobra.Command {
 			return err
 		}
 		if w.Faults && !f.starts() && f.faultCmd == "" {
-			return usagef(
+			return shell.Usagef(
 				c,
 				"cannot control the processes of the cluster at --server: "+
 					"pass --start N to start a local cluster, or --fault-cmd",
 			)
 		}
-		return a.benchOne(c, &f, w)
+		return benchOne(a, c, &f, w)
 	}
 	return c
 }
@@ -130,15 +131,15 @@ func fold(text string, width int) string {
 }
 
 // benchOne runs one workload and prints the results.
-func (a *app) benchOne(c *cobra.Command, f *benchFlags, w bench.Workload) error {
-	results, err := a.benchRuns(c.Context(), f, w, f.options(w))
-	return benchFailed(errors.Join(err, a.show(f, results), bench.Wrong(results)))
+func benchOne(a *shell.App, c *cobra.Command, f *benchFlags, w bench.Workload) error {
+	results, err := benchRuns(c.Context(), a, f, w, f.options(w))
+	return benchFailed(errors.Join(err, showResults(a, f, results), bench.Wrong(results)))
 }
 
 // benchRuns runs a workload as often as the flags say. If a run fails, it returns the results so
 // far.
-func (a *app) benchRuns(
-	ctx context.Context, f *benchFlags, w bench.Workload, o bench.Options,
+func benchRuns(
+	ctx context.Context, a *shell.App, f *benchFlags, w bench.Workload, o bench.Options,
 ) (results []*bench.Result, err error) {
 	bench.EaseGC()
 	var e *benchEnv
@@ -156,12 +157,12 @@ func (a *app) benchRuns(
 				}
 			}
 			if e == nil {
-				if e, err = a.openBench(ctx, f, w); err != nil {
+				if e, err = openBench(ctx, a, f, w); err != nil {
 					return results, err
 				}
 			}
 			r, err := w.Run(ctx, &e.Env, o, i+1)
-			a.clearProgress()
+			a.ClearProgress()
 			if r != nil {
 				results = append(results, r)
 			}
@@ -182,22 +183,22 @@ func (a *app) benchRuns(
 // benchFailed keeps only the text of an error. If a call inside may have run, that must not become
 // the exit code of the measurement.
 func benchFailed(err error) error {
-	if _, usage := errors.AsType[*usageError](err); err == nil || usage {
+	if _, usage := errors.AsType[*shell.UsageError](err); err == nil || usage {
 		return err
 	}
 	return errors.New(err.Error())
 }
 
-// show prints the results, and draws them if --plot is set.
-func (a *app) show(f *benchFlags, results []*bench.Result) error {
+// showResults prints the results, and draws them if --plot is set.
+func showResults(a *shell.App, f *benchFlags, results []*bench.Result) error {
 	if len(results) == 0 {
 		return nil
 	}
 	var err error
 	if f.asJSON {
-		err = writeJSON(a.out, results)
+		err = shell.WriteJSON(a.Out, results)
 	} else {
-		err = bench.WriteTable(a.out, results)
+		err = bench.WriteTable(a.Out, results)
 	}
 	if f.plot == "" {
 		return err
@@ -205,8 +206,8 @@ func (a *app) show(f *benchFlags, results []*bench.Result) error {
 	return errors.Join(err, writePlot(f.plot, results))
 }
 
-// progress overwrites one line of the terminal. Call it only if onTerminal.
-func (a *app) progress(workload string, p bench.Progress) {
+// showBenchProgress overwrites one line of the terminal. Call it only if onTerminal.
+func showBenchProgress(workload string, p bench.Progress) {
 	doing := p.Doing
 	if p.Warmup {
 		doing = "warming up"
@@ -218,10 +219,4 @@ func (a *app) progress(workload string, p bench.Progress) {
 		os.Stderr, "\r\x1b[K%s: %3.0fs  %.0f ops/s  %d errors%s", workload, p.Elapsed.Seconds(),
 		p.Rate, p.Errors, doing,
 	)
-}
-
-func (a *app) clearProgress() {
-	if a.onTerminal() {
-		fmt.Fprint(os.Stderr, "\r\x1b[K")
-	}
 }

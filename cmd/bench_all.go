@@ -11,9 +11,10 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func (a *app) benchAllCommand() *cobra.Command {
+func benchAllCommand(a *shell.App) *cobra.Command {
 	var f benchFlags
 	var only []string
 	c := &cobra.Command{
@@ -24,9 +25,9 @@ func (a *app) benchAllCommand() *cobra.Command {
 Each workload starts its own cluster. With --server, they share that cluster, and
 workloads that stop nodes are reported as skipped. If a workload fails, the
 others still run, and the exit code is 1.`,
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
-	f.clientFlags.add(c)
+	f.ClientFlags.Add(c)
 	f.addRun(c, 3)
 	c.Flags().BoolVar(
 		&f.short, "short", false,
@@ -44,15 +45,15 @@ others still run, and the exit code is 1.`,
 		}
 		for _, name := range only {
 			if _, err := bench.Lookup(name); err != nil {
-				return usagef(c, "--only: %v", err)
+				return shell.Usagef(c, "--only: %v", err)
 			}
 		}
-		return a.benchAll(c.Context(), &f, only)
+		return benchAll(c.Context(), a, &f, only)
 	}
 	return c
 }
 
-func (a *app) benchAll(ctx context.Context, f *benchFlags, only []string) error {
+func benchAll(ctx context.Context, a *shell.App, f *benchFlags, only []string) error {
 	var all []*bench.Result
 	var failures []error
 	for _, w := range bench.Workloads() {
@@ -60,23 +61,23 @@ func (a *app) benchAll(ctx context.Context, f *benchFlags, only []string) error 
 			continue
 		}
 		if why := f.leftOut(w); why != "" {
-			fmt.Fprintf(a.err, "%-12s skipped: %s\n", w.Name, why)
+			fmt.Fprintf(a.Err, "%-12s skipped: %s\n", w.Name, why)
 			continue
 		}
 		began := time.Now()
-		results, err := a.benchRuns(ctx, f.forWorkload(w), w, f.forWorkload(w).options(w))
+		results, err := benchRuns(ctx, a, f.forWorkload(w), w, f.forWorkload(w).options(w))
 		all = append(all, results...)
 		word := "done"
 		if wrong := bench.Wrong(results); err != nil || wrong != nil {
 			word = "FAILED"
 			failures = append(failures, err, wrong)
 		}
-		fmt.Fprintf(a.err, "%-12s %s after %.0f s\n", w.Name, word, time.Since(began).Seconds())
+		fmt.Fprintf(a.Err, "%-12s %s after %.0f s\n", w.Name, word, time.Since(began).Seconds())
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	return benchFailed(errors.Join(append([]error{a.show(f, all)}, failures...)...))
+	return benchFailed(errors.Join(append([]error{showResults(a, f, all)}, failures...)...))
 }
 
 // leftOut returns the reason why a workload cannot run, or "" if it can.

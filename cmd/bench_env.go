@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -32,23 +33,24 @@ type benchEnv struct {
 }
 
 // openBench connects to the cluster. With --start, it starts the cluster first.
-func (a *app) openBench(ctx context.Context, f *benchFlags, w bench.Workload) (*benchEnv, error) {
+func openBench(ctx context.Context, a *shell.App, f *benchFlags, w bench.Workload) (*benchEnv,
+	error) {
 	e := &benchEnv{}
 	e.Conns, e.Metrics = f.conns, e.nodeMetrics
-	servers, dir := f.servers, ""
+	servers, dir := f.Servers, ""
 	if f.starts() {
 		if err := e.startNodes(ctx, a, f, w); err != nil {
 			return nil, errors.Join(err, e.close())
 		}
 		servers, dir = e.l.Servers(), e.l.Dir
 	} else if f.faultCmd != "" {
-		e.Nodes = &commandNodes{command: f.faultCmd, log: a.err}
+		e.Nodes = &commandNodes{command: f.faultCmd, log: a.Err}
 	}
-	dialCtx, cancel := context.WithTimeout(ctx, f.timeout)
+	dialCtx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
 	var err error
-	if e.cl, err = dialServers(dialCtx, servers, client.Options{Timeout: f.timeout,
-		ConnsPerNode: f.conns, TLS: f.tls}); err != nil {
+	if e.cl, err = shell.DialServers(dialCtx, servers, client.Options{Timeout: f.Timeout,
+		ConnsPerNode: f.conns, TLS: f.TLS}); err != nil {
 		return nil, errors.Join(err, e.close())
 	}
 	e.Cluster, e.Servers = e.cl, servers
@@ -60,20 +62,21 @@ func (a *app) openBench(ctx context.Context, f *benchFlags, w bench.Workload) (*
 			return nil, errors.Join(err, e.close())
 		}
 	}
-	if a.onTerminal() {
-		e.OnProgress = func(p bench.Progress) { a.progress(w.Name, p) }
+	if a.OnTerminal() {
+		e.OnProgress = func(p bench.Progress) { showBenchProgress(w.Name, p) }
 	}
 	return e, nil
 }
 
 // startNodes starts a cluster and waits until it serves.
-func (e *benchEnv) startNodes(ctx context.Context, a *app, f *benchFlags, w bench.Workload) error {
-	o := local.Options{Nodes: f.start, TLS: f.tls, Level: a.level, Log: a.err, Env: w.NodeEnv,
+func (e *benchEnv) startNodes(ctx context.Context, a *shell.App, f *benchFlags,
+	w bench.Workload) error {
+	o := local.Options{Nodes: f.start, TLS: f.TLS, Level: a.Level, Log: a.Err, Env: w.NodeEnv,
 		Flags: slices.Clone(w.NodeFlags), Web: w.Web, Backup: f.backup}
 	if w.Web {
 		o.Flags = append(o.Flags, "--web-bench")
 	}
-	if w.Faults && a.level == "warn" {
+	if w.Faults && a.Level == "warn" {
 		o.Level = "error" // The faults make the nodes warn, as expected.
 	}
 	if f.shards > 0 {
@@ -108,7 +111,7 @@ func (e *benchEnv) startNodes(ctx context.Context, a *app, f *benchFlags, w benc
 
 // meetNodes finds all nodes of a running cluster, and checks whether their metrics can be read.
 func (e *benchEnv) meetNodes(ctx context.Context, servers []string) error {
-	s, err := statusFrom(ctx, e.cl, servers)
+	s, err := shell.StatusFrom(ctx, e.cl, servers)
 	if err != nil {
 		return err
 	}
@@ -130,7 +133,7 @@ func (e *benchEnv) meetNodes(ctx context.Context, servers []string) error {
 // nodesCPU returns the CPU time of all nodes, from their metrics.
 func (e *benchEnv) nodesCPU() (sum time.Duration, err error) {
 	for _, addr := range e.Servers {
-		ctx, cancel := context.WithTimeout(context.Background(), dialTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), shell.DialTimeout)
 		m, err := e.nodeMetrics(ctx, addr)
 		cancel()
 		if err != nil {
@@ -143,7 +146,7 @@ func (e *benchEnv) nodesCPU() (sum time.Duration, err error) {
 
 // checkBackup fails if the backup has not kept up. Its cost would look smaller than it is.
 func (e *benchEnv) checkBackup(ctx context.Context) error {
-	s, err := statusFrom(ctx, e.cl, e.Servers)
+	s, err := shell.StatusFrom(ctx, e.cl, e.Servers)
 	if err != nil {
 		return err
 	}
@@ -182,7 +185,7 @@ func (e *benchEnv) nodeMetrics(ctx context.Context, listen string) (map[string]f
 	if err != nil {
 		return nil, err
 	}
-	resp, err := anyCertificate().Do(req)
+	resp, err := shell.AnyCertificate().Do(req)
 	if err != nil {
 		return nil, err
 	}

@@ -8,11 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // benchFlags are the flags of the workloads.
 type benchFlags struct {
-	clientFlags
+	shell.ClientFlags
 	o        bench.Options
 	start    int
 	shards   int
@@ -30,7 +31,7 @@ type benchFlags struct {
 
 // add adds the flags that all workloads have.
 func (f *benchFlags) add(c *cobra.Command, w bench.Workload) {
-	f.clientFlags.add(c)
+	f.ClientFlags.Add(c)
 	c.Flags().Lookup("timeout").Usage = "how long one call may take"
 	f.addRun(c, w.Nodes)
 	fl := c.Flags()
@@ -150,7 +151,7 @@ func (f *benchFlags) options(w bench.Workload) bench.Options {
 	o := f.o
 	d := w.Default
 	o.Fresh, o.Pinned, o.Limit = d.Fresh, d.Pinned, d.Limit
-	if o.Timeout = f.timeout; !f.timeoutGiven && d.Timeout > 0 {
+	if o.Timeout = f.Timeout; !f.timeoutGiven && d.Timeout > 0 {
 		o.Timeout = d.Timeout
 	}
 	return o
@@ -162,22 +163,22 @@ func (f *benchFlags) starts() bool { return f.start > 0 }
 func (f *benchFlags) check(c *cobra.Command) error {
 	f.timeoutGiven = c.Flags().Changed("timeout")
 	l := f.o.Load
-	l.Timeout = f.timeout
+	l.Timeout = f.Timeout
 	switch {
 	case l.Callers < 1 || l.Objects < 1 || l.Window <= 0:
-		return usagef(
+		return shell.Usagef(
 			c, "--callers %d, --objects %d, --duration %v: want all above 0", l.Callers, l.Objects,
 			l.Window,
 		)
 	case min(f.o.Tails.Stalled, f.o.Tails.Reading) < 0,
 		f.o.Tails.Stalled+f.o.Tails.Reading > tailsMax:
-		return usagef(c, "--stalled-tails %d, --tails %d: want 0 to %d together",
+		return shell.Usagef(c, "--stalled-tails %d, --tails %d: want 0 to %d together",
 			f.o.Tails.Stalled, f.o.Tails.Reading, tailsMax)
 	case f.o.Pause < 0:
-		return usagef(c, "--pause %v: want a duration above 0, such as 10s", f.o.Pause)
+		return shell.Usagef(c, "--pause %v: want a duration above 0, such as 10s", f.o.Pause)
 	}
 	if err := l.Check(); err != nil {
-		return usagef(c, "%v", err)
+		return shell.Usagef(c, "%v", err)
 	}
 	return f.checkRun(c)
 }
@@ -185,25 +186,26 @@ func (f *benchFlags) check(c *cobra.Command) error {
 func (f *benchFlags) checkRun(c *cobra.Command) error {
 	switch {
 	case f.runs < 1:
-		return usagef(c, "--runs %d: want at least 1", f.runs)
+		return shell.Usagef(c, "--runs %d: want at least 1", f.runs)
 	case f.conns < 1 || f.conns > 64:
-		return usagef(c, "--conns %d: want 1 to 64", f.conns)
+		return shell.Usagef(c, "--conns %d: want 1 to 64", f.conns)
 	case f.start > 0 && c.Flags().Changed("server"):
-		return usagef(c,
+		return shell.Usagef(c,
 			"--start and --server: want only one of them")
 	case f.start > 0 && f.faultCmd != "":
-		return usagef(c,
+		return shell.Usagef(c,
 			"--start and --fault-cmd: want only one of them; a local cluster needs no command")
 	case f.shards != 0 && !f.starts():
-		return usagef(c,
+		return shell.Usagef(c,
 			"--shards %d: cannot set the shards of a running cluster; use it with --start",
 			f.shards)
 	case f.backup && !f.starts():
-		return usagef(c, "--backup: cannot give a running cluster a backup; use it with --start")
+		return shell.Usagef(c,
+			"--backup: cannot give a running cluster a backup; use it with --start")
 	case !(f.traces >= 0 && f.traces <= 1) || f.traces > 0 && !f.starts():
-		return usagef(c, "--traces %v: want 0 to 1, and a cluster from --start", f.traces)
+		return shell.Usagef(c, "--traces %v: want 0 to 1, and a cluster from --start", f.traces)
 	case f.shards < 0 || f.shards == 0 && c.Flags().Changed("shards"):
-		return usagef(c, "--shards %d: want a number above 0", f.shards)
+		return shell.Usagef(c, "--shards %d: want a number above 0", f.shards)
 	}
 	if c.Flags().Changed("start") && !(f.start == 0 && c.Flags().Changed("server")) {
 		if err := checkLocal(c, f.start, 0); err != nil {
@@ -212,10 +214,10 @@ func (f *benchFlags) checkRun(c *cobra.Command) error {
 	}
 	if f.plot != "" {
 		if ext := strings.ToLower(filepath.Ext(f.plot)); ext != ".svg" && ext != ".png" {
-			return usagef(c, "--plot %s: want a name that ends in .svg or .png", f.plot)
+			return shell.Usagef(c, "--plot %s: want a name that ends in .svg or .png", f.plot)
 		}
 	}
-	return f.clientFlags.check(c)
+	return f.ClientFlags.Check(c)
 }
 
 // writePlot draws the results into a file.

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/transport"
@@ -17,8 +18,8 @@ import (
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
-func (a *app) callCommand() *cobra.Command {
-	var f clientFlags
+func callCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var key string
 	var user actor.Principal
 	c := &cobra.Command{
@@ -42,11 +43,11 @@ certificate.`,
 			"  %s call Counter/hello Increment 1\n"+
 				"  %s call Counter/hello Get --server 127.0.0.1:7430\n"+
 				"  %s call Map/settings Put @settings.json",
-			a.name, a.name, a.name,
+			a.Name, a.Name, a.Name,
 		),
-		Args: between(2, 3),
+		Args: shell.Between(2, 3),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	c.Flags().StringVar(
 		&key, "idempotency-key", "",
@@ -58,29 +59,29 @@ certificate.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		id, err := actor.ParseID(args[0])
 		if err != nil {
-			return usagef(c, "%v", err)
+			return shell.Usagef(c, "%v", err)
 		}
 		var arg []byte
 		if len(args) == 3 {
 			if arg, err = cli.ReadArgument(args[2], c.InOrStdin()); err != nil {
-				return usagef(c, "%v", err)
+				return shell.Usagef(c, "%v", err)
 			}
 		}
 		var opts []actor.CallOption
 		if c.Flags().Changed("idempotency-key") {
 			if err := actor.CheckIdempotencyKey(key); err != nil {
-				return usagef(c, "--idempotency-key: %s", err.Message)
+				return shell.Usagef(c, "--idempotency-key: %s", err.Message)
 			}
 			opts = append(opts, actor.Idempotent(key))
 		}
-		if err := checkUser(c, user, f.tls); err != nil {
+		if err := checkUser(c, user, f.TLS); err != nil {
 			return err
 		}
-		trace, err := readTraceFlag(c)
+		trace, err := shell.ReadTraceFlag(c)
 		if err != nil {
 			return err
 		}
-		ctx, cl, done, err := f.dial(c, client.Options{Timeout: f.timeout})
+		ctx, cl, done, err := f.Dial(c, client.Options{Timeout: f.Timeout})
 		if err != nil {
 			return err
 		}
@@ -106,7 +107,7 @@ certificate.`,
 		if len(result) == 0 {
 			result = []byte("null")
 		}
-		_, err = fmt.Fprintf(a.out, "%s\n", result)
+		_, err = fmt.Fprintf(a.Out, "%s\n", result)
 		return err
 	}
 	return c
@@ -117,7 +118,7 @@ certificate.`,
 func trimLease(err error) error {
 	e, ok := err.(*actor.Error)
 	if !ok || e.Code == actor.CodeMoved || e.Code == actor.CodeNotOwner ||
-		exitCode(e) == exitUnknown {
+		shell.ExitCode(e) == shell.ExitUnknown {
 		return err
 	}
 	short := *e
@@ -130,7 +131,7 @@ func trimLease(err error) error {
 func checkUser(c *cobra.Command, user actor.Principal, tls string) error {
 	for _, name := range []string{"as", "as-role"} {
 		if f := c.Flag(name); f.Changed && f.Value.String() == "" {
-			return usagef(c, "--%s is empty: give it a value, or leave it out", name)
+			return shell.Usagef(c, "--%s is empty: give it a value, or leave it out", name)
 		}
 	}
 	if user == (actor.Principal{}) || tls == "" {

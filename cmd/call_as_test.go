@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -91,12 +92,12 @@ func TestOperatorsActAsAUser(t *testing.T) {
 	wantSeenAs(t, askMirror(t, at, "--as", "a/n:n ü"), ":a/n:n ü")
 	wantSeenAs(t, askMirror(t, at, "--as", "ann", "--as-role", "user"), "user:ann")
 	wantSeenAs(t, askMirror(t, at, "--as-role", "guest"), "guest:")
-	askMirror(t, at, "--as", "eve", "--as-role", "user").Want(t, exitError, "eve may not")
-	askMirror(t, at, "--as", "", "--as-role", "user").Want(t, exitUsage, "--as")
-	askMirror(t, at, "--as", strings.Repeat("n", 257)).Want(t, exitError, "256 bytes")
+	askMirror(t, at, "--as", "eve", "--as-role", "user").Want(t, shell.ExitError, "eve may not")
+	askMirror(t, at, "--as", "", "--as-role", "user").Want(t, shell.ExitUsage, "--as")
+	askMirror(t, at, "--as", strings.Repeat("n", 257)).Want(t, shell.ExitError, "256 bytes")
 	polish := []string{"call", "Mirror/a", "Polish", "--server", at.Listen}
 	cmdtest.Run(t, polish...).Want(t, 0)
-	cmdtest.Run(t, append(polish, "--as", "ann")...).Want(t, exitError, "Polish")
+	cmdtest.Run(t, append(polish, "--as", "ann")...).Want(t, shell.ExitError, "Polish")
 
 	wantAdminCall(t, at, "call", "", 200, `"admin:"`)
 	wantAdminCall(t, at, "call-as", `,"as":{"name":"ann","role":"user"}`, 200, `"user:ann"`)
@@ -114,7 +115,7 @@ func TestOnlyGatewaysAndNodesNameUsersUnderTLS(t *testing.T) {
 	at, calls := startMirrors(t, certs.issue("node", "n"))
 	for _, role := range []string{"admin", "client", "reader"} {
 		askMirror(t, at, "--as", "ann", "--tls", certs.issue(role, "ben")).
-			Want(t, exitError, "role "+role, "gateway")
+			Want(t, shell.ExitError, "role "+role, "gateway")
 	}
 	wantAdminCall(t, at, "call-as", `,"as":{"name":"ann"}`, 403, "gateway")
 	if n := calls.Load(); n != 0 {

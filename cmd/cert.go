@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -22,19 +23,19 @@ const (
 	mostDays      = 100_000 // a time.Duration holds little more
 )
 
-func (a *app) certCommand() *cobra.Command {
+func certCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "cert",
 		Short:   "Create a CA and certificates for mutual TLS (mTLS)",
-		Example: fmt.Sprintf("  %s cert init shop\n  %s cert issue node n1", a.name, a.name),
+		Example: fmt.Sprintf("  %s cert init shop\n  %s cert issue node n1", a.Name, a.Name),
 		Args:    cobra.ArbitraryArgs,
-		RunE:    needCommand,
+		RunE:    shell.NeedCommand,
 	}
-	c.AddCommand(a.certInitCommand(), a.certIssueCommand())
+	c.AddCommand(certInitCommand(a), certIssueCommand(a))
 	return c
 }
 
-func (a *app) certInitCommand() *cobra.Command {
+func certInitCommand(a *shell.App) *cobra.Command {
 	var dir string
 	var renew bool
 	c := &cobra.Command{
@@ -48,8 +49,8 @@ not need it.
 
 --renew rotates the CA: ca.crt then contains both CAs, and the new one signs new
 certificates.`,
-		Example: fmt.Sprintf("  %s cert init shop", a.name),
-		Args:    exactly(1),
+		Example: fmt.Sprintf("  %s cert init shop", a.Name),
+		Args:    shell.Exactly(1),
 	}
 	addAuthority(c, &dir)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
@@ -69,7 +70,7 @@ certificates.`,
 		if err := ignoreKeys(dir); err != nil {
 			return err
 		}
-		return a.printDirectory(dir, *asJSON)
+		return printDirectory(a, dir, *asJSON)
 	}
 	return c
 }
@@ -87,7 +88,7 @@ func ignoreKeys(dir string) error {
 	return os.WriteFile(file, []byte(strings.TrimSuffix(string(old), "\n")+"\n*.key\n"), 0o600)
 }
 
-func (a *app) certIssueCommand() *cobra.Command {
+func certIssueCommand(a *shell.App) *cobra.Command {
 	var ca, out, cluster string
 	var days int
 	c := &cobra.Command{
@@ -101,8 +102,8 @@ NAME identifies the holder in logs; several nodes may share a certificate.
 Reissuing a certificate replaces the files, and preserves their owner and mode.
 Running processes reload it within a second.`, strings.Join(secure.Roles, ", ")),
 		Example: fmt.Sprintf("  %s cert issue node n1\n  %s cert issue client shop --days 30",
-			a.name, a.name),
-		Args: exactly(2),
+			a.Name, a.Name),
+		Args: shell.Exactly(2),
 	}
 	addAuthority(c, &ca)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
@@ -112,7 +113,7 @@ Running processes reload it within a second.`, strings.Join(secure.Roles, ", "))
 	c.Flags().IntVar(&days, "days", certDays, "number of days for which the certificate is valid")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if days < 1 || days > mostDays {
-			return usagef(c, "--days %d: want at least 1, and at most %d", days, mostDays)
+			return shell.Usagef(c, "--days %d: want at least 1, and at most %d", days, mostDays)
 		}
 		var id secure.Identity
 		id.Role, id.Name = args[0], args[1]
@@ -121,7 +122,7 @@ Running processes reload it within a second.`, strings.Join(secure.Roles, ", "))
 			check = id.Check
 		}
 		if err := check(); err != nil {
-			return usagef(c, "%v", err)
+			return shell.Usagef(c, "%v", err)
 		}
 		if out == "" {
 			out = filepath.Join(ca, id.Role, id.Name)
@@ -129,17 +130,17 @@ Running processes reload it within a second.`, strings.Join(secure.Roles, ", "))
 		if err := secure.Issue(ca, out, id, time.Duration(days)*day); err != nil {
 			return err
 		}
-		return a.printDirectory(out, *asJSON)
+		return printDirectory(a, out, *asJSON)
 	}
 	return c
 }
 
 // printDirectory prints where the certificates are, for $(…) of a shell or for programs.
-func (a *app) printDirectory(dir string, asJSON bool) error {
+func printDirectory(a *shell.App, dir string, asJSON bool) error {
 	if asJSON {
-		return writeJSON(a.out, map[string]string{"directory": dir})
+		return shell.WriteJSON(a.Out, map[string]string{"directory": dir})
 	}
-	_, err := fmt.Fprintln(a.out, dir)
+	_, err := fmt.Fprintln(a.Out, dir)
 	return err
 }
 

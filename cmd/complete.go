@@ -8,16 +8,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-// completeTime is how long Tab waits for a cluster.
-const completeTime = time.Second
-
 // addCompletion makes shells complete classes, objects, methods and nodes. The command completion
 // prints the scripts for bash, zsh and fish.
-func (a *app) addCompletion(root *cobra.Command) {
+func addCompletion(a *shell.App, root *cobra.Command) {
 	type completion = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective)
 	first := func(f func(*cobra.Command, string) ([]string, cobra.ShellCompDirective)) completion {
 		return func(c *cobra.Command, args []string,
@@ -33,25 +31,27 @@ func (a *app) addCompletion(root *cobra.Command) {
 			typed string) ([]string, cobra.ShellCompDirective) {
 			switch len(args) {
 			case 0:
-				return a.completeObject(c, typed)
+				return completeObject(a, c, typed)
 			case 1:
-				return a.completeMethod(args[0], typed), cobra.ShellCompDirectiveNoFileComp
+				return completeMethod(a, args[0], typed), cobra.ShellCompDirectiveNoFileComp
 			}
 			return nil, cobra.ShellCompDirectiveDefault // @FILE
 		},
 		"tail": func(c *cobra.Command, _ []string,
 			typed string) ([]string, cobra.ShellCompDirective) {
-			return a.completeObject(c, typed)
+			return completeObject(a, c, typed)
 		},
 		"objects": first(func(c *cobra.Command, typed string) ([]string, cobra.ShellCompDirective) {
-			return a.completeClass(c, typed, ""), cobra.ShellCompDirectiveNoFileComp
+			return completeClass(a, c, typed, ""), cobra.ShellCompDirectiveNoFileComp
 		}),
 		"leave": first(completeNode), "remove": first(completeNode),
 	}
 	by["find"], by["runs"] = by["objects"], by["objects"]
 	for _, name := range []string{"where", "inspect", "storage", "sql", "export", "delete",
 		"resume", "rewind"} {
-		by[name] = first(a.completeObject)
+		by[name] = first(func(c *cobra.Command, typed string) ([]string, cobra.ShellCompDirective) {
+			return completeObject(a, c, typed)
+		})
 	}
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {
@@ -60,20 +60,21 @@ func (a *app) addCompletion(root *cobra.Command) {
 		}
 		// Without a shell that it knows, completion would print its help and succeed.
 		if c.Name() == "completion" {
-			c.Args, c.RunE = cobra.ArbitraryArgs, needCommand
+			c.Args, c.RunE = cobra.ArbitraryArgs, shell.NeedCommand
 		}
 	}
 }
 
-func (a *app) completeClass(c *cobra.Command, typed, end string) (out []string) {
+func completeClass(a *shell.App, c *cobra.Command, typed, end string) (out []string) {
 	var names []string
-	for _, class := range a.classes {
+	for _, class := range a.Classes {
 		if class.Options().Family == nil {
 			names = append(names, class.Name())
 		}
 	}
 	// Without a cluster, the program's own classes must not wait long.
-	askServersFor(c, completeTime/4, func(ctx context.Context, cl *client.Client, at []string) {
+	askServersFor(c, shell.CompleteTime/4, func(ctx context.Context, cl *client.Client,
+		at []string) {
 		deployed, _ := ops.At(cl, at...).ScriptClasses(ctx) // after an error there are none
 		names = append(names, deployed...)
 	})
@@ -85,9 +86,9 @@ func (a *app) completeClass(c *cobra.Command, typed, end string) (out []string) 
 	return out
 }
 
-func (a *app) completeMethod(object, typed string) (out []string) {
+func completeMethod(a *shell.App, object, typed string) (out []string) {
 	class, _, _ := strings.Cut(object, "/")
-	for _, c := range a.classes {
+	for _, c := range a.Classes {
 		if c.Name() != class {
 			continue
 		}
@@ -101,11 +102,11 @@ func (a *app) completeMethod(object, typed string) (out []string) {
 }
 
 // completeObject completes first the class, and then the key from the stored objects.
-func (a *app) completeObject(c *cobra.Command,
+func completeObject(a *shell.App, c *cobra.Command,
 	typed string) (out []string, _ cobra.ShellCompDirective) {
 	class, prefix, hasKey := strings.Cut(typed, "/")
 	if !hasKey {
-		return a.completeClass(c, typed, "/"),
+		return completeClass(a, c, typed, "/"),
 			cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 	}
 	askServers(c, func(ctx context.Context, cl *client.Client, servers []string) {
@@ -126,7 +127,7 @@ func (a *app) completeObject(c *cobra.Command,
 
 func completeNode(c *cobra.Command, typed string) (out []string, _ cobra.ShellCompDirective) {
 	askServers(c, func(ctx context.Context, cl *client.Client, servers []string) {
-		s, err := statusFrom(ctx, cl, servers)
+		s, err := shell.StatusFrom(ctx, cl, servers)
 		if err != nil {
 			return
 		}
@@ -142,7 +143,7 @@ func completeNode(c *cobra.Command, typed string) (out []string, _ cobra.ShellCo
 // askServers calls f with a client of --server. If the cluster does not answer, nothing is
 // completed.
 func askServers(c *cobra.Command, f func(context.Context, *client.Client, []string)) {
-	askServersFor(c, completeTime, f)
+	askServersFor(c, shell.CompleteTime, f)
 }
 
 func askServersFor(c *cobra.Command, d time.Duration,
@@ -157,7 +158,7 @@ func askServersFor(c *cobra.Command, d time.Duration,
 	if err != nil {
 		return
 	}
-	cl, err := dialServers(ctx, servers, client.Options{TLS: dir})
+	cl, err := shell.DialServers(ctx, servers, client.Options{TLS: dir})
 	if err != nil {
 		return
 	}

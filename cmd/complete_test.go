@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 func TestCompletion(t *testing.T) {
@@ -34,7 +35,7 @@ func TestCompletion(t *testing.T) {
 }
 
 func TestEveryCommandHasAnExample(t *testing.T) {
-	for _, c := range (&app{name: "ringfence"}).root().Commands() {
+	for _, c := range newRoot((&shell.App{Name: "ringfence"})).Commands() {
 		if !c.Hidden && c.Name() != "help" && c.Name() != "completion" && c.Example == "" {
 			t.Errorf("%s has no example", c.Name())
 		}

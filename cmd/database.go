@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -20,7 +21,7 @@ import (
 // are as of one moment. If the node loses its view of that moment, or is of 0.1.0 and the database
 // changes, reading fails with pagefile.ErrChanged.
 type database struct {
-	cl      *asker
+	cl      *shell.Asker
 	object  string
 	head    []byte
 	view    string
@@ -83,14 +84,14 @@ const (
 )
 
 // readDatabase runs fn with an object's database, and starts over if its moment is lost.
-func (a *app) readDatabase(ctx context.Context, cl *asker, object string,
+func readDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object string,
 	fn func(*database) error) error {
 	for try := 1; ; try++ {
 		d := &database{cl: cl, object: object}
 		err := fn(d)
 		if !errors.Is(err, pagefile.ErrChanged) {
 			if err == nil && d.copied {
-				a.sayCopied()
+				sayCopied(a)
 			}
 			return err
 		}
@@ -106,7 +107,7 @@ func (a *app) readDatabase(ctx context.Context, cl *asker, object string,
 }
 
 // exportDatabase writes the database of an object to a new file.
-func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string,
+func exportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, path string,
 	fromCopies bool) (err error) {
 	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -120,7 +121,7 @@ func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string
 			_ = os.Remove(path) // it is not complete
 		}
 	}()
-	err = a.readDatabase(ctx, cl, object, func(d *database) error {
+	err = readDatabase(ctx, a, cl, object, func(d *database) error {
 		d.mayCopy = fromCopies
 		f := pagefile.New(ctx, d)
 		if err := f.Begin(); err != nil {
@@ -133,8 +134,8 @@ func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string
 		if _, err := out.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
-		p := a.newProgress()
-		defer p.clear()
+		p := a.NewProgress()
+		defer p.Clear()
 		page := make([]byte, pagefile.PageSize)
 		for at := int64(0); at < size; at += pagefile.PageSize {
 			if _, err := f.ReadAt(page, at); err != nil {
@@ -143,7 +144,7 @@ func (a *app) exportDatabase(ctx context.Context, cl *asker, object, path string
 			if _, err := out.Write(page); err != nil {
 				return err
 			}
-			p.show("exported %d of %d MiB", at>>20, size>>20)
+			p.Show("exported %d of %d MiB", at>>20, size>>20)
 		}
 		return out.Truncate(size)
 	})

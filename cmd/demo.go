@@ -7,10 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/demo"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (a *app) demoCommand() *cobra.Command {
+func demoCommand(a *shell.App) *cobra.Command {
 	var keep, asJSON bool
 	c := &cobra.Command{
 		Use:   "demo",
@@ -20,22 +21,22 @@ removed under load. This takes about half a minute.
 
 Each claim is checked as it is printed. If one does not hold, the command exits
 with code 1.`,
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
 	c.Flags().BoolVar(&asJSON, "json", false, "print one JSON object per claim")
 	c.Flags().BoolVar(&keep, "keep", false, "keep the nodes' directory and print its path")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if _, err := a.logger(c); err != nil {
+		if _, err := a.Logger(c); err != nil {
 			return err
 		}
-		level := a.level
+		level := a.Level
 		if !c.Flags().Changed("log-level") {
 			level = "error" // the faults make the nodes warn, as expected
 		}
 		return demoFailed(demo.Run(c.Context(), demo.Options{
-			Out: a.out, Log: a.err, JSON: asJSON, Keep: keep, Level: level,
+			Out: a.Out, Log: a.Err, JSON: asJSON, Keep: keep, Level: level,
 			Dial: func(ctx context.Context, servers []string) (*client.Client, error) {
-				return dialServers(ctx, servers, client.Options{})
+				return shell.DialServers(ctx, servers, client.Options{})
 			},
 		}))
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -80,7 +81,7 @@ func TestDemoInterrupted(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = c.Wait()
-	if code := c.ProcessState.ExitCode(); code != exitError {
+	if code := c.ProcessState.ExitCode(); code != shell.ExitError {
 		t.Errorf("exit code %d", code)
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) > 0 {
@@ -96,11 +97,11 @@ func TestDemoFailedExit(t *testing.T) {
 		&actor.Error{Code: actor.CodeDeadline, Outcome: actor.MayHaveRun,
 			Message: "the time was up"},
 	)
-	if code := exitCode(err); code != exitUnknown {
+	if code := shell.ExitCode(err); code != shell.ExitUnknown {
 		t.Fatalf("the claim's own error gives exit code %d: this test shows nothing", code)
 	}
-	if code := exitCode(demoFailed(err)); code != exitError {
-		t.Errorf("exit code %d, want %d", code, exitError)
+	if code := shell.ExitCode(demoFailed(err)); code != shell.ExitError {
+		t.Errorf("exit code %d, want %d", code, shell.ExitError)
 	}
 	if demoFailed(nil) != nil {
 		t.Error("a demonstration that went well failed")

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
@@ -31,7 +32,7 @@ type deployFlags struct {
 	yes     bool
 }
 
-func (a *app) deployCommand() *cobra.Command {
+func deployCommand(a *shell.App) *cobra.Command {
 	var f deployFlags
 	c := &cobra.Command{
 		Use:   "deploy [DIR]",
@@ -54,10 +55,10 @@ Use --percent for a canary or a gradual rollout.
 A new Worker with workers_dev = false, no routes and no --host is private,
 except while no other Worker has an address.`,
 		Example: fmt.Sprintf("  %[1]s deploy --percent 10 --message 'new prices'\n  %[1]s deploy",
-			a.name),
+			a.Name),
 		Args: func(c *cobra.Command, args []string) error {
 			_, args = f.splitMode(args)
-			return between(0, 1)(c, args)
+			return shell.Between(0, 1)(c, args)
 		},
 	}
 	f.addProject(c)
@@ -78,37 +79,37 @@ except while no other Worker has an address.`,
 		if err := f.checkDeploy(c, args); err != nil {
 			return err
 		}
-		f.project.Output = a.err
+		f.project.Output = a.Err
 		built, err := hook.Workers.Build(c.Context(), f.project, nil)
 		uses, warnings := findUnsupported(c.Context(), built, f.dryRun)
-		a.warn(slices.Concat(built.Warnings, warnings))
-		if err := a.checkBuilt(built, err, &f); err != nil {
+		printWarnings(a, slices.Concat(built.Warnings, warnings))
+		if err := checkBuilt(a, built, err, &f); err != nil {
 			return err
 		}
 		if f.dryRun {
-			return a.writeDryRun(built, uses, f.asJSON)
+			return writeDryRun(a, built, uses, f.asJSON)
 		}
-		ctx, cl, done, err := f.dial(c, client.Options{})
+		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err
 		}
 		defer done()
 		f.options.By, f.options.Message = whoAmI(), f.message
-		upload, err := a.chooseUpload(ctx, ops.New(cl, f.servers, f.timeout).CheckHolds, built)
+		upload, err := chooseUpload(ctx, a, ops.New(cl, f.Servers, f.Timeout).CheckHolds, built)
 		if err != nil {
 			return err
 		}
-		if err := a.confirmLeaving(ctx, c, cl, &f, upload); err != nil {
+		if err := confirmLeaving(ctx, a, c, cl, &f, upload); err != nil {
 			return err
 		}
 		result, err := deploy.Deploy(ctx, cl, upload, f.options)
 		if err != nil {
-			return a.showStack(err)
+			return showStack(a, err)
 		}
 		if len(result.Stores) > 0 {
-			a.warn(hook.Workers.CheckStores(ctx, cl, built.Outline))
+			printWarnings(a, hook.Workers.CheckStores(ctx, cl, built.Outline))
 		}
-		return a.writeDeployed("Deployed "+result.Worker, result, &f.workerFlags)
+		return writeDeployed(a, "Deployed "+result.Worker, result, &f.workerFlags)
 	}
 	return c
 }
@@ -116,7 +117,8 @@ except while no other Worker has an address.`,
 func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 	n, err := strconv.Atoi(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(f.percent), "%")))
 	if err != nil || n < 0 || n > 100 {
-		return usagef(c, "--percent %s: want a whole number from 0 to 100", cli.Shown(f.percent))
+		return shell.Usagef(c, "--percent %s: want a whole number from 0 to 100",
+			cli.Shown(f.percent))
 	}
 	f.options.Percent = &n
 	if args, err = f.applyUpdate(c, args, &f.options); err != nil {
@@ -126,19 +128,20 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 		f.options.Hosts = []string{}
 	}
 	if len(f.options.Hosts) > 1 && slices.ContainsFunc(f.options.Hosts, plan.IsNoHost) {
-		return usagef(c, "--host %s excludes other hosts", plan.NoHost)
+		return shell.Usagef(c, "--host %s excludes other hosts", plan.NoHost)
 	}
 	if len(args) == 1 {
 		f.project.Dir = args[0]
 		if st, err := os.Stat(args[0]); err != nil || !st.IsDir() {
-			return usagef(c, "%s is no directory; name the project's, or its file with --config",
+			return shell.Usagef(c,
+				"%s is no directory; name the project's, or its file with --config",
 				cli.Shown(args[0]))
 		}
 	}
 	if hook.Workers == nil {
 		return fmt.Errorf("cannot deploy: %w", hook.ErrNotLinked)
 	}
-	return f.check(c)
+	return f.Check(c)
 }
 
 // findUnsupported also returns a warning for each use. None is an error, because the line may never
@@ -158,15 +161,16 @@ func findUnsupported(ctx context.Context, built *hook.Built,
 }
 
 // checkBuilt takes the results of a build, and refuses what can be refused without a cluster.
-func (a *app) checkBuilt(built *hook.Built, err error, f *deployFlags) error {
+func checkBuilt(a *shell.App, built *hook.Built, err error, f *deployFlags) error {
 	if err == nil && f.dryRun && built.LoadErr != nil {
 		err = built.LoadErr // otherwise the nodes decide, which have the secrets
-		a.warn([]string{"a dry run has no secrets; if the code needs some while it loads, " +
-			"list them in secrets.required, which gives each a placeholder"})
+		printWarnings(a,
+			[]string{"a dry run has no secrets; if the code needs some while it loads, " +
+				"list them in secrets.required, which gives each a placeholder"})
 	}
 	if err != nil {
 		if text := strings.TrimSpace(err.Error()); strings.Contains(text, "\n") {
-			fmt.Fprintln(a.err, text) // a stack or an excerpt needs its lines
+			fmt.Fprintln(a.Err, text) // a stack or an excerpt needs its lines
 			first, _, _ := strings.Cut(text, "\n")
 			err = errors.New(strings.TrimSuffix(first, ":"))
 		}
@@ -182,14 +186,15 @@ func (a *app) checkBuilt(built *hook.Built, err error, f *deployFlags) error {
 			"--allow-missing to let each use throw", built.Upload.Worker,
 			strings.Join(built.Missing, ", "))
 	case f.dryRun:
-		a.warn([]string{"not supported, and each use throws: " + strings.Join(built.Missing, ", ")})
+		printWarnings(a, []string{"not supported, and each use throws: " +
+			strings.Join(built.Missing, ", ")})
 	default:
-		a.warn(missingWarnings(built.Missing))
+		printWarnings(a, missingWarnings(built.Missing))
 	}
 	return nil
 }
 
-func (a *app) writeDryRun(built *hook.Built, uses []hook.Use, asJSON bool) error {
+func writeDryRun(a *shell.App, built *hook.Built, uses []hook.Use, asJSON bool) error {
 	u := built.Upload
 	out := struct {
 		Worker  string   `json:"worker"`
@@ -214,23 +219,24 @@ func (a *app) writeDryRun(built *hook.Built, uses []hook.Use, asJSON bool) error
 		fmt.Fprintf(&changes, "  %s (%s)\n", c.Effect, c.Undo)
 	}
 	if asJSON {
-		return writeJSON(a.out, out)
+		return shell.WriteJSON(a.Out, out)
 	}
 	if changes.Len() > 0 {
-		fmt.Fprintf(a.out, "Compared with a version without a date, such as one that 0.2.0 "+
+		fmt.Fprintf(a.Out, "Compared with a version without a date, such as one that 0.2.0 "+
 			"deployed (each flag undoes its change):\n%s", &changes)
 	}
-	writeStores(a.out, out.Stores, nil)
+	writeStores(a.Out, out.Stores, nil)
 	if len(uses) > 0 {
-		fmt.Fprintf(a.out, "%s may fail at run time: it uses unsupported features in %s.\n",
-			out.Worker, plural(len(uses), "place"))
+		fmt.Fprintf(a.Out, "%s may fail at run time: it uses unsupported features in %s.\n",
+			out.Worker, shell.Plural(len(uses), "place"))
 	}
-	_, err := fmt.Fprintf(a.out, "%s loads: its bundle has %s, and it has %s. Nothing is deployed.\n",
-		out.Worker, plural(out.Bytes, "byte"), plural(out.Assets, "asset"))
+	_, err := fmt.Fprintf(a.Out,
+		"%s loads: its bundle has %s, and it has %s. Nothing is deployed.\n",
+		out.Worker, shell.Plural(out.Bytes, "byte"), shell.Plural(out.Assets, "asset"))
 	return err
 }
 
-func (a *app) rollbackCommand() *cobra.Command {
+func rollbackCommand(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "rollback [VERSION]",
@@ -242,15 +248,15 @@ newest one.
 Storage and secrets are not rolled back. A rollback is never deferred: busy
 objects may lose work, and their WebSockets then close, unless the Worker was
 deployed with --sockets keep.`,
-		Example: fmt.Sprintf("  %s rollback --name chat", a.name),
-		Args:    between(0, 1),
+		Example: fmt.Sprintf("  %s rollback --name chat", a.Name),
+		Args:    shell.Between(0, 1),
 	}
 	f.addName(c)
 	f.addMessage(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		version := strings.TrimSpace(strings.Join(args, ""))
 		if len(args) == 1 && version == "" { // an unset variable must not choose the default
-			return usagef(c, "VERSION is empty")
+			return shell.Usagef(c, "VERSION is empty")
 		}
 		ctx, cl, done, err := f.dialFor(c)
 		if err != nil {
@@ -259,9 +265,9 @@ deployed with --sockets keep.`,
 		defer done()
 		result, err := deploy.Rollback(ctx, cl, f.name, version, f.deployment())
 		if err != nil {
-			return a.showStack(err)
+			return showStack(a, err)
 		}
-		return a.writeDeployed("Rolled back "+f.name, result, &f)
+		return writeDeployed(a, "Rolled back "+f.name, result, &f)
 	}
 	return c
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
@@ -23,8 +24,8 @@ func TestDeployLowersAwaitOnlyForAStoreOnOldNodes(t *testing.T) {
 		"no store on old nodes": {nil, old, native},
 	} {
 		var warnings strings.Builder
-		a := &app{err: &warnings}
-		got, err := a.chooseUpload(t.Context(), func(context.Context) error { return c.members },
+		a := &shell.App{Err: &warnings}
+		got, err := chooseUpload(t.Context(), a, func(context.Context) error { return c.members },
 			&hook.Built{Upload: native, LowerAwait: c.lower})
 		if err != nil || got != c.want || (warnings.Len() > 0) != (got == lowered) {
 			t.Errorf("%s: lowered is %v, with %v and %q", name, got == lowered, err, &warnings)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
@@ -20,7 +21,7 @@ import (
 
 // confirmLeaving asks before a binding leaves a store that has data. Nobody creates a store, so a
 // changed id would otherwise give the application an empty one without any error.
-func (a *app) confirmLeaving(ctx context.Context, c *cobra.Command, cl *client.Client,
+func confirmLeaving(ctx context.Context, a *shell.App, c *cobra.Command, cl *client.Client,
 	f *deployFlags, u *deploy.Upload) error {
 	table, _, err := deploy.List(ctx, cl)
 	if transport.UnknownRequest(err) || transport.CodeOf(err) == transport.CodeForbidden {
@@ -35,7 +36,7 @@ func (a *app) confirmLeaving(ctx context.Context, c *cobra.Command, cl *client.C
 	var warnings []string
 	newest := w.Version(cmp.Or(w.Split.Next, w.Split.Stable))
 	for _, b := range binding.ListLeaving(newest.External, u.External) {
-		page, err := ops.New(cl, f.servers, f.timeout).Objects(ctx,
+		page, err := ops.New(cl, f.Servers, f.Timeout).Objects(ctx,
 			ops.ObjectsRequest{Class: b.Kind.Class(), Prefix: b.Target, Limit: 1})
 		state := "has data"
 		if err != nil {
@@ -47,14 +48,15 @@ func (a *app) confirmLeaving(ctx context.Context, c *cobra.Command, cl *client.C
 			"stays there, and %[1]s is now %[4]s", b.Name, b.Object(), state,
 			cmp.Or(binding.MapStores(u.External)[b.Name], "unbound")))
 	}
-	if a.warn(warnings); len(warnings) == 0 || f.yes {
+	if printWarnings(a, warnings); len(warnings) == 0 || f.yes {
 		return nil
 	}
-	if in, ok := c.InOrStdin().(*os.File); !ok || !isTerminal(in) {
-		return usagef(c, "cannot deploy %s: a binding would leave its data behind; undo that "+
-			"change in the Wrangler file, or pass --yes", u.Worker)
+	if in, ok := c.InOrStdin().(*os.File); !ok || !shell.IsTerminal(in) {
+		return shell.Usagef(c,
+			"cannot deploy %s: a binding would leave its data behind; undo that "+
+				"change in the Wrangler file, or pass --yes", u.Worker)
 	}
-	return confirm(c, "Deploy anyway?", "nothing was deployed")
+	return shell.Confirm(c, "Deploy anyway?", "nothing was deployed")
 }
 
 // writeStores prints the stores of bindings, except those that known has already.

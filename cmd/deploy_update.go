@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
@@ -54,7 +55,7 @@ func (f *updateFlags) applyUpdate(c *cobra.Command, args []string,
 	o.Sockets = plan.Sockets(f.sockets)
 	if c.Flags().Changed("sockets") && o.Sockets != plan.SocketsKeep &&
 		o.Sockets != plan.SocketsClose {
-		return nil, usagef(c, "--sockets %s: want keep or close", cli.Shown(f.sockets))
+		return nil, shell.Usagef(c, "--sockets %s: want keep or close", cli.Shown(f.sockets))
 	}
 	mode, args := f.splitMode(args)
 	if slices.Equal(mode, []string{"immediate"}) {
@@ -66,8 +67,9 @@ func (f *updateFlags) applyUpdate(c *cobra.Command, args []string,
 		}
 	}
 	if o.Delay == nil && c.Flags().Changed(updateModeFlag) {
-		return nil, usagef(c, "--%s %s: want immediate, or deferred and a limit from 0s to 24h "+
-			"in whole milliseconds", updateModeFlag, cli.Shown(strings.Join(mode, " ")))
+		return nil, shell.Usagef(c,
+			"--%s %s: want immediate, or deferred and a limit from 0s to 24h "+
+				"in whole milliseconds", updateModeFlag, cli.Shown(strings.Join(mode, " ")))
 	}
 	return args, nil
 }

@@ -10,11 +10,11 @@ import (
 	"os/user"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/client"
@@ -22,40 +22,17 @@ import (
 
 // workerFlags are the flags of the commands that are about one Worker.
 type workerFlags struct {
-	clientFlags
+	shell.ClientFlags
 	project       hook.Project
 	name, message string
 	asJSON        bool
 }
 
-// configFlag is --config. Wrangler runs a Worker for each one, so the last must not silently win.
-type configFlag string
-
-func (f *configFlag) String() string { return string(*f) }
-func (f *configFlag) Type() string   { return "string" }
-
-func (f *configFlag) Set(file string) error {
-	if *f != "" && string(*f) != file {
-		return errors.New("only one --config is supported; run the command once for each Worker")
-	}
-	*f = configFlag(file)
-	return nil
-}
-
-// workerTime has room for an upload, and for both waits of a deployment.
-const workerTime = 5 * time.Minute
-
 func (f *workerFlags) addProject(c *cobra.Command) {
-	f.addServers(c)
-	c.Flags().DurationVar(&f.timeout, "timeout", workerTime, "time limit for the command")
-	addProjectFlags(c, &f.project)
+	f.AddServers(c)
+	c.Flags().DurationVar(&f.Timeout, "timeout", shell.WorkerTime, "time limit for the command")
+	shell.AddProjectFlags(c, &f.project)
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print JSON")
-}
-
-func addProjectFlags(c *cobra.Command, p *hook.Project) {
-	c.Flags().Var((*configFlag)(&p.Config), "config",
-		"the Wrangler `file` (default: the nearest one)")
-	c.Flags().StringVar(&p.Env, "env", "", "`name` of an environment in the Wrangler file")
 }
 
 func (f *workerFlags) addName(c *cobra.Command) {
@@ -73,11 +50,11 @@ func (f *workerFlags) findName(c *cobra.Command, inProject bool) (err error) {
 	p := f.project
 	switch {
 	case f.name != "" && (p.Config != "" || p.Env != ""):
-		return usagef(c, "--name excludes --config and --env: give the whole name")
+		return shell.Usagef(c, "--name excludes --config and --env: give the whole name")
 	case f.name != "" || p.Config == "" && p.Env == "" && !inProject:
 		return nil
 	case hook.Workers == nil:
-		return usagef(c, "give --name: this program cannot read Wrangler files")
+		return shell.Usagef(c, "give --name: this program cannot read Wrangler files")
 	}
 	f.name, err = hook.Workers.Name(p)
 	return err
@@ -88,7 +65,7 @@ func (f *workerFlags) dialFor(c *cobra.Command) (context.Context, *client.Client
 	if err := f.needName(c); err != nil {
 		return nil, nil, nil, err
 	}
-	return f.dial(c, client.Options{})
+	return f.Dial(c, client.Options{})
 }
 
 func (f *workerFlags) needName(c *cobra.Command) error {
@@ -96,7 +73,7 @@ func (f *workerFlags) needName(c *cobra.Command) error {
 		return err
 	}
 	if f.project = (hook.Project{}); f.name == "" {
-		return usagef(c, "this directory has no Wrangler file; give --name or --config")
+		return shell.Usagef(c, "this directory has no Wrangler file; give --name or --config")
 	}
 	return nil
 }
@@ -114,20 +91,20 @@ func whoAmI() string {
 	return host
 }
 
-func (a *app) warn(warnings []string) {
+func printWarnings(a *shell.App, warnings []string) {
 	for _, text := range warnings {
-		fmt.Fprintf(a.err, "Warning: %s\n", text)
+		fmt.Fprintf(a.Err, "Warning: %s\n", text)
 	}
 }
 
 // showStack prints an error that has a JavaScript stack, and returns its first line. As part of an
 // error, all frames would stand on one line.
-func (a *app) showStack(err error) error {
+func showStack(a *shell.App, err error) error {
 	first, _, ok := strings.Cut(err.Error(), "\n    at ")
 	if !ok {
 		return err
 	}
-	fmt.Fprintln(a.err, strings.TrimSpace(err.Error()))
+	fmt.Fprintln(a.Err, strings.TrimSpace(err.Error()))
 	return errors.New(first)
 }
 
@@ -145,18 +122,18 @@ func splitText(s plan.Split) string {
 	return fmt.Sprintf("%s at %d %%, %s at %d %%", s.Next, s.Percent, s.Stable, 100-s.Percent)
 }
 
-func (a *app) warnOfResult(r *deploy.Result) {
-	a.warn(r.Warnings)
+func warnOfResult(a *shell.App, r *deploy.Result) {
+	printWarnings(a, r.Warnings)
 	for _, process := range r.Without {
-		a.warn([]string{process + " has not answered; it switches when it is back"})
+		printWarnings(a, []string{process + " has not answered; it switches when it is back"})
 	}
 }
 
 // writeDeployed reports a deployment that is complete. what begins the first sentence.
-func (a *app) writeDeployed(what string, r *deploy.Result, f *workerFlags) error {
-	a.warnOfResult(r)
+func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) error {
+	warnOfResult(a, r)
 	if f.asJSON {
-		return writeJSON(a.out, struct {
+		return shell.WriteJSON(a.Out, struct {
 			Worker  string            `json:"worker"`
 			Version string            `json:"version"`
 			Split   plan.Split        `json:"split"`
@@ -174,7 +151,7 @@ func (a *app) writeDeployed(what string, r *deploy.Result, f *workerFlags) error
 	fmt.Fprintf(&b, "%s: %s (deployment %d).\n", what, splitText(r.Split), r.Table)
 	if r.Delay > 0 {
 		fmt.Fprintf(&b, "Busy objects stay on older code until they are idle, for at most %g s; "+
-			"`%s deployments` counts them.\n", toSeconds(r.Delay), a.name)
+			"`%s deployments` counts them.\n", toSeconds(r.Delay), a.Name)
 	}
 	if r.Private {
 		b.WriteString("It has no address: only bindings reach it.\n")
@@ -185,8 +162,18 @@ func (a *app) writeDeployed(what string, r *deploy.Result, f *workerFlags) error
 	writeStores(&b, r.Stores, nil)
 	for _, class := range r.Deleted {
 		fmt.Fprintf(&b, "Class %s is deleted. To remove its data: %s delete %s --all\n", class,
-			a.name, class)
+			a.Name, class)
 	}
-	_, err := io.WriteString(a.out, b.String())
+	_, err := io.WriteString(a.Out, b.String())
 	return err
+}
+
+// missingWarnings leaves out the bindings, which the deployment names.
+func missingWarnings(missing []string) (all []string) {
+	for _, what := range missing {
+		if !strings.HasPrefix(what, "the binding ") {
+			all = append(all, what+" is not supported by Ringfence")
+		}
+	}
+	return all
 }

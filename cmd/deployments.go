@@ -14,12 +14,13 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (a *app) deploymentsCommand() *cobra.Command {
+func deploymentsCommand(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "deployments",
@@ -29,15 +30,15 @@ It also shows how the Worker is updated, how many objects still run older code,
 and how many instances were cut off since each node started.
 
 Without --name or a Wrangler file, the command lists all Workers.`,
-		Example: fmt.Sprintf("  %s deployments --name chat", a.name),
-		Args:    exactly(0),
+		Example: fmt.Sprintf("  %s deployments --name chat", a.Name),
+		Args:    shell.Exactly(0),
 	}
 	f.addName(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := f.findName(c, hook.FindProject() == "."); err != nil {
 			return err
 		}
-		ctx, cl, done, err := f.dial(c, client.Options{})
+		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err
 		}
@@ -51,9 +52,9 @@ Without --name or a Wrangler file, the command lists all Workers.`,
 			return err
 		}
 		if f.asJSON {
-			return writeJSON(a.out, list)
+			return shell.WriteJSON(a.Out, list)
 		}
-		_, err = io.WriteString(a.out, list.text())
+		_, err = io.WriteString(a.Out, list.text())
 		return err
 	}
 	return c
@@ -178,7 +179,7 @@ func (l *deploymentList) text() string {
 	if len(l.Uncounted) > 0 {
 		fmt.Fprintf(t, "\nThe counts of objects leave out %s. A node before 0.4.0 updates "+
 			"objects at once, and keeps their sockets; update all nodes.\n",
-			plural(len(l.Uncounted), "node"))
+			shell.Plural(len(l.Uncounted), "node"))
 	}
 	_ = t.Flush() // a Builder does not fail
 	return b.String()
@@ -190,9 +191,9 @@ func writeUpdates(w io.Writer, u deploy.Updates) {
 		mode += fmt.Sprintf(" for at most %g s", u.Strategy.MaxDelay)
 	}
 	fmt.Fprintf(w, "Updates: %s. Sockets: %s.\n", mode, cli.OnLine(string(u.Sockets)))
-	fmt.Fprintf(w, "On older code: %s.\n", plural(u.Older, "object"))
+	fmt.Fprintf(w, "On older code: %s.\n", shell.Plural(u.Older, "object"))
 	for _, c := range u.CutOff {
 		fmt.Fprintf(w, "Cut off with unfinished work: %s. To avoid that, %s.\n",
-			plural(int(c.Instances), "instance"), c.Advice)
+			shell.Plural(int(c.Instances), "instance"), c.Advice)
 	}
 }

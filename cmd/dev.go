@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -38,7 +39,7 @@ type devOptions struct {
 	project bool // there is a Workers project
 }
 
-func (a *app) devCommand() *cobra.Command {
+func devCommand(a *shell.App) *cobra.Command {
 	var o devOptions
 	c := &cobra.Command{
 		Use:   "dev",
@@ -58,7 +59,7 @@ With --from, the node copies each object from a cluster when it is first called,
 and deletes the copies on exit. The cluster is not modified, except by calls to
 the classes and stores listed in --live. A bound Worker without a --config is
 copied too, without its secrets.`,
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
 	c.Flags().StringVar(&o.data, "data", devDir, "`directory` for the objects' data")
 	c.Flags().StringSliceVar(&o.watch, "watch", nil,
@@ -76,12 +77,12 @@ copied too, without its secrets.`,
 			o.fetch.check(c)); err != nil {
 			return err
 		}
-		if _, err := a.logger(c); err != nil {
+		if _, err := a.Logger(c); err != nil {
 			return err
 		}
 		for _, dir := range o.watch {
 			if st, err := os.Stat(dir); err != nil || !st.IsDir() {
-				return usagef(c, "--watch %s: no such directory", cli.Shown(dir))
+				return shell.Usagef(c, "--watch %s: no such directory", cli.Shown(dir))
 			}
 		}
 		if err := o.checkProject(c); err != nil {
@@ -90,18 +91,18 @@ copied too, without its secrets.`,
 		if err := o.checkFrom(c); err != nil {
 			return err
 		}
-		outliveReaders()
+		shell.OutliveReaders()
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
 		endWithGoRun(ctx, cancel)
-		return a.dev(ctx, &o)
+		return runDev(ctx, a, &o)
 	}
 	return c
 }
 
 // developer runs the program of a directory for `dev`.
 type developer struct {
-	a       *app
+	a       *shell.App
 	o       *devOptions
 	say     io.Writer // for people
 	source  dev.Source
@@ -123,7 +124,7 @@ type developer struct {
 	endTail  context.CancelFunc
 }
 
-func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
+func runDev(ctx context.Context, a *shell.App, o *devOptions) (err error) {
 	unlock, err := lockDevDir(o.data)
 	if err != nil {
 		return err
@@ -143,16 +144,16 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	d := &developer{a: a, o: o, say: a.out, addrs: addrs[0]}
+	d := &developer{a: a, o: o, say: a.Out, addrs: addrs[0]}
 	if o.asJSON {
-		d.say = a.err
+		d.say = a.Err
 	}
 	bin, err := filepath.Abs(filepath.Join(o.data, "dev-program", filepath.Base(here)))
 	if err != nil {
 		return err
 	}
 	d.source = dev.Source{Package: ".", Program: bin}
-	d.args = append(d.addrs.Args(o.nodeDir(), a.level, o.web.origins), o.fromArgs()...)
+	d.args = append(d.addrs.Args(o.nodeDir(), a.Level, o.web.origins), o.fromArgs()...)
 	d.args = append(d.args, "--drain-timeout=3s") // an open stream must not delay each restart
 	if d.watcher, err = dev.Watch(here, o.watch); err != nil {
 		return unwatched(err)
@@ -169,7 +170,7 @@ func (a *app) dev(ctx context.Context, o *devOptions) (err error) {
 		return err
 	}
 	defer cl.Close()
-	d.tail = &follower{a: a, cl: &asker{conn: cl}, asJSON: o.asJSON,
+	d.tail = &follower{a: a, cl: &shell.Asker{Conn: cl}, asJSON: o.asJSON,
 		q: node.TailQuestion{Wait: node.TailWait}}
 	defer d.stop()
 	return d.run(ctx)

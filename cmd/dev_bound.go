@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/bound"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
@@ -43,7 +44,7 @@ func (p *devProject) fetchBound(ctx context.Context, name string) []binding.Bind
 }
 
 func (w *boundWorker) fetch(ctx context.Context, from *node.From, name string) error {
-	dialing, cancel := context.WithTimeout(ctx, dialTimeout)
+	dialing, cancel := context.WithTimeout(ctx, shell.DialTimeout)
 	defer cancel()
 	cl, err := client.Dial(dialing, from.Servers, &client.Options{TLS: from.TLS})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 func (o *devOptions) addProject(c *cobra.Command) {
@@ -34,7 +35,7 @@ func (o *devOptions) checkProject(c *cobra.Command) error {
 	}
 	switch {
 	case !o.project && o.env != "":
-		return usagef(c, "--env needs a Wrangler file in this directory, or --config")
+		return shell.Usagef(c, "--env needs a Wrangler file in this directory, or --config")
 	case !o.project || hook.Workers != nil:
 	case len(o.configs) > 0 || o.env != "" || !dev.HasProgram(".") && goRunPackage() == "":
 		return fmt.Errorf("cannot run the Workers project: %w", hook.ErrNotLinked)
@@ -52,7 +53,7 @@ func (o *devOptions) checkConfigs(c *cobra.Command) error {
 	for _, file := range o.configs {
 		st, err := os.Stat(file)
 		if err != nil || st.IsDir() {
-			return usagef(c, "--config %s: no such file", cli.Shown(file))
+			return shell.Usagef(c, "--config %s: no such file", cli.Shown(file))
 		}
 		if !slices.ContainsFunc(seen, func(other os.FileInfo) bool { return os.SameFile(st, other) }) {
 			files, seen = append(files, file), append(seen, st)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -24,8 +25,8 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 		"with --from: `classes` or bindings whose calls go to the cluster and modify its real data")
 	c.Flags().IntVar(&o.from.CopyLimit, "copy-limit", overlay.DefaultCopyLimit,
 		"with --from: maximum `bytes` of a copied object")
-	c.Flags().StringVar(&o.from.TLS, "tls", setting(tlsEnv),
-		"with --from: `directory` with the certificates for the cluster; "+tlsEnv+
+	c.Flags().StringVar(&o.from.TLS, "tls", shell.Setting(shell.TLSEnv),
+		"with --from: `directory` with the certificates for the cluster; "+shell.TLSEnv+
 			" sets the default")
 	c.Flags().BoolVar(&o.yes, "yes", false, "with --live: do not ask for confirmation")
 }
@@ -66,25 +67,25 @@ func (o *devOptions) fromArgs() (args []string) {
 func (o *devOptions) checkFrom(c *cobra.Command) error {
 	if !o.session() {
 		if len(o.from.Live) > 0 || o.from.Alarms {
-			return usagef(c, "--live and --alarms need --from")
+			return shell.Usagef(c, "--live and --alarms need --from")
 		}
 		if c.Flags().Changed("copy-limit") {
-			return usagef(c, "--copy-limit needs --from")
+			return shell.Usagef(c, "--copy-limit needs --from")
 		}
 		return nil
 	}
 	if o.from.CopyLimit < 1<<20 {
-		return usagef(c, "--copy-limit %d: want at least 1MiB", o.from.CopyLimit)
+		return shell.Usagef(c, "--copy-limit %d: want at least 1MiB", o.from.CopyLimit)
 	}
 	for _, class := range o.from.Live {
 		if err := actor.ValidateClass(class); err != nil && !o.project {
-			return usagef(c, "--live: %v", err)
+			return shell.Usagef(c, "--live: %v", err)
 		}
 	}
-	if err := checkAddrs(c, "--from", o.from.Servers); err != nil {
+	if err := shell.CheckAddrs(c, "--from", o.from.Servers); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(c.Context(), dialTimeout)
+	ctx, cancel := context.WithTimeout(c.Context(), shell.DialTimeout)
 	defer cancel()
 	dialed, err := client.Dial(ctx, o.from.Servers, &client.Options{TLS: o.from.TLS})
 	if err != nil {
@@ -92,7 +93,7 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 			"set --from to the --listen address of a running node:\n%w", err)
 	}
 	defer dialed.Close()
-	s, err := statusFrom(ctx, dialed, o.from.Servers)
+	s, err := shell.StatusFrom(ctx, dialed, o.from.Servers)
 	if err != nil {
 		return err
 	}
@@ -116,5 +117,5 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 	if o.yes {
 		return nil
 	}
-	return confirm(c, "Continue?", "nothing was started")
+	return shell.Confirm(c, "Continue?", "nothing was started")
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
@@ -280,9 +281,9 @@ func TestDevFromEncrypted(t *testing.T) {
 	_, tls, _ := strings.Cut(c.calls[0], "--tls ")
 	cmdtest.Run(t, "call", "Diary/a", "Write", `"real"`, "--server", c.server(), "--tls",
 		tls).Want(t, 0)
-	t.Setenv(tlsEnv, tls)
+	t.Setenv(shell.TLSEnv, tls)
 	d := startDev(t, t.TempDir(), "--from", c.server())
-	unsetenv(t, tlsEnv)
+	unsetenv(t, shell.TLSEnv)
 	if o := d.call("Diary/a", "Read"); strings.TrimSpace(o.Stdout) != `["real"]` {
 		t.Errorf("got %s%s", o.Stdout, o.Stderr)
 	}

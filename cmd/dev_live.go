@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/bound"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -23,7 +24,7 @@ func (o *devOptions) resolveLive(ctx context.Context, cluster ops.Sender,
 		return "", fmt.Errorf("--live %s: no binding has this class; name a binding instead", name)
 	}
 	if actor.ValidateClass(name) == nil || binding.IsStoreClass(class) && key != "" {
-		page, err := ops.New(cluster, o.from.Servers, dialTimeout).Objects(ctx,
+		page, err := ops.New(cluster, o.from.Servers, shell.DialTimeout).Objects(ctx,
 			ops.ObjectsRequest{Class: class, Limit: 1})
 		if err != nil || len(page.Serving) > 0 {
 			return name, err

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/bound"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
@@ -251,7 +252,7 @@ func (p *devProject) reportFailure(ctx context.Context, w *devWorker, err error)
 
 // hasEarlier reports whether the node runs a version of w from an earlier session.
 func (p *devProject) hasEarlier(ctx context.Context, w *devWorker) bool {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	ctx, cancel := context.WithTimeout(ctx, shell.DialTimeout)
 	defer cancel()
 	cl, err := client.Dial(ctx, []string{p.node}, &client.Options{})
 	if err != nil {

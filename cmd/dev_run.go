@@ -5,13 +5,11 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -21,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
@@ -180,7 +179,7 @@ func (d *developer) start(ctx context.Context, exe string) error {
 		fmt.Fprintf(d.say, "--fetch-allow has no effect: %v\n", hook.ErrNotLinked)
 	}
 	c := local.Command(exe, args...)
-	c.Stderr = cli.Unfiltered(d.a.err) // as if the user had started the program
+	c.Stderr = cli.Unfiltered(d.a.Err) // as if the user had started the program
 	var err error
 	if d.running, err = dev.Start(c, cli.Unfiltered(d.say)); err != nil {
 		return err
@@ -245,7 +244,7 @@ func (d *developer) followEvents(ctx context.Context) {
 			lost = answer.Lost
 		}
 		if !d.o.asJSON {
-			dropLogged(answer.Records, d.a.level)
+			dropLogged(answer.Records, d.a.Level)
 		}
 		d.tail.print(answer.Records)
 		q.After = answer.Last
@@ -273,33 +272,20 @@ func dropLogged(records []*node.TailRecord, level string) {
 	}
 }
 
-// unfoldedLog restores the line breaks that slog has escaped, so that a developer can read objects
-// and stacks. Each Write is one record.
-type unfoldedLog struct{ w io.Writer }
-
-var unfold = strings.NewReplacer(`\\`, `\\`, `\n`, "\n        ")
-
-var quotedValue = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
-
-func (l unfoldedLog) Write(b []byte) (int, error) {
-	_, err := io.WriteString(l.w, quotedValue.ReplaceAllStringFunc(string(b), unfold.Replace))
-	return len(b), err
-}
-
 // devPause is the time between two attempts to reach a node that starts.
 const devPause = 10 * time.Millisecond
 
 // introduce says how to reach the node.
 func (d *developer) introduce(ctx context.Context) {
 	server := ""
-	if !slices.Contains(knownServers(), d.addrs.Listen) {
+	if !slices.Contains(shell.KnownServers(), d.addrs.Listen) {
 		server = " --server " + d.addrs.Listen
 	}
 	example := "call Counter/hello Increment 1"
 	if d.project != nil && d.workers {
 		example = "deployments"
 	}
-	fmt.Fprintf(d.say, "\n  %s %s%s\n", invocation(d.a.name), example, server)
+	fmt.Fprintf(d.say, "\n  %s %s%s\n", invocation(d.a.Name), example, server)
 	_, port, err := net.SplitHostPort(d.addrs.Web)
 	switch {
 	case d.project != nil && d.workers && err != nil:

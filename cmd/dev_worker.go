@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
@@ -83,16 +82,6 @@ func (w *devWorker) reportDeployed(ctx context.Context, r *deploy.Result, took t
 	writeStores(w.say, r.Stores, w.stores)
 	w.stores = r.Stores
 	fmt.Fprintf(w.say, "Deployed %s in %.1f s.\n", r.Worker, took.Seconds())
-}
-
-// missingWarnings leaves out the bindings, which the deployment names.
-func missingWarnings(missing []string) (all []string) {
-	for _, what := range missing {
-		if !strings.HasPrefix(what, "the binding ") {
-			all = append(all, what+" is not supported by Ringfence")
-		}
-	}
-	return all
 }
 
 // devReport prints the news about one Worker.

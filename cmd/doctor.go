@@ -11,14 +11,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
 
-func (a *app) doctorCommand() *cobra.Command {
-	var f clientFlags
+func doctorCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "doctor",
@@ -30,25 +31,25 @@ The command checks each node's disk, certificates, clock and connectivity. It
 also reports a second cluster at a member's address, objects that reject calls,
 dropped alarms, a lagging backup, and schedules, messages and flows that have
 been failing for 10 minutes.`,
-		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.name),
-		Args:    exactly(0),
+		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.Name),
+		Args:    shell.Exactly(0),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		ctx, cancel := context.WithTimeout(c.Context(), f.timeout)
+		ctx, cancel := context.WithTimeout(c.Context(), f.Timeout)
 		defer cancel()
-		s, err := statusFrom(ctx, cl.conn, cl.servers)
+		s, err := shell.StatusFrom(ctx, cl.Conn, cl.Servers)
 		if err != nil {
 			return err
 		}
 		facts := examine(ctx, cl, &s)
-		addOtherClusters(ctx, cl, f.tls, facts)
+		addOtherClusters(ctx, cl, f.TLS, facts)
 		d := health.Diagnose(facts)
 		wrong := 0
 		for _, x := range d.Findings {
@@ -57,19 +58,19 @@ been failing for 10 minutes.`,
 			}
 		}
 		if asJSON {
-			err = writeJSON(a.out, &d)
+			err = shell.WriteJSON(a.Out, &d)
 		} else {
-			err = a.writeDiagnosis(&d)
+			err = writeDiagnosis(a, &d)
 		}
 		if err == nil && wrong > 0 {
-			err = fmt.Errorf("%s found", plural(wrong, "problem"))
+			err = fmt.Errorf("%s found", shell.Plural(wrong, "problem"))
 		}
 		return err
 	}
 	return c
 }
 
-func (a *app) writeDiagnosis(d *ops.Health) error {
+func writeDiagnosis(a *shell.App, d *ops.Health) error {
 	var b strings.Builder
 	for _, x := range d.Findings {
 		fmt.Fprintf(&b, "%s\n    %s\n", cli.OnLine(x.Problem), cli.OnLine(x.Advice))
@@ -77,13 +78,13 @@ func (a *app) writeDiagnosis(d *ops.Health) error {
 	if d.OK {
 		b.WriteString("nothing is wrong\n")
 	}
-	_, err := fmt.Fprint(a.out, b.String())
+	_, err := fmt.Fprint(a.Out, b.String())
 	return err
 }
 
 // examine requests a checkup from all nodes concurrently. It does not leave that to a node: those
 // of 0.1.0 cannot do it, and only this machine can tell which nodes it reaches.
-func examine(ctx context.Context, cl *asker, s *node.Status) *health.Facts {
+func examine(ctx context.Context, cl *shell.Asker, s *node.Status) *health.Facts {
 	f := &health.Facts{Status: *s, Checkups: make([]health.Checkup, len(s.Nodes))}
 	var wg sync.WaitGroup
 	for i, n := range s.Nodes {
@@ -92,12 +93,12 @@ func examine(ctx context.Context, cl *asker, s *node.Status) *health.Facts {
 			x.Node = n.ID
 			ctx, cancel := context.WithTimeout(ctx, transport.MinAttemptTimeout+time.Second)
 			defer cancel()
-			checkup, err := ops.At(cl.conn, n.Addr).Checkup(ctx)
+			checkup, err := ops.At(cl.Conn, n.Addr).Checkup(ctx)
 			if err == nil {
 				// The node reads its clock last, so compare it with the time of the response.
 				x.Checkup, x.Ahead = *checkup, time.Until(checkup.Now)
 			} else if _, old := errors.AsType[*transport.Refused](err); !old {
-				x.Failure = oneLine(err.Error())
+				x.Failure = shell.OneLine(err.Error())
 			}
 		})
 	}

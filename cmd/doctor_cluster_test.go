@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/nodetest"
 )
@@ -52,7 +53,7 @@ func TestDoctorFinds(t *testing.T) {
 				cl := onVirtual(c)
 				harm(t, c)
 				time.Sleep(10 * time.Second) // until the nodes know
-				s, err := statusFrom(t.Context(), cl.conn, cl.servers)
+				s, err := shell.StatusFrom(t.Context(), cl.Conn, cl.Servers)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -16,7 +17,7 @@ const strangerTimeout = 2 * time.Second
 
 // addOtherClusters asks which cluster answers at the addresses of silent members. Nodes report that
 // too, but only after some seconds, and those before 0.4.0 never do.
-func addOtherClusters(ctx context.Context, cl *asker, tls string, f *health.Facts) {
+func addOtherClusters(ctx context.Context, cl *shell.Asker, tls string, f *health.Facts) {
 	ctx, cancel := context.WithTimeout(ctx, strangerTimeout)
 	defer cancel()
 	silent := f.Silent()
@@ -43,7 +44,7 @@ func addOtherClusters(ctx context.Context, cl *asker, tls string, f *health.Fact
 }
 
 // findJoinAddress returns the --gossip address of a member that is not silent, or "".
-func findJoinAddress(ctx context.Context, cl *asker, silent []string) string {
+func findJoinAddress(ctx context.Context, cl *shell.Asker, silent []string) string {
 	if r, err := cl.Ring(ctx); err == nil {
 		for _, m := range r.Members() {
 			if !slices.Contains(silent, m.ID.String()) {

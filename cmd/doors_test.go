@@ -12,11 +12,12 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/access"
 )
 
 func TestEveryCommandHasARule(t *testing.T) {
-	for _, c := range (&app{name: "ringfence"}).root().Commands() {
+	for _, c := range newRoot((&shell.App{Name: "ringfence"})).Commands() {
 		if _, ok := access.Commands[c.Name()]; !ok && c.Name() != "help" &&
 			!strings.HasPrefix(c.Name(), "completion") {
 			t.Errorf("the command %s has no row in access.Commands", c.Name())
@@ -80,7 +81,7 @@ func TestSecretsStayWhereTheyAre(t *testing.T) {
 		t.Fatal(err)
 	}
 	o = cmdtest.Run(t, "status", "--server", at.Listen, "--tls", tls)
-	o.Want(t, exitError)
+	o.Want(t, shell.ExitError)
 	seen["error about a key in place of a certificate"] = o.Stderr
 	if line, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", p.Process.Pid)); err == nil {
 		seen["command line"] = string(line)

@@ -8,11 +8,12 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func (a *app) dropCommand() *cobra.Command {
-	var f clientFlags
+func dropCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var message, to string
 	var asJSON bool
 	c := &cobra.Command{
@@ -31,70 +32,72 @@ Exit code 3 means that the outcome is unknown. With --message it is safe to
 retry, because IDs are never reused. --to discards all pending messages to a
 receiver, so a retry also discards those sent in the meantime.`,
 		Example: fmt.Sprintf("  %s drop Order/17 --message 0-12-3\n"+
-			"  %s drop Order/17 --to Seler/ann", a.name, a.name),
-		Args: exactly(1),
+			"  %s drop Order/17 --to Seler/ann", a.Name, a.Name),
+		Args: shell.Exactly(1),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().StringVar(&message, "message", "", "the `ID` of the message, as inspect shows it")
 	c.Flags().StringVar(&to, "to", "",
 		"discard all pending messages to this `receiver` (CLASS/KEY)")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		object, err := objectArgument(c, args)
+		object, err := shell.ObjectArgument(c, args)
 		if err != nil {
 			return err
 		}
 		switch {
 		case message != "" && to != "":
-			return usagef(c, "want --message or --to, not both")
+			return shell.Usagef(c, "want --message or --to, not both")
 		case to != "":
 			if _, err := actor.ParseID(to); err != nil {
-				return usagef(c, "--to: %v", err)
+				return shell.Usagef(c, "--to: %v", err)
 			}
 		case message == "":
-			return usagef(c, "missing --message or --to: inspect shows the messages that wait")
+			return shell.Usagef(c,
+				"missing --message or --to: inspect shows the messages that wait")
 		default:
 			if err := ops.CheckMessageID(message); err != nil {
-				return usagef(c, "--message: %v", err)
+				return shell.Usagef(c, "--message: %v", err)
 			}
 		}
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
 		if to != "" {
-			return a.dropAll(c.Context(), cl, object, to, asJSON)
+			return dropAll(c.Context(), a, cl, object, to, asJSON)
 		}
 		d, err := cl.Drop(c.Context(), object, message)
 		if err != nil {
 			return err
 		}
 		if asJSON {
-			return writeJSON(a.out, d)
+			return shell.WriteJSON(a.Out, d)
 		}
 		text := fmt.Sprintf("message %s to %s %s dropped", d.Message, d.To, d.Method)
 		if d.ReplyTo != "" {
 			text += fmt.Sprintf("; %s gets the error \"dropped\"", d.ReplyTo)
 		}
-		_, err = fmt.Fprintln(a.out, cli.OnLine(text))
+		_, err = fmt.Fprintln(a.Out, cli.OnLine(text))
 		return err
 	}
 	return c
 }
 
-func (a *app) dropAll(ctx context.Context, cl *asker, object, to string, asJSON bool) error {
+func dropAll(ctx context.Context, a *shell.App, cl *shell.Asker, object, to string,
+	asJSON bool) error {
 	d, err := cl.DropAll(ctx, object, to)
 	if err != nil {
 		return err
 	}
 	if asJSON {
-		return writeJSON(a.out, d)
+		return shell.WriteJSON(a.Out, d)
 	}
-	text := fmt.Sprintf("%s to %s dropped", plural(d.Dropped, "message"), d.To)
+	text := fmt.Sprintf("%s to %s dropped", shell.Plural(d.Dropped, "message"), d.To)
 	if d.Left > 0 {
 		text += fmt.Sprintf("; the object goes on sending, and has %d more", d.Left)
 	}
-	_, err = fmt.Fprintln(a.out, cli.OnLine(text))
+	_, err = fmt.Fprintln(a.Out, cli.OnLine(text))
 	return err
 }

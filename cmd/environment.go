@@ -2,46 +2,37 @@ package cmd
 
 import (
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
-
-// The environment variables that users set.
-const (
-	serverEnv = "RINGFENCE_SERVER" // the default of --server
-	tlsEnv    = local.TLSEnv       // the default of --tls
-	tokenEnv  = "RINGFENCE_TOKEN"  // the operators' token, if no file is given
-)
-
-// setting returns a variable without the spaces around it, such as the CR of a file from Windows.
-func setting(name string) string { return strings.TrimSpace(os.Getenv(name)) }
 
 // checkEnvironment runs before every command.
-func (a *app) checkEnvironment(c *cobra.Command, _ []string) error {
+func checkEnvironment(a *shell.App, c *cobra.Command) error {
 	// `up` and `dev` have checked the environment of the node that they start with --web-loopback.
 	// The `dev` of 0.1.0 gives it an empty tlsEnv, also when it is built with this version.
 	if c.Name() == cobra.ShellCompRequestCmd || c.Flags().Changed("web-loopback") {
 		return nil
 	}
-	if log, err := a.logger(c); err == nil {
+	if log, err := a.Logger(c); err == nil {
 		for _, s := range strays(c, os.Environ()) {
 			log.Warn("an environment variable has no effect", "variable", s.Name, "advice", s.Advice)
 		}
 	}
 	// An empty variable usually comes from a template whose value was missing. Taken as absent, it
 	// would turn encryption off, or send a command to another cluster.
-	for _, v := range [][2]string{{"tls", tlsEnv}, {"server", serverEnv}} {
+	for _, v := range [][2]string{{"tls", shell.TLSEnv}, {"server", shell.ServerEnv}} {
 		f := c.Flag(v[0])
 		used := f != nil && !f.Changed && f.Value.Type() != "bool" && // up has a switch --tls
 			(c.Name() != "dev" || c.Flags().Changed("from")) &&
 			(c.Name() != "restore" || c.Flags().Changed("pod"))
-		if _, given := os.LookupEnv(v[1]); used && given && setting(v[1]) == "" {
-			return usagef(c, "%s is empty: set it to a value for --%s, or unset it", v[1], v[0])
+		if _, given := os.LookupEnv(v[1]); used && given && shell.Setting(v[1]) == "" {
+			return shell.Usagef(c, "%s is empty: set it to a value for --%s, or unset it", v[1],
+				v[0])
 		}
 	}
 	return nil
@@ -63,6 +54,6 @@ func strays(c *cobra.Command, environ []string) []cli.Stray {
 	}
 	add(c)
 	add(c.Root())
-	return cli.Strays(environ, []string{serverEnv, tlsEnv, tokenEnv},
+	return cli.Strays(environ, []string{shell.ServerEnv, shell.TLSEnv, shell.TokenEnv},
 		[]string{local.ParentEnv, "RINGFENCE_FAULT", "RINGFENCE_NODE"}, flags)
 }

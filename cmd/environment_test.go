@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // unsetenv removes a variable until the test ends.
@@ -24,7 +25,7 @@ func unsetenv(t *testing.T, name string) {
 func runHere(t *testing.T, args ...string) cmdtest.Outcome {
 	began := time.Now()
 	var stdout, stderr strings.Builder
-	code := (&app{name: "ringfence", out: &stdout, err: &stderr}).run(t.Context(), args)
+	code := execute(t.Context(), (&shell.App{Name: "ringfence", Out: &stdout, Err: &stderr}), args)
 	return cmdtest.Outcome{Code: code, Stdout: stdout.String(), Stderr: stderr.String(),
 		Line: strings.Join(args, " "), Took: time.Since(began)}
 }
@@ -32,36 +33,36 @@ func runHere(t *testing.T, args ...string) cmdtest.Outcome {
 func TestEmptyVariablesAreRefused(t *testing.T) {
 	// Each command has another mistake, so that it would not get far without the check.
 	for _, c := range []struct{ variable, command, want string }{
-		{tlsEnv, "node", "RINGFENCE_TLS is empty"},
-		{tlsEnv, "gateway --server x", "RINGFENCE_TLS is empty"},
-		{tlsEnv, "status --server x", "RINGFENCE_TLS is empty"},
-		{tlsEnv, "dev --from x", "RINGFENCE_TLS is empty"},
-		{serverEnv, "status --timeout 0", "RINGFENCE_SERVER is empty"},
-		{serverEnv, "status --server x", "want HOST:PORT"},
-		{tlsEnv, "node --tls dir", "--data is missing"},
-		{tlsEnv, "node --web-loopback", "--data is missing"}, // as `dev` of 0.1.0 starts it
-		{tlsEnv, "up --nodes 0", "0 nodes"},
-		{tlsEnv, "dev --watch no-such-directory", "--watch"},
+		{shell.TLSEnv, "node", "RINGFENCE_TLS is empty"},
+		{shell.TLSEnv, "gateway --server x", "RINGFENCE_TLS is empty"},
+		{shell.TLSEnv, "status --server x", "RINGFENCE_TLS is empty"},
+		{shell.TLSEnv, "dev --from x", "RINGFENCE_TLS is empty"},
+		{shell.ServerEnv, "status --timeout 0", "RINGFENCE_SERVER is empty"},
+		{shell.ServerEnv, "status --server x", "want HOST:PORT"},
+		{shell.TLSEnv, "node --tls dir", "--data is missing"},
+		{shell.TLSEnv, "node --web-loopback", "--data is missing"}, // as `dev` of 0.1.0 starts it
+		{shell.TLSEnv, "up --nodes 0", "0 nodes"},
+		{shell.TLSEnv, "dev --watch no-such-directory", "--watch"},
 	} {
 		for _, empty := range []string{"", " \r"} {
 			t.Setenv(c.variable, empty)
-			runHere(t, strings.Fields(c.command)...).Want(t, exitUsage, c.want)
+			runHere(t, strings.Fields(c.command)...).Want(t, shell.ExitUsage, c.want)
 		}
 		unsetenv(t, c.variable)
 	}
-	t.Setenv(tlsEnv, "dir")
+	t.Setenv(shell.TLSEnv, "dir")
 	if slices.ContainsFunc(local.Command("node").Env,
-		func(s string) bool { return strings.HasPrefix(s, tlsEnv+"=") }) {
-		t.Errorf("a local node inherits %s", tlsEnv)
+		func(s string) bool { return strings.HasPrefix(s, shell.TLSEnv+"=") }) {
+		t.Errorf("a local node inherits %s", shell.TLSEnv)
 	}
-	t.Setenv(serverEnv, "a:1, b:2\r")
-	if got := knownServers(); !slices.Equal(got, []string{"a:1", "b:2"}) {
+	t.Setenv(shell.ServerEnv, "a:1, b:2\r")
+	if got := shell.KnownServers(); !slices.Equal(got, []string{"a:1", "b:2"}) {
 		t.Errorf("the servers are %q", got)
 	}
 }
 
 func TestStrayVariablesGetAWarning(t *testing.T) {
-	node, _, err := (&app{name: "ringfence"}).root().Find([]string{"node"})
+	node, _, err := newRoot((&shell.App{Name: "ringfence"})).Find([]string{"node"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,10 +98,10 @@ func TestStrayVariablesGetAWarning(t *testing.T) {
 
 func TestIssueForACluster(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "certs")
-	runHere(t, "cert", "init", "shop.", "--ca", ca).Want(t, exitError, "no dot at the end")
+	runHere(t, "cert", "init", "shop.", "--ca", ca).Want(t, shell.ExitError, "no dot at the end")
 	runHere(t, "cert", "init", "shop", "--ca", ca).Want(t, 0)
 	issue := []string{"cert", "issue", "node", "n1", "--ca", ca}
 	runHere(t, append(issue, "--cluster", "bank")...).Want(t, 0)
-	runHere(t, append(issue, "--cluster", "Bank")...).Want(t, exitUsage, `"Bank"`)
-	runHere(t, append(issue, "--days", "999999")...).Want(t, exitUsage, "--days")
+	runHere(t, append(issue, "--cluster", "Bank")...).Want(t, shell.ExitUsage, `"Bank"`)
+	runHere(t, append(issue, "--days", "999999")...).Want(t, shell.ExitUsage, "--days")
 }

@@ -16,12 +16,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func (a *app) exportCommand() *cobra.Command {
-	var f clientFlags
+func exportCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var db, out string
 	var o ops.ExportOptions
 	c := &cobra.Command{
@@ -55,10 +56,10 @@ Values that JSON cannot represent are tagged with their type: {"$bytes":…}
 {"$map":[[key,value],…]} for a map with non-string keys, {"$wide":…} for a value
 that the codec has marked, and {"$raw":…} for other msgpack.`,
 		Example: fmt.Sprintf("  %s export --out export.jsonl\n  %s export Map/settings\n"+
-			"  %s export Notes/ada --db ada.db", a.name, a.name, a.name),
-		Args: between(0, 1),
+			"  %s export Notes/ada --db ada.db", a.Name, a.Name, a.Name),
+		Args: shell.Between(0, 1),
 	}
-	f.addForEach(c)
+	f.AddForEach(c)
 	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	c.Flags().StringVar(&db, "db", "",
 		"write the database of CLASS/KEY to a new SQLite `file`")
@@ -74,39 +75,41 @@ that the codec has marked, and {"$raw":…} for other msgpack.`,
 				_, err = actor.ParseID(args[0])
 			}
 			if err != nil {
-				return usagef(c, "%v", err)
+				return shell.Usagef(c, "%v", err)
 			}
 		}
 		if c.Flags().Changed("db") && (o.Key == "" || db == "") {
-			return usagef(c, "--db %s: want one object, and a file that does not exist yet", db)
+			return shell.Usagef(c, "--db %s: want one object, and a file that does not exist yet",
+				db)
 		}
 		if c.Flags().Changed("out") && (out == "" || c.Flags().Changed("db")) {
-			return usagef(c, "--out %s: want a file name, and no --db", out)
+			return shell.Usagef(c, "--out %s: want a file name, and no --db", out)
 		}
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
 		if c.Flags().Changed("db") {
-			return a.exportDatabase(c.Context(), cl, o.Class+"/"+o.Key, db, o.FromCopies)
+			return exportDatabase(c.Context(), a, cl, o.Class+"/"+o.Key, db, o.FromCopies)
 		}
-		return a.export(c.Context(), cl, o, out)
+		return runExport(c.Context(), a, cl, o, out)
 	}
 	return c
 }
 
-// export writes an export to the file out. If that is empty, it prints a plain one.
-func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out string) error {
-	x := exportRun{progress: a.newProgress()}
-	defer x.clear()
+// runExport writes an export to the file out. If that is empty, it prints a plain one.
+func runExport(ctx context.Context, a *shell.App, cl *shell.Asker, o ops.ExportOptions,
+	out string) error {
+	x := exportRun{Progress: a.NewProgress()}
+	defer x.Clear()
 	if out == "" || out == "-" {
 		// Progress would be mixed with the lines.
-		x.terminal = x.terminal && !isTerminal(os.Stdout)
+		x.Terminal = x.Terminal && !shell.IsTerminal(os.Stdout)
 	}
 	x.noteHold(ctx, cl)
 	if out == "" {
-		w := bufio.NewWriterSize(cli.Unfiltered(a.out), 64<<10)
+		w := bufio.NewWriterSize(cli.Unfiltered(a.Out), 64<<10)
 		err := x.run(ctx, cl, o, func(l ops.Line) error {
 			_, _ = w.Write(l.JSON) // WriteByte returns the same error
 			return w.WriteByte('\n')
@@ -114,7 +117,7 @@ func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out st
 		return cmp.Or(err, w.Flush(), x.incomplete())
 	}
 	if out == "-" {
-		return cmp.Or(x.sealed(ctx, cl, o, cli.Unfiltered(a.out)), x.incomplete())
+		return cmp.Or(x.sealed(ctx, cl, o, cli.Unfiltered(a.Out)), x.incomplete())
 	}
 	file, err := exportfile.Create(out)
 	if err != nil {
@@ -141,13 +144,13 @@ func (a *app) export(ctx context.Context, cl *asker, o ops.ExportOptions, out st
 	if err != nil {
 		return fmt.Errorf("%w; %s was not written", err, out)
 	}
-	x.say("%s exported to %s", plural(x.objects, "object"), out)
+	x.Say("%s exported to %s", shell.Plural(x.objects, "object"), out)
 	return nil
 }
 
 // exportRun is one export in progress.
 type exportRun struct {
-	*progress
+	*shell.Progress
 	exportfile.Gaps
 	objects int
 	shards  int  // that are missing
@@ -157,7 +160,7 @@ type exportRun struct {
 }
 
 // sealed writes a sealed export.
-func (x *exportRun) sealed(ctx context.Context, cl *asker, o ops.ExportOptions,
+func (x *exportRun) sealed(ctx context.Context, cl *shell.Asker, o ops.ExportOptions,
 	to io.Writer) error {
 	w := exportfile.NewWriter(to, node.Version, x.heldSince)
 	if err := x.run(ctx, cl, o, w.Write); err != nil {
@@ -168,19 +171,19 @@ func (x *exportRun) sealed(ctx context.Context, cl *asker, o ops.ExportOptions,
 
 // run passes the lines of an export to write. They are escaped for a terminal, also in a file:
 // people print files.
-func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
+func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOptions,
 	write func(ops.Line) error) error {
 	if o.FromCopies {
-		x.say("warning: a shard without an owner is read from a copy, which may lack the last " +
+		x.Say("warning: a shard without an owner is read from a copy, which may lack the last " +
 			"writes")
 	}
 	o.Progress = func(p ops.ExportProgress) {
 		x.Copied, x.noCode = p.Copied, p.NoCode
-		x.show("exported %d objects; shard %d of %d; %s", x.objects, p.Shard, p.Shards,
-			mib(p.Bytes))
+		x.Show("exported %d objects; shard %d of %d; %s", x.objects, p.Shard, p.Shards,
+			shell.MiB(p.Bytes))
 	}
 	o.Torn = func(object string) {
-		x.say("warning: a node of version 0.1.0 reads %s in parts, "+
+		x.Say("warning: a node of version 0.1.0 reads %s in parts, "+
 			"which may not be consistent with each other",
 			object)
 	}
@@ -194,7 +197,7 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 			if x.Missing++; m.Object == "" {
 				x.shards++
 			}
-			x.say("%s", oneLine(m.Error()))
+			x.Say("%s", shell.OneLine(m.Error()))
 			continue
 		}
 		if err == nil {
@@ -211,14 +214,14 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 		}
 	}
 	if several && x.objects > 0 && messagesMoved(before, readTraffic(ctx, cl)) {
-		x.say(messagesWarning)
+		x.Say(messagesWarning)
 	}
 	if x.Copied > 0 {
-		x.say("warning: %s had no owner: the latest writes may be missing",
-			plural(x.Copied, "shard"))
+		x.Say("warning: %s had no owner: the latest writes may be missing",
+			shell.Plural(x.Copied, "shard"))
 	}
 	if x.noCode {
-		x.say("the code and secrets of Workers are left out, because reading them takes the role " +
+		x.Say("the code and secrets of Workers are left out, because reading them takes the role " +
 			"admin; after an import, deploy the Workers again")
 	}
 	switch {
@@ -226,9 +229,9 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 	case o.Key != "":
 		return fmt.Errorf("object %s/%s has nothing stored", o.Class, o.Key)
 	case o.Class != "": // a misspelt class must not silently give an empty backup
-		x.say("no object of class %s has anything stored", o.Class)
+		x.Say("no object of class %s has anything stored", o.Class)
 	default:
-		x.say("no object has anything stored")
+		x.Say("no object has anything stored")
 	}
 	return nil
 }
@@ -237,15 +240,15 @@ func (x *exportRun) run(ctx context.Context, cl *asker, o ops.ExportOptions,
 func (x *exportRun) incomplete() error {
 	var lacks []string
 	if n := x.Missing - x.shards; n > 0 {
-		lacks = append(lacks, plural(n, "object"))
+		lacks = append(lacks, shell.Plural(n, "object"))
 	}
 	if x.shards > 0 {
-		lacks = append(lacks, plural(x.shards, "shard")+
+		lacks = append(lacks, shell.Plural(x.shards, "shard")+
 			" (--from-copies reads those that have no owner)")
 	}
 	if lacks == nil {
 		return nil
 	}
-	return fmt.Errorf("%s exported, but the export lacks %s", plural(x.objects, "object"),
+	return fmt.Errorf("%s exported, but the export lacks %s", shell.Plural(x.objects, "object"),
 		strings.Join(lacks, " and "))
 }

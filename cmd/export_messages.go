@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // An export reads one object after another. If it reads a receiver before a message has run, and
@@ -22,7 +24,7 @@ type traffic struct {
 const trafficTime = 5 * time.Second
 
 // readTraffic returns nil if the status is refused or late.
-func readTraffic(ctx context.Context, cl *asker) *traffic {
+func readTraffic(ctx context.Context, cl *shell.Asker) *traffic {
 	ctx, cancel := context.WithTimeout(ctx, trafficTime)
 	defer cancel()
 	s, err := cl.Status(ctx)

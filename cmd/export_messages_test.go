@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -24,7 +25,7 @@ func TestExportWarnsOfMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter(), actor.Define("Mailer",
 			func(_ context.Context, s *actor.State) (*mailer, error) { return &mailer{s}, nil }))
-		cl := &asker{Client: ops.New(c.Client(), []string{c.Node(0).Addr()}, time.Minute)}
+		cl := &shell.Asker{Client: ops.New(c.Client(), []string{c.Node(0).Addr()}, time.Minute)}
 		send := func(class string) {
 			if err := c.Client().Object("Mailer", "m").Call(t.Context(), "Send", class,
 				nil); err != nil {
@@ -34,7 +35,7 @@ func TestExportWarnsOfMessages(t *testing.T) {
 		}
 		export := func(what string, o ops.ExportOptions, warns bool, meanwhile func()) {
 			var notes strings.Builder
-			x := exportRun{progress: (&app{err: &notes}).newProgress()}
+			x := exportRun{Progress: (&shell.App{Err: &notes}).NewProgress()}
 			err := x.run(t.Context(), cl, o, func(ops.Line) error { meanwhile(); return nil })
 			if err != nil || strings.Contains(notes.String(), "stop the callers") != warns {
 				t.Errorf("%s: %v, %q; want a warning: %t", what, err, &notes, warns)

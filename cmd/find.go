@@ -14,12 +14,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (a *app) findCommand() *cobra.Command {
-	var f clientFlags
+func findCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var q actor.Query
 	var from, to string
 	var asJSON bool
@@ -34,10 +35,10 @@ Dates and times in other formats are rejected as ambiguous. Use double quotes to
 force a string.
 
 If there may be more results, the last line on stderr shows how to continue.`,
-		Example: fmt.Sprintf("  %s find Lot open --from 2030-01-01T00:00:00Z --limit 10", a.name),
-		Args:    exactly(2),
+		Example: fmt.Sprintf("  %s find Lot open --from 2030-01-01T00:00:00Z --limit 10", a.Name),
+		Args:    shell.Exactly(2),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().StringVar(&from, "from", "", "lower `bound`, inclusive")
 	c.Flags().StringVar(&to, "to", "", "upper `bound`, inclusive")
 	c.Flags().BoolVar(&q.Reverse, "reverse", false, "list in descending order")
@@ -50,18 +51,18 @@ If there may be more results, the last line on stderr shows how to continue.`,
 		q.Class, q.Index = args[0], args[1]
 		var err error
 		if q.From, err = parseBound(from); err != nil {
-			return usagef(c, "--from %s: %v", from, err)
+			return shell.Usagef(c, "--from %s: %v", from, err)
 		}
 		if q.To, err = parseBound(to); err != nil {
-			return usagef(c, "--to %s: %v", to, err)
+			return shell.Usagef(c, "--to %s: %v", to, err)
 		}
 		if q.Limit < 1 || q.Limit > index.MaxLimit {
-			return usagef(c, "--limit %d: want 1 to %d", q.Limit, index.MaxLimit)
+			return shell.Usagef(c, "--limit %d: want 1 to %d", q.Limit, index.MaxLimit)
 		}
 		if _, err := index.NewRequest(q); err != nil {
-			return usagef(c, "%s", queryFlags.Replace(err.Message))
+			return shell.Usagef(c, "%s", queryFlags.Replace(err.Message))
 		}
-		ctx, cl, done, err := f.dial(c, client.Options{})
+		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err
 		}
@@ -74,7 +75,7 @@ If there may be more results, the last line on stderr shows how to continue.`,
 		} else if err != nil {
 			return err
 		}
-		return a.writeFound(&q, found, asJSON)
+		return writeFound(a, &q, found, asJSON)
 	}
 	return c
 }
@@ -123,7 +124,7 @@ func boundText(by any) string {
 	return fmt.Sprint(by)
 }
 
-func (a *app) writeFound(q *actor.Query, found []actor.Found, asJSON bool) error {
+func writeFound(a *shell.App, q *actor.Query, found []actor.Found, asJSON bool) error {
 	type entry struct {
 		Object string     `json:"object"`
 		Key    string     `json:"key"`
@@ -149,7 +150,7 @@ func (a *app) writeFound(q *actor.Query, found []actor.Found, asJSON bool) error
 		out.Cursor = found[q.Limit-1].Cursor
 	}
 	if asJSON {
-		return writeJSON(a.out, out)
+		return shell.WriteJSON(a.Out, out)
 	}
 	var lines strings.Builder
 	for _, e := range out.Found {
@@ -160,11 +161,11 @@ func (a *app) writeFound(q *actor.Query, found []actor.Found, asJSON bool) error
 		fmt.Fprintf(&lines, "%s\t%s\t%s\n", cli.OnLine(e.Object), cli.OnLine(string(value)),
 			cli.OnLine(e.bound))
 	}
-	if _, err := io.WriteString(a.out, lines.String()); err != nil {
+	if _, err := io.WriteString(a.Out, lines.String()); err != nil {
 		return err
 	}
 	if out.Cursor != "" {
-		fmt.Fprintf(a.err, "there may be more: --cursor %s\n", out.Cursor)
+		fmt.Fprintf(a.Err, "there may be more: --cursor %s\n", out.Cursor)
 	}
 	return nil
 }

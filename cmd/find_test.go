@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 func TestFindCommand(t *testing.T) {
@@ -32,7 +33,7 @@ func TestFindCommand(t *testing.T) {
 		p := index.NewPage(r)
 		p.Entries = []index.Entry{{Position: append(r.From, "\x00a"...), Value: value}}
 		var out, notes strings.Builder
-		err := (&app{out: &out, err: &notes}).writeFound(&q, p.Found(), false)
+		err := writeFound((&shell.App{Out: &out, Err: &notes}), &q, p.Found(), false)
 		if err != nil || out.String() != "Lot/a\t{\"cents\":5}\t"+bound+"\n" ||
 			!strings.Contains(notes.String(), "--cursor "+p.Found()[0].Cursor) {
 			t.Errorf("got %q and %q, %v", &out, &notes, err)

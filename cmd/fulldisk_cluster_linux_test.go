@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -181,7 +182,7 @@ func TestClusterWithFullDisksServesAndRecovers(t *testing.T) {
 	h := startHoard(t, 3, "400m")
 	h.fillUp()
 	full := len(h.stored)
-	if o := cmdtest.Run(t, "doctor", "--server", h.nodes[0].Listen); o.Code != exitError ||
+	if o := cmdtest.Run(t, "doctor", "--server", h.nodes[0].Listen); o.Code != shell.ExitError ||
 		!strings.Contains(o.Stdout, "nearly full") || !strings.Contains(o.Stdout, "delete data") {
 		t.Errorf("doctor says:\n%s", o.Stdout)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/disktest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -97,7 +98,7 @@ func TestFullDisk(t *testing.T) {
 		t.Logf("the node ended %v after its disk was full", time.Since(began))
 		lines := strings.Split(strings.TrimSpace(p.Err.String()), "\n")
 		last := lines[len(lines)-1]
-		if code := p.Cmd.ProcessState.ExitCode(); code != exitError ||
+		if code := p.Cmd.ProcessState.ExitCode(); code != shell.ExitError ||
 			!strings.Contains(last, data) || !strings.Contains(last, "free some space") {
 			t.Errorf("exit code %d, and the last line should say what to do: %s", code, last)
 		}
@@ -151,6 +152,6 @@ func TestDoctorSeesNearlyFullDisk(t *testing.T) {
 	}
 	cmdtest.Eventually(t, "the doctor names the disk", func() bool {
 		o := cmdtest.Run(t, "doctor", "--server", at[0].Listen)
-		return o.Code == exitError && strings.Contains(o.Stdout, "nearly full")
+		return o.Code == shell.ExitError && strings.Contains(o.Stdout, "nearly full")
 	})
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
-func (a *app) gatewayCommand() *cobra.Command {
-	var f clientFlags
+func gatewayCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var web webFlags
 	var probes probeFlags
 	var workers workersFlags
@@ -26,23 +27,23 @@ func (a *app) gatewayCommand() *cobra.Command {
 The gateway discovers the cluster from the nodes in --server, and waits if it is
 not up yet. WebSockets stay open while nodes join and leave. Use --http to serve
 health probes and metrics.`,
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
-	f.addServers(c)
+	f.AddServers(c)
 	web.add(c, local.Addr(local.BasePort+local.WebOffset))
 	probes.add(c)
 	workers.add(c)
 	c.Flags().DurationVar(&drain, "drain-timeout", node.DefaultDrainTimeout,
 		"time limit for requests in flight when the gateway stops")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		outliveReaders()
-		a.err = newLogWriter(a.err)
-		log, err := a.logger(c)
+		shell.OutliveReaders()
+		a.Err = newLogWriter(a.Err)
+		log, err := a.Logger(c)
 		if err != nil {
 			return err
 		}
 		log = workers.redactLog(log)
-		if err := f.checkServers(c); err != nil {
+		if err := f.CheckServers(c); err != nil {
 			return err
 		}
 		if err := web.check(c); err != nil {
@@ -58,15 +59,15 @@ health probes and metrics.`,
 			debug.SetGCPercent(gcPercent)
 		}
 		defer exportSpans(log, workers.secrets)()
-		web.tls = f.tls
-		port, err := a.openWeb(web, log)
+		web.tls = f.TLS
+		port, err := openWeb(a, web, log)
 		if err != nil {
 			return err
 		}
-		if a.workers = workers.start(log, node.From{}); a.workers != nil {
-			defer a.workers.Close()
+		if a.Workers = workers.start(log, node.From{}); a.Workers != nil {
+			defer a.Workers.Close()
 		}
-		return port.serveWithProbes(c.Context(), probes, f.servers, drain, log)
+		return port.serveWithProbes(c.Context(), probes, f.Servers, drain, log)
 	}
 	return c
 }

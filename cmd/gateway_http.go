@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/transport/secure"
@@ -31,7 +32,7 @@ func (f *probeFlags) off() bool { return f.addr == "off" || f.addr == "" }
 
 func (f *probeFlags) check(c *cobra.Command) error {
 	if f.off() && f.secure != "" {
-		return usagef(c, "--http-tls needs --http")
+		return shell.Usagef(c, "--http-tls needs --http")
 	}
 	return nil
 }
@@ -67,8 +68,8 @@ func (p *webPort) serveWithProbes(ctx context.Context, f probeFlags, servers []s
 	g := &admin.Gateway{Version: node.Version, Client: p.client.Load, Web: p.metrics,
 		TLS: site.Config(), Draining: ctx.Done(), Logger: log,
 		Certificates: func() []secure.State { return append(p.certificates(), site.States()...) }}
-	if p.a.workers != nil {
-		g.Workers = p.a.workers.Follower()
+	if p.a.Workers != nil {
+		g.Workers = p.a.Workers.Follower()
 	}
 	wg.Go(func() { site.Watch(ctx) })
 	probing, stop := context.WithCancel(context.WithoutCancel(ctx))

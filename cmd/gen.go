@@ -6,9 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/gen"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func (a *app) genCommand() *cobra.Command {
+func genCommand(a *shell.App) *cobra.Command {
 	var o gen.Options
 	c := &cobra.Command{
 		Use:   "gen",
@@ -35,10 +36,10 @@ Then ` + "`go generate`" + ` runs the command, once the module has the tool:
     go mod edit -tool github.com/ringfence/ringfence/cmd/ringfence
     go mod tidy`,
 		Example: fmt.Sprintf(
-			"  %s gen\n  %s gen --package ./shop --type Cart,Stock --out shop/refs.go", a.name,
-			a.name,
+			"  %s gen\n  %s gen --package ./shop --type Cart,Stock --out shop/refs.go", a.Name,
+			a.Name,
 		),
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
 	fl := c.Flags()
 	fl.StringVar(&o.Dir, "package", ".", "the package's directory")
@@ -60,7 +61,7 @@ Then ` + "`go generate`" + ` runs the command, once the module has the tool:
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		changed, err := gen.Run(c.Context(), o)
 		for _, name := range changed {
-			if _, err := fmt.Fprintln(a.out, name); err != nil {
+			if _, err := fmt.Fprintln(a.Out, name); err != nil {
 				return err
 			}
 		}

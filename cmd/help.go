@@ -5,10 +5,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // manualURL is the prefix of links to the manual. An installed binary has no checkout to refer to.
-const manualURL = "https://" + module + "/blob/main/"
+const manualURL = "https://" + shell.Module + "/blob/main/"
 
 // manualPages lists the pages that the help links to, each with its commands.
 var manualPages = []struct{ page, commands string }{
@@ -78,12 +80,12 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 }
 
 // addHelp adds examples, synonyms and links to the manual.
-func (a *app) addHelp(root *cobra.Command) {
+func addHelp(a *shell.App, root *cobra.Command) {
 	linkPage(root, "README.md")
 	for _, c := range root.Commands() {
 		c.SuggestFor = synonyms[c.Name()]
 		if e := examples[c.Name()]; c.Example == "" && e != "" {
-			c.Example = "  " + a.name + " " + e
+			c.Example = "  " + a.Name + " " + e
 		}
 	}
 	for _, m := range manualPages {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
 )
 
@@ -18,7 +19,7 @@ func TestVersionFlagPrintsTheVersion(t *testing.T) {
 	if want := cmdtest.Run(t, "version").Stdout; o.Stdout != want {
 		t.Errorf("got %q, want %q", o.Stdout, want)
 	}
-	cmdtest.Run(t, "-v", "version").Want(t, exitUsage)
+	cmdtest.Run(t, "-v", "version").Want(t, shell.ExitUsage)
 }
 
 func TestTyposGetSuggestions(t *testing.T) {
@@ -47,17 +48,17 @@ func TestTyposGetSuggestions(t *testing.T) {
 		"version --colour":    "",
 	} {
 		var out strings.Builder
-		a := &app{name: "ringfence", out: &out, err: &out}
-		code := a.run(t.Context(), strings.Fields(args))
+		a := &shell.App{Name: "ringfence", Out: &out, Err: &out}
+		code := execute(t.Context(), a, strings.Fields(args))
 		got := strings.Join(spans(`did you mean (.*)\?`, out.String()), "")
-		if code != exitUsage || got != want {
+		if code != shell.ExitUsage || got != want {
 			t.Errorf("%s: want the suggestion %q, got exit code %d and %s", args, want, code, &out)
 		}
 	}
 }
 
 func TestHelpGroupsTheCommands(t *testing.T) {
-	for _, c := range (&app{name: "ringfence"}).root().Commands() {
+	for _, c := range newRoot((&shell.App{Name: "ringfence"})).Commands() {
 		if c.GroupID == "" && c.Name() != "version" && c.Name() != "completion" {
 			t.Errorf("%s is in no group", c.Name())
 		}
@@ -65,9 +66,9 @@ func TestHelpGroupsTheCommands(t *testing.T) {
 }
 
 func TestHelpLinksToPagesByURL(t *testing.T) {
-	a := &app{name: "ringfence"}
-	root := a.root()
-	root.AddCommand(storecmd.Commands(a.newShell())...)
+	a := &shell.App{Name: "ringfence"}
+	root := newRoot(a)
+	root.AddCommand(storecmd.Commands(newShell(a))...)
 	for queue := []*cobra.Command{root}; len(queue) > 0; queue = queue[1:] {
 		c := queue[0]
 		queue = append(queue, c.Commands()...)

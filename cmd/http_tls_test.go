@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
@@ -43,7 +44,7 @@ func TestCommandsReachAPortWithTLS(t *testing.T) {
 	}
 	for _, scheme := range []string{"http://", "https://"} {
 		runHere(t, "probe", scheme+http+"/healthz").Want(t, 0)
-		runHere(t, "probe", scheme+http+"/nothing").Want(t, exitError, "404")
+		runHere(t, "probe", scheme+http+"/nothing").Want(t, shell.ExitError, "404")
 	}
 	if o := runHere(t, "status", "--json", "--server", listen); !strings.Contains(o.Stdout,
 		`"http_url": "https://`+http+`"`) {

@@ -12,12 +12,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/overdue"
 )
 
-func (a *app) importCommand() *cobra.Command {
-	var f clientFlags
+func importCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var asJSON, skip, replace, hold bool
 	var db string
 	c := &cobra.Command{
@@ -50,10 +51,10 @@ FILE may also be a dump of objects from Cloudflare, with their SQL and old IDs.
 With --replace, the object keeps its keys and its alarm.`,
 		Example: fmt.Sprintf("  %s import export.jsonl\n  %s import export.jsonl.gz "+
 			"--skip-existing",
-			a.name, a.name),
-		Args: exactly(1),
+			a.Name, a.Name),
+		Args: shell.Exactly(1),
 	}
-	f.addForEach(c)
+	f.AddForEach(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.Flags().StringVar(&db, "db", "",
 		"import this SQLite `file`; the argument is then CLASS/KEY")
@@ -67,7 +68,7 @@ With --replace, the object keeps its keys and its alarm.`,
 		existing := ops.Refuse
 		switch {
 		case skip && replace:
-			return usagef(c, "--skip-existing and --replace: want only one of them")
+			return shell.Usagef(c, "--skip-existing and --replace: want only one of them")
 		case skip:
 			existing = ops.Skip
 		case replace:
@@ -77,7 +78,8 @@ With --replace, the object keeps its keys and its alarm.`,
 		if c.Flags().Changed("db") {
 			var err error
 			if object, err = actor.ParseID(args[0]); err != nil || db == "" {
-				return usagef(c, "--db %s %s: want a SQLite file, and then CLASS/KEY", db, args[0])
+				return shell.Usagef(c, "--db %s %s: want a SQLite file, and then CLASS/KEY", db,
+					args[0])
 			}
 		}
 		in, err := openImport(cmp.Or(db, args[0]), c.InOrStdin())
@@ -86,14 +88,14 @@ With --replace, the object keeps its keys and its alarm.`,
 		}
 		defer in.close()
 		in.databaseOf = object
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
 		late := overdue.Tally{}
 		var files bucketCheck
-		n, err := a.importFrom(c.Context(), cl, in, existing, hold, late, &files)
+		n, err := importFrom(c.Context(), a, cl, in, existing, hold, late, &files)
 		if err != nil {
 			return fmt.Errorf("%w; %s", err, importedText(&n))
 		}
@@ -108,24 +110,24 @@ With --replace, the object keeps its keys and its alarm.`,
 			if skip {
 				counts["skipped"] = n.Skipped
 			}
-			return writeJSON(a.out, counts)
+			return shell.WriteJSON(a.Out, counts)
 		}
-		fmt.Fprint(a.err, formatOverdue(late.List(), "now", hold))
+		fmt.Fprint(a.Err, formatOverdue(late.List(), "now", hold))
 		if hold {
-			fmt.Fprint(a.err, adviseResume(a.name))
+			fmt.Fprint(a.Err, adviseResume(a.Name))
 		}
-		_, err = fmt.Fprintln(a.out, importedText(&n))
+		_, err = fmt.Fprintln(a.Out, importedText(&n))
 		return err
 	}
 	return c
 }
 
-func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
+func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSource,
 	existing ops.Existing, hold bool, late overdue.Tally,
 	files *bucketCheck) (n ops.Imported, _ error) {
-	p := a.newProgress()
-	defer p.clear()
-	checked, err := a.prepareImport(ctx, cl, in, p, existing)
+	p := a.NewProgress()
+	defer p.Clear()
+	checked, err := prepareImport(ctx, a, cl, in, p, existing)
 	if err != nil {
 		return n, err
 	}
@@ -135,13 +137,13 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 			return n, err
 		}
 		if since = cmp.Or(checked.Time, in.modified, time.Now()); checked.Time.IsZero() {
-			p.say("warning: this export does not say when it was made, so resume --shift "+
+			p.Say("warning: this export does not say when it was made, so resume --shift "+
 				"counts from %s", since.UTC().Format(time.RFC3339))
 		}
 	}
 	if existing == ops.Replace {
 		err := cl.Pause(ctx, in.readLines(), func(n ops.Imported) {
-			p.show("held the alarms of %d of %d objects", n.Objects, checked.Objects)
+			p.Show("held the alarms of %d of %d objects", n.Objects, checked.Objects)
 		})
 		if err = cmp.Or(err, in.rewind()); err != nil {
 			return ops.Imported{Held: 1}, err
@@ -158,9 +160,9 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 		Overdue:   late.Add,
 		Progress: func(n ops.Imported) {
 			if n.Releasing {
-				p.show("stored %d objects; %d alarms are left to release", n.Objects, n.Held)
+				p.Show("stored %d objects; %d alarms are left to release", n.Objects, n.Held)
 			} else {
-				p.show("stored %d%s objects; %s", n.Objects, total, mib(n.Bytes))
+				p.Show("stored %d%s objects; %s", n.Objects, total, shell.MiB(n.Bytes))
 			}
 		},
 		Failed: func(line int, object string, err error) {
@@ -168,7 +170,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 				notEmpty, err = true, fmt.Errorf("%w, and differs from the file", err)
 			}
 			if last != nil {
-				p.say("%v", last)
+				p.Say("%v", last)
 			}
 			if last = fmt.Errorf("cannot import %s: %w", cli.OnLine(object), err); line > 0 {
 				last = fmt.Errorf("line %d: %w", line, last)
@@ -183,7 +185,7 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 		warnAbout(p, &checked)
 		return n, nil
 	case err != nil && last != nil:
-		p.say("%v", last)
+		p.Say("%v", last)
 	case err == nil:
 		err = last
 	}
@@ -200,22 +202,22 @@ func (a *app) importFrom(ctx context.Context, cl *asker, in *importSource,
 }
 
 // warnAbout says what an export may lack.
-func warnAbout(p *progress, s *exportfile.Summary) {
+func warnAbout(p *shell.Progress, s *exportfile.Summary) {
 	if s.Plain {
-		p.say("warning: cannot check that this export is complete; " +
+		p.Say("warning: cannot check that this export is complete; " +
 			"use export --out for one that can be checked")
 	}
 	if s.Missing > 0 {
-		p.say("warning: the export lacks objects or shards that could not be read: %d", s.Missing)
+		p.Say("warning: the export lacks objects or shards that could not be read: %d", s.Missing)
 	}
 	if s.Copied > 0 {
-		p.say("warning: the export read %s from a copy, which may lack the last writes",
-			plural(s.Copied, "shard"))
+		p.Say("warning: the export read %s from a copy, which may lack the last writes",
+			shell.Plural(s.Copied, "shard"))
 	}
 }
 
 func importedText(n *ops.Imported) string {
-	text := plural(n.Objects, "object") + " stored"
+	text := shell.Plural(n.Objects, "object") + " stored"
 	if n.Skipped > 0 {
 		text += fmt.Sprintf(", %d skipped", n.Skipped)
 	}

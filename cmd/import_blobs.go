@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -38,21 +39,21 @@ func (b *bucketCheck) noteBuckets(lines iter.Seq2[ops.Line, error]) iter.Seq2[op
 
 // reportFiles names each file that lacks a blob. That is no failure of the import: scripts for
 // version 0.3.0 import a bucket with one command, and its blobs with the next.
-func (b *bucketCheck) reportFiles(ctx context.Context, cl *asker, p *progress) {
+func (b *bucketCheck) reportFiles(ctx context.Context, cl *shell.Asker, p *shell.Progress) {
 	for _, bucket := range slices.Sorted(maps.Keys(b.buckets)) {
-		p.show("checking the files of bucket %q", bucket)
+		p.Show("checking the files of bucket %q", bucket)
 		for file, err := range cl.FindBrokenFiles(ctx, bucket) {
 			if err != nil {
-				p.say("warning: cannot check that the files of bucket %q have their blobs: %v",
+				p.Say("warning: cannot check that the files of bucket %q have their blobs: %v",
 					bucket, err)
 				break
 			}
 			b.broken++
-			p.say("warning: %s lacks a blob", file)
+			p.Say("warning: %s lacks a blob", file)
 		}
 	}
 	if b.broken > 0 {
-		p.say("warning: %s cannot be read; export the bucket again with this version and import "+
-			"it with --replace, or put the files again", plural(b.broken, "R2 file"))
+		p.Say("warning: %s cannot be read; export the bucket again with this version and import "+
+			"it with --replace, or put the files again", shell.Plural(b.broken, "R2 file"))
 	}
 }

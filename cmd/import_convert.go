@@ -13,12 +13,14 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/cmd/internal/convert"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
 // prepareImport checks the input, and converts a database or a dump.
-func (a *app) prepareImport(ctx context.Context, cl *asker, in *importSource, p *progress,
+func prepareImport(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSource,
+	p *shell.Progress,
 	existing ops.Existing) (s exportfile.Summary, err error) {
 	if in.databaseOf.IsZero() {
 		// --replace must not delete an object for which the file has only a part.
@@ -31,21 +33,21 @@ func (a *app) prepareImport(ctx context.Context, cl *asker, in *importSource, p 
 		return s, err
 	}
 	in.converted = x
-	steps := a.showSteps("checking the file")
+	steps := a.ShowSteps("checking the file")
 	if s.Dump {
 		err = x.AddDump(ctx, exportfile.NewReader(in).Lines(),
-			func(line int) { steps.setText("converted %d lines", line) })
+			func(line int) { steps.SetText("converted %d lines", line) })
 	} else if err = convertDatabase(ctx, cl, in, existing); err != nil {
 		err = fmt.Errorf("cannot import %s into %v: %w", cmp.Or(in.path, "standard input"),
 			in.databaseOf, err)
 	}
-	steps.stop()
+	steps.Stop()
 	var warnings []string
 	if err == nil && len(x.OldIDs) > 0 {
-		warnings, err = deploy.AcceptOldIDs(ctx, cl.conn, x.OldIDs)
+		warnings, err = deploy.AcceptOldIDs(ctx, cl.Conn, x.OldIDs)
 	}
 	for _, text := range append(warnings, x.Warnings...) {
-		p.say("warning: %s", text)
+		p.Say("warning: %s", text)
 	}
 	s.Objects, s.Plain = x.Objects, false // the advice to use export --out would not apply
 	return s, err
@@ -53,7 +55,7 @@ func (a *app) prepareImport(ctx context.Context, cl *asker, in *importSource, p 
 
 // convertDatabase adds the object's keys and alarm to its new database. An import replaces whole
 // objects, and would otherwise delete them.
-func convertDatabase(ctx context.Context, cl *asker, in *importSource,
+func convertDatabase(ctx context.Context, cl *shell.Asker, in *importSource,
 	existing ops.Existing) error {
 	id := in.databaseOf
 	now, err := cl.Inspect(ctx, id.String())
@@ -92,7 +94,7 @@ func convertDatabase(ctx context.Context, cl *asker, in *importSource,
 	return o.Finish(ctx)
 }
 
-func copyKeys(ctx context.Context, cl *asker, from actor.ID, to *convert.Object) error {
+func copyKeys(ctx context.Context, cl *shell.Asker, from actor.ID, to *convert.Object) error {
 	for q := (ops.StorageRequest{Object: from.String()}); ; {
 		page, err := cl.Storage(ctx, q)
 		if err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/convert"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // importSource is the input of an import.
@@ -70,7 +71,7 @@ func (s *importSource) close() {
 // check reads a sealed export to its end, and returns what is wrong with it. If always is set, it
 // does so with a plain one too. Otherwise a plain one is stored up to its first fault, as version
 // 0.1.0 does. Afterwards the source is read from its start again.
-func (s *importSource) check(ctx context.Context, p *progress,
+func (s *importSource) check(ctx context.Context, p *shell.Progress,
 	always bool) (exportfile.Summary, error) {
 	if s.file == nil {
 		s.Reader = untilDone(ctx, s.Reader)
@@ -91,7 +92,7 @@ func (s *importSource) check(ctx context.Context, p *progress,
 			break
 		}
 		r.Thorough = always || r.Sealed
-		p.show("checked %d objects", r.Objects)
+		p.Show("checked %d objects", r.Objects)
 	}
 	return r.Summary, s.rewind()
 }

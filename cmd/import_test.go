@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -176,7 +177,8 @@ func TestBackupFile(t *testing.T) {
 }
 
 func TestExitCodeOfChangeThatMayHaveRun(t *testing.T) {
-	if code := exitCode(fmt.Errorf("line 3: %w", ops.ErrMayHaveRun)); code != exitUnknown {
+	if code := shell.ExitCode(fmt.Errorf("line 3: %w",
+		ops.ErrMayHaveRun)); code != shell.ExitUnknown {
 		t.Errorf("got %d", code)
 	}
 }

@@ -13,9 +13,10 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/scaffold"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func (a *app) initCommand() *cobra.Command {
+func initCommand(a *shell.App) *cobra.Command {
 	var inGo, asJSON bool
 	c := &cobra.Command{
 		Use:   "init DIR",
@@ -30,19 +31,19 @@ The default is a Workers project in JavaScript, which has no dependencies.
 uses the clone or the version of Ringfence that this program was built from. To
 use another clone, first run:
 
-    go mod edit -replace ` + module + `=PATH`,
-		Example: fmt.Sprintf("  %[1]s init hello\n  %[1]s init shop --go", a.name),
-		Args:    exactly(1),
+    go mod edit -replace ` + shell.Module + `=PATH`,
+		Example: fmt.Sprintf("  %[1]s init hello\n  %[1]s init shop --go", a.Name),
+		Args:    shell.Exactly(1),
 	}
 	c.Flags().BoolVar(&inGo, "go", false, "create a Go program instead of a Workers project")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if strings.TrimSpace(args[0]) == "" {
-			return usagef(c, "DIR is empty: name a directory, or . for the current one")
+			return shell.Usagef(c, "DIR is empty: name a directory, or . for the current one")
 		}
 		dir := filepath.Clean(args[0])
 		kind, steps := scaffold.Worker, fmt.Sprintf(workerSteps, findWorkersCommand())
-		from := scaffold.FindSource(thisVersion().Module)
+		from := scaffold.FindSource(shell.ThisVersion().Module)
 		if inGo {
 			if kind, steps = scaffold.Go, goSteps; from == (scaffold.Source{}) {
 				steps = replaceStep + steps
@@ -54,9 +55,9 @@ use another clone, first run:
 				cli.Shown(dir), err)
 		}
 		if asJSON {
-			return writeJSON(a.out, map[string]any{"dir": dir, "files": files})
+			return shell.WriteJSON(a.Out, map[string]any{"dir": dir, "files": files})
 		}
-		_, err = fmt.Fprintf(a.out, "Created in %[1]s:\n  %[2]s\n\nTo run it:\n  cd %[1]s\n%[3]s",
+		_, err = fmt.Fprintf(a.Out, "Created in %[1]s:\n  %[2]s\n\nTo run it:\n  cd %[1]s\n%[3]s",
 			quotePath(dir), strings.Join(files, "\n  "), steps)
 		return err
 	}
@@ -70,7 +71,7 @@ From another terminal:
 `
 
 // replaceStep comes first if the program knows neither its clone nor its module's version.
-const replaceStep = "  go mod edit -replace " + module + "=PATH   # of your clone\n"
+const replaceStep = "  go mod edit -replace " + shell.Module + "=PATH   # of your clone\n"
 
 const goSteps = `  go mod tidy
   go test

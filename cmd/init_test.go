@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // The slow tests of cmd/workers and cmd/ringfence run the projects.
@@ -30,13 +31,13 @@ func TestInitLeavesExistingFilesAlone(t *testing.T) {
 	}
 	ignore := filepath.Join(dir, ".gitignore") // both kinds of project have one
 	before := page(t, ignore)
-	cmdtest.Run(t, "init", dir, "--go").Want(t, exitError, "not empty", "choose a new")
-	cmdtest.Run(t, "init", ignore).Want(t, exitError, "not a directory")
+	cmdtest.Run(t, "init", dir, "--go").Want(t, shell.ExitError, "not empty", "choose a new")
+	cmdtest.Run(t, "init", ignore).Want(t, shell.ExitError, "not a directory")
 	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil || page(t, ignore) != before {
 		t.Error("a refused init has changed the directory")
 	}
-	cmdtest.Run(t, "init", "").Want(t, exitUsage, "DIR is empty")
-	cmdtest.Run(t, "init").Want(t, exitUsage, "init DIR")
+	cmdtest.Run(t, "init", "").Want(t, shell.ExitUsage, "DIR is empty")
+	cmdtest.Run(t, "init").Want(t, shell.ExitUsage, "init DIR")
 }
 
 func TestInitPrintsAPathForTheShell(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -140,7 +141,7 @@ func TestManualOfOneNode(t *testing.T) {
 		"Cart/", "Sheet/", "Shop/", "Sheet/", "FROM item", "FROM cell")
 	t.Chdir(t.TempDir())
 	t.Setenv("RINGFENCE_SERVER", at[0].Listen)
-	t.Setenv(tlsEnv, "certs/admin/ann")
+	t.Setenv(shell.TLSEnv, "certs/admin/ann")
 	for _, line := range lines {
 		switch args := shellWords(t, ours.Replace(line)); {
 		case args[0] == "node":

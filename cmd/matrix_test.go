@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/secure"
@@ -106,7 +107,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 		for _, who := range columns {
 			var env []string
 			if dir := dirs[who]; dir != "" {
-				env = append(env, tlsEnv+"="+dir)
+				env = append(env, shell.TLSEnv+"="+dir)
 			}
 			allowed, output := getsThrough(t, args(), text, env...)
 			m.add(name, who, allowed, access.Commands[name].Allows(who), output)

@@ -8,13 +8,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (a *app) leaveCommand() *cobra.Command {
+func leaveCommand(a *shell.App) *cobra.Command {
 	var f changeFlags
 	c := &cobra.Command{
 		Use:   "leave [NODE]",
@@ -25,20 +26,20 @@ exits.
 NODE is an ID from "status". If you omit it, --server must name exactly one
 node, which then leaves. The command waits for up to --timeout; the node
 continues to leave even after that.`,
-		Args: between(0, 1),
+		Args: shell.Between(0, 1),
 	}
 	f.add(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if len(args) == 0 && len(f.servers) != 1 {
-			return usagef(c,
+		if len(args) == 0 && len(f.Servers) != 1 {
+			return shell.Usagef(c,
 				"cannot tell which node should leave: pass its ID, or exactly one --server")
 		}
-		return a.change(c, &f, "leave", args, "is leaving")
+		return changeMember(a, c, &f, "leave", args, "is leaving")
 	}
 	return c
 }
 
-func (a *app) removeCommand() *cobra.Command {
+func removeCommand(a *shell.App) *cobra.Command {
 	var f changeFlags
 	c := &cobra.Command{
 		Use:   "remove NODE",
@@ -49,50 +50,50 @@ on other nodes.
 NODE is an ID from "status". The command refuses to remove a node that is alive,
 or one that a shard needs for its majority. A removed node can rejoin only as a
 new node, with an empty --data directory.`,
-		Args: exactly(1),
+		Args: shell.Exactly(1),
 	}
 	f.add(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
-		return a.change(c, &f, "remove", args, "is being removed")
+		return changeMember(a, c, &f, "remove", args, "is being removed")
 	}
 	return c
 }
 
 // changeFlags are the flags of leave and remove.
 type changeFlags struct {
-	clientFlags
+	shell.ClientFlags
 	asJSON bool
 }
 
 func (f *changeFlags) add(c *cobra.Command) {
-	f.clientFlags.add(c)
+	f.ClientFlags.Add(c)
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print JSON")
 }
 
-// change asks the cluster to let a node leave or to remove it, and waits until the node is gone.
-func (a *app) change(c *cobra.Command, f *changeFlags, request string, args []string,
+// changeMember asks the cluster to let a node leave or to remove it, and waits until it is gone.
+func changeMember(a *shell.App, c *cobra.Command, f *changeFlags, request string, args []string,
 	doing string) error {
 	id := ""
 	if len(args) > 0 {
 		id = args[0]
 		if _, err := node.NodeRequest(id); err != nil {
-			return usagef(c, "%v", err)
+			return shell.Usagef(c, "%v", err)
 		}
 	}
-	ctx, cl, done, err := f.dial(c, client.Options{})
+	ctx, cl, done, err := f.Dial(c, client.Options{})
 	if err != nil {
 		return err
 	}
 	defer done()
-	d, err := a.letGo(ctx, cl, f.servers, request, id, doing)
+	d, err := letGo(ctx, a, cl, f.Servers, request, id, doing)
 	if err != nil {
 		return err
 	}
 	if f.asJSON {
-		return writeJSON(a.out, d)
+		return shell.WriteJSON(a.Out, d)
 	}
-	_, err = fmt.Fprintf(a.out, "node %s is gone; %s left, epoch %d\n", d.Node,
-		plural(d.Left, "node"), d.Epoch)
+	_, err = fmt.Fprintf(a.Out, "node %s is gone; %s left, epoch %d\n", d.Node,
+		shell.Plural(d.Left, "node"), d.Epoch)
 	return err
 }
 
@@ -105,9 +106,9 @@ type departure struct {
 
 // letGo does the work of change for the node with the given ID. An empty ID means the node at the
 // only server.
-func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, request, id,
+func letGo(ctx context.Context, a *shell.App, cl *client.Client, servers []string, request, id,
 	doing string) (departure, error) {
-	s, err := statusFrom(ctx, cl, servers)
+	s, err := shell.StatusFrom(ctx, cl, servers)
 	if err != nil {
 		return departure{}, err
 	}
@@ -143,7 +144,7 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 	say := func(text string) {
 		if text != said {
 			said = text
-			fmt.Fprintf(a.err, "node %s %s: %s\n", id, doing, text)
+			fmt.Fprintf(a.Err, "node %s %s: %s\n", id, doing, text)
 		}
 	}
 	for asked := false; ; {
@@ -153,7 +154,7 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 				return departure{}, err
 			}
 		}
-		if s, err = statusFrom(ctx, cl, others); err == nil &&
+		if s, err = shell.StatusFrom(ctx, cl, others); err == nil &&
 			!slices.ContainsFunc(s.Nodes, func(n node.NodeStatus) bool { return n.ID == id }) {
 			return departure{Node: id, Left: len(s.Nodes), Epoch: s.Epoch}, nil
 		}
@@ -181,19 +182,11 @@ func (a *app) letGo(ctx context.Context, cl *client.Client, servers []string, re
 
 // underWay returns what still delays the departure of a node.
 func underWay(s *node.Status, id string) string {
-	text := plural(len(s.Moves), "move") + " in progress"
+	text := shell.Plural(len(s.Moves), "move") + " in progress"
 	for _, n := range s.Nodes {
 		if n.ID != id && (n.State == "suspect" || n.State == "dead") {
 			text += fmt.Sprintf("; node %s does not answer", n.ID)
 		}
 	}
 	return text
-}
-
-func statusFrom(ctx context.Context, cl *client.Client, servers []string) (node.Status, error) {
-	s, err := ops.At(cl, servers...).Status(ctx)
-	if err != nil {
-		return node.Status{}, err
-	}
-	return *s, nil
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
@@ -31,8 +32,8 @@ func TestLeaveWhileNetworkFlaps(t *testing.T) {
 			var said strings.Builder
 			done := make(chan error, 1)
 			go func() {
-				a := &app{out: &said, err: &said}
-				_, err := a.letGo(ctx, c.Client(), servers, "leave", leaver, "is leaving")
+				a := &shell.App{Out: &said, Err: &said}
+				_, err := letGo(ctx, a, c.Client(), servers, "leave", leaver, "is leaving")
 				done <- err
 			}()
 			rnd := rand.New(rand.NewPCG(seed, 0))

@@ -19,11 +19,12 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/preview"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
-func (a *app) nodeCommand() *cobra.Command {
+func nodeCommand(a *shell.App) *cobra.Command {
 	var f nodeFlags
 	c := &cobra.Command{
 		Use:   "node --data DIR",
@@ -37,81 +38,81 @@ form a new cluster of several nodes, start all of them with --join and
 
 Without --tls, anyone who can reach the node can read and change all data. Read
 the security guide before you expose its ports.`,
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
 	f.add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := a.configure(c, &f); err != nil {
+		if err := configureNode(a, c, &f); err != nil {
 			return err
 		}
 		defer exportSpans(f.cfg.Logger, f.workers.secrets)()
-		if a.workers != nil {
-			defer a.workers.Close()
+		if a.Workers != nil {
+			defer a.Workers.Close()
 		}
-		return a.runNode(c, &f)
+		return runNode(a, c, &f)
 	}
 	return c
 }
 
-// configure makes the node's configuration from its flags.
-func (a *app) configure(c *cobra.Command, f *nodeFlags) error {
-	outliveReaders()
-	a.err = newLogWriter(a.err)
-	log, err := a.logger(c)
+// configureNode makes the node's configuration from its flags.
+func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
+	shell.OutliveReaders()
+	a.Err = newLogWriter(a.Err)
+	log, err := a.Logger(c)
 	if err != nil {
 		return err
 	}
 	log = f.workers.redactLog(log)
 	if f.cfg.Data == "" {
-		return usagef(c, "--data is missing: a node needs a directory of its own")
+		return shell.Usagef(c, "--data is missing: a node needs a directory of its own")
 	}
 	if err := f.backup.check(c); err != nil {
 		return err
 	}
 	f.backup.configure(&f.cfg)
 	if f.cfg.MovePause == 0 { // Config would take it for the default
-		return usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")
+		return shell.Usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")
 	}
 	if f.cfg.Quarantine == 0 {
 		f.cfg.Quarantine = time.Nanosecond // 0 means the default
 	}
 	if f.cfg.AdminToken, err = readToken(f.tokenFile); err != nil {
-		return usagef(c, "cannot read the token for /v1/admin/: %v", err)
+		return shell.Usagef(c, "cannot read the token for /v1/admin/: %v", err)
 	}
 	if i, err := os.Stat(f.tokenFile); err == nil && i.Mode().IsRegular() {
 		f.cfg.AdminTokenFile = f.tokenFile // a pipe can be read only once
 	}
 	if f.cfg.HTTP == "off" && f.cfg.HTTPTLS != "" {
-		return usagef(c, "--http-tls needs --http")
+		return shell.Usagef(c, "--http-tls needs --http")
 	}
 	f.cfg.HTTP = httpAddr(f.cfg.HTTP, f.cfg.Listen)
-	f.cfg.Logger, f.cfg.Authorize = log, a.front.Authorize
+	f.cfg.Logger, f.cfg.Authorize = log, a.Program.Authorize
 	f.cfg.ReplicasSet, f.cfg.ShardsSet = c.Flags().Changed("replicas"), c.Flags().Changed("shards")
 	if len(f.from.Servers) > 0 {
 		f.cfg.From = &f.from
 		// Calls of these classes go to the cluster.
-		a.classes = slices.DeleteFunc(a.classes, func(c actor.Class) bool {
+		a.Classes = slices.DeleteFunc(a.Classes, func(c actor.Class) bool {
 			return slices.Contains(f.from.Live, c.Name())
 		})
 	}
 	if f.controlled {
-		k := demo.NewControl(a.out)
-		f.cfg.Switch, a.classes = &k.Net, append(slices.Clone(a.classes), k.Class())
+		k := demo.NewControl(a.Out)
+		f.cfg.Switch, a.Classes = &k.Net, append(slices.Clone(a.Classes), k.Class())
 		go k.Run(c.InOrStdin())
 	}
 	if err := f.web.check(c); err != nil {
 		return err
 	}
-	f.cfg.Origins, f.cfg.Described = f.web.origins, a.described()
-	f.cfg.Stock = stockNames(a.front.Classes)
+	f.cfg.Origins, f.cfg.Described = f.web.origins, describeClasses(a)
+	f.cfg.Stock = shell.StockNames(a.Program.Classes)
 	f.web.tls = f.cfg.TLS
 	if err := f.workers.check(c); err != nil {
 		return err
 	}
-	if a.workers = f.workers.start(log, f.from); a.workers == nil {
+	if a.Workers = f.workers.start(log, f.from); a.Workers == nil {
 		return nil
 	}
-	f.cfg.Workers = a.workers.Follower()
+	f.cfg.Workers = a.Workers.Follower()
 	f.cfg.FetchUnrestricted = f.workers.fetch.rules == nil
 	f.workers.warnOnLoopback(log, &f.cfg)
 	f.workers.warnWithoutToken(log, &f.cfg)
@@ -140,7 +141,7 @@ func httpAddr(given, listen string) string {
 	return net.JoinHostPort(h, strconv.Itoa(port))
 }
 
-func (a *app) runNode(c *cobra.Command, f *nodeFlags) error {
+func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	cfg := f.cfg
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
@@ -155,29 +156,29 @@ func (a *app) runNode(c *cobra.Command, f *nodeFlags) error {
 				"the node did not stop in time; exiting",
 				"component", "node", "limit", cfg.DrainTimeout+local.StopLimit, "data", cfg.Data,
 			)
-			os.Exit(exitError)
+			os.Exit(shell.ExitError)
 		}
 	})
-	port, err := a.openWeb(f.web, cfg.Logger)
+	port, err := openWeb(a, f.web, cfg.Logger)
 	if err != nil {
 		return err
 	}
 	if port != nil {
 		cfg.Certificates, cfg.WebMetrics = port.site.States, port.metrics
 	}
-	classes, previews := a.classes, preview.New()
-	if a.workers != nil {
-		classes = append(slices.Clip(classes), a.workers.Classes()...)
+	classes, previews := a.Classes, preview.New()
+	if a.Workers != nil {
+		classes = append(slices.Clip(classes), a.Workers.Classes()...)
 		cfg.Preview = previews
 	}
 	n, err := node.New(cfg, classes...)
 	if err != nil {
 		return errors.Join(err, port.close())
 	}
-	if a.workers != nil {
-		a.workers.Node(n.Client(), n.Tail())
-		a.workers.SetClockCheck(n.ClockIsFar)
-		defer a.runPreviews(c.Context(), previews, f, n.Addr())()
+	if a.Workers != nil {
+		a.Workers.Node(n.Client(), n.Tail())
+		a.Workers.SetClockCheck(n.ClockIsFar)
+		defer runPreviews(c.Context(), a, previews, f, n.Addr())()
 	}
 	if port != nil {
 		port.events = n.Tail()
@@ -185,7 +186,7 @@ func (a *app) runNode(c *cobra.Command, f *nodeFlags) error {
 	go func() {
 		select {
 		case <-n.Serving():
-			fmt.Fprintf(a.out, "serving at %s\n", n.Addr())
+			fmt.Fprintf(a.Out, "serving at %s\n", n.Addr())
 		case <-stopped:
 			return
 		}
@@ -204,9 +205,9 @@ func (a *app) runNode(c *cobra.Command, f *nodeFlags) error {
 // readToken reads the operators' token from a file, or else from the environment; "" without one.
 func readToken(file string) (string, error) {
 	if file == "" {
-		token, given := os.LookupEnv(tokenEnv)
+		token, given := os.LookupEnv(shell.TokenEnv)
 		if token = strings.TrimSpace(token); given && token == "" {
-			return "", errors.New(tokenEnv + " is empty: set it to the token, or unset it")
+			return "", errors.New(shell.TokenEnv + " is empty: set it to the token, or unset it")
 		}
 		return token, nil
 	}

@@ -3,6 +3,7 @@ package cmd
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -60,7 +61,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.StringVar(
 		&f.tokenFile, "admin-token-file", "",
 		"`file` with the bearer token for /v1/admin/, read again when it changes (default: "+
-			tokenEnv+"); without a token, only this machine has access",
+			shell.TokenEnv+"); without a token, only this machine has access",
 	)
 	fl.IntVar(
 		&f.cfg.SnapshotRate, "snapshot-rate", node.DefaultSnapshotRate,
@@ -92,7 +93,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		"how long to keep the data of a removed replica",
 	)
 	f.backup.add(c)
-	addTLS(c, &f.cfg.TLS)
+	shell.AddTLS(c, &f.cfg.TLS)
 	f.web.add(c, "")
 	f.workers.add(c)
 	fl.StringVar(&f.workers.under, "workers-under", "", "what runs this node: up or dev")

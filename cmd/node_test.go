@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // TestToken: the file comes before the environment, and an empty secret is a mistake.
@@ -19,14 +21,14 @@ func TestToken(t *testing.T) {
 		{" ", "", "", "RINGFENCE_TOKEN is empty"},
 		{"", file + "-2", "", "no such file"},
 	} {
-		t.Setenv(tokenEnv, c.env)
+		t.Setenv(shell.TokenEnv, c.env)
 		token, err := readToken(c.file)
 		if token != c.want || (err == nil) != (c.mistake == "") ||
 			err != nil && !strings.Contains(err.Error(), c.mistake) {
 			t.Errorf("%+v: got %q, %v", c, token, err)
 		}
 	}
-	if err := os.Unsetenv(tokenEnv); err != nil {
+	if err := os.Unsetenv(shell.TokenEnv); err != nil {
 		t.Fatal(err)
 	}
 	if token, err := readToken(""); token != "" || err != nil {

@@ -7,18 +7,18 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func (a *app) objectsCommand() *cobra.Command {
-	var f clientFlags
+func objectsCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var q node.ObjectsRequest
 	var asJSON, long bool
 	c := &cobra.Command{
@@ -30,10 +30,10 @@ them.
 If there are more results, the last line on stderr shows how to continue. A
 cursor stays valid while objects are created and deleted: an object that exists
 throughout is listed exactly once.`,
-		Example: fmt.Sprintf("  %s objects Counter --prefix user/ --limit 100", a.name),
-		Args:    exactly(1),
+		Example: fmt.Sprintf("  %s objects Counter --prefix user/ --limit 100", a.Name),
+		Args:    shell.Exactly(1),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().StringVar(&q.Prefix, "prefix", "", "only objects whose keys begin with this `text`")
 	c.Flags().IntVar(&q.Limit, "limit", node.ObjectsDefault,
 		fmt.Sprintf("how many to list, at most %d", node.ObjectsMax))
@@ -44,15 +44,15 @@ throughout is listed exactly once.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		q.Class = args[0]
 		if err := actor.ValidateClass(q.Class); err != nil {
-			return usagef(c, "%v", err)
+			return shell.Usagef(c, "%v", err)
 		}
-		if err := checkPrefix(c, q.Prefix); err != nil {
+		if err := shell.CheckPrefix(c, q.Prefix); err != nil {
 			return err
 		}
 		if q.Limit < 1 || q.Limit > node.ObjectsMax {
-			return usagef(c, "--limit %d: want 1 to %d", q.Limit, node.ObjectsMax)
+			return shell.Usagef(c, "--limit %d: want 1 to %d", q.Limit, node.ObjectsMax)
 		}
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
@@ -62,12 +62,12 @@ throughout is listed exactly once.`,
 			return err
 		}
 		if long {
-			if err := a.summarize(c.Context(), cl, found.Objects); err != nil {
+			if err := summarizeObjects(c.Context(), a, cl, found.Objects); err != nil {
 				return err
 			}
 		}
 		if asJSON {
-			return writeJSON(a.out, found)
+			return shell.WriteJSON(a.Out, found)
 		}
 		var lines strings.Builder
 		if long {
@@ -77,49 +77,31 @@ throughout is listed exactly once.`,
 				lines.WriteString(cli.OnLine(o.Object) + "\n")
 			}
 		}
-		if _, err := io.WriteString(a.out, lines.String()); err != nil {
+		if _, err := io.WriteString(a.Out, lines.String()); err != nil {
 			return err
 		}
 		if len(found.Objects) == 0 && len(found.Serving) == 0 {
-			fmt.Fprintf(a.err, "no node serves class %s, and none of its objects is stored\n",
+			fmt.Fprintf(a.Err, "no node serves class %s, and none of its objects is stored\n",
 				q.Class)
 		}
 		if found.Copied > 0 {
-			a.sayCopied()
+			sayCopied(a)
 		}
 		if found.Cursor != "" {
-			fmt.Fprintf(a.err, "there are more: --cursor %s\n", found.Cursor)
+			fmt.Fprintf(a.Err, "there are more: --cursor %s\n", found.Cursor)
 		}
 		return nil
 	}
 	return c
 }
 
-// checkPrefix refuses a prefix that is not UTF-8. JSON encoding would alter it, and it would match
-// other objects.
-func checkPrefix(c *cobra.Command, prefix string) error {
-	if !utf8.ValidString(prefix) {
-		return usagef(c, "--prefix %q: object keys must be valid UTF-8", prefix)
-	}
-	return nil
-}
-
 // sayCopied warns that the data came from a copy and not from the owner.
-func (a *app) sayCopied() {
-	fmt.Fprintln(a.err, "some shards have no owner: their latest writes may be missing")
+func sayCopied(a *shell.App) {
+	fmt.Fprintln(a.Err, "some shards have no owner: their latest writes may be missing")
 }
 
-// objectArgument reads the only argument of a command about one object.
-func objectArgument(c *cobra.Command, args []string) (string, error) {
-	id, err := actor.ParseID(args[0])
-	if err != nil {
-		return "", usagef(c, "%v", err)
-	}
-	return id.String(), nil
-}
-
-func (a *app) inspectCommand() *cobra.Command {
-	var f clientFlags
+func inspectCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var q ops.InspectRequest
 	var asJSON bool
 	c := &cobra.Command{
@@ -129,22 +111,22 @@ func (a *app) inspectCommand() *cobra.Command {
 pending outgoing messages, without waking it. Failing schedules and messages
 come first, with their number of attempts and last error. For a run of a flow,
 it also shows the state and every step.`,
-		Example: fmt.Sprintf("  %s inspect Counter/hello", a.name),
-		Args:    exactly(1),
+		Example: fmt.Sprintf("  %s inspect Counter/hello", a.Name),
+		Args:    shell.Exactly(1),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().IntVar(&q.Limit, "limit", ops.InspectDefault,
 		fmt.Sprintf("how many schedules, and how many messages, to list; at most %d",
 			ops.InspectMax))
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		if q.Object, err = objectArgument(c, args); err != nil {
+		if q.Object, err = shell.ObjectArgument(c, args); err != nil {
 			return err
 		}
 		if q.Limit < 1 || q.Limit > ops.InspectMax {
-			return usagef(c, "--limit %d: want 1 to %d", q.Limit, ops.InspectMax)
+			return shell.Usagef(c, "--limit %d: want 1 to %d", q.Limit, ops.InspectMax)
 		}
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
@@ -154,9 +136,9 @@ it also shows the state and every step.`,
 			return err
 		}
 		if asJSON {
-			return writeJSON(a.out, i)
+			return shell.WriteJSON(a.Out, i)
 		}
-		return writeInspection(a.out, i)
+		return writeInspection(a.Out, i)
 	}
 	return c
 }
@@ -180,7 +162,8 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	if i.Partial {
 		least = "at least "
 	}
-	row("stored", "%s%s, %s", least, plural(i.Keys, "key"), plural(int(i.Bytes), "byte"))
+	row("stored", "%s%s, %s", least, shell.Plural(i.Keys, "key"), shell.Plural(int(i.Bytes),
+		"byte"))
 	if i.Database > 0 {
 		row("database", "%d bytes", i.Database)
 	}
@@ -239,8 +222,8 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	return t.Flush()
 }
 
-func (a *app) storageCommand() *cobra.Command {
-	var f clientFlags
+func storageCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var prefix string
 	var asJSON bool
 	c := &cobra.Command{
@@ -252,23 +235,23 @@ Each line has a key, a tab and a JSON value. Values that JSON cannot represent
 are tagged as in an export, for example {"$bytes":"aGk="}. The data is read in
 consistent snapshots of 4 MiB; use "export" for a single snapshot of a larger
 object.`,
-		Example: fmt.Sprintf("  %s storage Map/settings --prefix user/", a.name),
-		Args:    exactly(1),
+		Example: fmt.Sprintf("  %s storage Map/settings --prefix user/", a.Name),
+		Args:    shell.Exactly(1),
 	}
-	f.addForEach(c)
+	f.AddForEach(c)
 	c.Flags().StringVar(&prefix, "prefix", "", "only keys that begin with this `text`")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		object, err := objectArgument(c, args)
+		object, err := shell.ObjectArgument(c, args)
 		if err != nil {
 			return err
 		}
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		out := storageWriter{w: a.out, asJSON: asJSON}
+		out := storageWriter{w: a.Out, asJSON: asJSON}
 		q := node.StorageRequest{Object: object, Prefix: node.Text(prefix)}
 		for {
 			page, err := cl.Storage(c.Context(), q)
@@ -276,7 +259,7 @@ object.`,
 				return err
 			}
 			if page.Copied && q.From == "" {
-				a.sayCopied()
+				sayCopied(a)
 			}
 			if err := out.page(page); err != nil || page.Next == nil {
 				return err

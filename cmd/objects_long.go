@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
 
-// summarize gives each object its summary, as far as the nodes have one.
-func (a *app) summarize(ctx context.Context, cl *asker, objects []ops.Object) error {
+// summarizeObjects gives each object its summary, as far as the nodes have one.
+func summarizeObjects(ctx context.Context, a *shell.App, cl *shell.Asker,
+	objects []ops.Object) error {
 	missing := 0
 	for page := range slices.Chunk(objects, ops.SummariesMax) {
 		names := make([]string, len(page))
@@ -36,8 +38,8 @@ func (a *app) summarize(ctx context.Context, cl *asker, objects []ops.Object) er
 		}
 	}
 	if missing > 0 {
-		fmt.Fprintf(a.err, "no details of %s: a node does not answer or runs version 0.1.0, or "+
-			"Authorize refuses\n", plural(missing, "object"))
+		fmt.Fprintf(a.Err, "no details of %s: a node does not answer or runs version 0.1.0, or "+
+			"Authorize refuses\n", shell.Plural(missing, "object"))
 	}
 	return nil
 }
@@ -75,7 +77,7 @@ func alarmCell(s *ops.Summary) string {
 	case s.AlarmHeld:
 		return due + " (held by an import)"
 	case s.Alarm.Failures > 0:
-		return fmt.Sprintf("%s (failed %s)", due, plural(s.Alarm.Failures, "time"))
+		return fmt.Sprintf("%s (failed %s)", due, shell.Plural(s.Alarm.Failures, "time"))
 	}
 	return due
 }

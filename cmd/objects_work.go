@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -78,7 +79,7 @@ func countOfWork(all, failing, shown int) string {
 
 func writeAttempts(row func(name, format string, args ...any), a ops.Attempts) {
 	if a.Tries > 0 {
-		row("", "  failed %s since %s, next try at %s", plural(a.Tries, "time"),
+		row("", "  failed %s since %s, next try at %s", shell.Plural(a.Tries, "time"),
 			a.Since.Format(time.RFC3339), a.Next.Format(time.RFC3339))
 	}
 	if a.LastError != "" {

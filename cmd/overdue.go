@@ -6,6 +6,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store/overdue"
 )
 
@@ -23,7 +24,7 @@ func formatOverdue(counts []overdue.Count, when string, held bool) string {
 	}
 	fmt.Fprintf(&b, "This work is overdue. It runs %s, even if it has run before:\n", when)
 	if expiries := writeOverdueTable(&b, counts); expiries > 0 {
-		fmt.Fprintf(&b, "Expiry deletes %s.\n", plural(expiries, "object"))
+		fmt.Fprintf(&b, "Expiry deletes %s.\n", shell.Plural(expiries, "object"))
 	}
 	b.WriteString("With --hold, it would wait until you resume it.\n")
 	return b.String()

@@ -2,7 +2,6 @@ package cmd
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
@@ -22,18 +22,18 @@ const (
 
 // probeCommand asks a node's /readyz or /healthz. It is for container images that have no other
 // program to do so.
-func (a *app) probeCommand() *cobra.Command {
+func probeCommand(a *shell.App) *cobra.Command {
 	return &cobra.Command{
 		Use:    "probe URL",
 		Short:  "Check that a URL, such as http://127.0.0.1:7422/readyz, returns status 200",
-		Args:   exactly(1),
+		Args:   shell.Exactly(1),
 		Hidden: true,
 		RunE: func(c *cobra.Command, args []string) error {
 			ctx, cancel := context.WithTimeout(c.Context(), probeTime)
 			defer cancel()
 			r, err := http.NewRequestWithContext(ctx, http.MethodGet, args[0], nil)
 			if err != nil {
-				return usagef(c, "%v", err)
+				return shell.Usagef(c, "%v", err)
 			}
 			resp, err := probe(r)
 			if err != nil {
@@ -45,7 +45,7 @@ func (a *app) probeCommand() *cobra.Command {
 			if resp.StatusCode != http.StatusOK {
 				return fmt.Errorf("%s: %s", resp.Status, text)
 			}
-			_, printErr := fmt.Fprintln(a.out, text)
+			_, printErr := fmt.Fprintln(a.Out, text)
 			return errors.Join(err, printErr)
 		},
 	}
@@ -57,22 +57,15 @@ func probe(r *http.Request) (*http.Response, error) {
 	if !origin.IsLocal(r.URL.Hostname()) {
 		return http.DefaultClient.Do(r)
 	}
-	resp, err := anyCertificate().Do(r)
+	resp, err := shell.AnyCertificate().Do(r)
 	if err != nil || resp.StatusCode != http.StatusBadRequest || r.URL.Scheme != "http" {
 		return resp, err
 	}
 	again := r.Clone(r.Context()) // a port with TLS answers plain requests with 400
 	again.URL.Scheme = "https"
-	if encrypted, err := anyCertificate().Do(again); err == nil {
+	if encrypted, err := shell.AnyCertificate().Do(again); err == nil {
 		_ = resp.Body.Close()
 		return encrypted, nil
 	}
 	return resp, nil
-}
-
-// anyCertificate returns a client for probes and metrics, which need no secret. It does not check
-// the certificate of --http-tls: that has a name for browsers, not the address that commands use.
-func anyCertificate() *http.Client {
-	return &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment,
-		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 }

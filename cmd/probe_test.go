@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 func TestProbe(t *testing.T) {
@@ -16,7 +17,7 @@ func TestProbe(t *testing.T) {
 	}))
 	defer s.Close()
 	cmdtest.Run(t, "probe", s.URL+"/healthz").Want(t, 0)
-	cmdtest.Run(t, "probe", s.URL+"/readyz").Want(t, exitError,
+	cmdtest.Run(t, "probe", s.URL+"/readyz").Want(t, shell.ExitError,
 		"503 Service Unavailable: no ring yet")
-	cmdtest.Run(t, "probe", "http://a b").Want(t, exitUsage)
+	cmdtest.Run(t, "probe", "http://a b").Want(t, shell.ExitUsage)
 }

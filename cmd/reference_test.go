@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
 )
 
@@ -86,16 +87,16 @@ func sameSet(t *testing.T, what string, documented, actual []string) {
 // userCommands returns the commands that the help shows, by name. One workload stands for bench,
 // and one shell for completion.
 func userCommands(t *testing.T) map[string]*cobra.Command {
-	unsetenv(t, serverEnv)
-	unsetenv(t, tlsEnv)
+	unsetenv(t, shell.ServerEnv)
+	unsetenv(t, shell.TLSEnv)
 	all := map[string]*cobra.Command{}
-	a := &app{name: "ringfence"}
-	root := a.root()
-	root.AddCommand(storecmd.Commands(a.newShell())...) // this test does not link Workers
+	a := &shell.App{Name: "ringfence"}
+	root := newRoot(a)
+	root.AddCommand(storecmd.Commands(newShell(a))...) // this test does not link Workers
 	var addLeaves func(*cobra.Command)
 	addLeaves = func(c *cobra.Command) {
 		if !c.HasSubCommands() || c.Name() == "runs" {
-			all[strings.TrimPrefix(c.CommandPath(), a.name+" ")] = c
+			all[strings.TrimPrefix(c.CommandPath(), a.Name+" ")] = c
 		}
 		for _, sub := range c.Commands() {
 			addLeaves(sub)
@@ -246,7 +247,7 @@ func TestReferenceHasEveryVariable(t *testing.T) {
 	text := page(t, "docs/reference.md")
 	documented := firstColumn(t, text, "variables", codeSpan)
 	sameSet(t, "variable", documented, used)
-	root := (&app{name: "ringfence"}).root()
+	root := newRoot((&shell.App{Name: "ringfence"}))
 	for _, name := range documented {
 		if len(strays(root, []string{name + "=x"})) > 0 {
 			t.Errorf("the manual has %s, but commands warn that it has no effect", name)

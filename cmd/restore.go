@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/restore"
@@ -20,7 +21,7 @@ type restoreFlags struct {
 	notes    []string // about the choice of the cluster
 }
 
-func (a *app) restoreCommand() *cobra.Command {
+func restoreCommand(a *shell.App) *cobra.Command {
 	var f restoreFlags
 	c := &cobra.Command{
 		Use:   "restore",
@@ -41,8 +42,8 @@ With --if-empty, it can run before every start of a node, for example as an init
 container. If several nodes do this, add --pod, --peers and --bootstrap-expect;
 otherwise each forms a separate cluster.`,
 		Example: fmt.Sprintf("  %[1]s restore --data new --from /mnt/backup --at 10m\n"+
-			"  %[1]s restore --data new --survivors /var/lib/ringfence", a.name),
-		Args: exactly(0),
+			"  %[1]s restore --data new --survivors /var/lib/ringfence", a.Name),
+		Args: shell.Exactly(0),
 	}
 	addKeyFlag(c)
 	f.ifEmpty.add(c)
@@ -77,12 +78,12 @@ otherwise each forms a separate cluster.`,
 			return err
 		}
 		if f.ifEmpty.on {
-			return a.restoreIfEmpty(c, &f)
+			return restoreIfEmpty(a, c, &f)
 		}
 		if err := f.openSource(c); err != nil {
 			return err
 		}
-		return a.restore(c, &f)
+		return runRestore(a, c, &f)
 	}
 	return c
 }
@@ -92,23 +93,23 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 	cfg, given := &f.cfg, c.Flags().Changed
 	switch {
 	case cfg.Data == "":
-		return usagef(c, "--data is required: the empty directory to fill")
+		return shell.Usagef(c, "--data is required: the empty directory to fill")
 	case f.from == "" && len(cfg.Survivors) == 0:
-		return usagef(c, "want --from URL, --survivors DIR, or both")
+		return shell.Usagef(c, "want --from URL, --survivors DIR, or both")
 	case f.at != "" && len(cfg.Survivors) > 0:
-		return usagef(c, "--at and --survivors: survivors have only their last state; "+
+		return shell.Usagef(c, "--at and --survivors: survivors have only their last state; "+
 			"for a moment, use --from alone")
 	case given(keyFlag) && f.from == "":
-		return usagef(c, "--%s needs --from", keyFlag)
+		return shell.Usagef(c, "--%s needs --from", keyFlag)
 	case given("shards") && (cfg.Shards < 1 || cfg.Shards > ring.MaxShards):
-		return usagef(c, "--shards %d: want 1 to %d", cfg.Shards, ring.MaxShards)
+		return shell.Usagef(c, "--shards %d: want 1 to %d", cfg.Shards, ring.MaxShards)
 	case given("replicas") && (cfg.Replicas < 1 || cfg.Replicas > ring.MaxReplicas):
-		return usagef(c, "--replicas %d: want 1 to %d", cfg.Replicas, ring.MaxReplicas)
+		return shell.Usagef(c, "--replicas %d: want 1 to %d", cfg.Replicas, ring.MaxReplicas)
 	case given("timing") && cfg.Timing != "lan" && cfg.Timing != "slow":
-		return usagef(c, "--timing %s: want lan or slow", cfg.Timing)
+		return shell.Usagef(c, "--timing %s: want lan or slow", cfg.Timing)
 	}
 	if cfg.At, err = backup.ParseWhen(f.at, time.Now()); err != nil {
-		return usagef(c, "--at: %v", err)
+		return shell.Usagef(c, "--at: %v", err)
 	}
 	return f.ifEmpty.check(c)
 }
@@ -120,14 +121,14 @@ func (f *restoreFlags) openSource(c *cobra.Command) (err error) {
 			return err
 		}
 		if f.cfg.Bucket, err = openBucket(c, f.from); err != nil {
-			return usagef(c, "--from: %v", err)
+			return shell.Usagef(c, "--from: %v", err)
 		}
 	}
 	return nil
 }
 
-func (a *app) restore(c *cobra.Command, f *restoreFlags) error {
-	log, err := a.logger(c)
+func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
+	log, err := a.Logger(c)
 	if err != nil {
 		return err
 	}
@@ -135,13 +136,13 @@ func (a *app) restore(c *cobra.Command, f *restoreFlags) error {
 	if f.cfg.Store.Logger = log; !c.Flags().Changed("log-level") {
 		f.cfg.Store.Logger = slog.New(slog.DiscardHandler)
 	}
-	step := a.showSteps("finding what to restore")
-	f.cfg.Progress = step.setShare
+	step := a.ShowSteps("finding what to restore")
+	f.cfg.Progress = step.SetShare
 	f.cfg.Store.Fatal = func(msg string) { // the process ends when this returns
-		step.say("ringfence: cannot restore: %s; no node starts on it until you repeat this", msg)
+		step.Say("ringfence: cannot restore: %s; no node starts on it until you repeat this", msg)
 	}
 	r, err := restore.Run(c.Context(), f.cfg)
-	if step.stop(); err == nil {
+	if step.Stop(); err == nil {
 		r.Notes = append(f.notes, r.Notes...)
 	}
 	switch {
@@ -150,7 +151,7 @@ func (a *app) restore(c *cobra.Command, f *restoreFlags) error {
 	case err != nil:
 		return err
 	case f.asJSON:
-		return writeJSON(a.out, r)
+		return shell.WriteJSON(a.Out, r)
 	}
-	return a.writeRestored(r, &f.cfg)
+	return writeRestored(a, r, &f.cfg)
 }

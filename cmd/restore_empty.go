@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/pods"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup"
@@ -36,7 +37,7 @@ func (f *emptyFlags) add(c *cobra.Command) {
 		"with --pod: the nodes' --listen `addresses`, or a name that resolves to all of them")
 	fl.IntVar(&f.founders, "bootstrap-expect", 0,
 		"with --pod: the `number` given to the nodes' --bootstrap-expect")
-	addTLS(c, &f.tls)
+	shell.AddTLS(c, &f.tls)
 }
 
 func (f *emptyFlags) check(c *cobra.Command) error {
@@ -45,13 +46,15 @@ func (f *emptyFlags) check(c *cobra.Command) error {
 		return nil
 	}
 	if !f.on || f.pod == "" || f.founders < 1 {
-		return usagef(c, "a pod needs all of --if-empty, --pod, --peers and --bootstrap-expect; "+
-			"other restores take no --tls")
+		return shell.Usagef(c,
+			"a pod needs all of --if-empty, --pod, --peers and --bootstrap-expect; "+
+				"other restores take no --tls")
 	}
 	if _, ok := pods.ParseOrdinal(f.pod); !ok {
-		return usagef(c, "--pod %q: want a name that ends in its number, such as shop-0", f.pod)
+		return shell.Usagef(c, "--pod %q: want a name that ends in its number, such as shop-0",
+			f.pod)
 	}
-	return checkAddrs(c, "--peers", f.peers)
+	return shell.CheckAddrs(c, "--peers", f.peers)
 }
 
 // skippedRestore says why --if-empty has restored nothing.
@@ -60,7 +63,7 @@ type skippedRestore struct {
 	Reason  string `json:"reason"`
 }
 
-func (a *app) restoreIfEmpty(c *cobra.Command, f *restoreFlags) error {
+func restoreIfEmpty(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	state, err := store.InspectTarget(f.cfg.Data, f.cfg.Store)
 	if err != nil {
 		return err
@@ -70,9 +73,9 @@ func (a *app) restoreIfEmpty(c *cobra.Command, f *restoreFlags) error {
 			return fmt.Errorf("cannot finish the interrupted restore in %s: %s; if that is "+
 				"right, empty the directory", f.cfg.Data, reason)
 		} else if f.asJSON {
-			return writeJSON(a.out, skippedRestore{code, reason})
+			return shell.WriteJSON(a.Out, skippedRestore{code, reason})
 		}
-		_, err := fmt.Fprintf(a.out, "nothing was restored: %s\n", reason)
+		_, err := fmt.Fprintf(a.Out, "nothing was restored: %s\n", reason)
 		return err
 	}
 	// The bucket comes last, so that its outage keeps no node from restarting or joining.
@@ -80,7 +83,7 @@ func (a *app) restoreIfEmpty(c *cobra.Command, f *restoreFlags) error {
 		return skip("not-empty", f.cfg.Data+" is not empty")
 	}
 	if f.ifEmpty.pod != "" {
-		if step, err := a.awaitPeers(c.Context(), &f.ifEmpty); err != nil {
+		if step, err := awaitPeers(c.Context(), a, &f.ifEmpty); err != nil {
 			return err
 		} else if step == pods.Join {
 			return skip("joins", f.ifEmpty.pod+" gets its data from the other nodes")
@@ -101,7 +104,7 @@ func (a *app) restoreIfEmpty(c *cobra.Command, f *restoreFlags) error {
 		}
 		f.cfg.Cluster, f.notes = choice.Only(), choice.Notes()
 	}
-	return a.restore(c, f)
+	return runRestore(a, c, f)
 }
 
 // checkMounted refuses a directory that does not exist, which a bucket lists as empty.
@@ -117,7 +120,7 @@ func checkMounted(url string) error {
 }
 
 // awaitPeers asks the other nodes until their answers allow a decision.
-func (a *app) awaitPeers(ctx context.Context, f *emptyFlags) (_ pods.Step, err error) {
+func awaitPeers(ctx context.Context, a *shell.App, f *emptyFlags) (_ pods.Step, err error) {
 	var security tcp.Security
 	if f.tls != "" {
 		if security, err = secure.Open(f.tls, nil); err != nil {
@@ -127,17 +130,17 @@ func (a *app) awaitPeers(ctx context.Context, f *emptyFlags) (_ pods.Step, err e
 	ordinal, _ := pods.ParseOrdinal(f.pod) // check has tried it
 	wanted := "a cluster"
 	if ordinal == 0 {
-		wanted += fmt.Sprintf(", or for %s without one", plural(f.founders-1, "node"))
+		wanted += fmt.Sprintf(", or for %s without one", shell.Plural(f.founders-1, "node"))
 	}
-	for p, said := a.newProgress(), (time.Time{}); ; {
+	for p, said := a.NewProgress(), (time.Time{}); ; {
 		view, silent := pods.AskPeers(ctx, f.peers, security)
 		if step := pods.ChooseStep(ordinal, f.founders, view); step != pods.Wait {
 			return step, context.Cause(ctx)
 		}
 		if time.Since(said) >= retryCausePause {
 			said = time.Now()
-			if p.say("waiting for %s at --peers; %d answered", wanted, view.Empty); silent != nil {
-				p.say("no answer: %s", oneLine(silent.Error()))
+			if p.Say("waiting for %s at --peers; %d answered", wanted, view.Empty); silent != nil {
+				p.Say("no answer: %s", shell.OneLine(silent.Error()))
 			}
 		}
 		if sleep.For(ctx, time.Second) != nil {

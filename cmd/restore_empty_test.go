@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store"
 )
@@ -19,7 +20,8 @@ import (
 func wantAnswer(ctx context.Context, t *testing.T, line string, code int, text string) {
 	t.Helper()
 	var out, errs strings.Builder
-	got := (&app{name: "ringfence", out: &out, err: &errs}).run(ctx, strings.Fields(line))
+	got := execute(ctx, (&shell.App{Name: "ringfence", Out: &out, Err: &errs}),
+		strings.Fields(line))
 	if all := out.String() + errs.String(); got != code || !strings.Contains(all, text) {
 		t.Fatalf("%s: exit code %d, want %d and %q in\n%s", line, got, code, text, all)
 	}
@@ -47,8 +49,9 @@ func TestRestoreIfEmptySkipsOnlyWhenSure(t *testing.T) {
 		{"--data new --from unused --at 1h", 1, "no backup"},
 		{"--data new --from unused --cluster ab", 1, "no backup"},
 		{"--data half --from unused", 1, "interrupted restore"},
-		{"--data new --from unused --pod a-0", exitUsage, "--peers"},
-		{"--data new --from unused --pod $(POD) --bootstrap-expect 3", exitUsage, "its number"},
+		{"--data new --from unused --pod a-0", shell.ExitUsage, "--peers"},
+		{"--data new --from unused --pod $(POD) --bootstrap-expect 3", shell.ExitUsage,
+			"its number"},
 	} {
 		wantAnswer(t.Context(), t, "restore --if-empty "+c.args, c.code, c.text)
 	}

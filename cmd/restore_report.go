@@ -7,11 +7,12 @@ import (
 	"text/tabwriter"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store/restore"
 )
 
 // writeRestored prints what a restore has found and done, and what to do next.
-func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
+func writeRestored(a *shell.App, r *restore.Report, cfg *restore.Config) error {
 	var b strings.Builder
 	if len(cfg.Survivors) > 0 {
 		writeRestoredShards(&b, r)
@@ -19,7 +20,7 @@ func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
 	for _, note := range r.Notes {
 		fmt.Fprintf(&b, "note: %s\n", cli.OnLine(note))
 	}
-	fmt.Fprintf(&b, "old cluster %s, %s\n", r.Cluster, plural(len(r.Shards), "shard"))
+	fmt.Fprintf(&b, "old cluster %s, %s\n", r.Cluster, shell.Plural(len(r.Shards), "shard"))
 	if r.Moment != nil {
 		fmt.Fprintf(&b, "moment %s\n", momentText(r.Moment))
 	} else if len(cfg.Survivors) == 0 {
@@ -27,11 +28,11 @@ func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
 	}
 	writeRestoredLosses(&b, r)
 	s := r.Settings
-	settings := fmt.Sprintf("%s, %s, timing %s", plural(s.Shards, "shard"),
-		plural(s.Replicas, "replica"), s.Timing)
+	settings := fmt.Sprintf("%s, %s, timing %s", shell.Plural(s.Shards, "shard"),
+		shell.Plural(s.Replicas, "replica"), s.Timing)
 	if s.Shards < s.Replicas {
 		fmt.Fprintf(&b, "warning: a cluster of %s has at most %s; %d replicas need --shards %d\n",
-			plural(s.Shards, "shard"), plural(s.Shards, "node"), s.Replicas, s.Replicas)
+			shell.Plural(s.Shards, "shard"), shell.Plural(s.Shards, "node"), s.Replicas, s.Replicas)
 	}
 	if len(r.Overdue) > 0 {
 		fmt.Fprint(&b, "\n", formatOverdue(r.Overdue, "as soon as a node starts", cfg.Hold))
@@ -42,11 +43,11 @@ func (a *app) writeRestored(r *restore.Report, cfg *restore.Config) error {
 	if r.DryRun {
 		fmt.Fprintf(&b, "\ndry run: nothing was written; %s would have %s\n", r.Data, settings)
 	} else {
-		fmt.Fprintf(&b, "\nrestored %s (%s) into %s: %s\n", plural(int(r.Keys), "key"),
-			mib(r.Bytes), r.Data, settings)
-		a.writeRestoredNext(&b, r, cfg.NoAlarms)
+		fmt.Fprintf(&b, "\nrestored %s (%s) into %s: %s\n", shell.Plural(int(r.Keys), "key"),
+			shell.MiB(r.Bytes), r.Data, settings)
+		writeRestoredNext(a, &b, r, cfg.NoAlarms)
 	}
-	_, err := io.WriteString(a.out, b.String())
+	_, err := io.WriteString(a.Out, b.String())
 	return err
 }
 
@@ -77,7 +78,7 @@ func writeRestoredShards(b *strings.Builder, r *restore.Report) {
 func writeRestoredLosses(b *strings.Builder, r *restore.Report) {
 	line := func(state restore.State, meaning string) {
 		if n, list := r.In(state); n > 0 {
-			fmt.Fprintf(b, "%s: %s (%s)\n  %s\n", state, plural(n, "shard"), list, meaning)
+			fmt.Fprintf(b, "%s: %s (%s)\n  %s\n", state, shell.Plural(n, "shard"), list, meaning)
 		}
 	}
 	line(restore.Complete, "No acknowledged write is lost there.")
@@ -91,30 +92,30 @@ func writeRestoredLosses(b *strings.Builder, r *restore.Report) {
 	}
 }
 
-func (a *app) writeRestoredNext(b *strings.Builder, r *restore.Report, noAlarms bool) {
+func writeRestoredNext(a *shell.App, b *strings.Builder, r *restore.Report, noAlarms bool) {
 	held := !r.HeldSince.IsZero()
 	if held {
-		b.WriteString(adviseResume(a.name))
+		b.WriteString(adviseResume(a.Name))
 	}
 	if noAlarms {
 		fmt.Fprintln(b, "All alarms were dropped. So were schedules, messages and expiries.")
 	} else if r.Alarms > 0 && !held {
 		fmt.Fprintf(b, "It has %s. Overdue ones fire as soon as a node starts.\n",
-			plural(int(r.Alarms), "alarm"))
+			shell.Plural(int(r.Alarms), "alarm"))
 	}
 	if r.Working > 0 && !held {
 		fmt.Fprintf(b, "It has %s with schedules, waiting messages or an expiry. What is due "+
-			"happens as soon as a node starts.\n", plural(int(r.Working), "object"))
+			"happens as soon as a node starts.\n", shell.Plural(int(r.Working), "object"))
 	}
 	if r.Imports > 0 {
 		fmt.Fprintf(b, "Half imported, and closed until you repeat the import: %s.\n",
-			plural(int(r.Imports), "object"))
+			shell.Plural(int(r.Imports), "object"))
 	}
 	if r.Rewinds > 0 {
 		fmt.Fprintf(b, "Half rewound, and closed until a node with the old --backup finishes "+
-			"that: %s.\n", plural(int(r.Rewinds), "object"))
+			"that: %s.\n", shell.Plural(int(r.Rewinds), "object"))
 	}
-	fmt.Fprintf(b, "\nNext:\n  1. Start one node on it: %s node --data %s\n", a.name, r.Data)
+	fmt.Fprintf(b, "\nNext:\n  1. Start one node on it: %s node --data %s\n", a.Name, r.Data)
 	fmt.Fprintln(b, "     Add the old nodes' flags, such as --backup URL, --backup-key-file "+
 		"and --workers: a restore keeps none.")
 	switch nodes := r.Settings.Shards; { // at most one node for each shard

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
@@ -116,7 +117,7 @@ func TestRestoreSize(t *testing.T) {
 	t.Logf("%d MB in %v, with %v of CPU time; peak memory %s", *restoreMB,
 		took.Round(10*time.Millisecond),
 		(c.ProcessState.UserTime() + c.ProcessState.SystemTime()).Round(10*time.Millisecond),
-		mib(peak))
+		shell.MiB(peak))
 	if peak > 768<<20 {
 		t.Error("the memory grows with the backup")
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
@@ -40,9 +41,9 @@ func TestRestoreUsage(t *testing.T) {
 		"--data n --survivors a --timing fast": "want lan or slow",
 	} {
 		var out strings.Builder
-		a := &app{name: "ringfence", out: &out, err: &out}
-		code := a.run(t.Context(), strings.Fields("restore "+args))
-		if code != exitUsage || !strings.Contains(out.String(), want) {
+		a := &shell.App{Name: "ringfence", Out: &out, Err: &out}
+		code := execute(t.Context(), a, strings.Fields("restore "+args))
+		if code != shell.ExitUsage || !strings.Contains(out.String(), want) {
 			t.Errorf("%s: exit code %d, %s", args, code, &out)
 		}
 	}
@@ -55,7 +56,7 @@ func TestRestoreReport(t *testing.T) {
 		r := &restore.Report{Settings: restore.Settings{Shards: shards, Replicas: 3},
 			Shards: []restore.Shard{{State: restore.MayLack}, {State: restore.MayLack}},
 			Newest: &restore.Moment{Name: "5-9"}}
-		if err := (&app{out: &out}).writeRestored(r, &restore.Config{}); err != nil {
+		if err := writeRestored((&shell.App{Out: &out}), r, &restore.Config{}); err != nil {
 			t.Fatal(err)
 		}
 		for _, want := range []string{want, "no moment", "writes: 2 shards (0-1)", "--at 5-9"} {

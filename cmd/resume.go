@@ -10,16 +10,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
 type resumeFlags struct {
-	clientFlags
+	shell.ClientFlags
 	request     ops.ResumeRequest
 	yes, asJSON bool
 }
 
-func (a *app) resumeCommand() *cobra.Command {
+func resumeCommand(a *shell.App) *cobra.Command {
 	var f resumeFlags
 	c := &cobra.Command{
 		Use:   "resume [CLASS[/KEY]]",
@@ -37,16 +38,16 @@ The command shows what is overdue, and asks for confirmation unless you pass
 --yes, which is required without a terminal. If it is interrupted, run it again:
 nothing is shifted twice.`,
 		Example: fmt.Sprintf("  %[1]s resume --dry-run\n  %[1]s resume Cart/ann-before\n"+
-			"  %[1]s resume --shift --yes", a.name),
+			"  %[1]s resume --shift --yes", a.Name),
 		Args: func(c *cobra.Command, args []string) error {
 			// An unset variable in a script must not resume everything.
 			if len(args) > 1 || len(args) == 1 && args[0] == "" {
-				return usagef(c, "want one CLASS or CLASS/KEY, or no argument for everything")
+				return shell.Usagef(c, "want one CLASS or CLASS/KEY, or no argument for everything")
 			}
 			return nil
 		},
 	}
-	f.addForEach(c)
+	f.AddForEach(c)
 	fl := c.Flags()
 	fl.BoolVar(&f.request.Shift, "shift", false,
 		"postpone expiries and Wait timeouts by the time since the data was saved")
@@ -58,34 +59,34 @@ nothing is shifted twice.`,
 			f.request.Scope = args[0]
 		}
 		if _, err := ops.ParseScope(f.request.Scope); err != nil {
-			return usagef(c, "%v", err)
+			return shell.Usagef(c, "%v", err)
 		}
-		return a.resume(c, &f)
+		return runResume(a, c, &f)
 	}
 	return c
 }
 
-func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
-	cl, err := f.asker(c)
+func runResume(a *shell.App, c *cobra.Command, f *resumeFlags) error {
+	cl, err := f.Asker(c)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	ask := func(doing string, dryRun bool) (ops.Resumed, error) {
-		p, q := a.newProgress(), f.request
-		defer p.clear()
+		p, q := a.NewProgress(), f.request
+		defer p.Clear()
 		q.DryRun = dryRun
-		return cl.Resume(c.Context(), q, func(s int) { p.show("%s shard %d", doing, s) })
+		return cl.Resume(c.Context(), q, func(s int) { p.Show("%s shard %d", doing, s) })
 	}
 	r, err := ask("reading", true)
 	if err != nil {
 		return err
 	}
-	if err := a.checkScope(c.Context(), cl, f.request.Scope, &r); err != nil {
+	if err := checkScope(c.Context(), a, cl, f.request.Scope, &r); err != nil {
 		return err
 	}
 	if r.IncludesCopies {
-		fmt.Fprintln(a.err, "warning: a member runs version 0.3.0, and also resumes any copies "+
+		fmt.Fprintln(a.Err, "warning: a member runs version 0.3.0, and also resumes any copies "+
 			"from rewind --as that it owns; to prevent that, delete them or update all nodes first")
 	}
 	what := cli.OnLine(cmp.Or(f.request.Scope, "everything"))
@@ -104,7 +105,7 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 		text += "dry run: nothing was resumed"
 	default:
 		if !f.yes {
-			if err := confirm(c, text+"Resume "+what+"?", "nothing was resumed"); err != nil {
+			if err := shell.Confirm(c, text+"Resume "+what+"?", "nothing was resumed"); err != nil {
 				return err
 			}
 			text = ""
@@ -119,14 +120,14 @@ func (a *app) resume(c *cobra.Command, f *resumeFlags) error {
 		}
 	}
 	if f.asJSON {
-		return writeJSON(a.out, r)
+		return shell.WriteJSON(a.Out, r)
 	}
-	_, err = fmt.Fprint(a.out, text, "\n", a.formatHeldCopies(&r))
+	_, err = fmt.Fprint(a.Out, text, "\n", formatHeldCopies(a, &r))
 	return err
 }
 
 // formatHeldCopies names the copies that stay held, each with the command that releases it.
-func (a *app) formatHeldCopies(r *ops.Resumed) string {
+func formatHeldCopies(a *shell.App, r *ops.Resumed) string {
 	if r.CopyCount == 0 {
 		return ""
 	}
@@ -134,7 +135,7 @@ func (a *app) formatHeldCopies(r *ops.Resumed) string {
 	b.WriteString("These copies from rewind --as stay held, because they would repeat the work " +
 		"of their sources.\nDelete those that you no longer need. To release one:\n")
 	for _, object := range r.Copies {
-		fmt.Fprintf(&b, "  %s resume %s\n", a.name, cli.OnLine(quotePath(object)))
+		fmt.Fprintf(&b, "  %s resume %s\n", a.Name, cli.OnLine(quotePath(object)))
 	}
 	if more := r.CopyCount - len(r.Copies); more > 0 {
 		fmt.Fprintf(&b, "and %d more\n", more)
@@ -145,7 +146,8 @@ func (a *app) formatHeldCopies(r *ops.Resumed) string {
 // checkScope refuses a misspelt class, and warns of a key that may be misspelt. The hold of a
 // cluster covers every name, so the command would report success while the intended class or object
 // stays held. r is the result of a dry run.
-func (a *app) checkScope(ctx context.Context, cl *asker, scope string, r *ops.Resumed) error {
+func checkScope(ctx context.Context, a *shell.App, cl *shell.Asker, scope string,
+	r *ops.Resumed) error {
 	if scope == "" || !r.Since.IsZero() || len(r.Overdue) > 0 {
 		return nil
 	}
@@ -162,7 +164,7 @@ func (a *app) checkScope(ctx context.Context, cl *asker, scope string, r *ops.Re
 	// A key sorts before all others that begin with it.
 	found, err = cl.Objects(ctx, ops.ObjectsRequest{Class: class, Prefix: key, Limit: 1})
 	if err == nil && (len(found.Objects) == 0 || found.Objects[0].Object != scope) {
-		fmt.Fprintf(a.err, "warning: %s has nothing stored; check the spelling of its key\n",
+		fmt.Fprintf(a.Err, "warning: %s has nothing stored; check the spelling of its key\n",
 			cli.OnLine(scope))
 	}
 	return nil
@@ -186,12 +188,12 @@ func formatHeld(r *ops.Resumed, shift bool) string {
 			"What is still overdue then runs, even if it has run before.\n", formatShifted(r))
 	case expiries > 0 || r.OverdueWaits > 0:
 		fmt.Fprintf(&b, "Without --shift, resuming deletes %s and times out %s.\n",
-			plural(expiries, "object"), plural(r.OverdueWaits, "Wait"))
+			shell.Plural(expiries, "object"), shell.Plural(r.OverdueWaits, "Wait"))
 	}
 	return b.String()
 }
 
 func formatShifted(r *ops.Resumed) string {
-	return fmt.Sprintf("the expiry of %s and the limit of %s", plural(r.Expiries, "object"),
-		plural(r.Waits, "Wait"))
+	return fmt.Sprintf("the expiry of %s and the limit of %s", shell.Plural(r.Expiries, "object"),
+		shell.Plural(r.Waits, "Wait"))
 }

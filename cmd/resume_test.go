@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
@@ -17,8 +18,9 @@ import (
 func TestResumeRefusesUnclearScope(t *testing.T) {
 	for _, args := range [][]string{{""}, {"Cart/"}, {"/ann"}, {"Cart", "Order"}} {
 		var out strings.Builder
-		a := &app{name: "ringfence", out: &out, err: &out}
-		if code := a.run(t.Context(), append([]string{"resume"}, args...)); code != exitUsage {
+		a := &shell.App{Name: "ringfence", Out: &out, Err: &out}
+		if code := execute(t.Context(), a, append([]string{"resume"},
+			args...)); code != shell.ExitUsage {
 			t.Errorf("%q: exit code %d, %s", args, code, &out)
 		}
 	}

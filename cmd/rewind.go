@@ -11,11 +11,12 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (a *app) rewindCommand() *cobra.Command {
-	var f clientFlags
+func rewindCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var at, as string
 	var yes, asJSON bool
 	c := &cobra.Command{
@@ -44,10 +45,10 @@ that the outcome is unknown.
 The command asks for confirmation unless you pass --as or --yes, one of which is
 required without a terminal.`,
 		Example: fmt.Sprintf("  %s rewind Cart/ann --at 10m --as ann-before\n"+
-			"  %[1]s rewind Cart/ann --at 2026-03-01T09:30:00Z --yes", a.name),
-		Args: exactly(1),
+			"  %[1]s rewind Cart/ann --at 2026-03-01T09:30:00Z --yes", a.Name),
+		Args: shell.Exactly(1),
 	}
-	f.addForEach(c)
+	f.AddForEach(c)
 	c.Flags().StringVar(&at, "at", "",
 		"`when`: a restore point's name, an RFC 3339 time, or 10m for ten minutes ago")
 	c.Flags().StringVar(&as, "as", "", "restore into the empty object with this `key` instead")
@@ -63,15 +64,15 @@ required without a terminal.`,
 			return err
 		}
 		asks := !yes && as == ""
-		if in, ok := c.InOrStdin().(*os.File); asks && (!ok || !isTerminal(in)) {
-			return usagef(c, "this replaces the object's data, and there is no terminal to "+
+		if in, ok := c.InOrStdin().(*os.File); asks && (!ok || !shell.IsTerminal(in)) {
+			return shell.Usagef(c, "this replaces the object's data, and there is no terminal to "+
 				"confirm it: pass --yes")
 		}
-		if err := f.check(c); err != nil {
+		if err := f.Check(c); err != nil {
 			return err
 		}
-		cl, err := dialServers(c.Context(), f.servers,
-			client.Options{TLS: f.tls, Timeout: f.timeout})
+		cl, err := shell.DialServers(c.Context(), f.Servers,
+			client.Options{TLS: f.TLS, Timeout: f.Timeout})
 		if err != nil {
 			return err
 		}
@@ -81,39 +82,42 @@ required without a terminal.`,
 				return err
 			}
 		}
-		p := a.newProgress()
+		p := a.NewProgress()
 		r, err := cl.Rewind(c.Context(), id.Class, id.Key, at,
-			&client.RewindOptions{As: as, Progress: p.showRewind})
-		if p.clear(); err != nil {
+			&client.RewindOptions{As: as, Progress: func(step string, done, total int64) {
+				showRewind(p, step, done, total)
+			}})
+		if p.Clear(); err != nil {
 			return err
 		}
 		for _, note := range r.Notes {
-			p.say("%s", note)
+			p.Say("%s", note)
 		}
-		return writeRewound(a.out, id, as, &r, asJSON)
+		return writeRewound(a.Out, id, as, &r, asJSON)
 	}
 	return c
 }
 
 func checkRewind(c *cobra.Command, args []string, at string) (actor.ID, error) {
-	if _, err := objectArgument(c, args); err != nil {
+	if _, err := shell.ObjectArgument(c, args); err != nil {
 		return actor.ID{}, err
 	}
 	id, err := actor.ParseID(args[0])
 	if err == nil && strings.TrimSpace(at) == "" {
-		err = usagef(c, "missing --at: want a moment's name, a time, or a duration such as 10m")
+		err = shell.Usagef(c,
+			"missing --at: want a moment's name, a time, or a duration such as 10m")
 	}
 	return id, err
 }
 
 func checkAs(c *cobra.Command, id actor.ID, as string) error {
 	if as == id.Key {
-		return usagef(c, "--as: want another key than the object's own")
+		return shell.Usagef(c, "--as: want another key than the object's own")
 	}
 	// An empty variable must not rewind the object itself.
 	if err := (actor.ID{Class: id.Class, Key: as}).Validate(); err != nil &&
 		c.Flags().Changed("as") {
-		return usagef(c, "--as: %v", err)
+		return shell.Usagef(c, "--as: %v", err)
 	}
 	return nil
 }
@@ -125,11 +129,11 @@ func confirmRewind(c *cobra.Command, cl *client.Client, id actor.ID, at string) 
 	if err != nil {
 		return "", err
 	}
-	return r.Moment, confirm(c, fmt.Sprintf("Put %s back to the moment %s of %s?",
+	return r.Moment, shell.Confirm(c, fmt.Sprintf("Put %s back to the moment %s of %s?",
 		cli.OnLine(id.String()), r.Moment, r.Time.Format(momentTime)), "nothing was changed")
 }
 
-func (p *progress) showRewind(step string, done, total int64) {
+func showRewind(p *shell.Progress, step string, done, total int64) {
 	text := cmp.Or(map[string]string{
 		"waiting": "waiting for the owner, or for another rewind",
 		"reading": "reading the backup",
@@ -140,13 +144,13 @@ func (p *progress) showRewind(step string, done, total int64) {
 	if total > 0 {
 		text += fmt.Sprintf(": %d %%", 100*done/total)
 	}
-	p.show("%s", text)
+	p.Show("%s", text)
 }
 
 func writeRewound(w io.Writer, id actor.ID, as string, r *client.Rewound, asJSON bool) error {
 	changed := actor.ID{Class: id.Class, Key: cmp.Or(as, id.Key)}
 	if asJSON {
-		return writeJSON(w, map[string]any{"object": changed.String(), "moment": r.Moment,
+		return shell.WriteJSON(w, map[string]any{"object": changed.String(), "moment": r.Moment,
 			"time": r.Time, "undo": r.Undo, "empty": r.Empty})
 	}
 	text := fmt.Sprintf("%v is back at the moment", id)

@@ -15,18 +15,19 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
 // runsFlags are the flags that runs shares with its repairs.
 type runsFlags struct {
-	clientFlags
+	shell.ClientFlags
 	filter ops.RunsRequest
 	asJSON bool
 }
 
 func (f *runsFlags) addTo(c *cobra.Command) {
-	f.addForEach(c)
+	f.AddForEach(c)
 	fl := c.Flags()
 	fl.StringVar(&f.filter.State, "state", "",
 		"only runs in this `state`: running, undoing, stuck, done or failed")
@@ -39,16 +40,17 @@ func (f *runsFlags) addTo(c *cobra.Command) {
 func (f *runsFlags) checkFilter(c *cobra.Command) error {
 	for _, name := range []string{"state", "step", "version"} {
 		if fl := c.Flag(name); fl.Changed && fl.Value.String() == fl.DefValue {
-			return usagef(c, "--%s %q: no run has that; omit the flag to match all", name, fl.Value)
+			return shell.Usagef(c, "--%s %q: no run has that; omit the flag to match all", name,
+				fl.Value)
 		}
 	}
 	if err := f.filter.Check(); err != nil {
-		return usagef(c, "%v", err)
+		return shell.Usagef(c, "%v", err)
 	}
 	return nil
 }
 
-func (a *app) runsCommand() *cobra.Command {
+func runsCommand(a *shell.App) *cobra.Command {
 	var f runsFlags
 	c := &cobra.Command{
 		Use:   "runs CLASS",
@@ -57,54 +59,54 @@ func (a *app) runsCommand() *cobra.Command {
 stderr counts them by state. Held runs and copies from "rewind --as" are marked.
 Use "inspect" to see the steps of one run.`,
 		Example: fmt.Sprintf("  %[1]s runs Order --state stuck\n"+
-			"  %[1]s runs retry Order --state stuck --step refund", a.name),
+			"  %[1]s runs retry Order --state stuck --step refund", a.Name),
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return needCommand(c, args)
+				return shell.NeedCommand(c, args)
 			}
-			return exactly(1)(c, args)
+			return shell.Exactly(1)(c, args)
 		},
 	}
 	f.addTo(c)
 	// explainFlagError would take CLASS for a subcommand, and run the listing without the flag.
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		if args := c.Flags().Args(); c.HasSubCommands() && len(args) > 1 {
-			return needCommand(c, args)
+			return shell.NeedCommand(c, args)
 		}
-		return describeFlagError(c, err)
+		return shell.DescribeFlagError(c, err)
 	})
-	c.AddCommand(a.repairCommands()...)
-	c.AddCommand(a.runsCheckCommand())
+	c.AddCommand(repairCommands(a)...)
+	c.AddCommand(runsCheckCommand(a))
 	c.RunE = func(c *cobra.Command, args []string) error {
 		f.filter.Class = args[0]
-		cl, err := a.dialFlow(c, &f)
+		cl, err := dialFlow(a, c, &f)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		all, err := a.listRuns(c.Context(), cl, &f, f.filter.State)
+		all, err := listRuns(c.Context(), a, cl, &f, f.filter.State)
 		if err != nil {
 			return err
 		}
-		return a.writeRunList(all, f.asJSON, "")
+		return writeRunList(a, all, f.asJSON, "")
 	}
 	return c
 }
 
 // dialFlow connects to the cluster, and checks that the class is a flow. Any other class may have
 // an index and a method of the same names, which a repair must not call.
-func (a *app) dialFlow(c *cobra.Command, f *runsFlags) (*asker, error) {
+func dialFlow(a *shell.App, c *cobra.Command, f *runsFlags) (*shell.Asker, error) {
 	if err := f.checkFilter(c); err != nil {
 		return nil, err
 	}
-	cl, err := f.asker(c)
+	cl, err := f.Asker(c)
 	if err != nil {
 		return nil, err
 	}
 	flows, upgrading, err := cl.ListFlows(c.Context())
 	if err == nil && !slices.Contains(flows, f.filter.Class) {
 		flows = slices.DeleteFunc(flows,
-			func(name string) bool { return slices.Contains(a.benchNames(), name) })
+			func(name string) bool { return slices.Contains(a.BenchNames(), name) })
 		err = fmt.Errorf("cannot find the flow %s: the node has %s", f.filter.Class,
 			cmp.Or(strings.Join(flows, ", "), "no flows, or is older than 0.3.0"))
 	}
@@ -113,21 +115,21 @@ func (a *app) dialFlow(c *cobra.Command, f *runsFlags) (*asker, error) {
 		return nil, err
 	}
 	if upgrading {
-		fmt.Fprintln(a.err, "warning: runs may be missing or stale until every node runs 0.3.0")
+		fmt.Fprintln(a.Err, "warning: runs may be missing or stale until every node runs 0.3.0")
 	}
 	return cl, nil
 }
 
 // listRuns returns the runs in these states that pass the filter. A run that changes its state
 // between two pages is listed at most once.
-func (a *app) listRuns(ctx context.Context, cl *asker, f *runsFlags,
+func listRuns(ctx context.Context, a *shell.App, cl *shell.Asker, f *runsFlags,
 	states ...string) ([]ops.Run, error) {
-	p := a.newProgress()
-	defer p.clear()
+	p := a.NewProgress()
+	defer p.Clear()
 	all, seen, q := []ops.Run{}, map[string]bool{}, f.filter
 	for _, q.State = range states {
 		for more := true; more; more = q.Cursor != "" {
-			page, err := awaitRunsPage(ctx, cl.conn, q, f.timeout)
+			page, err := awaitRunsPage(ctx, cl.Conn, q, f.Timeout)
 			if err != nil {
 				return nil, err
 			}
@@ -137,7 +139,7 @@ func (a *app) listRuns(ctx context.Context, cl *asker, f *runsFlags,
 				}
 			}
 			q.Cursor = page.Cursor
-			p.show("found %d runs", len(all))
+			p.Show("found %d runs", len(all))
 		}
 	}
 	return all, nil
@@ -162,12 +164,12 @@ func awaitRunsPage(ctx context.Context, from actor.Finder, q ops.RunsRequest,
 }
 
 // writeRunList prints the runs, and on stderr their count and the remark.
-func (a *app) writeRunList(all []ops.Run, asJSON bool, remark string) error {
+func writeRunList(a *shell.App, all []ops.Run, asJSON bool, remark string) error {
 	if asJSON {
-		return writeJSON(a.out, map[string]any{"count": len(all), "runs": all})
+		return shell.WriteJSON(a.Out, map[string]any{"count": len(all), "runs": all})
 	}
-	err := writeRuns(a.out, all)
-	fmt.Fprintln(a.err, countRuns(all)+remark)
+	err := writeRuns(a.Out, all)
+	fmt.Fprintln(a.Err, countRuns(all)+remark)
 	return err
 }
 
@@ -209,7 +211,7 @@ func countRuns(all []ops.Run) string {
 			parts, n = append(parts, fmt.Sprint(n, " ", cli.OnLine(r.State))), 0
 		}
 	}
-	return fmt.Sprintf("%s (%s)", plural(len(all), "run"), strings.Join(parts, ", "))
+	return fmt.Sprintf("%s (%s)", shell.Plural(len(all), "run"), strings.Join(parts, ", "))
 }
 
 // writeRun writes the rows of inspect about a run.
@@ -244,7 +246,7 @@ func formatStep(s ops.InspectedStep) string {
 		text += " until " + s.Due.Format(time.RFC3339)
 	}
 	if s.Tries > 0 {
-		text += ", " + plural(s.Tries, "attempt")
+		text += ", " + shell.Plural(s.Tries, "attempt")
 	}
 	if s.To != "" {
 		text += ", to " + s.To

@@ -10,11 +10,12 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func (a *app) runsCheckCommand() *cobra.Command {
-	var f clientFlags
+func runsCheckCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var o runcheck.Options
 	var asJSON bool
 	c := &cobra.Command{
@@ -28,39 +29,39 @@ and nothing in the cluster changes. Code outside of steps does run.
 
 The exit code is 1 if a run would break or could not be read. Runs that are
 already stuck at the same step are listed, but do not fail the check.`,
-		Example: fmt.Sprintf("  %[1]s runs check\n  %[1]s runs check Checkout --json", a.name),
-		Args:    between(0, 1),
+		Example: fmt.Sprintf("  %[1]s runs check\n  %[1]s runs check Checkout --json", a.Name),
+		Args:    shell.Between(0, 1),
 	}
-	f.addForEach(c)
+	f.AddForEach(c)
 	c.Flags().BoolVar(&o.AllowRenamed, "allow-renamed", false,
 		"only warn of a field that looks renamed, unless the run would get stuck")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if len(args) == 1 {
 			if o.Scope, err = ops.ParseScope(args[0]); err != nil {
-				return usagef(c, "%v", err)
+				return shell.Usagef(c, "%v", err)
 			}
 		}
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
-		p := a.newProgress()
-		o.Classes, o.Timeout = a.classes, f.timeout
-		o.Progress = func(n int) { p.show("checked %s", plural(n, "run")) }
+		p := a.NewProgress()
+		o.Classes, o.Timeout = a.Classes, f.Timeout
+		o.Progress = func(n int) { p.Show("checked %s", shell.Plural(n, "run")) }
 		report, err := runcheck.Check(c.Context(), cl.Client, o)
-		if p.clear(); err != nil {
+		if p.Clear(); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(a.classes, isOwnFlow) {
-			fmt.Fprintln(a.err, "warning: this program has no flows of its own; run the command "+
+		if !slices.ContainsFunc(a.Classes, isOwnFlow) {
+			fmt.Fprintln(a.Err, "warning: this program has no flows of its own; run the command "+
 				"with the new build of your own program")
 		}
 		if asJSON {
-			return cmp.Or(writeJSON(a.out, report), report.Err())
+			return cmp.Or(shell.WriteJSON(a.Out, report), report.Err())
 		}
-		_, err = fmt.Fprint(a.out, report.Format())
+		_, err = fmt.Fprint(a.Out, report.Format())
 		return cmp.Or(err, report.Err())
 	}
 	return c

@@ -54,7 +54,7 @@ func TestRunsCheckNamesWhatABuildWouldBreakAndChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, same := new(atomic.Int32), defineRelease[amount, amount]
 		c := nodetest.Start(t, 3, same(n, 2, "pay"))
-		ctx, cl := t.Context(), ops.New(c.Client(), onVirtual(c).servers, 10*time.Second)
+		ctx, cl := t.Context(), ops.New(c.Client(), onVirtual(c).Servers, 10*time.Second)
 		for _, key := range []string{"a/b", "large", "done", "stuck"} {
 			if err := c.Client().Object("Pay", key).Call(ctx, "Start", amount{9}, nil); err != nil {
 				t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -40,23 +41,23 @@ type repairFlags struct {
 	yes, dryRun bool
 }
 
-func (a *app) repairCommands() []*cobra.Command {
+func repairCommands(a *shell.App) []*cobra.Command {
 	return []*cobra.Command{
-		a.repairCommand(runs.Retry, "Retry the failed step of runs now",
+		repairCommand(a, runs.Retry, "Retry the failed step of runs now",
 			`Run a failed compensation step again, or end the backoff of a failing step.`),
-		a.repairCommand(runs.Resolve, "Give a step its result without running it",
+		repairCommand(a, runs.Resolve, "Give a step its result without running it",
 			`Finish the step at which a run is stuck or waiting, without running it. The step
 succeeds with --value, or fails with --fail. All runs must be at the same step.`),
-		a.repairCommand(runs.Wake, "Replay runs now, as after deploying a fix",
+		repairCommand(a, runs.Wake, "Replay runs now, as after deploying a fix",
 			`Replay runs now. A stuck run continues if the deployed code fits it.`),
-		a.repairCommand(runs.Cancel, "Cancel runs, which starts their compensation",
+		repairCommand(a, runs.Cancel, "Cancel runs, which starts their compensation",
 			`Cancel runs: the next unfinished step fails, and compensation begins. A stuck
 run compensates only once it can continue. A run whose compensation has begun
 cannot be canceled; if it is stuck, use retry or resolve.`),
 	}
 }
 
-func (a *app) repairCommand(action, short, long string) *cobra.Command {
+func repairCommand(a *shell.App, action, short, long string) *cobra.Command {
 	f := repairFlags{repair: runs.Repair{Action: action}}
 	c := &cobra.Command{
 		Use:   action + " CLASS[/KEY]",
@@ -68,9 +69,9 @@ except held copies from "rewind --as". It shows them, and asks for confirmation
 unless you pass --yes, which is required without a terminal. It does not wait
 for the runs to continue.`,
 		Example: fmt.Sprintf("  %[1]s runs %[2]s Order/17\n"+
-			"  %[1]s runs %[2]s Order --state stuck --step refund --yes", a.name, action),
-		Args: exactly(1),
-		RunE: func(c *cobra.Command, args []string) error { return a.repairRuns(c, &f, args[0]) },
+			"  %[1]s runs %[2]s Order --state stuck --step refund --yes", a.Name, action),
+		Args: shell.Exactly(1),
+		RunE: func(c *cobra.Command, args []string) error { return repairRuns(a, c, &f, args[0]) },
 	}
 	f.addTo(c)
 	fl := c.Flags()
@@ -87,29 +88,29 @@ func (f *repairFlags) checkRepair(c *cobra.Command) error {
 	hasValue, fails := c.Flags().Changed("value"), c.Flags().Changed("fail")
 	switch {
 	case hasValue && fails:
-		return usagef(c, "want --value or --fail, not both")
+		return shell.Usagef(c, "want --value or --fail, not both")
 	case hasValue && !json.Valid([]byte(f.repair.Value)):
-		return usagef(c, `--value %.100q: want JSON, such as 17 or '"text"'`, f.repair.Value)
+		return shell.Usagef(c, `--value %.100q: want JSON, such as 17 or '"text"'`, f.repair.Value)
 	case fails && f.repair.Fail == "":
-		return usagef(c, "--fail: want the name of an error")
+		return shell.Usagef(c, "--fail: want the name of an error")
 	case f.filter.State == "done" || f.filter.State == "failed":
-		return usagef(c, "--state %s: these runs have ended; want running, undoing or stuck",
+		return shell.Usagef(c, "--state %s: these runs have ended; want running, undoing or stuck",
 			f.filter.State)
 	}
 	return nil
 }
 
-func (a *app) repairRuns(c *cobra.Command, f *repairFlags, scope string) error {
+func repairRuns(a *shell.App, c *cobra.Command, f *repairFlags, scope string) error {
 	var single bool
 	if f.filter.Class, _, single = strings.Cut(scope, "/"); single {
 		if _, err := actor.ParseID(scope); err != nil {
-			return usagef(c, "%v", err)
+			return shell.Usagef(c, "%v", err)
 		}
 	}
 	if err := f.checkRepair(c); err != nil {
 		return err
 	}
-	cl, err := a.dialFlow(c, &f.runsFlags)
+	cl, err := dialFlow(a, c, &f.runsFlags)
 	if err != nil {
 		return err
 	}
@@ -119,15 +120,15 @@ func (a *app) repairRuns(c *cobra.Command, f *repairFlags, scope string) error {
 	case single:
 		chosen, err = chooseRun(c.Context(), cl, f, scope)
 	case f.filter.State != "":
-		chosen, err = a.listRuns(c.Context(), cl, &f.runsFlags, f.filter.State)
+		chosen, err = listRuns(c.Context(), a, cl, &f.runsFlags, f.filter.State)
 	default:
-		chosen, err = a.listRuns(c.Context(), cl, &f.runsFlags, activeStates...)
+		chosen, err = listRuns(c.Context(), a, cl, &f.runsFlags, activeStates...)
 	}
 	if err != nil {
 		return err
 	}
 	if !single {
-		chosen = a.leaveOutCopies(chosen)
+		chosen = leaveOutCopies(a, chosen)
 	}
 	for _, r := range chosen {
 		if f.repair.Action == runs.Resolve && r.Step != chosen[0].Step {
@@ -136,27 +137,27 @@ func (a *app) repairRuns(c *cobra.Command, f *repairFlags, scope string) error {
 		}
 	}
 	if f.dryRun {
-		return a.writeRunList(chosen, f.asJSON, "; dry run: nothing was changed")
+		return writeRunList(a, chosen, f.asJSON, "; dry run: nothing was changed")
 	}
 	if !f.yes && len(chosen) > 0 {
 		question := formatRepairQuestion(f.repair, chosen)
-		if err := confirm(c, question, "nothing was changed"); err != nil {
+		if err := shell.Confirm(c, question, "nothing was changed"); err != nil {
 			return err
 		}
 	}
-	report := a.sendRepairs(c.Context(), cl, f, chosen)
+	report := sendRepairs(c.Context(), a, cl, f, chosen)
 	if single && report.compensating > 0 {
 		return fmt.Errorf("cannot cancel %s: %s", cli.OnLine(scope), compensationAdvice)
 	} else if single && report.Skipped > 0 {
 		return fmt.Errorf("cannot %s %s: the run has moved on, or needs no %[1]s; inspect shows "+
 			"its state", f.repair.Action, cli.OnLine(scope))
 	}
-	return a.writeRepairReport(f, report)
+	return writeRepairReport(a, f, report)
 }
 
 // leaveOutCopies removes the held copies, and names them on stderr. A repair is meant for the
 // source. A copy would store it, and repeat the step under another key once it is resumed.
-func (a *app) leaveOutCopies(all []ops.Run) []ops.Run {
+func leaveOutCopies(a *shell.App, all []ops.Run) []ops.Run {
 	const maxNamed = 10
 	copies := 0
 	all = slices.DeleteFunc(all, func(r ops.Run) bool {
@@ -164,19 +165,21 @@ func (a *app) leaveOutCopies(all []ops.Run) []ops.Run {
 			return false
 		}
 		if copies++; copies <= maxNamed {
-			fmt.Fprintf(a.err, "note: left out %s, a copy from rewind --as; to repair it, name it\n",
+			fmt.Fprintf(a.Err,
+				"note: left out %s, a copy from rewind --as; to repair it, name it\n",
 				cli.OnLine(r.Object))
 		}
 		return true
 	})
 	if copies > maxNamed {
-		fmt.Fprintf(a.err, "note: left out %d copies in all; runs marks them\n", copies)
+		fmt.Fprintf(a.Err, "note: left out %d copies in all; runs marks them\n", copies)
 	}
 	return all
 }
 
 // chooseRun returns one run, if it is unfinished and passes the filter.
-func chooseRun(ctx context.Context, cl *asker, f *repairFlags, object string) ([]ops.Run, error) {
+func chooseRun(ctx context.Context, cl *shell.Asker, f *repairFlags, object string) ([]ops.Run,
+	error) {
 	i, err := cl.InspectWith(ctx, ops.InspectRequest{Object: object})
 	var why string
 	switch {
@@ -241,7 +244,7 @@ func (r *repairReport) add(object string, accepted bool, err error) {
 		r.compensating++
 	case err != nil:
 		r.Failed[object] = err.Error()
-		if r.worst == nil || exitCode(err) == exitUnknown {
+		if r.worst == nil || shell.ExitCode(err) == shell.ExitUnknown {
 			r.worst = err
 		}
 	case accepted:
@@ -252,11 +255,11 @@ func (r *repairReport) add(object string, accepted bool, err error) {
 }
 
 // sendRepairs continues after an error, so that one bad run does not block the others.
-func (a *app) sendRepairs(ctx context.Context, cl *asker, f *repairFlags,
+func sendRepairs(ctx context.Context, a *shell.App, cl *shell.Asker, f *repairFlags,
 	chosen []ops.Run) *repairReport {
 	report := &repairReport{Matched: len(chosen), Failed: map[string]string{}}
-	p := a.newProgress()
-	defer p.clear()
+	p := a.NewProgress()
+	defer p.Clear()
 	type result struct {
 		object             string
 		accepted, timedOut bool
@@ -264,14 +267,14 @@ func (a *app) sendRepairs(ctx context.Context, cl *asker, f *repairFlags,
 	}
 	results, once := make(chan result), actor.Idempotent(rand.Text())
 	send := func(r ops.Run) {
-		ctx, cancel := context.WithTimeout(ctx, f.timeout)
+		ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 		defer cancel()
 		out := result{object: r.Object}
-		out.err = cl.conn.Object(f.filter.Class, r.Key).Call(ctx, runs.RepairMethod,
+		out.err = cl.Conn.Object(f.filter.Class, r.Key).Call(ctx, runs.RepairMethod,
 			f.buildRepair(r), &out.accepted, once)
 		// A node may refuse a call somewhat before its deadline.
 		deadline, _ := ctx.Deadline()
-		out.timedOut = out.err != nil && time.Until(deadline) < f.timeout/2
+		out.timedOut = out.err != nil && time.Until(deadline) < f.Timeout/2
 		results <- out
 	}
 	for pending, unanswered := 0, 0; ; pending-- {
@@ -288,13 +291,13 @@ func (a *app) sendRepairs(ctx context.Context, cl *asker, f *repairFlags,
 		if report.add(r.object, r.accepted, trimLease(r.err)); r.timedOut {
 			unanswered++
 		}
-		p.show("%d of %d runs", report.Accepted, report.Matched)
+		p.Show("%d of %d runs", report.Accepted, report.Matched)
 	}
 }
 
-func (a *app) writeRepairReport(f *repairFlags, r *repairReport) (err error) {
+func writeRepairReport(a *shell.App, f *repairFlags, r *repairReport) (err error) {
 	text := fmt.Sprintf("%s: accepted by %d of %s", f.repair.Action, r.Accepted,
-		plural(r.Matched, "run"))
+		shell.Plural(r.Matched, "run"))
 	if n := r.Skipped - r.compensating; n > 0 {
 		text += fmt.Sprintf("; %d had moved on or needed none", n)
 	}
@@ -302,7 +305,7 @@ func (a *app) writeRepairReport(f *repairFlags, r *repairReport) (err error) {
 		text += fmt.Sprintf("; stopped before the last %d", r.Untried)
 	}
 	if r.compensating > 0 {
-		text += fmt.Sprintf("\ncannot cancel %s: %s", plural(r.compensating, "run"),
+		text += fmt.Sprintf("\ncannot cancel %s: %s", shell.Plural(r.compensating, "run"),
 			compensationAdvice)
 	}
 	for _, object := range slices.Sorted(maps.Keys(r.Failed)) {
@@ -310,16 +313,16 @@ func (a *app) writeRepairReport(f *repairFlags, r *repairReport) (err error) {
 	}
 	switch {
 	case f.asJSON:
-		err = writeJSON(a.out, r)
+		err = shell.WriteJSON(a.Out, r)
 	case r.Matched == 0:
-		_, err = fmt.Fprintln(a.out, countRuns(nil))
+		_, err = fmt.Fprintln(a.Out, countRuns(nil))
 	case r.Matched > 1 || r.worst == nil:
-		_, err = fmt.Fprintln(a.out, text)
+		_, err = fmt.Fprintln(a.Out, text)
 	}
 	switch {
 	case r.worst == nil:
 		return err
-	case exitCode(r.worst) == exitUnknown:
+	case shell.ExitCode(r.worst) == shell.ExitUnknown:
 		return fmt.Errorf("%w; list the runs before you repeat the command", r.worst)
 	}
 	return r.worst

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -41,18 +42,18 @@ func checkBulkRepair(t *testing.T, action, wantStep string) {
 		return errors.New("sold out")
 	}))
 	c.Settle()
-	ctx, a, cl := t.Context(), &app{out: io.Discard, err: io.Discard}, onVirtual(c)
+	ctx, a, cl := t.Context(), &shell.App{Out: io.Discard, Err: io.Discard}, onVirtual(c)
 	for n := range attempts {
 		if err := c.Client().Object("Trip", fmt.Sprint(n)).Call(ctx, "Start", n, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
 	f := &repairFlags{repair: runs.Repair{Action: action}}
-	f.filter.Class, f.timeout = "Trip", 30*time.Second
+	f.filter.Class, f.Timeout = "Trip", 30*time.Second
 	listStuck := func() []ops.Run {
 		t.Helper()
 		<-time.After(5 * time.Second)
-		all, err := a.listRuns(ctx, cl, &f.runsFlags, "stuck")
+		all, err := listRuns(ctx, a, cl, &f.runsFlags, "stuck")
 		if err != nil || len(all) != len(attempts) {
 			t.Fatalf("%s, %v; want %d", countRuns(all), err, len(attempts))
 		}
@@ -64,7 +65,7 @@ func checkBulkRepair(t *testing.T, action, wantStep string) {
 	const oneWay = 20 * time.Millisecond
 	owner, reports := c.Owner("Trip", chosen[0].Key), make(chan *repairReport, 1)
 	c.SlowLinks(owner, oneWay)
-	go func() { reports <- a.sendRepairs(ctx, cl, f, chosen) }()
+	go func() { reports <- sendRepairs(ctx, a, cl, f, chosen) }()
 	if <-time.After(oneWay * 3 / 2); len(reports) > 0 {
 		t.Fatal("the command has ended before the kill")
 	}

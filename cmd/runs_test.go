@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -56,15 +57,15 @@ func tripClasses() []actor.Class {
 }
 
 func TestRunsRefusesUnclearRequests(t *testing.T) {
-	t.Setenv(serverEnv, "none") // a request that passes by mistake must reach no cluster
+	t.Setenv(shell.ServerEnv, "none") // a request that passes by mistake must reach no cluster
 	for _, line := range []string{"", "Trip/1", "Trip --state stuk", "Trip --stat stuck",
 		"retyr Trip", "retyr Trip --yes", "cancel Trip/", "cancel Trip --step=",
 		"cancel Trip --version 0", "retry Trip --state failed", "retry Trip --value 1",
 		"resolve Trip/1 --value text", "resolve Trip/1 --value 1 --fail no"} {
 		var out strings.Builder
-		a := &app{name: "ringfence", out: &out, err: &out}
-		code := a.run(t.Context(), strings.Fields("runs "+line))
-		if code != exitUsage || strings.Contains(out.String(), "HOST:PORT") {
+		a := &shell.App{Name: "ringfence", Out: &out, Err: &out}
+		code := execute(t.Context(), a, strings.Fields("runs "+line))
+		if code != shell.ExitUsage || strings.Contains(out.String(), "HOST:PORT") {
 			t.Errorf("%q: exit code %d, %s", line, code, &out)
 		}
 	}
@@ -162,7 +163,7 @@ func TestStuckRunsAreCountedAfterARestartAndRepaired(t *testing.T) {
 }
 
 func startTrips(t *testing.T, server string) {
-	cl, err := dialServers(t.Context(), []string{server}, client.Options{})
+	cl, err := shell.DialServers(t.Context(), []string{server}, client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +185,7 @@ func TestWhoMayListAndRepairRuns(t *testing.T) {
 	slowtest.Only(t)
 	t.Setenv(bankEnv, t.TempDir())
 	certs := newCertificates(t, "shop")
-	t.Setenv(tlsEnv, certs.issue("node", "first"))
+	t.Setenv(shell.TLSEnv, certs.issue("node", "first"))
 	server := "--server=" + cmdtest.StartNodes(t, 1, "--shards", "2")[0].Listen
 	cmdtest.Run(t, "call", "Trip/a", "Start", "40", server).Want(t, 0)
 	for _, role := range secure.Roles {

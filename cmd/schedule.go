@@ -6,22 +6,23 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func (a *app) scheduleCommand() *cobra.Command {
+func scheduleCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "schedule",
 		Short:   "Run an object's schedule now",
-		Example: fmt.Sprintf("  %s schedule run Report/daily close", a.name),
+		Example: fmt.Sprintf("  %s schedule run Report/daily close", a.Name),
 		Args:    cobra.ArbitraryArgs,
-		RunE:    needCommand,
+		RunE:    shell.NeedCommand,
 	}
-	c.AddCommand(a.scheduleRunCommand())
+	c.AddCommand(scheduleRunCommand(a))
 	return c
 }
 
-func (a *app) scheduleRunCommand() *cobra.Command {
-	var f clientFlags
+func scheduleRunCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "run CLASS/KEY NAME",
@@ -34,17 +35,17 @@ current time. A failing schedule is retried now, for the time that failed.
 
 The command does not wait for the method: "tail" shows how it ends. Exit code 3
 means that the outcome is unknown, so a retry may run the schedule twice.`,
-		Example: fmt.Sprintf("  %s schedule run Report/daily close", a.name),
-		Args:    exactly(2),
+		Example: fmt.Sprintf("  %s schedule run Report/daily close", a.Name),
+		Args:    shell.Exactly(2),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		object, err := objectArgument(c, args)
+		object, err := shell.ObjectArgument(c, args)
 		if err != nil {
 			return err
 		}
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
@@ -53,9 +54,9 @@ means that the outcome is unknown, so a retry may run the schedule twice.`,
 			return err
 		}
 		if asJSON {
-			return writeJSON(a.out, map[string]string{"object": object, "schedule": args[1]})
+			return shell.WriteJSON(a.Out, map[string]string{"object": object, "schedule": args[1]})
 		}
-		_, err = fmt.Fprintf(a.out, "the schedule %q of %s is due now\n", args[1],
+		_, err = fmt.Fprintf(a.Out, "the schedule %q of %s is due now\n", args[1],
 			cli.OnLine(object))
 		return err
 	}

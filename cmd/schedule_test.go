@@ -60,7 +60,7 @@ func TestOperatorRunsAScheduleNow(t *testing.T) {
 				}
 				return nil
 			}})
-		ctx, cl := t.Context(), ops.New(c.Client(), onVirtual(c).servers, time.Minute)
+		ctx, cl := t.Context(), ops.New(c.Client(), onVirtual(c).Servers, time.Minute)
 		run := func(object, name, refusal string) {
 			t.Helper()
 			err := cl.RunSchedule(ctx, object, name)

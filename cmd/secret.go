@@ -14,12 +14,13 @@ import (
 	"golang.org/x/term"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
-func (a *app) secretCommand() *cobra.Command {
+func secretCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "secret",
 		Short: "Manage a Worker's secrets",
@@ -29,33 +30,34 @@ export, or in a backup without --backup-key-file.
 
 A change of secrets is never deferred: busy objects may lose work, and their
 WebSockets then close, unless the Worker was deployed with --sockets keep.`,
-		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.name),
+		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.Name),
 		Args:    cobra.ArbitraryArgs,
-		RunE:    needCommand,
+		RunE:    shell.NeedCommand,
 	}
-	c.AddCommand(a.secretPutCommand(), a.secretBulkCommand(), a.secretDeleteCommand(),
-		a.secretListCommand())
+	c.AddCommand(secretPutCommand(a), secretBulkCommand(a), secretDeleteCommand(a),
+		secretListCommand(a))
 	return c
 }
 
-func (a *app) secretPutCommand() *cobra.Command {
+func secretPutCommand(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:     "put NAME",
 		Short:   "Set a secret from standard input, without the trailing newline",
-		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.name),
+		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.Name),
 		Args:    cobra.ArbitraryArgs,
 	}
 	f.addName(c)
 	f.addMessage(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) != 1 || strings.Contains(args[0], "=") {
-			return usagef(c, "give only the secret's name; its value comes from standard input")
+			return shell.Usagef(c,
+				"give only the secret's name; its value comes from standard input")
 		}
 		if err := f.needName(c); err != nil {
 			return err
 		}
-		value, err := a.readSecret(c)
+		value, err := readSecret(a, c)
 		if err != nil {
 			return fmt.Errorf("cannot read the secret: %w", err)
 		}
@@ -66,16 +68,16 @@ func (a *app) secretPutCommand() *cobra.Command {
 		defer done()
 		result, err := deploy.PutSecret(ctx, cl, f.name, args[0], value, f.deployment())
 		if err != nil {
-			return a.showStack(err)
+			return showStack(a, err)
 		}
 		result.Classes = map[string]string{}
-		return a.writeDeployed("Set "+cli.OnLine(args[0])+" of "+f.name, result, &f)
+		return writeDeployed(a, "Set "+cli.OnLine(args[0])+" of "+f.name, result, &f)
 	}
 	return c
 }
 
 // readSecret reads standard input. A terminal does not show what is typed.
-func (a *app) readSecret(c *cobra.Command) (string, error) {
+func readSecret(a *shell.App, c *cobra.Command) (string, error) {
 	read := func() ([]byte, error) {
 		return io.ReadAll(io.LimitReader(c.InOrStdin(), 4*plan.MaxVariables+8)) // as UTF-32
 	}
@@ -85,8 +87,8 @@ func (a *app) readSecret(c *cobra.Command) (string, error) {
 			return "", err
 		}
 		defer term.Restore(int(in.Fd()), state) // also after Ctrl-C
-		fmt.Fprint(a.err, "Value: ")
-		defer fmt.Fprintln(a.err)
+		fmt.Fprint(a.Err, "Value: ")
+		defer fmt.Fprintln(a.Err)
 		read = func() ([]byte, error) { return term.ReadPassword(int(in.Fd())) }
 	}
 	b, err := awaitInput(c.Context(), read)
@@ -129,13 +131,13 @@ func secretText(b []byte) (string, error) {
 	return value, nil
 }
 
-func (a *app) secretDeleteCommand() *cobra.Command {
+func secretDeleteCommand(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:     "delete NAME",
 		Short:   "Delete a secret",
-		Example: fmt.Sprintf("  %s secret delete API_KEY", a.name),
-		Args:    exactly(1),
+		Example: fmt.Sprintf("  %s secret delete API_KEY", a.Name),
+		Args:    shell.Exactly(1),
 	}
 	f.addName(c)
 	f.addMessage(c)
@@ -147,21 +149,21 @@ func (a *app) secretDeleteCommand() *cobra.Command {
 		defer done()
 		result, err := deploy.DeleteSecret(ctx, cl, f.name, args[0], f.deployment())
 		if err != nil {
-			return a.showStack(err)
+			return showStack(a, err)
 		}
 		result.Classes = map[string]string{}
-		return a.writeDeployed("Deleted "+cli.OnLine(args[0])+" of "+f.name, result, &f)
+		return writeDeployed(a, "Deleted "+cli.OnLine(args[0])+" of "+f.name, result, &f)
 	}
 	return c
 }
 
-func (a *app) secretListCommand() *cobra.Command {
+func secretListCommand(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:     "list",
 		Short:   "List the names of the secrets",
-		Example: fmt.Sprintf("  %s secret list --name chat", a.name),
-		Args:    exactly(0),
+		Example: fmt.Sprintf("  %s secret list --name chat", a.Name),
+		Args:    shell.Exactly(0),
 	}
 	f.addName(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -180,10 +182,10 @@ func (a *app) secretListCommand() *cobra.Command {
 		}
 		names := orEmpty(slices.Sorted(maps.Keys(w.Secrets)))
 		if f.asJSON {
-			return writeJSON(a.out, map[string][]string{"secrets": names})
+			return shell.WriteJSON(a.Out, map[string][]string{"secrets": names})
 		}
 		for _, name := range names {
-			if _, err := fmt.Fprintln(a.out, cli.OnLine(name)); err != nil {
+			if _, err := fmt.Fprintln(a.Out, cli.OnLine(name)); err != nil {
 				return err
 			}
 		}

@@ -13,12 +13,13 @@ import (
 	"golang.org/x/term"
 
 	"github.com/ringfence/ringfence/cmd/internal/dotenv"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
-func (a *app) secretBulkCommand() *cobra.Command {
+func secretBulkCommand(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "bulk [FILE]",
@@ -26,8 +27,8 @@ func (a *app) secretBulkCommand() *cobra.Command {
 		Long: `Set several secrets in one deployment. FILE (default: standard input) has a JSON
 object of strings, or NAME=value lines. In JSON, null deletes a secret. Secrets
 that the file does not name are kept.`,
-		Example: fmt.Sprintf("  %s secret bulk secrets.json", a.name),
-		Args:    between(0, 1),
+		Example: fmt.Sprintf("  %s secret bulk secrets.json", a.Name),
+		Args:    shell.Between(0, 1),
 	}
 	f.addName(c)
 	f.addMessage(c)
@@ -35,7 +36,7 @@ that the file does not name are kept.`,
 		if err := f.needName(c); err != nil {
 			return err
 		}
-		secrets, err := a.readSecrets(c, args)
+		secrets, err := readSecrets(a, c, args)
 		if err != nil {
 			return fmt.Errorf("cannot read the secrets: %w", err)
 		}
@@ -46,10 +47,11 @@ that the file does not name are kept.`,
 		defer done()
 		result, err := deploy.ChangeSecrets(ctx, cl, f.name, secrets, f.deployment())
 		if err != nil {
-			return a.showStack(err)
+			return showStack(a, err)
 		}
 		result.Classes = map[string]string{}
-		return a.writeDeployed("Changed "+plural(len(secrets), "secret")+" of "+f.name, result, &f)
+		return writeDeployed(a, "Changed "+shell.Plural(len(secrets), "secret")+" of "+f.name,
+			result, &f)
 	}
 	return c
 }
@@ -57,7 +59,7 @@ that the file does not name are kept.`,
 // maxSecretsFile leaves room for comments, escapes and wide encodings.
 const maxSecretsFile = 8 * plan.MaxVariables
 
-func (a *app) readSecrets(c *cobra.Command, args []string) (map[string]*string, error) {
+func readSecrets(a *shell.App, c *cobra.Command, args []string) (map[string]*string, error) {
 	in := c.InOrStdin()
 	if len(args) == 1 && args[0] != "-" {
 		file, err := os.Open(args[0])
@@ -90,7 +92,7 @@ func (a *app) readSecrets(c *cobra.Command, args []string) (map[string]*string, 
 		return nil, errors.New(`the input has none; write {"NAME": "value"}, or NAME=value lines`)
 	}
 	for _, line := range skipped {
-		a.warn([]string{fmt.Sprintf("line %d is ignored: it is not NAME=value", line)})
+		printWarnings(a, []string{fmt.Sprintf("line %d is ignored: it is not NAME=value", line)})
 	}
 	return secrets, err
 }

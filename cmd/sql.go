@@ -13,11 +13,12 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
-func (a *app) sqlCommand() *cobra.Command {
-	var f clientFlags
+func sqlCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "sql CLASS/KEY QUERY",
@@ -28,23 +29,23 @@ without waking the object.
 SQLite runs locally, and fetches only the parts of the database that the query
 needs.`,
 		Example: fmt.Sprintf("  %s sql Notes/ada 'SELECT title FROM note LIMIT 10'\n"+
-			"  %s sql Notes/ada 'SELECT name, sql FROM sqlite_schema'", a.name, a.name),
-		Args: exactly(2),
+			"  %s sql Notes/ada 'SELECT name, sql FROM sqlite_schema'", a.Name, a.Name),
+		Args: shell.Exactly(2),
 	}
-	f.addForEach(c)
+	f.AddForEach(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with one object per row")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		object, err := objectArgument(c, args)
+		object, err := shell.ObjectArgument(c, args)
 		if err != nil {
 			return err
 		}
-		cl, err := f.asker(c)
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
 		defer cl.Close()
 		var out bytes.Buffer
-		err = a.readDatabase(c.Context(), cl, object, func(d *database) error {
+		err = readDatabase(c.Context(), a, cl, object, func(d *database) error {
 			out.Reset()
 			if _, ok, err := d.Page(c.Context(), pagefile.HeadKey); err != nil {
 				return err
@@ -61,7 +62,7 @@ needs.`,
 		if err != nil {
 			return err
 		}
-		_, err = a.out.Write(out.Bytes())
+		_, err = a.Out.Write(out.Bytes())
 		return err
 	}
 	return c

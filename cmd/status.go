@@ -12,39 +12,40 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (a *app) statusCommand() *cobra.Command {
-	var f clientFlags
+func statusCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show the cluster's state, as seen by the first node that responds",
-		Args:  exactly(0),
+		Args:  shell.Exactly(0),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		ctx, cl, done, err := f.dial(c, client.Options{})
+		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err
 		}
 		defer done()
-		nodes := ops.At(cl, f.servers...)
+		nodes := ops.At(cl, f.Servers...)
 		s, err := nodes.Status(ctx)
 		if err != nil {
 			return err
 		}
 		if asJSON {
-			return writeJSON(a.out, s)
+			return shell.WriteJSON(a.Out, s)
 		}
 		// The status alone shows only some problems. A node of 0.1.0 cannot name the others.
 		h, _ := nodes.Health(ctx)
-		return writeStatus(a.out, s, h)
+		return writeStatus(a.Out, s, h)
 	}
 	return c
 }
@@ -115,34 +116,34 @@ func writeRebalancing(w io.Writer, r *ops.Rebalancing) {
 		r.Replicas.Total, r.HandOvers.Done, r.HandOvers.Total, left)
 }
 
-func (a *app) whereCommand() *cobra.Command {
-	var f clientFlags
+func whereCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "where CLASS/KEY",
 		Short: "Show the nodes that own and replicate an object",
-		Args:  exactly(1),
+		Args:  shell.Exactly(1),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		id, err := actor.ParseID(args[0])
 		if err != nil {
-			return usagef(c, "%v", err)
+			return shell.Usagef(c, "%v", err)
 		}
-		ctx, cl, done, err := f.dial(c, client.Options{})
+		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err
 		}
 		defer done()
-		where, err := ops.At(cl, f.servers...).Where(ctx, id)
+		where, err := ops.At(cl, f.Servers...).Where(ctx, id)
 		if err != nil {
 			return err
 		}
 		if asJSON {
-			return writeJSON(a.out, where)
+			return shell.WriteJSON(a.Out, where)
 		}
-		return writeWhere(a.out, where)
+		return writeWhere(a.Out, where)
 	}
 	return c
 }

@@ -21,13 +21,3 @@ func withStock(classes []actor.Class) []actor.Class {
 	}
 	return all
 }
-
-// stockNames returns the names of the stock classes that withStock has added to these.
-func stockNames(own []actor.Class) (names []string) {
-	for _, c := range stock.Classes() {
-		if !slices.ContainsFunc(own, func(o actor.Class) bool { return o.Name() == c.Name() }) {
-			names = append(names, c.Name())
-		}
-	}
-	return names
-}

@@ -8,32 +8,33 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
 // addStoreCommands adds d1, kv and r2, if the program can run Workers.
-func (a *app) addStoreCommands(root *cobra.Command) {
+func addStoreCommands(a *shell.App, root *cobra.Command) {
 	if hook.Workers != nil {
-		addGroup(root, "Manage the stores of Workers", hook.Workers.Commands(a.newShell())...)
+		addGroup(root, "Manage the stores of Workers", hook.Workers.Commands(newShell(a))...)
 	}
 }
 
-func (a *app) newShell() hook.Shell {
+func newShell(a *shell.App) hook.Shell {
 	return hook.Shell{
-		Name: a.name, Usagef: usagef, Exactly: exactly, Between: between,
+		Name: a.Name, Usagef: shell.Usagef, Exactly: shell.Exactly, Between: shell.Between,
 		NewGroup: newCommandGroup, AddFlags: addStoreFlags,
-		Out:       func() io.Writer { return a.out },
-		Err:       func() io.Writer { return a.err },
-		WriteJSON: func(v any) error { return writeJSON(a.out, v) },
+		Out:       func() io.Writer { return a.Out },
+		Err:       func() io.Writer { return a.Err },
+		WriteJSON: func(v any) error { return shell.WriteJSON(a.Out, v) },
 		ShowSteps: func(first string) (func(string, ...any), func()) {
-			s := a.showSteps(first)
-			return s.setText, s.stop
+			s := a.ShowSteps(first)
+			return s.SetText, s.Stop
 		},
 	}
 }
 
 func newCommandGroup(use, short string, subcommands ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Args: cobra.ArbitraryArgs, RunE: needCommand}
+	c := &cobra.Command{Use: use, Short: short, Args: cobra.ArbitraryArgs, RunE: shell.NeedCommand}
 	c.Example, _, _ = strings.Cut(subcommands[0].Example, "\n")
 	c.AddCommand(subcommands...)
 	return c
@@ -41,22 +42,22 @@ func newCommandGroup(use, short string, subcommands ...*cobra.Command) *cobra.Co
 
 func addStoreFlags(c *cobra.Command) *hook.Flags {
 	var f hook.Flags
-	var cluster clientFlags
-	cluster.addServers(c)
-	c.Flags().DurationVar(&cluster.timeout, "timeout", workerTime,
+	var cluster shell.ClientFlags
+	cluster.AddServers(c)
+	c.Flags().DurationVar(&cluster.Timeout, "timeout", shell.WorkerTime,
 		"how long each request may take; the whole command may take longer")
-	addProjectFlags(c, &f.Project)
+	shell.AddProjectFlags(c, &f.Project)
 	c.Flags().BoolVar(&f.JSON, "json", false, "print JSON")
 	local := c.Flags().Bool("local", false,
-		"use the node of dev at its default address, even if "+serverEnv+" is set")
+		"use the node of dev at its default address, even if "+shell.ServerEnv+" is set")
 	remote := c.Flags().Bool("remote", false,
-		"fail unless --server or "+serverEnv+" names the cluster")
+		"fail unless --server or "+shell.ServerEnv+" names the cluster")
 	f.Dial = func() (context.Context, *client.Client, func(), error) {
-		if err := cluster.applyPlace(c, *local, *remote); err != nil {
+		if err := applyPlace(c, &cluster, *local, *remote); err != nil {
 			return nil, nil, nil, err
 		}
-		cl, err := dialServers(c.Context(), cluster.servers,
-			client.Options{TLS: cluster.tls, Timeout: cluster.timeout})
+		cl, err := shell.DialServers(c.Context(), cluster.Servers,
+			client.Options{TLS: cluster.TLS, Timeout: cluster.Timeout})
 		if err != nil {
 			return nil, nil, nil, err
 		}
@@ -67,17 +68,17 @@ func addStoreFlags(c *cobra.Command) *hook.Flags {
 
 // applyPlace applies Wrangler's --local and --remote, and checks the flags. A script that seeds
 // test data with --local must not reach the cluster that the environment names.
-func (f *clientFlags) applyPlace(c *cobra.Command, local, remote bool) error {
+func applyPlace(c *cobra.Command, f *shell.ClientFlags, local, remote bool) error {
 	switch named := c.Flags().Changed("server"); {
 	case local && remote:
-		return usagef(c, "--local excludes --remote")
-	case remote && !named && setting(serverEnv) == "":
-		return usagef(c, "--remote needs --server or %s", serverEnv)
+		return shell.Usagef(c, "--local excludes --remote")
+	case remote && !named && shell.Setting(shell.ServerEnv) == "":
+		return shell.Usagef(c, "--remote needs --server or %s", shell.ServerEnv)
 	case local && !named:
-		f.servers = strings.Split(defaultServers, ",")[:1]
+		f.Servers = strings.Split(shell.DefaultServers, ",")[:1]
 		if !c.Flags().Changed("tls") {
-			f.tls = ""
+			f.TLS = ""
 		}
 	}
-	return f.check(c)
+	return f.Check(c)
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 func TestLocalAndRemoteNeverChooseTheOtherCluster(t *testing.T) {
@@ -18,11 +20,11 @@ func TestLocalAndRemoteNeverChooseTheOtherCluster(t *testing.T) {
 		{"", false, true, "--remote needs --server"},
 		{"127.0.0.1:1", true, true, "--local excludes --remote"},
 	} {
-		t.Setenv(serverEnv, tc.env)
-		c, f := new(cobra.Command), new(clientFlags)
-		f.add(c)
-		err := f.applyPlace(c, tc.local, tc.remote)
-		got := strings.Join(f.servers, ",")
+		t.Setenv(shell.ServerEnv, tc.env)
+		c, f := new(cobra.Command), new(shell.ClientFlags)
+		f.Add(c)
+		err := applyPlace(c, f, tc.local, tc.remote)
+		got := strings.Join(f.Servers, ",")
 		if err != nil {
 			got = err.Error()
 		}

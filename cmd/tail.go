@@ -16,14 +16,15 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
-func (a *app) tailCommand() *cobra.Command {
-	var f clientFlags
+func tailCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var q node.TailQuestion
 	var asJSON bool
 	c := &cobra.Command{
@@ -35,10 +36,10 @@ later. Press Ctrl-C to stop.
 Tailing never blocks objects. If the output is read too slowly, the command
 drops events and reports how many. With --since, it starts with each node's
 history: its last 1,000 errors, and events that took more than a second.`,
-		Example: fmt.Sprintf("  %s tail Stock --outcome error --since 5m", a.name),
+		Example: fmt.Sprintf("  %s tail Stock --outcome error --since 5m", a.Name),
 		Args:    cobra.ArbitraryArgs,
 	}
-	f.addServers(c)
+	f.AddServers(c)
 	c.Flags().StringVar(&q.Filter.Prefix, "prefix", "",
 		"only objects whose keys begin with this `text`")
 	c.Flags().StringVar(&q.Filter.Method, "method", "", "only events of this `method`")
@@ -58,23 +59,23 @@ history: its last 1,000 errors, and events that took more than a second.`,
 				_, err = actor.ParseID(object)
 			}
 			if err != nil {
-				return usagef(c, "%v", err)
+				return shell.Usagef(c, "%v", err)
 			}
 		}
-		if err := checkPrefix(c, q.Filter.Prefix); err != nil {
+		if err := shell.CheckPrefix(c, q.Filter.Prefix); err != nil {
 			return err
 		}
 		if q.Filter.Outcome != "" && !slices.Contains(node.TailOutcomes, q.Filter.Outcome) {
-			return usagef(c, "--outcome %s: want one of %s", cli.Shown(q.Filter.Outcome),
+			return shell.Usagef(c, "--outcome %s: want one of %s", cli.Shown(q.Filter.Outcome),
 				strings.Join(node.TailOutcomes, ", "))
 		}
-		trace, err := readTraceFlag(c)
+		trace, err := shell.ReadTraceFlag(c)
 		if err != nil {
 			return err
 		}
 		q.Filter.Objects, q.Filter.Trace, q.Wait = args, trace.ID(), node.TailWait
-		f.timeout = dialTimeout
-		cl, err := f.asker(c)
+		f.Timeout = shell.DialTimeout
+		cl, err := f.Asker(c)
 		if err != nil {
 			return err
 		}
@@ -94,8 +95,8 @@ const (
 
 // follower prints the records of all nodes.
 type follower struct {
-	a      *app
-	cl     *asker
+	a      *shell.App
+	cl     *shell.Asker
 	q      node.TailQuestion
 	asJSON bool
 	server string // gave the last status; only run uses it
@@ -141,7 +142,7 @@ func (t *follower) status(ctx context.Context) (s node.Status, err error) {
 	if t.server != "" {
 		choices = append(choices, []string{t.server})
 	}
-	choices = append(choices, t.cl.servers)
+	choices = append(choices, t.cl.Servers)
 	t.mu.Lock()
 	for _, addr := range t.addrs {
 		if addr != "" && addr != t.server {
@@ -151,7 +152,7 @@ func (t *follower) status(ctx context.Context) (s node.Status, err error) {
 	t.mu.Unlock()
 	for _, servers := range choices {
 		asking, done := context.WithTimeout(ctx, tailAsk)
-		s, err = statusFrom(asking, t.cl.conn, servers)
+		s, err = shell.StatusFrom(asking, t.cl.Conn, servers)
 		done()
 		if err != nil {
 			continue
@@ -213,7 +214,7 @@ func (t *follower) fail(err error) {
 func (t *follower) say(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	fmt.Fprintf(t.a.err, format+"\n", args...)
+	fmt.Fprintf(t.a.Err, format+"\n", args...)
 }
 
 // follow polls one node for records until ctx ends. It keeps polling a node that stops or dies,
@@ -231,7 +232,7 @@ func (t *follower) follow(ctx context.Context, id string) {
 		if err != nil {
 			if ctx.Err() == nil && !silent {
 				t.say("node %s does not answer: events that ended there may be missing (%s)", id,
-					cli.OnLine(oneLine(err.Error())))
+					cli.OnLine(shell.OneLine(err.Error())))
 			}
 			if t.forget(id) {
 				t.say("node %s has left the cluster", id)
@@ -269,7 +270,7 @@ func (t *follower) ask(ctx context.Context, addr string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, tailAsk)
 	defer cancel()
-	return ops.At(t.cl.conn, addr).Tail(ctx, q)
+	return ops.At(t.cl.Conn, addr).Tail(ctx, q)
 }
 
 func (t *follower) print(records []*node.TailRecord) {
@@ -287,7 +288,7 @@ func (t *follower) print(records []*node.TailRecord) {
 		writeRecord(&b, r)
 	}
 	t.mu.Lock()
-	_, err := fmt.Fprint(t.a.out, b.String())
+	_, err := fmt.Fprint(t.a.Out, b.String())
 	t.mu.Unlock()
 	if err != nil {
 		t.fail(err)

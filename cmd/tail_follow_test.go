@@ -13,16 +13,17 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // onVirtual returns what a command asks with in a cluster in virtual time.
-func onVirtual(c *nodetest.Cluster) *asker {
-	cl := &asker{conn: c.Client()}
+func onVirtual(c *nodetest.Cluster) *shell.Asker {
+	cl := &shell.Asker{Conn: c.Client()}
 	for i := range c.Len() {
-		cl.servers = append(cl.servers, c.Node(i).Addr())
+		cl.Servers = append(cl.Servers, c.Node(i).Addr())
 	}
 	return cl
 }
@@ -57,7 +58,7 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		said, shown := cmdtest.NewOutput(), &shownEvents{by: map[[2]string]int{}}
-		f := follower{a: &app{out: shown, err: said}, cl: onVirtual(c), asJSON: true,
+		f := follower{a: &shell.App{Out: shown, Err: said}, cl: onVirtual(c), asJSON: true,
 			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
@@ -134,9 +135,9 @@ func TestTailOutlivesItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 4, stock.Counter())
 		said := cmdtest.NewOutput()
-		f := follower{a: &app{out: cmdtest.NewOutput(), err: said}, cl: onVirtual(c),
+		f := follower{a: &shell.App{Out: cmdtest.NewOutput(), Err: said}, cl: onVirtual(c),
 			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
-		f.cl.servers = f.cl.servers[3:]
+		f.cl.Servers = f.cl.Servers[3:]
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		defer wg.Wait()
@@ -164,7 +165,7 @@ func TestTailAsksTheRightNode(t *testing.T) {
 		const id = "0123456789abcdef"
 		for _, addr := range []string{c.Node(0).Addr(), ""} {
 			said := cmdtest.NewOutput()
-			f := follower{a: &app{out: cmdtest.NewOutput(), err: said}, cl: onVirtual(c),
+			f := follower{a: &shell.App{Out: cmdtest.NewOutput(), Err: said}, cl: onVirtual(c),
 				q:     node.TailQuestion{Wait: node.TailWait},
 				addrs: map[string]string{id: addr}}
 			ctx, stop := context.WithTimeout(t.Context(), 2*tailAsk)

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
@@ -41,8 +42,8 @@ func TestTailThatIsRefused(t *testing.T) {
 				return err
 			}
 			out, said := cmdtest.NewOutput(), cmdtest.NewOutput()
-			f := follower{a: &app{out: out, err: said}, addrs: map[string]string{},
-				cl: &asker{conn: c, servers: []string{s.Nodes[0].Addr}},
+			f := follower{a: &shell.App{Out: out, Err: said}, addrs: map[string]string{},
+				cl: &shell.Asker{Conn: c, Servers: []string{s.Nodes[0].Addr}},
 				q:  node.TailQuestion{Wait: node.TailWait}}
 			ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 			defer cancel()

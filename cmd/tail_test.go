@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -73,7 +74,7 @@ func TestTail(t *testing.T) {
 
 func TestTailFiltersTracesForOldNodes(t *testing.T) {
 	var out strings.Builder
-	f := follower{a: &app{out: &out}}
+	f := follower{a: &shell.App{Out: &out}}
 	f.q.Filter.Trace = "ab"
 	f.print([]*node.TailRecord{{}, {Trace: "ab"}})
 	if s := out.String(); strings.Count(s, "\n") != 1 || !strings.Contains(s, "trace_id=ab") {

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
@@ -188,10 +189,10 @@ func TestCommandsHearWhyTLSFails(t *testing.T) {
 		{[]string{"--server", secret, "--tls", t.TempDir()}, "cert issue"},
 	} {
 		o := cmdtest.Run(t, append([]string{"status"}, c.args...)...)
-		o.Want(t, exitError, c.want)
+		o.Want(t, shell.ExitError, c.want)
 	}
 	o := cmdtest.Run(t, "node", "--data", t.TempDir(), "--tls", me)
-	o.Want(t, exitError, "a node needs the role node")
+	o.Want(t, shell.ExitError, "a node needs the role node")
 }
 
 // TestWebTLS: browsers get the certificate of --web-tls, and Go's client speaks to objects there.

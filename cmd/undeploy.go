@@ -5,11 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (a *app) undeployCommand() *cobra.Command {
+func undeployCommand(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "undeploy NAME",
@@ -19,17 +20,17 @@ rolled back. Its D1, KV, R2 and queue data stays.
 
 The command fails while another Worker binds NAME, or while NAME has classes.
 Delete those with a migration first.`,
-		Example: fmt.Sprintf("  %s undeploy chat", a.name),
-		Args:    exactly(1),
+		Example: fmt.Sprintf("  %s undeploy chat", a.Name),
+		Args:    shell.Exactly(1),
 	}
-	f.addServers(c)
-	c.Flags().DurationVar(&f.timeout, "timeout", workerTime, "time limit for the command")
+	f.AddServers(c)
+	c.Flags().DurationVar(&f.Timeout, "timeout", shell.WorkerTime, "time limit for the command")
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if args[0] == "" {
-			return usagef(c, "NAME is empty")
+			return shell.Usagef(c, "NAME is empty")
 		}
-		ctx, cl, done, err := f.dial(c, client.Options{})
+		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err
 		}
@@ -38,15 +39,15 @@ Delete those with a migration first.`,
 		if err != nil {
 			return err
 		}
-		a.warnOfResult(r)
+		warnOfResult(a, r)
 		if f.asJSON {
-			return writeJSON(a.out, struct {
+			return shell.WriteJSON(a.Out, struct {
 				Worker  string   `json:"worker"`
 				Number  uint64   `json:"number"`
 				Without []string `json:"without"`
 			}{r.Worker, r.Table, orEmpty(r.Without)})
 		}
-		_, err = fmt.Fprintf(a.out, "Removed %s (deployment %d).\n", r.Worker, r.Table)
+		_, err = fmt.Fprintf(a.Out, "Removed %s (deployment %d).\n", r.Worker, r.Table)
 		return err
 	}
 	return c

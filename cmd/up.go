@@ -17,10 +17,11 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
-func (a *app) upCommand() *cobra.Command {
+func upCommand(a *shell.App) *cobra.Command {
 	o := local.Options{Web: true}
 	var web webFlags
 	var backup backupFlags
@@ -34,7 +35,7 @@ func (a *app) upCommand() *cobra.Command {
 stop.
 
 Each node is a separate process. Without --data, all data is deleted on exit.`,
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
 	c.Flags().IntVar(&o.Nodes, "nodes", 3, "number of nodes")
 	c.Flags().StringVar(&o.Dir, "data", "",
@@ -55,7 +56,7 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 			web.checkOrigins(c), backup.check(c), fetch.check(c)); err != nil {
 			return err
 		}
-		if _, err := a.logger(c); err != nil {
+		if _, err := a.Logger(c); err != nil {
 			return err
 		}
 		switch timing {
@@ -63,7 +64,7 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		case "lan", "slow":
 			o.Flags = []string{"--timing", timing}
 		default:
-			return usagef(c, "--timing %s: want lan or slow", timing)
+			return shell.Usagef(c, "--timing %s: want lan or slow", timing)
 		}
 		o.Flags = append(o.Flags, backup.args()...)
 		if hook.Workers != nil {
@@ -71,8 +72,8 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		} else if fetch.rules != nil {
 			return fmt.Errorf("--fetch-allow: %w", hook.ErrNotLinked)
 		}
-		outliveReaders()
-		o.Level, o.Log, o.Origins = a.level, a.err, web.origins
+		shell.OutliveReaders()
+		o.Level, o.Log, o.Origins = a.Level, a.Err, web.origins
 		if encrypt {
 			o.Issue = issueLocal
 		}
@@ -83,8 +84,8 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
 		endWithGoRun(ctx, cancel)
-		err = a.runLocal(ctx, l)
-		hurry, ignore := untilStopped() // a second signal kills the nodes
+		err = runLocal(ctx, a, l)
+		hurry, ignore := shell.UntilStopped() // a second signal kills the nodes
 		defer ignore()
 		return errors.Join(err, l.Stop(hurry))
 	}
@@ -97,9 +98,9 @@ const maxLocal = 32
 func checkLocal(c *cobra.Command, nodes, port int) error {
 	switch {
 	case nodes < 1 || nodes > maxLocal:
-		return usagef(c, "%d nodes: want 1 to %d on one host", nodes, maxLocal)
+		return shell.Usagef(c, "%d nodes: want 1 to %d on one host", nodes, maxLocal)
 	case port < 0 || port+local.PortStep*nodes > 65535:
-		return usagef(c, "--base-port %d: want 1 to %d, or 0 for any free ports", port,
+		return shell.Usagef(c, "--base-port %d: want 1 to %d, or 0 for any free ports", port,
 			65535-local.PortStep*nodes)
 	}
 	return nil
@@ -107,7 +108,7 @@ func checkLocal(c *cobra.Command, nodes, port int) error {
 
 // runLocal prints the cluster's table once it serves, and returns when ctx ends or the last node
 // has ended.
-func (a *app) runLocal(ctx context.Context, l *local.Cluster) error {
+func runLocal(ctx context.Context, a *shell.App, l *local.Cluster) error {
 	status, err := l.WaitServing(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -115,7 +116,7 @@ func (a *app) runLocal(ctx context.Context, l *local.Cluster) error {
 		}
 		return err
 	}
-	if err := a.writeLocal(l, status); err != nil {
+	if err := writeLocal(a, l, status); err != nil {
 		return err
 	}
 	for left := l.Nodes; left > 0; {
@@ -134,12 +135,12 @@ func (a *app) runLocal(ctx context.Context, l *local.Cluster) error {
 	return errors.New("every node has ended")
 }
 
-func (a *app) writeLocal(l *local.Cluster, s *node.Status) error {
+func writeLocal(a *shell.App, l *local.Cluster, s *node.Status) error {
 	ids := map[string]string{}
 	for _, n := range s.Nodes {
 		ids[n.Addr] = n.ID
 	}
-	t := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
+	t := tabwriter.NewWriter(a.Out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NODE\tID\tLISTEN\tGOSSIP\tPID\tDATA")
 	for _, c := range l.All {
 		fmt.Fprintf(
@@ -150,8 +151,8 @@ func (a *app) writeLocal(l *local.Cluster, s *node.Status) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	self, server := invocation(a.name), ""
-	if !slices.Contains(knownServers(), l.All[0].Listen) {
+	self, server := invocation(a.Name), ""
+	if !slices.Contains(shell.KnownServers(), l.All[0].Listen) {
 		server = " --server " + strings.Join(l.Servers(), ",")
 	}
 	last := l.All[len(l.All)-1].Listen
@@ -161,11 +162,11 @@ func (a *app) writeLocal(l *local.Cluster, s *node.Status) error {
 	curl, pages := "", ""
 	if web := webAddr(l); web != "" {
 		curl = "  curl -d 1 " + web + "/v1/objects/Counter/hello/Increment\n"
-		if a.front.Web != nil {
+		if a.Program.Web != nil {
 			pages = "\nThe application's pages: http://" + web + "/"
 		}
 	}
-	_, err := fmt.Fprintf(a.out, `
+	_, err := fmt.Fprintf(a.Out, `
 cluster %s serves: %s, %d shards, epoch %d. Ctrl-C stops it.
 Console: http://%[8]s/ui/
 Health and metrics of node 1: http://%[8]s/metrics%[10]s
@@ -174,7 +175,7 @@ From another terminal:
   %[5]s call Counter/hello Increment 1%[6]s
 %[9]s  %[5]s call Counter/hello Get --server %[7]s
   %[5]s status%[6]s
-`, s.Cluster, plural(l.Nodes, "node"), s.Shards, s.Epoch, self, server, last,
+`, s.Cluster, shell.Plural(l.Nodes, "node"), s.Shards, s.Epoch, self, server, last,
 		l.All[0].HTTP, curl, pages)
 	return err
 }
@@ -187,13 +188,6 @@ func webAddr(l *local.Cluster) string {
 		}
 	}
 	return ""
-}
-
-func plural(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
 }
 
 // underGoRun reports whether `go run` started this program.

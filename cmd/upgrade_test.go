@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 var upgradeMay = flag.Bool("upgrade.refused", false,
@@ -104,7 +105,7 @@ func waitServingOrRefused(t *testing.T, p *cmdtest.Node) (refused string) {
 	}
 	all := strings.Split(strings.TrimSpace(p.Err.String()), "\n")
 	last := all[len(all)-1]
-	if code := p.Cmd.ProcessState.ExitCode(); code != exitError || !namesVersions(last) {
+	if code := p.Cmd.ProcessState.ExitCode(); code != shell.ExitError || !namesVersions(last) {
 		t.Fatalf(
 			"node %d ended with exit code %d, and not with a line that names the format and the version to run; stderr:\n%s",
 			p.Number, code, p.Err,

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 func TestUpgradeIgnoresNoSettingOfUpdatesSilently(t *testing.T) {
@@ -59,7 +60,8 @@ func testUpgradeIgnoresNoSettingOfUpdatesSilently(t *testing.T, rev string) {
 		expect(newer, "deploy", "ignores code_update_strategy", "Deployed vault")
 		// The command asks any node about the members, and an old one cannot tell them apart.
 		cmdtest.Eventually(t, "the refusal names "+blamed, func() bool {
-			out := run(newer, "deploy --sockets close", exitError, "cannot deploy", "before 0.4.0")
+			out := run(newer, "deploy --sockets close", shell.ExitError, "cannot deploy",
+				"before 0.4.0")
 			return strings.Contains(out, blamed)
 		})
 	}

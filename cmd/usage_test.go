@@ -1,17 +1,15 @@
 package cmd
 
 import (
-	"errors"
-	"fmt"
 	"net"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -130,29 +128,13 @@ func TestGen(t *testing.T) {
 }
 
 func TestVersion(t *testing.T) {
-	var v versionInfo
+	var v shell.VersionInfo
 	cmdtest.Run(t, "version", "--json").Decode(t, &v)
 	if v.Version != node.Version || v.Go == "" || v.Platform == "" {
 		t.Errorf("got %+v", v)
 	}
 	if o := cmdtest.Run(t, "version"); !strings.HasPrefix(o.Stdout, "ringfence "+node.Version+" ") {
 		t.Errorf("got %q", o.Stdout)
-	}
-}
-
-func TestVersionOfInstalledModule(t *testing.T) {
-	checkout := []debug.BuildSetting{{Key: "vcs.revision", Value: "0123456789abcdef"}}
-	for want, info := range map[string]debug.BuildInfo{
-		"v0.2.0": {Main: debug.Module{Path: module, Version: "v0.2.0"}},
-		"v0.3.0": {Main: debug.Module{Path: "example.com/shop", Version: "v9.0.0"},
-			Deps: []*debug.Module{{Path: module, Version: "v0.3.0"}}, Settings: checkout},
-		node.Version: {Main: debug.Module{Path: module,
-			Version: "v0.0.0-20261218000000-0123456789ab"}, Settings: checkout},
-	} {
-		v := versionInfo{Version: node.Version}
-		if v.read(&info); v.Version != want {
-			t.Errorf("%+v: version %s, want %s", info, v.Version, want)
-		}
 	}
 }
 
@@ -178,26 +160,6 @@ func TestNoClusterThere(t *testing.T) {
 	}
 }
 
-func TestExitCodes(t *testing.T) {
-	for _, c := range []struct {
-		err  error
-		want int
-	}{
-		{errors.New("some error"), 1},
-		{&usageError{"wrong"}, 2},
-		{fmt.Errorf("wrapped: %w", &usageError{"wrong"}), 2},
-		{&actor.Error{Code: actor.CodeApp, Outcome: actor.Ran}, 1},
-		{&actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun}, 1},
-		{&actor.Error{Code: actor.CodeUnreachable, Outcome: actor.MayHaveRun}, 3},
-		// An unknown outcome does not mean "did not run".
-		{fmt.Errorf("wrapped: %w", &actor.Error{Code: actor.CodeDeadline}), 3},
-	} {
-		if got := exitCode(c.err); got != c.want {
-			t.Errorf("%v: %d, want %d", c.err, got, c.want)
-		}
-	}
-}
-
 func TestEpochAndTokenOnlyWhereTheyHelp(t *testing.T) {
 	const short, long = "x [A/b]", "x [A/b, epoch 3, token 17]"
 	for _, c := range []struct {
@@ -214,21 +176,8 @@ func TestEpochAndTokenOnlyWhereTheyHelp(t *testing.T) {
 	} {
 		e := &actor.Error{Code: c.code, Outcome: c.outcome, Message: "x",
 			Object: actor.ID{Class: "A", Key: "b"}, Epoch: 3, Token: 17}
-		if got := trimLease(e); got.Error() != c.want || exitCode(got) != exitCode(e) {
+		if got := trimLease(e); got.Error() != c.want || shell.ExitCode(got) != shell.ExitCode(e) {
 			t.Errorf("%v, %v: got %q, want %q", c.code, c.outcome, got, c.want)
-		}
-	}
-}
-
-func TestOneLine(t *testing.T) {
-	for in, want := range map[string]string{
-		"plain": "plain",
-		"no cluster\nnone answered:\n  a: x\n  b: y": "no cluster; none answered: a: x; b: y",
-		"none answered:\n a\n\n b\r\n":               "none answered: a; b",
-		"":                                           "",
-	} {
-		if got := oneLine(in); got != want {
-			t.Errorf("%q: got %q, want %q", in, got, want)
 		}
 	}
 }

@@ -12,12 +12,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (a *app) verifyCommand() *cobra.Command {
-	var f clientFlags
+func verifyCommand(a *shell.App) *cobra.Command {
+	var f shell.ClientFlags
 	var dirs []string
 	var asJSON bool
 	c := &cobra.Command{
@@ -36,23 +37,23 @@ then also replays the remaining logs, and compares the replicas key by key.
 
 The exit code is 1 if a check fails. Checks that could not run are listed, but
 are not errors.`,
-		Args: exactly(0),
+		Args: shell.Exactly(0),
 	}
-	f.add(c)
+	f.Add(c)
 	c.Flags().StringSliceVar(
 		&dirs, "data", nil,
 		"data `directories` of stopped nodes of one cluster, to check instead of --server",
 	)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		v, err := a.verify(c, &f, dirs)
+		v, err := verifyCluster(a, c, &f, dirs)
 		if err != nil {
 			return err
 		}
 		if asJSON {
-			err = writeJSON(a.out, v)
+			err = shell.WriteJSON(a.Out, v)
 		} else {
-			err = writeVerification(a.out, v)
+			err = writeVerification(a.Out, v)
 		}
 		if err == nil && !v.OK {
 			err = fmt.Errorf("the guarantee was not kept: %d violations", len(v.Violations))
@@ -62,36 +63,39 @@ are not errors.`,
 	return c
 }
 
-func (a *app) verify(c *cobra.Command, f *clientFlags, dirs []string) (*node.Verification, error) {
-	said := progressTo(a.err)
+func verifyCluster(a *shell.App, c *cobra.Command, f *shell.ClientFlags,
+	dirs []string) (*node.Verification,
+	error) {
+	said := progressTo(a.Err)
 	if c.Flags().Changed("data") {
 		if c.Flags().Changed("server") {
-			return nil, usagef(c, "--data and --server: want only one of them")
+			return nil, shell.Usagef(c, "--data and --server: want only one of them")
 		}
 		for i, d := range dirs {
 			if dirs[i] = strings.TrimSpace(d); dirs[i] == "" {
-				return nil, usagef(c, "--data: want at least one directory, and no empty name")
+				return nil, shell.Usagef(c,
+					"--data: want at least one directory, and no empty name")
 			}
 		}
 		if len(dirs) == 0 {
-			return nil, usagef(c, "--data: want at least one directory")
+			return nil, shell.Usagef(c, "--data: want at least one directory")
 		}
 		ctx := c.Context()
 		// Reading much data may take long, so there is no default limit.
 		if c.Flags().Changed("timeout") {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, f.timeout)
+			ctx, cancel = context.WithTimeout(ctx, f.Timeout)
 			defer cancel()
 		}
 		return node.VerifyData(ctx, dirs, slog.New(slog.DiscardHandler), said)
 	}
-	ctx, cl, done, err := f.dial(c, client.Options{})
+	ctx, cl, done, err := f.Dial(c, client.Options{})
 	if err != nil {
 		return nil, err
 	}
 	defer done()
 	var all []string
-	for _, s := range f.servers {
+	for _, s := range f.Servers {
 		v, err := node.VerifyCluster(ctx, cl, s, said)
 		if err == nil {
 			return v, nil
@@ -108,7 +112,7 @@ func (a *app) verify(c *cobra.Command, f *clientFlags, dirs []string) (*node.Ver
 func progressTo(w io.Writer) node.Progress {
 	last := time.Now()
 	return func(done, total int, what string) {
-		if time.Since(last) < progressPause {
+		if time.Since(last) < shell.ProgressPause {
 			return
 		}
 		last = time.Now()

@@ -16,8 +16,8 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
@@ -59,24 +59,24 @@ func (f *webFlags) addOrigins(c *cobra.Command) {
 
 func (f *webFlags) check(c *cobra.Command) error {
 	if f.addr == "" && (f.open || f.secure != "") {
-		return usagef(c, "--web-open and --web-tls need --web")
+		return shell.Usagef(c, "--web-open and --web-tls need --web")
 	}
 	if f.addr == "" && f.bench {
-		return usagef(c, "--web-bench needs --web")
+		return shell.Usagef(c, "--web-bench needs --web")
 	}
 	return f.checkOrigins(c)
 }
 
 func (f *webFlags) checkOrigins(c *cobra.Command) error {
 	if _, err := origin.New(f.origins); err != nil {
-		return usagef(c, "--web-origin: %v", err)
+		return shell.Usagef(c, "--web-origin: %v", err)
 	}
 	return nil
 }
 
 // webPort is the port for applications. It is nil if the port is off.
 type webPort struct {
-	a      *app
+	a      *shell.App
 	flags  webFlags
 	site   *secure.Site // nil: HTTP
 	ln     net.Listener
@@ -88,12 +88,12 @@ type webPort struct {
 	files   atomic.Pointer[secure.Files]  // of --tls, for certificates; nil until they can be read
 }
 
-func newWebPort(a *app, f webFlags, log *slog.Logger) *webPort {
+func newWebPort(a *shell.App, f webFlags, log *slog.Logger) *webPort {
 	return &webPort{a: a, flags: f, log: log, metrics: admin.NewWebMetrics()}
 }
 
 // openWeb opens the port at once, so that the command fails at its start if the address is in use.
-func (a *app) openWeb(f webFlags, log *slog.Logger) (*webPort, error) {
+func openWeb(a *shell.App, f webFlags, log *slog.Logger) (*webPort, error) {
 	if f.addr == "" {
 		return nil, nil
 	}
@@ -176,8 +176,8 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 	defer cl.Close()
 	p.certificates()                            // opens p.files
 	wg.Go(func() { p.files.Load().Watch(ctx) }) // to take each renewal that the client takes
-	if p.a.workers != nil && p.events == nil {  // a node follows the deployments itself
-		wg.Go(func() { p.a.workers.Follower().Run(ctx, cl) })
+	if p.a.Workers != nil && p.events == nil {  // a node follows the deployments itself
+		wg.Go(func() { p.a.Workers.Follower().Run(ctx, cl) })
 	}
 	handler, err := p.handler(cl)
 	if err != nil {
@@ -187,7 +187,7 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 	h.is = handler
 	close(h.given)
 	p.client.Store(cl)
-	fmt.Fprintf(p.a.out, "web port at %s\n", p.ln.Addr())
+	fmt.Fprintf(p.a.Out, "web port at %s\n", p.ln.Addr())
 	<-ctx.Done()
 	draining, stop := context.WithTimeout(context.WithoutCancel(ctx), grace)
 	defer stop()
@@ -198,7 +198,7 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 
 // awaitWorkers waits for the waitUntil of requests that have responded. They need the client.
 func (p *webPort) awaitWorkers(ctx context.Context) {
-	for p.a.workers != nil && p.a.workers.Requests() > 0 {
+	for p.a.Workers != nil && p.a.Workers.Requests() > 0 {
 		if sleep.For(ctx, 20*time.Millisecond) != nil {
 			return
 		}
@@ -206,38 +206,29 @@ func (p *webPort) awaitWorkers(ctx context.Context) {
 }
 
 func (p *webPort) handler(cl *client.Client) (http.Handler, error) {
-	c := web.Config{Client: cl, Classes: p.a.described(), Authenticate: p.a.front.Authenticate,
-		Open: p.flags.open, Loopback: p.flags.loopback, Origins: p.flags.origins, Logger: p.log}
+	c := web.Config{Client: cl, Classes: describeClasses(p.a),
+		Authenticate: p.a.Program.Authenticate,
+		Open:         p.flags.open, Loopback: p.flags.loopback, Origins: p.flags.origins,
+		Logger: p.log}
 	if p.metrics != nil { // a nil pointer would not be a nil Meter
 		c.Meter = p.metrics
 	}
 	if !p.flags.bench {
-		c.Hidden = p.a.benchNames()
+		c.Hidden = p.a.BenchNames()
 	}
-	if p.a.front.Web != nil {
-		c.Pages = p.a.front.Web(cl)
+	if p.a.Program.Web != nil {
+		c.Pages = p.a.Program.Web(cl)
 	}
-	if p.a.workers != nil {
-		p.a.workers.Web(&c, p.events)
+	if p.a.Workers != nil {
+		p.a.Workers.Web(&c, p.events)
 	}
 	return web.NewHandler(c)
 }
 
-// benchNames returns the names of the benchmarks' classes, less those that the program uses itself.
-func (a *app) benchNames() (names []string) {
-	for _, c := range bench.Classes() {
-		own := func(own actor.Class) bool { return own.Name() == c.Name() }
-		if !slices.ContainsFunc(a.front.Classes, own) {
-			names = append(names, c.Name())
-		}
-	}
-	return names
-}
-
-// described returns the classes that callers may see: all except those for benchmarks.
-func (a *app) described() []actor.Class {
-	hidden := a.benchNames()
-	return slices.DeleteFunc(slices.Clone(a.classes),
+// describeClasses returns the classes that callers may see: all except those for benchmarks.
+func describeClasses(a *shell.App) []actor.Class {
+	hidden := a.BenchNames()
+	return slices.DeleteFunc(slices.Clone(a.Classes),
 		func(c actor.Class) bool { return slices.Contains(hidden, c.Name()) })
 }
 
@@ -276,7 +267,7 @@ const redialPause = 500 * time.Millisecond
 // awaitCluster connects as soon as a node answers. It fails only if ctx ends.
 func awaitCluster(ctx context.Context, servers []string, o client.Options) (*client.Client, error) {
 	for {
-		cl, err := dialServers(ctx, servers, o)
+		cl, err := shell.DialServers(ctx, servers, o)
 		if err == nil {
 			return cl, nil
 		}

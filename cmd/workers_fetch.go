@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor/js/egress"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // fetchFlag is --fetch-allow.
@@ -31,7 +32,7 @@ func (f *fetchFlag) check(c *cobra.Command) (err error) {
 	}
 	entries := entrySeparator.Split(strings.TrimSpace(strings.Join(f.list, ",")), -1)
 	if f.rules, err = egress.Parse(entries); err != nil {
-		return usagef(c, "--fetch-allow: %v", err)
+		return shell.Usagef(c, "--fetch-allow: %v", err)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -48,18 +49,18 @@ func (f *workersFlags) check(c *cobra.Command) error {
 	}
 	switch {
 	case !f.on && c.Flags().Changed("workers-memory"):
-		return usagef(c, "--workers-memory needs --workers")
+		return shell.Usagef(c, "--workers-memory needs --workers")
 	case !f.on && c.Flags().Changed("workers-budget"):
-		return usagef(c, "--workers-budget needs --workers")
+		return shell.Usagef(c, "--workers-budget needs --workers")
 	case !f.on && c.Flags().Changed("fetch-allow"):
-		return usagef(c, "--fetch-allow needs --workers")
+		return shell.Usagef(c, "--fetch-allow needs --workers")
 	case !f.on && c.Flags().Changed("trusted-proxies"):
-		return usagef(c, "--trusted-proxies needs --workers")
+		return shell.Usagef(c, "--trusted-proxies needs --workers")
 	case f.memory < leastIsolateMemory:
-		return usagef(c, "--workers-memory %d: want at least %dMiB", f.memory,
+		return shell.Usagef(c, "--workers-memory %d: want at least %dMiB", f.memory,
 			leastIsolateMemory>>20)
 	case f.budget != 0 && f.budget/2 < f.memory:
-		return usagef(c, "--workers-budget %d: want at least twice --workers-memory (%dMiB)",
+		return shell.Usagef(c, "--workers-budget %d: want at least twice --workers-memory (%dMiB)",
 			f.budget, f.memory>>20)
 	case f.on && hook.Workers == nil:
 		return fmt.Errorf("--workers: %w", hook.ErrNotLinked)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/preview"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
 
@@ -15,7 +16,7 @@ import (
 const previewDir = "ringfence-preview"
 
 // runPreviews allows previews of the editor on the node at addr. stop ends them, and waits.
-func (a *app) runPreviews(ctx context.Context, p *preview.Previewer, f *nodeFlags,
+func runPreviews(ctx context.Context, a *shell.App, p *preview.Previewer, f *nodeFlags,
 	addr string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
@@ -24,14 +25,14 @@ func (a *app) runPreviews(ctx context.Context, p *preview.Previewer, f *nodeFlag
 		p.Run(ctx, preview.Config{
 			Dir:       filepath.Join(f.cfg.Data, previewDir),
 			From:      node.From{Servers: []string{addr}, TLS: f.cfg.TLS},
-			Classes:   a.classes,
+			Classes:   a.Classes,
 			Authorize: f.cfg.Authorize,
-			Secrets:   a.workers.Follower().Secrets,
+			Secrets:   a.Workers.Follower().Secrets,
 			Logger:    f.cfg.Logger.With("component", "workers"),
 			Engine: func(log *slog.Logger) hook.Process {
 				return hook.Workers.Start(hook.Config{Memory: f.workers.memory, ShowErrors: true,
 					Dev: true, SkipCopied: true,
-					Parent: a.workers, FetchAllow: f.workers.fetch.rules, Logger: log})
+					Parent: a.Workers, FetchAllow: f.workers.fetch.rules, Logger: log})
 			},
 		})
 	}()

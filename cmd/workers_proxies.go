@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // proxiesFlag is --trusted-proxies.
@@ -32,11 +34,13 @@ func (f *proxiesFlag) check(c *cobra.Command) error {
 		}
 		switch {
 		case p.Bits() == 0:
-			return usagef(c, "--trusted-proxies: %s would let every visitor choose an address; "+
-				"list only your proxies", entry)
+			return shell.Usagef(c,
+				"--trusted-proxies: %s would let every visitor choose an address; "+
+					"list only your proxies", entry)
 		case !p.IsValid() || p.IsSingleIP() && p.Addr().IsUnspecified():
-			return usagef(c, "--trusted-proxies: %.60q is not a proxy's IP address or range; "+
-				"write it like 127.0.0.1,10.0.5.0/24", entry)
+			return shell.Usagef(c,
+				"--trusted-proxies: %.60q is not a proxy's IP address or range; "+
+					"write it like 127.0.0.1,10.0.5.0/24", entry)
 		}
 		f.ranges = append(f.ranges, p)
 	}

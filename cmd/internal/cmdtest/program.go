@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/disktest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 // ProgramEnv is the variable with which the test binary acts as the program.
@@ -51,7 +52,7 @@ func (o Outcome) Want(t *testing.T, code int, texts ...string) {
 			t.Errorf("%s: an error, and yet on stdout: %s", o.Line, o.Stdout)
 		}
 		line := o.Stderr
-		if o.Took >= time.Second { // on a busy machine, lines of progress may come first
+		if o.Took >= shell.ProgressPause { // on a busy machine, lines of progress may come first
 			line = line[max(0, strings.Index("\n"+line, "\nringfence: ")):]
 		}
 		if strings.Count(line, "\n") != 1 || !strings.HasPrefix(line, "ringfence: ") {

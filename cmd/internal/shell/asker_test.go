@@ -1,4 +1,4 @@
-package cmd
+package shell
 
 import (
 	"context"
@@ -51,7 +51,7 @@ func TestSlowOwner(t *testing.T) {
 	for _, n := range nodes {
 		<-n.Serving()
 	}
-	cl, err := dialServers(t.Context(), []string{addr(0)}, client.Options{})
+	cl, err := DialServers(t.Context(), []string{addr(0)}, client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package cmd
+package shell
 
 import (
 	"cmp"
@@ -10,8 +10,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 )
 
-// readTraceFlag returns the value of --trace, or nil if the flag is not set.
-func readTraceFlag(c *cobra.Command) (*tracing.Context, error) {
+// ReadTraceFlag returns the value of --trace, or nil if the flag is not set.
+func ReadTraceFlag(c *cobra.Command) (*tracing.Context, error) {
 	f := c.Flag("trace")
 	if !f.Changed {
 		return nil, nil
@@ -19,7 +19,7 @@ func readTraceFlag(c *cobra.Command) (*tracing.Context, error) {
 	text := strings.ToLower(f.Value.String())
 	trace := cmp.Or(tracing.Parse(text, ""), tracing.Parse("00-"+text+"-0000000000000001-01", ""))
 	if trace == nil {
-		return nil, usagef(c, "--trace %s: want 32 hexadecimal digits, not all zero, or a "+
+		return nil, Usagef(c, "--trace %s: want 32 hexadecimal digits, not all zero, or a "+
 			"traceparent", cli.Shown(text))
 	}
 	return trace, nil

@@ -1,0 +1,77 @@
+package shell
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+// Program is what an application adds to the commands. Its fields are those of cmd.App.
+type Program struct {
+	Classes      []actor.Class
+	Web          func(*client.Client) http.Handler
+	Authenticate func(*http.Request) (actor.Principal, error)
+	Authorize    func(context.Context, actor.Access) error
+	NoStock      bool
+}
+
+// App is one run of the command line.
+type App struct {
+	Name     string // name of the binary, for usage lines
+	Program  Program
+	Classes  []actor.Class // classes of the application and of the commands
+	Out, Err io.Writer
+	Level    string
+	Workers  hook.Process // nil without --workers
+}
+
+func (a *App) Logger(c *cobra.Command) (*slog.Logger, error) {
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(a.Level)); err != nil {
+		return nil, Usagef(c, "--log-level %s: want debug, info, warn or error", a.Level)
+	}
+	out := a.Err
+	if under := c.Flag("workers-under"); under != nil && under.Value.String() == "dev" {
+		out = unfoldedLog{out}
+	}
+	return slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: level})), nil
+}
+
+// OnTerminal reports whether stderr is a terminal, on which a line can be overwritten.
+func (a *App) OnTerminal() bool {
+	st, err := os.Stderr.Stat()
+	return err == nil && st.Mode()&os.ModeCharDevice != 0 && a.Err == cli.Terminal{W: os.Stderr}
+}
+
+// BenchNames returns the names of the benchmarks' classes, less those that the program uses itself.
+func (a *App) BenchNames() (names []string) {
+	for _, c := range bench.Classes() {
+		own := func(own actor.Class) bool { return own.Name() == c.Name() }
+		if !slices.ContainsFunc(a.Program.Classes, own) {
+			names = append(names, c.Name())
+		}
+	}
+	return names
+}
+
+// StockNames returns the names of the stock classes that withStock has added to these.
+func StockNames(own []actor.Class) (names []string) {
+	for _, c := range stock.Classes() {
+		if !slices.ContainsFunc(own, func(o actor.Class) bool { return o.Name() == c.Name() }) {
+			names = append(names, c.Name())
+		}
+	}
+	return names
+}

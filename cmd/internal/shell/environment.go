@@ -1,0 +1,18 @@
+package shell
+
+import (
+	"os"
+	"strings"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
+)
+
+// The environment variables that users set.
+const (
+	ServerEnv = "RINGFENCE_SERVER" // the default of --server
+	TLSEnv    = local.TLSEnv       // the default of --tls
+	TokenEnv  = "RINGFENCE_TOKEN"  // the operators' token, if no file is given
+)
+
+// Setting returns a variable without the spaces around it, such as the CR of a file from Windows.
+func Setting(name string) string { return strings.TrimSpace(os.Getenv(name)) }

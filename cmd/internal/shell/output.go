@@ -1,0 +1,36 @@
+package shell
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+)
+
+func Plural(n int, what string) string {
+	if n == 1 {
+		return "1 " + what
+	}
+	return fmt.Sprintf("%d %ss", n, what)
+}
+
+func WriteJSON(w io.Writer, v any) error {
+	e := json.NewEncoder(w)
+	e.SetEscapeHTML(false)
+	e.SetIndent("", "  ")
+	return e.Encode(v)
+}
+
+// unfoldedLog restores the line breaks that slog has escaped, so that a developer can read objects
+// and stacks. Each Write is one record.
+type unfoldedLog struct{ w io.Writer }
+
+func (l unfoldedLog) Write(b []byte) (int, error) {
+	_, err := io.WriteString(l.w, quotedValue.ReplaceAllStringFunc(string(b), unfold.Replace))
+	return len(b), err
+}
+
+var unfold = strings.NewReplacer(`\\`, `\\`, `\n`, "\n        ")
+
+var quotedValue = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)

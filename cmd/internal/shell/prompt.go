@@ -1,0 +1,38 @@
+package shell
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// Confirm asks the user a yes-or-no question. It fails without a terminal. If the answer is no, it
+// returns an error with the text declined.
+func Confirm(c *cobra.Command, question, declined string) error {
+	in := c.InOrStdin()
+	if f, ok := in.(*os.File); !ok || !IsTerminal(f) {
+		return Usagef(c,
+			"this cannot be undone, and there is no terminal to confirm it: pass --yes")
+	}
+	fmt.Fprintf(c.ErrOrStderr(), "%s [y/N] ", question)
+	answer, _ := bufio.NewReader(in).ReadString('\n') // EOF means no
+	switch strings.ToLower(strings.TrimSpace(answer)) {
+	case "y", "yes":
+		return nil
+	}
+	return errors.New(declined)
+}
+
+// IsTerminal reports whether f may be a terminal. /dev/null is a character device, too.
+func IsTerminal(f *os.File) bool {
+	st, err := f.Stat()
+	if err != nil || st.Mode()&os.ModeCharDevice == 0 {
+		return false
+	}
+	null, err := os.Stat(os.DevNull)
+	return err != nil || !os.SameFile(st, null)
+}
