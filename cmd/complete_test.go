@@ -35,7 +35,7 @@ func TestCompletion(t *testing.T) {
 }
 
 func TestEveryCommandHasAnExample(t *testing.T) {
-	for _, c := range newRoot((&shell.App{Name: "ringfence"})).Commands() {
+	for _, c := range newRoot(&shell.App{Name: "ringfence"}).Commands() {
 		if !c.Hidden && c.Name() != "help" && c.Name() != "completion" && c.Example == "" {
 			t.Errorf("%s has no example", c.Name())
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/nodetest"
@@ -50,7 +51,7 @@ func TestDoctorFinds(t *testing.T) {
 		t.Run(cause, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := nodetest.Start(t, 3, stock.Counter(), class)
-				cl := onVirtual(c)
+				cl := cmdtest.NewAsker(c)
 				harm(t, c)
 				time.Sleep(10 * time.Second) // until the nodes know
 				s, err := shell.StatusFrom(t.Context(), cl.Conn, cl.Servers)

@@ -17,7 +17,7 @@ import (
 )
 
 func TestEveryCommandHasARule(t *testing.T) {
-	for _, c := range newRoot((&shell.App{Name: "ringfence"})).Commands() {
+	for _, c := range newRoot(&shell.App{Name: "ringfence"}).Commands() {
 		if _, ok := access.Commands[c.Name()]; !ok && c.Name() != "help" &&
 			!strings.HasPrefix(c.Name(), "completion") {
 			t.Errorf("the command %s has no row in access.Commands", c.Name())

@@ -25,7 +25,7 @@ func unsetenv(t *testing.T, name string) {
 func runHere(t *testing.T, args ...string) cmdtest.Outcome {
 	began := time.Now()
 	var stdout, stderr strings.Builder
-	code := execute(t.Context(), (&shell.App{Name: "ringfence", Out: &stdout, Err: &stderr}), args)
+	code := execute(t.Context(), &shell.App{Name: "ringfence", Out: &stdout, Err: &stderr}, args)
 	return cmdtest.Outcome{Code: code, Stdout: stdout.String(), Stderr: stderr.String(),
 		Line: strings.Join(args, " "), Took: time.Since(began)}
 }
@@ -62,7 +62,7 @@ func TestEmptyVariablesAreRefused(t *testing.T) {
 }
 
 func TestStrayVariablesGetAWarning(t *testing.T) {
-	node, _, err := newRoot((&shell.App{Name: "ringfence"})).Find([]string{"node"})
+	node, _, err := newRoot(&shell.App{Name: "ringfence"}).Find([]string{"node"})
 	if err != nil {
 		t.Fatal(err)
 	}

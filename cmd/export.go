@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
@@ -91,7 +92,7 @@ that the codec has marked, and {"$raw":…} for other msgpack.`,
 		}
 		defer cl.Close()
 		if c.Flags().Changed("db") {
-			return exportDatabase(c.Context(), a, cl, o.Class+"/"+o.Key, db, o.FromCopies)
+			return objectcmd.ExportDatabase(c.Context(), a, cl, o.Class+"/"+o.Key, db, o.FromCopies)
 		}
 		return runExport(c.Context(), a, cl, o, out)
 	}

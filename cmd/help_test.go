@@ -58,7 +58,7 @@ func TestTyposGetSuggestions(t *testing.T) {
 }
 
 func TestHelpGroupsTheCommands(t *testing.T) {
-	for _, c := range newRoot((&shell.App{Name: "ringfence"})).Commands() {
+	for _, c := range newRoot(&shell.App{Name: "ringfence"}).Commands() {
 		if c.GroupID == "" && c.Name() != "version" && c.Name() != "completion" {
 			t.Errorf("%s is in no group", c.Name())
 		}

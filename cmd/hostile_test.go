@@ -143,32 +143,3 @@ func TestHostileTextStaysText(t *testing.T) {
 	}
 	cmdtest.Run(t, "delete", object, "--yes", "--server", c.server()).Want(t, 0)
 }
-
-// TestNameIsShownInItsCell: no object's name looks like another row of a status.
-func TestNameIsShownInItsCell(t *testing.T) {
-	s := node.Status{Quarantined: []node.Quarantined{{Object: "Job/a\nJob/b\tx", Method: "Do\nIt"}}}
-	var b strings.Builder
-	if err := writeStatus(&b, &s, nil); err != nil || strings.Contains(b.String(), "\nJob/b") ||
-		strings.Contains(b.String(), "\nIt") {
-		t.Errorf("%v\n%s", err, b.String())
-	}
-}
-
-// TestRecordIsShownInItsLines: what callers and classes choose cannot look like another record.
-func TestRecordIsShownInItsLines(t *testing.T) {
-	text := "no\n12:00:00.000 Map/other Get ok 1ms\tx"
-	as, err := json.Marshal(text)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var r node.TailRecord
-	if err := json.Unmarshal([]byte(strings.ReplaceAll(`{"class":"Map","key":T,"method":T,"kind":"call",
-		"outcome":"error","error":T,"logs":[{"level":"info","msg":T,"attrs":{T:T}}]}`, "T", string(as))), &r); err != nil {
-		t.Fatal(err)
-	}
-	var b strings.Builder
-	writeRecord(&b, &r)
-	if strings.Count(b.String(), "\n") != 3 || strings.Contains(b.String(), "\t") {
-		t.Errorf("%q", b.String())
-	}
-}

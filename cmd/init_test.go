@@ -50,19 +50,3 @@ func TestInitPrintsAPathForTheShell(t *testing.T) {
 		t.Errorf("%s: %v\n%s", line, err, out)
 	}
 }
-
-func TestInitDoesNotRelyOnThePathOfNpx(t *testing.T) {
-	for dir, want := range map[string]bool{"bin": true, "node_modules/.bin": false} {
-		dir = filepath.Join(t.TempDir(), dir)
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, "ringfence"), nil, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		t.Setenv("PATH", dir)
-		if got := isOnUsersPath("ringfence"); got != want {
-			t.Errorf("%s: got %v, want %v", dir, got, want)
-		}
-	}
-}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
@@ -49,7 +50,7 @@ func newRoot(a *shell.App) *cobra.Command {
 	)
 	root.SetFlagErrorFunc(explainFlagError)
 	addVersionFlag(a, root)
-	addGroup(root, "Develop", initCommand(a), devCommand(a), upCommand(a), callCommand(a),
+	addGroup(root, "Develop", initCommand(a), devCommand(a), upCommand(a), objectcmd.NewCall(a),
 		genCommand(a), demoCommand(a))
 	addGroup(root, "Deploy Workers", deployCommand(a), rollbackCommand(a),
 		deploymentsCommand(a), secretCommand(a), undeployCommand(a))
@@ -58,9 +59,11 @@ func newRoot(a *shell.App) *cobra.Command {
 		leaveCommand(a), removeCommand(a))
 	addGroup(root, "Monitor and diagnose", statusCommand(a), whereCommand(a), tailCommand(a),
 		doctorCommand(a), verifyCommand(a), benchCommand(a), probeCommand(a))
-	addGroup(root, "Manage objects", objectsCommand(a), findCommand(a), inspectCommand(a),
-		storageCommand(a), sqlCommand(a), deleteCommand(a), dropCommand(a), runsCommand(a),
-		scheduleCommand(a))
+	addGroup(root, "Manage objects", objectcmd.NewObjects(a), objectcmd.NewFind(a),
+		objectcmd.NewInspect(a),
+		objectcmd.NewStorage(a), objectcmd.NewSQL(a), objectcmd.NewDelete(a), objectcmd.NewDrop(a),
+		objectcmd.NewRuns(a),
+		objectcmd.NewSchedule(a))
 	addGroup(root, "Back up and recover", backupCommand(a), restoreCommand(a), rewindCommand(a),
 		resumeCommand(a), exportCommand(a), importCommand(a))
 	root.AddCommand(versionCommand(a))

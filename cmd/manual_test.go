@@ -21,11 +21,7 @@ import (
 
 func page(t *testing.T, name string) string {
 	t.Helper()
-	b, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
+	return pagetest.Read(t, name)
 }
 
 // TestManualWorks runs the commands of README.md that make a cluster by hand, in their order. It

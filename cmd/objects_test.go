@@ -127,3 +127,30 @@ func TestObjectsFromOutside(t *testing.T) {
 	run("objects", "Map", "--cursor", "x").Want(t, 1, "invalid cursor")
 	run("export", "Counter/nothing-here").Want(t, 1, "nothing stored")
 }
+
+func TestFindCommand(t *testing.T) {
+	c := sharedCluster.get(t)
+	run := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append(args, "--server", c.server())...)
+	}
+	run("find", "Map", "all", "--json").Want(t, 0)
+	run("find", "Mapp", "all").Want(t, 1, "no node has the class", "check CLASS")
+	run("find", "Map", "all", "--to", "2026-12-25").Want(t, 2, "--to 2026-12-25", "double quotes")
+	run("find", "Map", "all", "--limit", "0").Want(t, 2, "--limit 0")
+	run("find", "Map", "all", "--cursor", "x").Want(t, 2, "--cursor")
+}
+
+func TestDropRefusesMistakes(t *testing.T) {
+	server := sharedCluster.get(t).server()
+	run := func(args ...string) cmdtest.Outcome {
+		return cmdtest.Run(t, append(args, "--server",
+			server)...)
+	}
+	run("drop", "Counter/a").Want(t, 2, "missing --message")
+	run("drop", "Counter/a", "--message", "3").Want(t, 2, "is not the ID of a message")
+	run("drop", "Counter/a", "--message", "0-1-1").Want(t, 1, "no such message waits")
+	run("drop", "Counter/a", "--to", "Countr/b").Want(t, 1, "to Countr/b: none waits")
+	run("drop", "Counter/a", "--to", "Countr").Want(t, 2, "--to")
+	run("drop", "Counter/a", "--to", "Countr/b", "--message", "0-1-1").Want(t, 2, "not both")
+	run("inspect", "Counter/a", "--limit", "0").Want(t, 2, "want 1 to 1000")
+}

@@ -7,23 +7,8 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store/overdue"
-	"github.com/ringfence/ringfence/store/restore"
 )
-
-func TestRestorePrintsOverdueWork(t *testing.T) {
-	for _, dryRun := range []bool{false, true} {
-		var out strings.Builder
-		r := &restore.Report{DryRun: dryRun, Overdue: []overdue.Count{
-			{Class: "Cart", Alarms: 1, Schedules: 2, Messages: 3, Expiries: 4}}}
-		err := writeRestored((&shell.App{Out: &out}), r, &restore.Config{})
-		got := strings.Join(strings.Fields(out.String()), " ")
-		if err != nil || !strings.Contains(got, "Cart 1 2 3 4 Expiry deletes 4 objects") {
-			t.Errorf("dry run %t: %v\n%s", dryRun, err, &out)
-		}
-	}
-}
 
 func TestImportReportsOverdueWork(t *testing.T) {
 	class := "Late" + rand.Text()

@@ -247,7 +247,7 @@ func TestReferenceHasEveryVariable(t *testing.T) {
 	text := page(t, "docs/reference.md")
 	documented := firstColumn(t, text, "variables", codeSpan)
 	sameSet(t, "variable", documented, used)
-	root := newRoot((&shell.App{Name: "ringfence"}))
+	root := newRoot(&shell.App{Name: "ringfence"})
 	for _, name := range documented {
 		if len(strays(root, []string{name + "=x"})) > 0 {
 			t.Errorf("the manual has %s, but commands warn that it has no effect", name)

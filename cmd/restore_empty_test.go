@@ -20,7 +20,7 @@ import (
 func wantAnswer(ctx context.Context, t *testing.T, line string, code int, text string) {
 	t.Helper()
 	var out, errs strings.Builder
-	got := execute(ctx, (&shell.App{Name: "ringfence", Out: &out, Err: &errs}),
+	got := execute(ctx, &shell.App{Name: "ringfence", Out: &out, Err: &errs},
 		strings.Fields(line))
 	if all := out.String() + errs.String(); got != code || !strings.Contains(all, text) {
 		t.Fatalf("%s: exit code %d, want %d and %q in\n%s", line, got, code, text, all)

@@ -49,25 +49,6 @@ func TestRestoreUsage(t *testing.T) {
 	}
 }
 
-// The report promises no tolerance that the new cluster cannot reach.
-func TestRestoreReport(t *testing.T) {
-	for shards, want := range map[int]string{3: "tolerates 1", 2: "at most 2", 1: "at most 1"} {
-		var out strings.Builder
-		r := &restore.Report{Settings: restore.Settings{Shards: shards, Replicas: 3},
-			Shards: []restore.Shard{{State: restore.MayLack}, {State: restore.MayLack}},
-			Newest: &restore.Moment{Name: "5-9"}}
-		if err := writeRestored((&shell.App{Out: &out}), r, &restore.Config{}); err != nil {
-			t.Fatal(err)
-		}
-		for _, want := range []string{want, "no moment", "writes: 2 shards (0-1)", "--at 5-9"} {
-			if got := out.String(); !strings.Contains(got, want) ||
-				strings.Contains(got, "tolerates") != (shards == 3) {
-				t.Errorf("%d shards: want %q in\n%s", shards, want, got)
-			}
-		}
-	}
-}
-
 // filesOf returns the contents of all files below a directory.
 func filesOf(t *testing.T, dir string) map[string]string {
 	t.Helper()

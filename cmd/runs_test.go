@@ -16,7 +16,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
-	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/access"
@@ -67,16 +66,6 @@ func TestRunsRefusesUnclearRequests(t *testing.T) {
 		code := execute(t.Context(), a, strings.Fields("runs "+line))
 		if code != shell.ExitUsage || strings.Contains(out.String(), "HOST:PORT") {
 			t.Errorf("%q: exit code %d, %s", line, code, &out)
-		}
-	}
-}
-
-func TestResolveAppliesOnlyToTheConfirmedStep(t *testing.T) {
-	seen := ops.Run{State: "running", Step: "charge"}
-	for action, want := range map[string]string{runs.Resolve: "charge", runs.Cancel: ""} {
-		f := repairFlags{repair: runs.Repair{Action: action}}
-		if got := f.buildRepair(seen); got.IfStep != want {
-			t.Errorf("%+v, want the step %q", got, want)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -60,7 +61,7 @@ func TestOperatorRunsAScheduleNow(t *testing.T) {
 				}
 				return nil
 			}})
-		ctx, cl := t.Context(), ops.New(c.Client(), onVirtual(c).Servers, time.Minute)
+		ctx, cl := t.Context(), ops.New(c.Client(), cmdtest.NewAsker(c).Servers, time.Minute)
 		run := func(object, name, refusal string) {
 			t.Helper()
 			err := cl.RunSchedule(ctx, object, name)

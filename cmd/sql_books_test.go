@@ -1,12 +1,8 @@
 package cmd
 
 import (
-	"cmp"
 	"context"
 	"os"
-	"strings"
-	"testing"
-	"text/tabwriter"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
@@ -49,18 +45,4 @@ func (b *Books) Fill(ctx context.Context) error {
 // Query returns the one value of a query.
 func (b *Books) Query(ctx context.Context, query string) (string, error) {
 	return sqlite.One[string](ctx, b.db, `SELECT '' || (`+query+`)`)
-}
-
-// TestRowsForPeopleAndPrograms: no column hides another, and numbers have no exponent.
-func TestRowsForPeopleAndPrograms(t *testing.T) {
-	for asJSON, want := range map[bool]string{true: `{"id": 1, "id:1": `,
-		false: "1234567.5"} {
-		var out strings.Builder
-		w := rowWriter{out: &out, table: tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0), asJSON: asJSON}
-		if err := cmp.Or(w.row([]string{"id", "id"}, []any{int64(1), 1234567.5}),
-			w.end()); err != nil ||
-			!strings.Contains(out.String(), want) {
-			t.Errorf("%v: %s", err, &out)
-		}
-	}
 }

@@ -19,15 +19,6 @@ import (
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-// onVirtual returns what a command asks with in a cluster in virtual time.
-func onVirtual(c *nodetest.Cluster) *shell.Asker {
-	cl := &shell.Asker{Conn: c.Client()}
-	for i := range c.Len() {
-		cl.Servers = append(cl.Servers, c.Node(i).Addr())
-	}
-	return cl
-}
-
 // shownEvents counts the records of successful calls that a tail prints.
 type shownEvents struct {
 	mu sync.Mutex
@@ -58,7 +49,7 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		said, shown := cmdtest.NewOutput(), &shownEvents{by: map[[2]string]int{}}
-		f := follower{a: &shell.App{Out: shown, Err: said}, cl: onVirtual(c), asJSON: true,
+		f := follower{a: &shell.App{Out: shown, Err: said}, cl: cmdtest.NewAsker(c), asJSON: true,
 			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
@@ -135,7 +126,7 @@ func TestTailOutlivesItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 4, stock.Counter())
 		said := cmdtest.NewOutput()
-		f := follower{a: &shell.App{Out: cmdtest.NewOutput(), Err: said}, cl: onVirtual(c),
+		f := follower{a: &shell.App{Out: cmdtest.NewOutput(), Err: said}, cl: cmdtest.NewAsker(c),
 			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
 		f.cl.Servers = f.cl.Servers[3:]
 		ctx, stop := context.WithCancel(t.Context())
@@ -165,7 +156,8 @@ func TestTailAsksTheRightNode(t *testing.T) {
 		const id = "0123456789abcdef"
 		for _, addr := range []string{c.Node(0).Addr(), ""} {
 			said := cmdtest.NewOutput()
-			f := follower{a: &shell.App{Out: cmdtest.NewOutput(), Err: said}, cl: onVirtual(c),
+			f := follower{a: &shell.App{Out: cmdtest.NewOutput(), Err: said},
+				cl:    cmdtest.NewAsker(c),
 				q:     node.TailQuestion{Wait: node.TailWait},
 				addrs: map[string]string{id: addr}}
 			ctx, stop := context.WithTimeout(t.Context(), 2*tailAsk)

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node"
 )
 
 // TestTail: a tail shows each event once, from all nodes, with what failed, and ends with Ctrl-C.
@@ -69,29 +67,5 @@ func TestTail(t *testing.T) {
 		if n != 0 {
 			t.Errorf("%s: %d records are missing", key, n)
 		}
-	}
-}
-
-func TestTailFiltersTracesForOldNodes(t *testing.T) {
-	var out strings.Builder
-	f := follower{a: &shell.App{Out: &out}}
-	f.q.Filter.Trace = "ab"
-	f.print([]*node.TailRecord{{}, {Trace: "ab"}})
-	if s := out.String(); strings.Count(s, "\n") != 1 || !strings.Contains(s, "trace_id=ab") {
-		t.Errorf("the tail shows %q", s)
-	}
-}
-
-func TestTailShowsEachFrameOnALine(t *testing.T) {
-	var r node.TailRecord
-	const record = `{"logs":[{"level":"info","msg":"Error: no\n    at f (a.ts:1:2)"}]}`
-	if err := json.Unmarshal([]byte(record), &r); err != nil {
-		t.Fatal(err)
-	}
-	var b strings.Builder
-	writeRecord(&b, &r)
-	const want = "\n    info: Error: no\n        at f (a.ts:1:2)\n"
-	if !strings.HasSuffix(b.String(), want) {
-		t.Errorf("got %q, want the end %q", b.String(), want)
 	}
 }

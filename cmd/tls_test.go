@@ -17,7 +17,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -223,26 +222,6 @@ func TestWebTLS(t *testing.T) {
 	defer r.Body.Close()
 	if r.StatusCode != http.StatusOK || r.TLS == nil {
 		t.Errorf("the answer is %s", r.Status)
-	}
-}
-
-func TestStatusWarnsOfCertificates(t *testing.T) {
-	s := &node.Status{Nodes: []node.NodeStatus{
-		{ID: "a", Addr: "10.0.0.1:7420", State: "up", Encrypted: true,
-			Certificate: "expires in 13 days"},
-		{ID: "b", Addr: "10.0.0.2:7420", State: "up"},
-		{ID: "c", Addr: "127.0.0.1:7420", State: "up"},
-		{ID: "d", Addr: "10.0.0.4:7420", State: "dead"},
-	}}
-	var b strings.Builder
-	if err := writeStatus(&b, s, nil); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{"node a: its certificate expires in 13 days\n",
-		"traffic to 10.0.0.2:7420 is not encrypted\n"} {
-		if !strings.Contains(b.String(), want) {
-			t.Errorf("the status lacks %q:\n%s", want, b.String())
-		}
 	}
 }
 

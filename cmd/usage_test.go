@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
@@ -157,42 +156,5 @@ func TestNoClusterThere(t *testing.T) {
 			","+closed.Addr().String())
 		o := cmdtest.Run(t, args...)
 		o.Want(t, 1, silent.Addr().String(), closed.Addr().String(), "--server", "refused")
-	}
-}
-
-func TestEpochAndTokenOnlyWhereTheyHelp(t *testing.T) {
-	const short, long = "x [A/b]", "x [A/b, epoch 3, token 17]"
-	for _, c := range []struct {
-		code    actor.Code
-		outcome actor.Outcome
-		want    string
-	}{
-		{actor.CodeApp, actor.Ran, short},
-		{actor.CodeUnknownMethod, actor.DidNotRun, short},
-		{actor.CodeMoved, actor.DidNotRun, long},
-		{actor.CodeNotOwner, actor.DidNotRun, long},
-		{actor.CodeDeadline, actor.MayHaveRun, long},
-		{actor.CodeInternal, 0, long},
-	} {
-		e := &actor.Error{Code: c.code, Outcome: c.outcome, Message: "x",
-			Object: actor.ID{Class: "A", Key: "b"}, Epoch: 3, Token: 17}
-		if got := trimLease(e); got.Error() != c.want || shell.ExitCode(got) != shell.ExitCode(e) {
-			t.Errorf("%v, %v: got %q, want %q", c.code, c.outcome, got, c.want)
-		}
-	}
-}
-
-func TestBuiltByGoRun(t *testing.T) {
-	hash := strings.Repeat("0123456789abcdef", 4)
-	for exe, want := range map[string]bool{
-		"/scratch/go-build123/b001/exe/ringfence":     true,
-		"/home/u/.cache/go-build/16/" + hash + "-d/x": true,
-		"/scratch/go-build123/b001/cmd.test":          false,
-		"/usr/local/bin/ringfence":                    false,
-		"/home/u/exe/ringfence":                       false,
-	} {
-		if got := builtByGoRun(exe); got != want {
-			t.Errorf("%s: %v, want %v", exe, got, want)
-		}
 	}
 }

@@ -56,14 +56,3 @@ func TestDeployCommandsRefuseMistakes(t *testing.T) {
 	cmdtest.Run(t, "secret", "put", "K=v").Want(t, shell.ExitUsage, "from standard input")
 	cmdtest.Run(t, "secret", "put", "K", "--name", "w").Want(t, shell.ExitError, "is empty")
 }
-
-func TestSecretAsPeopleSaveIt(t *testing.T) {
-	for saved, want := range map[string]string{
-		"k": "k", "k\n": "k", "\ufeffk\r\n": "k", "\xff\xfek\x00\r\x00\n\x00": "k",
-		" a\nb \n\n": " a\nb \n", "\r\n": "", "caf\xe9": "",
-	} {
-		if got, err := secretText([]byte(saved)); got != want || (err != nil) != (want == "") {
-			t.Errorf("%q: got %q, %v", saved, got, err)
-		}
-	}
-}

@@ -3,13 +3,11 @@ package cmd
 import (
 	"context"
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
@@ -22,27 +20,6 @@ func TestZoneFlag(t *testing.T) {
 	}
 	run("").Want(t, 2, "is empty")
 	run("rack 1").Want(t, 1, `--zone "rack 1": want 1 to 63 letters`)
-}
-
-func TestStatusShowsZones(t *testing.T) {
-	s := &node.Status{Tolerates: 1, ToleratesZones: 1,
-		Nodes: []ops.NodeStatus{{ID: "1", Zone: "west", Build: "v1"}, {ID: "2", Build: "v2"}}}
-	text := func() string {
-		var b strings.Builder
-		if err := writeStatus(&b, s, &ops.Health{OK: true}); err != nil {
-			t.Fatal(err)
-		}
-		return strings.Join(strings.Fields(b.String()), " ")
-	}
-	for _, want := range []string{"tolerates 1 tolerates_zones 1", "OWNED ZONE BUILD", "0 west v1",
-		"0 - v2"} {
-		if !strings.Contains(text(), want) {
-			t.Errorf("no %q in %s", want, text())
-		}
-	}
-	if s.Nodes[0].Zone = ""; strings.Contains(strings.ToLower(text()), "zone") {
-		t.Errorf("without zones: %s", text())
-	}
 }
 
 // TestKillZones gives zones to a cluster of six, node by node and under load, and then kills each

@@ -1,9 +1,20 @@
 package pagetest
 
 import (
+	"os"
 	"strings"
 	"testing"
 )
+
+// Read returns the text of a page.
+func Read(t testing.TB, file string) string {
+	t.Helper()
+	b, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
 
 // FindPart returns the text between the named marker and its end. It fails the test if either is
 // missing.

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"context"
@@ -15,7 +15,8 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func deleteCommand(a *shell.App) *cobra.Command {
+// NewDelete returns the command delete.
+func NewDelete(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var all, yes, asJSON bool
 	c := &cobra.Command{

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
@@ -42,7 +43,7 @@ func checkBulkRepair(t *testing.T, action, wantStep string) {
 		return errors.New("sold out")
 	}))
 	c.Settle()
-	ctx, a, cl := t.Context(), &shell.App{Out: io.Discard, Err: io.Discard}, onVirtual(c)
+	ctx, a, cl := t.Context(), &shell.App{Out: io.Discard, Err: io.Discard}, cmdtest.NewAsker(c)
 	for n := range attempts {
 		if err := c.Client().Object("Trip", fmt.Sprint(n)).Call(ctx, "Start", n, nil); err != nil {
 			t.Fatal(err)
@@ -81,6 +82,16 @@ func checkBulkRepair(t *testing.T, action, wantStep string) {
 	for n := range attempts {
 		if got := attempts[n].Load(); got != 2 {
 			t.Errorf("Trip/%d has made %d attempts, want one before the repair and one after", n, got)
+		}
+	}
+}
+
+func TestResolveAppliesOnlyToTheConfirmedStep(t *testing.T) {
+	seen := ops.Run{State: "running", Step: "charge"}
+	for action, want := range map[string]string{runs.Resolve: "charge", runs.Cancel: ""} {
+		f := repairFlags{repair: runs.Repair{Action: action}}
+		if got := f.buildRepair(seen); got.IfStep != want {
+			t.Errorf("%+v, want the step %q", got, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"cmp"
@@ -50,7 +50,8 @@ func (f *runsFlags) checkFilter(c *cobra.Command) error {
 	return nil
 }
 
-func runsCommand(a *shell.App) *cobra.Command {
+// NewRuns returns the command runs.
+func NewRuns(a *shell.App) *cobra.Command {
 	var f runsFlags
 	c := &cobra.Command{
 		Use:   "runs CLASS",

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"encoding/json"
@@ -17,7 +17,8 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func objectsCommand(a *shell.App) *cobra.Command {
+// NewObjects returns the command objects.
+func NewObjects(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var q node.ObjectsRequest
 	var asJSON, long bool
@@ -100,7 +101,8 @@ func sayCopied(a *shell.App) {
 	fmt.Fprintln(a.Err, "some shards have no owner: their latest writes may be missing")
 }
 
-func inspectCommand(a *shell.App) *cobra.Command {
+// NewInspect returns the command inspect.
+func NewInspect(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var q ops.InspectRequest
 	var asJSON bool
@@ -222,7 +224,8 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	return t.Flush()
 }
 
-func storageCommand(a *shell.App) *cobra.Command {
+// NewStorage returns the command storage.
+func NewStorage(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var prefix string
 	var asJSON bool

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"errors"
@@ -19,7 +19,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func findCommand(a *shell.App) *cobra.Command {
+// NewFind returns the command find.
+func NewFind(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var q actor.Query
 	var from, to string

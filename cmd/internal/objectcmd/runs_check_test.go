@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"cmp"
@@ -13,6 +13,8 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
@@ -54,7 +56,7 @@ func TestRunsCheckNamesWhatABuildWouldBreakAndChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, same := new(atomic.Int32), defineRelease[amount, amount]
 		c := nodetest.Start(t, 3, same(n, 2, "pay"))
-		ctx, cl := t.Context(), ops.New(c.Client(), onVirtual(c).Servers, 10*time.Second)
+		ctx, cl := t.Context(), ops.New(c.Client(), cmdtest.NewAsker(c).Servers, 10*time.Second)
 		for _, key := range []string{"a/b", "large", "done", "stuck"} {
 			if err := c.Client().Object("Pay", key).Call(ctx, "Start", amount{9}, nil); err != nil {
 				t.Fatal(err)
@@ -121,7 +123,7 @@ func TestRunsCheckNamesWhatABuildWouldBreakAndChangesNothing(t *testing.T) {
 
 func TestTheFlowOfTheBenchmarksIsNotTheProgramsOwn(t *testing.T) {
 	own := defineRelease[int, int](nil, 1)
-	if slices.ContainsFunc(withStock(nil), isOwnFlow) || !isOwnFlow(own) {
+	if slices.ContainsFunc(bench.Classes(), isOwnFlow) || !isOwnFlow(own) {
 		t.Error("runs check would not say that the stock program has no flows, or would always")
 	}
 }

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"fmt"
@@ -9,7 +9,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func scheduleCommand(a *shell.App) *cobra.Command {
+// NewSchedule returns the command schedule.
+func NewSchedule(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "schedule",
 		Short:   "Run an object's schedule now",

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"strings"
@@ -7,11 +7,10 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func TestFindCommand(t *testing.T) {
+func TestBoundsAreReadAndShownAsTyped(t *testing.T) {
 	for text, want := range map[string]any{"": nil, "-42": int64(-42), `"42"`: "42", `""`: "",
 		`"2026-12-25"`: "2026-12-25", "2030-01-02 00:00:00z": time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC),
 		"ann": "ann", "2030-01-01T00:00:00Z": time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)} {
@@ -33,19 +32,10 @@ func TestFindCommand(t *testing.T) {
 		p := index.NewPage(r)
 		p.Entries = []index.Entry{{Position: append(r.From, "\x00a"...), Value: value}}
 		var out, notes strings.Builder
-		err := writeFound((&shell.App{Out: &out, Err: &notes}), &q, p.Found(), false)
+		err := writeFound(&shell.App{Out: &out, Err: &notes}, &q, p.Found(), false)
 		if err != nil || out.String() != "Lot/a\t{\"cents\":5}\t"+bound+"\n" ||
 			!strings.Contains(notes.String(), "--cursor "+p.Found()[0].Cursor) {
 			t.Errorf("got %q and %q, %v", &out, &notes, err)
 		}
 	}
-	c := sharedCluster.get(t)
-	run := func(args ...string) cmdtest.Outcome {
-		return cmdtest.Run(t, append(args, "--server", c.server())...)
-	}
-	run("find", "Map", "all", "--json").Want(t, 0)
-	run("find", "Mapp", "all").Want(t, 1, "no node has the class", "check CLASS")
-	run("find", "Map", "all", "--to", "2026-12-25").Want(t, 2, "--to 2026-12-25", "double quotes")
-	run("find", "Map", "all", "--limit", "0").Want(t, 2, "--limit 0")
-	run("find", "Map", "all", "--cursor", "x").Want(t, 2, "--cursor")
 }

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"errors"
@@ -18,7 +18,8 @@ import (
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
-func callCommand(a *shell.App) *cobra.Command {
+// NewCall returns the command call.
+func NewCall(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var key string
 	var user actor.Principal

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"bytes"
@@ -106,8 +106,8 @@ func readDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object str
 	}
 }
 
-// exportDatabase writes the database of an object to a new file.
-func exportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, path string,
+// ExportDatabase writes the database of an object to a new file.
+func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, path string,
 	fromCopies bool) (err error) {
 	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {

@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"bytes"
@@ -17,7 +17,8 @@ import (
 	"github.com/ringfence/ringfence/node"
 )
 
-func sqlCommand(a *shell.App) *cobra.Command {
+// NewSQL returns the command sql.
+func NewSQL(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{

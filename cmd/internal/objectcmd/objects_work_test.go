@@ -1,11 +1,11 @@
-package cmd
+package objectcmd
 
 import (
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -29,7 +29,8 @@ func TestInspectShowsWhatWaits(t *testing.T) {
 		return b.String()
 	}
 	_, rows, _ := strings.Cut(text(), "not in memory\n")
-	if rows == "" || !strings.Contains(strings.ReplaceAll(page(t, "docs/objects.md"), "\n    ",
+	if rows == "" || !strings.Contains(strings.ReplaceAll(pagetest.Read(t, "../../docs/objects.md"),
+		"\n    ",
 		"\n"),
 		rows) {
 		t.Errorf("the manual lacks\n%s", rows)
@@ -44,33 +45,4 @@ func TestInspectShowsWhatWaits(t *testing.T) {
 			t.Errorf("want %q in\n%s", want, text())
 		}
 	}
-}
-
-func TestTailNamesTheCause(t *testing.T) {
-	for want, r := range map[string]node.TailRecord{
-		"(schedule a\\nb)\n": {Kind: "schedule", Schedule: "a\nb"},
-		"(autostart)\n":      {Kind: "autostart"},
-		"(message from Lot/1, is retried)\n": {Kind: "message", Chain: []string{"Lot/1"},
-			Retried: true},
-	} {
-		var b strings.Builder
-		if writeRecord(&b, &r); !strings.HasSuffix(b.String(), want) {
-			t.Errorf("%q, want %q", b.String(), want)
-		}
-	}
-}
-
-func TestDropRefusesMistakes(t *testing.T) {
-	server := sharedCluster.get(t).server()
-	run := func(args ...string) cmdtest.Outcome {
-		return cmdtest.Run(t, append(args, "--server",
-			server)...)
-	}
-	run("drop", "Counter/a").Want(t, 2, "missing --message")
-	run("drop", "Counter/a", "--message", "3").Want(t, 2, "is not the ID of a message")
-	run("drop", "Counter/a", "--message", "0-1-1").Want(t, 1, "no such message waits")
-	run("drop", "Counter/a", "--to", "Countr/b").Want(t, 1, "to Countr/b: none waits")
-	run("drop", "Counter/a", "--to", "Countr").Want(t, 2, "--to")
-	run("drop", "Counter/a", "--to", "Countr/b", "--message", "0-1-1").Want(t, 2, "not both")
-	run("inspect", "Counter/a", "--limit", "0").Want(t, 2, "want 1 to 1000")
 }

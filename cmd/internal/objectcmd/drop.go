@@ -1,4 +1,4 @@
-package cmd
+package objectcmd
 
 import (
 	"context"
@@ -12,7 +12,8 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func dropCommand(a *shell.App) *cobra.Command {
+// NewDrop returns the command drop.
+func NewDrop(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var message, to string
 	var asJSON bool

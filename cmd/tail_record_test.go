@@ -1,0 +1,67 @@
+package cmd
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node"
+)
+
+func TestTailNamesTheCause(t *testing.T) {
+	for want, r := range map[string]node.TailRecord{
+		"(schedule a\\nb)\n": {Kind: "schedule", Schedule: "a\nb"},
+		"(autostart)\n":      {Kind: "autostart"},
+		"(message from Lot/1, is retried)\n": {Kind: "message", Chain: []string{"Lot/1"},
+			Retried: true},
+	} {
+		var b strings.Builder
+		if writeRecord(&b, &r); !strings.HasSuffix(b.String(), want) {
+			t.Errorf("%q, want %q", b.String(), want)
+		}
+	}
+}
+
+// TestRecordIsShownInItsLines: what callers and classes choose cannot look like another record.
+func TestRecordIsShownInItsLines(t *testing.T) {
+	text := "no\n12:00:00.000 Map/other Get ok 1ms\tx"
+	as, err := json.Marshal(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var r node.TailRecord
+	if err := json.Unmarshal([]byte(strings.ReplaceAll(`{"class":"Map","key":T,"method":T,"kind":"call",
+		"outcome":"error","error":T,"logs":[{"level":"info","msg":T,"attrs":{T:T}}]}`, "T", string(as))), &r); err != nil {
+		t.Fatal(err)
+	}
+	var b strings.Builder
+	writeRecord(&b, &r)
+	if strings.Count(b.String(), "\n") != 3 || strings.Contains(b.String(), "\t") {
+		t.Errorf("%q", b.String())
+	}
+}
+
+func TestTailFiltersTracesForOldNodes(t *testing.T) {
+	var out strings.Builder
+	f := follower{a: &shell.App{Out: &out}}
+	f.q.Filter.Trace = "ab"
+	f.print([]*node.TailRecord{{}, {Trace: "ab"}})
+	if s := out.String(); strings.Count(s, "\n") != 1 || !strings.Contains(s, "trace_id=ab") {
+		t.Errorf("the tail shows %q", s)
+	}
+}
+
+func TestTailShowsEachFrameOnALine(t *testing.T) {
+	var r node.TailRecord
+	const record = `{"logs":[{"level":"info","msg":"Error: no\n    at f (a.ts:1:2)"}]}`
+	if err := json.Unmarshal([]byte(record), &r); err != nil {
+		t.Fatal(err)
+	}
+	var b strings.Builder
+	writeRecord(&b, &r)
+	const want = "\n    info: Error: no\n        at f (a.ts:1:2)\n"
+	if !strings.HasSuffix(b.String(), want) {
+		t.Errorf("got %q, want the end %q", b.String(), want)
+	}
+}
