@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -120,7 +121,7 @@ type developer struct {
 	built    bool            // the program was built here
 	workers  bool            // the program can run Workers
 	file     os.FileInfo     // of the program, if it was built here
-	tail     *follower
+	tail     *statuscmd.Follower
 	endTail  context.CancelFunc
 }
 
@@ -170,8 +171,8 @@ func runDev(ctx context.Context, a *shell.App, o *devOptions) (err error) {
 		return err
 	}
 	defer cl.Close()
-	d.tail = &follower{a: a, cl: &shell.Asker{Conn: cl}, asJSON: o.asJSON,
-		q: node.TailQuestion{Wait: node.TailWait}}
+	d.tail = &statuscmd.Follower{App: a, Asker: &shell.Asker{Conn: cl}, AsJSON: o.asJSON,
+		Query: node.TailQuestion{Wait: node.TailWait}}
 	defer d.stop()
 	return d.run(ctx)
 }

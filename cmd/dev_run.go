@@ -230,23 +230,23 @@ func (d *developer) ended() error {
 // followEvents prints the events of the node. It begins to ask before the node serves, because a
 // node makes records only while somebody asks for them.
 func (d *developer) followEvents(ctx context.Context) {
-	q, lost := d.tail.q, uint64(0)
+	q, lost := d.tail.Query, uint64(0)
 	q.Reader = rand.Text()
 	for ctx.Err() == nil {
-		answer, err := d.tail.ask(ctx, d.addrs.Listen, &q)
+		answer, err := d.tail.Ask(ctx, d.addrs.Listen, &q)
 		if err != nil {
 			sleep.For(ctx, devPause)
 			continue
 		}
 		if answer.Lost > lost {
-			d.tail.say("%d events were dropped: they came faster than they were read",
+			d.tail.Say("%d events were dropped: they came faster than they were read",
 				answer.Lost-lost)
 			lost = answer.Lost
 		}
 		if !d.o.asJSON {
 			dropLogged(answer.Records, d.a.Level)
 		}
-		d.tail.print(answer.Records)
+		d.tail.Print(answer.Records)
 		q.After = answer.Last
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
 )
 
 // Main runs the command line with the given classes. For pages, authentication or authorization,
@@ -56,9 +57,10 @@ func newRoot(a *shell.App) *cobra.Command {
 		deploymentsCommand(a), secretCommand(a), undeployCommand(a))
 	addStoreCommands(a, root)
 	addGroup(root, "Run a cluster", nodeCommand(a), gatewayCommand(a), certCommand(a),
-		leaveCommand(a), removeCommand(a))
-	addGroup(root, "Monitor and diagnose", statusCommand(a), whereCommand(a), tailCommand(a),
-		doctorCommand(a), verifyCommand(a), benchCommand(a), probeCommand(a))
+		statuscmd.NewLeave(a), statuscmd.NewRemove(a))
+	addGroup(root, "Monitor and diagnose", statuscmd.NewStatus(a), statuscmd.NewWhere(a),
+		statuscmd.NewTail(a),
+		statuscmd.NewDoctor(a), statuscmd.NewVerify(a), benchCommand(a), statuscmd.NewProbe(a))
 	addGroup(root, "Manage objects", objectcmd.NewObjects(a), objectcmd.NewFind(a),
 		objectcmd.NewInspect(a),
 		objectcmd.NewStorage(a), objectcmd.NewSQL(a), objectcmd.NewDelete(a), objectcmd.NewDrop(a),

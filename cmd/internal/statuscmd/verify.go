@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"context"
@@ -17,7 +17,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func verifyCommand(a *shell.App) *cobra.Command {
+// NewVerify returns the command verify.
+func NewVerify(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var dirs []string
 	var asJSON bool

@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"context"
@@ -20,9 +20,9 @@ const (
 	probeBytes = 4 << 10
 )
 
-// probeCommand asks a node's /readyz or /healthz. It is for container images that have no other
+// NewProbe asks a node's /readyz or /healthz. It is for container images that have no other
 // program to do so.
-func probeCommand(a *shell.App) *cobra.Command {
+func NewProbe(a *shell.App) *cobra.Command {
 	return &cobra.Command{
 		Use:    "probe URL",
 		Short:  "Check that a URL, such as http://127.0.0.1:7422/readyz, returns status 200",

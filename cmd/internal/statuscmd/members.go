@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"context"
@@ -15,7 +15,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func leaveCommand(a *shell.App) *cobra.Command {
+// NewLeave returns the command leave.
+func NewLeave(a *shell.App) *cobra.Command {
 	var f changeFlags
 	c := &cobra.Command{
 		Use:   "leave [NODE]",
@@ -39,7 +40,8 @@ continues to leave even after that.`,
 	return c
 }
 
-func removeCommand(a *shell.App) *cobra.Command {
+// NewRemove returns the command remove.
+func NewRemove(a *shell.App) *cobra.Command {
 	var f changeFlags
 	c := &cobra.Command{
 		Use:   "remove NODE",

@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"context"
@@ -49,8 +49,9 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
 		said, shown := cmdtest.NewOutput(), &shownEvents{by: map[[2]string]int{}}
-		f := follower{a: &shell.App{Out: shown, Err: said}, cl: cmdtest.NewAsker(c), asJSON: true,
-			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
+		f := Follower{App: &shell.App{Out: shown, Err: said}, Asker: cmdtest.NewAsker(c),
+			AsJSON: true,
+			Query:  node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		ended := make(chan error, 1)
@@ -126,9 +127,10 @@ func TestTailOutlivesItsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 4, stock.Counter())
 		said := cmdtest.NewOutput()
-		f := follower{a: &shell.App{Out: cmdtest.NewOutput(), Err: said}, cl: cmdtest.NewAsker(c),
-			q: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
-		f.cl.Servers = f.cl.Servers[3:]
+		f := Follower{App: &shell.App{Out: cmdtest.NewOutput(), Err: said},
+			Asker: cmdtest.NewAsker(c),
+			Query: node.TailQuestion{Wait: node.TailWait}, addrs: map[string]string{}}
+		f.Asker.Servers = f.Asker.Servers[3:]
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		defer wg.Wait()
@@ -156,9 +158,9 @@ func TestTailAsksTheRightNode(t *testing.T) {
 		const id = "0123456789abcdef"
 		for _, addr := range []string{c.Node(0).Addr(), ""} {
 			said := cmdtest.NewOutput()
-			f := follower{a: &shell.App{Out: cmdtest.NewOutput(), Err: said},
-				cl:    cmdtest.NewAsker(c),
-				q:     node.TailQuestion{Wait: node.TailWait},
+			f := Follower{App: &shell.App{Out: cmdtest.NewOutput(), Err: said},
+				Asker: cmdtest.NewAsker(c),
+				Query: node.TailQuestion{Wait: node.TailWait},
 				addrs: map[string]string{id: addr}}
 			ctx, stop := context.WithTimeout(t.Context(), 2*tailAsk)
 			f.follow(ctx, id)

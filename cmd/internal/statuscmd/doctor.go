@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"context"
@@ -18,7 +18,8 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-func doctorCommand(a *shell.App) *cobra.Command {
+// NewDoctor returns the command doctor.
+func NewDoctor(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{

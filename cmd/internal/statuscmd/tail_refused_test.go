@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"context"
@@ -42,9 +42,9 @@ func TestTailThatIsRefused(t *testing.T) {
 				return err
 			}
 			out, said := cmdtest.NewOutput(), cmdtest.NewOutput()
-			f := follower{a: &shell.App{Out: out, Err: said}, addrs: map[string]string{},
-				cl: &shell.Asker{Conn: c, Servers: []string{s.Nodes[0].Addr}},
-				q:  node.TailQuestion{Wait: node.TailWait}}
+			f := Follower{App: &shell.App{Out: out, Err: said}, addrs: map[string]string{},
+				Asker: &shell.Asker{Conn: c, Servers: []string{s.Nodes[0].Addr}},
+				Query: node.TailQuestion{Wait: node.TailWait}}
 			ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 			defer cancel()
 			err = f.run(ctx)

@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"cmp"
@@ -19,7 +19,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func statusCommand(a *shell.App) *cobra.Command {
+// NewStatus returns the command status.
+func NewStatus(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{
@@ -116,7 +117,8 @@ func writeRebalancing(w io.Writer, r *ops.Rebalancing) {
 		r.Replicas.Total, r.HandOvers.Done, r.HandOvers.Total, left)
 }
 
-func whereCommand(a *shell.App) *cobra.Command {
+// NewWhere returns the command where.
+func NewWhere(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var asJSON bool
 	c := &cobra.Command{

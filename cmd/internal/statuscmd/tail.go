@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"context"
@@ -23,7 +23,8 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-func tailCommand(a *shell.App) *cobra.Command {
+// NewTail returns the command tail.
+func NewTail(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var q node.TailQuestion
 	var asJSON bool
@@ -80,7 +81,7 @@ history: its last 1,000 errors, and events that took more than a second.`,
 			return err
 		}
 		defer cl.Close()
-		t := follower{a: a, cl: cl, q: q, asJSON: asJSON, addrs: map[string]string{}}
+		t := Follower{App: a, Asker: cl, Query: q, AsJSON: asJSON, addrs: map[string]string{}}
 		return t.run(c.Context())
 	}
 	return c
@@ -93,12 +94,12 @@ const (
 	tailPause = 300 * time.Millisecond // before a failed request is retried
 )
 
-// follower prints the records of all nodes.
-type follower struct {
-	a      *shell.App
-	cl     *shell.Asker
-	q      node.TailQuestion
-	asJSON bool
+// Follower prints the records of all nodes.
+type Follower struct {
+	App    *shell.App
+	Asker  *shell.Asker
+	Query  node.TailQuestion
+	AsJSON bool
 	server string // gave the last status; only run uses it
 
 	mu     sync.Mutex
@@ -107,7 +108,7 @@ type follower struct {
 	failed error             // ends the tail
 }
 
-func (t *follower) run(ctx context.Context) error {
+func (t *Follower) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -137,12 +138,12 @@ func (t *follower) run(ctx context.Context) error {
 
 // status asks for the nodes of the cluster. If --server does not answer, it asks the nodes that it
 // follows, and stays with the first that does.
-func (t *follower) status(ctx context.Context) (s node.Status, err error) {
+func (t *Follower) status(ctx context.Context) (s node.Status, err error) {
 	var choices [][]string
 	if t.server != "" {
 		choices = append(choices, []string{t.server})
 	}
-	choices = append(choices, t.cl.Servers)
+	choices = append(choices, t.Asker.Servers)
 	t.mu.Lock()
 	for _, addr := range t.addrs {
 		if addr != "" && addr != t.server {
@@ -152,7 +153,7 @@ func (t *follower) status(ctx context.Context) (s node.Status, err error) {
 	t.mu.Unlock()
 	for _, servers := range choices {
 		asking, done := context.WithTimeout(ctx, tailAsk)
-		s, err = shell.StatusFrom(asking, t.cl.Conn, servers)
+		s, err = shell.StatusFrom(asking, t.Asker.Conn, servers)
 		done()
 		if err != nil {
 			continue
@@ -169,7 +170,7 @@ func (t *follower) status(ctx context.Context) (s node.Status, err error) {
 }
 
 // forget drops a node if the cluster no longer lists it, and reports whether it did.
-func (t *follower) forget(id string) bool {
+func (t *Follower) forget(id string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.listed) == 0 ||
@@ -181,7 +182,7 @@ func (t *follower) forget(id string) bool {
 }
 
 // meet records a node's address. It reports whether the node is new.
-func (t *follower) meet(n node.NodeStatus) bool {
+func (t *Follower) meet(n node.NodeStatus) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, known := t.addrs[n.ID]
@@ -191,19 +192,19 @@ func (t *follower) meet(n node.NodeStatus) bool {
 	return !known
 }
 
-func (t *follower) addr(id string) string {
+func (t *Follower) addr(id string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.addrs[id]
 }
 
-func (t *follower) broken() error {
+func (t *Follower) broken() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.failed
 }
 
-func (t *follower) fail(err error) {
+func (t *Follower) fail(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failed == nil {
@@ -211,19 +212,19 @@ func (t *follower) fail(err error) {
 	}
 }
 
-func (t *follower) say(format string, args ...any) {
+func (t *Follower) Say(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	fmt.Fprintf(t.a.Err, format+"\n", args...)
+	fmt.Fprintf(t.App.Err, format+"\n", args...)
 }
 
 // follow polls one node for records until ctx ends. It keeps polling a node that stops or dies,
 // because the node may come back, until the cluster has removed it.
-func (t *follower) follow(ctx context.Context, id string) {
-	q, lost, silent, known := t.q, uint64(0), false, false
+func (t *Follower) follow(ctx context.Context, id string) {
+	q, lost, silent, known := t.Query, uint64(0), false, false
 	q.Node, q.Reader = id, rand.Text()
 	for ctx.Err() == nil {
-		answer, err := t.ask(ctx, t.addr(id), &q)
+		answer, err := t.Ask(ctx, t.addr(id), &q)
 		if e, ok := errors.AsType[*transport.Refused](err); ok &&
 			e.Code == transport.CodeForbidden {
 			t.fail(err) // asking again would not help
@@ -231,11 +232,11 @@ func (t *follower) follow(ctx context.Context, id string) {
 		}
 		if err != nil {
 			if ctx.Err() == nil && !silent {
-				t.say("node %s does not answer: events that ended there may be missing (%s)", id,
+				t.Say("node %s does not answer: events that ended there may be missing (%s)", id,
 					cli.OnLine(shell.OneLine(err.Error())))
 			}
 			if t.forget(id) {
-				t.say("node %s has left the cluster", id)
+				t.Say("node %s has left the cluster", id)
 				return
 			}
 			silent = true
@@ -244,42 +245,42 @@ func (t *follower) follow(ctx context.Context, id string) {
 		}
 		switch {
 		case !known:
-			t.say("following node %s", id)
+			t.Say("following node %s", id)
 		case answer.New:
 			lost = 0
-			t.say("following node %s again: events that ended there meanwhile are missing", id)
+			t.Say("following node %s again: events that ended there meanwhile are missing", id)
 		case silent && answer.Skipped == 0 && answer.Lost == lost:
-			t.say("node %s answers again; nothing is missing", id)
+			t.Say("node %s answers again; nothing is missing", id)
 		case silent:
-			t.say("node %s answers again", id)
+			t.Say("node %s answers again", id)
 		}
 		known, silent = true, false
 		if n := answer.Skipped + answer.Lost - min(lost, answer.Lost); n > 0 {
-			t.say("%d events of node %s were dropped: they came faster than they were read", n, id)
+			t.Say("%d events of node %s were dropped: they came faster than they were read", n, id)
 			lost = answer.Lost
 		}
-		t.print(answer.Records)
+		t.Print(answer.Records)
 		q.After, q.Since = answer.Last, 0
 	}
 }
 
-func (t *follower) ask(ctx context.Context, addr string,
+func (t *Follower) Ask(ctx context.Context, addr string,
 	q *node.TailQuestion) (*node.TailAnswer, error) {
 	if addr == "" { // the client would ask any node
 		return nil, errors.New("its address is not known")
 	}
 	ctx, cancel := context.WithTimeout(ctx, tailAsk)
 	defer cancel()
-	return ops.At(t.cl.Conn, addr).Tail(ctx, q)
+	return ops.At(t.Asker.Conn, addr).Tail(ctx, q)
 }
 
-func (t *follower) print(records []*node.TailRecord) {
+func (t *Follower) Print(records []*node.TailRecord) {
 	var b strings.Builder
 	for _, r := range records {
-		if id := t.q.Filter.Trace; id != "" && r.Trace != id {
+		if id := t.Query.Filter.Trace; id != "" && r.Trace != id {
 			continue // nodes before 0.3.0 ignore this filter
 		}
-		if t.asJSON {
+		if t.AsJSON {
 			e := json.NewEncoder(&b)
 			e.SetEscapeHTML(false)
 			_ = e.Encode(r) // it came as JSON
@@ -288,7 +289,7 @@ func (t *follower) print(records []*node.TailRecord) {
 		writeRecord(&b, r)
 	}
 	t.mu.Lock()
-	_, err := fmt.Fprint(t.a.Out, b.String())
+	_, err := fmt.Fprint(t.App.Out, b.String())
 	t.mu.Unlock()
 	if err != nil {
 		t.fail(err)

@@ -1,4 +1,4 @@
-package cmd
+package statuscmd
 
 import (
 	"encoding/json"
@@ -44,9 +44,9 @@ func TestRecordIsShownInItsLines(t *testing.T) {
 
 func TestTailFiltersTracesForOldNodes(t *testing.T) {
 	var out strings.Builder
-	f := follower{a: &shell.App{Out: &out}}
-	f.q.Filter.Trace = "ab"
-	f.print([]*node.TailRecord{{}, {Trace: "ab"}})
+	f := Follower{App: &shell.App{Out: &out}}
+	f.Query.Filter.Trace = "ab"
+	f.Print([]*node.TailRecord{{}, {Trace: "ab"}})
 	if s := out.String(); strings.Count(s, "\n") != 1 || !strings.Contains(s, "trace_id=ab") {
 		t.Errorf("the tail shows %q", s)
 	}
