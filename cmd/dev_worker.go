@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
 )
@@ -72,14 +73,14 @@ func sameBuild(a, b *hook.Built) bool {
 
 func (w *devWorker) reportDeployed(ctx context.Context, r *deploy.Result, took time.Duration) {
 	built := w.deployed
-	missing := missingWarnings(slices.Concat(built.Missing, built.Load(ctx)))
-	_, unsupported := findUnsupported(ctx, built, false)
+	missing := deploycmd.MissingWarnings(slices.Concat(built.Missing, built.Load(ctx)))
+	_, unsupported := deploycmd.FindUnsupported(ctx, built, false)
 	if ctx.Err() != nil {
 		return
 	}
 	w.warn(slices.Concat(built.Warnings, missing, unsupported, r.Warnings))
 	w.showClasses(r.Classes)
-	writeStores(w.say, r.Stores, w.stores)
+	deploycmd.WriteStores(w.say, r.Stores, w.stores)
 	w.stores = r.Stores
 	fmt.Fprintf(w.say, "Deployed %s in %.1f s.\n", r.Worker, took.Seconds())
 }

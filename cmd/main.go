@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
@@ -53,8 +54,8 @@ func newRoot(a *shell.App) *cobra.Command {
 	addVersionFlag(a, root)
 	addGroup(root, "Develop", initCommand(a), devCommand(a), upCommand(a), objectcmd.NewCall(a),
 		genCommand(a), demoCommand(a))
-	addGroup(root, "Deploy Workers", deployCommand(a), rollbackCommand(a),
-		deploymentsCommand(a), secretCommand(a), undeployCommand(a))
+	addGroup(root, "Deploy Workers", deploycmd.NewDeploy(a), deploycmd.NewRollback(a),
+		deploycmd.NewDeployments(a), deploycmd.NewSecret(a), deploycmd.NewUndeploy(a))
 	addStoreCommands(a, root)
 	addGroup(root, "Run a cluster", nodeCommand(a), gatewayCommand(a), certCommand(a),
 		statuscmd.NewLeave(a), statuscmd.NewRemove(a))

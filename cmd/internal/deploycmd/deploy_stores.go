@@ -1,4 +1,4 @@
-package cmd
+package deploycmd
 
 import (
 	"cmp"
@@ -59,8 +59,8 @@ func confirmLeaving(ctx context.Context, a *shell.App, c *cobra.Command, cl *cli
 	return shell.Confirm(c, "Deploy anyway?", "nothing was deployed")
 }
 
-// writeStores prints the stores of bindings, except those that known has already.
-func writeStores(w io.Writer, stores, known map[string]string) {
+// WriteStores prints the stores of bindings, except those that known has already.
+func WriteStores(w io.Writer, stores, known map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(stores)) {
 		if known[name] != stores[name] {
 			fmt.Fprintf(w, "Binding %s is %s in the cluster.\n", name, stores[name])

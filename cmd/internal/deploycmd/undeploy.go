@@ -1,4 +1,4 @@
-package cmd
+package deploycmd
 
 import (
 	"fmt"
@@ -10,7 +10,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func undeployCommand(a *shell.App) *cobra.Command {
+// NewUndeploy returns the command undeploy.
+func NewUndeploy(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "undeploy NAME",

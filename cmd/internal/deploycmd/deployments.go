@@ -1,4 +1,4 @@
-package cmd
+package deploycmd
 
 import (
 	"cmp"
@@ -20,7 +20,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func deploymentsCommand(a *shell.App) *cobra.Command {
+// NewDeployments returns the command deployments.
+func NewDeployments(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "deployments",

@@ -1,4 +1,4 @@
-package cmd
+package deploycmd
 
 import (
 	"context"
@@ -159,7 +159,7 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
 		fmt.Fprintf(&b, "Class %s is %s in the cluster.\n", class, r.Classes[class])
 	}
-	writeStores(&b, r.Stores, nil)
+	WriteStores(&b, r.Stores, nil)
 	for _, class := range r.Deleted {
 		fmt.Fprintf(&b, "Class %s is deleted. To remove its data: %s delete %s --all\n", class,
 			a.Name, class)
@@ -168,8 +168,8 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 	return err
 }
 
-// missingWarnings leaves out the bindings, which the deployment names.
-func missingWarnings(missing []string) (all []string) {
+// MissingWarnings leaves out the bindings, which the deployment names.
+func MissingWarnings(missing []string) (all []string) {
 	for _, what := range missing {
 		if !strings.HasPrefix(what, "the binding ") {
 			all = append(all, what+" is not supported by Ringfence")

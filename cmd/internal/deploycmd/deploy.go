@@ -1,4 +1,4 @@
-package cmd
+package deploycmd
 
 import (
 	"context"
@@ -32,7 +32,8 @@ type deployFlags struct {
 	yes     bool
 }
 
-func deployCommand(a *shell.App) *cobra.Command {
+// NewDeploy returns the command deploy.
+func NewDeploy(a *shell.App) *cobra.Command {
 	var f deployFlags
 	c := &cobra.Command{
 		Use:   "deploy [DIR]",
@@ -81,7 +82,7 @@ except while no other Worker has an address.`,
 		}
 		f.project.Output = a.Err
 		built, err := hook.Workers.Build(c.Context(), f.project, nil)
-		uses, warnings := findUnsupported(c.Context(), built, f.dryRun)
+		uses, warnings := FindUnsupported(c.Context(), built, f.dryRun)
 		printWarnings(a, slices.Concat(built.Warnings, warnings))
 		if err := checkBuilt(a, built, err, &f); err != nil {
 			return err
@@ -144,9 +145,9 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 	return f.Check(c)
 }
 
-// findUnsupported also returns a warning for each use. None is an error, because the line may never
+// FindUnsupported also returns a warning for each use. None is an error, because the line may never
 // run. The entries of built.Missing have other warnings, and get one here only if all is set.
-func findUnsupported(ctx context.Context, built *hook.Built,
+func FindUnsupported(ctx context.Context, built *hook.Built,
 	all bool) (uses []hook.Use, warnings []string) {
 	uses, err := built.FindUnsupported(ctx)
 	for _, use := range uses {
@@ -189,7 +190,7 @@ func checkBuilt(a *shell.App, built *hook.Built, err error, f *deployFlags) erro
 		printWarnings(a, []string{"not supported, and each use throws: " +
 			strings.Join(built.Missing, ", ")})
 	default:
-		printWarnings(a, missingWarnings(built.Missing))
+		printWarnings(a, MissingWarnings(built.Missing))
 	}
 	return nil
 }
@@ -225,7 +226,7 @@ func writeDryRun(a *shell.App, built *hook.Built, uses []hook.Use, asJSON bool) 
 		fmt.Fprintf(a.Out, "Compared with a version without a date, such as one that 0.2.0 "+
 			"deployed (each flag undoes its change):\n%s", &changes)
 	}
-	writeStores(a.Out, out.Stores, nil)
+	WriteStores(a.Out, out.Stores, nil)
 	if len(uses) > 0 {
 		fmt.Fprintf(a.Out, "%s may fail at run time: it uses unsupported features in %s.\n",
 			out.Worker, shell.Plural(len(uses), "place"))
@@ -236,7 +237,8 @@ func writeDryRun(a *shell.App, built *hook.Built, uses []hook.Use, asJSON bool) 
 	return err
 }
 
-func rollbackCommand(a *shell.App) *cobra.Command {
+// NewRollback returns the command rollback.
+func NewRollback(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:   "rollback [VERSION]",

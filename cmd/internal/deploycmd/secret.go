@@ -1,4 +1,4 @@
-package cmd
+package deploycmd
 
 import (
 	"context"
@@ -20,7 +20,8 @@ import (
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
-func secretCommand(a *shell.App) *cobra.Command {
+// NewSecret returns the command secret.
+func NewSecret(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "secret",
 		Short: "Manage a Worker's secrets",
