@@ -28,7 +28,13 @@ func TestVerifyTellsOfTheBucketAndBlamesNoFile(t *testing.T) {
 	var out, stderr strings.Builder
 	a := &shell.App{Name: "ringfence", Out: &out, Err: &stderr}
 	code := execute(t.Context(), a, []string{"backup", "verify", s.URL(), "--json"})
-	var v backupVerdict
+	var v struct {
+		OK       bool
+		Clusters []struct {
+			Faults     []string
+			Unfinished string
+		}
+	}
 	if err := json.Unmarshal([]byte(out.String()), &v); err != nil || code != shell.ExitError ||
 		v.OK ||
 		len(v.Clusters[0].Faults) > 0 || !strings.Contains(v.Clusters[0].Unfinished, "Denied") ||

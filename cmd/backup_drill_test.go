@@ -71,7 +71,12 @@ func TestBackupDrill(t *testing.T) {
 	}
 	cmdtest.Run(t, "backup", "now", "--server", at[1].Listen).Want(t, 1, "--backup")
 
-	var list backupList
+	var list struct {
+		Clusters []struct {
+			Shards, Bytes int
+			Spans         []any
+		}
+	}
 	cmdtest.Run(t, "backup", "list", "backups/", "--json", "--cluster", s.Cluster).Decode(t, &list)
 	if l := list.Clusters[0]; l.Shards != 2 || l.Bytes == 0 || len(l.Spans) != 1 {
 		t.Errorf("the list is %+v", l)

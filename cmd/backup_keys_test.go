@@ -27,7 +27,18 @@ func TestCommandsNeedTheBackupKey(t *testing.T) {
 	cmdtest.Run(t, "backup", "now", "--server", n.Listen).Want(t, 0)
 	n.Kill(t)
 
-	var list backupList
+	type listedKey struct {
+		ID    string
+		Files int
+	}
+	var list struct {
+		Clusters []struct {
+			Key         string
+			Keys        []listedKey
+			Files       int
+			Unencrypted int `json:"unencrypted_files"`
+		}
+	}
 	cmdtest.Run(t, "backup", "list", dir, "--json", right).Decode(t, &list)
 	if l := list.Clusters[0]; l.Unencrypted > 0 || l.Keys[0] != (listedKey{l.Key, l.Files}) {
 		t.Errorf("a new backup is not encrypted throughout: %+v", l)

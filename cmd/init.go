@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -58,7 +57,7 @@ use another clone, first run:
 			return shell.WriteJSON(a.Out, map[string]any{"dir": dir, "files": files})
 		}
 		_, err = fmt.Fprintf(a.Out, "Created in %[1]s:\n  %[2]s\n\nTo run it:\n  cd %[1]s\n%[3]s",
-			quotePath(dir), strings.Join(files, "\n  "), steps)
+			shell.QuotePath(dir), strings.Join(files, "\n  "), steps)
 		return err
 	}
 	return c
@@ -86,7 +85,7 @@ From another terminal, in that directory:
 func findWorkersCommand() string {
 	if !isOnUsersPath("ringfence") && hook.Workers != nil && !underGoRun() {
 		if exe, err := os.Executable(); err == nil {
-			return quotePath(exe)
+			return shell.QuotePath(exe)
 		}
 	}
 	return "ringfence"
@@ -97,15 +96,4 @@ func findWorkersCommand() string {
 func isOnUsersPath(name string) bool {
 	path, err := exec.LookPath(name)
 	return err == nil && !strings.HasSuffix(filepath.Dir(path), "/node_modules/.bin")
-}
-
-// quotePath returns a path in a form that can be pasted into a shell.
-func quotePath(path string) string {
-	if strings.HasPrefix(path, "-") {
-		path = "./" + path
-	}
-	if regexp.MustCompile(`^[\w./@-]+$`).MatchString(path) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }

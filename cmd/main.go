@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
@@ -24,7 +25,7 @@ func execute(ctx context.Context, a *shell.App, args []string) int {
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
 	if c, _, err := root.Find(args); err == nil && c.Name() != "node" { // a node has only its log
-		ctx = showRetries(ctx, a)
+		ctx = backupcmd.ShowBucketRetries(ctx, a)
 	}
 	err := root.ExecuteContext(ctx)
 	if err == nil {
@@ -67,8 +68,9 @@ func newRoot(a *shell.App) *cobra.Command {
 		objectcmd.NewStorage(a), objectcmd.NewSQL(a), objectcmd.NewDelete(a), objectcmd.NewDrop(a),
 		objectcmd.NewRuns(a),
 		objectcmd.NewSchedule(a))
-	addGroup(root, "Back up and recover", backupCommand(a), restoreCommand(a), rewindCommand(a),
-		resumeCommand(a), exportCommand(a), importCommand(a))
+	addGroup(root, "Back up and recover", backupcmd.NewBackup(a), backupcmd.NewRestore(a),
+		backupcmd.NewRewind(a),
+		backupcmd.NewResume(a), backupcmd.NewExport(a), backupcmd.NewImport(a))
 	root.AddCommand(versionCommand(a))
 	addCompletion(a, root)
 	addHelp(a, root)

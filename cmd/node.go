@@ -66,10 +66,10 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if f.cfg.Data == "" {
 		return shell.Usagef(c, "--data is missing: a node needs a directory of its own")
 	}
-	if err := f.backup.check(c); err != nil {
+	if err := f.backup.Check(c); err != nil {
 		return err
 	}
-	f.backup.configure(&f.cfg)
+	f.backup.Configure(&f.cfg)
 	if f.cfg.MovePause == 0 { // Config would take it for the default
 		return shell.Usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")
 	}

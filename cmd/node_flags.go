@@ -3,6 +3,7 @@ package cmd
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
@@ -12,7 +13,7 @@ type nodeFlags struct {
 	cfg        node.Config
 	web        webFlags
 	workers    workersFlags
-	backup     backupFlags
+	backup     backupcmd.Flags
 	from       node.From
 	tokenFile  string
 	controlled bool
@@ -92,7 +93,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.Quarantine, "quarantine", node.DefaultQuarantine,
 		"how long to keep the data of a removed replica",
 	)
-	f.backup.add(c)
+	f.backup.Add(c)
 	shell.AddTLS(c, &f.cfg.TLS)
 	f.web.add(c, "")
 	f.workers.add(c)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -24,7 +25,7 @@ import (
 func upCommand(a *shell.App) *cobra.Command {
 	o := local.Options{Web: true}
 	var web webFlags
-	var backup backupFlags
+	var backup backupcmd.Flags
 	var fetch fetchFlag
 	var encrypt bool
 	var timing string
@@ -49,11 +50,11 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 	c.Flags().StringVar(&timing, "timing", "",
 		"lan, or slow for a busy machine; fixed when the cluster forms (default lan)")
 	web.addOrigins(c)
-	backup.add(c)
+	backup.Add(c)
 	fetch.add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(checkLocal(c, o.Nodes, o.BasePort),
-			web.checkOrigins(c), backup.check(c), fetch.check(c)); err != nil {
+			web.checkOrigins(c), backup.Check(c), fetch.check(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {
@@ -66,7 +67,7 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		default:
 			return shell.Usagef(c, "--timing %s: want lan or slow", timing)
 		}
-		o.Flags = append(o.Flags, backup.args()...)
+		o.Flags = append(o.Flags, backup.Args()...)
 		if hook.Workers != nil {
 			o.Flags = slices.Concat(o.Flags, workersArgs("up"), fetch.args())
 		} else if fetch.rules != nil {

@@ -34,3 +34,14 @@ func (l unfoldedLog) Write(b []byte) (int, error) {
 var unfold = strings.NewReplacer(`\\`, `\\`, `\n`, "\n        ")
 
 var quotedValue = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// QuotePath returns a path in a form that can be pasted into a shell.
+func QuotePath(path string) string {
+	if strings.HasPrefix(path, "-") {
+		path = "./" + path
+	}
+	if regexp.MustCompile(`^[\w./@-]+$`).MatchString(path) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+}

@@ -1,4 +1,4 @@
-package cmd
+package backupcmd
 
 import (
 	"context"
@@ -30,9 +30,9 @@ func openBucket(c *cobra.Command, url string) (bucket.Bucket, error) {
 // retryCausePause is the time between two lines that say why requests are repeated.
 const retryCausePause = 30 * time.Second
 
-// showRetries makes a command say that it waits for its bucket. The cause gets a line that stays,
+// ShowBucketRetries makes a command say that it waits for its bucket. The cause gets a line that stays,
 // because it is too long to be overwritten.
-func showRetries(ctx context.Context, a *shell.App) context.Context {
+func ShowBucketRetries(ctx context.Context, a *shell.App) context.Context {
 	var mu sync.Mutex
 	var said time.Time
 	p := a.NewProgress()

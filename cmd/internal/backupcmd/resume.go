@@ -1,4 +1,4 @@
-package cmd
+package backupcmd
 
 import (
 	"cmp"
@@ -20,7 +20,8 @@ type resumeFlags struct {
 	yes, asJSON bool
 }
 
-func resumeCommand(a *shell.App) *cobra.Command {
+// NewResume returns the command resume.
+func NewResume(a *shell.App) *cobra.Command {
 	var f resumeFlags
 	c := &cobra.Command{
 		Use:   "resume [CLASS[/KEY]]",
@@ -135,7 +136,7 @@ func formatHeldCopies(a *shell.App, r *ops.Resumed) string {
 	b.WriteString("These copies from rewind --as stay held, because they would repeat the work " +
 		"of their sources.\nDelete those that you no longer need. To release one:\n")
 	for _, object := range r.Copies {
-		fmt.Fprintf(&b, "  %s resume %s\n", a.Name, cli.OnLine(quotePath(object)))
+		fmt.Fprintf(&b, "  %s resume %s\n", a.Name, cli.OnLine(shell.QuotePath(object)))
 	}
 	if more := r.CopyCount - len(r.Copies); more > 0 {
 		fmt.Fprintf(&b, "and %d more\n", more)

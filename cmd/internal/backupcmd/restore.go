@@ -1,4 +1,4 @@
-package cmd
+package backupcmd
 
 import (
 	"fmt"
@@ -21,7 +21,8 @@ type restoreFlags struct {
 	notes    []string // about the choice of the cluster
 }
 
-func restoreCommand(a *shell.App) *cobra.Command {
+// NewRestore returns the command restore.
+func NewRestore(a *shell.App) *cobra.Command {
 	var f restoreFlags
 	c := &cobra.Command{
 		Use:   "restore",

@@ -1,4 +1,4 @@
-package cmd
+package backupcmd
 
 import (
 	"fmt"
@@ -11,7 +11,8 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func backupCommand(a *shell.App) *cobra.Command {
+// NewBackup returns the command backup.
+func NewBackup(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup",
 		Short: "Manage the continuous backup and its restore points",

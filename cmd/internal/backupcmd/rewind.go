@@ -1,4 +1,4 @@
-package cmd
+package backupcmd
 
 import (
 	"cmp"
@@ -15,7 +15,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func rewindCommand(a *shell.App) *cobra.Command {
+// NewRewind returns the command rewind.
+func NewRewind(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var at, as string
 	var yes, asJSON bool

@@ -1,4 +1,4 @@
-package cmd
+package backupcmd
 
 import (
 	"cmp"
@@ -17,7 +17,8 @@ import (
 	"github.com/ringfence/ringfence/store/overdue"
 )
 
-func importCommand(a *shell.App) *cobra.Command {
+// NewImport returns the command import.
+func NewImport(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var asJSON, skip, replace, hold bool
 	var db string

@@ -1,4 +1,4 @@
-package cmd
+package backupcmd
 
 import (
 	"errors"
@@ -15,15 +15,15 @@ import (
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
-// backupFlags are the flags of `node` and `up` for the continuous backup.
-type backupFlags struct {
+// Flags are the flags of `node` and `up` for the continuous backup.
+type Flags struct {
 	url   string
 	every time.Duration
 	keep  days
 	keys  *keyFiles
 }
 
-func (f *backupFlags) add(c *cobra.Command) {
+func (f *Flags) Add(c *cobra.Command) {
 	f.keep, f.keys = days(node.DefaultBackupKeep), addKeyFlag(c)
 	c.Flags().StringVar(&f.url, "backup", "", "`URL` of the continuous backup, the same on all "+
 		"nodes: a shared directory, or s3://BUCKET/PREFIX?endpoint=HOST&region=REGION")
@@ -33,7 +33,7 @@ func (f *backupFlags) add(c *cobra.Command) {
 		"retention `time` for restore points, such as 36h or 30d; 0 keeps them forever")
 }
 
-func (f *backupFlags) check(c *cobra.Command) error {
+func (f *Flags) Check(c *cobra.Command) error {
 	if f.url == "" {
 		for _, name := range []string{"backup-every", "backup-keep", keyFlag} {
 			if c.Flags().Changed(name) {
@@ -51,7 +51,7 @@ func (f *backupFlags) check(c *cobra.Command) error {
 	return nil
 }
 
-func (f *backupFlags) configure(cfg *node.Config) {
+func (f *Flags) Configure(cfg *node.Config) {
 	if f.url == "" {
 		return
 	}
@@ -62,8 +62,8 @@ func (f *backupFlags) configure(cfg *node.Config) {
 	}
 }
 
-// args returns the flags for the nodes of `up`.
-func (f *backupFlags) args() []string {
+// Args returns the flags for the nodes of `up`.
+func (f *Flags) Args() []string {
 	if f.url == "" {
 		return nil
 	}

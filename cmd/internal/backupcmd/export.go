@@ -1,4 +1,4 @@
-package cmd
+package backupcmd
 
 import (
 	"bufio"
@@ -22,7 +22,8 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func exportCommand(a *shell.App) *cobra.Command {
+// NewExport returns the command export.
+func NewExport(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var db, out string
 	var o ops.ExportOptions
