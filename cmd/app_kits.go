@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
@@ -23,8 +24,9 @@ func (p App) Hosted() ([]actor.Class, func(context.Context, actor.Access) error)
 // It closes ln. For test kits.
 func (p App) ServeWeb(ctx context.Context, ln net.Listener, c *client.Client,
 	log *slog.Logger) error {
-	h, err := newWebPort(&shell.App{Program: shell.Program(p), Classes: p.classes()}, webFlags{},
-		log).handler(c)
+	h, err := nodecmd.NewWebPort(&shell.App{Program: shell.Program(p), Classes: p.classes()},
+		nodecmd.WebFlags{},
+		log).Handler(c)
 	if err != nil {
 		return errors.Join(err, ln.Close())
 	}

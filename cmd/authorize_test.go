@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
@@ -58,7 +59,7 @@ func (c *cart) Refund(context.Context) error                       { return nil 
 
 // withApp runs an application on one node. post calls at a web port with the flags, and returns the
 // status.
-func withApp(t *testing.T, p App, flags webFlags,
+func withApp(t *testing.T, p App, flags nodecmd.WebFlags,
 	test func(server string, post func(user, path string) int)) {
 	a := &shell.App{Program: shell.Program(p), Classes: p.classes()}
 	log := slog.New(slog.DiscardHandler)
@@ -70,7 +71,7 @@ func withApp(t *testing.T, p App, flags webFlags,
 		if err != nil {
 			return err
 		}
-		h, err := newWebPort(a, flags, log).handler(c)
+		h, err := nodecmd.NewWebPort(a, flags, log).Handler(c)
 		if err != nil {
 			return err
 		}
@@ -101,7 +102,7 @@ func TestAuthorizeOfTheManual(t *testing.T) {
 	}
 	p := App{Authenticate: authenticate, Authorize: authorize,
 		Classes: []actor.Class{actor.Define("Cart", newCart, actor.Internal("Refund"))}}
-	withApp(t, p, webFlags{}, func(server string, post func(user, path string) int) {
+	withApp(t, p, nodecmd.WebFlags{}, func(server string, post func(user, path string) int) {
 		for _, c := range []struct {
 			user, path string
 			want       int
@@ -141,11 +142,13 @@ func TestWhichClassesTheWebPortServes(t *testing.T) {
 	}
 	for _, c := range []struct {
 		app          App
-		flags        webFlags
+		flags        nodecmd.WebFlags
 		stock, bench int
 	}{
-		{App{Classes: classes, Authenticate: byName}, webFlags{open: true, bench: true}, 200, 200},
-		{App{Classes: classes, Authenticate: byName, NoStock: true}, webFlags{open: true}, 404,
+		{App{Classes: classes, Authenticate: byName}, nodecmd.WebFlags{Open: true, Bench: true},
+			200, 200},
+		{App{Classes: classes, Authenticate: byName, NoStock: true}, nodecmd.WebFlags{Open: true},
+			404,
 			404},
 	} {
 		withApp(t, c.app, c.flags, func(_ string, post func(user, path string) int) {
@@ -173,7 +176,7 @@ func TestPagesCallForTheirVisitor(t *testing.T) {
 				}
 			})
 		}}
-	withApp(t, p, webFlags{}, func(_ string, post func(user, path string) int) {
+	withApp(t, p, nodecmd.WebFlags{}, func(_ string, post func(user, path string) int) {
 		if pay, refund := post("", "/Pay"), post("", "/Refund"); pay != 200 || refund != 404 {
 			t.Errorf("Pay: %d, Refund: %d", pay, refund)
 		}

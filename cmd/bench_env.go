@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
@@ -178,7 +179,7 @@ func (e *benchEnv) nodeMetrics(ctx context.Context, listen string) (map[string]f
 		return nil, err
 	}
 	if self.HTTP == "" { // Older nodes do not report it.
-		self.HTTP = httpAddr("", listen)
+		self.HTTP = nodecmd.HTTPAddr("", listen)
 	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
 		cmp.Or(self.HTTPURL, "http://"+self.HTTP)+"/metrics", nil)

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
@@ -208,7 +209,7 @@ func (f *benchFlags) checkRun(c *cobra.Command) error {
 		return shell.Usagef(c, "--shards %d: want a number above 0", f.shards)
 	}
 	if c.Flags().Changed("start") && !(f.start == 0 && c.Flags().Changed("server")) {
-		if err := checkLocal(c, f.start, 0); err != nil {
+		if err := nodecmd.CheckLocal(c, f.start, 0); err != nil {
 			return err
 		}
 	}

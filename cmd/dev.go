@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
 	"github.com/ringfence/ringfence/node"
@@ -30,8 +31,8 @@ type devOptions struct {
 	watch    []string
 	basePort int
 	asJSON   bool
-	web      webFlags
-	fetch    fetchFlag
+	web      nodecmd.WebFlags
+	fetch    nodecmd.FetchFlag
 	from     node.From
 	yes      bool
 
@@ -69,13 +70,13 @@ copied too, without its secrets.`,
 		"the node's first port; it also uses the next three; 0: any free ports")
 	c.Flags().BoolVar(&o.asJSON, "json", false,
 		"print events as JSON lines, and the rest on stderr")
-	o.web.addOrigins(c)
-	o.fetch.add(c)
+	o.web.AddOrigins(c)
+	o.fetch.Add(c)
 	o.addFrom(c)
 	o.addProject(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := errors.Join(checkLocal(c, 1, o.basePort), o.web.checkOrigins(c),
-			o.fetch.check(c)); err != nil {
+		if err := errors.Join(nodecmd.CheckLocal(c, 1, o.basePort), o.web.CheckOrigins(c),
+			o.fetch.Check(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {
@@ -95,7 +96,7 @@ copied too, without its secrets.`,
 		shell.OutliveReaders()
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
-		endWithGoRun(ctx, cancel)
+		nodecmd.EndWithGoRun(ctx, cancel)
 		return runDev(ctx, a, &o)
 	}
 	return c
@@ -154,7 +155,7 @@ func runDev(ctx context.Context, a *shell.App, o *devOptions) (err error) {
 		return err
 	}
 	d.source = dev.Source{Package: ".", Program: bin}
-	d.args = append(d.addrs.Args(o.nodeDir(), a.Level, o.web.origins), o.fromArgs()...)
+	d.args = append(d.addrs.Args(o.nodeDir(), a.Level, o.web.Origins), o.fromArgs()...)
 	d.args = append(d.args, "--drain-timeout=3s") // an open stream must not delay each restart
 	if d.watcher, err = dev.Watch(here, o.watch); err != nil {
 		return unwatched(err)

@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/ring/sleep"
@@ -161,7 +162,7 @@ func (d *developer) announceBuild() {
 // below this directory.
 func goRunPackage() string {
 	info, ok := debug.ReadBuildInfo()
-	if !ok || !underGoRun() {
+	if !ok || !nodecmd.UnderGoRun() {
 		return ""
 	}
 	rel, inside := strings.CutPrefix(info.Path, info.Main.Path+"/")
@@ -174,8 +175,8 @@ func goRunPackage() string {
 func (d *developer) start(ctx context.Context, exe string) error {
 	args := d.args
 	if d.workers {
-		args = slices.Concat(args, workersArgs("dev"), d.o.fetch.args())
-	} else if d.o.fetch.rules != nil {
+		args = slices.Concat(args, nodecmd.WorkersArgs("dev"), d.o.fetch.Args())
+	} else if d.o.fetch.Rules != nil {
 		fmt.Fprintf(d.say, "--fetch-allow has no effect: %v\n", hook.ErrNotLinked)
 	}
 	c := local.Command(exe, args...)
@@ -285,7 +286,7 @@ func (d *developer) introduce(ctx context.Context) {
 	if d.project != nil && d.workers {
 		example = "deployments"
 	}
-	fmt.Fprintf(d.say, "\n  %s %s%s\n", invocation(d.a.Name), example, server)
+	fmt.Fprintf(d.say, "\n  %s %s%s\n", nodecmd.Invocation(d.a.Name), example, server)
 	_, port, err := net.SplitHostPort(d.addrs.Web)
 	switch {
 	case d.project != nil && d.workers && err != nil:

@@ -3,7 +3,6 @@ package cmd
 import (
 	"context"
 	"log/slog"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -18,10 +17,7 @@ import (
 // --http-tls, though the certificate does not name the address.
 func TestCommandsReachAPortWithTLS(t *testing.T) {
 	t.Parallel()
-	dir, err := issueLocal(filepath.Join(t.TempDir(), "certs"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	dir := newCertificates(t, "shop").issue("node", "n1")
 	port, err := freeport.Run(3)
 	if err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/scaffold"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
@@ -83,7 +84,7 @@ From another terminal, in that directory:
 // findWorkersCommand returns the command that runs a Workers project. Unlike the result of
 // invocation, it must still work after a change of directory.
 func findWorkersCommand() string {
-	if !isOnUsersPath("ringfence") && hook.Workers != nil && !underGoRun() {
+	if !isOnUsersPath("ringfence") && hook.Workers != nil && !nodecmd.UnderGoRun() {
 		if exe, err := os.Executable(); err == nil {
 			return shell.QuotePath(exe)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/backupcmd"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
@@ -53,12 +54,12 @@ func newRoot(a *shell.App) *cobra.Command {
 	)
 	root.SetFlagErrorFunc(explainFlagError)
 	addVersionFlag(a, root)
-	addGroup(root, "Develop", initCommand(a), devCommand(a), upCommand(a), objectcmd.NewCall(a),
+	addGroup(root, "Develop", initCommand(a), devCommand(a), nodecmd.NewUp(a), objectcmd.NewCall(a),
 		genCommand(a), demoCommand(a))
 	addGroup(root, "Deploy Workers", deploycmd.NewDeploy(a), deploycmd.NewRollback(a),
 		deploycmd.NewDeployments(a), deploycmd.NewSecret(a), deploycmd.NewUndeploy(a))
 	addStoreCommands(a, root)
-	addGroup(root, "Run a cluster", nodeCommand(a), gatewayCommand(a), certCommand(a),
+	addGroup(root, "Run a cluster", nodecmd.NewNode(a), nodecmd.NewGateway(a), nodecmd.NewCert(a),
 		statuscmd.NewLeave(a), statuscmd.NewRemove(a))
 	addGroup(root, "Monitor and diagnose", statuscmd.NewStatus(a), statuscmd.NewWhere(a),
 		statuscmd.NewTail(a),

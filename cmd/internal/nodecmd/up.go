@@ -1,4 +1,4 @@
-package cmd
+package nodecmd
 
 import (
 	"context"
@@ -22,11 +22,12 @@ import (
 	"github.com/ringfence/ringfence/node"
 )
 
-func upCommand(a *shell.App) *cobra.Command {
+// NewUp returns the command up.
+func NewUp(a *shell.App) *cobra.Command {
 	o := local.Options{Web: true}
-	var web webFlags
+	var web WebFlags
 	var backup backupcmd.Flags
-	var fetch fetchFlag
+	var fetch FetchFlag
 	var encrypt bool
 	var timing string
 	c := &cobra.Command{
@@ -49,12 +50,12 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		"encrypt all connections, with generated certificates")
 	c.Flags().StringVar(&timing, "timing", "",
 		"lan, or slow for a busy machine; fixed when the cluster forms (default lan)")
-	web.addOrigins(c)
+	web.AddOrigins(c)
 	backup.Add(c)
-	fetch.add(c)
+	fetch.Add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if err := errors.Join(checkLocal(c, o.Nodes, o.BasePort),
-			web.checkOrigins(c), backup.Check(c), fetch.check(c)); err != nil {
+		if err := errors.Join(CheckLocal(c, o.Nodes, o.BasePort),
+			web.CheckOrigins(c), backup.Check(c), fetch.Check(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {
@@ -69,12 +70,12 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		}
 		o.Flags = append(o.Flags, backup.Args()...)
 		if hook.Workers != nil {
-			o.Flags = slices.Concat(o.Flags, workersArgs("up"), fetch.args())
-		} else if fetch.rules != nil {
+			o.Flags = slices.Concat(o.Flags, WorkersArgs("up"), fetch.Args())
+		} else if fetch.Rules != nil {
 			return fmt.Errorf("--fetch-allow: %w", hook.ErrNotLinked)
 		}
 		shell.OutliveReaders()
-		o.Level, o.Log, o.Origins = a.Level, a.Err, web.origins
+		o.Level, o.Log, o.Origins = a.Level, a.Err, web.Origins
 		if encrypt {
 			o.Issue = issueLocal
 		}
@@ -84,7 +85,7 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		}
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
-		endWithGoRun(ctx, cancel)
+		EndWithGoRun(ctx, cancel)
 		err = runLocal(ctx, a, l)
 		hurry, ignore := shell.UntilStopped() // a second signal kills the nodes
 		defer ignore()
@@ -96,7 +97,7 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 // maxLocal is the maximum number of nodes of a local cluster.
 const maxLocal = 32
 
-func checkLocal(c *cobra.Command, nodes, port int) error {
+func CheckLocal(c *cobra.Command, nodes, port int) error {
 	switch {
 	case nodes < 1 || nodes > maxLocal:
 		return shell.Usagef(c, "%d nodes: want 1 to %d on one host", nodes, maxLocal)
@@ -152,7 +153,7 @@ func writeLocal(a *shell.App, l *local.Cluster, s *node.Status) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	self, server := invocation(a.Name), ""
+	self, server := Invocation(a.Name), ""
 	if !slices.Contains(shell.KnownServers(), l.All[0].Listen) {
 		server = " --server " + strings.Join(l.Servers(), ",")
 	}
@@ -191,16 +192,16 @@ func webAddr(l *local.Cluster) string {
 	return ""
 }
 
-// underGoRun reports whether `go run` started this program.
-func underGoRun() bool {
+// UnderGoRun reports whether `go run` started this program.
+func UnderGoRun() bool {
 	exe, err := os.Executable()
 	return err == nil && builtByGoRun(exe)
 }
 
-// endWithGoRun calls end when the `go run` that started this program has ended. A SIGTERM ends only
+// EndWithGoRun calls end when the `go run` that started this program has ended. A SIGTERM ends only
 // `go run`, and the user would not know which process to stop.
-func endWithGoRun(ctx context.Context, end func()) {
-	if underGoRun() {
+func EndWithGoRun(ctx context.Context, end func()) {
+	if UnderGoRun() {
 		go local.WatchParent(ctx, os.Getppid(), end)
 	}
 }
@@ -216,11 +217,11 @@ func builtByGoRun(exe string) bool {
 	return fresh || cacheDir.MatchString(filepath.Base(dir))
 }
 
-// invocation returns the command that started this program, so that the user can type it again.
+// Invocation returns the command that started this program, so that the user can type it again.
 // After `go run` the program is a temporary file, so the name comes from the package that it was
 // built from.
-func invocation(name string) string {
-	if underGoRun() {
+func Invocation(name string) string {
+	if UnderGoRun() {
 		if info, ok := debug.ReadBuildInfo(); ok && info.Path != "command-line-arguments" {
 			rel, inside := strings.CutPrefix(info.Path, info.Main.Path+"/")
 			if st, err := os.Stat(rel); inside && err == nil && st.IsDir() {

@@ -1,4 +1,4 @@
-package cmd
+package nodecmd
 
 import (
 	"cmp"
@@ -25,7 +25,7 @@ type workersFlags struct {
 	on      bool
 	memory  int
 	budget  int
-	fetch   fetchFlag
+	fetch   FetchFlag
 	proxies proxiesFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
 	under string
@@ -39,12 +39,12 @@ func (f *workersFlags) add(c *cobra.Command) {
 		"with --workers: `bytes` that one JavaScript isolate may use")
 	c.Flags().IntVar(&f.budget, "workers-budget", 0, "with --workers: `bytes` for all isolates "+
 		"and their data in flight (default: from the memory limits)")
-	f.fetch.add(c)
+	f.fetch.Add(c)
 	f.proxies.add(c)
 }
 
 func (f *workersFlags) check(c *cobra.Command) error {
-	if err := cmp.Or(f.fetch.check(c), f.proxies.check(c)); err != nil {
+	if err := cmp.Or(f.fetch.Check(c), f.proxies.check(c)); err != nil {
 		return err
 	}
 	switch {
@@ -88,7 +88,7 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	copies := len(from.Servers) > 0
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
 		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
-		Budget: f.budget, FetchAllow: f.fetch.rules, Proxies: f.proxies.ranges,
+		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges,
 		Logger: log.With("component", "workers"), Secrets: f.secrets})
 }
 
@@ -111,5 +111,5 @@ func (f *workersFlags) warnWithoutToken(log *slog.Logger, cfg *node.Config) {
 	}
 }
 
-// workersArgs returns the flags with which up or dev turn Workers on in a node.
-func workersArgs(under string) []string { return []string{"--workers", "--workers-under", under} }
+// WorkersArgs returns the flags with which up or dev turn Workers on in a node.
+func WorkersArgs(under string) []string { return []string{"--workers", "--workers-under", under} }

@@ -1,4 +1,4 @@
-package cmd
+package nodecmd
 
 import (
 	"context"
@@ -26,49 +26,49 @@ import (
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
-// webFlags are the flags of commands that serve the port for applications.
-type webFlags struct {
+// WebFlags are the flags of commands that serve the port for applications.
+type WebFlags struct {
 	addr     string
-	open     bool
-	bench    bool
+	Open     bool
+	Bench    bool
 	loopback bool // also set by `up`, not only by a flag
-	origins  []string
+	Origins  []string
 	secure   string // directory of --web-tls
 	tls      string // directory of --tls, for connections to nodes
 }
 
-func (f *webFlags) add(c *cobra.Command, addr string) {
+func (f *WebFlags) add(c *cobra.Command, addr string) {
 	usage := "`address` of the web port: calls over HTTP at /v1/, and the application's pages"
 	if addr == "" {
 		usage += " (default: off)"
 	}
 	c.Flags().StringVar(&f.addr, "web", addr, usage)
-	c.Flags().BoolVar(&f.open, "web-open", false, "let anyone who can reach --web call objects")
-	c.Flags().BoolVar(&f.bench, "web-bench", false,
+	c.Flags().BoolVar(&f.Open, "web-open", false, "let anyone who can reach --web call objects")
+	c.Flags().BoolVar(&f.Bench, "web-bench", false,
 		"also serve the benchmark classes on --web")
 	c.Flags().StringVar(&f.secure, "web-tls", "",
 		"`directory` with tls.crt and tls.key, to serve HTTPS on --web")
-	f.addOrigins(c)
+	f.AddOrigins(c)
 }
 
-func (f *webFlags) addOrigins(c *cobra.Command) {
-	c.Flags().StringSliceVar(&f.origins, "web-origin", nil,
+func (f *WebFlags) AddOrigins(c *cobra.Command) {
+	c.Flags().StringSliceVar(&f.Origins, "web-origin", nil,
 		"`URLs` of other web sites whose pages may call objects and use /v1/admin/, such as "+
 			"https://shop.example.com")
 }
 
-func (f *webFlags) check(c *cobra.Command) error {
-	if f.addr == "" && (f.open || f.secure != "") {
+func (f *WebFlags) check(c *cobra.Command) error {
+	if f.addr == "" && (f.Open || f.secure != "") {
 		return shell.Usagef(c, "--web-open and --web-tls need --web")
 	}
-	if f.addr == "" && f.bench {
+	if f.addr == "" && f.Bench {
 		return shell.Usagef(c, "--web-bench needs --web")
 	}
-	return f.checkOrigins(c)
+	return f.CheckOrigins(c)
 }
 
-func (f *webFlags) checkOrigins(c *cobra.Command) error {
-	if _, err := origin.New(f.origins); err != nil {
+func (f *WebFlags) CheckOrigins(c *cobra.Command) error {
+	if _, err := origin.New(f.Origins); err != nil {
 		return shell.Usagef(c, "--web-origin: %v", err)
 	}
 	return nil
@@ -77,7 +77,7 @@ func (f *webFlags) checkOrigins(c *cobra.Command) error {
 // webPort is the port for applications. It is nil if the port is off.
 type webPort struct {
 	a      *shell.App
-	flags  webFlags
+	flags  WebFlags
 	site   *secure.Site // nil: HTTP
 	ln     net.Listener
 	log    *slog.Logger
@@ -88,12 +88,12 @@ type webPort struct {
 	files   atomic.Pointer[secure.Files]  // of --tls, for certificates; nil until they can be read
 }
 
-func newWebPort(a *shell.App, f webFlags, log *slog.Logger) *webPort {
+func NewWebPort(a *shell.App, f WebFlags, log *slog.Logger) *webPort {
 	return &webPort{a: a, flags: f, log: log, metrics: admin.NewWebMetrics()}
 }
 
 // openWeb opens the port at once, so that the command fails at its start if the address is in use.
-func openWeb(a *shell.App, f webFlags, log *slog.Logger) (*webPort, error) {
+func openWeb(a *shell.App, f WebFlags, log *slog.Logger) (*webPort, error) {
 	if f.addr == "" {
 		return nil, nil
 	}
@@ -109,7 +109,7 @@ func openWeb(a *shell.App, f webFlags, log *slog.Logger) (*webPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--web %s: %w", cli.Shown(f.addr), err)
 	}
-	p := newWebPort(a, f, log)
+	p := NewWebPort(a, f, log)
 	p.site, p.ln = site, ln
 	return p, nil
 }
@@ -179,7 +179,7 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 	if p.a.Workers != nil && p.events == nil {  // a node follows the deployments itself
 		wg.Go(func() { p.a.Workers.Follower().Run(ctx, cl) })
 	}
-	handler, err := p.handler(cl)
+	handler, err := p.Handler(cl)
 	if err != nil {
 		cancel()
 		return errors.Join(err, <-ended)
@@ -205,15 +205,15 @@ func (p *webPort) awaitWorkers(ctx context.Context) {
 	}
 }
 
-func (p *webPort) handler(cl *client.Client) (http.Handler, error) {
+func (p *webPort) Handler(cl *client.Client) (http.Handler, error) {
 	c := web.Config{Client: cl, Classes: describeClasses(p.a),
 		Authenticate: p.a.Program.Authenticate,
-		Open:         p.flags.open, Loopback: p.flags.loopback, Origins: p.flags.origins,
+		Open:         p.flags.Open, Loopback: p.flags.loopback, Origins: p.flags.Origins,
 		Logger: p.log}
 	if p.metrics != nil { // a nil pointer would not be a nil Meter
 		c.Meter = p.metrics
 	}
-	if !p.flags.bench {
+	if !p.flags.Bench {
 		c.Hidden = p.a.BenchNames()
 	}
 	if p.a.Program.Web != nil {

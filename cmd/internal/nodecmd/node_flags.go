@@ -1,4 +1,4 @@
-package cmd
+package nodecmd
 
 import (
 	"github.com/spf13/cobra"
@@ -11,7 +11,7 @@ import (
 // nodeFlags are the flags of `node`.
 type nodeFlags struct {
 	cfg        node.Config
-	web        webFlags
+	web        WebFlags
 	workers    workersFlags
 	backup     backupcmd.Flags
 	from       node.From

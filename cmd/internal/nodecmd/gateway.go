@@ -1,4 +1,4 @@
-package cmd
+package nodecmd
 
 import (
 	"os"
@@ -12,9 +12,10 @@ import (
 	"github.com/ringfence/ringfence/node"
 )
 
-func gatewayCommand(a *shell.App) *cobra.Command {
+// NewGateway returns the command gateway.
+func NewGateway(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
-	var web webFlags
+	var web WebFlags
 	var probes probeFlags
 	var workers workersFlags
 	var drain time.Duration

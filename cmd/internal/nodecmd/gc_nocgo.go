@@ -1,6 +1,6 @@
 //go:build !cgo
 
-package cmd
+package nodecmd
 
 // gcPercent is a node's GOGC if the environment does not set it. Without cgo, the database's cache
 // and memtables, some 130 MB, are on Go's heap. So with 100 the collector runs as rarely as it does

@@ -1,4 +1,4 @@
-package cmd
+package nodecmd
 
 import (
 	"context"
@@ -32,7 +32,7 @@ func runPreviews(ctx context.Context, a *shell.App, p *preview.Previewer, f *nod
 			Engine: func(log *slog.Logger) hook.Process {
 				return hook.Workers.Start(hook.Config{Memory: f.workers.memory, ShowErrors: true,
 					Dev: true, SkipCopied: true,
-					Parent: a.Workers, FetchAllow: f.workers.fetch.rules, Logger: log})
+					Parent: a.Workers, FetchAllow: f.workers.fetch.Rules, Logger: log})
 			},
 		})
 	}()

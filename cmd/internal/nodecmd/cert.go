@@ -1,4 +1,4 @@
-package cmd
+package nodecmd
 
 import (
 	"errors"
@@ -23,7 +23,8 @@ const (
 	mostDays      = 100_000 // a time.Duration holds little more
 )
 
-func certCommand(a *shell.App) *cobra.Command {
+// NewCert returns the command cert.
+func NewCert(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "cert",
 		Short:   "Create a CA and certificates for mutual TLS (mTLS)",

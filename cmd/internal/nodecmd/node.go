@@ -1,4 +1,4 @@
-package cmd
+package nodecmd
 
 import (
 	"context"
@@ -24,7 +24,8 @@ import (
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
-func nodeCommand(a *shell.App) *cobra.Command {
+// NewNode returns the command node.
+func NewNode(a *shell.App) *cobra.Command {
 	var f nodeFlags
 	c := &cobra.Command{
 		Use:   "node --data DIR",
@@ -85,7 +86,7 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if f.cfg.HTTP == "off" && f.cfg.HTTPTLS != "" {
 		return shell.Usagef(c, "--http-tls needs --http")
 	}
-	f.cfg.HTTP = httpAddr(f.cfg.HTTP, f.cfg.Listen)
+	f.cfg.HTTP = HTTPAddr(f.cfg.HTTP, f.cfg.Listen)
 	f.cfg.Logger, f.cfg.Authorize = log, a.Program.Authorize
 	f.cfg.ReplicasSet, f.cfg.ShardsSet = c.Flags().Changed("replicas"), c.Flags().Changed("shards")
 	if len(f.from.Servers) > 0 {
@@ -103,7 +104,7 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if err := f.web.check(c); err != nil {
 		return err
 	}
-	f.cfg.Origins, f.cfg.Described = f.web.origins, describeClasses(a)
+	f.cfg.Origins, f.cfg.Described = f.web.Origins, describeClasses(a)
 	f.cfg.Stock = shell.StockNames(a.Program.Classes)
 	f.web.tls = f.cfg.TLS
 	if err := f.workers.check(c); err != nil {
@@ -113,16 +114,16 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		return nil
 	}
 	f.cfg.Workers = a.Workers.Follower()
-	f.cfg.FetchUnrestricted = f.workers.fetch.rules == nil
+	f.cfg.FetchUnrestricted = f.workers.fetch.Rules == nil
 	f.workers.warnOnLoopback(log, &f.cfg)
 	f.workers.warnWithoutToken(log, &f.cfg)
 	f.cfg.Bundler = hook.Workers
 	return nil
 }
 
-// httpAddr returns the address for HTTP: the given one, none for "off", or two ports after
+// HTTPAddr returns the address for HTTP: the given one, none for "off", or two ports after
 // --listen. If --listen is invalid, node.New reports it.
-func httpAddr(given, listen string) string {
+func HTTPAddr(given, listen string) string {
 	switch given {
 	case "off":
 		return ""
