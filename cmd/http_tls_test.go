@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/benchcmd"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
@@ -51,7 +52,7 @@ func TestCommandsReachAPortWithTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	if m, err := (&benchEnv{cl: cl}).nodeMetrics(ctx, listen); err != nil || len(m) == 0 {
+	if m, err := benchcmd.ReadMetrics(ctx, cl, listen); err != nil || len(m) == 0 {
 		t.Errorf("bench reads %d metrics: %v", len(m), err)
 	}
 }

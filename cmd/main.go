@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/backupcmd"
+	"github.com/ringfence/ringfence/cmd/internal/benchcmd"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
@@ -55,7 +56,7 @@ func newRoot(a *shell.App) *cobra.Command {
 	root.SetFlagErrorFunc(explainFlagError)
 	addVersionFlag(a, root)
 	addGroup(root, "Develop", initCommand(a), devCommand(a), nodecmd.NewUp(a), objectcmd.NewCall(a),
-		genCommand(a), demoCommand(a))
+		genCommand(a), benchcmd.NewDemo(a))
 	addGroup(root, "Deploy Workers", deploycmd.NewDeploy(a), deploycmd.NewRollback(a),
 		deploycmd.NewDeployments(a), deploycmd.NewSecret(a), deploycmd.NewUndeploy(a))
 	addStoreCommands(a, root)
@@ -63,7 +64,7 @@ func newRoot(a *shell.App) *cobra.Command {
 		statuscmd.NewLeave(a), statuscmd.NewRemove(a))
 	addGroup(root, "Monitor and diagnose", statuscmd.NewStatus(a), statuscmd.NewWhere(a),
 		statuscmd.NewTail(a),
-		statuscmd.NewDoctor(a), statuscmd.NewVerify(a), benchCommand(a), statuscmd.NewProbe(a))
+		statuscmd.NewDoctor(a), statuscmd.NewVerify(a), benchcmd.NewBench(a), statuscmd.NewProbe(a))
 	addGroup(root, "Manage objects", objectcmd.NewObjects(a), objectcmd.NewFind(a),
 		objectcmd.NewInspect(a),
 		objectcmd.NewStorage(a), objectcmd.NewSQL(a), objectcmd.NewDelete(a), objectcmd.NewDrop(a),

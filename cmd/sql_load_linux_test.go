@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/benchcmd"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -189,14 +190,13 @@ func TestMemoryOfDatabases(t *testing.T) {
 		n.must(fmt.Sprint(i), "Fill", nil)
 	}
 	n.restart()
-	env := benchEnv{cl: n.cl}
 	before, most := peakMiB(n.Node), 0.0
 	var m map[string]float64
 	for i := range *sqlDatabases {
 		n.must(fmt.Sprint(i), "Query", `SELECT length(group_concat(id)) FROM
 			(SELECT id FROM entry ORDER BY text LIMIT -1 OFFSET 0)`)
 		var err error
-		if m, err = env.nodeMetrics(t.Context(), n.Listen); err != nil {
+		if m, err = benchcmd.ReadMetrics(t.Context(), n.cl, n.Listen); err != nil {
 			t.Fatal(err)
 		}
 		most = max(most, m["ringfence_sql_memory_bytes"])

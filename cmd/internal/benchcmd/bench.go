@@ -1,4 +1,4 @@
-package cmd
+package benchcmd
 
 import (
 	"context"
@@ -15,7 +15,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func benchCommand(a *shell.App) *cobra.Command {
+// NewBench returns the command bench.
+func NewBench(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "bench WORKLOAD",
 		Short: "Measure a cluster's throughput and latency",

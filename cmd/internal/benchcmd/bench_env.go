@@ -1,4 +1,4 @@
-package cmd
+package benchcmd
 
 import (
 	"bufio"
@@ -171,10 +171,15 @@ func (e *benchEnv) close() error {
 	return nil
 }
 
-// nodeMetrics reads a node's metrics that have no labels. It asks the node for their address: two
-// ports after --listen there may be another program.
 func (e *benchEnv) nodeMetrics(ctx context.Context, listen string) (map[string]float64, error) {
-	self, err := ops.At(e.cl, listen).Self(ctx)
+	return ReadMetrics(ctx, e.cl, listen)
+}
+
+// ReadMetrics reads a node's metrics that have no labels. It asks the node for their address: two
+// ports after --listen there may be another program.
+func ReadMetrics(ctx context.Context, cl *client.Client, listen string) (map[string]float64,
+	error) {
+	self, err := ops.At(cl, listen).Self(ctx)
 	if err != nil {
 		return nil, err
 	}

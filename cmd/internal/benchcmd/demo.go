@@ -1,4 +1,4 @@
-package cmd
+package benchcmd
 
 import (
 	"context"
@@ -11,7 +11,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func demoCommand(a *shell.App) *cobra.Command {
+// NewDemo returns the command demo.
+func NewDemo(a *shell.App) *cobra.Command {
 	var keep, asJSON bool
 	c := &cobra.Command{
 		Use:   "demo",
