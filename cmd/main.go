@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/benchcmd"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
+	"github.com/ringfence/ringfence/cmd/internal/devcmd"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -55,8 +56,9 @@ func newRoot(a *shell.App) *cobra.Command {
 	)
 	root.SetFlagErrorFunc(explainFlagError)
 	addVersionFlag(a, root)
-	addGroup(root, "Develop", initCommand(a), devCommand(a), nodecmd.NewUp(a), objectcmd.NewCall(a),
-		genCommand(a), benchcmd.NewDemo(a))
+	addGroup(root, "Develop", devcmd.NewInit(a), devcmd.NewDev(a), nodecmd.NewUp(a),
+		objectcmd.NewCall(a),
+		devcmd.NewGen(a), benchcmd.NewDemo(a))
 	addGroup(root, "Deploy Workers", deploycmd.NewDeploy(a), deploycmd.NewRollback(a),
 		deploycmd.NewDeployments(a), deploycmd.NewSecret(a), deploycmd.NewUndeploy(a))
 	addStoreCommands(a, root)

@@ -1,4 +1,4 @@
-package cmd
+package devcmd
 
 import (
 	"fmt"
@@ -9,7 +9,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func genCommand(a *shell.App) *cobra.Command {
+// NewGen returns the command gen.
+func NewGen(a *shell.App) *cobra.Command {
 	var o gen.Options
 	c := &cobra.Command{
 		Use:   "gen",

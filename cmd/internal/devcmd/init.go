@@ -1,4 +1,4 @@
-package cmd
+package devcmd
 
 import (
 	"fmt"
@@ -16,7 +16,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func initCommand(a *shell.App) *cobra.Command {
+// NewInit returns the command init.
+func NewInit(a *shell.App) *cobra.Command {
 	var inGo, asJSON bool
 	c := &cobra.Command{
 		Use:   "init DIR",

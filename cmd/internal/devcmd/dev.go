@@ -1,4 +1,4 @@
-package cmd
+package devcmd
 
 import (
 	"context"
@@ -41,7 +41,8 @@ type devOptions struct {
 	project bool // there is a Workers project
 }
 
-func devCommand(a *shell.App) *cobra.Command {
+// NewDev returns the command dev.
+func NewDev(a *shell.App) *cobra.Command {
 	var o devOptions
 	c := &cobra.Command{
 		Use:   "dev",

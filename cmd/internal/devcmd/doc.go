@@ -1,0 +1,2 @@
+// Package devcmd has the commands for writing an application: init, dev and gen.
+package devcmd
