@@ -68,7 +68,7 @@ func TestHelpGroupsTheCommands(t *testing.T) {
 func TestHelpLinksToPagesByURL(t *testing.T) {
 	a := &shell.App{Name: "ringfence"}
 	root := newRoot(a)
-	root.AddCommand(storecmd.Commands(newShell(a))...)
+	root.AddCommand(storecmd.NewCommands(a)...)
 	for queue := []*cobra.Command{root}; len(queue) > 0; queue = queue[1:] {
 		c := queue[0]
 		queue = append(queue, c.Commands()...)

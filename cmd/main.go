@@ -61,7 +61,9 @@ func newRoot(a *shell.App) *cobra.Command {
 		devcmd.NewGen(a), benchcmd.NewDemo(a))
 	addGroup(root, "Deploy Workers", deploycmd.NewDeploy(a), deploycmd.NewRollback(a),
 		deploycmd.NewDeployments(a), deploycmd.NewSecret(a), deploycmd.NewUndeploy(a))
-	addStoreCommands(a, root)
+	if shell.NewStoreCommands != nil {
+		addGroup(root, "Manage the stores of Workers", shell.NewStoreCommands(a)...)
+	}
 	addGroup(root, "Run a cluster", nodecmd.NewNode(a), nodecmd.NewGateway(a), nodecmd.NewCert(a),
 		statuscmd.NewLeave(a), statuscmd.NewRemove(a))
 	addGroup(root, "Monitor and diagnose", statuscmd.NewStatus(a), statuscmd.NewWhere(a),

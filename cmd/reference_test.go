@@ -92,7 +92,7 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 	all := map[string]*cobra.Command{}
 	a := &shell.App{Name: "ringfence"}
 	root := newRoot(a)
-	root.AddCommand(storecmd.Commands(newShell(a))...) // this test does not link Workers
+	root.AddCommand(storecmd.NewCommands(a)...) // this test does not link Workers
 	var addLeaves func(*cobra.Command)
 	addLeaves = func(c *cobra.Command) {
 		if !c.HasSubCommands() || c.Name() == "runs" {

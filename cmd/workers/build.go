@@ -10,11 +10,15 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/storecmd"
 	"github.com/ringfence/ringfence/cmd/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
-func init() { hook.Workers = linked{} }
+func init() {
+	hook.Workers = linked{}
+	storecmd.Register()
+}
 
 type linked struct{}
 

@@ -3,8 +3,6 @@ package workers
 import (
 	"context"
 
-	"github.com/spf13/cobra"
-
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stores/cron"
 	"github.com/ringfence/ringfence/actor/stores/d1"
@@ -35,8 +33,6 @@ func (p *process) isClockFar() bool {
 	isFar := p.clock.Load()
 	return isFar != nil && (*isFar)()
 }
-
-func (linked) Commands(sh hook.Shell) []*cobra.Command { return storecmd.Commands(sh) }
 
 func (linked) CheckStores(ctx context.Context, cl *client.Client, o *hook.Outline) []string {
 	return storecmd.ListWarnings(ctx, cl, o)

@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"net/netip"
 
-	"github.com/spf13/cobra"
-
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/binding"
@@ -38,8 +36,6 @@ var Workers interface {
 	Build(ctx context.Context, p Project, last *Built) (*Built, error)
 	// Start makes the engine of a node or gateway.
 	Start(Config) Process
-	// Commands returns the commands of the stores.
-	Commands(Shell) []*cobra.Command
 	// CheckStores returns warnings about the stores of a project that has just been deployed.
 	CheckStores(context.Context, *client.Client, *Outline) []string
 }

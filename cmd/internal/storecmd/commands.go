@@ -3,20 +3,24 @@ package storecmd
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-// Commands returns the commands of all stores.
-func Commands(sh hook.Shell) []*cobra.Command {
+// Register adds the commands of the stores to the program.
+func Register() { shell.NewStoreCommands = NewCommands }
+
+// NewCommands returns the commands of all stores.
+func NewCommands(a *shell.App) []*cobra.Command {
 	all := []*cobra.Command{
 		// They have Wrangler's names.
-		newD1Command(sh),
-		newKVCommand(sh),
-		newR2Command(sh),
+		newD1Command(a),
+		newKVCommand(a),
+		newR2Command(a),
 	}
 	addRemedies(all)
 	return all
@@ -35,4 +39,12 @@ func addRemedies(commands []*cobra.Command) {
 			return err
 		}
 	}
+}
+
+// newCommandGroup returns a command that only has subcommands.
+func newCommandGroup(use, short string, subcommands ...*cobra.Command) *cobra.Command {
+	c := &cobra.Command{Use: use, Short: short, Args: cobra.ArbitraryArgs, RunE: shell.NeedCommand}
+	c.Example, _, _ = strings.Cut(subcommands[0].Example, "\n")
+	c.AddCommand(subcommands...)
+	return c
 }

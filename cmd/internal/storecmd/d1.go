@@ -9,16 +9,16 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/stores/d1"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func newD1Command(sh hook.Shell) *cobra.Command {
-	return sh.NewGroup("d1", "Run SQL and migrations on a D1 database", newD1ExecuteCommand(sh),
-		sh.NewGroup("migrations", "List or apply the migrations of a D1 database",
-			newMigrationsListCommand(sh), newMigrationsApplyCommand(sh)))
+func newD1Command(a *shell.App) *cobra.Command {
+	return newCommandGroup("d1", "Run SQL and migrations on a D1 database", newD1ExecuteCommand(a),
+		newCommandGroup("migrations", "List or apply the migrations of a D1 database",
+			newMigrationsListCommand(a), newMigrationsApplyCommand(a)))
 }
 
-func newD1ExecuteCommand(sh hook.Shell) *cobra.Command {
+func newD1ExecuteCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "execute DB",
 		Short: "Run SQL on a D1 database, or import a dump",
@@ -27,16 +27,16 @@ of the Wrangler file.
 
 A file may have any size. If a statement fails, nothing is changed.`,
 		Example: fmt.Sprintf("  %s d1 execute DB --command 'SELECT * FROM users'\n"+
-			"  %s d1 execute DB --file dump.sql", sh.Name, sh.Name),
-		Args: sh.Exactly(1),
+			"  %s d1 execute DB --file dump.sql", a.Name, a.Name),
+		Args: shell.Exactly(1),
 	}
-	t := addTarget(sh, c)
+	t := addTarget(c)
 	text := c.Flags().String("command", "", "`SQL` statements, separated by semicolons")
 	path := c.Flags().String("file", "", "`file` with SQL statements")
 	c.Flags().BoolP("yes", "y", false, "for Wrangler scripts; this command never asks")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if (*text == "") == (*path == "") {
-			return sh.Usagef(c, "give either --command or --file")
+			return shell.Usagef(c, "give either --command or --file")
 		}
 		db, err := t.findDatabase(args[0])
 		if err != nil {
@@ -50,7 +50,7 @@ A file may have any size. If a statement fails, nothing is changed.`,
 		ref := cl.Object(binding.ClassD1, db.Key)
 		var ran d1.FileResult
 		if *path != "" {
-			file, stop := trackSQLFile(sh, *path, cli.Shown(*path))
+			file, stop := trackSQLFile(a, *path, cli.Shown(*path))
 			ran, err = d1.RunFile(ctx, ref, file)
 			if stop(); err != nil {
 				return fmt.Errorf("cannot run %s: %w", cli.Shown(*path), err)
@@ -62,24 +62,24 @@ A file may have any size. If a statement fails, nothing is changed.`,
 			ran.Statements = len(ran.Queries)
 		}
 		if t.JSON {
-			return sh.WriteJSON(describeSQLResults(ran.Queries))
+			return shell.WriteJSON(a.Out, describeSQLResults(ran.Queries))
 		}
-		return printSQLResults(sh.Out(), ran, ref.ID())
+		return printSQLResults(a.Out, ran, ref.ID())
 	}
 	return c
 }
 
 // trackSQLFile returns a file whose progress is shown until stop is called.
-func trackSQLFile(sh hook.Shell, path, name string) (_ d1.File, stop func()) {
-	set, stop := sh.ShowSteps("checking " + name)
+func trackSQLFile(a *shell.App, path, name string) (_ d1.File, stop func()) {
+	steps := a.ShowSteps("checking " + name)
 	return d1.File{
 		Open: func() (io.ReadCloser, error) { return openText(path) },
 		Progress: func(done, total int) {
 			if done < total {
-				set("running %s: %d %%", name, 100*done/total)
+				steps.SetText("running %s: %d %%", name, 100*done/total)
 			} else {
-				set("storing the changes of %s", name)
+				steps.SetText("storing the changes of %s", name)
 			}
 		},
-	}, stop
+	}, steps.Stop
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/stores/d1"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -61,10 +61,10 @@ func findMigrations(ctx context.Context, cl *client.Client,
 
 // visitMigrations makes c call visit for each pending migration, and then print its name after
 // label. The label in lower case is the field of the JSON.
-func visitMigrations(sh hook.Shell, c *cobra.Command, label string,
+func visitMigrations(a *shell.App, c *cobra.Command, label string,
 	visit func(ctx context.Context, m *migrations, name string) error) *cobra.Command {
-	t := addTarget(sh, c)
-	c.Args, c.Example = sh.Exactly(1), fmt.Sprintf("  %s d1 migrations %s", sh.Name, c.Use)
+	t := addTarget(c)
+	c.Args, c.Example = shell.Exactly(1), fmt.Sprintf("  %s d1 migrations %s", a.Name, c.Use)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		db, err := t.findDatabase(args[0])
 		if err != nil {
@@ -84,23 +84,23 @@ func visitMigrations(sh hook.Shell, c *cobra.Command, label string,
 				return err
 			}
 			if !t.JSON {
-				fmt.Fprintf(sh.Out(), "%s: %s\n", label, cli.OnLine(name))
+				fmt.Fprintf(a.Out, "%s: %s\n", label, cli.OnLine(name))
 			}
 		}
 		if t.JSON {
-			return sh.WriteJSON(map[string]any{"object": m.DB.ID().String(),
+			return shell.WriteJSON(a.Out, map[string]any{"object": m.DB.ID().String(),
 				strings.ToLower(label): m.pending})
 		}
 		if len(m.pending) == 0 {
-			fmt.Fprintf(sh.Out(), "No migrations to apply to %s.\n", m.DB.ID())
+			fmt.Fprintf(a.Out, "No migrations to apply to %s.\n", m.DB.ID())
 		}
 		return nil
 	}
 	return c
 }
 
-func newMigrationsListCommand(sh hook.Shell) *cobra.Command {
-	return visitMigrations(sh, &cobra.Command{
+func newMigrationsListCommand(a *shell.App) *cobra.Command {
+	return visitMigrations(a, &cobra.Command{
 		Use:   "list DB",
 		Short: "List the migrations that a D1 database has yet to apply",
 		Long: `List the files in migrations_dir that a D1 database has yet to apply. DB is a
@@ -108,8 +108,8 @@ binding or a database_name of the Wrangler file.`,
 	}, "Pending", func(context.Context, *migrations, string) error { return nil })
 }
 
-func newMigrationsApplyCommand(sh hook.Shell) *cobra.Command {
-	return visitMigrations(sh, &cobra.Command{
+func newMigrationsApplyCommand(a *shell.App) *cobra.Command {
+	return visitMigrations(a, &cobra.Command{
 		Use:   "apply DB",
 		Short: "Apply the pending migrations of a D1 database",
 		Long: `Apply the pending files in migrations_dir, in the order of their numbers. DB is
@@ -117,7 +117,7 @@ a binding or a database_name of the Wrangler file.
 
 Each file is one transaction. If one fails, those before it stay applied.`,
 	}, "Applied", func(ctx context.Context, m *migrations, name string) error {
-		file, stop := trackSQLFile(sh, filepath.Join(m.dir, name), cli.Shown(name))
+		file, stop := trackSQLFile(a, filepath.Join(m.dir, name), cli.Shown(name))
 		defer stop()
 		if err := m.Apply(ctx, name, file); err != nil {
 			return fmt.Errorf("cannot apply %s: %w", cli.Shown(name), err)

@@ -8,26 +8,26 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func newKVCommand(sh hook.Shell) *cobra.Command {
-	return sh.NewGroup("kv", "Read and write a Worker's KV namespaces",
-		sh.NewGroup("key", "Read and write single keys", newKVGetCommand(sh), newKVPutCommand(sh),
-			newKVDeleteCommand(sh), newKVListCommand(sh)),
-		sh.NewGroup("bulk", "Write many keys", newKVBulkPutCommand(sh)))
+func newKVCommand(a *shell.App) *cobra.Command {
+	return newCommandGroup("kv", "Read and write a Worker's KV namespaces",
+		newCommandGroup("key", "Read and write single keys", newKVGetCommand(a), newKVPutCommand(a),
+			newKVDeleteCommand(a), newKVListCommand(a)),
+		newCommandGroup("bulk", "Write many keys", newKVBulkPutCommand(a)))
 }
 
 // kvTarget has the flags that select a namespace.
 type kvTarget struct {
 	*target
-	shell       hook.Shell
+	a           *shell.App
 	command     *cobra.Command
 	binding, id string
 }
 
-func addKVTarget(sh hook.Shell, c *cobra.Command) *kvTarget {
-	t := &kvTarget{target: addTarget(sh, c), shell: sh, command: c}
+func addKVTarget(a *shell.App, c *cobra.Command) *kvTarget {
+	t := &kvTarget{target: addTarget(c), a: a, command: c}
 	c.Flags().StringVar(&t.binding, "binding", "", "the `name` of the namespace's binding")
 	c.Flags().StringVar(&t.id, "namespace-id", "", "the namespace's `ID`, instead of --binding")
 	return t
@@ -35,7 +35,7 @@ func addKVTarget(sh hook.Shell, c *cobra.Command) *kvTarget {
 
 func (t *kvTarget) findNamespace() (string, error) {
 	if (t.binding == "") == (t.id == "") {
-		return "", t.shell.Usagef(t.command, "give either --binding or --namespace-id")
+		return "", shell.Usagef(t.command, "give either --binding or --namespace-id")
 	}
 	if key, ok := binding.NormalizeID(t.id); ok {
 		return key, nil
@@ -64,8 +64,8 @@ func (t *kvTarget) useNamespace(action string, use func(context.Context, actor.R
 func (t *kvTarget) reportChange(namespace actor.Ref, sentence string, fields map[string]any) error {
 	if t.JSON {
 		fields["namespace"] = namespace.ID().Key
-		return t.shell.WriteJSON(fields)
+		return shell.WriteJSON(t.a.Out, fields)
 	}
-	_, err := fmt.Fprintf(t.shell.Out(), "%s %v.\n", sentence, namespace.ID())
+	_, err := fmt.Fprintf(t.a.Out, "%s %v.\n", sentence, namespace.ID())
 	return err
 }

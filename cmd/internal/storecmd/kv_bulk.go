@@ -10,18 +10,19 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/kv"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func newKVBulkPutCommand(sh hook.Shell) *cobra.Command {
-	c := &cobra.Command{Use: "put FILE", Short: "Write the keys of a JSON file", Args: sh.Exactly(1),
+func newKVBulkPutCommand(a *shell.App) *cobra.Command {
+	c := &cobra.Command{Use: "put FILE", Short: "Write the keys of a JSON file",
+		Args: shell.Exactly(1),
 		Long: `Write the keys of a file in Wrangler's format: [{"key": "a", "value": "b"}, …].
 The whole file is checked first, so an invalid one changes nothing.`,
-		Example: "  " + sh.Name + " kv bulk put keys.json --binding SETTINGS"}
-	t := addKVTarget(sh, c)
+		Example: "  " + a.Name + " kv bulk put keys.json --binding SETTINGS"}
+	t := addKVTarget(a, c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		return t.useNamespace("import "+args[0], func(ctx context.Context, namespace actor.Ref) error {
-			im := &kvImport{sh: sh, path: args[0], namespace: namespace}
+			im := &kvImport{a: a, path: args[0], namespace: namespace}
 			if err := im.checkFile(ctx); err != nil {
 				return fmt.Errorf("%w (nothing was written)", err)
 			}
@@ -30,7 +31,7 @@ The whole file is checked first, so an invalid one changes nothing.`,
 					err, im.written, im.total)
 			}
 			if im.expired > 0 {
-				fmt.Fprintf(sh.Err(), "Skipped %s that had expired.\n", formatKeyCount(im.expired))
+				fmt.Fprintf(a.Err, "Skipped %s that had expired.\n", formatKeyCount(im.expired))
 			}
 			return t.reportChange(namespace, "Wrote "+formatKeyCount(im.written)+" to",
 				map[string]any{"written": im.written, "expired": im.expired})
@@ -48,7 +49,7 @@ func formatKeyCount(n int) string {
 
 // kvImport is one run of `kv bulk put`.
 type kvImport struct {
-	sh                      hook.Shell
+	a                       *shell.App
 	path                    string
 	namespace               actor.Ref
 	total, written, expired int
@@ -60,7 +61,7 @@ func (im *kvImport) checkFile(ctx context.Context) error {
 		return context.Cause(ctx)
 	})
 	for _, warning := range warnings {
-		fmt.Fprintf(im.sh.Err(), "Warning: %s, %s\n", im.path, warning)
+		fmt.Fprintf(im.a.Err, "Warning: %s, %s\n", im.path, warning)
 	}
 	return err
 }
@@ -101,8 +102,8 @@ func (im *kvImport) visitEntries(verb string,
 		return nil, err
 	}
 	defer f.Close()
-	show, stop := im.sh.ShowSteps(verb + " " + im.path)
-	defer stop()
+	steps := im.a.ShowSteps(verb + " " + im.path)
+	defer steps.Stop()
 	r, shown := kv.NewBulkReader(f), f.Percent()
 	for e, err := range r.ReadEntries() {
 		if err == nil {
@@ -113,7 +114,7 @@ func (im *kvImport) visitEntries(verb string,
 		}
 		if percent := f.Percent(); percent != shown {
 			shown = percent
-			show("%s %s: %d %%", verb, im.path, percent)
+			steps.SetText("%s %s: %d %%", verb, im.path, percent)
 		}
 	}
 	return r.Warnings, nil

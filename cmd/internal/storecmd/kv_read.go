@@ -15,17 +15,17 @@ import (
 	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/kv"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func newKVGetCommand(sh hook.Shell) *cobra.Command {
-	c := &cobra.Command{Use: "get KEY", Short: "Print a key's value", Args: sh.Exactly(1),
-		Example: "  " + sh.Name + " kv key get theme --binding SETTINGS"}
-	t := addKVTarget(sh, c)
+func newKVGetCommand(a *shell.App) *cobra.Command {
+	c := &cobra.Command{Use: "get KEY", Short: "Print a key's value", Args: shell.Exactly(1),
+		Example: "  " + a.Name + " kv key get theme --binding SETTINGS"}
+	t := addKVTarget(a, c)
 	asText := c.Flags().Bool("text", false, "print the value as a line of text, not as raw bytes")
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		if *asText && t.JSON {
-			return sh.Usagef(c, "give either --text or --json")
+			return shell.Usagef(c, "give either --text or --json")
 		}
 		return t.useNamespace("read the key", func(ctx context.Context, namespace actor.Ref) error {
 			var entries []*kv.Entry
@@ -34,13 +34,14 @@ func newKVGetCommand(sh hook.Shell) *cobra.Command {
 			case err != nil:
 			case entries[0] == nil:
 				err = fmt.Errorf("%q was not found in %v; `%s kv key list` shows its keys", args[0],
-					namespace.ID(), sh.Name)
+					namespace.ID(), a.Name)
 			case t.JSON:
-				err = sh.WriteJSON(makeBulkItem(args[0], entries[0]))
+				err = shell.WriteJSON(a.Out, makeBulkItem(args[0], entries[0]))
 			case *asText:
-				_, err = fmt.Fprintln(sh.Out(), strings.ToValidUTF8(string(entries[0].Value), "\uFFFD"))
+				_, err = fmt.Fprintln(a.Out, strings.ToValidUTF8(string(entries[0].Value),
+					"\uFFFD"))
 			default:
-				_, err = cli.Unfiltered(sh.Out()).Write(entries[0].Value)
+				_, err = cli.Unfiltered(a.Out).Write(entries[0].Value)
 			}
 			return err
 		})
@@ -63,14 +64,14 @@ func makeBulkItem(key string, e *kv.Entry) map[string]any {
 	return item
 }
 
-func newKVListCommand(sh hook.Shell) *cobra.Command {
-	c := &cobra.Command{Use: "list", Short: "List keys as JSON", Args: sh.Exactly(0),
-		Example: "  " + sh.Name + " kv key list --prefix user/ --binding SETTINGS"}
-	t := addKVTarget(sh, c)
+func newKVListCommand(a *shell.App) *cobra.Command {
+	c := &cobra.Command{Use: "list", Short: "List keys as JSON", Args: shell.Exactly(0),
+		Example: "  " + a.Name + " kv key list --prefix user/ --binding SETTINGS"}
+	t := addKVTarget(a, c)
 	prefix := c.Flags().String("prefix", "", "list only the keys that begin with this `text`")
 	c.RunE = func(*cobra.Command, []string) error {
 		return t.useNamespace("list the keys", func(ctx context.Context, namespace actor.Ref) error {
-			return writeKVKeys(ctx, sh.Out(), namespace, kv.Query{Prefix: *prefix})
+			return writeKVKeys(ctx, a.Out, namespace, kv.Query{Prefix: *prefix})
 		})
 	}
 	return c

@@ -12,13 +12,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/kv"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func newKVPutCommand(sh hook.Shell) *cobra.Command {
+func newKVPutCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{Use: "put KEY [VALUE]", Short: "Write a key",
-		Example: "  " + sh.Name + " kv key put theme dark --binding SETTINGS"}
-	t, f := addKVTarget(sh, c), c.Flags()
+		Example: "  " + a.Name + " kv key put theme dark --binding SETTINGS"}
+	t, f := addKVTarget(a, c), c.Flags()
 	var e kv.Entry
 	path := f.String("path", "", "read the value from this `file`")
 	f.Int64Var(&e.TTL, "ttl", 0, "expire the key after this many `seconds`")
@@ -27,10 +27,10 @@ func newKVPutCommand(sh hook.Shell) *cobra.Command {
 	c.RunE = func(_ *cobra.Command, args []string) (err error) {
 		switch {
 		case f.Changed("ttl") && f.Changed("expiration"):
-			return sh.Usagef(c, "give either --ttl or --expiration")
+			return shell.Usagef(c, "give either --ttl or --expiration")
 		case f.Changed("ttl") && e.TTL < kv.MinTTL,
 			f.Changed("expiration") && e.Expiration < time.Now().Unix()+kv.MinTTL:
-			return sh.Usagef(c, "the key must expire at least %d seconds from now", kv.MinTTL)
+			return shell.Usagef(c, "the key must expire at least %d seconds from now", kv.MinTTL)
 		case len(args) == 2 && *path == "":
 			e.Value = []byte(args[1])
 		case len(args) == 1 && *path != "":
@@ -38,7 +38,7 @@ func newKVPutCommand(sh hook.Shell) *cobra.Command {
 				return fmt.Errorf("cannot read the value: %w", err)
 			}
 		default:
-			return sh.Usagef(c, "give a key, and either a value or --path")
+			return shell.Usagef(c, "give a key, and either a value or --path")
 		}
 		e.Key, e.Metadata = args[0], kv.CompactMetadata([]byte(*metadata))
 		return t.useNamespace("write the key", func(ctx context.Context, namespace actor.Ref) error {
@@ -65,10 +65,10 @@ func readKVValue(path string) ([]byte, error) {
 	return value, err
 }
 
-func newKVDeleteCommand(sh hook.Shell) *cobra.Command {
-	c := &cobra.Command{Use: "delete KEY", Short: "Delete a key", Args: sh.Exactly(1),
-		Example: "  " + sh.Name + " kv key delete theme --binding SETTINGS"}
-	t := addKVTarget(sh, c)
+func newKVDeleteCommand(a *shell.App) *cobra.Command {
+	c := &cobra.Command{Use: "delete KEY", Short: "Delete a key", Args: shell.Exactly(1),
+		Example: "  " + a.Name + " kv key delete theme --binding SETTINGS"}
+	t := addKVTarget(a, c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		return t.useNamespace("delete the key", func(ctx context.Context, namespace actor.Ref) error {
 			if err := stores.Change(ctx, namespace, "Delete", args, nil); err != nil {

@@ -18,18 +18,19 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/stores/r2"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-func newR2Command(sh hook.Shell) *cobra.Command {
-	return sh.NewGroup("r2", "Work with the R2 buckets of Workers",
-		sh.NewGroup("object", "Get, put or delete a file", newR2Get(sh), newR2Put(sh), newR2Delete(sh)))
+func newR2Command(a *shell.App) *cobra.Command {
+	return newCommandGroup("r2", "Work with the R2 buckets of Workers",
+		newCommandGroup("object", "Get, put or delete a file", newR2Get(a), newR2Put(a),
+			newR2Delete(a)))
 }
 
 // r2Command is a command for one file.
 type r2Command struct {
 	*cobra.Command
-	sh     hook.Shell
+	a      *shell.App
 	target *target
 	file   string
 	pipe   bool
@@ -37,11 +38,11 @@ type r2Command struct {
 	bucket r2.Client // likewise
 }
 
-func newR2FileCommand(sh hook.Shell, verb, short, example string) *r2Command {
-	c := &cobra.Command{Use: verb + " BUCKET/KEY", Short: short, Args: sh.Exactly(1),
+func newR2FileCommand(a *shell.App, verb, short, example string) *r2Command {
+	c := &cobra.Command{Use: verb + " BUCKET/KEY", Short: short, Args: shell.Exactly(1),
 		Long:    short + ". BUCKET is a bucket's name, or its binding in the Wrangler file.",
-		Example: fmt.Sprintf("  %s r2 object %s photos/cat.png%s", sh.Name, verb, example)}
-	return &r2Command{Command: c, sh: sh, target: addTarget(sh, c)}
+		Example: fmt.Sprintf("  %s r2 object %s photos/cat.png%s", a.Name, verb, example)}
+	return &r2Command{Command: c, a: a, target: addTarget(c)}
 }
 
 var r2BucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$`)
@@ -50,7 +51,7 @@ var r2BucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$`)
 func (c *r2Command) run(path, verb string, action func(context.Context) (*r2.File, error)) error {
 	name, key, _ := strings.Cut(path, "/")
 	if name == "" || key == "" {
-		return c.sh.Usagef(c.Command, "cannot use %q as a file's name; write BUCKET/KEY", path)
+		return shell.Usagef(c.Command, "cannot use %q as a file's name; write BUCKET/KEY", path)
 	}
 	bucket, err := c.target.findKey(binding.R2, name)
 	if err != nil {
@@ -75,15 +76,15 @@ func (c *r2Command) run(path, verb string, action func(context.Context) (*r2.Fil
 	}
 	switch {
 	case c.target.JSON:
-		return c.sh.WriteJSON(result)
+		return shell.WriteJSON(c.a.Out, result)
 	case !c.pipe:
-		_, err = fmt.Fprintf(c.sh.Out(), "%s %s%s.\n", verb, cli.Shown(bucket+"/"+key), size)
+		_, err = fmt.Fprintf(c.a.Out, "%s %s%s.\n", verb, cli.Shown(bucket+"/"+key), size)
 	}
 	return err
 }
 
-func newR2Delete(sh hook.Shell) *cobra.Command {
-	c := newR2FileCommand(sh, "delete", "Delete a file", "")
+func newR2Delete(a *shell.App) *cobra.Command {
+	c := newR2FileCommand(a, "delete", "Delete a file", "")
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		return c.run(args[0], "Deleted", func(ctx context.Context) (*r2.File, error) {
 			return nil, c.bucket.Delete(ctx, c.key)
@@ -92,8 +93,8 @@ func newR2Delete(sh hook.Shell) *cobra.Command {
 	return c.Command
 }
 
-func newR2Put(sh hook.Shell) *cobra.Command {
-	c := newR2FileCommand(sh, "put", "Upload a file", " --file cat.png --content-type image/png")
+func newR2Put(a *shell.App) *cobra.Command {
+	c := newR2FileCommand(a, "put", "Upload a file", " --file cat.png --content-type image/png")
 	flags := c.Flags()
 	flags.StringVarP(&c.file, "file", "f", "", "the `file` to upload")
 	flags.BoolVarP(&c.pipe, "pipe", "p", false, "upload standard input")
@@ -106,7 +107,8 @@ func newR2Put(sh hook.Shell) *cobra.Command {
 	expires := flags.String("expires", "", "the `time` in the file's Expires; it deletes nothing")
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		if c.pipe == (c.file != "") {
-			return sh.Usagef(c.Command, "cannot tell what to upload; give either --file or --pipe")
+			return shell.Usagef(c.Command,
+				"cannot tell what to upload; give either --file or --pipe")
 		}
 		f := r2.File{HTTP: map[string]string{}}
 		for header, field := range headers {
@@ -115,7 +117,8 @@ func newR2Put(sh hook.Shell) *cobra.Command {
 			}
 		}
 		if f.Expires = parseR2Expires(*expires); f.Expires == nil && *expires != "" {
-			return sh.Usagef(c.Command, "cannot read --expires %q; write 2030-01-31T12:00:00Z", *expires)
+			return shell.Usagef(c.Command, "cannot read --expires %q; write 2030-01-31T12:00:00Z",
+				*expires)
 		}
 		return c.run(args[0], "Uploaded", func(ctx context.Context) (*r2.File, error) {
 			return c.upload(ctx, f)
@@ -149,19 +152,20 @@ func (c *r2Command) upload(ctx context.Context, f r2.File) (*r2.File, error) {
 		}
 		body, f.Size = file, info.Size()
 	}
-	set, stop := c.sh.ShowSteps("uploading")
-	defer stop()
-	f, err := c.bucket.Put(ctx, f, io.TeeReader(body, &r2Progress{set: set}))
+	steps := c.a.ShowSteps("uploading")
+	defer steps.Stop()
+	f, err := c.bucket.Put(ctx, f, io.TeeReader(body, &r2Progress{set: steps.SetText}))
 	return &f, err
 }
 
-func newR2Get(sh hook.Shell) *cobra.Command {
-	c := newR2FileCommand(sh, "get", "Download a file", " --file cat.png")
+func newR2Get(a *shell.App) *cobra.Command {
+	c := newR2FileCommand(a, "get", "Download a file", " --file cat.png")
 	c.Flags().StringVarP(&c.file, "file", "f", "", "the `file` to write; KEY unless given")
 	c.Flags().BoolVarP(&c.pipe, "pipe", "p", false, "write to standard output")
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		if c.pipe && (c.file != "" || c.target.JSON) {
-			return sh.Usagef(c.Command, "cannot combine --pipe with --file or --json; leave one out")
+			return shell.Usagef(c.Command,
+				"cannot combine --pipe with --file or --json; leave one out")
 		}
 		return c.run(args[0], "Downloaded", c.download)
 	}
@@ -176,16 +180,16 @@ func (c *r2Command) download(ctx context.Context) (*r2.File, error) {
 	case found == nil:
 		return nil, errors.New("the key does not exist; check it and the bucket's name")
 	case c.pipe:
-		return &found.File, c.bucket.Copy(ctx, cli.Unfiltered(c.sh.Out()), found)
+		return &found.File, c.bucket.Copy(ctx, cli.Unfiltered(c.a.Out), found)
 	case c.file == "" && !filepath.IsLocal(c.key): // visitors often choose keys
 		return nil, errors.New("the key is a path outside this directory; give --file")
 	case c.file == "":
 		c.file = c.key
 	}
-	set, stop := c.sh.ShowSteps("downloading")
-	defer stop()
+	steps := c.a.ShowSteps("downloading")
+	defer steps.Stop()
 	return &found.File, saveDownload(c.file, func(w io.Writer) error {
-		return c.bucket.Copy(ctx, io.MultiWriter(w, &r2Progress{set: set}), found)
+		return c.bucket.Copy(ctx, io.MultiWriter(w, &r2Progress{set: steps.SetText}), found)
 	})
 }
 

@@ -5,17 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spf13/cobra"
-
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 )
-
-// target is the project and the cluster that a command's flags name.
-type target struct{ *hook.Flags }
-
-func addTarget(sh hook.Shell, c *cobra.Command) *target { return &target{sh.AddFlags(c)} }
 
 // findKey returns the key of a store in the Wrangler file, by its binding or by that key. It takes
 // no other name, because a typing error would create a store.

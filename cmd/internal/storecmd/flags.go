@@ -1,8 +1,7 @@
-package cmd
+package storecmd
 
 import (
 	"context"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,36 +11,16 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-// addStoreCommands adds d1, kv and r2, if the program can run Workers.
-func addStoreCommands(a *shell.App, root *cobra.Command) {
-	if hook.Workers != nil {
-		addGroup(root, "Manage the stores of Workers", hook.Workers.Commands(newShell(a))...)
-	}
+// target is the project and the cluster that a command's flags name.
+type target struct {
+	Project hook.Project
+	JSON    bool
+	// Dial connects to the cluster. The caller must call done.
+	Dial func() (ctx context.Context, cl *client.Client, done func(), err error)
 }
 
-func newShell(a *shell.App) hook.Shell {
-	return hook.Shell{
-		Name: a.Name, Usagef: shell.Usagef, Exactly: shell.Exactly, Between: shell.Between,
-		NewGroup: newCommandGroup, AddFlags: addStoreFlags,
-		Out:       func() io.Writer { return a.Out },
-		Err:       func() io.Writer { return a.Err },
-		WriteJSON: func(v any) error { return shell.WriteJSON(a.Out, v) },
-		ShowSteps: func(first string) (func(string, ...any), func()) {
-			s := a.ShowSteps(first)
-			return s.SetText, s.Stop
-		},
-	}
-}
-
-func newCommandGroup(use, short string, subcommands ...*cobra.Command) *cobra.Command {
-	c := &cobra.Command{Use: use, Short: short, Args: cobra.ArbitraryArgs, RunE: shell.NeedCommand}
-	c.Example, _, _ = strings.Cut(subcommands[0].Example, "\n")
-	c.AddCommand(subcommands...)
-	return c
-}
-
-func addStoreFlags(c *cobra.Command) *hook.Flags {
-	var f hook.Flags
+func addTarget(c *cobra.Command) *target {
+	var f target
 	var cluster shell.ClientFlags
 	cluster.AddServers(c)
 	c.Flags().DurationVar(&cluster.Timeout, "timeout", shell.WorkerTime,
