@@ -19,8 +19,14 @@ import (
 // ProgramEnv is the variable with which the test binary acts as the program.
 const ProgramEnv = "RINGFENCE_TEST_AS_PROGRAM"
 
+// isProgram says that the test binary can act as the program.
+var isProgram bool
+
 // Command returns the command with the given arguments, ready to start.
 func Command(ctx context.Context, args ...string) *exec.Cmd {
+	if !isProgram { // the child would run the tests, and start a child of its own
+		panic("cannot run a command: TestMain does not call BecomeProgram")
+	}
 	exe, err := os.Executable()
 	if err != nil {
 		panic(err)
@@ -104,6 +110,7 @@ func Run(t *testing.T, args ...string) Outcome {
 // BecomeProgram reports whether the test binary was started as the program, and prepares for that.
 // TestMain must then call cmd.Main.
 func BecomeProgram() bool {
+	isProgram = true
 	if os.Getenv(ProgramEnv) == "" {
 		return false
 	}
