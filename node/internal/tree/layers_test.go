@@ -34,8 +34,36 @@ var layers = []struct {
 		"node/...", "... -cmd/... -bench/... -actor/sqlite -actor/js -actor/flow"},
 	{"commands and benchmarks reach the host and the replicas only through a node",
 		"cmd/... bench/...", "... -actor/host -store/replica/..."},
+	{"the shell and the other helpers know no command",
+		"cmd/internal/... " + excludeGroups(), allowGroups("")},
+	{"these groups of commands stand alone",
+		"cmd/internal/statuscmd cmd/internal/objectcmd cmd/internal/deploycmd cmd/internal/storecmd",
+		allowGroups("")},
+	{"backupcmd uses only objectcmd", "cmd/internal/backupcmd", allowGroups("objectcmd")},
+	{"nodecmd uses only backupcmd", "cmd/internal/nodecmd", allowGroups("backupcmd")},
+	{"benchcmd uses only nodecmd", "cmd/internal/benchcmd", allowGroups("nodecmd")},
+	{"devcmd uses only nodecmd, statuscmd and deploycmd",
+		"cmd/internal/devcmd", allowGroups("nodecmd statuscmd deploycmd")},
+	{"a program without Workers links none of their stores",
+		"cmd", "... -cmd/internal/storecmd -cmd/workers"},
 	{"examples use only what applications may import",
 		"actor/examples/...", packageSet(strings.Join(forApplications, " "))},
+}
+
+// groups are the packages in cmd/internal that have commands.
+const groups = "backupcmd benchcmd deploycmd devcmd nodecmd objectcmd statuscmd storecmd"
+
+func excludeGroups() packageSet {
+	return packageSet(strings.ReplaceAll(" "+groups, " ", " -cmd/internal/"))
+}
+
+// allowGroups returns all packages, except cmd and the groups that are not named.
+func allowGroups(names string) packageSet {
+	set := "... -cmd" + excludeGroups()
+	for name := range strings.FieldsSeq(names) {
+		set += packageSet(" cmd/internal/" + name)
+	}
+	return set
 }
 
 // packageSet is a list of patterns, separated by spaces. As for the go command, "a/..." matches a
@@ -88,17 +116,23 @@ func TestImportsFollowTheLayers(t *testing.T) {
 
 func TestLayersForbidImports(t *testing.T) {
 	for pkg, imp := range map[string]string{
-		"ring/new":            "transport",
-		"transport":           "store/shard",
-		"store/new":           "actor",
-		"actor/new":           "store/replica",
-		"actor/host/new":      "actor/sqlite/pagefile",
-		"actor/js":            "actor/host",
-		"node/new":            "cmd",
-		"cmd/new":             "store/replica",
-		"actor/examples/new":  "node/ops",
-		"store/replica/group": "store",
-		"nodes":               "ring",
+		"ring/new":               "transport",
+		"transport":              "store/shard",
+		"store/new":              "actor",
+		"actor/new":              "store/replica",
+		"actor/host/new":         "actor/sqlite/pagefile",
+		"actor/js":               "actor/host",
+		"node/new":               "cmd",
+		"cmd/new":                "store/replica",
+		"actor/examples/new":     "node/ops",
+		"store/replica/group":    "store",
+		"cmd/internal/shell":     "cmd/internal/nodecmd",
+		"cmd/internal/new":       "cmd/internal/statuscmd",
+		"cmd/internal/statuscmd": "cmd/internal/objectcmd",
+		"cmd/internal/nodecmd":   "cmd/internal/devcmd",
+		"cmd/internal/devcmd":    "cmd",
+		"cmd":                    "cmd/internal/storecmd",
+		"nodes":                  "ring",
 	} {
 		if findBrokenRule(pkg, imp) == "" {
 			t.Errorf("%s may import %s", pkg, imp)
