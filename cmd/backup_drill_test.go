@@ -59,7 +59,7 @@ func TestBackupDrill(t *testing.T) {
 		t.Fatalf("the status has the backup %+v", b)
 	}
 	if o := cmdtest.Run(t, "status"); !strings.Contains(o.Stdout,
-		"backups  the newest moment is ") {
+		"backups  the newest restore point is ") {
 		t.Errorf("status prints\n%s", o.Stdout)
 	}
 	served, without := get(t, "http://"+at[0].HTTP+"/metrics"),

@@ -35,7 +35,7 @@ func TestRestoreUsage(t *testing.T) {
 		"--data n --from b --at=":              "--at",
 		"--data n --survivors a --from=":       "--from",
 		"--data n --from b --survivors=":       "--survivors",
-		"--data n --from b --at yesterday":     "is no moment",
+		"--data n --from b --at yesterday":     "is not a restore point",
 		"--data n --from b --shards 0":         "want 1 to",
 		"--data n --from b --replicas 8":       "want 1 to",
 		"--data n --survivors a --timing fast": "want lan or slow",

@@ -48,7 +48,7 @@ func TestDeployCommandsRefuseMistakes(t *testing.T) {
 	cmdtest.Run(t, "deploy", "--percent", "10 %").Want(t, shell.ExitError, "cannot run Workers")
 	cmdtest.Run(t, "deploy", "--percent", "0.5").Want(t, shell.ExitUsage,
 		"a whole number from 0 to 100")
-	cmdtest.Run(t, "deploy", "main.go").Want(t, shell.ExitUsage, "is no directory")
+	cmdtest.Run(t, "deploy", "main.go").Want(t, shell.ExitUsage, "is not a directory")
 	cmdtest.Run(t, "rollback").Want(t, shell.ExitUsage, "give --name or --config")
 	cmdtest.Run(t, "rollback", "--name", "w", "").Want(t, shell.ExitUsage, "VERSION is empty")
 	cmdtest.Run(t, "deployments", "--name", "w", "--env", "x").Want(t, shell.ExitUsage,

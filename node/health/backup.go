@@ -19,9 +19,9 @@ func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Se
 func BackupAge(b *ops.BackupStatus) string {
 	age := seconds(b.AgeSeconds).Round(time.Second)
 	if b.Newest == "" {
-		return fmt.Sprintf("no moment is known after %v", age)
+		return fmt.Sprintf("no restore point is known after %v", age)
 	}
-	return fmt.Sprintf("the newest moment is %v old", age)
+	return fmt.Sprintf("the newest restore point is %v old", age)
 }
 
 func backupAge(f *Facts) []ops.Finding {
@@ -39,13 +39,14 @@ func backupAge(f *Facts) []ops.Finding {
 	why := b.Stuck
 	switch {
 	case f.Status.Unowned > 0:
-		why, x.Advice = "shards have no owner", "moments resume when each shard has one again"
+		why, x.Advice = "shards have no owner", "restore points resume when each shard has "+
+			"one again"
 	case !b.Writer:
 		why, x.Advice = "no node writes it", "the writer runs on the leader of the system shard: "+
 			"start all nodes with --backup, and keep a majority of them up"
 	case why == "":
 		why, x.Advice = "the writer has not finished its round", "the bucket is slow or hangs, "+
-			"or a first copy of much data is under way; see the log of the writer"
+			"or a large first upload is in progress; see the log of the writer"
 	}
 	if x.Problem += ": " + why; len(x.Nodes) > 0 {
 		x.Problem += " (the writer is on " + nodes(x.Nodes) + ")"

@@ -48,8 +48,9 @@ func ParseWhen(s string, now time.Time) (When, error) {
 		return When{}, fmt.Errorf("%.60q is ambiguous: write minutes as 1m, and months in days, "+
 			"such as 30d", s)
 	}
-	return When{}, fmt.Errorf("%.60q is no moment: want a name that `backup now` printed, a time "+
-		"with its zone such as %s, or 10m for ten minutes ago", s, now.UTC().Format(time.RFC3339))
+	return When{}, fmt.Errorf("%.60q is not a restore point: want a name that `backup now` "+
+		"printed, a time with its zone such as %s, or 10m for ten minutes ago",
+		s, now.UTC().Format(time.RFC3339))
 }
 
 var (

@@ -72,9 +72,9 @@ the bucket.`,
 			}
 			cl.Client = ops.New(cl.Conn, f.Servers, time.Hour)
 		}
-		take, what := cl.Moment, "waiting until the moment can be restored"
+		take, what := cl.Moment, "waiting until the restore point is ready"
 		if full {
-			take, what = cl.FullMoment, "waiting until all data is stored anew"
+			take, what = cl.FullMoment, "waiting until all data is stored again"
 		}
 		stop := a.ShowWaiting(what)
 		name, err := take(c.Context())

@@ -135,9 +135,9 @@ func (list backupList) String() string {
 		writeLines(&b, "origin", l.Origin)
 		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		if len(l.Spans) == 0 {
-			fmt.Fprintln(t, "no moment can be restored")
+			fmt.Fprintln(t, "there is no usable restore point")
 		} else {
-			fmt.Fprintln(t, "FROM\tTO\tFIRST MOMENT\tLAST MOMENT")
+			fmt.Fprintln(t, "FROM\tTO\tFIRST RESTORE POINT\tLAST RESTORE POINT")
 		}
 		for _, s := range l.Spans {
 			// The times are exact. Cut to seconds, the first would be too early for --at.

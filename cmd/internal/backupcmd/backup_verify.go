@@ -105,7 +105,7 @@ func verifyBackup(ctx context.Context, a *shell.App, b bucket.Bucket,
 		if done < total {
 			step.SetText("cluster %.8s: verified %s of %s", id, shell.MiB(done), shell.MiB(total))
 		} else {
-			step.SetText("cluster %.8s: comparing bases", id)
+			step.SetText("cluster %.8s: comparing base snapshots", id)
 		}
 	})
 }
@@ -113,7 +113,7 @@ func verifyBackup(ctx context.Context, a *shell.App, b bucket.Bucket,
 func (v backupVerdict) String() string {
 	var b strings.Builder
 	for _, one := range v.Clusters {
-		fmt.Fprintf(&b, "cluster %s  %s  %s  bases of %s compared\n", one.Cluster,
+		fmt.Fprintf(&b, "cluster %s  %s  %s  base snapshots of %s compared\n", one.Cluster,
 			shell.Plural(one.Files, "file"), size(one.Bytes), shell.Plural(one.Compared, "shard"))
 		if !one.Newest.IsZero() {
 			fmt.Fprintf(&b, "newest restore point: %s, %v old\n", one.Newest.Format(momentTime),

@@ -176,8 +176,8 @@ func (x *exportRun) sealed(ctx context.Context, cl *shell.Asker, o ops.ExportOpt
 func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOptions,
 	write func(ops.Line) error) error {
 	if o.FromCopies {
-		x.Say("warning: a shard without an owner is read from a copy, which may lack the last " +
-			"writes")
+		x.Say("warning: a shard without an owner is read from a replica, which may lack the " +
+			"last writes")
 	}
 	o.Progress = func(p ops.ExportProgress) {
 		x.Copied, x.noCode = p.Copied, p.NoCode

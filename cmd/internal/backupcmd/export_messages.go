@@ -12,7 +12,7 @@ import (
 // the sender afterwards, neither has the message. Nothing in the file shows that.
 const messagesWarning = "warning: messages were waiting or were delivered during the export, so " +
 	"an import of it may lose some or run them twice; stop the callers and let the messages " +
-	"arrive before you export, or use the backup, whose moments are consistent"
+	"arrive before you export, or use the backup, whose restore points are consistent"
 
 // traffic is what the nodes say of their messages at one time.
 type traffic struct {

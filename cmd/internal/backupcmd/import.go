@@ -212,7 +212,7 @@ func warnAbout(p *shell.Progress, s *exportfile.Summary) {
 		p.Say("warning: the export lacks objects or shards that could not be read: %d", s.Missing)
 	}
 	if s.Copied > 0 {
-		p.Say("warning: the export read %s from a copy, which may lack the last writes",
+		p.Say("warning: the export read %s from a replica, which may lack the last writes",
 			shell.Plural(s.Copied, "shard"))
 	}
 }

@@ -98,8 +98,8 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 	case f.from == "" && len(cfg.Survivors) == 0:
 		return shell.Usagef(c, "want --from URL, --survivors DIR, or both")
 	case f.at != "" && len(cfg.Survivors) > 0:
-		return shell.Usagef(c, "--at and --survivors: survivors have only their last state; "+
-			"for a moment, use --from alone")
+		return shell.Usagef(c, "--at and --survivors: survivors have only their last state; for "+
+			"a restore point, use --from alone")
 	case given(keyFlag) && f.from == "":
 		return shell.Usagef(c, "--%s needs --from", keyFlag)
 	case given("shards") && (cfg.Shards < 1 || cfg.Shards > ring.MaxShards):

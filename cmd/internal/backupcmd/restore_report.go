@@ -22,9 +22,9 @@ func writeRestored(a *shell.App, r *restore.Report, cfg *restore.Config) error {
 	}
 	fmt.Fprintf(&b, "old cluster %s, %s\n", r.Cluster, shell.Plural(len(r.Shards), "shard"))
 	if r.Moment != nil {
-		fmt.Fprintf(&b, "moment %s\n", momentText(r.Moment))
+		fmt.Fprintf(&b, "restore point %s\n", momentText(r.Moment))
 	} else if len(cfg.Survivors) == 0 {
-		fmt.Fprintln(&b, "the end of the backup: this is no moment")
+		fmt.Fprintln(&b, "the end of the backup: this is not a restore point")
 	}
 	writeRestoredLosses(&b, r)
 	s := r.Settings
@@ -84,10 +84,11 @@ func writeRestoredLosses(b *strings.Builder, r *restore.Report) {
 	line(restore.Complete, "No acknowledged write is lost there.")
 	line(restore.MayLack, "Usually those of the last milliseconds, but of hours if the source was "+
 		"behind.\n  Other shards may then have effects without their causes.")
-	line(restore.Missing, "There is no copy, so their objects are empty.")
+	line(restore.Missing, "There is no replica, so their objects are empty.")
 	if r.Newest != nil {
-		fmt.Fprintf(b, "The newest moment is %s. For all shards as they were then,\n"+
-			"restore into another directory with --from and --at %s alone.\n", momentText(r.Newest),
+		fmt.Fprintf(b, "The newest restore point is %s. For all shards as they were "+
+			"then,\nrestore into another directory with --from and --at %s alone.\n",
+			momentText(r.Newest),
 			r.Newest.Name)
 	}
 }

@@ -32,7 +32,8 @@ func TestRestoreReport(t *testing.T) {
 		if err := writeRestored(&shell.App{Out: &out}, r, &restore.Config{}); err != nil {
 			t.Fatal(err)
 		}
-		for _, want := range []string{want, "no moment", "writes: 2 shards (0-1)", "--at 5-9"} {
+		for _, want := range []string{want, "not a restore point", "writes: 2 shards (0-1)",
+			"--at 5-9"} {
 			if got := out.String(); !strings.Contains(got, want) ||
 				strings.Contains(got, "tolerates") != (shards == 3) {
 				t.Errorf("%d shards: want %q in\n%s", shards, want, got)

@@ -106,7 +106,7 @@ func checkRewind(c *cobra.Command, args []string, at string) (actor.ID, error) {
 	id, err := actor.ParseID(args[0])
 	if err == nil && strings.TrimSpace(at) == "" {
 		err = shell.Usagef(c,
-			"missing --at: want a moment's name, a time, or a duration such as 10m")
+			"missing --at: want the name of a restore point, a time, or a duration such as 10m")
 	}
 	return id, err
 }
@@ -130,7 +130,7 @@ func confirmRewind(c *cobra.Command, cl *client.Client, id actor.ID, at string) 
 	if err != nil {
 		return "", err
 	}
-	return r.Moment, shell.Confirm(c, fmt.Sprintf("Put %s back to the moment %s of %s?",
+	return r.Moment, shell.Confirm(c, fmt.Sprintf("Put %s back to restore point %s of %s?",
 		cli.OnLine(id.String()), r.Moment, r.Time.Format(momentTime)), "nothing was changed")
 }
 
@@ -138,7 +138,7 @@ func showRewind(p *shell.Progress, step string, done, total int64) {
 	text := cmp.Or(map[string]string{
 		"waiting": "waiting for the owner, or for another rewind",
 		"reading": "reading the backup",
-		"closing": "waiting for the object's events to end, and for a moment as the undo",
+		"closing": "waiting for the object's events to end, and for a restore point as the undo",
 		"writing": "writing the object",
 		"stuck":   "the owner has failed to write the object, and tries again",
 	}[step], cli.OnLine(step))
@@ -154,9 +154,9 @@ func writeRewound(w io.Writer, id actor.ID, as string, r *client.Rewound, asJSON
 		return shell.WriteJSON(w, map[string]any{"object": changed.String(), "moment": r.Moment,
 			"time": r.Time, "undo": r.Undo, "empty": r.Empty})
 	}
-	text := fmt.Sprintf("%v is back at the moment", id)
+	text := fmt.Sprintf("%v is back at restore point", id)
 	if as != "" {
-		text = fmt.Sprintf("%v has what %v had at the moment", changed, id)
+		text = fmt.Sprintf("%v has what %v had at restore point", changed, id)
 	}
 	text += fmt.Sprintf(" %s of %s", r.Moment, r.Time.Format(momentTime))
 	if r.Empty {

@@ -135,7 +135,7 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 		f.project.Dir = args[0]
 		if st, err := os.Stat(args[0]); err != nil || !st.IsDir() {
 			return shell.Usagef(c,
-				"%s is no directory; name the project's, or its file with --config",
+				"%s is not a directory; name the project's, or its file with --config",
 				cli.Shown(args[0]))
 		}
 	}

@@ -97,7 +97,7 @@ func dropAll(ctx context.Context, a *shell.App, cl *shell.Asker, object, to stri
 	}
 	text := fmt.Sprintf("%s to %s dropped", shell.Plural(d.Dropped, "message"), d.To)
 	if d.Left > 0 {
-		text += fmt.Sprintf("; the object goes on sending, and has %d more", d.Left)
+		text += fmt.Sprintf("; the object is still sending, and has %d more", d.Left)
 	}
 	_, err = fmt.Fprintln(a.Out, cli.OnLine(text))
 	return err

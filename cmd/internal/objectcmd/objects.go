@@ -153,12 +153,12 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 	row("object", "%s", i.Object)
 	row("shard", "%d", i.Shard)
 	if i.Owner == nil {
-		row("owner", "none: this data is from a copy")
+		row("owner", "none: this data is from a replica")
 	} else {
 		row("owner", "%s  %s  token %d", i.Owner.ID, i.Owner.Addr, i.Token)
 	}
 	for _, n := range i.Copies {
-		row("copy", "%s  %s", n.ID, n.Addr)
+		row("replica", "%s  %s", n.ID, n.Addr)
 	}
 	least := ""
 	if i.Partial {
@@ -196,7 +196,7 @@ func writeInspection(w io.Writer, i *node.Inspection) error {
 		row("rewound", "%s", i.Rewound.Format(time.RFC3339))
 	}
 	if c := i.Closed; c != nil {
-		row("closed", "for a rewind to the moment %s: the object does not run", c.Moment)
+		row("closed", "for a rewind to restore point %s: the object does not run", c.Moment)
 		if c.Undo != "" {
 			row("undo", "%s", c.Undo)
 		}

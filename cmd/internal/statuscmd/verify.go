@@ -177,8 +177,8 @@ func writeVerification(w io.Writer, v *node.Verification) error {
 	if v.OK {
 		_, err := fmt.Fprintln(
 			w,
-			"\nkept: in all that was checked, each shard had one owner at a time, "+
-				"and its copies agree",
+			"\nkept: in all that was checked, each shard had one owner at a time, and its "+
+				"replicas agree",
 		)
 		return err
 	}
