@@ -15,7 +15,7 @@ func messagesWorkload() Workload {
 	w := steady("messages", "messages between objects, until they have taken effect",
 		"Callers call random senders. A sender increments its durable counter and sends the "+
 			"number to its receiver, which increments its own. That is one operation. After "+
-			"--duration the callers stop, and the measurement goes on until every message has "+
+			"--duration the callers stop, and the measurement continues until every message has "+
 			"taken effect. So rate and CPU time cover the call, the delivery and both "+
 			"increments. The latency is only that of the call. Each receiver must get each "+
 			"number of its sender once, in order.",

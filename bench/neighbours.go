@@ -25,10 +25,10 @@ func neighboursWorkload() Workload {
 		Default: Options{Load: l},
 		Short:   Options{Load: short},
 		Text: "Callers increment --objects quiet counters at --rate, within --timeout, which " +
-			"defaults to 5s here. Each counter also runs a schedule every second. After a calm " +
-			"phase, four neighbours run in turn, each for --warmup and --duration: an object at " +
-			"ten times its capacity; 10,000 messages to a slow receiver; 10,000 alarms that " +
-			"keep waiting for 5 s; and 16 callers that write --payload bytes to one object. " +
+			"defaults to 5s here. Each counter also runs a schedule every second. After a " +
+			"baseline phase, four neighbours run in turn, each for --warmup and --duration: an " +
+			"object at ten times its capacity; 10,000 messages to a slow receiver; 10,000 alarms " +
+			"that keep waiting for 5 s; and 16 callers that write --payload bytes to one object. " +
 			"The p99 is that of --duration. Failed calls, changes of owner and the lateness of " +
 			"schedules also cover the neighbour's start and end. " + addUp,
 		run: func(ctx context.Context, e *Env, o Options) (*Result, error) {

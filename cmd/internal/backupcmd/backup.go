@@ -20,8 +20,7 @@ func NewBackup(a *shell.App) *cobra.Command {
 
 Nodes started with --backup URL upload their writes continuously, for
 point-in-time recovery. A restore point is the state of all objects at one
-instant; some output calls it a moment. Use "restore" to recover a cluster, and
-"rewind" to recover one object.`,
+instant. Use "restore" to recover a cluster, and "rewind" to recover one object.`,
 		Example: fmt.Sprintf("  %[1]s backup now\n  %[1]s backup list /mnt/backup", a.Name),
 		Args:    cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
