@@ -14,6 +14,27 @@ var (
 		`|<!-- (?:machine|events|compute|stores) -->.*?<!-- end -->|<!--.*?-->`)
 )
 
+// term is a pattern for words to avoid, and what to write instead.
+type term struct{ avoid, write string }
+
+var manualTerms = []term{
+	{`moments|(takes? a|newest|latest|earlier|no) moment`, "restore point"},
+	{`drills?`, "restore test"},
+	{`(shard's|majority of (its|the)) copies|copies of (a|the|each) shard`, "replicas"},
+	{`quicker|quickest`, "faster, fastest"},
+	{`processors?`, "CPU"},
+	{`calm`, "healthy"},
+	{`anew`, "again"},
+	{`also (if|when|after)`, "even if, even when, even after"},
+	{`ends? with (exit )?code \d`, "exits with code"},
+	{`(takes?|taken|puts?) back`, "roll back, restore"},
+	{`under way`, "in progress, in flight"},
+	{`callers? hears?`, "callers get"},
+	{`cron lines?`, "cron expression"},
+	{`by percent`, "gradual rollout"},
+	{`stock class(es)?`, "built-in class"},
+}
+
 // readManual returns the prose of each page for users, as one line.
 func readManual(t *testing.T) map[string]string {
 	pages, _ := readPages(t)
@@ -30,23 +51,7 @@ func readManual(t *testing.T) map[string]string {
 // private word in its place.
 func TestManualUsesTheFieldsTerms(t *testing.T) {
 	manual := readManual(t)
-	for _, w := range []struct{ avoid, write string }{
-		{`moments|(takes? a|newest|latest|earlier|no) moment`, "restore point"},
-		{`drills?`, "restore test"},
-		{`(shard's|majority of (its|the)) copies|copies of (a|the|each) shard`, "replicas"},
-		{`quicker|quickest`, "faster, fastest"},
-		{`processors?`, "CPU"},
-		{`calm`, "healthy"},
-		{`anew`, "again"},
-		{`also (if|when|after)`, "even if, even when, even after"},
-		{`ends? with (exit )?code \d`, "exits with code"},
-		{`(takes?|taken|puts?) back`, "roll back, restore"},
-		{`under way`, "in flight"},
-		{`callers? hears?`, "callers get"},
-		{`cron lines?`, "cron expression"},
-		{`by percent`, "gradual rollout"},
-		{`stock class(es)?`, "built-in class"},
-	} {
+	for _, w := range manualTerms {
 		avoid := regexp.MustCompile(`\b(` + w.avoid + `)\b`)
 		for name, prose := range manual {
 			if found := avoid.FindString(strings.ToLower(prose)); found != "" {
