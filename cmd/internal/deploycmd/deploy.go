@@ -161,6 +161,27 @@ func FindUnsupported(ctx context.Context, built *hook.Built,
 	return uses, warnings
 }
 
+// explainMissing returns the causes and remedies for the entries of Built.Missing. A cron trigger
+// is among them only if its expression is invalid, and a warning has said why.
+func explainMissing(missing []string) string {
+	var features, causes []string
+	for _, what := range missing {
+		if expression, ok := strings.CutPrefix(what, "the cron trigger "); ok {
+			causes = append(causes, "invalid cron expression "+expression)
+		} else {
+			features = append(features, what)
+		}
+	}
+	if len(causes) > 0 {
+		causes = append(causes, "correct that, or pass --allow-missing to deploy without it")
+	}
+	if len(features) > 0 {
+		causes = append(causes, "Ringfence does not have "+strings.Join(features, ", "),
+			"remove that, or pass --allow-missing to let each use throw")
+	}
+	return strings.Join(causes, "; ")
+}
+
 // checkBuilt takes the results of a build, and refuses what can be refused without a cluster.
 func checkBuilt(a *shell.App, built *hook.Built, err error, f *deployFlags) error {
 	if err == nil && f.dryRun && built.LoadErr != nil {
@@ -183,9 +204,8 @@ func checkBuilt(a *shell.App, built *hook.Built, err error, f *deployFlags) erro
 	switch {
 	case len(built.Missing) == 0:
 	case !f.options.AllowMissing:
-		return fmt.Errorf("cannot deploy %s: Ringfence does not have %s; remove that, or pass "+
-			"--allow-missing to let each use throw", built.Upload.Worker,
-			strings.Join(built.Missing, ", "))
+		return fmt.Errorf("cannot deploy %s: %s", built.Upload.Worker,
+			explainMissing(built.Missing))
 	case f.dryRun:
 		printWarnings(a, []string{"not supported, and each use throws: " +
 			strings.Join(built.Missing, ", ")})
