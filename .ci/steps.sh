@@ -14,6 +14,9 @@ checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need minutes, other programs or old commits.
 own_step='TestUpgrade($|Of|Drops|Keeps|Levels|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
 
+# The tests that run the commands as processes.
+clusters=./cmd/internal/clustertest
+
 slow_test() { go test -tags slow -vet=off -count=1 -timeout 30m "$@"; }
 
 # must_run COMMAND… runs go test -v, and fails if it skipped a test or found none. Tests skip when
@@ -107,14 +110,14 @@ step_api() {
 step_compat() { .ci/compat/check.sh; }
 
 step_kill() {
-  must_run slow_test ./cmd -run '^Test(Kill|RollingRestart)$' -kill.rounds=3
+  must_run slow_test "$clusters" -run '^Test(Kill|RollingRestart)$' -kill.rounds=3
   must_run slow_test ./cmd/ringfence -run '^TestFirstCommands$'
 }
 
 # Each test binary gets one processor. In Go 1.26 all timers of a synctest bubble share one context
 # of the detector, which crashes if two threads fire timers at once (go.dev/issue/78156). The detector
 # still finds races, because it looks for missing synchronisation and not for overlap in time. The
-# nodes that cmd starts use all processors.
+# nodes that clustertest starts use all processors.
 detect() { slow_test -race -cpu 1 -parallel 1 -skip "$own_step|WithLongEvents" "$@"; }
 
 # With the detector, QuickJS takes over 7 minutes to compile. So the packages that link it have the
@@ -135,14 +138,14 @@ packages_race_more() {
   dirs_with '^func Test' '*_test.go' | grep -vxE "$others"
 }
 
-# Whole clusters take ten times as long with the detector, so cmd and nodetest run only a test for
-# each kind of load.
+# Whole clusters take ten times as long with the detector, so clustertest and nodetest run only a
+# test for each kind of load.
 step_race_more() {
   local cmd='Kill|Rolling|Authority|IdleAndSlow|Backup|FromOutside|Gateway|Verify|DevFromC'
   local nodetest='OutliveDeaths|CallsThatCross|StopCutsNothing|LockWhile|StopAndAdd|UpdateWhile'
   local package rest=() linked=() code=0 beside=
   for package; do
-    case $package in ./cmd | ./node/nodetest) continue ;; esac
+    case $package in "$clusters" | ./node/nodetest) continue ;; esac
     if [[ $package =~ ^\./($engine)$ ]]; then linked+=("$package"); else rest+=("$package"); fi
   done
   if [ ${#rest[@]} -gt 0 ]; then detect "${rest[@]}" || code=1; fi
@@ -152,7 +155,7 @@ step_race_more() {
       detect_around_engine ./node/nodetest -run "$nodetest"; } &
     beside=$!
   fi
-  if [[ " $* " = *' ./cmd '* ]]; then detect ./cmd -run "$cmd" || code=1; fi
+  if [[ " $* " = *" $clusters "* ]]; then detect "$clusters" -run "$cmd" || code=1; fi
   if [ -n "$beside" ]; then wait "$beside" || code=1; fi
   return "$code"
 }
@@ -233,11 +236,11 @@ step_fuzz() {
   return "$code"
 }
 
-step_upgrade() { must_run slow_test ./cmd -run '^TestUpgrade'; }
+step_upgrade() { must_run slow_test "$clusters" -run '^TestUpgrade'; }
 
-step_flows() { must_run slow_test ./cmd -run '^TestFlowsUnderFaults$'; }
+step_flows() { must_run slow_test "$clusters" -run '^TestFlowsUnderFaults$'; }
 
-step_zones() { must_run slow_test ./cmd -run '^TestKillZones$'; }
+step_zones() { must_run slow_test "$clusters" -run '^TestKillZones$'; }
 
 step_licences() { go run -C .ci/licences . "$PWD"; }
 
@@ -273,7 +276,7 @@ step_nginx() {
 step_shells() {
   need 'command -v zsh && command -v fish && [ -e /usr/share/bash-completion/bash_completion ]' \
     zsh fish bash-completion
-  must_run slow_test ./cmd -run ShellsComplete
+  must_run slow_test "$clusters" -run ShellsComplete
 }
 
 # need_promtool unpacks promtool into the cache, unless it is on the PATH. Before Debian 13 it is
@@ -309,7 +312,7 @@ step_release() {
   (cd .ci/release && must_run slow_test .)
   # The other tests' nodes use cgo, and so have another allocator in Pebble and another GOGC.
   binary=$(echo "$PWD/dist/ringfence_linux_$(go env GOHOSTARCH)"*/ringfence)
-  must_run slow_test ./cmd -run '^TestKill$' -kill.rounds=3 -kill.binary "$binary"
+  must_run slow_test "$clusters" -run '^TestKill$' -kill.rounds=3 -kill.binary "$binary"
 }
 
 # need_weed installs SeaweedFS into the cache, unless it is on the PATH. Debian does not have it.
@@ -335,7 +338,7 @@ step_traces() {
   RINGFENCE_TEST_COLLECTOR=$PWD/.cache/collector must_run slow_test ./cmd/otel -run RealCollector
 }
 
-step_space() { must_run slow_test ./cmd -run 'TestSpace$' -space.mb 200 -space.overwrite 200; }
+step_space() { must_run slow_test "$clusters" -run 'TestSpace$' -space.mb 200 -space.overwrite 200; }
 
 # Wrangler needs Node 22.
 need_node22() {

@@ -1,7 +1,6 @@
 package cmd
 
 import (
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,14 +11,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
-
-// unsetenv removes a variable until the test ends.
-func unsetenv(t *testing.T, name string) {
-	t.Setenv(name, "")
-	if err := os.Unsetenv(name); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // runHere runs a command in this process.
 func runHere(t *testing.T, args ...string) cmdtest.Outcome {
@@ -48,7 +39,7 @@ func TestEmptyVariablesAreRefused(t *testing.T) {
 			t.Setenv(c.variable, empty)
 			runHere(t, strings.Fields(c.command)...).Want(t, shell.ExitUsage, c.want)
 		}
-		unsetenv(t, c.variable)
+		cmdtest.Unsetenv(t, c.variable)
 	}
 	t.Setenv(shell.TLSEnv, "dir")
 	if slices.ContainsFunc(local.Command("node").Env,

@@ -7,19 +7,19 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
+	"github.com/ringfence/ringfence/node/access"
 )
 
 func TestVersionFlagPrintsTheVersion(t *testing.T) {
-	t.Parallel()
-	o := cmdtest.Run(t, "--version")
+	o := runHere(t, "--version")
 	o.Want(t, 0)
-	if want := cmdtest.Run(t, "version").Stdout; o.Stdout != want {
+	if want := runHere(t, "version").Stdout; o.Stdout != want {
 		t.Errorf("got %q, want %q", o.Stdout, want)
 	}
-	cmdtest.Run(t, "-v", "version").Want(t, shell.ExitUsage)
+	runHere(t, "-v", "version").Want(t, shell.ExitUsage)
 }
 
 func TestTyposGetSuggestions(t *testing.T) {
@@ -50,7 +50,7 @@ func TestTyposGetSuggestions(t *testing.T) {
 		var out strings.Builder
 		a := &shell.App{Name: "ringfence", Out: &out, Err: &out}
 		code := execute(t.Context(), a, strings.Fields(args))
-		got := strings.Join(spans(`did you mean (.*)\?`, out.String()), "")
+		got := strings.Join(pagetest.FindAll(`did you mean (.*)\?`, out.String()), "")
 		if code != shell.ExitUsage || got != want {
 			t.Errorf("%s: want the suggestion %q, got exit code %d and %s", args, want, code, &out)
 		}
@@ -72,7 +72,7 @@ func TestHelpLinksToPagesByURL(t *testing.T) {
 	for queue := []*cobra.Command{root}; len(queue) > 0; queue = queue[1:] {
 		c := queue[0]
 		queue = append(queue, c.Commands()...)
-		for _, link := range spans(`(\S+\.md)\b`, c.Long+"\n"+c.UsageString()) {
+		for _, link := range pagetest.FindAll(`(\S+\.md)\b`, c.Long+"\n"+c.UsageString()) {
 			file, isURL := strings.CutPrefix(link, manualURL)
 			if _, err := os.Stat("../" + file); err != nil || !isURL {
 				t.Errorf("%s: %s is not the URL of a page", c.CommandPath(), link)
@@ -84,6 +84,23 @@ func TestHelpLinksToPagesByURL(t *testing.T) {
 			if _, rest, err := root.Find(strings.Fields(name)); err != nil || len(rest) > 0 {
 				t.Errorf("%s is linked from the unknown command %q", m.page, name)
 			}
+		}
+	}
+}
+
+func TestEveryCommandHasAnExample(t *testing.T) {
+	for _, c := range newRoot(&shell.App{Name: "ringfence"}).Commands() {
+		if !c.Hidden && c.Name() != "help" && c.Name() != "completion" && c.Example == "" {
+			t.Errorf("%s has no example", c.Name())
+		}
+	}
+}
+
+func TestEveryCommandHasARule(t *testing.T) {
+	for _, c := range newRoot(&shell.App{Name: "ringfence"}).Commands() {
+		if _, ok := access.Commands[c.Name()]; !ok && c.Name() != "help" &&
+			!strings.HasPrefix(c.Name(), "completion") {
+			t.Errorf("the command %s has no row in access.Commands", c.Name())
 		}
 	}
 }

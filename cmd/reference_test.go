@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
@@ -27,68 +28,13 @@ import (
 // limits links nothing, and is in node/internal/tree. Those for operations and for declared metrics
 // are in node/admin.
 
-// tablesOf returns the tables in a marked part of a page, as rows of cells. Row 0 is the head.
-func tablesOf(t *testing.T, text, marker string) (tables [][][]string) {
-	t.Helper()
-	text = pagetest.FindPart(t, text, marker)
-	for _, table := range regexp.MustCompile(`(?m)(^\|.*\n)+`).FindAllString(text, -1) {
-		var rows [][]string
-		for line := range strings.Lines(table) {
-			if !strings.HasPrefix(line, "|---") {
-				rows = append(rows, strings.Split(strings.Trim(line, "| \n"), " | "))
-			}
-		}
-		tables = append(tables, rows)
-	}
-	if len(tables) == 0 {
-		t.Fatalf("the part %q has no table", marker)
-	}
-	return tables
-}
-
-// spans returns the first group of each match of a pattern.
-func spans(pattern, text string) (all []string) {
-	for _, m := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
-		all = append(all, m[1])
-	}
-	return all
-}
-
 const codeSpan = "`([^`]+)`"
-
-// firstColumn returns the code in the first cells of a marked part's tables.
-func firstColumn(t *testing.T, text, marker, pattern string) (all []string) {
-	t.Helper()
-	for _, table := range tablesOf(t, text, marker) {
-		for _, row := range table[1:] {
-			all = append(all, spans(pattern, row[0])...)
-		}
-	}
-	return all
-}
-
-// sameSet reports what only the page or only the code has, and what the page has twice.
-func sameSet(t *testing.T, what string, documented, actual []string) {
-	t.Helper()
-	for i, name := range documented {
-		if !slices.Contains(actual, name) {
-			t.Errorf("the manual has the %s %q, and the code does not", what, name)
-		} else if slices.Index(documented, name) != i {
-			t.Errorf("the manual has the %s %q twice", what, name)
-		}
-	}
-	for _, name := range actual {
-		if !slices.Contains(documented, name) {
-			t.Errorf("the manual lacks the %s %q", what, name)
-		}
-	}
-}
 
 // userCommands returns the commands that the help shows, by name. One workload stands for bench,
 // and one shell for completion.
 func userCommands(t *testing.T) map[string]*cobra.Command {
-	unsetenv(t, shell.ServerEnv)
-	unsetenv(t, shell.TLSEnv)
+	cmdtest.Unsetenv(t, shell.ServerEnv)
+	cmdtest.Unsetenv(t, shell.TLSEnv)
 	all := map[string]*cobra.Command{}
 	a := &shell.App{Name: "ringfence"}
 	root := newRoot(a)
@@ -115,16 +61,16 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 }
 
 func TestReferenceHasEveryCommand(t *testing.T) {
-	sameSet(t, "command",
-		firstColumn(t, page(t, "docs/reference.md"), "commands", "`([a-z0-9]+(?: [a-z]+)*)[^`]*`"),
+	pagetest.CompareSets(t, "command",
+		pagetest.ReadFirstColumn(t, readReference(t), "commands", "`([a-z0-9]+(?: [a-z]+)*)[^`]*`"),
 		slices.Collect(maps.Keys(userCommands(t))))
 }
 
 func TestReferenceHasEveryFlag(t *testing.T) {
 	commands := userCommands(t)
 	var documented, actual []string
-	for _, table := range tablesOf(t, page(t, "docs/reference.md"), "flags") {
-		names := spans(codeSpan, table[0][0])
+	for _, table := range pagetest.FindTables(t, readReference(t), "flags") {
+		names := pagetest.FindAll(codeSpan, table[0][0])
 		if strings.HasPrefix(table[0][0], "every command") { // its head names the exceptions
 			but := names
 			names = slices.DeleteFunc(slices.Collect(maps.Keys(commands)),
@@ -136,7 +82,7 @@ func TestReferenceHasEveryFlag(t *testing.T) {
 				t.Fatalf("a table is about the unknown command %q", name)
 			}
 			for _, row := range table[1:] {
-				for _, flag := range spans("`--([^`]+)`", row[0]) {
+				for _, flag := range pagetest.FindAll("`--([^`]+)`", row[0]) {
 					documented = append(documented, name+" --"+flag)
 					if f := c.Flag(flag); f != nil && !isDefault(f, row[1]) {
 						t.Errorf("%s --%s: the default is not %s, but %q: %s", name, flag, row[1],
@@ -157,13 +103,13 @@ func TestReferenceHasEveryFlag(t *testing.T) {
 		c.LocalFlags().VisitAll(add)
 		c.InheritedFlags().VisitAll(add)
 	}
-	sameSet(t, "flag", documented, actual)
+	pagetest.CompareSets(t, "flag", documented, actual)
 }
 
 // isDefault reports whether a cell has a flag's default: its value as code, or else words.
 func isDefault(f *pflag.Flag, cell string) bool {
 	def := strings.Trim(f.DefValue, "[]")
-	if inHelp := spans(`\(default ([^ )]+)\)`, f.Usage); inHelp != nil {
+	if inHelp := pagetest.FindAll(`\(default ([^ )]+)\)`, f.Usage); inHelp != nil {
 		def = inHelp[0] // the node fills it in
 	}
 	if !strings.HasPrefix(cell, "`") {
@@ -186,6 +132,9 @@ func isDefault(f *pflag.Flag, cell string) bool {
 func inspectCommands(t *testing.T, visit func(ast.Node)) {
 	t.Helper()
 	err := filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Base(path) == "cmdtest" {
+			return fs.SkipDir
+		}
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -244,37 +193,24 @@ func TestReferenceHasEveryVariable(t *testing.T) {
 			}
 		}
 	})
-	text := page(t, "docs/reference.md")
-	documented := firstColumn(t, text, "variables", codeSpan)
-	sameSet(t, "variable", documented, used)
+	text := readReference(t)
+	documented := pagetest.ReadFirstColumn(t, text, "variables", codeSpan)
+	pagetest.CompareSets(t, "variable", documented, used)
 	root := newRoot(&shell.App{Name: "ringfence"})
 	for _, name := range documented {
 		if len(strays(root, []string{name + "=x"})) > 0 {
 			t.Errorf("the manual has %s, but commands warn that it has no effect", name)
 		}
 	}
-	sameSet(t, "GOGC", spans(`(\d+)`, spans("\\| `GOGC` \\|(.*)", text)[0]),
+	pagetest.CompareSets(t, "GOGC",
+		pagetest.FindAll(`(\d+)`, pagetest.FindAll("\\| `GOGC` \\|(.*)", text)[0]),
 		findConstants(t, `^gcPercent$`))
 }
 
 func TestReferenceHasEveryExitCode(t *testing.T) {
-	sameSet(t, "exit code", firstColumn(t, page(t, "docs/reference.md"), "exit codes", `(\d+)`),
+	pagetest.CompareSets(t, "exit code",
+		pagetest.ReadFirstColumn(t, readReference(t), "exit codes", `(\d+)`),
 		append(findConstants(t, `^[eE]xit[A-Z]`), "0"))
 }
 
-// checkMetrics compares the metrics of monitoring.md, and their types, with what a node has served.
-// TestManualHasEveryMetric in node/admin covers those that a plain, healthy node leaves out.
-func checkMetrics(t *testing.T, text, served string) {
-	t.Helper()
-	leftOut := regexp.MustCompile(
-		`^ringfence_(gateway|backup|workers|member_messages|work_late)_`)
-	var documented []string
-	for _, table := range tablesOf(t, text, "metrics") {
-		for _, row := range table[1:] {
-			if name := strings.Trim(row[0], "`"); !leftOut.MatchString(name) {
-				documented = append(documented, name+" "+row[1])
-			}
-		}
-	}
-	sameSet(t, "metric", documented, spans(`(?m)^# TYPE (ringfence_.*)`, served))
-}
+func readReference(t *testing.T) string { return pagetest.Read(t, "docs/reference.md") }

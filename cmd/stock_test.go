@@ -8,11 +8,15 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 )
 
+type ownMap struct{}
+
+func (*ownMap) Wait(context.Context) error { return nil }
+
 // A program made with Main has the stock classes. If it has a class of the same name, that one is
 // used.
 func TestStockClasses(t *testing.T) {
-	own := actor.Define("Map", func(context.Context, *actor.State) (*Stuck, error) {
-		return &Stuck{}, nil
+	own := actor.Define("Map", func(context.Context, *actor.State) (*ownMap, error) {
+		return &ownMap{}, nil
 	})
 	have := map[string]actor.Class{}
 	for _, c := range withStock([]actor.Class{own}) {

@@ -30,8 +30,8 @@ func openBucket(c *cobra.Command, url string) (bucket.Bucket, error) {
 // retryCausePause is the time between two lines that say why requests are repeated.
 const retryCausePause = 30 * time.Second
 
-// ShowBucketRetries makes a command say that it waits for its bucket. The cause gets a line that stays,
-// because it is too long to be overwritten.
+// ShowBucketRetries makes a command say that it waits for its bucket. The cause gets a line that
+// stays, because it is too long to be overwritten.
 func ShowBucketRetries(ctx context.Context, a *shell.App) context.Context {
 	var mu sync.Mutex
 	var said time.Time

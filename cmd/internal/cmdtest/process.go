@@ -26,7 +26,7 @@ type Process struct {
 	stderr io.Writer // shown when a test fails
 }
 
-// Launch starts a command that outlives a test. The caller must end it. If stderr is nil, out has
+// Launch starts a command that outlives a test. The caller must end it. If stderr is nil, Out has
 // both streams.
 func Launch(c *exec.Cmd, stderr io.Writer) (*Process, error) {
 	p := &Process{Cmd: c, Out: NewOutput(), stderr: stderr}
@@ -42,7 +42,7 @@ func Launch(c *exec.Cmd, stderr io.Writer) (*Process, error) {
 	return p, nil
 }
 
-// Start is launch for a command that is killed when the test ends.
+// Start is Launch for a command that is killed when the test ends.
 func Start(t *testing.T, c *exec.Cmd, stderr io.Writer) *Process {
 	t.Helper()
 	p, err := Launch(c, stderr)
@@ -93,7 +93,7 @@ func (p *Process) End(s os.Signal) error {
 	return nil
 }
 
-// Terminate ends a running process as a service manager does, and fails unless it exits with code 0.
+// Terminate sends SIGTERM to a running process, and fails unless it exits with code 0.
 func (p *Process) Terminate(t *testing.T) {
 	t.Helper()
 	p.CheckRunning(t)
@@ -102,7 +102,7 @@ func (p *Process) Terminate(t *testing.T) {
 	}
 }
 
-// Interrupt is terminate with Ctrl-C.
+// Interrupt is Terminate with Ctrl-C.
 func (p *Process) Interrupt(t *testing.T) {
 	t.Helper()
 	p.CheckRunning(t)

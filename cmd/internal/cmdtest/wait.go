@@ -11,7 +11,7 @@ func Eventually(t *testing.T, what string, cond func() bool) {
 	EventuallyWithin(t, 30*time.Second, what, cond)
 }
 
-// EventuallyWithin is eventually with another limit than 30 s.
+// EventuallyWithin is Eventually with another limit than 30 s.
 func EventuallyWithin(t *testing.T, limit time.Duration, what string, cond func() bool) {
 	t.Helper()
 	deadline := time.After(limit)

@@ -1,0 +1,176 @@
+package clustertest
+
+import (
+	"archive/tar"
+	"bytes"
+	"crypto/rand"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+// Releases are named by commit, because a clone may lack the tags.
+const (
+	release010 = "d2ba972"
+	release020 = "dd68c7d"
+	release030 = "6d8dae89"
+)
+
+var upgradeFrom = flag.String("upgrade.from", release010+","+release020+","+release030,
+	"the revisions that the upgrade tests begin with: ancestors of HEAD, separated by commas")
+
+// A revisionFilter reports whether an upgrade test applies to a revision.
+type revisionFilter func(t *testing.T, rev string) bool
+
+func anyRevision(*testing.T, string) bool { return true }
+
+func sinceRelease(release string) revisionFilter {
+	return func(t *testing.T, rev string) bool {
+		_, err := git(".", "merge-base", "--is-ancestor", resolveRevision(t, release),
+			resolveRevision(t, rev))
+		return err == nil
+	}
+}
+
+func beforeRelease(release string) revisionFilter {
+	return func(t *testing.T, rev string) bool { return !sinceRelease(release)(t, rev) }
+}
+
+// runUpgrades runs a slow test for each revision of -upgrade.from to which it applies.
+func runUpgrades(t *testing.T, applies revisionFilter, test func(t *testing.T, rev string)) {
+	t.Helper()
+	slowtest.Only(t)
+	revs := slices.DeleteFunc(strings.Split(*upgradeFrom, ","),
+		func(rev string) bool { return !applies(t, rev) })
+	if len(revs) == 0 {
+		t.Skipf("this test does not apply to %s", *upgradeFrom)
+	}
+	for _, rev := range revs {
+		t.Run(rev, func(t *testing.T) { test(t, rev) })
+	}
+}
+
+// checkout returns the top directory of the git checkout that this test is in.
+func checkout(t *testing.T) string {
+	t.Helper()
+	top, err := git(".", "rev-parse", "--show-toplevel")
+	if err != nil {
+		t.Fatalf("-upgrade.from needs a git checkout of this module, and here is none: %v", err)
+	}
+	return strings.TrimSpace(string(top))
+}
+
+// buildRevision builds the stock binary of a revision.
+func buildRevision(t *testing.T, rev string) string {
+	t.Helper()
+	return buildProgram(t, unpackRevision(t, rev))
+}
+
+// resolveRevision returns the commit that a revision names, which must be an ancestor of HEAD.
+func resolveRevision(t *testing.T, rev string) string {
+	t.Helper()
+	top := checkout(t)
+	commit, err := git(top, "rev-parse", "--verify", "--quiet", "--end-of-options", rev+"^{commit}")
+	if err != nil {
+		t.Fatalf("cannot find commit %s in %s: %v; try git fetch --unshallow", rev, top, err)
+	}
+	id := strings.TrimSpace(string(commit))
+	if _, err := git(top, "merge-base", "--is-ancestor", id, "HEAD"); err != nil {
+		t.Fatalf("-upgrade.from=%s: %s is no ancestor of what is checked out: %v", rev, id, err)
+	}
+	return id
+}
+
+// unpackRevision returns a directory with the files of a revision. Its place is fixed, and shared
+// with .ci/run, because the compiler's cache goes by path: in a temporary directory each test would
+// compile the whole release again.
+func unpackRevision(t *testing.T, rev string) string {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatalf("cannot unpack %s: %v", rev, err)
+		}
+	}
+	id := resolveRevision(t, rev)
+	cache, err := os.UserCacheDir()
+	must(err)
+	dir := filepath.Join(cache, "ringfence-ci", id[:7])
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	archive, err := git(checkout(t), "archive", "--format=tar", id)
+	must(err)
+	partial := dir + "." + rand.Text()
+	defer os.RemoveAll(partial)
+	must(extract(partial, archive))
+	if err := os.Rename(partial, dir); !errors.Is(err, os.ErrExist) { // another run may be first
+		must(err)
+	}
+	return dir
+}
+
+// buildProgram builds the stock binary of a tree.
+func buildProgram(t *testing.T, tree string) string {
+	t.Helper()
+	return buildMain(t, tree, "./cmd/ringfence")
+}
+
+// buildMain builds a main package, or files from anywhere, with the packages of a tree.
+func buildMain(t *testing.T, tree string, main ...string) string {
+	t.Helper()
+	binary := filepath.Join(t.TempDir(), "ringfence")
+	c := exec.Command("go", append([]string{"build", "-ldflags=-w", "-o", binary}, main...)...)
+	c.Dir = tree
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Fatalf("go build in %s: %v\n%s", tree, err, out)
+	}
+	return binary
+}
+
+// git runs a command in a directory and returns what it printed.
+func git(dir string, args ...string) ([]byte, error) {
+	c := exec.Command("git", args...)
+	c.Dir = dir
+	out, err := c.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && len(exit.Stderr) > 0 {
+		err = fmt.Errorf("git %s: %w: %s", args[0], err, bytes.TrimSpace(exit.Stderr))
+	}
+	return out, err
+}
+
+// extract writes the files of an archive into a directory.
+func extract(dir string, archive []byte) error {
+	for r := tar.NewReader(bytes.NewReader(archive)); ; {
+		h, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		name := filepath.Join(dir, h.Name)
+		switch h.Typeflag {
+		case tar.TypeDir:
+			err = os.MkdirAll(name, 0o755)
+		case tar.TypeReg:
+			var b []byte
+			if b, err = io.ReadAll(r); err == nil {
+				err = errors.Join(os.MkdirAll(filepath.Dir(name), 0o755),
+					os.WriteFile(name, b, 0o644))
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -1,6 +1,0 @@
-//go:build race
-
-package cmd
-
-// raceDetector reports whether this build is several times slower.
-const raceDetector = true
