@@ -51,7 +51,7 @@ func (f *probeFlags) listen(log *slog.Logger) (ln net.Listener, site *secure.Sit
 }
 
 // serveWithProbes is serve for a gateway. Its probes answer until the last request has ended.
-func (p *webPort) serveWithProbes(ctx context.Context, f probeFlags, servers []string,
+func (p *WebPort) serveWithProbes(ctx context.Context, f probeFlags, servers []string,
 	grace time.Duration, log *slog.Logger) error {
 	if f.off() {
 		return p.serve(ctx, servers, grace)

@@ -74,8 +74,8 @@ func (f *WebFlags) CheckOrigins(c *cobra.Command) error {
 	return nil
 }
 
-// webPort is the port for applications. It is nil if the port is off.
-type webPort struct {
+// WebPort is the port for applications. It is nil if the port is off.
+type WebPort struct {
 	a      *shell.App
 	flags  WebFlags
 	site   *secure.Site // nil: HTTP
@@ -88,12 +88,12 @@ type webPort struct {
 	files   atomic.Pointer[secure.Files]  // of --tls, for certificates; nil until they can be read
 }
 
-func NewWebPort(a *shell.App, f WebFlags, log *slog.Logger) *webPort {
-	return &webPort{a: a, flags: f, log: log, metrics: admin.NewWebMetrics()}
+func NewWebPort(a *shell.App, f WebFlags, log *slog.Logger) *WebPort {
+	return &WebPort{a: a, flags: f, log: log, metrics: admin.NewWebMetrics()}
 }
 
 // openWeb opens the port at once, so that the command fails at its start if the address is in use.
-func openWeb(a *shell.App, f WebFlags, log *slog.Logger) (*webPort, error) {
+func openWeb(a *shell.App, f WebFlags, log *slog.Logger) (*WebPort, error) {
 	if f.addr == "" {
 		return nil, nil
 	}
@@ -115,7 +115,7 @@ func openWeb(a *shell.App, f WebFlags, log *slog.Logger) (*webPort, error) {
 }
 
 // certificates returns the states of all certificates of a gateway.
-func (p *webPort) certificates() []secure.State {
+func (p *WebPort) certificates() []secure.State {
 	if p.flags.tls != "" && p.files.Load() == nil {
 		// The client reads the same files, and logs their defects.
 		files, err := secure.Open(p.flags.tls, slog.New(slog.DiscardHandler))
@@ -128,7 +128,7 @@ func (p *webPort) certificates() []secure.State {
 	return append(p.files.Load().States(), p.site.States()...)
 }
 
-func (p *webPort) close() error {
+func (p *WebPort) close() error {
 	if p == nil {
 		return nil
 	}
@@ -138,7 +138,7 @@ func (p *webPort) close() error {
 // beside runs a node and serves the port at the same time. If one of them ends, so does the other.
 // The port has its own client, which outlives the node's. So requests in progress can end while the
 // node stops.
-func (p *webPort) beside(ctx context.Context, servers []string, grace time.Duration,
+func (p *WebPort) beside(ctx context.Context, servers []string, grace time.Duration,
 	run func(context.Context) error) error {
 	if p == nil {
 		return run(ctx)
@@ -157,7 +157,7 @@ func (p *webPort) beside(ctx context.Context, servers []string, grace time.Durat
 
 // serve answers requests until ctx ends. After that, requests in progress have the time grace to
 // end.
-func (p *webPort) serve(ctx context.Context, servers []string, grace time.Duration) error {
+func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Duration) error {
 	var wg sync.WaitGroup
 	defer wg.Wait() // the caller closes the engine, into which the follower loads Workers
 	ctx, cancel := context.WithCancel(ctx)
@@ -197,7 +197,7 @@ func (p *webPort) serve(ctx context.Context, servers []string, grace time.Durati
 }
 
 // awaitWorkers waits for the waitUntil of requests that have responded. They need the client.
-func (p *webPort) awaitWorkers(ctx context.Context) {
+func (p *WebPort) awaitWorkers(ctx context.Context) {
 	for p.a.Workers != nil && p.a.Workers.Requests() > 0 {
 		if sleep.For(ctx, 20*time.Millisecond) != nil {
 			return
@@ -205,7 +205,7 @@ func (p *webPort) awaitWorkers(ctx context.Context) {
 	}
 }
 
-func (p *webPort) Handler(cl *client.Client) (http.Handler, error) {
+func (p *WebPort) Handler(cl *client.Client) (http.Handler, error) {
 	c := web.Config{Client: cl, Classes: describeClasses(p.a),
 		Authenticate: p.a.Program.Authenticate,
 		Open:         p.flags.Open, Loopback: p.flags.loopback, Origins: p.flags.Origins,
