@@ -9,7 +9,7 @@ snapshot:
 
 builds:
   - main: ./cmd/ringfence
-    targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64]
+    targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64, windows_amd64]
     env: [CGO_ENABLED=0]
     flags: [-trimpath, -buildvcs=true]
     ldflags: [-s -w]
@@ -17,6 +17,7 @@ builds:
 
 archives:
   - name_template: "ringfence_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
+    format_overrides: [{goos: windows, formats: [zip]}]
     # Fixed owners, modes and times make the archives reproducible.
     builds_info: {owner: root, group: root, mode: 0755}
     files:

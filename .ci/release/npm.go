@@ -5,12 +5,17 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // fields are those of a package.json.
 type fields map[string]any
 
-var npmCPU = map[string]string{"amd64": "x64", "arm64": "arm64"}
+// These have npm's names for Go's.
+var (
+	npmOS  = map[string]string{"darwin": "darwin", "linux": "linux", "windows": "win32"}
+	npmCPU = map[string]string{"amd64": "x64", "arm64": "arm64"}
+)
 
 // writeNPMPackages packs each binary, the command and the client. The command has the binaries as
 // optional dependencies, of which npm installs the one for its platform. That needs no install
@@ -18,12 +23,12 @@ var npmCPU = map[string]string{"amd64": "x64", "arm64": "arm64"}
 func (r release) writeNPMPackages(binaries []artifact) error {
 	optional := fields{}
 	for _, binary := range binaries {
-		platform := binary.Goos + "-" + npmCPU[binary.Goarch]
+		platform := npmOS[binary.Goos] + "-" + npmCPU[binary.Goarch]
 		optional["@ringfence/"+platform] = r.version
 		if err := r.packFiles(fields{
 			"name":        "@ringfence/" + platform,
 			"description": "The " + platform + " binary of the package ringfence",
-			"os":          []string{binary.Goos},
+			"os":          []string{npmOS[binary.Goos]},
 			"cpu":         []string{npmCPU[binary.Goarch]},
 		}, filepath.Join(root, binary.Path), r.notices); err != nil {
 			return err
@@ -33,9 +38,9 @@ func (r release) writeNPMPackages(binaries []artifact) error {
 		"name":                 "ringfence",
 		"description":          "Self-hosted Durable Objects: one binary, replicated with Raft",
 		"bin":                  fields{"ringfence": "ringfence"},
-		"os":                   []string{"darwin", "linux"},
+		"os":                   slices.Sorted(maps.Values(npmOS)),
 		"optionalDependencies": optional,
-	}, "npm/command/ringfence", "npm/command/locate.cjs", "npm/command/README.md"); err != nil {
+	}, "npm/command/ringfence", "npm/command/launch.cjs", "npm/command/README.md"); err != nil {
 		return err
 	}
 	const client = root + "/transport/web/ringfence"
@@ -72,7 +77,7 @@ func (r release) packFiles(own fields, files ...string) error {
 			return err
 		}
 		name, mode := filepath.Base(file), os.FileMode(0o644)
-		if name == "ringfence" {
+		if name == "ringfence" || name == "ringfence.exe" {
 			mode = 0o755
 		}
 		if err := writeWithMode(filepath.Join(dir, name), data, mode); err != nil {

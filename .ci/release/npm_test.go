@@ -67,6 +67,9 @@ func TestPackagesHaveALicenceAndNoScripts(t *testing.T) {
 		if manifest["cpu"] != nil {
 			want = append(want, "package/THIRD_PARTY_NOTICES")
 		}
+		if strings.Contains(file, "win32") {
+			want = append(want, "package/ringfence.exe")
+		}
 		m.wantText(m.runScript("tar -tf "+file), want...)
 	}
 }

@@ -48,7 +48,7 @@ func writeChecksums() error {
 	}
 	var sums []byte
 	for _, e := range entries {
-		if !slices.Contains([]string{".gz", ".tar", ".tgz"}, filepath.Ext(e.Name())) {
+		if !slices.Contains([]string{".gz", ".tar", ".tgz", ".zip"}, filepath.Ext(e.Name())) {
 			continue
 		}
 		data, err := os.ReadFile(filepath.Join(dist, e.Name()))

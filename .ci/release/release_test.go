@@ -3,8 +3,10 @@
 package main
 
 import (
+	"archive/zip"
 	"debug/buildinfo"
 	"encoding/json"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -16,22 +18,56 @@ func TestChecksumsCoverEveryFile(t *testing.T) {
 	m := newMachine(t, "sha256sum")
 	m.wantText(m.runScript("cd dist; sha256sum --strict -c checksums.txt"),
 		strings.Fields(m.runScript("cd dist; echo *.tar.gz *.tar *.tgz"))...)
+	for _, file := range m.listZips() {
+		m.wantText(m.readFile(dist+"/checksums.txt"), filepath.Base(file))
+	}
+}
+
+// listZips returns the archives for Windows. A build with --host has none.
+func (m *machine) listZips() []string {
+	files, err := filepath.Glob(dist + "/*.zip")
+	m.check(err)
+	if len(files) == 0 && os.Getenv("RELEASE_PLATFORMS") == "all" {
+		m.Error("the release has no archive for Windows")
+	}
+	return files
+}
+
+// unpackZip writes the files of an archive into the home directory.
+func (m *machine) unpackZip(file string) {
+	archive, err := zip.OpenReader(file)
+	m.check(err)
+	defer archive.Close()
+	for _, name := range []string{"ringfence.exe", "LICENSE", "THIRD_PARTY_NOTICES"} {
+		data, err := fs.ReadFile(archive, name)
+		m.check(err)
+		m.check(os.WriteFile(filepath.Join(m.home, name), data, 0o644))
+	}
 }
 
 func TestArchivesHaveTheLicenceOfEveryLinkedModule(t *testing.T) {
 	m := newMachine(t, "tar", "gzip")
 	for file := range strings.FieldsSeq(m.runScript("echo dist/*.tar.gz")) {
 		m.runScript("tar -xf " + file + " ringfence LICENSE THIRD_PARTY_NOTICES")
-		info, err := buildinfo.ReadFile(m.home + "/ringfence")
-		m.check(err)
-		m.wantText(info.String(), "CGO_ENABLED=0", "-trimpath=true", "vcs.revision=")
-		want := []string{"Go: LICENSE", "Mozilla Public License", "Fabrice Bellard",
-			"Bigelow & Holmes", ": internal/arenaskl/LICENSE", ": NOTICE"}
-		for _, dep := range info.Deps {
-			want = append(want, "\n"+dep.Path+"@"+dep.Version+": ")
-		}
-		m.wantText(m.readFile(m.home+"/THIRD_PARTY_NOTICES"), want...)
+		m.wantNotices("ringfence")
 	}
+	for _, file := range m.listZips() {
+		m.unpackZip(file)
+		m.wantNotices("ringfence.exe")
+	}
+}
+
+// wantNotices compares an unpacked binary with the notices beside it.
+func (m *machine) wantNotices(binary string) {
+	info, err := buildinfo.ReadFile(filepath.Join(m.home, binary))
+	m.check(err)
+	m.wantText(info.String(), "CGO_ENABLED=0", "-trimpath=true", "vcs.revision=")
+	want := []string{"Go: LICENSE", "Mozilla Public License", "Fabrice Bellard",
+		"Bigelow & Holmes", ": internal/arenaskl/LICENSE", ": NOTICE"}
+	for _, dep := range info.Deps {
+		want = append(want, "\n"+dep.Path+"@"+dep.Version+": ")
+	}
+	m.wantText(m.readFile(m.home+"/THIRD_PARTY_NOTICES"), want...)
 }
 
 func TestArchivedBinaryServesUnderLoad(t *testing.T) {

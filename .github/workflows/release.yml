@@ -39,6 +39,7 @@ jobs:
             dist/*.tar.gz
             dist/*.tar
             dist/*.tgz
+            dist/*.zip
             dist/checksums.txt
 
   image:
