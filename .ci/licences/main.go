@@ -31,16 +31,29 @@ func main() {
 	}
 }
 
-func run(dir string, write bool) error {
+// listModules returns the path and directory of each module that is linked for a system.
+func listModules(dir, system string) ([]string, error) {
 	list := exec.Command("go", "list", "-deps", "-f",
 		"{{with .Module}}{{if not .Main}}{{.Path}}\t{{.Dir}}{{end}}{{end}}", "./...")
 	list.Dir, list.Stderr = dir, os.Stderr
-	list.Env = append(os.Environ(), "CGO_ENABLED=1") // with it more modules are linked
+	// With cgo more modules are linked.
+	list.Env = append(os.Environ(), "CGO_ENABLED=1", "GOOS="+system)
 	out, err := list.Output()
 	if err != nil {
-		return fmt.Errorf("go list: %w", err)
+		return nil, fmt.Errorf("go list: %w", err)
 	}
-	modules := strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' })
+	return strings.FieldsFunc(string(out), func(r rune) bool { return r == '\n' }), nil
+}
+
+func run(dir string, write bool) error {
+	var modules []string
+	for _, system := range []string{"linux", "darwin", "windows"} {
+		linked, err := listModules(dir, system)
+		if err != nil {
+			return err
+		}
+		modules = append(modules, linked...)
+	}
 	slices.Sort(modules)
 	var lines strings.Builder
 	for _, m := range slices.Compact(modules) {
