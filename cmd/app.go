@@ -6,11 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -45,10 +47,11 @@ func (p App) classes() []actor.Class {
 // class with the name of a stock class, its own class is used.
 func (p App) Main() {
 	local.ExitWithParent()
+	system.EnableEscapes()
 	ctx, stop := shell.UntilStopped()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	a := &shell.App{Name: filepath.Base(os.Args[0]), Program: shell.Program(p),
-		Classes: p.classes(),
-		Out:     cli.Terminal{W: os.Stdout}, Err: cli.Terminal{W: os.Stderr}}
+	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
+	a := &shell.App{Name: name, Program: shell.Program(p), Classes: p.classes(),
+		Out: cli.Terminal{W: os.Stdout}, Err: cli.Terminal{W: os.Stderr}}
 	os.Exit(execute(ctx, a, os.Args[1:]))
 }

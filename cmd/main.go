@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 // Main runs the command line with the given classes. For pages, authentication or authorization,
@@ -47,8 +48,10 @@ func newRoot(a *shell.App) *cobra.Command {
 		Args:          cobra.ArbitraryArgs,
 
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			return checkEnvironment(a,
-				c)
+			if err := checkSystem(c); err != nil {
+				return err
+			}
+			return checkEnvironment(a, c)
 		},
 	}
 	root.PersistentFlags().StringVar(
@@ -91,4 +94,16 @@ func explainFlagError(c *cobra.Command, err error) error {
 		return c.RunE(c, args)
 	}
 	return shell.DescribeFlagError(c, err)
+}
+
+// checkSystem refuses a command that this system cannot run, before it has any effect. Whether
+// bench starts nodes depends on its flags, so it checks by itself.
+func checkSystem(c *cobra.Command) error {
+	switch c.Name() {
+	case "node", "gateway", "up", "dev", "demo", "restore":
+		if c.Parent() == c.Root() {
+			return system.CheckServer(c.Name())
+		}
+	}
+	return nil
 }

@@ -8,17 +8,16 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -244,9 +243,9 @@ func (p *processNodes) fault(ctx context.Context, f bench.Fault, c *local.Node) 
 	}
 	switch f {
 	case bench.Pause:
-		c.Signal(syscall.SIGSTOP)
+		c.Signal(local.PauseSignal)
 	case bench.Resume:
-		c.Signal(syscall.SIGCONT)
+		c.Signal(local.ResumeSignal)
 	case bench.Kill:
 		c.Kill()
 	case bench.Stop:
@@ -314,7 +313,7 @@ func (n *commandNodes) Add(ctx context.Context) (string, error) {
 }
 
 func (n *commandNodes) run(ctx context.Context, fault, addr string) (string, error) {
-	c := exec.CommandContext(ctx, "sh", "-c", n.command)
+	c := system.ShellCommand(ctx, n.command)
 	c.Env = append(os.Environ(), "RINGFENCE_FAULT="+fault, "RINGFENCE_NODE="+addr)
 	c.Stderr = n.log
 	out, err := c.Output()

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 // benchFlags are the flags of the workloads.
@@ -207,6 +208,9 @@ func (f *benchFlags) checkRun(c *cobra.Command) error {
 		return shell.Usagef(c, "--traces %v: want 0 to 1, and a cluster from --start", f.traces)
 	case f.shards < 0 || f.shards == 0 && c.Flags().Changed("shards"):
 		return shell.Usagef(c, "--shards %d: want a number above 0", f.shards)
+	}
+	if err := system.CheckServer("bench without --server"); err != nil && f.starts() {
+		return err
 	}
 	if c.Flags().Changed("start") && !(f.start == 0 && c.Flags().Changed("server")) {
 		if err := nodecmd.CheckLocal(c, f.start, 0); err != nil {

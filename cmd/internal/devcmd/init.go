@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/scaffold"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 // NewInit returns the command init.
@@ -49,6 +50,9 @@ use another clone, first run:
 			if kind, steps = scaffold.Go, goSteps; from == (scaffold.Source{}) {
 				steps = replaceStep + steps
 			}
+		}
+		if system.CheckServer("dev") != nil {
+			steps += "\nOn Windows, dev needs WSL. Commands that use a running cluster do not.\n"
 		}
 		files, err := scaffold.Write(dir, kind, from)
 		if err != nil {
@@ -97,5 +101,6 @@ func findWorkersCommand() string {
 // node_modules/.bin to PATH only for the process that they start.
 func isOnUsersPath(name string) bool {
 	path, err := exec.LookPath(name)
-	return err == nil && !strings.HasSuffix(filepath.Dir(path), "/node_modules/.bin")
+	dir := filepath.ToSlash(filepath.Dir(path))
+	return err == nil && !strings.HasSuffix(dir, "/node_modules/.bin")
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"regexp"
 	"strings"
+
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 func Plural(n int, what string) string {
@@ -40,8 +42,5 @@ func QuotePath(path string) string {
 	if strings.HasPrefix(path, "-") {
 		path = "./" + path
 	}
-	if regexp.MustCompile(`^[\w./@-]+$`).MatchString(path) {
-		return path
-	}
-	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
+	return system.QuoteWord(path)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 )
 
 // Confirm asks the user a yes-or-no question. It fails without a terminal. If the answer is no, it
@@ -27,12 +28,5 @@ func Confirm(c *cobra.Command, question, declined string) error {
 	return errors.New(declined)
 }
 
-// IsTerminal reports whether f may be a terminal. /dev/null is a character device, too.
-func IsTerminal(f *os.File) bool {
-	st, err := f.Stat()
-	if err != nil || st.Mode()&os.ModeCharDevice == 0 {
-		return false
-	}
-	null, err := os.Stat(os.DevNull)
-	return err != nil || !os.SameFile(st, null)
-}
+// IsTerminal reports whether f is a terminal.
+func IsTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
