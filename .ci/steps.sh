@@ -6,7 +6,8 @@ releases=(d2ba972 dd68c7d 6d8dae89) # 0.1.0, 0.2.0, 0.3.0
 # Tools and the files of releases are kept here.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.
-modules=(.ci/{apidiff,collector,deploy,licences,release} bench/peers actor/sqlite/libraries)
+modules=(.ci/{apidiff,collector,deploy,licences,platforms,release}
+  bench/peers actor/sqlite/libraries)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # All checks, less those of style in which this repository differs. node/internal/tree holds where
 # the package comment stands.
@@ -71,6 +72,28 @@ step_vet() { lint go vet; }
 step_staticcheck() { lint go run "$staticcheck" -checks "$checks"; }
 
 step_macos() { GOOS=darwin GOARCH=arm64 go vet -tags slow ./...; }
+
+# emulate TEST OS ARCH FILE builds the command for a platform and for this machine, and runs a test
+# of .ci/platforms on both. The flags are those of a release, whose build then finds all compiled.
+emulate() {
+  local dir=$PWD/.cache/platforms
+  [ "$(go env GOHOSTARCH)" = amd64 ] || { echo 'the emulators need an amd64 machine' && exit 1; }
+  need 'command -v ip' iproute2
+  go build -o "$dir/native" ./cmd/ringfence
+  CGO_ENABLED=0 GOOS=$2 GOARCH=$3 go build -trimpath -o "$dir/$4" ./cmd/ringfence
+  (cd .ci/platforms && must_run slow_test -exec "$PWD/../offline" . -run "$1" -binaries "$dir")
+}
+
+step_windows() {
+  need 'command -v wine && command -v wineserver' wine wine64
+  need 'command -v x86_64-w64-mingw32-ld' binutils-mingw-w64-x86-64
+  emulate Windows windows amd64 ringfence.exe
+}
+
+step_arm64() {
+  need 'command -v qemu-aarch64' qemu-user
+  emulate ARM64 linux arm64 arm64
+}
 
 step_test() { go test ./...; }
 

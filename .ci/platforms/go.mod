@@ -1,0 +1,3 @@
+module github.com/ringfence/ringfence/.ci/platforms
+
+go 1.26.0
