@@ -97,6 +97,7 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 // maxLocal is the maximum number of nodes of a local cluster.
 const maxLocal = 32
 
+// CheckLocal checks the number of nodes and the first port of a cluster on this machine.
 func CheckLocal(c *cobra.Command, nodes, port int) error {
 	switch {
 	case nodes < 1 || nodes > maxLocal:

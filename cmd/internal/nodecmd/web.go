@@ -88,6 +88,7 @@ type WebPort struct {
 	files   atomic.Pointer[secure.Files]  // of --tls, for certificates; nil until they can be read
 }
 
+// NewWebPort returns a web port that does not listen yet.
 func NewWebPort(a *shell.App, f WebFlags, log *slog.Logger) *WebPort {
 	return &WebPort{a: a, flags: f, log: log, metrics: admin.NewWebMetrics()}
 }

@@ -56,6 +56,7 @@ func (v VersionInfo) CommitText() string {
 	return text
 }
 
+// ThisVersion describes the running binary.
 func ThisVersion() VersionInfo {
 	info, _ := debug.ReadBuildInfo()
 	return versionOf(info)

@@ -60,6 +60,7 @@ func (f *ClientFlags) AddServers(c *cobra.Command) {
 	AddTLS(c, &f.TLS)
 }
 
+// AddTLS adds --tls.
 func AddTLS(c *cobra.Command, dir *string) {
 	c.Flags().StringVar(
 		dir, "tls", Setting(TLSEnv),
@@ -80,6 +81,7 @@ func (f *ClientFlags) CheckServers(c *cobra.Command) error {
 	return CheckAddrs(c, "--server", f.Servers)
 }
 
+// CheckAddrs returns a usage error unless a flag has addresses of the form HOST:PORT.
 func CheckAddrs(c *cobra.Command, flag string, addrs []string) error {
 	if len(addrs) == 0 {
 		return Usagef(c, "%s: want at least one HOST:PORT", flag)
@@ -111,6 +113,7 @@ func (f *ClientFlags) Dial(
 	return ctx, cl, func() { cl.Close(); cancel() }, nil
 }
 
+// DialServers connects to a cluster within DialTimeout.
 func DialServers(ctx context.Context, servers []string,
 	opts client.Options) (*client.Client, error) {
 	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
@@ -123,6 +126,7 @@ func DialServers(ctx context.Context, servers []string,
 	return cl, nil
 }
 
+// StatusFrom asks the servers for the cluster's status.
 func StatusFrom(ctx context.Context, cl *client.Client, servers []string) (node.Status, error) {
 	s, err := ops.At(cl, servers...).Status(ctx)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
+// Plural returns a number with its noun, such as "2 nodes".
 func Plural(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
@@ -17,6 +18,7 @@ func Plural(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
+// WriteJSON writes the result of a command for --json.
 func WriteJSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)

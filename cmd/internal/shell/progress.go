@@ -64,6 +64,7 @@ func (p *Progress) Clear() {
 	}
 }
 
+// MiB formats a number of bytes.
 func MiB(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
 
 // ShowWaiting says at intervals for how long the command has waited, until stop is called.

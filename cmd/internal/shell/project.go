@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 )
 
+// AddProjectFlags adds the flags that choose a Workers project.
 func AddProjectFlags(c *cobra.Command, p *hook.Project) {
 	c.Flags().Var((*configFlag)(&p.Config), "config",
 		"the Wrangler `file` (default: the nearest one)")

@@ -18,13 +18,14 @@ type UsageError struct{ text string }
 
 func (e *UsageError) Error() string { return e.text }
 
+// Usagef returns a usage error that points to the help of c.
 func Usagef(c *cobra.Command, format string, args ...any) error {
 	return &UsageError{fmt.Sprintf(format, args...) +
 		fmt.Sprintf(" (see %s --help)", c.CommandPath())}
 }
 
-// Between and exactly check the number of arguments, as cobra's functions do, but return usage
-// errors that show the usage.
+// Between checks the number of arguments, as cobra's functions do, but returns a usage error that
+// shows the usage.
 func Between(least, most int) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		if len(args) < least || len(args) > most {
@@ -34,8 +35,10 @@ func Between(least, most int) cobra.PositionalArgs {
 	}
 }
 
+// Exactly is Between for one number of arguments.
 func Exactly(n int) cobra.PositionalArgs { return Between(n, n) }
 
+// DescribeFlagError turns an error of the flag parser into a usage error with a suggestion.
 func DescribeFlagError(c *cobra.Command, err error) error {
 	return Usagef(c, "%v%s", cli.FlagError(err), cli.SuggestFlag(c, err))
 }
@@ -59,6 +62,7 @@ const (
 	ExitUnknown = 3 // a call or a change failed and may have run
 )
 
+// ExitCode returns the exit code for a command's error.
 func ExitCode(err error) int {
 	if _, ok := errors.AsType[*UsageError](err); ok {
 		return ExitUsage
