@@ -33,6 +33,23 @@ func TestLauncherPassesArgumentsStreamsAndTheExitCode(t *testing.T) {
 	}
 }
 
+func TestLauncherLeavesADescriptorThatIsNotOpenToTheBinary(t *testing.T) {
+	m := installLauncher(t, "#!/bin/sh\necho \"$@\"")
+	if got := m.runScript("ringfence /dev/fd/777"); got != "/dev/fd/777" {
+		t.Errorf("got %q, want the argument", got)
+	}
+}
+
+// The binary ignores these. Node.js opens a debugger's port at the first, and ends at the second.
+func TestLauncherIgnoresTheUserSignals(t *testing.T) {
+	m := installLauncher(t, "#!/bin/sh\ntrap 'exit 3' TERM\n"+
+		"kill -USR1 $PPID; kill -USR2 $PPID; kill -TERM $PPID\n"+
+		"node -e 'setTimeout(() => {}, 1000)'")
+	if got := m.runScript(`ringfence 2>&1 || echo "code $?"`); got != "code 3" {
+		t.Errorf("got %q, want only code 3", got)
+	}
+}
+
 // A terminal sends Ctrl-C to the whole process group. A second signal would cut a stop short.
 func TestLauncherForwardsEachSignalOnce(t *testing.T) {
 	m := installLauncher(t, `#!/usr/bin/env node

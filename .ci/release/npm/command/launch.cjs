@@ -1,5 +1,6 @@
 // Runs the ringfence binary for this platform, and passes on arguments, signals and the exit code.
 const { spawn } = require("node:child_process")
+const { existsSync } = require("node:fs")
 const { constants } = require("node:os")
 const { delimiter, dirname, join, sep } = require("node:path")
 const { isatty } = require("node:tty")
@@ -49,6 +50,7 @@ function startOnWindows(dir, args) {
  */
 function listDescriptors(args) {
   const named = args.map(arg => Number(/\/(?:dev|proc\/self)\/fd\/(\d{1,3})$/.exec(arg)?.[1] ?? 0))
+    .filter(fd => existsSync(`/dev/fd/${fd}`)) // spawn throws for one that is not open
   return Array.from({ length: Math.max(2, ...named) + 1 },
     (_, fd) => fd <= 2 || named.includes(fd) ? fd : "ignore")
 }
@@ -67,6 +69,8 @@ function startOnUnix(dir, args) {
   if ([0, 1, 2].some(isatty)) forwarded.push("SIGHUP")
   else process.on("SIGHUP", () => {})
   for (const signal of forwarded) process.on(signal, () => child.kill(signal))
+  // The binary ignores these. Node.js would open a debugger's port at one, and end at the other.
+  for (const signal of ["SIGUSR1", "SIGUSR2"]) process.on(signal, () => {})
   process.on("SIGTSTP", () => {
     child.kill("SIGSTOP")
     process.kill(process.pid, "SIGSTOP")
