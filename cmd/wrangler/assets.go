@@ -10,6 +10,7 @@ import (
 
 	"github.com/bmatcuk/doublestar/v4"
 
+	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
@@ -96,7 +97,7 @@ func (r *assetReader) readDir(way []string, path string) error {
 				"list it in %s, or make that file empty to serve it", ignoreFile)
 		case info.IsDir() && !slices.Contains(way, file):
 			err = r.readDir(append(way, file), path)
-		case info.Mode().IsRegular():
+		case system.IsFile(info.Mode()):
 			err = r.readFile(file, path, info.Size())
 		}
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/convert"
 	"github.com/ringfence/ringfence/cmd/internal/exportfile"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 // importSource is the input of an import.
@@ -48,7 +49,7 @@ func openImport(name string, stdin io.Reader) (*importSource, error) {
 	case err != nil:
 	case st.IsDir():
 		err = fmt.Errorf("%s is a directory: want a file written by export", name)
-	case st.Mode().IsRegular():
+	case system.IsFile(st.Mode()):
 		s.file, s.modified = f, st.ModTime()
 		s.start, err = f.Seek(0, io.SeekCurrent)
 	}

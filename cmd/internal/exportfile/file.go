@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 // File is the destination of an export. What is written goes to a temporary file beside it, so that
@@ -30,7 +32,7 @@ func Create(path string) (_ *File, err error) {
 	switch {
 	case err == nil && old.IsDir():
 		return nil, fmt.Errorf("cannot write %s: it is a directory; name a file in it", path)
-	case err == nil && !old.Mode().IsRegular():
+	case err == nil && !system.IsFile(old.Mode()):
 		f.direct = true
 		f.file, err = os.OpenFile(path, os.O_WRONLY, 0)
 	default:

@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stores/r2"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 func newR2Command(a *shell.App) *cobra.Command {
@@ -201,7 +202,7 @@ func saveDownload(path string, write func(io.Writer) error) error {
 	}
 	draft, mode := filepath.Join(filepath.Dir(path), ".download-"+rand.Text()), os.FileMode(0o666)
 	defer os.Remove(draft)
-	if old, err := os.Lstat(path); err == nil && old.Mode().IsRegular() {
+	if old, err := os.Lstat(path); err == nil && system.IsFile(old.Mode()) {
 		mode = old.Mode().Perm()
 	} else if err == nil {
 		draft = path

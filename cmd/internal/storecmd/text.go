@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
@@ -26,7 +27,7 @@ func openText(path string) (*textFile, error) {
 	case err != nil:
 	case info.IsDir():
 		err = errors.New("it is a directory; name a file")
-	case !info.Mode().IsRegular():
+	case !system.IsFile(info.Mode()):
 		err = errors.New("it is not a regular file; save its content to one first")
 	default:
 		file, err = os.Open(path)
