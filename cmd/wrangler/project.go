@@ -240,9 +240,12 @@ func realPath(file string) (string, error) {
 	return filepath.EvalSymlinks(file)
 }
 
-// from returns the file that a path in a document means. A project from Windows has backslashes.
+// toSlashes converts a path in a document. A project from Windows has backslashes, on any system.
+func toSlashes(path string) string { return strings.ReplaceAll(path, `\`, "/") }
+
+// from returns the file that a path in a document means.
 func from(dir, path string) string {
-	if path = strings.ReplaceAll(path, `\`, "/"); filepath.IsAbs(path) {
+	if path = toSlashes(path); filepath.IsAbs(path) {
 		return filepath.Clean(path)
 	}
 	return filepath.Join(dir, path)

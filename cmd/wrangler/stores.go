@@ -140,7 +140,11 @@ func (p *Project) readMigrationsPattern(v *value) string {
 	if pattern == "" {
 		return ""
 	}
-	dir := path.Clean(cmp.Or(findText(v, "migrations_dir"), "migrations"))
+	dir := path.Clean(toSlashes(cmp.Or(findText(v, "migrations_dir"), "migrations")))
+	// Only a backslash in the directory shows that the others are no escapes.
+	if !strings.HasPrefix(path.Clean(pattern), dir+"/") && dir != "." {
+		pattern = toSlashes(pattern)
+	}
 	pattern, ok := strings.CutPrefix(path.Clean(pattern), dir+"/")
 	if !ok && dir != "." {
 		p.warn(v, "%s.migrations_pattern must begin with %q", v.path, dir+"/")

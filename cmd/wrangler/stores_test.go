@@ -43,6 +43,15 @@ func TestStoresGetTheirKeys(t *testing.T) {
 	same(t, strings.Join(append(p.Warnings, p.Missing...), "\n"), "")
 }
 
+func TestMigrationsPatternFitsADirectoryWithBackslashes(t *testing.T) {
+	for _, pattern := range []string{`db/sql/*/up.sql`, `db\\sql\\*\\up.sql`} {
+		p := readConfig(t, `"d1_databases": [{"binding": "A", "migrations_dir": ".\\db\\sql",
+			"migrations_pattern": "`+pattern+`"}]`, Options{})
+		same(t, p.Outline().Databases[0].MigrationsPattern, "*/up.sql")
+		same(t, strings.Join(p.Warnings, "\n"), "")
+	}
+}
+
 func TestEnvironmentsInheritTriggersButNoStores(t *testing.T) {
 	same(t, readConfig(t, allStores, Options{Env: "test"}).Outline().External,
 		[]binding.Binding{{Kind: binding.Cron, Target: "0 3 * * *"}})
