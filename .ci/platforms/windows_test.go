@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -60,6 +61,7 @@ func TestWindowsClient(t *testing.T) {
 		{"SendsServersToWSL", testServersNeedWSL},
 		{"DeploysCallsAndTails", testFirstCommands},
 		{"BundlesAsLinuxDoes", testBundle},
+		{"DeploysTheVersionOfLinuxWhateverTheCaseOfMain", testVersion},
 		{"EndsTheChildrenOfABuild", testBuildEnds},
 		{"IssuesCertificates", testCertificates},
 		{"WritesExportsAndBackups", testFiles},
@@ -135,6 +137,19 @@ func testBundle(windows, linux platform) {
 	linux.wantResponse("GET", "/docs/größe.txt", "asset")
 	linux.wantResponse("GET", "/old", "asset")
 	linux.wantResponse("GET", "/docs/private.txt", fromCode)
+}
+
+func testVersion(windows, linux platform) {
+	linux.startNode()
+	deploy := func(p platform, main string) string {
+		p.writeFiles(map[string]string{"src/index.js": "export default { fetch() {} }",
+			"wrangler.json": `{ "name": "a", "main": "` + main + `" }`})
+		return regexp.MustCompile(`"version": "\w+"`).FindString(p.run("deploy", "--json"))
+	}
+	if got, want := deploy(windows, "Src/Index.js"), deploy(linux, "src/index.js"); got != want ||
+		want == "" {
+		windows.Errorf("Windows has deployed %s, and Linux %s", got, want)
+	}
 }
 
 func testBuildEnds(windows, linux platform) {

@@ -46,6 +46,11 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	b.streams = findStreams(p.dir)
 	b.c.KeepsAwait = !p.LowerAwait
 	b.readTSConfig(entry)
+	// Windows also corrects the case of letters here. The bundler would keep that of main, and
+	// Sources.Entry must be the name of an input.
+	if real, err := filepath.EvalSymlinks(entry); err == nil {
+		entry = real
+	}
 	defer b.noteFiles()
 	key := b.key(entry)
 	out := p.Cache.bundle(b, key)

@@ -279,6 +279,16 @@ func TestRebundleWithChanges(t *testing.T) {
 }
 
 // TestCache: a bundle with a Cache is the one without, whatever came before.
+// PowerShell writes the mark, and the bundler skips it.
+func TestRebundleKnowsAPackageFileWithAByteOrderMark(t *testing.T) {
+	enter(t, files{"src/index.ts": `import "p"; export default {}`,
+		"node_modules/p/package.json": bom + `{"sideEffects": false}`,
+		"node_modules/p/index.js":     `throw new Error("unused")`})
+	_, u := build(t, Options{})
+	load(t, u)
+	load(t, rebundle(t, u, nil))
+}
+
 func TestCache(t *testing.T) {
 	enter(t, unenvIn("node_modules/unenv", files{"src/a.ts": "export const a = 1"}))
 	const start = `export { a } from "./a"; export default { async fetch() { await LEVEL } }; `

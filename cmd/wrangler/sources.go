@@ -1,6 +1,7 @@
 package wrangler
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"maps"
@@ -20,9 +21,6 @@ const disabledPrefix = "(disabled):"
 
 // sources records what Rebundle needs.
 func (b *bundler) sources(out *output, entry string) (*deploy.Sources, error) {
-	if real, err := filepath.EvalSymlinks(entry); err == nil {
-		entry = real
-	}
 	s := &deploy.Sources{Entry: b.name(entry), Inputs: map[string]deploy.Input{},
 		ReadOnly: b.p.redirected || b.p.command.line != "", ForOldNodes: b.p.LowerAwait}
 	packages := packageFiles{}
@@ -90,6 +88,7 @@ func (all packageFiles) of(dir string) *packageFile {
 	if all[dir] == nil {
 		all[dir] = &packageFile{dir: dir}
 		if text, err := os.ReadFile(filepath.Join(dir, "package.json")); err == nil {
+			text = bytes.TrimPrefix(text, []byte(bom))
 			_ = json.Unmarshal(text, all[dir]) // the bundler has reported mistakes
 		} else if up := filepath.Dir(dir); up != dir {
 			all[dir] = all.of(up)
