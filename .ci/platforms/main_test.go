@@ -36,7 +36,7 @@ type platform struct {
 
 func newPlatform(t *testing.T, dir, binary string, emulator ...string) platform {
 	if *binaries == "" {
-		t.Skip("run .ci/run windows arm64")
+		t.Skip("it needs cross-compiled binaries and an emulator; run .ci/run windows arm64")
 	}
 	return platform{T: t, dir: dir, argv: append(emulator, filepath.Join(*binaries, binary)),
 		env: []string{"HOME=" + dir, "PATH=" + os.Getenv("PATH"), "LANG=C.UTF-8"}}

@@ -12,7 +12,7 @@ import (
 )
 
 // For a cluster elsewhere, --fault-cmd applies the faults.
-func TestFaultCommand(t *testing.T) {
+func TestBenchAppliesFaultsThroughTheUsersCommand(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	n := &commandNodes{
 		command: "echo $RINGFENCE_FAULT $RINGFENCE_NODE >> " + log +
