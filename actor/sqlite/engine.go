@@ -8,6 +8,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/ext/fts5"
+	"github.com/ncruces/go-sqlite3/ext/rtree"
 	"github.com/ncruces/go-sqlite3/vfs"
 
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
@@ -83,7 +84,7 @@ func openEngine(ctx context.Context, s pagefile.Store, p purpose) (_ *engine, er
 		e.memory = memoryOf(e.conn)
 		e.conn.SetInterrupt(&e.interrupt)
 		e.conn.Limit(sqlite3.LIMIT_LIKE_PATTERN_LENGTH, maxPattern)
-		if err := cmp.Or(fts5.Register(e.conn), e.sessionFunctions()); err != nil {
+		if err := cmp.Or(registerModules(e.conn), e.sessionFunctions()); err != nil {
 			return err
 		}
 		if err := e.conn.Exec(setup + setups[p]); err != nil {
@@ -91,6 +92,11 @@ func openEngine(ctx context.Context, s pagefile.Store, p purpose) (_ *engine, er
 		}
 		return e.conn.SetAuthorizer(e.rules.authorize)
 	})
+}
+
+// registerModules adds the virtual tables that workerd's build of SQLite has.
+func registerModules(conn *sqlite3.Conn) error {
+	return cmp.Or(fts5.Register(conn), rtree.Register(conn))
 }
 
 // memoryOf finds the memory of a connection. It is mapped outside Go's heap and only grows, and the

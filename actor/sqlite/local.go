@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
-	"github.com/ncruces/go-sqlite3/ext/fts5"
 
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
@@ -31,7 +30,7 @@ func openLocal(ctx context.Context, path string) (pagefile.Local, error) {
 	}
 	conn.SetInterrupt(ctx)
 	(&engine{conn: conn}).allowQuotedText()
-	if err := cmp.Or(fts5.Register(conn), conn.Exec(localSetup),
+	if err := cmp.Or(registerModules(conn), conn.Exec(localSetup),
 		conn.SetAuthorizer(authorizeDump)); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
