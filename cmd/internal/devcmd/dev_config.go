@@ -17,7 +17,7 @@ import (
 func (o *devOptions) addProject(c *cobra.Command) {
 	c.Flags().StringArrayVar(&o.configs, "config", nil, "the Wrangler `file` of a Worker; may be "+
 		"repeated, and the first gets the web port (default: the nearest one)")
-	c.Flags().StringVar(&o.env, "env", "", "`name` of an environment in the Wrangler file")
+	c.Flags().StringVarP(&o.env, "env", "e", "", "`name` of an environment in the Wrangler file")
 }
 
 // checkProject decides whether there is a Workers project to run.

@@ -13,7 +13,7 @@ import (
 func AddProjectFlags(c *cobra.Command, p *hook.Project) {
 	c.Flags().Var((*configFlag)(&p.Config), "config",
 		"the Wrangler `file` (default: the nearest one)")
-	c.Flags().StringVar(&p.Env, "env", "", "`name` of an environment in the Wrangler file")
+	c.Flags().StringVarP(&p.Env, "env", "e", "", "`name` of an environment in the Wrangler file")
 }
 
 // WorkerTime has room for an upload, and for both waits of a deployment.
