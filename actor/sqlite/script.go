@@ -22,6 +22,8 @@ type Script struct {
 	draft  *draft
 	engine *engine // nil: the script has ended
 	base   []byte  // the head of the database when the script began
+
+	partial bool // see AllowMissingParents
 }
 
 // ErrScriptConflict says that the database was changed while a [Script] ran.
@@ -138,6 +140,14 @@ func (s *Script) Table(ctx context.Context, maxBytes int, query string) (Table, 
 	return t, err
 }
 
+// AllowMissingParents lets [Script.Commit] accept rows whose parent table does not exist. It is for
+// a database that is imported table by table: the script that brings the parent checks them.
+func (s *Script) AllowMissingParents() {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	s.partial = true
+}
+
 // Commit makes the script a part of the event's batch, and ends it. It fails with
 // [ConstraintForeignKey] if the script has left rows that refer to nothing, even with foreign keys
 // off. No deadline ends it, and the class's storage limit does not apply.
@@ -171,7 +181,7 @@ func (s *Script) checkForeignKeys(ctx context.Context) error {
 	if deferred == 0 && !s.engine.keysWereOff {
 		return nil
 	}
-	after, example, err := s.engine.countOrphans(ctx)
+	after, example, err := s.engine.countOrphans(ctx, s.partial)
 	if err != nil || after == 0 {
 		return err
 	}
@@ -180,7 +190,7 @@ func (s *Script) checkForeignKeys(ctx context.Context) error {
 		return err
 	}
 	defer stored.close()
-	if before, _, err := stored.countOrphans(ctx); err != nil || after <= before {
+	if before, _, err := stored.countOrphans(ctx, s.partial); err != nil || after <= before {
 		return err
 	}
 	return &Error{Code: ConstraintForeignKey,
@@ -188,8 +198,10 @@ func (s *Script) checkForeignKeys(ctx context.Context) error {
 }
 
 // countOrphans counts the rows whose foreign keys refer to nothing, and describes one. It skips
-// tables whose keys are beyond checking, because they name no unique columns.
-func (e *engine) countOrphans(ctx context.Context) (count int64, example string, err error) {
+// tables whose keys are beyond checking, because they name no unique columns. If partial is set, it
+// also skips keys whose parent table does not exist.
+func (e *engine) countOrphans(ctx context.Context,
+	partial bool) (count int64, example string, err error) {
 	err = e.use(ctx, func() error {
 		tables, _, err := e.conn.Prepare(`SELECT name FROM sqlite_schema WHERE type = 'table'`)
 		if err != nil {
@@ -197,13 +209,15 @@ func (e *engine) countOrphans(ctx context.Context) (count int64, example string,
 		}
 		defer tables.Close()
 		check, _, err := e.conn.Prepare(`SELECT count(*), format('%s of %s has no parent in %s',
-			coalesce('row ' || rowid, 'a row'), ?1, parent) FROM pragma_foreign_key_check(?1)`)
+			coalesce('row ' || rowid, 'a row'), ?1, parent) FROM pragma_foreign_key_check(?1)
+			WHERE NOT ?2 OR parent COLLATE NOCASE IN (SELECT name FROM sqlite_schema)`)
 		if err != nil {
 			return err
 		}
 		defer check.Close()
 		for tables.Step() {
-			if err := check.BindText(1, tables.ColumnText(0)); err != nil {
+			err := cmp.Or(check.BindText(1, tables.ColumnText(0)), check.BindBool(2, partial))
+			if err != nil {
 				return err
 			}
 			if check.Step() && check.ColumnInt64(0) > 0 {
