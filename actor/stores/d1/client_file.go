@@ -25,6 +25,8 @@ type File struct {
 	Open func() (io.ReadCloser, error)
 	// Progress, if set, gets the number of statements that have run. After the last, they are stored.
 	Progress func(done, total int)
+	// Warn, if set, gets what the user should know about a file that has run.
+	Warn func(text string)
 
 	before, after []string // statements that join the file's transaction
 }
@@ -39,20 +41,25 @@ type FileResult struct {
 func RunFile(ctx context.Context, db actor.Ref, f File) (FileResult, error) {
 	o, err := outlineFile(f)
 	for attempt := 0; err == nil || hasCode(err, codeFileLost) && attempt < fileAttempts; attempt++ {
-		u := &upload{db: db, file: f, outline: o, part: filePart{File: rand.Text()}}
+		u := &upload{db: db, file: f, outline: o, part: filePart{File: rand.Text(), Dump: o.isDump()}}
 		if err = u.sendFile(ctx); err != nil {
 			u.discardFile(ctx)
 			continue
 		}
 		switch err = u.commitFile(ctx); {
 		case err == nil:
+			u.reportWarnings(ctx)
 			return u.result, nil
+		case hasCode(err, codeSQL) && o.cascades.enable():
+			err = nil
+		case hasCode(err, codeSQL) && o.isDump() && len(o.dump.created) == 0:
+			err = fmt.Errorf("%w; import the rows of the parent first, or join the files", err)
 		case !hasCode(err, codeSQL) && !hasCode(err, codeFileLost):
 			return FileResult{}, fmt.Errorf("%w; all of the file or none of it was applied, so "+
 				"check the database before you try again", err)
 		}
 	}
-	return FileResult{}, fmt.Errorf("%w; nothing was changed", err)
+	return FileResult{}, fmt.Errorf("%w; nothing was changed%s", err, o.dump.suggestImport(db, err))
 }
 
 // readStatements returns the statements of a text without BEGIN and COMMIT, since all of it is one
@@ -86,54 +93,18 @@ func readStatements(r io.Reader) iter.Seq2[sqlfile.Statement, error] {
 	}
 }
 
-// outline is the result of the first pass over a file.
-type outline struct {
-	statements int
-	rebuilds   rebuilds
-	// isDump says that the file begins as those of `wrangler d1 export` do, and only adds data.
-	// Such a file may fill a table before it creates the parent table or its unique index, which
-	// SQLite refuses even with deferred foreign keys. So it runs with them off, and the commit
-	// checks them. Other files may rely on cascades.
-	isDump bool
-}
-
-const clearsSequences = "DELETE FROM sqlite_sequence"
-
-func outlineFile(f File) (o outline, _ error) {
-	r, err := f.Open()
-	if err != nil {
-		return o, err
-	}
-	defer r.Close()
-	for s, err := range readStatements(r) {
-		if err != nil {
-			return o, err
-		}
-		if o.statements++; o.statements == 1 {
-			o.isDump = sqlfile.BeginsWith(s.SQL, "PRAGMA defer_foreign_keys = TRUE")
-		} else if o.isDump {
-			o.isDump = sqlfile.BeginsWith(s.SQL, "INSERT INTO") ||
-				sqlfile.BeginsWith(s.SQL, "CREATE|ANALYZE") || s.SQL == clearsSequences
-		}
-		o.rebuilds.noteStatement(o.statements, s.SQL)
-	}
-	return o, nil
-}
-
 // upload is one attempt to run a file.
 type upload struct {
 	db      actor.Ref
 	file    File
-	outline outline
+	outline *outline
 	part    filePart
 	size    int // of part
 	result  FileResult
 }
 
 func (u *upload) addStatements(texts ...string) {
-	for _, text := range texts {
-		u.part.Statements = append(u.part.Statements, sqlfile.Statement{SQL: text})
-	}
+	u.part.Statements = append(u.part.Statements, listStatements(texts...)...)
 }
 
 func (u *upload) sendFile(ctx context.Context) error {
@@ -142,9 +113,10 @@ func (u *upload) sendFile(ctx context.Context) error {
 		return err
 	}
 	defer r.Close()
-	if u.addStatements(u.file.before...); u.outline.isDump {
+	if u.addStatements(u.file.before...); u.outline.isDump() {
 		u.addStatements(turnsKeysOff)
 	}
+	editor := u.outline.newEditor()
 	for s, err := range readStatements(r) {
 		if err == nil && u.size >= partBytes {
 			err = u.sendPart(ctx)
@@ -152,19 +124,9 @@ func (u *upload) sendFile(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if u.outline.isDump && s.SQL == clearsSequences {
-			// The dump cannot create that table if its last AUTOINCREMENT table was dropped.
-			u.addStatements("CREATE TABLE _cf_sequence (id INTEGER PRIMARY KEY AUTOINCREMENT)",
-				"DROP TABLE _cf_sequence")
-		}
 		u.result.Statements++
-		unguarded := u.outline.rebuilds.unguarded[u.result.Statements]
-		if unguarded {
-			u.addStatements(turnsKeysOff)
-		}
-		u.part.Statements, u.size = append(u.part.Statements, s), u.size+len(s.SQL)
-		if unguarded {
-			u.addStatements(turnsKeysOn)
+		for _, s := range editor.editStatement(u.result.Statements, s) {
+			u.part.Statements, u.size = append(u.part.Statements, s), u.size+len(s.SQL)
 		}
 	}
 	if u.result.Statements != u.outline.statements {
@@ -199,4 +161,32 @@ func (u *upload) discardFile(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
 	_ = u.db.Call(ctx, "DiscardFile", u.part.File, nil) // or it ends after maxFilePause
+}
+
+const listsMissingParents = `SELECT DISTINCT k."table" FROM sqlite_schema s,
+	pragma_foreign_key_list(s.name) k WHERE s.type = 'table' AND s.rootpage > 0
+	AND k."table" COLLATE NOCASE NOT IN (SELECT name FROM sqlite_schema)`
+
+func (u *upload) reportWarnings(ctx context.Context) {
+	warn, o := u.file.Warn, u.outline
+	if warn == nil {
+		return
+	}
+	if o.cascades.enabled {
+		warn("PRAGMA foreign_keys = OFF would have left rows without their parent, so DELETE and " +
+			"UPDATE have cascaded, as on Cloudflare")
+	}
+	if o.notUTF8 != nil {
+		warn(fmt.Sprintf("line %d is the first with text that is not UTF-8; its bytes were stored "+
+			"unchanged", o.notUTF8.Line))
+	}
+	if !o.isDump() {
+		return
+	}
+	if found, err := Run(ctx, u.db, Statement{SQL: listsMissingParents}); err == nil {
+		for _, row := range found[0].Rows {
+			warn(fmt.Sprintf("foreign keys refer to the table %q, which does not exist yet; "+
+				"import it too", row[0]))
+		}
+	}
 }

@@ -65,7 +65,7 @@ func TestBadFileNamesItsLineAndChangesNothing(t *testing.T) {
 			"INSERT INTO b VALUES (?)":                               "line 2: Wrong number",
 			"INSERT INTO b VALUES (9)":                               "line 2: FOREIGN KEY",
 			"PRAGMA defer_foreign_keys=on; INSERT INTO b VALUES (9)": "row 2 of b has no parent in a",
-			"PRAGMA foreign_keys=off; DELETE FROM a":                 "row 1 of b has no parent in a",
+			"PRAGMA foreign_keys=off; DROP TABLE a":                  "row 1 of b has no parent in a",
 			"PRAGMA user_version = 3":                                "line 2: PRAGMA user_version",
 			"BEGIN; DELETE FROM a;":                                  "line 2: BEGIN has no COMMIT",
 			"BEGIN\nDELETE FROM a; COMMIT":                           "line 2: a semicolon is missing",

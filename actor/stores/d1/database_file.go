@@ -27,6 +27,8 @@ type filePart struct {
 	File       string              `json:"file"`   // random for each attempt
 	Number     int                 `json:"number"` // from 1
 	Statements []sqlfile.Statement `json:"statements"`
+	// Dump says that the file may be one of several, so that parent tables may come later.
+	Dump bool `json:"dump,omitempty"`
 }
 
 // fileRun is a file that a client is sending.
@@ -92,6 +94,9 @@ func (d *database) RunPart(ctx context.Context, p filePart) ([]Result, error) {
 		script, err := d.db.BeginScript(ctx)
 		if err != nil {
 			return nil, err
+		}
+		if p.Dump {
+			script.AllowMissingParents()
 		}
 		*f = fileRun{id: p.File, script: script, ended: make(chan struct{})}
 	}

@@ -18,6 +18,9 @@ const (
 type Statement struct {
 	SQL  string `json:"sql"`
 	Line int    `json:"line"` // on which it begins
+	// NotUTF8 is the error for the bytes in its strings that Split has rewritten as blobs. It does so
+	// only in the rows of a dump of sqlite3, which writes texts as they are stored.
+	NotUTF8 error `json:"-"`
 }
 
 // Split returns the statements of a text in UTF-8. It keeps about one statement in memory. An error
@@ -39,7 +42,11 @@ type splitter struct {
 	text  string // read, but not yet split
 	line  int    // on which text begins
 	atEnd bool
+	begun int // the number of statements of sqliteHeader that it has read
 }
+
+// sqliteHeader begins the dumps of sqlite3.
+var sqliteHeader = []string{"PRAGMA foreign_keys=OFF", "BEGIN TRANSACTION"}
 
 func (s *splitter) failAt(offset int, err error) error {
 	return fmt.Errorf("line %d: %w", s.line+CountLines(s.text[:offset]), err)
@@ -55,10 +62,21 @@ func (s *splitter) readStatement() (Statement, error) {
 	if err := s.checkStatement(b); err != nil {
 		return Statement{}, err
 	}
-	st := Statement{s.text[b.start:b.end], s.line + CountLines(s.text[:b.start])}
+	st := Statement{SQL: s.text[b.start:b.end], Line: s.line + CountLines(s.text[:b.start]),
+		NotUTF8: s.checkEncoding(b)}
 	s.line, s.text = st.Line+CountLines(st.SQL), s.text[min(b.end+1, len(s.text)):]
 	if b.hasOddSpace {
 		st.SQL = normalizeSpaces(st.SQL)
+	}
+	isDump := s.begun == len(sqliteHeader)
+	if !isDump && st.SQL == sqliteHeader[s.begun] {
+		s.begun++
+	}
+	if st.NotUTF8 != nil && isDump && BeginsWith(st.SQL, "INSERT INTO") {
+		st.SQL = castStrings(st.SQL)
+	}
+	if st.NotUTF8 != nil && (!utf8.ValidString(st.SQL) || len(st.SQL) > maxStatement) {
+		return Statement{}, st.NotUTF8
 	}
 	return st, nil
 }
@@ -85,7 +103,13 @@ func (s *splitter) checkStatement(b bounds) error {
 	case b.isUnclosed:
 		return s.failAt(b.start, errors.New("a quote or comment in this statement is never "+
 			"closed; close it, or check whether the file is truncated"))
-	case utf8.ValidString(text):
+	}
+	return nil
+}
+
+func (s *splitter) checkEncoding(b bounds) error {
+	text := s.text[b.start:b.end]
+	if utf8.ValidString(text) {
 		return nil
 	}
 	for i := 0; ; {
@@ -96,6 +120,21 @@ func (s *splitter) checkStatement(b bounds) error {
 		}
 		i += n
 	}
+}
+
+// castStrings rewrites the strings that are not UTF-8 as blobs that are cast to text.
+func castStrings(text string) string {
+	var out strings.Builder
+	for c := (&cursor{text: text}); c.at < len(text); {
+		from := c.at
+		token := c.readToken()
+		if strings.HasPrefix(token, "'") && !utf8.ValidString(token) {
+			fmt.Fprintf(&out, " CAST(X'%x' AS TEXT)", unquote(token))
+		} else {
+			out.WriteString(text[from:c.at])
+		}
+	}
+	return out.String()
 }
 
 // bounds is the place of the first statement in a text.

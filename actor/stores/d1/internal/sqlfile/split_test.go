@@ -81,3 +81,32 @@ func FuzzSplit(f *testing.F) {
 		}
 	})
 }
+
+func TestFindTargetReadsNames(t *testing.T) {
+	for text, want := range map[string]string{
+		`insert or replace into main."A""b" values (1)`:         `REPLACE a"b`,
+		"WITH x AS (SELECT 1) UPDATE OR IGNORE [T 1] SET a = 1": "UPDATE t 1",
+		"CREATE UNIQUE INDEX IF NOT EXISTS i ON `t` (a)":        "CREATE INDEX t",
+		"CREATE VIRTUAL TABLE IF NOT EXISTS 'it''s' USING fts5": "CREATE VIRTUAL TABLE it's",
+		"DROP TABLE /* a */ IF EXISTS É":                        "DROP TABLE É",
+		"WITH x AS (SELECT 1) SELECT replace(1, 2, 3)":          " ",
+	} {
+		if got := FindTarget(text); got.Verb+" "+got.Table != want {
+			t.Errorf("%s: got %+v, want %s", text, got, want)
+		}
+	}
+}
+
+func FuzzFindTarget(f *testing.F) {
+	f.Add(`INSERT INTO sqlite_schema VALUES('table','v','v',0,'CREATE VIRTUAL TABLE v USING a(b=''')`)
+	f.Add("INSERT INTO a.'b''' VALUES(-Inf, '\xe9')")
+	f.Fuzz(func(t *testing.T, text string) {
+		if got := FindTarget(text); got.Name > got.Rest || got.Rest > len(text) {
+			t.Errorf("got %+v", got)
+		}
+		if create := ReadDeclaration(text); create != "" && !BeginsWith(create, "CREATE") {
+			t.Errorf("it declares %q", create)
+		}
+		_, _, _ = SpellInfinities(text), castStrings(text), Terminate(text)
+	})
+}
