@@ -45,7 +45,9 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 			all[strings.TrimPrefix(c.CommandPath(), a.Name+" ")] = c
 		}
 		for _, sub := range c.Commands() {
-			addLeaves(sub)
+			if !sub.Hidden {
+				addLeaves(sub)
+			}
 		}
 	}
 	for _, c := range root.Commands() {

@@ -5,6 +5,7 @@ package workers_test
 import (
 	"encoding/binary"
 	"os"
+	"path/filepath"
 	"regexp"
 	"testing"
 	"unicode/utf16"
@@ -49,4 +50,54 @@ func TestD1Commands(t *testing.T) {
 		says(`"results": \[\s*{\s*"z": "z",\s*"a": \[\s*1,\s*255\s*\]`)
 	c.does("export", "RingfenceD1/shop", "--db", "shop.db")
 	c.refuses("d1", "execute", "DB", "--file", "shop.db").says("import --db")
+}
+
+func TestD1ExportComesBack(t *testing.T) {
+	slowtest.Only(t)
+	project := saveD1Example(t, "[[env.copy.d1_databases]]\nbinding = 'DB'\ndatabase_name = 'copy'")
+	alone := &cluster{t: t, project: project}
+	alone.does("d1", "migrations", "create", "DB", "-e", "copy", "add age").says("0002_add_age.sql")
+	alone.run(2, "", "d1", "time-travel", "restore", "DB", "--bookmark=1").says("rewind RingfenceD1")
+	c := startCluster(t, project, 1, true, "slow")
+	c.does("d1", "export", "DB", "--output", "shop.sql").says("0 tables")
+	c.does("d1", "migrations", "apply", "DB")
+	c.does("d1", "export", "DB", "-y", "--output", "shop.sql", "--json").says(`"rows": 3`)
+	c.refuses("d1", "export", "DB", "--table", "user", "--output", "shop.sql").
+		says(`no table "user".*shop.sql was not written`)
+	c.does("d1", "export", "DB", "--output", "-", "--no-schema", "--table", "users",
+		"d1_migrations").says("0002_add_age.sql", `VALUES\(1,'Ada'\);`, "COMMIT;\n$")
+	if left, _ := filepath.Glob(filepath.Join(project, ".shop.sql*")); left != nil {
+		t.Errorf("the export has left %v", left)
+	}
+	c.does("d1", "execute", "DB", "-e", "copy", "--file", "shop.sql").says("RingfenceD1/copy")
+	c.does("d1", "migrations", "list", "DB", "-e", "copy").says("No migrations")
+}
+
+func TestD1ExportHasOneStateWhileAWorkerWrites(t *testing.T) {
+	slowtest.Only(t)
+	project := saveD1Example(t, "")
+	save(t, project, files{"index.js": `export default { async fetch(_, { DB }) {
+		await DB.exec("UPDATE first SET n = n + 1; UPDATE last SET n = n + 1")
+		return new Response("ok") } }`,
+		"seed.sql": `CREATE TABLE first AS SELECT 0 n; CREATE TABLE filler AS WITH RECURSIVE i(i) AS
+			(SELECT 1 UNION ALL SELECT i + 1 FROM i LIMIT 20) SELECT zeroblob(1e6) FROM i;
+			CREATE TABLE last AS SELECT 0 n`})
+	c := startCluster(t, project, 1, true, "slow")
+	c.does("d1", "execute", "DB", "--file", "seed.sql")
+	c.does("deploy")
+	c.answers("", "/", "ok")
+	export := program(t, project, append([]string{"d1", "export", "DB", "--table", "first", "last",
+		"--output", "shop.sql"}, c.flags...)...)
+	ended := make(chan error, 1)
+	go func() { ended <- export.Run() }()
+	for len(ended) == 0 {
+		c.answers("", "/", "ok")
+	}
+	check(t, <-ended)
+	text, err := os.ReadFile(filepath.Join(project, "shop.sql"))
+	check(t, err)
+	n := regexp.MustCompile(`VALUES\(\d+`).FindAllString(string(text), -1)
+	if len(n) != 2 || n[0] != n[1] {
+		t.Errorf("got %s", text)
+	}
 }

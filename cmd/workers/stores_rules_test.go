@@ -71,6 +71,9 @@ func TestOnlyWorkersAndAdminsCallStores(t *testing.T) {
 	client.refuses("kv", "key", "get", "n", "--binding", "KV").says("role admin")
 	client.refuses("d1", "execute", "DB", "--command", "DELETE FROM t").says("role admin")
 	client.refuses("r2", "object", "delete", "files/n").says("role admin")
+	client.refuses("d1", "export", "DB", "--output", "-").says("role")
+	reader := &cluster{t: t, project: c.project, flags: flagsOf("reader")}
+	reader.does("d1", "export", "DB", "--output", "-").says("INSERT INTO")
 	c.does("kv", "key", "get", "n", "--binding", "KV").says("^2")
 	c.refuses("kv", "key", "get", "n", "--binding", "kv").says("cannot find kv .*; use KV")
 

@@ -106,6 +106,9 @@ func readDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object str
 	}
 }
 
+// ErrNoDatabase says that an object has never stored a table.
+var ErrNoDatabase = errors.New("no database")
+
 // ExportDatabase writes the database of an object to a new file.
 func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, path string,
 	fromCopies bool) (err error) {
@@ -129,7 +132,7 @@ func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, 
 		}
 		size := f.Size()
 		if size == 0 {
-			return fmt.Errorf("object %s has no database", object)
+			return fmt.Errorf("object %s has %w", object, ErrNoDatabase)
 		}
 		if _, err := out.Seek(0, io.SeekStart); err != nil {
 			return err

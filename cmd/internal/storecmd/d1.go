@@ -13,9 +13,21 @@ import (
 )
 
 func newD1Command(a *shell.App) *cobra.Command {
-	return newCommandGroup("d1", "Run SQL and migrations on a D1 database", newD1ExecuteCommand(a),
-		newCommandGroup("migrations", "List or apply the migrations of a D1 database",
-			newMigrationsListCommand(a), newMigrationsApplyCommand(a)))
+	return newCommandGroup("d1", "Run SQL and migrations on a D1 database, or export it",
+		newD1ExecuteCommand(a), newD1ExportCommand(a), newTimeTravelCommand(a),
+		newCommandGroup("migrations", "Create, list or apply the migrations of a D1 database",
+			newMigrationsListCommand(a), newMigrationsApplyCommand(a), newMigrationsCreateCommand(a)))
+}
+
+// newTimeTravelCommand returns a command that only names the one to use instead.
+func newTimeTravelCommand(a *shell.App) *cobra.Command {
+	return &cobra.Command{Use: "time-travel", Hidden: true, DisableFlagParsing: true,
+		RunE: func(c *cobra.Command, _ []string) error {
+			return shell.Usagef(c, "Time Travel is called rewind here: use `%[1]s rewind %[2]s/KEY "+
+				"--at WHEN`; `%[1]s objects %[2]s` lists the keys, and `%[1]s backup list` the "+
+				"restore points", a.Name, binding.ClassD1)
+		},
+		Long: "Use \"rewind\" to roll a D1 database back to a restore point."}
 }
 
 func newD1ExecuteCommand(a *shell.App) *cobra.Command {
@@ -73,6 +85,7 @@ A file may have any size. If a statement fails, nothing is changed.`,
 func trackSQLFile(a *shell.App, path, name string) (_ d1.File, stop func()) {
 	steps := a.ShowSteps("checking " + name)
 	return d1.File{
+		Warn: func(text string) { steps.Say("Warning: %s: %s", name, text) },
 		Open: func() (io.ReadCloser, error) { return openText(path) },
 		Progress: func(done, total int) {
 			if done < total {

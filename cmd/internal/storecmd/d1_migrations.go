@@ -35,7 +35,8 @@ func findMigrations(ctx context.Context, cl *client.Client,
 	pattern := cmp.Or(db.MigrationsPattern, "*.sql")
 	entries, err := os.ReadDir(db.MigrationsDir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %s does not exist; create it, or set migrations_dir",
+		return nil, fmt.Errorf("%w: %s does not exist; run `d1 migrations create`, or set "+
+			"migrations_dir",
 			errNoMigrations, cli.Shown(db.MigrationsDir))
 	}
 	names, failed := doublestar.Glob(os.DirFS(db.MigrationsDir), pattern, doublestar.WithFilesOnly(),

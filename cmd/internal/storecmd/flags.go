@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -17,12 +18,21 @@ type target struct {
 	JSON    bool
 	// Dial connects to the cluster. The caller must call done.
 	Dial func() (ctx context.Context, cl *client.Client, done func(), err error)
+
+	cluster *shell.ClientFlags
+}
+
+// newAsker returns a client for the operators' requests, on a connection from Dial.
+func (t *target) newAsker(cl *client.Client) *shell.Asker {
+	return &shell.Asker{Client: ops.New(cl, t.cluster.Servers, t.cluster.Timeout), Conn: cl,
+		Servers: t.cluster.Servers}
 }
 
 func addTarget(c *cobra.Command) *target {
 	var f target
 	var cluster shell.ClientFlags
 	cluster.AddServers(c)
+	f.cluster = &cluster
 	c.Flags().DurationVar(&cluster.Timeout, "timeout", shell.WorkerTime,
 		"how long each request may take; the whole command may take longer")
 	shell.AddProjectFlags(c, &f.Project)
