@@ -2,6 +2,7 @@ package kv
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -24,9 +25,10 @@ const (
 	minBulkExpiration = 1_500_000_000
 	maxWarnings       = 10
 	itemExample       = `{"key": "a", "value": "b"}`
+	keyExample        = `"a" or {"name": "a"}`
 )
 
-// BulkReader reads a file for `wrangler kv bulk put`, with one item in memory at a time.
+// BulkReader reads a file for `wrangler kv bulk`, with one item in memory at a time.
 type BulkReader struct {
 	// Warnings name the first unknown fields, which are ignored as in Wrangler.
 	Warnings []string
@@ -46,15 +48,25 @@ func NewBulkReader(text io.Reader) *BulkReader {
 // ReadEntries yields entries that Put accepts. An error names its line, and ends the loop.
 func (r *BulkReader) ReadEntries() iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		if err := r.readArray(yield); err != nil {
+		if err := r.readArray(itemExample, parseItem, yield); err != nil {
 			yield(Entry{}, err)
 		}
 	}
 }
 
-func (r *BulkReader) readArray(yield func(Entry, error) bool) error {
+// ReadKeys is ReadEntries for a list of names, of listed keys or of entries. It sets only Key.
+func (r *BulkReader) ReadKeys() iter.Seq2[Entry, error] {
+	return func(yield func(Entry, error) bool) {
+		if err := r.readArray(`"a", "b"`, parseKey, yield); err != nil {
+			yield(Entry{}, err)
+		}
+	}
+}
+
+func (r *BulkReader) readArray(example string, parse func([]byte) (Entry, []string, error),
+	yield func(Entry, error) bool) error {
 	if token, _ := r.decoder.Token(); token != json.Delim('[') {
-		return r.locateError(errors.New("want a JSON array, such as [" + itemExample + "]"))
+		return r.locateError(errors.New("want a JSON array, such as [" + example + "]"))
 	}
 	for number := 1; r.decoder.More(); number++ {
 		r.source.itemBytes = 0
@@ -62,7 +74,11 @@ func (r *BulkReader) readArray(yield func(Entry, error) bool) error {
 		if err := r.decoder.Decode(&item); err != nil {
 			return r.locateError(err)
 		}
-		e, unknown, err := parseItem(item)
+		if !utf8.Valid(item) {
+			return fmt.Errorf("line %d, item %d: the text is not UTF-8; save the file as UTF-8",
+				r.findLine(item), number)
+		}
+		e, unknown, err := parse(item)
 		if refusal, ok := errors.AsType[*actor.Error](err); ok {
 			err = errors.New(refusal.Message) // without the name, which is for programs
 		}
@@ -119,9 +135,6 @@ func (r *BulkReader) locateError(err error) error {
 
 // parseItem returns an item's entry, and the names of its unknown fields.
 func parseItem(item []byte) (e Entry, unknown []string, err error) {
-	if !utf8.Valid(item) {
-		return e, nil, errors.New("the text is not UTF-8; save the file as UTF-8")
-	}
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(item, &fields) != nil {
 		return e, nil, errors.New("want an object, such as " + itemExample)
@@ -159,6 +172,23 @@ func parseItem(item []byte) (e Entry, unknown []string, err error) {
 		return e, nil, refuseExpiration(e.Expiration)
 	}
 	return e, slices.Sorted(maps.Keys(fields)), e.Check()
+}
+
+// parseKey returns an entry with only the key that an item names.
+func parseKey(item []byte) (e Entry, _ []string, err error) {
+	var named struct{ Name, Key *string }
+	into := any(&named)
+	if item[0] == '"' {
+		into = &named.Name
+	}
+	switch err := json.Unmarshal(item, into); {
+	case err != nil || named.Name == nil && named.Key == nil:
+		return e, nil, errors.New("want a key, such as " + keyExample)
+	case named.Name != nil && named.Key != nil && *named.Name != *named.Key:
+		return e, nil, errors.New(`"name" and "key" differ; remove one of them`)
+	}
+	e.Key = *cmp.Or(named.Name, named.Key)
+	return e, nil, checkKeys(e.Key)
 }
 
 // jsonEscape matches a surrogate pair, or any other escape in valid JSON.

@@ -92,3 +92,24 @@ func TestEscapesInMetadataDoNotCountTowardItsLimit(t *testing.T) {
 	expect(t, all[0].Metadata,
 		`["`+strings.Repeat("日😀</", 100)+`",`+strings.ReplaceAll(kept, " ", "")+`]`)
 }
+
+func TestListOfKeysNamesEachKeyOnce(t *testing.T) {
+	for text, want := range map[string]string{
+		`["a", {"name": "b", "metadata": 1}, {"key": "c", "value": ""}]`: "abc",
+		`["a", null]`:                 "aline 1, item 2: want a key",
+		`[{"name": 1}]`:               "line 1, item 1: want a key",
+		`[{"name": "a", "key": "b"}]`: `line 1, item 1: "name" and "key" differ`,
+		`[""]`:                        "line 1, item 1: Key names must not be empty",
+		"[\"\xe9\"]":                  "line 1, item 1: the text is not UTF-8",
+	} {
+		got := ""
+		for e, err := range NewBulkReader(strings.NewReader(text)).ReadKeys() {
+			if got += e.Key; err != nil {
+				got += err.Error()
+			}
+		}
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
