@@ -6,6 +6,9 @@ import (
 	"crypto/md5"
 	"encoding/hex"
 	"io"
+	"iter"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -31,13 +34,21 @@ func (c Client) openBlob(id string) actor.Ref {
 
 // Put stores a file with the key and metadata of f. It holds one piece in memory at a time.
 func (c Client) Put(ctx context.Context, f File, body io.Reader) (stored File, err error) {
+	return c.PutCopy(ctx, f, "", body)
+}
+
+// PutCopy is Put for the copy of a file whose body had the MD5 sum, in hexadecimal. If body has
+// that sum too, the file keeps the ETag and the checksums of f, which programs may have stored.
+func (c Client) PutCopy(ctx context.Context, f File, sum string,
+	body io.Reader) (stored File, err error) {
 	if err := f.checkLimits(); err != nil {
 		return stored, err
 	}
 	q, digest := putRequest{File: f}, md5.New()
 	if err = c.writeBody(ctx, &q, io.TeeReader(body, digest)); err == nil {
-		q.File.ETag = hex.EncodeToString(digest.Sum(nil))
-		q.File.Checksums = map[string]string{"md5": q.File.ETag}
+		if got := hex.EncodeToString(digest.Sum(nil)); got != sum || f.ETag == "" {
+			q.File.ETag, q.File.Checksums = got, map[string]string{"md5": got}
+		}
 		err = stores.Change(ctx, c.openBucket(), "Put", q, &stored)
 	}
 	if err != nil && len(q.File.Blobs) > 0 {
@@ -85,6 +96,41 @@ func (c Client) writeBody(ctx context.Context, q *putRequest, body io.Reader) er
 func (c Client) Get(ctx context.Context, key string) (found *Found, err error) {
 	err = stores.Read(ctx, c.openBucket(), "Get", getRequest{Key: key}, &found)
 	return found, err
+}
+
+// Head returns a file's description, or nil if there is none.
+func (c Client) Head(ctx context.Context, key string) (f *File, err error) {
+	err = stores.Read(ctx, c.openBucket(), "Head", key, &f)
+	return f, err
+}
+
+// List yields the files whose keys begin with prefix, with their metadata, in the order of the
+// keys' bytes. Keys in which a delimiter follows the prefix are grouped: each group is yielded
+// once, as a File without a Version whose Key ends with the delimiter. An error ends the loop.
+func (c Client) List(ctx context.Context, prefix, delimiter string) iter.Seq2[File, error] {
+	return func(yield func(File, error) bool) {
+		q := listRequest{Prefix: prefix, Delimiter: delimiter, Limit: maxList, HTTP: true,
+			Custom: true}
+		for {
+			var p page
+			if err := stores.Read(ctx, c.openBucket(), "List", q, &p); err != nil {
+				yield(File{}, err)
+				return
+			}
+			for _, folder := range p.Folders {
+				p.Files = append(p.Files, File{Key: folder})
+			}
+			slices.SortFunc(p.Files, func(a, b File) int { return strings.Compare(a.Key, b.Key) })
+			for _, f := range p.Files {
+				if !yield(f, nil) {
+					return
+				}
+			}
+			if q.Cursor = p.Cursor; q.Cursor == "" {
+				return
+			}
+		}
+	}
 }
 
 // Copy writes a file's body to w.
