@@ -15,7 +15,8 @@ func newKVCommand(a *shell.App) *cobra.Command {
 	return newCommandGroup("kv", "Read and write a Worker's KV namespaces",
 		newCommandGroup("key", "Read and write single keys", newKVGetCommand(a), newKVPutCommand(a),
 			newKVDeleteCommand(a), newKVListCommand(a)),
-		newCommandGroup("bulk", "Write many keys", newKVBulkPutCommand(a)))
+		newCommandGroup("bulk", "Dump, write, read or delete many keys", newKVBulkPutCommand(a),
+			newKVBulkDumpCommand(a), newKVBulkGetCommand(a), newKVBulkDeleteCommand(a)))
 }
 
 // kvTarget has the flags that select a namespace.
@@ -24,6 +25,7 @@ type kvTarget struct {
 	a           *shell.App
 	command     *cobra.Command
 	binding, id string
+	reader      kvReader // set by useNamespace
 }
 
 func addKVTarget(a *shell.App, c *cobra.Command) *kvTarget {
@@ -54,7 +56,12 @@ func (t *kvTarget) useNamespace(action string, use func(context.Context, actor.R
 		return err
 	}
 	defer done()
-	if err := use(ctx, cl.Object(binding.ClassKV, key)); err != nil {
+	namespace := cl.Object(binding.ClassKV, key)
+	t.reader = calledKV{namespace}
+	if records := t.openRecords(cl); records != nil {
+		t.reader = storedKV{records, namespace.ID()}
+	}
+	if err := use(ctx, namespace); err != nil {
 		return fmt.Errorf("cannot %s: %w", action, err)
 	}
 	return nil

@@ -1,7 +1,6 @@
 package storecmd
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,14 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/kv"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
 func newKVGetCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{Use: "get KEY", Short: "Print a key's value", Args: shell.Exactly(1),
+		Long: `Print a key's value. A pipe or a file gets its exact bytes. On a terminal,
+control characters are escaped.`,
 		Example: "  " + a.Name + " kv key get theme --binding SETTINGS"}
 	t := addKVTarget(a, c)
 	asText := c.Flags().Bool("text", false, "print the value as a line of text, not as raw bytes")
@@ -28,8 +27,7 @@ func newKVGetCommand(a *shell.App) *cobra.Command {
 			return shell.Usagef(c, "give either --text or --json")
 		}
 		return t.useNamespace("read the key", func(ctx context.Context, namespace actor.Ref) error {
-			var entries []*kv.Entry
-			err := stores.Read(ctx, namespace, "Get", args, &entries)
+			entries, err := t.reader.readKeys(ctx, args)
 			switch {
 			case err != nil:
 			case entries[0] == nil:
@@ -41,7 +39,7 @@ func newKVGetCommand(a *shell.App) *cobra.Command {
 				_, err = fmt.Fprintln(a.Out, strings.ToValidUTF8(string(entries[0].Value),
 					"\uFFFD"))
 			default:
-				_, err = cli.Unfiltered(a.Out).Write(entries[0].Value)
+				_, err = openRawOutput(a).Write(entries[0].Value)
 			}
 			return err
 		})
@@ -70,8 +68,8 @@ func newKVListCommand(a *shell.App) *cobra.Command {
 	t := addKVTarget(a, c)
 	prefix := c.Flags().String("prefix", "", "list only the keys that begin with this `text`")
 	c.RunE = func(*cobra.Command, []string) error {
-		return t.useNamespace("list the keys", func(ctx context.Context, namespace actor.Ref) error {
-			return writeKVKeys(ctx, a.Out, namespace, kv.Query{Prefix: *prefix})
+		return t.useNamespace("list the keys", func(ctx context.Context, _ actor.Ref) error {
+			return writeKVKeys(ctx, a.Out, t.reader, *prefix)
 		})
 	}
 	return c
@@ -83,30 +81,11 @@ type listedKVKey struct {
 	Metadata   json.RawMessage `json:"metadata,omitempty"`
 }
 
-// writeKVKeys prints one JSON array as Wrangler does, with a page in memory at a time.
-func writeKVKeys(ctx context.Context, out io.Writer, namespace actor.Ref, q kv.Query) error {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetIndent("  ", "  ")
-	encoder.SetEscapeHTML(false)
-	for separator, end := "[\n  ", "[]\n"; ; {
-		var page kv.Page
-		if err := stores.Read(ctx, namespace, "List", q, &page); err != nil {
-			return err
-		}
-		for _, k := range page.Keys {
-			text.WriteString(separator)
-			if err := encoder.Encode(listedKVKey{k.Name, k.Expiration, []byte(k.Metadata)}); err != nil {
-				return err
-			}
-			text.Truncate(text.Len() - len("\n"))
-			separator, end = ",\n  ", "\n]\n"
-		}
-		if q.Cursor = page.Cursor; q.Cursor == "" {
-			text.WriteString(end)
-		}
-		if _, err := text.WriteTo(out); err != nil || q.Cursor == "" {
-			return err
-		}
-	}
+// writeKVKeys prints one JSON array as Wrangler does.
+func writeKVKeys(ctx context.Context, out io.Writer, r kvReader, prefix string) error {
+	list := newJSONList(out, "[]")
+	err := r.visitKeys(ctx, prefix, func(k kv.Key) error {
+		return list.addIndented(listedKVKey{k.Name, k.Expiration, []byte(k.Metadata)})
+	})
+	return list.finish(err)
 }
