@@ -67,6 +67,7 @@ func (d *database) Page(ctx context.Context, name string) ([]byte, bool, error) 
 		p.pages[string(page.Name)] = page.Value
 	}
 	if d.parts = append(d.parts, p); len(d.parts) > databaseParts {
+		d.parts[0] = databasePart{} // or the array would keep its pages
 		d.parts = d.parts[1:]
 	}
 	v, ok := p.pages[name]
