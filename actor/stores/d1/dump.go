@@ -88,13 +88,15 @@ func (e *editor) adaptDump(number int, s sqlfile.Statement) []sqlfile.Statement 
 	switch owner := d.shadows[t.Table]; {
 	case e.early[number]:
 		return nil
-	case d.hasSchema && sqlfile.BeginsWith(s.SQL, "PRAGMA writable_schema"):
+	case (d.hasSchema || e.isDump()) && sqlfile.BeginsWith(s.SQL, "PRAGMA writable_schema"):
 		e.isUnlocked = sqlfile.BeginsWith(s.SQL, "PRAGMA writable_schema = ON|1|TRUE")
 		return nil
 	case e.isUnlocked && t.Verb == "INSERT" && d.hasShadows(t.Table):
 		return nil // iterdump writes these rows twice, and would index them twice
 	case t.Table == sequences:
 		return e.adaptSequences(s, t)
+	case t.Verb == "CREATE TABLE" && (t.Table == "sqlite_stat1" || t.Table == "sqlite_stat4"):
+		s.SQL = "ANALYZE sqlite_schema" // which creates them
 	case d.created[owner].declared && t.Verb == "CREATE TABLE":
 		s.SQL = "CREATE TABLE IF NOT EXISTS " + s.SQL[t.Name:]
 		return append(e.createEarly(owner, number), s) // VACUUM puts it after its shadow tables

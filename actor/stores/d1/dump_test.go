@@ -158,3 +158,18 @@ func TestDumpMayUseATableBeforeItCreatesIt(t *testing.T) {
 		db.expect("INSERT INTO v VALUES (2); SELECT * FROM v", "[[1] [2]]")
 	})
 }
+
+func TestFileMayNameTheTablesOfSQLite(t *testing.T) {
+	for _, text := range []string{
+		sqliteHeader + "PRAGMA writable_schema=ON; DELETE FROM sqlite_sequence; COMMIT;",
+		// The output of .schema.
+		`CREATE TABLE sqlite_sequence(name,seq); CREATE TABLE sqlite_stat1(tbl,idx,stat);
+		CREATE VIRTUAL TABLE s USING fts5(body) /* s(body) */;
+		CREATE TABLE IF NOT EXISTS 's_data'(id INTEGER PRIMARY KEY, block BLOB);`,
+	} {
+		withEmptyDatabase(t, func(db testDB) {
+			db.expectFile(text, "")
+			db.expect("SELECT * FROM sqlite_sequence; PRAGMA integrity_check", "[[ok]]")
+		})
+	}
+}
