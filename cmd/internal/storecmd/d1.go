@@ -21,13 +21,13 @@ func newD1Command(a *shell.App) *cobra.Command {
 
 // newTimeTravelCommand returns a command that only names the one to use instead.
 func newTimeTravelCommand(a *shell.App) *cobra.Command {
-	return &cobra.Command{Use: "time-travel", Hidden: true, DisableFlagParsing: true,
+	remedy := fmt.Sprintf("use `%[1]s rewind %[2]s/KEY --at WHEN`; `%[1]s objects %[2]s` lists the "+
+		"keys, and `%[1]s backup list URL` the restore points", a.Name, binding.ClassD1)
+	return &cobra.Command{Use: "time-travel", Long: "Instead of Time Travel, " + remedy + ".",
+		Hidden: true, FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 		RunE: func(c *cobra.Command, _ []string) error {
-			return shell.Usagef(c, "Time Travel is called rewind here: use `%[1]s rewind %[2]s/KEY "+
-				"--at WHEN`; `%[1]s objects %[2]s` lists the keys, and `%[1]s backup list` the "+
-				"restore points", a.Name, binding.ClassD1)
-		},
-		Long: "Use \"rewind\" to roll a D1 database back to a restore point."}
+			return shell.Usagef(c, "Time Travel is not supported; %s", remedy)
+		}}
 }
 
 func newD1ExecuteCommand(a *shell.App) *cobra.Command {

@@ -1,6 +1,7 @@
 package storecmd
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -115,7 +116,7 @@ func (x *d1Export) writeSQL(ctx context.Context, out io.Writer, dir string) (err
 	defer os.Remove(path)
 	err = objectcmd.ExportDatabase(ctx, x.a, x.cluster, x.object, path, false)
 	if err != nil && !errors.Is(err, objectcmd.ErrNoDatabase) {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	if x.output != "-" || !shell.IsTerminal(os.Stdout) { // progress would be mixed with the SQL
 		steps := x.a.ShowSteps("writing SQL")
