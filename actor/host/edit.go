@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -43,6 +44,9 @@ type edit struct {
 	plan    contents.Plan
 	submits bool // reviseBatch has returned the plan
 	outcome Outcome
+
+	resets   bool // see planReset
+	hasReset atomic.Bool
 }
 
 // evictPause is the time between two attempts to evict an active object.
@@ -78,8 +82,8 @@ func (h *Host) book(s ring.ShardID, id actor.ID) (*ownedShard, *ticket.Book, *ac
 }
 
 // Change makes a change if its ticket is valid. It may be repeated with the same ticket. It waits
-// for the object to become idle. After an error other than a refusal of the content, the change may
-// have taken effect.
+// for the object to become idle, but a deletion may reset it. After an error other than a refusal
+// of the content, the change may have taken effect.
 func (h *Host) Change(ctx context.Context, s ring.ShardID, id actor.ID,
 	c *Change) (Outcome, *actor.Error) {
 	sh, book, err := h.book(s, id)
@@ -101,8 +105,8 @@ func (h *Host) Change(ctx context.Context, s ring.ShardID, id actor.ID,
 	}
 }
 
-// Delete removes all data of an object, including its alarm and its idempotency keys. The object
-// must be idle, or become so before ctx ends. A sender that may retry needs Change.
+// Delete removes all data of an object, including its alarm and its idempotency keys. It resets
+// an object whose events do not end in time. A sender that may retry needs Change.
 func (h *Host) Delete(ctx context.Context, s ring.ShardID, id actor.ID) *actor.Error {
 	return h.changeNow(ctx, s, id, Change{Delete: true})
 }
@@ -143,13 +147,16 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 			e.book.Use(id, e.Ticket)
 		}
 	}
+	cancelReset := e.planReset(s, id, left)
 	done := s.deliverChore(c, c.weight())
 	expired := time.NewTimer(left)
 	defer expired.Stop()
 	for {
 		select {
 		case res := <-done:
-			if res.Err != nil {
+			if cancelReset(); res.Err != nil && res.Err.Reset && e.hasReset.Load() {
+				return "", overloaded(id, textInUse) // the reset has hit the chore, so try again
+			} else if res.Err != nil {
 				return "", res.Err
 			}
 			if e.Delete && e.outcome == Done { // an imported run must not inherit the failure
@@ -227,7 +234,9 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 	r.s.mu.Lock()
 	firing := r.s.firing[r.Object] != nil || len(r.s.work.running[r.Object]) > 0
 	r.s.mu.Unlock()
-	if active && (e.Delete || e.Pause && firing) {
+	if active && e.Delete && e.mayRetire(r) {
+		return nil, errRetire
+	} else if active && (e.Delete || e.Pause && firing) {
 		return nil, overloaded(r.Object, textInUse)
 	}
 	ws, err := r.planContents(func(o *contents.Object) (_ []shard.Write, err error) {

@@ -233,3 +233,40 @@ func TestReadAtTheEndOfTheLease(t *testing.T) {
 		w.send("k", "Read", nil).fails(actor.ErrNotOwner, actor.DidNotRun)
 	}, actor.AllowStaleReplies())
 }
+
+func TestDeletionResetsAnObjectWhoseEventDoesNotEnd(t *testing.T) {
+	inAlarms(t, Options{}, func(w *alarmTest) {
+		end := make(chan struct{})
+		defer close(end)
+		w.hooks.do["wait"] = func(context.Context, *probe) (string, error) { <-end; return "", nil }
+		w.send("k", "Add", int64(5)).want(int64(5))
+		busy := w.send("k", "Do", "wait")
+		ticket, _ := w.h.Ticket(fakeShard, probeK, patientLife)
+		w.repeat(Change{Delete: true, Ticket: ticket}, Done)
+		busy.fails(actor.ErrAborted, actor.Ran)
+		w.send("k", "Add", int64(1)).want(int64(1))
+	})
+}
+
+func TestDeletionGoesBeforeTheNextCallOfABusyObject(t *testing.T) {
+	inAlarms(t, Options{}, func(w *alarmTest) {
+		w.hooks.do["work"] = func(context.Context, *probe) (string, error) {
+			time.Sleep(100 * time.Millisecond)
+			return "", nil
+		}
+		w.send("k", "Add", int64(5)).want(int64(5))
+		var calls []*pendingCall
+		for range 50 {
+			calls = append(calls, w.send("k", "Do", "work"))
+			if len(calls) == 3 {
+				go w.change(Change{Delete: true}, Done)
+				w.wait()
+			}
+		}
+		time.Sleep(time.Minute)
+		for _, c := range calls {
+			c.want("")
+		}
+		w.send("k", "Add", int64(1)).want(int64(1))
+	})
+}

@@ -36,7 +36,9 @@ func (s *ownedShard) deliverChore(c *chore, bytes int) <-chan *Result {
 
 func (c *chore) execute(r *run) ending {
 	var err error
-	if c.writes, err = c.plan(r); err != nil {
+	if c.writes, err = c.plan(r); err == errRetire {
+		return retired
+	} else if err != nil {
 		return r.fail(skipped, notRun(err))
 	}
 	// Only imports and rewinds store data in a chore. All others must go on when space is short.

@@ -78,7 +78,7 @@ const (
 	skipped                         // the code did not begin
 	constructorFailed               // the constructor failed or aborted
 	resetting                       // a panic, an Abort, or writes that could not be submitted
-	retired                         // the object has expired: the event needs a new activation
+	retired                         // the event needs a new activation, for an expiry or a deletion
 )
 
 func (r *run) fail(e ending, err *actor.Error) ending {

@@ -127,11 +127,9 @@ func (w *Rewinding) Settle(ctx context.Context, limit time.Duration) error {
 			break
 		}
 		if time.Since(began) >= limit {
-			f := &fatal{err: &actor.Error{Code: actor.CodeAborted, Outcome: actor.Ran, Remote: true,
-				Reset: true, Object: w.id, Message: "the object was reset for a rewind: its " +
-					"event did not end within " + limit.String()}}
-			instanceOf(a).broken.CompareAndSwap(nil, f)
-			instanceOf(a).interrupt(f)
+			instanceOf(a).reset(&actor.Error{Code: actor.CodeAborted, Outcome: actor.Ran,
+				Remote: true, Reset: true, Object: w.id, Message: "the object was reset for a " +
+					"rewind: its event did not end within " + limit.String()})
 			break
 		}
 		if sleep.For(ctx, evictPause) != nil {

@@ -23,8 +23,9 @@ func NewDelete(a *shell.App) *cobra.Command {
 		Use:   "delete CLASS/KEY | CLASS --all",
 		Short: "Delete an object, or all objects of a removed class",
 		Long: `Delete all of an object's data: its storage, alarm, schedules, expiry, index
-entries, pending outgoing messages and idempotency keys. The object must become
-idle within --timeout. Deleting an R2 bucket also deletes its blobs.
+entries, pending outgoing messages and idempotency keys. An object whose events
+do not end within a few seconds is reset. Deleting an R2 bucket also deletes its
+blobs.
 
 --all deletes every object of a class that you have removed. It fails while any
 node still serves the class.
