@@ -63,6 +63,8 @@ func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Reques
 		return out, err
 	default:
 		out.Failure = r.in.described(err)
+		iso := r.in.iso
+		out.IsCrowded = errors.Is(err, context.Cause(iso.life)) && iso.culprit.Load() == nil
 	}
 	return out, nil
 }

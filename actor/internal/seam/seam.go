@@ -7,6 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/tracing"
+	"github.com/ringfence/ringfence/ring"
 )
 
 // SQL is the object's storage, with what a database must know of events.
@@ -58,6 +59,12 @@ type Place interface {
 	IsGranted() bool
 	// Release frees the place, or withdraws the request.
 	Release()
+}
+
+// Formats tells a store which records it may write.
+type Formats interface {
+	// CheckFormat returns nil if every member of the cluster reads a format.
+	CheckFormat(ring.Format) error
 }
 
 // SoonKey is a key in the context of State.Schedule. With any value it says that the time is no

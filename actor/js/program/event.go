@@ -62,4 +62,6 @@ type Outcome struct {
 	Failure   error
 	Decisions map[int]Decision // by the index of the message
 	NoRetry   bool             // the handler has called controller.noRetry
+	// IsCrowded says that Failure is the end of an isolate in which no instance stood out.
+	IsCrowded bool
 }

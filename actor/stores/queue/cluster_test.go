@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/trigger"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
@@ -51,5 +52,43 @@ func TestBusyQueuesLetTheirNodeStopWithoutARepeatedBatch(t *testing.T) {
 				t.Errorf("the queue %s still has %d messages", b.Target, left.Count)
 			}
 		}
+	})
+}
+
+func TestAConcurrentQueueMovesWithoutARepeatedBatchAndCanBeDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.deploy(`"max_concurrency": 10`)
+		c := nodetest.Start(t, 3, NewClass(r.process))
+		jobs := c.Client().Object(binding.ClassQueue, "jobs")
+		for i := range 1000 {
+			body := fmt.Sprint(11+i%7, "s ", i)
+			check(t, stores.Change(t.Context(), jobs, "Send", post(body), nil))
+		}
+		<-time.After(20 * time.Second)
+		c.Move(binding.ClassQueue, "jobs")
+		<-time.After(time.Minute)
+		r.change(func() {
+			if len(r.begun) != len(r.done)+10 || r.peak != 10 {
+				t.Errorf("%d batches have begun, and %d ended", len(r.begun), len(r.done))
+			}
+		})
+
+		began := time.Now()
+		operator := ops.New(c.Client(), []string{c.Node(0).Addr()}, 30*time.Second)
+		check(t, operator.Delete(t.Context(), ops.DeleteRequest{Object: "RingfenceQueue/jobs"}))
+		if time.Since(began) > 2*time.Second {
+			t.Errorf("the deletion has taken %v", time.Since(began))
+		}
+		r.change(func() { r.begun = nil })
+		check(t, stores.Change(t.Context(), jobs, "Send", post("new"), nil))
+		<-time.After(time.Minute)
+		var left program.Backlog
+		check(t, jobs.Call(t.Context(), "Measure", nil, &left))
+		r.change(func() {
+			if !slices.Equal(r.begun, []string{"new"}) || left.Count != 0 || r.running != 0 {
+				t.Errorf("after the deletion, %q have begun, and %d are left", r.begun, left.Count)
+			}
+		})
 	})
 }

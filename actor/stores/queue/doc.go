@@ -1,5 +1,9 @@
 // Package queue has the class RingfenceQueue. Each object stores the messages of one queue
-// (records.go), and delivers them in batches to the Worker that consumes it (deliver.go).
+// (records.go), and delivers them to the Worker that consumes it.
+//
+// One schedule (deliver.go) runs a round of overlapping batches (round.go), and stores what has
+// become of their messages (settle.go). consumer.go has the decisions, and operate.go and aside.go
+// the methods for operators.
 //
 // Not for applications.
 package queue

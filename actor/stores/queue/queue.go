@@ -18,13 +18,15 @@ import (
 )
 
 const (
-	maxMessages      = 100_000
+	// MaxBacklogBytes bounds the bodies of a queue's messages, plus recordBytes for each.
+	MaxBacklogBytes = 25_000_000_000
+	recordBytes     = 200
+
 	maxMessageBytes  = 128_000
 	maxBatch         = 100
 	maxSendBytes     = 288_000
 	maxDeliveryBytes = 4 << 20 // so that the dead letters of a batch fit into one write
 	maxDelay         = 24 * time.Hour
-	maxInterruptions = 10
 )
 
 // idleTime exceeds the longest backoff of a schedule. Otherwise a stuck queue would leave memory,
@@ -37,12 +39,12 @@ func NewClass(p *trigger.Process) actor.Class {
 		q = &queue{process: p, state: s, ledger: stores.NewLedger(s.Storage()),
 			records: records{storage: s.Storage()}}
 		if p.SkipCopied {
-			q.prefix = "copy/"
+			q.prefix = copyPrefix
 		}
 		if q.runner, err = p.NewRunner(s); err != nil {
 			return nil, err
 		}
-		if _, err := q.storage.Get(ctx, q.headKey(), &q.head); err != nil {
+		if err := q.load(ctx); err != nil {
 			return nil, err
 		}
 		return q, q.reportStatus(ctx)
@@ -62,6 +64,10 @@ type queue struct {
 	fresh    bool      // this activation has refreshed the table
 	planned  int64     // the time of the schedule; 0: none, or unknown
 	oldest   int64     // as in program.Backlog
+	round    *round    // nil unless Deliver runs
+	ramp     ramp
+	isWarm   bool // Deliver has run in this activation
+	purges   int  // in this activation
 
 	lastError, deadLetterError string
 }
@@ -92,16 +98,22 @@ func (q *queue) SendDead(ctx context.Context, w stores.Write[[]Posting]) (progra
 	return stores.Apply(ctx, q.ledger, w, q.storePostings)
 }
 
-// Measure returns the backlog, which includes the batch that is running.
+// Measure returns the backlog, which includes the messages that are running or set aside.
 func (q *queue) Measure(context.Context) (program.Backlog, error) { return q.sumBacklog(), nil }
 
-// Reload plans the next batch for the newest deployment.
+// Reload plans the next batch for the newest deployment. That may have fixed the consumer, so
+// doctor forgets its failures.
 func (q *queue) Reload(ctx context.Context) error {
 	if err := q.runner.RefreshTable(ctx); err != nil {
 		return err
 	}
-	q.fresh, q.planned, q.lastError, q.deadLetterError = true, 0, "", ""
-	return q.planDelivery(ctx)
+	q.fresh, q.lastError, q.deadLetterError, q.ramp = true, "", "", ramp{}
+	n := q.notes
+	n.Drops = drops{}
+	if err := q.saveNotes(ctx, n); err != nil {
+		return err
+	}
+	return q.replanDelivery(ctx)
 }
 
 func refuse(name, cause string, args ...any) error {
@@ -132,9 +144,14 @@ func checkPostings(all []Posting, maxBytes int) error {
 
 func (q *queue) storePostings(ctx context.Context, all []Posting) (program.Backlog, error) {
 	before, now := q.sumBacklog(), time.Now().UnixMilli()
-	if before.Count+len(all) > maxMessages {
-		return before, refuse("full", "the queue %s has %d messages, and the limit is %d; send "+
-			"again when its consumer has caught up", q.state.ID().Key, before.Count, maxMessages)
+	weight := weighMessages(before.Count, before.Bytes)
+	for _, m := range all {
+		weight += weighMessages(1, m.Size())
+	}
+	if weight > MaxBacklogBytes {
+		return before, refuse("full", "the queue %s has %d messages, and has reached its limit of "+
+			"%d GB; send again when its consumer has caught up", q.state.ID().Key, before.Count,
+			MaxBacklogBytes/1_000_000_000)
 	}
 	for i, m := range all {
 		// A restore repeats numbers, and a consumer would then take new messages for duplicates.
@@ -149,8 +166,12 @@ func (q *queue) storePostings(ctx context.Context, all []Posting) (program.Backl
 }
 
 func (q *queue) sumBacklog() program.Backlog {
-	return program.Backlog{Count: q.head.Count, Bytes: q.head.Bytes, Oldest: q.oldest}
+	count, bytes := q.countAll()
+	return program.Backlog{Count: count, Bytes: bytes, Oldest: q.oldest}
 }
+
+// weighMessages returns what messages count against MaxBacklogBytes. Empty ones take space too.
+func weighMessages(count, bytes int) int { return bytes + count*recordBytes }
 
 // lookUpConsumer reads the table, and not a stored copy of the settings. So a queue keeps its
 // consumer when it is deleted, rewound or imported.
@@ -164,8 +185,15 @@ func (q *queue) reportStatus(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := &trigger.QueueStatus{Messages: q.head.Count, LastError: q.lastError,
-		DeadLetterError: q.deadLetterError}
+	s := &trigger.QueueStatus{Messages: q.sumBacklog().Count, Bytes: weighMessages(q.countAll()),
+		LastError: q.lastError, DeadLetterError: q.deadLetterError, Paused: q.notes.Paused,
+		SetAside: q.notes.Aside, FirstSetAside: q.notes.FirstAside}
+	if d := q.findRecentDrops(); d.Count > 0 {
+		s.Dropped, s.DroppedAt, s.DropError = d.Count, time.UnixMilli(d.Last), d.Error
+	}
+	if t, ok := q.round.findOldest(); ok && (len(first) == 0 || t.Due <= first[0].Due) {
+		first = []ticket{t}
+	}
 	if c := q.lookUpConsumer(); c != nil {
 		s.Consumer = c.program.Worker
 	}

@@ -54,13 +54,13 @@ func TestAFullDeadLetterQueueHoldsUpNoOtherMessage(t *testing.T) {
 		seen := make(chan string, 100)
 		p := newProcess(seen)
 		dead := actortest.New[*queue](t, NewClass(p), "dead")
-		setCount := func(n int) {
+		setBytes := func(n int) {
 			check(t, dead.Inside(t.Context(), func(_ context.Context, q *queue) error {
-				q.head.Count = n
+				q.head.Bytes = n
 				return nil
 			}))
 		}
-		setCount(maxMessages)
+		setBytes(MaxBacklogBytes)
 		check(t, stores.Change(t.Context(), dead.Object(binding.ClassQueue, "jobs"), "Send",
 			slices.Concat(post("bad"), post("good")), nil))
 		dead.Advance(5 * time.Minute)
@@ -68,7 +68,7 @@ func TestAFullDeadLetterQueueHoldsUpNoOtherMessage(t *testing.T) {
 		if len(seen) != 2 || s.Messages != 1 || !strings.Contains(s.DeadLetterError, "limit") {
 			t.Errorf("after %d deliveries, the status is %+v", len(seen), s)
 		}
-		setCount(0)
+		setBytes(0)
 		dead.Advance(2 * time.Minute)
 		if all := p.ListStatus(); all[0].Queue.Messages != 1 || *all[1].Queue != (trigger.QueueStatus{}) {
 			t.Errorf("got %+v and %+v", all[0].Queue, all[1].Queue)

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -13,15 +14,37 @@ type records struct {
 	storage *actor.Storage
 	prefix  string // of all keys
 	head    head
-	// floor is a key before which there is no ticket. Without it, each listing would step over the
-	// tombstones of all delivered messages.
+	notes   notes
+	taken   map[uint64]bool // the numbers of the tickets in running batches
+	// floor is a key before which all tickets are taken. Without it, each listing would step over
+	// the tombstones of all delivered messages.
 	floor string
 }
 
+// head counts the messages that have tickets.
 type head struct {
 	Last  uint64 `json:"last"` // the number of the newest message
 	Count int    `json:"count"`
 	Bytes int    `json:"bytes"`
+}
+
+// notes are stored apart from the head, because 0.3.0 would drop new fields when it writes that.
+type notes struct {
+	Paused bool `json:"paused,omitempty"`
+
+	Aside      int    `json:"aside,omitempty"` // messages that are set aside
+	AsideBytes int    `json:"asideBytes,omitempty"`
+	FirstAside string `json:"firstAside,omitempty"` // the ID of the oldest, for doctor
+
+	Drops drops `json:"drops"`
+}
+
+// drops describes the messages that were deleted after their last retry, since the consumer's last
+// deployment.
+type drops struct {
+	Count int    `json:"count,omitempty"`
+	Last  int64  `json:"last,omitempty"`
+	Error string `json:"error,omitempty"`
 }
 
 // ticket is a message's place in the order of delivery. A retry moves it, and not the body.
@@ -34,9 +57,57 @@ type ticket struct {
 	// Failures counts the deliveries that the consumer has failed or retried. Only these use up
 	// max_retries. Otherwise a crash could drop a message that no handler has seen.
 	Failures int `json:"failures,omitempty"`
+	// Rested is the count of interruptions after which the message has last stepped back.
+	Rested int `json:"rested,omitempty"`
 }
 
-func (r *records) headKey() string { return r.prefix + "head" }
+// countInterruptions is valid while no batch has the ticket.
+func (t ticket) countInterruptions() int { return t.Attempts - t.Failures }
+
+func (t ticket) isSuspect() bool { return t.countInterruptions() >= suspectAfter }
+
+const (
+	headKey    = "head"
+	notesKey   = "head/notes"
+	copyPrefix = "copy/" // see trigger.Process.SkipCopied
+)
+
+func (r *records) load(ctx context.Context) error {
+	r.taken = map[uint64]bool{}
+	if _, err := r.storage.Get(ctx, r.headKey(), &r.head); err != nil {
+		return err
+	}
+	_, err := r.storage.Get(ctx, r.prefix+notesKey, &r.notes)
+	return err
+}
+
+func (r *records) saveNotes(ctx context.Context, n notes) error {
+	if n == r.notes {
+		return nil
+	}
+	err := r.storage.Put(ctx, r.prefix+notesKey, n)
+	if err == nil {
+		r.notes = n
+	}
+	return err
+}
+
+// countAll counts the messages and their bytes, including those that are set aside.
+func (r *records) countAll() (messages, bytes int) {
+	return r.head.Count + r.notes.Aside, r.head.Bytes + r.notes.AsideBytes
+}
+
+// removeAll takes the same time for any backlog. It also removes the ledger and the schedule.
+func (r *records) removeAll(ctx context.Context) error {
+	if err := r.storage.DeleteAll(ctx); err != nil {
+		return err
+	}
+	paused := r.notes.Paused
+	r.head, r.notes, r.taken, r.floor = head{Last: r.head.Last}, notes{}, map[uint64]bool{}, ""
+	return cmp.Or(r.storage.Put(ctx, r.headKey(), r.head), r.saveNotes(ctx, notes{Paused: paused}))
+}
+
+func (r *records) headKey() string { return r.prefix + headKey }
 
 func (r *records) messageKey(t ticket) string {
 	return fmt.Sprintf("%sm/%016x", r.prefix, t.Number)
@@ -100,16 +171,41 @@ func (r *records) moveTickets(ctx context.Context, due int64, all ...ticket) err
 	return nil
 }
 
-// listFirst returns the first tickets in the order of delivery.
-func (r *records) listFirst(ctx context.Context, limit int) ([]ticket, error) {
-	if r.head.Count == 0 {
-		return nil, nil
+// takeTickets hides tickets from listFirst. They keep their places in storage, so a new owner
+// delivers them again at once.
+func (r *records) takeTickets(all []ticket) {
+	for _, t := range all {
+		r.taken[t.Number] = true
 	}
-	all, err := r.listFrom(ctx, r.floor, min(limit, r.head.Count))
-	if len(all) > 0 {
-		r.floor = r.ticketKey(all[0])
+}
+
+// releaseTickets undoes takeTickets. Call saveTicket for each one that stays in its place.
+func (r *records) releaseTickets(all []ticket) {
+	for _, t := range all {
+		delete(r.taken, t.Number)
 	}
-	return all, err
+}
+
+// listFirst returns the first tickets in the order of delivery, without those that are taken.
+func (r *records) listFirst(ctx context.Context, limit int) (first []ticket, _ error) {
+	limit = min(limit, r.head.Count-len(r.taken))
+	for start, skipped := r.floor, 0; len(first) < limit; {
+		page, err := r.listFrom(ctx, start, limit-len(first)+skipped)
+		if err != nil || len(page) == 0 {
+			return first, err
+		}
+		for _, t := range page {
+			if r.taken[t.Number] {
+				skipped++
+			} else if len(first) < limit {
+				first = append(first, t)
+			}
+		}
+		if start = r.ticketKey(page[len(page)-1]) + "\x00"; len(first) > 0 {
+			r.floor = r.ticketKey(first[0])
+		}
+	}
+	return first, nil
 }
 
 func (r *records) listFrom(ctx context.Context, start string, limit int) ([]ticket, error) {

@@ -3,6 +3,7 @@ package trigger_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -186,6 +187,27 @@ func TestAMessageThatIsAlwaysInterruptedStepsAsideButIsNotDeleted(t *testing.T) 
 			r.send(0, "slow")
 			r.Advance(25 * time.Minute)
 			r.call("RingfenceQueue/"+keeper, "Measure", nil, `"count":1,`)
+			if s := r.findStatus("jobs").Queue; (s.SetAside == 1) != (keeper == "jobs") {
+				t.Errorf("the status is %+v", s)
+			}
 		})
 	}
+}
+
+func TestBatchesThatOverfillTheirIsolateTogetherAreAllDelivered(t *testing.T) {
+	slowtest.Only(t)
+	runRig(t, func(r *rig) {
+		r.deploy(`async queue() {
+			const held = new Uint8Array(2 << 20).fill(1)
+			await scheduler.wait(5000)
+			return held.length
+		}`, consume("jobs", `"max_batch_size": 1, "max_concurrency": 250`))
+		for range 3 {
+			r.send(0, slices.Repeat([]string{"a"}, 100)...)
+		}
+		r.Advance(20 * time.Minute)
+		if r.checkEmpty(); r.process.Dropped.Load() > 0 {
+			t.Errorf("%d messages were dropped", r.process.Dropped.Load())
+		}
+	})
 }

@@ -22,6 +22,16 @@ type QueueStatus struct {
 	Due             time.Time // of the next message; zero: none
 	LastError       string    // of the last batch
 	DeadLetterError string    // why the last dead letters could not be moved
+
+	Bytes    int  // of the messages, as the queue's limit counts them
+	Paused   bool // by an operator
+	SetAside int  // those among Messages that are no longer delivered
+	// FirstSetAside is the ID of the oldest of those.
+	FirstSetAside string
+	// Dropped counts the messages that were deleted lately, after their last retry.
+	Dropped   int
+	DroppedAt time.Time // of the last one
+	DropError string    // of its batch
 }
 
 // Failure describes the failed runs of a cron trigger since its last success. It is stored.

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/tracing"
+	"github.com/ringfence/ringfence/ring"
 )
 
 const (
@@ -43,9 +44,18 @@ type Process struct {
 	runners sync.Map // the newest *Runner of each actor.ID
 }
 
+// FindUpdateDelay returns how long a Worker's last deployment lets older work go on.
+func (p *Process) FindUpdateDelay(worker string) time.Duration {
+	if u, ok := p.Table.(program.Updates); ok {
+		return u.FindUpdate(worker).Delay
+	}
+	return 0
+}
+
 type host interface {
 	seam.Script
 	seam.Flow
+	seam.Formats
 }
 
 // Runner belongs to one activation.
@@ -83,29 +93,61 @@ func (r *Runner) GiveWay(ctx context.Context) (pause time.Duration, yes bool) {
 	return r.host.GiveWay(ctx, true)
 }
 
+// ShouldEnd reports whether a scheduled method that runs handlers must begin no further one,
+// because a hand-over or a rewind waits for its end, or a hold has begun.
+func (r *Runner) ShouldEnd(ctx context.Context) bool {
+	_, yes := r.host.GiveWay(ctx, false)
+	return yes || r.host.Run().IsHeld()
+}
+
+// CheckFormat returns nil if every member of the cluster reads a format.
+func (r *Runner) CheckFormat(f ring.Format) error { return r.host.CheckFormat(f) }
+
 // RunEvent runs a handler once the writes of the scheduled method are durable. Other events run
 // meanwhile. The results are those of Process.Run.
 func (r *Runner) RunEvent(ctx context.Context, p *program.Program,
 	e *program.Event) (out program.Outcome, err error) {
+	err = r.AwaitHandlers(ctx, func(ctx context.Context) (err error) {
+		own, cancel := Detach(ctx)
+		defer cancel()
+		out, err = r.RunHandler(own, p, e)
+		return err
+	})
+	return out, err
+}
+
+// AwaitHandlers calls wait once the writes of the scheduled method are durable. Other events run
+// meanwhile. wait may begin handlers, which may go on until the method ends.
+func (r *Runner) AwaitHandlers(ctx context.Context, wait func(context.Context) error) error {
 	// The handler's limit must strike first: the host would retry a method that passes its own.
 	r.host.Extend(ctx, program.EventTime)
 	// Await alone does not look at the lease, so a former owner could start the run as well.
 	if err := r.host.Check(ctx); err != nil {
-		return out, err
+		return err
 	}
+	return r.state.Await(ctx, wait)
+}
+
+// Detach returns the context for a handler, which ends with ctx. It lacks the values of the event,
+// so the Worker's calls are its own and not this object's.
+func Detach(ctx context.Context) (context.Context, context.CancelFunc) {
+	own, cancel := context.WithCancelCause(tracing.With(context.Background(), tracing.From(ctx)))
+	stop := context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })
+	return own, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// RunHandler is Process.Run. It takes a context from Detach, and may run on any goroutine.
+func (r *Runner) RunHandler(ctx context.Context, p *program.Program,
+	e *program.Event) (program.Outcome, error) {
 	e.Origin = r.state.ID().String()
-	err = r.state.Await(ctx, func(ctx context.Context) (err error) {
-		// Without the values of the event, the Worker's calls are its own and not this object's.
-		traced := tracing.With(context.Background(), tracing.From(ctx))
-		own, cancel := context.WithCancelCause(traced)
-		defer cancel(nil)
-		defer context.AfterFunc(ctx, func() { cancel(context.Cause(ctx)) })()
-		if out, err = r.process.Run(own, p, e); err != nil {
-			// Do not wrap it. A named error would end the schedule's run for good, and one of the
-			// system would reset the object.
-			return fmt.Errorf("cannot run the handler %s: %v", e.Handler, err)
-		}
-		return nil
-	})
+	out, err := r.process.Run(ctx, p, e)
+	if err != nil {
+		// Do not wrap it. A named error would end the schedule's run for good, and one of the
+		// system would reset the object.
+		err = fmt.Errorf("cannot run the handler %s: %v", e.Handler, err)
+	}
 	return out, err
 }

@@ -1,0 +1,148 @@
+package queue
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/stores"
+)
+
+func TestAPauseOutlastsMovesDeploymentsAndPurges(t *testing.T) {
+	runRig(t, `"max_concurrency": 2`, func(r *rig) {
+		r.send("5s", "5s", "a")
+		r.expect(0, "5s", "5s")
+		r.write("SetPaused", true, nil)
+		r.expect(time.Minute)
+		r.wantLeft(1)
+		r.write("Purge", nil, nil)
+		r.Move()
+		r.expect(time.Hour)
+		if !r.readStatus().Paused {
+			t.Error("the status lacks the pause")
+		}
+		r.send("b")
+		r.deploy("")
+		r.expect(time.Minute)
+		r.write("SetPaused", false, nil)
+		r.expect(0, "b")
+	})
+}
+
+func TestTheOutcomeOfAPurgedBatchChangesNothing(t *testing.T) {
+	for _, body := range []string{"5s", "5s retry", "5s throw", "5s crash"} {
+		runRig(t, "", func(r *rig) {
+			r.send(body, "a")
+			r.expect(0, body)
+			var n int
+			if r.write("Purge", nil, &n); n != 2 {
+				t.Errorf("%d messages were purged", n)
+			}
+			r.wantLeft(0)
+			r.send("b")
+			r.expect(4 * time.Second)
+			r.expect(time.Minute, "b")
+			r.wantLeft(0)
+		})
+	}
+}
+
+func TestAPurgeFreesAQueueThatIsStuckBehindASlowJob(t *testing.T) {
+	runRig(t, "", func(r *rig) {
+		r.send("14m")
+		r.expect(0, "14m")
+		r.write("Purge", nil, nil)
+		r.send("a")
+		r.expect(purgeGrace, "a")
+	})
+}
+
+func TestAMoveAfterAPurgeStrandsNoMessage(t *testing.T) {
+	runRig(t, "", func(r *rig) {
+		r.send("14m")
+		r.expect(0, "14m")
+		r.write("Purge", nil, nil)
+		r.send("a")
+		r.Move()
+		r.expect(5*time.Second, "a")
+	})
+}
+
+func TestAPurgeWhileDeadLettersMoveKeepsTheCounts(t *testing.T) {
+	runRig(t, `"max_retries": 0, "dead_letter_queue": "dead"`, func(r *rig) {
+		release := r.block("dead")
+		r.send("throw")
+		r.expect(time.Second, "throw")
+		r.write("Purge", nil, nil)
+		release()
+		r.send("a")
+		r.expect(time.Minute, "a")
+		r.wantLeft(0)
+	})
+}
+
+func TestARepeatedPurgeSparesNewerMessages(t *testing.T) {
+	runRig(t, "", func(r *rig) {
+		r.write("SetPaused", true, nil)
+		w := stores.Write[struct{}]{Key: stores.Key{Time: 1, Random: 1}}
+		check(t, r.Call(r.t.Context(), "Purge", w, nil))
+		r.send("a")
+		r.Move()
+		w.Retry = true
+		check(t, r.Call(r.t.Context(), "Purge", w, nil))
+		r.wantLeft(1)
+	})
+}
+
+func TestAnOperatorCannotCreateAQueue(t *testing.T) {
+	runRig(t, `"dead_letter_queue": "dead"`, func(r *rig) {
+		for name, exists := range map[string]bool{"jbos": false, "dead": true} {
+			err := stores.Change(r.t.Context(), r.Object.Object(binding.ClassQueue, name),
+				"SetPaused", true, nil)
+			if (err == nil) != exists || !exists && !strings.Contains(err.Error(), "no such") {
+				t.Errorf("%s: got %v", name, err)
+			}
+		}
+	})
+}
+
+func TestOnlyTheMessageThatCausesInterruptionsIsSetAside(t *testing.T) {
+	for _, settings := range []string{`"max_batch_size": 10`, `"max_concurrency": 10`} {
+		runRig(t, settings+`, "max_retries": 0`, func(r *rig) {
+			r.send("20s a", "1s crash", "20s b", "c")
+			r.Advance(10 * time.Minute)
+			r.Move()
+			r.Advance(time.Hour)
+			var all []AsideMessage
+			check(t, r.Call(r.t.Context(), "ListAside", Selection{}, &all))
+			if s := r.readStatus(); len(r.done) != 3 || len(all) != 1 || s.SetAside != 1 ||
+				all[0].Text != "1s crash" || s.FirstSetAside != all[0].ID || !s.Due.IsZero() {
+				t.Fatalf("%q are done, and %+v set aside; the status is %+v", r.done, all, s)
+			}
+			r.wantLeft(1)
+		})
+	}
+}
+
+func TestMessagesThatAreSetAsideCanBeRetriedDiscardedOrPurged(t *testing.T) {
+	runRig(t, "", func(r *rig) {
+		r.send(repeat("crash", asidePage+4)...)
+		r.Advance(time.Hour)
+		var first, second []AsideMessage
+		check(t, r.Call(r.t.Context(), "ListAside", Selection{}, &first))
+		check(t, r.Call(r.t.Context(), "ListAside", Selection{After: first[asidePage-1].Number},
+			&second))
+		r.change(func() { r.isFixed, r.begun = true, nil })
+		r.write("DiscardAside", Selection{ID: second[0].ID}, nil)
+		r.write("RetryAside", Selection{ID: second[1].ID}, nil)
+		r.expect(0, "crash")
+		r.write("RetryAside", Selection{}, nil)
+		r.expect(0, repeat("crash", asidePage)...)
+		if r.wantLeft(2); r.readStatus().FirstSetAside != second[2].ID {
+			t.Errorf("the status is %+v", r.readStatus())
+		}
+		r.write("Purge", nil, nil)
+		r.wantLeft(0)
+	})
+}

@@ -1,0 +1,136 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/internal/seam"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/stores"
+	"github.com/ringfence/ringfence/actor/stores/trigger"
+)
+
+const (
+	deadLetterTime  = 10 * time.Second // for the call of the dead-letter queue
+	deadLetterPause = time.Minute      // after that has failed
+	fullDiskPause   = 10 * time.Second // the least delay of a retry while the disks are full
+	dropsReportTime = 24 * time.Hour   // how long doctor reports dropped messages
+)
+
+// settleBatch stores the outcome of a batch. If that was interrupted, messages without a decision
+// keep their places.
+func (q *queue) settleBatch(ctx context.Context, b *batch) (err error) {
+	if q.lastError = trigger.Summarize(cmp.Or(b.out.Failure, b.err)); !b.hasBegun() {
+		return q.undoAttempts(ctx, b.tickets)
+	}
+	var acknowledged, spent []ticket
+	c, now, threw := b.consumer, time.Now(), b.out.Failure != nil
+	// The handler may have failed only because it cannot write. That must cost no message.
+	full := seam.FindDisk(ctx).IsShort() || seam.IsNoSpace(q.lastError)
+	for i, t := range b.tickets {
+		d, decided := b.out.Decisions[i]
+		if !decided {
+			d = program.Decision{Retry: threw, Delay: -1}
+		}
+		switch t.Failures++; {
+		case !decided && b.err != nil:
+			err = q.saveTicket(ctx, b.tickets[i])
+		case !d.Retry:
+			acknowledged = append(acknowledged, t)
+		case full:
+			t.Attempts, t.Failures = t.Attempts-1, t.Failures-1
+			delay := max(c.findDelay(t, d, false), fullDiskPause)
+			err = q.moveTickets(ctx, now.Add(delay).UnixMilli(), t)
+		case t.Failures > c.Retries:
+			spent, err = append(spent, t), q.saveTicket(ctx, t)
+		default:
+			err = q.moveTickets(ctx, now.Add(c.findDelay(t, d, threw)).UnixMilli(), t)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if err := q.removeMessages(ctx, acknowledged...); err != nil || b.err != nil {
+		return err
+	}
+	return q.retireMessages(ctx, c, spent)
+}
+
+// undoAttempts is for a batch whose handler has not begun. Consumers give up on a message, or delay
+// it, by its attempts.
+func (q *queue) undoAttempts(ctx context.Context, all []ticket) error {
+	for _, t := range all {
+		t.Attempts--
+		if err := q.saveTicket(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restTickets lets other messages go before suspects. That also gives a node that one of them has
+// ended the time to start again.
+func (q *queue) restTickets(ctx context.Context, all []ticket) error {
+	for _, t := range all {
+		t.Rested = t.countInterruptions()
+		due := time.Now().Add(findBackoff(t.Rested - suspectAfter + 1))
+		if err := q.moveTickets(ctx, due.UnixMilli(), t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retireMessages removes messages that have used up their retries. The dead-letter queue gets them
+// first, so a crash may duplicate one but never loses it. If that queue refuses them, they step
+// back, and the other messages go on.
+func (q *queue) retireMessages(ctx context.Context, c *consumer, spent []ticket) error {
+	if len(spent) == 0 {
+		return nil
+	}
+	if c.DeadLetters == "" {
+		return q.dropMessages(ctx, spent)
+	}
+	purges := q.purges
+	err := q.sendDeadLetters(ctx, c.DeadLetters, spent)
+	if q.purges != purges { // the tickets are gone, and are no longer counted
+		return nil
+	}
+	if q.deadLetterError = trigger.Summarize(err); err != nil {
+		return q.moveTickets(ctx, time.Now().Add(deadLetterPause).UnixMilli(), spent...)
+	}
+	q.process.DeadLetters.Add(uint64(len(spent)))
+	return q.removeMessages(ctx, spent...)
+}
+
+func (q *queue) dropMessages(ctx context.Context, spent []ticket) error {
+	q.process.Dropped.Add(uint64(len(spent)))
+	q.state.Logger().WarnContext(ctx, "a queue has dropped messages after their last retry",
+		"messages", len(spent), "remedy", "set dead_letter_queue to keep such messages")
+	n, before := q.notes, q.findRecentDrops()
+	n.Drops = drops{before.Count + len(spent), time.Now().UnixMilli(),
+		cmp.Or(q.lastError, before.Error)}
+	return cmp.Or(q.saveNotes(ctx, n), q.removeMessages(ctx, spent...))
+}
+
+// findRecentDrops returns the drops that doctor reports.
+func (q *queue) findRecentDrops() drops {
+	if d := q.notes.Drops; time.Since(time.UnixMilli(d.Last)).Abs() < dropsReportTime {
+		return d
+	}
+	return drops{}
+}
+
+func (q *queue) sendDeadLetters(ctx context.Context, to string, spent []ticket) (err error) {
+	letters := make([]Posting, len(spent))
+	for i, t := range spent {
+		if letters[i].Message, err = q.readMessage(ctx, t); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, deadLetterTime)
+	defer cancel()
+	return stores.Change(ctx, q.state.Object(binding.ClassQueue, to), "SendDead", letters, nil)
+}
