@@ -189,6 +189,9 @@ func (p *Project) readSettings(kind binding.Kind, v *value) (string, error) {
 			}
 			props["dead_letter_queue"] = dead.Key
 		}
+		if n := p.readConcurrency(v.get("max_concurrency")); n > 1 {
+			props["max_concurrency"] = n
+		}
 	}
 	if p.only(v, known...); len(props) == 0 {
 		return "", nil
@@ -197,8 +200,7 @@ func (p *Project) readSettings(kind binding.Kind, v *value) (string, error) {
 	return string(text), err
 }
 
-// checkConsumer refuses an entry that would have no effect. Any max_concurrency is obeyed, since it
-// is an upper bound, but one above 1 promises a throughput that the queue does not have.
+// checkConsumer refuses an entry that would have no effect.
 func (p *Project) checkConsumer(v *value) error {
 	if t := findText(v, "type"); t != "" && t != "worker" {
 		return fmt.Errorf("the type %q is not supported; use a queue handler", t)
@@ -208,11 +210,22 @@ func (p *Project) checkConsumer(v *value) error {
 			return fmt.Errorf("the queue %s has a consumer already; merge the entries", b.Target)
 		}
 	}
-	if most := v.get("max_concurrency"); !most.empty() && most.is != json.Number("1") {
-		p.warn(most, "%s counts as 1, because a queue runs one batch at a time; for parallel "+
-			"work, raise max_batch_size and use Promise.all", most.path)
-	}
 	return nil
+}
+
+// readConcurrency only warns of a bad max_concurrency, because 0.3.0 deployed any value.
+func (p *Project) readConcurrency(v *value) int {
+	if v == nil || v.is == nil {
+		return 1
+	}
+	number, _ := v.is.(json.Number)
+	n, _ := number.Float64() // the result of an error is out of range
+	used := int(min(max(n, 1), binding.MaxConcurrency))
+	if float64(used) != n {
+		p.warn(v, "%s counts as %d; set a whole number from 1 to %d", v.path, used,
+			binding.MaxConcurrency)
+	}
+	return used
 }
 
 func (p *Project) readCrons(v *value) {

@@ -87,7 +87,13 @@ func TestNoSettingOfAConsumerIsSilentlyIgnored(t *testing.T) {
 	}
 	same(t, len(read(`, "max_concurrency": 1`).Warnings), 0)
 	same(t, len(read(`, "max_concurrency": null`).Warnings), 0)
-	says(t, read(`, "max_concurrency": 20`).Warnings, "one batch at a time")
+	same(t, len(read(`, "max_concurrency": 20`).Warnings), 0)
+	for text, want := range map[string]int{"20": 20, "251": 250, "0": 1, "2.5": 2, `"9"`: 1} {
+		p := read(`, "max_concurrency": ` + text)
+		if same(t, p.upload.External[0].FindConcurrency(), want); text != "20" {
+			says(t, p.Warnings, "from 1 to 250")
+		}
+	}
 	p := read(`}, {"queue": "q", "dead_letter_queue": "dead"`)
 	says(t, p.Warnings, "merge the entries")
 	same(t, len(p.Missing), 1)

@@ -71,6 +71,12 @@ func (d *deployment) fitSettings(ctx context.Context, u *Upload, o *Options) err
 		return fmt.Errorf("--sockets %s needs 0.4.0 on all nodes, but %s; update or remove it, "+
 			"and deploy again", o.Sockets, old)
 	}
+	for _, b := range u.External {
+		if b.FindConcurrency() > 1 { // an old owner of the table would not mention the order
+			d.result.Warnings = append(d.result.Warnings, old+", which ignores max_concurrency; "+
+				"on newer nodes, the order of the queue "+b.Target+" is no longer kept")
+		}
+	}
 	if len(u.Exports.Classes) == 0 {
 		return nil
 	}

@@ -56,7 +56,9 @@ func (d *draft) bindExternal(code *Code, v *Version) error {
 	}
 	var errs []error
 	for _, b := range code.External {
-		b.Props = "" // readers see the table; like variables, props are only in the manifest
+		if b.Kind != binding.Consumer { // whose settings are no secret
+			b.Props = "" // readers see the table; like variables, props are only in the manifest
+		}
 		v.External = append(v.External, b)
 		switch {
 		case !b.Kind.IsKnown():

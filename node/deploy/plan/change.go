@@ -152,6 +152,7 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 		return nil, err
 	}
 	d.warnOfRemovedTriggers()
+	d.warnOfLostOrder()
 	entry := Deployment{Number: t.Head.Number + 1, Kind: c.Kind, Secret: c.Secret, By: c.By,
 		At: c.At, Message: c.Message, Split: w.Split}
 	if c.Kind == KindDeploy {

@@ -103,7 +103,7 @@ type Version struct {
 	Required []string          `json:"required"` // secrets
 	VarBytes int               `json:"var_bytes"`
 
-	External []binding.Binding `json:"external,omitempty"` // without their Props
+	External []binding.Binding `json:"external,omitempty"` // only consumers have Props
 	// Exports are all names that the code exports. If it is empty, as in 0.2.0, they are unknown.
 	Exports []string `json:"exports,omitempty"`
 }

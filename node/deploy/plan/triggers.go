@@ -47,6 +47,28 @@ func (d *draft) warnOfRemovedTriggers() {
 	}
 }
 
+// warnOfLostOrder names the queues whose batches begin to overlap. 0.3.0 accepted max_concurrency
+// without honouring it, so a consumer may have come to rely on the order.
+func (d *draft) warnOfLostOrder() {
+	var before []binding.Binding
+	if old := d.table.Workers[d.Worker.Name]; old != nil && old.stable() != nil {
+		before = old.stable().External
+	}
+	next := d.Worker.stable()
+	if next == nil {
+		return
+	}
+	for _, b := range next.External {
+		overlapped := slices.ContainsFunc(before, func(old binding.Binding) bool {
+			return old.Target == b.Target && old.FindConcurrency() > 1
+		})
+		if n := b.FindConcurrency(); n > 1 && !overlapped {
+			d.warn("the queue %s now runs up to %d batches at a time, so the order of its "+
+				"messages is no longer kept; to keep it, set max_concurrency to 1", b.Target, n)
+		}
+	}
+}
+
 func (d *draft) findOtherConsumer(queue string) (worker string) {
 	consumes := func(b binding.Binding) bool { return b.Kind == binding.Consumer && b.Target == queue }
 	for _, name := range keys(d.table.Workers) {

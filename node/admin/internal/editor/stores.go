@@ -19,6 +19,7 @@ func listStores(w *plan.Worker) []Store {
 	all := []Store{}
 	for _, v := range w.Running() {
 		for _, b := range v.External {
+			b.Props = "" // or a consumer would be listed twice when its settings change
 			s := Store{b, b.Kind.Class(), b.Target}
 			if b.Kind == binding.Cron {
 				s.Class, s.Key = binding.ClassCron, w.Name
