@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/stores/queue"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -18,8 +19,11 @@ func (p *process) DescribeTriggers() ops.WorkersTriggers {
 		DeadLetters: p.triggers.DeadLetters.Load()}
 	for _, s := range p.triggers.ListStatus() {
 		if q := s.Queue; q != nil {
-			x := ops.QueueStatus{Name: s.Key, Consumer: q.Consumer, Messages: q.Messages}
-			if !s.Held && !q.Due.IsZero() {
+			x := ops.QueueStatus{Name: s.Key, Consumer: q.Consumer, Messages: q.Messages,
+				Bytes: q.Bytes, LimitBytes: queue.MaxBacklogBytes, Paused: q.Paused,
+				SetAside: q.SetAside, FirstSetAside: q.FirstSetAside, Dropped: q.Dropped,
+				DroppedAt: q.DroppedAt, DropError: q.DropError}
+			if !s.Held && !q.Paused && !q.Due.IsZero() {
 				x.LateSeconds = max(time.Since(q.Due).Seconds(), 0)
 				x.LastError, x.DeadLetterError = q.LastError, q.DeadLetterError
 			}

@@ -19,7 +19,8 @@ var problems = prometheus.NewDesc("ringfence_problems",
 // cause that they do not know, so a newer note would page the operators who update.
 var unmeteredNotes = map[string]bool{"workers-exposed": true, "held-objects": true,
 	"backup-ambiguous": true, "automatic-sync": true,
-	"backup-beside": true, "step-limit": true, "workers-unsupported": true}
+	"backup-beside": true, "step-limit": true, "workers-unsupported": true,
+	"workers-queue-paused": true}
 
 var healthFigures = []figure[health.Facts]{
 	gauge("members_silent", "Members of the ring that do not answer this node.",

@@ -139,10 +139,10 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{
 				Isolates: ops.WorkersIsolates{Holders: []string{"Room/a of chat"}}}
 		},
-		"workers-queue": func(f facts) {
-			f.Checkups[0].Workers = &ops.WorkersStatus{
-				Triggers: ops.WorkersTriggers{Queues: []ops.QueueStatus{{LateSeconds: 600}}}}
-		},
+		"workers-queue":           reportQueue(ops.QueueStatus{LateSeconds: 600}),
+		"workers-queue-dropped":   reportQueue(ops.QueueStatus{Dropped: 1}),
+		"workers-queue-set-aside": reportQueue(ops.QueueStatus{SetAside: 1}),
+		"workers-queue-paused":    reportQueue(ops.QueueStatus{Paused: true}),
 		"workers-cron": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{
 				Triggers: ops.WorkersTriggers{FailingCrons: []ops.FailingCron{{Runs: 1}}}}
@@ -188,6 +188,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		delete(want, "problems backup-ambiguous")
 		delete(want, "problems backup-beside")
 		delete(want, "problems step-limit")
+		delete(want, "problems workers-queue-paused")
 		delete(want, "problems automatic-sync")
 		delete(want, "problems held-objects")
 		delete(want, "problems workers-exposed")
@@ -208,7 +209,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
-				"backup-ambiguous", "automatic-sync",
+				"backup-ambiguous", "automatic-sync", "workers-queue-paused",
 				"held-objects", "backup-beside", "step-limit", "workers-unsupported"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
@@ -283,4 +284,11 @@ func TestCertificatesShow(t *testing.T) {
 			time.Sleep(9 * time.Hour)
 		}
 	})
+}
+
+func reportQueue(q ops.QueueStatus) func(*health.Facts) {
+	return func(f *health.Facts) {
+		f.Checkups[0].Workers = &ops.WorkersStatus{
+			Triggers: ops.WorkersTriggers{Queues: []ops.QueueStatus{q}}}
+	}
 }

@@ -6,12 +6,34 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-var (
-	workersQueueMessages = prometheus.NewDesc("ringfence_workers_queue_messages",
-		"Messages in a queue that this node owns.", []string{"queue"}, nil)
-	workersQueueLate = prometheus.NewDesc("ringfence_workers_queue_late_seconds",
-		"How long the next message of a queue has been due.", []string{"queue"}, nil)
-)
+// queueGauges has the metrics with the label queue.
+var queueGauges = []queueGauge{
+	newQueueGauge("messages", "Messages in a queue that this node owns.",
+		func(q *ops.QueueStatus) float64 { return float64(q.Messages) }),
+	newQueueGauge("late_seconds", "How long the next message of a queue has been due.",
+		func(q *ops.QueueStatus) float64 { return q.LateSeconds }),
+	newQueueGauge("bytes", "Size of a queue's backlog, as its limit counts it.",
+		func(q *ops.QueueStatus) float64 { return float64(q.Bytes) }),
+	newQueueGauge("set_aside", "Messages of a queue that are set aside.",
+		func(q *ops.QueueStatus) float64 { return float64(q.SetAside) }),
+	newQueueGauge("paused", "1 if the delivery of a queue is paused.",
+		func(q *ops.QueueStatus) float64 {
+			if q.Paused {
+				return 1
+			}
+			return 0
+		}),
+}
+
+type queueGauge struct {
+	desc *prometheus.Desc
+	read func(*ops.QueueStatus) float64
+}
+
+func newQueueGauge(name, help string, read func(*ops.QueueStatus) float64) queueGauge {
+	return queueGauge{prometheus.NewDesc("ringfence_workers_queue_"+name, help, []string{"queue"},
+		nil), read}
+}
 
 var workersTriggerFigures = []figure[ops.WorkersTriggers]{
 	counter("workers_queue_dropped_total", "Messages that were deleted after their last retry.",
@@ -24,16 +46,16 @@ var workersTriggerFigures = []figure[ops.WorkersTriggers]{
 
 func describeWorkersTriggers(to chan<- *prometheus.Desc) {
 	describe(to, workersTriggerFigures)
-	to <- workersQueueMessages
-	to <- workersQueueLate
+	for _, g := range queueGauges {
+		to <- g.desc
+	}
 }
 
 func collectWorkersTriggers(to chan<- prometheus.Metric, t ops.WorkersTriggers) {
 	collect(to, workersTriggerFigures, t)
 	for _, q := range t.Queues {
-		to <- prometheus.MustNewConstMetric(workersQueueMessages, prometheus.GaugeValue,
-			float64(q.Messages), q.Name)
-		to <- prometheus.MustNewConstMetric(workersQueueLate, prometheus.GaugeValue, q.LateSeconds,
-			q.Name)
+		for _, g := range queueGauges {
+			to <- prometheus.MustNewConstMetric(g.desc, prometheus.GaugeValue, g.read(&q), q.Name)
+		}
 	}
 }

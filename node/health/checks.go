@@ -77,9 +77,13 @@ var checks = []check{
 	{cause: "workers-slow", find: findHeldIsolates,
 		advice: "look for a loop or a slow query in its code; split the work with timers or " +
 			"alarms, or lower limits.cpu_ms"},
-	{cause: "workers-queue", find: findStuckQueues,
+	{cause: "workers-queue", find: checkQueues(judgeBacklog),
 		advice: "find the consumer's errors with tail --since 10m, and deploy a fix; if it is only " +
-			"slow, raise max_batch_size, or spread the messages over several queues"},
+			"slow, raise max_concurrency or max_batch_size"},
+	{cause: "workers-queue-dropped", find: checkQueues(judgeDrops),
+		advice: "fix the consumer, and set dead_letter_queue to keep such messages; this " +
+			"report ends with the consumer's next deployment, or after a day"},
+	{cause: "workers-queue-set-aside", find: checkQueues(judgeSetAside)},
 	{cause: "workers-cron", find: findFailingCrons,
 		advice: "find the stack in the node's log, and deploy a fix; a failed run is not repeated"},
 	{cause: "workers-budget", find: findFullBudgets,
@@ -116,6 +120,8 @@ var checks = []check{
 	{cause: "held-objects", note: true, find: findHeldObjects,
 		advice: "end the hold of an import with resume --shift; delete a copy that you no " +
 			"longer need, or let it act with resume CLASS/KEY"},
+	// A note: an operator has asked for this wait.
+	{cause: "workers-queue-paused", note: true, find: checkQueues(judgePause)},
 	// A note: the class has asked for this wait.
 	{cause: "step-limit", note: true, find: findLimitedSteps,
 		advice: "if that is too long, raise flow.ConcurrentSteps"},

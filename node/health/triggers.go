@@ -7,37 +7,83 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-func findStuckQueues(f *Facts) (all []ops.Finding) {
-	for _, c := range f.Checkups {
-		if c.Workers == nil {
-			continue
-		}
-		for _, q := range c.Workers.Triggers.Queues {
-			object := binding.ClassQueue + "/" + q.Name
-			x := ops.Finding{Nodes: []string{c.Node}, Objects: []string{object},
-				Problem: fmt.Sprintf("the oldest message of the queue %s (%d in all) has been due "+
-					"for %.0f minutes", q.Name, q.Messages, q.LateSeconds/60)}
-			switch {
-			case q.DeadLetterError != "":
-				x.Problem = fmt.Sprintf("the queue %s cannot move its dead letters: %s", q.Name,
-					q.DeadLetterError)
-				x.Advice = "if the dead-letter queue is full, deploy a consumer for it; the dead " +
-					"letters wait meanwhile"
-			case q.LateSeconds < ops.FailingTime.Seconds():
+// checkQueues returns a check that judges each queue. A finding without a problem is left out.
+func checkQueues(judge func(ops.QueueStatus) ops.Finding) func(*Facts) []ops.Finding {
+	return func(f *Facts) (all []ops.Finding) {
+		for _, c := range f.Checkups {
+			if c.Workers == nil {
 				continue
-			case q.Consumer == "":
-				x.Problem += "; no Worker consumes it"
-				x.Advice = "deploy a Worker that has it in queues.consumers, or discard its " +
-					"messages with delete " + object
-			case q.LastError != "":
-				x.Problem += fmt.Sprintf("; its consumer %s has failed: %s", q.Consumer, q.LastError)
-			default:
-				x.Problem += fmt.Sprintf("; its consumer %s is behind", q.Consumer)
 			}
-			all = append(all, x)
+			for _, q := range c.Workers.Triggers.Queues {
+				if x := judge(q); x.Problem != "" {
+					x.Nodes = []string{c.Node}
+					x.Objects = []string{binding.ClassQueue + "/" + q.Name}
+					all = append(all, x)
+				}
+			}
+		}
+		return all
+	}
+}
+
+func judgeBacklog(q ops.QueueStatus) (x ops.Finding) {
+	x.Problem = fmt.Sprintf("the oldest message of the queue %s (%d in all) has been due for %.0f "+
+		"minutes", q.Name, q.Messages, q.LateSeconds/60)
+	switch {
+	case q.DeadLetterError != "":
+		x.Problem = fmt.Sprintf("the queue %s cannot move its dead letters: %s", q.Name,
+			q.DeadLetterError)
+		x.Advice = "if the dead-letter queue is full, deploy a consumer for it; the dead letters " +
+			"wait meanwhile"
+	case q.Bytes > q.LimitBytes/5*4:
+		x.Problem = fmt.Sprintf("the queue %s is %d %% full, and will soon refuse messages", q.Name,
+			100*q.Bytes/max(q.LimitBytes, 1))
+		x.Advice = "let a consumer catch up, or discard its messages with queues purge " + q.Name
+	case q.LateSeconds < ops.FailingTime.Seconds():
+		return ops.Finding{}
+	case q.Consumer == "":
+		x.Problem += "; no Worker consumes it"
+		x.Advice = "deploy a Worker that has it in queues.consumers, or discard its messages " +
+			"with queues purge " + q.Name
+	case q.LastError != "":
+		x.Problem += fmt.Sprintf("; its consumer %s has failed: %s", q.Consumer, q.LastError)
+	default:
+		x.Problem += fmt.Sprintf("; its consumer %s is behind", q.Consumer)
+	}
+	return x
+}
+
+func judgeDrops(q ops.QueueStatus) (x ops.Finding) {
+	if q.Dropped > 0 {
+		x.Problem = fmt.Sprintf("the queue %s has dropped messages after their last retry (%d in "+
+			"all), most recently at %s", q.Name, q.Dropped, stamp(q.DroppedAt))
+		if q.DropError != "" {
+			x.Problem += ": " + q.DropError
 		}
 	}
-	return all
+	return x
+}
+
+func judgeSetAside(q ops.QueueStatus) (x ops.Finding) {
+	if q.SetAside > 0 {
+		x.Problem = fmt.Sprintf("the queue %s has set aside messages whose deliveries were "+
+			"interrupted again and again (%d in all)", q.Name, q.SetAside)
+		if q.FirstSetAside != "" {
+			x.Problem += "; the first has the ID " + q.FirstSetAside
+		}
+		x.Advice = fmt.Sprintf("see them with `queues set-aside list %[1]s`; deploy a fix and run "+
+			"`queues set-aside retry %[1]s`, or run `queues set-aside discard %[1]s`", q.Name)
+	}
+	return x
+}
+
+func judgePause(q ops.QueueStatus) (x ops.Finding) {
+	if q.Paused {
+		x.Problem = fmt.Sprintf("the queue %s is paused, and keeps its messages (%d in all)",
+			q.Name, q.Messages)
+		x.Advice = "to deliver them, run queues resume-delivery " + q.Name
+	}
+	return x
 }
 
 func findFailingCrons(f *Facts) (all []ops.Finding) {

@@ -16,10 +16,23 @@ type QueueStatus struct {
 	Name     string `json:"name"`
 	Consumer string `json:"consumer,omitempty"` // a Worker
 	Messages int    `json:"messages"`
-	// LateSeconds is how long the next message has been due. It is 0 under a hold.
+	// LateSeconds is how long the next message has been due. It is 0 under a hold or a pause.
 	LateSeconds     float64 `json:"late_seconds"`
 	LastError       string  `json:"last_error,omitempty"`        // of the last batch
 	DeadLetterError string  `json:"dead_letter_error,omitempty"` // why dead letters have to wait
+
+	// Bytes is what the messages count against LimitBytes.
+	Bytes      int  `json:"bytes,omitempty"`
+	LimitBytes int  `json:"limit_bytes,omitempty"`
+	Paused     bool `json:"paused,omitempty"`
+	SetAside   int  `json:"set_aside,omitempty"` // among Messages; they are not delivered
+	// FirstSetAside is the ID of the oldest of those.
+	FirstSetAside string `json:"first_set_aside,omitempty"`
+	// Dropped counts the messages that were deleted after their last retry, until a day after the
+	// last one, or until the consumer's next deployment.
+	Dropped   int       `json:"dropped,omitempty"`
+	DroppedAt time.Time `json:"dropped_at,omitzero"`
+	DropError string    `json:"drop_error,omitempty"`
 }
 
 // FailingCron is a cron trigger whose last run has failed.

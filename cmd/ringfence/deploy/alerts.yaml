@@ -86,12 +86,12 @@ groups:
           summary: A Worker's queue has deleted messages after their last retry.
           description: The log names the queue. Fix its consumer, and set dead_letter_queue.
       - alert: RingfenceQueueNearlyFull
-        expr: max by (job, namespace, queue) (ringfence_workers_queue_messages) > 80000
+        expr: max by (job, namespace, queue) (ringfence_workers_queue_bytes) > 20e9
         for: 3m
         labels: {severity: warning}
         annotations:
           summary: The queue {{ $labels.queue }} will soon refuse messages.
-          description: Speed up its consumer, or spread the messages over several queues.
+          description: Raise max_concurrency, or spread the messages over several queues.
       - alert: RingfenceUpdateUnfinished
         expr: max by (job, namespace) (ringfence_problems{cause="mixed-builds"}) > 0
         for: 1h
@@ -120,7 +120,7 @@ groups:
         expr: >-
           max by (job, namespace, cause) (ringfence_problems{
             cause!~"no-majority|node-down|backup-age|dropped-alarm|failing-work",
-            cause!~"mixed-builds|late-work|zones|unencrypted"
+            cause!~"mixed-builds|late-work|workers-queue-dropped|zones|unencrypted"
           }) > 0
         for: 3m
         labels: {severity: warning}

@@ -228,7 +228,7 @@ tests:
   - name: a queue of a Worker fills up, and then drops messages
     interval: 1m
     input_series:
-      - {series: 'ringfence_workers_queue_messages{job="shop",instance="a",queue="jobs"}', values: 500x14 90000x15}
+      - {series: 'ringfence_workers_queue_bytes{job="shop",instance="a",queue="jobs"}', values: 500x14 22000000000x15}
       - {series: 'ringfence_workers_queue_dropped_total{job="shop",instance="a"}', values: 3x19 9x10}
     promql_expr_test:
       - expr: *firing
