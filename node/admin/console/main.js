@@ -8,6 +8,7 @@ const pages = {
   '': () => import('./cluster.js'),
   objects: () => import('./objects.js'),
   object: () => import('./object.js'),
+  queues: () => import('./queues.js'),
   runs: () => import('./runs.js'),
   store: () => import('./store.js'),
   tail: () => import('./tail.js'),
@@ -31,7 +32,8 @@ async function show() {
   const [path, query] = location.hash.replace(/^#\/?/, '').split('?')
   const [name, ...rest] = path.split('/').map(decode)
   const known = name in pages && !(name === 'object' && !rest[1]) ? name : ''
-  const section = {object: 'objects', runs: 'objects', store: 'workers'}[known] ?? known
+  const section =
+    {object: 'objects', queues: 'workers', runs: 'objects', store: 'workers'}[known] ?? known
   for (const a of document.querySelectorAll('header nav a')) {
     if (a.dataset.page === section) a.setAttribute('aria-current', 'page')
     else a.removeAttribute('aria-current')

@@ -1,7 +1,8 @@
 // The contents of a KV namespace, an R2 bucket or a queue. The page reads the records that
-// actor/stores/README.md describes, so it does not wake the store and needs no right to call it.
+// actor/stores/README.md describes, so looking does not wake the store and needs no right to call.
 import {ask} from './api.js'
 import {clip, date, h, later, note, objectLink, plural, size, tell, text, visible} from './dom.js'
+import {queueControls} from './queue.js'
 
 /**
  * @typedef {(key: string) => Promise<any>} Read returns a record of the store, or undefined
@@ -12,7 +13,6 @@ import {clip, date, h, later, note, objectLink, plural, size, tell, text, visibl
  * @property {(name: string, record: any) => string[] | null} listCells null hides the row
  * @property {(name: string, record: any, read: Read) => string | (() => Promise<string>)} content
  *   a function if it takes another request
- * @property {(read: Read) => Promise<string>} [summarize] replaces the search field
  */
 
 const pageRows = 100
@@ -57,10 +57,14 @@ const views = {
     title: 'Queue', prefix: 't/', columns: ['Sent', 'Due', 'Attempts', 'Size', 'Body'],
     listCells: (_, r) => [date(r.sent), date(r.due), `${r.attempts ?? 0}`, size(r.size)],
     content: (name, _, read) =>
-      readOnClick(read, 'm/' + name.split('/')[1], m => m.text || formatBytes(m.data)),
-    summarize: async read => plural((await read('head'))?.count ?? 0, 'waiting message') + '.',
+      readOnClick(read, 'm/' + name.split('/').at(-1), m => m.text || formatBytes(m.data)),
   },
 }
+
+/** @type {View} */
+const asideView = {...views.RingfenceQueue, title: 'Set aside in the queue', prefix: 'aside/',
+  columns: ['Sent', 'ID', 'Attempts', 'Size', 'Body'],
+  listCells: (_, r) => [date(r.sent), r.id, `${r.attempts}`, size(r.size)]}
 
 /** @param {ReturnType<View['content']>} content */
 function drawContent(content) {
@@ -82,12 +86,14 @@ function drawContent(content) {
 
 /**
  * @param {string[]} path the store's class and key
- * @param {URLSearchParams} _
+ * @param {URLSearchParams} query with aside, a queue shows the messages that are set aside
  * @param {AbortSignal} signal
  */
-export function page([cls, key], _, signal) {
+export function page([cls, key], query, signal) {
   if (!Object.hasOwn(views, cls) || !key) return h('p', {class: 'page'}, 'There is no such store.')
-  const view = views[cls], said = note(), body = h('tbody')
+  const isAside = cls === 'RingfenceQueue' && query.has('aside')
+  const view = isAside ? asideView : views[cls], said = note(), body = h('tbody')
+  const queue = cls === 'RingfenceQueue' && queueControls(key, isAside, () => load([undefined]))
   /** The first record of each page up to this one. @type {(string | undefined)[]} */
   let starts = [undefined]
   let loads = 0
@@ -118,14 +124,14 @@ export function page([cls, key], _, signal) {
     try {
       const [found, summary] = await Promise.all([
         list({prefix: view.prefix + search.value, from: pages.at(-1), limit: pageRows}),
-        view.summarize?.(read)])
+        queue && queue.refresh(read)])
       if (mine !== loads) return
       starts = pages
       back.hidden = pages.length === 1
       next.hidden = !found.next
       next.onclick = () => load([...pages, found.next])
       body.replaceChildren(...found.storage.map(drawRow).filter(Boolean))
-      tell(said, (summary ?? `${plural(body.children.length, 'key')} on this page.`) +
+      tell(said, (summary || `${plural(body.children.length, 'key')} on this page.`) +
         (found.copied ? ' The shard has no owner: its latest writes may be missing.' : ''))
     } catch (e) {
       if (!signal.aborted) tell(said, visible(/** @type {Error} */ (e).message), true)
@@ -136,8 +142,10 @@ export function page([cls, key], _, signal) {
   return h('section', {class: 'page store'},
     h('div', {class: 'head'}, h('h1', {}, view.title, ' ', text(key)),
       h('a', {href: objectLink(cls, key)}, 'State and events')),
-    h('div', {class: 'bar'}, !view.summarize && search,
-      h('button', {onclick: () => load(starts)}, 'Refresh'), back, next),
+    h('div', {class: 'bar'}, !queue && search,
+      h('button', {onclick: () => load(starts)}, 'Refresh'), back, next,
+      queue && queue.buttons),
+    queue && queue.dialog,
     said,
     h('div', {class: 'sheet', tabindex: 0}, h('table', {},
       h('thead', {}, h('tr', {}, view.columns.map(c => h('th', {scope: 'col'}, c)))), body)))

@@ -23,6 +23,6 @@ export const drawStores = stores => stores.length > 0 && [
       h('td', {}, h('a', {href: linkToContents(s.class, s.key) || objectLink(s.class, s.key)},
         text(s.target))),
       h('td', {}, kinds[s.kind] ?? s.kind), h('td', {}, text(s.name)))))),
-  stores.some(s => s.kind === 'consumers') && h('p', {},
-    h('a', {href: '#/objects/RingfenceQueue'}, 'All queues, including dead-letter queues')),
+  stores.some(s => s.class === 'RingfenceQueue') && h('p', {},
+    h('a', {id: 'queues', href: '#/queues'}, 'All queues, including dead-letter queues')),
 ]
