@@ -27,6 +27,7 @@ var manualPages = []struct{ page, commands string }{
 	{"cmd/workers/d1.md", "d1"},
 	{"cmd/workers/kv.md", "kv"},
 	{"cmd/workers/r2.md", "r2"},
+	{"cmd/workers/queues.md", "queues"},
 	{"cmd/docs/archive.md", "backup copy, backup prune"},
 	{"cmd/docs/export.md", "export, import"},
 	{"cmd/workers/moving.md", "import"},

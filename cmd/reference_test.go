@@ -64,7 +64,8 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 
 func TestReferenceHasEveryCommand(t *testing.T) {
 	pagetest.CompareSets(t, "command",
-		pagetest.ReadFirstColumn(t, readReference(t), "commands", "`([a-z0-9]+(?: [a-z]+)*)[^`]*`"),
+		pagetest.ReadFirstColumn(t, readReference(t), "commands",
+			"`([a-z0-9]+(?: [a-z][a-z-]*)*)[^`]*`"),
 		slices.Collect(maps.Keys(userCommands(t))))
 }
 

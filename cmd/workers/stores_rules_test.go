@@ -74,6 +74,11 @@ func TestOnlyWorkersAndAdminsCallStores(t *testing.T) {
 	client.refuses("d1", "export", "DB", "--output", "-").says("role")
 	reader := &cluster{t: t, project: c.project, flags: flagsOf("reader")}
 	reader.does("d1", "export", "DB", "--output", "-").says("INSERT INTO")
+	reader.does("queues", "list")
+	client.refuses("queues", "list").says("role")
+	for _, other := range []*cluster{client, reader} {
+		other.refuses("call", "RingfenceQueue/jobs", "Purge", "{}").says("role")
+	}
 	c.does("kv", "key", "get", "n", "--binding", "KV").says("^2")
 	c.refuses("kv", "key", "get", "n", "--binding", "kv").says("cannot find kv .*; use KV")
 

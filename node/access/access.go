@@ -209,6 +209,7 @@ var Commands = map[string]Right{
 	"rollback":    Change,
 	"undeploy":    Change,
 	"secret":      Change, // list needs See
+	"queues":      Change, // list needs See
 
 	"restore": Local,
 	"up":      Local,

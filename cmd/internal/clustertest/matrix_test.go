@@ -114,8 +114,8 @@ func TestWhoMayRunWhat(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(access.Commands)) {
-		if name == "deploy" || name == "undeploy" || name == "rollback" || name == "secret" {
-			continue // they need the engine: TestOperating of cmd/workers tries their rights
+		if slices.Contains([]string{"deploy", "undeploy", "rollback", "secret", "queues"}, name) {
+			continue // they need the engine: the tests of cmd/workers try their rights
 		}
 		if c := commands[name]; access.Commands[name] != access.Local && name != "node" {
 			try(name, c.text, func() []string {

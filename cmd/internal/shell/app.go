@@ -18,8 +18,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-// NewStoreCommands returns d1, kv and r2. It is nil in a program without Workers, which must not
-// link the stores.
+// NewStoreCommands returns d1, kv, r2 and queues. It is nil in a program without Workers, which
+// must not link the stores.
 var NewStoreCommands func(*App) []*cobra.Command
 
 // Program is what an application adds to the commands. Its fields are those of cmd.App.

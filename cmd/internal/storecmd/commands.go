@@ -21,6 +21,7 @@ func NewCommands(a *shell.App) []*cobra.Command {
 		newD1Command(a),
 		newKVCommand(a),
 		newR2Command(a),
+		newQueuesCommand(a),
 	}
 	addRemedies(all)
 	return all
