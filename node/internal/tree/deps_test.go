@@ -53,7 +53,8 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"node/handover/build", "actor/host/internal/admission", "node/health", "node/deploy/plan",
 	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
 	"actor/host/index", "transport/subscription", "node/internal/rewind/plan",
-	"ring/turns", "actor/internal/cpu/queue", "actor/internal/cause"}
+	"ring/turns", "actor/internal/cpu/queue", "actor/internal/cause",
+	"actor/sqlite/internal/rowlimit"}
 
 // impure are the imports that no pure package has.
 var impure = []string{"context", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "net",
