@@ -211,6 +211,12 @@ func (n *Node) open(classes []actor.Class) (err error) {
 			err = errors.Join(err, n.engine.Close())
 		}
 	}()
+	if engine := n.engine; n.cfg.Machine == nil {
+		resources.SetTempRoom(func(bytes uint64) bool {
+			d := engine.Disk()
+			return d.Total == 0 || d.Free >= d.Reserve+bytes
+		})
+	}
 	id := n.engine.Identity()
 	if err := n.cfg.check(id); err != nil {
 		return err

@@ -34,6 +34,7 @@ func (s *step) sql(a engine.Args) (any, error) {
 			return nil, err
 		}
 		db.AllowQuotedText()
+		db.AllowLargeChanges(0) // the limit of CPU time bounds them
 		o.db, o.deferred = db, deferral.Enable(db)
 	}
 	if !s.in.usesSQL {

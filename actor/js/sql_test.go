@@ -73,3 +73,16 @@ func TestPragmasOutliveTheConnectionButNotTheInstance(t *testing.T) {
 	w.Source.Program.Store(next)
 	runScripts(t, w, [][2]string{{read, `"10"`}})
 }
+
+func TestStatementMayChangeMoreThanABatch(t *testing.T) {
+	const size = `sql("SELECT count(*), sum(n), page_count > 2000 FROM t, pragma_page_count")`
+	runScripts(t, jstest.New(t, scripted), [][2]string{
+		{`sql("CREATE TABLE t AS SELECT 0 n, randomblob(1e5) b FROM generate_series(1, 100)")
+			s.kv.put("k", 1); s.transactionSync(() => sql("CREATE INDEX by_b ON t (b)"))
+			return ` + size, `"100,0,1"`},
+		{`fails(() => s.transactionSync(() => { sql("UPDATE t SET n = 1, b = randomblob(1e5)")
+			throw Error() })); return ` + size, `"100,0,1"`},
+		{`return s.sql.exec("UPDATE t SET n = ?, b = randomblob(1e5)", 2).rowsWritten`, "100"},
+		{`sql("DELETE FROM t LIMIT 99; VACUUM"); return ` + size, `"1,2,0"`},
+	})
+}

@@ -48,7 +48,7 @@ func (db *DB) Batch(ctx context.Context, maxBytes int, statements ...Statement) 
 		}
 	}
 	results := make([]BatchResult, len(statements))
-	err := db.run(ctx, func(e *engine) error {
+	err := db.runWhole(ctx, func(e *engine) error {
 		db.finishReading()
 		return e.runAtomically(func() error {
 			size := 0

@@ -13,8 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ncruces/go-sqlite3"
-
 	"github.com/ringfence/ringfence/actor/internal/misuse"
 )
 
@@ -53,10 +51,10 @@ type parameter struct {
 	number int    // of $2, :2 and @2, and otherwise -1. For SQLite these are names
 }
 
-func parametersOf(st *sqlite3.Stmt) (all []parameter, inOrder bool) {
+func parseParameters(count int, name func(int) string) (all []parameter, inOrder bool) {
 	inOrder = true
-	for i := range st.BindCount() {
-		p := parameter{st.BindName(i + 1), -1}
+	for i := range count {
+		p := parameter{name(i), -1}
 		if p.name != "" && p.name[0] != '?' {
 			if n, err := strconv.ParseUint(p.name[1:], 10, 31); err == nil {
 				p.number, inOrder = int(n), inOrder && int(n) == i+1

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/seam"
@@ -39,6 +40,7 @@ type DB struct {
 	plain      bool      // see ActAsConnection
 	settings   settings  // nil without AllowPragmas
 	deferred   *deferred // nil without deferral.Enable
+	large      largeChanges
 }
 
 // Open returns the object's database.
@@ -123,41 +125,65 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 		return err
 	}
 	if db.engine == nil {
-		e, err := openEngine(u.ctx, &db.store, forObject)
+		e, err := db.openEngine(u.ctx, &db.store, forObject)
 		if err != nil {
 			return err
 		}
-		if db.quotedText {
-			e.allowQuotedText()
-		}
-		e.plain = db.plain
-		e.rules.settings, e.rules.mayDefer = db.settings, db.deferred != nil
-		if err := e.use(context.WithoutCancel(u.ctx), e.restoreSettings); err != nil {
-			e.close()
-			return err
-		}
+		e.rules.mayDefer = db.deferred != nil
 		db.engine = e
 		db.open.Store(true)
 		pool.add(db)
 	}
 	e := db.engine
-	if e.file.head = head; head != nil {
+	e.file.head = head
+	db.chooseTimes(e, head)
+	e.session, e.interrupt.deadline = db.findSession(u.ctx)
+	err = e.use(u.ctx, func() error { return fn(e) })
+	u.byCaller = e.interrupt.byCaller
+	if err != nil && db.large.allowed {
+		err = db.markOversized(u.ctx, e, err)
+	}
+	e.vacuums, e.position = false, position{}
+	if db.deferred != nil {
+		db.deferred.observe(e, err)
+	}
+	return err
+}
+
+// openEngine opens SQLite with the options and pragmas of the database.
+func (db *DB) openEngine(ctx context.Context, s pagefile.Store, p purpose) (*engine, error) {
+	e, err := openEngine(ctx, s, p)
+	if err != nil {
+		return nil, err
+	}
+	if db.quotedText {
+		e.allowQuotedText()
+	}
+	e.plain, e.rules.settings = db.plain, db.settings
+	if err := e.use(context.WithoutCancel(ctx), e.restoreSettings); err != nil {
+		e.close()
+		return nil, err
+	}
+	return e, nil
+}
+
+// chooseTimes gives an engine the form of times that the database with this head has.
+func (db *DB) chooseTimes(e *engine, head []byte) {
+	if head != nil {
 		e.shortTimes = pagefile.ShortTimes(head)
 	} else {
 		e.shortTimes = db.host.NewFormats()
 	}
 	e.file.ShortTimes = e.shortTimes
-	event, deadline := db.host.Event(u.ctx)
+}
+
+// findSession returns the session of the event of ctx, and the deadline of its caller.
+func (db *DB) findSession(ctx context.Context) (*session, time.Time) {
+	event, deadline := db.host.Event(ctx)
 	if db.plain {
 		db.sessions.current.event = event
 	}
-	e.session, e.interrupt.deadline = db.sessions.of(event, db.host.Running), deadline
-	err = e.use(u.ctx, func() error { return fn(e) })
-	u.byCaller = e.interrupt.byCaller
-	if db.deferred != nil {
-		db.deferred.observe(e, err)
-	}
-	return err
+	return db.sessions.of(event, db.host.Running), deadline
 }
 
 // currentHead returns the head of the database that a statement sees, or nil if it has none yet.

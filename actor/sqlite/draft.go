@@ -2,7 +2,6 @@ package sqlite
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -67,8 +66,9 @@ func (d *draft) WritePages(_ context.Context, entries []actor.Entry) error {
 				v.slot = d.slots
 			}
 			if _, err := d.spill.WriteAt(raw, (v.slot-1)*pagefile.PageSize); err != nil {
-				return fmt.Errorf("cannot write its temporary file in the node's data "+
-					"directory: %w", err)
+				return &Error{Code: Full, cause: err, Message: "cannot keep the changes in a " +
+					"temporary file: the node's disk is nearly full; change less at a time, or " +
+					"enlarge the disk"}
 			}
 		}
 		d.written[e.Key] = v

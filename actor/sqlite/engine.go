@@ -54,6 +54,8 @@ type engine struct {
 	streak      streak
 	tx          transaction
 	session     *session
+	position    position
+	vacuums     bool   // the transaction has met a VACUUM
 	keysOff     bool   // in the connection
 	keysWereOff bool   // at any time
 	plain       bool   // see DB.ActAsConnection
@@ -128,7 +130,7 @@ func (e *engine) size() int64 {
 func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 	e.file.Context, e.interrupt.ctx = ctx, ctx
 	e.file.failure, e.file.committed, e.interrupt.byCaller, e.rules.denied = nil, false, nil, nil
-	e.running = true
+	e.running, e.file.writes = true, false
 	defer func() {
 		if p := recover(); p != nil {
 			err = e.explainPanic(p)

@@ -30,6 +30,7 @@ func (pagesOnly) AbortIfWritten(context.Context, error) error { return nil }
 func (pagesOnly) GuardDeadline()                              {}
 func (pagesOnly) Untimed(context.Context) func()              { return func() {} }
 func (pagesOnly) MaySync(context.Context) bool                { return false }
+func (pagesOnly) Moving() <-chan struct{}                     { return nil }
 func (pagesOnly) NewFormats() bool                            { return false }
 func (pagesOnly) Notice(string)                               {}
 

@@ -83,6 +83,28 @@ func (f localFile) Finish() (warnings []string, _ error) {
 	return warnings, cmp.Or(err, f.Exec(cleanup))
 }
 
+var _ pagefile.Scrubber = localFile{}
+
+// mergeIndexes makes the statements that rid each FTS5 index of the words of deleted rows.
+const mergeIndexes = `SELECT group_concat(
+		format('INSERT INTO "%w" ("%w") VALUES (''optimize'')', name, name), ';')
+	FROM pragma_table_list WHERE type = 'virtual'
+	AND name || '_idx' IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')`
+
+// Scrub leaves out free pages and the gaps within pages, where deleted rows stay readable. Unlike a
+// plain VACUUM, VACUUM INTO keeps all rowids.
+func (f localFile) Scrub(path string) error {
+	merges, err := f.queryText(mergeIndexes)
+	if err = cmp.Or(err, f.SetAuthorizer(nil), f.Exec(merges)); err != nil {
+		return err
+	}
+	_ = f.Exec("DELETE FROM sqlite_stat4") // samples of old rows; only ANALYZE creates the table
+	if err := f.Exec("COMMIT"); err != nil {
+		return err
+	}
+	return f.Exec("VACUUM INTO " + sqlite3.Quote(path))
+}
+
 // queryText returns the first value of a query, or "" if it has no rows.
 func (f localFile) queryText(query string) (string, error) {
 	st, _, err := f.Prepare(query)

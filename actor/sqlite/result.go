@@ -100,6 +100,9 @@ var errSeveral = errors.New("sqlite: One wants exactly one row, and the statemen
 // after the commit would look like a refusal, and the job that the statement has taken would be
 // lost.
 func (r *result) write(e *engine) (err error) {
+	if r.st.vacuum {
+		return e.vacuum(r.st)
+	}
 	fits := func([]any) error { return nil }
 	if r.fits != nil {
 		if fits, err = r.fits(r.columns); err != nil {

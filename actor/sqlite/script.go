@@ -115,7 +115,7 @@ func (s *Script) run(ctx context.Context, fn func(*engine) error) error {
 }
 
 // Table runs statements as [DB.Table] does. The pragmas foreign_keys and defer_foreign_keys hold
-// until the script ends.
+// until the script ends. A VACUUM runs at its commit.
 func (s *Script) Table(ctx context.Context, maxBytes int, query string) (Table, error) {
 	var t Table
 	err := s.run(ctx, func(e *engine) error {
@@ -160,7 +160,12 @@ func (s *Script) Commit(ctx context.Context) error {
 		if err := s.checkForeignKeys(ctx); err != nil {
 			return err
 		}
-		err := e.use(ctx, func() error { return e.internal("COMMIT") })
+		err := e.use(ctx, func() error {
+			if err := e.internal("COMMIT"); err != nil {
+				return err
+			}
+			return e.vacuumIfDue()
+		})
 		if err != nil || s.draft.head == nil { // without a head, it has only read
 			return err
 		}
@@ -231,18 +236,4 @@ func (e *engine) countOrphans(ctx context.Context,
 		return tables.Err()
 	})
 	return count, example, err
-}
-
-// Checkpoint moves the pages of a large committed [Script] to their final place, and frees those
-// that they replace. It calls [actor.Storage.Sync]. Without it, the next [Open] does that work.
-func (db *DB) Checkpoint(ctx context.Context) error {
-	ctx = context.WithoutCancel(ctx)
-	if _, _, err := db.host.Page(ctx, pagefile.HeadKey); err != nil { // see run
-		return err
-	}
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	defer db.ended.Add(1)
-	defer db.host.Untimed(ctx)()
-	return db.fold(ctx)
 }

@@ -15,6 +15,7 @@ const (
 	// spillMost bounds each temporary file of a statement, so that a runaway query does not fill
 	// the node's disk. Those of steps have no bound.
 	spillMost = 1 << 30
+	spillStep = 8 << 20 // bytes between two looks at the disk
 )
 
 // spill is a temporary file: of a sort, of a subquery, or of a draft. It is in memory while it is
@@ -46,6 +47,10 @@ func (s *spill) WriteAt(b []byte, off int64) (int, error) {
 		}
 	}
 	if s.limit > 0 && end > s.limit || s.file == nil && end > maxMemory {
+		return 0, sqlite3.FULL
+	}
+	// A node ends if its log cannot be written, so a statement must not take the last bytes.
+	if end/spillStep > s.size/spillStep && !resources.HasTempRoom(spillStep) {
 		return 0, sqlite3.FULL
 	}
 	if s.size = max(s.size, end); s.file == nil {

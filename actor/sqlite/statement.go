@@ -24,6 +24,9 @@ type statement struct {
 	columns     []string // shared by all its results
 }
 
+// position is the statement of a text that runs, and the text behind it.
+type position struct{ statement, tail string }
+
 // refresh has SQLite read the schema anew if that was rolled back with the storage. SQLite only
 // notices when a statement was prepared for another number. A prepared statement from before the
 // changes has the right number again, and would run with what SQLite remembers of the changes.
@@ -61,6 +64,7 @@ func (e *engine) exec(text string, args []any) (Result, error) {
 // last runs all statements of a text but the last one, and returns that.
 func (e *engine) last(text string) (*statement, error) {
 	e.interrupt.resume(effort{})
+	e.position = position{statement: text}
 	// Steps have transactions of their own, and no rollbacks. Within a transaction, refresh would
 	// drop the pages that SQLite has written so far.
 	if e.purpose != forSteps && !e.tx.open {
@@ -76,10 +80,12 @@ func (e *engine) last(text string) (*statement, error) {
 		return st, nil
 	}
 	for rest := text; ; {
+		e.position = position{statement: rest}
 		st, tail, err := e.prepare(rest)
 		if err != nil {
 			return nil, err
 		}
+		e.position = position{rest[:len(rest)-len(tail)], tail}
 		if isBlank(tail) {
 			if rest == text && !e.rules.usesSetting { // such a pragma acts when it is prepared
 				st.text = text
@@ -99,18 +105,18 @@ func (e *engine) last(text string) (*statement, error) {
 }
 
 // prepare prepares the first statement of a text.
-func (e *engine) prepare(text string) (_ *statement, tail string, err error) {
+func (e *engine) prepare(text string) (st *statement, tail string, err error) {
 	e.rules.readsRowID, e.rules.usesSetting, e.rules.defersKeys = false, false, false
 	e.rules.keysValue, e.rules.deletes = "", false
 	e.rules.inTransaction = e.tx.open || e.purpose == forSteps && !e.conn.GetAutocommit()
-	prepared, tail, err := e.conn.Prepare(text)
+	st, tail, err = e.compile(text)
 	if on, ok := parseSwitch(e.rules.keysValue); ok && e.tx.open && !e.plain {
 		// SQLite ignores the pragma here, and rebuilding a table would then cascade to its children.
 		_, _ = e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY, on)
 	}
 	if err == nil && e.rules.defersKeys && !e.tx.open {
 		if err = e.beginTransaction(); err != nil {
-			_ = prepared.Close() // it has not run
+			_ = st.Close() // it has not run
 		}
 	}
 	if e.rules.usesSetting {
@@ -120,20 +126,13 @@ func (e *engine) prepare(text string) (_ *statement, tail string, err error) {
 		e.keysWereOff = e.keysWereOff || !on
 	}
 	if err != nil {
-		return nil, "", locateError(err, text)
+		return nil, "", err
 	}
-	if prepared == nil {
-		return nil, "", errNoStatement
-	}
-	st := &statement{Stmt: prepared, vacuum: beginsWith(text, "VACUUM"),
-		selects: beginsWith(text, "SELECT"), readsRowID: e.rules.readsRowID, deletes: e.rules.deletes}
+	st.vacuum, st.selects = beginsWith(text, "VACUUM"), beginsWith(text, "SELECT")
+	st.readsRowID, st.deletes = e.rules.readsRowID, e.rules.deletes
 	st.changesRows = !st.ReadOnly() && slices.ContainsFunc(rowWords,
 		func(word string) bool { return beginsWith(text, word) })
-	st.parameters, st.inOrder = parametersOf(prepared)
 	st.inOrder = st.inOrder || e.plain
-	for i := range st.ColumnCount() {
-		st.columns = append(st.columns, st.ColumnName(i))
-	}
 	return st, tail, nil
 }
 
@@ -147,11 +146,10 @@ var (
 
 // run runs a statement to its end.
 func (e *engine) run(st *statement) (Result, error) {
-	if st.vacuum { // it consists of statements that objects may not run
-		e.rules.off = true
-		defer func() { e.rules.off = false }()
-	}
 	e.begin(st)
+	if st.vacuum {
+		return Result{}, e.vacuum(st)
+	}
 	err := e.retryDeferred(st, st.Exec(), st.Exec)
 	return e.finish(st, err == nil), err
 }

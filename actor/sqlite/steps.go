@@ -44,6 +44,9 @@ func (db *DB) migrate(ctx context.Context) error {
 		return fmt.Errorf("sqlite: %v has run %d schema steps, but this build knows %d: "+
 			"update the node", db.state.ID(), had, len(db.steps))
 	}
+	if len(db.steps) == 0 {
+		return db.tidy(ctx, f)
+	}
 	var record []byte
 	if had > 0 {
 		if record, _, err = db.host.Page(ctx, pagefile.StepsKey); err != nil {
@@ -142,7 +145,11 @@ func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, also ...act
 		if err = cmp.Or(err, f.Begin()); err != nil {
 			return err
 		}
-		return f.Replace(db.host, next, d.changed, also...)
+		wasStaged := f.Staged()
+		if err = f.Replace(db.host, next, d.changed, also...); err != nil && !wasStaged {
+			_ = db.host.DropScratch(ctx) // or they could keep the disk full; Open tries again
+		}
+		return err
 	}
 	first, second := whole, staged
 	if len(d.written) > pagefile.StagedPages {
@@ -152,24 +159,6 @@ func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, also ...act
 		return err
 	}
 	return second()
-}
-
-// fold moves staged pages to their own names.
-func (db *DB) fold(ctx context.Context) error {
-	f := pagefile.New(ctx, unlimited{db.host})
-	if err := f.Begin(); err != nil || !f.Staged() {
-		return err
-	}
-	err := db.state.Storage().Sync(ctx)
-	for err == nil && f.Staged() {
-		if err = f.Fold(); err == nil {
-			err = db.state.Storage().Sync(ctx)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return db.host.DropScratch(ctx)
 }
 
 // compareSteps reports the steps that differ from those that the database has had. That does not

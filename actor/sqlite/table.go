@@ -34,7 +34,7 @@ func (e *engine) allowQuotedText() {
 // limit.
 func (db *DB) Table(ctx context.Context, maxBytes int, query string, args ...any) (Table, error) {
 	r := &result{db: db, ctx: ctx, all: true, most: max(maxBytes, 0)}
-	if err := r.query(query, args); err != nil {
+	if err := r.resumeTable(r.query(query, args), args); err != nil {
 		return Table{}, err
 	}
 	return r.table(), nil

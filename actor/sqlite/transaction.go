@@ -31,6 +31,9 @@ func (e *engine) endTransaction(err error) error {
 	if err == nil {
 		err = e.internal("COMMIT")
 	}
+	if err != nil && e.file.draft { // it has no journal, and is dropped
+		return err
+	}
 	if !e.conn.GetAutocommit() {
 		_ = e.internal("ROLLBACK") // checked below
 	}
@@ -49,14 +52,18 @@ func (e *engine) runAtomically(fn func() error) error {
 	if err := e.refresh(); err != nil {
 		return err
 	}
-	before := *e.session
+	before, committed := *e.session, false
+	defer func() { // also after a panic
+		if !committed {
+			*e.session = before
+		}
+	}()
 	err := e.beginTransaction()
 	if err == nil {
 		err = fn()
 	}
-	if err = e.endTransaction(err); err != nil {
-		*e.session = before
-	}
+	err = e.endTransaction(err)
+	committed = err == nil
 	return err
 }
 

@@ -64,6 +64,8 @@ type file struct {
 	*pagefile.File
 	lock      vfs.LockLevel
 	draft     bool   // it is flushed also within a transaction, to bound its memory
+	maxSize   int64  // of a draft; 0: none
+	writes    bool   // SQLite has begun to write during this use
 	failure   error  // why the statement must not commit
 	committed bool   // the statement has taken effect
 	head      []byte // the current value under pagefile.HeadKey, or nil if it must be read
@@ -96,7 +98,7 @@ func (f *file) Lock(l vfs.LockLevel) error {
 			return f.keep(err)
 		}
 	}
-	f.lock = max(f.lock, l)
+	f.lock, f.writes = max(f.lock, l), f.writes || l > vfs.LOCK_SHARED
 	return nil
 }
 
@@ -130,6 +132,9 @@ const maxPages = actor.MaxBatchKeys
 func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	if f.failure != nil { // SQLite rolls back, and what it restores is still stored
 		return len(b), nil
+	}
+	if f.maxSize > 0 && off >= f.maxSize {
+		return 0, f.keep(errGrowth)
 	}
 	if f.draft && f.Dirty() >= pagefile.StagedPages {
 		if _, err := f.Flush(); err != nil {

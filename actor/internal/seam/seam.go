@@ -24,6 +24,7 @@ type SQL interface {
 	Untimed(ctx context.Context) (end func())
 	Begin(ctx context.Context) (actor.Savepoint, error)
 	MaySync(ctx context.Context) bool
+	Moving() <-chan struct{}
 
 	NewFormats() bool
 	Notice(text string)

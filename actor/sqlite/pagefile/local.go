@@ -18,6 +18,12 @@ type Local interface {
 	Close() error
 }
 
+// Scrubber is a Local that can leave its deleted data behind.
+type Scrubber interface {
+	// Scrub writes the live content of the database to an empty file. It changes the Local.
+	Scrub(path string) error
+}
+
 // Opener opens or creates a Local.
 type Opener func(ctx context.Context, path string) (Local, error)
 

@@ -12,6 +12,7 @@ import (
 var (
 	budget, bytes, open, opened atomic.Int64
 	tempDir                     atomic.Pointer[string]
+	tempRoom                    atomic.Pointer[func(bytes uint64) bool]
 )
 
 // Usage is the state of the budget.
@@ -57,6 +58,15 @@ func budgetFor(goLimit, cgroup int64) int64 {
 
 // SetTempDir says where temporary files are made.
 func SetTempDir(dir string) { tempDir.Store(&dir) }
+
+// SetTempRoom says how to learn whether the disk of the temporary files can spare some bytes.
+func SetTempRoom(has func(bytes uint64) bool) { tempRoom.Store(&has) }
+
+// HasTempRoom reports whether the temporary files may grow by some bytes.
+func HasTempRoom(bytes uint64) bool {
+	has := tempRoom.Load()
+	return has == nil || (*has)(bytes)
+}
 
 // TempFile returns a new file that vanishes when it is closed. It is in the directory of
 // SetTempDir, or else in that of the system.

@@ -22,6 +22,9 @@ var Class = actor.Define(binding.ClassD1, newDatabase, actor.Internal(), actor.I
 const (
 	maxRowBytes  = 30 << 20 // of the results of one call
 	maxBatchTime = 30 * time.Second
+	// maxLargeBatchTime is for a batch that has proved to change much. If a clean-up ran out of
+	// time, each later one would have more to delete.
+	maxLargeBatchTime = 5 * time.Minute
 )
 
 // The codes of failures, some of which runtime/d1.js knows.
@@ -65,6 +68,7 @@ func newDatabase(ctx context.Context, s *actor.State) (*database, error) {
 	db.AllowQuotedText()
 	db.AllowPragmas()
 	db.ActAsConnection()
+	db.AllowLargeChanges(maxLargeBatchTime)
 	return &database{state: s, db: db, ledger: stores.NewLedger(s.Storage())}, nil
 }
 
@@ -155,9 +159,6 @@ func explainFailure(code, prefix string, err error) error {
 	switch {
 	case errors.Is(err, sqlite.ErrTooManyRows):
 		text = fmt.Sprintf("cannot return more than %d MiB of rows; use LIMIT", maxRowBytes>>20)
-	case errors.Is(err, actor.ErrBatchTooLarge):
-		text = "cannot change so much data in one batch; change fewer rows at a time, or use " +
-			"`d1 execute --file`"
 	case !ok:
 		return err
 	}

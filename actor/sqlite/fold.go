@@ -1,0 +1,101 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+)
+
+// Checkpoint moves the pages of a large committed [Script] to their final place, and frees those
+// that they replace. If there are such pages, it calls [actor.Storage.Sync]. Without it, that work
+// follows the next [Open].
+func (db *DB) Checkpoint(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	if _, _, err := db.host.Page(ctx, pagefile.HeadKey); err != nil { // see run
+		return err
+	}
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	defer db.ended.Add(1)
+	defer db.host.Untimed(ctx)()
+	return db.fold(ctx)
+}
+
+// fold moves all staged pages to their own names.
+func (db *DB) fold(ctx context.Context) (err error) {
+	for more := true; more && err == nil; {
+		more, err = db.foldPart(ctx)
+	}
+	return err
+}
+
+// foldPart moves one batch of staged pages, and reports whether there are more.
+func (db *DB) foldPart(ctx context.Context) (more bool, _ error) {
+	f := pagefile.New(ctx, unlimited{db.host})
+	if err := f.Begin(); err != nil {
+		return false, err
+	}
+	switch storage := db.state.Storage(); {
+	case f.Staged():
+		if err := storage.Sync(ctx); err != nil { // the event's own writes may fill the batch
+			return false, err
+		}
+		if err := f.Fold(); err != nil {
+			return false, err
+		}
+		if err := storage.Sync(ctx); err != nil || f.Staged() {
+			return true, err
+		}
+	case db.large.stages == 0: // otherwise, a rollback may have left staged pages
+		return false, nil
+	}
+	db.large.stages = 0
+	return false, db.host.DropScratch(ctx)
+}
+
+// foldLater folds in tasks, one batch each, so that calls are served in between. Call it with the
+// lock held.
+func (db *DB) foldLater() {
+	if !db.large.folding {
+		db.large.folding = true
+		db.state.WaitUntil(db.continueFold)
+	}
+}
+
+func (db *DB) continueFold(ctx context.Context) error {
+	_, _, err := db.host.Page(ctx, pagefile.HeadKey) // before the lock: see run
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	defer db.ended.Add(1)
+	db.large.folding = false
+	select {
+	case <-db.host.Moving(): // a hand-over waits for tasks, and the next owner can go on
+		return nil
+	default:
+	}
+	// A new head would make an open script or query fail. Staged pages serve as they are.
+	if err != nil || db.dropped || db.script != nil || db.reading != nil {
+		return err
+	}
+	more, err := db.foldPart(ctx)
+	switch {
+	case errors.Is(err, actor.ErrMoved): // the next owner goes on
+		return nil
+	case more && err == nil:
+		db.foldLater()
+	}
+	return err
+}
+
+// tidy deals with what an earlier activation has left of a large change.
+func (db *DB) tidy(ctx context.Context, f *pagefile.File) error {
+	switch {
+	case f.Staged():
+		db.foldLater()
+	case f.Size() > 0: // its owner may have died while it staged them
+		return db.host.DropScratch(ctx)
+	}
+	return nil
+}
