@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/actor/stores/d1"
 	"github.com/ringfence/ringfence/actor/stores/kv"
 	"github.com/ringfence/ringfence/actor/stores/r2"
 )
@@ -110,5 +111,29 @@ func TestUsedUpStreamIsRefused(t *testing.T) {
 		expect("cache", "cancelled", "TypeError: Body has already been used")
 		expect("cache", "begun", "kept")
 		expect("cache", "empty", "kept")
+	})
+}
+
+func TestBlobsOfD1FailOnlyTheirOwnQuery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
+		export class Room extends DurableObject {
+		  read([rows, size]) {
+		    return this.env.DB.prepare("SELECT zeroblob(?) FROM generate_series(1, ?)").bind(size, rows)
+		      .raw().then((all) => all.filter(([b]) => Array.isArray(b) && b[size - 1] === 0).length,
+		        (e) => e.message)
+		  }
+		}`)
+		p.External = []binding.Binding{{Kind: binding.D1, Name: "DB", Target: "db"}}
+		w := jstest.NewWith(t, js.Config{Memory: 32 << 20}, p, d1.Class)
+		const refused = `"D1_ERROR: cannot return the blobs`
+		for _, c := range []struct {
+			rows, size int
+			want       string
+		}{{6, 250_000, "6"}, {1, 3_000_000, refused}, {3000, 1000, refused}, {1500, 1000, "1500"}} {
+			if got := w.Call("Room/a", "read", []int{c.rows, c.size}); !strings.HasPrefix(got, c.want) {
+				t.Errorf("%d blobs of %d bytes: got %s, want %s", c.rows, c.size, got, c.want)
+			}
+		}
 	})
 }

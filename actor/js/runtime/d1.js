@@ -1,5 +1,5 @@
 // The binding of a D1 database. Its class is in actor/stores/d1.
-import { unsupported } from "./host.js"
+import { host, unsupported } from "./host.js"
 
 /**
  * @typedef {import("./store.js").Store} Store
@@ -71,12 +71,36 @@ function encodeStatement({ statement, params }) {
   return { sql: encodeParameter(statement), params: params.map(encodeParameter) }
 }
 
+/** What an element of an array takes in the engine, at most. */
+const ELEMENT_BYTES = 16
+
+/** The bytes of blobs between two looks at the free memory, and those since the last one. */
+const LOOK_BYTES = 16384
+let unseenBytes = 0
+
+/**
+ * D1 returns a blob as an array of numbers, which takes many times its size. Running out of memory
+ * would terminate the isolate with all its requests, so only this query fails.
+ * @param {Uint8Array} blob
+ */
+function expandBlob(blob) {
+  if ((unseenBytes += blob.length) >= LOOK_BYTES) {
+    unseenBytes = 0
+    if (!host.hasRoom(blob.length * ELEMENT_BYTES)) {
+      throw createError("D1_ERROR", "cannot return the blobs of the query: each byte takes " +
+        `${ELEMENT_BYTES} bytes of the Worker's memory; select fewer rows, or use hex() or substr()`)
+    }
+  }
+  // Array.from would grow the array by half at a time.
+  return /** @type {any} */ (Array.prototype).toSpliced.call(blob)
+}
+
 /** @param {any} value */
 function decodeCell(value) {
   switch (typeof value) {
     case "number": return Number.isFinite(value) ? value + 0 : null
     case "bigint": return Number(value)
-    case "object": return value && Array.from(value)
+    case "object": return value && expandBlob(value)
   }
   return value
 }
