@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -105,55 +103,4 @@ func readDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object str
 			return ctx.Err()
 		}
 	}
-}
-
-// ErrNoDatabase says that an object has never stored a table.
-var ErrNoDatabase = errors.New("no database")
-
-// ExportDatabase writes the database of an object to a new file.
-func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, path string,
-	fromCopies bool) (err error) {
-	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if e := out.Close(); err == nil {
-			err = e
-		}
-		if err != nil {
-			_ = os.Remove(path) // it is not complete
-		}
-	}()
-	err = readDatabase(ctx, a, cl, object, func(d *database) error {
-		d.mayCopy = fromCopies
-		f := pagefile.New(ctx, d)
-		if err := f.Begin(); err != nil {
-			return err
-		}
-		size := f.Size()
-		if size == 0 {
-			return fmt.Errorf("object %s has %w", object, ErrNoDatabase)
-		}
-		if _, err := out.Seek(0, io.SeekStart); err != nil {
-			return err
-		}
-		p := a.NewProgress()
-		defer p.Clear()
-		page := make([]byte, pagefile.PageSize)
-		for at := int64(0); at < size; at += pagefile.PageSize {
-			if _, err := f.ReadAt(page, at); err != nil {
-				return err
-			}
-			if _, err := out.Write(page); err != nil {
-				return err
-			}
-			p.Show("exported %d of %d MiB", at>>20, size>>20)
-		}
-		return out.Truncate(size)
-	})
-	if err == nil {
-		err = out.Sync()
-	}
-	return err
 }

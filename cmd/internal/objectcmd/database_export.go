@@ -1,0 +1,98 @@
+package objectcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
+)
+
+// ErrNoDatabase says that an object has never stored a table.
+var ErrNoDatabase = errors.New("no database")
+
+// ExportDatabase writes the database of an object to a new file, without its deleted rows.
+func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, path string,
+	fromCopies bool) (err error) {
+	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err = cmp.Or(err, out.Sync(), out.Close()); err != nil {
+			_ = os.Remove(path) // it is not complete
+		}
+	}()
+	download := func(to *os.File) error {
+		return readDatabase(ctx, a, cl, object, func(d *database) error {
+			d.mayCopy = fromCopies
+			return copyPages(ctx, a, d, to)
+		})
+	}
+	raw, err := os.CreateTemp(filepath.Dir(path), ".ringfence-export-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(raw.Name())
+	if err := cmp.Or(download(raw), raw.Close()); err != nil {
+		return err
+	}
+	if err = scrub(ctx, raw.Name(), path); err == nil || ctx.Err() != nil {
+		return err
+	}
+	// A damaged database must still be exported, so that other tools can rescue its rows.
+	fmt.Fprintf(a.Err, "warning: the file may contain deleted rows, because it cannot be "+
+		"compacted: %v\n", err)
+	_ = os.Remove(raw.Name()) // scrub has changed it
+	return download(out)
+}
+
+// copyPages writes all pages of a database over a file.
+func copyPages(ctx context.Context, a *shell.App, d *database, out *os.File) error {
+	f := pagefile.New(ctx, d)
+	if err := f.Begin(); err != nil {
+		return err
+	}
+	size := f.Size()
+	if size == 0 {
+		return fmt.Errorf("object %s has %w", d.object, ErrNoDatabase)
+	}
+	if _, err := out.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	p := a.NewProgress()
+	defer p.Clear()
+	page := make([]byte, pagefile.PageSize)
+	for at := int64(0); at < size; at += pagefile.PageSize {
+		if _, err := f.ReadAt(page, at); err != nil {
+			return err
+		}
+		if _, err := out.Write(page); err != nil {
+			return err
+		}
+		p.Show("exported %d of %d MiB", at>>20, size>>20)
+	}
+	return out.Truncate(size)
+}
+
+// scrub copies the live content of a database into an empty file.
+func scrub(ctx context.Context, from, to string) error {
+	local, err := pagefile.OpenLocal(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer local.Close()
+	s, ok := local.(pagefile.Scrubber)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	if to, err = filepath.Abs(to); err != nil { // SQLite takes "file:…" and ":memory:" for no path
+		return err
+	}
+	return s.Scrub(to)
+}
