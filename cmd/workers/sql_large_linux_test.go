@@ -162,8 +162,9 @@ func TestLargeStatementsAreWholeUnderKills(t *testing.T) {
 			if t.Log(seen); seen[0] != s.before || seen[len(seen)-1] != s.after {
 				t.Errorf("want first %s, and at last %s", s.before, s.after)
 			}
-			table.does("sql", "RingfenceD1/db", "PRAGMA quick_check", "--timeout", "10m").
-				says("\nok\n")
+			if got := table.must("PRAGMA quick_check"); got != `[["ok"]]` {
+				t.Errorf("the database is damaged: %s", got)
+			}
 		})
 	}
 }
