@@ -64,9 +64,9 @@ func writeKVDump(ctx context.Context, out io.Writer, r kvReader, prefix string,
 	show func(string, ...any)) (int, error) {
 	list, size := newJSONList(out, "[]"), int64(0)
 	err := r.visitEntries(ctx, prefix, func(e kv.Entry) error {
+		list.beginItem()
 		size += int64(len(e.Value))
 		show("dumping: %s, %s", formatKeyCount(list.count), shell.MiB(size))
-		list.beginItem()
 		_ = list.writeText(`{"key": `) // the last write returns the error
 		_ = list.writeValue(e.Key, "")
 		_ = list.writeText(", ")

@@ -71,8 +71,8 @@ func (x *r2Copy) runAndReport(ctx context.Context, c *r2Command,
 	steps.Stop()
 	copied, equal, failed := x.copied.Load(), x.equal.Load(), x.failed.Load()
 	if err != nil {
-		return fmt.Errorf("%w; %d files are done, so run the command again to continue", err,
-			copied+equal)
+		return fmt.Errorf("%w; it stopped after %s, so run the command again to continue", err,
+			shell.Plural(int(copied+equal), "file"))
 	}
 	if c.target.JSON {
 		err = shell.WriteJSON(c.a.Out, map[string]any{"bucket": c.bucket.Bucket, "copied": copied,
