@@ -4,7 +4,7 @@ package workers_test
 
 import (
 	"bufio"
-	"bytes"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -86,13 +86,15 @@ func (c *cluster) measure(line string) ran {
 	return ran{t: c.t, out: string(out)}
 }
 
-func (c *cluster) compareFiles(a, b string) {
+// sumFile streams, because the peak RSS of a command begins at that of the test.
+func (c *cluster) sumFile(name string) string {
 	c.t.Helper()
-	one, err := os.ReadFile(filepath.Join(c.project, a))
+	file, err := os.Open(filepath.Join(c.project, name))
 	check(c.t, err)
-	if other, err := os.ReadFile(filepath.Join(c.project, b)); !bytes.Equal(one, other) {
-		c.t.Errorf("%s and %s differ: %v", a, b, err)
-	}
+	digest := sha256.New()
+	_, err = io.Copy(digest, file)
+	check(c.t, errors.Join(err, file.Close()))
+	return string(digest.Sum(nil))
 }
 
 func TestManyKeysReturnFromADump(t *testing.T) {
@@ -115,7 +117,9 @@ func TestManyKeysReturnFromADump(t *testing.T) {
 	c.measure("kv bulk put dump.json.gz --binding TO --json").
 		says(fmt.Sprint(`"unchanged": `, *bulkKeys))
 	c.measure("kv bulk dump --binding TO --output again.json")
-	c.compareFiles("keys.json", "again.json")
+	if c.sumFile("keys.json") != c.sumFile("again.json") {
+		t.Error("the keys have changed on their way")
+	}
 	c.run(2, "", "kv", "bulk", "delete", "again.json", "--binding", "TO").says("pass --yes")
 	c.measure("kv bulk delete again.json --binding TO --yes").says("Deleted" + all)
 	c.measure("kv key list --binding TO").says(`^\[\]\n$`)
