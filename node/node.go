@@ -378,6 +378,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		CheckBackup:   n.backup.CheckChoice,
 		DroppedAlarms: n.host.DroppedAlarms,
 		SyncedMethods: n.host.SyncedMethods,
+		NoteExport:    n.host.NoteExport,
 		Web:           n.cfg.WebMetrics,
 		OtherClusters: n.overlaps.List,
 		Restored:      restored || n.engine.Restored(), // the latter until Run has founded it

@@ -353,6 +353,8 @@ func (r *run) Value(key any) any {
 		return r.findCause()
 	case seam.DiskKey{}:
 		return spacing{r}
+	case seam.ExportKey{}:
+		return r.s.exported.Load()
 	case tracing.Key{}:
 		return r.findContext()
 	}

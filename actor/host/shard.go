@@ -29,6 +29,7 @@ type ownedShard struct {
 	over   atomic.Bool   // set when the Tenure is lost, to be read without the lock
 
 	allowance atomic.Pointer[limit.Allowance] // nil unless space is short; its use needs the lock
+	exported  atomic.Pointer[time.Time]       // see NoteExport
 
 	mu         sync.Mutex
 	t          *tenure.Tenure

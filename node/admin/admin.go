@@ -146,6 +146,8 @@ type Config struct {
 	NewWork func() bool
 	// Holds is host.Host.OpenHolds.
 	Holds func(ring.ShardID) (*host.Holds, *actor.Error)
+	// NoteExport is host.Host.NoteExport. It may be nil.
+	NoteExport func(ring.ShardID)
 
 	Rebalancing  func() *ops.Rebalancing  // it or its result may be nil
 	DelayedMoves func() []ops.DelayedMove // may be nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
@@ -118,6 +119,9 @@ func (x *exporter) add(from *ExportCursor) error {
 	at.object = actor.ID{Class: from.Class, Key: from.Key}
 	if access.Reserved(from.Class) && !x.code {
 		return x.addNames(at)
+	}
+	if from.Class == binding.ClassR2 && x.a.cfg.NoteExport != nil {
+		x.a.cfg.NoteExport(at.shard) // or the bucket would drop blobs that the export reads later
 	}
 	if !x.q.KeepGoing {
 		room = oldExportBytes

@@ -16,7 +16,7 @@ func NewClass(clock stores.ClockCheck) actor.Class {
 	return actor.Define(binding.ClassR2, func(_ context.Context, s *actor.State) (*bucket, error) {
 		ledger := stores.NewLedger(s.Storage())
 		return &bucket{state: s, storage: s.Storage(), ledger: ledger, clock: clock}, nil
-	}, actor.Internal())
+	}, actor.Internal(), actor.IdleTimeout(idleTime))
 }
 
 // The prefixes of a bucket's storage keys.
@@ -36,6 +36,7 @@ type bucket struct {
 	ledger  *stores.Ledger
 	clock   stores.ClockCheck
 	sweepAt int64 // when this activation has scheduled Sweep for; 0 if it has not
+	unread  unreadBlobs
 }
 
 type none = struct{}
@@ -76,7 +77,10 @@ func (b *bucket) Get(ctx context.Context, q getRequest) (*Found, error) {
 		return nil, err
 	}
 	found := &Found{File: *f, Unmet: !q.OnlyIf.allowsFile(f)}
-	if !found.Unmet && len(f.Blobs) == 0 {
+	if found.Unmet {
+		return found, nil
+	}
+	if b.unread.remove(f.Blobs); len(f.Blobs) == 0 {
 		_, err = b.storage.Get(ctx, bodyPrefix+q.Key, &found.Body)
 	}
 	return found, err

@@ -81,9 +81,11 @@ func (w world) expectOnly(keys ...string) {
 	}
 }
 
-func TestOldBlobsOutliveTheirFilesByAnHour(t *testing.T) {
+func TestBlobsWithReadersOutliveTheirFilesByAnHour(t *testing.T) {
 	runWorld(t, func(t *testing.T, w world) {
 		replaced, deleted := w.put("a", large), w.put("b", large)
+		w.expectBody("a", large)
+		w.expectBody("b", large)
 		w.put("a", []byte("small"))
 		w.expect(w.Delete(t.Context(), "b"), nil)
 		w.Advance(readTime - time.Second)

@@ -55,8 +55,11 @@ func (b *bucket) takeNotes(ctx context.Context, blobs []extent) error {
 		}
 		keys = append(keys, notePrefix+e.ID, formatDueKey(at, e.ID))
 	}
-	_, err := b.storage.Delete(ctx, keys...)
-	return err
+	if _, err := b.storage.Delete(ctx, keys...); err != nil {
+		return err
+	}
+	b.unread.add(blobs, time.Now())
+	return nil
 }
 
 // Abandon frees the blobs of a failed upload early. It spares committed blobs, so it is safe to

@@ -12,8 +12,9 @@ import (
 const (
 	noteTime   = 24 * time.Hour
 	uploadTime = 7 * 24 * time.Hour
-	readTime   = time.Hour // for the readers of a file that is replaced or deleted
-	sweepBatch = 256       // about how many records and blobs one Sweep handles
+	readTime   = time.Hour   // for the readers of a file that is replaced or deleted
+	unreadTime = time.Minute // replaces readTime for blobs without readers
+	sweepBatch = 256         // about how many records and blobs one Sweep handles
 
 	// scarceReadTime replaces readTime when the disks are full, because writes wait for that space.
 	scarceReadTime = 5 * time.Second
@@ -25,22 +26,27 @@ type cleanup struct {
 	At     int64    `json:"at"`               // Unix milliseconds
 	Blobs  []string `json:"blobs,omitempty"`  // to drop, with their notes
 	Upload string   `json:"upload,omitempty"` // to remove, with its remaining parts
+	Unread bool     `json:"unread,omitempty"` // At is unreadTime after the retirement of the blobs
 }
 
 func formatDueKey(at int64, id string) string {
 	return fmt.Sprintf("%s%015d/%s", duePrefix, at, id)
 }
 
-// retireBlobs drops blobs after readTime.
+// retireBlobs drops blobs when their readers have had time to finish.
 func (b *bucket) retireBlobs(ctx context.Context, blobs []extent) error {
 	if len(blobs) == 0 {
 		return nil
 	}
+	var c cleanup
 	wait := readTime
 	if seam.FindDisk(ctx).IsScarce() {
 		wait = scarceReadTime
+	} else if !b.mayHaveReaders(ctx, blobs) {
+		wait, c.Unread = unreadTime, true
 	}
-	c := cleanup{At: time.Now().Add(wait).UnixMilli()}
+	b.unread.remove(blobs)
+	c.At = time.Now().Add(wait).UnixMilli()
 	for _, e := range blobs {
 		c.Blobs = append(c.Blobs, e.ID)
 	}
@@ -88,6 +94,11 @@ func (b *bucket) Sweep(ctx context.Context) error {
 		var c cleanup
 		if err := due[0].Decode(&c); err != nil {
 			return err
+		}
+		if kept, err := b.keepForExport(ctx, due[0].Key, c); err != nil {
+			return err
+		} else if kept {
+			continue
 		}
 		if err := b.dropBlobs(ctx, c.Blobs); err != nil {
 			return err
