@@ -25,8 +25,10 @@ var errCallSize = errors.New("it has more than 30 MiB")
 // callFuncs cannot be a variable: a service loads an isolate, which lists these functions.
 func callFuncs() map[string]stepFunc {
 	return map[string]stepFunc{
-		"call":      (*step).call,
-		"callStore": (*step).callStore,
+		"call":           (*step).call,
+		"callStore":      (*step).callStore,
+		"callStoreAtEnd": (*step).callStoreAtEnd,
+		"dropClaim":      (*step).dropClaim,
 		// namesCall reports whether a call can have the name of a method.
 		"namesCall": func(_ *step, a engine.Args) (any, error) {
 			name := a.Text(0)
@@ -101,6 +103,7 @@ type outCall struct {
 	fetch  *stubFetch // makes the further calls for its bodies; may be nil
 	// startStore replaces Ref.Start in a call to a store.
 	startStore func(ctx context.Context, to actor.Ref, method string, arg any) *actor.Pending
+	turn       *budget.Turn // only in a call to a store
 
 	gathering *gathering // set in place of arg while the streams of the arguments are read
 

@@ -27,6 +27,7 @@ type sharedRef struct {
 	calls, inFlight int
 	last            chan struct{} // closed when the last queued call has left; nil: no queue
 	replied         chan struct{} // wakes the first queued call; nil until a call is queued
+	gaveUp          bool          // see awaitTurn; only the first queued call uses it
 
 	series seriesTable
 
@@ -83,7 +84,7 @@ func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 	in, ref := c.in, c.ref
 	in.mu.Lock()
 	if ref.last == nil && !ref.isOld && c.gathering == nil && ref.inFlight < maxStubCalls &&
-		c.enterBurst() && (c.large == nil || len(in.window.turn) == 0) && c.admit() {
+		c.enterBurst() && c.tryTurn() && (c.large == nil || len(in.window.turn) == 0) && c.admit() {
 		in.mu.Unlock()
 		return c.leave(ctx, to)
 	}
@@ -129,6 +130,7 @@ func (c *outCall) leave(ctx context.Context, to actor.Ref) *actor.Pending {
 func (c *outCall) finish(replySize int) {
 	in, size := c.in, c.size
 	defer in.unref(c.id, c.ref)
+	c.turn.End()
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if c.large != nil && !c.unshare() {
@@ -206,6 +208,11 @@ func (c *outCall) awaitRoom() error {
 		<-c.ref.replied
 		in.mu.Lock()
 	}
+	in.mu.Unlock()
+	if err := c.awaitTurn(); err != nil {
+		return err
+	}
+	in.mu.Lock()
 	w, admitted := in.window, c.large == nil && c.admit()
 	in.mu.Unlock()
 	if admitted || c.awaitWindow(w) {

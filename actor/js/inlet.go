@@ -68,6 +68,7 @@ func (r networkReader) Read(p []byte) (int, error) {
 
 var inletFuncs = map[string]stepFunc{
 	"readInlet":  (*step).readInlet,
+	"readUpload": (*step).readUpload,
 	"peekInlet":  (*step).peekInlet,
 	"openInlet":  (*step).openInlet,
 	"writeInlet": (*step).writeInlet,
@@ -220,29 +221,38 @@ func (l *inlet) readWhole(limit int, tooLarge error) ([]byte, error) {
 // readInlet reads the next piece, or the whole body. That gathers in Go, so slow uploads do not
 // fill the isolate. It stays charged until JavaScript has it, and closes the inlet.
 func (s *step) readInlet(a engine.Args) (any, error) {
-	l, whole := s.in.iso.inlet(a.Int(1)), a.Bool(3)
+	whole := a.Bool(3)
+	return nil, s.startRead(a, func(l *inlet) ([]byte, error) {
+		if whole {
+			return l.readWhole(l.in.iso.rt.maxWholeBody(), errBodySize)
+		}
+		return l.Next(context.Background())
+	})
+}
+
+// startRead runs read on a goroutine. The arguments begin with the operation, the inlet, and the
+// instance that owns it.
+func (s *step) startRead(a engine.Args, read func(*inlet) ([]byte, error)) error {
+	l := s.in.iso.inlet(a.Int(1))
 	if l == nil && a.Int(2) != s.in.number {
-		return nil, errOtherContext
+		return errOtherContext
 	} else if l == nil {
-		return nil, errBodyGone
+		return errBodyGone
 	}
 	op, err := s.begin(a)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	l.use()
 	go func() {
-		var piece []byte
-		var err error
-		if whole {
-			piece, err = l.readWhole(l.in.iso.rt.maxWholeBody(), errBodySize)
-		} else if piece, err = l.Next(context.Background()); err == nil {
+		piece, err := read(l)
+		if err == nil && l.life.Err() == nil {
 			l.unread.Reset(unreadTime)
 		}
 		l.reading.Store(false)
 		op.complete(readResult(piece, err))
 	}()
-	return nil, nil
+	return nil
 }
 
 func readResult(piece []byte, err error) (any, error) {

@@ -43,6 +43,7 @@ type isolate struct {
 	exports   program.Exports          // set before loaded
 
 	pipes, inlets sync.Map // of all instances, by their numbers
+	claims        sync.Map // by number: see addClaim
 
 	left struct { // instances that have ended, and that JavaScript still has
 		sync.Mutex

@@ -141,6 +141,19 @@ export function takeRest(stream) {
   }, { highWaterMark: 0 })
 }
 
+/**
+ * Takes the inlet of a stream that only wraps one, and that nobody has used.
+ * @param {ReadableStream} stream
+ */
+export function takeInlet(stream) {
+  const source = wrappers.get(stream)
+  if (source?.stream !== stream || source.used || stream.locked) return undefined
+  const { whole } = source
+  if (!(whole instanceof Inlet)) return undefined
+  source.take()
+  return whole
+}
+
 /** @param {Whole} whole */
 export const toBytes = (whole) => typeof whole === "string" ? encode(whole) : whole
 

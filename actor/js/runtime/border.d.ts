@@ -69,6 +69,8 @@ export interface Host {
     content?: Tree): void
   callStore(op: Op<[ok: true, reply: Tree] | [ok: false, code: string, message: string]>,
     cls: string, key: string, method: string, once: boolean, arg: Tree): void
+  callStoreAtEnd(claim: number, cls: string, key: string, method: string, arg: Tree): void
+  dropClaim(claim: number): void
 
   get(context: number, key: string): [Tree] | null
   put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): void
@@ -98,6 +100,8 @@ export interface Host {
     request: [...Sent, cf?: string], keepEncoded: boolean): void
   readInlet(op: Op<Result<[piece: ArrayBuffer, last: boolean]> | string>, inlet: number,
     context: number, whole: boolean): void
+  readUpload(op: Op<Result<[piece: ArrayBuffer, last: boolean]> | string>, inlet: number,
+    context: number, claim: number, cls: string, key: string, limit: number): void
   peekInlet(op: Op<ArrayBuffer | null>, inlet: number): void
   openInlet(length: number): number
   writeInlet(op: Op<boolean>, inlet: number, piece: Bytes, last: boolean): void

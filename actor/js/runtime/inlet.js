@@ -54,14 +54,16 @@ export class Inlet {
 
   /**
    * @param {boolean} whole reads to the end
+   * @param {import("./store.js").Turn} [turn] reads the piece of an upload, in its turn
    * @returns {Promise<[piece: Uint8Array<ArrayBuffer>, last: boolean]>}
    */
-  async read(whole) {
+  async read(whole, turn = undefined) {
     this.used = true
     if (this.small) return [new Uint8Array(this.small), true]
     try {
-      const [piece, last] =
-        resultOf(unlessLost(await begin(host.readInlet, this.number, this.#owner, whole)))
+      const [piece, last] = resultOf(unlessLost(await (turn
+        ? begin(host.readUpload, this.number, this.#owner, ...turn.describe())
+        : begin(host.readInlet, this.number, this.#owner, whole))))
       if (last || whole) this.close()
       return [new Uint8Array(piece), last]
     } catch (error) {

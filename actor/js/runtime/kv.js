@@ -1,6 +1,7 @@
 // KV bindings. The class in actor/stores/kv checks most limits; the texts are Cloudflare's.
-import { Source, chunkBytes, takeRest } from "./body.js"
+import { Source, chunkBytes, takeInlet, takeRest } from "./body.js"
 import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
+import { Turn } from "./store.js"
 import { ReadableStream } from "./streams.js"
 import { badArgument, expose, isObject, wellFormed } from "./webidl.js"
 
@@ -150,6 +151,16 @@ async function readStream(stream) {
   return concat(parts)
 }
 
+/** @param {import("./inlet.js").Inlet} inlet @param {Turn} turn */
+async function readInlet(inlet, turn) {
+  try {
+    checkLength(inlet.length)
+    return (await inlet.read(false, turn))[0]
+  } finally {
+    inlet.close()
+  }
+}
+
 class KvNamespace {
   #store
 
@@ -172,9 +183,17 @@ class KvNamespace {
   async put(name, content, options) {
     if (arguments.length < 2) throw refuseArgument("put", 2, "string or Object")
     const key = toKey(name), fields = readPutOptions(options ?? {})
-    const value = content instanceof ReadableStream ? await readStream(content) : toBytes(content)
-    checkLength(value.length)
-    await this.#store.write("Put", [{ key, value, ...fields }]).catch(rethrowAs("PUT"))
+    const write = (/** @type {Uint8Array} */ value) => {
+      checkLength(value.length)
+      return this.#store.write("Put", [{ key, value, ...fields }]).catch(rethrowAs("PUT"))
+    }
+    const isStream = content instanceof ReadableStream, inlet = isStream && takeInlet(content)
+    if (inlet) {
+      const turn = new Turn(this.#store, MAX_VALUE + 1)
+      await readInlet(inlet, turn).then(write).finally(() => turn.end())
+    } else {
+      await write(isStream ? await readStream(content) : toBytes(content))
+    }
   }
 
   /** @param {unknown} name */

@@ -1,10 +1,10 @@
 // Moves the bodies of R2 files to and from their blobs, piece by piece: see actor/stores/r2.
 import { Blob, blobBytes } from "./blob.js"
-import { chunkBytes, lengthOf, takeRest } from "./body.js"
+import { chunkBytes, lengthOf, takeInlet, takeRest } from "./body.js"
 import { bytesOf, encode, isBufferSource } from "./encoding.js"
 import { host } from "./host.js"
 import { makeError } from "./r2-options.js"
-import { Store } from "./store.js"
+import { Store, Turn } from "./store.js"
 import { lengths } from "./streams-readable.js"
 import { ReadableStream } from "./streams.js"
 import { badArgument } from "./webidl.js"
@@ -60,6 +60,10 @@ export class BodyWriter {
   #filled = 0
   #sent = 0
   #sending = Promise.resolve()
+  /** That of the piece in the buffer. @type {Turn | undefined} */
+  #turn
+  /** Cancels the call that abandons the blobs when the request or object ends. */
+  #cancelCleanup = ignore
 
   /**
    * @param {Store} bucket
@@ -87,11 +91,27 @@ export class BodyWriter {
         await this.#sendPiece()
       }
       await this.#sending
-      return await nameErrors(this.#method, commit())
+      const committed = commit()
+      this.#cancelCleanup() // the commit goes on without its request
+      return await nameErrors(this.#method, committed)
     } catch (error) {
-      if (this.blobs.length > 0) this.#bucket.read("Abandon", this.blobs).catch(ignore)
+      if (this.blobs.length > 0) this.#abandonBlobs().catch(ignore)
       throw error
+    } finally {
+      this.#turn?.end()
     }
+  }
+
+  async #abandonBlobs() {
+    this.#planCleanup()
+    await this.#sending.catch(ignore) // a piece that arrived after the clean-up would stay forever
+    this.#cancelCleanup()
+    await this.#bucket.read("Abandon", this.blobs)
+  }
+
+  #planCleanup() {
+    this.#cancelCleanup()
+    this.#cancelCleanup = this.#bucket.readAtEnd("Abandon", this.blobs)
   }
 
   /** @param {string} hash */
@@ -101,6 +121,8 @@ export class BodyWriter {
 
   /** @param {ReadableStream} stream */
   async #addStream(stream) {
+    const inlet = takeInlet(stream)
+    if (inlet) return this.#addInlet(inlet)
     const reader = takeRest(stream).getReader()
     try {
       this.#checkSize(lengthOf(stream))
@@ -110,6 +132,21 @@ export class BodyWriter {
     } catch (error) {
       reader.cancel(error).catch(ignore)
       throw error
+    }
+  }
+
+  /** @param {import("./inlet.js").Inlet} inlet */
+  async #addInlet(inlet) {
+    try {
+      this.#checkSize(inlet.length)
+      for (let last = false; !last;) {
+        [this.#buffer, last] = await inlet.read(false, this.#turn = new Turn(this.#bucket, PIECE))
+        this.#filled = this.#buffer.length
+        this.#checkSize(this.#sent + this.#filled)
+        if (this.#filled === PIECE) await this.#sendPiece()
+      }
+    } finally {
+      inlet.close()
     }
   }
 
@@ -154,13 +191,16 @@ export class BodyWriter {
     if (offset === 0) {
       const id = await nameErrors(this.#method, this.#bucket.write("Note", this.#note))
       this.blobs.push({ id, size: 0 })
+      this.#planCleanup()
     }
     const blob = this.blobs[this.blobs.length - 1]
     blob.size += data.length
     this.#sent += data.length
     this.#sending =
       nameErrors(this.#method, openBlob(this.#bucket, blob.id).read("Append", { offset, data }))
-    this.#sending.catch(ignore) // it is awaited later
+    const turn = this.#turn
+    this.#turn = undefined
+    this.#sending.catch(ignore).then(() => turn?.end()) // its error is awaited later
   }
 }
 

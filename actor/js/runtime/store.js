@@ -27,6 +27,16 @@ export class Store {
   }
 
   /**
+   * Makes a read if the request or object ends before the returned function is called.
+   * @param {string} method @param {unknown} arg
+   */
+  readAtEnd(method, arg) {
+    const claim = nextNumber()
+    host.callStoreAtEnd(claim, this.cls, this.key, method, pack(arg, true, true))
+    return () => host.dropClaim(claim)
+  }
+
+  /**
    * @param {string} method @param {boolean} once @param {unknown} arg
    * @returns {Promise<any>}
    */
@@ -43,5 +53,27 @@ export class Store {
         }
       } })
     })
+  }
+}
+
+/** Lets one piece of an upload into the isolate: see store_turns.go. End it once that is stored. */
+export class Turn {
+  #claim = nextNumber()
+  #store
+  #limit
+
+  /** @param {Store} store @param {number} limit the size of the piece, unless it is the last */
+  constructor(store, limit) {
+    this.#store = store
+    this.#limit = limit
+  }
+
+  /** @returns {[claim: number, cls: string, key: string, limit: number]} */
+  describe() {
+    return [this.#claim, this.#store.cls, this.#store.key, this.#limit]
+  }
+
+  end() {
+    host.dropClaim(this.#claim)
   }
 }

@@ -40,6 +40,8 @@ type Body struct {
 	read     int64 // from the source
 	wanted   int64 // fill reads up to here, even beyond the window
 	flowing  bool  // Take was called
+	cutting  bool  // GatherPiece was called
+	cut      int64 // bytes that Cut has returned
 	filling  bool
 	changed  chan struct{} // closed at the next change; nil if nobody waits
 	news     chan struct{}
@@ -198,6 +200,8 @@ func (b *Body) readOnce() error {
 	room := b.scratch
 	if b.read >= b.wanted {
 		room = room[len(b.gathered):]
+	} else if b.cutting {
+		room = room[:min(int64(len(room)), b.wanted-b.read)]
 	}
 	b.mu.Unlock()
 	n, err := b.source.Read(room)
@@ -238,7 +242,11 @@ func (b *Body) makeRoom(n int) error {
 	if need <= size {
 		b.account.Add(size)
 	} else {
-		size = capacityFor(need, b.length, b.wanted)
+		length := b.length - b.cut
+		if b.cutting && length >= 0 {
+			length = max(min(length, b.wanted-b.cut), int64(need))
+		}
+		size = capacityFor(need, length, b.wanted-b.cut)
 		b.mu.Unlock()
 		err := b.account.Wait(b.life, size)
 		if b.mu.Lock(); err != nil {

@@ -25,6 +25,7 @@ type Budget struct {
 	ledger  ledger
 	waiters list.List // of *waiter, the oldest first
 	wanted  int       // by all waiters
+	lanes   map[Lane]*laneState
 
 	relievers []*func()
 	relieving bool // a goroutine calls them
@@ -36,7 +37,7 @@ type Budget struct {
 
 // New returns a budget of limit bytes.
 func New(limit int, log *slog.Logger) *Budget {
-	return &Budget{log: log, ledger: ledger{limit: limit}}
+	return &Budget{log: log, ledger: ledger{limit: limit}, lanes: map[Lane]*laneState{}}
 }
 
 // Limit returns the size of the budget.
