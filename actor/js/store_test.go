@@ -137,3 +137,17 @@ func TestBlobsOfD1FailOnlyTheirOwnQuery(t *testing.T) {
 		}
 	})
 }
+
+func TestRPCPassesTheResultsOfR2(t *testing.T) {
+	withStores(t, js.Config{}, func(s site) {
+		s.is(`const room = env.Room.getByName("a"), pass = async (v) => (await room.note(v)).pop()
+		const put = await env.FILES.put("a", "0123", { httpMetadata: { contentType: "a/b" } })
+		const same = async (v) => JSON.stringify(await pass(v)) === JSON.stringify(v)
+		const head = await env.FILES.head("a"), headers = new Headers()
+		;(await pass(head)).writeHttpMetadata(headers)
+		const all = [await same(put), await same(head), await same(await env.FILES.list())]
+		const got = await pass(await env.FILES.get("a", { range: { offset: 1 } }))
+		return [...all, ...headers, got.size, await got.text()]`,
+			`[true,true,true,["content-type","a/b"],4,"123"]`)
+	})
+}

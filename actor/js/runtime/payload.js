@@ -1,15 +1,16 @@
-// Requests, responses and streams as values of RPC: see payload.go.
+// Requests, responses, streams and the results of R2 as values of RPC: see payload.go.
 import {
   Source, chunkBytes, extract, lengthOf, refuseDisturbed, sourceOf, takeRest,
 } from "./body.js"
 import { encode } from "./encoding.js"
 import { current, nextNumber, origins, warnOnce } from "./host.js"
 import { Inlet, inletOfStream } from "./inlet.js"
+import { load } from "./lazy.js"
 import { Request, cfText, headerLines, requestHead } from "./request.js"
 import { makeResponse, responseHead } from "./response.js"
 import { isUsedUp } from "./streams-readable.js"
 import { ReadableStream, isDisturbed } from "./streams.js"
-import { refusal } from "./values.js"
+import { DESCRIBE, refusal } from "./values.js"
 import { INTERNAL } from "./webidl.js"
 
 /**
@@ -19,6 +20,9 @@ import { INTERNAL } from "./webidl.js"
 
 /** How many streams of a result are read ahead. Each of them keeps a pull in flight. */
 const MAX_PEEKS = 64
+
+/** Begins the head of a result of R2. A node of 0.3.0 would take mere JSON for a Response. */
+const R2_MARK = "R2:"
 
 const refuseLocked = () => new TypeError("The ReadableStream has been locked to a reader.")
 
@@ -30,6 +34,7 @@ export class Payload {
   /** @param {any} value @returns {Fields} */
   add(value) {
     if (value instanceof ReadableStream) return ["ReadableStream", "", this.#addBody(value)]
+    if (DESCRIBE in value) return this.#addResult(value[DESCRIBE]())
     const request = requestHead(value), response = responseHead(value), head = request ?? response
     if (head === undefined) throw refusal(value.constructor.name)
     if (response?.webSocket) throw refusal("WebSocket")
@@ -41,6 +46,13 @@ export class Payload {
       [...fields, "headers", "cf"])
     return [request ? "Request" : "Response", text,
       source && this.#addBody(source.stream ?? source)]
+  }
+
+  /** @param {import("./r2-object.js").Description} result @returns {Fields} */
+  #addResult({ type, fields, source }) {
+    if (source?.taken) throw refuseLocked()
+    return [type, R2_MARK + JSON.stringify(fields),
+      source ? this.#addBody(source.stream ?? source) : null]
   }
 
   /** @param {Source | ReadableStream} body */
@@ -86,9 +98,9 @@ function convertChunk(chunk) {
 
 /** A stream in a result. An exception of its source becomes the cause of workerd's error. */
 class ResultInlet extends Inlet {
-  /** @override @param {boolean} whole */
-  read(whole) {
-    return super.read(whole).catch((cause) => {
+  /** @override @param {boolean} whole @param {import("./store.js").Turn} [turn] */
+  read(whole, turn = undefined) {
+    return super.read(whole, turn).catch((cause) => {
       if (!cause.remote || origins.has(cause)) throw cause
       throw new Error("ReadableStream received over RPC disconnected prematurely.", { cause })
     })
@@ -111,6 +123,10 @@ export function openPayload(bodies) {
   return (type, text, index) => {
     const source = typeof index === "number" && sources[index] || null
     if (type === "ReadableStream") return source?.open()
+    if (text.startsWith(R2_MARK)) {
+      const fields = JSON.parse(text.slice(R2_MARK.length))
+      return load("./r2-object.js").restoreResult({ type, fields, source })
+    }
     const head = JSON.parse(text)
     return type === "Request" ? new Request(INTERNAL, [head, source]) : makeResponse(head, source)
   }

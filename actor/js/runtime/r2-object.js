@@ -5,14 +5,17 @@ import { decode } from "./encoding.js"
 import { flags } from "./flags.js"
 import { Headers } from "./headers.js"
 import { host } from "./host.js"
+import { Inlet } from "./inlet.js"
 import { readPieces } from "./r2-body.js"
 import { HASHES, HTTP_FIELDS } from "./r2-options.js"
 import { allowByob, lengths } from "./streams-readable.js"
 import { ReadableStream } from "./streams.js"
+import { DESCRIBE } from "./values.js"
 import { badArgument, expose } from "./webidl.js"
 
 /** @typedef {Record<string, any>} StoredFile a File of actor/stores/r2 */
 /** @typedef {{offset: number, length: number}} Span */
+/** @typedef {{type: string, fields: any, source?: Source | null}} Description a result in RPC */
 
 /**
  * Removes the undefined properties under old dates, whose programs test `"suffix" in range`.
@@ -35,6 +38,11 @@ class Checksums {
     }
   }
 
+  /** @returns {Description} */
+  [DESCRIBE]() {
+    return { type: "Checksums", fields: this.#texts }
+  }
+
   toJSON() {
     return trimResult(Object.fromEntries(HASHES.map(([field]) => [field, this.#texts[field]])))
   }
@@ -42,8 +50,11 @@ class Checksums {
 
 /** R2Object in Cloudflare's manual. */
 export class HeadResult {
+  #file
+
   /** @param {StoredFile} file @param {Span} [range] */
   constructor(file, range = undefined) {
+    this.#file = file
     /** @type {string | undefined} */
     this.ssecKeyMd5 = undefined
     this.storageClass = file.storageClass ?? "Standard"
@@ -63,6 +74,12 @@ export class HeadResult {
     this.key = file.key
   }
 
+  /** @returns {Description} */
+  [DESCRIBE]() {
+    const file = { ...this.#file, blobs: undefined }
+    return { type: "HeadResult", fields: { file, range: this.range } }
+  }
+
   /** @param {unknown} headers */
   writeHttpMetadata(headers) {
     if (!(headers instanceof Headers)) {
@@ -77,22 +94,20 @@ export class HeadResult {
 }
 
 /** R2ObjectBody in Cloudflare's manual. */
-export class GetResult extends HeadResult {
+class GetResult extends HeadResult {
   #source
   #length
 
-  /**
-   * @param {import("./store.js").Store} bucket
-   * @param {{file: StoredFile, body?: Uint8Array}} found
-   * @param {Span} range
-   */
-  constructor(bucket, { file, body = new Uint8Array() }, range) {
+  /** @param {StoredFile} file @param {Span} range @param {Source} source */
+  constructor(file, range, source) {
     super(file, range)
-    const { offset, length } = range
-    this.#length = length
-    this.#source = file.blobs?.length
-      ? new Source(null, "", openStream(readPieces(bucket, file.blobs, range), length))
-      : new Source(body.slice(offset, offset + length))
+    this.#length = range.length
+    this.#source = source
+  }
+
+  /** @override @returns {Description} */
+  [DESCRIBE]() {
+    return { ...super[DESCRIBE](), type: "GetResult", source: this.#source }
   }
 
   get body() { return this.#source.open() }
@@ -101,6 +116,7 @@ export class GetResult extends HeadResult {
   /** The length is known, so the body is in memory only once. */
   async bytes() {
     const content = this.#source.take()
+    if (content instanceof Inlet) return (await content.read(true))[0] // it came through RPC
     if (!(content instanceof ReadableStream)) return chunkBytes(content)
     host.checkBodySize(this.#length)
     const whole = new Uint8Array(this.#length), reader = content.getReader()
@@ -116,6 +132,25 @@ export class GetResult extends HeadResult {
   async text() { return decode(await this.bytes(), !flags.strip_bom_in_read_all_text) }
   async json() { return JSON.parse(await this.text()) }
   async blob() { return new Blob([await this.bytes()], { type: this.httpMetadata.contentType }) }
+}
+
+/**
+ * @param {import("./store.js").Store} bucket
+ * @param {{file: StoredFile, body?: Uint8Array}} found
+ * @param {Span} range
+ */
+export function openResult(bucket, { file, body = new Uint8Array() }, range) {
+  const { offset, length } = range
+  return new GetResult(file, range, file.blobs?.length
+    ? new Source(null, "", openStream(readPieces(bucket, file.blobs, range), length))
+    : new Source(body.slice(offset, offset + length)))
+}
+
+/** Makes a result again at the other end of RPC. @param {Description} description */
+export function restoreResult({ type, fields, source }) {
+  if (type === "Checksums") return new Checksums(fields)
+  const range = fields.range && { ...fields.range, suffix: undefined }
+  return source ? new GetResult(fields.file, range, source) : new HeadResult(fields.file, range)
 }
 
 /** @param {AsyncGenerator<Uint8Array, void>} pieces @param {number} length */

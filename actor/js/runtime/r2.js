@@ -1,6 +1,6 @@
 // The binding of an R2 bucket: see actor/stores/r2.
 import { BodyWriter, checkBody, nameErrors } from "./r2-body.js"
-import { GetResult, HeadResult, trimResult } from "./r2-object.js"
+import { HeadResult, openResult, trimResult } from "./r2-object.js"
 import {
   checkOptions, describeFile, makeError, readChecksum, readCondition, readListing, readPartNumber,
   readRange, resolveRange,
@@ -33,7 +33,7 @@ class R2Bucket {
     const found = await nameErrors("get", this.#store.read("Get", request))
     if (!found) return null
     if (found.unmet) return new HeadResult(found.file, resolveRange(found.file.size))
-    return new GetResult(this.#store, found, resolveRange(found.file.size, range))
+    return openResult(this.#store, found, resolveRange(found.file.size, range))
   }
 
   /** @param {unknown} key @param {unknown} value @param {unknown} [options] */

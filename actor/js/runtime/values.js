@@ -13,6 +13,9 @@ const INTEGER = -1, READY = -2, PAYLOAD = -3
 
 const DEEPEST = 1000
 
+/** Names the method with which a result of R2 describes itself for RPC. */
+export const DESCRIBE = Symbol("describe")
+
 const { defineProperty, getOwnPropertyDescriptor, getPrototypeOf, hasOwn, keys } = Object
 const { isArray } = Array
 const objectPrototype = Object.prototype
@@ -271,6 +274,7 @@ const remote = new Set(["DurableObject", "Fetcher", "RpcTarget", "WritableStream
  */
 function packInstance(value, node, p) {
   const first = getPrototypeOf(value)
+  if (p.rpc && !p.plain && DESCRIBE in value) return packPayload(value, node, p)
   for (let at = first; at !== null && at !== objectPrototype; at = getPrototypeOf(at)) {
     const type = hasOwn(at, "constructor") ? at.constructor : undefined, name = type?.name
     const global = getOwnPropertyDescriptor(globalThis, name)
@@ -282,8 +286,7 @@ function packInstance(value, node, p) {
     }
     if (p.rpc && (name === "Request" || name === "Response" || name === "ReadableStream")) {
       if (p.plain) throw unsupported(`Passing a ${name} in RPC`, "only JavaScript can receive one")
-      node.push(BODY, ...(p.payload ??= new (load("./payload.js").Payload)()).add(value))
-      return true
+      return packPayload(value, node, p)
     }
     if (p.rpc && remote.has(name)) throw unsupported(`Passing a ${name} in RPC`)
     if (ours && /^(Promise|Weak)/.test(name)) throw cloneError(`#<${name}> could not be cloned.`)
@@ -292,6 +295,12 @@ function packInstance(value, node, p) {
   if (p.rpc) throw refusal(first?.constructor?.name ?? "Object")
   node.push(OBJECT)
   return false
+}
+
+/** @param {any} value @param {any[]} node @param {Packing} p */
+function packPayload(value, node, p) {
+  node.push(BODY, ...(p.payload ??= new (load("./payload.js").Payload)()).add(value))
+  return true
 }
 
 /**
