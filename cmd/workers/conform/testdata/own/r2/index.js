@@ -1,3 +1,4 @@
+import { DurableObject } from "cloudflare:workers"
 import { bytes, chunks, hex, outcome, run, thrown } from "../cases.js"
 
 const MiB = 1 << 20, ETAG = "781e5e245d69b566979b86e28d23f2c7" // of DIGITS
@@ -236,10 +237,55 @@ const large = {
   "abort unknown": b => b.resumeMultipartUpload("k", "x").abort(),
 }
 
-export class Album {
+const results = {
+  put: b => b.put("rpc", DIGITS,
+    { httpMetadata: { contentType: "a/b" }, customMetadata: { x: "y" } }),
+  head: b => b.head("rpc"),
+  list: async b => (await b.list({ prefix: "rpc" })).objects,
+  range: b => b.get("rpc", { range: { offset: 2, length: 3 } }),
+  unmet: b => b.get("rpc", { onlyIf: { etagMatches: "z" } }),
+  checksums: async b => (await b.head("rpc")).checksums,
+  large: b => b.get("album"),
+  async used(b) {
+    const file = await b.get("rpc")
+    await file.text()
+    return file
+  },
+  upload: b => b.createMultipartUpload("rpc"),
+}
+const album = env => env.ALBUM.get(env.ALBUM.idFromName("a"))
+const ask = (env, name) => album(env).result(name)
+
+const rpc = {
+  ...each({ put: "put", head: "head", unmet: "unmet" },
+    async (name, _, env) => view(await ask(env, name))),
+  list: async (_, env) => (await ask(env, "list")).map(file => [file.key, file.constructor.name]),
+  checksums: async (_, env) => (await ask(env, "checksums")).toJSON(),
+  async range(_, env) {
+    const file = await ask(env, "range"), headers = new Headers()
+    file.writeHttpMetadata(headers)
+    return [view(file), [...headers], file.bodyUsed, await file.text(), file.bodyUsed]
+  },
+  large: async (_, env) => md5(await (await ask(env, "large")).arrayBuffer()),
+  copy: async (b, env) => (await b.put("rpc copy", (await ask(env, "large")).body)).etag,
+  argument: async (b, env) => album(env).describe(await b.get("rpc")),
+  used: (_, env) => thrown(() => ask(env, "used")).then(name => name !== "nothing"),
+  upload: (_, env) => thrown(() => ask(env, "upload")),
+}
+
+export class Album extends DurableObject {
   constructor(state, env) {
+    super(state, env)
     this.bucket = env.FILES
     state.blockConcurrencyWhile(() => this.bucket.put("album", pattern(MiB + 1)))
+  }
+
+  result(name) {
+    return results[name](this.bucket)
+  }
+
+  async describe(file) {
+    return [file.key, await file.text()]
   }
 
   async fetch() {
@@ -250,7 +296,7 @@ export class Album {
 export default {
   async fetch(request, env) {
     const key = new URL(request.url).pathname.slice(1), { headers } = request
-    const cases = { files, ranges: ranges(), conditions: conditions(), lists, large }[key]
+    const cases = { files, ranges: ranges(), conditions: conditions(), lists, large, rpc }[key]
     if (cases) return run(cases, env.FILES, env)
     if (key === "album") {
       const response = await env.ALBUM.get(env.ALBUM.idFromName("a")).fetch(request)
