@@ -34,7 +34,8 @@ func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, 
 			return copyPages(ctx, a, d, to)
 		})
 	}
-	raw, err := os.CreateTemp(filepath.Dir(path), ".ringfence-export-*")
+	// It has the deleted rows. If the process is killed, whoever cleans up path must find it too.
+	raw, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".part-*")
 	if err != nil {
 		return err
 	}
