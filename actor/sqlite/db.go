@@ -143,7 +143,7 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 	if err != nil && db.large.allowed {
 		err = db.markOversized(u.ctx, e, err)
 	}
-	e.vacuums, e.position = false, position{}
+	e.vacuums, e.mayRerun, e.position = false, false, position{}
 	if db.deferred != nil {
 		db.deferred.observe(e, err)
 	}

@@ -56,6 +56,7 @@ type engine struct {
 	session     *session
 	position    position
 	vacuums     bool   // the transaction has met a VACUUM
+	mayRerun    bool   // the statement can run again on a draft
 	keysOff     bool   // in the connection
 	keysWereOff bool   // at any time
 	plain       bool   // see DB.ActAsConnection

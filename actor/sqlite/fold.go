@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -42,6 +43,9 @@ func (db *DB) foldPart(ctx context.Context) (more bool, _ error) {
 		if err := storage.Sync(ctx); err != nil { // the event's own writes may fill the batch
 			return false, err
 		}
+		// It removes as many pages as it writes. A refusal would reset the object at each
+		// activation, and DELETE gives no space back while pages are staged.
+		seam.FindDisk(ctx).NoteDeletion()
 		if err := f.Fold(); err != nil {
 			return false, err
 		}
@@ -76,6 +80,7 @@ func (db *DB) continueFold(ctx context.Context) error {
 	default:
 	}
 	// A new head would make an open script or query fail. Staged pages serve as they are.
+	db.large.paused = db.script != nil
 	if err != nil || db.dropped || db.script != nil || db.reading != nil {
 		return err
 	}
@@ -87,6 +92,14 @@ func (db *DB) continueFold(ctx context.Context) error {
 		db.foldLater()
 	}
 	return err
+}
+
+// resumeFold goes on with a fold that has yielded to a script. Call it with the lock held.
+func (db *DB) resumeFold() {
+	if db.large.paused && !db.dropped {
+		db.large.paused = false
+		db.foldLater()
+	}
 }
 
 // tidy deals with what an earlier activation has left of a large change.

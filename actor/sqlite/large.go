@@ -41,6 +41,7 @@ func (db *DB) AllowLargeChanges(timeout time.Duration) {
 type largeChanges struct {
 	allowed bool
 	folding bool // a task is queued
+	paused  bool // the last task has met an open script
 	stages  int  // since the last fold has ended
 	timeout time.Duration
 }
@@ -64,7 +65,7 @@ func (db *DB) markOversized(ctx context.Context, e *engine, err error) error {
 		return err
 	case db.deferred != nil && e.tx.open: // the transaction's earlier statements are lost
 		return err
-	case tooLarge && seam.FindDisk(ctx).IsShort(): // staging would be refused, even for a DELETE
+	case tooLarge && !e.vacuums && seam.FindDisk(ctx).IsShort(): // staging would be refused, even for a DELETE
 		return errNoRoomToStage
 	}
 	return &oversized{err, e.position}
@@ -98,7 +99,9 @@ func (r *result) resumeTable(err error, args []any) error {
 	}
 }
 
-func (r *result) clear() { *r = result{db: r.db, ctx: r.ctx, all: r.all, most: r.most} }
+func (r *result) clear() {
+	*r = result{db: r.db, ctx: r.ctx, all: r.all, most: r.most, mayRerun: r.mayRerun}
+}
 
 // runWhole is run for a transaction, which can start over.
 func (db *DB) runWhole(ctx context.Context, fn func(*engine) error) error {
@@ -132,6 +135,7 @@ func (db *DB) runOnDraft(ctx context.Context, o *oversized, fn func(*engine) err
 	case db.dropped:
 		return errDropped
 	case db.large.stages == maxStages:
+		db.foldLater() // the last task may have failed
 		return o.error
 	}
 	defer db.ended.Add(1)

@@ -168,6 +168,55 @@ func TestLargeChangeIsWholeWhereverItsOwnerIsLost(t *testing.T) {
 	})
 }
 
+func TestFoldGoesOnAfterAScriptIsDiscarded(t *testing.T) {
+	in(t, largeBoxes, func(t *testing.T, o *object) {
+		var script *sqlite.Script
+		do(t, o, func(ctx context.Context, b *box) (err error) {
+			if err = runTable(ctx, b, fillTen); err == nil {
+				script, err = b.db.BeginScript(ctx)
+			}
+			return err
+		})
+		synctest.Wait()
+		do(t, o, func(context.Context, *box) error { script.Discard(); return nil })
+		wantTidy(t, o)
+	})
+}
+
+// A search index refers to the rows of its content by their rowids.
+func TestVacuumKeepsRowIDs(t *testing.T) {
+	for name, vacuum := range map[string]func(context.Context, *box) error{
+		"statement": func(ctx context.Context, b *box) error {
+			return runTable(ctx, b, `SELECT 1; VACUUM; SELECT 2`)
+		},
+		"batch": func(ctx context.Context, b *box) error {
+			_, err := b.db.Batch(ctx, 0, sqlite.Statement{Query: "VACUUM"})
+			return err
+		},
+		"script": func(ctx context.Context, b *box) error {
+			s, err := b.db.BeginScript(ctx)
+			if err != nil {
+				return err
+			}
+			_, err = s.Table(ctx, 0, "VACUUM")
+			return errors.Join(err, s.Commit(ctx))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in(t, largeBoxes, func(t *testing.T, o *object) {
+				table(t, o, `CREATE TABLE "a'""b" (x); CREATE TABLE t (x, data);
+					CREATE VIRTUAL TABLE f USING fts5(x, content = t);
+					INSERT INTO t VALUES ('a', zeroblob(1e6)), ('b', 0), ('c', 0);
+					DELETE FROM t WHERE x = 'a'; INSERT INTO f (f) VALUES ('rebuild')`)
+				do(t, o, vacuum)
+				want(t, o, `SELECT x, page_count < 20 small,
+					(SELECT count(*) FROM sqlite_schema WHERE type = 'index') indexes
+					FROM f('b'), pragma_page_count`, "map[indexes:0 small:1 x:b]")
+			})
+		})
+	}
+}
+
 // SQLite does not write the pages that it frees, but has them in its journal.
 func TestDeletionMayExceedTheMemoryOfSQLite(t *testing.T) {
 	slowtest.Only(t)

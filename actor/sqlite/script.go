@@ -75,6 +75,7 @@ func (db *DB) closeScript() {
 		s.engine.close()
 		_ = s.draft.spill.Close() // nothing reads it again
 		s.engine, s.draft, db.script = nil, nil, nil
+		db.resumeFold()
 	}
 }
 

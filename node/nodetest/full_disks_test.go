@@ -249,6 +249,29 @@ func TestSQLGivesSpaceBackOnFullDisks(t *testing.T) {
 	})
 }
 
+// A large change is the likeliest one to fill the disks, and its fold comes after that.
+func TestLargeChangeIsFoldedOnFullDisks(t *testing.T) {
+	slowtest.Only(t)
+	runCrammed(t, 1, func(t *testing.T, c crammed) {
+		run := func(text string) error {
+			_, err := d1.Run(t.Context(), c.Client().Object(binding.ClassD1, "d"),
+				d1.Statement{SQL: text})
+			return err
+		}
+		c.wantDone(run("CREATE TABLE t (v)"))
+		c.SlowDisk(0, time.Second) // for each of five folds
+		c.wantDone(run(insertRows(100, 100_000)))
+		c.leaveFree(1<<20, 0)
+		c.SlowDisk(0, 0)
+		for range 10 {
+			time.Sleep(time.Second)
+			c.wantDone(run("SELECT count(*) FROM t"))
+		}
+		c.wantDone(run("DROP TABLE t"))
+		c.awaitDiskBelow(t, 1<<20)
+	})
+}
+
 func TestStoresGiveSpaceBackOnFullDisks(t *testing.T) {
 	slowtest.Only(t)
 	runCrammed(t, 1, func(t *testing.T, c crammed) {
