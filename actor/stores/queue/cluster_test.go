@@ -92,3 +92,40 @@ func TestAConcurrentQueueMovesWithoutARepeatedBatchAndCanBeDeleted(t *testing.T)
 		})
 	})
 }
+
+func TestASlowJobDoesNotStallAQueueThatWaitsToMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.deploy(`"max_concurrency": 3`)
+		c := nodetest.Start(t, 2, NewClass(r.process))
+		jobs := c.Client().Object(binding.ClassQueue, "jobs")
+		check(t, stores.Change(t.Context(), jobs, "Send",
+			append(post("3m"), slices.Repeat(post("5s"), 99)...), nil))
+		<-time.After(time.Second)
+		from := c.Owner(binding.ClassQueue, "jobs")
+		moved := make(chan error)
+		go func() {
+			s := c.Node(from).Ring().ShardOf(binding.ClassQueue, "jobs")
+			_, err := c.Node(from).Move(t.Context(), s, 0)
+			moved <- err
+		}()
+		<-time.After(2 * time.Minute)
+		r.change(func() {
+			if len(r.done) < 30 {
+				t.Errorf("only %d batches have ended beside the slow one", len(r.done))
+			}
+		})
+		check(t, <-moved)
+		r.change(func() {
+			if len(r.done) == 100 {
+				t.Error("the move has waited until the queue was empty")
+			}
+		})
+		<-time.After(2 * time.Minute)
+		r.change(func() {
+			if len(r.begun) != 100 || len(r.done) != 100 {
+				t.Errorf("%d batches have begun, and %d ended", len(r.begun), len(r.done))
+			}
+		})
+	})
+}

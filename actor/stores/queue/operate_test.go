@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"cmp"
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -145,4 +147,25 @@ func TestMessagesThatAreSetAsideCanBeRetriedDiscardedOrPurged(t *testing.T) {
 		r.write("Purge", nil, nil)
 		r.wantLeft(0)
 	})
+}
+
+func TestNoBatchBeginsAfterAPauseOrPurgeThatComesWhileDeadLettersMove(t *testing.T) {
+	for method, arg := range map[string]any{"SetPaused": true, "Purge": nil} {
+		runRig(t, `"max_concurrency": 2, "dead_letter_queue": "dead"`, func(r *rig) {
+			r.write("SetPaused", true, nil)
+			r.send("a", "spent")
+			check(t, r.Inside(r.t.Context(), func(ctx context.Context, q *queue) error {
+				first, err := q.listFirst(ctx, 2)
+				first[1].Attempts, first[1].Failures = 4, 4
+				return cmp.Or(err, q.saveTicket(ctx, first[1]))
+			}))
+			release := r.block("dead")
+			r.write("SetPaused", false, nil)
+			r.Advance(time.Second)
+			r.write(method, arg, nil)
+			r.change(func() { r.begun = nil })
+			release()
+			r.expect(time.Minute)
+		})
+	}
 }

@@ -70,6 +70,7 @@ type queue struct {
 	purges   int  // in this activation
 
 	lastError, deadLetterError string
+	deadLetterCalled           time.Time // when the last call of the dead-letter queue has ended
 }
 
 // Posting is a message on its way into a queue. Only a dead letter has an ID and a time already.

@@ -37,6 +37,7 @@ type round struct {
 	wake    chan struct{}
 
 	isEnding bool // the host waits for the end of the round
+	lull     lull
 }
 
 // A ramp limits the batches after an interruption, which may mean that together they are too much
@@ -66,6 +67,7 @@ type batch struct {
 	isPurged              bool      // its tickets are gone, so its outcome is not stored
 	graceEnds             time.Time // zero unless it is purged, or its code is replaced
 	isCutOff              bool
+	isStraggler           bool // it has outlasted a lull
 	hasCompany            bool // another batch has run beside it
 
 	out program.Outcome // valid once the batch is in round.ended
@@ -109,7 +111,7 @@ func (q *queue) runRound(ctx context.Context) error {
 	r := &round{ended: make(chan *batch, binding.MaxConcurrency), wake: make(chan struct{}, 1)}
 	q.round = r
 	defer q.endRound()
-	for ; ; r.isEnding = ctx.Err() != nil || q.runner.ShouldEnd(ctx) {
+	for ; ; r.isEnding = q.shouldEndRound(ctx) {
 		begun, wait := len(r.running), trigger.WatchEvery
 		if c := q.lookUpConsumer(); c != nil && !q.notes.Paused {
 			var err error
@@ -148,7 +150,7 @@ func (q *queue) endRound() {
 
 // fillPlaces adds the batches that are ready to the round, and returns how long it may then wait.
 func (q *queue) fillPlaces(ctx context.Context, c *consumer) (time.Duration, error) {
-	r := q.round
+	r, begun := q.round, len(q.round.running)
 	for count := 0; count < turnMessages && q.hasPlace(c, time.Now()); {
 		first, err := q.listFirst(ctx, c.BatchSize+1)
 		if err != nil {
@@ -160,7 +162,12 @@ func (q *queue) fillPlaces(ctx context.Context, c *consumer) (time.Duration, err
 			break
 		}
 		switch s {
-		case stepRetire: // other events run meanwhile, and may pause the queue
+		case stepRetire:
+			// Other events run meanwhile, and may pause or purge the queue. So the batches of this
+			// turn begin first.
+			if len(r.running) > begun {
+				return 0, nil
+			}
 			return 0, q.retireMessages(ctx, c, tickets)
 		case stepSetAside:
 			err = q.setAside(ctx, tickets)

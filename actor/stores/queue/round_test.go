@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -182,5 +183,34 @@ func TestTheBacklogIsBoundedByBytesAndNotByCount(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "limit of 25 GB") {
 			t.Errorf("got %v", err)
 		}
+	})
+}
+
+func TestADeadLetterQueueThatDoesNotAnswerHoldsUpOnlyOneBatch(t *testing.T) {
+	runRig(t, `"max_concurrency": 10, "max_retries": 0, "dead_letter_queue": "dead"`, func(r *rig) {
+		release := sync.OnceFunc(r.block("dead"))
+		defer release()
+		r.send(append(repeat("throw", 100), "a")...)
+		r.Advance(deadLetterTime + time.Second)
+		r.wantLeft(100)
+		r.Advance(5 * time.Minute)
+		r.send("b")
+		r.Advance(deadLetterTime + time.Second)
+		r.wantLeft(100)
+		release()
+		r.Advance(2 * deadLetterPause)
+		r.wantLeft(0)
+	})
+}
+
+func TestALongRetryDelayOutlastsAMoveButNotAPurge(t *testing.T) {
+	runRig(t, `"retry_delay": 43200`, func(r *rig) {
+		r.send("retry")
+		r.expect(0, "retry")
+		r.Move()
+		r.expect(12*time.Hour, "retry")
+		r.write("Purge", nil, nil)
+		r.expect(24 * time.Hour)
+		r.wantLeft(0)
 	})
 }

@@ -14,7 +14,8 @@ import (
 
 const (
 	deadLetterTime  = 10 * time.Second // for the call of the dead-letter queue
-	deadLetterPause = time.Minute      // after that has failed
+	deadLetterPause = time.Minute      // of its messages, after that has failed
+	deadLetterRest  = 50 * time.Second // without another call, after that has failed
 	fullDiskPause   = 10 * time.Second // the least delay of a retry while the disks are full
 	dropsReportTime = 24 * time.Hour   // how long doctor reports dropped messages
 )
@@ -93,12 +94,17 @@ func (q *queue) retireMessages(ctx context.Context, c *consumer, spent []ticket)
 	if c.DeadLetters == "" {
 		return q.dropMessages(ctx, spent)
 	}
+	// No batch begins during the call. One for each batch would stop the queue for as long as its
+	// dead-letter queue does not answer.
+	if q.deadLetterError != "" && time.Since(q.deadLetterCalled) < deadLetterRest {
+		return q.moveTickets(ctx, time.Now().Add(deadLetterPause).UnixMilli(), spent...)
+	}
 	purges := q.purges
 	err := q.sendDeadLetters(ctx, c.DeadLetters, spent)
 	if q.purges != purges { // the tickets are gone, and are no longer counted
 		return nil
 	}
-	if q.deadLetterError = trigger.Summarize(err); err != nil {
+	if q.deadLetterError, q.deadLetterCalled = trigger.Summarize(err), time.Now(); err != nil {
 		return q.moveTickets(ctx, time.Now().Add(deadLetterPause).UnixMilli(), spent...)
 	}
 	q.process.DeadLetters.Add(uint64(len(spent)))

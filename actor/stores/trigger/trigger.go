@@ -100,6 +100,16 @@ func (r *Runner) ShouldEnd(ctx context.Context) bool {
 	return yes || r.host.Run().IsHeld()
 }
 
+// WaitsToMove reports whether a hand-over waits for an object that is not on hold.
+func (r *Runner) WaitsToMove() bool {
+	select {
+	case <-r.host.Moving():
+		return !r.host.Run().IsHeld()
+	default:
+		return false
+	}
+}
+
 // CheckFormat returns nil if every member of the cluster reads a format.
 func (r *Runner) CheckFormat(f ring.Format) error { return r.host.CheckFormat(f) }
 
