@@ -120,9 +120,7 @@ func (x *exporter) add(from *ExportCursor) error {
 	if access.Reserved(from.Class) && !x.code {
 		return x.addNames(at)
 	}
-	if from.Class == binding.ClassR2 && x.a.cfg.NoteExport != nil {
-		x.a.cfg.NoteExport(at.shard) // or the bucket would drop blobs that the export reads later
-	}
+	x.a.keepBlobs(at)
 	if !x.q.KeepGoing {
 		room = oldExportBytes
 	}
@@ -147,6 +145,14 @@ func (x *exporter) add(from *ExportCursor) error {
 		next.View = x.a.views.keep(x.a.cfg.Node, at, positionOf(next))
 	}
 	return nil
+}
+
+// keepBlobs is for a request that reads the records of an object. If that is an R2 bucket, it must
+// not drop early the blobs that the caller reads next.
+func (a *Admin) keepBlobs(at place) {
+	if at.object.Class == binding.ClassR2 && a.cfg.NoteExport != nil {
+		a.cfg.NoteExport(at.shard)
+	}
 }
 
 // positionOf returns a text that is equal for cursors at the same place within an object.

@@ -101,6 +101,7 @@ func (a *Admin) storage(_ context.Context, at place, body []byte) ([]byte, error
 	if err := checkOpen(at, id); err != nil {
 		return nil, err
 	}
+	a.keepBlobs(at) // the role reader downloads files this way
 	entries, next, err := readEntries(at, id, string(q.Prefix), string(q.From), q.Limit,
 		storageBytes)
 	if err != nil {

@@ -71,3 +71,18 @@ func TestSessionKeepsTheVersionsThatItHasCopied(t *testing.T) {
 		session.wantReadable(copied, true)
 	})
 }
+
+// The role reader may call no object, so its downloads read the records of the bucket.
+func TestAReadOfRecordsKeepsTheVersionThatItHasSeen(t *testing.T) {
+	runCrammed(t, 1, func(t *testing.T, c crammed) {
+		seen := c.saveRoom(1)
+		c.operate(0, func(o *ops.Client) error {
+			_, err := o.Storage(t.Context(),
+				ops.StorageRequest{Object: binding.ClassR2 + "/files", Prefix: "file/room"})
+			return err
+		})
+		c.saveRoom(2)
+		time.Sleep(70 * time.Second)
+		c.wantReadable(seen, true)
+	})
+}
