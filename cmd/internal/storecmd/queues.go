@@ -1,7 +1,6 @@
 package storecmd
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -125,8 +124,7 @@ func (t *queueTarget) confirm(force bool, what, name string) error {
 	}
 	fmt.Fprintf(t.command.ErrOrStderr(), "To delete %s the queue %s forever, type its name: ", what,
 		cli.Shown(name))
-	answer, _ := bufio.NewReader(in).ReadString('\n') // EOF means no
-	if strings.TrimSpace(answer) != strings.TrimSpace(name) {
+	if answer := shell.ReadAnswer(t.command); answer == "" || answer != strings.TrimSpace(name) {
 		return errors.New("that is not its name, so nothing was deleted")
 	}
 	return nil
