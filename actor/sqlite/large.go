@@ -65,8 +65,8 @@ func (db *DB) markOversized(ctx context.Context, e *engine, err error) error {
 		return err
 	case db.deferred != nil && e.tx.open: // the transaction's earlier statements are lost
 		return err
-	case tooLarge && !e.vacuums && seam.FindDisk(ctx).IsShort(): // staging would be refused, even for a DELETE
-		return errNoRoomToStage
+	case tooLarge && !e.vacuums && seam.FindDisk(ctx).IsShort():
+		return errNoRoomToStage // staging would be refused, even for a DELETE
 	}
 	return &oversized{err, e.position}
 }

@@ -137,7 +137,7 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 		return 0, f.keep(errGrowth)
 	}
 	if f.draft && f.Dirty() >= pagefile.StagedPages {
-		if _, err := f.Flush(); err != nil {
+		if err := f.Spill(); err != nil {
 			return 0, f.keep(err)
 		}
 	}

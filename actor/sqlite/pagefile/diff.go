@@ -60,14 +60,13 @@ func apply(page, d []byte) error {
 	return nil
 }
 
-// patched returns the page that a base and a difference make. A base that is nil is all zeros.
-func patched(base, d []byte) ([]byte, error) {
-	page := make([]byte, PageSize)
-	if base != nil && len(base) != PageSize {
-		return nil, errPage
+// patch fills page with what a base and a difference make.
+func patch(page, base, d []byte) error {
+	if len(base) != PageSize {
+		return errPage
 	}
 	copy(page, base)
-	return page, apply(page, d)
+	return apply(page, d)
 }
 
 var errPage = errors.New("a page has the wrong size")

@@ -119,6 +119,9 @@ func (f *File) ReadAt(b []byte, off int64) (int, error) {
 	if !bytes.Equal(raw, f.head.raw) {
 		return 0, ErrChanged
 	}
+	if len(b) == PageSize {
+		return PageSize, f.readPage(b, n)
+	}
 	page, err := f.stored(n)
 	if err != nil {
 		return 0, err
@@ -137,24 +140,30 @@ func place(b []byte, off int64) (n uint32, in int, err error) {
 
 // stored returns a page as it is stored.
 func (f *File) stored(n uint32) ([]byte, error) {
-	if page, err := f.staged(n); page != nil || err != nil {
-		return page, err
+	page := make([]byte, PageSize)
+	return page, f.readPage(page, n)
+}
+
+// readPage fills page with page n as it is stored.
+func (f *File) readPage(page []byte, n uint32) error {
+	if staged, err := f.staged(n); staged != nil || err != nil {
+		copy(page, staged)
+		return err
 	}
 	base, err := f.base(n)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	d := f.head.first
 	if n > 1 {
 		if d, _, err = f.page(differenceKey(n)); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	page, err := patched(base, d)
-	if err != nil {
-		return nil, fmt.Errorf("page %d of the database: %w", n, err)
+	if err := patch(page, base, d); err != nil {
+		return fmt.Errorf("page %d of the database: %w", n, err)
 	}
-	return page, nil
+	return nil
 }
 
 func (f *File) page(key string) ([]byte, bool, error) { return f.store.Page(f.Context, key) }
@@ -210,6 +219,29 @@ func (f *File) Flush() (size int, err error) {
 		return 0, err
 	}
 	return f.flush(f.head.stage, freed)
+}
+
+// Spill is Flush in the middle of a transaction, for a Store that is a temporary file. It writes
+// whole pages and reads none. A large statement meets its pages again and again, and would spend
+// most of its time on their differences.
+func (f *File) Spill() error {
+	var out []actor.Entry
+	for n, page := range f.dirty {
+		if n == 1 { // the head has a part of it
+			continue
+		}
+		if f.head.stage.covers(n) {
+			out = append(out, actor.Entry{Key: f.head.stage.key(n)})
+		}
+		out = append(out, entry(pageKey(n), page), actor.Entry{Key: differenceKey(n)})
+		delete(f.dirty, n)
+	}
+	if err := f.store.WritePages(f.Context, out); err != nil {
+		return err
+	}
+	f.bases = nil
+	_, err := f.flush(f.head.stage, nil)
+	return err
 }
 
 // flush writes the dirty pages and the entries out, and a head with the stage s.
