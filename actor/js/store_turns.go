@@ -3,6 +3,7 @@ package js
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -27,6 +28,10 @@ const (
 
 	// uploadPatience is how long an upload may keep its turn while its piece is still arriving.
 	uploadPatience = 50 * time.Millisecond
+	// A sender that adds less than crawlBytes within crawlTime loses the room that is reserved for
+	// its piece. Quicker ones keep it, or a burst could fill the budget with half-gathered pieces.
+	crawlTime  = 500 * time.Millisecond
+	crawlBytes = 48 << 10
 )
 
 var errStoreBusy = &actor.Error{Code: actor.CodeOverloaded, Outcome: actor.DidNotRun,
@@ -114,11 +119,23 @@ func (l *inlet) gatherInTurn(lane budget.Lane, limit int) (*budget.Turn, error) 
 	if err != nil {
 		return nil, err
 	}
-	slow := time.AfterFunc(uploadPatience, func() {
+	giveWay := func() {
 		if rt.budget.RoomInFlight() > rt.budget.Limit()/4+size {
 			turn.End()
 		}
+	}
+	var early atomic.Int64 // what had gathered after uploadPatience
+	slow := time.AfterFunc(uploadPatience, func() {
+		early.Store(int64(l.CountGathered()))
+		giveWay()
 	})
+	crawling := time.AfterFunc(crawlTime, func() {
+		if l.CountGathered() < int(early.Load())+crawlBytes {
+			l.NoteSlow()
+			giveWay()
+		}
+	})
+	defer crawling.Stop()
 	gathered := l.GatherPiece(limit)
 	if slow.Stop(); gathered == 0 || turn.Covers(gathered) {
 		return turn, nil

@@ -204,6 +204,32 @@ func TestSlowUploadsDoNotHoldUpQuickOnes(t *testing.T) {
 	})
 }
 
+func TestSlowUploadsTakeOnlyTheMemoryThatTheyHaveFilled(t *testing.T) {
+	withStores(t, smallBudget, func(s site) {
+		const size = 1 << 20
+		body := makePattern(size)
+		var running sync.WaitGroup
+		var senders []*io.PipeWriter
+		for i := range 40 { // their declared lengths exceed the budget
+			from, to := io.Pipe()
+			senders = append(senders, to)
+			running.Go(func() { s.get(putStream("FILES", fmt.Sprint(i), from, size)) })
+			go to.Write(body[:70_000])
+		}
+		s.world.Advance(2 * time.Second)
+		began := time.Now()
+		s.wantOK(putStream("FILES", "quick", bytes.NewReader(body), size))
+		if time.Since(began) > time.Second {
+			s.t.Errorf("the quick upload has waited for %v", time.Since(began))
+		}
+		for _, to := range senders {
+			to.Close()
+		}
+		running.Wait()
+		s.wantNoBodies()
+	})
+}
+
 func TestUploadsArriveWholeAtEachSize(t *testing.T) {
 	withStores(t, smallBudget, func(s site) {
 		const mib = 1 << 20

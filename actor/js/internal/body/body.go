@@ -41,6 +41,7 @@ type Body struct {
 	wanted   int64 // fill reads up to here, even beyond the window
 	flowing  bool  // Take was called
 	cutting  bool  // GatherPiece was called
+	slow     bool  // NoteSlow was called for this piece
 	cut      int64 // bytes that Cut has returned
 	filling  bool
 	changed  chan struct{} // closed at the next change; nil if nobody waits
@@ -193,8 +194,9 @@ func (b *Body) fill() {
 
 // readOnce and makeRoom release the lock while they wait.
 func (b *Body) readOnce() error {
-	if len(b.scratch) < b.window {
-		b.account.Add(b.window - len(b.scratch))
+	if len(b.scratch) < b.window || b.slow && len(b.scratch) > b.window {
+		b.account.Release(len(b.scratch))
+		b.account.Add(b.window)
 		b.scratch = make([]byte, b.window)
 	}
 	room := b.scratch
@@ -228,7 +230,7 @@ func (b *Body) mayWiden() bool {
 	if b.read < maxPiece { // a stream that is cancelled early has made little in vain
 		limit /= 4
 	}
-	return b.window < tightWindow || b.window < limit && b.budget.Excess() <= 0
+	return b.window < tightWindow || b.window < limit && !b.slow && b.budget.Excess() <= 0
 }
 
 // makeRoom grows gathered for n more bytes. A window is never refused: that would break a stream
@@ -246,7 +248,9 @@ func (b *Body) makeRoom(n int) error {
 		if b.cutting && length >= 0 {
 			length = max(min(length, b.wanted-b.cut), int64(need))
 		}
-		size = capacityFor(need, length, b.wanted-b.cut)
+		if size = capacityFor(need, length, b.wanted-b.cut); b.slow && need < maxPiece {
+			size = min(size, need+need/4)
+		}
 		b.mu.Unlock()
 		err := b.account.Wait(b.life, size)
 		if b.mu.Lock(); err != nil {

@@ -26,6 +26,27 @@ func (b *Body) GatherPiece(n int) int {
 	return min(n, len(b.gathered))
 }
 
+// CountGathered returns how many bytes have arrived and are not cut.
+func (b *Body) CountGathered() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.gathered)
+}
+
+// NoteSlow makes the piece that is gathering take little more memory than it has filled. Otherwise
+// slow senders would fill the budget with room for bytes that are minutes away. It applies
+// only below maxPiece, because growing in small steps copies too much from there on.
+func (b *Body) NoteSlow() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.end != nil || b.read >= b.wanted || len(b.gathered) >= maxPiece {
+		return
+	}
+	filled := append(make([]byte, 0, len(b.gathered)), b.gathered...)
+	b.account.Release(cap(b.gathered) - cap(filled))
+	b.gathered, b.slow, b.window = filled, true, min(b.window, tightWindow)
+}
+
 // CountUncut returns how many of the declared bytes are left to cut, or a negative number.
 func (b *Body) CountUncut() int64 {
 	b.mu.Lock()
@@ -44,7 +65,7 @@ func (b *Body) Cut(n int) (piece []byte, end error) {
 	n = min(n, len(b.gathered))
 	piece, rest := b.gathered[:n:n], bytes.Clone(b.gathered[n:])
 	b.account.Release(cap(b.gathered) - cap(rest))
-	b.gathered, b.cut = rest, b.cut+int64(n)
+	b.gathered, b.cut, b.slow = rest, b.cut+int64(n), false
 	if !b.filling {
 		b.account.Release(len(b.scratch))
 		b.scratch, b.window = nil, firstWindow
