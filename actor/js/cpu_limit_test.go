@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestCPULimitEndsSQLAndCrypto(t *testing.T) {
@@ -36,5 +37,25 @@ func TestCPULimitEndsSQLAndCrypto(t *testing.T) {
 		if after := w.Call(object, "count", nil); before != "[]" || after != "[]" {
 			t.Errorf("%s: the table has %s before, and %s after", method, before, after)
 		}
+	}
+}
+
+func TestCPULimitSparesTheSecondRunOfALargeChange(t *testing.T) {
+	slowtest.Only(t)
+	// The first run ends at 10,000 pages. Only the second reaches the last row, which computes long.
+	p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
+	export class Large extends DurableObject {
+	  fill(steps) {
+	    const { sql } = this.ctx.storage
+	    sql.exec("CREATE TABLE t (data)")
+	    sql.exec("INSERT INTO t SELECT iif(value <= 45, zeroblob(1e6), " +
+	      "(SELECT count(*) FROM generate_series(1, ?))) FROM generate_series(1, 46)", steps)
+	    for (let i = 0; i < 1e5; i++); // long enough for a look at the clock
+	    return sql.exec("SELECT count(*) n FROM t").one().n
+	  }
+	}`)
+	p.CPU = time.Second
+	if got := jstest.NewWith(t, js.Config{}, p).Call("Large/a", "fill", 5e7); got != "46" {
+		t.Errorf("got %s", got)
 	}
 }

@@ -25,6 +25,7 @@ func (c statementContext) Done() <-chan struct{}       { return c.step.ctx.Done(
 func (c statementContext) Err() error                  { return c.step.ctx.Err() }
 func (c statementContext) Value(key any) any           { return c.step.ctx.Value(key) }
 func (c statementContext) CheckCPU() error             { return c.step.in.iso.vm.Check() }
+func (c statementContext) PauseCPU() func()            { return c.step.in.iso.vm.Pause() }
 
 func (s *step) sql(a engine.Args) (any, error) {
 	o := s.in.object
@@ -34,7 +35,7 @@ func (s *step) sql(a engine.Args) (any, error) {
 			return nil, err
 		}
 		db.AllowQuotedText()
-		db.AllowLargeChanges(0) // the limit of CPU time bounds them
+		db.AllowLargeChanges()
 		o.db, o.deferred = db, deferral.Enable(db)
 	}
 	if !s.in.usesSQL {

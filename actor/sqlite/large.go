@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/cpu/limit"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
@@ -23,19 +24,20 @@ const (
 	// maxGrowth is what one change may add to twice the size of its database. An INSERT that never
 	// ends would otherwise fill the disk.
 	maxGrowth = 1 << 30
+	// maxDraftTime takes the place of the usual limits once a change has proved to be large. If a
+	// clean-up ran out of time, each later one would have more to delete.
+	maxDraftTime = 5 * time.Minute
 )
 
 // AllowLargeChanges lets [DB.Table] and [DB.Batch] change more than a batch holds, and lets Batch
-// run VACUUM. Such a change runs a second time, on a temporary copy of its pages. timeout bounds
-// that run in place of the context, unless it is 0. The class's storage limit does not apply to it.
+// run VACUUM. Such a change runs a second time, on a temporary copy of its pages. That run may
+// take five minutes, whatever its deadline, and the class's storage limit does not apply to it.
 //
 // If the pages of an earlier large change have not reached their final place yet, Batch first calls
 // [DB.Checkpoint].
 //
 // It has no effect on a database with schema steps. Call it before the first statement.
-func (db *DB) AllowLargeChanges(timeout time.Duration) {
-	db.large.allowed, db.large.timeout = len(db.steps) == 0, timeout
-}
+func (db *DB) AllowLargeChanges() { db.large.allowed = len(db.steps) == 0 }
 
 // largeChanges is the state of AllowLargeChanges. It is guarded by DB.mu.
 type largeChanges struct {
@@ -43,7 +45,6 @@ type largeChanges struct {
 	folding bool // a task is queued
 	paused  bool // the last task has met an open script
 	stages  int  // since the last fold has ended
-	timeout time.Duration
 }
 
 // oversized is the error of a change that may succeed on a draft.
@@ -80,17 +81,13 @@ func (r *result) resumeTable(err error, args []any) error {
 		if !ok {
 			return err
 		}
-		if db.host.MaySync(ctx) {
-			if err := db.Checkpoint(ctx); err != nil {
-				return err
-			}
-		}
 		isLast, own := isBlank(o.tail), []any(nil)
 		if isLast {
 			own, _ = convert(args) // it has succeeded before
 		}
 		r.clear()
-		err = db.runOnDraft(ctx, o, func(e *engine) error { return r.start(e, o.statement, own) })
+		err = db.rerun(ctx, o, db.host.MaySync(ctx),
+			func(e *engine) error { return r.start(e, o.statement, own) })
 		if err != nil || isLast {
 			return err
 		}
@@ -114,12 +111,23 @@ func (db *DB) runWhole(ctx context.Context, fn func(*engine) error) error {
 	if !ok {
 		return err
 	}
-	if err := db.Checkpoint(ctx); err != nil {
-		return err
-	}
 	// A pragma at the end of the transaction must not hold for its beginning.
 	clear(db.settings)
 	maps.Copy(db.settings, before)
+	return db.rerun(ctx, o, true, fn)
+}
+
+// rerun runs an oversized change again. If it may sync, it first folds the one before.
+func (db *DB) rerun(ctx context.Context, o *oversized, maySync bool, fn func(*engine) error) error {
+	if limited, ok := ctx.(limit.Context); ok {
+		defer limited.PauseCPU()()
+	}
+	ctx = context.WithoutCancel(ctx)
+	if maySync {
+		if err := db.Checkpoint(ctx); err != nil {
+			return err
+		}
+	}
 	return db.runOnDraft(ctx, o, fn)
 }
 
@@ -147,7 +155,7 @@ func (db *DB) runOnDraft(ctx context.Context, o *oversized, fn func(*engine) err
 	before := *session
 	shortTimes, err := db.fillDraft(ctx, d, session, fn)
 	if err == nil && d.head != nil { // without a head, it has only read
-		err = db.commit(context.WithoutCancel(ctx), d, shortTimes)
+		err = db.commit(ctx, d, shortTimes)
 	}
 	if err != nil {
 		*session = before
@@ -177,11 +185,8 @@ func (db *DB) fillDraft(ctx context.Context, d *draft, s *session,
 	e.rules.purpose, e.session = forObject, s
 	e.file.maxSize = 2*pagefile.SizeOf(head) + maxGrowth
 	db.chooseTimes(e, head)
-	if db.large.timeout > 0 {
-		var cancel func()
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), db.large.timeout)
-		defer cancel()
-	}
+	ctx, cancel := context.WithTimeout(ctx, maxDraftTime)
+	defer cancel()
 	return e.shortTimes, e.use(ctx, func() error {
 		if err := fn(e); err != nil {
 			return err

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
@@ -25,7 +24,7 @@ var stagedKeys []string
 var largeBoxes = actor.Define("Box", func(ctx context.Context, s *actor.State) (*box, error) {
 	b, err := newBox()(ctx, s)
 	if err == nil {
-		b.db.AllowLargeChanges(time.Hour)
+		b.db.AllowLargeChanges()
 		b.db.AllowPragmas()
 		b.db.RecordStaged(&stagedKeys)
 	}

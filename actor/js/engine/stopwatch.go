@@ -69,6 +69,17 @@ func (vm *VM) Measure() {
 	}
 }
 
+// Pause stops counting the step's CPU time until resume. A Func that has a time limit of its own
+// calls both, and does not call Check in between.
+func (vm *VM) Pause() (resume func()) {
+	w := &vm.watch
+	if vm.Measure(); !w.measuring {
+		return func() {}
+	}
+	vm.readClock()
+	return func() { w.last = readThreadClock() }
+}
+
 // Check lets a slow Func ask whether to give up. It is cheap, and must run on the step's goroutine.
 // After an error the VM is broken, and the Func's result is ignored.
 func (vm *VM) Check() error {

@@ -22,9 +22,6 @@ var Class = actor.Define(binding.ClassD1, newDatabase, actor.Internal(), actor.I
 const (
 	maxRowBytes  = 30 << 20 // of the results of one call
 	maxBatchTime = 30 * time.Second
-	// maxLargeBatchTime is for a batch that has proved to change much. If a clean-up ran out of
-	// time, each later one would have more to delete.
-	maxLargeBatchTime = 5 * time.Minute
 )
 
 // The codes of failures, some of which runtime/d1.js knows.
@@ -68,7 +65,7 @@ func newDatabase(ctx context.Context, s *actor.State) (*database, error) {
 	db.AllowQuotedText()
 	db.AllowPragmas()
 	db.ActAsConnection()
-	db.AllowLargeChanges(maxLargeBatchTime)
+	db.AllowLargeChanges()
 	return &database{state: s, db: db, ledger: stores.NewLedger(s.Storage())}, nil
 }
 
