@@ -46,6 +46,8 @@ func TestWritesThatMustBeAtomicAreNotSplit(t *testing.T) {
 			"error no")
 		p.want(`return (await storage.list()).size`, `0`)
 		p.want(`for (let i = 0; i < 5; i++) storage.kv.put("k" + i, new Uint8Array(2e6))`, advice)
-		p.want(`storage.sql.exec("CREATE TABLE t AS SELECT randomblob(9000000)")`, advice)
+		p.want(`storage.sql.exec("CREATE TABLE t (b); PRAGMA defer_foreign_keys = ON")
+			for (let i = 0; i < 45; i++) storage.sql.exec("INSERT INTO t VALUES (zeroblob(1e6))")`,
+			advice)
 	})
 }
