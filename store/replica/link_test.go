@@ -244,3 +244,22 @@ func TestSnapshotThatFillsTheLinksIsNoSickness(t *testing.T) {
 		}
 	}
 }
+
+// The connection reuses a frame's memory, so only a message that was joined may keep its bytes.
+func TestOnlyAnOwnedMessageSharesItsBytes(t *testing.T) {
+	want := linkMessage(raftpb.MsgApp, 1, 100)
+	for _, owned := range []bool{false, true} {
+		b, err := appendRaft(nil, want)
+		noErr(t, err)
+		got, _, err := decodeMessage(b, owned)
+		if err != nil || !sameMessage(got, want) {
+			t.Fatal(got, err)
+		}
+		for i := range b {
+			b[i]++
+		}
+		if sameMessage(got, want) == owned {
+			t.Errorf("owned: %v, but shared: %v", owned, !owned)
+		}
+	}
+}

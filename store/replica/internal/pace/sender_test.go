@@ -101,3 +101,36 @@ func TestAssemblerJoinsOnlyAllPiecesOfOneAppend(t *testing.T) {
 		}
 	}
 }
+
+func TestAssemblerAllocatesAnAppendOnce(t *testing.T) {
+	const size, pieces = 32 << 10, 32
+	var as Assembler
+	data := make([]byte, size)
+	allocations := testing.AllocsPerRun(5, func() {
+		for i := range uint64(pieces) {
+			whole := as.Add(Piece{1, 7, i * size, pieces * size, data})
+			if (len(whole) == pieces*size) != (i == pieces-1) {
+				t.Fatalf("piece %d gives %d bytes", i, len(whole))
+			}
+		}
+	})
+	if allocations > 4 || as.bytes != 0 {
+		t.Errorf("%v allocations for %d pieces, and %d bytes stay", allocations, pieces, as.bytes)
+	}
+}
+
+func TestAssemblerBoundsWhatFirstPiecesAnnounce(t *testing.T) {
+	var as Assembler
+	for g := range ring.GroupID(100) {
+		as.Add(Piece{g, 7, 0, joinBytes, []byte("a")})
+	}
+	if as.bytes > maxPartial {
+		t.Errorf("%d bytes are held", as.bytes)
+	}
+	if got := as.Add(Piece{0, 7, 1, 2, []byte("b")}); got != nil {
+		t.Errorf("pieces that disagree on the length give %q", got)
+	}
+	if as.Sweep(); as.Sweep() || as.bytes != 0 {
+		t.Errorf("%d bytes stay", as.bytes)
+	}
+}
