@@ -90,8 +90,9 @@ func (rt *Runtime) acquire(p *program.Program, o *object, req *Request) (*isolat
 
 // chooseIsolate must be called with the lock held.
 func (rt *Runtime) chooseIsolate(v *version, g group) *isolate {
-	members, all := make([]*isolate, 0, maxIsolates), make([]place.Candidate, 0, maxIsolates)
-	width, base, lasting := 1, 0, 0
+	members := make([]*isolate, 0, place.FewIsolates)
+	all := make([]place.Candidate, 0, place.FewIsolates)
+	width, base, lasting := 1, 0, 0 // objects work in parallel through their lanes
 	if g.worker {
 		width = rt.cfg.Isolates
 	}

@@ -3,6 +3,7 @@ package js_test
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -91,6 +92,25 @@ func (w tenants) fetch(path string) error {
 func (w tenants) readMiB() int {
 	synctest.Wait()
 	return w.Runtime.Memory().Bytes["isolates"] >> 20
+}
+
+// It is not parallel, because it changes the number of CPUs.
+func TestObjectsSpreadOverOneIsolatePerCPU(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(16))
+	for _, c := range []struct{ memoryMiB, budgetMiB, want int }{
+		{128, 8 << 10, 16}, {128, 256, 8}, {8, 256, 8},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cfg := js.Config{Memory: c.memoryMiB << 20, Budget: c.budgetMiB << 20}
+			w := tenants{jstest.NewWith(t, cfg, jstest.NewProgram(tenantCode)), t}
+			for i := range 400 { // all lanes get one, except once in ten billion runs
+				w.call(i, "keep", 0)
+			}
+			if got := w.Runtime.Isolates().Open; got != c.want {
+				t.Errorf("%+v: got %d isolates", c, got)
+			}
+		})
+	}
 }
 
 func TestIsolatesComeAndGoWithTheirObjects(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/body"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
+	"github.com/ringfence/ringfence/actor/js/internal/place"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/js/traffic"
 )
@@ -25,7 +26,6 @@ import (
 // Limits of isolates.
 const (
 	DefaultMemory = 128 << 20 // bytes of one
-	maxIsolates   = 8         // that are not full, for the objects of a version or for its Worker
 	stepTime      = 30 * time.Second
 	loadTime      = 10 * time.Second
 )
@@ -36,7 +36,7 @@ type Config struct {
 	// Objects makes the references with which the stateless Worker calls objects.
 	Objects  func(actor.ID) actor.Ref
 	Memory   int // bytes of one isolate
-	Isolates int // before any is full; default: one for each CPU, 8 at most
+	Isolates int // before any is full; default: one for each CPU, as the budget allows
 	Logger   *slog.Logger
 	// ShowSecrets leaves the values of secrets in logs and errors, as a developer expects.
 	ShowSecrets bool
@@ -102,9 +102,11 @@ type version struct {
 // New returns a Runtime. It makes isolates when they are needed.
 func New(cfg Config) *Runtime {
 	cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory)
-	cfg.Isolates = cmp.Or(cfg.Isolates, min(runtime.GOMAXPROCS(0), maxIsolates))
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
 	b := newBudget(cfg)
+	// A lower limit does not make the module smaller, so it must not bring more copies.
+	cfg.Isolates = cmp.Or(cfg.Isolates,
+		place.ChooseWidth(runtime.GOMAXPROCS(0), b.Limit(), max(cfg.Memory, DefaultMemory)))
 	files := newAssetCache(cfg.Source, b)
 	rt := &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow, b), files: files,
 		budget: b, born: time.Now(), suspects: newSuspects(),

@@ -40,6 +40,18 @@ func TestBlameGoesToALargeShare(t *testing.T) {
 	}
 }
 
+func TestWidthFollowsCPUsAndBudget(t *testing.T) {
+	for _, c := range []struct{ cpus, budget, limit, want int }{
+		{1, 256, 128, 1}, {2, 64 << 10, 128, 2}, {8, 256, 128, 8}, {64, 256, 128, 8},
+		{16, 2048, 128, 8}, {16, 3072, 128, 12}, {16, 4096, 128, 16}, {16, 4096, 512, 8},
+		{96, 64 << 10, 128, 96},
+	} {
+		if got := ChooseWidth(c.cpus, c.budget, c.limit); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
 func TestChoose(t *testing.T) {
 	full, busy := Candidate{Full: true}, Candidate{Busy: true, Users: 2}
 	for _, c := range []struct {
