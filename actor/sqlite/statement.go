@@ -161,7 +161,7 @@ func (e *engine) release(st *statement) {
 		_ = st.Close()
 		return
 	}
-	if len(e.prepared) >= maxStatements {
+	if len(e.prepared) >= chooseStatementLimit(st.BindCount(), len(st.text)) {
 		for text, other := range e.prepared {
 			_ = other.Close()
 			delete(e.prepared, text)
@@ -170,6 +170,22 @@ func (e *engine) release(st *statement) {
 	}
 	_ = st.ClearBindings() // which never fails
 	e.prepared[st.text] = st
+}
+
+// Limits of the statements that probably run again.
+const (
+	maxReusable   = 128     // more could take an idle database beyond idleMost
+	reusableBytes = 1 << 10 // of the text
+)
+
+// chooseStatementLimit returns how many statements may stay prepared with this one. An application
+// has far more than maxStatements, and preparing one costs as much as running it. But SQLite's
+// memory never shrinks, so texts with their values in them, and long ones, get no further room.
+func chooseStatementLimit(parameters, bytes int) int {
+	if parameters == 0 || bytes > reusableBytes {
+		return maxStatements
+	}
+	return maxReusable
 }
 
 func beginsWith(text, word string) bool {

@@ -1,0 +1,37 @@
+package sqlite
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestShortStatementsWithParametersStayPrepared(t *testing.T) {
+	for _, c := range []struct {
+		format string
+		want   int
+	}{
+		{"SELECT %d", maxStatements},
+		{"SELECT %d, ?", maxReusable},
+		{"SELECT %d, ?" + strings.Repeat(" ", reusableBytes), maxStatements},
+	} {
+		e, err := openEngine(t.Context(), newDraft(nil), forConstants)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = e.use(t.Context(), func() error {
+			for i := range 2 * maxReusable {
+				st, err := e.last(fmt.Sprintf(c.format, i))
+				if err != nil {
+					return err
+				}
+				e.release(st)
+			}
+			return nil
+		})
+		if got := len(e.prepared); err != nil || got != c.want {
+			t.Errorf("%.20q: %d stay prepared, want %d (%v)", c.format, got, c.want, err)
+		}
+		e.close()
+	}
+}
