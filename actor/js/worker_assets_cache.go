@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	assetBytes = 64 << 20 // of the cache; at most an eighth of the budget
+	assetBytes = 256 << 20 // of the cache, for all files of a version; at most budget / 8
 	// A file's size is known only after its read, so few are read at once. A large one keeps its
 	// place among those while it waits for room, so that wait is short.
 	assetReads = 8

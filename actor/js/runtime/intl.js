@@ -114,8 +114,11 @@ for (const Class of [Collator, DateTimeFormat, ListFormat, NumberFormat, PluralR
     .filter((l) => supportsLocale(Class, l))))
 }
 
-/** The formatters of recent calls: a sort must not make one for each comparison. */
-const recent = new Map(), MOST_RECENT = 32
+/**
+ * The formatters of recent calls: a sort must not make one for each comparison. There is room for
+ * one in each time zone.
+ */
+const recent = new Map(), MOST_RECENT = 512
 
 /**
  * Returns the formatter for a method such as toLocaleString. Version 0.2.0 ignored its arguments,
