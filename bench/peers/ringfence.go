@@ -23,11 +23,11 @@ import (
 // ringfenceCommand is the hidden first argument that makes this program the Ringfence command line.
 const ringfenceCommand = "ringfence"
 
-// defaultShards is the default number of shards of a cluster. leastShards gives each of three nodes
-// two.
+// Numbers of shards.
 const (
 	defaultShards = 64
-	leastShards   = 6
+	fewShards     = 24 // enough for six nodes
+	leastShards   = 6  // two for each of three nodes
 )
 
 func ringfenceSystem() *system {
@@ -43,20 +43,21 @@ func ringfenceSystem() *system {
 			"hot": {""}, "spread": {""}, "http": {""}, "js": {""}, "lone": {""},
 			"lone-spread": {""}, "fresh": {""}, "read": {""}, "echo": {""},
 			"sql": {""}, "sql-read": {""}, "room": {""}, "steps": {""},
+			"sql-scan": {""}, "sql-index": {""}, "sql-many": {""},
 		},
 	}
 }
 
-// fewShardsSystem shows the gain of a cluster that is sized for three nodes. The ratios of other
+// fewShardsSystem shows the gain of a cluster that is sized for a few nodes. The ratios of other
 // systems still refer to ringfenceSystem.
 func fewShardsSystem() *system {
 	s := ringfenceSystem()
-	s.name = fmt.Sprintf("ringfence-%d-shards", leastShards)
+	s.name = fmt.Sprintf("ringfence-%d-shards", fewShards)
 	s.settings = fmt.Sprintf("as ringfence, but with --shards %d, which is not the default",
-		leastShards)
-	s.does = map[string][]string{"spread": {""}}
+		fewShards)
+	s.does = map[string][]string{"spread": {""}, "fresh": {""}}
 	s.start = func(ctx context.Context, e env) (cluster, error) {
-		e.shards = leastShards
+		e.shards = fewShards
 		return startRingfence(ctx, e)
 	}
 	return s
@@ -136,7 +137,7 @@ func (r *ringfence) open(ctx context.Context, w *workload, _ string) (bench.Targ
 			}))
 	case w.op == steps:
 		return bench.NewRuns(r.cl, w.load)
-	case w.name == "js":
+	case w.isJS():
 		if err := r.deploy(ctx); err != nil {
 			return nil, err
 		}
@@ -157,9 +158,10 @@ func (r *ringfence) deploy(ctx context.Context) error {
 	if r.worker != nil {
 		return nil
 	}
-	classes := []string{"Counter", "Room", "Row"}
+	classes := []string{"Counter", "Room", "Row", "Orders"}
 	_, err := deploy.Deploy(ctx, r.cl, &deploy.Upload{Worker: "peers", Code: workerJS,
-		Bindings:   map[string]string{"counters": "Counter", "rooms": "Room", "rows": "Row"},
+		Bindings: map[string]string{"counters": "Counter", "rooms": "Room", "rows": "Row",
+			"orders": "Orders"},
 		Migrations: []plan.Migration{{Tag: "v1", New: classes}},
 		Exports:    program.Exports{Classes: classes, Handlers: []string{"fetch"}},
 	}, deploy.Options{By: "peers"})

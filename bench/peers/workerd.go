@@ -38,6 +38,7 @@ func workerdSystem() *system {
 			"hot": {""}, "spread": {""}, "http": {""}, "js": {""}, "lone": {""},
 			"lone-spread": {""}, "fresh": {""}, "read": {""}, "echo": {""},
 			"sql": {""}, "sql-read": {""}, "room": {""},
+			"sql-scan": {""}, "sql-index": {""}, "sql-many": {""},
 		},
 	}
 }
@@ -47,6 +48,7 @@ type workerd struct {
 	base   string
 	client *http.Client
 	fresh  int // number of drives with objects of their own
+	orders int // rows in the large database
 }
 
 // newWorkerd returns a client of worker.js at an address.
@@ -153,6 +155,9 @@ func (w *workerd) close() error {
 // open makes the objects of a workload with fixed objects. The first increment of an object makes
 // its file, which costs several fsyncs. Later drives use the same objects again.
 func (w *workerd) open(ctx context.Context, wl *workload, _ string) (bench.Target, error) {
+	if wl.op == scan || wl.op == find {
+		return w.openOrders(ctx, wl)
+	}
 	if wl.op == say {
 		w.fresh++
 		key := fmt.Sprint("room", w.fresh)
@@ -183,7 +188,13 @@ func (w *workerd) open(ctx context.Context, wl *workload, _ string) (bench.Targe
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the objects: %w", err)
 	}
-	return t, nil
+	if wl.name != "sql-many" {
+		return t, nil
+	}
+	// Creating so many takes so long that workerd has closed the first ones again.
+	return t, parallel.Do(ctx, workers, wl.load.Objects, func(ctx context.Context, i int) error {
+		return t.Do(ctx, bench.Op{Object: i})
+	})
 }
 
 type workerdTarget struct {

@@ -16,6 +16,8 @@ const (
 	echo                // return the payload without storing it
 	say                 // send a text to all readers of a room
 	steps               // start a run of stepsOfRun steps, and wait until it is done
+	scan                // add up a column of a large table
+	find                // read the rows of one customer in that table, by an index
 )
 
 // stepsOfRun is the number of steps in the flow of bench.NewRuns and in restate/service.mjs.
@@ -31,6 +33,11 @@ type workload struct {
 
 // isSQL reports whether the counters are rows of SQL databases, one in each object.
 func (w *workload) isSQL() bool { return strings.HasPrefix(w.name, "sql") }
+
+// isJS reports whether Ringfence runs the Worker that workerd runs.
+func (w *workload) isJS() bool {
+	return w.name == "js" || w.name == "sql-many" || w.op == scan || w.op == find
+}
 
 const payload = 64 // bytes of an echo
 
@@ -70,6 +77,13 @@ func workloads() []*workload {
 			bench.Load{Callers: 32, Objects: 1000, Rate: 20}},
 		{"steps", "runs of five durable steps, each from its start until it is done", steps,
 			many(bench.Load{Fresh: true})},
+		// These come last, so that their data slows no other workload.
+		{"sql-scan", "sum of a column in a database of 100 MB, with the same JavaScript", scan,
+			bench.Load{Callers: 1, Objects: 2500, Reads: 1}},
+		{"sql-index", "100 of its 250,000 rows by an index", find,
+			bench.Load{Callers: 16, Objects: 2500, Reads: 1}},
+		{"sql-many", "SELECT of a row in 5,000 databases, with the same JavaScript", read,
+			bench.Load{Callers: 64, Objects: 5000, Reads: 1}},
 	}
 }
 

@@ -14,12 +14,14 @@ const counters :Workerd.Worker = (
   durableObjectNamespaces = [
     (className = "Counter", uniqueKey = "counters", enableSql = true),
     (className = "Row", uniqueKey = "rows", enableSql = true),
+    (className = "Orders", uniqueKey = "orders", enableSql = true),
     (className = "Room", uniqueKey = "rooms", enableSql = true),
   ],
   durableObjectStorage = (localDisk = "data"),
   bindings = [
     (name = "counters", durableObjectNamespace = "Counter"),
     (name = "rows", durableObjectNamespace = "Row"),
+    (name = "orders", durableObjectNamespace = "Orders"),
     (name = "rooms", durableObjectNamespace = "Room"),
   ],
 );
