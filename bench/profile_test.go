@@ -33,6 +33,12 @@ func BenchmarkWorkload(b *testing.B) {
 
 // inProcess starts three nodes with real disks and connections.
 func inProcess(b *testing.B, more ...actor.Class) *Env {
+	e, _ := inProcessWith(b, func(*node.Config) []actor.Class { return more })
+	return e
+}
+
+// inProcessWith lets prepare change the settings of each node, and return its further classes.
+func inProcessWith(b *testing.B, prepare func(*node.Config) []actor.Class) (*Env, []*node.Node) {
 	gossips := make([]string, 3)
 	for i := range gossips {
 		var err error
@@ -42,9 +48,10 @@ func inProcess(b *testing.B, more ...actor.Class) *Env {
 	}
 	var nodes []*node.Node
 	for _, gossip := range gossips {
-		n, err := node.New(node.Config{Data: b.TempDir(), Listen: "127.0.0.1:0", Gossip: gossip,
-			Join: gossips, BootstrapExpect: 3, Logger: slog.New(slog.DiscardHandler)},
-			append(Classes(), more...)...)
+		cfg := node.Config{Data: b.TempDir(), Listen: "127.0.0.1:0", Gossip: gossip,
+			Join: gossips, BootstrapExpect: 3, Logger: slog.New(slog.DiscardHandler)}
+		classes := append(Classes(), prepare(&cfg)...)
+		n, err := node.New(cfg, classes...)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -77,5 +84,5 @@ func inProcess(b *testing.B, more ...actor.Class) *Env {
 	}
 	b.Cleanup(func() { cl.Close() })
 	e.Cluster = cl
-	return e
+	return e, nodes
 }
