@@ -64,7 +64,7 @@ func BenchmarkSizes(b *testing.B) {
 	}
 }
 
-// measure returns the nanoseconds of CPU time for a unit, after one operation has filled the caches.
+// measure returns the CPU time of a unit in nanoseconds, after one operation has filled caches.
 func (c crossing) measure(b *testing.B, n int) float64 {
 	work := func() {
 		if err := c.work(n); err != nil {

@@ -38,7 +38,8 @@ func (w *workerd) openOrders(ctx context.Context, wl *workload) (bench.Target, e
 	}
 	for w.orders < rows {
 		end := min(w.orders+ordersOfCall, rows)
-		args := fmt.Appendf(nil, "[%d, %d, %d, %d, %d]", w.orders, end, customers, amounts, noteBytes)
+		args := fmt.Appendf(nil, "[%d, %d, %d, %d, %d]", w.orders, end, customers, amounts,
+			noteBytes)
 		if err := w.fillOrders(ctx, args); err != nil {
 			return nil, fmt.Errorf("cannot fill the database: %w", err)
 		}
