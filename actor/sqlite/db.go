@@ -30,6 +30,7 @@ type DB struct {
 	store    store
 	engine   *engine // nil while it is closed
 	size     int64   // of the engine, as the pool has counted it
+	cache    int64   // for the next engine; 0: firstCache
 	sessions sessions
 	reading  *result // the result that a loop has not read to its end
 	script   *Script // nil: none is open
@@ -152,7 +153,11 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 
 // openEngine opens SQLite with the options and pragmas of the database.
 func (db *DB) openEngine(ctx context.Context, s pagefile.Store, p purpose) (*engine, error) {
-	e, err := openEngine(ctx, s, p)
+	cache := int64(firstCache)
+	if p == forObject {
+		cache = max(cache, db.cache)
+	}
+	e, err := openEngineWith(ctx, s, p, cache)
 	if err != nil {
 		return nil, err
 	}

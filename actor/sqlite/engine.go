@@ -3,6 +3,7 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"reflect"
 	"slices"
 
@@ -36,7 +37,7 @@ const (
 // batch is atomic. A draft needs none, because it is dropped if a step fails. Sorts spill to files.
 // Only the object's own class makes its schema, so views and triggers may use any function.
 var setups = map[purpose]string{
-	forObject: `PRAGMA journal_mode = MEMORY; PRAGMA cache_size = -1024`,
+	forObject: `PRAGMA journal_mode = MEMORY`,
 	forSteps:  `PRAGMA journal_mode = OFF; PRAGMA cache_size = -8192`,
 }
 
@@ -47,6 +48,7 @@ type engine struct {
 	conn        *sqlite3.Conn
 	memory      reflect.Value // the bytes of SQLite; not valid if they are not found
 	purpose     purpose
+	cache       int64 // bytes
 	file        *file
 	interrupt   interrupt
 	prepared    map[string]*statement // those not in use, by their text
@@ -67,8 +69,14 @@ type engine struct {
 	running bool
 }
 
-func openEngine(ctx context.Context, s pagefile.Store, p purpose) (_ *engine, err error) {
-	e := &engine{purpose: p, prepared: map[string]*statement{}, rules: rules{purpose: p},
+func openEngine(ctx context.Context, s pagefile.Store, p purpose) (*engine, error) {
+	return openEngineWith(ctx, s, p, firstCache)
+}
+
+// openEngineWith is openEngine with the size of the cache, which only forObject uses.
+func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
+	cache int64) (_ *engine, err error) {
+	e := &engine{purpose: p, cache: cache, prepared: map[string]*statement{}, rules: rules{purpose: p},
 		session: new(session)}
 	e.file = &file{File: pagefile.New(ctx, s), draft: p == forSteps}
 	e.interrupt = interrupt{Context: context.Background(), file: e.file}
@@ -80,7 +88,8 @@ func openEngine(ctx context.Context, s pagefile.Store, p purpose) (_ *engine, er
 		}
 	}()
 	return e, e.use(context.WithoutCancel(ctx), func() (err error) {
-		limited := sqlite3.WithMaxMemory(context.Background(), maxMemory)
+		// Beside a larger cache, there must be room for two sorts of its size while they grow.
+		limited := sqlite3.WithMaxMemory(context.Background(), maxMemory+4*(cache-firstCache))
 		if e.conn, err = sqlite3.OpenContext(limited, name); err != nil {
 			return err
 		}
@@ -90,7 +99,8 @@ func openEngine(ctx context.Context, s pagefile.Store, p purpose) (_ *engine, er
 		if err := cmp.Or(registerModules(e.conn), e.sessionFunctions()); err != nil {
 			return err
 		}
-		if err := e.conn.Exec(setup + setups[p]); err != nil {
+		size := fmt.Sprintf("PRAGMA cache_size = -%d; ", cache>>10)
+		if err := e.conn.Exec(size + setup + setups[p]); err != nil {
 			return err
 		}
 		return e.conn.SetAuthorizer(e.rules.authorize)

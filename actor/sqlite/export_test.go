@@ -28,3 +28,22 @@ func (r stageRecorder) WriteScratch(ctx context.Context, entries []actor.Entry) 
 	}
 	return r.SQL.WriteScratch(ctx, entries)
 }
+
+// MaxOpen is the default of SetMaxOpen.
+const MaxOpen = maxOpen
+
+// CountPageReads counts the keys that statements read from storage, until stop.
+func (db *DB) CountPageReads(n *int64) (stop func()) {
+	db.store.host = readCounter{db.host, n}
+	return func() { db.store.host = db.host }
+}
+
+type readCounter struct {
+	seam.SQL
+	n *int64
+}
+
+func (c readCounter) Page(ctx context.Context, key string) ([]byte, bool, error) {
+	*c.n++
+	return c.SQL.Page(ctx, key)
+}

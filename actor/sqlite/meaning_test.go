@@ -171,7 +171,7 @@ func (b *box) Exec(ctx context.Context, query string) error {
 
 // TestForeignKeysStayOffForTheEvent, also if the pool closes the database, and no longer.
 func TestForeignKeysStayOffForTheEvent(t *testing.T) {
-	defer sqlite.SetMaxOpen(sqlite.DefaultMaxOpen)
+	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
 	sqlite.SetMaxOpen(1)
 	in(t, boxes(people), func(t *testing.T, o *object) {
 		do(t, o, func(ctx context.Context, b *box) error {
@@ -192,7 +192,7 @@ func TestForeignKeysStayOffForTheEvent(t *testing.T) {
 // TestResultIsOfItsStatement: nothing of an earlier statement shows in a Result, and the counters
 // of an event do not depend on other events or on the pool.
 func TestResultIsOfItsStatement(t *testing.T) {
-	defer sqlite.SetMaxOpen(sqlite.DefaultMaxOpen)
+	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
 	sqlite.SetMaxOpen(1)
 	const schema = `CREATE TABLE tag (id INTEGER PRIMARY KEY, name UNIQUE, n);
 		CREATE TABLE twin (id INTEGER PRIMARY KEY);

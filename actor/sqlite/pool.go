@@ -7,12 +7,16 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
 )
 
-// DefaultMaxOpen is how many databases are open at a time, unless SetMaxOpen changes it.
+// DefaultMaxOpen was the default of [SetMaxOpen]. Now the memory budget decides.
 const DefaultMaxOpen = 1000
 
+// maxOpen is the default of SetMaxOpen. An open database takes two of the 65,530 mappings that
+// Linux allows a process.
+const maxOpen = 16_000
+
 // SetMaxOpen bounds how many databases this process keeps open, for all its objects together. If
-// another one is needed, the one is closed that was idle for longest. Its object stays in memory,
-// and its next statement takes a few milliseconds more. See also [SetMaxMemory].
+// another one is needed, one is closed that was idle for long. Its object stays in memory, and its
+// next statement takes a few milliseconds more. Most programs need only [SetMaxMemory].
 func SetMaxOpen(n int) {
 	pool.mu.Lock()
 	pool.max = max(n, 1)
@@ -21,27 +25,31 @@ func SetMaxOpen(n int) {
 }
 
 // SetMaxMemory sets the budget in bytes for the open databases of this process, as SetMaxOpen does
-// for their number. An open database takes from 0.4 to 4 MiB, outside Go's heap. 0 means the
-// default: a quarter of GOMEMLIMIT or of the cgroup's limit, at most half of the room between the
-// two, and 1 GiB without either.
+// for their number. An open database takes from 0.4 to 4 MiB, outside Go's heap, and a busy one
+// also gets a cache. 0 means the default: a quarter of GOMEMLIMIT or of the cgroup's limit, at most
+// half of the room between the two, and 1 GiB without either.
 func SetMaxMemory(bytes int64) {
 	resources.SetBudget(max(bytes, 0))
 	pool.thin(0)
 }
 
-// idleMost is the memory above which a database is closed after its statement. SQLite gives nothing
-// back before that, so it would keep what its largest statement has needed.
+// idleMost is the memory above which a database is closed after its statement, apart from a larger
+// cache and a sort of that size. SQLite gives nothing back before that, so it would keep what its
+// largest statement has needed.
 const idleMost = 4 << 20
 
 // settle counts the memory of the engine after it has run, and reports whether that has grown. It
 // closes an engine that is broken or large. Call it with the lock held.
 func (db *DB) settle() (grew bool) {
+	if e := db.engine; e != nil && !e.running {
+		db.growCache()
+	}
 	e := db.engine
 	if e == nil {
 		return false
 	}
 	size := e.size()
-	if e.running || size > idleMost && db.reading == nil && !e.tx.open {
+	if e.running || size > idleMost+3*(e.cache-firstCache) && db.reading == nil && !e.tx.open {
 		db.close()
 		return false
 	}
@@ -53,7 +61,7 @@ func (db *DB) settle() (grew bool) {
 }
 
 // pool has the databases that are open.
-var pool = openDatabases{max: DefaultMaxOpen, all: map[*DB]struct{}{}}
+var pool = openDatabases{max: maxOpen, all: map[*DB]struct{}{}}
 
 type openDatabases struct {
 	mu  sync.Mutex // taken under DB.mu, never the other way round
@@ -94,23 +102,35 @@ func (p *openDatabases) thin(more int) {
 			reads := db.reading != nil && db.host.Running(db.reading.event)
 			if !reads && db.engine != nil && !db.engine.tx.open {
 				db.close()
+				db.cache = 0
 			}
 			db.mu.Unlock()
 		}
 	}
 }
 
-// surplus returns the database that was idle for longest, apart from those that were tried, if
-// there is no room for more.
+// sampleSize is among how many databases surplus chooses. A look at all of them would take longer
+// than opening one.
+const sampleSize = 64
+
+// surplus returns a database that was idle for long, apart from those that were tried, if there is
+// no room for more.
 func (p *openDatabases) surplus(more int, tried map[*DB]bool) (oldest *DB) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if u := resources.Now(); len(p.all)+more <= p.max && u.Bytes <= u.Budget {
 		return nil
 	}
-	for db := range p.all {
-		if !tried[db] && (oldest == nil || db.used.Load() < oldest.used.Load()) {
+	seen := 0
+	for db := range p.all { // which begins at random
+		if tried[db] {
+			continue
+		}
+		if oldest == nil || db.used.Load() < oldest.used.Load() {
 			oldest = db
+		}
+		if seen++; seen == sampleSize {
+			break
 		}
 	}
 	return oldest

@@ -543,7 +543,7 @@ func awaitClosed(t *testing.T) {
 
 func TestMaxOpen(t *testing.T) {
 	awaitClosed(t)
-	defer sqlite.SetMaxOpen(sqlite.DefaultMaxOpen)
+	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
 	sqlite.SetMaxOpen(2)
 	synctest.Test(t, func(t *testing.T) {
 		o := actortest.New[*box](t, boxes(itemTable), "k")
@@ -572,7 +572,7 @@ func TestMaxOpen(t *testing.T) {
 // event.
 func TestForgottenRows(t *testing.T) {
 	awaitClosed(t)
-	defer sqlite.SetMaxOpen(sqlite.DefaultMaxOpen)
+	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
 	sqlite.SetMaxOpen(1)
 	in(t, boxes(itemTable), func(t *testing.T, o *object) {
 		do(t, o, func(ctx context.Context, b *box) error {

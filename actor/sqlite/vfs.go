@@ -64,6 +64,7 @@ type file struct {
 	*pagefile.File
 	lock      vfs.LockLevel
 	draft     bool   // it is flushed also within a transaction, to bound its memory
+	reads     int64  // of pages: see growCache
 	maxSize   int64  // of a draft; 0: none
 	writes    bool   // SQLite has begun to write during this use
 	failure   error  // why the statement must not commit
@@ -119,6 +120,7 @@ func (f *file) ReadAt(b []byte, off int64) (int, error) {
 		}
 	}
 	n, err := f.File.ReadAt(b, off)
+	f.reads += int64(n / pagefile.PageSize)
 	if err == io.EOF {
 		return n, err
 	}
