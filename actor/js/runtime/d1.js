@@ -88,7 +88,8 @@ function expandBlob(blob) {
     unseenBytes = 0
     if (!host.hasRoom(blob.length * ELEMENT_BYTES)) {
       throw createError("D1_ERROR", "cannot return the blobs of the query: each byte takes " +
-        `${ELEMENT_BYTES} bytes of the Worker's memory; select fewer rows, or use hex() or substr()`)
+        `${ELEMENT_BYTES} bytes of the Worker's memory; ` +
+        "select fewer rows, or use hex() or substr()")
     }
   }
   // Array.from would grow the array by half at a time.
