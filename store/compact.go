@@ -1,6 +1,7 @@
 package store
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -46,6 +47,10 @@ func (e *Engine) openDatabase(o *pebble.Options) (err error) {
 		if c.db != nil {
 			c.Unregister()
 		}
+		return err
+	}
+	if err := e.checkBlobs(); err != nil {
+		err, e.db = errors.Join(err, e.db.Close()), nil
 		return err
 	}
 	c.mu.Lock()

@@ -141,7 +141,7 @@ func newEngine(dir string, opts Options) *Engine {
 		e.log = slog.Default()
 	}
 	e.disk = &diskGuard{FS: e.fs, fatal: e.Fatal, log: e.log, dir: dir, space: &e.space,
-		patience: cmp.Or(opts.flushPatience, flushPatience)}
+		damaged: e.Damaged, patience: cmp.Or(opts.flushPatience, flushPatience)}
 	hook := opts.Fatal
 	e.fatal = func(msg string) {
 		if hook != nil {
@@ -215,14 +215,16 @@ func (e *Engine) pebbleOptions(opts Options, mustExist bool) *pebble.Options {
 			DiskSlow: func(i vfs.DiskSlowInfo) {
 				e.log.Warn("the disk is slow", "dir", e.dir, "what", i.String())
 			},
-			BackgroundError: e.disk.backgroundError,
-			FlushEnd:        e.disk.flushEnd,
+			BackgroundError:    e.disk.backgroundError,
+			FlushEnd:           e.disk.flushEnd,
+			BlobFileRewriteEnd: e.disk.rewriteEnd,
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				e.Fatal(e.Damaged(fmt.Errorf("%s: %w", i.Path, i.Details)))
 			},
 		},
 	}
 	o.Experimental.SpanPolicyFunc = splitSpaces()
+	o.Experimental.ValueSeparationPolicy = e.space.chooseBlobPolicy
 	if o.CacheSize <= 0 {
 		o.CacheSize = defaultCacheBytes
 	}
@@ -240,9 +242,7 @@ func (e *Engine) pebbleOptions(opts Options, mustExist bool) *pebble.Options {
 			return sstable.SnappyCompression
 		}
 		if i == 0 { // read once, by a compaction, and much of it is deleted by then
-			o.Levels[i].Compression = func() *sstable.CompressionProfile {
-				return sstable.NoCompression
-			}
+			o.Levels[i].Compression = func() *sstable.CompressionProfile { return flushCompression }
 		}
 	}
 	if opts.FS == nil {

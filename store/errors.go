@@ -115,6 +115,7 @@ func (e *Engine) openError(err error) error {
 	case pebble.IsCorruptionError(err),
 		errors.Is(err, pebble.ErrDBDoesNotExist),
 		errors.Is(err, os.ErrNotExist),
+		errors.Is(err, errBlobSize),
 		errors.Is(err, record.ErrInvalidChunk),
 		errors.Is(err, record.ErrZeroedChunk),
 		errors.Is(err, record.ErrUnexpectedEOF):

@@ -25,6 +25,8 @@ import (
 // attempt, and ends the process if flushes keep failing: see createTable.
 //
 // Before a marker file changes, the guard makes file names durable: see syncNames.
+//
+// Blob files need more: see guard_blobs.go.
 type diskGuard struct {
 	vfs.FS
 	dir      string
@@ -40,6 +42,9 @@ type diskGuard struct {
 	reported atomic.Int64            // when a failure was last logged
 	flush    atomic.Pointer[failure] // the first error since the last successful flush, or nil
 	writing  atomic.Int64            // when the present operation on a WAL began, or 0
+
+	damaged   func(error) error // see Engine.Damaged
+	rewriting atomic.Bool       // the output of a blob file's rewrite is open
 }
 
 type failure struct {
@@ -197,6 +202,9 @@ func (g *diskGuard) Remove(name string) error {
 func (g *diskGuard) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if strings.HasSuffix(name, ".sst") {
 		return g.createTable(name, category)
+	}
+	if isBlob(name) {
+		return g.createBlob(name, category)
 	}
 	if isMarker(g, name) {
 		if err := g.syncNames(name); err != nil {

@@ -93,7 +93,11 @@ func (e *Engine) reclaim(ctx context.Context, p *reclaimPlan) error {
 	}
 	after := before
 	if p.rewrite(before, flush || idle) {
-		if err := e.compactData(ctx, cuts); err != nil {
+		if before.layered {
+			err = e.compactData(ctx, cuts)
+		}
+		// Even after a piece was left out: this may make room for it.
+		if err := errors.Join(err, e.purgeBlobs(ctx)); err != nil {
 			return err
 		}
 		if after, _, err = e.dataTables(); err != nil {
@@ -172,10 +176,19 @@ func (e *Engine) compactData(ctx context.Context, cuts [][]byte) (skipped error)
 // isStuck reports whether the disk is short and at rest, so that only compactions can help it.
 func (e *Engine) isStuck() bool { return e.Pressure() == PressureShort && !e.space.busy.Load() }
 
-// dataTables describes the tables of the shards' state. cuts are keys that divide it into pieces.
+// dataTables describes the tables of the shards' state, with their values in blob files. cuts are
+// keys that divide it into pieces.
 func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 	levels, err := e.db.SSTables()
+	if err != nil {
+		return d, nil, err
+	}
 	from, to := []byte{spaceState}, lastKeyOf(spaceState)
+	if d.bytes, err = e.db.EstimateDiskUsage(from, to); err != nil {
+		return d, nil, err
+	}
+	d.loose = e.measureBlobGarbage()
+	d.bytes, d.garbage = d.bytes+d.loose, d.loose
 	piece, most := uint64(0), uint64(pieceBytes)
 	if disk := e.Disk(); disk.Total > 0 {
 		most = min(most, max(disk.Free/4, 1))
@@ -186,7 +199,6 @@ func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 				bytes.Compare(t.Smallest.UserKey, to) > 0 {
 				continue
 			}
-			d.bytes += t.Size
 			if level < len(levels)-1 {
 				d.layered = true
 				d.garbage += t.TableStats.PointDeletionsBytesEstimate +
@@ -196,10 +208,17 @@ func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 			if piece >= most {
 				cuts, piece = append(cuts, t.Smallest.UserKey), 0
 			}
-			piece += t.Size
+			size := t.Size
+			if len(t.GetBlobReferenceFiles()) > 0 {
+				size, err = e.db.EstimateDiskUsage(t.Smallest.UserKey, t.Largest.UserKey)
+				if err != nil {
+					return d, nil, err
+				}
+			}
+			piece += size
 		}
 	}
-	return d, cuts, err
+	return d, cuts, nil
 }
 
 // splitSpaces makes Pebble keep the shards' state in tables of its own. Otherwise a compaction of

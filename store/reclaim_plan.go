@@ -29,8 +29,9 @@ type journalSpan struct{ first, next uint64 }
 // dataTables describes the tables that hold the shards' state.
 type dataTables struct {
 	bytes   uint64
-	garbage uint64 // what deletions above the last level cover, by Pebble's estimate
+	garbage uint64 // what deletions above the last level cover, by Pebble's estimate, and loose
 	layered bool   // some table is above the last level, so it may hide older values
+	loose   uint64 // the garbage in blob files, which no table refers to
 }
 
 // reclaimPlan decides what Reclaim does in each round. It does no I/O.
@@ -93,7 +94,7 @@ func (p *reclaimPlan) rewrite(d dataTables, may bool) bool {
 		p.budget = min(p.budget+budgetPerRound, max(budgetSaved, d.bytes))
 	}
 	switch {
-	case !may || !d.layered:
+	case !may || !d.layered && d.loose == 0:
 		return false
 	case d.garbage >= d.bytes/garbageShare, p.pressure == PressureShort,
 		p.pressure == PressureTight && d.garbage >= leastReserve:

@@ -202,10 +202,12 @@ func TestReclaimPlanRewrites(t *testing.T) {
 		times int // in a day
 	}{
 		{"nothing above the last level", dataTables{bytes: gib}, 0},
-		{"a tenth is deleted", dataTables{100 * gib, 10 * gib, true}, 2880},
-		{"a little of much is deleted", dataTables{100 * gib, gib, true}, 0},
-		{"ten GiB, by the budget", dataTables{10 * gib, 0, true}, 2},
-		{"one GiB, by the budget", dataTables{gib, 0, true}, 25},
+		{"a tenth is deleted", dataTables{100 * gib, 10 * gib, true, 0}, 2880},
+		{"a little of much is deleted", dataTables{100 * gib, gib, true, 0}, 0},
+		{"ten GiB, by the budget", dataTables{10 * gib, 0, true, 0}, 2},
+		{"one GiB, by the budget", dataTables{gib, 0, true, 0}, 25},
+		{"a tenth is loose", dataTables{100 * gib, 10 * gib, false, 10 * gib}, 2880},
+		{"a little is, by the budget", dataTables{gib, 1, false, 1}, 25},
 	} {
 		p, times := newReclaimPlan(), 0
 		for range 2880 {

@@ -23,6 +23,7 @@ type space struct {
 	floor    atomic.Uint64 // see trend.findFloor
 	busy     atomic.Bool   // see trend.isBusy
 	written  atomic.Uint64 // bytes of all batches
+	purge    atomic.Int64  // bytes of blob files that may still be rewritten: see purgeBlobs
 
 	// interrupt ends the wait of a round of Reclaim for its compactions; nil if there is none.
 	interrupt atomic.Pointer[context.CancelFunc]

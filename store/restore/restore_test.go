@@ -322,12 +322,16 @@ func TestSurvivors(t *testing.T) {
 }
 
 // Damage in a table shows only when the data is read. The next best copy is taken.
-func TestDamagedTable(t *testing.T) {
+func TestDamagedTable(t *testing.T)    { restoreWithDamage(t, "*.sst", 16<<10) }
+func TestDamagedBlobFile(t *testing.T) { restoreWithDamage(t, "*.blob", 64<<10) }
+
+// restoreWithDamage damages a value of some size in the files that match a pattern.
+func restoreWithDamage(t *testing.T, pattern string, size int) {
 	dir := t.TempDir()
 	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
 	survivor(t, nil, a, old.Cluster, 1, 0, 1)
 	survivor(t, nil, b, old.Cluster, 2, 0, 1)
-	noise := make([]byte, 64<<10)
+	noise := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise) // never fails
 	for _, fill := range []bool{true, false} {     // the second Open moves the WAL into a table
 		e, err := store.Open(a, options(nil))
@@ -339,7 +343,7 @@ func TestDamagedTable(t *testing.T) {
 		}
 		must(t, errors.Join(batch.Commit(true), batch.Close(), e.Close()))
 	}
-	tables, _ := filepath.Glob(filepath.Join(a, "db", "*.sst"))
+	tables, _ := filepath.Glob(filepath.Join(a, "db", pattern))
 	for _, name := range tables {
 		data, err := os.ReadFile(name)
 		must(t, err)
