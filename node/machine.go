@@ -5,10 +5,12 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"runtime"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -67,7 +69,8 @@ func (c *Config) gossip() (memberlist.NodeAwareTransport, error) {
 }
 
 func (c *Config) store(log *slog.Logger) store.Options {
-	var o store.Options
+	goLimit, total := resources.ReadMemoryLimits()
+	o := sizeStore(runtime.GOMAXPROCS(0), goLimit, total)
 	if c.Machine != nil {
 		o = c.Machine.Store
 	}

@@ -72,3 +72,20 @@ func TestAbsentKeysReadNoBlocks(t *testing.T) {
 		t.Errorf("the filters answered %d of 999 questions", said)
 	}
 }
+
+func TestOptionsSizeTheCacheAndTheCompactions(t *testing.T) {
+	for _, c := range []struct {
+		opts        Options
+		cache       int64
+		compactions int
+	}{
+		{Options{}, defaultCacheBytes, 2},
+		{Options{CacheBytes: 1 << 30, Compactions: 6}, 1 << 30, 6},
+	} {
+		o := newEngine("/d", c.opts).pebbleOptions(c.opts, false)
+		if least, most := o.CompactionConcurrencyRange(); least != 1 || most != c.compactions ||
+			o.CacheSize != c.cache+2*defaultMemTableBytes {
+			t.Errorf("%+v: %d to %d compactions, a cache of %d", c.opts, least, most, o.CacheSize)
+		}
+	}
+}

@@ -43,6 +43,7 @@ const (
 const (
 	defaultCacheBytes    = 64 << 20
 	defaultMemTableBytes = 32 << 20
+	defaultCompactions   = 2
 	walBytesPerSync      = 512 << 10
 )
 
@@ -52,6 +53,7 @@ type Options struct {
 	Logger        *slog.Logger // default: slog.Default()
 	CacheBytes    int64        // block cache, default 64 MiB
 	MemTableBytes uint64       // default 32 MiB
+	Compactions   int          // how many may run at once when they fall behind; default 2
 	// JournalBytes limits the journal of the logs. Above the limit, entries that are still needed
 	// move to keys of their own, which costs more. Default 512 MiB.
 	JournalBytes int
@@ -197,6 +199,10 @@ func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 }
 
 func (e *Engine) pebbleOptions(opts Options, mustExist bool) *pebble.Options {
+	compactions := opts.Compactions
+	if compactions <= 0 {
+		compactions = defaultCompactions
+	}
 	o := &pebble.Options{
 		FS:                          e.disk,
 		Logger:                      pebbleLogger{e},
@@ -210,7 +216,7 @@ func (e *Engine) pebbleOptions(opts Options, mustExist bool) *pebble.Options {
 		L0CompactionThreshold:       2,
 		L0StopWritesThreshold:       1000, // the log must not stall when compactions fall behind
 		LBaseMaxBytes:               64 << 20,
-		CompactionConcurrencyRange:  func() (int, int) { return 1, 2 },
+		CompactionConcurrencyRange:  func() (int, int) { return 1, compactions },
 		EventListener: &pebble.EventListener{
 			DiskSlow: func(i vfs.DiskSlowInfo) {
 				e.log.Warn("the disk is slow", "dir", e.dir, "what", i.String())

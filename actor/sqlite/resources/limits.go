@@ -1,0 +1,10 @@
+package resources
+
+import "github.com/ringfence/ringfence/actor/internal/memory"
+
+// ReadMemoryLimits returns GOMEMLIMIT, and the memory of the container or else of the machine. A
+// limit that is not set or not known is math.MaxInt64.
+func ReadMemoryLimits() (goLimit, total int64) {
+	limits := memory.ReadLimits()
+	return limits.Go, limits.Total()
+}
