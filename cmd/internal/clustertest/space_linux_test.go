@@ -86,7 +86,8 @@ func TestSpace(t *testing.T) {
 	t.Logf("new: disk %d MiB; memory %v MiB", diskMiB(nodes), peakMiB(nodes...))
 
 	write("written", *spaceMB, func(i int) string { return fmt.Sprint(i) })
-	shrink("at rest", *spaceMB+50)
+	const ballastMiB = 68 // see sizing.md
+	shrink("at rest", *spaceMB+ballastMiB+20)
 	for i := range *spaceMB {
 		call(fmt.Sprint(i), "Delete", []string{"v"})
 	}
