@@ -249,7 +249,7 @@ func (s *ownedShard) alarmReset(out []tenure.Action, a *tenure.Activation,
 	al.result = 0
 	al.noRetry = al.noRetry || actor.RefusesAlarmRetry(err)
 	ws := al.retry(err)
-	out, busy := s.commit(out, ws)
+	out, busy := s.commit(out, ws, nil)
 	if busy == nil && !s.t.IsLost() {
 		out = s.t.Submit(out, a, ws)
 		al.result = alarm.Settled

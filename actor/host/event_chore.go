@@ -48,6 +48,8 @@ func (c *chore) execute(r *run) ending {
 	return returned
 }
 
+func (c *chore) planned() []shard.Write { return c.writes }
+
 func (c *chore) lastBatch(r *run, _ []shard.Write) []shard.Write {
 	r.unconfirmed = false
 	if c.revise != nil {

@@ -26,6 +26,7 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 		r.report(r.res.Err)
 	}
 	r.paceBatch(measureBatch(writes), nil)
+	small := r.listLastRanges(e, writes)
 	var full spaceWait
 	for {
 		s.mu.Lock()
@@ -34,7 +35,7 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 		e, ws, commits = s.beforeCommit(r, e, writes)
 		out, err := buf[:0], error(nil)
 		if commits && len(ws) > 0 {
-			out, err = s.commit(out, ws)
+			out, err = s.commit(out, ws, small)
 		}
 		if err == nil {
 			out = s.afterCommit(out, r, e, ws, commits)
@@ -52,6 +53,20 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 			e = r.fail(resetting, err)
 		}
 	}
+}
+
+// listLastRanges is listSmallRanges for the last batch of r.
+func (r *run) listLastRanges(e ending, writes []shard.Write) *smallRanges {
+	if e != returned {
+		return nil
+	}
+	if c, ok := r.kind.(interface{ planned() []shard.Write }); ok {
+		writes = c.planned()
+	}
+	if ranges := findRanges(writes); len(ranges) > 0 {
+		return instanceOf(r.a).listSmallRanges(ranges)
+	}
+	return nil
 }
 
 // beforeCommit decides how r ends, and completes its last batch. commits is false if the batch must

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -44,11 +45,13 @@ func (b *instance) push(ctx context.Context, r *run, waiter any, outward bool) e
 	}
 	r.mu.Lock()
 	bytes := measureBatch(r.pending.Writes)
+	ranges := slices.Clone(findRanges(r.pending.Writes))
 	r.mu.Unlock()
 	r.paceBatch(bytes, ctx.Done())
+	small := b.listSmallRanges(ranges)
 	var full spaceWait
 	for {
-		space, err := b.submit(r, waiter, outward)
+		space, err := b.submit(r, small, waiter, outward)
 		if space == nil {
 			return err
 		}
@@ -62,7 +65,8 @@ func (b *instance) push(ctx context.Context, r *run, waiter any, outward bool) e
 
 // submit submits what r has written as one batch. waiter wakes when it is applied. If the lease is
 // too busy, submit returns a channel that is closed when there may be room.
-func (b *instance) submit(r *run, waiter any, outward bool) (space chan struct{}, _ error) {
+func (b *instance) submit(r *run, small *smallRanges, waiter any,
+	outward bool) (space chan struct{}, _ error) {
 	var buf acts
 	s := b.s
 	r.mu.Lock()
@@ -82,7 +86,7 @@ func (b *instance) submit(r *run, waiter any, outward bool) (space chan struct{}
 	out := buf[:0]
 	if ws := r.pending.Writes; len(ws) > 0 && s.t.Broken(&r.Event) == 0 {
 		var err error
-		if out, err = s.commit(out, ws); err != nil {
+		if out, err = s.commit(out, ws, small); err != nil {
 			space = s.awaitSpace()
 			s.mu.Unlock()
 			r.mu.Unlock()

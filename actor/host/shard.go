@@ -235,11 +235,12 @@ func (s *ownedShard) serve(a *tenure.Activation, r *run) {
 
 // commit gives writes to the lease just before the Tenure numbers them. Call it with the lock held,
 // and only if the Tenure is not lost. The only errors are ErrBusy and ErrTooLarge. If the token has
-// ended, the Tenure is lost when commit returns.
-func (s *ownedShard) commit(out []tenure.Action, writes []shard.Write) ([]tenure.Action, error) {
+// ended, the Tenure is lost when commit returns. small may be nil.
+func (s *ownedShard) commit(out []tenure.Action, writes []shard.Write,
+	small *smallRanges) ([]tenure.Action, error) {
 	s.keepHighestVersions(writes)
 	stored, posts := s.stamp(writes)
-	pos, err := s.lease.Commit(stored)
+	pos, err := s.lease.Commit(small.replaceIn(stored))
 	switch {
 	case err == nil && pos == s.t.Submitted()+1:
 		s.noteShared(writes, pos)

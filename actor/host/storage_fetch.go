@@ -56,12 +56,12 @@ func (r *run) copyObject() error {
 
 // store submits writes that are not part of the event's batch, and waits until they are applied.
 func (r *run) store(ws []shard.Write) error {
-	s := r.s
+	s, small := r.s, instanceOf(r.a).listSmallRanges(findRanges(ws))
 	submit := func(waiter any) ([]tenure.Action, error) {
 		if s.t.IsLost() || s.t.Broken(&r.Event) != 0 {
 			return nil, s.h.elsewhere(r.Object, moving)
 		}
-		out, err := s.commit(nil, ws)
+		out, err := s.commit(nil, ws, small)
 		if err != nil {
 			return nil, err
 		}
