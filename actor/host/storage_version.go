@@ -78,7 +78,7 @@ func (r *run) readVersion() (int, error) {
 			return decodeVersion(raw), err
 		}
 	}
-	if own > 0 {
+	if own > 0 && !r.class.Options().Traits.OwnsVersion() { // such a class has no upgrade
 		if stored, err := b.hasState(r); stored || err != nil {
 			return 0, err
 		}
