@@ -186,3 +186,17 @@ func TestResultInJSON(t *testing.T) {
 		}
 	})
 }
+
+func TestInspectShowsTheEntryOfTheRunningStep(t *testing.T) {
+	inCluster(t, 1, func(r *run, f *flow.Flow) error {
+		return cmp.Or(r.do(f, "quick"), r.take(f, "slow", 10*time.Second, nil))
+	}, func(o operator) {
+		o.do("a", "Start", "0")
+		o.want(time.Second, "a", "slow", "quick slow")
+		got, err := ops.At(o.Client(), o.Node(0).Addr()).Inspect(o.t.Context(), "F/a")
+		if err != nil || len(got.Indexes) != 1 ||
+			!strings.Contains(string(got.Indexes[0].Value), "slow") {
+			o.t.Errorf("%+v, %v", got, err)
+		}
+	})
+}

@@ -7,6 +7,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/internal/seam"
+	"github.com/ringfence/ringfence/ring"
 )
 
 // entryError is how many bytes of an error fit into an index entry beside the longest step name.
@@ -21,12 +23,27 @@ func makeEntry(head journal.Run) runs.Entry {
 		Canceled: head.Canceled || head.Cancel}
 }
 
-// updateEntry adds the entry to the batch that replaces r.head with head.
+// updateEntry adds the entry to the batch that replaces r.head with head. While a pass goes from
+// step to step, the stored entry follows only the state, and Find derives the rest. Two more
+// records with each step would be a quarter of what a run writes.
 func (r *run) updateEntry(ctx context.Context, head journal.Run) error {
-	if e := makeEntry(head); head.State != "" && e != makeEntry(r.head) {
-		return r.s.Storage().SetIndex(ctx, runs.Index, e.State, new(e))
+	if head.State == "" || makeEntry(head) == makeEntry(r.head) ||
+		head.State == r.head.State && r.passing && r.ownersDeriveEntries() {
+		return nil
 	}
-	return nil
+	return r.storeEntry(ctx, head)
+}
+
+// storeEntry writes the entry, unless it is stored already.
+func (r *run) storeEntry(ctx context.Context, head journal.Run) error {
+	return r.s.Storage().SetIndex(ctx, runs.Index, head.State, new(makeEntry(head)))
+}
+
+// ownersDeriveEntries reports whether every node's Find derives the values of entries. Version
+// 0.3.0 shows the stored ones, and holds up its listings while it corrects them.
+func (r *run) ownersDeriveEntries() bool {
+	cluster, ok := r.host.(seam.Formats)
+	return ok && cluster.CheckFormat(ring.Format040) == nil
 }
 
 // deriveEntry implements traits.Index.Derive.

@@ -187,6 +187,10 @@ func (f *Flow) pause() error {
 			return err
 		}
 	}
+	// A run may rest for weeks, and meet a node that lacks its class or is of version 0.3.0.
+	if err := f.r.storeEntry(f.ctx, f.r.head); err != nil {
+		return err
+	}
 	f.r.host.FlowFails(step, stop.failing, stop.stuck != nil)
 	if stop.wake == 0 {
 		return nil

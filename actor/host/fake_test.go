@@ -86,8 +86,9 @@ func (l *fake) Get(key []byte) ([]byte, bool, error) {
 
 func (l *fake) Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	keys := slices.Sorted(maps.Keys(l.data))
+	data, diskError := maps.Clone(l.data), l.diskError
+	l.mu.Unlock() // fn may read too
+	keys := slices.Sorted(maps.Keys(data))
 	if reverse {
 		slices.Reverse(keys)
 	}
@@ -95,14 +96,14 @@ func (l *fake) Scan(start, end []byte, reverse bool, fn func(key, value []byte) 
 		if k < string(start) || end != nil && k >= string(end) {
 			continue
 		}
-		buf := bytes.Clone(l.data[k])
+		buf := bytes.Clone(data[k])
 		more := fn([]byte(k), buf)
 		clear(buf) // the values are valid only during the call
 		if !more {
 			break
 		}
 	}
-	return l.diskError
+	return diskError
 }
 
 func (l *fake) Commit(writes []shard.Write) (uint64, error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/internal/traits"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -140,9 +141,28 @@ func (s *ownedShard) find(q *index.Request, page *index.Page) ([]index.Entry, er
 	if err == nil && cl != nil && cl.Options().Traits.GuardsIndex(q.Index) {
 		// Without the table of holds, a copy would look like its source, and be repaired with it.
 		err = s.loadWork()
+		if err == nil {
+			err = deriveValues(r, q.Class, cl.Options().Traits.Index, entries)
+		}
 		s.work.holds.markHeld(q.Class, cl.Options().Traits.Index, entries)
 	}
 	return entries, err
+}
+
+// deriveValues brings the values of a derived index up to date: see traits.Index.
+func deriveValues(r shard.Reader, class string, derived *traits.Index,
+	entries []index.Entry) error {
+	for i := range entries {
+		id := actor.ID{Class: class, Key: index.KeyAt(entries[i].Position)}
+		e, err := deriveEntry(work.Stored(r, id), derived)
+		if err != nil {
+			return err
+		}
+		if e.By != nil {
+			entries[i].Value = e.Value
+		}
+	}
+	return nil
 }
 
 // awaitRead puts a read at the output gate. The lease must have been valid just before the read.

@@ -1,7 +1,9 @@
 package host
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -160,21 +162,36 @@ func (x indexer) correctEntry(id actor.ID, ended func()) (wrong bool) {
 	return true
 }
 
-// planEntry returns the writes that correct the object's entry. index may be nil.
+// planEntry returns the writes that put the object's entry in its right place. An old value there
+// is not wrong, because Find derives it. index may be nil.
 func planEntry(o work.Object, index *traits.Index) ([]shard.Write, error) {
 	if index == nil {
 		return nil, nil
 	}
-	stored, found, err := o.Get(append(shard.ObjectPrefix(o.ID.Class, o.ID.Key), index.Key...))
-	if !found {
+	e, err := deriveEntry(o, index)
+	if e.By == nil {
 		return nil, err
 	}
-	by, value := index.Derive(stored)
-	e := work.IndexEntry{Index: index.Name, Value: value}
-	if e.By, err = work.EncodeBy(by); by == "" || err != nil {
+	stored, err := o.Indexes()
+	if err != nil || slices.ContainsFunc(stored, func(x work.IndexEntry) bool {
+		return x.Index == e.Index && bytes.Equal(x.By, e.By)
+	}) {
 		return nil, err
 	}
 	return o.SetIndex(e)
+}
+
+// deriveEntry returns the entry that follows from the object's storage. Its By is nil if none does.
+func deriveEntry(o work.Object, index *traits.Index) (e work.IndexEntry, _ error) {
+	stored, found, err := o.Get(append(shard.ObjectPrefix(o.ID.Class, o.ID.Key), index.Key...))
+	if !found {
+		return e, err
+	}
+	if by, value := index.Derive(stored); by != "" {
+		e.Index, e.Value = index.Name, value
+		e.By, err = work.EncodeBy(by)
+	}
+	return e, err
 }
 
 func (h *Host) findDerivedIndex(class string) *traits.Index {

@@ -66,6 +66,9 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 		if out.Run, err = inspectRun(at, id); err != nil {
 			return nil, err
 		}
+		if err := a.deriveRunEntry(at, id, out.Indexes); err != nil {
+			return nil, err
+		}
 	}
 	out.Idempotent = len(records.Replies)
 	head, err := stored.Page(at, id, pagefile.HeadKey)

@@ -31,6 +31,21 @@ func (a *Admin) hasFlow(class string) bool {
 		func(c actor.Class) bool { return c.Name() == class && isFlow(c) })
 }
 
+// deriveRunEntry gives a run's entry the value that Find shows. The stored one is behind while the
+// run goes from step to step. The node must have the flow.
+func (a *Admin) deriveRunEntry(r shard.Reader, id actor.ID, entries []ops.InspectedIndex) error {
+	class := a.cfg.Classes[slices.IndexFunc(a.cfg.Classes,
+		func(c actor.Class) bool { return c.Name() == id.Class && isFlow(c) })]
+	derived := class.Options().Traits.Index
+	head, _, err := r.Get(append(shard.ObjectPrefix(id.Class, id.Key), derived.Key...))
+	i := slices.IndexFunc(entries,
+		func(e ops.InspectedIndex) bool { return e.Index == derived.Name })
+	if by, value := derived.Derive(head); i >= 0 && by != "" {
+		entries[i].Value = value
+	}
+	return err
+}
+
 func (a *Admin) answerRuns(ctx context.Context, body []byte) ([]byte, error) {
 	var q ops.RunsRequest
 	if err := decodeJSON(body, &q); err != nil {

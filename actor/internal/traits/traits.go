@@ -47,8 +47,8 @@ func (t *Traits) RefusesGateways(method string) bool {
 }
 
 // Index is an index whose entries follow from one key of each object's storage. Objects set their
-// entries themselves, and the host corrects those that an older program has not kept. Only objects
-// and operators may read it.
+// entries themselves, and the host corrects those that an older program has not kept. A stored
+// value may be behind, so Find derives it anew. Only objects and operators may read the index.
 type Index struct {
 	Name, Key string
 	// Derive returns the entry for a value of Key. by is empty if there is none.
