@@ -13,6 +13,11 @@ const textCPU = textAge + " Its node is short of CPU; call less often, or add no
 // messageCPUWait ends a message's wait before its delivery times out, which would be a failed try.
 const messageCPUWait = 10 * time.Second
 
+// briefAbsence is how long the function of an Await may take without a second wait for a CPU. The
+// event has waited for one just before, and has not been blocked for long enough that a crowd of
+// such events could gather.
+const briefAbsence = 200 * time.Microsecond
+
 // CPUStats says how short of CPU a node is.
 type CPUStats = queue.Stats
 

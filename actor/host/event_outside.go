@@ -197,7 +197,10 @@ func (b *instance) leave(r *run) {
 // comeBack waits until r has the turn again. Nothing ends this wait early: without the turn, the
 // event's code may not even return an error. All goroutines of the event share one request, and the
 // turn.
-func (b *instance) comeBack(r *run) error {
+func (b *instance) comeBack(r *run) error { return b.comeBackSince(r, 0) }
+
+// comeBackSince is comeBack for an event that got a CPU at that time of the host's clock, or 0.
+func (b *instance) comeBackSince(r *run, admitted time.Duration) error {
 	r.mu.Lock()
 	if r.over {
 		r.mu.Unlock()
@@ -223,7 +226,9 @@ func (b *instance) comeBack(r *run) error {
 	r.mu.Unlock()
 	b.s.do(out)
 	why := <-wait
-	r.regainCPU()
+	if admitted == 0 || b.s.h.clock()-admitted > briefAbsence {
+		r.regainCPU()
+	}
 	r.notePhase(blame.Inside)
 	if r.onProbation {
 		r.movesOnProbation(false)
@@ -264,12 +269,14 @@ func (b *instance) Await(ctx context.Context, fn func(context.Context) error) er
 			_ = b.comeBack(r)
 		}
 	}()
+	var admitted time.Duration
 	if err == nil {
+		admitted = b.s.h.clock()
 		r.noteAwait()
 		err = fn(away{ctx})
 	}
 	back = true
-	if e := b.comeBack(r); e != nil {
+	if e := b.comeBackSince(r, admitted); e != nil {
 		return errors.Join(e, err)
 	}
 	return err
