@@ -360,7 +360,7 @@ func (d *Driver) submit(s submission) {
 		m.queued.Add(s.bytes)
 		s.l.waiting.Add(-s.bytes)
 		d.stats.batches.Add(1)
-		d.large.noteSubmitted(s.bytes)
+		d.noteLargeBatch(s)
 		// Commit fails only if the token has ended, and the owner learns of that.
 		m.guard(func() { _ = m.g.Commit(s.l.token, s.writes) })
 	}

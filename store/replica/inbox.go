@@ -16,6 +16,7 @@ type submission struct {
 	l      *lease
 	writes []shard.Write
 	bytes  int64
+	pos    uint64 // of the batch, under its token
 	round  uint64 // number of the confirming round; 0 for a batch
 }
 

@@ -140,7 +140,7 @@ func (l *lease) Commit(writes []shard.Write) (uint64, error) {
 	l.noteKeys(writes)
 	l.waiting.Add(size)
 	l.pos++
-	l.d.inbox.commit(submission{l: l, writes: writes, bytes: size})
+	l.d.inbox.commit(submission{l: l, writes: writes, bytes: size, pos: l.pos})
 	return l.pos, nil
 }
 

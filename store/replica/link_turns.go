@@ -15,8 +15,9 @@ import (
 // Nothing overtakes within a log, so a backlog there would hold up every object of the shard. Here
 // it holds up only the objects that cause it.
 type largeBatches struct {
-	arrived int64     // bytes of those submitted in this round; for the driver's goroutine only
-	disk    pace.Disk // likewise
+	arrived int64        // bytes of those submitted in this round; for the driver's goroutine only
+	disk    pace.Disk    // likewise
+	commits pace.Commits // likewise
 
 	mu      sync.Mutex
 	waiting turns.Order[*largeBatch]
@@ -57,11 +58,22 @@ func (l *lease) RequestTurn(bytes int) (turn <-chan struct{}, cancel func()) {
 	}
 }
 
-func (q *largeBatches) noteSubmitted(bytes int64) {
-	if bytes >= shard.LargeBatchBytes {
-		q.arrived += bytes
+func (d *Driver) noteLargeBatch(s submission) {
+	if s.bytes < shard.LargeBatchBytes {
+		return
 	}
+	var trip time.Duration
+	for _, o := range d.out {
+		trip = max(trip, o.sender.RoundTrip())
+	}
+	l, pos := s.l, s.pos
+	d.large.arrived += s.bytes
+	d.large.commits.Begin(d.now(), l.group.id, s.bytes, trip+time.Duration(d.disk.lastSync.Load()),
+		func() bool { return l.applied.Load() >= pos || l.ended() != nil })
 }
+
+// measureDemand returns how many more bytes the disks take, here and at the followers.
+func (q *largeBatches) measureDemand() int64 { return min(q.disk.Demand(), q.commits.Demand()) }
 
 // forgetGrants runs with each tick, because a batch may never come after its turn.
 func (q *largeBatches) forgetGrants() {
@@ -83,9 +95,10 @@ func (d *Driver) timeLargeWrites() {
 func (d *Driver) grantTurns() {
 	d.timeLargeWrites()
 	q := &d.large
+	q.commits.Update(d.at)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.granted, q.arrived, q.demand = max(q.granted-q.arrived, 0), 0, q.disk.Demand()
+	q.granted, q.arrived, q.demand = max(q.granted-q.arrived, 0), 0, q.measureDemand()
 	for _, o := range d.out {
 		if d.delivers(o) {
 			q.demand = min(q.demand, o.sender.Demand())
@@ -101,7 +114,7 @@ type demandFunc func(*member) (majority, all int64)
 func (q *largeBatches) grantInOrder(measure demandFunc) {
 	for b, ok := q.waiting.Peek(); ok; b, ok = q.waiting.Peek() {
 		if b.lease.ended() == nil {
-			if majority, _ := measure(b.lease.group); q.granted >= min(majority, q.disk.Demand()) {
+			if majority, _ := measure(b.lease.group); q.granted >= min(majority, q.measureDemand()) {
 				q.grantOnFreeLinks(measure)
 				return
 			}
@@ -115,7 +128,7 @@ func (q *largeBatches) grantInOrder(measure demandFunc) {
 // grantOnFreeLinks lets batches pass one that waits, if all their links have demand. If a majority
 // were enough, they could keep the links full that the first one waits for.
 func (q *largeBatches) grantOnFreeLinks(measure demandFunc) {
-	for q.granted < q.disk.Demand() {
+	for q.granted < q.measureDemand() {
 		b, ok := q.waiting.PeekFunc(func(b *largeBatch) bool {
 			if b.lease.ended() != nil {
 				return true

@@ -44,10 +44,12 @@ func (d *Disk) Begin(now time.Duration, bytes int64, lastSync time.Duration) Wri
 // End reports that a write is done.
 func (d *Disk) End(now time.Duration, w Write) {
 	d.unwritten, d.calmAt = d.unwritten-w.bytes, now+diskRest
-	took, allowed := now-w.at, diskQueueTime+diskSyncs*d.calmSync
+	took, allowed := now-w.at, d.allowedTime()
 	fits := int64(float64(w.queue) * float64(allowed) / float64(max(took, allowed/2)))
 	if took <= allowed {
 		fits = max(fits, d.budget)
 	}
 	d.budget = min(fits, maxUnwritten)
 }
+
+func (d *Disk) allowedTime() time.Duration { return diskQueueTime + diskSyncs*d.calmSync }

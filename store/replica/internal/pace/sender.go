@@ -84,6 +84,9 @@ func (s *Sender) Demand() int64 {
 	return max(s.window.size()-s.flight(), 0) + s.window.size()/2 - s.backlog
 }
 
+// RoundTrip returns the round trip of the link without a queue, or 0 if that is not known.
+func (s *Sender) RoundTrip() time.Duration { return s.window.base }
+
 func (s *Sender) flight() int64 { return s.sent - s.acked }
 
 // Trim returns how many of the first entries of a are on their way already. While Raft probes a
