@@ -7,7 +7,10 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-var _ replica.PacedNetwork = (*Peers)(nil)
+var (
+	_ replica.PacedNetwork    = (*Peers)(nil)
+	_ replica.QueueingNetwork = (*Peers)(nil)
+)
 
 // bulkyFrame is the size of a frame that opens the link for urgent frames, before it is needed.
 const bulkyFrame = 8 << 10
@@ -18,6 +21,22 @@ func urgentKey(to ring.NodeID) linkKey { return linkKey{to, transport.PurposeRaf
 // SendRaft implements replica.Network.
 func (p *Peers) SendRaft(to ring.NodeID, body []byte) {
 	sendFrame(p.link(raftKey(to)), body)
+	p.prepareUrgent(to, body)
+}
+
+// QueueRaft implements replica.QueueingNetwork.
+func (p *Peers) QueueRaft(to ring.NodeID, body []byte) {
+	if l := p.link(raftKey(to)); l != nil {
+		if c := l.Conn(); c != nil {
+			c.TrySend(transport.Header{Kind: transport.KindRaft},
+				func(b []byte) []byte { return append(b, body...) })
+		}
+	}
+	p.prepareUrgent(to, body)
+}
+
+// prepareUrgent dials the second connection once the first carries bulk data.
+func (p *Peers) prepareUrgent(to ring.NodeID, body []byte) {
 	if len(body) >= bulkyFrame && p.Paces(to) {
 		p.link(urgentKey(to))
 	}
@@ -38,7 +57,7 @@ func (p *Peers) Paces(to ring.NodeID) bool {
 	return c != nil && c.Paces()
 }
 
-// sendFrame writes at once if it can, because the driver has gathered all that it has for the node.
+// sendFrame writes at once if it can, because a lease may depend on the frame.
 func sendFrame(l *tcp.Link, body []byte) {
 	if l != nil {
 		l.TrySendNow(transport.Header{Kind: transport.KindRaft},

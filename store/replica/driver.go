@@ -24,6 +24,14 @@ type Network interface {
 	SendSnapshot(to ring.NodeID, src *SnapshotSource, done func(error))
 }
 
+// QueueingNetwork is a Network that can leave the system call to another goroutine. The driver is
+// one goroutine for all groups, so its time limits the writes of a node.
+type QueueingNetwork interface {
+	Network
+	// QueueRaft is SendRaft for a frame that may wait for a CPU. Frames of both keep their order.
+	QueueRaft(to ring.NodeID, body []byte)
+}
+
 // DriverConfig configures a Driver.
 type DriverConfig struct {
 	Engine  *store.Engine

@@ -263,3 +263,22 @@ func TestOnlyAnOwnedMessageSharesItsBytes(t *testing.T) {
 		}
 	}
 }
+
+// queueingEnd counts the frames that may wait for another goroutine.
+type queueingEnd struct {
+	*linkEnd
+	queued int
+}
+
+func (e *queueingEnd) QueueRaft(to ring.NodeID, b []byte) { e.queued++; e.SendRaft(to, b) }
+
+func TestOnlyFramesWithoutHeartbeatsAreQueued(t *testing.T) {
+	e := &queueingEnd{linkEnd: newLinkEnd(t)}
+	e.d.cfg.Network = e
+	for i, kind := range []raftpb.MessageType{raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgAppResp} {
+		e.send(1, linkMessage(kind, 1))
+		if want := []int{1, 1, 2}[i]; e.queued != want || len(e.main) != i+1 {
+			t.Errorf("after %v, %d of %d frames are queued, want %d", kind, e.queued, len(e.main), want)
+		}
+	}
+}

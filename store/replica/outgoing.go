@@ -15,6 +15,9 @@ type outgoing struct {
 	to     ring.NodeID
 	body   []byte
 	urgent []byte // the frame for the second connection: see copyUrgent
+	// prompt says that body has a heartbeat, a promise or a vote. On a busy machine, the wait of
+	// another goroutine for a CPU could cost a lease.
+	prompt bool
 	link
 }
 
@@ -117,6 +120,7 @@ func (d *Driver) sendPing(to ring.NodeID, g ring.GroupID, p *group.Ping) {
 func (d *Driver) extendFrame(o *outgoing, body []byte, lane group.Lane) {
 	at := len(o.body)
 	if o.body = body; lane == group.LaneUrgent {
+		o.prompt = true
 		d.copyUrgent(o, at)
 	}
 	if len(body) >= FrameBytes {
@@ -154,8 +158,12 @@ func (d *Driver) flushOne(o *outgoing) {
 	}
 	if len(o.body) > 1 {
 		d.stats.frames.Add(1)
-		d.cfg.Network.SendRaft(o.to, o.body)
-		o.body = o.body[:1]
+		if n, ok := d.cfg.Network.(QueueingNetwork); ok && !o.prompt {
+			n.QueueRaft(o.to, o.body)
+		} else {
+			d.cfg.Network.SendRaft(o.to, o.body)
+		}
+		o.body, o.prompt = o.body[:1], false
 		if cap(o.body) > 2*FrameBytes {
 			o.body = []byte{frameVersion}
 		}
