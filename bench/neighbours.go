@@ -1,12 +1,14 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
@@ -49,10 +51,19 @@ func runNeighbours(ctx context.Context, e *Env, l Load, all []neighbour) (*Resul
 	if err := e.awaitStableOwners(ctx); err != nil {
 		return nil, err
 	}
-	t := &tickers{counters: &counters{cluster: e.Cluster, class: tickerClass, keys: newKeys(),
-		mode: Increment, load: chores}, env: e, quiet: l}
+	status, err := e.status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var noisy actor.ID
+	for _, n := range all {
+		noisy = cmp.Or(n.object, noisy)
+	}
+	keys, split := chooseQuietKeys(noisy, l.Objects, status.Shards)
+	t := &tickers{counters: &counters{cluster: e.Cluster, class: tickerClass, keys: keys,
+		mode: Increment, load: chores}, env: e, quiet: l, split: split}
 	life := time.Duration(len(all)) * estimateLife(l)
-	err := t.callAll(ctx, func(ctx context.Context, i int) error {
+	err = t.callAll(ctx, func(ctx context.Context, i int) error {
 		first := tickInterval * time.Duration(i) / time.Duration(l.Objects)
 		return t.ref(i).Call(ctx, "Start", tickerPlan{first, life}, nil)
 	})
@@ -90,6 +101,9 @@ func runNeighbours(ctx context.Context, e *Env, l Load, all []neighbour) (*Resul
 		if calm := float64(r.Phases[0].P99); i > 0 && p99 > 0 && calm > 0 {
 			r.Figures = append(r.Figures, Figure{at + "p99 / calm", p99 / calm, ""})
 		}
+		if n.object != (actor.ID{}) {
+			r.Figures = append(r.Figures, split.listFigures(at)...)
+		}
 		if n.work != "" {
 			r.Figures = append(r.Figures, Figure{at + n.work, x.work, ""})
 		}
@@ -105,12 +119,14 @@ type tickers struct {
 	*counters
 	env    *Env
 	quiet  Load
+	split  *shardSplit
 	failed atomic.Int64 // calls, since the last neighbour ended
 }
 
 func (t *tickers) Do(ctx context.Context, op Op) error {
+	began := time.Now()
 	err := t.counters.Do(ctx, op)
-	if err != nil {
+	if t.split.add(op.Object, time.Since(began), err); err != nil {
 		t.failed.Add(1)
 	}
 	return err
@@ -132,6 +148,8 @@ func (t *tickers) measureHarm(ctx context.Context, s *Stage, n neighbour) (h har
 		}
 		s.Begin(n.name)
 		defer s.Begin("")
+		t.split.setRecording(n.object != actor.ID{})
+		defer t.split.setRecording(false)
 		return sleep.For(ctx, t.quiet.Window)
 	})
 	if err != nil {

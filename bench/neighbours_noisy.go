@@ -16,6 +16,8 @@ import (
 type neighbour struct {
 	name string
 	work string // names the count that run returns, which shows that the load was real
+	// object, if it is set, takes all of the load. Its shard is then reported apart.
+	object actor.ID
 	// run starts the load, calls measure, and ends the load.
 	run func(ctx context.Context, measure func() error) (int64, error)
 }
@@ -25,31 +27,32 @@ type noise struct {
 	cluster Objects
 	quiet   Load
 	backlog int // alarms, and messages
+	writer  actor.ID
 }
 
 func listNeighbours(c Objects, quiet Load, backlog int) []neighbour {
-	n := noise{c, quiet, backlog}
+	n := noise{c, quiet, backlog, actor.ID{Class: busyClass, Key: newKeys().of(0)}}
 	return []neighbour{
-		{"calm", "", func(_ context.Context, measure func() error) (int64, error) {
+		{name: "calm", run: func(_ context.Context, measure func() error) (int64, error) {
 			return 0, measure()
 		}},
-		{"hot object", "its calls served", n.overloadObject},
-		{"message backlog", "left at the end", n.floodReceiver},
-		{"waiting alarms", "alarms begun", n.keepAlarmsWaiting},
+		{name: "hot object", work: "its calls served", run: n.overloadObject},
+		{name: "message backlog", work: "left at the end", run: n.floodReceiver},
+		{name: "waiting alarms", work: "alarms begun", run: n.keepAlarmsWaiting},
 		// Last, because the compactions that follow would count against the next neighbour.
-		{"large writes", "its writes done", n.writeLargeValues},
+		{name: "large writes", work: "its writes done", object: n.writer, run: n.writeLargeValues},
 	}
 }
 
 func (n noise) overloadObject(ctx context.Context, measure func() error) (int64, error) {
 	l := Load{Callers: 2048, Rate: 10 / holdTime.Seconds(), Timeout: 2 * second}
-	return n.callObject(ctx, l, "Hold", nil, measure)
+	return n.callObject(ctx, l, newKeys().of(0), "Hold", nil, measure)
 }
 
 func (n noise) writeLargeValues(ctx context.Context, measure func() error) (int64, error) {
 	data := make([]byte, n.quiet.Payload)
 	rand.Read(data) // never fails; the disks must not compress the load away
-	return n.callObject(ctx, Load{Callers: 16}, "Write", data, measure)
+	return n.callObject(ctx, Load{Callers: 16}, n.writer.Key, "Write", data, measure)
 }
 
 // callFunc is a target that does the same in each operation.
@@ -58,9 +61,8 @@ type callFunc func(context.Context) error
 func (f callFunc) Do(ctx context.Context, _ Op) error { return f(ctx) }
 func (callFunc) Close() error                         { return nil }
 
-func (n noise) callObject(ctx context.Context, l Load, method string, arg any,
+func (n noise) callObject(ctx context.Context, l Load, key, method string, arg any,
 	measure func() error) (int64, error) {
-	key := newKeys().of(0)
 	target := callFunc(func(ctx context.Context) error {
 		return n.cluster.Object(busyClass, key).Call(ctx, method, arg, nil)
 	})

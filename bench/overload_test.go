@@ -73,6 +73,9 @@ func TestNeighboursReportHarm(t *testing.T) {
 			t.Errorf("%swant a real load that does no harm", at)
 		}
 	}
+	if r.figure(t, "large writes: p99 in other shards") <= 0 {
+		t.Error("the shards are not reported apart")
+	}
 	if r.figure(t, "cut: failed calls") == 0 || r.figure(t, "cut: schedules late, most") < 2000 {
 		t.Error("the figures do not show the outage")
 	}
