@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
@@ -80,6 +81,7 @@ func TestCachesKeepToTheBudgetAndYieldToOtherDatabases(t *testing.T) {
 		if u := resources.Now(); u.Open != 4 || u.Bytes < budget/2-2<<20 {
 			t.Errorf("four databases that scan: %+v", u)
 		}
+		o.Advance(time.Second) // or all databases would be equally idle
 		for key := range 40 {
 			call(100+key, `SELECT 1`)
 		}

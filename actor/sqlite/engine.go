@@ -76,8 +76,8 @@ func openEngine(ctx context.Context, s pagefile.Store, p purpose) (*engine, erro
 // openEngineWith is openEngine with the size of the cache, which only forObject uses.
 func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
 	cache int64) (_ *engine, err error) {
-	e := &engine{purpose: p, cache: cache, prepared: map[string]*statement{}, rules: rules{purpose: p},
-		session: new(session)}
+	e := &engine{purpose: p, cache: cache, prepared: map[string]*statement{},
+		rules: rules{purpose: p}, session: new(session)}
 	e.file = &file{File: pagefile.New(ctx, s), draft: p == forSteps}
 	e.interrupt = interrupt{Context: context.Background(), file: e.file}
 	name, done := offer(e.file)
