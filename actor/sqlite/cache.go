@@ -29,6 +29,21 @@ func (c cacheUse) plan(u resources.Usage) int64 {
 	return want
 }
 
+// reserveCache cuts the cache of the next engine to the room that is left, and counts it before it
+// fills. Otherwise all databases that scan in turn would be promised the same room. Call it with
+// the lock held.
+func (db *DB) reserveCache() {
+	if db.cache <= firstCache {
+		return
+	}
+	pool.mu.Lock()
+	defer pool.mu.Unlock()
+	u := resources.Now()
+	db.cache = max(min(db.cache, u.Budget/4, u.Budget/2-u.Bytes), firstCache)
+	db.size = db.cache
+	resources.Add(db.size, 0)
+}
+
 // growCache comes after each use of the engine. Call it with the lock held.
 //
 // It closes the engine for a larger cache, because the bound on its memory is fixed when it opens.

@@ -91,6 +91,27 @@ func TestCachesKeepToTheBudgetAndYieldToOtherDatabases(t *testing.T) {
 	})
 }
 
+// Each of them asks for its cache before any of the others has filled one.
+func TestDatabasesThatScanInTurnShareHalfOfTheBudget(t *testing.T) {
+	awaitClosed(t)
+	const budget, databases = 32 << 20, 10
+	sqlite.SetMaxMemory(budget)
+	defer sqlite.SetMaxMemory(0)
+	in(t, boxes(), func(t *testing.T, o *object) {
+		for _, query := range []string{fillMegabytes(3), scan, scan, scan} {
+			for key := range databases {
+				err := o.Object("Box", fmt.Sprint(key)).Call(t.Context(), "Exec", query, nil)
+				if u := resources.Now(); err != nil || u.Bytes > budget*7/8 {
+					t.Fatalf("%+v, %v", u, err)
+				}
+			}
+		}
+		if u := resources.Now(); u.Open != databases || u.Bytes < budget/2 {
+			t.Errorf("at the end: %+v", u)
+		}
+	})
+}
+
 // SQLite lets a sort take as much memory as the cache.
 func TestSortsFitBesideALargeCache(t *testing.T) {
 	slowtest.Only(t)

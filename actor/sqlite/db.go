@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/actor/sqlite/resources"
 )
 
 // DB is the database of one object. It belongs to one activation, as [actor.State] does: open it in
@@ -29,7 +30,7 @@ type DB struct {
 	mu       sync.Mutex // held while SQLite runs
 	store    store
 	engine   *engine // nil while it is closed
-	size     int64   // of the engine, as the pool has counted it
+	size     int64   // of the engine or its promised cache, as the pool has counted it
 	cache    int64   // for the next engine; 0: firstCache
 	sessions sessions
 	reading  *result // the result that a loop has not read to its end
@@ -126,8 +127,11 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 		return err
 	}
 	if db.engine == nil {
+		db.reserveCache()
 		e, err := db.openEngine(u.ctx, &db.store, forObject)
 		if err != nil {
+			resources.Add(-db.size, 0)
+			db.size = 0
 			return err
 		}
 		e.rules.mayDefer = db.deferred != nil
