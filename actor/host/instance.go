@@ -25,7 +25,8 @@ type instance struct {
 	stage  atomic.Uint32 // isNew, isBegun or isConstructed
 	flags  atomic.Uint32
 
-	occasions *occasions // nil until a schedule needs it
+	deadKeys  atomic.Int32 // see deadKeysMost
+	occasions *occasions   // nil until a schedule needs it
 }
 
 // Flags of an instance.

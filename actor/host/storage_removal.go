@@ -19,6 +19,12 @@ const (
 	smallRangeValueBytes = 4 << 20 // they are read in vain
 )
 
+// A listing steps over all removed keys of its range until Pebble has compacted them. So once an
+// activation has removed deadKeysMost keys singly, its ranges stay ranges. Each of those takes one
+// off the count, so a listing is rare but comes again. Removals of up to deadKeysFree keys do not
+// count: a memtable would hold too many ranges in their place.
+const deadKeysMost, deadKeysFree = 8192, 32
+
 // smallRanges has the keys of the small ranges that a batch removes. It may be nil.
 type smallRanges struct {
 	b      *instance
@@ -41,6 +47,10 @@ func (b *instance) listSmallRanges(ranges []shard.Write) *smallRanges {
 	if len(ranges) == 0 {
 		return nil
 	}
+	if b.deadKeys.Load() > deadKeysMost {
+		b.deadKeys.Add(-1)
+		return nil
+	}
 	b.s.mu.Lock()
 	small := &smallRanges{b: b, pos: b.s.t.Pos(&b.act)}
 	b.s.mu.Unlock()
@@ -48,6 +58,9 @@ func (b *instance) listSmallRanges(ranges []shard.Write) *smallRanges {
 		if keys, ok := b.listRemovals(w); ok {
 			small.ranges, small.keys = append(small.ranges, w), append(small.keys, keys...)
 		}
+	}
+	if n := len(small.keys); n > deadKeysFree {
+		b.deadKeys.Add(int32(n))
 	}
 	return small
 }

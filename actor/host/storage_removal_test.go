@@ -85,6 +85,22 @@ func TestOnlyLargeObjectsAreRemovedAsRanges(t *testing.T) {
 	}
 }
 
+// Each listing would step over all the keys that earlier ones have removed.
+func TestObjectThatIsFilledAgainAndAgainIsRemovedAsARange(t *testing.T) {
+	inAlarms(t, Options{}, func(w *alarmTest) {
+		const keys = 1000
+		for range deadKeysMost/keys + 3 {
+			w.fill(keys, 0, 0)
+			w.do("k", deleteAll).want("")
+		}
+		w.wantRemoved(2, 0)
+		for range keys { // ranges do not last once it stays small
+			w.do("k", deleteAll).want("")
+		}
+		w.wantRemoved((deadKeysMost/keys+1)*keys-deadKeysMost, 0)
+	})
+}
+
 func TestDeleteAllReadsNoLargeObjectToItsEnd(t *testing.T) {
 	inAlarms(t, Options{}, func(w *alarmTest) {
 		w.do("k", func(ctx context.Context, st *actor.Storage) (err error) {
