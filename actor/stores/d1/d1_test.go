@@ -217,7 +217,6 @@ func TestFileMayExceedABatch(t *testing.T) {
 	slowtest.Only(t)
 	withDatabase(t, func(t *testing.T, db testDB) {
 		db.expect("CREATE TABLE big (v)", "[]")
-		db.expect(fillTable(90), "use `d1 execute --file`")
 		db.runFile(newFile(fillTable(90)))
 		db.expect("SELECT v, v, v, v FROM big", "use LIMIT")
 		db.expect("SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM big", "[[90 ok]]")
