@@ -216,7 +216,11 @@ packages_slow() {
   dirs_with 'slowtest\.|^//go:build slow' '*_test.go' | grep -vxE 'cmd/ringfence|node/admin/console'
 }
 
-step_slow() { slow_test -skip "$own_step" "$@"; }
+step_slow() {
+  # Without it, the round trip of d1 export would skip.
+  [[ " $* " != *' ./actor/stores/d1 '* ]] || need 'command -v sqlite3' sqlite3
+  slow_test -skip "$own_step" "$@"
+}
 
 packages_mutants() { dirs_with '^func Test.*Mutants' '*_test.go'; }
 

@@ -198,7 +198,7 @@ func TestExportSplitsLargeRows(t *testing.T) {
 func TestExportComesBackThroughSQLite(t *testing.T) {
 	slowtest.Only(t)
 	if _, err := exec.LookPath("sqlite3"); err != nil {
-		t.Skip("it needs the program sqlite3")
+		t.Skip("it needs the program sqlite3, which the step slow of .ci/run installs")
 	}
 	source := newOddLocal(t, "DROP INDEX covers") // .dump would write the rows in its order
 	c := exec.CommandContext(t.Context(), "sqlite3", "-bail")
