@@ -46,14 +46,19 @@ func OpenSite(kind, dir string, log *slog.Logger) (*Site, error) {
 	return &Site{w}, nil
 }
 
-// Config returns the configuration of the server, or nil if s is nil.
+// Config returns the configuration of the server, or nil if s is nil. That of a web port offers
+// HTTP/2.
 func (s *Site) Config() *tls.Config {
 	if s == nil {
 		return nil
 	}
+	protocols := []string{"http/1.1"} // browsers open another connection with it for a WebSocket
+	if s.current().state.Kind == KindWeb {
+		protocols = []string{"h2", "http/1.1"}
+	}
 	return &tls.Config{
 		MinVersion: tls.VersionTLS12,
-		NextProtos: []string{"http/1.1"}, // WebSockets need it
+		NextProtos: protocols,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 			return &s.current().Certificate, nil
 		},

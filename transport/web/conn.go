@@ -12,15 +12,16 @@ import (
 	"time"
 )
 
-// listener limits the number of open connections. At the limit, a new connection replaces one that
-// waits for its caller: see spare. If there is none, the new one is refused.
+// listener limits the number of open connections and HTTP/2 streams. At the limit, a new one
+// replaces one that waits for its caller: see makeRoom. If there is none, the new one is refused.
 type listener struct {
 	net.Listener
 	limits
 	secure bool // the connections carry TLS, so plain-text responses are impossible
 
-	mu   sync.Mutex
-	open map[*conn]struct{}
+	mu      sync.Mutex
+	open    map[*conn]struct{}
+	streams map[*stream]struct{}
 
 	sockets sessions
 }
@@ -50,26 +51,39 @@ const (
 	answerLate = "HTTP/1.1 408 Request Timeout\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
 )
 
-// admit registers a connection. At the limit, it closes a spare one, or returns nil if there is
-// none.
+// admit registers a connection, or returns nil if the port is full.
 func (l *listener) admit(nc net.Conn) *conn {
 	c := &conn{Conn: nc, l: l}
 	c.idle.Store(time.Now().UnixNano())
 	l.mu.Lock()
-	var idle *conn
-	if len(l.open) >= l.conns {
-		if idle = l.spare(); idle == nil {
-			l.mu.Unlock()
-			return nil
-		}
-		delete(l.open, idle)
+	evict, ok := l.makeRoom()
+	if ok {
+		l.open[c] = struct{}{}
 	}
-	l.open[c] = struct{}{}
 	l.mu.Unlock()
-	if idle != nil {
-		_ = idle.Conn.Close() // the server notices when its read fails
+	if evict(); !ok {
+		return nil
 	}
 	return c
+}
+
+// makeRoom reports whether the port has a free place. Call it with mu held, and evict after that:
+// it ends what has had the place.
+func (l *listener) makeRoom() (evict func(), ok bool) {
+	if len(l.open)+len(l.streams) < l.conns {
+		return func() {}, true
+	}
+	if c := l.spare(); c != nil {
+		delete(l.open, c)
+		return func() { _ = c.Conn.Close() }, true // the server notices when its read fails
+	}
+	for s := range l.streams {
+		if s.pace.isSpare() {
+			delete(l.streams, s)
+			return func() { go s.interrupt(slowReader) }, true
+		}
+	}
+	return func() {}, false
 }
 
 // spare returns the connection that has waited longest for a request or for a body that lags.
@@ -110,6 +124,11 @@ type conn struct {
 	late    atomic.Bool  // a read timed out
 	handled atomic.Bool  // the request has reached its handler, which responds
 	raw     atomic.Bool  // hijacked: the connection no longer speaks HTTP
+
+	// For the streams of HTTP/2.
+	received, sent  atomic.Int64 // bytes since the last sweep
+	writing         atomic.Bool
+	receives, sends bool // see progress; guarded by listener.mu
 }
 
 // watch is the server's ConnState hook. It tracks whether a connection is active, idle or hijacked.
@@ -146,11 +165,14 @@ func below(nc net.Conn) *conn {
 
 type connKey struct{}
 
-// note wraps h to set conn.handled for each request.
+// note wraps h to set conn.handled for each request, and to limit those in HTTP/2.
 func note(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c, ok := r.Context().Value(connKey{}).(*conn); ok && c != nil {
-			c.handled.Store(true)
+			if c.handled.Store(true); r.ProtoMajor == 2 && c.l.secure {
+				c.serveStream(w, r, h)
+				return
+			}
 		}
 		h.ServeHTTP(w, r)
 	})
@@ -160,6 +182,7 @@ func (c *conn) SetReadDeadline(t time.Time) error { return c.body.setDeadline(c.
 
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.body.read(c.Conn, b)
+	c.received.Add(int64(n))
 	if err != nil && errors.Is(err, os.ErrDeadlineExceeded) {
 		c.late.Store(true)
 	}
@@ -173,6 +196,9 @@ func (c *conn) Write(b []byte) (n int, err error) {
 	if c.raw.Load() {
 		return c.Conn.Write(b)
 	}
+	c.writing.Store(true)
+	defer c.writing.Store(false)
+	c.sent.Add(int64(len(b)))
 	return writeSteadily(c.Conn, b, c.l.write)
 }
 

@@ -116,7 +116,7 @@ func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 	if isPage { // its calls are a visitor's: see gate.admit
 		r = r.WithContext(handshake.WithPort(actor.WithCaller(r.Context(), Caller(r)), h.port))
 	}
-	if r.ContentLength != 0 {
+	if _, paced := r.Body.(*streamBody); r.ContentLength != 0 && !paced {
 		copied := steady(w, r)
 		// net/http removes a form's temporary files only if the original request has the form.
 		defer func() { original.MultipartForm = copied.MultipartForm }()

@@ -24,7 +24,7 @@ const (
 )
 
 // Serve serves h on ln until ctx ends. Requests in progress then have the grace period to finish.
-// Serve closes ln. If secure is nil, it serves plain HTTP.
+// Serve closes ln. If secure is nil, it serves plain HTTP. It serves HTTP/2 if secure offers "h2".
 func Serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Handler,
 	grace time.Duration, log *slog.Logger) error {
 	return serve(ctx, ln, secure, h, grace, log, limits{maxConns, headerTime, writeTime})
@@ -45,11 +45,14 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 		IdleTimeout:       idleTime,
 		MaxHeaderBytes:    headerBytes - 4<<10, // net/http adds 4 KiB
 		ConnState:         watch,
+		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxFrame,
+			MaxReceiveBufferPerStream: streamWindow, MaxReceiveBufferPerConnection: connWindow},
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connKey{}, below(c))
 		},
 	}
-	from := &listener{Listener: ln, limits: lim, secure: secure != nil, open: map[*conn]struct{}{}}
+	from := &listener{Listener: ln, limits: lim, secure: secure != nil, open: map[*conn]struct{}{},
+		streams: map[*stream]struct{}{}}
 	stopped := make(chan error, 1)
 	shutDown := func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
@@ -68,6 +71,9 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 	addr := ln.Addr()
 	if ln = from; secure != nil {
 		ln = tls.NewListener(from, secure)
+		sweeping, stop := context.WithCancel(context.WithoutCancel(ctx))
+		defer stop()
+		go from.sweepStreams(sweeping)
 	}
 	err := srv.Serve(ln)
 	if !stop() {

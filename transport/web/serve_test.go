@@ -114,12 +114,14 @@ func TestSlowRequests(t *testing.T) {
 	for _, c := range []struct {
 		name, text string
 		want       int
+		within     time.Duration
 	}{
-		{"nothing is sent", "", 0},
-		{"half a header", post, http.StatusRequestTimeout},
-		{"half a body", post + "Content-Length: 9\r\n\r\n\"abc", http.StatusRequestTimeout},
+		{"nothing is sent", "", 0, headerTime},
+		{"half a header", post, http.StatusRequestTimeout, headerTime},
+		{"half a body", post + "Content-Length: 9\r\n\r\n\"abc", http.StatusRequestTimeout,
+			headStart},
 		{"half a body in chunks", post + "Transfer-Encoding: chunked\r\n\r\n4\r\n\"abc\r\n",
-			http.StatusRequestTimeout},
+			http.StatusRequestTimeout, headStart},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inWorld(t, 10, func(w *world) {
@@ -129,7 +131,7 @@ func TestSlowRequests(t *testing.T) {
 				if got := readStatus(t, slow); got != c.want {
 					t.Errorf("status %d, want %d", got, c.want)
 				}
-				if d := time.Since(began); d > 11*time.Second {
+				if d := time.Since(began); d > c.within+time.Second {
 					t.Errorf("after %v", d)
 				}
 			})

@@ -12,7 +12,7 @@ import (
 // A request body must arrive at a minimum rate. Without these limits, callers that send next to
 // nothing could occupy all connections of the port indefinitely.
 const (
-	stallTime = 10 * time.Second // timeout of each read
+	stallTime = time.Minute      // timeout of each read
 	headStart = 30 * time.Second // extra time on top of the minimum rate
 	slowest   = 4 << 10          // minimum average rate, in bytes per second
 )
