@@ -104,8 +104,20 @@ func (s *stacks) place(inBundle string) string {
 	return inBundle
 }
 
-// after returns the text of an exception, followed by its mapped stack.
+// causeMark is CAUSE of runtime/host.js.
+const causeMark = "\n  [cause]: "
+
+// after returns the text of an exception, followed by its mapped stack and its causes.
 func (s *stacks) after(text, stack string) string {
+	stack, causes, found := strings.Cut(stack, causeMark)
+	if text = s.appendFrames(text, stack); found {
+		cause, rest, _ := strings.Cut(causes, "\n")
+		text += causeMark + s.after(cause, "\n"+rest)
+	}
+	return text
+}
+
+func (s *stacks) appendFrames(text, stack string) string {
 	// A stack may begin with the text, if a library has made it look like one of V8.
 	if i := strings.Index(stack, "    at "); i >= 0 {
 		return strings.TrimRight(text+"\n"+s.mapped(stack[i:]), "\n")

@@ -129,13 +129,36 @@ export function describe(thrown) {
   }
 }
 
+/** Begins each cause in a stack for the log. */
+const CAUSE = "\n  [cause]: "
+
+/**
+ * Is describe for the log: the stack also has the causes. Often only they say what is wrong, as
+ * after a failed fetch.
+ * @param {any} thrown
+ * @returns {[string, string, string]}
+ */
+export function describeWithCauses(thrown) {
+  const described = describe(thrown)
+  try {
+    for (let depth = 0; depth < 4 && thrown instanceof Error && thrown.cause != null; depth++) {
+      const [name, message, stack] = describe(thrown = thrown.cause)
+      const text = thrown instanceof Error ? `${name}: ${message}` : `${message}`
+      described[2] += `${CAUSE}${text.replaceAll("\n", " ")}\n${stack}`
+    }
+  } catch {
+    // A getter has thrown. The causes so far must do.
+  }
+  return described
+}
+
 /**
  * Logs an error that nobody has caught.
  * @param {any} thrown
  * @param {string} [where]
  */
 export function report(thrown, where = "") {
-  const [name, message, stack] = describe(thrown)
+  const [name, message, stack] = describeWithCauses(thrown)
   host.uncaught(`Uncaught ${where}${name}: ${message}`, stack)
 }
 

@@ -1,6 +1,6 @@
 // The functions that Go calls. Each of event, settle, resume and timer begins a step.
 import "./globals.js"
-import { contexts, describe, enter, failure, handlers, host, origins } from "./host.js"
+import { contexts, describeWithCauses, enter, failure, handlers, host, origins } from "./host.js"
 import "./objects.js"
 import "./serve.js"
 import { packThrown } from "./values.js"
@@ -19,7 +19,7 @@ const then = Promise.prototype.then
  * @param {any} thrown
  */
 const fail = (wait, thrown) =>
-  host.done(wait, false, packThrown(thrown), ...describe(thrown), origins.get(thrown))
+  host.done(wait, false, packThrown(thrown), ...describeWithCauses(thrown), origins.get(thrown))
 
 /**
  * Runs a handler, and tells Go how it has ended. It passes six arguments at most: to spread a list

@@ -3,7 +3,7 @@ import { chunkBytes, lengthOf, sourceOf } from "./body.js"
 import { env, exported, refused } from "./env.js"
 import { upgrades } from "./fetch-exchange.js"
 import { flags } from "./flags.js"
-import { describe, handlers, host, nextNumber, report } from "./host.js"
+import { describeWithCauses, handlers, host, nextNumber, report } from "./host.js"
 import { Inlet } from "./inlet.js"
 import { load } from "./lazy.js"
 import { headerLines, incomingRequest } from "./request.js"
@@ -83,7 +83,7 @@ async function pump(readers, number) {
     }
     host.endPipe(number)
   } catch (error) {
-    host.endPipe(number, packThrown(error), ...describe(error))
+    host.endPipe(number, packThrown(error), ...describeWithCauses(error))
     reader.cancel(error).catch(ignore)
   }
   readers.delete(number)
