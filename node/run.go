@@ -85,6 +85,7 @@ func (n *Node) Run(ctx context.Context) error {
 	background(func() error { return n.cfg.Machine.awaitPowerLoss(ctx) })
 	background(func() error { return n.known.trackFormats(ctx) })
 	wg.Go(func() { n.security.watch(serving) })
+	wg.Go(func() { n.saveErrors(serving) })
 	err = n.join(ctx)
 	if err == nil && ctx.Err() == nil {
 		err = n.serve(ctx)

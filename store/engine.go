@@ -37,6 +37,7 @@ const (
 	fileFormat    = "FORMAT"
 	fileWatermark = "WATERMARK"
 	fileBallast   = "BALLAST"
+	fileErrors    = "ERRORS"
 	dirDatabase   = "db"
 )
 

@@ -130,14 +130,16 @@ func (e *Engine) lockError(err error) error {
 		ErrInUse, who)
 }
 
-func (e *Engine) readFile(name string) ([]byte, error) {
+func (e *Engine) readFile(name string) ([]byte, error) { return e.readLimited(name, maxFileBytes) }
+
+func (e *Engine) readLimited(name string, limit int) ([]byte, error) {
 	f, err := e.fs.Open(e.fs.PathJoin(e.dir, name))
 	if err != nil {
 		return nil, err
 	}
-	b, err := io.ReadAll(io.LimitReader(f, maxFileBytes+1))
-	if err == nil && len(b) > maxFileBytes {
-		err = fmt.Errorf("%s is larger than %d bytes", name, maxFileBytes)
+	b, err := io.ReadAll(io.LimitReader(f, int64(limit)+1))
+	if err == nil && len(b) > limit {
+		err = fmt.Errorf("%s is larger than %d bytes", name, limit)
 	}
 	return b, errors.Join(err, f.Close())
 }

@@ -31,8 +31,9 @@ type run struct {
 	s      *ownedShard
 	lane   atomic.Pointer[Lane] // the lane whose goroutine runs the event; nil if another one does
 	trace  *trace               // nil unless the event is traced
-	start  time.Duration        // when its code began, by Host.clock
-	took   atomic.Int64         // run time of its code; 0 until that has ended
+	notes  atomic.Pointer[notes]
+	start  time.Duration // when its code began, by Host.clock
+	took   atomic.Int64  // run time of its code; 0 until that has ended
 	a      *tenure.Activation
 	b      *instance // nil until the activation has one
 	res    Result

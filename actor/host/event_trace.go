@@ -16,8 +16,8 @@ import (
 )
 
 // This file makes the records of package tail. An event has a trace if a tail needs its record when
-// it arrives. Other events leave a record only if they fail or are slow. A sample of all events is
-// measured for the node's metrics; their trace may have times only.
+// it arrives. Other events leave a record only if they fail, log an error or are slow. A sample of
+// all events is measured for the node's metrics; their trace may have times only.
 
 // trace collects the times, counts and logs of one event.
 type trace struct {
@@ -136,10 +136,12 @@ func (r *run) report(err *actor.Error) {
 		err = cmp.Or(err, part.failure)
 		keep = err != nil || took-part.offset > slowTime
 	}
-	if t == nil && !keep && r.interest == tail.Unwatched || isDetour(err) {
+	notes := r.closeNotes()
+	failed := notes.hasFailed()
+	if t == nil && !keep && !failed && r.interest == tail.Unwatched || isDetour(err) {
 		return
 	}
-	if r.silent(err) {
+	if !failed && r.silent(err) {
 		return
 	}
 	if t != nil && t.measured {
@@ -154,7 +156,7 @@ func (r *run) report(err *actor.Error) {
 		rec = t.record(time.Now())
 		rec.Kind, rec.Method = r.names()
 		rec.Trace = r.findContext().ID()
-	case keep:
+	case keep || failed:
 		rec = r.described()
 		rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
 	case r.interest == tail.Counted:
@@ -167,6 +169,7 @@ func (r *run) report(err *actor.Error) {
 	part.trim(rec)
 	rec.Schedule = r.scheduleName()
 	setOutcome(rec, err)
+	notes.addTo(rec)
 	r.s.h.tail.Add(rec, keep)
 }
 
@@ -264,7 +267,7 @@ func (h *Host) reportLong() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.t.EachRunning(func(ev *tenure.Event) {
-			if r := ev.Data.(*run); r.trace != nil && r.trace.head != nil {
+			if r := ev.Data.(*run); r.isRecorded() {
 				runs, contexts = append(runs, r), append(contexts, r.findContext())
 			}
 		})

@@ -11,7 +11,8 @@ import (
 )
 
 // traceHandler is the handler of an object's logger. It also adds each line to the record of the
-// running event, if that has one, even if the node's log level leaves the line out.
+// running event, if that has one, even if the node's log level leaves the line out. An error always
+// gets a record.
 type traceHandler struct {
 	slog.Handler
 	b      *instance
@@ -20,7 +21,7 @@ type traceHandler struct {
 }
 
 func (t *traceHandler) Enabled(ctx context.Context, l slog.Level) bool {
-	return t.b.s.h.tail.On() || t.Handler.Enabled(ctx, l)
+	return l >= slog.LevelError || t.b.s.h.tail.On() || t.Handler.Enabled(ctx, l)
 }
 
 func (t *traceHandler) WithAttrs(as []slog.Attr) slog.Handler {
@@ -42,8 +43,12 @@ func (t *traceHandler) WithGroup(name string) slog.Handler {
 }
 
 func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
-	if r := t.event(ctx); r != nil {
-		t.recordLine(ctx, r, &rec)
+	if rec.Level >= slog.LevelError {
+		t.recordError(ctx, t.event(ctx), &rec)
+	} else if t.b.s.h.tail.On() {
+		if r := t.event(ctx); r != nil && r.isRecorded() {
+			t.recordLine(ctx, r, &rec)
+		}
 	}
 	if !t.Handler.Enabled(ctx, rec.Level) {
 		return nil
@@ -62,12 +67,17 @@ func (t *traceHandler) recordLine(ctx context.Context, r *run, line *slog.Record
 		r.trace.log(t, line)
 		return
 	}
-	own := &trace{head: r.trace.head, came: line.Time}
+	t.recordApart(ctx, r.trace.head, line)
+}
+
+// recordApart gives a line a record of its own.
+func (t *traceHandler) recordApart(ctx context.Context, head *tail.Record, line *slog.Record) {
+	own := &trace{head: head, came: line.Time}
 	own.log(t, line)
 	rec := own.record(line.Time)
 	rec.Kind, rec.Method, rec.Chain, rec.Caller = "task", "WaitUntil", []string{}, ""
 	rec.Outcome, rec.Trace = tail.OK, t.findContext(ctx).ID()
-	r.s.h.tail.Add(rec, false)
+	t.b.s.h.tail.Add(rec, false)
 }
 
 // findContext returns the trace of a line. If ctx says that there is none, that counts.
@@ -90,9 +100,6 @@ func traceAttr(c *tracing.Context) slog.Attr {
 
 // event returns the running event: that of ctx, or otherwise the one that has the turn.
 func (t *traceHandler) event(ctx context.Context) (r *run) {
-	if !t.b.s.h.tail.On() {
-		return nil
-	}
 	if ctx != nil {
 		r, _ = ctx.Value(runKey{}).(*run)
 	}
@@ -104,9 +111,6 @@ func (t *traceHandler) event(ctx context.Context) (r *run) {
 			}
 		})
 		t.b.s.mu.Unlock()
-	}
-	if r == nil || r.trace == nil || r.trace.head == nil {
-		return nil
 	}
 	return r
 }

@@ -17,7 +17,7 @@ import (
 type thrown struct {
 	tree          any // see runtime/values.js
 	name, message string
-	stack         string // not mapped
+	stack         string // not mapped; the exception's causes follow it
 	origin        string // an errorOrigin in JSON; empty for an exception of the application
 }
 
@@ -69,8 +69,9 @@ func (t *thrown) failure() *actor.Error {
 
 // logThrown logs t with its stack. Use level info if a caller gets it, too.
 func (in *instance) logThrown(ctx context.Context, level slog.Level, t *thrown) {
-	if l := in.log(); l.Enabled(ctx, level) {
-		l.Log(ctx, level, in.iso.version.stacks.after("Uncaught "+t.Error(), t.stack))
+	text := in.iso.version.stacks.after("Uncaught "+t.Error(), t.stack)
+	if in.log().Log(ctx, level, text); in.object != nil && level < slog.LevelError {
+		in.object.host.NoteException(ctx, text)
 	}
 }
 

@@ -259,6 +259,8 @@ func (o *object) eventOn(ctx context.Context, in *instance, name string, args ..
 			level = slog.LevelError
 		}
 		in.logThrown(ctx, level, t)
+	} else if err == nil && name == "fetch" {
+		o.host.NoteStatus(ctx, readAnswer(v).status)
 	}
 	return v, err
 }

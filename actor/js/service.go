@@ -40,10 +40,12 @@ type ServiceEvent struct {
 	Caller string // a Worker, or the ID of an object
 	RPC    bool
 	Method string
+	Host   string // only for a request
 	Path   string // for RPC, a slash and the entrypoint; for Runtime.Event, the cron or the queue
 }
 
 // Tracer returns the logger of an event, and a function that takes its HTTP status or its error.
+// Only a request has a status.
 type Tracer func(ServiceEvent) (log *slog.Logger, end func(context.Context, int, error))
 
 // serviceUse is one use of a service binding.

@@ -69,8 +69,9 @@ func newServiceRequest(sent engine.Args, upload *inlet) *Request {
 }
 
 func (f *serviceFetch) run(ctx context.Context) {
-	_, path, _ := splitURL(f.req.URL)
-	ctx, end := f.observe(ctx, f.req, ServiceEvent{Method: f.req.Method, Path: path})
+	origin, path, _ := splitURL(f.req.URL)
+	_, host, _ := strings.Cut(origin, "://")
+	ctx, end := f.observe(ctx, f.req, ServiceEvent{Method: f.req.Method, Host: host, Path: path})
 	resp, err := f.caller.iso.rt.Fetch(ctx, f.target, f.req)
 	if err != nil {
 		end(0, err)

@@ -3,8 +3,10 @@ package workers
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
 	"net/http"
+	"os"
 	"sync"
 	"sync/atomic"
 
@@ -27,6 +29,8 @@ type process struct {
 	triggers *trigger.Process
 	client   atomic.Pointer[client.Client] // of the web port; set before its first request
 	node     atomic.Pointer[client.Client] // nil in a gateway
+	events   atomic.Pointer[tail.Hub]      // nil in a gateway
+	outbox   *tail.Outbox                  // used only in a gateway
 	tracer   atomic.Pointer[js.Tracer]
 	clock    atomic.Pointer[func() bool] // see SetClockCheck
 
@@ -36,6 +40,8 @@ type process struct {
 
 func (linked) Start(c hook.Config) hook.Process {
 	p := &process{cfg: c, follower: deploy.NewFollower(c.Logger)}
+	machine, _ := os.Hostname() // it is only for people
+	p.outbox = tail.NewOutbox(fmt.Sprintf("%.64s", cmp.Or(machine, "unknown")), c.Secrets)
 	var parent *js.Runtime
 	if c.Parent != nil {
 		parent = c.Parent.(*process).Runtime
@@ -67,6 +73,7 @@ func (p *process) Follower() *deploy.Follower { return p.follower }
 func (p *process) Node(c *client.Client, events *tail.Hub) {
 	p.node.Store(c)
 	events.Secrets = p.cfg.Secrets
+	p.events.Store(events)
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(events))))
 }
 
@@ -78,15 +85,22 @@ func (p *process) trace(e js.ServiceEvent) (*slog.Logger, func(context.Context, 
 	return (*p.tracer.Load())(e)
 }
 
-// configureTraces sends the records of requests to a node's tail, or to the log if events is nil.
+// configureTraces sends the records of requests to a node's tail, or to the outbox and the log
+// if events is nil.
 func (p *process) configureTraces(events *tail.Hub) worker.Config {
 	log := p.cfg.Logger
 	if events != nil {
 		return worker.Config{Logger: log, Secrets: p.cfg.Secrets, Record: events.Add,
 			Watched: events.On}
 	}
-	return worker.Config{Logger: log, Secrets: p.cfg.Secrets, Record: p.logRequest,
-		Watched: func() bool { return log.Enabled(context.Background(), slog.LevelInfo) }}
+	return worker.Config{Logger: log, Secrets: p.cfg.Secrets,
+		Record: func(r *tail.Record, keep bool) {
+			p.logRequest(r)
+			p.outbox.Add(r, keep)
+		},
+		Watched: func() bool {
+			return p.outbox.On() || log.Enabled(context.Background(), slog.LevelInfo)
+		}}
 }
 
 func (p *process) Web(c *web.Config, events *tail.Hub) {
@@ -104,14 +118,15 @@ func (p *process) Web(c *web.Config, events *tail.Hub) {
 	c.IsPage = func(r *http.Request) bool { return w.Pick(r) != nil }
 }
 
-// logRequest stands for the tail in a gateway. The log has the console's lines already.
-func (p *process) logRequest(r *tail.Record, _ bool) {
+// logRequest writes the access log of a gateway. The log has the console's lines already.
+func (p *process) logRequest(r *tail.Record) {
 	if r.Kind == "request" || r.Kind == "call" {
 		log := p.cfg.Logger
 		if r.Trace != "" {
 			log = log.With("trace_id", r.Trace)
 		}
 		log.Info("a request has ended", "worker", r.Class, "method", r.Method,
-			"path", "/"+r.Key, "outcome", r.Outcome, "run_us", r.Run)
+			"path", "/"+r.Key, "outcome", r.Outcome, "run_us", r.Run, "host", r.Host,
+			"status", r.Status)
 	}
 }

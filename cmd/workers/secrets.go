@@ -11,10 +11,17 @@ import (
 	"github.com/ringfence/ringfence/actor/redact"
 )
 
-// HideSecrets is called by the follower before any of the programs runs.
+// HideSecrets is called by the follower before any of the programs runs. It also tells the tail
+// their classes.
 func (p *process) HideSecrets(programs []*program.Program) {
 	var all []redact.Worker
+	workers := map[string]string{} // by class
 	for _, code := range programs {
+		for name, class := range code.Classes {
+			if class.Export != "" {
+				workers[name] = code.Worker
+			}
+		}
 		uses := slices.AppendSeq(binding.ListWorkers(code.External), maps.Keys(code.Classes))
 		for _, b := range code.External {
 			if b.Kind == binding.Cron {
@@ -26,6 +33,9 @@ func (p *process) HideSecrets(programs []*program.Program) {
 		all = append(all, redact.Worker{Name: code.Worker, Secrets: code.Secrets, Uses: uses})
 	}
 	p.cfg.Secrets.Update(all)
+	if events := p.events.Load(); events != nil {
+		events.SetWorkers(workers)
+	}
 }
 
 // runTrigger runs the handler of a queue or a cron trigger. It redacts the failure, whose start the

@@ -96,6 +96,8 @@ var Requests = map[string]Right{
 	"sql":       See,
 	"summaries": See,
 	"failing":   See,
+	"errors":    See,
+	"tail.add":  Code, // whoever runs Workers reports their requests
 
 	"import":      Change,
 	"delete":      Change,
@@ -125,6 +127,7 @@ var Requests = map[string]Right{
 
 	"summaries.here": Member,
 	"failing.here":   Member,
+	"errors.here":    Member,
 
 	"backup.now":  Member,
 	"backup.full": Member,

@@ -221,6 +221,8 @@ func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, err
 		requestObjectsHere:      a.answerObjectsHere,
 		requestSummariesHere:    a.answerSummariesHere,
 		requestFailingHere:      a.answerFailingHere,
+		requestErrorsHere:       a.answerErrorsHere,
+		ops.RequestTailAdd:      a.answerTailAdd,
 	})
 	return all
 }

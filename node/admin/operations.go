@@ -59,6 +59,7 @@ func (a *Admin) allOperations() map[string]*operation {
 		{name: "sql", target: ofQuery, run: a.sql},
 		{name: "summaries", answer: a.answerSummaries},
 		{name: "failing", answer: a.answerFailing},
+		{name: "errors", answer: a.answerErrors},
 		{name: "export", target: ofExport, run: a.export},
 		{name: "call", changes: true, answer: a.answerCall},
 		{name: "evict", changes: true, target: ofObject(actor.ActionEvict), run: a.evict},

@@ -2,11 +2,14 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // TailWait is how long a node waits for a record before it answers that there is none. It must stay
@@ -15,10 +18,41 @@ const TailWait = ops.TailWait
 
 // readTail reads the records of this node, if the application allows it.
 func (a *Admin) readTail(ctx context.Context, q *tail.Question) (*tail.Answer, error) {
-	if err := a.authorizeTail(ctx, q.Filter.Objects); err != nil {
+	objects, err := a.expandTail(ctx, q.Filter.Objects)
+	if err != nil {
 		return nil, err
 	}
-	return a.cfg.Host.Tail().Read(ctx, q)
+	expanded := *q
+	expanded.Filter.Objects = objects
+	return a.cfg.Host.Tail().Read(ctx, &expanded)
+}
+
+// expandTail authorizes the objects of a filter, and adds the classes of the Workers among them. It
+// leaves out the classes that the application refuses: the right to tail a Worker's requests does
+// not include its objects.
+func (a *Admin) expandTail(ctx context.Context, objects []string) ([]string, error) {
+	if err := a.authorizeTail(ctx, objects); err != nil {
+		return nil, err
+	}
+	all := slices.Clip(objects)
+	for _, name := range objects {
+		for _, class := range a.cfg.Host.Tail().ListClasses(name) {
+			if a.authorizeTail(ctx, []string{class}) == nil {
+				all = append(all, class)
+			}
+		}
+	}
+	return all, nil
+}
+
+// answerTailAdd takes the records of a gateway.
+func (a *Admin) answerTailAdd(ctx context.Context, body []byte) ([]byte, error) {
+	var b tail.Batch
+	if err := json.Unmarshal(body, &b); err != nil { // a newer gateway may send more fields
+		return nil, transport.Refuse(transport.CodeOther, "cannot read the records: %v", err)
+	}
+	b.Wait = min(b.Wait, TailWait)
+	return encodeJSON(a.cfg.Host.Tail().Receive(ctx, &b))
 }
 
 // answerTail answers with the records of this node alone. A reader asks each node, so it notices

@@ -307,6 +307,9 @@ func (c *Client) Ring(ctx context.Context) (*ring.Ring, error) {
 // below the request timeout of two seconds.
 const TailWait = time.Second
 
+// RequestTailAdd brings a tail.Batch from a gateway to a node.
+const RequestTailAdd = "tail.add"
+
 // Tail returns the next records of one node. Use it with At.
 func (c *Client) Tail(ctx context.Context, q *tail.Question) (*tail.Answer, error) {
 	return askJSON[tail.Answer](ctx, c, "tail", q)

@@ -34,13 +34,21 @@ type Hub struct {
 	// Secrets are hidden in all fields of all records. Set it before the first one; it may be nil.
 	Secrets *redact.Secrets
 
-	on atomic.Int32 // number of readers
+	on      atomic.Int32                      // number of readers
+	workers atomic.Pointer[map[string]string] // by class
 
 	// mu is taken last, and held only for a moment, so that no event waits for a reader.
 	mu      sync.Mutex
 	kept    [keptRecords]keptRecord
 	next    int // next place to use in kept
 	readers []*reader
+	// switched is closed when the number of readers changes. It is nil if nothing waits for that.
+	switched chan struct{}
+
+	errors  history
+	numbers uint64        // of the last record that was kept
+	unsaved bool          // errors differs from its file
+	changes chan struct{} // wakes SaveErrors; nil unless that runs
 }
 
 // reader holds the records that wait for one reader.
@@ -50,6 +58,7 @@ type reader struct {
 	records []*Record
 	first   uint64 // number of records[0]
 	has     uint64 // number of the last record that the reader has confirmed
+	began   uint64 // the Hub's number of the first record after the reader's arrival
 	size    int
 	lost    uint64
 	full    bool          // a record did not fit, and the reader has confirmed none since
@@ -118,17 +127,42 @@ func (h *Hub) Skip(class, key, method string) {
 }
 
 // Add adds a record, which must not change afterwards. It never waits: a slow reader loses records
-// for which it has no room. keep says that the record is of an error or a slow event.
+// for which it has no room. keep says that the event has failed or was slow. The history also takes
+// an event that has logged an error, or whose status is one.
 func (h *Hub) Add(r *Record, keep bool) {
 	r.Node, r.Build = h.Node, h.Build
+	if r.Worker == "" {
+		r.Worker = h.findWorker(r.Class)
+	}
 	clean := h.cleanRecord(r)
-	r = clean.Record
+	var short *Record
+	var f fingerprint
+	if clean.isError(keep) {
+		short = clean.shorten()
+		f = takeFingerprint(short)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if keep {
+	if clean = h.number(clean); keep {
 		h.kept[h.next] = clean
 		h.next = (h.next + 1) % keptRecords
 	}
+	if short != nil {
+		h.errors.add(keptRecord{short, clean.version, clean.number}, f)
+		h.noteChange()
+	}
+	h.deliver(clean.Record)
+}
+
+// number gives r the next number. Call it with mu held.
+func (h *Hub) number(r keptRecord) keptRecord {
+	h.numbers++
+	r.number = h.numbers
+	return r
+}
+
+// deliver gives r to the readers that select it. Call it with mu held.
+func (h *Hub) deliver(r *Record) {
 	size := 0
 	for _, to := range h.readers {
 		if !h.matchClean(to.filter, r) {
@@ -147,10 +181,7 @@ func (h *Hub) Add(r *Record, keep bool) {
 		}
 		to.records = append(to.records, r)
 		to.size += size
-		select {
-		case to.news <- struct{}{}:
-		default:
-		}
+		signal(to.news)
 	}
 }
 
@@ -194,6 +225,9 @@ type Answer struct {
 	// them, so they are kept no more.
 	Skipped uint64 `json:"skipped,omitempty"`
 	New     bool   `json:"new,omitempty"` // the tail began with this question
+	// Omitted counts the errors within Since whose records have made room for others. Each was
+	// similar to one that is sent.
+	Omitted uint64 `json:"omitted,omitempty"`
 }
 
 // Read answers a question.
@@ -201,12 +235,13 @@ func (h *Hub) Read(ctx context.Context, q *Question) (*Answer, error) {
 	if q.Node != "" && q.Node != h.Node {
 		return nil, fmt.Errorf("this is node %s, not %.16s", h.Node, q.Node)
 	}
-	if q.Since > 0 {
-		h.cleanKept()
-	}
 	r, isNew, err := h.reader(q)
 	if err != nil {
 		return nil, err
+	}
+	var omitted uint64
+	if isNew && q.Since > 0 {
+		omitted = h.addPast(r, q)
 	}
 	if !h.hasNews(r, q.After) && q.Wait > 0 {
 		t := time.NewTimer(q.Wait)
@@ -221,7 +256,7 @@ func (h *Hub) Read(ctx context.Context, q *Question) (*Answer, error) {
 	defer h.mu.Unlock()
 	waiting, last := r.after(q.After)
 	a := &Answer{Records: []*Record{}, Last: last, Lost: r.lost, Skipped: last - q.After,
-		New: isNew}
+		New: isNew, Omitted: omitted}
 	for size := 0; len(a.Records) < min(len(waiting), pageRecords) && size < pageBytes; {
 		next := waiting[len(a.Records)]
 		size += next.size()
@@ -229,6 +264,19 @@ func (h *Hub) Read(ctx context.Context, q *Question) (*Answer, error) {
 		a.Last++
 	}
 	return a, nil
+}
+
+// addPast puts the past before the records of a new reader. It searches without the lock, for which
+// events would wait.
+func (h *Hub) addPast(r *reader, q *Question) (omitted uint64) {
+	past, omitted := h.listPast(q.Filter, time.Now().Add(-q.Since), r.began)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, old := range past {
+		r.size += old.size()
+	}
+	r.records = append(past, r.records...)
+	return omitted
 }
 
 func (h *Hub) hasNews(r *reader, after uint64) bool {
@@ -252,6 +300,7 @@ func (h *Hub) reader(q *Question) (r *reader, isNew bool, err error) {
 			continue
 		}
 		r.gone.Reset(readerTime)
+		r.filter.Objects = q.Filter.Objects // a deployment may have added a class to its Worker
 		r.full = r.full && q.After <= r.has
 		for r.has = q.After; len(r.records) > 0 && r.first+replay <= r.has; {
 			r.drop()
@@ -262,17 +311,11 @@ func (h *Hub) reader(q *Question) (r *reader, isNew bool, err error) {
 		return nil, false, fmt.Errorf("too many tails: this node allows %d",
 			readers)
 	}
-	r = &reader{name: q.Reader, filter: q.Filter, first: q.After + 1, news: make(chan struct{}, 1)}
-	for i := range h.kept {
-		old := h.kept[(h.next+i)%keptRecords].Record
-		if old != nil && q.Since > 0 && time.Since(old.At) <= q.Since &&
-			h.matchClean(r.filter, old) {
-			r.records, r.size = append(r.records, old), r.size+old.size()
-		}
-	}
+	r = &reader{name: q.Reader, filter: q.Filter, first: q.After + 1, began: h.numbers + 1,
+		news: make(chan struct{}, 1)}
 	r.gone = time.AfterFunc(readerTime, func() { h.remove(r) })
 	h.readers = append(h.readers, r)
-	h.on.Store(int32(len(h.readers)))
+	h.countReaders()
 	return r, true, nil
 }
 
@@ -281,7 +324,7 @@ func (h *Hub) remove(idle *reader) {
 	defer h.mu.Unlock()
 	idle.gone.Stop()
 	h.readers = slices.DeleteFunc(h.readers, func(r *reader) bool { return r == idle })
-	h.on.Store(int32(len(h.readers)))
+	h.countReaders()
 }
 
 // Close removes all readers.
@@ -292,5 +335,14 @@ func (h *Hub) Close() {
 		r.gone.Stop()
 	}
 	h.readers = nil
-	h.on.Store(0)
+	h.countReaders()
+}
+
+// countReaders must be called with mu held, after each change of the readers.
+func (h *Hub) countReaders() {
+	h.on.Store(int32(len(h.readers)))
+	if h.switched != nil {
+		close(h.switched)
+		h.switched = nil
+	}
 }

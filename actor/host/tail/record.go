@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 )
@@ -38,6 +39,26 @@ type Record struct {
 	Retried bool `json:"retried,omitempty"`
 	// Trace is the ID of the trace that the event belongs to.
 	Trace string `json:"trace_id,omitempty"`
+	// Worker has the code of the event. For a request, it equals Class.
+	Worker string `json:"worker,omitempty"`
+	// Host is that of a request to a Worker, and Status that of any HTTP response.
+	Host   string `json:"host,omitempty"`
+	Status int    `json:"status,omitempty"`
+	// Gateway names the machine of the gateway that has served the request. Node then only keeps
+	// the record.
+	Gateway string `json:"gateway,omitempty"`
+}
+
+// SetStatus notes the status of the response. Call it when r has its outcome and its logs.
+//
+// A status of 500 or more makes the event an error. Frameworks catch an exception, log it and send
+// such a status, so the first logged error is the likely cause.
+func (r *Record) SetStatus(status int) {
+	if r.Status = status; status < http.StatusInternalServerError || r.Outcome != OK {
+		return
+	}
+	cause, _ := r.describeError()
+	r.Outcome, r.Error = Failed, &cause
 }
 
 // Log is one line that the class logged.
@@ -128,7 +149,8 @@ func (r *Record) contains(text string) bool {
 
 // size returns about how many bytes r takes.
 func (r *Record) size() int {
-	n := 512 + len(r.Class) + len(r.Key) + len(r.Method) + len(r.Schedule)
+	n := 512 + len(r.Class) + len(r.Key) + len(r.Method) + len(r.Schedule) + len(r.Host) +
+		len(r.Caller)
 	if r.Error != nil {
 		n += len(*r.Error)
 	}

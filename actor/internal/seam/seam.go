@@ -93,6 +93,8 @@ type Script interface {
 	Linger(func(context.Context) error)
 	GuardSockets(closes func(reset bool) bool)
 	DismissSockets()
+	NoteStatus(ctx context.Context, status int)
+	NoteException(ctx context.Context, text string)
 }
 
 // The close of a WebSocket whose object has lost what the socket depends on. The reason has the

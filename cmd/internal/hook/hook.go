@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
 )
@@ -121,6 +122,8 @@ type Process interface {
 	// Web adds the Workers to the configuration of a web port, whose Pages are set already.
 	// events is the node's tail, or nil in a gateway.
 	Web(c *web.Config, events *tail.Hub)
+	// Relay sends the records of a gateway to the nodes until ctx ends, and then what is left.
+	Relay(ctx context.Context, s ops.Sender)
 	// Requests returns how many requests to Workers have not ended, even if they have responded.
 	Requests() int
 	Close()

@@ -179,6 +179,12 @@ func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Durati
 	wg.Go(func() { p.files.Load().Watch(ctx) }) // to take each renewal that the client takes
 	if p.a.Workers != nil && p.events == nil {  // a node follows the deployments itself
 		wg.Go(func() { p.a.Workers.Follower().Run(ctx, cl) })
+		// The requests that end during a stop have records too.
+		relaying, stop := context.WithCancel(context.WithoutCancel(ctx))
+		var relay sync.WaitGroup
+		relay.Go(func() { p.a.Workers.Relay(relaying, cl) })
+		defer relay.Wait()
+		defer stop()
 	}
 	handler, err := p.Handler(cl)
 	if err != nil {

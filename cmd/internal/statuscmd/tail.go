@@ -6,8 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
@@ -29,16 +30,18 @@ func NewTail(a *shell.App) *cobra.Command {
 	var q node.TailQuestion
 	var asJSON bool
 	c := &cobra.Command{
-		Use:   "tail [CLASS[/KEY]…]",
+		Use:   "tail [WORKER | CLASS[/KEY]]…",
 		Short: "Stream live events and logs from all nodes",
 		Long: `Stream completed events and their logs from all nodes, including nodes that join
-later. Press Ctrl-C to stop.
+later. Press Ctrl-C to stop. The name of a Worker selects its requests, also at
+gateways, and the events of its objects.
 
 Tailing never blocks objects. If the output is read too slowly, the command
-drops events and reports how many. With --since, it starts with each node's
-history: its last 1,000 errors, and events that took more than a second.`,
-		Example: fmt.Sprintf("  %s tail Stock --outcome error --since 5m", a.Name),
-		Args:    cobra.ArbitraryArgs,
+drops events and reports how many. With --since, it starts with the errors that
+the nodes have kept, and with recent events that took more than a second.`,
+		Example: fmt.Sprintf("  %s tail my-shop --since 1d\n  %[1]s tail Stock --outcome error",
+			a.Name),
+		Args: cobra.ArbitraryArgs,
 	}
 	f.AddServers(c)
 	c.Flags().StringVar(&q.Filter.Prefix, "prefix", "",
@@ -49,17 +52,12 @@ history: its last 1,000 errors, and events that took more than a second.`,
 	c.Flags().StringVar(&q.Filter.Search, "search", "",
 		"only events with this `text` in their error or logs")
 	c.Flags().String("trace", "", "only events of the trace with this `ID`")
-	c.Flags().DurationVar(&q.Since, "since", 0,
-		"start with past errors and slow events up to this age, such as 5m")
+	c.Flags().Var((*age)(&q.Since), "since",
+		"start with past errors and slow events up to this age, such as 5m or 1d")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON lines")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		for _, object := range args {
-			class, _, one := strings.Cut(object, "/")
-			err := actor.ValidateClass(class)
-			if one {
-				_, err = actor.ParseID(object)
-			}
-			if err != nil {
+			if err := checkTailed(object); err != nil {
 				return shell.Usagef(c, "%v", err)
 			}
 		}
@@ -85,6 +83,40 @@ history: its last 1,000 errors, and events that took more than a second.`,
 		return t.run(c.Context())
 	}
 	return c
+}
+
+var workerName = regexp.MustCompile(`^[\w-]{1,255}$`)
+
+// checkTailed checks an argument of tail. After a Worker's name, a key is a path.
+func checkTailed(object string) error {
+	name, _, one := strings.Cut(object, "/")
+	switch err := actor.ValidateClass(name); {
+	case err != nil && workerName.MatchString(name):
+		return nil
+	case one:
+		_, err = actor.ParseID(object)
+		return err
+	default:
+		return err
+	}
+}
+
+// age is a flag with a duration that may have days.
+type age time.Duration
+
+func (a *age) Type() string { return "duration" }
+
+func (a *age) String() string {
+	if *a == 0 {
+		return "0" // which the help does not show as a default
+	}
+	return time.Duration(*a).String()
+}
+
+func (a *age) Set(text string) error {
+	d, err := tail.ParseAge(text)
+	*a = age(d)
+	return err
 }
 
 // Intervals and timeouts of a tail.
@@ -259,6 +291,10 @@ func (t *Follower) follow(ctx context.Context, id string) {
 			t.Say("%d events of node %s were dropped: they came faster than they were read", n, id)
 			lost = answer.Lost
 		}
+		if answer.Omitted > 0 {
+			t.Say("node %s has counted %d more errors like the following, and not kept them", id,
+				answer.Omitted)
+		}
 		t.Print(answer.Records)
 		q.After, q.Since = answer.Last, 0
 	}
@@ -294,67 +330,4 @@ func (t *Follower) Print(records []*node.TailRecord) {
 	if err != nil {
 		t.fail(err)
 	}
-}
-
-// writeRecord writes an event on a line, and its error and logs below it.
-func writeRecord(b *strings.Builder, r *node.TailRecord) {
-	us := func(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
-	fmt.Fprintf(b, "%s %s %s %s %v", r.At.Local().Format("15:04:05.000"),
-		cli.OnLine(r.Class+"/"+r.Key), cli.OnLine(r.Method), r.Outcome, us(r.Run))
-	if r.Kind != "call" {
-		fmt.Fprintf(b, " (%s)", cli.OnLine(kindOf(r)))
-	}
-	if r.Trace != "" {
-		fmt.Fprintf(b, " trace_id=%s", cli.OnLine(r.Trace))
-	}
-	b.WriteByte('\n')
-	if r.Error != nil {
-		fmt.Fprintf(b, "    %s\n", cli.OnLine(*r.Error))
-	}
-	for _, l := range r.Logs {
-		fmt.Fprintf(b, "    %s: %s", l.Level, indentLines(l.Msg))
-		names := make([]string, 0, len(l.Attrs))
-		for k := range l.Attrs {
-			names = append(names, k)
-		}
-		sort.Strings(names)
-		for _, k := range names {
-			fmt.Fprintf(b, " %s=%s", cli.OnLine(k), cli.OnLine(fmt.Sprint(l.Attrs[k])))
-		}
-		b.WriteByte('\n')
-	}
-}
-
-// indentLines is cli.OnLine, but a logged object or stack keeps its lines. They are indented, so
-// they cannot pass for an event or a log.
-func indentLines(text string) string {
-	var b strings.Builder
-	for i, line := range strings.Split(text, "\n") {
-		switch {
-		case i == 0:
-		case strings.HasPrefix(line, "    at "):
-			b.WriteString("\n    ")
-		case strings.IndexAny(line, " }]") == 0:
-			b.WriteString("\n        ")
-		default:
-			b.WriteString(`\n`)
-		}
-		b.WriteString(cli.OnLine(line))
-	}
-	return b.String()
-}
-
-// kindOf says what has caused an event that is no call.
-func kindOf(r *node.TailRecord) string {
-	text := r.Kind
-	if r.Schedule != "" {
-		text += " " + r.Schedule
-	}
-	if r.Kind == "message" && len(r.Chain) > 0 {
-		text += " from " + r.Chain[len(r.Chain)-1]
-	}
-	if r.Retried {
-		text += ", is retried"
-	}
-	return text
 }

@@ -121,7 +121,8 @@ export class Events {
       onclick: () => this.list.choose(i)},
     h('time', {datetime: r.at}, clock(r.at)),
     !this.ofOne && h('span', {class: 'object'}, text(`${r.class}/${clip(r.key, listed)}`)),
-    h('span', {class: 'method'}, r.method ? visible(r.method) : r.kind),
+    h('span', {class: 'method'}, r.method ? visible(r.method) : r.kind,
+      r.status ? ` ${r.status}` : ''),
     h('span', {class: 'caller'}, text(clip(r.caller || causeOf(r), listed), '')),
     h('span', {class: 'outcome'}, badge(r)),
     h('span', {class: 'took'}, sum(r) > 0 && took(r.run_us)),
@@ -133,7 +134,13 @@ export class Events {
     if (!line) return
     const r = parse(line)
     const rows = [
-      ['Object', h('a', {href: objectLink(r.class, r.key)}, text(`${r.class}/${r.key}`))],
+      r.worker && ['Worker', h('a', {href: '#/workers/' + encodeURIComponent(r.worker)},
+        text(r.worker))],
+      r.worker === r.class && !r.token ?
+        ['Request', text(`${r.method} ${r.host ?? ''}/${r.key}`)] :
+        ['Object', h('a', {href: objectLink(r.class, r.key)}, text(`${r.class}/${r.key}`))],
+      r.status && ['Status', String(r.status)],
+      r.gateway && ['Gateway', text(r.gateway)],
       ['At', date(r.at)],
       ['Event', [`${r.kind === 'call' || causeOf(r) ? visible(r.method) : r.kind}: `, badge(r),
         r.retried && ', is retried']],

@@ -4,10 +4,12 @@ import {h, later} from './dom.js'
 const outcomes = ['ok', 'error', 'panic', 'moved', 'deadline', 'overloaded', 'refused', 'internal',
   'running']
 
+const ages = {'15m': '15 minutes', '1h': '1 hour', '1d': '1 day', '7d': '7 days'}
+
 // filterOf makes the question for a tail. "Class/begin*" means all keys that begin so.
 function filterOf(fields) {
-  const {object = '', method, outcome, search} = fields
-  const filter = {object, method, outcome, search, since: '15m'}
+  const {object = '', method, outcome, search, since} = fields
+  const filter = {object, method, outcome, search, since: since || '15m'}
   const slash = object.indexOf('/')
   if (slash > 0 && object.endsWith('*')) {
     filter.object = object.slice(0, slash)
@@ -40,11 +42,14 @@ export function page(_, query, signal) {
   start()
   return h('section', {class: 'page'}, h('h1', {}, 'Tail'),
     h('div', {class: 'fields'},
-      field('object', 'Objects', 'Class, Class/key or Class/prefix*'),
+      field('object', 'Objects', 'Worker, Class, Class/key or Class/prefix*'),
       field('method', 'Method', 'any'),
       h('label', {}, 'Outcome', h('select', {name: 'outcome', onchange: change,
         value: fields.outcome ?? ''}, h('option', {value: ''}, 'any'),
       outcomes.map(o => h('option', {value: o}, o)))),
-      field('search', 'Errors and logs contain', 'text')),
+      field('search', 'Errors and logs contain', 'text'),
+      h('label', {}, 'Past errors of', h('select', {name: 'since', onchange: change,
+        value: Object.hasOwn(ages, fields.since) ? fields.since : '15m'},
+      Object.entries(ages).map(([value, words]) => h('option', {value}, words))))),
     place)
 }

@@ -264,7 +264,7 @@ func TestRecordsHaveTheLinesOfTheConsole(t *testing.T) {
 	var all string
 	for range 2 { // the late line may still join the first record, and be left out there
 		r := <-p.records
-		all += fmt.Sprint(r.Logs)
+		all += fmt.Sprint("status:", r.Status, r.Logs)
 		if strings.Contains(all, "lines:3") {
 			return
 		}

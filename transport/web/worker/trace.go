@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -23,6 +24,7 @@ import (
 type trace struct {
 	h                    *handler
 	worker, method, path string
+	host                 string // empty unless the event is an HTTP request
 	came                 time.Time
 	program              *program.Program // nil for a service, whose requests the runtime counts
 	chain                []string         // the caller of a service
@@ -33,7 +35,8 @@ type trace struct {
 	ended bool
 	logs  []tail.Log
 	size  int
-	cut   int // lines that are left out
+	cut   int  // lines that are left out
+	erred bool // one of the lines is an error
 }
 
 // Bounds of what one request logs into its record.
@@ -48,6 +51,7 @@ const (
 // newTrace also returns r with the context of its span.
 func (h *handler) newTrace(p *program.Program, r *http.Request) (*trace, *http.Request) {
 	t := h.beginTrace(p.Worker, r.Method, r.URL.EscapedPath())
+	t.host = cmp.Or(r.Host, "localhost")
 	ctx, span := traffic.BeginRequest(r.Context(), p, r.Method)
 	if t.program, t.span = p, span; tracing.Enabled() {
 		r = r.WithContext(ctx)
@@ -73,7 +77,7 @@ func (t *trace) watched() bool {
 }
 
 func (t *trace) Enabled(ctx context.Context, l slog.Level) bool {
-	return t.watched() || t.h.Logger.Enabled(ctx, l)
+	return l >= slog.LevelError && t.h.Record != nil || t.watched() || t.h.Logger.Enabled(ctx, l)
 }
 
 // The runtime logs only text.
@@ -111,9 +115,11 @@ func (t *trace) Handle(ctx context.Context, line slog.Record) error {
 func (t *trace) add(l tail.Log) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	firstError := l.Level == "error" && !t.erred // it must not be lost behind many other lines
 	switch size := tail.LogSize(&l); {
 	case t.ended:
-	case len(t.logs) < traceLogs && t.size+size <= traceBytes:
+	case len(t.logs) < traceLogs && t.size+size <= traceBytes || firstError:
+		t.erred = t.erred || firstError
 		t.logs, t.size = append(t.logs, l), t.size+size
 	default:
 		t.cut++
@@ -122,7 +128,8 @@ func (t *trace) add(l tail.Log) bool {
 }
 
 func (t *trace) record(ctx context.Context, kind string) *tail.Record {
-	return &tail.Record{At: t.came.UTC(), Class: t.worker, Kind: kind,
+	return &tail.Record{At: t.came.UTC(), Class: t.worker, Worker: t.worker, Kind: kind,
+		Host:   t.cutText(t.host[:min(len(t.host), searchedPath)], tracePath),
 		Key:    strings.TrimPrefix(t.cutText(t.path, tracePath), "/"),
 		Method: t.cutText(t.method, tracePath), Outcome: tail.OK, Chain: t.chain,
 		Logs: []tail.Log{}, Trace: tracing.From(ctx).ID()}
@@ -158,7 +165,11 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 	if failed {
 		t.writeLine(ctx, level, text, "error", err)
 	}
-	if t.h.Record == nil || !failed && !t.watched() {
+	if t.host == "" || left {
+		status = 0
+	}
+	if t.h.Record == nil ||
+		!failed && !t.erred && status < http.StatusInternalServerError && !t.watched() {
 		return
 	}
 	r := t.record(ctx, kind)
@@ -172,8 +183,6 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 			map[string]any{"lines": t.cut})
 	}
 	switch {
-	case err == nil && status >= http.StatusBadRequest:
-		note("info", "the response", map[string]any{"status": status})
 	case left:
 		r.Outcome, r.Error = tail.Deadline, new("the client has left")
 	case failed:
@@ -184,5 +193,6 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 			note("error", text, map[string]any{})
 		}
 	}
+	r.SetStatus(status)
 	t.h.Record(r, failed)
 }

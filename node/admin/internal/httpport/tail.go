@@ -90,7 +90,7 @@ func serveTail(w http.ResponseWriter, r *http.Request, tails Tails) {
 	err := checkText(query)
 	var since time.Duration
 	if s := query.Get("since"); s != "" && err == nil {
-		since, err = time.ParseDuration(s)
+		since, err = tail.ParseAge(s)
 	}
 	id := r.Header.Get("Last-Event-ID")
 	if id != "" && err == nil {

@@ -1,0 +1,105 @@
+package host
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/host/tail"
+)
+
+// An event that no tail watches has no trace. This file gives it one at its first sign of an
+// error, so that the history of errors has its lines, its stack and its status.
+
+// notes is what an event has said about itself.
+type notes struct {
+	trace              // has the lines of an event that is not watched
+	failed atomic.Bool // it has logged an error, or its status is one
+	status atomic.Int32
+}
+
+// reported stands in run.notes after the event's report.
+var reported = new(notes)
+
+// openNotes returns the notes of r, or nil if it is too late for them.
+func (r *run) openNotes() *notes {
+	if r.notes.Load() == nil {
+		r.notes.CompareAndSwap(nil, new(notes))
+	}
+	if n := r.notes.Load(); n != reported {
+		return n
+	}
+	return nil
+}
+
+// closeNotes returns the notes of r, or nil if it has none.
+func (r *run) closeNotes() *notes {
+	if n := r.notes.Swap(reported); n != reported {
+		return n
+	}
+	return nil
+}
+
+func (r *run) isRecorded() bool { return r.trace != nil && r.trace.head != nil }
+
+// hasFailed may be called on nil.
+func (n *notes) hasFailed() bool { return n != nil && n.failed.Load() }
+
+// addTo completes a record whose outcome is set. n may be nil.
+func (n *notes) addTo(rec *tail.Record) {
+	if n == nil {
+		return
+	}
+	n.mu.Lock()
+	rec.Logs = append(rec.Logs, n.logs...)
+	n.mu.Unlock()
+	rec.SetStatus(int(n.status.Load()))
+}
+
+// NoteStatus gives the event of ctx the status of its HTTP response.
+func (b *instance) NoteStatus(ctx context.Context, status int) {
+	r, _ := ctx.Value(runKey{}).(*run)
+	failed := status >= http.StatusInternalServerError
+	if r == nil || !failed && !r.isRecorded() {
+		return
+	}
+	if n := r.openNotes(); n != nil {
+		if n.status.Store(int32(status)); failed {
+			n.failed.Store(true)
+		}
+	}
+}
+
+// NoteException keeps the text of an exception for the record of an event that fails with it. The
+// logger does that only for an error, or if a tail watches.
+func (b *instance) NoteException(ctx context.Context, text string) {
+	if r, _ := ctx.Value(runKey{}).(*run); r != nil && !r.isRecorded() {
+		if n := r.openNotes(); n != nil {
+			line := slog.NewRecord(time.Now(), slog.LevelInfo, text, 0)
+			n.log(new(traceHandler), &line)
+		}
+	}
+}
+
+// recordError adds a line of level error to the record of r. If r is nil or has ended, the line
+// gets a record of its own.
+func (t *traceHandler) recordError(ctx context.Context, r *run, line *slog.Record) {
+	var n *notes
+	if r != nil {
+		n = r.openNotes()
+	}
+	switch {
+	case n == nil:
+		id := t.b.id()
+		t.recordApart(ctx, &tail.Record{Class: id.Class, Key: id.Key,
+			Token: uint64(t.b.s.lease.Token())}, line)
+	case r.isRecorded():
+		n.failed.Store(true)
+		t.recordLine(ctx, r, line)
+	default:
+		n.failed.Store(true)
+		n.log(t, line)
+	}
+}
