@@ -37,7 +37,7 @@ func (s *step) fetchService(a engine.Args) (_ any, err error) {
 	}
 	f.req = newServiceRequest(sent, f.upload)
 	f.serviceUse, err = s.openService(a.Text(2), f.req.Header.Get(versionKeyHeader),
-		len(f.req.Body)+len(f.req.URL)+len(sent.Text(2))+len(f.req.cf))
+		len(f.req.Body)+len(f.req.URL)+len(sent.Text(2))+len(f.req.CF))
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (s *step) fetchService(a engine.Args) (_ any, err error) {
 
 func newServiceRequest(sent engine.Args, upload *inlet) *Request {
 	req := &Request{Method: sent.Text(0), URL: sent.Text(1), Header: parseLines(sent.Text(2)),
-		Body: bodyOf(sent.Any(3)), Length: -1, StreamLarge: true, cf: sent.Text(4)}
+		Body: bodyOf(sent.Any(3)), Length: -1, StreamLarge: true, CF: sent.Text(4)}
 	if upload != nil {
 		req.Stream, req.Length = upload.reader(), upload.Length()
 	} else if req.Body != nil {

@@ -31,8 +31,10 @@ type Request struct {
 	// Logger gets the console's lines, also those after the response. Default: Config.Logger.
 	Logger *slog.Logger
 
+	// CF is request.cf as JSON. If it is empty, so is that object, or absent for a service.
+	CF string
+
 	service *serviceUse // nil unless the request comes through a service binding
-	cf      string      // JSON; only with service
 }
 
 // Response is what a Worker answers.
@@ -47,7 +49,8 @@ type Response struct {
 	Socket handshake.End
 
 	statusText string
-	fromCode   bool // and not from the assets
+	fromCode   bool   // and not from the assets
+	asset      string // the hash of the file that Body has, if it is a whole one
 }
 
 // Fetch answers a request from the assets of a Program, or runs the fetch of its default export.
@@ -75,7 +78,7 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 		return nil, err
 	}
 	v, err := r.call(ctx, "request", req.Method, req.URL, headerLines(req.Header), body,
-		req.service.describeEntrypoint(), req.cf)
+		req.service.describeEntrypoint(), req.CF)
 	if err != nil {
 		r.abortSignal(ctx)
 		r.keepUpload(ctx)

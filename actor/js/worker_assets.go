@@ -47,7 +47,31 @@ func (rt *Runtime) asset(ctx context.Context, a *program.Assets, r *Request) (*R
 	if resp.Body, err = rt.files.Get(ctx, hash); err != nil {
 		return nil, fmt.Errorf("cannot read the asset %s: %w", found.File, err)
 	}
+	if resp.asset = hash; resp.Status == http.StatusOK {
+		resp.Header.Set("Accept-Ranges", "bytes")
+		// If-Range keeps a client from joining parts of two versions. A date or a weak tag never
+		// matches.
+		if since := r.Header.Get("If-Range"); r.Method == http.MethodGet &&
+			(since == "" || since == tag) {
+			selectRange(resp, r.Header.Get("Range"))
+		}
+	}
 	return resp, nil
+}
+
+// selectRange cuts the response with a whole file down to what the header Range asks for.
+func selectRange(resp *Response, header string) {
+	size := len(resp.Body)
+	from, to, status := assets.SelectRange(header, size)
+	switch status {
+	case http.StatusOK:
+		return
+	case http.StatusPartialContent:
+		resp.Header.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", from, to-1, size))
+	default:
+		resp.Header.Set("Content-Range", fmt.Sprintf("bytes */%d", size))
+	}
+	resp.Status, resp.Body, resp.asset = status, resp.Body[from:to], ""
 }
 
 func (s *step) fetchAsset(a engine.Args) (any, error) {
@@ -55,7 +79,7 @@ func (s *step) fetchAsset(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, iso := s.in.newInlet(a.Int(1)), s.in.iso
+	l, iso, request := s.in.newInlet(a.Int(1)), s.in.iso, s.in.request
 	iso.inlet(a.Int(5)).close() // no asset reads the body of a request
 	go func() {
 		resp, err := iso.rt.asset(l.life, iso.version.Assets,
@@ -64,6 +88,9 @@ func (s *step) fetchAsset(a engine.Args) (any, error) {
 			l.close()
 			op.complete(nil, err)
 			return
+		}
+		if request != nil && resp.asset != "" {
+			request.asset.Store(&servedAsset{resp.asset, resp.Body})
 		}
 		got := answer{status: resp.Status, lines: headerLines(resp.Header)}
 		if len(resp.Body) > heldBody {

@@ -3,6 +3,7 @@ package js
 import (
 	"context"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/internal/assets"
@@ -25,23 +26,33 @@ type assetReader struct {
 	cache   *assets.Cache
 	account *budget.Account // a cleanup keeps it alive, and must not keep the cache
 	reads   chan struct{}
+
+	compressors chan struct{}
 }
 
 func newAssetCache(source program.Source, b *budget.Budget) *assets.Cache {
 	r := &assetReader{source: source, account: new(b.Account(budget.Assets)),
-		reads: make(chan struct{}, assetReads)}
+		reads: make(chan struct{}, assetReads), compressors: make(chan struct{}, assetCompressors)}
 	r.cache = assets.NewCache(min(assetBytes, b.Limit()/8), r.readFile)
 	return r.cache
 }
 
-func (r *assetReader) readFile(ctx context.Context, hash string) ([]byte, error) {
+// readFile takes the hash of a file, or that with a coding for its compressed copy.
+func (r *assetReader) readFile(ctx context.Context, key string) ([]byte, error) {
+	hash, coding, compressed := strings.Cut(key, codingMark)
+	if compressed {
+		return r.charge(r.compressFile(ctx, hash, coding))
+	}
 	select {
 	case r.reads <- struct{}{}:
 		defer func() { <-r.reads }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	content, err := r.source.File(ctx, hash)
+	return r.charge(r.source.File(ctx, hash))
+}
+
+func (r *assetReader) charge(content []byte, err error) ([]byte, error) {
 	if err == nil {
 		err = r.chargeFile(len(content))
 	}

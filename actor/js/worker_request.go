@@ -22,8 +22,9 @@ type request struct {
 	ctx     context.Context // of its steps; it never ends
 	trace   traceLabel      // of ctx
 	from    *Request
-	pipe    *pipe  // of the response; nil if that is complete
-	upload  *inlet // nil unless the request's body is still arriving
+	pipe    *pipe                       // of the response; nil if that is complete
+	upload  *inlet                      // nil unless the request's body is still arriving
+	asset   atomic.Pointer[servedAsset] // that it has fetched last
 	lingers atomic.Bool
 	holds   atomic.Int32
 	stalled bool // see hangs

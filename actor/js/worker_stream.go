@@ -104,7 +104,8 @@ var errResponseDropped = &actor.Error{Code: actor.CodeOverloaded, Outcome: actor
 func (r *request) attachBody(ctx context.Context, resp *Response, a answer) error {
 	number, streams := a.rest.(float64)
 	if !streams {
-		if resp.Body = bodyOf(a.body); len(resp.Body) > heldBody && r.from.StreamLarge {
+		resp.Body = bodyOf(a.body)
+		if !r.recognizeAsset(resp, resp.Body) && len(resp.Body) > heldBody && r.from.StreamLarge {
 			rt := r.in.iso.rt
 			whole, release, err := rt.bodies.Hold(rt.budget, resp.Body)
 			if err != nil {
@@ -120,7 +121,9 @@ func (r *request) attachBody(ctx context.Context, resp *Response, a answer) erro
 	if err != nil {
 		return err
 	}
-	if from != nil && from.whole != nil && !r.from.StreamLarge {
+	// An asset is charged until nobody has it, so it needs no Stream.
+	if from != nil && from.whole != nil &&
+		(r.recognizeAsset(resp, from.whole) || !r.from.StreamLarge) {
 		resp.Body = from.whole
 		from.close()
 		r.keepUpload(ctx)

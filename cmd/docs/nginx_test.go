@@ -76,6 +76,10 @@ func TestClientsOtherThanBrowsersBehindNginx(t *testing.T) {
 			t.Errorf("a call for %q: %d %s", key, status, body)
 		}
 	}
+	upload := `"` + strings.Repeat("x", 2<<20) + `"`
+	if status, body := p.send(t, "POST", "app.test/v1/objects/Till/a/Echo", upload); body != upload {
+		t.Errorf("2 MiB to the server of a Worker: %d %.200s", status, body)
+	}
 	for address, want := range map[string]int{
 		"shop.test/objects/v1/openapi.json":   200,
 		"shop.test//objects/v1/openapi.json":  404,

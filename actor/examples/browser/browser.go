@@ -55,7 +55,8 @@ func Start(t *testing.T) Tab {
 	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path),
 		chromedp.WindowSize(800, 1000),
 		chromedp.WSURLReadTimeout(5*time.Minute), chromedp.Flag("disable-quic", true),
-		chromedp.Flag("disable-component-update", true))
+		chromedp.Flag("disable-component-update", true),
+		chromedp.Flag("ignore-certificate-errors", true)) // tests sign their own
 	if os.Geteuid() == 0 { // as root, Chromium does not start without it
 		opts = append(opts, chromedp.NoSandbox)
 	}

@@ -162,7 +162,7 @@ handlers.request = (context, method, url, lines, body, entrypoint, cf) => {
   checkHandler(main)
   const client = context.client = flags.enable_request_signal && new Client()
   const request =
-    incomingRequest(method, url, lines, body, entrypoint ? cf || null : "{}", client)
+    incomingRequest(method, url, lines, body, cf || (entrypoint ? null : "{}"), client)
   return respond(context, main.fetch(request, env, ctx), method, client)
 }
 

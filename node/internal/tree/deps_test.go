@@ -54,7 +54,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
 	"actor/host/index", "transport/subscription", "node/internal/rewind/plan",
 	"ring/turns", "actor/internal/cpu/queue", "actor/internal/cause",
-	"actor/sqlite/internal/rowlimit"}
+	"actor/sqlite/internal/rowlimit", "transport/web/internal/coding"}
 
 // impure are the imports that no pure package has.
 var impure = []string{"context", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "net",

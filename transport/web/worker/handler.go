@@ -32,8 +32,9 @@ type Config struct {
 	ShowErrors bool
 	// Logger gets the console's lines and the errors. Default: slog.Default.
 	Logger *slog.Logger
-	// Record gets a record of each request that fails, with keep set, and of each other one while
-	// Watched reports true. They fit Add and On of tail.Hub. Default: no records, and always.
+	// Record gets a record of each request that fails, with keep set, of each that logs an error or
+	// has a status of 500 or more, and of each other one while Watched reports true. They fit Add
+	// and On of tail.Hub. Default: no records, and always.
 	Record  func(r *tail.Record, keep bool)
 	Watched func() bool
 	// Secrets are hidden in a text before it is cut. Logger and Record must hide them in the rest.
@@ -49,6 +50,8 @@ type handler struct {
 	Config
 	edge edge.Filter
 	held atomic.Int64 // bytes of the small bodies of requests
+
+	compressing atomic.Int32 // streams that hold a compressor
 }
 
 // New returns the handler.
@@ -102,7 +105,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	if err != nil {
-		t.end(r.Context(), http.StatusInternalServerError, err)
+		t.end(r.Context(), findStatus(err), err)
 		h.fail(w, err)
 		return
 	}
@@ -111,7 +114,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		upgrade(w, r, resp)
 		return
 	}
-	if err := respond(w, r, resp); err != nil {
+	if err := h.respond(w, r, resp); err != nil {
 		if r.Context().Err() == nil {
 			slog.New(t).ErrorContext(r.Context(), "the response has ended early: "+err.Error())
 			t.countBrokenStream(resp.Status)
@@ -137,14 +140,20 @@ func upgrade(w http.ResponseWriter, r *http.Request, resp *js.Response) {
 		http.StatusNotImplemented)
 }
 
+// findStatus returns the status for a request that has no response. If the Worker has run, it is
+// 500 even under overload: proxies would repeat the request after 503.
+func findStatus(err error) int {
+	if e, ok := errors.AsType[*actor.Error](err); ok && e.Overloaded &&
+		e.Outcome == actor.DidNotRun {
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusInternalServerError
+}
+
 func (h *handler) fail(w http.ResponseWriter, err error) {
-	status := http.StatusInternalServerError
+	status := findStatus(err)
 	if e, ok := errors.AsType[*actor.Error](err); ok && e.Overloaded {
 		w.Header().Set("Retry-After", transport.FormatRetryAfter(e.RetryAfter))
-		// If the Worker has run, the status stays 500: proxies would repeat the request after 503.
-		if e.Outcome == actor.DidNotRun {
-			status = http.StatusServiceUnavailable
-		}
 	}
 	text := http.StatusText(status)
 	if h.ShowErrors {
@@ -161,7 +170,8 @@ func (h *handler) fail(w http.ResponseWriter, err error) {
 func (h *handler) newRequest(r *http.Request) *js.Request {
 	header := h.edge.CleanHeader(r)
 	header["Host"] = []string{r.Host}
-	return &js.Request{Method: r.Method, URL: urlOf(r, header), Header: header, StreamLarge: true}
+	return &js.Request{Method: r.Method, URL: urlOf(r, header), Header: header, StreamLarge: true,
+		CF: h.edge.DescribeConnection(r)}
 }
 
 // urlOf returns the URL that the client has asked for. A proxy that ends TLS says so in a header,

@@ -150,13 +150,15 @@ func (p port) want(resp *http.Response, want string, names ...string) {
 
 func TestWhatTheWorkerSeesOfARequest(t *testing.T) {
 	p := newPort(t, nil)
+	const direct = `"127.0.0.1","site.test",` +
+		`{"httpProtocol":"HTTP/1.1","tlsVersion":"","tlsCipher":""}`
 	p.want(p.send("GET /echo?a=%zz", nil, "CF-Connecting-IP", "192.0.2.1"),
-		`200 ["GET","http://site.test/echo?a=%zz","127.0.0.1","site.test",{},null]`)
+		`200 ["GET","http://site.test/echo?a=%zz",`+direct+`,null]`)
 	p.want(p.send("GET /echo", strings.NewReader("x"), "X-Forwarded-Proto", "https"),
 		`200 ["GET","https://site.test/echo","127.0.0.1","site.test",{},null]`)
 	p.want(p.send("GET /other", nil), "404 404 page not found")
 	for _, size := range []int{0, 1, smallBody - 1, smallBody, 1 << 20} {
-		want := fmt.Sprintf(`200 ["PUT","http://site.test/echo","127.0.0.1","site.test",{},%d]`, size)
+		want := fmt.Sprintf(`200 ["PUT","http://site.test/echo",%s,%d]`, direct, size)
 		p.want(p.send("PUT /echo", bytes.NewReader(make([]byte, size))), want)
 		p.want(p.send("PUT /echo", io.MultiReader(bytes.NewReader(make([]byte, size)))), want) // chunked
 	}

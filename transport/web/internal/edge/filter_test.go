@@ -128,3 +128,19 @@ func TestNginxPageClearsTheEdgesHeaders(t *testing.T) {
 		}
 	}
 }
+
+func TestRequestCFHasOnlyWhatThePortHasSeen(t *testing.T) {
+	secure := newRequest(stranger, true, "X-Forwarded-For", "192.0.2.1", "Accept-Encoding", `"br`)
+	secure.ProtoMajor, secure.TLS.Version = 2, tls.VersionTLS13
+	secure.TLS.CipherSuite = tls.TLS_AES_128_GCM_SHA256
+	const want = `{"httpProtocol":"HTTP/2","tlsVersion":"TLSv1.3",` +
+		`"tlsCipher":"AEAD-AES128-GCM-SHA256","clientAcceptEncoding":"\"br"}`
+	known, plain := Filter{Proxies: proxies}, Filter{}
+	if got := known.DescribeConnection(secure); got != want {
+		t.Errorf("got %s", got)
+	}
+	if got := known.DescribeConnection(newRequest(proxy, true)) +
+		plain.DescribeConnection(newRequest(stranger, false, "X-Forwarded-For", "a")); got != "" {
+		t.Errorf("behind a proxy: %s", got)
+	}
+}

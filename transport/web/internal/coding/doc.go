@@ -1,0 +1,3 @@
+// Package coding decides which responses a web port compresses, and with which content coding. It
+// is pure.
+package coding
