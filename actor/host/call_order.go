@@ -44,7 +44,7 @@ type MoveOrder interface {
 // event that is outside has begun, and later calls need not wait for its end.
 func noteMove(ev *tenure.Event) {
 	r := ev.Data.(*run)
-	if c, ok := r.kind.(*Call); ok && !r.out.Load() {
+	if c, ok := r.kind.(*Call); ok && !r.isOutside() {
 		if o, ok := c.Order.(MoveOrder); ok {
 			o.NoteMove()
 		}

@@ -112,7 +112,8 @@ func (s *ownedShard) ended(out []tenure.Action, r *run, e ending,
 	writes []shard.Write) []tenure.Action {
 	end := tenure.End{Writes: writes, Unconfirmed: r.unconfirmed, Reply: &r.res,
 		Bytes: len(r.res.Value) + callOverhead, Touched: r.deeds.Load()&hasTouched != 0,
-		Denied: r.denied.Load() || instanceOf(r.a).has(readDenied), Proved: r.proved}
+		Denied: r.deeds.Load()&wasDenied != 0 || instanceOf(r.a).has(readDenied),
+		Proved: r.proved}
 	switch e {
 	case returned:
 		return s.t.Ended(out, &r.Event, end)

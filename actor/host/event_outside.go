@@ -28,7 +28,7 @@ func (b *instance) inside(ctx context.Context) (*run, error) {
 		return nil, &actor.Error{Code: actor.CodeNotInEvent, Outcome: actor.Ran, Remote: true,
 			Object: b.id()}
 	}
-	if r.out.Load() {
+	if r.isOutside() {
 		if err := b.comeBack(r); err != nil {
 			return nil, err
 		}
@@ -130,7 +130,7 @@ func (b *instance) submit(r *run, small *smallRanges, waiter any,
 // see the writes.
 func (b *instance) publish(ctx context.Context, r *run) error {
 	r.mu.Lock()
-	needless := len(r.pending.Writes) == 0 && len(r.pending.Marks) == 0 || r.out.Load() ||
+	needless := len(r.pending.Writes) == 0 && len(r.pending.Marks) == 0 || r.isOutside() ||
 		!r.class.policy.Interleaved && !r.class.policy.Reentrant
 	r.mu.Unlock()
 	if needless {
@@ -178,12 +178,12 @@ func (b *instance) leave(r *run) {
 	r.waits()
 	var buf acts
 	r.mu.Lock()
-	if r.out.Load() || r.over {
+	if r.isOutside() || r.over {
 		r.mu.Unlock()
 		return
 	}
 	b.s.mu.Lock()
-	r.out.Store(true)
+	r.deeds.Or(wentOutside)
 	out := b.s.t.Yield(buf[:0], &r.Event)
 	b.s.applyLocked(out)
 	r.mu.Unlock()
@@ -206,7 +206,7 @@ func (b *instance) comeBackSince(r *run, admitted time.Duration) error {
 		r.mu.Unlock()
 		return b.ended()
 	}
-	if !r.out.Load() {
+	if !r.isOutside() {
 		r.mu.Unlock()
 		return b.standing(r)
 	}
@@ -234,7 +234,7 @@ func (b *instance) comeBackSince(r *run, admitted time.Duration) error {
 		r.movesOnProbation(false)
 	}
 	r.mu.Lock()
-	r.out.Store(false)
+	r.deeds.And(^wentOutside)
 	close(r.back)
 	r.back = nil
 	r.mu.Unlock()

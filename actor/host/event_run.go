@@ -44,8 +44,6 @@ type run struct {
 	interest    tail.Interest // of the tails, when the event arrived
 	fate        fate          // guarded by mu until the event is over
 	deeds       atomic.Uint32 // what the event has done: hasTouched and others
-	denied      atomic.Bool   // storage has refused the event, because the lease was over
-	out         atomic.Bool   // the event is outside and has released the turn
 	number      atomic.Uint32 // see Event; 0 until it is asked for
 
 	mu          sync.Mutex
@@ -67,8 +65,12 @@ const (
 	hasTouched   uint32 = 1 << iota // the event has used storage
 	hasDeleted                      // see limit.Growth.Deletes
 	hasRewritten                    // see limit.Growth.Rewrites
+	wasDenied                       // storage has refused the event, because the lease was over
+	wentOutside                     // and has released the turn; cleared when it is back
 	foundedUnit                     // the bits from here on: see spacing.noteConstructed
 )
+
+func (r *run) isOutside() bool { return r.deeds.Load()&wentOutside != 0 }
 
 // ending is how the code of an event ended.
 type ending uint8

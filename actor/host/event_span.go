@@ -35,11 +35,11 @@ func (b *instance) findCurrentContext() *tracing.Context {
 	count := 0
 	b.act.EachInProgress(func(ev *tenure.Event) {
 		r := ev.Data.(*run)
-		if count++; count == 1 || !r.out.Load() {
+		if count++; count == 1 || !r.isOutside() {
 			current = r
 		}
 	})
-	if count == 0 || count > 1 && current.out.Load() {
+	if count == 0 || count > 1 && current.isOutside() {
 		return nil
 	}
 	return current.findContext()

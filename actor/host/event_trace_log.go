@@ -106,7 +106,7 @@ func (t *traceHandler) event(ctx context.Context) (r *run) {
 	if r == nil {
 		t.b.s.mu.Lock()
 		t.b.act.EachInProgress(func(ev *tenure.Event) {
-			if one := ev.Data.(*run); !one.out.Load() {
+			if one := ev.Data.(*run); !one.isOutside() {
 				r = one
 			}
 		})

@@ -150,7 +150,7 @@ func (b *instance) enter(ctx context.Context) (*run, error) {
 // deny refuses an access because the lease is over. Nothing may be written under its token any
 // more, and no reply may leave.
 func (b *instance) deny(r *run, why *shard.MovedError) error {
-	r.denied.Store(true)
+	r.deeds.Or(wasDenied)
 	if !b.s.over.Load() {
 		b.s.lose(why)
 	}
