@@ -25,7 +25,8 @@ type servedAsset struct {
 
 // CompressAsset returns the body of resp in the coding "br" or "gzip", if that body is a static
 // asset. The result stays in the cache of assets. Do not change it.
-func (rt *Runtime) CompressAsset(ctx context.Context, resp *Response, coding string) ([]byte, bool) {
+func (rt *Runtime) CompressAsset(ctx context.Context, resp *Response,
+	coding string) ([]byte, bool) {
 	if resp.asset == "" {
 		return nil, false
 	}

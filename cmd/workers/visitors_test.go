@@ -46,9 +46,11 @@ var busySite = files{
 			return new Response(null, { status: 101, webSocket: client })
 		},
 	}
-	export default { fetch: r => routes[r.url.split("/")[3]]?.(r) ?? new Response(null, { status: 404 }) }`,
+	export default { fetch: r =>
+		routes[r.url.split("/")[3]]?.(r) ?? new Response(null, { status: 404 }) }`,
 	"public/index.html": `<!doctype html><meta charset="utf-8"><title>Busy</title>
-	<button id="start">Start</button><video muted preload="metadata"></video><output id="result"></output>
+	<button id="start">Start</button><video muted preload="metadata"></video>
+	<output id="result"></output>
 	<script>
 	const once = (target, name) => new Promise((done, fail) => {
 		target.addEventListener(name, done)

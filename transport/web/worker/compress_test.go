@@ -26,7 +26,8 @@ const routes = {
   short: init => new Response("abc", init),
   large: init => new Response(text.repeat(100), init),
   part: init => new Response(text, { ...init, status: 206 }),
-  manual: init => new Response(new Response(text).body.pipeThrough(new CompressionStream("gzip")),
+  manual: init => new Response(
+    new Response(text).body.pipeThrough(new CompressionStream("gzip")),
     { ...init, encodeBody: "manual" }),
   endless: init => new Response(new ReadableStream({
     start(c) { c.enqueue(bytes("first\n")); setInterval(() => {}, 1000) } }), init),
