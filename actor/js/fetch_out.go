@@ -36,7 +36,9 @@ func (s *step) fetch(a engine.Args) (any, error) {
 		return nil, errInTransaction
 	}
 	req, err := outgoing(a.Text(2), a.Text(3), a.Text(4), bodyOf(a.Any(5)))
-	if err != nil {
+	if errors.Is(err, errLoop) {
+		return nil, engine.Throw("Error", "%v", err)
+	} else if err != nil {
 		return nil, engine.Throw("TypeError", "Fetch API cannot load: %s", a.Text(3))
 	}
 	l, transport := s.in.newInlet(a.Int(1)), s.traceTransport(a.Text(3))
@@ -161,6 +163,9 @@ func outgoing(method, address, lines string, body []byte) (*http.Request, error)
 	req.Header = parseLines(lines)
 	for _, name := range connectionHeaders {
 		delete(req.Header, name)
+	}
+	if err := countHop(req); err != nil {
+		return nil, err
 	}
 	origin.MarkWorker(req.Header)
 	if req.Header["User-Agent"] == nil {
