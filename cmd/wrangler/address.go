@@ -1,6 +1,11 @@
 package wrangler
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
 
 // prefersPrivate reports whether the Worker would have no address on Cloudflare.
 func prefersPrivate(keys *value) bool {
@@ -8,8 +13,8 @@ func prefersPrivate(keys *value) bool {
 	return dev != nil && dev.is == false && keys.get("route").empty() && keys.get("routes").empty()
 }
 
-// warnOfAddress warns of the keys that would change where the Worker answers.
-func (p *Project) warnOfAddress(keys *value) {
+// readAddress reads the keys that say where the Worker answers.
+func (p *Project) readAddress(keys *value) {
 	if p.o.Dev {
 		p.warnOfDevServer(keys.get("dev"))
 		return
@@ -18,8 +23,11 @@ func (p *Project) warnOfAddress(keys *value) {
 		p.warn(v, "the key %s has no effect, so the Worker may be public; write true or false, "+
 			"without quotes", v.path)
 	}
-	p.warnOfRoutes(keys.get("route"))
-	p.warnOfRoutes(keys.get("routes"))
+	if routes := keys.get("routes"); !routes.empty() { // as in Wrangler, it hides route
+		p.readRoutes(routes)
+	} else {
+		p.readRoutes(keys.get("route"))
+	}
 }
 
 func (p *Project) warnOfDevServer(dev *value) {
@@ -40,27 +48,41 @@ func (p *Project) warnOfDevServer(dev *value) {
 	}
 }
 
-// warnOfRoutes warns of each route that covers only some paths of its host. The deployment
-// checks the others, because only the cluster knows the Worker's hosts.
-func (p *Project) warnOfRoutes(v *value) {
-	if v == nil {
+// readRoutes adds a route, or a list of them, to the upload. A mistake only warns, because 0.3.0
+// deployed such projects. The cluster decides whether it can do without that route.
+func (p *Project) readRoutes(v *value) {
+	if v.empty() {
 		return
 	}
 	switch is := v.is.(type) {
 	case list:
 		for _, route := range is {
-			p.warnOfRoutes(route)
+			p.readRoutes(route)
 		}
 	case table:
-		p.warnOfRoutes(v.get("pattern"))
-	case string:
-		bare := strings.TrimPrefix(strings.TrimPrefix(strings.ToLower(is), "https://"), "http://")
-		host, path, _ := strings.Cut(bare, "/")
-		if path != "" && path != "*" {
-			p.warn(v, "the route %s has no effect in Ringfence: a Worker gets every path of "+
-				"its --host; route by path in a proxy", is)
-		} else if host != "" {
-			p.upload.RouteHosts = append(p.upload.RouteHosts, host)
+		custom := v.get("custom_domain")
+		if enabled := v.get("enabled"); enabled == nil || enabled.is != false {
+			p.addRoute(cmp.Or(v.get("pattern"), v), custom != nil && custom.is == true)
 		}
+	default:
+		p.addRoute(v, false)
 	}
+}
+
+func (p *Project) addRoute(v *value, isDomain bool) {
+	pattern, ok := v.is.(string)
+	if !ok {
+		p.warn(v, "%s has no effect; write a route as a string, or as an object with a pattern",
+			v.path)
+		return
+	}
+	pattern = strings.TrimSpace(pattern)
+	if _, err := plan.ParseRoute(pattern); err != nil {
+		p.warn(v, "%v", err)
+	} else if !isDomain && !strings.Contains(strings.Replace(pattern, "://", "", 1), "/") {
+		p.warn(v, "the route %s matches only the path /, as on Cloudflare; write %[1]s/* for "+
+			"every path, or %[1]s/ to confirm this", pattern)
+		pattern += "/"
+	}
+	p.upload.Routes = append(p.upload.Routes, pattern)
 }

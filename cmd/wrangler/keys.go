@@ -76,7 +76,7 @@ func (p *Project) configure(keys *value) {
 	p.readCommand(keys.get("build"))
 	p.readCode(keys)
 	p.upload.PrefersPrivate = prefersPrivate(keys)
-	p.warnOfAddress(keys)
+	p.readAddress(keys)
 	for _, v := range keys.table() {
 		switch {
 		case v.empty() || slices.Contains(working, v.key) || slices.Contains(ignored, v.key):

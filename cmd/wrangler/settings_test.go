@@ -89,7 +89,7 @@ func TestKeysWithoutEffectWarn(t *testing.T) {
 	enter(t, files{"wrangler.jsonc": config(`"keep_vars": true, "keep_names": false,
 		"dev": {"port": 8787, "ip": "localhost", "local_protocol": "https"},
 		"routes": ["https://a.test/*", {"pattern": "a.test/api/*"}], "secrets": {"require": ["A"]}`)})
-	for dev, want := range map[bool][]string{false: {"secrets.require ", "route a.test/api/*"},
+	for dev, want := range map[bool][]string{false: {"secrets.require "},
 		true: {"secrets.require ", "dev.port", "dev.local_protocol"}} {
 		p := mustRead(t, Options{Dev: dev})
 		same(t, len(p.Warnings), len(want))

@@ -29,7 +29,8 @@ type Options struct {
 	Over *plan.Split
 
 	Percent      *int     // nil: 100
-	Hosts        []string // nil: as before; only plan.NoHost: no address
+	Hosts        []string // routes; nil: the file's, or as before; only plan.NoHost: no address
+	Routes       bool     // the Worker gets Upload.Routes and nothing else, and follows its file
 	AllowMissing bool
 	Sockets      plan.Sockets   // empty: as before
 	Delay        *time.Duration // if not nil, it replaces Upload.MaxDelay for this deployment alone
@@ -49,6 +50,8 @@ type Result struct {
 	Table   uint64 // its number
 	Sent    int    // files that the cluster lacked
 	Private bool   // the Worker has no address
+	// Hosts are those of plan.Worker.
+	Hosts []string
 	// Delay is how long busy objects may stay on older code.
 	Delay time.Duration
 
@@ -163,7 +166,8 @@ type deployment struct {
 	members []member
 	result  Result
 
-	routeHosts []string // as in Upload
+	routes      []string // of the Wrangler file
+	lacksRoutes bool     // there is such a file, and it has none
 }
 
 func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
@@ -216,13 +220,18 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 }
 
 func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
+	followsFile := o.Hosts == nil // before fitAddress names one
+	routes, err := d.fitRoutes(ctx, u, o)
+	if err != nil {
+		return err
+	}
 	if err := d.fitAddress(ctx, u, o); err != nil {
 		return err
 	}
 	if err := d.fitSettings(ctx, u, o); err != nil {
 		return err
 	}
-	u, err := d.fitFormat(ctx, u, o)
+	u, err = d.fitFormat(ctx, u, o)
 	if err != nil {
 		return err
 	}
@@ -246,6 +255,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 		Exports: u.Exports.Classes, Migrations: u.Migrations, Declared: u.Declared,
 		External: u.External, ExportNames: u.ExportNames, PrefersPrivate: u.PrefersPrivate,
 		AllowMissing: o.AllowMissing, Keep: o.Keep, MaxDelay: u.MaxDelay.Milliseconds(),
+		Routes: routes, FollowsFile: followsFile, OnlyRoutes: o.Routes,
 		Sockets: o.Sockets, AllUpdated: !slices.ContainsFunc(d.members, ignoresSettings)}
 	if o.Delay != nil {
 		code.Delay = new(o.Delay.Milliseconds())
@@ -262,7 +272,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	}
 	code.GoClasses = slices.Compact(slices.Sorted(slices.Values(code.GoClasses)))
 	code.Reserved = slices.Compact(slices.Sorted(slices.Values(code.Reserved)))
-	d.change.Code, d.routeHosts = code, u.RouteHosts
+	d.change.Code = code
 	if err := d.change.Check(); err != nil {
 		return err
 	}
@@ -271,7 +281,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	}
 	d.warnOfCompat(ctx, u)
 	d.warnOfAssetRules(u)
-	code.Empty, err = d.emptyClasses(ctx, u)
+	code.Empty, err = d.emptyClasses(ctx, code.Exports)
 	return err
 }
 
@@ -297,15 +307,15 @@ func (d *deployment) sendFiles(ctx context.Context) error {
 	return cmp.Or(err, stopped)
 }
 
-// emptyClasses returns the Worker's classes that u does not export, and that have no objects.
-func (d *deployment) emptyClasses(ctx context.Context, u *Upload) (empty []string, _ error) {
+// emptyClasses returns the Worker's classes that are not exported, and that have no objects.
+func (d *deployment) emptyClasses(ctx context.Context, exports []string) (empty []string, _ error) {
 	r, err := d.ask(ctx, requestList, &request{})
 	if err != nil || r.Table == nil {
 		return nil, err
 	}
 	operator := ops.New(d.sender, []string{r.Node, ""}, askTime)
 	for name, c := range r.Table.Names.Classes {
-		if c.Worker != u.Worker || c.Deleted || slices.Contains(u.Exports.Classes, c.Export) {
+		if c.Worker != d.change.Worker || c.Deleted || slices.Contains(exports, c.Export) {
 			continue
 		}
 		page, err := operator.Objects(ctx, ops.ObjectsRequest{Class: name, Limit: 1})
@@ -375,8 +385,8 @@ func (d *deployment) describe(p *plan.Pending) {
 	r, w := &d.result, p.Worker
 	r.Split, r.Version = w.Split, cmp.Or(w.Split.Next, w.Split.Stable)
 	r.Deleted, r.Warnings = p.Deleted, append(r.Warnings, p.Warnings...)
-	d.warnOfRoutes(w.Hosts)
-	r.Classes, r.Private = map[string]string{}, w.Private
+	d.warnOfRoutes(w)
+	r.Classes, r.Private, r.Hosts = map[string]string{}, w.Private, w.Hosts
 	r.Stores = map[string]string{}
 	if v := w.Version(r.Version); v != nil {
 		r.Stores = binding.MapStores(v.External)

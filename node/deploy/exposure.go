@@ -43,7 +43,7 @@ func (d *deployment) fitAddress(ctx context.Context, u *Upload, o *Options) erro
 
 // checkPrivacy refuses to make a Worker private while a process would go on serving it.
 func (d *deployment) checkPrivacy(ctx context.Context, worker string) error {
-	outdated, _, err := d.findOutdated(ctx)
+	outdated, _, err := d.findOutdated(ctx, plan.BindingFormat)
 	if err != nil || len(outdated) == 0 {
 		return err
 	}

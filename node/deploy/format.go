@@ -23,7 +23,7 @@ func (d *deployment) fitFormat(ctx context.Context, u *Upload, o *Options) (*Upl
 	if len(u.External) == 0 && !private {
 		return u, nil
 	}
-	outdated, raised, err := d.findOutdated(ctx)
+	outdated, raised, err := d.findOutdated(ctx, plan.BindingFormat)
 	if err != nil || len(outdated) == 0 {
 		return u, err
 	}
@@ -51,24 +51,29 @@ func refuseOutdated(what string, outdated []string) error {
 		"one, and deploy again", what, strings.Join(outdated, ", and "))
 }
 
-// findOutdated describes the processes that may not read plan.Format. raised reports whether the
-// table has that format already. Old gateways then no longer count, since they get no table.
-func (d *deployment) findOutdated(ctx context.Context) (all []string, raised bool, _ error) {
+// findOutdated describes the processes that may not read a format. raised reports whether the table
+// has that format already. Old gateways then no longer count, since they get no table.
+func (d *deployment) findOutdated(ctx context.Context,
+	format int) (all []string, raised bool, _ error) {
+	old, list := "0.2.0", func(r *response) []string { return r.Outdated }
+	if format > plan.BindingFormat {
+		old, list = "a version before 0.4.0", func(r *response) []string { return r.NoPatterns }
+	}
 	for _, m := range d.members {
 		switch {
-		case m.Format >= plan.Format:
+		case m.Format >= format:
 		case m.Silent:
-			all = append(all, d.nameOf(m.Node)+" does not answer and may run 0.2.0")
+			all = append(all, d.nameOf(m.Node)+" does not answer and may run "+old)
 		default:
-			all = append(all, d.nameOf(m.Node)+" runs 0.2.0")
+			all = append(all, d.nameOf(m.Node)+" runs "+old)
 		}
 	}
 	r, err := d.ask(ctx, requestList, &request{})
 	if err != nil {
 		return nil, false, err
 	}
-	raised = r.Table != nil && r.Table.Head.Format >= plan.Format
-	if raised || len(all) > 0 || len(r.Outdated) == 0 {
+	raised = r.Table != nil && r.Table.Head.Format >= format
+	if raised || len(all) > 0 || len(list(r)) == 0 {
 		return all, raised, nil
 	}
 	// A gateway that was just updated has a new name, and its old report must expire first.
@@ -78,8 +83,8 @@ func (d *deployment) findOutdated(ctx context.Context) (all []string, raised boo
 	if r, err = d.ask(ctx, requestList, &request{}); err != nil {
 		return nil, false, err
 	}
-	for _, process := range r.Outdated {
-		all = append(all, d.nameOf(process)+" runs 0.2.0")
+	for _, process := range list(r) {
+		all = append(all, d.nameOf(process)+" runs "+old)
 	}
 	return all, false, nil
 }
@@ -101,8 +106,11 @@ type versionTracker interface {
 
 // findSharedFormat returns the highest format that all members are known to read.
 func (s *Service) findSharedFormat() int {
-	if n, ok := s.node.(versionTracker); ok && n.AllUpdated() {
+	if s.hasFormat(ring.Format040) {
 		return plan.Format
+	}
+	if n, ok := s.node.(versionTracker); ok && n.AllUpdated() {
+		return plan.BindingFormat
 	}
 	return plan.FirstFormat
 }
@@ -116,12 +124,12 @@ func (s *Service) hasFormat(f ring.Format) bool {
 }
 
 // listOutdated returns the processes that have recently asked for a lower format, sorted.
-func (r *reports) listOutdated() (processes []string) {
+func (r *reports) listOutdated(format int) (processes []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.forget()
 	for name, t := range r.all {
-		if t.format < plan.Format {
+		if t.format < format {
 			processes = append(processes, name)
 		}
 	}

@@ -38,7 +38,7 @@ func (d *deployment) markClasses(ctx context.Context, classes []string) error {
 	if err := d.checkMembers(ctx); err != nil {
 		return err
 	}
-	outdated, _, err := d.findOutdated(ctx)
+	outdated, _, err := d.findOutdated(ctx, plan.BindingFormat)
 	if err != nil {
 		return err
 	}

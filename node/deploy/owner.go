@@ -227,7 +227,8 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 		r.Reports = append(r.Reports, report)
 	}
 	if r.Announced = t.Announced(q.ID) != nil; q.Name == requestList {
-		r.Table, r.Outdated = t.Redacted(), s.reports.listOutdated()
+		r.Table, r.Outdated = t.Redacted(), s.reports.listOutdated(plan.BindingFormat)
+		r.NoPatterns = s.reports.listOutdated(plan.Format)
 		r.Progress, r.Counted = s.reports.sumProgress()
 	}
 	if q.WithTraffic {

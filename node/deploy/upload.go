@@ -24,7 +24,11 @@ type Upload struct {
 	External []binding.Binding // the bindings to targets outside the Worker
 	// PrefersPrivate says that the project asks for no address. It is not part of the version.
 	PrefersPrivate bool
-	// RouteHosts are the hosts that the project's routes cover whole. They only serve a warning.
+	// Routes are the project's, for plan.ParseRoute. They are not part of the version.
+	Routes []string
+	// RouteHosts has no effect.
+	//
+	// Deprecated: Use Routes.
 	RouteHosts []string
 	// MaxDelay is that of a deferred code_update_strategy, or 0. It is not part of the version.
 	MaxDelay time.Duration

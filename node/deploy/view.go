@@ -24,7 +24,7 @@ type view struct {
 	classes  map[string]*route
 	workers  map[string]*route
 	stable   []*program.Program        // see ListStable
-	hosts    map[string]*route         // "" has the default Worker
+	router   *plan.Router              // finds a key of workers
 	coming   map[string]bool           // classes of announcements
 	updates  map[string]program.Update // by Worker; see findUpdates
 }
@@ -112,7 +112,7 @@ func (f *Follower) build(ctx context.Context, w *plan.Worker, n plan.Names,
 
 func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 	out := &view{table: t, programs: programs, keys: map[programKey]bool{},
-		classes: map[string]*route{}, hosts: map[string]*route{}, coming: map[string]bool{},
+		classes: map[string]*route{}, router: plan.NewRouter(t), coming: map[string]bool{},
 		workers: map[string]*route{}}
 	for _, w := range t.Workers {
 		r := &route{split: w.Split, private: w.Private}
@@ -127,12 +127,6 @@ func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 			for name := range v.Classes {
 				out.classes[name] = r
 			}
-		}
-		for _, h := range w.Hosts {
-			out.hosts[h] = r
-		}
-		if w.IsDefault() {
-			out.hosts[""] = r
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(out.workers)) {
@@ -197,7 +191,7 @@ const firstTime = 10 * time.Second
 // Pick returns the Program that serves a request of the web port, or nil if no Worker does.
 func (f *Follower) Pick(r *http.Request) *program.Program { return f.pick(r, true) }
 
-// PickByHost is Pick for a program with pages of its own: a Worker without hosts gets nothing.
+// PickByHost is Pick for a program with pages of its own: a Worker gets only its routes.
 func (f *Follower) PickByHost(r *http.Request) *program.Program { return f.pick(r, false) }
 
 func (f *Follower) pick(r *http.Request, others bool) *program.Program {
@@ -212,13 +206,7 @@ func (f *Follower) pick(r *http.Request, others bool) *program.Program {
 	if v == nil {
 		return nil
 	}
-	var to *route
-	if host := plan.Host(r.Host); host != "" {
-		to = v.hosts[host]
-	}
-	if to == nil && others {
-		to = v.hosts[""]
-	}
+	to := v.workers[v.router.Find(describeRequest(r, others))]
 	if to == nil {
 		return nil
 	}

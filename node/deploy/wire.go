@@ -59,7 +59,7 @@ type response struct {
 	Members []member      `json:"members,omitempty"`
 	// Unheard are the members that may be alive, and have not reported. Their Reports are empty.
 	Unheard []string `json:"unheard,omitempty"`
-	// Outdated are the processes of Reports that do not read plan.Format.
+	// Outdated are the processes of Reports that do not read plan.BindingFormat.
 	Outdated []string `json:"outdated,omitempty"`
 	Traffic  *Traffic `json:"traffic,omitempty"`
 	// Progress is the sum over the processes in Counted.
@@ -73,6 +73,9 @@ type response struct {
 	Pending   *plan.Pending `json:"pending,omitempty"`
 	Announced bool          `json:"announced,omitempty"`
 	Number    uint64        `json:"number,omitempty"`
+
+	// NoPatterns are the processes of Reports that do not read plan.Format.
+	NoPatterns []string `json:"no_patterns,omitempty"`
 }
 
 // member is what a node can do.

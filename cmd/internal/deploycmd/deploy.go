@@ -53,6 +53,8 @@ loses work close with 1012, unless the Worker has --sockets keep.
 
 Use --percent for a canary or a gradual rollout.
 
+A Worker gets the routes of its Wrangler file, unless it was ever given --host or
+is older than 0.4.0; --routes returns to the file. The most specific route wins.
 A new Worker with workers_dev = false, no routes and no --host is private,
 except while no other Worker has an address.`,
 		Example: fmt.Sprintf("  %[1]s deploy --percent 10 --message 'new prices'\n  %[1]s deploy",
@@ -74,8 +76,10 @@ except while no other Worker has an address.`,
 	c.Flags().BoolVar(&f.yes, "yes", false,
 		"do not ask for confirmation if a binding leaves a store that has data")
 	c.Flags().StringSliceVar(&f.options.Hosts, "host", nil,
-		"host `names` to route to the Worker; * for all other hosts, none for no address "+
-			"(default: unchanged)")
+		"host `names` or routes, such as example.com/api/*; * for all other hosts, none for no "+
+			"address (default: the file's routes, or unchanged)")
+	c.Flags().BoolVar(&f.options.Routes, "routes", false,
+		"replace the Worker's address with the routes of its Wrangler file, now and from now on")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := f.checkDeploy(c, args); err != nil {
 			return err
@@ -130,6 +134,9 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 	}
 	if len(f.options.Hosts) > 1 && slices.ContainsFunc(f.options.Hosts, plan.IsNoHost) {
 		return shell.Usagef(c, "--host %s excludes other hosts", plan.NoHost)
+	}
+	if f.options.Routes && f.options.Hosts != nil {
+		return shell.Usagef(c, "--routes excludes --host")
 	}
 	if len(args) == 1 {
 		f.project.Dir = args[0]

@@ -122,6 +122,16 @@ func splitText(s plan.Split) string {
 	return fmt.Sprintf("%s at %d %%, %s at %d %%", s.Next, s.Percent, s.Stable, 100-s.Percent)
 }
 
+// hostsText lists the hosts of a Worker that has an address.
+func hostsText(hosts []string) string {
+	isOthers := func(h string) bool { return h == plan.OtherHosts }
+	named := slices.DeleteFunc(slices.Clone(hosts), isOthers)
+	if len(named) < len(hosts) || len(hosts) == 0 {
+		named = append(named, "all others")
+	}
+	return strings.Join(named, ", ")
+}
+
 func warnOfResult(a *shell.App, r *deploy.Result) {
 	printWarnings(a, r.Warnings)
 	for _, process := range r.Without {
@@ -142,10 +152,11 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 			Deleted []string          `json:"deleted"`
 			Without []string          `json:"without"`
 			Private bool              `json:"private"`
+			Hosts   []string          `json:"hosts"`
 			Stores  map[string]string `json:"stores"`
 			Delay   float64           `json:"max_delay"` // seconds
 		}{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted), orEmpty(r.Without),
-			r.Private, r.Stores, toSeconds(r.Delay)})
+			r.Private, orEmpty(r.Hosts), r.Stores, toSeconds(r.Delay)})
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s (deployment %d).\n", what, splitText(r.Split), r.Table)
@@ -155,6 +166,8 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 	}
 	if r.Private {
 		b.WriteString("It has no address: only bindings reach it.\n")
+	} else if len(r.Hosts) > 0 {
+		fmt.Fprintf(&b, "Hosts: %s.\n", hostsText(r.Hosts))
 	}
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
 		fmt.Fprintf(&b, "Class %s is %s in the cluster.\n", class, r.Classes[class])

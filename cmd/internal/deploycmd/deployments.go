@@ -80,6 +80,7 @@ type deploymentList struct {
 type listedWorker struct {
 	Name        string             `json:"name"`
 	Hosts       []string           `json:"hosts"`
+	FollowsFile bool               `json:"follows_file"`
 	Private     bool               `json:"private"`
 	Split       plan.Split         `json:"split"`
 	Versions    []listedVersion    `json:"versions"`
@@ -123,8 +124,8 @@ func listDeployments(o *deploy.Overview, name string) (*deploymentList, error) {
 		if err != nil {
 			return nil, err
 		}
-		l := listedWorker{name, orEmpty(w.Hosts), w.Private, w.Split, []listedVersion{},
-			[]listedDeployment{}, o.DescribeUpdates(name)}
+		l := listedWorker{name, orEmpty(w.Hosts), w.FollowsFile, w.Private, w.Split,
+			[]listedVersion{}, []listedDeployment{}, o.DescribeUpdates(name)}
 		share := map[string]int{w.Split.Next: w.Split.Percent, w.Split.Stable: 100 - w.Split.Percent}
 		for _, v := range slices.Backward(w.Versions) {
 			l.Versions = append(l.Versions,
@@ -149,12 +150,13 @@ func (l *deploymentList) text() string {
 	var b strings.Builder
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, w := range l.Workers {
-		hosts := "all others"
+		hosts := hostsText(w.Hosts)
 		if w.Private || len(w.Versions) == 0 { // without versions, it has only secrets
 			hosts = "none"
+		} else if w.FollowsFile && len(w.Hosts) > 0 {
+			hosts += " (follows the Wrangler file)"
 		}
-		fmt.Fprintf(t, "%s: %s. Hosts: %s.\n", w.Name, splitText(w.Split),
-			cmp.Or(strings.Join(w.Hosts, ", "), hosts))
+		fmt.Fprintf(t, "%s: %s. Hosts: %s.\n", w.Name, splitText(w.Split), hosts)
 		writeUpdates(t, w.Updates)
 		fmt.Fprint(t, "\nVERSION\tSHARE\tUPLOADED\tBY\tMESSAGE\n")
 		for _, v := range w.Versions {

@@ -28,7 +28,7 @@ const (
 
 // Change asks for a deployment.
 type Change struct {
-	ID      string `json:"id"` // random; the same in each attempt
+	ID      string `json:"id"` // random; the same in each repetition of a request
 	Kind    Kind   `json:"kind"`
 	Worker  string `json:"worker"`
 	By      string `json:"by"`
@@ -64,6 +64,13 @@ type Code struct {
 	AllowMissing bool `json:"allow_missing,omitempty"`
 	// PrefersPrivate makes a new Worker without Hosts private, once another one has an address.
 	PrefersPrivate bool `json:"prefers_private,omitempty"`
+
+	// Routes are those of the Wrangler file, for ParseRoute. Without any, the address stays.
+	Routes []string `json:"routes,omitempty"`
+	// FollowsFile says that the user has named no hosts. A new Worker remembers it.
+	FollowsFile bool `json:"follows_file,omitempty"`
+	// OnlyRoutes makes any Worker follow its file, and takes all other hosts from it.
+	OnlyRoutes bool `json:"only_routes,omitempty"`
 
 	// MaxDelay is that of the Wrangler file, and Delay replaces it for this deployment alone. Both
 	// are milliseconds, and 0 means immediate.

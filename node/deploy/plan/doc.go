@@ -5,6 +5,8 @@
 // gives the table its next number. Only the last step changes what runs, and it is one write. So a
 // deployment that is interrupted anywhere has changed nothing, or is complete.
 //
+// The package also decides which Worker gets a request: see [Route] and [Router].
+//
 // The scripts in testdata show the rules by example.
 //
 // Not for applications.

@@ -42,6 +42,17 @@ func (d *draft) limitExposure(code *Code) {
 	}
 }
 
+// hideExposed makes the Worker private that was public only because it was alone.
+func (d *draft) hideExposed() {
+	for name, other := range d.table.Workers {
+		if name != d.Worker.Name && other.Exposed == ExposedAlone && other.HasAddress() {
+			d.Hides = name
+			d.warn("%s is now private: it has workers_dev = false, and was public only while no "+
+				"other Worker had an address; if visitors need it, deploy it with a --host", name)
+		}
+	}
+}
+
 func (d *draft) hasPublicWorker() bool {
 	for _, w := range d.table.Workers {
 		if w.HasAddress() {

@@ -23,6 +23,7 @@ func TestScripts(t *testing.T) {
 //	repeat N COMMAND…                 # in it counts
 //	versions WORKER, manifests, names, import, workers, undeploy WORKER
 //	settings WORKER                   forget WORKER, send-all WORKER VERSION
+//	get URL…
 func play(text string) string {
 	p := player{}
 	for line := range strings.Lines(text) {
@@ -78,6 +79,10 @@ func (p *player) do(w []string) {
 		p.say("%s", trim(fmt.Sprint(ids)))
 	case "workers":
 		p.listWorkers()
+	case "get":
+		for _, url := range w[1:] {
+			p.say("%s: %s", url, cmp.Or(NewRouter(&p.t).Find(parseRequest(url)), "nobody"))
+		}
 	case "settings":
 		s := p.t.FindSettings(w[1])
 		p.say("max_delay %v, sockets %s, inherited %v", s.Delay, s.Sockets, s.Inherited)
@@ -227,6 +232,10 @@ func parseCode(version string, options []string) *Code {
 			}
 		case "hosts":
 			c.Hosts = &list
+		case "file": // a Wrangler file with these routes, and no --host
+			c.Routes, c.FollowsFile = list, true
+		case "only-routes":
+			c.OnlyRoutes = true
 		case "require":
 			c.Required = list
 		case "empty":

@@ -63,7 +63,7 @@ func (t *Table) apply(p *Pending) {
 		if p.removes(name) {
 			delete(t.Workers, name)
 		} else if p.Alone && p.Worker.IsDefault() && other.IsDefault() {
-			other.Private = true // it had the port in an earlier session of dev
+			other.Private, other.Hosts = true, nil // it had the port in an earlier session of dev
 		} else if name == p.Hides {
 			other.Private, other.Exposed = true, ""
 		}
@@ -96,7 +96,7 @@ func (t *Table) changed() {
 	t.Head.Revision++
 	t.Head.Format = FirstFormat
 	if len(t.Names.OldIDs) > 0 {
-		t.Head.Format = Format
+		t.Head.Format = BindingFormat
 	}
 	for _, w := range t.Workers {
 		t.Head.Format = max(t.Head.Format, w.findFormat())

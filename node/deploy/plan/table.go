@@ -21,9 +21,10 @@ const (
 // long as possible.
 const (
 	FirstFormat = 1 // of 0.2.0
-	// Format adds Version.External, Worker.Private and Names.OldIDs. This version cannot read a
-	// higher one.
-	Format = 2
+	// BindingFormat, of 0.3.0, adds Version.External, Worker.Private and Names.OldIDs.
+	BindingFormat = 2
+	// Format adds patterns to Worker.Hosts. This version cannot read a higher one.
+	Format = 3
 )
 
 // Table says what a cluster runs. It and its parts are stored and sent under the names in the tags,
@@ -66,8 +67,13 @@ type Class struct {
 
 // Worker is a deployed project.
 type Worker struct {
-	Name  string   `json:"name"`
-	Hosts []string `json:"hosts"` // none: it gets all other requests, unless it is private
+	Name string `json:"name"`
+	// Hosts are routes, as CleanHosts returns them. Without any, the Worker gets all other
+	// requests, unless it is private.
+	Hosts []string `json:"hosts"`
+	// FollowsFile says that each deployment takes Hosts from the routes of its Wrangler file. 0.3.0
+	// drops the field, and the Worker then keeps its address.
+	FollowsFile bool `json:"follows_file,omitempty"`
 	// Private says that the Worker has no address: only bindings reach it.
 	Private bool `json:"private,omitempty"`
 	// Exposed says why the Worker is the default, though its project asks for no address. 0.3.0
@@ -143,8 +149,11 @@ func (p *Pending) removes(worker string) bool { return p.Alone && !slices.Contai
 // because a rollback needs their bindings.
 func (w *Worker) findFormat() int {
 	binds := func(v Version) bool { return len(v.External) > 0 }
-	if w.Private || slices.ContainsFunc(w.Versions, binds) {
+	switch {
+	case slices.ContainsFunc(w.Hosts, IsPattern):
 		return Format
+	case w.Private || slices.ContainsFunc(w.Versions, binds):
+		return BindingFormat
 	}
 	return FirstFormat
 }

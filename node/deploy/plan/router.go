@@ -1,0 +1,131 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+)
+
+// Router finds the Worker for a request. It never changes.
+type Router struct {
+	byDomain map[string][]*claim // the most specific is first
+	lengths  []int               // of the domains that have a wildcard, ascending
+	others   *claim              // nil without a default Worker
+}
+
+// claim is a route of a Worker.
+type claim struct {
+	Route
+	worker string
+}
+
+// listClaims returns the routes of w, including that for all other hosts.
+func (w *Worker) listClaims() []*claim {
+	if !w.HasAddress() {
+		return nil
+	}
+	return parseClaims(w.Name, w.Hosts)
+}
+
+// parseClaims returns the routes of a Worker that has an address.
+func parseClaims(worker string, hosts []string) (all []*claim) {
+	if len(hosts) == 0 {
+		return []*claim{{otherHosts, worker}}
+	}
+	for _, h := range hosts {
+		if r, err := ParseRoute(h); err == nil { // a table has no others
+			all = append(all, &claim{r, worker})
+		}
+	}
+	return all
+}
+
+// NewRouter returns the Router of a table.
+func NewRouter(t *Table) *Router {
+	r := &Router{byDomain: map[string][]*claim{}}
+	for _, name := range keys(t.Workers) {
+		for _, c := range t.Workers[name].listClaims() {
+			if c.Route == otherHosts {
+				r.others = c
+				continue
+			}
+			domain := c.getDomain()
+			if r.byDomain[domain] = append(r.byDomain[domain], c); c.wildHost {
+				r.lengths = append(r.lengths, len(domain))
+			}
+		}
+	}
+	for _, all := range r.byDomain {
+		slices.SortStableFunc(all, func(a, b *claim) int { return a.compare(b.Route) })
+	}
+	slices.Sort(r.lengths)
+	r.lengths = slices.Compact(r.lengths)
+	return r
+}
+
+// Request is what a Router needs to know of one.
+type Request struct {
+	Scheme string // http or https
+	Host   string // as in the header
+	Target string // the path and the query, as they were sent
+	// NoDefault keeps the request from the Worker that gets all other hosts.
+	NoDefault bool
+}
+
+// Find returns the name of the Worker with the most specific route, or "". The longest domain
+// comes first, and then the longest path.
+//
+// No Worker gets a path that its readers could assign to different routes. A Worker sees the path
+// as it was sent: its URL parser resolves dots, its framework may not, and its assets decode
+// escapes. So /x/../admin or /%61dmin would otherwise get past the Worker that guards /admin*.
+func (r *Router) Find(q Request) string {
+	if strings.ContainsAny(q.Host, `/\?#@`) {
+		return "" // the Worker would read a part of it as the path
+	}
+	q.Host = Host(q.Host)
+	first := r.search(q, func(*claim) bool { return true })
+	if first == nil || first.hasAllPaths() {
+		return first.getWorker()
+	}
+	target, _, _ := strings.Cut(q.Target, "#")
+	path, _, hasQuery := strings.Cut(target, "?")
+	match := func(path string) *claim {
+		return r.search(q, func(c *claim) bool { return c.matchesPath(path, hasQuery) })
+	}
+	strict, loose := unescape(path, isEscaped), loosen(path)
+	if c := match(strict); !hasDots(loose) && (strict == loose || c == match(loose)) {
+		return c.getWorker()
+	}
+	rival := r.search(q, func(c *claim) bool { return c.worker != first.worker || c.hasAllPaths() })
+	if rival.getWorker() == first.worker {
+		return first.worker // it has every path of the host
+	}
+	return ""
+}
+
+// search returns the most specific route for the request's scheme and host that is wanted, or nil.
+func (r *Router) search(q Request, wanted func(*claim) bool) *claim {
+	for domain := q.Host; ; {
+		for _, c := range r.byDomain[domain] {
+			if wanted(c) && c.matchesHost(q.Host) && (c.scheme == "" || c.scheme == q.Scheme) {
+				return c
+			}
+		}
+		shorter, _ := slices.BinarySearch(r.lengths, len(domain))
+		if shorter == 0 {
+			break
+		}
+		domain = domain[len(domain)-r.lengths[shorter-1]:]
+	}
+	if r.others != nil && !q.NoDefault && wanted(r.others) {
+		return r.others
+	}
+	return nil
+}
+
+// getWorker returns "" if c is nil.
+func (c *claim) getWorker() string {
+	if c == nil {
+		return ""
+	}
+	return c.worker
+}
