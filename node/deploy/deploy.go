@@ -166,8 +166,9 @@ type deployment struct {
 	members []member
 	result  Result
 
-	routes      []string // of the Wrangler file
-	lacksRoutes bool     // there is such a file, and it has none
+	first       *plan.Worker // of the first announcement
+	routes      []string     // of the Wrangler file
+	lacksRoutes bool         // there is such a file, and it has none
 }
 
 func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
@@ -327,58 +328,6 @@ func (d *deployment) emptyClasses(ctx context.Context, exports []string) (empty 
 		}
 	}
 	return empty, nil
-}
-
-// complete announces the change, waits until it is loaded, and switches.
-func (d *deployment) complete(ctx context.Context) error {
-	id := &request{ID: d.change.ID}
-	err := d.announce(ctx)
-	switching := err == nil
-	if switching {
-		var r *response
-		if r, err = d.ask(ctx, requestSwitch, id); err == nil {
-			d.result.Table = r.Number
-			return nil
-		}
-	}
-	// A switch may still be on its way. After the abort it has had its effect, or never will.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
-	defer cancel()
-	switch r, silent := d.ask(ctx, requestAbort, id); {
-	case silent != nil && switching:
-		return fmt.Errorf("%w; %w", err, ErrInDoubt)
-	case silent == nil && r.Number != 0:
-		d.result.Table = r.Number
-		return nil
-	}
-	return err
-}
-
-func (d *deployment) announce(ctx context.Context) error {
-	r, err := d.ask(ctx, requestAnnounce, &request{Change: &d.change})
-	if err != nil {
-		return err
-	}
-	if r.Pending == nil || r.Pending.Worker == nil {
-		return plan.ErrOvertaken
-	}
-	if hidden := r.Pending.Hides; hidden != "" {
-		if err := d.checkPrivacy(ctx, hidden); err != nil {
-			return err
-		}
-	}
-	d.describe(r.Pending)
-	if err := d.sendFiles(ctx); err != nil { // once more: see fileObject.Alarm
-		return err
-	}
-	without, err := d.await(ctx, func(r *response) ([]string, error) {
-		if !r.Announced {
-			return nil, plan.ErrOvertaken
-		}
-		return plan.Await(r.Reports, d.change.ID)
-	})
-	d.result.Without = append(d.result.Without, without...)
-	return err
 }
 
 func (d *deployment) describe(p *plan.Pending) {

@@ -9,7 +9,8 @@
 //
 // Each process with --workers has a [Follower], which asks for the table once a second and says
 // with that what it runs. [Deploy] uploads, announces, waits until all have loaded the version, and
-// switches. Nodes are woken at both steps.
+// switches. Nodes are woken at both steps. If another deployment comes first, it announces again
+// (complete.go).
 //
 // No object goes back to an older table. A Follower never takes a lower revision, and a new owner
 // calls [Follower.Refresh] before its first event. Every earlier owner has read its table before

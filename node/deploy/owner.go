@@ -91,6 +91,8 @@ func step(ctx context.Context, t *plan.Table, q *request, r *response) (err erro
 			r.Pending = &plan.Pending{ID: p.ID, Worker: shown.Redacted().Workers[""],
 				Names: plan.Names{Tags: p.Names.Tags}, Hides: p.Hides, Deleted: p.Deleted,
 				Warnings: p.Warnings}
+		} else if errors.Is(err, plan.ErrQueued) {
+			r.Queued, err = true, nil
 		}
 	default:
 		err = fmt.Errorf("the request %.40q is not known here", q.Name)

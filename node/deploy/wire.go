@@ -73,6 +73,7 @@ type response struct {
 	Pending   *plan.Pending `json:"pending,omitempty"`
 	Announced bool          `json:"announced,omitempty"`
 	Number    uint64        `json:"number,omitempty"`
+	Queued    bool          `json:"queued,omitempty"` // in place of Pending: see plan.ErrQueued
 
 	// NoPatterns are the processes of Reports that do not read plan.Format.
 	NoPatterns []string `json:"no_patterns,omitempty"`

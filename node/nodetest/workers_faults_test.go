@@ -146,7 +146,7 @@ func (h hookedSender) Request(ctx context.Context, to, name string, body []byte)
 	return h.Sender.Request(ctx, to, name, body)
 }
 
-func TestLaterOfTwoDeploymentsFails(t *testing.T) {
+func TestLaterOfTwoDeploymentsOfAWorkerFails(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		c := new(nodetest.Workers).Start(t, 1)
 		slow := hookedSender{c.Client(), func(name string, _ []byte) error {

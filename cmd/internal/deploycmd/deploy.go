@@ -56,7 +56,10 @@ Use --percent for a canary or a gradual rollout.
 A Worker gets the routes of its Wrangler file, unless it was ever given --host or
 is older than 0.4.0; --routes returns to the file. The most specific route wins.
 A new Worker with workers_dev = false, no routes and no --host is private,
-except while no other Worker has an address.`,
+except while no other Worker has an address.
+
+Deployments may run in parallel. Of two that change the same Worker's code, the
+later one fails.`,
 		Example: fmt.Sprintf("  %[1]s deploy --percent 10 --message 'new prices'\n  %[1]s deploy",
 			a.Name),
 		Args: func(c *cobra.Command, args []string) error {

@@ -35,6 +35,8 @@ type Change struct {
 	Message string `json:"message"`
 	// Over, if not nil, is the split that the Worker must still have. The editor sets it.
 	Over *Split `json:"over,omitempty"`
+	// Waits asks for ErrQueued while another deployment is in progress. 0.3.0 ignores it.
+	Waits bool `json:"waits,omitempty"`
 
 	Code    *Code  `json:"code"`    // of KindDeploy
 	Version string `json:"version"` // of KindRollback: its first digits; empty: the one before

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -23,7 +24,7 @@ func TestScripts(t *testing.T) {
 //	repeat N COMMAND…                 # in it counts
 //	versions WORKER, manifests, names, import, workers, undeploy WORKER
 //	settings WORKER                   forget WORKER, send-all WORKER VERSION
-//	get URL…
+//	get URL…                          again ID: may that announcement be repeated?
 func play(text string) string {
 	p := player{}
 	for line := range strings.Lines(text) {
@@ -42,6 +43,7 @@ type player struct {
 	t     Table
 	out   strings.Builder
 	count int
+	first map[string]*Worker // of each announcement
 }
 
 func (p *player) say(format string, args ...any) {
@@ -83,6 +85,8 @@ func (p *player) do(w []string) {
 		for _, url := range w[1:] {
 			p.say("%s: %s", url, cmp.Or(NewRouter(&p.t).Find(parseRequest(url)), "nobody"))
 		}
+	case "again":
+		p.say("%v", cmp.Or(p.t.CheckUnchanged(p.first[w[1]]), errors.New("it may")))
 	case "settings":
 		s := p.t.FindSettings(w[1])
 		p.say("max_delay %v, sockets %s, inherited %v", s.Delay, s.Sockets, s.Inherited)
@@ -147,6 +151,9 @@ func (p *player) announce(id string, w []string) bool {
 		p.say("refused: %s", trim(err.Error()))
 	} else if pending == nil {
 		p.say("complete already")
+	} else {
+		p.first = clone(p.first)
+		p.first[id] = pending.Worker
 	}
 	return pending != nil
 }

@@ -23,10 +23,13 @@ var ErrOvertaken = errors.New("another deployment came first, or this one took t
 // Announce notes a deployment as pending. A repeated announcement changes nothing; if the
 // deployment is complete by then, the result is nil. After an error the table is unchanged.
 //
-// An announcement is no lock. So one whose sender has died keeps nobody waiting.
+// An announcement is no lock. So one whose sender has died keeps no first attempt waiting.
 func (t *Table) Announce(c *Change) (*Pending, error) {
 	if p := t.Announced(c.ID); p != nil || t.NumberOf(c.ID) != 0 && !mutAnnouncesTwice() {
 		return p, nil
+	}
+	if c.Waits && t.isBusy(c.At) {
+		return nil, ErrQueued
 	}
 	p, err := t.draft(c)
 	if err != nil {
