@@ -182,12 +182,19 @@ func (d *driver) send(method, text string) (*http.Response, error) {
 var incidental = []string{"Cf-Cache-Status", "Connection", "Content-Length", "Date",
 	"Sec-Websocket-Accept", "Sec-Websocket-Extensions", "Transfer-Encoding", "Upgrade"}
 
+// ofTheEdge are the lines that the port adds in place of Cloudflare's edge, which Wrangler lacks.
+var ofTheEdge = []string{"vary: Accept-Encoding", "accept-ranges: bytes", "x-accel-buffering: no"}
+
 func head(res *http.Response) []string {
 	lines := []string{strconv.Itoa(res.StatusCode)}
 	for _, name := range slices.Sorted(maps.Keys(res.Header)) {
 		for _, value := range res.Header[name] {
-			if !slices.Contains(incidental, name) {
-				lines = append(lines, strings.ToLower(name)+": "+value)
+			if name == "Vary" {
+				value = strings.TrimSuffix(value, ", Accept-Encoding")
+			}
+			line := strings.ToLower(name) + ": " + value
+			if !slices.Contains(incidental, name) && !slices.Contains(ofTheEdge, line) {
+				lines = append(lines, line)
 			}
 		}
 	}
