@@ -37,7 +37,8 @@ type Counts struct {
 	Buckets [len(bounds) + 1]uint64 `json:"buckets"`
 }
 
-func (c *Counts) add(other *Counts) {
+// Add adds other to c.
+func (c *Counts) Add(other *Counts) {
 	c.Events += other.Events
 	c.Errors += other.Errors
 	c.Seconds += other.Seconds
@@ -85,7 +86,7 @@ func Merge(processes ...[]Row) []Row {
 		for _, r := range rows {
 			key := [3]string{r.Worker, r.Kind, r.Version}
 			earlier := sums[key].Counts
-			r.Counts.add(&earlier)
+			r.Counts.Add(&earlier)
 			sums[key] = r
 		}
 	}

@@ -37,8 +37,9 @@ type version struct {
 }
 
 type series struct {
-	total  Counts
-	recent [slots]slot
+	total   Counts
+	untaken Counts
+	recent  [slots]slot
 }
 
 type slot struct {
@@ -74,8 +75,9 @@ func (m *Meter) add(p *program.Program, kind string, c *Counts) {
 	if current.number < number {
 		*current = slot{number: number}
 	}
-	current.counts.add(c)
-	s.total.add(c)
+	current.counts.Add(c)
+	s.untaken.Add(c)
+	s.total.Add(c)
 }
 
 func (m *Meter) useVersion(p *program.Program, now time.Time) *version {
@@ -139,6 +141,21 @@ func (m *Meter) Totals() (rows []Row) {
 	return rows
 }
 
+// Take returns the events since its last call, in no order. It leaves out empty rows.
+func (m *Meter) Take() (rows []Row) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for key, v := range m.versions {
+		for k, kind := range kinds {
+			if c := &v.series[k].untaken; c.Events+c.Errors > 0 {
+				rows = append(rows, Row{key.worker, key.id, kind, *c})
+				*c = Counts{}
+			}
+		}
+	}
+	return rows
+}
+
 // Recent returns the events of about the last five minutes, in no order. It leaves out empty rows.
 func (m *Meter) Recent() (rows []Row) {
 	now := time.Now()
@@ -151,7 +168,7 @@ func (m *Meter) Recent() (rows []Row) {
 			var sum Counts
 			for i := range slots {
 				if s := &v.series[k].recent[i]; s.number >= oldest {
-					sum.add(&s.counts)
+					sum.Add(&s.counts)
 				}
 			}
 			if sum.Events+sum.Errors > 0 {

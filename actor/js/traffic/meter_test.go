@@ -43,6 +43,16 @@ func TestRecentForgetsAndTotalsDoNot(t *testing.T) {
 	})
 }
 
+func TestTakeReturnsEachEventOnce(t *testing.T) {
+	var m Meter
+	m.Count(newProgram("a"), Call, ms, false)
+	checkCalls(t, m.Take(), "[a:0/1]")
+	checkCalls(t, m.Take(), "[]")
+	m.CountLateError(newProgram("a"), Call)
+	checkCalls(t, m.Take(), "[a:1/0]")
+	checkCalls(t, m.Totals(), "[a:1/1]")
+}
+
 func TestRetiredVersionsAreBoundedInNumberAndTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m Meter
