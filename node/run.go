@@ -235,6 +235,7 @@ func (n *Node) serve(ctx context.Context) error {
 	wg.Go(func() { n.engine.Reclaim(ctx) })
 	wg.Go(func() { n.rewinds.Run(driving) })
 	wg.Go(func() { n.workers.Follow(driving) })
+	wg.Go(func() { n.workers.KeepDay(driving, n.engine, component(n.log, "node")) })
 	wg.Go(func() { n.runBackup(driving, d) })
 	<-ctx.Done()
 	n.leave(context.WithoutCancel(ctx), h)

@@ -140,7 +140,9 @@ var Requests = map[string]Right{
 
 	"workers.table":    Code,
 	"workers.file":     Code,
+	"workers.count":    Code,
 	"workers.list":     See,
+	"workers.day":      See,
 	"workers.members":  Change,
 	"workers.put":      Change,
 	"workers.announce": Change,

@@ -90,6 +90,9 @@ func (f *Follower) SetEngine(e Engine) { f.engine = e }
 // Run follows the table until ctx ends. Call it once, in a gateway. A node is given the Follower as
 // node.Config.Workers, and runs it itself.
 func (f *Follower) Run(ctx context.Context, s Sender) {
+	var forwarding sync.WaitGroup
+	defer forwarding.Wait()
+	forwarding.Go(func() { f.forwardDay(ctx, s) })
 	machine, _ := os.Hostname() // it is only for people
 	f.run(ctx, s, gatewayPrefix+fmt.Sprintf("%.6s on %.64s", strings.ToLower(rand.Text()), machine))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/internal/day"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -38,6 +39,7 @@ type Service struct {
 	local    *asker
 	reports  reports
 	needed   needed
+	day      *day.Keeper
 }
 
 // NewService returns the Service of a node. f is nil without --workers. classes are the names of
@@ -46,7 +48,7 @@ func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
 	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Format: plan.Format,
 		Classes: classes, Reserved: append([]string{access.ClassTable, access.ClassFile}, reserved...)}
-	s.local = &asker{sender: s}
+	s.local, s.day = &asker{sender: s}, day.NewKeeper()
 	return s
 }
 
@@ -75,7 +77,7 @@ func (s *Service) Follow(ctx context.Context) {
 func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
 	all := map[string]func(context.Context, []byte) ([]byte, error){}
 	for _, name := range []string{requestTable, requestFile, requestList, requestMembers,
-		requestPut,
+		requestPut, day.RequestCount, day.RequestRead,
 		requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere} {
 		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
 			return s.answer(ctx, name, body)
@@ -92,6 +94,12 @@ func (s *Service) Request(ctx context.Context, _, name string, body []byte) ([]b
 }
 
 func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte, error) {
+	switch name {
+	case day.RequestCount:
+		return nil, s.day.Count(body)
+	case day.RequestRead:
+		return s.day.Read(ctx, s.node, body)
+	}
 	q, err := decode[request](body)
 	if err != nil {
 		return nil, transport.Refuse(transport.CodeOther, "cannot read the request %q", name)

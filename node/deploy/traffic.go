@@ -42,10 +42,8 @@ func ReadTraffic(ctx context.Context, s Sender) (*Traffic, error) {
 
 // Totals returns the events of this process by version, for the metrics. f may be nil.
 func (f *Follower) Totals() []traffic.Row {
-	if f != nil {
-		if e, ok := f.engine.(metered); ok {
-			return e.Traffic().Totals()
-		}
+	if m := f.findMeter(); m != nil {
+		return m.Totals()
 	}
 	return nil
 }

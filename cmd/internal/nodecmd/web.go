@@ -160,7 +160,7 @@ func (p *WebPort) beside(ctx context.Context, servers []string, grace time.Durat
 // end.
 func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Duration) error {
 	var wg sync.WaitGroup
-	defer wg.Wait() // the caller closes the engine, into which the follower loads Workers
+	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	h := lateHandler{given: make(chan struct{}), meter: p.metrics}
@@ -178,12 +178,12 @@ func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Durati
 	p.certificates()                            // opens p.files
 	wg.Go(func() { p.files.Load().Watch(ctx) }) // to take each renewal that the client takes
 	if p.a.Workers != nil && p.events == nil {  // a node follows the deployments itself
-		wg.Go(func() { p.a.Workers.Follower().Run(ctx, cl) })
-		// The requests that end during a stop have records too.
-		relaying, stop := context.WithCancel(context.WithoutCancel(ctx))
-		var relay sync.WaitGroup
-		relay.Go(func() { p.a.Workers.Relay(relaying, cl) })
-		defer relay.Wait()
+		// The requests that end during a stop have records and counts too.
+		sending, stop := context.WithCancel(context.WithoutCancel(ctx))
+		var senders sync.WaitGroup
+		senders.Go(func() { p.a.Workers.Follower().Run(sending, cl) })
+		senders.Go(func() { p.a.Workers.Relay(sending, cl) })
+		defer senders.Wait() // the caller closes the engine, into which the follower loads Workers
 		defer stop()
 	}
 	handler, err := p.Handler(cl)
