@@ -39,7 +39,7 @@ func TestConsoleShowsStoresInBrowser(t *testing.T) {
 	c.answers("", "/", "full")
 	u.Do(chromedp.Navigate("http://" + c.All[0].HTTP + "/ui/"))
 	open := func(class string, texts ...string) {
-		u.click(`[data-page=workers]`)
+		u.openWorker()
 		u.click(fmt.Sprintf(`.stores a[href*=%s]`, class))
 		u.Until(`!document.querySelector(".stores")`)
 		for _, text := range texts {

@@ -186,6 +186,7 @@ func TestPreviewAndDevReachBoundWorkersInBrowser(t *testing.T) {
 
 	u.Do(chromedp.Navigate("http://" + c.All[1].HTTP + "/ui/"))
 	u.click(`[data-page=workers]`)
+	u.click(`.worker-list a[href$=front]`)
 	u.click(`a.edit[href*="` + front + `"]`)
 	u.retype(".source textarea", "add(10)", "add(7)")
 	u.click("#preview")

@@ -96,7 +96,7 @@ func TestEditorOfAClusterInBrowser(t *testing.T) {
 	console := c.All[c.owners()(actor.ID{Class: "Tally", Key: "a"}).Number%3]
 
 	u.Do(chromedp.Navigate("http://" + console.HTTP + "/ui/"))
-	u.click(`[data-page=workers]`)
+	u.openWorker()
 	u.click("a.edit")
 	u.retype(".source textarea", "+ 1", "+ 100")
 	u.click("#preview")
@@ -112,7 +112,7 @@ func TestEditorOfAClusterInBrowser(t *testing.T) {
 	}
 	// sendAll ends a split in favour of a row of the list, and returns to the draft.
 	sendAll := func(row string) {
-		u.click(`[data-page=workers]`)
+		u.openWorker()
 		u.Until(`(confirm = () => true, true)`)
 		u.click(".versions tbody tr:" + row + " button")
 		u.shows("main", "tally runs ")
@@ -140,7 +140,7 @@ func TestEditorOfAClusterInBrowser(t *testing.T) {
 
 	u.Do(chromedp.EmulateViewport(380, 800))
 	u.Picture("NARROW_EDITOR_PICTURE")
-	u.click(`[data-page=workers]`)
+	u.click("#worker")
 	u.shows(".versions", first)
 	u.Until(`document.documentElement.scrollWidth <= 380`)
 	u.Picture("NARROW_WORKERS_PICTURE")
@@ -155,7 +155,7 @@ func TestRolloutIsConfirmedAndJudgedInBrowser(t *testing.T) {
 	c := startCluster(t, dir, 3, false, "slow")
 	first := c.does("deploy", "--json").deployed().Version
 	u.Do(chromedp.EmulateViewport(1366, 800),
-		chromedp.Navigate("http://"+c.All[0].HTTP+"/ui/#/workers"))
+		chromedp.Navigate("http://"+c.All[0].HTTP+"/ui/#/workers/tally"))
 	u.shows(".traffic", "No requests")
 	u.click("a.edit")
 	u.retype(".source textarea", "tally.add()", "tally.add() + typo")
@@ -197,7 +197,7 @@ func TestRolloutIsConfirmedAndJudgedInBrowser(t *testing.T) {
 	c.does("rollback")
 	u.click("#confirm")
 	u.shows(".problems", "somebody has deployed it since")
-	u.click(`[data-page=workers]`)
+	u.openWorker()
 	u.shows(".traffic tr:has(.bad)", "retired")
 }
 
@@ -212,7 +212,7 @@ func TestEditorInBrowser(t *testing.T) {
 	shows, click, retype := tab.shows, tab.click, tab.retype
 	const area = `document.querySelector(".source textarea")`
 	tab.Do(chromedp.EmulateViewport(1366, 800), chromedp.Navigate(d.find(`Console: (\S+)\n`)))
-	click(`[data-page=workers]`)
+	tab.openWorker()
 	click("a.edit")
 
 	retype(".source textarea", "+ 1", "+ ;\t")
@@ -251,7 +251,7 @@ func TestEditorInBrowser(t *testing.T) {
 	retype("#percent", "100", "30")
 	retype("#message", "", "by hundreds")
 	tab.deploy("at 30 %")
-	click(`[data-page=workers]`)
+	tab.openWorker()
 	shows(".versions", "by hundreds")
 	shows(".runs", "at 30 %")
 	tab.Picture("WORKERS_PICTURE")

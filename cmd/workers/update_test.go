@@ -93,13 +93,13 @@ func TestOlderObjectsAndCutWorkAreCountedInBrowser(t *testing.T) {
 		c.does("call", fmt.Sprint("Kiln/", i), "start")
 	}
 	u.Do(chromedp.EmulateViewport(1366, 800), chromedp.Navigate("http://"+c.All[0].HTTP+"/ui/"))
-	u.click(`[data-page=workers]`)
+	u.openWorker()
 	u.shows(".updates", "Updates: deferred for at most 300 s. Sockets: close.")
 
 	u.click("a.edit")
 	u.retype(".source textarea", "return 1", "return 2")
 	u.deploy("at 100 %")
-	u.click(`[data-page=workers]`)
+	u.openWorker()
 	u.shows(".older", "5 objects")
 	u.Picture("OLDER_PICTURE")
 	c.does("deployments").says("On older code: 5 objects")

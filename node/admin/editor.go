@@ -30,6 +30,7 @@ func (a *Admin) editorOperations() []editorOperation {
 	return []editorOperation{
 		{name: "worker-list", right: access.See, answer: withoutBody(e.List)},
 		{name: "worker-traffic", right: access.See, answer: withoutBody(e.Traffic)},
+		{name: "worker-day", right: access.See, answer: inJSON(e.Day)},
 		{name: "worker-files", right: access.Change, answer: inJSON(e.Files)},
 		{name: "worker-patch", right: access.Change, answer: inJSON(e.Patch)},
 		{name: "worker-diff", right: access.Change, answer: inJSON(e.Diff)},

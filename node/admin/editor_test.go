@@ -12,7 +12,8 @@ func TestEditorChecksItsCaller(t *testing.T) {
 	a := &Admin{}
 	for _, o := range a.editorOperations() {
 		served := a.editorOverHTTP(o)
-		forReaders := o.name == "worker-list" || o.name == "worker-traffic"
+		forReaders := o.name == "worker-list" || o.name == "worker-traffic" ||
+			o.name == "worker-day"
 		if served.Changes == forReaders {
 			t.Errorf("%s: Changes is %v", o.name, served.Changes)
 		}

@@ -123,16 +123,23 @@ type Overview struct {
 	// Uncounted are the nodes whose objects DescribeUpdates leaves out, because they or the table's
 	// owner run a version before 0.4.0. Such a node also ignores the Worker's settings.
 	Uncounted []string
+	// OldGateways may run a version before 0.4.0, which keeps no day of counts. If the table's
+	// owner runs one, it names all gateways, and takes the counts of none.
+	OldGateways []string
 
 	progress map[string]ops.WorkerProgress
 }
 
 func newOverview(r *response) *Overview {
 	o := &Overview{Table: cmp.Or(r.Table, new(plan.Table)), Reports: r.Reports,
-		Uncounted: []string{}, progress: cmp.Or(r.Progress, new(progress)).Workers}
+		Uncounted: []string{}, OldGateways: []string{},
+		progress: cmp.Or(r.Progress, new(progress)).Workers}
 	for _, report := range r.Reports {
-		hasObjects := !strings.HasPrefix(report.Process, gatewayPrefix)
-		if hasObjects && !slices.Contains(r.Counted, report.Process) {
+		switch {
+		case slices.Contains(r.Counted, report.Process):
+		case strings.HasPrefix(report.Process, gatewayPrefix):
+			o.OldGateways = append(o.OldGateways, report.Process)
+		default:
 			o.Uncounted = append(o.Uncounted, report.Process)
 		}
 	}

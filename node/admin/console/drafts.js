@@ -72,9 +72,12 @@ export const splitText = s => s.next ?
   `${s.next} at ${s.percent} %, ${s.stable} at ${100 - s.percent} %` :
   s.stable ? `${s.stable} at 100 %` : 'nothing'
 
+/** @param {string} worker */
+export const workerLink = worker => `#/workers/${encodeURIComponent(worker)}`
+
 /** @type {(worker: string, version: string) => string} */
 export const editorLink = (worker, version) =>
-  `#/workers/${encodeURIComponent(worker)}/${encodeURIComponent(version)}`
+  `${workerLink(worker)}/${encodeURIComponent(version)}`
 
 /** How long a request that bundles or deploys may take, in milliseconds: see admin.editorTime. */
 export const buildTime = 130_000

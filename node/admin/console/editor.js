@@ -2,7 +2,7 @@
 import {ask} from './api.js'
 import {codeArea} from './code.js'
 import {clip, clock, h, note, pause, plural, tell, text, visible} from './dom.js'
-import {buildTime, draftKey, editorLink, loadDraft, sameSplit, saveDraft, splitText}
+import {buildTime, draftKey, editorLink, loadDraft, sameSplit, saveDraft, splitText, workerLink}
   from './drafts.js'
 import {fileList} from './files.js'
 import {previewPanel} from './preview.js'
@@ -29,8 +29,9 @@ let news = ''
 export function editor(worker, version, file, signal) {
   const said = note()
   const element = h('div', {class: 'page editor'},
-    h('h1', {}, h('a', {href: '#/workers'}, 'Workers'), ' / ', text(worker, ''), ' / ',
-      text(version)), said)
+    h('h1', {}, h('a', {href: '#/workers'}, 'Workers'), ' / ',
+      h('a', {id: 'worker', href: workerLink(worker)}, text(worker, '')), ' / ', text(version)),
+    said)
   tell(said, 'Loading…')
   ask('worker-files', {worker, version}, signal).then(project => {
     said.replaceWith(...workbench(worker, version, project, file, signal))
@@ -201,7 +202,7 @@ function workbench(worker, version, project, wanted, signal) {
       all.push(h('p', {}, `This is not the newest code: ${worker} runs ${runs}.`))
     } else if (project.split.next) {
       all.push(h('p', {}, 'A gradual rollout is in progress. ',
-        h('a', {href: '#/workers'}, 'Compare the errors and latency of its versions.')))
+        h('a', {href: workerLink(worker)}, 'Compare the errors and latency of its versions.')))
     }
     if (project.edited.length) {
       all.push(h('p', {}, `This version has changes to ${plural(project.edited.length, 'file')} ` +

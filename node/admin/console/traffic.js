@@ -10,16 +10,21 @@ import {shareOf} from './drafts.js'
 
 /** @type {Record<string, string>} */
 const kindNames = {request: 'Requests', call: 'Calls of objects', alarm: 'Alarms',
-  socket: 'WebSocket events', constructor: 'Constructors'}
+  socket: 'WebSocket events', constructor: 'Constructors', scheduled: 'Cron runs',
+  queue: 'Batches of queues'}
 
 /** @param {number} n */
-const round = n => Number(n.toPrecision(2))
+export const round = n => Number(n.toPrecision(2))
 
 /** @param {number} ms */
-const formatTime = ms => ms < 1000 ? `${round(ms)} ms` : `${round(ms / 1000)} s`
+export const formatTime = ms => ms < 1000 ? `${round(ms)} ms` : `${round(ms / 1000)} s`
 
 /** @param {number | null} ms null: above the highest bucket */
-const formatBound = ms => ms === null ? '> 30 s' : '≤ ' + formatTime(ms)
+export const formatBound = ms => ms === null ? '> 30 s' : '≤ ' + formatTime(ms)
+
+/** Writes a number as 1.23M. */
+export const formatCount =
+  new Intl.NumberFormat('en', {notation: 'compact', maximumSignificantDigits: 3}).format
 
 /** @param {Row | undefined} r */
 function figureCells(r) {

@@ -39,6 +39,8 @@ type Listing struct {
 	Workers   []Worker  `json:"workers"`
 	Processes []Process `json:"processes"`
 	Uncounted []string  `json:"uncounted"` // see deploy.Overview
+
+	OldGateways []string `json:"old_gateways"` // see deploy.Overview
 }
 
 // Worker is a deployed project.
@@ -50,6 +52,7 @@ type Worker struct {
 	Split    plan.Split `json:"split"`
 	Versions []Version  `json:"versions"` // the newest is first
 	Stores   []Store    `json:"stores"`
+	History  []Change   `json:"history"` // the newest is first
 	deploy.Updates
 }
 
@@ -59,6 +62,14 @@ type Version struct {
 	By      string `json:"by"`
 	At      int64  `json:"at"` // Unix milliseconds
 	Message string `json:"message"`
+}
+
+// Change is a deployment in a Worker's history.
+type Change struct {
+	Kind  plan.Kind  `json:"kind"`
+	At    int64      `json:"at"` // Unix milliseconds
+	By    string     `json:"by"`
+	Split plan.Split `json:"split"`
 }
 
 // Process is a node or gateway that follows the table.
@@ -75,14 +86,17 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 		return nil, err
 	}
 	t := o.Table
-	l := &Listing{t.Head.Number, []Worker{}, []Process{}, o.Uncounted}
+	l := &Listing{t.Head.Number, []Worker{}, []Process{}, o.Uncounted, o.OldGateways}
 	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {
 		w := t.Workers[name]
 		shown := Worker{name, append([]string{}, w.Hosts...), w.Private,
 			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, []Version{},
-			listStores(w), o.DescribeUpdates(name)}
+			listStores(w), []Change{}, o.DescribeUpdates(name)}
 		for _, v := range slices.Backward(w.Versions) {
 			shown.Versions = append(shown.Versions, Version{v.ID, v.By, v.At, v.Message})
+		}
+		for _, d := range slices.Backward(w.History) {
+			shown.History = append(shown.History, Change{d.Kind, d.At, d.By, d.Split})
 		}
 		l.Workers = append(l.Workers, shown)
 	}

@@ -16,9 +16,14 @@ type Traffic struct {
 
 // TrafficRow has the events of one kind that one version has handled.
 type TrafficRow struct {
-	Worker   string  `json:"worker"`
-	Version  string  `json:"version"`
-	Kind     string  `json:"kind"`
+	Worker  string `json:"worker"`
+	Version string `json:"version"`
+	Kind    string `json:"kind"`
+	Figures
+}
+
+// Figures describe some events.
+type Figures struct {
 	Requests uint64  `json:"requests"`
 	Errors   uint64  `json:"errors"`
 	Mean     float64 `json:"mean_ms"`
@@ -35,13 +40,15 @@ func (e *Editor) Traffic(ctx context.Context) (*Traffic, error) {
 	}
 	t := &Traffic{[]TrafficRow{}, append([]string{}, sum.Uncounted...)}
 	for _, r := range sum.Rows {
-		c := &r.Counts
-		// A stream can fail after its request has left the window.
-		requests := max(c.Events, c.Errors)
-		t.Rows = append(t.Rows, TrafficRow{r.Worker, r.Version, r.Kind, requests, c.Errors,
-			1000 * c.Seconds / float64(max(c.Events, 1)), quantileMs(c, .5), quantileMs(c, .99)})
+		t.Rows = append(t.Rows, TrafficRow{r.Worker, r.Version, r.Kind, newFigures(&r.Counts)})
 	}
 	return t, nil
+}
+
+func newFigures(c *traffic.Counts) Figures {
+	// A stream can fail after its request has left the window.
+	return Figures{max(c.Events, c.Errors), c.Errors, 1000 * c.Seconds / float64(max(c.Events, 1)),
+		quantileMs(c, .5), quantileMs(c, .99)}
 }
 
 func quantileMs(c *traffic.Counts, q float64) *float64 {

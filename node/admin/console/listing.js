@@ -1,0 +1,75 @@
+// What the operations "worker-list" and "worker-day" return, and how to show their parts.
+import {h} from './dom.js'
+import {cluster} from './health.js'
+
+/** @typedef {import('./drafts.js').Split} Split */
+/** @typedef {{id: string, by: string, at: number, message: string}} Version */
+/** @typedef {{kind: string, at: number, by: string, split: Split}} Change */
+/**
+ * @typedef {{name: string, hosts: string[], private: boolean, secrets: string[], split: Split,
+ *   versions: Version[], history: Change[], stores: import('./stores.js').Store[]} &
+ *   import('./updates.js').Updates} Worker
+ */
+/** @typedef {{name: string, number: number, runs: Record<string, Split>}} Process */
+/**
+ * @typedef {{number: number, workers: Worker[], processes: Process[], uncounted: string[],
+ *   old_gateways: string[]}} Listing
+ */
+
+/**
+ * @typedef {{requests: number, errors: number, mean_ms: number, p50_ms: number | null,
+ *   p99_ms: number | null}} Figures
+ */
+/** @typedef {{total: Figures, steps: (Figures & {at: number})[]}} Series */
+/** @typedef {{worker: string, requests: Series, others: Series}} WorkerDay */
+/** @typedef {{from: number, step_ms: number, workers: WorkerDay[], silent: string[]}} Day */
+
+export const dayTime = 24 * 3600_000
+
+/** @type {Series} */
+const empty = {total: {requests: 0, errors: 0, mean_ms: 0, p50_ms: 0, p99_ms: 0}, steps: []}
+
+/** @type {(day: Day, worker: string) => WorkerDay} */
+export const findDay = (day, worker) =>
+  day.workers.find(w => w.worker === worker) ?? {worker, requests: empty, others: empty}
+
+/**
+ * fillSteps returns the figures of each step of the day, or undefined for one without events.
+ * @type {(day: Day, series: Series) => (Figures | undefined)[]}
+ */
+export function fillSteps({from, step_ms: step}, series) {
+  const found = new Map(series.steps.map(s => [s.at, s]))
+  return Array.from({length: dayTime / step}, (_, i) => found.get(from + i * step))
+}
+
+/** @param {Worker} w */
+export const hostsText = w => w.hosts.join(', ') || (w.private ? 'none' : 'all others')
+
+/** @param {string[]} names */
+export const headings = names =>
+  h('thead', {}, h('tr', {}, names.map(n => h('th', {scope: 'col'}, n))))
+
+/** @param {string} id of a node, or the name of a gateway */
+export function addressOf(id) {
+  /** @type {{id: string, addr: string}[]} */
+  const nodes = /** @type {any} */ (cluster.status)?.nodes ?? []
+  return nodes.find(n => n.id === id)?.addr ?? id
+}
+
+/** @param {string[]} ids of nodes, or names of gateways */
+const nameSome = ids => ids.slice(0, 3).map(addressOf).join(', ') +
+  (ids.length > 3 ? ` and ${ids.length - 3} more` : '')
+
+/** @type {(what: string, silent: string[]) => string} */
+export const silenceText = (what, silent) => silent.length ?
+  `The ${what} of ${nameSome(silent)} are missing: no response, or a version before 0.4.0. ` : ''
+
+/**
+ * gapsText says whose events the day lacks, or returns ''.
+ * @type {(day: Day | undefined, listing: Listing | undefined) => string}
+ */
+export function gapsText(day, listing) {
+  const old = listing?.old_gateways ?? []
+  return silenceText('counts', day?.silent ?? []) + (old.length ?
+    `The counts leave out ${nameSome(old)}. Update all nodes and gateways to 0.4.0 or later.` : '')
+}

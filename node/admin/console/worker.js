@@ -1,0 +1,127 @@
+// The page of one Worker: its last day, its errors, its versions, and what each process runs.
+import {ask} from './api.js'
+import {DayCharts} from './day.js'
+import {date, h, note, tell, text, visible} from './dom.js'
+import {buildTime, draftsOf, editorLink, shareOf, splitText} from './drafts.js'
+import {errorsOf} from './errors.js'
+import {addressOf, gapsText, headings, hostsText} from './listing.js'
+import {redraw, repeat, say} from './live.js'
+import {drawStores} from './stores.js'
+import {trafficTable} from './traffic.js'
+import {drawUpdates} from './updates.js'
+
+/** @typedef {import('./listing.js').Worker} Worker */
+/** @typedef {import('./listing.js').Version} Version */
+/** @typedef {import('./listing.js').Listing} Listing */
+
+/** @type {(w: Worker, sendAll: (w: Worker, v: Version) => void) => HTMLElement} */
+function versionsTable(w, sendAll) {
+  const {stable, next} = w.split, drafts = draftsOf(w.name)
+  return h('table', {class: 'versions'},
+    headings(['Version', 'Share', 'Deployed', 'By', 'Message', '']),
+    h('tbody', {}, w.versions.map(v => {
+      const share = shareOf(w.split, v.id)
+      return h('tr', {},
+        h('td', {}, h('a', {class: 'code', href: editorLink(w.name, v.id)}, v.id),
+          drafts.includes(v.id) && h('small', {class: 'system'}, ' with your changes')),
+        h('td', {}, share !== null &&
+          [h('meter', {max: 100, value: share, 'aria-hidden': 'true'}), ` ${share} %`]),
+        h('td', {}, date(v.at)), h('td', {}, text(v.by, '')), h('td', {}, text(v.message, '')),
+        h('td', {}, (next || v.id !== stable) && h('button', {class: 'quiet',
+          'aria-label': `Send all here: version ${v.id}`, onclick: () => sendAll(w, v)},
+        'Send all here')))
+    })))
+}
+
+/** @type {(name: string, versions: Version[]) => HTMLElement[]} */
+const orphanedDrafts = (name, versions) => draftsOf(name)
+  .filter(id => !versions.some(v => v.id === id)).map(id => h('p', {},
+    h('a', {href: editorLink(name, id)}, `Your changes to ${id}, which is no longer kept`)))
+
+/** @type {(name: string, listing: Listing) => HTMLElement} */
+const runsTable = (name, {processes, number}) => h('table', {class: 'runs'},
+  headings(['Node or gateway', 'Runs']),
+  h('tbody', {}, processes.map(p => h('tr', {}, h('td', {}, text(addressOf(p.name), '')),
+    h('td', {}, Object.hasOwn(p.runs, name) ? splitText(p.runs[name]) : 'not known',
+      p.number < number && h('small', {class: 'system'}, ' not the newest deployment'))))))
+
+/**
+ * @param {string} name
+ * @param {string} search what the errors must contain
+ * @param {AbortSignal} signal
+ */
+export function workerPage(name, search, signal) {
+  const trouble = note(), dayTrouble = note(), gaps = note(), said = note()
+  const [edit, about, versions, stores, runs] = Array.from({length: 5}, () => h('div', {}))
+  const updates = h('div', {class: 'updates'}), traffic = h('div', {class: 'traffic'})
+  const deployed = h('div', {hidden: true}, h('h2', {}, 'Versions'), updates, traffic, said,
+    versions, stores, h('h2', {}, 'Nodes and gateways'), runs)
+  const charts = new DayCharts(name)
+  gaps.classList.add('system')
+  /** @type {Listing | undefined} */
+  let listing
+
+  /** @type {(w: Worker, v: Version) => Promise<void>} */
+  async function sendAll(w, v) {
+    if (!confirm(`Send all objects and requests of ${w.name} to version ${v.id}?`)) return
+    tell(said, 'Switching…')
+    try {
+      const done = await ask('worker-rollback', {worker: w.name, version: v.id, over: w.split},
+        undefined, buildTime)
+      tell(said, [`${w.name} runs ${splitText(done.split)}`, ...done.warnings].join('; ') + '.')
+      await refresh()
+    } catch (e) {
+      tell(said, visible(/** @type {Error} */ (e).message), true)
+    }
+  }
+
+  /** @type {(w: Worker, found: Listing) => void} */
+  function draw(w, found) {
+    const current = w.split.next || w.split.stable
+    redraw(edit, current, () =>
+      current && h('a', {class: 'edit', href: editorLink(name, current)}, 'Edit the code'))
+    redraw(about, [hostsText(w), w.secrets], () => [
+      h('p', {class: 'dim'}, 'Hosts: ', text(hostsText(w), '')),
+      h('p', {class: 'dim'}, 'Secrets: ', text(w.secrets.join(', ') || 'none', ''))])
+    redraw(updates, [w, found.uncounted], () => drawUpdates(w, found.uncounted))
+    redraw(versions, [w.split, w.versions],
+      () => [versionsTable(w, sendAll), orphanedDrafts(name, w.versions)])
+    redraw(stores, w.stores, () => w.stores.length && [h('h2', {}, 'Stores'), drawStores(w.stores)])
+    redraw(runs, [found.number, found.processes, found.processes.map(p => addressOf(p.name))],
+      () => runsTable(name, found))
+  }
+
+  async function refresh() {
+    // Both are drawn at once, or the buttons would move. A rollback must work without the counts.
+    /** @type {[Listing, import('./traffic.js').Traffic | Error]} */
+    const [found, recent] = await Promise.all([ask('worker-list', {}, signal),
+      ask('worker-traffic', {}, signal).catch(e => e)])
+    const w = found.workers.find(w => w.name === name)
+    listing = found
+    say(gaps, gapsText(charts.day, listing))
+    charts.mark(w?.history ?? [])
+    deployed.hidden = !w
+    if (!w) {
+      redraw(edit, null, () => null)
+      redraw(about, null, () => [h('p', {class: 'system'}, 'No Worker of this name is deployed.'),
+        orphanedDrafts(name, [])])
+      return
+    }
+    draw(w, found)
+    if (recent instanceof Error) throw recent
+    redraw(traffic, [w.split, recent], () => trafficTable(name, w.split, recent))
+  }
+
+  repeat(2000, signal, trouble, refresh)
+  repeat(5000, signal, dayTrouble, async () => {
+    charts.show(await ask('worker-day', {worker: name}, signal))
+    say(gaps, gapsText(charts.day, listing))
+  })
+  about.className = 'about'
+  return h('div', {class: 'page workers'},
+    h('div', {class: 'head'},
+      h('h1', {}, h('a', {href: '#/workers'}, 'Workers'), ' / ', text(name, '')), edit),
+    trouble, about,
+    h('section', {}, charts.element, dayTrouble, gaps),
+    errorsOf(name, search, signal), deployed)
+}
