@@ -43,7 +43,11 @@ export function fillSteps({from, step_ms: step}, series) {
 }
 
 /** @param {Worker} w */
-export const hostsText = w => w.hosts.join(', ') || (w.private ? 'none' : 'all others')
+export function hostsText(w) {
+  const named = w.hosts.filter(host => host !== '*')
+  const getsOthers = w.hosts.length ? w.hosts.includes('*') : !w.private
+  return [...named, ...getsOthers ? ['all others'] : []].join(', ') || 'none'
+}
 
 /** @param {string[]} names */
 export const headings = names =>

@@ -70,7 +70,7 @@ func (d *busyDay) list() object {
 				change("put-secret", -1000*i-1, good)}[min(i, 3):]}
 		switch name {
 		case "a-shop":
-			w["hosts"] = []string{"shop.test", "www.shop.test"}
+			w["hosts"] = []string{"*", "www.shop.test/*"}
 		case "billing":
 			w["split"] = bad
 		case longName:
@@ -181,7 +181,7 @@ func openBusyDay(t *testing.T, width int64) (browser, *busyDay) {
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	b.do(chromedp.EmulateViewport(width, 1000), chromedp.Navigate(s.URL+"/ui/#/workers"))
-	b.await(".worker-list tbody tr", "a-shop", "100 ms")
+	b.await(".worker-list tbody tr", "a-shop", "www.shop.test/*, all others", "100 ms")
 	return b, d
 }
 
