@@ -16,10 +16,12 @@ import (
 // Limits of one HTTP/2 connection.
 const (
 	maxStreams = 250
-	// A body that its handler does not read yet holds streamWindow. So several such uploads leave
-	// room for the other requests of their connection.
+	// A body that its handler does not read yet holds streamWindow of its connection's window. That
+	// has room for all streams, or uploads that wait for their turn would stop the one that has it.
+	// The documentation of net/http names 4 MiB as the most, but its code takes more:
+	// TestUploadsMayBeReadInTurn fails if that changes.
 	streamWindow = 256 << 10
-	connWindow   = 3 << 20
+	connWindow   = maxStreams * streamWindow
 	maxFrame     = 64 << 10
 )
 

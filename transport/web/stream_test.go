@@ -29,11 +29,12 @@ type streamWorld struct {
 	rate    atomic.Int64 // of the client's link in bytes a second; 0: unlimited
 	dials   atomic.Int32
 	running atomic.Int32 // handlers
+	turn    chan struct{}
 }
 
 func inStreamWorld(t *testing.T, places int, f func(w *streamWorld)) {
 	synctest.Test(t, func(t *testing.T) {
-		w, network := &streamWorld{t: t}, inmem.New(1)
+		w, network := &streamWorld{t: t, turn: make(chan struct{}, 1)}, inmem.New(1)
 		server, visitor := mustHave(network.Host("10.1.0.1")), mustHave(network.Host("10.1.0.2"))
 		ctx, stop := context.WithCancel(t.Context())
 		ln, ended := mustHave(server.Listen("10.1.0.1:443")), make(chan error, 1)
@@ -98,6 +99,11 @@ func (w *streamWorld) handle(to http.ResponseWriter, r *http.Request) {
 	case "/quiet":
 		_ = http.NewResponseController(to).Flush()
 		<-r.Context().Done()
+	case "/queue":
+		w.turn <- struct{}{}
+		defer func() { <-w.turn }()
+		time.Sleep(time.Second)
+		fallthrough
 	case "/take":
 		if _, err := io.Copy(io.Discard, r.Body); errors.Is(err, os.ErrDeadlineExceeded) {
 			to.WriteHeader(http.StatusRequestTimeout)
@@ -183,6 +189,18 @@ func TestStreamsMayShareASlowLink(t *testing.T) {
 		w.rate.Store(0)
 		all.Go(func() { w.wantStatus("/take", pausing(200, 8<<10, time.Second), http.StatusOK) })
 		w.wantStatus("/take", pausing(1, 1, 3*time.Minute), http.StatusOK) // waits for its turn
+		all.Wait()
+	})
+}
+
+// The bodies that wait must leave room in the connection's window for the one that is read.
+func TestUploadsMayBeReadInTurn(t *testing.T) {
+	inStreamWorld(t, maxConns, func(w *streamWorld) {
+		var all sync.WaitGroup
+		body := make([]byte, 2*streamWindow)
+		for range 30 {
+			all.Go(func() { w.wantStatus("/queue", bytes.NewReader(body), http.StatusOK) })
+		}
 		all.Wait()
 	})
 }
