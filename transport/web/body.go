@@ -86,7 +86,7 @@ func (h *handler) readBody(w http.ResponseWriter, r *http.Request) (body []byte,
 			return body, true
 		case err != nil:
 			h.budget.free(cap(body))
-			unread(w, err)
+			unread(w, r, err)
 			return nil, false
 		case len(body) == cap(body):
 			if !h.budget.reserve(cap(body)) {
@@ -106,9 +106,17 @@ func full() *actor.Error {
 	return e
 }
 
+// closeAfter keeps the rest of a body from being taken for the next request. HTTP/2 needs no such
+// care, and there net/http would close the connection that the client's other requests share.
+func closeAfter(w http.ResponseWriter, r *http.Request) {
+	if r.ProtoMajor == 1 {
+		w.Header().Set("Connection", "close")
+	}
+}
+
 // unread responds to a request whose body could not be read completely.
-func unread(w http.ResponseWriter, err error) {
-	w.Header().Set("Connection", "close")
+func unread(w http.ResponseWriter, r *http.Request, err error) {
+	closeAfter(w, r)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		writeProblem(w, http.StatusRequestTimeout,
 			refusal(actor.CodeDeadline, "the request body arrived too slowly"))
@@ -121,12 +129,13 @@ func unread(w http.ResponseWriter, err error) {
 func tooLarge(w http.ResponseWriter, r *http.Request) {
 	rc := http.NewResponseController(w)
 	_ = rc.EnableFullDuplex() // otherwise net/http drains or closes the body before it responds
-	w.Header().Set("Connection", "close")
+	closeAfter(w, r)
 	writeProblem(w, http.StatusRequestEntityTooLarge,
 		refusal(actor.CodeBadArgument, "the body is too large: an argument has %d MiB at most",
 			maxBody>>20))
-	// A client that sent Expect waits for 100 Continue, so there is no body to drain.
-	if rc.Flush() != nil || r.Header.Get("Expect") != "" {
+	// A client that sent Expect waits for 100 Continue, so there is no body to drain. In HTTP/2
+	// a client stops sending, and waits for the handler's end.
+	if rc.Flush() != nil || r.Header.Get("Expect") != "" || r.ProtoMajor == 2 {
 		return
 	}
 	_, _ = io.CopyN(io.Discard, r.Body, maxDrained)

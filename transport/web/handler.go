@@ -116,11 +116,13 @@ func (h *handler) route(w http.ResponseWriter, r *http.Request) {
 	if isPage { // its calls are a visitor's: see gate.admit
 		r = r.WithContext(handshake.WithPort(actor.WithCaller(r.Context(), Caller(r)), h.port))
 	}
-	if _, paced := r.Body.(*streamBody); r.ContentLength != 0 && !paced {
-		copied := steady(w, r)
+	if r.ContentLength != 0 {
+		if _, paced := r.Body.(*streamBody); !paced {
+			r = steady(w, r)
+		}
+		copied := r
 		// net/http removes a form's temporary files only if the original request has the form.
 		defer func() { original.MultipartForm = copied.MultipartForm }()
-		r = copied
 	}
 	if isPage {
 		h.Pages.ServeHTTP(w, r)
