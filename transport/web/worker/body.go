@@ -52,7 +52,7 @@ func (h *handler) openBody(w http.ResponseWriter, r *http.Request,
 	}
 	if err != nil {
 		u = newUpload(w, r)
-		refuse(w, err)
+		refuse(w, r, err)
 		if err == errTooLarge {
 			u.finish()
 		}
@@ -61,7 +61,7 @@ func (h *handler) openBody(w http.ResponseWriter, r *http.Request,
 }
 
 // refuse answers a request whose body has failed, and returns the status.
-func refuse(w http.ResponseWriter, err error) int {
+func refuse(w http.ResponseWriter, r *http.Request, err error) int {
 	status, detail := http.StatusBadRequest, ""
 	if err == errTooLarge {
 		status, detail = http.StatusRequestEntityTooLarge, ": "+err.Error()
@@ -69,7 +69,9 @@ func refuse(w http.ResponseWriter, err error) int {
 		status = http.StatusRequestTimeout
 	}
 	text := http.StatusText(status) + detail
-	w.Header().Set("Connection", "close")
+	if r.ProtoMajor == 1 { // in HTTP/2, the client's other requests share the connection
+		w.Header().Set("Connection", "close")
+	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Content-Length", strconv.Itoa(len(text)))
 	w.WriteHeader(status)
@@ -148,14 +150,22 @@ func (u *upload) failure() error {
 }
 
 // prepareResponse must be called before the header of a response is written.
-func (u *upload) prepareResponse(h http.Header, streams bool) {
-	if streams && !u.asked.Load() {
-		_, _ = u.Read(nil) // sends 100 Continue, which cannot follow the header
+func (u *upload) prepareResponse(w http.ResponseWriter, streams bool) {
+	switch { // 100 Continue cannot follow the header
+	case streams && !u.asked.Load():
+		_, _ = u.Read(nil) // sends it
+	case streams && u.isOpenStream() && u.read.Load() == 0:
+		w.WriteHeader(http.StatusContinue) // net/http hides whether the client waits for it
 	}
 	// If the rest of the body never comes in time, it must not be taken for the next request.
 	if u.end.Load() == nil && u.r.ProtoMajor == 1 {
-		h.Set("Connection", "close")
+		w.Header().Set("Connection", "close")
 	}
+}
+
+// isOpenStream reports whether the body comes in HTTP/2, and has not ended. u may be nil.
+func (u *upload) isOpenStream() bool {
+	return u != nil && u.r.ProtoMajor == 2 && u.end.Load() == nil
 }
 
 // finish sends the response, and then waits for the rest of the request.

@@ -94,12 +94,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			u.awaitDrain() // the socket takes the connection
 		} else {
 			defer u.finish()
-			u.prepareResponse(w.Header(), err == nil && resp.Stream != nil)
+			u.prepareResponse(w, err == nil && resp.Stream != nil)
 			if failure := u.failure(); failure != nil { // whatever the Worker has made of that
 				if err == nil && resp.Stream != nil {
 					resp.Stream.Close()
 				}
-				t.end(r.Context(), refuse(w, failure), nil)
+				t.end(r.Context(), refuse(w, r, failure), nil)
 				return
 			}
 		}
@@ -114,7 +114,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		upgrade(w, r, resp)
 		return
 	}
-	if err := h.respond(w, r, resp); err != nil {
+	if err := h.respond(w, r, resp, u); err != nil {
 		if r.Context().Err() == nil {
 			slog.New(t).ErrorContext(r.Context(), "the response has ended early: "+err.Error())
 			t.countBrokenStream(resp.Status)

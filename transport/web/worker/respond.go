@@ -11,7 +11,9 @@ import (
 )
 
 // respond sends a response, and closes its stream. The error is that of a stream which has failed.
-func (h *handler) respond(w http.ResponseWriter, r *http.Request, resp *js.Response) error {
+// u is nil unless the body of the request streams.
+func (h *handler) respond(w http.ResponseWriter, r *http.Request, resp *js.Response,
+	u *upload) error {
 	if resp.Stream != nil {
 		defer resp.Stream.Close()
 	}
@@ -22,6 +24,11 @@ func (h *handler) respond(w http.ResponseWriter, r *http.Request, resp *js.Respo
 		resp.Body, c = zipWhole(resp.Body), unchanged
 	}
 	setLength(header, r.Method, resp, c)
+	// After a success a client goes on sending. curl 7 stops reading when it has the declared
+	// length, so it would never learn that it may send more.
+	if resp.Status < http.StatusMultipleChoices && u.isOpenStream() {
+		header.Del("Content-Length")
+	}
 	w.WriteHeader(resp.Status)
 	switch {
 	case r.Method == http.MethodHead || !hasBody(resp):
