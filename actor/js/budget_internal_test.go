@@ -20,7 +20,7 @@ func (largeFiles) File(context.Context, string) ([]byte, error) { return make([]
 
 func TestAssetsAreChargedWhileReadersKeepThem(t *testing.T) {
 	slowtest.Only(t)
-	cache := newAssetCache(largeFiles{}, newSmallBudget())
+	cache := newAssetReader(largeFiles{}, newSmallBudget()).cache
 	var kept [][]byte
 	for i := range 9 {
 		content, err := cache.Get(t.Context(), strconv.Itoa(i))

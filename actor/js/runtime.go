@@ -107,7 +107,7 @@ func New(cfg Config) *Runtime {
 	// A lower limit does not make the module smaller, so it must not bring more copies.
 	cfg.Isolates = cmp.Or(cfg.Isolates,
 		place.ChooseWidth(runtime.GOMAXPROCS(0), b.Limit(), max(cfg.Memory, DefaultMemory)))
-	files := newAssetCache(cfg.Source, b)
+	files := newAssetReader(cfg.Source, b).cache
 	rt := &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow, b), files: files,
 		budget: b, born: time.Now(), suspects: newSuspects(),
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}

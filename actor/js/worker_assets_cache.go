@@ -27,14 +27,16 @@ type assetReader struct {
 	account *budget.Account // a cleanup keeps it alive, and must not keep the cache
 	reads   chan struct{}
 
-	compressors chan struct{}
+	smallCompressors, largeCompressors chan struct{}
 }
 
-func newAssetCache(source program.Source, b *budget.Budget) *assets.Cache {
+func newAssetReader(source program.Source, b *budget.Budget) *assetReader {
 	r := &assetReader{source: source, account: new(b.Account(budget.Assets)),
-		reads: make(chan struct{}, assetReads), compressors: make(chan struct{}, assetCompressors)}
+		reads:            make(chan struct{}, assetReads),
+		smallCompressors: make(chan struct{}, assetCompressors),
+		largeCompressors: make(chan struct{}, assetCompressors)}
 	r.cache = assets.NewCache(min(assetBytes, b.Limit()/8), r.readFile)
-	return r.cache
+	return r
 }
 
 // readFile takes the hash of a file, or that with a coding for its compressed copy.

@@ -14,7 +14,10 @@ import (
 const (
 	assetBrotliLevel = 5
 	assetGzipLevel   = 7
-	assetCompressors = 2 // at once; each takes a CPU and up to 30 MiB
+	// So many run at once for large files, and as many for the others, or a page would wait for
+	// downloads that take seconds each. One takes a CPU and up to 30 MiB.
+	assetCompressors = 2
+	largeAsset       = 1 << 20
 )
 
 // servedAsset is the whole content of a file that a response has.
@@ -25,13 +28,19 @@ type servedAsset struct {
 
 // CompressAsset returns the body of resp in the coding "br" or "gzip", if that body is a static
 // asset. The result stays in the cache of assets. Do not change it.
+//
+// It returns the plain body if time or memory is short, or if ctx ends. The caller must send that:
+// if each request compressed the file by itself then, a crowd would escape all bounds.
 func (rt *Runtime) CompressAsset(ctx context.Context, resp *Response,
 	coding string) ([]byte, bool) {
 	if resp.asset == "" {
 		return nil, false
 	}
 	body, err := rt.files.Get(ctx, resp.asset+codingMark+coding)
-	return body, err == nil // the caller still has the plain file
+	if err != nil {
+		return resp.Body, true
+	}
+	return body, true
 }
 
 // codingMark separates a hash from a coding in a key of the cache.
@@ -42,9 +51,10 @@ func (r *assetReader) compressFile(ctx context.Context, hash, coding string) ([]
 	if err != nil {
 		return nil, err
 	}
+	slots := r.findCompressors(len(plain))
 	select {
-	case r.compressors <- struct{}{}:
-		defer func() { <-r.compressors }()
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -58,6 +68,13 @@ func (r *assetReader) compressFile(ctx context.Context, hash, coding string) ([]
 	_, _ = z.Write(plain) // a Buffer does not fail
 	_ = z.Close()
 	return bytes.Clone(out.Bytes()), nil // without the spare capacity, which is not charged
+}
+
+func (r *assetReader) findCompressors(size int) chan struct{} {
+	if size > largeAsset {
+		return r.largeCompressors
+	}
+	return r.smallCompressors
 }
 
 // recognizeAsset notes in resp if body is the asset that the Worker has fetched last. Frameworks

@@ -82,7 +82,8 @@ func (h *handler) negotiate(header http.Header, r *http.Request, resp *js.Respon
 	return zipped
 }
 
-// swapAsset reports whether it has replaced the body by a compressed copy that the runtime keeps.
+// swapAsset reports whether the body is an asset. If so, it replaces it by the compressed copy that
+// the runtime keeps, if there is one.
 func (h *handler) swapAsset(header http.Header, r *http.Request, resp *js.Response) bool {
 	best := coding.Choose(r.Header["Accept-Encoding"], coding.Brotli, coding.Gzip)
 	if best == "" {

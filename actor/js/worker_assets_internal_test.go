@@ -1,0 +1,44 @@
+package js
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+type assetSource struct {
+	program.Source
+	files map[string][]byte
+}
+
+func (s assetSource) File(_ context.Context, hash string) ([]byte, error) {
+	return bytes.Clone(s.files[hash]), nil
+}
+
+func TestSmallAssetsDoNotWaitForLargeOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newAssetReader(assetSource{files: map[string][]byte{"small": make([]byte, 9000),
+			"large": make([]byte, 2<<20)}}, budget.New(1<<30, slog.New(slog.DiscardHandler)))
+		slots := r.findCompressors(25 << 20)
+		for range cap(slots) {
+			slots <- struct{}{}
+		}
+		rt := &Runtime{files: r.cache}
+		compress := func(hash string) (plain, sent []byte) {
+			plain, _ = r.cache.Get(t.Context(), hash)
+			sent, _ = rt.CompressAsset(t.Context(), &Response{Body: plain, asset: hash}, "br")
+			return plain, sent
+		}
+		if plain, sent := compress("small"); len(sent) == 0 || len(sent) >= len(plain) {
+			t.Errorf("the small file has %d bytes", len(sent))
+		}
+		if plain, sent := compress("large"); len(sent) != len(plain) {
+			t.Errorf("without a compressor, the large file has %d bytes", len(sent))
+		}
+	})
+}
