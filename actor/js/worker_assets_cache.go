@@ -24,6 +24,7 @@ const (
 type assetReader struct {
 	source  program.Source
 	cache   *assets.Cache
+	size    int             // of the cache
 	account *budget.Account // a cleanup keeps it alive, and must not keep the cache
 	reads   chan struct{}
 
@@ -35,7 +36,8 @@ func newAssetReader(source program.Source, b *budget.Budget) *assetReader {
 		reads:            make(chan struct{}, assetReads),
 		smallCompressors: make(chan struct{}, assetCompressors),
 		largeCompressors: make(chan struct{}, assetCompressors)}
-	r.cache = assets.NewCache(min(assetBytes, b.Limit()/8), r.readFile)
+	r.size = min(assetBytes, b.Limit()/8)
+	r.cache = assets.NewCache(r.size, r.readFile)
 	return r
 }
 

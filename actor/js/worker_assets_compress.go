@@ -3,6 +3,7 @@ package js
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 
 	"github.com/andybalholm/brotli"
@@ -46,10 +47,16 @@ func (rt *Runtime) CompressAsset(ctx context.Context, resp *Response,
 // codingMark separates a hash from a coding in a key of the cache.
 const codingMark = "."
 
+var errFillsCache = errors.New("the cache of assets is too small for a compressed copy")
+
 func (r *assetReader) compressFile(ctx context.Context, hash, coding string) ([]byte, error) {
 	plain, err := r.cache.Get(ctx, hash)
 	if err != nil {
 		return nil, err
+	}
+	// Such a file and its copy would push each other out, and each request would compress it anew.
+	if len(plain) > r.size/4 {
+		return nil, errFillsCache
 	}
 	slots := r.findCompressors(len(plain))
 	select {

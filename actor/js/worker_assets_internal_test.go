@@ -42,3 +42,13 @@ func TestSmallAssetsDoNotWaitForLargeOnes(t *testing.T) {
 		}
 	})
 }
+
+func TestAssetThatFillsTheCacheIsNotCompressed(t *testing.T) {
+	r := newAssetReader(largeFiles{}, budget.New(9<<20, slog.New(slog.DiscardHandler)))
+	plain, err := r.cache.Get(t.Context(), "a")
+	rt := &Runtime{files: r.cache}
+	sent, _ := rt.CompressAsset(t.Context(), &Response{Body: plain, asset: "a"}, "br")
+	if err != nil || len(sent) != len(plain) {
+		t.Errorf("%d bytes of %d, %v", len(sent), len(plain), err)
+	}
+}
