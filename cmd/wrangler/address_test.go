@@ -28,3 +28,15 @@ func TestRoutesAreRead(t *testing.T) {
 		same(t, len(mustRead(t, Options{Dev: true}).upload.Routes), 0)
 	}
 }
+
+func TestRoutesOfAnEnvironmentReplaceBothKeys(t *testing.T) {
+	for _, c := range [][3]string{
+		{`"routes": ["a.test/*"]`, `"route": "b.test/*"`, "b.test/*"},
+		{`"route": "a.test/*"`, `"routes": ["b.test/*"]`, "b.test/*"},
+		{`"route": "a.test/*"`, `"routes": []`, ""},
+		{`"route": "a.test/*"`, ``, "a.test/*"},
+	} {
+		enter(t, files{"wrangler.jsonc": config(c[0] + `, "env": {"staging": {` + c[1] + `}}`)})
+		same(t, strings.Join(mustRead(t, Options{Env: "staging"}).upload.Routes, " "), c[2])
+	}
+}

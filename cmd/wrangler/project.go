@@ -198,9 +198,11 @@ func (p *Project) environment(top *value) *value {
 	}
 	p.Name = cmp.Or(env.get("name").text(), p.Name)
 	keys := slices.DeleteFunc(slices.Clone(env.table()), func(v *value) bool { return v.is == nil })
+	hasRoutes := env.get("route") != nil || env.get("routes") != nil
 	for _, v := range top.table() {
 		switch {
 		case env.get(v.key) != nil:
+		case hasRoutes && (v.key == "route" || v.key == "routes"): // two names of one setting
 		case inherited(v.key):
 			keys = append(keys, v)
 		case !v.empty():
