@@ -69,7 +69,7 @@ func TestHostIsRefusedOnlyIfAllItsAddressesAre(t *testing.T) {
 
 // JavaScript refuses the method first, so no test of a Worker reaches this check.
 func TestHostOpensNoTunnel(t *testing.T) {
-	if _, err := outgoing("CONNECT", "http://shop.test/", "", nil); err == nil {
+	if _, err := outgoing("CONNECT", "http://shop.test/", "", nil, nil); err == nil {
 		t.Error("CONNECT is accepted")
 	}
 }

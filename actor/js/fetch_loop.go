@@ -20,14 +20,32 @@ var errLoop = fmt.Errorf("cannot fetch: %d Workers have passed this request on, 
 // countHop refuses a request that goes round in circles. On Cloudflare, fetch(request) skips the
 // routes and reaches the origin. Here it comes back to the same Worker, and one visitor's request
 // would use up the process's connections. A visitor who sends the header only fails sooner.
-func countHop(req *http.Request) error {
-	if !origin.FromWorker(req) {
-		return nil
-	}
-	hops, _ := strconv.ParseUint(req.Header.Get(hopsHeader), 10, 8) // absent: 0
-	if hops++; hops >= maxHops {
+//
+// cause has the headers of the request that the Worker serves, since fetch(url) passes none on.
+func countHop(req *http.Request, cause http.Header) error {
+	hops := max(readHops(req), readHops(&http.Request{Header: cause}))
+	if hops >= maxHops {
 		return errLoop
 	}
-	req.Header.Set(hopsHeader, strconv.FormatUint(hops, 10))
+	if hops > 0 {
+		req.Header.Set(hopsHeader, strconv.Itoa(hops))
+	}
 	return nil
+}
+
+// readHops returns the number of Workers that a request has come through.
+func readHops(req *http.Request) int {
+	if !origin.FromWorker(req) {
+		return 0
+	}
+	earlier, _ := strconv.ParseUint(req.Header.Get(hopsHeader), 10, 8) // absent: 0
+	return int(earlier) + 1
+}
+
+// findRequestHeader returns the headers of the request that in serves, or nil in an object.
+func (in *instance) findRequestHeader() http.Header {
+	if in.request == nil {
+		return nil
+	}
+	return in.request.from.Header
 }

@@ -8,7 +8,7 @@ import (
 func TestRequestThatIsPassedOnInCirclesFails(t *testing.T) {
 	lines := ""
 	for sent := range 100 {
-		req, err := outgoing("GET", "http://shop.test/", lines, nil)
+		req, err := outgoing("GET", "http://shop.test/", lines, nil, nil)
 		if err != nil {
 			if !errors.Is(err, errLoop) || sent != maxHops {
 				t.Errorf("after %d requests: %v", sent, err)

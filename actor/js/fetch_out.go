@@ -35,7 +35,8 @@ func (s *step) fetch(a engine.Args) (any, error) {
 	if s.sc.inTx {
 		return nil, errInTransaction
 	}
-	req, err := outgoing(a.Text(2), a.Text(3), a.Text(4), bodyOf(a.Any(5)))
+	req, err := outgoing(a.Text(2), a.Text(3), a.Text(4), bodyOf(a.Any(5)),
+		s.in.findRequestHeader())
 	if errors.Is(err, errLoop) {
 		return nil, engine.Throw("Error", "%v", err)
 	} else if err != nil {
@@ -142,7 +143,8 @@ func (l *inlet) attachRequestBody(req *http.Request, content any) (*inlet, error
 var connectionHeaders = []string{"Connection", "Content-Length", "Expect", "Host", "Keep-Alive",
 	"Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
-func outgoing(method, address, lines string, body []byte) (*http.Request, error) {
+func outgoing(method, address, lines string, body []byte,
+	cause http.Header) (*http.Request, error) {
 	if strings.EqualFold(method, http.MethodConnect) {
 		return nil, errors.ErrUnsupported // a tunnel could carry requests without the mark
 	}
@@ -164,7 +166,7 @@ func outgoing(method, address, lines string, body []byte) (*http.Request, error)
 	for _, name := range connectionHeaders {
 		delete(req.Header, name)
 	}
-	if err := countHop(req); err != nil {
+	if err := countHop(req, cause); err != nil {
 		return nil, err
 	}
 	origin.MarkWorker(req.Header)

@@ -74,8 +74,10 @@ func (s *step) dialServer(a engine.Args) (any, error) {
 	if s.sc.inTx {
 		return nil, errInTransaction
 	}
-	req, err := outgoing(http.MethodGet, a.Text(2), a.Text(3), nil)
-	if err != nil {
+	req, err := outgoing(http.MethodGet, a.Text(2), a.Text(3), nil, s.in.findRequestHeader())
+	if errors.Is(err, errLoop) {
+		return nil, engine.Throw("Error", "%v", err)
+	} else if err != nil {
 		return nil, engine.Throw("TypeError", "Fetch API cannot load: %s", a.Text(2))
 	}
 	op, err := s.begin(a)

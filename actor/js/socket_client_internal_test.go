@@ -26,7 +26,7 @@ func TestClientSocketAvoidsAnOpenHTTP2Connection(t *testing.T) {
 	defer rt.Close()
 	rt.transport.TLSClientConfig = &tls.Config{
 		RootCAs: server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs}
-	req, _ := outgoing(http.MethodGet, server.URL, "", nil)
+	req, _ := outgoing(http.MethodGet, server.URL, "", nil, nil)
 	resp, err := rt.transport.RoundTrip(req.Clone(t.Context()))
 	if err != nil || resp.ProtoMajor != 2 {
 		t.Fatal(resp, err)

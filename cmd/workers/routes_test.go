@@ -97,3 +97,19 @@ func TestDeployWarnsOfRoutesThatItsHostsLack(t *testing.T) {
 		}
 	}
 }
+
+func TestLoopEndsThoughNoHeaderIsPassedOn(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, files{"app/wrangler.json": `{"name": "app", "main": "index.js"}`,
+		"app/index.js": `export default { fetch(request) {
+			const url = new URL(request.url)
+			if ((url.pathname += "x").length > 40) return new Response("no end")
+			return fetch(url).catch(e => new Response(e.message))
+		} }`})
+	c := startCluster(t, dir, 1, false, "slow")
+	c.does("deploy", "app")
+	if _, got, err := fetch(c.All[0], "", "/"); !strings.Contains(got, "16 Workers have") {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
