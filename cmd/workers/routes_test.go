@@ -113,3 +113,24 @@ func TestLoopEndsThoughNoHeaderIsPassedOn(t *testing.T) {
 		t.Errorf("got %q, %v", got, err)
 	}
 }
+
+func TestEnvironmentLeavesInheritedRoutesToTheTopLevel(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	saveRouted(t, dir, "shop", `"routes": ["shop.test/api/*"], "env": {"staging": {}}`)
+	c := startCluster(t, dir, 1, false, "slow")
+	c.does("deploy", "shop", "--host", "shop.test")
+	save(t, dir, files{"shop/index.js": `export default { fetch: () => new Response("staging") }`})
+	for range 2 {
+		got := c.does("deploy", "shop", "--env", "staging")
+		c.answers("shop.test", "/api/", "shop")
+		c.answers("other.test", "/", "staging")
+		got.says("routes that shop-staging inherits have no effect")
+	}
+	got := c.does("deploy", "shop", "--env", "staging", "--host", "staging.test").errors
+	if strings.Contains(got, "--routes") {
+		t.Errorf("it advises to take the routes of shop: %s", got)
+	}
+	c.does("deploy", "shop", "--env", "staging", "--routes")
+	c.answers("shop.test", "/api/", "staging")
+}

@@ -23,6 +23,9 @@ func (p *Project) readAddress(keys *value) {
 		p.warn(v, "the key %s has no effect, so the Worker may be public; write true or false, "+
 			"without quotes", v.path)
 	}
+	if p.routesOf != p.Name {
+		p.upload.RoutesOf = p.routesOf
+	}
 	if routes := keys.get("routes"); !routes.empty() { // as in Wrangler, it hides route
 		p.readRoutes(routes)
 	} else {

@@ -52,6 +52,7 @@ type Project struct {
 	home       string // the user's directory of the project
 	dir        string // that of the file which counts; paths in it begin there
 	redirected bool   // a build wrote that file
+	routesOf   string // the Worker of the top level, if the environment inherits its routes
 	auxiliary  []string
 	databases  []binding.Database
 	// environ has the variables of the process and of the .env files.
@@ -179,7 +180,7 @@ func (p *Project) environment(top *value) *value {
 		}
 		return top
 	}
-	if p.Name != "" {
+	if p.routesOf = p.Name; p.Name != "" {
 		p.Name += "-" + name
 	}
 	env := all.get(name)
@@ -199,6 +200,9 @@ func (p *Project) environment(top *value) *value {
 	p.Name = cmp.Or(env.get("name").text(), p.Name)
 	keys := slices.DeleteFunc(slices.Clone(env.table()), func(v *value) bool { return v.is == nil })
 	hasRoutes := env.get("route") != nil || env.get("routes") != nil
+	if hasRoutes {
+		p.routesOf = ""
+	}
 	for _, v := range top.table() {
 		switch {
 		case env.get(v.key) != nil:

@@ -19,6 +19,9 @@ import (
 // patterns that the user has asked for if one cannot.
 func (d *deployment) fitRoutes(ctx context.Context, u *Upload, o *Options) ([]string, error) {
 	d.routes, d.lacksRoutes = u.Routes, len(u.Routes) == 0 && o.Over == nil
+	if err := d.yieldRoutes(ctx, u, o); err != nil {
+		return nil, err
+	}
 	switch {
 	case o.Dev:
 		d.routes, d.lacksRoutes = nil, false
@@ -36,7 +39,7 @@ func (d *deployment) fitRoutes(ctx context.Context, u *Upload, o *Options) ([]st
 		}
 		o.Hosts = append([]string{}, hosts...)
 		return nil, err
-	case len(u.Routes) == 0:
+	case len(d.routes) == 0:
 		return nil, nil
 	}
 	r, err := d.ask(ctx, requestList, &request{})
@@ -64,6 +67,31 @@ func (d *deployment) fitRoutes(ctx context.Context, u *Upload, o *Options) ([]st
 		"have no effect, because %s; when all nodes and gateways are updated, deploy with --routes",
 		strings.Join(outdated, ", and ")))
 	return nil, nil
+}
+
+// yieldRoutes drops the routes that an environment inherits from a Worker that has an address.
+//
+// On Cloudflare that Worker would hold them. Here it may serve them through --host or as the
+// default, so they look free, and `deploy --env staging` would take the visitors of production.
+func (d *deployment) yieldRoutes(ctx context.Context, u *Upload, o *Options) error {
+	if u.RoutesOf == "" || len(u.Routes) == 0 || o.Routes || o.Dev {
+		return nil
+	}
+	r, err := d.ask(ctx, requestList, &request{})
+	if err != nil || r.Table == nil {
+		return err
+	}
+	top, w := r.Table.Workers[u.RoutesOf], r.Table.Workers[u.Worker]
+	if top == nil || !top.HasAddress() || w != nil && w.FollowsFile && len(w.Hosts) > 0 {
+		return nil
+	}
+	d.routes = nil
+	if o.Hosts == nil && (w == nil || len(w.Hosts) == 0) {
+		d.result.Warnings = append(d.result.Warnings, fmt.Sprintf("the routes that %s inherits "+
+			"have no effect, because they are those of %s; give the environment routes of its "+
+			"own, or routes = []", u.Worker, u.RoutesOf))
+	}
+	return nil
 }
 
 func (d *deployment) checkPatterns(ctx context.Context, what string) error {

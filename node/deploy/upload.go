@@ -26,6 +26,8 @@ type Upload struct {
 	PrefersPrivate bool
 	// Routes are the project's, for plan.ParseRoute. They are not part of the version.
 	Routes []string
+	// RoutesOf names the Worker of the top level, if an environment inherits Routes from it.
+	RoutesOf string
 	// RouteHosts has no effect.
 	//
 	// Deprecated: Use Routes.
