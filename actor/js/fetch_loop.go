@@ -21,9 +21,13 @@ var errLoop = fmt.Errorf("cannot fetch: %d Workers have passed this request on, 
 // routes and reaches the origin. Here it comes back to the same Worker, and one visitor's request
 // would use up the process's connections. A visitor who sends the header only fails sooner.
 //
-// cause has the headers of the request that the Worker serves, since fetch(url) passes none on.
-func countHop(req *http.Request, cause http.Header) error {
-	hops := max(readHops(req), readHops(&http.Request{Header: cause}))
+// fetch(request.url) passes no header on, so it counts from the request that the Worker serves. A
+// fetch of another URL does not: Workers call themselves to continue a job, and that must go on.
+func countHop(req *http.Request, served *Request) error {
+	hops := readHops(req)
+	if served != nil && req.Method == http.MethodGet && req.URL.String() == served.URL {
+		hops = max(hops, readHops(&http.Request{Header: served.Header}))
+	}
 	if hops >= maxHops {
 		return errLoop
 	}
@@ -42,10 +46,10 @@ func readHops(req *http.Request) int {
 	return int(earlier) + 1
 }
 
-// findRequestHeader returns the headers of the request that in serves, or nil in an object.
-func (in *instance) findRequestHeader() http.Header {
+// findRequest returns the request that in serves, or nil in an object.
+func (in *instance) findRequest() *Request {
 	if in.request == nil {
 		return nil
 	}
-	return in.request.from.Header
+	return in.request.from
 }

@@ -35,8 +35,7 @@ func (s *step) fetch(a engine.Args) (any, error) {
 	if s.sc.inTx {
 		return nil, errInTransaction
 	}
-	req, err := outgoing(a.Text(2), a.Text(3), a.Text(4), bodyOf(a.Any(5)),
-		s.in.findRequestHeader())
+	req, err := outgoing(a.Text(2), a.Text(3), a.Text(4), bodyOf(a.Any(5)), s.in.findRequest())
 	if errors.Is(err, errLoop) {
 		return nil, engine.Throw("Error", "%v", err)
 	} else if err != nil {
@@ -143,8 +142,7 @@ func (l *inlet) attachRequestBody(req *http.Request, content any) (*inlet, error
 var connectionHeaders = []string{"Connection", "Content-Length", "Expect", "Host", "Keep-Alive",
 	"Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade"}
 
-func outgoing(method, address, lines string, body []byte,
-	cause http.Header) (*http.Request, error) {
+func outgoing(method, address, lines string, body []byte, served *Request) (*http.Request, error) {
 	if strings.EqualFold(method, http.MethodConnect) {
 		return nil, errors.ErrUnsupported // a tunnel could carry requests without the mark
 	}
@@ -166,7 +164,7 @@ func outgoing(method, address, lines string, body []byte,
 	for _, name := range connectionHeaders {
 		delete(req.Header, name)
 	}
-	if err := countHop(req, cause); err != nil {
+	if err := countHop(req, served); err != nil {
 		return nil, err
 	}
 	origin.MarkWorker(req.Header)

@@ -74,7 +74,7 @@ func (s *step) dialServer(a engine.Args) (any, error) {
 	if s.sc.inTx {
 		return nil, errInTransaction
 	}
-	req, err := outgoing(http.MethodGet, a.Text(2), a.Text(3), nil, s.in.findRequestHeader())
+	req, err := outgoing(http.MethodGet, a.Text(2), a.Text(3), nil, s.in.findRequest())
 	if errors.Is(err, errLoop) {
 		return nil, engine.Throw("Error", "%v", err)
 	} else if err != nil {

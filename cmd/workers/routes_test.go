@@ -104,7 +104,7 @@ func TestLoopEndsThoughNoHeaderIsPassedOn(t *testing.T) {
 	save(t, dir, files{"app/wrangler.json": `{"name": "app", "main": "index.js"}`,
 		"app/index.js": `export default { fetch(request) {
 			const url = new URL(request.url)
-			if ((url.pathname += "x").length > 40) return new Response("no end")
+			if (url.pathname !== "/" && (url.pathname += "x").length > 40) return new Response("done")
 			return fetch(url).catch(e => new Response(e.message))
 		} }`})
 	c := startCluster(t, dir, 1, false, "slow")
@@ -112,6 +112,7 @@ func TestLoopEndsThoughNoHeaderIsPassedOn(t *testing.T) {
 	if _, got, err := fetch(c.All[0], "", "/"); !strings.Contains(got, "16 Workers have") {
 		t.Errorf("got %q, %v", got, err)
 	}
+	c.answers("", "/job", "done") // a Worker that calls itself with other URLs is no loop
 }
 
 func TestEnvironmentLeavesInheritedRoutesToTheTopLevel(t *testing.T) {
