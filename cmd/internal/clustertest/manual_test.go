@@ -145,6 +145,13 @@ func TestManualOfOneNode(t *testing.T) {
 		case args[0] == "node":
 			startWeb(t, append(args, "--listen", at[0].Listen, "--gossip", at[0].Gossip,
 				"--http", at[0].HTTP, "--web", at[1].HTTP, "--web-open")...)
+		case args[0] == "tail":
+			tail := cmdtest.Start(t, cmdtest.Command(t.Context(), args...), nil)
+			cmdtest.EventuallyWithin(t, cmdtest.Patience, line, func() bool {
+				tail.CheckRunning(t)
+				return strings.Contains(tail.Out.String(), "following node")
+			})
+			tail.Interrupt(t)
 		case args[0] == "-d":
 			if status, body := post(t, "http://"+args[2], args[1]); status != http.StatusOK {
 				t.Errorf("%s: %d %s", line, status, body)

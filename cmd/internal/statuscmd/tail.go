@@ -85,7 +85,8 @@ the nodes have kept, and with recent events that took more than a second.`,
 	return c
 }
 
-var workerName = regexp.MustCompile(`^[\w-]{1,255}$`)
+// workerName needs a letter. A bare number is more likely meant as a count of lines.
+var workerName = regexp.MustCompile(`^[\w-]*[A-Za-z][\w-]*$`)
 
 // checkTailed checks an argument of tail. After a Worker's name, a key is a path.
 func checkTailed(object string) error {
