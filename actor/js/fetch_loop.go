@@ -23,9 +23,9 @@ var errLoop = fmt.Errorf("cannot fetch: %d Workers have passed this request on, 
 //
 // fetch(request.url) passes no header on, so it counts from the request that the Worker serves. A
 // fetch of another URL does not: Workers call themselves to continue a job, and that must go on.
-func countHop(req *http.Request, served *Request) error {
+func countHop(req *http.Request, address string, served *Request) error {
 	hops := readHops(req)
-	if served != nil && req.Method == http.MethodGet && req.URL.String() == served.URL {
+	if served != nil && req.Method == http.MethodGet && address == served.URL {
 		hops = max(hops, readHops(&http.Request{Header: served.Header}))
 	}
 	if hops >= maxHops {

@@ -164,7 +164,7 @@ func outgoing(method, address, lines string, body []byte, served *Request) (*htt
 	for _, name := range connectionHeaders {
 		delete(req.Header, name)
 	}
-	if err := countHop(req, served); err != nil {
+	if err := countHop(req, address, served); err != nil {
 		return nil, err
 	}
 	origin.MarkWorker(req.Header)
