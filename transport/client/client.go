@@ -29,7 +29,8 @@ type Client struct {
 	log   *slog.Logger
 	seeds []string
 
-	security tcp.Security // nil without Options.TLS
+	security tcp.Security  // nil without Options.TLS and Options.Token
+	login    *secure.Login // nil without Options.Token
 
 	table   atomic.Pointer[table] // nil until the first ring
 	cluster atomic.Pointer[ring.ClusterID]
@@ -89,6 +90,9 @@ func New(opts *Options) (*Client, error) {
 			return nil, fmt.Errorf("client: Options.TLS: %w", err)
 		}
 		c.security = files
+	}
+	if err := c.useToken(); err != nil {
+		return nil, err
 	}
 	if !o.Cluster.IsZero() {
 		c.cluster.Store(&o.Cluster)

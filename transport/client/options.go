@@ -45,6 +45,9 @@ type Options struct {
 	// encrypts all connections. It reads the files again when they change. By default nothing is
 	// encrypted, which nodes with --tls refuse.
 	TLS string
+	// Token is a token from "ringfence token create", in place of TLS. The client exchanges it for
+	// short-lived certificates at its seeds. Without seeds, Dial uses the address in the token.
+	Token string
 	// Logger gets connection events at debug level and new rings at info level. It gets a warning
 	// every hour while the certificate is about to expire, or new files cannot be used. By default,
 	// nothing is logged.

@@ -34,7 +34,7 @@ const enoughAnswers = 3
 // (after Options.Timeout if it has no deadline). So a client may start before its cluster. The
 // error lists the failure of each seed.
 func Dial(ctx context.Context, seeds []string, opts *Options) (*Client, error) {
-	if len(seeds) == 0 {
+	if len(seeds) == 0 && (opts == nil || opts.Token == "") {
 		return nil, errors.New(
 			"client: no seeds: give at least one --listen address of the cluster, " +
 				"such as 127.0.0.1:7420",
@@ -44,13 +44,18 @@ func Dial(ctx context.Context, seeds []string, opts *Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.seeds = append(c.seeds, seeds...)
+	if len(seeds) > 0 { // otherwise it has that of its token
+		c.seeds = slices.Clone(seeds)
+	}
 	if _, has := ctx.Deadline(); !has {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, c.opts.Timeout)
 		defer cancel()
 	}
-	if err := c.fetchFirstRing(ctx); err != nil {
+	if err = c.enrol(ctx); err == nil {
+		err = c.fetchFirstRing(ctx)
+	}
+	if err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -120,7 +125,8 @@ func (c *Client) checkSameCluster(ctx context.Context, first *ring.Ring) (err er
 func untrusted(failures map[string]error) (yes bool) {
 	for _, err := range failures {
 		switch {
-		case transport.CodeOf(err) == transport.CodeUntrusted:
+		case transport.CodeOf(err) == transport.CodeUntrusted,
+			transport.CodeOf(err) == transport.CodeForbidden:
 			yes = true
 		case !errors.Is(err, errNoListener):
 			return false

@@ -13,19 +13,22 @@ import (
 
 // Client implements tcp.Security. Only nodes accept connections, so the other end must be one.
 func (f *Files) Client(nc net.Conn) (net.Conn, tcp.Principal, error) {
-	with := f.current()
+	return f.current().connect(nc)
+}
+
+func (c *credentials) connect(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	var id Identity
 	var refused error
 	below := tcp.NewRecords(nc)
-	c := tls.Client(below, &tls.Config{
+	tc := tls.Client(below, &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			return &with.Certificate, nil
+			return &c.Certificate, nil
 		},
 		// The standard check needs a host name. VerifyConnection replaces it.
 		InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
-			id, refused = with.check(s.PeerCertificates, x509.ExtKeyUsageServerAuth)
+			id, refused = c.check(s.PeerCertificates, x509.ExtKeyUsageServerAuth)
 			if refused == nil && id.Role != tcp.RoleNode {
 				refused = refuse(
 					"the certificate %s is not a node certificate: "+
@@ -35,13 +38,13 @@ func (f *Files) Client(nc net.Conn) (net.Conn, tcp.Principal, error) {
 		},
 		DynamicRecordSizingDisabled: true,
 	})
-	switch err := c.Handshake(); {
+	switch err := tc.Handshake(); {
 	case refused != nil:
 		return nil, tcp.Principal{}, refused
 	case err != nil:
 		return nil, tcp.Principal{}, explain(err)
 	}
-	return conn{c, below}, id.Principal, nil
+	return conn{tc, below}, id.Principal, nil
 }
 
 // explain adds the probable cause to the error of a failed handshake with a node.
@@ -66,7 +69,10 @@ func isTLS(first [2]byte) bool { return first == [2]byte{0x16, 0x03} }
 
 // Server implements tcp.Security. It requests a certificate, but checks it only after the
 // handshake, so that it can tell a refused caller why. A TLS alert has no text.
-func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) {
+func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) { return f.accept(nc, nil) }
+
+// accept is Server. Unless enrol is nil, it also answers enrolments.
+func (f *Files) accept(nc net.Conn, enrol Enroller) (net.Conn, tcp.Principal, error) {
 	var first [2]byte
 	if _, err := io.ReadFull(nc, first[:]); err != nil {
 		return nil, tcp.Principal{}, err
@@ -78,13 +84,17 @@ func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	}
 	with := f.current()
 	below := tcp.NewRecords(begun)
-	c := tls.Server(below, &tls.Config{
+	config := &tls.Config{
 		MinVersion:                  tls.VersionTLS13,
 		Certificates:                []tls.Certificate{with.Certificate},
 		ClientAuth:                  tls.RequestClientCert,
 		SessionTicketsDisabled:      true, // a resumed session would send no certificate
 		DynamicRecordSizingDisabled: true,
-	})
+	}
+	if enrol != nil {
+		with.offerEnrolment(config)
+	}
+	c := tls.Server(below, config)
 	if err := c.Handshake(); err != nil {
 		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "remote error" {
 			err = fmt.Errorf("the other end does not accept this node's certificate %s; its own "+
@@ -92,7 +102,11 @@ func (f *Files) Server(nc net.Conn) (net.Conn, tcp.Principal, error) {
 		}
 		return nil, tcp.Principal{}, err
 	}
-	id, err := with.check(c.ConnectionState().PeerCertificates, x509.ExtKeyUsageClientAuth)
+	state := c.ConnectionState()
+	if state.NegotiatedProtocol == enrolProtocol {
+		return nil, tcp.Principal{}, answerEnrolment(c, enrol)
+	}
+	id, err := with.check(state.PeerCertificates, x509.ExtKeyUsageClientAuth)
 	return conn{c, below}, id.Principal, err
 }
 

@@ -6,6 +6,9 @@
 // the other one. They do not check host names, so a node may have any address. An optional
 // file, roles.txt, gives roles to certificates with other names.
 //
+// An [AccessToken] buys a short-lived certificate from a node that has the authority's key. A
+// [Login] keeps that in memory, in place of a directory.
+//
 // The certificates for browsers and the operators' token are files that are watched in the same
 // way. Files that cannot be used never replace good ones; a [State] and the log say why.
 //

@@ -76,6 +76,7 @@ type credentials struct {
 	pair
 	id             Identity
 	authorities    *x509.CertPool
+	root           *x509.Certificate // the one among them that the certificate comes from
 	roles          roles
 	own, authority State
 }
@@ -106,6 +107,7 @@ func parse(files []file) (*credentials, error) {
 	if err != nil {
 		return nil, certificate.defect("%w", err)
 	}
+	c.root = path[len(path)-1]
 	c.describe(filepath.Dir(ca.path), path)
 	return c, nil
 }

@@ -26,7 +26,8 @@ func (i Identity) String() string {
 	return fmt.Sprintf("%s://%s/%s/%s", scheme, i.Cluster, i.Role, i.Name)
 }
 
-// Roles are the roles that a certificate can have.
+// Roles are the roles that a certificate can have. One that a token has bought may also be that of
+// a deployer.
 var Roles = []string{tcp.RoleNode, tcp.RoleGateway, tcp.RoleClient, tcp.RoleReader, tcp.RoleAdmin}
 
 // The characters that SPIFFE allows.
@@ -57,10 +58,18 @@ func checkCluster(name string) error {
 // CheckPrincipal checks role and name.
 func (i Identity) CheckPrincipal() error {
 	switch {
-	case !slices.Contains(Roles, i.Role):
+	case i.Role == tcp.RoleDeployer && i.Token == "":
+		return fmt.Errorf("role %q: only a token can have it; use `token create`", i.Role)
+	case i.Role != tcp.RoleDeployer && !slices.Contains(Roles, i.Role):
 		return fmt.Errorf("role %q: want one of %s", i.Role, strings.Join(Roles, ", "))
-	case !nameForm.MatchString(i.Name):
-		return fmt.Errorf("name %q: want up to 63 letters, digits, dots and hyphens", i.Name)
+	}
+	return CheckName(i.Name)
+}
+
+// CheckName checks the name of a certificate or a token.
+func CheckName(name string) error {
+	if !nameForm.MatchString(name) {
+		return fmt.Errorf("name %q: want up to 63 letters, digits, dots and hyphens", name)
 	}
 	return nil
 }
@@ -74,7 +83,7 @@ func identityOf(c *x509.Certificate) (Identity, error) {
 	}
 	u := c.URIs[0]
 	role, name, _ := strings.Cut(strings.TrimPrefix(u.Path, "/"), "/")
-	i := Identity{u.Host, tcp.Principal{Role: role, Name: name}}
+	i := Identity{u.Host, tcp.Principal{Role: role, Name: name, Token: readTokenID(c)}}
 	if err := i.Check(); err != nil {
 		return i, fmt.Errorf("the certificate %s: %w", u, err)
 	}

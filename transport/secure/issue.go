@@ -54,7 +54,7 @@ func NewAuthority(dir, cluster string, valid time.Duration) error {
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		BasicConstraintsValid: true,
 		IsCA:                  true,
-	}, nil, key, key, valid)
+	}, nil, key.Public(), key, valid)
 	if err != nil {
 		return err
 	}
@@ -98,20 +98,29 @@ func Issue(dir, out string, id Identity, valid time.Duration) error {
 	if err != nil {
 		return err
 	}
-	der, err := sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: id.Role + "/" + id.Name},
-		URIs: []*url.URL{
-			{Scheme: scheme, Host: id.Cluster, Path: "/" + id.Role + "/" + id.Name},
-		},
-		KeyUsage:    x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	}, issuer, key, ca.PrivateKey, valid)
+	der, err := sign(newTemplate(id), issuer, key.Public(), ca.PrivateKey, valid)
 	if err != nil {
 		return err
 	}
 	return write(out, key, keyFile, map[string][]byte{
 		authorityFile: authorities, certificateFile: encode(der),
 	})
+}
+
+func newTemplate(id Identity) *x509.Certificate {
+	c := &x509.Certificate{
+		Subject: pkix.Name{CommonName: id.Role + "/" + id.Name},
+		URIs: []*url.URL{
+			{Scheme: scheme, Host: id.Cluster, Path: "/" + id.Role + "/" + id.Name},
+		},
+		KeyUsage:    x509.KeyUsageDigitalSignature,
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+	}
+	if id.Token != "" {
+		c.Subject.OrganizationalUnit, c.Subject.SerialNumber = []string{tokenUnit}, id.Token
+		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+	}
+	return c
 }
 
 // openAuthority reads ca.crt and ca.key. The authority that matches the key comes first.
@@ -140,14 +149,14 @@ func openAuthority(dir string) (ca pair, authorities []byte, err error) {
 }
 
 // sign returns a certificate for key. If issuer is nil, the certificate is self-signed.
-func sign(c, issuer *x509.Certificate, key *ecdsa.PrivateKey, with crypto.PrivateKey,
+func sign(c, issuer *x509.Certificate, key crypto.PublicKey, with crypto.PrivateKey,
 	valid time.Duration) ([]byte, error) {
 	if issuer == nil {
 		issuer = c
 	}
 	now := time.Now()
 	c.NotBefore, c.NotAfter = now.Add(-earlier), now.Add(valid)
-	return x509.CreateCertificate(rand.Reader, c, issuer, &key.PublicKey, with)
+	return x509.CreateCertificate(rand.Reader, c, issuer, key, with)
 }
 
 func encode(der []byte) []byte {

@@ -34,14 +34,14 @@ func (e *strangerError) Error() string { return e.text }
 // it refuses clients with that text.
 func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 	_ = nc.SetDeadline(time.Now().Add(handshakeTime))
-	number := s.numberOf(nc)
+	raw, number := nc, s.numberOf(nc)
 	nc = newSocketReader(nc)
 	who, untrusted := Principal{}, (*transport.Refused)(nil)
 	if s.cfg.Security != nil {
 		var err error
 		nc, who, err = s.cfg.Security.Server(nc)
 		if err != nil && !errors.As(err, &untrusted) {
-			if silent(err) {
+			if silent(err) || errors.Is(err, ErrAnswered) {
 				return nil, err
 			}
 			return nil, &strangerError{"a TLS handshake failed", err.Error()}
@@ -61,6 +61,9 @@ func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 	var hello transport.Hello
 	if err := transport.DecodeHello(body, &hello); err != nil {
 		return nil, err
+	}
+	if untrusted == nil {
+		untrusted = s.checkPeer(raw, who)
 	}
 	if untrusted != nil {
 		reply := transport.HelloReply{Error: transport.Clip(untrusted.Text), Code: untrusted.Code}

@@ -22,6 +22,8 @@ type Security interface {
 type Principal struct {
 	Role string // one of the roles below
 	Name string // for messages and logs
+	// Token is the ID of the token that has bought the certificate, or "" if it was issued by hand.
+	Token string
 }
 
 // The roles that a certificate can have.
@@ -31,6 +33,8 @@ const (
 	RoleClient  = "client"  // calls objects
 	RoleReader  = "reader"  // has read-only access
 	RoleAdmin   = "admin"   // may do everything except act as a member or hold WebSockets
+	// RoleDeployer deploys and tails the Workers that its token names, and uses their stores.
+	RoleDeployer = "deployer"
 )
 
 // mayConnect returns why p may not open this connection, or "". Only nodes may connect as members,

@@ -43,8 +43,10 @@ type ServerConfig struct {
 	Handler func(c *Conn) Handler
 	// Security secures each connection before its handshake. nil leaves them as they are.
 	Security Security
-	Epoch    func() ring.Epoch // for headers; may be nil
-	Logger   *slog.Logger
+	// Admit, if not nil, may refuse a peer whose certificate is valid. It is not asked about nodes.
+	Admit  func(Principal) error
+	Epoch  func() ring.Epoch // for headers; may be nil
+	Logger *slog.Logger
 	// MaxConns and MaxConnsPerIP limit the open connections, in total and from one address. 0 means
 	// the defaults. Other nodes may exceed them.
 	MaxConns, MaxConnsPerIP int
@@ -70,8 +72,9 @@ type Stats struct {
 type Server struct {
 	cfg   ServerConfig
 	mu    sync.Mutex
-	conns map[net.Conn]uint64 // with their numbers, in the order of arrival
-	last  uint64              // the highest number
+	conns map[net.Conn]uint64    // with their numbers, in the order of arrival
+	last  uint64                 // the highest number
+	peers map[net.Conn]Principal // that Admit has accepted
 	perIP map[netip.Addr]int
 	large *budget
 	stats Stats
@@ -106,6 +109,7 @@ func NewServer(cfg ServerConfig) *Server {
 		cfg:     cfg,
 		large:   newBudget(cfg.BodyBytes),
 		conns:   make(map[net.Conn]uint64),
+		peers:   make(map[net.Conn]Principal),
 		perIP:   make(map[netip.Addr]int),
 		callers: make(map[*Conn]struct{}),
 		clients: make(map[ring.BootID]*Conn),
@@ -227,6 +231,7 @@ func (s *Server) forget(nc net.Conn, ip netip.Addr) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, nc)
+	delete(s.peers, nc)
 	if s.perIP[ip]--; s.perIP[ip] == 0 {
 		delete(s.perIP, ip)
 	}
@@ -261,10 +266,13 @@ func (s *Server) serve(nc net.Conn, full string) {
 	var stranger *strangerError
 	switch {
 	case err == nil:
+	case errors.Is(err, ErrAnswered):
+		return
 	case errors.Is(err, errNoRoom):
 		s.warnOf("too many connections; refusing one", nc, full)
 		return
-	case errors.As(err, &refused) && refused.code == transport.CodeUntrusted:
+	case errors.As(err, &refused) &&
+		(refused.code == transport.CodeUntrusted || refused.code == transport.CodeForbidden):
 		s.warnOf("a connection was refused", nc, err.Error())
 		return
 	case errors.As(err, &refused):
@@ -293,7 +301,7 @@ func (s *Server) count(err error) {
 	defer s.mu.Unlock()
 	var refused *refusal
 	switch {
-	case err == nil:
+	case err == nil, errors.Is(err, ErrAnswered):
 		s.stats.Accepted++
 	case errors.Is(err, errNoRoom):
 		s.stats.Full++
