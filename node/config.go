@@ -51,6 +51,12 @@ type Config struct {
 	// HTTPTLS is a directory with tls.crt and tls.key, with which HTTP speaks HTTPS. They are read
 	// again when they change.
 	HTTPTLS string
+	// ConsoleHost is the cluster's own DNS name. The web port serves the console there, no Worker
+	// gets it, and new tokens have it as their address.
+	ConsoleHost string
+	// JoinSettings, if not nil, returns what a token with the role node delivers beside the
+	// certificates. For package cmd.
+	JoinSettings func() ([]byte, error)
 	// Origins lists other web sites whose pages may use /v1/admin/, such as
 	// https://ops.example.com.
 	Origins []string

@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/internal/clockwatch"
 	"github.com/ringfence/ringfence/node/peers"
+	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
 	"github.com/ringfence/ringfence/store"
@@ -172,6 +173,8 @@ func (n *Node) collectHandlers() map[string]func(context.Context, []byte) ([]byt
 	maps.Copy(answers, n.admin.Requests())
 	maps.Copy(answers, n.backup.Requests())
 	maps.Copy(answers, n.workers.Requests())
+	maps.Copy(answers, n.tokens.Requests())
+	answers[vault.Request] = n.vault.Answer
 	answers[index.RequestFind] = n.answerFind
 	return answers
 }

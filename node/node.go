@@ -32,6 +32,8 @@ import (
 	"github.com/ringfence/ringfence/node/internal/rewind"
 	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/node/peers"
+	"github.com/ringfence/ringfence/node/tokens"
+	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/shard"
@@ -58,6 +60,8 @@ type Node struct {
 	backup    *backup.Service
 	rewinds   *rewind.Service
 	workers   *deploy.Service
+	vault     *vault.Service
+	tokens    *tokens.Service
 	refusals  *peers.Refusals
 	overlaps  *overlap.Watcher
 	times     *admin.Times
@@ -95,7 +99,8 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Authorize: cfg.Authorize,
 		Reserved:  access.Reserved,
 		// A user may have to deploy the code that deletes, or run it by a cron trigger.
-		Essential:      []string{access.ClassTable, access.ClassFile, binding.ClassCron},
+		Essential: []string{access.ClassTable, access.ClassFile, access.ClassVault,
+			binding.ClassCron},
 		Objects:        objects,
 		MaxActivations: cfg.MaxActivations,
 		Processes:      processes{n},
@@ -128,8 +133,9 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		}()
 		opts.Fetch, opts.NoAutostart = n.overlay.Fetch, !n.overlay.Fires()
 	}
-	n.workers = n.newWorkers(classes)
-	if n.host, err = host.New(slices.Concat(classes, n.workers.Classes()), opts); err != nil {
+	n.workers, n.vault = n.newWorkers(classes), vault.NewService(forVault{n})
+	hosted := slices.Concat(classes, n.workers.Classes(), []actor.Class{vault.Class()})
+	if n.host, err = host.New(hosted, opts); err != nil {
 		return nil, err
 	}
 	defer func() {
@@ -257,6 +263,9 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		f := classes[i].Options().Family
 		n.work, n.noteStop = f.Work, f.NoteStop
 	}
+	if n.tokens, err = n.newTokens(); err != nil {
+		return err
+	}
 	if n.admin, err = n.newAdmin(classes); err != nil {
 		return err
 	}
@@ -336,6 +345,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 			return n.host.OpenHolds(s)
 		},
 		Workers:  n.workers,
+		Vault:    n.vault,
 		Preview:  n.cfg.Preview,
 		Notices:  n.host.Notices,
 		Bundler:  n.cfg.Bundler,

@@ -64,7 +64,8 @@ func (n *Node) Run(ctx context.Context) error {
 	n.server.Store(tcp.NewServer(tcp.ServerConfig{
 		Handshake: n.handshake,
 		Handler:   n.frontend.Handler,
-		Security:  n.security.connections(),
+		Security:  n.security.listener(n.tokens.Enrol),
+		Admit:     n.tokens.Admit,
 		Epoch:     n.known.epoch,
 		Logger:    component(n.log, "transport"),
 	}))
@@ -85,6 +86,7 @@ func (n *Node) Run(ctx context.Context) error {
 	background(func() error { return n.cfg.Machine.awaitPowerLoss(ctx) })
 	background(func() error { return n.known.trackFormats(ctx) })
 	wg.Go(func() { n.security.watch(serving) })
+	wg.Go(func() { n.tokens.Follow(serving) })
 	wg.Go(func() { n.saveErrors(serving) })
 	err = n.join(ctx)
 	if err == nil && ctx.Err() == nil {

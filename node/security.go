@@ -64,6 +64,14 @@ func (s *security) connections() tcp.Security {
 	return s.files
 }
 
+// listener is connections for the --listen address, which also accepts tokens.
+func (s *security) listener(enrol secure.Enroller) tcp.Security {
+	if s.files == nil {
+		return nil
+	}
+	return s.files.WithEnrolment(enrol)
+}
+
 // expires returns a function that reports when the node's certificate expires, or nil without
 // --tls.
 func (s *security) expires() func() time.Time {

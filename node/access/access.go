@@ -22,6 +22,10 @@ const (
 	Hold                 // holding WebSockets: objects trust the holder's socket events
 	Find                 // reading indexes, as programs and operators do
 	Code                 // reading the code and the secrets of Workers
+	// A deployer has these for its own Workers only. The handlers check that.
+	Deploy // changing Workers
+	Watch  // listing Workers, and reading their events
+	Use    // sending calls: those of a deployer reach only stores
 )
 
 var roles = map[Right][]string{
@@ -29,12 +33,18 @@ var roles = map[Right][]string{
 	Change:  {tcp.RoleNode, tcp.RoleAdmin},
 	See:     {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader},
 	Call:    {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleGateway, tcp.RoleClient},
-	Connect: {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
-	Local:   {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
+	Connect: everyRole,
+	Local:   everyRole,
 	Hold:    {tcp.RoleNode, tcp.RoleGateway},
 	Code:    {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleGateway},
 	Find:    {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
+	Deploy:  {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleDeployer},
+	Watch:   {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleDeployer},
+	Use:     {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleGateway, tcp.RoleClient, tcp.RoleDeployer},
 }
+
+var everyRole = []string{tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway,
+	tcp.RoleClient, tcp.RoleDeployer}
 
 // Allows reports whether a role has the right. A peer without a role came without TLS.
 func (r Right) Allows(role string) bool { return role == "" || slices.Contains(roles[r], role) }
@@ -44,7 +54,7 @@ func (r Right) Roles() []string { return roles[r] }
 
 func (r Right) String() string {
 	return [...]string{"member", "change", "see", "call", "connect", "local", "hold", "find",
-		"code"}[r]
+		"code", "deploy", "watch", "use"}[r]
 }
 
 // Frames maps each kind of frame that a node accepts to the right that it requires.
@@ -151,6 +161,13 @@ var Requests = map[string]Right{
 	"workers.abort":    Change,
 	"workers.here":     Member,
 	"workers.owner":    Member,
+
+	"token.create": Change,
+	"token.list":   Change,
+	"token.revoke": Change,
+
+	"vault":       Hold, // whoever serves a web port needs the keys of its certificates
+	"vault.owner": Member,
 }
 
 // The classes that store deployments of Workers. Nobody may call, rewind, delete or replace their
@@ -161,8 +178,13 @@ const (
 	ClassFile  = "RingfenceFile"
 )
 
-// Reserved reports whether a class is one of the two.
-func Reserved(class string) bool { return class == ClassTable || class == ClassFile }
+// ClassVault stores the cluster's own keys and tokens. No role may list, read or change its objects.
+const ClassVault = "RingfenceVault"
+
+// Reserved reports whether a class is one of the three.
+func Reserved(class string) bool {
+	return class == ClassTable || class == ClassFile || class == ClassVault
+}
 
 // Request returns the right that a request requires, or Member if it is not in Requests.
 func Request(name string) Right { return Requests[name] }

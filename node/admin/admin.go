@@ -112,6 +112,7 @@ type Config struct {
 	Rewinds     Rewinds
 	Work        Work
 	Workers     Workers // nil: the requests about deployments are refused
+	Vault       Vault   // may be nil
 	Refusals    *peers.Refusals
 	Times       *Times
 	Serving     <-chan struct{} // closed once the node serves

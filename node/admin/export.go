@@ -117,7 +117,9 @@ func (x *exporter) addObjects() error {
 func (x *exporter) add(from *ExportCursor) error {
 	at, room := x.at, exportBytes
 	at.object = actor.ID{Class: from.Class, Key: from.Key}
-	if access.Reserved(from.Class) && !x.code {
+	if from.Class == access.ClassVault {
+		return nil
+	} else if access.Reserved(from.Class) && !x.code {
 		return x.addNames(at)
 	}
 	x.a.keepBlobs(at)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -94,7 +95,7 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 		}
 	}
 	ofShard := q.Query
-	ofShard.Now = a.readExpiryClock()
+	ofShard.Now, ofShard.Hidden = a.readExpiryClock(), access.ClassVault
 	if q.Share > 0 {
 		ofShard.Limit = min(q.Share, ofShard.Limit)
 	}

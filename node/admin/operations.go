@@ -72,6 +72,8 @@ func (a *Admin) allOperations() map[string]*operation {
 		{name: "change", msgpack: true, changes: true, target: ofChange, run: a.change},
 		{name: "workers.owner", msgpack: true, changes: true, repeatable: true, target: a.ofWorkers,
 			run: a.workers},
+		{name: "vault.owner", msgpack: true, changes: true, repeatable: true, target: a.ofVault,
+			run: a.vault},
 	} {
 		all[o.name] = o
 	}

@@ -97,7 +97,11 @@ func (a *Admin) ofWorkers(body []byte) (t target, err error) {
 }
 
 func (a *Admin) workers(ctx context.Context, at place, body []byte) ([]byte, error) {
-	out, err := a.cfg.Workers.Here(ctx, at.shard, at.object, body)
+	return convertOwnerError(a.cfg.Workers.Here(ctx, at.shard, at.object, body))
+}
+
+// convertOwnerError converts the error of a service that has visited one of its own objects.
+func convertOwnerError(out []byte, err error) ([]byte, error) {
 	if _, moved := errors.AsType[*shard.MovedError](err); moved {
 		return nil, errElsewhere
 	} else if e, ofHost := err.(*actor.Error); ofHost {
@@ -123,6 +127,10 @@ func mayReadCode(ctx context.Context) bool { return actor.Caller(ctx).Role != tc
 func guardReserved(ctx context.Context, action string, id actor.ID) error {
 	if !access.Reserved(id.Class) {
 		return nil
+	}
+	if id.Class == access.ClassVault && action != actor.ActionExport { // an export leaves them out
+		return transport.Refuse(transport.CodeForbidden, "cannot use objects of class %s: they "+
+			"store the cluster's own keys and tokens", id.Class)
 	}
 	switch action {
 	case actor.ActionDelete, actor.ActionRewind:

@@ -47,7 +47,8 @@ type Service struct {
 func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
 	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Format: plan.Format,
-		Classes: classes, Reserved: append([]string{access.ClassTable, access.ClassFile}, reserved...)}
+		Classes:  classes,
+		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault}, reserved...)}
 	s.local, s.day = &asker{sender: s}, day.NewKeeper()
 	return s
 }

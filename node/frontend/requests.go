@@ -42,7 +42,7 @@ func (s *session) request(id uint64, body []byte) {
 	if p := s.findCaller(q.Name, q.Caller); p != nil {
 		ctx = actor.WithCaller(ctx, actor.Principal(*p))
 	}
-	ctx = s.running.begin(context.WithValue(ctx, peerRoleKey{}, s.who.Role), id)
+	ctx = s.running.begin(access.WithPeer(ctx, s.describePeer()), id)
 	s.f.background(func() {
 		defer func() { <-s.f.requests }()
 		defer s.running.withdraw(id)
@@ -64,14 +64,14 @@ func (s *session) findCaller(request string, claimed *transport.Principal) *tran
 	return access.Caller(s.who, claimed)
 }
 
-type peerRoleKey struct{}
+func (s *session) describePeer() access.Peer {
+	return access.Peer{Principal: s.who, Addr: s.c.RemoteAddr().String(),
+		IsMember: s.c.Peer().Node != 0}
+}
 
 // PeerRole returns the role in the certificate of the program that has sent the request of ctx. It
 // is empty without TLS, and for a request of this process.
-func PeerRole(ctx context.Context) string {
-	role, _ := ctx.Value(peerRoleKey{}).(string)
-	return role
-}
+func PeerRole(ctx context.Context) string { return access.FindPeer(ctx).Role }
 
 // A request carries no time. If no request has arrived for quietTime, the next ones may have been
 // held up: this node or the network may have stood still. A sender that has given up meanwhile has

@@ -33,7 +33,7 @@ var never = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC).UnixMilli()
 // Fetch implements host.Fetch. It asks the cluster as `export` does, so nothing is activated or
 // written there.
 func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Content) error) error {
-	if id.Class == access.ClassFile { // a session deploys its own code
+	if id.Class == access.ClassFile || id.Class == access.ClassVault { // a session has its own
 		return nil
 	}
 	times := min(1+(o.limit-1)/DefaultCopyLimit, maxFetchTimes)

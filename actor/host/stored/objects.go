@@ -2,6 +2,7 @@ package stored
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/store/shard"
@@ -16,6 +17,8 @@ type Query struct {
 	// Now, in milliseconds since 1970, leaves out the objects that have expired by then. The node
 	// that reads a shard sets it.
 	Now int64 `json:"-"`
+	// Hidden is a class to leave out. The node that reads a shard sets it too.
+	Hidden string `json:"-" msgpack:"-"`
 }
 
 // pageBytes bounds the total size of the names in one result.
@@ -29,7 +32,8 @@ func Objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 	for {
 		all, more, err := objects(r, q)
 		if err == nil {
-			ids, err = withoutExpired(r, all, q.Now)
+			isHidden := func(id actor.ID) bool { return id.Class == q.Hidden }
+			ids, err = withoutExpired(r, slices.DeleteFunc(slices.Clone(all), isHidden), q.Now)
 		}
 		if err != nil || len(ids) > 0 || !more || len(all) == 0 {
 			return ids, more, err

@@ -185,8 +185,7 @@ func (c *Change) Check() error {
 	case c.ID == "" || len(c.ID) > 64 || (c.Code != nil) != (c.Kind == KindDeploy):
 		return errors.New("the request is incomplete")
 	case !isName(c.Worker):
-		return fmt.Errorf("%.100q cannot be the name of a Worker; use 1 to 255 letters, digits, "+
-			"dashes and underscores", c.Worker)
+		return CheckName(c.Worker)
 	case len(c.Message) > MaxMessage || len(c.By) > MaxMessage:
 		return fmt.Errorf("the message or its author's name has over %d bytes; shorten it",
 			MaxMessage)
@@ -199,6 +198,15 @@ func (c *Change) Check() error {
 		return errors.New("the request names no manifest")
 	case c.Code != nil:
 		return c.Code.checkSettings()
+	}
+	return nil
+}
+
+// CheckName returns an error unless a Worker can have the name.
+func CheckName(worker string) error {
+	if !isName(worker) {
+		return fmt.Errorf("%.100q cannot be the name of a Worker; use 1 to 255 letters, digits, "+
+			"dashes and underscores", worker)
 	}
 	return nil
 }

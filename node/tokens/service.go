@@ -1,0 +1,233 @@
+package tokens
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+
+	"github.com/ringfence/ringfence/node/vault"
+	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/secure"
+	"github.com/ringfence/ringfence/transport/tcp"
+)
+
+const (
+	pollTime = time.Second // between two reads of the list, and the limit of one
+	// StaleTime is how long a node accepts tokens without having read the list.
+	StaleTime = time.Minute
+
+	listKey    = "tokens" // in the object vault.Cluster
+	listRecord = "tokens" // in the node's data directory
+)
+
+// Records are small values in a node's data directory.
+type Records interface {
+	Record(name string) (value []byte, ok bool, err error)
+	PutRecord(name string, value []byte) error
+}
+
+// Config connects a Service to its node.
+type Config struct {
+	Files   *secure.Files // nil without --tls
+	Vault   *vault.Client // of the object vault.Cluster
+	Records Records
+	// CheckMembers returns an error unless every member honours revocations.
+	CheckMembers func() error
+	// Addr is the address for new tokens. If it is empty, their creator chooses one.
+	Addr string
+	// Settings returns what a new node needs beside its certificate. It may be nil.
+	Settings func() ([]byte, error)
+	// Disconnect closes the connections of the peers that refuse returns true for.
+	Disconnect func(refuse func(tcp.Principal) bool)
+	Logger     *slog.Logger
+}
+
+// Service keeps one node on the newest list. It is safe for concurrent use.
+type Service struct {
+	cfg     Config
+	reading singleflight.Group
+	limits  limits
+
+	mu      sync.Mutex
+	list    *List
+	version uint64    // of the list's entry in the vault
+	read    time.Time // when the last successful read began; zero before the first
+}
+
+// NewService returns a Service that begins with the list that the node had when it last ran. Without
+// that, a restart would let revoked certificates in until the cluster has a majority.
+func NewService(cfg Config) (*Service, error) {
+	s := &Service{cfg: cfg, list: new(List)}
+	b, found, err := cfg.Records.Record(listRecord)
+	if err == nil && found {
+		s.list, err = decodeList(b)
+	}
+	return s, err
+}
+
+func decodeList(b []byte) (*List, error) {
+	l := new(List)
+	if err := json.Unmarshal(b, l); err != nil {
+		return nil, fmt.Errorf("the list of tokens is damaged: %w", err)
+	}
+	return l, nil
+}
+
+// Follow reads the list until ctx ends, and disconnects the peers that it no longer admits.
+func (s *Service) Follow(ctx context.Context) {
+	if s.cfg.Files == nil {
+		return
+	}
+	for stored := s.getList().Revision; ctx.Err() == nil; sleep.For(ctx, pollTime) {
+		s.refresh()
+		l := s.getList()
+		if l.Revision == 0 {
+			continue
+		}
+		s.cfg.Disconnect(func(who tcp.Principal) bool { return s.check(who) != nil })
+		if l.Revision != stored && s.store(l) == nil {
+			stored = l.Revision
+		}
+	}
+}
+
+func (s *Service) store(l *List) error {
+	b, err := json.Marshal(l)
+	if err != nil {
+		return err
+	}
+	return s.cfg.Records.PutRecord(listRecord, b)
+}
+
+func (s *Service) getList() *List {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.list
+}
+
+// refresh tries to read the list. Concurrent calls share one read, which may have begun earlier.
+func (s *Service) refresh() {
+	_, _, _ = s.reading.Do("", func() (any, error) { // a failure shows as an old s.read
+		ctx, cancel := context.WithTimeout(context.Background(), pollTime)
+		defer cancel()
+		s.mu.Lock()
+		known, began := s.version, time.Now()
+		s.mu.Unlock()
+		e, err := s.cfg.Vault.GetChanged(ctx, listKey, known)
+		if err == nil {
+			err = s.adopt(e, began)
+		}
+		return nil, err
+	})
+}
+
+// refreshFor reads the list if it lacks a token, which another node may just have created.
+func (s *Service) refreshFor(id string) {
+	for range 2 { // the first read may have begun before the token was created
+		if s.getList().find(id) == nil {
+			s.refresh()
+		}
+	}
+}
+
+// adopt takes an entry that was the newest at a time. It has no Value if it is the known one.
+func (s *Service) adopt(e *vault.Entry, at time.Time) (err error) {
+	var l *List
+	if e != nil && e.Value != nil {
+		if l, err = decodeList(e.Value); err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// A node that has lost the shard may still answer, and would undo a revocation.
+	if l != nil && l.Revision >= s.list.Revision {
+		s.list, s.version = l, e.Version
+	}
+	if at.After(s.read) {
+		s.read = at
+	}
+	return nil
+}
+
+// update changes the list in the vault. change may run several times, and must replace the slices
+// that it changes.
+func (s *Service) update(ctx context.Context, change func(*List) error) error {
+	if s.cfg.Files == nil {
+		return errors.New("tokens and revocations need a cluster with --tls")
+	}
+	if err := s.cfg.CheckMembers(); err != nil {
+		return err
+	}
+	e, err := s.cfg.Vault.Get(ctx, listKey)
+	for swapped := false; err == nil && !swapped; {
+		l, known, before := new(List), uint64(0), []byte(nil)
+		if e != nil {
+			known, before = e.Version, e.Value
+			if l, err = decodeList(before); err != nil {
+				return err
+			}
+		}
+		if err := change(l); err != nil {
+			return err
+		}
+		if same, err := json.Marshal(l); err != nil || bytes.Equal(same, before) {
+			return errors.Join(err, s.adopt(e, time.Time{}))
+		}
+		l.Revision++
+		next, _ := json.Marshal(l) // it has just been encoded
+		e, swapped, err = s.cfg.Vault.Swap(ctx, listKey, known, next)
+	}
+	if err != nil {
+		return err
+	}
+	return s.adopt(e, time.Time{})
+}
+
+// getRecent returns the list, or an error if it is too old to accept a token.
+func (s *Service) getRecent() (*List, error) {
+	if err := s.cfg.CheckMembers(); err != nil {
+		return nil, transport.Refuse(transport.CodeBusy, "cannot accept tokens: %v", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.read.IsZero() || time.Since(s.read) > StaleTime {
+		return nil, transport.Refuse(transport.CodeBusy, "cannot accept tokens: this node cannot "+
+			"read their list; if this persists, run `doctor` as root on a server")
+	}
+	return s.list, nil
+}
+
+// Admit returns a *transport.Refused unless the holder of a valid certificate may connect.
+func (s *Service) Admit(who tcp.Principal) error {
+	if who.Token != "" {
+		s.refreshFor(who.Token)
+	}
+	return s.check(who)
+}
+
+func (s *Service) check(who tcp.Principal) (err error) {
+	l := s.getList()
+	if who.Token != "" {
+		if l, err = s.getRecent(); err != nil {
+			return err
+		}
+	}
+	return l.admit(who, time.Now())
+}
+
+// Find returns the token with an ID, or nil. The caller must not change it.
+func (s *Service) Find(id string) *Token { return s.getList().find(id) }
+
+// Reserve notes that a deployer's token has begun to use a store.
+func (s *Service) Reserve(ctx context.Context, id, store string) error {
+	return s.update(ctx, func(l *List) error { return l.reserve(id, store) })
+}
