@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/preview"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -85,6 +86,11 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	if f.cfg.HTTP == "off" && f.cfg.HTTPTLS != "" {
 		return shell.Usagef(c, "--http-tls needs --http")
+	}
+	if f.cfg.ConsoleHost != "" {
+		if f.cfg.ConsoleHost, err = plan.CleanName(f.cfg.ConsoleHost); err != nil {
+			return shell.Usagef(c, "--console-host: %v", err)
+		}
 	}
 	f.cfg.HTTP = HTTPAddr(f.cfg.HTTP, f.cfg.Listen)
 	f.cfg.Logger, f.cfg.Authorize = log, a.Program.Authorize

@@ -32,6 +32,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	)
 	fl.StringVar(&f.cfg.HTTPTLS, "http-tls", "",
 		"`directory` with tls.crt and tls.key, to serve HTTPS on --http")
+	fl.StringVar(&f.cfg.ConsoleHost, "console-host", "",
+		"the cluster's own DNS `name`, for the console on --web and for new tokens")
 	fl.StringVar(
 		&f.cfg.AdvertiseListen, "advertise-listen", "",
 		"the `address` at which others reach --listen, if it differs",

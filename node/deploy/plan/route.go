@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"hash/fnv"
 	"slices"
 	"strings"
@@ -29,6 +30,16 @@ func Host(s string) string {
 		s = s[:i]
 	}
 	return strings.ToLower(strings.TrimSuffix(s, "."))
+}
+
+// CleanName returns the name of one host, which a user has typed, as tables have it.
+func CleanName(given string) (string, error) {
+	name := strings.ToLower(strings.TrimSuffix(strings.TrimSpace(given), "."))
+	if !isHost(name) || name[0] == '[' {
+		return "", fmt.Errorf("%.100q is not the name of a host; give one such as "+
+			"ops.example.com, in ASCII (xn--), without a scheme, a port or a *", given)
+	}
+	return name, nil
 }
 
 func isHost(s string) bool {
