@@ -68,6 +68,7 @@ func (n *Node) Run(ctx context.Context) error {
 		Admit:     n.tokens.Admit,
 		Epoch:     n.known.epoch,
 		Logger:    component(n.log, "transport"),
+		Relay:     n.relayConfig(p),
 	}))
 
 	var wg sync.WaitGroup

@@ -161,6 +161,9 @@ func BodyLimit(p Purpose, k Kind) int {
 		if p == PurposeBulk {
 			return MaxBulkBody
 		}
+		if p == PurposeRelay {
+			return MaxRelayBody
+		}
 	case KindCall, KindReply:
 		if p == PurposeCalls {
 			return MaxCallBody

@@ -78,6 +78,13 @@ func UnknownRequest(err error) bool {
 		strings.HasSuffix(e.Text, "one of the roles node"))
 }
 
+// UnknownPurpose reports whether a node has refused a connection because it does not know its
+// purpose. There is no code for that.
+func UnknownPurpose(err error) bool {
+	e, ok := errors.AsType[*Refused](err)
+	return ok && e.Handshake && strings.HasPrefix(e.Text, "unknown connection purpose")
+}
+
 // earlierTexts give the code for refusals of version 0.1, which sends only texts. The first match
 // counts.
 var earlierTexts = []struct {

@@ -38,6 +38,9 @@ const (
 	// PurposeSockets is for the subscriptions of gateways, which hold WebSockets. Version 0.1
 	// refuses such connections.
 	PurposeSockets Purpose = 4
+	// PurposeRelay carries another connection in chunks, which have no answer. The node passes
+	// their bytes on to the member Hello.WantNode, and back. Versions before 0.4.0 refuse it.
+	PurposeRelay Purpose = 5
 )
 
 // Limits of one frame's body.
@@ -48,6 +51,7 @@ const (
 	MaxBulkBody  = MaxRaftBody    // a snapshot's chunk may be one key with the largest value
 	// MaxSocketsBody has room for the state of all sockets that an object may have.
 	MaxSocketsBody = 34 << 20
+	MaxRelayBody   = 32 << 10
 	MaxDepth       = 64
 )
 

@@ -66,7 +66,7 @@ var Frames = map[transport.Kind]Right{
 	transport.KindRaft:       Member,
 	transport.KindRequest:    Connect, // its name decides: see Requests
 	transport.KindResponse:   Connect,
-	transport.KindChunk:      Member,
+	transport.KindChunk:      Member, // those of a relay need Connect: the target checks the rest
 	transport.KindError:      Connect,
 	transport.KindGoAway:     Connect,
 

@@ -49,7 +49,8 @@ var ErrIdle = errors.New("tcp: no frame arrived within the idle timeout")
 // errFull means that there is no room for a frame.
 var errFull = errors.New("tcp: send buffer is full")
 
-// Handler handles the frames of a connection. The reading goroutine calls it.
+// Handler handles the frames of a connection. The reading goroutine calls it. A client that ends a
+// detour also passes a KindGoAway to the handler of a connection for calls, at any time.
 type Handler interface {
 	// Frame handles one frame. On a connection for calls, the body belongs to the handler.
 	// Otherwise it is valid only during the call. Frames sent during the call are held until all

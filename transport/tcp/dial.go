@@ -34,12 +34,18 @@ type DialOptions struct {
 	Net func(ctx context.Context, addr string) (net.Conn, error)
 	// Security secures that connection; nil leaves it as it is.
 	Security Security
+	// Route, if set, chooses how to reach addr. Dial only calls it, with options that lack it.
+	Route func(ctx context.Context, addr string, h transport.Hello, o DialOptions) (*Conn, error)
 }
 
 // Dial connects to addr, does the handshake and starts the connection. It sets the versions in
 // hello.
 func Dial(ctx context.Context, addr string, hello transport.Hello,
 	opts DialOptions) (*Conn, error) {
+	if route := opts.Route; route != nil {
+		opts.Route = nil
+		return route(ctx, addr, hello, opts)
+	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
 	defer cancel()
 	connect := opts.Net
@@ -123,7 +129,7 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 // accepted only for PurposeCalls, so that it can answer requests.
 func notWanted(want *transport.Hello, got *transport.HelloReply) string {
 	switch {
-	case want.WantNode != 0 && got.Node != want.WantNode:
+	case want.WantNode != 0 && got.Node != want.WantNode && want.Purpose != transport.PurposeRelay:
 		return fmt.Sprintf("node %s answers, not node %s: "+
 			"the address now belongs to a different node", got.Node,
 			want.WantNode)

@@ -104,7 +104,7 @@ func (s *Server) handshake(nc net.Conn, full string) (*Conn, error) {
 		c.times.idle, c.large = s.cfg.IdleTimeout, s.large
 	}
 	c.number = number
-	c.handler = s.cfg.Handler(c)
+	c.handler = s.handlerOf(c, hello, reply)
 	if caller {
 		s.enter(c)
 	}
@@ -135,13 +135,15 @@ func (s *Server) decide(h transport.Hello, who Principal) transport.HelloReply {
 				"run versions that overlap",
 			h.MinVersion, h.MaxVersion, MinVersion, MaxVersion,
 		)
-	case h.Purpose < transport.PurposeCalls || h.Purpose > transport.PurposeSockets:
+	case !s.knows(h.Purpose):
 		reply.Error = fmt.Sprintf(
 			"unknown connection purpose %d: run versions that overlap",
 			h.Purpose,
 		)
 	case forbidden != "":
 		reply.Error, reply.Code = forbidden, transport.CodeUntrusted
+	case h.Purpose == transport.PurposeRelay:
+		reply = s.decideRelay(h)
 	default:
 		reply = s.cfg.Handshake(h)
 	}

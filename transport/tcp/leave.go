@@ -64,8 +64,10 @@ func (c *Conn) hangUp() {
 
 // ofCaller reports whether a connection belongs to a caller, whom a clean stop owes an answer.
 // Gateways are callers too: without an answer to a Subscribe, they assume that messages are lost.
+// A relay carries the calls of a caller to another node.
 func ofCaller(p transport.Purpose) bool {
-	return p == transport.PurposeCalls || p == transport.PurposeSockets
+	return p == transport.PurposeCalls || p == transport.PurposeSockets ||
+		p == transport.PurposeRelay
 }
 
 // GoAway begins a clean stop. It tells all present and future connections of callers to start

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -57,6 +58,8 @@ type ServerConfig struct {
 	// BodyBytes limits the total size of the large bodies that clients are sending at one time. 0
 	// means the default. Further bodies wait.
 	BodyBytes int
+	// Relay, if set, lets peers reach other members through this server.
+	Relay *RelayConfig
 }
 
 // Stats are counters since the server was made.
@@ -86,6 +89,8 @@ type Server struct {
 	arriving int                   // connections of callers whose handshake is being answered
 	leaving  bool                  // see Server.GoAway
 	quiet    chan struct{}         // set by Quiesce; closed when no connection of a caller is left
+
+	relays atomic.Int64 // connections that it relays
 }
 
 // NewServer returns a server. Serve runs it.
@@ -166,6 +171,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener) error {
 		}
 	}
 	s.mu.Lock()
+	s.closeRelays()
 	for nc := range s.conns {
 		_ = nc.Close()
 	}

@@ -69,7 +69,7 @@ func (c *Conn) put(h transport.Header, encode func([]byte) []byte,
 	if err := c.ended(); err != nil {
 		return nil, err
 	}
-	if len(c.buf) >= sendBuffer {
+	if c.full() {
 		if c.room == nil {
 			c.room = make(chan struct{})
 		}
