@@ -221,7 +221,8 @@ func (c *Cluster) dial() *client.Client {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), serveTime)
 	defer cancel()
-	cl, err := client.Dial(ctx, seeds, &client.Options{Net: c.outside.Dial})
+	cl, err := client.Dial(ctx, seeds, &client.Options{Net: c.outside.Dial,
+		TLS: c.members[0].cfg.TLS})
 	if err != nil {
 		c.t.Fatalf("nodetest: %v", err)
 	}

@@ -35,6 +35,7 @@ type Client struct {
 	table   atomic.Pointer[table] // nil until the first ring
 	cluster atomic.Pointer[ring.ClusterID]
 	health  healthTable
+	paths   pathTable
 	calls   atomic.Int64 // calls that are not complete
 	streams atomic.Uint64
 	timers  [timerLists]timerList
@@ -203,7 +204,11 @@ func (c *Client) dropLink(l *link) {
 }
 
 func (c *Client) dialOptions(h tcp.Handler) tcp.DialOptions {
-	return tcp.DialOptions{Handler: h, Epoch: c.epoch, Net: c.opts.Net, Security: c.security}
+	o := tcp.DialOptions{Handler: h, Epoch: c.epoch, Net: c.opts.Net, Security: c.security}
+	if len(c.seeds) > 0 { // the client of a node has none, and takes no detours
+		o.Route = c.route
+	}
+	return o
 }
 
 func (c *Client) hello(want ring.NodeID) transport.Hello {

@@ -233,6 +233,7 @@ func (c *Client) replaceRing(r *ring.Ring) (old *table, err error) {
 func (c *Client) retireMoved(old *routes) {
 	now := c.table.Load().routes
 	c.health.keep(func(n ring.NodeID) bool { return now.has(n) && now.addrs[n] == old.addrs[n] })
+	c.paths.keep(func(a string) bool { return now.nodeAt(a) != 0 || slices.Contains(c.seeds, a) })
 	for _, l := range c.liveLinks() {
 		if now.has(l.node) && now.addrs[l.node] != l.addr {
 			l.retire(errMoved)
