@@ -182,6 +182,10 @@ func ReadMetrics(ctx context.Context, cl *client.Client, listen string) (map[str
 	if err != nil {
 		return nil, err
 	}
+	if cl.Relayed() { // the address would be silent, or belong to another host
+		return nil, errors.New("its --http port is not reachable from here; " +
+			"run this workload inside the cluster's network")
+	}
 	if self.HTTP == "" { // Older nodes do not report it.
 		self.HTTP = nodecmd.HTTPAddr("", listen)
 	}

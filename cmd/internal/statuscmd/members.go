@@ -142,6 +142,7 @@ func letGo(ctx context.Context, a *shell.App, cl *client.Client, servers []strin
 	if request == "remove" {
 		depart = ops.At(cl, others...).Remove
 	}
+	onlyThrough := isOnlyServer(ctx, cl, servers, id)
 	said := ""
 	say := func(text string) {
 		if text != said {
@@ -162,6 +163,10 @@ func letGo(ctx context.Context, a *shell.App, cl *client.Client, servers []strin
 		}
 		switch {
 		case ctx.Err() != nil:
+		case err != nil && asked && onlyThrough && cl.Relayed() && isSilent(ctx, cl, servers[0]):
+			return departure{}, fmt.Errorf("cannot confirm that node %s is gone: it has stopped, "+
+				"and this machine reached the others only through it; "+
+				"run status with another node's address in --server", id)
 		case err != nil:
 			say("no other node answers; trying again")
 		case !asked:
@@ -180,6 +185,21 @@ func letGo(ctx context.Context, a *shell.App, cl *client.Client, servers []strin
 				"node %s is not gone yet: %s; the change continues: watch it with status", id, said)
 		}
 	}
+}
+
+// isOnlyServer reports whether the node with an ID answers at the only server.
+func isOnlyServer(ctx context.Context, cl *client.Client, servers []string, id string) bool {
+	if len(servers) != 1 {
+		return false
+	}
+	self, err := ops.At(cl, servers[0]).Self(ctx)
+	return err == nil && self.ID == id
+}
+
+// isSilent reports whether no node answers at an address.
+func isSilent(ctx context.Context, cl *client.Client, addr string) bool {
+	_, err := ops.At(cl, addr).Self(ctx)
+	return err != nil
 }
 
 // underWay returns what still delays the departure of a node.
