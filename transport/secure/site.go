@@ -3,8 +3,11 @@ package secure
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"os"
 	"time"
 )
 
@@ -29,8 +32,20 @@ func (s *site) replaces(*site) error {
 	return nil
 }
 
-// OpenSite reads tls.crt and tls.key of a directory. kind is KindWeb or KindHTTP. It accepts a
-// certificate that has expired, so that this does not keep a node from starting.
+// findSiteFiles returns the paths of the chain and the key: ours, unless only certbot's are there.
+func findSiteFiles(dir string) []string {
+	ours, certbot := in(dir, certificateFile, keyFile), in(dir, "fullchain.pem", "privkey.pem")
+	if _, err := os.Lstat(ours[0]); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(certbot[0]); err == nil {
+			return certbot
+		}
+	}
+	return ours
+}
+
+// OpenSite reads tls.crt and tls.key of a directory, or else fullchain.pem and privkey.pem. kind is
+// KindWeb or KindHTTP. It accepts a certificate that has expired, so that this does not keep a node
+// from starting.
 func OpenSite(kind, dir string, log *slog.Logger) (*Site, error) {
 	parse := func(files []file) (*site, error) {
 		p, err := parsePair(files[0], files[1])
@@ -39,7 +54,7 @@ func OpenSite(kind, dir string, log *slog.Logger) (*Site, error) {
 		}
 		return &site{p, stateOf(kind, files[0].path, p.chain)}, nil
 	}
-	w, err := watch(source[*site]{paths: in(dir, certificateFile, keyFile), parse: parse}, log)
+	w, err := watch(source[*site]{paths: findSiteFiles(dir), parse: parse}, log)
 	if err != nil {
 		return nil, err
 	}
@@ -63,6 +78,12 @@ func (s *Site) Config() *tls.Config {
 			return &s.current().Certificate, nil
 		},
 	}
+}
+
+// Covers reports whether the certificate is for a host, which may be a wildcard such as *.a.test.
+// A nil Site covers none.
+func (s *Site) Covers(host string) bool {
+	return s != nil && s.current().Leaf.VerifyHostname(host) == nil
 }
 
 // States looks for changed files, and returns the certificate's state. A nil Site has none.
