@@ -43,3 +43,11 @@ func (v forVault) Stored(s ring.ShardID) (shard.Reader, shard.Token, bool) {
 }
 
 func (v forVault) Deliver(s ring.ShardID, c *host.Call) { v.host.Deliver(s, c) }
+
+func (v forVault) IsHeld(s ring.ShardID) (bool, error) {
+	holds, err := v.host.OpenHolds(s)
+	if err != nil {
+		return false, err
+	}
+	return holds.Summarize().Since != 0, nil
+}

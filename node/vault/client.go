@@ -38,6 +38,7 @@ const (
 	opList = "list"
 	opPut  = "put"
 	opSwap = "swap"
+	opHeld = "held"
 )
 
 type request struct {
@@ -52,6 +53,7 @@ type response struct {
 	Entry   *Entry   `msgpack:"entry"`
 	Keys    []string `msgpack:"keys"`
 	Swapped bool     `msgpack:"swapped"`
+	Held    bool     `msgpack:"held"`
 }
 
 // Client reads and writes one object. It repeats a request while its failures may pass. Its methods
@@ -74,6 +76,19 @@ func (c *Client) Get(ctx context.Context, key string) (*Entry, error) {
 func (c *Client) GetChanged(ctx context.Context, key string, known uint64) (*Entry, error) {
 	r, err := c.ask(ctx, request{Op: opGet, Key: key, Known: known})
 	return r.Entry, err
+}
+
+// GetLatest is Get, but never returns an older value. It costs as much as a write.
+func (c *Client) GetLatest(ctx context.Context, key string) (*Entry, error) {
+	const noVersion = 2 // those of entries are odd, so nothing is swapped
+	e, _, err := c.Swap(ctx, key, noVersion, nil)
+	return e, err
+}
+
+// IsHeld reports whether a restore has put the cluster on hold, as the object's shard knows it.
+func (c *Client) IsHeld(ctx context.Context) (bool, error) {
+	r, err := c.ask(ctx, request{Op: opHeld})
+	return r.Held, err
 }
 
 // List returns the keys with a prefix, sorted.

@@ -25,6 +25,8 @@ type Node interface {
 	AtOwner(ctx context.Context, body []byte) ([]byte, error)
 	Stored(ring.ShardID) (r shard.Reader, t shard.Token, ok bool)
 	Deliver(ring.ShardID, *host.Call)
+	// IsHeld reports whether a shard that this node owns is on hold as a whole.
+	IsHeld(ring.ShardID) (bool, error)
 }
 
 // Service answers the requests of Clients on one node. It is safe for concurrent use.
@@ -82,6 +84,8 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 	case err != nil:
 	case q.Op == opGet, q.Op == opList:
 		err = s.read(at, id, &q, r)
+	case q.Op == opHeld:
+		r.Held, err = s.node.IsHeld(at)
 	case q.Op == opPut, q.Op == opSwap:
 		err = s.visit(ctx, at, id, func(ctx context.Context, o any) error {
 			return o.(*object).write(ctx, &q, r)
