@@ -52,6 +52,8 @@ type Result struct {
 	Private bool   // the Worker has no address
 	// Hosts are those of plan.Worker.
 	Hosts []string
+	// ACME says that a node orders certificates for the hosts.
+	ACME bool
 	// Delay is how long busy objects may stay on older code.
 	Delay time.Duration
 
@@ -335,6 +337,7 @@ func (d *deployment) describe(p *plan.Pending) {
 	r.Split, r.Version = w.Split, cmp.Or(w.Split.Next, w.Split.Stable)
 	r.Deleted, r.Warnings = p.Deleted, append(r.Warnings, p.Warnings...)
 	d.warnOfRoutes(w)
+	d.describeCertificates(w)
 	r.Classes, r.Private, r.Hosts = map[string]string{}, w.Private, w.Hosts
 	r.Stores = map[string]string{}
 	if v := w.Version(r.Version); v != nil {

@@ -47,6 +47,7 @@ type Follower struct {
 	log    *slog.Logger
 	engine Engine
 	born   time.Time
+	acme   bool // see AnnounceACME
 
 	asker   *asker        // set before started is closed
 	started chan struct{} // closed by run
@@ -86,6 +87,10 @@ func NewFollower(log *slog.Logger) *Follower {
 
 // SetEngine must be called once, before Run.
 func (f *Follower) SetEngine(e Engine) { f.engine = e }
+
+// AnnounceACME tells deployments that this node orders certificates for the Sites. Call it before
+// the node is made.
+func (f *Follower) AnnounceACME() { f.acme = true }
 
 // Run follows the table until ctx ends. Call it once, in a gateway. A node is given the Follower as
 // node.Config.Workers, and runs it itself.
@@ -274,7 +279,7 @@ func (f *Follower) adopt(ctx context.Context, t *plan.Table) error {
 	}
 	f.share(built)
 	old, next := f.view.Load(), newView(t, built)
-	next.updates = findUpdates(t, old)
+	next.updates, next.sites = findUpdates(t, old), sync.OnceValue(t.ListSites)
 	f.view.Store(next)
 	f.prune()
 	if old == nil {

@@ -133,6 +133,20 @@ func (d *deployment) warnOfRoutes(w *plan.Worker) {
 	}
 }
 
+// describeCertificates says what --acme means for the Worker's address.
+func (d *deployment) describeCertificates(w *plan.Worker) {
+	if w.Private || !slices.ContainsFunc(d.members, func(m member) bool { return m.ACME }) {
+		return
+	}
+	d.result.ACME = true
+	for _, host := range w.Hosts {
+		if strings.HasPrefix(host, "http://") {
+			d.result.Warnings = append(d.result.Warnings, fmt.Sprintf("the route %s never matches "+
+				"at a node with --acme, which redirects to HTTPS; leave out http://", host))
+		}
+	}
+}
+
 // describeRequest returns the URL that a Worker will see.
 func describeRequest(r *http.Request, others bool) plan.Request {
 	q := plan.Request{Scheme: "http", Host: r.Host, Target: r.RequestURI, NoDefault: !others}

@@ -49,6 +49,7 @@ func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Format: plan.Format,
 		Classes:  classes,
 		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault}, reserved...)}
+	s.self.ACME = f != nil && f.acme
 	s.local, s.day = &asker{sender: s}, day.NewKeeper()
 	return s
 }

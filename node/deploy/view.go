@@ -27,6 +27,7 @@ type view struct {
 	router   *plan.Router              // finds a key of workers
 	coming   map[string]bool           // classes of announcements
 	updates  map[string]program.Update // by Worker; see findUpdates
+	sites    func() *plan.Sites        // computed at the first call
 }
 
 // route is what a Worker runs.
@@ -217,6 +218,15 @@ func (f *Follower) pick(r *http.Request, others bool) *program.Program {
 func (f *Follower) Secrets(worker string) map[string]string {
 	if v := f.view.Load(); v != nil && v.table.Workers[worker] != nil {
 		return v.table.Workers[worker].Secrets
+	}
+	return nil
+}
+
+// Sites returns the hosts of the routes, or nil before the first table. The result is the same
+// until the table changes, and must not be modified.
+func (f *Follower) Sites() *plan.Sites {
+	if v := f.view.Load(); v != nil {
+		return v.sites()
 	}
 	return nil
 }

@@ -89,6 +89,7 @@ type member struct {
 	Dates    bool     `json:"dates,omitempty"`    // it honours compatibility_date
 	Hides    bool     `json:"hides,omitempty"`    // it honours plan.ExposedAlone
 	Updates  bool     `json:"updates,omitempty"`  // it is known to honour plan.Settings
+	ACME     bool     `json:"acme,omitempty"`     // it orders certificates
 	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses

@@ -169,6 +169,13 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 	} else if len(r.Hosts) > 0 {
 		fmt.Fprintf(&b, "Hosts: %s.\n", hostsText(r.Hosts))
 	}
+	if r.ACME && len(r.Hosts) > 0 {
+		fmt.Fprintf(&b, "The nodes now order any missing certificates; `%s doctor` says if that "+
+			"fails.\n", a.Name)
+	} else if r.ACME {
+		b.WriteString("It names no host, so no certificate is ordered for it; give it routes or " +
+			"--host.\n")
+	}
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
 		fmt.Fprintf(&b, "Class %s is %s in the cluster.\n", class, r.Classes[class])
 	}
