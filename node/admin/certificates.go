@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,7 +23,7 @@ func (states certificates) judged() (all []ops.Certificate) {
 	now := time.Now()
 	for _, s := range states() {
 		c := ops.Certificate{Kind: s.Kind, NotBefore: s.NotBefore, NotAfter: s.NotAfter,
-			Failed: s.Failed}
+			Failed: s.Failed, Name: s.Name, Advice: s.Advice}
 		if s.Expiring(now) {
 			c.Expiring = s.Expiry(now)
 		}
@@ -34,7 +36,7 @@ func (states certificates) judged() (all []ops.Certificate) {
 // why a renewal failed: the reason has paths and names.
 func (states certificates) trouble() (all []string) {
 	for _, c := range states.judged() {
-		if c.Expiring != "" {
+		if c.Name = ""; c.Expiring != "" {
 			all = append(all, health.Expiring(&c))
 		}
 		if c.Failed != "" {
@@ -42,7 +44,23 @@ func (states certificates) trouble() (all []string) {
 			all = append(all, health.Unrenewed(&c))
 		}
 	}
-	return all
+	return slices.Compact(all)
+}
+
+// mergeKinds returns one certificate of each kind, because the metrics have no other label. It has
+// the dates of the one that expires first, and the trouble of any.
+func mergeKinds(all []ops.Certificate) map[string]ops.Certificate {
+	merged := map[string]ops.Certificate{}
+	for _, c := range all {
+		m := merged[c.Kind]
+		if m.NotAfter.IsZero() || !c.NotAfter.IsZero() && c.NotAfter.Before(m.NotAfter) {
+			m.NotBefore, m.NotAfter = c.NotBefore, c.NotAfter
+		}
+		m.Kind, m.Failed = c.Kind, cmp.Or(m.Failed, c.Failed)
+		m.Expiring = cmp.Or(m.Expiring, c.Expiring)
+		merged[c.Kind] = m
+	}
+	return merged
 }
 
 // expiry says when the certificate of --tls or its authority expires, "" if that is not soon.
@@ -69,7 +87,7 @@ var (
 	certificateExpiring = byKind("ringfence_certificate_expiring",
 		"1 if the certificate in use expires soon, has expired, or is not valid yet.")
 	certificateUnrenewed = byKind("ringfence_certificate_renewal_failed",
-		"1 if the files of a certificate or token have changed, and cannot be used.")
+		"1 if the files of a certificate or token have changed and cannot be used, or an order fails.")
 )
 
 // Describe implements prometheus.Collector.
@@ -82,7 +100,7 @@ func (certificates) Describe(to chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (states certificates) Collect(to chan<- prometheus.Metric) {
-	for _, c := range states.judged() {
+	for _, c := range mergeKinds(states.judged()) {
 		set := func(d *prometheus.Desc, v float64) {
 			to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, c.Kind)
 		}

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ringfence/ringfence/node/ops"
@@ -13,10 +14,14 @@ var kinds = map[string]struct{ name, advice string }{
 		"renew the authority with cert init --renew, and issue all certificates again"},
 	"web":   {"the certificate of --web-tls", "put a new certificate into that directory"},
 	"http":  {"the certificate of --http-tls", "put a new certificate into that directory"},
+	"acme":  {"a certificate of --acme", "check the clock, and see the log for its orders"},
 	"token": {name: "the token of --admin-token-file"},
 }
 
 func nameOf(c *ops.Certificate) string {
+	if c.Name != "" {
+		return "the certificate for " + c.Name
+	}
 	if k, ok := kinds[c.Kind]; ok {
 		return k.name
 	}
@@ -36,6 +41,9 @@ func Unrenewed(c *ops.Certificate) string {
 	if c.Failed == "" {
 		return ""
 	}
+	if c.Kind == "acme" && c.NotAfter.IsZero() {
+		return "cannot order " + nameOf(c) + ": " + c.Failed
+	}
 	return "cannot renew " + nameOf(c) + ": " + c.Failed
 }
 
@@ -47,7 +55,7 @@ func certificates(f *Facts) []ops.Finding {
 		for _, x := range c.Certificates {
 			if told = with(told, c.Node); x.Expiring != "" {
 				g.add(Expiring(&x), c.Node)
-				advice[Expiring(&x)] = kinds[x.Kind].advice
+				advice[Expiring(&x)] = cmp.Or(x.Advice, kinds[x.Kind].advice)
 			}
 		}
 	}
@@ -65,12 +73,18 @@ func certificates(f *Facts) []ops.Finding {
 
 func renewals(f *Facts) []ops.Finding {
 	var g groups
+	advice := map[string]string{}
 	for _, c := range f.Checkups {
 		for _, x := range c.Certificates {
 			if x.Failed != "" {
 				g.add(Unrenewed(&x), c.Node)
+				advice[Unrenewed(&x)] = x.Advice
 			}
 		}
 	}
-	return g.byNodes()
+	all := g.byNodes()
+	for i, text := range g.keys {
+		all[i].Advice = advice[text]
+	}
+	return all
 }

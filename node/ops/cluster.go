@@ -252,6 +252,9 @@ type Certificate struct {
 	// Expiring says when it expires, if that is soon or past.
 	Expiring string `json:"expiring,omitempty"`
 	Failed   string `json:"failed,omitempty"` // why the files now on disk are not in use
+	// Only a certificate of --acme has these. Its Failed says why the last order has failed.
+	Name   string `json:"name,omitempty"`
+	Advice string `json:"advice,omitempty"`
 }
 
 // DroppedAlarm is an alarm that failed its last retry, or whose class has no handler.

@@ -11,6 +11,7 @@ const (
 	KindOwn       = "own"       // the certificate of --tls, with its chain
 	KindAuthority = "authority" // the authority that signed it
 	KindWeb       = "web"       // the certificate of --web-tls
+	KindACME      = "acme"      // a certificate of --acme
 	KindHTTP      = "http"      // the certificate of --http-tls
 	KindToken     = "token"     // the file of --admin-token-file
 )
@@ -23,6 +24,8 @@ type State struct {
 	NotBefore, NotAfter time.Time
 	// Failed says why the files now on disk are not in use. It is "" if they are.
 	Failed string
+	// Of KindACME, Name is the host, Failed says why its last order has failed, and Advice what to do.
+	Name, Advice string
 }
 
 // A certificate is expiring in the last fifth of its lifetime, and at most 14 days ahead. Automatic

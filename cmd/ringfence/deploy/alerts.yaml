@@ -205,8 +205,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} cannot use the new files of "{{ $labels.kind }}".'
-          description: Its log says why. Repair them before the process restarts.
+          summary: '{{ $labels.instance }} cannot get or renew "{{ $labels.kind }}".'
+          description: Its log and doctor say why. Repair any files before the process restarts.
       # Restarts move leaderships too, but not for this long.
       - alert: RingfenceLeadersChange
         expr: increase(ringfence_raft_leaderships_total[5m]) > 0
