@@ -61,12 +61,12 @@ health probes and metrics.`,
 		}
 		defer exportSpans(log, workers.secrets)()
 		web.tls = f.TLS
+		if a.Workers = workers.start(log, node.From{}); a.Workers != nil {
+			defer a.Workers.Close()
+		}
 		port, err := openWeb(a, web, log)
 		if err != nil {
 			return err
-		}
-		if a.Workers = workers.start(log, node.From{}); a.Workers != nil {
-			defer a.Workers.Close()
 		}
 		return port.serveWithProbes(c.Context(), probes, f.Servers, drain, log)
 	}

@@ -113,6 +113,10 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	f.cfg.Origins, f.cfg.Described = f.web.Origins, describeClasses(a)
 	f.cfg.Stock = shell.StockNames(a.Program.Classes)
 	f.web.tls = f.cfg.TLS
+	f.web.https.consoleHost, f.web.https.data = f.cfg.ConsoleHost, f.cfg.Data
+	if f.web.https.directory != "" && (f.workers.under == "dev" || f.cfg.From != nil) {
+		return shell.Usagef(c, "dev orders no certificates: leave --acme out")
+	}
 	if err := f.workers.check(c); err != nil {
 		return err
 	}
@@ -171,7 +175,7 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		return err
 	}
 	if port != nil {
-		cfg.Certificates, cfg.WebMetrics = port.site.States, port.metrics
+		cfg.Certificates, cfg.WebMetrics = port.describeSites, port.metrics
 	}
 	classes, previews := a.Classes, preview.New()
 	if a.Workers != nil {

@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/cmd/internal/acme"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/admin"
@@ -35,6 +37,7 @@ type WebFlags struct {
 	Origins  []string
 	secure   string // directory of --web-tls
 	tls      string // directory of --tls, for connections to nodes
+	https    httpsFlags
 }
 
 func (f *WebFlags) add(c *cobra.Command, addr string) {
@@ -48,6 +51,7 @@ func (f *WebFlags) add(c *cobra.Command, addr string) {
 		"also serve the benchmark classes on --web")
 	c.Flags().StringVar(&f.secure, "web-tls", "",
 		"`directory` with tls.crt and tls.key, to serve HTTPS on --web")
+	f.https.add(c)
 	f.AddOrigins(c)
 }
 
@@ -64,7 +68,7 @@ func (f *WebFlags) check(c *cobra.Command) error {
 	if f.addr == "" && f.Bench {
 		return shell.Usagef(c, "--web-bench needs --web")
 	}
-	return f.CheckOrigins(c)
+	return cmp.Or(f.https.check(c, f), f.CheckOrigins(c))
 }
 
 func (f *WebFlags) CheckOrigins(c *cobra.Command) error {
@@ -78,8 +82,10 @@ func (f *WebFlags) CheckOrigins(c *cobra.Command) error {
 type WebPort struct {
 	a      *shell.App
 	flags  WebFlags
-	site   *secure.Site // nil: HTTP
+	site   *secure.Site  // nil without --web-tls
+	acme   *acme.Manager // nil without --acme
 	ln     net.Listener
+	plain  net.Listener // of --web-redirect, or nil
 	log    *slog.Logger
 	events *tail.Hub // of the node; nil in a gateway
 
@@ -112,6 +118,9 @@ func openWeb(a *shell.App, f WebFlags, log *slog.Logger) (*WebPort, error) {
 	}
 	p := NewWebPort(a, f, log)
 	p.site, p.ln = site, ln
+	if err := p.openHTTPS(); err != nil {
+		return nil, errors.Join(err, p.close())
+	}
 	return p, nil
 }
 
@@ -121,17 +130,20 @@ func (p *WebPort) certificates() []secure.State {
 		// The client reads the same files, and logs their defects.
 		files, err := secure.Open(p.flags.tls, slog.New(slog.DiscardHandler))
 		if err != nil {
-			return append(p.site.States(),
+			return append(p.describeSites(),
 				secure.State{Kind: secure.KindOwn, Path: p.flags.tls, Failed: err.Error()})
 		}
 		p.files.CompareAndSwap(nil, files)
 	}
-	return append(p.files.Load().States(), p.site.States()...)
+	return append(p.files.Load().States(), p.describeSites()...)
 }
 
 func (p *WebPort) close() error {
 	if p == nil {
 		return nil
+	}
+	if p.plain != nil {
+		return errors.Join(p.plain.Close(), p.ln.Close())
 	}
 	return p.ln.Close()
 }
@@ -167,9 +179,10 @@ func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Durati
 	ended := make(chan error, 1)
 	go func() {
 		defer cancel()
-		ended <- web.Serve(ctx, p.ln, p.site.Config(), &h, grace, p.log)
+		ended <- web.Serve(ctx, p.ln, p.configureTLS(), &h, grace, p.log)
 	}()
 	wg.Go(func() { p.site.Watch(ctx) })
+	wg.Go(func() { p.servePlain(ctx) })
 	cl, err := awaitCluster(ctx, servers, client.Options{TLS: p.flags.tls, Logger: p.log})
 	if err != nil { // ctx has ended
 		return <-ended
@@ -186,6 +199,9 @@ func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Durati
 		defer senders.Wait() // the caller closes the engine, into which the follower loads Workers
 		defer stop()
 	}
+	var ordering sync.WaitGroup
+	ordering.Go(func() { p.acme.Run(ctx, cl) })
+	defer ordering.Wait() // it needs the client to release its locks
 	handler, err := p.Handler(cl)
 	if err != nil {
 		cancel()

@@ -1,0 +1,99 @@
+package acme
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"errors"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/caddyserver/certmagic"
+	"go.uber.org/zap"
+)
+
+// orderTime limits an order. A CA needs some seconds.
+const orderTime = 3 * time.Minute
+
+// raiseRate lets certmagic begin 10 orders a second. At its own rate, the 100 hosts of one Worker
+// would take 100 s. The variable is global, so it stays as it is in a process without --acme.
+var raiseRate = sync.OnceFunc(func() { certmagic.RateLimitEvents = 100 })
+
+// issuer is certmagic, set up for one CA.
+type issuer struct {
+	cache    *certmagic.Cache // stays empty
+	ordering *certmagic.ACMEIssuer
+	// These answer challenges. Visitors reach them, so they read cheaply and log no warnings.
+	answering *certmagic.ACMEIssuer
+	alpn      *certmagic.Config
+}
+
+func newIssuer(ctx context.Context, c *Config, l *locks) *issuer {
+	raiseRate()
+	i := &issuer{cache: certmagic.NewCache(certmagic.CacheOptions{Logger: zap.NewNop(),
+		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) {
+			return nil, errors.ErrUnsupported
+		}})}
+	_, i.ordering = i.configure(c, adaptLog(c.Logger, slog.LevelWarn),
+		&storage{vault: l.vault, get: l.vault.GetLatest, locks: l, running: ctx})
+	i.alpn, i.answering = i.configure(c, adaptLog(c.Logger, slog.LevelDebug),
+		&storage{vault: l.vault, get: l.vault.Get, locks: l, running: ctx})
+	return i
+}
+
+func (i *issuer) configure(c *Config, log *zap.Logger,
+	s *storage) (*certmagic.Config, *certmagic.ACMEIssuer) {
+	magic := certmagic.New(i.cache,
+		certmagic.Config{Storage: s, Logger: log, Issuers: []certmagic.Issuer{}})
+	// certmagic tries to listen for each challenge, unless the address is in use. So it gets that of
+	// the web port for both kinds. With any other, it would open a port that nobody has asked for.
+	host, _, _ := net.SplitHostPort(c.Addr.String()) // it has both
+	if c.Addr.IP.IsUnspecified() {
+		host = ""
+	}
+	o := certmagic.ACMEIssuer{CA: c.Directory, Email: c.Email, Agreed: true, Logger: log,
+		ListenHost: host, AltHTTPPort: c.Addr.Port, AltTLSALPNPort: c.Addr.Port,
+		DisableHTTPChallenge: !c.HasPlainPort}
+	issuer := certmagic.NewACMEIssuer(magic, o)
+	magic.Issuers = []certmagic.Issuer{issuer}
+	return magic, issuer
+}
+
+// order returns a new chain and its key.
+func (i *issuer) order(ctx context.Context, name string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, orderTime)
+	defer cancel()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	der, err := x509.CreateCertificateRequest(rand.Reader,
+		&x509.CertificateRequest{DNSNames: []string{name}}, key)
+	if err != nil {
+		return nil, err
+	}
+	request, err := x509.ParseCertificateRequest(der)
+	if err != nil {
+		return nil, err
+	}
+	if i.ordering.Email != "" { // only this call makes certmagic use the address
+		if err := i.ordering.PreCheck(ctx, request.DNSNames, false); err != nil {
+			return nil, err
+		}
+	}
+	issued, err := i.ordering.Issue(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	private, err := certmagic.PEMEncodePrivateKey(key)
+	text := slices.Concat(issued.Certificate, []byte("\n"), private)
+	if err == nil && parsePair(text) == nil {
+		err = errors.New("it has sent no certificate for our key")
+	}
+	return text, err
+}

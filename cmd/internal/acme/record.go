@@ -1,0 +1,135 @@
+package acme
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	protocol "github.com/mholt/acmez/v3/acme"
+
+	"github.com/ringfence/ringfence/node/vault"
+)
+
+// record is what the cluster knows of a name. It is stored under the names in the tags.
+type record struct {
+	PEM     []byte   `json:"pem,omitempty"`     // the chain and its key
+	Failure *failure `json:"failure,omitempty"` // of the last order
+
+	version uint64           // of its entry in the vault
+	pair    *tls.Certificate // nil without a usable PEM
+}
+
+// failure says why an order has failed.
+type failure struct {
+	Cause      cause  `json:"cause"`
+	Detail     string `json:"detail"`
+	Count      int    `json:"count"`      // orders in a row that have failed for this cause
+	Deployment uint64 `json:"deployment"` // the last one that had asked for the name
+}
+
+type cause string
+
+const (
+	causeDown      cause = "down"
+	causeChallenge cause = "challenge"
+	causeLimit     cause = "limit"
+	causeRefused   cause = "refused"
+)
+
+// decodeRecord takes a damaged entry for an empty one, so that an order replaces it.
+func decodeRecord(e *vault.Entry) *record {
+	r := new(record)
+	if e == nil {
+		return r
+	}
+	if json.Unmarshal(e.Value, r) != nil {
+		r = new(record)
+	}
+	r.version, r.pair = e.Version, parsePair(r.PEM)
+	return r
+}
+
+func (r *record) encode() []byte {
+	b, _ := json.Marshal(r) // all its types can be encoded
+	return b
+}
+
+// parsePair returns nil unless text has a chain and its key.
+func parsePair(text []byte) *tls.Certificate {
+	pair, err := tls.X509KeyPair(text, text)
+	if err != nil || pair.Leaf == nil {
+		return nil
+	}
+	return &pair
+}
+
+// addFailure returns the record after an order that has failed.
+func (r *record) addFailure(err error, deployment uint64) *record {
+	f := &failure{Cause: causeDown, Detail: err.Error(), Count: 1, Deployment: deployment}
+	p, answered := errors.AsType[protocol.Problem](err)
+	if answered && p.Status < http.StatusInternalServerError {
+		f.Cause, f.Detail = findCause(p.Type), p.Detail
+	}
+	f.Detail = fmt.Sprintf("%.500s", strings.Join(strings.Fields(f.Detail), " "))
+	if old := r.Failure; old != nil {
+		f.Deployment = max(deployment, old.Deployment)
+		if old.Cause == f.Cause {
+			f.Count += old.Count
+		}
+	}
+	return &record{PEM: r.PEM, Failure: f}
+}
+
+func findCause(problem string) cause {
+	switch problem {
+	case protocol.ProblemTypeRateLimited:
+		return causeLimit
+	case protocol.ProblemTypeConnection, protocol.ProblemTypeDNS, protocol.ProblemTypeTLS,
+		protocol.ProblemTypeUnauthorized, protocol.ProblemTypeIncorrectResponse,
+		protocol.ProblemTypeMalformed:
+		return causeChallenge
+	}
+	return causeRefused
+}
+
+// explain returns the reason and the remedy.
+func (f *failure) explain() (reason, advice string) {
+	const retry = "; to retry at once, deploy again or restart a node"
+	switch f.Cause {
+	case causeDown:
+		return "the CA does not answer: " + f.Detail,
+			"check the URL of --acme, and that the nodes can reach it" + retry
+	case causeChallenge:
+		return "the CA does not reach this cluster under that name: " + f.Detail,
+			"point the name's DNS records (A and AAAA) at this cluster, and open the ports 80 " +
+				"and 443" + retry
+	case causeLimit:
+		return "the CA's rate limit is reached: " + f.Detail,
+			"wait: the order is repeated every hour"
+	}
+	return "the CA refuses: " + f.Detail, "correct that, or use --web-tls for the name" + retry
+}
+
+// getPause returns the time from a failure to the next order. Let's Encrypt allows five failed
+// challenges an hour for a name, and an order tries two. Asking a CA that is down costs nothing.
+func (r *record) getPause() time.Duration {
+	n := max(r.Failure.Count-1, 0)
+	pauses := []time.Duration{time.Minute, 15 * time.Minute, time.Hour, 2 * time.Hour}
+	pause := pauses[min(n, len(pauses)-1)]
+	switch r.Failure.Cause {
+	case causeDown:
+		pause = min(2*time.Second<<min(n, 10), 10*time.Minute)
+	case causeLimit:
+		pause = time.Hour
+	}
+	if r.pair != nil { // a short-lived certificate needs several attempts before it expires too
+		pause = min(pause, max(getLifetime(r.pair)/20, time.Second))
+	}
+	return pause
+}
+
+func getLifetime(c *tls.Certificate) time.Duration { return c.Leaf.NotAfter.Sub(c.Leaf.NotBefore) }

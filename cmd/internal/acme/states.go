@@ -1,0 +1,69 @@
+package acme
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/transport/secure"
+)
+
+// maxNamed is the number of names whose trouble is reported one by one.
+const maxNamed = 10
+
+var wildcard = obstacle{"--acme gets no wildcard certificates",
+	"give --web-tls a certificate for it, or list the names that it serves with --acme-host"}
+
+// States describes the names that are in trouble, and of the others the certificate that expires
+// first. A nil Manager has none.
+func (m *Manager) States() (all []secure.State) {
+	if m == nil {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var first secure.State
+	for _, name := range m.uncovered {
+		all = append(all, secure.State{Kind: secure.KindACME, Name: name, Failed: wildcard.reason,
+			Advice: wildcard.advice})
+	}
+	now := time.Now()
+	for _, name := range slices.Sorted(maps.Keys(m.hosts)) {
+		s := m.describe(m.hosts[name], now)
+		if s.Failed != "" && len(all) < maxNamed {
+			all = append(all, s)
+			continue
+		} else if s.Failed != "" {
+			all = append(all, secure.State{})
+			s.Failed, s.Advice = "", ""
+		}
+		if !s.NotAfter.IsZero() && (first.NotAfter.IsZero() || s.NotAfter.Before(first.NotAfter)) {
+			first = s
+		}
+	}
+	if more := len(all) - maxNamed; more > 0 {
+		all = append(all[:maxNamed], secure.State{Kind: secure.KindACME,
+			Name: fmt.Sprintf("other names (%d)", more), Failed: "see the log",
+			Advice: "correct the names above first"})
+	}
+	if !first.NotAfter.IsZero() {
+		all = append(all, first)
+	}
+	return all
+}
+
+func (m *Manager) describe(h *host, now time.Time) secure.State {
+	s := secure.State{Kind: secure.KindACME, Name: h.name}
+	if h.serving != nil {
+		s.NotBefore, s.NotAfter = h.serving.Leaf.NotBefore, h.serving.Leaf.NotAfter
+	}
+	switch {
+	case !h.needsCertificate(now), h.record == nil && h.serving != nil:
+	case m.blocked != nil:
+		s.Failed, s.Advice = m.blocked.reason, m.blocked.advice
+	case h.record != nil && h.record.Failure != nil:
+		s.Failed, s.Advice = h.record.Failure.explain()
+	}
+	return s
+}
