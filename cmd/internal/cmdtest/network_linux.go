@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
 // isolatedEnv is set for a test binary that Isolate has started.
@@ -30,6 +32,7 @@ func Isolate(t *testing.T) bool {
 	for _, name := range []string{"http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY"} {
 		c.Env = append(c.Env, name+"=")
 	}
+	local.BindToParent(c)
 	c.Stdout, c.Stderr = t.Output(), t.Output()
 	if err := c.Run(); err != nil {
 		t.Errorf("in its network namespace: %v", err)
