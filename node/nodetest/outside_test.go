@@ -260,8 +260,9 @@ func TestNodesDieAroundARelay(t *testing.T) {
 					t.Errorf("the call in flight: %v", e)
 				}
 				// Without a key, it could be lost on another connection through the dead node.
+				// The client may find each of the three silent in turn, in 1.25 s.
 				err := ref.Call(t.Context(), "Increment", 1, nil, actor.Idempotent("a"))
-				if err != nil || time.Since(began) > 2500*time.Millisecond {
+				if err != nil || time.Since(began) > 4500*time.Millisecond {
 					t.Errorf("the next call, after %v: %v", time.Since(began), err)
 				}
 				l.Restart(victim)
