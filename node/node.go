@@ -71,6 +71,7 @@ type Node struct {
 	overlay   *overlay.Overlay // nil without Config.From
 
 	security security
+	mark     mark
 	known    *known
 	inbound  *inbound
 	server   atomic.Pointer[tcp.Server]        // nil before Run
@@ -383,6 +384,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Expires:      n.security.expires(),
 		Certificates: n.security.states,
 
+		ReadMark:      n.readMark,
 		Rebalancing:   n.reportRebalancing,
 		DelayedMoves:  n.listDelayedMoves,
 		Backup:        n.backup.Status,

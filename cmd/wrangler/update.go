@@ -8,15 +8,13 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
-// defaultDelay is Wrangler's max_delay.
-const defaultDelay = 300 * time.Second
-
 // readStrategy reads code_update_strategy. A value that Wrangler refuses only gives a warning,
 // because 0.3.0 deployed it.
 func (p *Project) readStrategy(v *value) {
 	if v == nil {
 		return
 	}
+	p.upload.HasStrategy = true
 	reject := func(at *value, want string) {
 		p.warn(at, "%s must be %s; until then, updates are immediate", at.path, want)
 	}
@@ -38,7 +36,7 @@ func (p *Project) readStrategy(v *value) {
 
 func readDelay(v *value) (_ time.Duration, valid bool) {
 	if v == nil {
-		return defaultDelay, true
+		return plan.DefaultDelay, true
 	}
 	number, _ := v.is.(json.Number)
 	seconds, err := number.Float64()

@@ -19,6 +19,8 @@ func TestCodeUpdateStrategyIsRead(t *testing.T) {
 			`"durable_objects": {"code_update_strategy": ` + strategy + `}`)})
 		if p := mustRead(t, Options{}); p.upload.MaxDelay != want || len(p.Warnings) > 0 {
 			t.Errorf("%s: got %v and %q, want %v", strategy, p.upload.MaxDelay, p.Warnings, want)
+		} else if p.upload.HasStrategy != (strategy != "null") {
+			t.Errorf("%s: HasStrategy is %v", strategy, p.upload.HasStrategy)
 		}
 	}
 }

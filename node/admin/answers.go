@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -128,6 +129,7 @@ func (a *Admin) status(ctx context.Context) (*Status, error) {
 		}
 		wg.Go(func() { answers[i] = a.askSelf(ctx, m.ID, inView[m.ID]) })
 	}
+	marked := a.readMark(ctx)
 	wg.Wait()
 	zones := a.zones()
 	for i, m := range members {
@@ -135,7 +137,23 @@ func (a *Admin) status(ctx context.Context) (*Status, error) {
 			answers[i].Zone = zones[m.ID]
 		}
 	}
-	return statusOf(r, answers), nil
+	s := statusOf(r, answers)
+	s.Setup = marked
+	return s, nil
+}
+
+// markTime is short, because a status must also come from a cluster without a majority. A node
+// waits only until it has read the mark once.
+const markTime = 500 * time.Millisecond
+
+func (a *Admin) readMark(ctx context.Context) bool {
+	if a.cfg.ReadMark == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, markTime)
+	defer cancel()
+	marked, _ := a.cfg.ReadMark(ctx) // the status shows the shard that has no owner
+	return marked
 }
 
 // askSelf requests a member's own status. A member that does not answer is suspect while gossip

@@ -258,7 +258,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 		Exports: u.Exports.Classes, Migrations: u.Migrations, Declared: u.Declared,
 		External: u.External, ExportNames: u.ExportNames, PrefersPrivate: u.PrefersPrivate,
 		AllowMissing: o.AllowMissing, Keep: o.Keep, MaxDelay: u.MaxDelay.Milliseconds(),
-		Routes: routes, FollowsFile: followsFile, OnlyRoutes: o.Routes,
+		Routes: routes, FollowsFile: followsFile, OnlyRoutes: o.Routes, HasStrategy: u.HasStrategy,
 		Sockets: o.Sockets, AllUpdated: !slices.ContainsFunc(d.members, ignoresSettings)}
 	if o.Delay != nil {
 		code.Delay = new(o.Delay.Milliseconds())

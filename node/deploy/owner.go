@@ -64,6 +64,9 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		if c := q.Change; c != nil && c.Code != nil && s.hasFormat(ring.Format040) {
 			c.Code.AllUpdated = true // an older command does not say so
 		}
+		if err = s.noteMark(ctx, q.Change); err != nil {
+			break
+		}
 		err = s.update(ctx, at, func(t *plan.Table) error { return step(ctx, t, q, r) })
 	}
 	if err != nil {

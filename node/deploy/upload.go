@@ -34,6 +34,8 @@ type Upload struct {
 	RouteHosts []string
 	// MaxDelay is that of a deferred code_update_strategy, or 0. It is not part of the version.
 	MaxDelay time.Duration
+	// HasStrategy says that the project has that key, so that a MaxDelay of 0 is its choice.
+	HasStrategy bool
 
 	// A project has Migrations or Declared, not both.
 	Migrations []plan.Migration

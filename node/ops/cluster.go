@@ -44,6 +44,8 @@ type Status struct {
 	Held *Holds `json:"held,omitempty" msgpack:"held,omitempty"`
 	// Rebalancing is nil if none is in progress, or if the system shard's leader does not say.
 	Rebalancing *Rebalancing `json:"rebalancing,omitempty" msgpack:"rebalancing,omitempty"`
+	// Setup says that the command setup has founded the cluster, or the one it was restored from.
+	Setup bool `json:"setup,omitempty" msgpack:"setup,omitempty"`
 }
 
 // NodeStatus is one node as the answering node sees it.

@@ -63,6 +63,9 @@ func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 		zone = func(name string) string { return cli.OnLine(cmp.Or(name, "-")) + "\t" }
 	}
 	fmt.Fprintln(w)
+	if s.Setup {
+		fmt.Fprintln(w, "founded by setup, with its defaults for routes, private Workers and updates")
+	}
 	if b := s.Backup; b != nil {
 		fmt.Fprintf(w, "backup %s  %s\n", cli.OnLine(b.URL), health.BackupAge(b))
 		if b.Key != "" {

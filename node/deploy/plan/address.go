@@ -125,14 +125,16 @@ func checkFree(r Route, taken []*claim) error {
 //
 // 0.3.0 ignored routes, and its scripts must keep working. So a Worker keeps all other hosts, a new
 // one gets them if they are free, and a bad route fails only a deployment that 0.3.0 refused too.
+// With the mark, a Worker that has routes gets only those.
 func (d *draft) takeRoutes(code *Code, taken []*claim) (err error) {
 	w := d.Worker
 	isNew := w.Split.Stable == ""
+	mayBeDefault := w.IsDefault() || isNew && checkFree(otherHosts, taken) == nil
 	var hosts []string
-	if !code.OnlyRoutes && (w.IsDefault() || isNew && checkFree(otherHosts, taken) == nil) {
+	if mayBeDefault && !code.OnlyRoutes && !d.c.Marked {
 		hosts = []string{OtherHosts}
 	}
-	strict := code.OnlyRoutes || isNew && hosts == nil
+	strict := code.OnlyRoutes || isNew && !mayBeDefault
 	for _, given := range code.Routes {
 		r, err := ParseRoute(given)
 		if err != nil && !strict || err == nil && slices.Contains(hosts, r.String()) {
@@ -153,6 +155,10 @@ func (d *draft) takeRoutes(code *Code, taken []*claim) (err error) {
 		}
 	}
 	if hosts == nil { // no hosts would mean all others
+		if isNew {
+			w.Private = true
+			d.warn("%s has no address, because none of its routes has an effect", w.Name)
+		}
 		return nil
 	}
 	for _, c := range w.listClaims() {

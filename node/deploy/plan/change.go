@@ -48,6 +48,9 @@ type Change struct {
 	// The table's owner sets these.
 	At   int64  `json:"-"`
 	Seed []byte `json:"-"` // random, for the secrets of new classes
+	// Marked says that the command setup has founded the cluster. Such a cluster has no scripts for
+	// 0.3.0, so it has better defaults: see takeRoutes, limitExposure and chooseDelay.
+	Marked bool `json:"-"`
 }
 
 // Code describes a version whose files are uploaded.
@@ -79,6 +82,8 @@ type Code struct {
 	MaxDelay int64   `json:"max_delay,omitempty"`
 	Delay    *int64  `json:"delay,omitempty"`
 	Sockets  Sockets `json:"sockets,omitempty"` // empty: as before
+	// HasStrategy says that the file has a code_update_strategy, even if MaxDelay is 0.
+	HasStrategy bool `json:"has_strategy,omitempty"`
 	// AllUpdated says that every member honours Settings. Only then does a new Worker get close.
 	AllUpdated bool `json:"all_updated,omitempty"`
 

@@ -17,7 +17,7 @@ const (
 // such a Worker none, so it rarely checks its callers, and any visitor could use it.
 //
 // Scripts for 0.3.0 rely on two exceptions: a lone Worker is public, and an existing one keeps its
-// address.
+// address. A cluster with the mark has only the second.
 func (d *draft) limitExposure(code *Code) {
 	w := d.Worker
 	isNew := w.Split.Stable == ""
@@ -28,7 +28,7 @@ func (d *draft) limitExposure(code *Code) {
 		w.Exposed = ""
 	case code.Hosts != nil:
 		w.Exposed = ExposedOnRequest
-	case isNew && d.hasPublicWorker():
+	case isNew && (d.c.Marked || d.hasPublicWorker()):
 		w.Private = true
 	case isNew || w.Exposed == ExposedAlone:
 		w.Exposed = ExposedAlone

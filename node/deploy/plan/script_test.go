@@ -25,6 +25,7 @@ func TestScripts(t *testing.T) {
 //	versions WORKER, manifests, names, import, workers, undeploy WORKER
 //	settings WORKER                   forget WORKER, send-all WORKER VERSION
 //	get URL…                          again ID: may that announcement be repeated?
+//	mark: setup has founded the cluster
 func play(text string) string {
 	p := player{}
 	for line := range strings.Lines(text) {
@@ -43,6 +44,7 @@ type player struct {
 	t     Table
 	out   strings.Builder
 	count int
+	mark  bool
 	first map[string]*Worker // of each announcement
 }
 
@@ -55,6 +57,8 @@ func (p *player) say(format string, args ...any) {
 func (p *player) do(w []string) {
 	p.count++
 	switch w[0] {
+	case "mark":
+		p.mark = true
 	case "announce":
 		p.announce(w[1], w[2:])
 	case "switch":
@@ -125,7 +129,7 @@ func (p *player) listWorkers() {
 }
 
 func (p *player) announce(id string, w []string) bool {
-	c := &Change{ID: id, Worker: w[1], Seed: []byte(id)}
+	c := &Change{ID: id, Worker: w[1], Seed: []byte(id), Marked: p.mark}
 	switch w = append(w, ""); w[0] {
 	case "deploy":
 		c.Kind, c.Code = KindDeploy, parseCode(w[2], w[3:len(w)-1])
@@ -213,6 +217,7 @@ func parseCode(version string, options []string) *Code {
 			c.Exports, c.ExportNames = list, list
 		case "max-delay":
 			c.MaxDelay, _ = strconv.ParseInt(value, 10, 64)
+			c.HasStrategy = true
 		case "delay":
 			ms, _ := strconv.ParseInt(value, 10, 64)
 			c.Delay = &ms

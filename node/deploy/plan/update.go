@@ -11,6 +11,9 @@ import (
 // MaxDelay is the longest that an update may be deferred, as in Wrangler.
 const MaxDelay = 24 * time.Hour
 
+// DefaultDelay is Wrangler's max_delay.
+const DefaultDelay = 300 * time.Second
+
 // Sockets says what becomes of an object's hibernating WebSockets when its instance loses work.
 type Sockets string
 
@@ -65,10 +68,7 @@ func (d *draft) storeSettings(code *Code) int64 {
 	} else if code.Sockets != "" || code.AllUpdated && !before.Inherited {
 		d.Names.Tags[name+suffixSockets] = string(cmp.Or(code.Sockets, before.Sockets))
 	}
-	delay := code.MaxDelay
-	if d.c.Over != nil && delay == 0 { // the editor has no Wrangler file, so the last one counts
-		delay = before.Delay.Milliseconds()
-	}
+	delay := d.chooseDelay(code, before)
 	if delete(d.Names.Tags, name+suffixDelay); delay > 0 && !d.dev {
 		d.Names.Tags[name+suffixDelay] = strconv.FormatInt(delay, 10)
 	}
@@ -82,6 +82,19 @@ func (d *draft) storeSettings(code *Code) int64 {
 		return 0
 	}
 	return delay
+}
+
+// chooseDelay returns the Worker's max_delay in milliseconds.
+func (d *draft) chooseDelay(code *Code, before Settings) int64 {
+	switch {
+	case code.MaxDelay > 0 || code.HasStrategy:
+		return code.MaxDelay
+	case d.c.Over != nil: // the editor has no Wrangler file, so the last one counts
+		return before.Delay.Milliseconds()
+	case d.c.Marked:
+		return DefaultDelay.Milliseconds()
+	}
+	return 0
 }
 
 // completesRollout reports whether the console sends all to the new version of a split. It asks for

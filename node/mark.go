@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/ringfence/ringfence/node/vault"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// The mark says that the command setup has founded the cluster. It decides three defaults of
+// deployments, which other clusters keep for the sake of their scripts. Nothing else may depend on
+// it.
+const (
+	markKey    = "setup" // in the object vault.Cluster, so that a restore keeps it
+	markRecord = "setup" // a copy in the data directory, for a status without a majority
+)
+
+// mark caches the answer, which never changes once a cluster has served a caller.
+type mark struct{ known atomic.Pointer[bool] }
+
+// StoreMark notes that the command setup has founded this cluster. It is for package cmd. Call it
+// before another node joins, because nodes remember that a cluster has no mark.
+func (n *Node) StoreMark(ctx context.Context) error {
+	if err := vault.NewClient(n.vault, vault.Cluster).Put(ctx, markKey, []byte{1}); err != nil {
+		return fmt.Errorf("cannot store the mark of setup: %w", err)
+	}
+	return n.rememberMark(true)
+}
+
+func (n *Node) rememberMark(marked bool) error {
+	if n.mark.known.Store(&marked); !marked {
+		return nil
+	}
+	return n.engine.PutRecord(markRecord, []byte{1})
+}
+
+// readMark reports whether the cluster has the mark.
+func (n *Node) readMark(ctx context.Context) (bool, error) {
+	if known := n.mark.known.Load(); known != nil {
+		return *known, nil
+	}
+	if _, found, err := n.engine.Record(markRecord); found || err != nil {
+		return found, err
+	}
+	if !n.known.hasFormat(ring.Format040) { // an older member has no vault, and setup makes none
+		return false, nil
+	}
+	// The request is the node's own, and must not have the rights of the caller in ctx.
+	own, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	e, err := vault.NewClient(n.vault, vault.Cluster).Get(own, markKey)
+	if err != nil {
+		return false, transport.Refuse(transport.CodeBusy, "cannot read the cluster's defaults: %v",
+			err)
+	}
+	return e != nil, n.rememberMark(e != nil)
+}
