@@ -187,6 +187,27 @@ func TestPortInUseAndSeedsThatNeverAnswer(t *testing.T) {
 	})
 }
 
+func TestSeedThatHangsUpIsTakenForTheWrongPort(t *testing.T) {
+	t.Parallel()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	go func() {
+		for nc, err := ln.Accept(); err == nil; nc, err = ln.Accept() {
+			nc.Close()
+		}
+	}()
+	var log lockedBuffer
+	g := start(t, 1, func(c *Config) {
+		c.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	}, ln.Addr().String())
+	see(t, g, "the advice", func(View) bool {
+		return strings.Contains(log.String(), "--join needs a node's --gossip port")
+	})
+}
+
 type lockedBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer

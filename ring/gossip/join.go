@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -100,10 +101,19 @@ func (g *Gossip) warnAlone(err error) {
 			"addresses, start this node with --join and the new --gossip address of one of them",
 			"error", lastLine(err))
 	case len(g.cfg.Seeds) > 0:
-		g.log.Warn("no seed answers; waiting, and trying again",
-			"seeds", strings.Join(g.cfg.Seeds, ","), "error", lastLine(err))
+		attrs := []any{"seeds", strings.Join(g.cfg.Seeds, ","), "error", lastLine(err)}
+		if hungUp.MatchString(lastLine(err)) {
+			attrs = append(attrs, "advice", "something listens there, but not for this gossip; "+
+				"--join needs a node's --gossip port, by default 7421, not that of --listen, and "+
+				"all nodes or none must have --tls")
+		}
+		g.log.Warn("no seed answers; waiting, and trying again", attrs...)
 	}
 }
+
+// hungUp matches the errors of a seed that has accepted a connection and closed it. memberlist
+// keeps only their texts.
+var hungUp = regexp.MustCompile(`(EOF|connection reset by peer|broken pipe)$`)
 
 // settled reports whether this node is in touch with others and they have its present address.
 func (g *Gossip) settled() bool {
