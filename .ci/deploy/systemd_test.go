@@ -18,7 +18,8 @@ func TestSystemdUnit(t *testing.T) {
 		}
 	}
 	command := strings.Fields(strings.NewReplacer("${JOIN}", "10.0.0.5:7421,10.0.0.6:7421",
-		"$ZONE", "--zone=a", "$BACKUP",
+		"${EXPECT}", strings.TrimPrefix(unit["Environment"], "EXPECT="),
+		"$FLAGS", "--http=127.0.0.1:7422", "$ZONE", "--zone=a", "$BACKUP",
 		"--backup=/mnt/ringfence-backup").Replace(unit["ExecStart"]))
 	if len(command) == 0 {
 		t.Fatal("ExecStart is missing")
