@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/devcmd"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
+	"github.com/ringfence/ringfence/cmd/internal/setupcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
 	"github.com/ringfence/ringfence/cmd/internal/system"
@@ -67,8 +68,8 @@ func newRoot(a *shell.App) *cobra.Command {
 	if shell.NewStoreCommands != nil {
 		addGroup(root, "Manage the stores of Workers", shell.NewStoreCommands(a)...)
 	}
-	addGroup(root, "Run a cluster", nodecmd.NewNode(a), nodecmd.NewGateway(a), nodecmd.NewCert(a),
-		statuscmd.NewLeave(a), statuscmd.NewRemove(a))
+	addGroup(root, "Run a cluster", setupcmd.NewSetup(a), nodecmd.NewNode(a), nodecmd.NewGateway(a),
+		nodecmd.NewCert(a), statuscmd.NewLeave(a), statuscmd.NewRemove(a))
 	addGroup(root, "Monitor and diagnose", statuscmd.NewStatus(a), statuscmd.NewWhere(a),
 		statuscmd.NewTail(a),
 		statuscmd.NewDoctor(a), statuscmd.NewVerify(a), benchcmd.NewBench(a), statuscmd.NewProbe(a))
@@ -100,7 +101,7 @@ func explainFlagError(c *cobra.Command, err error) error {
 // bench starts nodes depends on its flags, so it checks by itself.
 func checkSystem(c *cobra.Command) error {
 	switch c.Name() {
-	case "node", "gateway", "up", "dev", "demo", "restore":
+	case "node", "gateway", "up", "dev", "demo", "restore", "setup":
 		if c.Parent() == c.Root() {
 			return system.CheckServer(c.Name())
 		}

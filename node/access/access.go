@@ -239,6 +239,7 @@ var Commands = map[string]Right{
 	"queues":      Change, // list needs See
 
 	"restore": Local,
+	"setup":   Local, // --join needs a token
 	"up":      Local,
 	"dev":     Local, // with --from it reads objects of a cluster: See
 	"demo":    Local,

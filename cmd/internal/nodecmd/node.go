@@ -68,6 +68,12 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if f.cfg.Data == "" {
 		return shell.Usagef(c, "--data is missing: a node needs a directory of its own")
 	}
+	if f.renews && f.cfg.TLS == "" {
+		return shell.Usagef(c, "--tls-renew needs --tls")
+	}
+	if err := f.checkBootstrap(a, c); err != nil {
+		return err
+	}
 	if err := f.backup.Check(c); err != nil {
 		return err
 	}
@@ -170,6 +176,9 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 			os.Exit(shell.ExitError)
 		}
 	})
+	if f.renews {
+		keepCertificate(c.Context(), &cfg)
+	}
 	port, err := openWeb(a, f.web, cfg.Logger)
 	if err != nil {
 		return err
@@ -182,7 +191,9 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		classes = append(slices.Clip(classes), a.Workers.Classes()...)
 		cfg.Preview = previews
 	}
-	n, err := node.New(cfg, classes...)
+	var n *node.Node
+	cfg.JoinSettings = func() ([]byte, error) { return encodeJoinSettings(c, &cfg, n) }
+	n, err = node.New(cfg, classes...)
 	if err != nil {
 		return errors.Join(err, port.close())
 	}

@@ -17,6 +17,8 @@ type nodeFlags struct {
 	from       node.From
 	tokenFile  string
 	controlled bool
+
+	noBootstrap, renews bool
 }
 
 func (f *nodeFlags) add(c *cobra.Command) {
@@ -47,6 +49,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.BootstrapExpect, "bootstrap-expect", 0,
 		"form a cluster with this many nodes that list each other in --join",
 	)
+	fl.BoolVar(&f.noBootstrap, "no-bootstrap", false,
+		"refuse an empty directory without --join, rather than form a cluster")
 	fl.StringVar(&f.cfg.Zone, "zone", "",
 		"`name` of the node's failure domain; replicas are spread across zones")
 	fl.IntVar(&f.cfg.Replicas, "replicas", 0,
@@ -97,6 +101,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	)
 	f.backup.Add(c)
 	shell.AddTLS(c, &f.cfg.TLS)
+	fl.BoolVar(&f.renews, "tls-renew", false,
+		"renew the certificate in --tls, with the ca.key in that directory")
 	f.web.add(c, "")
 	f.workers.add(c)
 	fl.StringVar(&f.workers.under, "workers-under", "", "what runs this node: up or dev")

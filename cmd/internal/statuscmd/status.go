@@ -64,7 +64,7 @@ func writeStatus(w io.Writer, s *node.Status, h *ops.Health) error {
 	}
 	fmt.Fprintln(w)
 	if s.Setup {
-		fmt.Fprintln(w, "founded by setup, with its defaults for routes, private Workers and updates")
+		fmt.Fprintln(w, "founded by setup, with its defaults for Workers")
 	}
 	if b := s.Backup; b != nil {
 		fmt.Fprintf(w, "backup %s  %s\n", cli.OnLine(b.URL), health.BackupAge(b))

@@ -42,6 +42,7 @@ var layers = []struct {
 	{"backupcmd and storecmd use only objectcmd",
 		"cmd/internal/backupcmd cmd/internal/storecmd", allowGroups("objectcmd")},
 	{"nodecmd uses only backupcmd", "cmd/internal/nodecmd", allowGroups("backupcmd")},
+	{"setupcmd uses only nodecmd", "cmd/internal/setupcmd", allowGroups("nodecmd")},
 	{"benchcmd uses only nodecmd", "cmd/internal/benchcmd", allowGroups("nodecmd")},
 	{"devcmd uses only nodecmd, statuscmd and deploycmd",
 		"cmd/internal/devcmd", allowGroups("nodecmd statuscmd deploycmd")},
@@ -52,7 +53,7 @@ var layers = []struct {
 }
 
 // groups are the packages in cmd/internal that have commands.
-const groups = "backupcmd benchcmd deploycmd devcmd nodecmd objectcmd statuscmd storecmd"
+const groups = "backupcmd benchcmd deploycmd devcmd nodecmd objectcmd setupcmd statuscmd storecmd"
 
 func excludeGroups() packageSet {
 	return packageSet(strings.ReplaceAll(" "+groups, " ", " -cmd/internal/"))

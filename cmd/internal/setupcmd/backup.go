@@ -1,0 +1,106 @@
+package setupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+)
+
+const bucketTime = 30 * time.Second
+
+var clusterID = regexp.MustCompile(`^[0-9a-f]{32}$`)
+
+// decideBackup takes --backup and --backup-key-file, and tries them.
+func (s *setup) decideBackup(ctx context.Context) error {
+	if s.keyFrom != "" {
+		if _, err := backup.ReadKeys(s.keyFrom); err != nil {
+			return fmt.Errorf("--backup-key-file: %w", err)
+		}
+		given, err := os.ReadFile(s.keyFrom)
+		if err != nil {
+			return err
+		}
+		old, _ := os.ReadFile(s.keyFile())
+		if keys := strings.TrimSpace(string(given)); !strings.HasPrefix(string(old), keys) {
+			s.givenKeys, s.PlainBackup = keys, false
+		}
+	}
+	if s.backupURL == "" {
+		return nil
+	}
+	env := nodecmd.ReadBucketEnv()
+	switch {
+	case isDirectory(s.backupURL):
+		if s.Env = nil; s.dir == "" && isHidden(s.backupURL) {
+			return fmt.Errorf("the service cannot see %s; keep the backup elsewhere, such as in "+
+				"/mnt", s.backupURL)
+		}
+	case env["AWS_ACCESS_KEY_ID"] != "" || strings.Contains(s.backupURL, "credentials=role"):
+		if s.Env = env; len(env) == 0 {
+			s.Env = nil // as setup.json has it
+		}
+	case s.backupURL == s.backup():
+		return nil // a repetition keeps the credentials
+	default:
+		return errors.New("the service needs credentials for the backup; set " +
+			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and pass them on with `sudo -E`")
+	}
+	s.Flags["backup"] = s.backupURL
+	return s.checkBucket(ctx)
+}
+
+// checkBucket also keeps a new cluster from the backup of another one. Whoever has that backup
+// wants its data, and would get an empty cluster under the old name.
+func (s *setup) checkBucket(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, bucketTime)
+	defer cancel()
+	b, err := bucket.Open(s.backupURL)
+	if err != nil {
+		return err
+	}
+	entries, err := b.List(ctx, "")
+	if err != nil {
+		return fmt.Errorf("--backup: %w", err)
+	}
+	for _, e := range entries {
+		if s.founds() && clusterID.MatchString(e.Name) {
+			return fmt.Errorf("%s has the backup of cluster %s; to add a server to that, use "+
+				"`setup --join`; to recover it, first run `restore --data %s`; for a new cluster, "+
+				"give another --backup", b, e.Name, s.data)
+		}
+	}
+	return nil
+}
+
+// checkBackupDirectory refuses a directory that the node cannot use. Any node may become the
+// backup's writer. With a directory of its own, it would split the backup, and no part could be
+// restored.
+func (s *setup) checkBackupDirectory(ctx context.Context) error {
+	dir := s.backup()
+	switch {
+	case !isDirectory(dir):
+		return nil
+	case s.token != nil:
+		if !s.machine.canUse(ctx, filepath.Join(dir, s.Cluster)) {
+			return fmt.Errorf("the cluster's backup is the directory %s, and this server's node "+
+				"cannot read and write it; mount the same directory here, for the same user "+
+				"ID, or move the backup to S3; then repeat the command", dir)
+		}
+		return nil
+	}
+	if err := s.machine.makeOwnDir(dir); err != nil {
+		return err
+	} else if !s.machine.canUse(ctx, dir) {
+		return fmt.Errorf("the node cannot write to %s; give it to the node's user with chown", dir)
+	}
+	return nil
+}

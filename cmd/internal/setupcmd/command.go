@@ -1,0 +1,185 @@
+package setupcmd
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/transport/secure"
+)
+
+// defaultShards suits the few small servers that setup is for: each shard costs an idle node time.
+const defaultShards = 24
+
+// options are the arguments of one run. An empty string keeps the setting.
+type options struct {
+	host                     string // NAME
+	renames                  bool
+	token                    *secure.AccessToken // of --join
+	via, dir                 string
+	listen, advertise, web   string
+	redirect                 string
+	acme, backupURL, keyFrom string
+	shards                   int
+	timing                   string
+	timeout                  time.Duration
+	nodeArgs                 []string // nil without --
+}
+
+// NewSetup returns the command setup.
+func NewSetup(a *shell.App) *cobra.Command {
+	var o options
+	var join string
+	c := &cobra.Command{
+		Use:   "setup {NAME | --join TOKEN} [-- NODE FLAGS]",
+		Short: "Set this server up as the first or a further node, with HTTPS",
+		Long: `Set this server up as a node: create a user, certificates, keys and a systemd
+unit, and start the service. Run it as root.
+
+With NAME, the DNS name of this server, it founds a cluster and prints the
+command that logs you in. With --join, it adds this server to a cluster; get the
+token from "token create NAME --role node".
+
+Repeating it changes only what its flags name. Flags after -- go to the node,
+and replace those given there before.
+
+Every such server has the key of the cluster's CA. If one is stolen, rotate the
+CA.`,
+		Example: fmt.Sprintf("  sudo %[1]s setup ops.example.com\n  sudo %[1]s setup --join TOKEN",
+			a.Name),
+		Args: cobra.ArbitraryArgs,
+	}
+	fl := c.Flags()
+	fl.StringVar(&join, "join", "", "add this server to a cluster, with a `token` of the role node")
+	fl.StringVar(&o.via, "via", "",
+		"with --join: a node's `address`, if the token's does not reach one")
+	fl.StringVar(&o.dir, "dir", "",
+		"only write the files to this `directory`, and print the command that starts the node")
+	fl.StringVar(&o.backupURL, "backup", "", "`URL` of the continuous backup, as for node")
+	fl.StringVar(&o.keyFrom, "backup-key-file", "",
+		"`file` with the backup's key, after a restore (default: a new key)")
+	fl.IntVar(&o.shards, "shards", defaultShards, "number of shards of a new cluster")
+	fl.StringVar(&o.timing, "timing", "", "lan or slow, for a new cluster (default lan)")
+	fl.StringVar(&o.acme, "acme", "",
+		"`URL` of the ACME directory, or off (default: that of Let's Encrypt)")
+	fl.StringVar(&o.web, "web", "", "`address` for visitors (default "+defaultWeb+")")
+	fl.StringVar(&o.redirect, "web-redirect", "",
+		"`address` for plain HTTP, or off (default: port 80 of --web)")
+	fl.StringVar(&o.listen, "listen", "", "`address` for commands and other nodes; the next two "+
+		"ports are used too (default "+defaultListen+")")
+	fl.StringVar(&o.advertise, "advertise", "",
+		"`host` at which other servers reach this one (default: the address that reaches them)")
+	fl.BoolVar(&o.renames, "rename", false, "let NAME replace the name that this server has")
+	fl.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait for the node")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if err := o.parse(a, c, args, join); err != nil {
+			return shell.Usagef(c, "%v", err)
+		}
+		log, err := a.Logger(c)
+		if err != nil {
+			return err
+		}
+		s := &setup{options: o, app: a, log: log, shardsSet: fl.Changed("shards")}
+		if err := s.run(c.Context()); err != nil {
+			return fmt.Errorf("cannot set this server up: %w", err)
+		}
+		return nil
+	}
+	return c
+}
+
+var dnsName = regexp.MustCompile(`^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)*[a-z]([a-z0-9-]{0,61}` +
+	`[a-z0-9])?$`)
+
+func (o *options) parse(a *shell.App, c *cobra.Command, args []string, join string) (err error) {
+	if i := c.ArgsLenAtDash(); i >= 0 {
+		args, o.nodeArgs = args[:i], append([]string{}, args[i:]...)
+		node := nodecmd.NewNode(a)
+		node.Flags().AddFlagSet(c.InheritedFlags())
+		cli.LenientFlags(node)
+		if err := node.ParseFlags(o.nodeArgs); err != nil {
+			return fmt.Errorf("after --: %w", cli.FlagError(err))
+		} else if node.Flags().NArg() > 0 {
+			return fmt.Errorf("after --: %s is not a flag of node", cli.Shown(node.Flags().Arg(0)))
+		}
+	}
+	switch {
+	case join != "" && len(args) == 0:
+		if o.token, err = secure.ParseAccessToken(join); err != nil {
+			return fmt.Errorf("--join: %w", err)
+		}
+		for _, name := range []string{"backup", "backup-key-file", "shards", "timing", "acme",
+			"rename"} {
+			if c.Flags().Changed(name) {
+				return fmt.Errorf("--join takes --%s from the cluster; leave that out", name)
+			}
+		}
+	case join != "" || len(args) != 1:
+		return errors.New("want a DNS name such as ops.example.com, or else --join TOKEN")
+	case strings.HasPrefix(args[0], secure.AccessTokenPrefix):
+		return errors.New("got a token in place of a name; put --join before it")
+	case o.via != "":
+		return errors.New("--via needs --join")
+	default:
+		o.host = strings.TrimSuffix(strings.ToLower(strings.TrimSpace(args[0])), ".")
+		if !dnsName.MatchString(o.host) || len(o.host) > 253 {
+			return fmt.Errorf("%s is not a DNS name; want one such as ops.example.com, without a "+
+				"scheme or a port, and in Punycode", cli.Shown(args[0]))
+		}
+	}
+	return o.check()
+}
+
+func (o *options) check() error {
+	for _, f := range [][2]string{{"listen", o.listen}, {"web", o.web}, {"via", o.via},
+		{"web-redirect", strings.TrimPrefix(o.redirect, "off")}} {
+		if _, port := splitAddr(f[1]); f[1] != "" && (port < 1 || port > 65535-local.HTTPOffset) {
+			return fmt.Errorf("--%s %s: want HOST:PORT", f[0], cli.Shown(f[1]))
+		}
+	}
+	ip, err := netip.ParseAddr(o.advertise)
+	switch {
+	case o.advertise != "" && (ip.IsUnspecified() || err != nil && !dnsName.MatchString(o.advertise)):
+		return fmt.Errorf("--advertise %s: want an IP address or a name, without a port",
+			cli.Shown(o.advertise))
+	case o.shards < 1 || o.shards > ring.MaxShards:
+		return fmt.Errorf("--shards %d: want 1 to %d", o.shards, ring.MaxShards)
+	case o.timing != "" && o.timing != "lan" && o.timing != "slow":
+		return fmt.Errorf("--timing %s: want lan or slow", cli.Shown(o.timing))
+	case o.acme != "" && o.acme != "off" && !strings.HasPrefix(o.acme, "https://"):
+		return fmt.Errorf("--acme %s: want a URL with https://, or off", cli.Shown(o.acme))
+	case o.timeout <= 0:
+		return fmt.Errorf("--timeout %v: want a duration above 0, such as 5m", o.timeout)
+	case o.backupURL == "":
+		return nil
+	}
+	b, err := bucket.Open(o.backupURL)
+	if err != nil {
+		return fmt.Errorf("--backup: %w", err)
+	} else if isDirectory(b.String()) {
+		o.backupURL = b.String() // the service has another working directory
+	}
+	return nil
+}
+
+// splitAddr returns port 0 for an invalid address.
+func splitAddr(addr string) (host string, port int) {
+	host, p, _ := net.SplitHostPort(addr)
+	port, _ = strconv.Atoi(p)
+	return host, port
+}
+
+func joinAddr(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

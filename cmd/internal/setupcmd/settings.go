@@ -1,0 +1,138 @@
+package setupcmd
+
+import (
+	"cmp"
+	"maps"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+)
+
+const (
+	defaultListen = "0.0.0.0:7420"
+	defaultWeb    = ":443"
+	redirectPort  = 80
+)
+
+// layout says where the files are.
+type layout struct{ config, data, unit string }
+
+func (l layout) settingsFile() string { return filepath.Join(l.config, "setup.json") }
+func (l layout) serverFile() string   { return filepath.Join(l.config, "server.json") }
+func (l layout) tokenFile() string    { return filepath.Join(l.config, "token") }
+func (l layout) keyFile() string      { return filepath.Join(l.config, nodecmd.BackupKeyFile) }
+func (l layout) envFile() string      { return filepath.Join(l.config, "node.env") }
+func (l layout) tlsDir() string       { return filepath.Join(l.config, "tls") }
+
+// settings are the contents of setup.json. Later versions read them, so the tags never change.
+type settings struct {
+	Program   string            `json:"program"`
+	Listen    string            `json:"listen"`
+	Advertise string            `json:"advertise"` // a host
+	Web       string            `json:"web"`
+	Redirect  string            `json:"web_redirect,omitempty"`
+	Join      []string          `json:"join,omitempty"`
+	Flags     map[string]string `json:"flags"` // those that all nodes share; "" is a flag alone
+	NodeArgs  []string          `json:"node_args,omitempty"`
+	Env       map[string]string `json:"env,omitempty"`
+	// PlainBackup says that the cluster, which setup has not founded, does not encrypt its backup.
+	PlainBackup bool `json:"plain_backup,omitempty"`
+
+	// Founded says that this server has had data, so that an empty directory means a lost disk.
+	Founded bool `json:"founded,omitempty"`
+	// Shards and Timing are those with which this server has founded its cluster.
+	Shards int    `json:"shards,omitempty"`
+	Timing string `json:"timing,omitempty"`
+	// JoinedWith is the ID of the last token. A repetition needs no valid one.
+	JoinedWith string `json:"joined_with,omitempty"`
+	// Cluster is the ID of the cluster that this token was from.
+	Cluster string `json:"cluster,omitempty"`
+	// Unfinished says that the service may not have the files yet.
+	Unfinished bool `json:"unfinished,omitempty"`
+	// Login is the first admin's token, until it has been printed.
+	Login string `json:"login,omitempty"`
+}
+
+func (s *settings) name() string   { return s.Flags["console-host"] }
+func (s *settings) backup() string { return s.Flags["backup"] }
+
+func (s *settings) hasFlag(name string) bool {
+	_, ok := s.Flags[name]
+	return ok
+}
+
+func isDirectory(backup string) bool { return filepath.IsAbs(backup) }
+
+func (s *settings) formatGossip(host string) string {
+	_, port := splitAddr(s.Listen)
+	return joinAddr(host, port+1)
+}
+
+// formatHTTP returns the address for metrics, which are not for the public.
+func (s *settings) formatHTTP() string {
+	host, port := splitAddr(s.Listen)
+	if ip, _ := netip.ParseAddr(host); !ip.IsLoopback() {
+		host = "127.0.0.1"
+	}
+	return joinAddr(host, port+local.HTTPOffset)
+}
+
+// formatServer returns the address at which commands on this machine reach the node.
+func (s *settings) formatServer() string {
+	if host, port := splitAddr(s.Listen); isWildcard(host) {
+		return joinAddr("127.0.0.1", port)
+	}
+	return s.Listen
+}
+
+func isWildcard(host string) bool {
+	ip, _ := netip.ParseAddr(host)
+	return host == "" || ip.IsUnspecified()
+}
+
+// port is an address that the node binds.
+type port struct{ addr, flag, users string }
+
+func (s *settings) listPorts() []port {
+	host, _ := splitAddr(s.Listen)
+	ports := []port{
+		{s.Web, "--web", "for visitors and the console"},
+		{s.Listen, "--listen", "for your commands and the other servers"},
+		{s.formatGossip(host), "--listen", "only for the other servers"},
+		{s.formatHTTP(), "--listen", ""},
+	}
+	if host, _ := splitAddr(s.Web); s.Redirect != "off" && (s.hasFlag("acme") || s.Redirect != "") {
+		ports = slices.Insert(ports, 0, port{cmp.Or(s.Redirect, joinAddr(host, redirectPort)),
+			"--web-redirect", "for the CA's challenges, and redirects to HTTPS"})
+	}
+	return ports
+}
+
+// formatCommand returns the node's command line.
+func (s *settings) formatCommand(l layout) []string {
+	args := []string{s.Program, "node", "--data=" + l.data, "--no-bootstrap",
+		"--listen=" + s.Listen, "--advertise-listen=" + s.Advertise, "--http=" + s.formatHTTP(),
+		"--tls=" + l.tlsDir(), "--tls-renew", "--admin-token-file=" + l.tokenFile(),
+		"--web=" + s.Web, "--log-level=info"}
+	if s.Redirect != "" {
+		args = append(args, "--web-redirect="+s.Redirect)
+	}
+	if len(s.Join) > 0 {
+		args = append(args, "--join="+strings.Join(s.Join, ","))
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Flags)) {
+		if value := s.Flags[name]; value == "" || value == "true" {
+			args = append(args, "--"+name)
+		} else {
+			args = append(args, "--"+name+"="+value)
+		}
+	}
+	if s.backup() != "" && !s.PlainBackup {
+		args = append(args, "--backup-key-file="+l.keyFile())
+	}
+	return append(args, s.NodeArgs...)
+}

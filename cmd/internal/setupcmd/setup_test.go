@@ -1,0 +1,221 @@
+package setupcmd_test
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/transport/secure"
+)
+
+func TestSetupFoundsAClusterWithTheMarkAndAToken(t *testing.T) {
+	t.Setenv("SUDO_USER", "ann")
+	s := newServer(t)
+	out := succeeds(t, s.setup("LocalHost.", "--timing", "slow")).Stdout
+	_, gossip, _ := net.SplitHostPort(s.Gossip)
+	says(t, out, "Setup writes", s.path("ringfence.service"), "firewall", gossip, "24 shards",
+		"rotate the CA", " "+strings.Join(s.readArgs(), " ")+"\n", "--tls "+s.path("tls"))
+	says(t, s.read("ringfence.service"), " --workers", " --fetch-allow=public", "--http="+s.HTTP)
+	says(t, s.read("server.json"), s.Listen, s.path("tls"))
+	for _, name := range []string{"tls/ca.key", "tls/tls.key", "token", "backup.key", "node.env",
+		"setup.json", "server.json"} {
+		if info, err := os.Stat(s.path(name)); err != nil || info.Mode() != 0o600 {
+			t.Errorf("%s: %v, %v", name, info, err)
+		}
+	}
+	text := loginLine.FindStringSubmatch(out)[1]
+	if strings.Contains(s.read("setup.json"), text) {
+		t.Error("the token stays on the server")
+	}
+
+	// A certificate that expired while the server was off.
+	var id secure.Identity
+	id.Role, id.Name = "node", "first"
+	check(t, secure.Issue(s.path("tls"), s.path("tls"), id, -time.Minute))
+	s.start()
+	if status := s.readStatus(); !status.Setup || status.Shards != 24 {
+		t.Errorf("got the status %+v", status)
+	}
+	says(t, s.run("status").Stdout, "founded by setup")
+
+	token, err := secure.ParseAccessToken(text)
+	check(t, err)
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	check(t, err)
+	nc, err := net.Dial("tcp", token.Addr)
+	check(t, err)
+	if e, err := secure.Enrol(t.Context(), nc, token, key, false); err != nil || e.Role != "admin" ||
+		e.Name != "ann" || !strings.HasPrefix(token.Addr, "localhost:") {
+		t.Errorf("the token for %s buys %+v, %v", token.Addr, e, err)
+	}
+
+	// The node has the ports now.
+	unchanged := s.keepFiles()
+	out = succeeds(t, cmdtest.Run(t, "setup", "localhost", "--dir", s.dir)).Stdout
+	says(t, out, "nothing changes", "token create")
+	fails(t, s.setup("other.localhost"), "is set up as localhost", "--rename")
+	unchanged()
+
+	// The server loses its disk.
+	s.node.Terminate(t)
+	check(t, os.RemoveAll(s.path("node")))
+	fails(t, cmdtest.Run(t, s.readArgs()...), "must not found a second cluster", "setup --join")
+	fails(t, s.setup("localhost"), "this server had a cluster", "setup --join")
+	unchanged()
+}
+
+func TestRepetitionChangesOnlyWhatItNames(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), filepath.Join(t.TempDir(), "backup")
+	s.found("--", "--zone", "a")
+	ca, key := s.read("tls/ca.crt"), s.read("backup.key")
+	o := succeeds(t, cmdtest.Run(t, "setup", "localhost", "--dir", s.dir, "--backup", backup))
+	says(t, o.Stdout, "Copy "+s.path("backup.key"))
+	says(t, s.read("ringfence.service"), "--backup="+backup, "--backup-key-file=", "--zone a",
+		"--listen="+s.Listen)
+	if ca != s.read("tls/ca.crt") || key != s.read("backup.key") || loginLine.MatchString(o.Stdout) {
+		t.Error("it has made new keys")
+	}
+
+	file := filepath.Join(backup, "file")
+	check(t, os.WriteFile(file, nil, 0o600))
+	fails(t, s.setup("localhost", "--backup", file), file)
+	o = succeeds(t, s.setup("localhost", "--shards", "4"))
+	if strings.Contains(o.Stderr, "--shards") {
+		t.Errorf("it warns of the number that the cluster has: %s", o.Stderr)
+	}
+	says(t, s.read("ringfence.service"), "--backup="+backup+" ")
+
+	edited := s.read("ringfence.service") + "# mine\n"
+	check(t, os.WriteFile(s.path("ringfence.service"), []byte(edited), 0o644))
+	unchanged := s.keepFiles()
+	succeeds(t, s.setup("localhost"))
+	fails(t, s.setup("localhost", "--"), "has been edited")
+	unchanged()
+	check(t, os.Remove(s.path("ringfence.service")))
+	succeeds(t, s.setup("localhost", "--"))
+	if strings.Contains(s.read("ringfence.service"), "--zone") {
+		t.Error("-- keeps the node's flags")
+	}
+}
+
+func TestSetupOverwritesNothingOfOthers(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"ringfence.service", "tls/ca.key", "token", "node/file",
+		"server.json", "node.env", "setup.json"} {
+		s := newServer(t)
+		check(t, os.MkdirAll(filepath.Dir(s.path(name)), 0o700))
+		check(t, os.WriteFile(s.path(name), []byte("{}"), 0o600))
+		unchanged := s.keepFiles()
+		s.setup("localhost").Want(t, shell.ExitError, "not from setup", "move it away")
+		unchanged()
+	}
+}
+
+func TestSetupChecksPortsBeforeItWrites(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	for _, addr := range []string{s.Web, s.Listen, s.Gossip, s.HTTP} {
+		ln, err := net.Listen("tcp", addr)
+		check(t, err)
+		_, port, _ := net.SplitHostPort(addr)
+		s.setup("localhost").Want(t, shell.ExitError, "port "+port+" is not free")
+		check(t, ln.Close())
+	}
+	s.setup("localhost", "--web", s.Listen).Want(t, shell.ExitError, "is not free")
+	if _, err := os.Stat(s.dir); err == nil {
+		t.Error("it has written files")
+	}
+}
+
+func TestSetupThatFailedCanBeRepeated(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	fails(t, s.setup("localhost", "--timeout", "1ns"), "was not founded", "repeat the command")
+	// This run founds the cluster, and fails after that.
+	check(t, os.Mkdir(s.path("node.env"), 0o700))
+	fails(t, s.setup("localhost", "--shards", "4"), "node.env")
+	check(t, os.Remove(s.path("node.env")))
+	if out := succeeds(t, s.setup("localhost")).Stdout; !loginLine.MatchString(out) {
+		t.Errorf("the first token is lost:\n%s", out)
+	}
+}
+
+func TestSetupRefusesMistakes(t *testing.T) {
+	t.Parallel()
+	s, token := newServer(t), secure.NewAccessToken()
+	token.Addr = s.Listen
+	for args, want := range map[string]string{
+		"":                                "want a DNS name",
+		"https://ops.test":                "is not a DNS name",
+		"192.0.2.1":                       "is not a DNS name",
+		"TOKEN":                           "put --join before it",
+		"localhost --join TOKEN":          "or else --join",
+		"--join TOKENx":                   "cut off or mistyped",
+		"--join TOKEN --shards 3":         "takes --shards from the cluster",
+		"localhost --shards 0":            "--shards 0",
+		"localhost --web 443":             "want HOST:PORT",
+		"localhost --advertise 0.0.0.0":   "--advertise",
+		"localhost --acme ca.test":        "want a URL",
+		"localhost --backup ftp://a/b":    "not supported",
+		"localhost -- --no-such-flag":     "after --",
+		"localhost -- --zone a forgotten": "is not a flag of node",
+	} {
+		o := s.setup(strings.Fields(strings.ReplaceAll(args, "TOKEN", token.Reveal()))...)
+		if o.Want(t, shell.ExitUsage, want); strings.Contains(o.Stderr, token.Reveal()) {
+			t.Errorf("%s: the error has the token", args)
+		}
+	}
+}
+
+func TestSecondServerGetsTheClustersSettings(t *testing.T) {
+	t.Parallel()
+	a, b, backup := newServer(t), newServer(t), filepath.Join(t.TempDir(), "backup")
+	a.found("--backup", backup, "--", "--fetch-allow", "10.0.5.0/24")
+	a.start()
+	succeeds(t, a.run("backup", "now"))
+	token := a.createNodeToken("b")
+	a.node.Terminate(t)
+	fails(t, b.setup("--join", token), "no node answers", "--via")
+
+	// The newcomer cannot read the backup.
+	check(t, os.Rename(backup, backup+".real"))
+	check(t, os.WriteFile(backup, nil, 0o600)) // so that the first server does not fill it
+	a.start()
+	fails(t, b.setup("--join", token), "mount the same directory")
+	check(t, os.Remove(backup))
+	check(t, os.Rename(backup+".real", backup))
+
+	o := succeeds(t, b.setup("--join", token))
+	says(t, o.Stderr, "two servers")
+	says(t, b.read("ringfence.service"), "--join="+a.Gossip, "--console-host=localhost",
+		" --workers", "--fetch-allow=public,10.0.5.0/24", "--backup="+backup,
+		"--backup-key-file="+b.path("backup.key"))
+	for _, name := range []string{"token", "backup.key", "tls/ca.key"} {
+		if a.read(name) != b.read(name) {
+			t.Errorf("%s differs", name)
+		}
+	}
+	b.start()
+	if status := b.readStatus(); len(status.Nodes) != 2 || !status.Setup {
+		t.Errorf("got the status %+v", status)
+	}
+	unchanged := b.keepFiles()
+	says(t, succeeds(t, b.setup("--join", token)).Stdout, "nothing changes")
+	unchanged()
+	fails(t, newServer(t).setup("--join", token), "another server has used the token")
+
+	other := newServer(t)
+	other.found()
+	unchanged = other.keepFiles()
+	fails(t, other.setup("--join", token), "data of another cluster")
+	unchanged()
+}
