@@ -63,7 +63,7 @@ func (p *public) newServer(ip string, args ...string) *server {
 		"--web-redirect", fmt.Sprint(ip, ":", p.plain)}, args[1:])}
 	p.t.Cleanup(func() {
 		if log := s.log.String(); strings.Contains(log, "PRIVATE KEY") || p.t.Failed() {
-			p.t.Errorf("the log of %s ends:\n%s", ip, log[max(0, len(log)-6000):])
+			p.t.Errorf("the log of %s ends:\n%s", ip, log[max(0, len(log)-3000):])
 		}
 	})
 	return s
@@ -80,7 +80,7 @@ func (p *public) startNodes(n int, flags ...string) {
 		data := p.t.TempDir()
 		s := p.newServer(fmt.Sprint("127.0.0.", 11+i), append([]string{"node", "--data", data,
 			"--listen", a.Listen, "--gossip", a.Gossip, "--http", a.HTTP, "--timing", "slow",
-			"--shards", "4"}, flags...)...)
+			"--shards", "4", "--log-level", "info"}, flags...)...)
 		if s.Addrs, s.data = a, data; n > 1 {
 			s.args = append(s.args, "--bootstrap-expect", fmt.Sprint(n), "--join",
 				strings.Join(seeds, ","))
@@ -176,11 +176,45 @@ func (p *public) wantCount(kind string, want int) {
 	}
 }
 
+// checkKeysAreHidden looks for the keys, and for the names under which they are stored, in case the
+// values are encoded.
+func (p *public) checkKeysAreHidden() {
+	shown := map[string]string{}
+	for _, line := range []string{"export", "export RingfenceVault", "doctor --json", "status --json",
+		"objects RingfenceVault", "inspect RingfenceVault/acme", "tail --since 1h"} {
+		ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second) // it ends tail
+		out, _ := cmdtest.Command(ctx, append(strings.Fields(line), p.flags...)...).CombinedOutput()
+		cancel()
+		shown[line] = string(out)
+	}
+	console := &process{t: p.t, url: "http://" + p.nodes[0].HTTP + "/v1/admin/"}
+	for _, path := range []string{"health", "classes", "objects/RingfenceVault",
+		"objects/RingfenceVault/acme"} {
+		shown[path] = console.get(path)
+	}
+	for where, text := range shown {
+		p.t.Logf("%s: %.150q", where, text)
+		for _, secret := range []string{"PRIVATE KEY", "certmagic/", "sites/"} {
+			if strings.Contains(text, secret) {
+				p.t.Errorf("%s shows %q", where, secret)
+			}
+		}
+	}
+}
+
 func TestClusterSharesItsCertificates(t *testing.T) {
 	p := newPublic(t, 0)
 	p.ca.Point("*", "127.0.0.20") // a gateway without Workers, which orders none of the names
-	p.startNodes(3, "--workers", "--log-level", "debug")
-	answering := p.newServer("127.0.0.20", append([]string{"gateway"}, p.flags...)...)
+	check(t, program(t, p.project, "cert", "init", "test").Run())
+	issue := func(role string) string {
+		out, err := program(t, p.project, "cert", "issue", role, "a").Output()
+		check(t, err)
+		return "--tls=" + filepath.Join(p.project, strings.TrimSpace(string(out)))
+	}
+	p.startNodes(3, "--workers", "--log-level", "debug", issue("node"))
+	asGateway := append([]string{"gateway", issue("gateway")}, p.flags...)
+	p.flags = append(p.flags, issue("admin"))
+	answering := p.newServer("127.0.0.20", asGateway...)
 	p.launch(answering)
 	answering.AwaitLine(t, "web port at ")
 
@@ -206,11 +240,11 @@ func TestClusterSharesItsCertificates(t *testing.T) {
 	}
 	p.wantCount(acmetest.NewAccount, 1)
 	p.wantCount(acmetest.NewOrder, len(names))
-	const url = "https://n1.shop.test/a%2Fb?c"
+	const url = "https://n1.shop.test/a%20b?c"
 	if _, got, err := p.visit(p.nodes[1], url); got != url+" HTTP/2 https 127.0.0.1 " {
 		t.Errorf("the Worker sees %q, %v", got, err)
 	}
-	r, _, err := p.visit(p.nodes[2], "http://n1.shop.test/a%2Fb?c")
+	r, _, err := p.visit(p.nodes[2], "http://n1.shop.test/a%20b?c")
 	if err != nil || r.StatusCode != 308 || r.Header.Get("Location") != url {
 		t.Errorf("plain HTTP gets %v, %v", r, err)
 	}
@@ -222,21 +256,10 @@ func TestClusterSharesItsCertificates(t *testing.T) {
 	if written, _ := os.ReadDir(p.home); len(written) > 0 {
 		t.Errorf("the home directory has %v", written)
 	}
-	for _, args := range [][]string{{"export"}, {"export", "--class", "RingfenceVault"}, {"doctor"},
-		{"objects"}, {"inspect", "RingfenceVault/acme"}, {"tail", "--since", "1h"}} {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		out, _ := cmdtest.Command(ctx, append(args, p.flags...)...).CombinedOutput()
-		cancel()
-		t.Logf("%s: %.200s", args, out)
-		for _, secret := range []string{"PRIVATE KEY", "certmagic/", "sites/"} {
-			if strings.Contains(string(out), secret) {
-				t.Errorf("%s shows %q", args, secret)
-			}
-		}
-	}
+	p.checkKeysAreHidden()
 
 	p.ca.Intercept(acmetest.BeDown)
-	gateway := p.newServer("127.0.0.21", append([]string{"gateway", "--workers"}, p.flags...)...)
+	gateway := p.newServer("127.0.0.21", append(asGateway, "--workers")...)
 	p.launch(gateway)
 	p.awaitCertificate(gateway, names[0])
 	gateway.Terminate(t)

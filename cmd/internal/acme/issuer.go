@@ -20,9 +20,9 @@ import (
 // orderTime limits an order. A CA needs some seconds.
 const orderTime = 3 * time.Minute
 
-// raiseRate lets certmagic begin 10 orders a second. At its own rate, the 100 hosts of one Worker
-// would take 100 s. The variable is global, so it stays as it is in a process without --acme.
-var raiseRate = sync.OnceFunc(func() { certmagic.RateLimitEvents = 100 })
+// raiseRate lets certmagic begin an order in each round. Its own rate is half of that. The variable
+// is global, so it stays as it is in a process without --acme.
+var raiseRate = sync.OnceFunc(func() { certmagic.RateLimitEvents = 20 })
 
 // issuer is certmagic, set up for one CA.
 type issuer struct {
@@ -58,7 +58,7 @@ func (i *issuer) configure(c *Config, log *zap.Logger,
 	}
 	o := certmagic.ACMEIssuer{CA: c.Directory, Email: c.Email, Agreed: true, Logger: log,
 		ListenHost: host, AltHTTPPort: c.Addr.Port, AltTLSALPNPort: c.Addr.Port,
-		DisableHTTPChallenge: !c.HasPlainPort}
+		DisableHTTPChallenge: !c.HasPlainPort, TrustedRoots: c.roots}
 	issuer := certmagic.NewACMEIssuer(magic, o)
 	magic.Issuers = []certmagic.Issuer{issuer}
 	return magic, issuer

@@ -2,6 +2,7 @@ package acme
 
 import (
 	"context"
+	"crypto/x509"
 	"log/slog"
 	"maps"
 	"net"
@@ -43,6 +44,8 @@ type Config struct {
 	Addr         *net.TCPAddr // of the web port, which is open
 	HasPlainPort bool
 	Logger       *slog.Logger
+
+	roots *x509.CertPool // of the CA's HTTPS, for tests. Default: those of the system.
 }
 
 // Manager keeps the certificates of a web port. It is safe for concurrent use.
@@ -108,7 +111,7 @@ func (m *Manager) run(ctx context.Context, s store) {
 		var blocked *obstacle
 		if err == nil {
 			starting = false
-			blocked, err = m.beginOrders(ctx, &orders)
+			blocked, err = m.beginOrder(ctx, &orders)
 		}
 		if err != nil {
 			blocked = &obstacle{"the cluster cannot store it: " + err.Error(),

@@ -14,42 +14,45 @@ import (
 // fail, and use up the original's rate limits.
 var onHold = &obstacle{"the cluster is on hold after a restore", "end the hold with resume"}
 
-// beginOrders starts as many of the orders that are due as may run.
-func (m *Manager) beginOrders(ctx context.Context, orders *sync.WaitGroup) (*obstacle, error) {
-	due := m.pickDue()
-	if len(due) == 0 {
+// beginOrder starts an order if one is due. One in a round is faster than a public CA's rate limits
+// allow for long, and bursts can deadlock Pebble.
+func (m *Manager) beginOrder(ctx context.Context, orders *sync.WaitGroup) (*obstacle, error) {
+	h := m.pickDue()
+	if h == nil {
 		return nil, nil
 	}
 	if held, err := m.vault.IsHeld(ctx); err != nil || held {
 		return onHold, err
 	}
-	for _, h := range due {
-		m.setOrdering(h, true)
-		orders.Go(func() {
-			defer m.setOrdering(h, false)
-			if err := m.tryOrder(ctx, h); err != nil && ctx.Err() == nil {
-				m.cfg.Logger.Warn("cannot order a certificate", "name", h.name, "error", err)
-			}
-		})
-	}
+	m.setOrdering(h, true)
+	orders.Go(func() {
+		defer m.setOrdering(h, false)
+		if err := m.tryOrder(ctx, h); err != nil && ctx.Err() == nil {
+			m.cfg.Logger.Warn("cannot order a certificate", "name", h.name, "error", err)
+		}
+	})
 	return nil, nil
 }
 
-func (m *Manager) pickDue() (due []*host) {
+// pickDue returns nil if no order is due, or too many are running.
+func (m *Manager) pickDue() *host {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	free, now := maxOrders, time.Now()
+	var due []*host
+	running, now := 0, time.Now()
 	for _, h := range m.hosts {
 		if h.ordering {
-			free--
+			running++
 		} else if h.isDue(now) {
 			due = append(due, h)
 		}
 	}
+	if len(due) == 0 || running >= maxOrders {
+		return nil
+	}
 	// Processes rarely meet at a lock, and names that keep failing do not delay the others.
 	rand.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
-	slices.SortStableFunc(due, func(a, b *host) int { return a.countFailures() - b.countFailures() })
-	return due[:min(len(due), free)]
+	return slices.MinFunc(due, func(a, b *host) int { return a.countFailures() - b.countFailures() })
 }
 
 func (m *Manager) setOrdering(h *host, ordering bool) {

@@ -31,12 +31,11 @@ func (m *Manager) States() (all []secure.State) {
 	now := time.Now()
 	for _, name := range slices.Sorted(maps.Keys(m.hosts)) {
 		s := m.describe(m.hosts[name], now)
-		if s.Failed != "" && len(all) < maxNamed {
-			all = append(all, s)
-			continue
-		} else if s.Failed != "" {
-			all = append(all, secure.State{})
-			s.Failed, s.Advice = "", ""
+		if s.Failed != "" {
+			if all = append(all, s); len(all) <= maxNamed {
+				continue
+			}
+			s.Failed, s.Advice = "", "" // its expiry still counts
 		}
 		if !s.NotAfter.IsZero() && (first.NotAfter.IsZero() || s.NotAfter.Before(first.NotAfter)) {
 			first = s

@@ -39,6 +39,7 @@ type CA struct {
 	Roots     *x509.CertPool
 
 	pebble http.Handler
+	turn   sync.Mutex // concurrent orders can deadlock Pebble, which takes its locks in two orders
 
 	mu        sync.Mutex
 	intercept func(http.ResponseWriter, *http.Request) bool
@@ -68,7 +69,7 @@ func Start(t testing.TB, o Options) *CA {
 	s := &httptest.Server{Listener: ln, TLS: signItself(t, ip),
 		Config: &http.Server{Handler: http.HandlerFunc(c.serve), ErrorLog: quiet}}
 	s.StartTLS()
-	t.Cleanup(s.Close)
+	t.Cleanup(func() { s.Config.Close() }) // s.Close would wait for requests that a test holds
 	c.URL = s.URL + wfe.DirectoryPath
 	trusted := append(signer.GetRootCert(0).PEM(),
 		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw})...)
@@ -84,6 +85,8 @@ func (c *CA) serve(w http.ResponseWriter, r *http.Request) {
 	intercept := c.intercept
 	c.mu.Unlock()
 	if intercept == nil || !intercept(w, r) {
+		c.turn.Lock()
+		defer c.turn.Unlock()
 		c.pebble.ServeHTTP(w, r)
 	}
 }

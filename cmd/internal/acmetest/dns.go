@@ -1,7 +1,6 @@
 package acmetest
 
 import (
-	"cmp"
 	"net"
 	"strings"
 	"sync"
@@ -39,7 +38,10 @@ func (d *DNS) answer(w dns.ResponseWriter, q *dns.Msg) {
 	r := new(dns.Msg).SetReply(q)
 	for _, asked := range q.Question {
 		d.mu.Lock()
-		ip := cmp.Or(d.names[strings.ToLower(strings.TrimSuffix(asked.Name, "."))], d.names["*"])
+		ip, known := d.names[strings.ToLower(strings.TrimSuffix(asked.Name, "."))]
+		if !known {
+			ip = d.names["*"]
+		}
 		d.mu.Unlock()
 		if ip != "" && asked.Qtype == dns.TypeA {
 			r.Answer = append(r.Answer, &dns.A{A: net.ParseIP(ip),

@@ -1,0 +1,95 @@
+package acme
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	protocol "github.com/mholt/acmez/v3/acme"
+
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/vault"
+)
+
+const day = 24 * time.Hour
+
+var epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func issueAt(at time.Time) *record {
+	return &record{version: uint64(at.UnixNano()), pair: &tls.Certificate{
+		Leaf: &x509.Certificate{Raw: []byte(at.String()), NotBefore: at, NotAfter: at.Add(90 * day)}}}
+}
+
+func TestRenewalBeginsInTheLastThird(t *testing.T) {
+	var h host
+	h.adopt(issueAt(epoch), epoch)
+	if h.isDue(epoch.Add(59*day)) || !h.isDue(epoch.Add(60*day)) {
+		t.Error("the renewal is not due after 60 of 90 days")
+	}
+	wrong := epoch.Add(80 * day)
+	if h.adopt(issueAt(epoch.Add(time.Hour)), wrong); h.isDue(wrong.Add(day)) {
+		t.Error("a clock that is ahead renews again and again")
+	}
+}
+
+func TestFailedOrdersBackOff(t *testing.T) {
+	for _, c := range []struct {
+		err         error
+		least, most int // orders in a day
+	}{
+		{errors.New("connection refused"), 140, 160},
+		{protocol.Problem{Status: 503}, 140, 160},
+		{protocol.Problem{Status: 403, Type: protocol.ProblemTypeUnauthorized}, 12, 16},
+		{protocol.Problem{Status: 429, Type: protocol.ProblemTypeRateLimited}, 24, 24},
+	} {
+		h, orders, now := host{deployment: 1, record: new(record)}, 0, epoch
+		for ; now.Before(epoch.Add(day)); now = now.Add(time.Second) {
+			if h.isDue(now) {
+				orders++
+				r := h.record.addFailure(c.err, h.deployment)
+				r.version = uint64(orders)
+				h.adopt(r, now)
+			}
+		}
+		if orders < c.least || orders > c.most {
+			t.Errorf("%v: %d orders in a day", c.err, orders)
+		}
+		if h.deployment++; !h.isDue(h.changed) {
+			t.Errorf("%v: a deployment does not retry at once", c.err)
+		}
+	}
+}
+
+func TestOnlyPublicNamesAreWanted(t *testing.T) {
+	worker := func(number uint64, hosts ...string) *plan.Worker {
+		return &plan.Worker{Hosts: hosts, Split: plan.Split{Stable: "v"},
+			History: []plan.Deployment{{Number: number}}}
+	}
+	table := plan.Table{Head: plan.Head{Number: 9}, Workers: map[string]*plan.Worker{
+		"a": worker(3, "*", "*/api/*", "localhost", "a.localhost", "*.localhost/*", "10.0.0.1",
+			"[::1]", "db.internal", "shop", "a.test", "b.test/x", "own.test", "*.own.test/*"),
+		"b": worker(5, "https://b.test/*", "*c.test/*", "*.d.test/*", "*.e.test/*"),
+	}}
+	c := Config{Hosts: []string{"x.e.test"}, ConsoleHost: "ops.test"}
+	wanted, uncovered := c.listWanted(table.ListSites(),
+		func(name string) bool { return name == "own.test" || name == "*.own.test" })
+	want := map[string]uint64{"a.test": 3, "b.test": 5, "c.test": 5, "x.e.test": 9, "ops.test": 9}
+	if !maps.Equal(wanted, want) || !slices.Equal(uncovered, []string{"*.c.test", "*.d.test"}) {
+		t.Errorf("got %v, and %v uncovered", wanted, uncovered)
+	}
+}
+
+func FuzzRecord(f *testing.F) {
+	f.Add([]byte(`{"pem": "AAAA", "failure": {"cause": "down", "count": -3}}`))
+	f.Fuzz(func(t *testing.T, value []byte) {
+		var h host
+		h.adopt(decodeRecord(&vault.Entry{Value: value, Version: 1}), epoch)
+		if h.record.pair == nil && !h.isDue(epoch.Add(day)) {
+			t.Error("a record without a certificate is never replaced")
+		}
+	})
+}

@@ -1,0 +1,177 @@
+package acme
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/acmetest"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/transport/secure"
+	"github.com/ringfence/ringfence/transport/web"
+)
+
+// port is a web port with a Manager, a vault in memory and a CA.
+type port struct {
+	*Manager
+	t     *testing.T
+	ca    *acmetest.CA
+	vault *memory
+	sites atomic.Pointer[plan.Sites]
+}
+
+func startPort(t *testing.T, lifetime time.Duration) *port {
+	t.Parallel()
+	var listeners [2]net.Listener
+	for i := range listeners {
+		ln, err := net.Listen("tcp", "127.0.0.1:0")
+		if listeners[i] = ln; err != nil {
+			t.Fatal(err)
+		}
+	}
+	addr, log := listeners[0].Addr().(*net.TCPAddr), slog.New(slog.DiscardHandler)
+	p := &port{t: t, vault: newMemory(), ca: acmetest.Start(t, acmetest.Options{Lifetime: lifetime,
+		TLSPort: addr.Port, HTTPPort: listeners[1].Addr().(*net.TCPAddr).Port})}
+	p.ca.Point("*", "127.0.0.1")
+	p.Manager = New(Config{Directory: p.ca.URL, Email: "ops@example.com", Sites: p.sites.Load,
+		Copies: filepath.Join(t.TempDir(), "acme"), Addr: addr, HasPlainPort: true, Logger: log,
+		roots: p.ca.Roots})
+	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		p.AnswerChallenge(w, r)
+	})
+	var wg sync.WaitGroup
+	ctx := t.Context()
+	wg.Go(func() { p.run(ctx, p.vault) })
+	for i, c := range []*tls.Config{p.TLSConfig(), nil} {
+		wg.Go(func() { _ = web.Serve(ctx, listeners[i], c, answer, time.Second, log) })
+	}
+	t.Cleanup(wg.Wait)
+	return p
+}
+
+// deploy serves the names. No two tests may have the same, because certmagic has one table of
+// challenges for the whole process.
+func (p *port) deploy(names ...string) {
+	s := &plan.Sites{Hosts: map[string]uint64{}}
+	for _, name := range names {
+		s.Hosts[name] = 1
+	}
+	p.sites.Store(s)
+}
+
+func (p *port) await(what string, cond func() bool) {
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
+	defer cancel()
+	for !cond() {
+		if sleep.For(ctx, 20*time.Millisecond) != nil {
+			p.t.Fatalf("it never happens that %s: %v", what, p.States())
+		}
+	}
+}
+
+func (p *port) has(name string) bool {
+	pair, _ := p.findCertificate(name)
+	return pair != nil
+}
+
+func (p *port) awaitTrouble(text string) {
+	p.t.Helper()
+	p.await(text, func() bool {
+		return slices.ContainsFunc(p.States(),
+			func(s secure.State) bool { return strings.Contains(s.Name+": "+s.Failed, text) })
+	})
+}
+
+func TestFailingNameDelaysNoOther(t *testing.T) {
+	p := startPort(t, 0)
+	p.ca.Point("bad.test", "")
+	p.deploy("bad.test", "good.test")
+	if pair, awaited := p.findCertificate("good.test"); pair == nil && !awaited {
+		t.Error("a handshake right after the deployment does not wait")
+	}
+	p.await("it is served", func() bool { return p.has("good.test") })
+	p.awaitTrouble("bad.test: the CA does not reach this cluster")
+	for _, name := range []string{"bad.test", "stranger.test"} {
+		if _, awaited := p.findCertificate(name); awaited {
+			t.Errorf("a handshake for %s waits in vain", name)
+		}
+	}
+	if n := p.ca.Count(acmetest.NewAccount); n != 1 {
+		t.Errorf("got %d accounts", n)
+	}
+}
+
+func TestFewOfManyFailuresAreNamed(t *testing.T) {
+	m := New(Config{})
+	for i := range 1000 {
+		name := fmt.Sprintf("n%d.test", i)
+		m.hosts[name] = &host{name: name, record: new(record).addFailure(os.ErrClosed, 1)}
+	}
+	if all := m.States(); len(all) != maxNamed+1 || all[maxNamed].Name != "other names (990)" {
+		t.Errorf("got %v", all)
+	}
+}
+
+func TestCertificateOutlivesAnOutageOfTheVault(t *testing.T) {
+	p := startPort(t, 0)
+	p.ca.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if strings.Contains(r.URL.Path, acmetest.Finalize) {
+			p.vault.down.Store(true)
+		}
+		return false
+	})
+	p.deploy("outage.test")
+	p.await("it is served", func() bool { return p.has("outage.test") })
+	p.deploy("outage.test", "b.outage.test")
+	p.awaitTrouble("b.outage.test: the cluster cannot store it: no majority")
+	p.ca.Intercept(nil)
+	p.vault.down.Store(false)
+	p.await("both are stored", func() bool {
+		keys, _ := p.vault.List(t.Context(), "sites/")
+		return len(keys) == 2
+	})
+	if n := p.ca.Count(acmetest.Finalize); n != 2 {
+		t.Errorf("%d certificates were issued for two names", n)
+	}
+
+	broken := filepath.Join(p.cfg.Copies, "broken.test")
+	if err := os.WriteFile(broken, []byte("-----BEGIN"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	restarted := New(p.cfg).TLSConfig()
+	if _, err := restarted.GetCertificate(&tls.ClientHelloInfo{ServerName: "Outage.test"}); err != nil {
+		t.Errorf("after a restart: %v", err)
+	}
+}
+
+func TestDroppedNameIsNotRenewed(t *testing.T) {
+	p := startPort(t, 3*time.Second)
+	p.deploy("dropped.test")
+	p.await("it is served", func() bool { return p.has("dropped.test") })
+	p.deploy("kept.test")
+	p.await("its record is discarded", func() bool {
+		p.discardRecords(t.Context())
+		keys, _ := p.vault.List(t.Context(), "sites/")
+		return len(keys) == 1 && strings.HasSuffix(keys[0], "/kept.test")
+	})
+	p.ca.Intercept(acmetest.LimitRate)
+	p.awaitTrouble("kept.test: the CA's rate limit is reached")
+	if p.has("dropped.test") || !p.has("kept.test") {
+		t.Error("the wrong name is served")
+	}
+	p.ca.Intercept(nil)
+	p.await("the renewal succeeds", func() bool { return p.States()[0].Failed == "" })
+}
