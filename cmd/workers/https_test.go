@@ -104,7 +104,8 @@ func (p *public) launch(s *server) {
 func (p *public) deploy(name string, routes ...string) ran {
 	save(p.t, p.project, files{
 		name + "/index.js": `export default { fetch: r => new Response([r.url, r.cf.httpProtocol,
-			...["x-forwarded-proto", "x-real-ip", "cf-ipcountry"].map(h => r.headers.get(h))].join(" "))}`,
+			...["x-forwarded-proto", "x-real-ip", "cf-ipcountry"].map(h => r.headers.get(h)),
+		].join(" ")) }`,
 		name + "/wrangler.json": fmt.Sprintf(`{"name": %q, "main": "index.js", "routes": ["%s"]}`,
 			name, strings.Join(routes, `", "`))})
 	return p.does("deploy", name, "--routes")
@@ -180,16 +181,16 @@ func (p *public) wantCount(kind string, want int) {
 // values are encoded.
 func (p *public) checkKeysAreHidden() {
 	shown := map[string]string{}
-	for _, line := range []string{"export", "export RingfenceVault", "doctor --json", "status --json",
-		"objects RingfenceVault", "inspect RingfenceVault/acme", "tail --since 1h"} {
+	for _, line := range []string{"export", "export RingfenceVault", "doctor --json",
+		"status --json", "objects RingfenceVault", "inspect RingfenceVault/acme", "tail --since 1h"} {
 		ctx, cancel := context.WithTimeout(p.t.Context(), 5*time.Second) // it ends tail
 		out, _ := cmdtest.Command(ctx, append(strings.Fields(line), p.flags...)...).CombinedOutput()
 		cancel()
 		shown[line] = string(out)
 	}
 	console := &process{t: p.t, url: "http://" + p.nodes[0].HTTP + "/v1/admin/"}
-	for _, path := range []string{"health", "classes", "objects/RingfenceVault",
-		"objects/RingfenceVault/acme"} {
+	for _, path := range []string{"health", "classes", "checkup",
+		"objects?class=RingfenceVault", "inspect?object=RingfenceVault/acme"} {
 		shown[path] = console.get(path)
 	}
 	for where, text := range shown {
@@ -219,12 +220,14 @@ func TestClusterSharesItsCertificates(t *testing.T) {
 	answering.AwaitLine(t, "web port at ")
 
 	var names []string
+	routes := []string{"localhost/*", "127.0.0.1/*", "*/all/*"}
 	for i := range 97 {
 		names = append(names, fmt.Sprintf("n%d.shop.test", i))
+		routes = append(routes, names[i]+"/*")
 	}
 	began := time.Now()
-	p.deploy("shop", append(names, "localhost", "127.0.0.1/*", "*/all/*")...)
-	cmdtest.EventuallyWithin(t, 2*time.Minute, "all are issued without a visitor",
+	p.deploy("shop", routes...)
+	cmdtest.EventuallyWithin(t, patience, "all are issued without a visitor",
 		func() bool { return p.ca.Count(acmetest.Finalize) >= len(names) })
 	t.Logf("%d certificates took %v", len(names), time.Since(began))
 	for _, name := range names {

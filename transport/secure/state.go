@@ -24,7 +24,7 @@ type State struct {
 	NotBefore, NotAfter time.Time
 	// Failed says why the files now on disk are not in use. It is "" if they are.
 	Failed string
-	// Of KindACME, Name is the host, Failed says why its last order has failed, and Advice what to do.
+	// Of KindACME, Name is the host, Failed says why its order has failed, and Advice what to do.
 	Name, Advice string
 }
 

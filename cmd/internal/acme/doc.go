@@ -1,4 +1,4 @@
-// Package acme gets the certificates of a web port from a CA such as Let's Encrypt, and renews them.
+// Package acme gets and renews the certificates of a web port, from a CA such as Let's Encrypt.
 //
 // Each process with --acme has a [Manager]. They share one record for each name in the cluster's
 // vault. Whoever finds that a record is due takes the name's lock, orders, and writes the result:

@@ -21,7 +21,8 @@ var epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func issueAt(at time.Time) *record {
 	return &record{version: uint64(at.UnixNano()), pair: &tls.Certificate{
-		Leaf: &x509.Certificate{Raw: []byte(at.String()), NotBefore: at, NotAfter: at.Add(90 * day)}}}
+		Leaf: &x509.Certificate{Raw: []byte(at.String()), NotBefore: at,
+			NotAfter: at.Add(90 * day)}}}
 }
 
 func TestRenewalBeginsInTheLastThird(t *testing.T) {

@@ -50,8 +50,8 @@ func (i *issuer) configure(c *Config, log *zap.Logger,
 	s *storage) (*certmagic.Config, *certmagic.ACMEIssuer) {
 	magic := certmagic.New(i.cache,
 		certmagic.Config{Storage: s, Logger: log, Issuers: []certmagic.Issuer{}})
-	// certmagic tries to listen for each challenge, unless the address is in use. So it gets that of
-	// the web port for both kinds. With any other, it would open a port that nobody has asked for.
+	// certmagic tries to listen for each challenge, unless the address is in use. So it gets the
+	// web port's for both kinds. With any other, it would open a port that nobody has asked for.
 	host, _, _ := net.SplitHostPort(c.Addr.String()) // it has both
 	if c.Addr.IP.IsUnspecified() {
 		host = ""

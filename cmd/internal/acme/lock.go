@@ -32,7 +32,7 @@ type sighting struct {
 	since   time.Time
 }
 
-// tryLock returns a nil unlock if another holds the lock. held ends with ctx, or if the lock is lost.
+// tryLock returns a nil unlock if another holds the lock. held ends with ctx, or with the lock.
 func (l *locks) tryLock(ctx context.Context, name string) (held context.Context, unlock func(),
 	err error) {
 	key, me, began := "locks/"+name, []byte(rand.Text()), time.Now()

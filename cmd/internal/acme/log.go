@@ -11,9 +11,9 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// adaptLog returns a logger for certmagic that writes to ours. Its warnings and errors get the level
-// trouble. Its steps are debug lines, since the Manager logs each outcome once. Its own debug lines,
-// which dump requests, are dropped.
+// adaptLog returns a logger for certmagic that writes to ours. Its warnings and errors get the
+// level trouble. Its steps are debug lines, since the Manager logs each outcome once. Its own debug
+// lines, which dump requests, are dropped.
 func adaptLog(log *slog.Logger, trouble slog.Level) *zap.Logger {
 	return zap.New(logCore{zapcore.InfoLevel, log, trouble})
 }

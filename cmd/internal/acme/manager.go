@@ -227,7 +227,8 @@ func (m *Manager) discardRecords(ctx context.Context) {
 			continue
 		}
 		e, err := m.vault.Get(ctx, key)
-		if r := decodeRecord(e); e != nil && (r.pair == nil || time.Now().After(r.pair.Leaf.NotAfter)) {
+		r := decodeRecord(e)
+		if e != nil && (r.pair == nil || time.Now().After(r.pair.Leaf.NotAfter)) {
 			_, _, err = m.vault.Swap(ctx, key, r.version, nil)
 		}
 		if err != nil {

@@ -151,9 +151,12 @@ func TestCertificateOutlivesAnOutageOfTheVault(t *testing.T) {
 	if err := os.WriteFile(broken, []byte("-----BEGIN"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	restarted := New(p.cfg).TLSConfig()
-	if _, err := restarted.GetCertificate(&tls.ClientHelloInfo{ServerName: "Outage.test"}); err != nil {
+	hello := &tls.ClientHelloInfo{ServerName: "Outage.test"}
+	if _, err := New(p.cfg).TLSConfig().GetCertificate(hello); err != nil {
 		t.Errorf("after a restart: %v", err)
+	}
+	if _, err := os.Stat(broken); err == nil {
+		t.Error("a damaged copy stays")
 	}
 }
 

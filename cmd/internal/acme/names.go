@@ -14,8 +14,9 @@ var localDomains = []string{".localhost", ".local", ".internal", ".home.arpa"}
 // IsPublic reports whether a certificate can be ordered for a name, as plan.CleanName returns it.
 func IsPublic(name string) bool {
 	_, err := netip.ParseAddr(name)
+	isIn := func(domain string) bool { return strings.HasSuffix(name, domain) }
 	return err != nil && strings.Contains(name, ".") && !strings.ContainsAny(name, "*[") &&
-		!slices.ContainsFunc(localDomains, func(d string) bool { return strings.HasSuffix(name, d) })
+		!slices.ContainsFunc(localDomains, isIn)
 }
 
 // listWanted returns the names that need a certificate, each with the last deployment that has

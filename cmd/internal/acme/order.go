@@ -52,7 +52,8 @@ func (m *Manager) pickDue() *host {
 	}
 	// Processes rarely meet at a lock, and names that keep failing do not delay the others.
 	rand.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
-	return slices.MinFunc(due, func(a, b *host) int { return a.countFailures() - b.countFailures() })
+	return slices.MinFunc(due,
+		func(a, b *host) int { return a.countFailures() - b.countFailures() })
 }
 
 func (m *Manager) setOrdering(h *host, ordering bool) {

@@ -28,8 +28,8 @@ func (m *Manager) TLSConfig() *tls.Config {
 		NextProtos: []string{"h2", "http/1.1", challengeProtocol},
 		GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 			name := strings.ToLower(hello.ServerName)
-			i := m.issuer.Load()
-			if i != nil && name != "" && slices.Equal(hello.SupportedProtos, []string{challengeProtocol}) {
+			isChallenge := slices.Equal(hello.SupportedProtos, []string{challengeProtocol})
+			if i := m.issuer.Load(); isChallenge && i != nil && name != "" {
 				return i.alpn.GetCertificate(hello)
 			}
 			if !m.cfg.Site.Covers(name) {

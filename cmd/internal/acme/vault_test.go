@@ -68,7 +68,8 @@ func (m *memory) Swap(ctx context.Context, key string, known uint64,
 		return e, false, nil
 	}
 	if delete(m.entries, key); value != nil {
-		m.entries[key] = &vault.Entry{Value: value, Version: rand.Uint64() | 1, Written: rand.Int64()}
+		m.entries[key] = &vault.Entry{Value: value, Version: rand.Uint64() | 1,
+			Written: rand.Int64()}
 	}
 	return m.entries[key], true, nil
 }

@@ -3,8 +3,8 @@ package plan
 // Sites are the hosts that a table's routes name.
 type Sites struct {
 	Deployment uint64 // the table's number
-	// Hosts has names such as a.test and *.a.test, each with the last deployment of a Worker that has
-	// it.
+	// Hosts has names such as a.test and *.a.test, each with the last deployment of a Worker that
+	// has it.
 	Hosts map[string]uint64
 }
 
@@ -25,8 +25,8 @@ func (t *Table) ListSites() *Sites {
 	return s
 }
 
-// ListHosts returns the hosts of a route as certificates name them: *a.test has a.test and *.a.test.
-// A route for all hosts has none.
+// ListHosts returns the hosts of a route as certificates name them: *a.test has a.test and
+// *.a.test. A route for all hosts has none.
 func (r Route) ListHosts() []string {
 	switch domain := r.getDomain(); {
 	case domain == "":
