@@ -47,9 +47,15 @@ func TestServersRestartAndAreReplaced(t *testing.T) {
 	for _, s := range []*server{a, b, c} {
 		s.node.Kill(t)
 	}
-	for _, s := range []*server{c, b, a} {
-		s.launch()
+	a.launch()
+	cmdtest.Eventually(t, "a status without a majority", func() bool {
+		return a.run("status").Code == 0
+	})
+	if !a.readStatus().Setup {
+		t.Error("without a majority, the status lacks the mark")
 	}
+	b.launch()
+	c.launch()
 	a.awaitNodes(3)
 
 	// The first server gets a new disk, and keeps its address.

@@ -13,6 +13,9 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/backup/bucket/s3test"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -218,4 +221,43 @@ func TestSecondServerGetsTheClustersSettings(t *testing.T) {
 	unchanged = other.keepFiles()
 	fails(t, other.setup("--join", token), "data of another cluster")
 	unchanged()
+}
+
+func TestCredentialsReachEveryServerButNoUnit(t *testing.T) {
+	slowtest.Only(t)
+	a, b, url := newServer(t), newServer(t), s3test.Serve(t, bucket.NewMemory()).URL()
+	cmdtest.Unsetenv(t, "AWS_ACCESS_KEY_ID")
+	fails(t, a.setup("localhost", "--backup", url), "sudo -E")
+	t.Setenv("AWS_ACCESS_KEY_ID", "name")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "pass word")
+	out := a.found("--backup", url).Stdout
+	cmdtest.Unsetenv(t, "AWS_ACCESS_KEY_ID")
+	cmdtest.Unsetenv(t, "AWS_SECRET_ACCESS_KEY")
+	says(t, a.found("--backup", url).Stdout, "nothing changes")
+
+	_, script, _ := strings.Cut(out, "Start the node with:\n")
+	script, _, _ = strings.Cut(script, "Commands on")
+	c := cmdtest.Command(t.Context())
+	c.Path, c.Args = "/bin/sh", []string{"sh", "-c", strings.Replace(script, "\n", "\nexec", 1)}
+	cmdtest.Start(t, c, nil).AwaitLine(t, "serving at ")
+	succeeds(t, a.run("backup", "now"))
+	out += succeeds(t, b.setup("--join", a.createNodeToken("b"))).Stdout
+	says(t, b.read("node.env"), "AWS_ACCESS_KEY_ID=name\n", `AWS_SECRET_ACCESS_KEY="pass word"`)
+	if strings.Contains(out+a.read("ringfence.service")+b.read("ringfence.service"), "pass word") {
+		t.Error("the secret is in the output or in a unit")
+	}
+}
+
+func TestAuthorityIsRotatedAsThePageSays(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	s := newServer(t)
+	s.found()
+	dir, old := s.path("tls"), s.read("tls/ca.crt")
+	succeeds(t, cmdtest.Run(t, "cert", "init", "localhost", "--renew", "--ca", dir))
+	succeeds(t, cmdtest.Run(t, "cert", "issue", "node", "first", "--ca", dir, "--out", dir))
+	onlyNew := strings.TrimSuffix(s.read("tls/ca.crt"), old)
+	check(t, os.WriteFile(s.path("tls/ca.crt"), []byte(onlyNew), 0o600))
+	s.start()
+	succeeds(t, newServer(t).setup("--join", s.createNodeToken("next")))
 }
