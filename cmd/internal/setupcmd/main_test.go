@@ -1,7 +1,10 @@
 package setupcmd_test
 
 import (
+	"context"
+	"fmt"
 	"io/fs"
+	"log"
 	"maps"
 	"os"
 	"path/filepath"
@@ -10,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
@@ -22,6 +26,14 @@ import (
 
 func TestMain(m *testing.M) {
 	if cmdtest.BecomeProgram() {
+		if os.Args[1] == "test-token" { // for a test that cannot reach the node's namespaces
+			token, err := createNodeToken("127.0.0.1:7420", "/etc/ringfence/tls", os.Args[2])
+			if err != nil {
+				log.Fatal(err)
+			}
+			fmt.Print(token)
+			return
+		}
 		cmd.Main()
 	}
 	os.Exit(m.Run())
@@ -133,14 +145,25 @@ func (s *server) readStatus() (status ops.Status) {
 
 func (s *server) createNodeToken(name string) string {
 	s.t.Helper()
-	servers := []string{s.Listen}
-	cl, err := client.Dial(s.t.Context(), servers, &client.Options{TLS: s.path("tls")})
+	token, err := createNodeToken(s.Listen, s.path("tls"), name)
 	check(s.t, err)
+	return token
+}
+
+func createNodeToken(addr, tls, name string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	cl, err := client.Dial(ctx, []string{addr}, &client.Options{TLS: tls})
+	if err != nil {
+		return "", err
+	}
 	defer cl.Close()
-	token, _, err := tokens.Create(s.t.Context(), cl, servers,
+	token, _, err := tokens.Create(ctx, cl, []string{addr},
 		tokens.Spec{Name: name, Role: "node", Life: tokens.NodeTime})
-	check(s.t, err)
-	return token.Reveal()
+	if err != nil {
+		return "", err
+	}
+	return token.Reveal(), nil
 }
 
 // keepFiles returns a function that fails if a file outside the data has been written since.

@@ -97,6 +97,10 @@ func (s *setup) printAdvice() {
 	if s.members == 2 {
 		s.warn("with two servers, the failure of either one stops both; add a third")
 	}
+	if s.members > 1 && isDirectory(s.backupURL) { // only a join can check that
+		s.warn("every server must mount the same %s, or the backup is split and cannot be restored",
+			s.backupURL)
+	}
 	namesTLS := func(arg string) bool { return strings.HasPrefix(arg, "--web-tls") }
 	if !s.hasFlag("acme") && !slices.ContainsFunc(s.NodeArgs, namesTLS) {
 		s.warn("without ACME, %s serves plain HTTP; put a proxy in front, or add -- --web-tls DIR",

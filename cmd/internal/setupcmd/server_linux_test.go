@@ -44,7 +44,12 @@ type machine struct {
 
 func newMachine(t *testing.T) machine {
 	if os.Geteuid() != 0 {
-		t.Skip("setpriv and unshare need root")
+		t.Skip("setpriv needs root")
+	}
+	for _, tool := range []string{"ip", "nsenter", "setpriv", "systemd-analyze"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			t.Skip(err)
+		}
 	}
 	dir := t.TempDir()
 	check(t, os.WriteFile(filepath.Join(dir, "useradd"), []byte(useradd), 0o755))
@@ -109,6 +114,9 @@ func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
 	}
 	b.must(`echo 198.51.100.1 ops.test > /etc/hosts`)
 
+	says(t, b.must("$R setup new.test --dir /mnt/new --shards 1"), "new.test is not in DNS")
+	says(t, b.must("$R setup ops.test --dir /mnt/ops --shards 1"), "points at 198.51.100.1")
+
 	const setup = `umask 077; /mnt/private/shop setup ops.test --shards 4 --timing slow \
 		--acme https://127.0.0.1:1/dir --timeout 1m`
 	out, err := a.run("touch /mnt/broken; " + setup)
@@ -134,16 +142,14 @@ func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
 		t.Errorf("it has changed\n%s\nto\n%s", before, after)
 	}
 
-	const tokenLine = `$R token create second --role node --server 127.0.0.1:7420 \
-		--tls /etc/ringfence/tls 2>/dev/null`
-	join := "/mnt/private/shop setup --timeout 1m --join " + strings.TrimSpace(a.must(tokenLine))
-	out = b.must(join)
+	out = b.must("/mnt/private/shop setup --timeout 1m --join " + a.must("$R test-token second"))
 	t.Log(out)
 	says(t, out, "The node serves at 198.51.100.2.", "has 2 servers", "stops both")
 
 	// Only the first server has the backup's directory.
-	says(t, a.must(setup+" --backup /mnt/backup/shop"), "Copy /etc/ringfence/backup.key")
-	third := strings.TrimSpace(a.must(strings.Replace(tokenLine, "second", "third", 1)))
+	says(t, a.must(setup+" --backup /mnt/backup/shop"), "Copy /etc/ringfence/backup.key",
+		"every server must mount")
+	third := a.must("$R test-token third")
 	if out, err = b.run("/mnt/private/shop setup --join " + third); err == nil {
 		t.Errorf("it joins without the backup:\n%s", out)
 	}
