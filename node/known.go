@@ -184,6 +184,10 @@ func (n *Node) collectHandlers() map[string]func(context.Context, []byte) ([]byt
 func (n *Node) requests() func(context.Context, transport.Request) ([]byte, error) {
 	answers := n.collectHandlers()
 	return func(ctx context.Context, q transport.Request) ([]byte, error) {
+		switch q.Name {
+		case "leave", "remove", "moment", "moment.full": // other handlers log their own changes
+			n.operators.NoteChange(ctx, q.Name, "")
+		}
 		if answer := answers[q.Name]; answer != nil {
 			return answer(ctx, q.Body)
 		}

@@ -62,6 +62,7 @@ type Node struct {
 	workers   *deploy.Service
 	vault     *vault.Service
 	tokens    *tokens.Service
+	operators operators
 	refusals  *peers.Refusals
 	overlaps  *overlap.Watcher
 	times     *admin.Times
@@ -123,7 +124,8 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	}
 	if cfg.From != nil {
 		has := func(class string) bool { return n.host.HasClass(class) }
-		o := client.Options{Logger: component(n.log, "overlay"), TLS: cfg.From.TLS, Net: cfg.dial()}
+		o := client.Options{Logger: component(n.log, "overlay"), TLS: cfg.From.TLS,
+			Token: cfg.From.Token, Net: cfg.dial()}
 		if n.overlay, err = overlay.New(*cfg.From, has, &o); err != nil {
 			return nil, err
 		}
@@ -264,7 +266,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		f := classes[i].Options().Family
 		n.work, n.noteStop = f.Work, f.NoteStop
 	}
-	if n.tokens, err = n.newTokens(); err != nil {
+	if err = n.openOperators(); err != nil {
 		return err
 	}
 	if n.admin, err = n.newAdmin(classes); err != nil {
@@ -286,6 +288,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 
 		FindRunner: n.findRunner,
 		Relay:      relay,
+		Operators:  n.operators,
 	})
 	n.client, err = client.New(&client.Options{
 		Local:   n.frontend.Local(),
@@ -345,19 +348,22 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Holds: func(s ring.ShardID) (*host.Holds, *actor.Error) {
 			return n.host.OpenHolds(s)
 		},
-		Workers:  n.workers,
-		Vault:    n.vault,
-		Preview:  n.cfg.Preview,
-		Notices:  n.host.Notices,
-		Bundler:  n.cfg.Bundler,
-		Refusals: n.refusals,
-		Times:    n.times,
-		Serving:  n.serving,
-		Ring:     n.known.Ring,
-		View:     n.known.View,
-		Failure:  n.failed,
-		Logger:   component(n.log, "admin"),
-		Copy:     func(s ring.ShardID) shard.Reader { return n.engine.StateReader(s.Group()) },
+		Workers:   n.workers,
+		Vault:     n.vault,
+		Tokens:    n.tokens,
+		Guard:     n.operators.Guard,
+		ChangeLog: n.operators.changes,
+		Preview:   n.cfg.Preview,
+		Notices:   n.host.Notices,
+		Bundler:   n.cfg.Bundler,
+		Refusals:  n.refusals,
+		Times:     n.times,
+		Serving:   n.serving,
+		Ring:      n.known.Ring,
+		View:      n.known.View,
+		Failure:   n.failed,
+		Logger:    component(n.log, "admin"),
+		Copy:      func(s ring.ShardID) shard.Reader { return n.engine.StateReader(s.Group()) },
 		Groups: func() admin.Groups {
 			if d := n.known.driver.Load(); d != nil {
 				return d

@@ -2,32 +2,11 @@ package node
 
 import (
 	"context"
-	"net"
 
 	"github.com/ringfence/ringfence/actor/host"
-	"github.com/ringfence/ringfence/node/tokens"
-	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
-	"github.com/ringfence/ringfence/transport/tcp"
 )
-
-// newTokens returns the service that keeps the list of tokens.
-func (n *Node) newTokens() (*tokens.Service, error) {
-	c := tokens.Config{
-		Files:        n.security.files,
-		Vault:        vault.NewClient(n.vault, vault.Cluster),
-		Records:      n.engine,
-		CheckMembers: func() error { return n.known.checkFormat(ring.Format040) },
-		Settings:     n.cfg.JoinSettings,
-		Disconnect:   func(refuse func(tcp.Principal) bool) { n.server.Load().Disconnect(refuse) },
-		Logger:       component(n.log, "security"),
-	}
-	if _, port, _ := net.SplitHostPort(n.self.Addr); n.cfg.ConsoleHost != "" {
-		c.Addr = net.JoinHostPort(n.cfg.ConsoleHost, port)
-	}
-	return tokens.NewService(c)
-}
 
 // forVault implements vault.Node.
 type forVault struct{ *Node }

@@ -14,6 +14,10 @@ import (
 // certificate.
 var console = actor.Principal{Role: "admin"}
 
+// deployer is the role of a peer whose calls the node lets through only to the stores of its
+// Workers.
+const deployer = "deployer"
+
 // forUser reports whether a user of a gateway began the call chain.
 func (c *Call) forUser() bool { return c.Caller != nil && !c.Certified && *c.Caller != console }
 
@@ -44,7 +48,7 @@ func (h *Host) guardInternal(cl *class, c *Call) *actor.Error {
 		return h.noMethod(cl, c)
 	// A gateway chooses its Caller, and could pass for an operator by naming none or the console.
 	case c.FromGateway && cl.Options().Traits.RefusesGateways(c.Method),
-		c.Certified && c.Caller.Role != console.Role:
+		c.Certified && c.Caller.Role != console.Role && c.Caller.Role != deployer:
 		return refused(actor.CodeForbidden, c.Object, "cannot call %s.%.100s: it is internal, for "+
 			"objects and for certificates with the role admin", cl.Name(), c.Method)
 	}

@@ -24,7 +24,7 @@ const (
 	Code                 // reading the code and the secrets of Workers
 	// A deployer has these for its own Workers only. The handlers check that.
 	Deploy // changing Workers
-	Watch  // listing Workers, and reading their events
+	Watch  // listing Workers, and reading their events and stores
 	Use    // sending calls: those of a deployer reach only stores
 )
 
@@ -61,7 +61,7 @@ func (r Right) String() string {
 var Frames = map[transport.Kind]Right{
 	transport.KindHello:      Connect,
 	transport.KindHelloReply: Connect,
-	transport.KindCall:       Call,
+	transport.KindCall:       Use,
 	transport.KindReply:      Connect, // ignored unless it matches a call
 	transport.KindRaft:       Member,
 	transport.KindRequest:    Connect, // its name decides: see Requests
@@ -83,7 +83,7 @@ var Requests = map[string]Right{
 	"ring":     Connect,
 	"withdraw": Connect,
 	"argument": Call,
-	"owners":   Call,
+	"owners":   Use,
 	"call":     Call,
 	"find":     Find,
 
@@ -97,16 +97,16 @@ var Requests = map[string]Right{
 	"classes": See,
 	"objects": See,
 	"inspect": See,
-	"storage": See,
-	"pages":   See,
+	"storage": Watch,
+	"pages":   Watch,
 	"tables":  See,
 	"export":  See,
-	"tail":    See,
+	"tail":    Watch,
 
 	"sql":       See,
 	"summaries": See,
 	"failing":   See,
-	"errors":    See,
+	"errors":    Watch,
 	"tail.add":  Code, // whoever runs Workers reports their requests
 
 	"import":      Change,
@@ -151,14 +151,14 @@ var Requests = map[string]Right{
 	"workers.table":    Code,
 	"workers.file":     Code,
 	"workers.count":    Code,
-	"workers.list":     See,
+	"workers.list":     Watch,
 	"workers.day":      See,
-	"workers.members":  Change,
-	"workers.put":      Change,
-	"workers.announce": Change,
-	"workers.progress": Change,
-	"workers.switch":   Change,
-	"workers.abort":    Change,
+	"workers.members":  Deploy,
+	"workers.put":      Deploy,
+	"workers.announce": Deploy,
+	"workers.progress": Deploy,
+	"workers.switch":   Deploy,
+	"workers.abort":    Deploy,
 	"workers.here":     Member,
 	"workers.owner":    Member,
 
@@ -178,7 +178,8 @@ const (
 	ClassFile  = "RingfenceFile"
 )
 
-// ClassVault stores the cluster's own keys and tokens. No role may list, read or change its objects.
+// ClassVault stores the cluster's own keys and tokens. No role may list, read or change its
+// objects.
 const ClassVault = "RingfenceVault"
 
 // Reserved reports whether a class is one of the three.
@@ -199,7 +200,7 @@ func Method(name string) Right {
 	case strings.HasPrefix(name, "message."):
 		return Member
 	}
-	return Call
+	return Use
 }
 
 // Commands maps each command to the right that it needs on a cluster.
@@ -209,7 +210,7 @@ var Commands = map[string]Right{
 	"find":    Find,
 	"status":  See,
 	"where":   See,
-	"tail":    See,
+	"tail":    Watch,
 	"doctor":  See,
 	"objects": See,
 	"inspect": See,
@@ -230,13 +231,16 @@ var Commands = map[string]Right{
 	"node":    Member,
 
 	"schedule": Change,
+	"token":    Change,
+	"login":    Connect,
+	"logout":   Local,
 
-	"deployments": See,
-	"deploy":      Change,
-	"rollback":    Change,
-	"undeploy":    Change,
-	"secret":      Change, // list needs See
-	"queues":      Change, // list needs See
+	"deployments": Watch,
+	"deploy":      Deploy,
+	"rollback":    Deploy,
+	"undeploy":    Deploy,
+	"secret":      Deploy, // list needs Watch
+	"queues":      Deploy, // list needs Watch
 
 	"restore": Local,
 	"setup":   Local, // --join needs a token
@@ -256,7 +260,7 @@ type Guest uint8
 const (
 	Everybody Guest = iota
 	// Operator is a caller that has the token of --admin-token-file or, without one, is on this
-	// machine.
+	// machine. So is the holder of a token from `token create`, with the rights of its role.
 	Operator
 	// User is a caller that the application's Authenticate accepts. With `up` and `dev` it is also
 	// this machine, and with --web-open everybody.

@@ -12,10 +12,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/admin/internal/httpport"
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/internal/changes"
+	"github.com/ringfence/ringfence/node/internal/scope"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
@@ -111,8 +114,11 @@ type Config struct {
 	Changes     Changes
 	Rewinds     Rewinds
 	Work        Work
-	Workers     Workers // nil: the requests about deployments are refused
-	Vault       Vault   // may be nil
+	Workers     Workers         // nil: the requests about deployments are refused
+	Vault       Vault           // may be nil
+	Tokens      httpport.Tokens // may be nil
+	Guard       *scope.Guard    // may be nil if there are no Tokens
+	ChangeLog   *changes.Log    // may be nil
 	Refusals    *peers.Refusals
 	Times       *Times
 	Serving     <-chan struct{} // closed once the node serves

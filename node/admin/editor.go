@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,16 +28,26 @@ type editorOperation struct {
 func (a *Admin) editorOperations() []editorOperation {
 	e := editor.New(a.cfg.Workers, a.cfg.Bundler, a.cfg.Preview)
 	e.HasFormat = a.hasFormat
+	day := func(ctx context.Context, q *editor.DayRequest) (*editor.Day, error) {
+		d, err := e.Day(ctx, q)
+		if scope := a.cfg.Guard.FindScope(ctx); err == nil {
+			d.Workers = slices.DeleteFunc(d.Workers,
+				func(w editor.WorkerDay) bool { return !scope.Has(w.Worker) })
+		}
+		return d, err
+	}
+	// The others find Workers in the list, which has only those of the sender. A preview runs with
+	// the rights of the node, so it is not for deployers.
 	return []editorOperation{
-		{name: "worker-list", right: access.See, answer: withoutBody(e.List)},
-		{name: "worker-traffic", right: access.See, answer: withoutBody(e.Traffic)},
-		{name: "worker-day", right: access.See, answer: inJSON(e.Day)},
-		{name: "worker-files", right: access.Change, answer: inJSON(e.Files)},
-		{name: "worker-patch", right: access.Change, answer: inJSON(e.Patch)},
-		{name: "worker-diff", right: access.Change, answer: inJSON(e.Diff)},
+		{name: "worker-list", right: access.Watch, answer: withoutBody(e.List)},
+		{name: "worker-traffic", right: access.Watch, answer: withoutBody(e.Traffic)},
+		{name: "worker-day", right: access.Watch, answer: inJSON(day)},
+		{name: "worker-files", right: access.Deploy, answer: inJSON(e.Files)},
+		{name: "worker-patch", right: access.Deploy, answer: inJSON(e.Patch)},
+		{name: "worker-diff", right: access.Deploy, answer: inJSON(e.Diff)},
 		{name: "worker-preview", right: access.Change, answer: inJSON(e.Preview)},
-		{name: "worker-deploy", right: access.Change, answer: signed(e.Deploy)},
-		{name: "worker-rollback", right: access.Change, answer: signed(e.Rollback)},
+		{name: "worker-deploy", right: access.Deploy, answer: signed(e.Deploy)},
+		{name: "worker-rollback", right: access.Deploy, answer: signed(e.Rollback)},
 	}
 }
 
@@ -55,7 +66,7 @@ func (a *Admin) editorOverHTTP(o editorOperation) httpport.Operation {
 		}
 		return o.answer(ctx, body)
 	}
-	if o.right == access.See {
+	if o.right == access.Watch {
 		return httpport.Operation{Answer: answer}
 	}
 	return httpport.Operation{Changes: true, Answer: answer, Time: editorTime}
@@ -87,10 +98,15 @@ func inJSON[Q, A any](f func(context.Context, *Q) (A, error)) func(context.Conte
 	}
 }
 
-// signed names the caller in a deployment. The token has no name, so the address stands for it.
+// signed names the caller in a deployment. The token of --admin-token-file has no name, so the
+// address stands for it.
 func signed(f func(context.Context, string, *editor.Deployment) (*editor.Deployed,
 	error)) func(context.Context, []byte) ([]byte, error) {
 	return inJSON(func(ctx context.Context, d *editor.Deployment) (*editor.Deployed, error) {
-		return f(ctx, actor.Caller(ctx).Role+" in the console, from "+httpport.Peer(ctx), d)
+		by := actor.Caller(ctx).Role
+		if name := access.FindPeer(ctx).Name; name != "" {
+			by += "/" + name
+		}
+		return f(ctx, by+" in the console, from "+httpport.Peer(ctx), d)
 	})
 }

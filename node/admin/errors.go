@@ -64,6 +64,9 @@ func (a *Admin) answerErrors(ctx context.Context, body []byte) ([]byte, error) {
 		}
 		out.Groups, out.More = append(out.Groups, part.Groups...), out.More || part.More
 	}
+	scope := a.cfg.Guard.FindScope(ctx)
+	out.Groups = slices.DeleteFunc(out.Groups,
+		func(g tail.ErrorGroup) bool { return !scope.Has(g.Worker) })
 	return encodeJSON(joinGroups(out))
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
@@ -25,6 +26,14 @@ func (a *Admin) ServeHTTP(ctx context.Context, ln net.Listener, draining <-chan 
 // /ui/.
 func (a *Admin) Handler(draining <-chan struct{}) http.Handler { return a.port(draining).Handler() }
 
+// PublicHandler is Handler for the internet. It has neither metrics nor probes, and no request
+// counts as one from this machine.
+func (a *Admin) PublicHandler() http.Handler {
+	c := a.port(nil)
+	c.IsPublic = true
+	return c.Handler()
+}
+
 // port returns all that the HTTP port may use of this node.
 func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 	served := map[string]httpport.Operation{
@@ -40,12 +49,12 @@ func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 		served[o.name] = a.editorOverHTTP(o)
 	}
 	return &httpport.Config{
-		Token: a.token, TLS: a.cfg.HTTPTLS,
+		Token: a.token, Tokens: a.cfg.Tokens, TLS: a.cfg.HTTPTLS,
 		Origins: a.cfg.Origins, Logger: a.log, Metrics: a.metrics(),
 		Healthy:    func(ctx context.Context) (string, error) { return "ok", a.sick(ctx) },
 		Ready:      func(context.Context) (string, error) { return a.ready(), a.unready(draining) },
 		Operations: served,
-		Tails:      httpport.Tails{Authorize: a.authorizeTail, Members: a.members, Read: a.askTail},
+		Tails:      httpport.Tails{Authorize: a.admitTail, Members: a.members, Read: a.askTail},
 	}
 }
 
@@ -68,7 +77,17 @@ func (a *Admin) httpURL() string {
 }
 
 func (a *Admin) overHTTP(o *operation) httpport.Operation {
+	right := access.Request(o.name)
+	switch o.name { // only HTTP serves these
+	case callAs:
+		right = access.Change
+	case listRuns:
+		right = access.See
+	}
 	answer := func(ctx context.Context, body []byte) ([]byte, error) {
+		if err := checkRight(ctx, o.name, right); err != nil {
+			return nil, err
+		}
 		b, err := a.answer(ctx, o, body)
 		if errors.Is(err, errForming) {
 			err = transport.Refuse(transport.CodeBusy, "%v", err)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
@@ -88,12 +89,19 @@ func (a *Admin) answer(ctx context.Context, o *operation, body []byte) ([]byte, 
 		}
 	}
 	if o.answer != nil {
+		a.noteChange(ctx, o, new(target), body)
 		return o.answer(ctx, body)
 	}
 	t, err := o.target(body)
 	if err != nil {
 		return nil, err
 	}
+	if access.Request(o.name) != access.Member { // those are steps of this node's own requests
+		if err := a.cfg.Guard.CheckObject(ctx, t.object); err != nil {
+			return nil, err
+		}
+	}
+	a.noteChange(ctx, o, &t, body)
 	s, err := t.shardIn(a.cfg.Ring())
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
@@ -63,15 +64,34 @@ func (a *Admin) answerTail(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, err
 	}
 	q.Wait = min(q.Wait, TailWait)
-	answer, err := a.readTail(ctx, &q)
+	answer, err := a.limitTail(ctx, q,
+		func(q *tail.Question) (*tail.Answer, error) { return a.readTail(ctx, q) })
 	if err != nil {
 		return nil, err
 	}
 	return encodeJSON(answer)
 }
 
+// admitTail checks a tail over HTTP before it begins.
+func (a *Admin) admitTail(ctx context.Context, objects []string) error {
+	if err := checkRight(ctx, "tail", access.Request("tail")); err != nil {
+		return err
+	}
+	objects, _, err := a.cfg.Guard.LimitTail(ctx, objects)
+	if err != nil {
+		return err
+	}
+	return a.authorizeTail(ctx, objects)
+}
+
 // askTail reads the records of any member.
 func (a *Admin) askTail(ctx context.Context, id ring.NodeID,
+	q *tail.Question) (*tail.Answer, error) {
+	return a.limitTail(ctx, *q,
+		func(q *tail.Question) (*tail.Answer, error) { return a.askMemberTail(ctx, id, q) })
+}
+
+func (a *Admin) askMemberTail(ctx context.Context, id ring.NodeID,
 	q *tail.Question) (*tail.Answer, error) {
 	if id == a.cfg.Node {
 		return a.readTail(ctx, q)

@@ -67,6 +67,9 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		if err = s.noteMark(ctx, q.Change); err != nil {
 			break
 		}
+		if c := q.Change; c != nil {
+			c.Scope, c.ConsoleHost = q.Scope, s.consoleHost
+		}
 		err = s.update(ctx, at, func(t *plan.Table) error { return step(ctx, t, q, r) })
 	}
 	if err != nil {
@@ -77,8 +80,12 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 
 // step takes a step of a deployment.
 func step(ctx context.Context, t *plan.Table, q *request, r *response) (err error) {
+	if err := checkPending(t, q); err != nil {
+		return err
+	}
 	switch c := q.Change; {
 	case q.Name == requestSwitch:
+		r.Switched = describeSwitch(t.Announced(q.ID))
 		r.Number, err = t.Switch(q.ID)
 	case q.Name == requestAbort:
 		r.Number = t.Abort(q.ID)
@@ -92,8 +99,9 @@ func step(ctx context.Context, t *plan.Table, q *request, r *response) (err erro
 		if p, err = t.Announce(c); p != nil {
 			shown := plan.Table{Workers: map[string]*plan.Worker{"": p.Worker}}
 			r.Pending = &plan.Pending{ID: p.ID, Worker: shown.Redacted().Workers[""],
-				Names: plan.Names{Tags: p.Names.Tags}, Hides: p.Hides, Deleted: p.Deleted,
-				Warnings: p.Warnings}
+				Names: plan.Names{Tags: maps.Clone(p.Names.Tags)}, Hides: p.Hides,
+				Deleted: p.Deleted, Warnings: p.Warnings}
+			r.Pending.Names.Narrow(q.Scope)
 		} else if errors.Is(err, plan.ErrQueued) {
 			r.Queued, err = true, nil
 		}
@@ -239,6 +247,7 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 	if q.WithTraffic {
 		r.Traffic = s.reports.sumTraffic()
 	}
+	r.narrow(t, q)
 	return nil
 }
 

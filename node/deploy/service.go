@@ -40,6 +40,9 @@ type Service struct {
 	reports  reports
 	needed   needed
 	day      *day.Keeper
+
+	guard       Guard // nil: nobody is limited
+	consoleHost string
 }
 
 // NewService returns the Service of a node. f is nil without --workers. classes are the names of
@@ -47,8 +50,9 @@ type Service struct {
 func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
 	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Format: plan.Format,
-		Classes:  classes,
-		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault}, reserved...)}
+		Classes: classes,
+		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault},
+			reserved...)}
 	s.self.ACME = f != nil && f.acme
 	s.local, s.day = &asker{sender: s}, day.NewKeeper()
 	return s
@@ -120,12 +124,18 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 	}
 	// The sender's rights were checked for name. A Name in its body must not count.
 	q.Name = name
+	if err := s.applyScope(ctx, q); err != nil {
+		return nil, err
+	}
 	if body, err = actor.Marshal(q); err != nil {
 		return nil, err
 	}
 	b, err := s.node.AtOwner(ctx, body)
 	if err == nil && (name == requestAnnounce || name == requestSwitch) {
 		go s.askMembers(context.Background()) // it wakes them; who misses it asks within a second
+	}
+	if err == nil && name == requestSwitch {
+		s.noteSwitch(ctx, b)
 	}
 	return b, err
 }

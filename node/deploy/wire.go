@@ -29,6 +29,8 @@ const (
 type request struct {
 	// Name is set only between nodes, for the object's owner.
 	Name string `json:"name,omitempty"`
+	// Scope is set in the same way, if the sender is a deployer.
+	Scope *plan.Scope `json:"scope,omitempty"`
 
 	Revision uint64       `json:"revision,omitempty"`
 	Fresh    bool         `json:"fresh,omitempty"` // see Follower.Refresh
@@ -77,6 +79,14 @@ type response struct {
 
 	// NoPatterns are the processes of Reports that do not read plan.Format.
 	NoPatterns []string `json:"no_patterns,omitempty"`
+
+	Switched *switched `json:"switched,omitempty"` // unless the switch was repeated
+}
+
+// switched describes a deployment for the log.
+type switched struct {
+	Kind   string `json:"kind"`
+	Worker string `json:"worker"`
 }
 
 // member is what a node can do.

@@ -55,8 +55,10 @@ type Config struct {
 	FindRunner func(ctx context.Context, s ring.ShardID, class, method string) bool
 	// Relay, if set, may answer a call in place of this node's host, and reports whether it does.
 	// stream identifies the caller's Ref.
-	Relay  func(stream uint64, c *host.Call) bool
-	Logger *slog.Logger
+	Relay func(stream uint64, c *host.Call) bool
+	// Operators must be set if peers can have the role admin or deployer.
+	Operators Operators
+	Logger    *slog.Logger
 }
 
 // Frontend handles the calls and requests of all connections of a node. Its methods are safe for

@@ -74,8 +74,12 @@ func (s *session) forbid(h transport.Header, takes access.Right) {
 }
 
 func forbidden(who tcp.Principal, takes access.Right) string {
-	return fmt.Sprintf("the certificate %s/%s may not do that: it takes one of the roles %s",
-		who.Role, who.Name, strings.Join(takes.Roles(), ", "))
+	what := "certificate"
+	if who.Token != "" {
+		what = "token"
+	}
+	return fmt.Sprintf("the %s %s/%s may not do that: it takes one of the roles %s",
+		what, who.Role, who.Name, strings.Join(takes.Roles(), ", "))
 }
 
 func (s *session) respond(id uint64, body []byte, err error) {
@@ -100,6 +104,10 @@ func (s *session) call(h transport.Header, body []byte) {
 	s.streams.clock.advance(c.SentMillis)
 	if takes := access.Method(c.Method); !takes.Allows(s.who.Role) {
 		s.forbid(h, takes)
+		return
+	}
+	if (s.who.Role == tcp.RoleAdmin || s.who.Role == tcp.RoleDeployer) &&
+		!s.admitOperator(h.ID, &c) {
 		return
 	}
 	claimed := c.Caller

@@ -20,6 +20,7 @@ import (
 type Config struct {
 	Servers []string // --listen addresses of the cluster's nodes
 	TLS     string   // directory with certificates for the cluster; empty: nothing is encrypted
+	Token   string   // from `token create`, in place of TLS
 	Live    []string // classes, or stores as Class/Key, whose calls take effect in the cluster
 	Alarms  bool     // alarms, schedules, messages and expiries of copied objects fire here
 	// CopyLimit is the size limit of a copied object, in bytes. 0 means DefaultCopyLimit.

@@ -58,8 +58,8 @@ func (l *limits) chooseLevel(now time.Time) slog.Level {
 	return slog.LevelWarn
 }
 
-// Authenticate returns the valid token with an ID and a hash. The caller must not change it.
-func (s *Service) Authenticate(id string, hash []byte) (*Token, error) {
+// authenticate returns the valid token with an ID and a hash, by the newest list that it can read.
+func (s *Service) authenticate(id string, hash []byte) (*Token, error) {
 	bucket := ""
 	if s.getList().match(id, hash) != nil {
 		bucket = id
@@ -69,11 +69,11 @@ func (s *Service) Authenticate(id string, hash []byte) (*Token, error) {
 	}
 	s.refresh() // so that the next command after `token revoke` fails
 	s.refreshFor(id)
-	return s.Verify(id, hash)
+	return s.verify(id, hash)
 }
 
-// Verify is Authenticate by the list that the node has.
-func (s *Service) Verify(id string, hash []byte) (*Token, error) {
+// verify is authenticate by the list that the node has.
+func (s *Service) verify(id string, hash []byte) (*Token, error) {
 	l, err := s.getRecent()
 	if err != nil {
 		return nil, err
@@ -99,14 +99,14 @@ func (s *Service) Enrol(a *secure.Applicant) (*secure.Enrolment, error) {
 }
 
 func (s *Service) enrol(a *secure.Applicant) (*secure.Enrolment, error) {
-	t, err := s.Authenticate(a.ID, a.Hash)
+	t, err := s.authenticate(a.ID, a.Hash)
 	switch {
 	case err != nil:
 		return nil, err
 	case t.Role == tcp.RoleNode && a.Joins:
 		return s.enrolNode(t, a)
 	case t.Role == tcp.RoleNode: // it must not be used up by a mistake
-		return nil, forbid("the token %s adds a server: give it to `setup --join`", t.Name)
+		return nil, errAddsServer(t)
 	case a.Joins:
 		return nil, forbid("the token %s has the role %s, and cannot add a server: use one from "+
 			"`token create --role node`", t.Name, t.Role)
@@ -121,6 +121,10 @@ func (s *Service) enrol(a *secure.Applicant) (*secure.Enrolment, error) {
 	}
 	e.Workers, e.Expires = t.Workers, t.Expires
 	return e, nil
+}
+
+func errAddsServer(t *Token) error {
+	return forbid("the token %s adds a server: give it to `setup --join`", t.Name)
 }
 
 // enrolNode issues a certificate that does not name its token, since it must outlast that.
@@ -139,7 +143,8 @@ func (s *Service) enrolNode(t *Token, a *secure.Applicant) (*secure.Enrolment, e
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), useTime)
 	defer cancel()
-	if err := s.update(ctx, func(l *List) error { return l.use(t.ID, key, time.Now()) }); err != nil {
+	use := func(l *List) error { return l.use(t.ID, key, readClock()) }
+	if err := s.update(ctx, use); err != nil {
 		return nil, err
 	}
 	s.cfg.Logger.Info("a server has used its token", "token", t.Name, "by", t.By,

@@ -85,7 +85,9 @@ func (t *Token) FindState(now time.Time) string {
 	return StateValid
 }
 
-func (t *Token) hasExpired(now time.Time) bool { return !t.Expires.IsZero() && !now.Before(t.Expires) }
+func (t *Token) hasExpired(now time.Time) bool {
+	return !t.Expires.IsZero() && !now.Before(t.Expires)
+}
 
 // Principal returns the holder of t.
 func (t *Token) Principal() tcp.Principal {
@@ -133,7 +135,8 @@ func (l *List) match(id string, hash []byte) *Token {
 func (l *List) admit(who tcp.Principal, now time.Time) error {
 	if who.Token == "" {
 		if l.isRevoked(describe(who)) {
-			return forbid("the certificate %s is revoked; issue one with another name", describe(who))
+			return forbid("the certificate %s is revoked; issue one with another name",
+				describe(who))
 		}
 		return nil
 	}
@@ -145,7 +148,8 @@ func (l *List) admit(who tcp.Principal, now time.Time) error {
 }
 
 func (l *List) isRevoked(certificate string) bool {
-	return slices.ContainsFunc(l.Revoked, func(r Revocation) bool { return r.Certificate == certificate })
+	return slices.ContainsFunc(l.Revoked,
+		func(r Revocation) bool { return r.Certificate == certificate })
 }
 
 func describe(who tcp.Principal) string { return who.Role + "/" + who.Name }
@@ -182,10 +186,11 @@ func (l *List) add(t Token, by tcp.Principal, now time.Time) error {
 		return err
 	}
 	isValid := func(o Token) bool { return o.FindState(now) == StateValid }
+	hasName := func(o Token) bool { return o.Name == t.Name && isValid(o) }
 	switch {
 	case len(t.ID) != 16 || len(t.Hash) != 32 || l.find(t.ID) != nil:
 		return errors.New("the request is incomplete")
-	case slices.ContainsFunc(l.Tokens, func(o Token) bool { return o.Name == t.Name && isValid(o) }):
+	case slices.ContainsFunc(l.Tokens, hasName):
 		return fmt.Errorf("a valid token has the name %s; choose another name, or revoke that one",
 			t.Name)
 	case count(l.Tokens, isValid) >= MaxTokens:
@@ -240,8 +245,8 @@ func (l *List) reserve(id, store string) error {
 		return errUnknown
 	case slices.Contains(t.Stores, store):
 	case len(t.Stores) >= MaxStores:
-		return forbid("the token %s has begun %d stores before their Workers were deployed; deploy "+
-			"first", t.Name, MaxStores)
+		return forbid("the token %s has begun %d stores before their Workers were deployed; "+
+			"deploy first", t.Name, MaxStores)
 	default:
 		t.Stores = append(slices.Clone(t.Stores), store)
 	}

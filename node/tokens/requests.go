@@ -75,13 +75,13 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 	if by.Role == "" { // this process asks
 		by = s.findOwnPrincipal()
 	}
-	t, now := Token{ID: q.ID, Name: q.Name, Role: q.Role, Workers: q.Workers, Hash: q.Hash}, readClock()
+	t := Token{ID: q.ID, Name: q.Name, Role: q.Role, Workers: q.Workers, Hash: q.Hash}
 	if q.Life > 0 {
-		t.Expires = time.Now().Add(q.Life).UTC().Truncate(time.Millisecond)
+		t.Expires = readClock().Add(q.Life)
 	}
 	var r createResponse
 	err := s.update(ctx, func(l *List) error {
-		err := l.add(t, by, now)
+		err := l.add(t, by, readClock())
 		if err == nil {
 			r.Token = *l.Redact().find(t.ID)
 		}
@@ -90,6 +90,7 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 	if err != nil {
 		return nil, err
 	}
+	s.cfg.NoteChange(ctx, "token create", describe(t.Principal()))
 	fingerprint := s.cfg.Files.Fingerprint()
 	r.Addr, r.Fingerprint = s.cfg.Addr, fingerprint[:]
 	return &r, nil
@@ -102,7 +103,7 @@ func (s *Service) findOwnPrincipal() tcp.Principal {
 	return s.cfg.Files.Identity().Principal
 }
 
-func readClock() time.Time { return time.Now().UTC().Truncate(time.Second) }
+func readClock() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 
 func (s *Service) readList(ctx context.Context, _ *struct{}) (*List, error) {
 	if err := s.cfg.CheckMembers(); err != nil {
@@ -120,5 +121,8 @@ func (s *Service) revoke(ctx context.Context, q *revokeRequest) (r *Revoked, _ e
 		r, err = l.revoke(q.Name, readClock())
 		return err
 	})
+	if err == nil {
+		s.cfg.NoteChange(ctx, "token revoke", q.Name)
+	}
 	return r, err
 }

@@ -19,8 +19,8 @@ type Revoked struct {
 	Created []Token `json:"created"`
 }
 
-// revoke ends the tokens with a name or an ID. ROLE/NAME also ends the certificates that were issued
-// by hand. It may be repeated.
+// revoke ends the tokens with a name or an ID. ROLE/NAME also ends the certificates that were
+// issued by hand. It may be repeated.
 func (l *List) revoke(what string, now time.Time) (*Revoked, error) {
 	out := &Revoked{Tokens: []Token{}, Created: []Token{}}
 	if strings.Contains(what, "/") {
@@ -49,8 +49,8 @@ func (l *List) revoke(what string, now time.Time) (*Revoked, error) {
 		}
 	}
 	if len(out.Tokens) == 0 && out.Certificate == "" {
-		return nil, fmt.Errorf("no token has the name %.80q; see `token list`, or give ROLE/NAME for "+
-			"a certificate", what)
+		return nil, fmt.Errorf("no token has the name %.80q; see `token list`, or give ROLE/NAME "+
+			"for a certificate", what)
 	}
 	return out, nil
 }
@@ -70,7 +70,8 @@ func (l *List) revokeCertificate(what string, now time.Time) error {
 	case l.isRevoked(what):
 		return nil
 	case len(l.Revoked) >= MaxRevoked:
-		return fmt.Errorf("a cluster has at most %d revoked certificates; rotate the CA", MaxRevoked)
+		return fmt.Errorf("a cluster has at most %d revoked certificates; rotate the CA",
+			MaxRevoked)
 	}
 	l.Revoked = append(slices.Clone(l.Revoked), Revocation{what, now})
 	return nil

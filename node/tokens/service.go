@@ -47,6 +47,8 @@ type Config struct {
 	Settings func() ([]byte, error)
 	// Disconnect closes the connections of the peers that refuse returns true for.
 	Disconnect func(refuse func(tcp.Principal) bool)
+	// NoteChange logs a change with the sender of ctx.
+	NoteChange func(ctx context.Context, action, subject string)
 	Logger     *slog.Logger
 }
 
@@ -62,8 +64,8 @@ type Service struct {
 	read    time.Time // when the last successful read began; zero before the first
 }
 
-// NewService returns a Service that begins with the list that the node had when it last ran. Without
-// that, a restart would let revoked certificates in until the cluster has a majority.
+// NewService returns a Service that begins with the list that the node had when it last ran.
+// Without that, a restart would let revoked certificates in until the cluster has a majority.
 func NewService(cfg Config) (*Service, error) {
 	s := &Service{cfg: cfg, list: new(List)}
 	b, found, err := cfg.Records.Record(listRecord)
@@ -129,12 +131,16 @@ func (s *Service) refresh() {
 	})
 }
 
+// Refresh tries to read all changes that were complete when it was called.
+func (s *Service) Refresh() {
+	s.refresh()
+	s.refresh() // the first read may have begun before the last change
+}
+
 // refreshFor reads the list if it lacks a token, which another node may just have created.
 func (s *Service) refreshFor(id string) {
-	for range 2 { // the first read may have begun before the token was created
-		if s.getList().find(id) == nil {
-			s.refresh()
-		}
+	if s.getList().find(id) == nil {
+		s.Refresh()
 	}
 }
 

@@ -26,8 +26,8 @@ const askTime = 30 * time.Second
 // Entry is a stored value.
 type Entry struct {
 	Value []byte `msgpack:"value"`
-	// Version is random, and never 0. Its writer chooses it, so that a retry can tell that the first
-	// attempt has succeeded.
+	// Version is random, and never 0. Its writer chooses it, so that a retry can tell that the
+	// first attempt has succeeded.
 	Version uint64 `msgpack:"version"`
 	Written int64  `msgpack:"written"` // Unix milliseconds, by the owner's clock
 }

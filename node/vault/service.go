@@ -40,7 +40,8 @@ type object struct{ storage *actor.Storage }
 
 // Class returns the class of the objects.
 func Class() actor.Class {
-	return actor.Define(access.ClassVault, func(_ context.Context, s *actor.State) (*object, error) {
+	return actor.Define(access.ClassVault, func(_ context.Context, s *actor.State) (*object,
+		error) {
 		return &object{s.Storage()}, nil
 	}, actor.IdleTimeout(5*time.Second))
 }

@@ -22,6 +22,7 @@ const batchBytes = 2 << 20
 type loader struct {
 	Settings
 	noAlarms bool
+	see      func(shard.Write) // may be nil
 	overdue  *overdueCounter
 	held     *oldHolds
 	e        *store.Engine // nil in a dry run, which only checks the writes
@@ -68,6 +69,9 @@ func (l *loader) apply(ctx context.Context, old ring.ShardID, ws []shard.Write) 
 			continue
 		}
 		l.overdue.addWrite(class, w)
+		if l.see != nil {
+			l.see(w)
+		}
 		if l.e != nil {
 			if err := l.write(ring.ShardOf(class, key, l.Shards), w); err != nil {
 				return err

@@ -35,6 +35,8 @@ type Config struct {
 
 	Store    store.Options
 	Progress progressFunc // may be nil
+	// See, if not nil, is shown the writes to objects, in their order for each key.
+	See func(shard.Write)
 }
 
 // run is one call of Run.
@@ -64,7 +66,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := r.plan(ctx); err != nil {
 		return nil, err
 	}
-	l := &loader{Settings: r.report.Settings, noAlarms: r.NoAlarms,
+	l := &loader{Settings: r.report.Settings, noAlarms: r.NoAlarms, see: r.See,
 		overdue: newOverdueCounter(time.Now()),
 		held:    &oldHolds{records: make([]map[string]shard.Hold, len(r.report.Shards))}}
 	if err := errors.Join(r.load(ctx, l), l.close()); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -45,7 +46,7 @@ func (c *Client) listEnrolAddrs() []string {
 // enrol gets the first certificate of a client with a token. Like Dial, it waits for the cluster.
 func (c *Client) enrol(ctx context.Context) (first error) {
 	for round := minRound; c.login != nil; round = min(2*round, maxRound) {
-		_, err := c.login.Refresh(ctx)
+		err := c.login.Refresh(ctx)
 		if err == nil {
 			break
 		}
@@ -57,4 +58,21 @@ func (c *Client) enrol(ctx context.Context) (first error) {
 		}
 	}
 	return nil
+}
+
+// TokenInfo describes the token of a client.
+type TokenInfo struct {
+	Name, Role string
+	Workers    []string  // of a deployer
+	Expires    time.Time // zero: never
+}
+
+// DescribeToken returns what the cluster has said about Options.Token. ok is false without one, and
+// before the client has connected.
+func (c *Client) DescribeToken() (_ TokenInfo, ok bool) {
+	if c.login == nil || c.login.Last() == nil {
+		return TokenInfo{}, false
+	}
+	e := c.login.Last()
+	return TokenInfo{e.Name, e.Role, slices.Clone(e.Workers), e.Expires}, true
 }

@@ -60,8 +60,8 @@ type Enrolment struct {
 
 // Enrol exchanges a token for a certificate of key, at the node on the other end of nc. It closes
 // nc. The secret leaves only if the token's authority has signed the certificate of that node. A
-// node's refusal is a *transport.Refused. joins says that the caller is a new node: it needs a token
-// with that role, and nobody else can use one.
+// node's refusal is a *transport.Refused. joins says that the caller is a new node: it needs a
+// token with that role, and nobody else can use one.
 func Enrol(ctx context.Context, nc net.Conn, t *AccessToken, key *ecdsa.PrivateKey,
 	joins bool) (*Enrolment, error) {
 	defer nc.Close()

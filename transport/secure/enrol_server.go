@@ -102,8 +102,8 @@ func (f *Files) openSigner() (ca pair, authorities []byte, err error) {
 	return ca, authorities, err
 }
 
-// Sign issues a certificate for a key, with the authority's key in the directory. The result has the
-// certificates, and for a node also that key.
+// Sign issues a certificate for a key, with the authority's key in the directory. The result has
+// the certificates, and for a node also that key.
 func (f *Files) Sign(key crypto.PublicKey, who tcp.Principal,
 	valid time.Duration) (*Enrolment, error) {
 	ca, authorities, err := f.openSigner()

@@ -16,9 +16,9 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Login secures the connections of a token's holder. It keeps its key and certificate in memory, and
-// enrols again when half of the certificate's life is over. It implements tcp.Security, and is safe
-// for concurrent use.
+// Login secures the connections of a token's holder. It keeps its key and certificate in memory,
+// and enrols again when half of the certificate's life is over. It implements tcp.Security, and is
+// safe for concurrent use.
 type Login struct {
 	token *AccessToken
 	addrs func() []string
@@ -47,17 +47,24 @@ func NewLogin(t *AccessToken, addrs func() []string,
 }
 
 // Refresh enrols, unless the certificate is recent. A node's refusal is a *transport.Refused.
-func (l *Login) Refresh(ctx context.Context) (*Enrolment, error) {
-	_, e, err := l.refresh(ctx)
-	return e, err
+func (l *Login) Refresh(ctx context.Context) error {
+	_, err := l.refresh(ctx)
+	return err
 }
 
-func (l *Login) refresh(ctx context.Context) (*credentials, *Enrolment, error) {
+// Last returns the last enrolment, or nil before the first. The caller must not change it.
+func (l *Login) Last() *Enrolment {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.enrolment
+}
+
+func (l *Login) refresh(ctx context.Context) (*credentials, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now().Round(0)
 	if now.Before(l.renew) {
-		return l.with, l.enrolment, nil
+		return l.with, nil
 	}
 	addrs := l.addrs()
 	err := transport.TryEach(ctx, addrs, func(ctx context.Context, addr string) error {
@@ -69,7 +76,7 @@ func (l *Login) refresh(ctx context.Context) (*credentials, *Enrolment, error) {
 	if err != nil && now.Before(l.expires) {
 		l.renew, err = now.Add(min(renewPause, l.expires.Sub(now))), nil
 	}
-	return l.with, l.enrolment, err
+	return l.with, err
 }
 
 func (l *Login) enrol(ctx context.Context, addr string) error {
@@ -116,7 +123,7 @@ func (e *Enrolment) parse(key *ecdsa.PrivateKey) (*credentials, error) {
 func (l *Login) Client(nc net.Conn) (net.Conn, tcp.Principal, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), enrolTime)
 	defer cancel()
-	with, _, err := l.refresh(ctx)
+	with, err := l.refresh(ctx)
 	if err != nil {
 		return nil, tcp.Principal{}, err
 	}

@@ -27,8 +27,8 @@ func (s *Server) checkPeer(raw net.Conn, who Principal) *transport.Refused {
 	return nil
 }
 
-// Disconnect closes the connections of the peers that ServerConfig.Admit has accepted, and for which
-// refuse now returns true.
+// Disconnect closes the connections of the peers that ServerConfig.Admit has accepted, and for
+// which refuse now returns true.
 func (s *Server) Disconnect(refuse func(Principal) bool) {
 	s.mu.Lock()
 	peers := maps.Clone(s.peers)

@@ -58,12 +58,12 @@ function login() {
       logout.hidden = false
       localStorage.setItem('token', 'typed')
       show()
-    } else if (answer && answer.status !== 401) {
+    } else if (answer && (answer.status !== 401 || token.value.includes('rf1_'))) {
       tell(said, (await problemOf(answer)).message, true)
     } else {
       tell(said, answer ? 'Wrong token.' : 'The node does not answer.', true)
     }
-  }}, h('h1', {}, 'Who are you?'), h('label', {}, 'Token of --admin-token-file', token),
+  }}, h('h1', {}, 'Who are you?'), h('label', {}, 'Token', token),
   h('button', {class: 'main'}, 'Log in'), said))
   token.focus()
 }
@@ -78,9 +78,18 @@ logout.addEventListener('click', async () => {
 })
 
 const health = document.querySelector('#health')
+
+// showLimited is for a deployer, which may see its Workers but not the cluster.
+function showLimited() {
+  health.textContent = health.title = 'limited access'
+  health.classList.remove('bad', 'updating')
+  if (!location.hash.replace(/^#\/?/, '')) location.hash = '#/workers'
+}
+
 watch(() => {
   const {status: s, error, findings, unchecked} = cluster
   if (!s && !error) return
+  if (error?.status === 403) return showLimited()
   const gone = s?.nodes.filter(silent).map(n => n.addr || n.id) ?? []
   const faults = findings?.filter(isFault).length, updates = findings?.some(isUpdate)
   const wrong = error || unchecked || faults || gone.length

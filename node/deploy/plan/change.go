@@ -50,7 +50,10 @@ type Change struct {
 	Seed []byte `json:"-"` // random, for the secrets of new classes
 	// Marked says that the command setup has founded the cluster. Such a cluster has no scripts for
 	// 0.3.0, so it has better defaults: see takeRoutes, limitExposure and chooseDelay.
-	Marked bool `json:"-"`
+	Marked bool   `json:"-"`
+	Scope  *Scope `json:"-"` // of the sender
+	// ConsoleHost is the name that no Worker may claim, or "".
+	ConsoleHost string `json:"-"`
 }
 
 // Code describes a version whose files are uploaded.
@@ -120,6 +123,11 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 		return nil, err
 	}
 	d := draft{table: t, c: c, dev: c.Code != nil && c.Code.Dev}
+	if err := c.Scope.CheckWorker(c.Worker); err != nil {
+		return nil, err
+	} else if d.dev && c.Scope != nil {
+		return nil, fmt.Errorf("it would remove all other Workers; %w", ErrScope)
+	}
 	w := cmp.Or(t.Workers[c.Worker], &Worker{Name: c.Worker}).clone()
 	if c.Over != nil && *c.Over != w.Split {
 		return nil, errors.New("somebody has deployed it since you began, and this would undo " +
@@ -160,7 +168,7 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 		err = fmt.Errorf("a cluster has at most %d Workers", MaxWorkers)
 	}
 	if err == nil {
-		err = d.checkSecrets()
+		err = cmp.Or(d.checkConsoleHost(), d.checkScope(), d.checkSecrets())
 	}
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -42,22 +43,20 @@ func (c *Config) api(g *guard) http.Handler {
 			g.logout(w, r)
 			return
 		}
-		if err := g.admit(r); err != nil {
-			status := http.StatusForbidden
-			if errors.Is(err, errToken) {
-				w.Header().Set("WWW-Authenticate", "Bearer")
-				status = http.StatusUnauthorized
-			}
-			answerProblem(w, status, err)
+		who, err := g.admit(r)
+		if err != nil {
+			answerRefusal(w, err)
 			return
 		}
-		r = r.WithContext(actor.WithCaller(r.Context(), actor.Principal{Role: tcp.RoleAdmin}))
+		r = r.WithContext(withSender(r, who))
 		op, known := c.Operations[name]
 		switch {
 		case !known:
 			answerProblem(w, http.StatusNotFound, errors.New("unknown operation"))
 		case r.Method == http.MethodGet && name == "tail":
-			serveTail(w, r, c.Tails)
+			ctx, cancel := c.endWithToken(r.Context(), g, who)
+			defer cancel()
+			serveTail(w, r.WithContext(ctx), c.Tails)
 		case r.Method == http.MethodPost, r.Method == http.MethodGet && !op.Changes:
 			answerHTTP(w, r, op)
 		default:
@@ -65,6 +64,32 @@ func (c *Config) api(g *guard) http.Handler {
 			answerProblem(w, http.StatusMethodNotAllowed, errors.New("want POST"))
 		}
 	})
+}
+
+// answerRefusal answers a request that the guard has not admitted.
+func answerRefusal(w http.ResponseWriter, err error) {
+	status := http.StatusForbidden
+	switch code := transport.CodeOf(err); {
+	case code == transport.CodeBusy:
+		w.Header().Set("Retry-After", "1")
+		status = http.StatusServiceUnavailable
+	case code == transport.CodeForbidden, errors.Is(err, errToken):
+		w.Header().Set("WWW-Authenticate", "Bearer")
+		status = http.StatusUnauthorized
+	}
+	answerProblem(w, status, err)
+}
+
+// withSender returns the context of an admitted request.
+func withSender(r *http.Request, who tcp.Principal) context.Context {
+	caller := actor.Principal{Role: who.Role, Name: who.Name}
+	if who.Role == tcp.RoleAdmin {
+		// The node makes the calls. With a name, their owners would take the admin for a user of a
+		// gateway, who may neither repair runs nor use stores.
+		caller.Name = ""
+	}
+	return actor.WithCaller(access.WithPeer(r.Context(), access.Peer{Principal: who,
+		Addr: r.RemoteAddr}), caller)
 }
 
 func answerHTTP(w http.ResponseWriter, r *http.Request, op Operation) {

@@ -1,6 +1,7 @@
 package httpport
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
 	"errors"
@@ -9,20 +10,24 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/transport/tcp"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
-// guard decides who may use /v1/admin/: callers with the token, or, while there is none, this
-// machine.
+// guard decides who may use /v1/admin/: callers with the token of the node or one of the cluster,
+// or, while the node has none, this machine.
 type guard struct {
-	token string
-	pages *origin.Rules
+	token    string
+	pages    *origin.Rules
+	tokens   Tokens // may be nil
+	isPublic bool
 }
 
 var (
-	errToken = errors.New("this needs the token of --admin-token-file: " +
-		"send it as a bearer token, or type it into the console")
+	errToken = errors.New("this needs a token from `token create`, or that of " +
+		"--admin-token-file: send it as a bearer token, or type it into the console")
 	errRemote = errors.New("without --admin-token-file only this machine has access, " +
 		"and not through a proxy or with HTTP/1.0")
 	errWorker = errors.New("cannot serve the request: Workers may not use this port, " +
@@ -44,32 +49,64 @@ func refuseWorkers(next http.Handler) http.Handler {
 // tokenPause is the time between two checks whether the token of a running request is still valid.
 const tokenPause = time.Second
 
-// guarded gives each request a guard with the token of that moment. A tail runs for as long as its
-// client likes, so it ends with its token: otherwise a leaked one would go on reading events.
+// guarded gives each request a guard with the token of that moment.
 func (c *Config) guarded(handler func(*guard) http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		g := &guard{c.Token(), c.Origins}
-		if r.PathValue("name") == "tail" {
-			ctx, cancel := context.WithCancel(r.Context())
-			defer cancel()
-			r = r.WithContext(ctx)
-			go func() {
-				defer cancel()
-				for ctx.Err() == nil && c.Token() == g.token {
-					sleep.For(ctx, tokenPause)
-				}
-			}()
-		}
-		handler(g).ServeHTTP(w, r)
+		handler(&guard{c.Token(), c.Origins, c.Tokens, c.IsPublic}).ServeHTTP(w, r)
 	})
 }
 
-func (g *guard) admit(r *http.Request) error {
-	if err := g.pages.Check(r); err != nil {
-		return err
+// endWithToken returns a context that ends with the token of a request. A tail runs for as long as
+// its client likes, and would otherwise go on reading events with a leaked one.
+func (c *Config) endWithToken(ctx context.Context, g *guard,
+	who tcp.Principal) (context.Context, context.CancelFunc) {
+	isValid := func() bool { return c.Token() == g.token }
+	if who.Token != "" {
+		isValid = func() bool { return c.Tokens.Admit(who) == nil }
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil && isValid() {
+			sleep.For(ctx, tokenPause)
+		}
+	}()
+	return ctx, cancel
+}
+
+// admit returns the sender of a request. Without a token of the cluster, it is an admin with no
+// name.
+func (g *guard) admit(r *http.Request) (tcp.Principal, error) {
+	if err := g.pages.Check(r); err != nil {
+		return tcp.Principal{}, err
+	}
+	given, isBearer := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	var t *tokens.Token
+	var err error
+	if isBearer && g.isClusterToken(given) {
+		if t, err = g.tokens.FindByText(given); err != nil {
+			return tcp.Principal{}, err
+		}
+	} else if !isBearer {
+		t, err = g.findSession(r)
+	}
+	if t != nil {
+		return t.Principal(), nil
+	}
+	if refusal := g.admitAdmin(r); refusal != nil {
+		return tcp.Principal{}, cmp.Or(err, refusal)
+	}
+	return tcp.Principal{Role: tcp.RoleAdmin}, nil
+}
+
+// admitAdmin admits the holder of the node's own token, or this machine.
+func (g *guard) admitAdmin(r *http.Request) error {
 	if g.token == "" {
-		return g.admitLocal(r)
+		err := g.admitLocal(r)
+		if err != nil && g.asksForToken() {
+			return errToken
+		}
+		return err
 	}
 	if given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer "); ok {
 		// A script may send the token's file as it is, with its byte-order mark.
@@ -84,10 +121,15 @@ func (g *guard) admit(r *http.Request) error {
 	return nil
 }
 
+// asksForToken reports whether callers from anywhere may have a token.
+func (g *guard) asksForToken() bool {
+	return g.token != "" || g.isPublic || g.tokens != nil && g.tokens.HasTokens()
+}
+
 // protect serves the console's pages to callers that may type the token. The pages hold no data.
 func (g *guard) protect(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if g.token == "" {
+		if !g.asksForToken() {
 			if err := g.admitLocal(r); err != nil {
 				http.Error(w, err.Error(), http.StatusForbidden)
 				return
@@ -109,7 +151,7 @@ func (g *guard) admitLocal(r *http.Request) error {
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	if !g.pages.FromHere(r) || !origin.IsLocal(strings.Trim(host, "[]")) {
+	if g.isPublic || !g.pages.FromHere(r) || !origin.IsLocal(strings.Trim(host, "[]")) {
 		return errRemote
 	}
 	return nil

@@ -32,7 +32,7 @@ func TestGuard(t *testing.T) {
 			r.Header.Set(c.header, c.value)
 		}
 		g := guard{pages: pages}
-		if err := g.admit(r); (err == nil) != c.want {
+		if _, err := g.admit(r); (err == nil) != c.want {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
@@ -56,7 +56,7 @@ func TestConsoleGuard(t *testing.T) {
 		r := httptest.NewRequest("GET", "/ui/", nil)
 		r.RemoteAddr, r.Host = c.remote, c.host
 		w := httptest.NewRecorder()
-		g := guard{c.token, pages}
+		g := guard{token: c.token, pages: pages}
 		g.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
 		if w.Code != c.want {
 			t.Errorf("%+v: %d", c, w.Code)

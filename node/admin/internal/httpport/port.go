@@ -36,11 +36,14 @@ const (
 // Config is the node behind the port.
 type Config struct {
 	// Token returns the newest token. With "", only this machine has access to API and console.
-	Token   func() string
-	TLS     *tls.Config // nil: HTTP
-	Origins *origin.Rules
-	Logger  *slog.Logger
-	Metrics prometheus.Gatherer
+	Token  func() string
+	Tokens Tokens // of the cluster; may be nil
+	// IsPublic says that the routes are served to the internet, and not on --http.
+	IsPublic bool
+	TLS      *tls.Config // nil: HTTP
+	Origins  *origin.Rules
+	Logger   *slog.Logger
+	Metrics  prometheus.Gatherer
 	// The probes. Each returns the text of a success, or the reason for a failure.
 	Healthy, Ready func(context.Context) (string, error)
 	Operations     map[string]Operation // by name
@@ -70,6 +73,11 @@ func (c *Config) listRoutes() map[string]http.Handler {
 		"GET /readyz":  probe(c.Ready),
 		"GET /metrics": promhttp.HandlerFor(c.Metrics,
 			promhttp.HandlerOpts{ErrorLog: c.quietLog(), MaxRequestsInFlight: scrapes}),
+	}
+	if c.IsPublic {
+		delete(routes, "GET /healthz") // their errors describe the node
+		delete(routes, "GET /readyz")
+		delete(routes, "GET /metrics")
 	}
 	if c.Operations == nil { // a gateway has neither API nor console
 		return routes

@@ -50,15 +50,36 @@ func (g *guard) login(w http.ResponseWriter, r *http.Request) {
 			err = jsonbody.Decode(body, &q)
 		}
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		answerProblem(w, http.StatusBadRequest, err)
-	case g.token == "" || !g.isToken(strings.TrimSpace(q.Token)):
+		return
+	}
+	given := strings.TrimSpace(q.Token)
+	until := strconv.FormatInt(time.Now().Add(sessionTime).Unix(), 10)
+	c := g.cookie(r, until+"."+g.sign(until), int(sessionTime/time.Second))
+	switch {
+	case g.isClusterToken(given):
+		t, err := g.tokens.FindByText(given)
+		if err != nil {
+			answerRefusal(w, err)
+			return
+		}
+		c.Name, c.Value = nameTokenCookie(r), signSession(t, until)
+	case g.token == "" || !g.isToken(given):
 		answerProblem(w, http.StatusUnauthorized, errToken)
+		return
 	default:
-		until := strconv.FormatInt(time.Now().Add(sessionTime).Unix(), 10)
-		http.SetCookie(w, g.cookie(r, until+"."+g.sign(until), int(sessionTime/time.Second)))
-		w.WriteHeader(http.StatusNoContent)
+		g.endTokenSession(w, r) // it would come first
+	}
+	http.SetCookie(w, c)
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// endTokenSession removes the cookie of a token of the cluster, if the request has one.
+func (g *guard) endTokenSession(w http.ResponseWriter, r *http.Request) {
+	ended := g.cookie(r, "", -1)
+	if ended.Name = nameTokenCookie(r); len(r.CookiesNamed(ended.Name)) > 0 {
+		http.SetCookie(w, ended)
 	}
 }
 
@@ -72,6 +93,7 @@ func (g *guard) logout(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, ended)
 	ended.Path = "/v1/admin/" // as nodes of 0.1.0 set it
 	http.SetCookie(w, ended)
+	g.endTokenSession(w, r)
 	w.WriteHeader(http.StatusNoContent)
 }
 

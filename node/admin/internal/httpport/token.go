@@ -1,0 +1,72 @@
+package httpport
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/node/tokens"
+	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/secure"
+	"github.com/ringfence/ringfence/transport/tcp"
+)
+
+// Tokens are those of `token create`. *tokens.Service describes the methods.
+type Tokens interface {
+	HasTokens() bool
+	FindByText(text string) (*tokens.Token, error)
+	FindValid(id string) (*tokens.Token, error)
+	Admit(tcp.Principal) error
+}
+
+// isClusterToken reports whether a text is meant as one of Tokens. The token of --admin-token-file
+// may look like anything, so it comes first.
+func (g *guard) isClusterToken(text string) bool {
+	return g.tokens != nil && strings.Contains(text, secure.AccessTokenPrefix) && !g.isToken(text)
+}
+
+// nameTokenCookie differs between ports: browsers send a host's cookies to all of them.
+func nameTokenCookie(r *http.Request) string {
+	_, port, _ := net.SplitHostPort(r.Host)
+	if _, err := strconv.Atoi(port); err != nil {
+		port = ""
+	}
+	return "ringfence_token" + port
+}
+
+// signSession returns the value of a token's cookie. It is valid on all nodes, ends with the token,
+// and cannot buy a certificate.
+func signSession(t *tokens.Token, until string) string {
+	m := hmac.New(sha256.New, t.Hash)
+	m.Write([]byte("console " + until))
+	return t.ID + "." + until + "." + hex.EncodeToString(m.Sum(nil))
+}
+
+// findSession returns the token of a request's cookie. Without one, it returns nil and no error.
+func (g *guard) findSession(r *http.Request) (*tokens.Token, error) {
+	if g.tokens == nil {
+		return nil, nil
+	}
+	var refusal error
+	for _, c := range r.CookiesNamed(nameTokenCookie(r)) { // a Worker's site may have set one too
+		id, rest, _ := strings.Cut(c.Value, ".")
+		until, _, _ := strings.Cut(rest, ".")
+		end, _ := strconv.ParseInt(until, 10, 64)
+		if time.Now().Unix() >= end {
+			continue
+		}
+		t, err := g.tokens.FindValid(id)
+		if err == nil && hmac.Equal([]byte(c.Value), []byte(signSession(t, until))) {
+			return t, nil
+		}
+		if transport.CodeOf(err) == transport.CodeBusy { // other errors would name the token
+			refusal = err
+		}
+	}
+	return nil, refusal
+}

@@ -1,0 +1,71 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// HasData reports whether an object has stored anything.
+func (a *Admin) HasData(ctx context.Context, id actor.ID) (bool, error) {
+	body, err := encodeJSON(ObjectsRequest{Class: id.Class, Prefix: id.Key, Limit: 1})
+	if err == nil {
+		body, err = a.answerObjects(ctx, body)
+	}
+	var page Objects
+	if err == nil {
+		err = json.Unmarshal(body, &page)
+	}
+	return len(page.Objects) > 0 && page.Objects[0].Key == id.Key, err
+}
+
+// checkRight refuses a request over HTTP that the sender's role does not allow. Package frontend
+// does that for all others.
+func checkRight(ctx context.Context, name string, right access.Right) error {
+	if role := access.FindPeer(ctx).Role; !right.Allows(role) {
+		return transport.Refuse(transport.CodeForbidden, "cannot use %s with the role %s: it "+
+			"takes one of the roles %s", name, role, strings.Join(right.Roles(), ", "))
+	}
+	return nil
+}
+
+// limitTail reads records for the sender, which may be a deployer.
+func (a *Admin) limitTail(ctx context.Context, q tail.Question,
+	read func(*tail.Question) (*tail.Answer, error)) (*tail.Answer, error) {
+	objects, shows, err := a.cfg.Guard.LimitTail(ctx, q.Filter.Objects)
+	if err != nil {
+		return nil, err
+	}
+	q.Filter.Objects = objects
+	answer, err := read(&q)
+	if err == nil && shows != nil { // a node adds the classes of the Workers to the filter
+		answer.Records = slices.DeleteFunc(slices.Clone(answer.Records),
+			func(r *tail.Record) bool { return !shows(r.Class) })
+	}
+	return answer, err
+}
+
+// noteChange logs an operation that changes something. t is empty if the operation has no target.
+func (a *Admin) noteChange(ctx context.Context, o *operation, t *target, body []byte) {
+	if !o.changes || access.Request(o.name) == access.Member && o.name != callAs {
+		return
+	}
+	action, subject := o.name, ""
+	if !t.object.IsZero() {
+		subject = t.object.String()
+	} else {
+		var q struct{ Object, Method string }
+		_ = json.Unmarshal(body, &q) // the operation reports what is wrong
+		subject = strings.TrimSpace(q.Object + " " + q.Method)
+	}
+	if o.msgpack && len(t.access) > 0 { // one request serves import, delete and schedule
+		action = t.access[len(t.access)-1].Action
+	}
+	a.cfg.ChangeLog.Note(ctx, action, transport.Clip(subject))
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"net"
+	"net/http"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/internal/changes"
+	"github.com/ringfence/ringfence/node/internal/scope"
+	"github.com/ringfence/ringfence/node/tokens"
+	"github.com/ringfence/ringfence/node/vault"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport/tcp"
+)
+
+// operators checks and logs what operators do. It implements deploy.Guard and frontend.Operators.
+type operators struct {
+	*scope.Guard
+	changes *changes.Log
+}
+
+func (o operators) NoteChange(ctx context.Context, action, subject string) {
+	o.changes.Note(ctx, action, subject)
+}
+
+// openOperators creates the list of tokens, and what depends on it.
+func (n *Node) openOperators() (err error) {
+	log := changes.New(component(n.log, "operator"))
+	c := tokens.Config{
+		Files:        n.security.files,
+		Vault:        vault.NewClient(n.vault, vault.Cluster),
+		Records:      n.engine,
+		CheckMembers: func() error { return n.known.checkFormat(ring.Format040) },
+		Settings:     n.cfg.JoinSettings,
+		Disconnect:   func(refuse func(tcp.Principal) bool) { n.server.Load().Disconnect(refuse) },
+		NoteChange:   log.Note,
+		Logger:       component(n.log, "security"),
+	}
+	if _, port, _ := net.SplitHostPort(n.self.Addr); n.cfg.ConsoleHost != "" {
+		c.Addr = net.JoinHostPort(n.cfg.ConsoleHost, port)
+	}
+	if n.tokens, err = tokens.NewService(c); err != nil {
+		return err
+	}
+	hasData := func(ctx context.Context, id actor.ID) (bool, error) {
+		return n.admin.HasData(ctx, id) // which does not exist yet
+	}
+	n.operators = operators{
+		&scope.Guard{Tokens: n.tokens, ReadTable: n.workers.ReadTable, HasData: hasData}, log}
+	n.workers.Protect(n.operators, n.cfg.ConsoleHost)
+	return nil
+}
+
+// Console serves the console and /v1/admin/ to the holders of tokens. No request counts as one from
+// this machine. It is for package cmd, whose web port serves it at Config.ConsoleHost.
+func (n *Node) Console() http.Handler { return n.admin.PublicHandler() }

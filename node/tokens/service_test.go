@@ -1,0 +1,160 @@
+package tokens
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/node/vault"
+	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/secure"
+	"github.com/ringfence/ringfence/transport/tcp"
+)
+
+// rig is a node whose vault answers with the list that a test gives it.
+type rig struct {
+	*Service
+	list     atomic.Pointer[List] // nil: nobody answers
+	hasOld   atomic.Bool
+	records  sync.Map
+	cutOff   sync.Map // the principals that were disconnected
+	watching []tcp.Principal
+}
+
+func (r *rig) Request(context.Context, string, string, []byte) ([]byte, error) {
+	l := r.list.Load()
+	if l == nil {
+		return nil, transport.Refuse(transport.CodeBusy, "no majority")
+	}
+	b, _ := json.Marshal(l)
+	return msgpack.Marshal(map[string]any{"entry": vault.Entry{Value: b, Version: l.Revision}})
+}
+
+func (r *rig) Record(name string) ([]byte, bool, error) {
+	v, ok := r.records.Load(name)
+	b, _ := v.([]byte)
+	return b, ok, nil
+}
+
+func (r *rig) PutRecord(name string, b []byte) error {
+	r.records.Store(name, b)
+	return nil
+}
+
+// start starts the node, or starts it again. It runs until stop.
+func (r *rig) start(t *testing.T) (stop func()) {
+	dir := t.TempDir()
+	err := errors.Join(secure.NewAuthority(dir, "shop", 24*time.Hour),
+		secure.Issue(dir, dir, secure.Identity{Principal: root}, 24*time.Hour))
+	files, err2 := secure.Open(dir, nil)
+	s, err3 := NewService(Config{Files: files, Vault: vault.NewClient(r, vault.Cluster), Records: r,
+		Logger: slog.New(slog.DiscardHandler),
+		CheckMembers: func() error {
+			if r.hasOld.Load() {
+				return errors.New("a member runs an older version")
+			}
+			return nil
+		},
+		Disconnect: func(refuse func(tcp.Principal) bool) {
+			for _, who := range r.watching {
+				r.cutOff.Store(who, refuse(who))
+			}
+		}})
+	if err := errors.Join(err, err2, err3); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var wg sync.WaitGroup
+	wg.Go(func() { s.Follow(ctx) })
+	r.Service = s
+	synctest.Wait()
+	return func() { cancel(); wg.Wait() }
+}
+
+func (r *rig) wantAdmitted(t *testing.T, when string, want ...bool) {
+	t.Helper()
+	for i, who := range r.watching {
+		cut, _ := r.cutOff.Load(who)
+		if err := r.Admit(who); (err == nil) != want[i] || cut != !want[i] {
+			t.Errorf("%s: %v is refused with %v, disconnected %v", when, who, err, cut)
+		}
+	}
+}
+
+func TestNodeRefusesTokensThatItCannotCheck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ann, r := makeToken("ann", tcp.RoleAdmin), new(rig)
+		r.watching = []tcp.Principal{ann.Principal(), {Role: "admin", Name: "root"},
+			{Role: "admin", Name: "gone"}}
+		l := &List{2, []Token{ann}, []Revocation{{Certificate: "admin/gone"}}}
+		r.list.Store(l)
+		stop := r.start(t)
+		r.wantAdmitted(t, "at first", true, true, false)
+
+		r.list.Store(&List{Revision: 1})
+		time.Sleep(3 * pollTime)
+		r.wantAdmitted(t, "after the answer of a deposed owner", true, true, false)
+
+		r.list.Store(nil)
+		time.Sleep(StaleTime - 2*pollTime)
+		r.wantAdmitted(t, "without a majority", true, true, false)
+		time.Sleep(5 * pollTime)
+		r.wantAdmitted(t, "after a minute without one", false, true, false)
+		if err := r.Admit(ann.Principal()); !transport.Transient(err) {
+			t.Errorf("its holder gives up: %v", err)
+		}
+
+		stop()
+		r.cutOff.Clear()
+		defer r.start(t)()
+		time.Sleep(2 * pollTime)
+		r.wantAdmitted(t, "after a restart without one", false, true, false)
+
+		r.list.Store(l)
+		time.Sleep(3 * pollTime)
+		r.wantAdmitted(t, "with a majority", true, true, false)
+
+		r.hasOld.Store(true)
+		time.Sleep(2 * pollTime)
+		r.wantAdmitted(t, "beside an older member", false, true, false)
+	})
+}
+
+func TestStrangersDoNotUseUpEnrolments(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ann, r := makeToken("ann", tcp.RoleAdmin), new(rig)
+		r.list.Store(&List{Revision: 1, Tokens: []Token{ann}})
+		defer r.start(t)()
+		key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+		count := func(hash []byte) (answered int) {
+			for range 2 * MaxEnrolments {
+				_, err := r.Enrol(&secure.Applicant{From: new(net.TCPAddr), ID: ann.ID, Hash: hash,
+					PublicKey: key.Public()})
+				if transport.CodeOf(err) != transport.CodeBusy {
+					answered++
+				}
+			}
+			return answered
+		}
+		for range 2 {
+			if wrong, right := count(nil), count(ann.Hash); wrong != MaxEnrolments ||
+				right != wrong {
+				t.Errorf("answered %d wrong and %d right ones, want %d", wrong, right,
+					MaxEnrolments)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}
