@@ -158,10 +158,14 @@ func askServersFor(c *cobra.Command, d time.Duration,
 	if err != nil {
 		return
 	}
-	cl, err := shell.DialServers(ctx, servers, client.Options{TLS: dir})
+	l, err := shell.FindLogin(c, shell.Login{Servers: servers, TLS: dir}, shell.AllSaved)
+	if err != nil {
+		return
+	}
+	cl, err := shell.DialServers(ctx, l.Servers, client.Options{TLS: l.TLS, Token: l.Token})
 	if err != nil {
 		return
 	}
 	defer cl.Close()
-	f(ctx, cl, servers)
+	f(ctx, cl, l.Servers)
 }

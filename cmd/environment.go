@@ -29,6 +29,7 @@ func checkEnvironment(a *shell.App, c *cobra.Command) error {
 		f := c.Flag(v[0])
 		used := f != nil && !f.Changed && f.Value.Type() != "bool" && // up has a switch --tls
 			(c.Name() != "dev" || c.Flags().Changed("from")) &&
+			c.Name() != "login" && !c.Flags().Changed("context") &&
 			(c.Name() != "restore" || c.Flags().Changed("pod"))
 		if _, given := os.LookupEnv(v[1]); used && given && shell.Setting(v[1]) == "" {
 			return shell.Usagef(c, "%s is empty: set it to a value for --%s, or unset it", v[1],
@@ -54,6 +55,7 @@ func strays(c *cobra.Command, environ []string) []cli.Stray {
 	}
 	add(c)
 	add(c.Root())
-	return cli.Strays(environ, []string{shell.ServerEnv, shell.TLSEnv, shell.TokenEnv},
+	return cli.Strays(environ,
+		[]string{shell.ServerEnv, shell.TLSEnv, shell.TokenEnv, shell.LoginEnv},
 		[]string{local.ParentEnv, "RINGFENCE_FAULT", "RINGFENCE_NODE"}, flags)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
 	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/tokencmd"
 )
 
 // Main runs the command line with the given classes. For pages, authentication or authorization,
@@ -70,6 +71,8 @@ func newRoot(a *shell.App) *cobra.Command {
 	}
 	addGroup(root, "Run a cluster", setupcmd.NewSetup(a), nodecmd.NewNode(a), nodecmd.NewGateway(a),
 		nodecmd.NewCert(a), statuscmd.NewLeave(a), statuscmd.NewRemove(a))
+	addGroup(root, "Manage access", tokencmd.NewLogin(a), tokencmd.NewLogout(a),
+		tokencmd.NewToken(a))
 	addGroup(root, "Monitor and diagnose", statuscmd.NewStatus(a), statuscmd.NewWhere(a),
 		statuscmd.NewTail(a),
 		statuscmd.NewDoctor(a), statuscmd.NewVerify(a), benchcmd.NewBench(a), statuscmd.NewProbe(a))

@@ -44,11 +44,13 @@ func startFarCluster(t *testing.T) *farCluster {
 		"ip addr add 10.77.0.1/32 dev lo")
 	cmdtest.Run(t, "cert", "init", "shop", "--ca", c.ca).Want(t, 0)
 	for port := 7420; port < 7450; port += 10 {
+		tls := c.issue("node")
+		check(t, os.Link(filepath.Join(c.ca, "ca.key"), filepath.Join(tls, "ca.key")))
 		node := cmdtest.Start(t, c.host.Enter(program(t, dir, "node", "--data", fmt.Sprint(port),
 			"--listen", fmt.Sprint("0.0.0.0:", port), "--advertise-listen", "10.77.0.1",
 			"--gossip", fmt.Sprint("10.77.0.1:", port+1), "--join", "10.77.0.1:7421",
 			"--http", fmt.Sprint("10.77.0.1:", port+2), "--bootstrap-expect", "3",
-			"--shards", "6", "--timing", "slow", "--workers", "--tls", c.issue("node"),
+			"--shards", "6", "--timing", "slow", "--workers", "--tls", tls,
 			"--backup", "file://"+filepath.Join(dir, "backup"))), nil)
 		c.nodes = append(c.nodes, node)
 	}
@@ -72,7 +74,20 @@ func TestEveryCommandWorksThroughOneAddress(t *testing.T) {
 	c := startFarCluster(t)
 	t.Setenv("RINGFENCE_SERVER", publicServer)
 	t.Setenv(shell.TLSEnv, c.issue("admin"))
-	c.runEveryCommand(nil, "--tls", c.issue("gateway"))
+	c.runEveryCommand(t.TempDir(), nil, nil)
+}
+
+func TestEveryCommandWorksAfterALogin(t *testing.T) {
+	if !cmdtest.Isolate(t) {
+		return
+	}
+	c, dir := startFarCluster(t), t.TempDir()
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	here := &cluster{t: t, project: dir}
+	token := here.does("token", "create", "ann", "--role", "admin", "--server", publicServer,
+		"--tls", c.issue("admin")).out
+	here.run(0, token, "login", "--context", "far")
+	c.runEveryCommand(dir, []string{"--remote"}, []string{"--context", "far"})
 }
 
 var farProject = files{
@@ -154,21 +169,24 @@ var farCommands = []struct {
 	{"resume --yes", 0, ""},
 	{"verify", 0, ""},
 	{"bench echo --objects 30 --warmup 0s --duration 500ms --server " + publicServer, 0, ""},
+	{"token list", 0, ""},
 	{"remove 0000000000000001", 1, "not a member"},
 }
 
 // runEveryCommand runs each command that uses a cluster, and leaves one node. The environment must
-// lead commands to the cluster, as an admin. The store commands also get storeFlags, and the
-// gateway gatewayFlags.
-func (c *farCluster) runEveryCommand(storeFlags []string, gatewayFlags ...string) {
-	t, dir := c.t, c.t.TempDir()
+// lead commands in dir to the cluster, as an admin. The store commands also get storeFlags, and
+// those that would use no login otherwise get loginFlags.
+func (c *farCluster) runEveryCommand(dir string, storeFlags, loginFlags []string) {
+	t := c.t
 	save(t, dir, farProject)
 	here := &cluster{t: t, project: dir}
-	tried := []string{"node", "tail", "gateway", "leave"}
+	tried := []string{"node", "tail", "gateway", "leave", "login"}
 	for _, command := range farCommands {
 		args, began := strings.Fields(command.line), time.Now()
 		if slices.Contains([]string{"d1", "kv", "r2"}, args[0]) {
 			args = append(args, storeFlags...)
+		} else if args[0] == "bench" {
+			args = append(args, loginFlags...)
 		}
 		here.run(command.code, "a secret", args...).says(command.pattern)
 		t.Logf("%v for %s", time.Since(began).Round(time.Millisecond), command.line)
@@ -185,8 +203,8 @@ func (c *farCluster) runEveryCommand(storeFlags []string, gatewayFlags ...string
 
 	tail := start(t, dir, "tail", "shop")
 	tail.find(`(?s)(following node.*){3}`)
-	gateway := start(t, dir, append([]string{"gateway", "--workers", "--web", "127.0.0.1:0"},
-		gatewayFlags...)...)
+	gateway := start(t, dir, "gateway", "--workers", "--web", "127.0.0.1:0", "--server",
+		publicServer, "--tls", c.issue("gateway"))
 	gateway.url = "http://" + gateway.find(`web port at (?:http://)?([\d.:]+)`)
 	gateway.comesTo("/theme", "dark")
 	for room := range 12 {
@@ -198,7 +216,7 @@ func (c *farCluster) runEveryCommand(storeFlags []string, gatewayFlags ...string
 	tail.stop()
 	gateway.stop()
 
-	dev := startDev(t, dir, "--from", publicServer)
+	dev := startDev(t, dir, append(loginFlags, "--from", publicServer)...)
 	dev.comesTo("/theme", "dark")
 	dev.stop()
 

@@ -3,11 +3,13 @@ package backupcmd
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/restore"
@@ -142,9 +144,11 @@ func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	f.cfg.Store.Fatal = func(msg string) { // the process ends when this returns
 		step.Say("ringfence: cannot restore: %s; no node starts on it until you repeat this", msg)
 	}
+	var list tokens.Finder
+	f.cfg.See = list.See
 	r, err := restore.Run(c.Context(), f.cfg)
 	if step.Stop(); err == nil {
-		r.Notes = append(f.notes, r.Notes...)
+		r.Notes = slices.Concat(f.notes, r.Notes, describeTokens(&list))
 	}
 	switch {
 	case err != nil && c.Context().Err() != nil:

@@ -72,8 +72,7 @@ required without a terminal.`,
 		if err := f.Check(c); err != nil {
 			return err
 		}
-		cl, err := shell.DialServers(c.Context(), f.Servers,
-			client.Options{TLS: f.TLS, Timeout: f.Timeout})
+		cl, err := f.Connect(c.Context(), client.Options{Timeout: f.Timeout})
 		if err != nil {
 			return err
 		}

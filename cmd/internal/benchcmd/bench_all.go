@@ -36,7 +36,7 @@ others still run, and the exit code is 1.`,
 	c.Flags().StringSliceVar(&only, "only", nil, "run only these `workloads`")
 	c.Flags().Lookup("timeout").Usage = "how long one call may take"
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		if !c.Flags().Changed("start") && c.Flags().Changed("server") {
+		if !c.Flags().Changed("start") && shell.NamesCluster(c) {
 			f.start = 0
 		}
 		f.timeoutGiven = c.Flags().Changed("timeout")

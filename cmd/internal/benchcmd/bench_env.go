@@ -49,8 +49,14 @@ func openBench(ctx context.Context, a *shell.App, f *benchFlags, w bench.Workloa
 	dialCtx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
 	var err error
-	if e.cl, err = shell.DialServers(dialCtx, servers, client.Options{Timeout: f.Timeout,
-		ConnsPerNode: f.conns, TLS: f.TLS}); err != nil {
+	opts := client.Options{Timeout: f.Timeout, ConnsPerNode: f.conns, TLS: f.TLS}
+	if f.starts() {
+		e.cl, err = shell.DialServers(dialCtx, servers, opts)
+	} else {
+		e.cl, err = f.Connect(dialCtx, opts)
+		servers = f.Servers
+	}
+	if err != nil {
 		return nil, errors.Join(err, e.close())
 	}
 	e.Cluster, e.Servers = e.cl, servers

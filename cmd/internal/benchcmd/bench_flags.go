@@ -128,7 +128,7 @@ the new node.`
 // own applies --short to the values that the user did not set. With --server it starts no cluster,
 // unless the user says so.
 func (f *benchFlags) own(c *cobra.Command, w bench.Workload) {
-	if !c.Flags().Changed("start") && c.Flags().Changed("server") {
+	if !c.Flags().Changed("start") && shell.NamesCluster(c) {
 		f.start = 0
 	}
 	if !f.short {
@@ -191,7 +191,7 @@ func (f *benchFlags) checkRun(c *cobra.Command) error {
 		return shell.Usagef(c, "--runs %d: want at least 1", f.runs)
 	case f.conns < 1 || f.conns > 64:
 		return shell.Usagef(c, "--conns %d: want 1 to 64", f.conns)
-	case f.start > 0 && c.Flags().Changed("server"):
+	case f.start > 0 && shell.NamesCluster(c):
 		return shell.Usagef(c,
 			"--start and --server: want only one of them")
 	case f.start > 0 && f.faultCmd != "":
@@ -212,7 +212,7 @@ func (f *benchFlags) checkRun(c *cobra.Command) error {
 	if err := system.CheckServer("bench without --server"); err != nil && f.starts() {
 		return err
 	}
-	if c.Flags().Changed("start") && !(f.start == 0 && c.Flags().Changed("server")) {
+	if c.Flags().Changed("start") && !(f.start == 0 && shell.NamesCluster(c)) {
 		if err := nodecmd.CheckLocal(c, f.start, 0); err != nil {
 			return err
 		}

@@ -32,7 +32,8 @@ func authorize(_ context.Context, a actor.Access) error {
 		return nil
 	case a.Caller == actor.Principal{}: // a command or a Go program, without certificates
 		return nil
-	case a.Caller.Role == "admin" || a.Caller.Role == "reader" || a.Caller.Role == "client":
+	case a.Caller.Role == "admin" || a.Caller.Role == "reader" || a.Caller.Role == "client" ||
+		a.Caller.Role == "deployer":
 		return nil // the same with a certificate, or the console
 	case a.Object.Class == "Cart" && a.Object.Key == a.Caller.Name: // calls and sockets
 		return nil

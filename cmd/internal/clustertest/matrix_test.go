@@ -99,6 +99,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 		"tail":    {"", "following node"},
 		"where":   {"Counter/a", ""},
 
+		"token":    {"list", ""},
 		"schedule": {"run Counter/a none", "none of that name"},
 	}
 	m := matrix{t, map[string][]string{}}
@@ -116,6 +117,9 @@ func TestWhoMayRunWhat(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(access.Commands)) {
 		if slices.Contains([]string{"deploy", "undeploy", "rollback", "secret", "queues"}, name) {
 			continue // they need the engine: the tests of cmd/workers try their rights
+		}
+		if name == "login" {
+			continue // it takes no certificate
 		}
 		if c := commands[name]; access.Commands[name] != access.Local && name != "node" {
 			try(name, c.text, func() []string {

@@ -104,9 +104,13 @@ later one fails.`,
 		}
 		defer done()
 		f.options.By, f.options.Message = whoAmI(), f.message
-		upload, err := chooseUpload(ctx, a, ops.New(cl, f.Servers, f.Timeout).CheckHolds, built)
-		if err != nil {
-			return err
+		upload := built.Upload
+		if _, hasToken := cl.DescribeToken(); !hasToken {
+			// older members make a cluster refuse those
+			checkHolds := ops.New(cl, f.Servers, f.Timeout).CheckHolds
+			if upload, err = chooseUpload(ctx, a, checkHolds, built); err != nil {
+				return err
+			}
 		}
 		if err := confirmLeaving(ctx, a, c, cl, &f, upload); err != nil {
 			return err

@@ -39,7 +39,9 @@ func confirmLeaving(ctx context.Context, a *shell.App, c *cobra.Command, cl *cli
 		page, err := ops.New(cl, f.Servers, f.Timeout).Objects(ctx,
 			ops.ObjectsRequest{Class: b.Kind.Class(), Prefix: b.Target, Limit: 1})
 		state := "has data"
-		if err != nil {
+		if transport.CodeOf(err) == transport.CodeForbidden {
+			state = "may have data"
+		} else if err != nil {
 			state = fmt.Sprintf("may have data (%v)", err)
 		} else if len(page.Objects) == 0 || page.Objects[0].Key != b.Target {
 			continue

@@ -1,17 +1,13 @@
 package deploycmd
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -79,41 +75,11 @@ func secretPutCommand(a *shell.App) *cobra.Command {
 
 // readSecret reads standard input. A terminal does not show what is typed.
 func readSecret(a *shell.App, c *cobra.Command) (string, error) {
-	read := func() ([]byte, error) {
-		return io.ReadAll(io.LimitReader(c.InOrStdin(), 4*plan.MaxVariables+8)) // as UTF-32
-	}
-	if in, ok := c.InOrStdin().(*os.File); ok && term.IsTerminal(int(in.Fd())) {
-		state, err := term.GetState(int(in.Fd()))
-		if err != nil {
-			return "", err
-		}
-		defer term.Restore(int(in.Fd()), state) // also after Ctrl-C
-		fmt.Fprint(a.Err, "Value: ")
-		defer fmt.Fprintln(a.Err)
-		read = func() ([]byte, error) { return term.ReadPassword(int(in.Fd())) }
-	}
-	b, err := awaitInput(c.Context(), read)
+	b, err := shell.ReadHidden(a, c, "Value: ", 4*plan.MaxVariables+8) // as UTF-32
 	if err != nil {
 		return "", err
 	}
 	return secretText(b)
-}
-
-// awaitInput returns the result of read, unless ctx ends first. A read does not end with it.
-func awaitInput(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
-	var b []byte
-	ended := make(chan error, 1)
-	go func() {
-		var err error
-		b, err = read()
-		ended <- err
-	}()
-	select {
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case err := <-ended:
-		return b, err
-	}
 }
 
 // secretText returns the value in what a file or a pipe had. No error shows a part of it.

@@ -71,7 +71,7 @@ func readSecrets(a *shell.App, c *cobra.Command, args []string) (map[string]*str
 	} else if file, ok := in.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
 		return nil, errors.New("standard input is a terminal; name a file, or pipe one in")
 	}
-	b, err := awaitInput(c.Context(), func() ([]byte, error) {
+	b, err := shell.AwaitInput(c.Context(), func() ([]byte, error) {
 		return io.ReadAll(io.LimitReader(in, maxSecretsFile+1))
 	})
 	if err != nil {

@@ -27,6 +27,7 @@ const devDir = ".ringfence"
 
 // devOptions are the flags of `dev`.
 type devOptions struct {
+	context  string // the name of from.Token
 	data     string
 	watch    []string
 	basePort int

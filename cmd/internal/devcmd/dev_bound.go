@@ -46,7 +46,7 @@ func (p *devProject) fetchBound(ctx context.Context, name string) []binding.Bind
 func (w *boundWorker) fetch(ctx context.Context, from *node.From, name string) error {
 	dialing, cancel := context.WithTimeout(ctx, shell.DialTimeout)
 	defer cancel()
-	cl, err := client.Dial(dialing, from.Servers, &client.Options{TLS: from.TLS})
+	cl, err := client.Dial(dialing, from.Servers, &client.Options{TLS: from.TLS, Token: from.Token})
 	if err != nil {
 		return err
 	}

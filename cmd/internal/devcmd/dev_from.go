@@ -28,6 +28,8 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 	c.Flags().StringVar(&o.from.TLS, "tls", shell.Setting(shell.TLSEnv),
 		"with --from: `directory` with the certificates for the cluster; "+shell.TLSEnv+
 			" sets the default")
+	c.Flags().StringVar(&o.context, "context", "",
+		"with --from: `name` of a saved login, in place of --tls")
 	c.Flags().BoolVar(&o.yes, "yes", false, "with --live: do not ask for confirmation")
 }
 
@@ -50,6 +52,9 @@ func (o *devOptions) fromArgs() (args []string) {
 	if o.session() && o.from.TLS != "" {
 		args = append(args, "--from-tls", o.from.TLS)
 	}
+	if o.context != "" { // other users can read a process's arguments, so not the token itself
+		args = append(args, "--from-context", o.context)
+	}
 	for _, name := range o.from.Live { // the flag takes CSV, and a store's key may have a comma
 		args = append(args, "--live", `"`+strings.ReplaceAll(name, `"`, `""`)+`"`)
 	}
@@ -69,10 +74,19 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 		if len(o.from.Live) > 0 || o.from.Alarms {
 			return shell.Usagef(c, "--live and --alarms need --from")
 		}
-		if c.Flags().Changed("copy-limit") {
-			return shell.Usagef(c, "--copy-limit needs --from")
+		for _, name := range []string{"copy-limit", "context"} {
+			if c.Flags().Changed(name) {
+				return shell.Usagef(c, "--%s needs --from", name)
+			}
 		}
 		return nil
+	}
+	if c.Flags().Changed("context") {
+		l, err := shell.FindLogin(c, shell.Login{}, shell.NoneSaved)
+		if err != nil {
+			return err
+		}
+		o.from.TLS, o.from.Token = "", l.Token
 	}
 	if o.from.CopyLimit < 1<<20 {
 		return shell.Usagef(c, "--copy-limit %d: want at least 1MiB", o.from.CopyLimit)
@@ -87,7 +101,8 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), shell.DialTimeout)
 	defer cancel()
-	dialed, err := client.Dial(ctx, o.from.Servers, &client.Options{TLS: o.from.TLS})
+	dialed, err := client.Dial(ctx, o.from.Servers,
+		&client.Options{TLS: o.from.TLS, Token: o.from.Token})
 	if err != nil {
 		return fmt.Errorf("cannot connect to the cluster; "+
 			"set --from to the --listen address of a running node:\n%w", err)

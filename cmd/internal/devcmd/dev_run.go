@@ -279,7 +279,7 @@ const devPause = 10 * time.Millisecond
 // introduce says how to reach the node.
 func (d *developer) introduce(ctx context.Context) {
 	server := ""
-	if !slices.Contains(shell.KnownServers(), d.addrs.Listen) {
+	if !shell.ReachesByDefault(d.addrs.Listen) {
 		server = " --server " + d.addrs.Listen
 	}
 	example := "call Counter/hello Increment 1"

@@ -45,8 +45,8 @@ func certInitCommand(a *shell.App) *cobra.Command {
 		Long: `Create a cluster's certificate authority (CA): ca.crt and ca.key in the --ca
 directory.
 
-Anyone with ca.key can join the cluster. Do not copy it to the nodes, which do
-not need it.
+Anyone with ca.key can join the cluster. Nodes need it only to issue
+certificates for tokens.
 
 --renew rotates the CA: ca.crt then contains both CAs, and the new one signs new
 certificates.`,

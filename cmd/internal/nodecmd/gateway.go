@@ -30,7 +30,7 @@ not up yet. WebSockets stay open while nodes join and leave. Use --http to serve
 health probes and metrics.`,
 		Args: shell.Exactly(0),
 	}
-	f.AddServers(c)
+	f.AddAddresses(c)
 	web.add(c, local.Addr(local.BasePort+local.WebOffset))
 	probes.add(c)
 	workers.add(c)

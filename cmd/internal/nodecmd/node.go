@@ -205,6 +205,9 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if port != nil {
 		port.events = n.Tail()
 	}
+	if port != nil && cfg.ConsoleHost != "" {
+		port.console, port.consoleHost = n.Console(), cfg.ConsoleHost
+	}
 	go func() {
 		select {
 		case <-n.Serving():

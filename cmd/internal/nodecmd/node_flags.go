@@ -110,6 +110,13 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.StringSliceVar(&f.from.Servers, "from", nil,
 		"work on copies of a cluster's objects, for `dev`")
 	fl.StringVar(&f.from.TLS, "from-tls", "", "with --from: `directory` with certificates")
+	fl.Func("from-context", "with --from: `name` of a saved login", func(name string) error {
+		saved, err := shell.FindContext(name)
+		if err == nil {
+			f.from.Token = saved.Token
+		}
+		return err
+	})
 	fl.StringSliceVar(&f.from.Live, "live", nil,
 		"with --from: classes whose calls go to the cluster")
 	fl.BoolVar(&f.from.Alarms, "alarms", false,
@@ -118,7 +125,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.BoolVar(&f.controlled, "control-stdin", false, "read the commands of `demo` from stdin")
 	for _, name := range []string{
 		"control-stdin", "web-loopback", "from", "from-tls", "live", "alarms", "workers-under",
-		"copy-limit",
+		"copy-limit", "from-context",
 	} {
 		_ = fl.MarkHidden(name) // fails only for an unknown flag
 	}

@@ -155,7 +155,7 @@ func writeLocal(a *shell.App, l *local.Cluster, s *node.Status) error {
 		return err
 	}
 	self, server := Invocation(a.Name), ""
-	if !slices.Contains(shell.KnownServers(), l.All[0].Listen) {
+	if !shell.ReachesByDefault(l.All[0].Listen) {
 		server = " --server " + strings.Join(l.Servers(), ",")
 	}
 	last := l.All[len(l.All)-1].Listen

@@ -89,6 +89,9 @@ type WebPort struct {
 	log    *slog.Logger
 	events *tail.Hub // of the node; nil in a gateway
 
+	console     http.Handler // nil without --console-host
+	consoleHost string
+
 	metrics *admin.WebMetrics
 	client  atomic.Pointer[client.Client] // nil until a node has answered
 	files   atomic.Pointer[secure.Files]  // of --tls, for certificates; nil until they can be read
@@ -179,7 +182,7 @@ func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Durati
 	ended := make(chan error, 1)
 	go func() {
 		defer cancel()
-		ended <- web.Serve(ctx, p.ln, p.configureTLS(), &h, grace, p.log)
+		ended <- web.Serve(ctx, p.ln, p.configureTLS(), p.addConsole(&h), grace, p.log)
 	}()
 	wg.Go(func() { p.site.Watch(ctx) })
 	wg.Go(func() { p.servePlain(ctx) })

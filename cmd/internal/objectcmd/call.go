@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
+	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // NewCall returns the command call.
@@ -87,6 +88,11 @@ certificate.`,
 			return err
 		}
 		defer done()
+		if role := f.FindRole(cl); user != (actor.Principal{}) {
+			if err := checkClaim(tcp.Principal{Role: role}, user); err != nil { // that of a token
+				return err
+			}
+		}
 		// A program may send fields that the method does not know. A person who does so has
 		// mistyped one.
 		if arg != nil {
@@ -142,8 +148,11 @@ func checkUser(c *cobra.Command, user actor.Principal, tls string) error {
 	if err != nil {
 		return err
 	}
-	holder, claim := files.Identity().Principal, (*transport.Principal)(&user)
-	if access.Caller(holder, claim) != claim {
+	return checkClaim(files.Identity().Principal, user)
+}
+
+func checkClaim(holder tcp.Principal, user actor.Principal) error {
+	if claim := (*transport.Principal)(&user); access.Caller(holder, claim) != claim {
 		return fmt.Errorf("cannot call as a user: a certificate with the role %s may not act for "+
 			"users; pass a gateway's certificate with --tls", holder.Role)
 	}

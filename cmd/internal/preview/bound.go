@@ -26,7 +26,8 @@ func (p *Previewer) deployAll(ctx context.Context, s *session, u deploy.Upload) 
 	table := new(plan.Table)
 	if len(binding.ListWorkers(u.External)) > 0 {
 		var err error
-		cluster, err = client.Dial(ctx, p.cfg.From.Servers, &client.Options{TLS: p.cfg.From.TLS})
+		cluster, err = client.Dial(ctx, p.cfg.From.Servers,
+			&client.Options{TLS: p.cfg.From.TLS, Token: p.cfg.From.Token})
 		if err != nil {
 			return nil, fmt.Errorf("cannot fetch the bound Workers: %w", err)
 		}

@@ -19,7 +19,7 @@ func (f *ClientFlags) Asker(c *cobra.Command) (*Asker, error) {
 	if err := f.Check(c); err != nil {
 		return nil, err
 	}
-	cl, err := DialServers(c.Context(), f.Servers, client.Options{TLS: f.TLS})
+	cl, err := f.Connect(c.Context(), client.Options{})
 	if err != nil {
 		return nil, err
 	}

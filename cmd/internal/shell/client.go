@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -13,8 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -39,6 +42,10 @@ type ClientFlags struct {
 	Servers []string
 	TLS     string // directory; empty: nothing is encrypted
 	Timeout time.Duration
+	Saved   Saved
+
+	command *cobra.Command
+	login   *Login // of the first connection
 }
 
 func (f *ClientFlags) Add(c *cobra.Command) {
@@ -52,7 +59,15 @@ func (f *ClientFlags) AddForEach(c *cobra.Command) {
 	c.Flag("timeout").Usage = "how long each request may take; the whole command may take longer"
 }
 
+// AddServers adds the flags that select a cluster.
 func (f *ClientFlags) AddServers(c *cobra.Command) {
+	f.command = c
+	f.AddAddresses(c)
+	c.Flags().String("context", "", "`name` of a saved login (default: that of this directory)")
+}
+
+// AddAddresses is AddServers for a process that never uses a login.
+func (f *ClientFlags) AddAddresses(c *cobra.Command) {
 	c.Flags().StringSliceVar(
 		&f.Servers, "server", KnownServers(),
 		"--listen `addresses` of one or more nodes; RINGFENCE_SERVER sets the default",
@@ -104,13 +119,39 @@ func (f *ClientFlags) Dial(
 		return nil, nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), f.Timeout)
-	opts.TLS = f.TLS
-	cl, err = DialServers(ctx, f.Servers, opts)
+	cl, err = f.Connect(ctx, opts)
 	if err != nil {
 		cancel()
 		return nil, nil, nil, err
 	}
 	return ctx, cl, func() { cl.Close(); cancel() }, nil
+}
+
+// Connect connects to the cluster of the flags or of the user's login, and sets Servers and TLS to
+// what it has used.
+func (f *ClientFlags) Connect(ctx context.Context, opts client.Options) (*client.Client, error) {
+	c := cmp.Or(f.command, new(cobra.Command))
+	l := Login{Servers: f.Servers, TLS: f.TLS}
+	if f.login != nil {
+		l = *f.login
+	} else if f.command != nil {
+		var err error
+		if l, err = FindLogin(c, l, f.Saved); err != nil {
+			return nil, err
+		}
+	}
+	f.Servers, f.TLS, opts.TLS, opts.Token = l.Servers, l.TLS, l.TLS, l.Token
+	cl, err := DialServers(ctx, f.Servers, opts)
+	switch {
+	case err != nil && l.Token != "":
+		return nil, fmt.Errorf("%s: %w", cli.OnLine(l.source), err)
+	case err != nil:
+		return nil, fmt.Errorf("%w%s", err, adviseContext(c))
+	case f.login == nil:
+		l.announce(c, cl)
+	}
+	f.login = &l
+	return cl, nil
 }
 
 // DialServers connects to a cluster within DialTimeout.
@@ -119,7 +160,12 @@ func DialServers(ctx context.Context, servers []string,
 	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
 	defer cancel()
 	cl, err := client.Dial(ctx, servers, &opts)
-	if err != nil {
+	if refusal, ok := errors.AsType[*transport.Refused](err); ok && opts.Token != "" {
+		return nil, fmt.Errorf("cannot log in at %s: %w", strings.Join(servers, ","), refusal)
+	} else if err != nil && opts.Token != "" {
+		return nil, fmt.Errorf("cannot connect to the cluster; check that its node runs, and that "+
+			"the firewall lets this machine reach it:\n%w", err)
+	} else if err != nil {
 		return nil, fmt.Errorf("cannot connect to the cluster; "+
 			"set --server to the --listen addresses of running nodes, all of one cluster:\n%w", err)
 	}

@@ -12,6 +12,7 @@ const (
 	ServerEnv = "RINGFENCE_SERVER" // the default of --server
 	TLSEnv    = local.TLSEnv       // the default of --tls
 	TokenEnv  = "RINGFENCE_TOKEN"  // the operators' token, if no file is given
+	LoginEnv  = "RINGFENCE_LOGIN"  // a token from `token create`, in place of `login`
 )
 
 // Setting returns a variable without the spaces around it, such as the CR of a file from Windows.

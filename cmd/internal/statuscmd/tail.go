@@ -22,6 +22,7 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // NewTail returns the command tail.
@@ -186,7 +187,7 @@ func (t *Follower) status(ctx context.Context) (s node.Status, err error) {
 	t.mu.Unlock()
 	for _, servers := range choices {
 		asking, done := context.WithTimeout(ctx, tailAsk)
-		s, err = shell.StatusFrom(asking, t.Asker.Conn, servers)
+		s, err = t.listNodes(asking, servers)
 		done()
 		if err != nil {
 			continue
@@ -200,6 +201,21 @@ func (t *Follower) status(ctx context.Context) (s node.Status, err error) {
 		break
 	}
 	return s, err
+}
+
+// listNodes returns a status that has at least the nodes' IDs and addresses.
+func (t *Follower) listNodes(ctx context.Context, servers []string) (s node.Status, _ error) {
+	if info, _ := t.Asker.Conn.DescribeToken(); info.Role != tcp.RoleDeployer {
+		return shell.StatusFrom(ctx, t.Asker.Conn, servers)
+	}
+	r, err := ops.At(t.Asker.Conn, servers...).Ring(ctx) // a deployer may not see the status
+	if err != nil {
+		return s, err
+	}
+	for _, m := range r.Members() {
+		s.Nodes = append(s.Nodes, node.NodeStatus{ID: m.ID.String(), Addr: m.Addr})
+	}
+	return s, nil
 }
 
 // forget drops a node if the cluster no longer lists it, and reports whether it did.

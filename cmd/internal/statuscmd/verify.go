@@ -69,7 +69,7 @@ func verifyCluster(a *shell.App, c *cobra.Command, f *shell.ClientFlags,
 	error) {
 	said := progressTo(a.Err)
 	if c.Flags().Changed("data") {
-		if c.Flags().Changed("server") {
+		if shell.NamesCluster(c) {
 			return nil, shell.Usagef(c, "--data and --server: want only one of them")
 		}
 		for i, d := range dirs {

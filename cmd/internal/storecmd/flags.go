@@ -40,13 +40,12 @@ func addTarget(c *cobra.Command) *target {
 	local := c.Flags().Bool("local", false,
 		"use the node of dev at its default address, even if "+shell.ServerEnv+" is set")
 	remote := c.Flags().Bool("remote", false,
-		"fail unless --server or "+shell.ServerEnv+" names the cluster")
+		"use the cluster of the login; fail unless that, a flag or a variable names one")
 	f.Dial = func() (context.Context, *client.Client, func(), error) {
 		if err := applyPlace(c, &cluster, *local, *remote); err != nil {
 			return nil, nil, nil, err
 		}
-		cl, err := shell.DialServers(c.Context(), cluster.Servers,
-			client.Options{TLS: cluster.TLS, Timeout: cluster.Timeout})
+		cl, err := cluster.Connect(c.Context(), client.Options{Timeout: cluster.Timeout})
 		if err != nil {
 			return nil, nil, nil, err
 		}
@@ -58,11 +57,24 @@ func addTarget(c *cobra.Command) *target {
 // applyPlace applies Wrangler's --local and --remote, and checks the flags. A script that seeds
 // test data with --local must not reach the cluster that the environment names.
 func applyPlace(c *cobra.Command, f *shell.ClientFlags, local, remote bool) error {
+	if local {
+		f.Saved = shell.NoneSaved
+	} else if !remote && !strings.Contains(c.CommandPath(), " queues") {
+		// Wrangler has no local ones
+		f.Saved = shell.NoContext
+	}
 	switch named := c.Flags().Changed("server"); {
 	case local && remote:
 		return shell.Usagef(c, "--local excludes --remote")
+	case local && c.Flags().Changed("context"):
+		return shell.Usagef(c, "--local excludes --context")
 	case remote && !named && shell.Setting(shell.ServerEnv) == "":
-		return shell.Usagef(c, "--remote needs --server or %s", shell.ServerEnv)
+		if l, err := shell.FindLogin(c, shell.Login{TLS: f.TLS}, f.Saved); err != nil {
+			return err
+		} else if l.Servers == nil {
+			return shell.Usagef(c, "--remote needs --server or %s, or a login from this directory",
+				shell.ServerEnv)
+		}
 	case local && !named:
 		f.Servers = strings.Split(shell.DefaultServers, ",")[:1]
 		if !c.Flags().Changed("tls") {

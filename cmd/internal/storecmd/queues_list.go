@@ -20,7 +20,9 @@ import (
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // listedQueue is a row of `queues list`.
@@ -58,7 +60,12 @@ backlog, its Workers, and whether it is paused.`,
 		}
 		rows := []*listedQueue{}
 		for _, name := range slices.Sorted(maps.Keys(found)) {
-			if found[name].Summary, err = readSummary(ctx, operator, name); err != nil {
+			found[name].Summary, err = readSummary(ctx, operator, name)
+			if info, _ := cl.DescribeToken(); info.Role == tcp.RoleDeployer &&
+				transport.CodeOf(err) == transport.CodeForbidden {
+				fmt.Fprintf(a.Err, "Warning: the queue %s is left out: %v\n", cli.Shown(name), err)
+				continue
+			} else if err != nil {
 				return fmt.Errorf("cannot read the queue %s: %w", cli.Shown(name), err)
 			}
 			rows = append(rows, found[name])
@@ -79,6 +86,9 @@ func findQueues(ctx context.Context, cl *client.Client,
 		all[name] = cmp.Or(all[name], &listedQueue{Name: name, Producers: []string{}})
 	}
 	for q := (ops.ObjectsRequest{Class: binding.ClassQueue}); ; {
+		if info, _ := cl.DescribeToken(); info.Role == tcp.RoleDeployer {
+			break // it has only the queues that its Workers name
+		}
 		page, err := operator.Objects(ctx, q)
 		if err != nil {
 			return nil, err

@@ -9,7 +9,6 @@ import (
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
-	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
@@ -25,11 +24,7 @@ const (
 // openRecords returns nil unless the certificate has the role reader. That role may read what
 // objects have stored but call none, so commands that only read use the stores' records for it.
 func (t *target) openRecords(cl *client.Client) readRecords {
-	if t.cluster.TLS == "" {
-		return nil
-	}
-	files, err := secure.Open(t.cluster.TLS, nil)
-	if err != nil || files.Identity().Role != tcp.RoleReader { // Dial has just read the files
+	if t.cluster.FindRole(cl) != tcp.RoleReader {
 		return nil
 	}
 	asker := t.newAsker(cl)

@@ -1,0 +1,27 @@
+package nodecmd
+
+import (
+	"net"
+	"net/http"
+	"strings"
+)
+
+// addConsole sends the requests for the cluster's own name to its console. It comes before all
+// else: no route may get an operator's cookie, and the console must work while the cluster does
+// not.
+func (p *WebPort) addConsole(others http.Handler) http.Handler {
+	if p.console == nil {
+		return others
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host := r.Host
+		if name, _, err := net.SplitHostPort(host); err == nil {
+			host = name
+		}
+		if strings.EqualFold(strings.TrimSuffix(host, "."), p.consoleHost) {
+			p.console.ServeHTTP(w, r)
+		} else {
+			others.ServeHTTP(w, r)
+		}
+	})
+}

@@ -1,0 +1,2 @@
+// Package tokencmd has the commands token, login and logout.
+package tokencmd
