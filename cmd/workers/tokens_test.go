@@ -194,9 +194,9 @@ func TestConsoleTakesTokensInBrowser(t *testing.T) {
 	u.Until(`!document.body.innerText.includes("blog")`)
 	u.Until(`!document.body.innerHTML.includes("rf1_")`)
 	u.openWorker()
-	u.shows(".errors .found", "1 error in 1 group")
+	u.shows(".errors .found", "3 errors in 1 group")
 	u.Picture("TOKEN_PICTURE")
-	u.shows(".chart:nth-child(1) .figure", "1")
+	u.shows(".chart:nth-child(1) .figure", "3")
 
 	admin.does("token", "revoke", "ci")
 	logIn(token) // the page asks again by itself

@@ -26,8 +26,12 @@ func Isolate(t *testing.T) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := exec.CommandContext(t.Context(), "unshare", "--map-root-user", "--net", exe, "-test.v",
-		"-test.timeout=10m", "-test.run=^"+regexp.QuoteMeta(t.Name())+"$")
+	args := []string{"--net", exe, "-test.v", "-test.timeout=10m",
+		"-test.run=^" + regexp.QuoteMeta(t.Name()) + "$"}
+	if os.Geteuid() != 0 { // such a namespace has no other users, which root may want
+		args = append([]string{"--map-root-user"}, args...)
+	}
+	c := exec.CommandContext(t.Context(), "unshare", args...)
 	c.Env = append(os.Environ(), isolatedEnv+"=1")
 	for _, name := range []string{"http_proxy", "https_proxy", "HTTP_PROXY", "HTTPS_PROXY"} {
 		c.Env = append(c.Env, name+"=")
