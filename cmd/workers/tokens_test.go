@@ -79,8 +79,12 @@ func TestDeployerStaysWithinItsWorker(t *testing.T) {
 	ci.does("deploy")
 	ci.run(0, "secret", "secret", "put", "KEY")
 	saveTenant(t, ci.project, "shop", `, "vars": {"A": "1"}`)
-	ci.does("deploy")
+	if r := ci.does("deploy"); strings.Contains(r.errors, "Warning") {
+		t.Errorf("the same date gives a warning:\n%s", r.errors)
+	}
 	ci.does("rollback")
+	saveTenant(t, ci.project, "shop", `, "compatibility_date": "2021-11-01"`)
+	ci.does("deploy").says("change the Worker's behaviour")
 	own = append(own, "queues pause-delivery NAME", "queues purge NAME --force", "secret list",
 		"deployments --name NAME")
 	for _, line := range own {

@@ -159,6 +159,7 @@ var Requests = map[string]Right{
 	"workers.progress": Deploy,
 	"workers.switch":   Deploy,
 	"workers.abort":    Deploy,
+	"workers.compat":   Deploy,
 	"workers.here":     Member,
 	"workers.owner":    Member,
 

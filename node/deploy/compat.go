@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/transport"
 )
 
 func (m *manifest) settings() compat.Settings {
@@ -42,15 +44,39 @@ func (d *deployment) warnOfCompat(ctx context.Context, u *Upload) {
 	}
 }
 
-// readStable returns the manifest of a Worker's stable version, or nil if it has none.
+// readStable returns the manifest of a Worker's stable version, or nil if it has none. A deployer
+// may read no files, and gets only the date and the flags.
 func (d *deployment) readStable(ctx context.Context, worker string) (*manifest, error) {
 	r, err := d.ask(ctx, requestList, &request{})
 	if err != nil || r.Table == nil || r.Table.Workers[worker] == nil {
 		return nil, err
 	}
 	w := r.Table.Workers[worker]
-	if v := w.Version(w.Split.Stable); v != nil {
-		return d.manifest(ctx, v.Manifest)
+	v := w.Version(w.Split.Stable)
+	if v == nil {
+		return nil, nil
 	}
-	return nil, nil
+	m, err := d.manifest(ctx, v.Manifest)
+	if transport.CodeOf(err) != transport.CodeForbidden {
+		return m, err
+	}
+	if r, err = d.ask(ctx, requestCompat, &request{Worker: worker}); err != nil {
+		return nil, err
+	}
+	return &manifest{Date: r.Date, Flags: r.Flags}, nil
+}
+
+func (s *Service) answerCompat(ctx context.Context, q *request, r *response) ([]byte, error) {
+	if err := q.Scope.CheckWorker(q.Worker); err != nil {
+		return nil, convertScopeError(err)
+	}
+	own, cancel := detached(ctx)
+	defer cancel()
+	m, err := (&deployment{asker: asker{sender: s}}).readStable(own, q.Worker)
+	if err != nil {
+		return nil, err
+	} else if m != nil {
+		r.Date, r.Flags = m.Date, m.Flags
+	}
+	return actor.Marshal(r)
 }

@@ -83,7 +83,7 @@ func (s *Service) Follow(ctx context.Context) {
 func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
 	all := map[string]func(context.Context, []byte) ([]byte, error){}
 	for _, name := range []string{requestTable, requestFile, requestList, requestMembers,
-		requestPut, day.RequestCount, day.RequestRead,
+		requestPut, requestCompat, day.RequestCount, day.RequestRead,
 		requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere} {
 		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
 			return s.answer(ctx, name, body)
@@ -126,6 +126,9 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 	q.Name = name
 	if err := s.applyScope(ctx, q); err != nil {
 		return nil, err
+	}
+	if name == requestCompat {
+		return s.answerCompat(ctx, q, &r)
 	}
 	if body, err = actor.Marshal(q); err != nil {
 		return nil, err

@@ -22,6 +22,7 @@ const (
 	requestProgress = "workers.progress" // ID → Reports, Announced
 	requestSwitch   = "workers.switch"   // ID → Number
 	requestAbort    = "workers.abort"    // ID → Number, if it is too late
+	requestCompat   = "workers.compat"   // Worker → Date, Flags of its stable version
 	// Between nodes: → Members, with this one alone. It also makes the node ask for the table now.
 	requestHere = "workers.here"
 )
@@ -48,6 +49,7 @@ type request struct {
 
 	Change *plan.Change `json:"change,omitempty"`
 	ID     string       `json:"id,omitempty"`
+	Worker string       `json:"worker,omitempty"`
 }
 
 // askOnly in place of a part only asks whether a file is complete.
@@ -79,6 +81,9 @@ type response struct {
 
 	// NoPatterns are the processes of Reports that do not read plan.Format.
 	NoPatterns []string `json:"no_patterns,omitempty"`
+
+	Date  string   `json:"compatibility_date,omitempty"`
+	Flags []string `json:"compatibility_flags,omitempty"`
 
 	Switched *switched `json:"switched,omitempty"` // unless the switch was repeated
 }
