@@ -14,6 +14,7 @@ type host struct {
 	serving    *tls.Certificate // from the record, or else from the copy on disk
 	record     *record          // nil until it has been read
 	ordering   bool             // in this process
+	unstored   error            // of the vault, in this process's last attempt to order
 
 	looked  time.Time // when the record was last read
 	changed time.Time // when this version of it was first seen; zero: at the start of the process
@@ -26,7 +27,7 @@ func (h *host) adopt(r *record, now time.Time) (isNew bool) {
 	if h.looked = now; old != nil && old.version == r.version {
 		return false
 	}
-	h.record, h.changed = r, now
+	h.record, h.changed, h.unstored = r, now, nil
 	if r.pair == nil {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,6 +63,16 @@ func TestFailedOrdersBackOff(t *testing.T) {
 		if h.deployment++; !h.isDue(h.changed) {
 			t.Errorf("%v: a deployment does not retry at once", c.err)
 		}
+	}
+}
+
+// After weeks of failed challenges, Let's Encrypt pauses a name until somebody follows a link.
+func TestLinkOfTheCAStaysWhole(t *testing.T) {
+	detail := "Please visit: https://ca.test/unpause?jwt=" + strings.Repeat("x", 900)
+	r := new(record).addFailure(protocol.Problem{Status: 429, Detail: detail,
+		Type: protocol.ProblemTypeRateLimited}, 1)
+	if reason, _ := r.Failure.explain(); !strings.HasSuffix(reason, detail) {
+		t.Errorf("got %s", reason)
 	}
 }
 

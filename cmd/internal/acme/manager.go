@@ -70,6 +70,11 @@ type Manager struct {
 
 type obstacle struct{ reason, advice string }
 
+func blameVault(err error) *obstacle {
+	return &obstacle{"the cluster cannot store it: " + err.Error(),
+		"start the nodes that are down, free their disks, and update those of an older version"}
+}
+
 // New returns a Manager that serves the copies on disk, and nothing else until it runs.
 func New(c Config) *Manager {
 	if c.Sites == nil {
@@ -114,8 +119,7 @@ func (m *Manager) run(ctx context.Context, s store) {
 			blocked, err = m.beginOrder(ctx, &orders)
 		}
 		if err != nil {
-			blocked = &obstacle{"the cluster cannot store it: " + err.Error(),
-				"start the nodes that are down, and update those of an older version"}
+			blocked = blameVault(err)
 		} else if time.Since(discarded) > discardTime {
 			discarded = time.Now()
 			orders.Go(func() { m.discardRecords(ctx) })

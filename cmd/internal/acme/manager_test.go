@@ -160,6 +160,15 @@ func TestCertificateOutlivesAnOutageOfTheVault(t *testing.T) {
 	}
 }
 
+func TestVaultThatRefusesWritesIsReported(t *testing.T) {
+	p := startPort(t, 0)
+	p.vault.full.Store(true)
+	p.deploy("full.test")
+	p.awaitTrouble("full.test: the cluster cannot store it: the disk is full")
+	p.vault.full.Store(false)
+	p.await("it is served", func() bool { return p.has("full.test") })
+}
+
 func TestDroppedNameIsNotRenewed(t *testing.T) {
 	p := startPort(t, 3*time.Second)
 	p.deploy("dropped.test")

@@ -24,10 +24,16 @@ func (m *Manager) beginOrder(ctx context.Context, orders *sync.WaitGroup) (*obst
 	if held, err := m.vault.IsHeld(ctx); err != nil || held {
 		return onHold, err
 	}
-	m.setOrdering(h, true)
+	m.mu.Lock()
+	h.ordering = true
+	m.mu.Unlock()
 	orders.Go(func() {
-		defer m.setOrdering(h, false)
-		if err := m.tryOrder(ctx, h); err != nil && ctx.Err() == nil {
+		err := m.tryOrder(ctx, h)
+		m.mu.Lock()
+		before := h.unstored
+		h.ordering, h.unstored = false, err
+		m.mu.Unlock()
+		if err != nil && before == nil && ctx.Err() == nil { // each round tries again
 			m.cfg.Logger.Warn("cannot order a certificate", "name", h.name, "error", err)
 		}
 	})
@@ -54,12 +60,6 @@ func (m *Manager) pickDue() *host {
 	rand.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
 	return slices.MinFunc(due,
 		func(a, b *host) int { return a.countFailures() - b.countFailures() })
-}
-
-func (m *Manager) setOrdering(h *host, ordering bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h.ordering = ordering
 }
 
 // tryOrder orders a certificate unless another process does, or has just done so. Its errors are

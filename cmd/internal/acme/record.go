@@ -74,7 +74,8 @@ func (r *record) addFailure(err error, deployment uint64) *record {
 	if answered && p.Status < http.StatusInternalServerError {
 		f.Cause, f.Detail = findCause(p.Type), p.Detail
 	}
-	f.Detail = fmt.Sprintf("%.500s", strings.Join(strings.Fields(f.Detail), " "))
+	// It may end with a long link, at which Let's Encrypt ends the pause of a name.
+	f.Detail = fmt.Sprintf("%.1500s", strings.Join(strings.Fields(f.Detail), " "))
 	if old := r.Failure; old != nil {
 		f.Deployment = max(deployment, old.Deployment)
 		if old.Cause == f.Cause {
@@ -109,7 +110,7 @@ func (f *failure) explain() (reason, advice string) {
 				"and 443" + retry
 	case causeLimit:
 		return "the CA's rate limit is reached: " + f.Detail,
-			"wait: the order is repeated every hour"
+			"do what the CA says, or wait: the order is repeated every hour"
 	}
 	return "the CA refuses: " + f.Detail, "correct that, or use --web-tls for the name" + retry
 }

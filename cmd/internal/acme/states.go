@@ -61,6 +61,9 @@ func (m *Manager) describe(h *host, now time.Time) secure.State {
 	case !h.needsCertificate(now), h.record == nil && h.serving != nil:
 	case m.blocked != nil:
 		s.Failed, s.Advice = m.blocked.reason, m.blocked.advice
+	case h.unstored != nil:
+		o := blameVault(h.unstored)
+		s.Failed, s.Advice = o.reason, o.advice
 	case h.record != nil && h.record.Failure != nil:
 		s.Failed, s.Advice = h.record.Failure.explain()
 	}

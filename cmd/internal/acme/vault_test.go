@@ -15,7 +15,7 @@ import (
 
 // memory is a vault whose owner's clock is random.
 type memory struct {
-	down atomic.Bool
+	down, full atomic.Bool
 
 	mu      sync.Mutex
 	entries map[string]*vault.Entry
@@ -61,6 +61,8 @@ func (m *memory) Swap(ctx context.Context, key string, known uint64,
 	value []byte) (*vault.Entry, bool, error) {
 	if err := m.check(ctx); err != nil {
 		return nil, false, err
+	} else if value != nil && m.full.Load() {
+		return nil, false, errors.New("the disk is full")
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
