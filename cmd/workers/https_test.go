@@ -402,6 +402,7 @@ func TestFlagsOfHTTPS(t *testing.T) {
 	for want, flags := range map[string][]string{
 		"--acme needs --web":         {acme},
 		"want the https:// URL":      {web, "--acme=false"},
+		"needs an equals sign":       {web, "--acme", p.ca.URL},
 		"need --acme":                {web, "--acme-host", "a.test"},
 		"not a name of the public":   {web, acme, "--acme-host", "127.0.0.1"},
 		"not the name of a host":     {web, acme, "--acme-host", "*.a.test"},

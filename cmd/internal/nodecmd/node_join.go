@@ -121,7 +121,7 @@ func (f *nodeFlags) checkBootstrap(a *shell.App, c *cobra.Command) error {
 		return nil // node.New reports what else is wrong
 	}
 	return fmt.Errorf("cannot start: %s is empty, and this node must not found a second cluster; "+
-		"mount its disk, or run `%[2]s setup --join TOKEN` with a token from `token create NAME "+
+		"mount its disk, or run `%[2]s setup --join TOKEN` with a token from `token create "+
 		"--role node`; if all servers are lost, run `%[2]s restore` and `%[2]s setup`",
 		f.cfg.Data, a.Name)
 }

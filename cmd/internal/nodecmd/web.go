@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -116,6 +117,9 @@ func openWeb(a *shell.App, f WebFlags, log *slog.Logger) (*WebPort, error) {
 		}
 	}
 	ln, err := net.Listen("tcp", f.addr)
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w; %s", err, adviseOnPort(err))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("--web %s: %w", cli.Shown(f.addr), err)
 	}

@@ -39,6 +39,13 @@ func (f *httpsFlags) add(c *cobra.Command) {
 	fl.StringVar(&f.directory, "acme", "", "serve HTTPS on --web with certificates from Let's "+
 		"Encrypt, or from the CA at this `URL`; you accept the CA's terms of service")
 	fl.Lookup("acme").NoOptDefVal = acme.DefaultDirectory
+	checkArgs := c.Args
+	c.Args = func(c *cobra.Command, args []string) error {
+		if len(args) > 0 && f.directory != "" && strings.HasPrefix(args[0], "https://") {
+			return shell.Usagef(c, "the URL of --acme needs an equals sign: --acme=URL")
+		}
+		return checkArgs(c, args)
+	}
 	fl.StringSliceVar(&f.hosts, "acme-host", nil,
 		"with --acme: `names` that get certificates, besides the hosts of Workers")
 	fl.StringVar(&f.email, "acme-email", "", "with --acme: your `address`, for the CA")

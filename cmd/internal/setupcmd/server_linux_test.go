@@ -117,6 +117,11 @@ func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
 	says(t, b.must("$R setup new.test --dir /mnt/new --shards 1"), "new.test is not in DNS")
 	says(t, b.must("$R setup ops.test --dir /mnt/ops --shards 1"), "points at 198.51.100.1")
 
+	for _, web := range []string{":443", ":8443"} { // the second fails at port 80
+		says(t, b.must("setpriv --bounding-set -net_bind_service $R node --data /mnt/plain --web "+
+			web+" --acme=https://127.0.0.1:1/dir || true"), "capability CAP_NET_BIND_SERVICE")
+	}
+
 	const setup = `umask 077; /mnt/private/shop setup ops.test --shards 4 --timing slow \
 		--acme https://127.0.0.1:1/dir --timeout 1m`
 	out, err := a.run("touch /mnt/broken; " + setup)
@@ -142,14 +147,18 @@ func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
 		t.Errorf("it has changed\n%s\nto\n%s", before, after)
 	}
 
-	out = b.must("/mnt/private/shop setup --timeout 1m --join " + a.must("$R test-token second"))
+	// Root needs no flags. doctor fails, because the CA is down.
+	says(t, a.must("$R status"), "198.51.100.1:7420")
+	says(t, a.must("$R doctor || true"), "ops.test", "the CA does not answer")
+	const create = "$R token create --role node 2> /dev/null"
+	out = b.must("/mnt/private/shop setup --timeout 1m --join " + a.must(create))
 	t.Log(out)
 	says(t, out, "The node serves at 198.51.100.2.", "has 2 servers", "stops both")
 
 	// Only the first server has the backup's directory.
 	says(t, a.must(setup+" --backup /mnt/backup/shop"), "Copy /etc/ringfence/backup.key",
 		"every server must mount")
-	third := a.must("$R test-token third")
+	third := a.must(create)
 	if out, err = b.run("/mnt/private/shop setup --join " + third); err == nil {
 		t.Errorf("it joins without the backup:\n%s", out)
 	}
